@@ -6,8 +6,9 @@
 -- ARGV  nonce           32 hexadecimal digits that identify the first attempt
 --       ttl_ms
 --       deadline_ms     in Unix time, by this server's clock
---       pass            what the guard gave the client when it connected
---       proposed_fence  the client's time in µs. With '0', fencing is off: the fence is 0, and no counter is touched.
+--       pass            what admit.lua gave the client when it connected. It must equal the pass in the guard.
+--       proposed_fence  the client's time in µs, proposed as the fence, or fencing token. With '0', fencing is off: the
+--                       fence is 0, and no counter is touched.
 --       retention_ms    how long counters are kept
 --       owner           free text, which refused callers see
 --       for each further attempt: its nonce, its proposed fence
@@ -22,6 +23,7 @@
 local KEYS, ARGV, redis = KEYS, ARGV, redis  -- Locals are faster than globals.
 
 local guard_key = KEYS[1]
+-- `nonce` and `proposed_fence` are those of the current attempt. Each loop below advances them after an attempt.
 local nonce, ttl_ms, deadline_ms, pass, proposed_fence, retention_ms, owner = unpack(ARGV, 1, 7)
 local next_argument = 8
 local attempt_count = (#KEYS - 1) / 2
@@ -40,7 +42,7 @@ if is_fenced then
 end
 
 local answers = {}
-local new_largest_text  -- Goes into the guard at the end, once for all attempts.
+local new_largest_text  -- The server's largest counter, if this call raises it. It is stored once, at the end.
 
 -- Shortcut while the locks are free and the proposed fences are above all counters. It defines no function, because
 -- Redis pays for each definition in each call.
@@ -71,8 +73,10 @@ for attempt = 1, attempt_count do
   next_argument = next_argument + 2
 end
 
--- The general case, from the attempt at which the shortcut has stopped.
+-- The general case continues with the attempt at which the shortcut has stopped. `nonce` and `proposed_fence` are still
+-- those of that attempt.
 if #answers < attempt_count then
+  local LOCK_POSITION = 1  -- BUSY says which of an attempt's locks is held. Here, each attempt has only one.
   -- include take
   --   brings: choose_fence(), set_lock(), why_not_set(), write_counter()
   for attempt = #answers + 1, attempt_count do
@@ -83,7 +87,7 @@ if #answers < attempt_count then
       write_counter(counter_key, fence, fence_text)
       answers[attempt] = fence
     else
-      answers[attempt] = why_not_set(lock_key, 1, nonce, set_error)
+      answers[attempt] = why_not_set(lock_key, LOCK_POSITION, nonce, set_error)
     end
 
     nonce, proposed_fence = ARGV[next_argument], ARGV[next_argument + 1]

@@ -22,11 +22,11 @@ local is_fenced = proposed_fence ~= '0'
 -- include check_attempts
 --   brings: largest_counter, floor, fence_limit
 
-local new_largest_text  -- Goes into the guard at the end, once for all attempts.
+local new_largest_text  -- The server's largest counter, if this call raises it. It is stored once, at the end.
 -- include take
 --   brings: choose_fence(), set_lock(), why_not_set(), write_counter()
 
--- Returns the answer to the attempt with `nonce` and `proposed_fence`. In `keys`, each lock precedes its counter.
+-- Takes all locks of the current attempt or none, and returns its answer. `keys` has pairs of a lock and its counter.
 local function take_all(keys)
   local values = redis.call('MGET', unpack(keys))
 
@@ -40,7 +40,7 @@ local function take_all(keys)
     end
   end
 
-  local fences, new_fence_texts = {}, {}  -- By position. Only the locks that this call sets have a text.
+  local fences, new_fence_texts = {}, {}  -- By lock position. Only locks that this call sets get a fence text.
   for _ = 1, lock_count do
     local lock_key, counter = keys[2 * position - 1], values[2 * position]
     local fence, fence_text = choose_fence(proposed_fence, counter)
@@ -51,7 +51,8 @@ local function take_all(keys)
       local answer = why_not_set(lock_key, position, nonce, set_error)
       local verdict, earlier_fence = answer[1], answer[2]
       if verdict ~= 'OWN' then
-        -- MGET does not see readers, permits or other keys that are not strings. So some locks may be set by now.
+        -- MGET does not see readers, permits or other keys that are not strings. So this attempt may already
+        -- have set some locks, and deletes them again.
         for i in pairs(new_fence_texts) do
           redis.pcall('DEL', keys[2 * i - 1])
         end

@@ -10,23 +10,23 @@
 --    2  fingerprint          describes the client's configuration
 --    3  max_ttl_ms           the longest lease of that configuration, and so the usual length of a quarantine
 --    4  uptime_s             the server's
---    5  trusts_disk          flag: the client relies on what a durable server keeps over a restart
+--    5  trusts_disk          flag: the client trusts a server that persists each write to keep its locks over a restart
 --    6  is_declared_new      flag: the user says that nobody has held a lock before
 --    7  saw_data_loss        flag: the client saw that the server lost its data while it ran
 --    8  reconfigures         flag: install this fingerprint in place of another
 --    9  durability           '1' if the server persists each write, '0' if not, '' to go by the guard
 --   10  seen_counter         the largest fencing counter that the client has seen on this node
 --   11  client_now           the client's time
---   12  waited_till          the `till` of a quarantine that has passed by the client's own timer, or ''
+--   12  waited_till          the end of a quarantine that the client has waited out by its own timer, or ''
 --   13  other_leases_ms      with `reconfigures`: how long leases may last that only other nodes know of. Else 0.
 --   14  overlap_ms           how long this server still writes after its replicas have left it. It is 0 for a seat,
 --                            a node that is one slot of a cluster, because there max_ttl_ms includes this time.
 --   15  is_overlap_exact     flag: overlap_ms was just read from the server's configuration
 --   16  io_threads           for Redis 8 or later, '1' with I/O threads and '0' without. Else ''.
 --   17  is_read_only         flag: write nothing to a node that is not set up
---   18  seen_till            the `till` of the last answer in which the client found the node open, or ''
+--   18  seen_till            the quarantine's end in the last answer that showed the node open to this client, or ''
 --   19  other_server_at      when another server last answered at this address, by this node's clock, or ''
---   20  ran_beside_other     flag: this server's uptime shows that it was already running then
+--   20  ran_beside_other     flag: this server's uptime shows that it was already running at other_server_at
 --   21  prefix               the client's key prefix, as '=' and hexadecimal digits, or '' not to record it
 --
 -- Returns one of these answers:
@@ -34,14 +34,15 @@
 --       pass             '' during a quarantine
 --       left_ms          the time until the node can be opened
 --       largest_counter  the largest fencing counter that was written on this node
---       young            '1' if the node is open, but too new to vouch for the counters of others. Else '0'.
+--       young            '1' if the node is open, but too new for others to rely on its largest counter. Else '0'.
 --       now              by this node's clock
---       config           the name of the configuration, which extensions must carry
+--       config           the ID of the configuration, which requests to extend a lock must carry
 --       till             the end of the latest quarantine, as text, for open.lua
 --       cause            one of the causes below
 --       server           the run_id that INFO shows to scripts, or '' if they may not call INFO
 --       prefixes         the key prefixes that were on record before this call, like `prefix`, with spaces between
---       proven           '1' if the guard has a proof by which `holdfast init` can shorten this quarantine. Else '0'.
+--       proven           '1' if the guard has a proof that the server has had no lock since its start. With it,
+--                        `holdfast init` can shorten this quarantine. Else '0'.
 --   {'MISMATCH', fingerprint, max_ttl_ms}
 --       The node is set up for this other configuration. Nothing has changed.
 -- If the node is not set up, which means that its guard has no fingerprint, a read-only client gets one of these:
@@ -52,15 +53,15 @@
 -- Why the node is in quarantine. why_empty() has further causes, for a node that is known to have lost its data.
 local NO_CAUSE = ''
 local CAUSE_EMPTY = 'empty'      -- The node had no guard.
-local CAUSE_STARTED = 'started'  -- The same, but it was proven to have had no lock since its start.
+local CAUSE_STARTED = 'started'  -- The node had no guard, but was proven to have had no lock since its start.
 local CAUSE_SETUP = 'setup'      -- It got another configuration.
 local CAUSE_RESTART = 'restart'  -- Its server was restarted.
 local CAUSE_COPY = 'copy'        -- Its data may come from another server, or from a backup.
 local CAUSE_MOVED = 'moved'      -- Its address has led to another server.
 local CAUSE_FORCED = 'forced'    -- An operator has ordered the quarantine.
-local CAUSE_UNUSED = 'unused'    -- No quarantine: what a read-only client is told at the node's first use.
+local CAUSE_UNUSED = 'unused'    -- No quarantine. A read-only client gets this for a node that never had a lock.
 
-local NO_PASS = ''
+local NO_PASS = ''  -- The guard's pass during a quarantine. It matches no request.
 
 local guard_key = KEYS[1]
 local run_id = ARGV[1]
@@ -86,27 +87,27 @@ local ran_beside_other = ARGV[20] == '1'
 local prefix = ARGV[21] or ''
 
 local GUARD_FIELDS = {
-  'run_id',       -- The server that was last admitted. An operator sets it to 'quarantine' to order one.
+  'run_id',       -- The server that this script last checked. An operator writes 'quarantine' here to order one.
   'fingerprint',  -- The installed configuration.
   'max_ttl',      -- The longest lease that a quarantine must outlast, in ms.
   'pass',         -- The time in µs at which the node last opened, or ''.
   'till',         -- The end of the latest quarantine, by the node's clock.
-  'young',        -- The time until which the node counts as young.
-  'hwm',          -- The largest counter.
-  'floor',        -- New counters exceed it. open.lua raises it.
-  'config',       -- The name of the configuration: the time in µs at which it was installed.
+  'young',        -- The time until which other nodes must not rely on this one's largest counter.
+  'hwm',          -- The largest fencing counter that the node has ever had.
+  'floor',        -- The node may have lost counters up to this value, so new ones exceed it. open.lua raises it.
+  'config',       -- The ID of the configuration: the time in µs at which it was installed.
   'durable',      -- '1' if the server persists each write, '0' if not.
   'copied',       -- '1' if another server may have a copy of the data.
-  'wall',         -- The same as `till`, but by a client's clock.
+  'wall',         -- The end of the latest quarantine, by a client's clock.
   'cause',        -- Why the node is in quarantine.
   'new',          -- The run_id, if the server's creator has declared it new.
-  'checked',      -- The server that the next two fields describe. Older clients leave all three alone.
-  'overlap',      -- Its overlap_ms.
-  'threads',      -- Its io_threads.
-  'lost',         -- "loss_time:till": up to when jobs' run records may be lost, and the quarantine that this is for.
-  'prefixes',     -- The key prefixes in use, each behind the Unix second at which it was recorded.
-  'unused',       -- From examine.lua: the server has had no lock since its start, and init wants that to count.
-  'proof',        -- The same finding, only kept for a later init. Both hold "run_id" or "run_id:till".
+  'checked',      -- The server that `overlap` and `threads` describe. Older versions write none of the three.
+  'overlap',      -- For how many ms that server still writes after its replicas have left it.
+  'threads',      -- '1' if that server is Redis 8 or later with I/O threads.
+  'lost',         -- "loss_time:till": jobs' run records may be lost up to loss_time. Valid while `till` is unchanged.
+  'prefixes',     -- The key prefixes in use, each preceded by the Unix second at which it was recorded.
+  'unused',       -- examine.lua's proof that the server has had no lock since its start, once init has applied it.
+  'proof',        -- Such a proof, only saved for a later `holdfast init`. Both fields hold "run_id" or "run_id:till".
 }
 
 -- Returns a whole number as text. Lua's own conversion would round it to 14 digits.
@@ -127,7 +128,7 @@ local now = math.floor(now_us / 1000)
 
 local guard_values = redis.call('HMGET', guard_key, unpack(GUARD_FIELDS))
 
--- Step 2: refuse a client with another configuration. For any other, give the guard's fields their names.
+-- Step 2: refuse a client with another configuration. Then parse the fields of the guard.
 
 local _, old_fingerprint, old_max_ttl_text = unpack(guard_values)
 local old_max_ttl_ms = tonumber(old_max_ttl_text) or 0
@@ -141,7 +142,8 @@ local is_set_up = old_fingerprint ~= false
 local installs_config = old_fingerprint ~= fingerprint  -- The node's first configuration, or another one.
 local replaces_config = is_set_up and installs_config
 if replaces_config then
-  -- With other seats or groups, the keys would be in other slots. Old and new clients would not exclude each other.
+  -- If a cluster's keys moved to other hash slots, old and new clients would not exclude each other.
+  -- If neither fingerprint has a layout, both results are nil, and so equal.
   local may_replace = reconfigures and seat_layout(old_fingerprint) == seat_layout(fingerprint)
   if not may_replace then
     return {'MISMATCH', old_fingerprint, old_max_ttl_ms}
@@ -149,26 +151,26 @@ if replaces_config then
 end
 
 local guard = {}  -- The fields as they were before this call, as text. A missing field is false.
-for i, value in ipairs(guard_values) do
+for i, value in ipairs(guard_values) do  -- ipairs() stops only at nil, so it goes on past a missing field.
   guard[GUARD_FIELDS[i]] = value
 end
 
-local old_till = tonumber(guard.till) or 0
-local old_client_till = tonumber(guard.wall) or 0
-local old_overlap_ms = tonumber(guard.overlap)  -- nil if none is stored.
-local was_durable = guard.durable ~= '0'        -- A missing field counts as yes, for clients that do not write it.
-local was_copied = guard.copied == '1'
+local old_till = tonumber(guard.till) or 0         -- The end of the latest quarantine, by the node's clock.
+local old_client_till = tonumber(guard.wall) or 0  -- The same end, by a client's clock.
+local old_overlap_ms = tonumber(guard.overlap)     -- How long the last master may outlast a failover, or nil.
+local was_durable = guard.durable ~= '0'           -- A missing field counts as yes, for clients that do not write it.
+local was_copied = guard.copied == '1'             -- Another server may have had a copy of the data.
 local had_io_threads = guard.threads == '1'
-local is_forced = guard.run_id == 'quarantine'  -- See docs/operations.md, Quarantine.
+local is_forced = guard.run_id == 'quarantine'     -- An operator has ordered a quarantine (docs/operations.md).
 
 -- The node's state. The next steps change it, and step 8 stores it.
 local pass = guard.pass or NO_PASS
-local till, client_till = old_till, old_client_till
+local till, client_till = old_till, old_client_till  -- The quarantine's end, by the node's clock and by a client's.
 local cause = guard.cause or NO_CAUSE
-local young_till = tonumber(guard.young) or 0
+local young_till = tonumber(guard.young) or 0  -- Until then, other nodes must not rely on this one's largest counter.
 local largest_counter = tonumber(guard.hwm) or 0
-local floor = tonumber(guard.floor) or 0
-local config = guard.config or ''
+local floor = tonumber(guard.floor) or 0  -- The node may have lost counters up to this value.
+local config = guard.config or ''  -- The ID of the installed configuration.
 
 -- Step 3: ask the server about itself.
 -- A flush or an eviction may have followed the client's own check, so the script checks again. If scripts may not
@@ -196,13 +198,13 @@ local function was_flushed()
          string.find(statistics, 'cmdstat_swapdb:calls=[1-9]') ~= nil
 end
 
--- Returns whether the user or the server's creator says that this node never had a lock, and nothing speaks against it.
+-- Returns whether the user or the server's creator says that this node never had a lock, and no data was lost.
 local function is_first_use()
   local is_said_to_be_new = is_declared_new or guard.new == run_id
   return is_said_to_be_new and not saw_data_loss and not has_evicted and not was_flushed()
 end
 
--- Step 4: a read-only client leaves here if the node is not set up.
+-- Step 4: if the node is not set up, a read-only client gets its answer here, so that nothing is written.
 
 if is_read_only and not is_set_up then
   if is_forced then
@@ -215,9 +217,10 @@ if is_read_only and not is_set_up then
   return {'STATE', useless_pass, left_ms, no_counter, young, now, no_config, no_till, CAUSE_UNUSED, shown_run_id}
 end
 
--- Step 5: find out which server the guard speaks for, and how far its uptime and its disk can be believed.
+-- Step 5: find out whether the guard was written on this very server, and whether its uptime and disk can be trusted.
 
--- A master without replicas drops the suffix of "run_id:offset" after a while, but is still the same server.
+-- A promoted replica has the ID "run_id:offset". Without replicas of its own, it loses that suffix after a while, but
+-- is still the same server.
 -- Returns run_id if `id` is run_id with a suffix, and otherwise `id`.
 local function without_dropped_suffix(id)
   if id and string.sub(id, 1, #run_id + 1) == run_id .. ':' then
@@ -226,18 +229,20 @@ local function without_dropped_suffix(id)
   return id
 end
 
--- admitted_id is a server's ID, or one of these two. Setting it to one of them makes step 6 begin a quarantine.
-local NO_SERVER = false
-local ANOTHER_SERVER = ''
+-- admitted_id is the ID of the server that this script last checked, or one of the next two values. Neither equals a
+-- run_id. This step assigns them to make step 6 treat the server as unknown.
+local NO_SERVER = false    -- As for a missing guard, whose fields read as false. Step 6 treats the node as empty.
+local ANOTHER_SERVER = ''  -- Step 6 treats the guard as that of another server.
 local admitted_id = without_dropped_suffix(guard.run_id)
-local checked_id = without_dropped_suffix(guard.checked)
+local checked_id = without_dropped_suffix(guard.checked)  -- The server whose overlap and I/O threads are stored.
 
 local id_to_store = run_id
 if admitted_id == run_id then
   id_to_store = guard.run_id  -- With its suffix, because clients that connected earlier still send that.
 end
 
--- A proof that this server is unused says nothing about the locks of another server that answered at this address.
+-- examine.lua may have proven that this server has had no lock since its start. That proof is dropped if another server
+-- has answered at this address, because it says nothing about the other server's locks.
 local unused, proof = guard.unused, guard.proof
 if other_server_at then
   if proof and proof ~= '' and pass == NO_PASS then
@@ -251,22 +256,22 @@ local is_copied = not (info_has('connected_slaves:0') and info_has('repl_backlog
 local was_promoted = string.find(run_id, ':', 1, true) ~= nil
 local needs_replicas = info_has('min_slaves_good_slaves:')  -- The server has min-replicas-to-write.
 
--- If this server has replaced a master, that one may still write for a while. Its own overlap is known only from the
--- guard, so the longer of the two counts (F4).
+-- If this server has replaced a master, the old master may still write for a while, called the overlap. The guard has
+-- the old master's overlap, and the client sends this server's. The longer of the two counts (F4).
 local old_master_writes_ms = 0
 if old_overlap_ms or was_promoted or needs_replicas then
   old_master_writes_ms = math.max(old_overlap_ms or 0, overlap_ms)
 end
 
--- Redis 8 with I/O threads may have lost acknowledged writes. An older client calls such a server durable, and does
--- not note whether it has threads.
+-- Redis 8 with I/O threads may have lost acknowledged writes. Older versions of Holdfast call such a server durable,
+-- and do not record whether it has threads.
 local threads_are_unknown = io_threads ~= '' and checked_id ~= admitted_id
 if had_io_threads or threads_are_unknown then
   trusts_disk = false
 end
 
--- An older client knows neither I/O threads nor the overlap. If it has admitted this server although one of them
--- matters, the admission starts again (F5).
+-- Older versions of Holdfast ignore I/O threads, and the time for which an old master still writes. If such a version
+-- has checked this server although one of the two matters, the server is treated as unknown again (F5).
 local admitted_by_older_client = admitted_id == run_id and checked_id ~= run_id
 local waits_too_briefly = pass == NO_PASS and old_master_writes_ms > 0 and (was_promoted or cause == CAUSE_COPY)
 if admitted_by_older_client and (had_io_threads or waits_too_briefly) then
@@ -281,8 +286,8 @@ if admitted_by_older_client and (had_io_threads or waits_too_briefly) then
 end
 
 -- An address may move to another server and back. This server's guard then looks sound, but the other's locks are
--- missing. Only the client can know. One sign is a guard that is older than one that the client has seen at this
--- address: a later quarantine would have raised `till`, and counters only grow.
+-- missing. Only the client can know. One sign is that the guard is older than the last one that the client saw at this
+-- address. That shows in the quarantine's end and in the largest counter, because both only grow.
 local guard_went_back = till < seen_till or (till == seen_till and largest_counter < seen_counter)
 local address_has_moved
 if admitted_id ~= run_id then
@@ -311,10 +316,10 @@ end
 
 local is_same_server = admitted_id == run_id
 
--- Whether the data may have come from elsewhere, at a time that nothing shows.
+-- Whether the data may come from another server or a backup. The uptime does not show when such data arrived.
 local is_copy = false
 if admitted_id == NO_SERVER then
-  -- An empty server that is set up for replicas may be a promoted one that has lost its data since.
+  -- An empty server that is set up for replicas may be a promoted replica that has since lost its data.
   is_copy = needs_replicas
 elseif not is_same_server then
   -- A guard that is present after a flush comes from a restored backup.
@@ -323,22 +328,23 @@ end
 
 -- Step 6: decide whether the node is open or in quarantine.
 
--- The longest lease that a quarantine must outlast. Until the node opens, it may be one of the previous configuration.
+-- The longest lease that a quarantine must outlast. Until the node opens, that may be a lease of the old configuration.
 local longest_ms = math.max(max_ttl_ms, old_max_ttl_ms, other_leases_ms)
+-- Whether leases may exist that were granted under another configuration.
 local leases_may_differ = installs_config or other_leases_ms > 0
 local max_ttl_to_store = max_ttl_ms
 if pass == NO_PASS or leases_may_differ then
   max_ttl_to_store = longest_ms
 end
 
-local fresh_pass = as_text(now_us)
+local fresh_pass = as_text(now_us)  -- Differs from every pass that clients got before.
 if installs_config then
   config = fresh_pass
 end
 
 local started_at = now - uptime_s * 1000
 local took_over_at = now  -- The latest time at which another server may have served in this one's place.
-local NOTHING_LOST = 0
+local NOTHING_LOST = 0  -- The loss_time of a node that has never lost data.
 local loss_time  -- Up to when the node may have lost the run records of jobs. nil unless this call finds that out (J3).
 
 local function begin_quarantine(its_end, its_cause)
@@ -347,6 +353,7 @@ local function begin_quarantine(its_end, its_cause)
   cause = its_cause
 end
 
+-- Opens a node that has never had a lock, without a quarantine.
 local function open_for_first_use()
   pass = fresh_pass
   till = now
@@ -355,7 +362,8 @@ local function open_for_first_use()
   loss_time = NOTHING_LOST
 end
 
--- For a server that init has proven to have had no lock since its start. Only earlier locks must expire (rule 14).
+-- Counts the quarantine from the server's start. `holdfast init` has proven that the server has had no lock since then,
+-- so only earlier locks must expire (rule 14).
 local function quarantine_from_start()
   begin_quarantine(started_at + max_ttl_ms, CAUSE_STARTED)
   took_over_at = started_at
@@ -377,7 +385,7 @@ local function why_empty()
   return CAUSE_EMPTY
 end
 
--- Returns the cause of the quarantine of a node that has the guard of another server, or of an earlier run.
+-- Returns the cause of the quarantine of a node that has the guard of another server, or one from before a restart.
 local function why_server_changed()
   if is_forced then
     return CAUSE_FORCED
@@ -389,7 +397,8 @@ local function why_server_changed()
   return CAUSE_RESTART
 end
 
--- Returns the loss time of the previous quarantine. If none is stored for it, its end is the only bound.
+-- Returns the latest time at which the node may have lost data before its previous quarantine. If no such time is
+-- stored for that quarantine, returns the quarantine's end.
 local function previous_loss_time()
   local stored_time, its_till = string.match(guard.lost or '', '^(%d+):(%d+)$')
   if its_till == guard.till then
@@ -416,26 +425,27 @@ elseif admitted_id == NO_SERVER then
   end
 
 elseif not is_same_server then
-  -- Counters are times in µs. If a loaded one is later than the server's start, the server's clock has been set, and
-  -- its uptime is wrong. Nor does the uptime of a copy show when the locks moved to this server.
+  -- Counters are times in µs. If one from the disk is later than the server's start, the server's clock has been set,
+  -- and its uptime is wrong. The uptime is also useless if the data is a copy, which may have arrived at any time.
   local counter_is_after_start = largest_counter > (client_now - uptime_s * 1000) * 1000
   if is_copy or counter_is_after_start then
     uptime_s = 0
   end
 
-  -- A durable server keeps its locks over a restart. But a copy, or an older state of the disk, may lack the last ones.
-  -- And a server whose clock is ahead drops locks as expired while it loads them.
+  -- A durable server keeps its locks over a restart. But a copy, or an older state of the disk, may lack the latest
+  -- locks. And a server whose clock is ahead drops locks as expired while it loads them.
   local CLOCK_TOLERANCE_MS = 1000
   local data_is_current = not is_copy and largest_counter >= seen_counter
   local clock_is_ahead = now > client_now + CLOCK_TOLERANCE_MS
   local kept_its_locks = trusts_disk and was_durable and data_is_current and not clock_is_ahead
   if kept_its_locks then
-    -- An open node stays open, and a quarantine goes on.
+    -- A quarantine goes on. An open node stays open, but gets a new pass, so that requests and queue entries from
+    -- before the restart no longer count.
     if pass ~= NO_PASS then
       pass = fresh_pass
     end
   else
-    -- The stored times are capped, because a guard from another server has them by that server's clock.
+    -- The stored times are capped, because a guard from another server has times by that server's clock.
     local unfinished_till = 0
     if pass == NO_PASS then
       unfinished_till = math.min(till, now + longest_ms)
@@ -455,7 +465,8 @@ elseif pass == NO_PASS then
     -- The client that began the quarantine did not know that this is the node's first use.
     open_for_first_use()
   elseif is_proven_unused and started_at + max_ttl_ms < till then
-    -- A health check began the quarantine and recorded a proof, which init has now used.
+    -- A health check began the quarantine, and saved a proof that the server has had no lock since its start.
+    -- `holdfast init` has now applied that proof.
     quarantine_from_start()
   end
 end
@@ -468,12 +479,12 @@ local may_follow_master = old_master_writes_ms > 0 and (was_promoted or is_copy)
 if not is_open and not is_same_server and may_follow_master then
   local last_lease_ms = max_ttl_ms
   if cause == CAUSE_SETUP and leases_may_differ then
-    last_lease_ms = longest_ms  -- That master grants by the previous configuration.
+    last_lease_ms = longest_ms  -- The previous master still grants leases by the old configuration.
   end
   local quarantine_ms = old_master_writes_ms + last_lease_ms
   till = math.max(till, took_over_at + quarantine_ms)
   longest_ms = math.max(longest_ms, quarantine_ms)
-  -- Older clients cut a quarantine to the guard's max_ttl, so that field gets the whole time.
+  -- Older versions wait no longer than the guard's max_ttl. So the quarantine's full length is stored there.
   max_ttl_to_store = math.max(max_ttl_to_store, quarantine_ms)
 end
 
@@ -512,11 +523,12 @@ if not is_same_server or installs_config or end_has_changed or storage_has_chang
              'copied', as_flag(is_copied),
              'wall', as_text(client_till),
              'cause', cause,
-             'new', '')  -- The creator's declaration works once.
+             'new', '')  -- A server can be declared new only once.
 end
 
--- A previous master may still write run records during the quarantine. Then no loss time is stored, so that only the
--- quarantine's end is a bound. Behind a hash tag is a cluster or a sharded service, which may always have had one (J3).
+-- A previous master may still write jobs' run records during the quarantine, and this node would lack them. Then no
+-- loss time is stored, and the quarantine's end counts instead. A hash tag means a cluster or a sharded service, where
+-- a previous master can never be ruled out (J3).
 if loss_time then
   local has_hash_tag = string.sub(guard_key, 1, 1) == '{'
   local other_master_may_write = old_master_writes_ms > 0 and (needs_replicas or address_has_moved)
@@ -526,8 +538,9 @@ if loss_time then
   end
 end
 
--- Only the configuration of an open server lowers the stored overlap. During a quarantine the previous master may
--- still write, and the next server must know for how long (F4).
+-- The overlap is how long a master still writes after a failover. The stored one is lowered only if the node is open,
+-- and the new one was read from the server's configuration. During a quarantine the previous master may still write,
+-- and the next server must know for how long (F4).
 if overlap_ms > 0 then
   local overlap_to_store = overlap_ms
   local may_lower_overlap = is_overlap_exact and is_open
@@ -544,7 +557,7 @@ end
 local MAX_PREFIXES = 8
 local MAX_PREFIX_LENGTH = 200
 local PREFIX_LIFETIME_S = 25 * 3600  -- So that a daily job stays listed.
-local PREFIX_REFRESH_S = 10 * 60
+local PREFIX_REFRESH_S = 10 * 60      -- A prefix's record is rewritten at most this often.
 
 local listed_prefixes = {}
 local new_records = {seconds .. prefix}
@@ -561,11 +574,13 @@ for recorded_at, recorded_prefix in string.gmatch(guard.prefixes or '', '(%d+)(=
   end
 end
 if must_record then
-  -- A server that refuses writes must still be admitted, to release locks. The next call tries again.
+  -- Errors are ignored, so that the client can still release locks on a server that refuses writes. The next call of
+  -- this script tries again.
   redis.pcall('HSET', guard_key, 'prefixes', table.concat(new_records, ' '))
 end
 
--- Step 10: a recorded proof is valid for the first quarantine alone. Tie it to that one, which its end identifies.
+-- Step 10: a saved proof that the server has had no lock is valid only during the first quarantine. So append the end
+-- of that quarantine to the proof.
 
 local this_quarantine = run_id .. ':' .. till_text
 if proof == run_id and not is_set_up and cause == CAUSE_EMPTY then
@@ -576,7 +591,7 @@ end
 -- Step 11: answer.
 
 local left_ms = math.max(till - now, 0)
--- A client that has timed the whole wait itself need not ask any client's clock.
+-- The end by a client's clock counts too, unless this client has waited out the whole quarantine by its own timer.
 if not is_open and waited_till ~= till_text then
   left_ms = math.max(left_ms, client_till - client_now)
 end

@@ -1,9 +1,9 @@
--- Reads a lock that is to be broken, and deletes it if the caller names the digest of its value. That is for the key
--- of another program: Holdfast's own locks are released by their nonces instead. The script also tells which attempts
--- may still get the lock from its queue.
+-- Reads a lock that is to be broken, and deletes it if the caller sends the digest of its value. Only the key
+-- of another program is deleted in this way: Holdfast's own locks are released by their nonces. The script also reports
+-- which attempts may still get the lock from its queue.
 --
 -- KEYS  the lock
--- ARGV  after_nonce  readers and permits are listed from behind this nonce, or from the start with ''
+-- ARGV  after_nonce  only readers and permits with a larger nonce are listed. With '', the list starts at the first.
 --       any number of these, in any order:
 --         a digest from an earlier answer (40 digits): delete the key if its value is still the same
 --         the nonce of an attempt (32 digits): report whether it waits, and drop its queue entry if its client is gone
@@ -18,7 +18,7 @@ local MAY_WAIT = '1'  -- This node may still hand the lock over to the attempt.
 local DOES_NOT_WAIT = '0'
 
 local NONCE_LENGTH = 32
-local NO_KEY = -2  -- From PTTL.
+local NO_KEY = -2  -- What PTTL answers for a missing key.
 
 local lock_key = KEYS[1]
 local after_nonce = ARGV[1]
@@ -31,7 +31,7 @@ local hash_tag = ARGV[#ARGV]
 --   brings: read_key(), reserve_room()
 
 -- Step 1: find out which of the attempts wait.
-local waiting, position_of = {}, {}
+local waiting, position_of = {}, {}  -- A digit for each nonce, and each nonce's index among the digits.
 for i = first_target, last_target do
   local target = ARGV[i]
   if #target == NONCE_LENGTH then
@@ -53,7 +53,7 @@ if #waiting > 0 then
 
   local queue_key = hash_tag .. 'holdfast:wait:' .. string.sub(lock_key, #hash_tag + 1)
   local entries = redis.pcall('ZRANGE', queue_key, '0', '-1')
-  -- Any attempt may wait in a queue that the user may not read (rule 12).
+  -- If the queue may exist, but the ACL forbids reading it, any of the attempts may be waiting (rule 12).
   if entries.err and redis.pcall('PTTL', queue_key) ~= NO_KEY then
     for i = 1, #waiting do
       waiting[i] = MAY_WAIT
@@ -64,7 +64,7 @@ if #waiting > 0 then
     local nonce, client = string.match(entry, '^(%x+):(%x+):')
     local position = nonce and position_of[nonce]
     if position then
-      -- As in a handover, a client that is gone loses its entry. So it cannot return and get the lock (rule 10).
+      -- A client that is gone loses its queue entry, so that it cannot return and get the lock (rule 10).
       local is_removed = false
       if not is_present(client) then
         is_removed = redis.pcall('ZREM', queue_key, entry) == 1
@@ -85,7 +85,7 @@ if left_ms == NO_KEY or has_readers_or_permits then
   return {value, left_ms, '', waiting_text}
 end
 
--- Step 3: delete it if it is unchanged. `value` may be cut short, so the key is read again.
+-- Step 3: delete the key if the caller has sent its digest. `value` may be truncated, so the key is read again.
 local whole_value
 if type(value) == 'string' then
   whole_value = redis.call('GET', lock_key)

@@ -20,7 +20,8 @@ local nonce, retention_ms, outcome, ago_ms = unpack(ARGV)
 -- include text_of
 --   brings: text_of()
 
--- Matches this attempt's record while `ended` and `outcome` are empty. Captures all in front of them, began, and owner.
+-- Matches this attempt's record while `ended` and `outcome` are empty. Captures three things: all fields before
+-- `ended`, the field `began`, and the owner.
 local unfinished_record = '^(%d+:' .. nonce .. ':%d*:(%d*):)::(.*)$'
 
 local entries = {}

@@ -1,18 +1,18 @@
--- Checks that this server has had no lock since its start, so that its quarantine may count from there (rule 14).
--- Each client leaves a trace in the script cache, which a script cannot read. So the caller runs this script, reads
--- the cache, and runs this script again (nodes/unused_proof.h). admit.lua explains the fields of the guard.
+-- Proves that this server has had no lock since its start, so that its quarantine may count from the start (rule 14).
+-- Each client that can take locks leaves a marker in the script cache, which a script cannot read. So the caller runs
+-- this script, reads the cache, and runs this script again. admit.lua explains the fields of the guard hash.
 --
 -- KEYS  the guard
 --       keys in three slots, which make a sharded service refuse the call
--- ARGV  action       'stamp'   The first call: writes a stamp into the guard, for the second call to find.
---                    'record'  The second call: keeps the proof in the guard, but shortens nothing.
+-- ARGV  action       'stamp'   The first call: writes a unique stamp into the guard, for the second call to find.
+--                    'record'  The second call: saves the proof in the guard, but does not shorten the quarantine.
 --                    'use'     The second call: lets admit.lua count the quarantine from the server's start.
 --       given_stamp  what the first call has answered, or ''
 --
 -- Returns one of these answers:
---   {'STAMPED', stamp}  The server is unused, unless its script cache shows a client.
---   {'PROVEN'}          The server is unused. The first call gets this if a proof is already recorded.
---   {'DOUBT', why}      The server may have been used. Nothing has changed.
+--   {'STAMPED', stamp}  The server has had no lock, unless its script cache shows a client.
+--   {'PROVEN'}          The server has had no lock. The first call gets this if a proof is already saved.
+--   {'DOUBT', why}      The server may have had locks. Nothing has changed.
 
 local guard_key = KEYS[1]
 local action, given_stamp = ARGV[1], ARGV[2]
@@ -27,8 +27,8 @@ if cause == 'started' then
   return {'DOUBT', 'it started recently'}
 end
 
--- admit.lua ties a recorded proof to the first quarantine, as "run_id:till". The proof holds until that quarantine
--- ends, because no lock is granted before.
+-- A saved proof that the server has had no lock is valid until its first quarantine ends, because no lock is granted
+-- before that. admit.lua appends that quarantine's end to the proof, which then reads "run_id:till".
 if admitted_id then
   local is_in_proven_quarantine = pass == '' and proof == admitted_id .. ':' .. (till or '')
   if not is_in_proven_quarantine then
@@ -60,11 +60,15 @@ end
 if declared_new_id == run_id then
   return {'DOUBT', 'it is marked as new, and needs no proof'}
 end
-local is_proven = proof == run_id or admitted_id == run_id  -- An admitted server gets here only with a proof.
+-- Whether an earlier call has proven that the server has had no lock. If admit.lua has set the server up, the checks
+-- above have already required such a proof.
+local is_proven = proof == run_id or admitted_id == run_id
+-- Whether the first of the two calls has written its stamp since the server's start.
 local is_stamped = string.match(stamp or '', '^%w+') == run_id
 
--- Each of the next four functions returns why the server may have been used, or nil.
+-- Each of the next four functions returns a reason to doubt that the server has had no lock, or nil.
 
+-- Returns a reason for doubt if the server has run one of these commands.
 local function doubt_about_commands(...)
   for _, command in ipairs({...}) do
     if has_run(command) then
@@ -74,6 +78,7 @@ local function doubt_about_commands(...)
   end
 end
 
+-- Returns a reason for doubt if another server may have served in this one's place, or if INFO cannot be relied on.
 local function doubt_about_server()
   if info_number('redis_version') < 7 then
     return 'it is older than Redis 7'
@@ -90,21 +95,21 @@ local function doubt_about_server()
       return 'Sentinels watch it'
     end
   end
-  -- This script has just run INFO, so honest statistics show it.
+  -- This script has just run INFO, so statistics that lack it are incomplete.
   if not has_run('info') or run_id == '' then
     return 'it hides its command statistics or its run_id'
   end
   return doubt_about_commands('config|resetstat', 'replicaof', 'slaveof', 'failover')
 end
 
--- Data that was loaded may be a backup of a server on which locks are held. Data that is gone may have included a
--- guard, or an operator's order to wait.
+-- Returns a reason for doubt if the server has loaded or lost data. Loaded data may be a backup of a server on which
+-- locks are held. Lost data may have included the guard hash, or an operator's order to stay in quarantine.
 local function doubt_about_data()
   if info_number('rdb_last_load_keys_loaded') + info_number('rdb_last_load_keys_expired') > 0 then
     return 'it loaded data at its start'
   end
-  -- Keys from an append-only file are not counted, so any content may have been loaded. The stamp is written to that
-  -- file, so only the call before it can tell.
+  -- INFO does not count keys from an append-only file, so any content of that file may have been loaded. The stamp
+  -- itself goes into the file, so this check works only until the stamp is written.
   if not is_stamped and info_number('aof_current_size') > 0 then
     return 'it may have loaded data from its append-only file'
   end
@@ -114,9 +119,9 @@ local function doubt_about_data()
   return doubt_about_commands('flushall', 'flushdb', 'swapdb', 'restore')
 end
 
--- An emptied script cache no longer shows the clients that were here.
+-- Returns a reason for doubt if the script cache may have been emptied, since it then lacks earlier clients' markers.
 local function doubt_about_script_cache()
-  -- Valkey also empties it when lua-enable-insecure-api changes, or when its Lua module is unloaded.
+  -- Valkey also empties the cache when lua-enable-insecure-api changes, or when its Lua module is unloaded.
   local is_valkey = info_text('valkey_version') ~= ''
   if is_valkey and has_run('script|load') then
     return doubt_about_commands('script|flush', 'config|set', 'module|unload')
@@ -132,12 +137,12 @@ if doubt then
   return {'DOUBT', doubt}
 end
 
--- The first call.
+-- The first call writes a stamp into the guard, for the second call to find.
 if action == 'stamp' then
   if is_proven then
     return {'PROVEN'}
   end
-  -- Concurrent callers share a stamp, so that they do not spoil each other's proof.
+  -- Concurrent callers share a stamp, because replacing it would make another caller's second call fail.
   if not is_stamped then
     stamp = run_id .. ':' .. table.concat(redis.call('TIME'), '.')
     redis.call('HSET', guard_key, 'stamp', stamp)
@@ -145,7 +150,8 @@ if action == 'stamp' then
   return {'STAMPED', stamp}
 end
 
--- The second call. The stamp shows that no guard was completed and lost since the caller read the script cache.
+-- The second call must find the first call's stamp. Otherwise the guard was lost after the caller read the script
+-- cache, and a client may have set the server up meanwhile.
 local has_given_stamp = is_stamped and stamp == given_stamp
 if not is_proven and not has_given_stamp then
   return {'DOUBT', 'it lost data while it was examined'}
@@ -153,7 +159,7 @@ end
 if action == 'use' then
   local proven_for = run_id
   if admitted_id then
-    proven_for = proof  -- Names the quarantine that has already begun.
+    proven_for = proof  -- "run_id:till", which also identifies the quarantine that has already begun.
   end
   redis.call('HSET', guard_key, 'unused', proven_for)
 elseif not is_proven then

@@ -6,7 +6,7 @@
 -- ARGV  the first lease's nonce
 --       ttl_ms
 --       deadline_ms  in Unix time, by this server's clock
---       config       the fingerprint of the client's configuration
+--       config       the ID of the server's configuration, as admit.lua has answered it
 --       the nonce of each further lease
 --
 -- Returns one of the answers below, or an array of them for several leases.
@@ -14,13 +14,13 @@
 local EXTENDED = 'EXTENDED'  -- All locks last for at least ttl_ms.
 local ABSENT = 'ABSENT'      -- The first lock that is not ours does not exist. Nothing has changed.
 local FOREIGN = 'FOREIGN'    -- The first lock that is not ours belongs to somebody else. Nothing has changed.
-local LATE = 'LATE'          -- As {LATE, now}: the deadline has passed.
-local SHUT = 'SHUT'          -- As {SHUT}: the server has another configuration.
+local LATE = 'LATE'          -- Returned as {LATE, now}. The deadline has passed.
+local SHUT = 'SHUT'          -- Returned as {SHUT}. The server has another configuration.
 
 local guard_key = KEYS[1]
 local nonce, ttl_ms, deadline_ms, config = unpack(ARGV, 1, 4)
 local next_argument = 5
-local lease_count = 1 + (#ARGV - 4)
+local lease_count = 1 + (#ARGV - 4)  -- The first lease takes four arguments, and each further one only its nonce.
 local locks_per_lease = (#KEYS - 1) / lease_count
 
 local time = redis.call('TIME')
@@ -32,7 +32,7 @@ if now_ms > tonumber(deadline_ms) then
   -- A request that was left in a dead connection's buffer must not extend a lock that its holder has given up.
   refusal = {LATE, now_ms}
 elseif redis.call('HGET', guard_key, 'config') ~= config then
-  -- After a reconfiguration, the server waits for the locks of the old configuration to expire.
+  -- After a reconfiguration, the locks of the old configuration must expire, so they are not extended.
   refusal = {SHUT}
 end
 

@@ -17,7 +17,8 @@ local value, fence_text, ttl_text = ARGV[1], ARGV[2], ARGV[3]
 -- include peek
 --   brings: peek()
 
--- Fences are compared as numbers, since '9' > '10' as text. Returns nil outside the range in which those are exact.
+-- Returns the number in `text`, or nil unless it is a whole number from 1 to 2^53-1, where Lua's numbers are exact.
+-- Fences must be compared as numbers, since '9' > '10' as text.
 local function parse_positive(text)
   local number = string.find(text, '^%d+$') and tonumber(text)
   if number and number >= 1 and number < 2 ^ 53 then
@@ -25,7 +26,7 @@ local function parse_positive(text)
   end
 end
 
--- All holders of a lock without fencing have the fence 0, so that would keep nobody out.
+-- All holders of a lock without fencing have the fence 0, so accepting 0 would keep no stale writer out.
 local fence = parse_positive(fence_text)
 if not fence then
   return redis.error_reply('ERR the fence is no whole number from 1 to 2^53-1')
@@ -45,8 +46,8 @@ if newest_fence and fence < newest_fence then
   return {STALE, newest_fence}
 end
 
--- The fence is written first, so that a failure cannot leave a new value with an old fence. It never expires, because
--- every old writer would then be accepted.
+-- The fence is written first, so that a failure cannot leave a new value with an old fence. Its key has no TTL, because
+-- every stale writer would be accepted once that key had expired.
 if fence ~= newest_fence then
   redis.call('SET', fence_key, string.format('%.0f', fence))
 end

@@ -10,7 +10,7 @@
 -- Returns one of the answers below.
 
 local FINAL = 'FINAL'  -- No counter is below its final fence.
-local GONE = 'GONE'    -- A lock no longer has this grant. Nothing has changed.
+local GONE = 'GONE'    -- A lock is no longer held with this nonce and granted fence. Nothing has changed.
 
 local guard_key = KEYS[1]
 local nonce, retention_ms = ARGV[1], ARGV[2]
@@ -21,8 +21,8 @@ local lock_count = (#KEYS - 1) / 2
 -- include peek_counter
 --   brings: peek_counter()
 
--- Each lock must still have this exact grant. If a counter were raised under another grant, both grants could end up
--- with the same fence.
+-- Each lock must still have the caller's nonce, and the fence that this server granted. If a counter were raised while
+-- another attempt holds the lock, both attempts could end up with the same fence.
 for i = 1, lock_count do
   local lock_key, granted_fence = KEYS[2 * i], ARGV[2 * i + 1]
   local value = peek('GET', lock_key)
@@ -43,7 +43,7 @@ for i = 1, lock_count do
   if final_fence > (counter or 0) then
     local largest_counter = tonumber(redis.call('HGET', guard_key, 'hwm')) or 0
     local fence_text = string.format('%.0f', final_fence)
-    -- A missing counter counts as the server's largest, so writing a smaller fence would lower it.
+    -- A missing counter counts as the server's largest counter, so writing a smaller fence would lower it.
     if counter or final_fence > largest_counter then
       redis.call('SET', counter_key, fence_text, 'PX', retention_ms)
     end

@@ -11,17 +11,18 @@
 --       fence           the lock's fencing token, or '' only to check
 --       retention_ms    how long the entries are kept
 --       owner           free text, which refused callers see
---       catch_up_to     a job without entries counts as run up to this time, and does not run now. '0' turns this off.
+--       catch_up_to     the latest scheduled time, if the caller catches up on missed runs, and else '0'. A job without
+--                       entries is new, and has missed nothing. So it does not run, and gets a cutoff at this time.
 --       any number of nonces: the caller's earlier attempts that did not start the job. Their records are dropped.
 --       optionally 'run', to accept a time whose run record this node may have lost (J13)
 --
 -- The entries are lines, the latest first:
 --   scheduled_time:nonce:fence:began:ended:outcome:owner
--- A line with a nonce is a run record. ended.lua fills in `ended` and `outcome`. A zero in front of the fence says that
--- the run may be a repeat; earlier releases read the same number. A line without a nonce is a cutoff: it blocks all
--- scheduled times up to its own, and its outcome says why.
+-- A line with a nonce is a run record. ended.lua fills in `ended` and `outcome`. A leading zero in the fence says that
+-- the run may be a repeat. Older versions ignore that zero. A line without a nonce is a cutoff: it blocks all scheduled
+-- times up to its own, and its outcome says why.
 --
--- Returns the first of these answers that applies. The first four are not for a check.
+-- Returns the first of these answers that applies. A check never gets GONE, SHUT, EARLY or FORGOT.
 --   'GONE'                    This attempt does not hold the lock.
 --   {'SHUT'}                  The node is in quarantine, or has no guard.
 --   {'EARLY', now}            The scheduled time is more than 1 s ahead of this node's clock.
@@ -35,7 +36,7 @@
 --   'FIRED' or 'UNSURE'       The run record is written.
 -- 'UNSURE' replaces 'FIRED' if the time was accepted only because of 'run'.
 
-local CUTOFF_NONCE = ''
+local CUTOFF_NONCE = ''  -- A cutoff, which blocks all scheduled times up to its own, is an entry without a nonce.
 
 local guard_key, lock_key, entries_key = KEYS[1], KEYS[2], KEYS[3]
 local nonce = ARGV[1]
@@ -45,9 +46,9 @@ local fence = ARGV[4]
 local retention_ms = ARGV[5]
 local owner = ARGV[6]
 local catch_up_to = ARGV[7]
-local FIRST_EARLIER_NONCE = 8
-local accepts_repeat = ARGV[#ARGV] == 'run'
-local is_check = fence == ''
+local FIRST_EARLIER_NONCE = 8  -- Where the nonces of the caller's earlier attempts begin in ARGV.
+local accepts_repeat = ARGV[#ARGV] == 'run'  -- The caller would rather run the job twice than not at all.
+local is_check = fence == ''                 -- The caller only asks whether the job may run.
 
 -- include peek
 --   brings: peek()
@@ -58,12 +59,12 @@ local is_check = fence == ''
 
 local holder_nonce = string.match(text_of(lock_key), '^(%x+):')  -- nil if the lock is free, or another program's.
 
--- Step 1: unless this is a check, decide whether this node may vote on this time.
+-- Step 1: unless the caller only checks, decide whether this node may record a run for the scheduled time.
 local now
-local may_be_repeat = false
+local may_be_repeat = false  -- Whether the job may already have run for this time, and this node has lost the record.
 if not is_check then
-  -- If the attempt does not hold the lock, its withdrawal may have overtaken this request. A run record would then
-  -- never be taken back.
+  -- If the attempt does not hold the lock, withdraw.lua may already have run for it. Nothing would then remove a run
+  -- record that is written now.
   if holder_nonce ~= nonce then
     return 'GONE'
   end
@@ -82,16 +83,20 @@ if not is_check then
     return {'EARLY', now}
   end
 
-  local forgotten_up_to = refused_up_to(till, lost, window_ms)
-  if accepts_repeat then
-    may_be_repeat = scheduled_time <= forgotten_up_to
-    forgotten_up_to = 0
-  end
-  -- Run records also expire, but not within the time for which a run may be late.
+  local lost_up_to = refused_up_to(till, lost, window_ms)
+  -- Run records also expire, but they last for longer than a run may be delayed.
   local MAX_DELAY_MS = 31 * 86400 * 1000
-  forgotten_up_to = math.max(forgotten_up_to, now - MAX_DELAY_MS)
-  if scheduled_time <= forgotten_up_to then
-    return {'FORGOT', forgotten_up_to}
+  local too_old_up_to = math.max(now - MAX_DELAY_MS, 0)
+
+  local latest_refused_time
+  if accepts_repeat then
+    may_be_repeat = scheduled_time <= lost_up_to
+    latest_refused_time = too_old_up_to
+  else
+    latest_refused_time = math.max(lost_up_to, too_old_up_to)
+  end
+  if scheduled_time <= latest_refused_time then
+    return {'FORGOT', latest_refused_time}
   end
 end
 
@@ -100,7 +105,8 @@ if may_be_repeat then
   success = 'UNSURE'
 end
 
--- Step 2: read the entries. The withdrawal of an earlier attempt may still be under way, so its record is left out.
+-- Step 2: read the entries. The run records of the caller's earlier attempts are left out, because withdraw.lua may not
+-- have removed them yet. A final 'run' in ARGV also enters this set, which is harmless: no nonce equals it.
 local is_withdrawn = {}
 for i = FIRST_EARLIER_NONCE, #ARGV do
   is_withdrawn[ARGV[i]] = true
@@ -113,8 +119,9 @@ for line in string.gmatch(text_of(entries_key), '[^\n]+') do
   end
 end
 
--- Step 3: look for an entry that stands in the way, among the latest run record and the cutoffs in front of it.
--- The first one is reported. But the search goes on, because this attempt's own record may lie behind a cutoff.
+-- Step 3: look for an entry that blocks the scheduled time. The search goes from the newest entry to the first run
+-- record, and so passes only cutoffs. The first blocking entry is reported. But the search goes on after it, because
+-- the run record may be this attempt's own, written before a cutoff was added.
 local refusal
 for _, line in ipairs(entries) do
   local entry_time, entry_nonce, began, outcome, entry_owner =
@@ -125,8 +132,8 @@ for _, line in ipairs(entries) do
   end
 
   local is_cutoff = entry_nonce == CUTOFF_NONCE
-  -- A client that syncs the nodes restores a lost run record as a cutoff with the outcome 'closed'. For a possible
-  -- repeat, that cutoff stands for the record, and so has a window too (J13).
+  -- Clients replace a lost run record by a cutoff with the outcome 'closed'. If this run may be a repeat, that cutoff
+  -- stands for the lost record, and so also blocks the deduplication window after its time (J13).
   local has_window = not is_cutoff or (may_be_repeat and outcome == 'closed')
   local first_free_time = entry_time + 1
   if has_window then

@@ -9,7 +9,8 @@
 -- Returns {heartbeats, now}: the text after this call, and this node's Unix time in ms, as text.
 
 local MAX_LENGTH = 60000  -- The text must fit into one reply.
--- Schedulers that are gone get little room, because each heartbeat writes all lines.
+-- A scheduler counts as gone after a minute without a heartbeat. Its line is then kept only if it lies within the first
+-- 8000 bytes, because each heartbeat rewrites all lines.
 local GONE_AFTER_MS = 60000
 local MAX_LENGTH_FOR_GONE = 8000
 
@@ -33,7 +34,7 @@ if wants_to_write then
   local own_id, further_fields = string.match(own_line, '^%d+\t([^\t]*)(.*)$')
   local new_line = now_text .. '\t' .. own_id .. further_fields
   local lines = {new_line}
-  local length = #new_line  -- Up to the end of the current line. Dropped lines count too.
+  local length = #new_line  -- The bytes up to the end of the current line, including those of dropped lines.
   for line in string.gmatch(heartbeats, '[^\n]+') do
     length = length + #line + 1
     local written_at, id = string.match(line, '^(%d+)\t([^\t]*)')

@@ -2,7 +2,7 @@
 --
 -- KEYS  the lock
 --       its fencing counter
---       its queue and its number of permits. These are only declared: the script derives their names.
+--       its queue and its number of permits. The script derives these two names itself.
 -- ARGV  optionally: max_waiters  how many waiters to list
 --       always last: hash_tag    what this node's keys begin with, or ''
 --
@@ -43,17 +43,17 @@ if waiter_count == 0 or not lists_waiters then
   return answer
 end
 
-local UNKNOWN, NO_LIMIT = -1, -1
+local UNKNOWN, NO_LIMIT = -1, -1  -- For an unknown waited_ms, and for the limit of an exclusive waiter.
 local MAX_OWNER_LENGTH = 256
-local CLOCK_TOLERANCE_MS = 60000
+local CLOCK_TOLERANCE_MS = 60000  -- How far in the future the start of a wait may lie, and still count as now.
 
 local time = redis.call('TIME')
 local seconds, microseconds = time[1], time[2]
 local now_us = seconds * 1000000 + microseconds
 
--- This reads one entry more than max_waiters, because the first may be a pause for pollers.
+-- This reads one entry more than max_waiters, because the first may be a pause of the queue instead of a waiter.
 local entries_and_tickets = redis.call('ZRANGE', queue_key, '0', max_waiters, 'WITHSCORES')
-local full_length = #answer + max_waiters
+local full_length = #answer + max_waiters  -- The length of the answer once it lists max_waiters waiters.
 for i = 1, #entries_and_tickets, 2 do
   -- A waiter's entry is "nonce:client:ttl:pass", followed by "/limit/slot" for a reader or a permit.
   local client, limit = string.match(entries_and_tickets[i], '^%x+:(%x+):[^/]*/?(%d*)')
@@ -65,7 +65,7 @@ for i = 1, #entries_and_tickets, 2 do
       owner = ''
     end
 
-    -- A ticket is the start of the wait in µs. A caller that knew no node's clock has 0, or one far ahead.
+    -- A ticket is the start of the wait in µs. It is 0, or far in the future, if the waiter knew no node's clock.
     local ticket = tonumber(entries_and_tickets[i + 1])
     local waited_ms = math.floor((now_us - ticket) / 1000)
     if ticket > 0 and waited_ms > -CLOCK_TOLERANCE_MS then

@@ -19,7 +19,7 @@
 --                             may have lost its run record, or 0 (J3).
 
 local MAX_TEXT_LENGTH = 24000  -- Both texts must fit into one reply.
-local SCHEDULER_WINDOW_MS = 0  -- Schedulers agree on the times, and need no deduplication window.
+local SCHEDULER_WINDOW_MS = 0  -- All schedulers compute the same times, so they need no deduplication window.
 
 local guard_key, lock_key, entries_key, record_key = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 local seen_entries, seen_record, new_entries, new_record, retention_ms = unpack(ARGV, 1, 5)
@@ -47,9 +47,9 @@ if wants_to_write and entries == seen_entries and record == seen_record then
     end
   end
 
-  -- Either write may be refused, so their order matters. A paused job record without a pause entry would count as
-  -- resumed, so a new pause entry comes first (J9). Otherwise the job record does, because the new entries say that it
-  -- has imported them.
+  -- Either write may be refused, so their order matters. An entry that pauses the job is written first, because a
+  -- paused job record without that entry would count as resumed (J9). In all other cases the job record is written
+  -- first, because the new entries say that the job record has already imported them.
   local BEGINS_WITH_PAUSE = '^%d+::%d*:%d*::paused:'
   local adds_pause = string.find(new_entries, BEGINS_WITH_PAUSE) and not string.find(entries, BEGINS_WITH_PAUSE)
   if adds_pause then
@@ -68,7 +68,7 @@ local now_ms = seconds * 1000 + math.floor(microseconds / 1000)
 
 local pass, till, lost = unpack(redis.call('HMGET', guard_key, 'pass', 'till', 'lost'))
 
-local AFTER_ALL_NONCES = 'z'
+local AFTER_ALL_NONCES = 'z'  -- Sorts after every nonce, so that read_key() lists no holders.
 local lock_value, lock_left_ms = read_key(lock_key, AFTER_ALL_NONCES)
 
 local refused_time = refused_up_to(till, lost, SCHEDULER_WINDOW_MS)

@@ -7,29 +7,31 @@
 --       the queue of each lock
 -- ARGV  nonce
 --       retention_ms    how long counters are kept
---       pass            what the guard gave the client when it connected. With '', nothing is handed over.
---       proposed_fence  for the next holder: the client's time in µs, or NO_FENCE
+--       pass            must equal the pass in the guard, or nothing is handed over. May be ''.
+--       proposed_fence  the next holder's fence, or fencing token: the client's time in µs, or NO_FENCE
 --       entry_tail      the lease's queue entry without the nonce (parts/queue.lua). If it has none, only ":client".
 --       mode            HAND_OVER, KEEP_LOCKS, or "pause_ms:period_us:holder_waited[:if-polled]", which lets the
 --                       queue pause for clients that poll, in place of a handover
 --                         period_us      the start of the present period. A queue pauses once in a period.
 --                         holder_waited  1 if the holder is known to have wanted the lock before then, else 0
---                         :if-polled     asks for evidence of clients that poll
+--                         :if-polled     pauses only if this server knows of clients that poll
 --       for each lock, except with KEEP_LOCKS: its fence, NO_FENCE, or a negative number (parts/revoke.lua)
 --
 -- Returns one of the answers below. If the next holder belongs to the same client, its notification (parts/notify.lua)
 -- may take the place of RELEASED.
 
 local RELEASED = -1        -- All locks were ours, and are released.
-local ABSENT = 'ABSENT'    -- The first lock that was not ours does not exist. Also the answer to KEEP_LOCKS.
+local ABSENT = 'ABSENT'    -- The first lock that was not ours does not exist.
+                           -- The mode KEEP_LOCKS always gets this answer, and reads no lock.
 local FOREIGN = 'FOREIGN'  -- The first lock that was not ours belongs to somebody else.
-local REVOKED = 'REVOKED'  -- Replaces the last two if a tombstone shows that somebody has broken the lock.
+local REVOKED = 'REVOKED'  -- Replaces ABSENT or FOREIGN if a tombstone shows that another release broke the lock.
 
-local HAND_OVER = '0'
-local KEEP_LOCKS = 'keep'  -- Only the queue entries are removed.
+-- Values of the argument `mode`.
+local HAND_OVER = '0'      -- The locks are released, and go to the next waiters.
+local KEEP_LOCKS = 'keep'  -- Only the caller's queue entries are removed.
 
 local CLIENT_LENGTH = 16
-local FIRST_FENCE_INDEX = 7
+local FIRST_FENCE_INDEX = 7  -- In ARGV.
 local nonce, retention_ms, pass, proposed_fence, entry_tail, mode, first_fence = unpack(ARGV)
 
 -- include node
@@ -52,7 +54,8 @@ if lock_count == 1 and mode == HAND_OVER and is_open then
   if type(value) == 'string' and string.sub(value, 1, #own_prefix) == own_prefix then
     -- include successor
     --   brings: dequeue_successor()
-    local EXCLUSIVE_ENTRY, ANY_TTL = '$', 0  -- Nothing follows the pass in such an entry.
+    local EXCLUSIVE_ENTRY = '$'  -- A Lua pattern. An exclusive waiter's entry ends without "/limit/slot".
+    local ANY_TTL = 0            -- The next holder may ask for a TTL as short as it likes.
     local own_client = string.sub(entry_tail, #':' + 1, #':' + CLIENT_LENGTH)
     local next_nonce, next_client, next_ttl_ms, next_owner =
       dequeue_successor(EXCLUSIVE_ENTRY, ANY_TTL, proposed_fence, own_client)
@@ -66,7 +69,8 @@ if lock_count == 1 and mode == HAND_OVER and is_open then
         announce_expiry(next_ttl_ms + 0)
         return RELEASED
       end
-      -- The successor cannot be notified, so the general case releases its grant. It is queued again when it asks.
+      -- The successor cannot be notified, so the code below releases the lock in its name. It rejoins the queue at
+      -- its next poll.
       nonce = next_nonce
     end
   end
@@ -77,8 +81,9 @@ end
 -- include entries
 --   brings: first_entry(), put_entry(), leave_queue()
 
+local has_queue_entry = #entry_tail > #':' + CLIENT_LENGTH  -- Without an entry, the caller sends only ":client".
 local entry
-if #entry_tail > #':' + CLIENT_LENGTH then
+if has_queue_entry then
   entry = nonce .. entry_tail
 end
 
@@ -109,11 +114,13 @@ local function release_lock(fence)
     if fence ~= NO_FENCE then
       -- include repair_pause
       --   brings: resume_hand_overs()
-      resume_hand_overs()  -- The lease was held on other servers, so it may have tried a repair on this one.
+      -- The lease was held on other servers. Its attempt to restore the lock on this one may have paused the queue.
+      resume_hand_overs()
     end
     if is_exclusive then
       if was_queued then
-        announce_expiry(redis.call('PTTL', lock_key))  -- This attempt may have been the one that was to poll then.
+        -- The leaving waiter may have been the one that would poll when the lock expires, so others must take over.
+        announce_expiry(redis.call('PTTL', lock_key))
       end
       return FOREIGN
     end
@@ -126,13 +133,13 @@ local function release_lock(fence)
   -- include hand_over
   --   brings: hand_over()
 
-  -- The steps below use pcall, because the release itself must not fail for the counter or for the queue.
-  -- The negative number of a release by token raises no counter.
+  -- The steps below use pcall, because an error with the counter or the queue must not fail the release.
+  -- A release by token sends a negative number as its fence, and so raises no counter.
   local is_counter_stale = fence ~= granted_fence and fence ~= NO_FENCE and tonumber(fence) > read_counter()
   if is_counter_stale then
     pcall(write_counter, fence)
   end
-  -- Even if readers hold the lock, further readers may have waited behind this attempt.
+  -- The queue is served even if readers hold the lock, since further readers may have waited behind the leaving waiter.
   if is_open then
     if is_ours and mode ~= HAND_OVER then
       -- include offer_pause

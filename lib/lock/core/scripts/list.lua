@@ -18,9 +18,9 @@ local hash_tag = ARGV[#ARGV]
 -- include queue_length
 --   brings: queue_length()
 
-local ANY_HOLDERS, QUICKLY = nil, true  -- Arguments of read_key().
+local ANY_HOLDERS, QUICKLY = nil, true  -- For read_key(): list any few holders, and skip the rest of long values.
 
-local may_have_queues = redis.pcall('EXISTS', unpack(KEYS, lock_count + 1)) ~= 0  -- Also if EXISTS is refused.
+local may_have_queues = redis.pcall('EXISTS', unpack(KEYS, lock_count + 1)) ~= 0  -- Also true if EXISTS is refused.
 
 local answer, queue_lengths = {}, {}
 for i = 1, lock_count do

@@ -5,7 +5,7 @@
 --       fingerprint  describes the client's configuration
 --       seen_till    the end of the quarantine, as admit.lua has answered it
 --       new_floor    the largest fencing counter that the node may have forgotten
---       young_ms     for how long the node cannot vouch for the counters of others, or 0
+--       young_ms     for how long other nodes must not rely on this one's largest counter, or 0
 --
 -- Returns one of these answers:
 --   {'STATE', pass, left_ms, largest_counter, young, now, config, till, cause}
@@ -14,8 +14,8 @@
 --   {'MISMATCH', fingerprint}  The node has this other configuration.
 --   {'SHUT'}                   The server has restarted or lost its data, so admit.lua must run again.
 
-local NO_PASS = ''
-local NO_CAUSE = ''
+local NO_PASS = ''   -- The guard's pass during a quarantine. It matches no request.
+local NO_CAUSE = ''  -- An open node has no cause of a quarantine.
 
 local guard_key = KEYS[1]
 local run_id, fingerprint, seen_till = ARGV[1], ARGV[2], ARGV[3]
@@ -35,7 +35,8 @@ young_till = tonumber(young_till) or 0
 largest_counter = tonumber(largest_counter) or 0
 floor = tonumber(floor) or 0
 
--- A master without replicas drops the suffix of "run_id:offset" after a while, but is still the same server.
+-- A promoted replica has the ID "run_id:offset". Without replicas of its own, it loses that suffix after a while, but
+-- is still the same server.
 local is_same_server = admitted_id == run_id or string.sub(admitted_id, 1, #run_id + 1) == run_id .. ':'
 if not is_same_server then
   return {'SHUT'}
@@ -44,7 +45,7 @@ if installed_fingerprint ~= fingerprint then
   return {'MISMATCH', installed_fingerprint}
 end
 
--- A floor is valid for only one quarantine, because counters may grow before the next.
+-- new_floor is valid only for the quarantine that the client saw, because counters may grow before a later one.
 local till_text = string.format('%.0f', till)
 local is_same_quarantine = seen_till == till_text
 if pass == NO_PASS and now_ms >= till and is_same_quarantine then
@@ -67,7 +68,7 @@ local is_open = pass ~= NO_PASS
 if is_open or not cause then
   cause = NO_CAUSE
 end
-local young = '0'
+local young = '0'  -- '1' while other nodes must not rely on this one's largest counter.
 if is_open and now_ms < young_till then
   young = '1'
 end

@@ -1,4 +1,4 @@
--- Deletes the keys that outlast a lock, for locks whose names are never used again.
+-- Deletes the keys that remain after a lock is released. It is for locks whose names will never be used again.
 --
 -- KEYS  fencing counters, numbers of permits, and queues
 -- ARGV  this node's hash tag, which is not used

@@ -9,17 +9,18 @@
 --       how long counters are kept, in ms
 --       the first lease's fences, one for each lock
 --       for each further lease: its nonce, its fences
--- In place of a fence, a caller may send NO_FENCE, POLLS, or a negative number (parts/revoke.lua).
+-- In place of a fence, or fencing token, a caller may send NO_FENCE or POLLS. A release by token sends a negative
+-- number, and leaves a tombstone: a key that keeps the holder from restoring the lock (parts/revoke.lua).
 --
 -- Returns one of the answers below, or an array of them for several leases.
 
 -- Fences are positive, so no client can take one of these numbers for a grant.
 local RELEASED = -1        -- All locks were ours, and are deleted.
 local HAND_OVER = -2       -- Others wait. Nothing is deleted: the caller must now run leave.lua.
-local HAND_OVER_PART = -3  -- The same, and not all locks were ours.
+local HAND_OVER_PART = -3  -- Like HAND_OVER, but not all locks were ours.
 local ABSENT = 'ABSENT'    -- The first lock that was not ours does not exist.
 local FOREIGN = 'FOREIGN'  -- The first lock that was not ours belongs to somebody else.
-local REVOKED = 'REVOKED'  -- Replaces the last two if a tombstone in KEYS shows that somebody has broken the lock.
+local REVOKED = 'REVOKED'  -- Replaces ABSENT or FOREIGN if a tombstone shows that another release broke the lock.
 
 local KEYS, ARGV = KEYS, ARGV  -- Locals are faster than globals.
 
@@ -35,13 +36,14 @@ if #ARGV == 3 and #KEYS == 4 then
   end
 end
 
-local NO_FENCE = '0'
+local NO_FENCE = '0'   -- The caller has no fencing token, so no counter is raised.
 local POLLS = 'polls'  -- The caller was refused, and will try again without joining the queue.
 
 local guard_key = KEYS[1]
 local first_nonce, retention_ms = ARGV[1], ARGV[2]
 -- include count_locks
 --   brings: waits_key, lock_count
+-- ARGV has retention_ms, a fence for each lock, and a nonce for each lease. So the nonces give the number of leases.
 local lease_count = #ARGV - 1 - lock_count
 local locks_per_lease = lock_count / lease_count
 
@@ -53,7 +55,7 @@ lock_keys[lock_count + 1] = waits_key  -- One MGET reads it along with the locks
 local values = redis.call('MGET', unpack(lock_keys))
 local anybody_waits = values[lock_count + 1]
 
--- The same shortcut for several leases of one lock each.
+-- Shortcut for several leases of one lock each: if all locks are ours and nobody waits, one DEL releases them.
 if locks_per_lease == 1 and lease_count > 1 and not anybody_waits then
   local answers, find = {}, string.find
   local nonce = first_nonce
@@ -95,7 +97,7 @@ end
 
 local answers = {}
 
--- Step 1: a lease for which others wait gets its answer here, and keeps its locks for a moment.
+-- Step 1: if others wait for a lease's locks, the locks stay for a moment, so that leave.lua can hand them over.
 if anybody_waits then
   local HAND_OVER_MS = 500  -- The time that the caller has to run leave.lua.
   local POLLER_MS = 10000
@@ -109,14 +111,15 @@ if anybody_waits then
       local queue_key = string.gsub(counter_key, 'holdfast:fence:', 'holdfast:wait:', 1)
       if fences[i] == POLLS then
         local queue = redis.pcall('ZRANGE', queue_key, '0', '0')
-        if queue[1] or queue.err then  -- A user who may not read queues must assume one.
+        if queue[1] or queue.err then  -- If the ACL forbids reading the queue, assume that it has waiters.
           note_poller(counter_key, POLLER_MS)
         end
       end
 
       local is_ours = starts_with(values[i], nonces[lease] .. ':')
       all_ours = all_ours and is_ours
-      -- An attempt at several locks may have given this one up without a handover, and then have failed.
+      -- A caller that has waited for one of several locks frees it without a handover, and then asks for all of them.
+      -- If that attempt has failed, the lock is missing, but its waiters still need the handover.
       local was_given_up = locks_per_lease > 1 and not values[i]
       local first_waiter = (is_ours or was_given_up) and redis.pcall('ZRANGE', queue_key, '0', '0')[1]
       if first_waiter then
@@ -132,7 +135,7 @@ if anybody_waits then
   end
 end
 
--- Step 2: the other leases delete their own locks.
+-- Step 2: the leases without waiters collect the locks that they hold, and one DEL deletes them all.
 local has_tombstone_keys = #KEYS > 2 * lock_count + 2
 local to_delete, is_deleted, stale_counters = {}, {}, {}
 for lease = 1, lease_count do
@@ -141,7 +144,7 @@ for lease = 1, lease_count do
     local nonce, answer = nonces[lease], RELEASED
     for i = first, last do
       local lock_key, fence = lock_keys[i], fences[i]
-      local value = not is_deleted[lock_key] and values[i]  -- An earlier lease of this call may have deleted it.
+      local value = not is_deleted[lock_key] and values[i]  -- An earlier lease of this call may have released it.
       -- If this server has granted this very fence, its counter is up to date.
       local has_this_fence = starts_with(value, nonce .. ':' .. fence .. ':')
       local is_ours = has_this_fence or starts_with(value, nonce .. ':')
@@ -171,8 +174,8 @@ if #to_delete > 0 then
   redis.call('DEL', unpack(to_delete))
 end
 
--- Step 3: raising a counter to the fence saves the next holder a round trip. It is always safe and never necessary,
--- so its errors are ignored. A release by token has no fence, and writes a tombstone instead.
+-- Step 3: raise each counter to the lease's fence, which saves the next holder a round trip. That is safe but optional,
+-- so errors are ignored. A release by token has no fence, and writes a tombstone instead.
 if #stale_counters > 0 then
   -- include revoke
   --   brings: revoke()
@@ -181,6 +184,7 @@ if #stale_counters > 0 then
   -- include peek_counter
   --   brings: peek_counter()
 
+  -- Raises the counter to `fence`, unless it is already that large.
   local function raise_counter(counter_key, fence)
     local counter = peek_counter(counter_key)
     if fence <= (counter or 0) then
@@ -191,7 +195,7 @@ if #stale_counters > 0 then
     if fence > largest_counter then
       redis.call('HSET', guard_key, 'hwm', fence_text)
     end
-    -- A missing counter counts as the server's largest, so writing a smaller fence would lower it.
+    -- A missing counter counts as the server's largest counter, so writing a smaller fence would lower it.
     if counter or fence > largest_counter then
       redis.call('SET', counter_key, fence_text, 'PX', retention_ms)
     end

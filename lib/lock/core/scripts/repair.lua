@@ -1,16 +1,16 @@
--- Puts the keys of a valid lease on a server that lacks them: all or none (docs/internals/locks.md, Repair).
+-- Restores the keys of a valid lease on a server that lacks them: all or none (docs/internals/locks.md, Repair).
 --
 -- KEYS and ARGV are those of parts/share_call.lua. The leases' tombstones and queues follow in KEYS.
 --   slot  is -1 for an exclusive lease.
---   time  is for how many ms a refusal suspends handovers, if that is more than a second.
+--   time  is for how many ms a refused repair pauses the queue. The pause lasts at least a second.
 --
 -- Returns one of the answers below, or an array of them for several leases.
 
 local EXTENDED = 'EXTENDED'  -- The lease has all its locks, for at least ttl_ms.
-local FOREIGN = 'FOREIGN'    -- Somebody else is in the way at one of the locks. None is restored.
-local REVOKED = 'REVOKED'    -- The lease was released by its token (R9).
-local LATE = 'LATE'          -- As {LATE, now}: the deadline has passed.
-local SHUT = 'SHUT'          -- As {SHUT}: the server does not accept this pass.
+local FOREIGN = 'FOREIGN'    -- Somebody else holds one of the locks, or the permit's slot. No lock is restored.
+local REVOKED = 'REVOKED'    -- Somebody has ended the lease with its release token, as `holdfast break` does (R9).
+local LATE = 'LATE'          -- Returned as {LATE, now}. The deadline has passed.
+local SHUT = 'SHUT'          -- Returned as {SHUT}. The server is in quarantine, or the caller's pass is outdated.
 
 -- include node
 --   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text, floor_text,
@@ -38,8 +38,8 @@ local function is_exclusive(lease)
   return lease.slot < 0
 end
 
--- Returns whether somebody else is in the way at the selected lock. A repair never evicts anybody, because a waiter
--- still counts the grants that it has, even if they are too few (R2).
+-- Returns whether another holder keeps the lease from the selected lock. A repair never evicts that holder. Even if it
+-- is only a waiter without a quorum, it still counts this server's grant (R2).
 local function is_blocked(lease)
   if is_exclusive(lease) then
     return redis.call('PTTL', lock_key) ~= NO_KEY and not read_exclusive(lease.nonce)
@@ -61,7 +61,7 @@ local function pause_for_next_repair(lease)
   local SHORTEST_PAUSE_MS = 1000
   local is_permit = lease.slot > 0
   if is_permit then
-    -- A permit that has a claim needs no pause: nobody else gets its slot (S5).
+    -- If the permit is among the holders, it has claimed its slot number. No waiter can get that slot anyway (S5).
     local holders = get_holders()
     if holders and holders.find(lease.nonce) then
       return
@@ -72,7 +72,7 @@ end
 
 -- Gives the selected lock to the lease. Never shortens what it already has.
 local function restore(lease, fence)
-  -- A release would hand the lock to the lease's own queue entry (R7).
+  -- If the lease's own queue entry stayed, its release would hand the lock back to it (R7).
   if lease.entry then
     leave_queue(lease.entry)
   end

@@ -9,7 +9,8 @@
 -- out.
 
 local MAX_KEY_LENGTH = 3000
--- A reply that is too large would end the client's connection. parts/read_key.lua explains these two numbers.
+-- A reply that is too large would end the client's connection. So it has a budget of bytes, from which each key takes
+-- its length plus a fixed amount. That also limits the number of elements.
 local REPLY_ROOM = 62000
 local ELEMENT_SIZE = 64
 -- A page of the first size takes less than a millisecond. If it does not fit into a reply, the next size is tried.
@@ -18,7 +19,7 @@ local PAGE_SIZES = {300, 20, 1}
 local key_start = KEYS[1]
 local cursor, name_pattern = ARGV[1], ARGV[2]
 
-local escaped_start = string.gsub(key_start, '[%*%?%[%]\\]', '\\%0')  -- A backslash in front of * ? [ ] and \.
+local escaped_start = string.gsub(key_start, '[%*%?%[%]\\]', '\\%0')  -- Escapes * ? [ ] and \ for MATCH.
 local key_pattern = escaped_start .. name_pattern
 
 for _, page_size in ipairs(PAGE_SIZES) do

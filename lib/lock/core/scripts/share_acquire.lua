@@ -2,7 +2,7 @@
 -- queued.
 --
 -- KEYS and ARGV are those of parts/share_call.lua.
---   slot    is where the search for a free slot begins. If it is negative, no other slot will do (S4).
+--   slot    is the slot number at which the search for a free permit begins. With -n, only slot n will do (S4).
 --   time    is the ticket: the time in µs at which the caller began to wait. POLLS if it does not use the queue.
 --   fences  has the queue entry of the caller's previous attempt in place of a fence, or NO_ENTRY.
 --
@@ -14,8 +14,8 @@
 --   {'SHUT'}                     The server does not accept this pass.
 --   {'LATE', now}                The deadline has passed.
 
-local POLLS = '0'
-local NO_ENTRY = '0'
+local POLLS = '0'     -- In place of a ticket: the caller polls, and does not join the queue.
+local NO_ENTRY = '0'  -- In place of the queue entry of a previous attempt: there is none.
 
 -- include node
 --   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_us, now_ms, current_pass, largest_counter_text, floor_text,
@@ -77,7 +77,8 @@ end
 -- include share_permissions
 --   brings: permission_error()
 
--- Ends the previous attempt. If that one was granted a slot, this one prefers the slot, as on the other servers.
+-- Ends the caller's previous attempt. If that attempt was granted a permit, the new one prefers the same slot number.
+-- The other servers do so too.
 local function replace_attempt(lease, previous_entry)
   -- include drop_entry
   --   brings: drop_entry()
@@ -96,8 +97,8 @@ local function replace_attempt(lease, previous_entry)
   end
 end
 
--- Nobody overtakes an earlier waiter (S3). Serves those, and returns whether it is the caller's turn then.
--- A caller that polls comes after all waiters, but may go first while the queue pauses.
+-- Serves the waiters that came before the caller, since nobody may overtake them (S3). Returns whether it is then the
+-- caller's turn. A caller that polls comes after all waiters, but may go first while the queue pauses.
 local function serve_earlier_waiters(lease)
   local polls = lease.time == POLLS
   local ticket = math.huge
@@ -119,7 +120,7 @@ local function serve_earlier_waiters(lease)
   return polls and update_pause(entry_ahead) > 0
 end
 
--- Returns the free slots of the selected lock, or nil if the caller must wait.
+-- Returns the free slot numbers of the selected lock, or nil if it has no room or earlier waiters come first.
 local function find_room_in_turn(lease)
   if not find_room(lease.limit, lease.slot) then
     return nil
@@ -159,7 +160,7 @@ local function refuse(lease, lock_position)
     enqueue(lease.entry, ticket, client, owner, left_ms)
   elseif lease.time == POLLS then
     local queue = redis.pcall('ZRANGE', queue_key, '0', '0')
-    if queue[1] or queue.err then  -- A user who may not read queues must assume one.
+    if queue[1] or queue.err then  -- If the ACL forbids reading the queue, assume that it has waiters.
       local POLLER_MS = 10000
       -- include note_poller
       --   brings: note_poller()
@@ -208,7 +209,7 @@ local function acquire(lease)
     end
   end
 
-  -- Step 2: the grants. A permit has one lock, and a reader has the same slot in all.
+  -- Step 2: grant the locks. `free_slots` is valid for all: a permit has only one lock, and a reader always has slot 0.
   local answer = {'OK'}
   for i = 1, locks_per_lease do
     select_lock(lease.locks_before + i)

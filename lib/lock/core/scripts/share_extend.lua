@@ -1,18 +1,18 @@
 -- Extends the lease of a reader or a permit, but never adds a holder or shortens a lease. It also downgrades an
--- exclusive lock of the same nonce to a reader, and moves a permit to the slot that its quorum has agreed on.
+-- exclusive lock of the same nonce to a reader, and moves a permit to the slot number that a quorum has granted it.
 --
 -- KEYS and ARGV are those of parts/share_call.lua.
 --   ttl_ms  may be 0. Then the script only downgrades or moves.
---   time    is when a quorum had the lease's limit (parts/store_limit.lua).
+--   time    is when a quorum had the lease's number of permits (parts/store_limit.lua).
 --
 -- Returns one of the answers below, or an array of them for several leases.
 
 local EXTENDED = 'EXTENDED'  -- All locks last for at least ttl_ms.
 local ABSENT = 'ABSENT'      -- The lease is not among a lock's holders, or has expired. Nothing is extended.
-                             -- Also for a permit that is extended, but does not have its slot here (S5).
+                             -- A permit also gets this answer if it is extended, but lacks its slot number here (S5).
 local FOREIGN = 'FOREIGN'    -- Somebody else holds a lock exclusively. Nothing is extended.
-local LATE = 'LATE'          -- As {LATE, now}: the deadline has passed.
-local SHUT = 'SHUT'          -- As {SHUT}: the server has another configuration.
+local LATE = 'LATE'          -- Returned as {LATE, now}. The deadline has passed.
+local SHUT = 'SHUT'          -- Returned as {SHUT}. The server has another configuration.
 
 -- include node
 --   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text, floor_text,
@@ -28,13 +28,13 @@ local SHUT = 'SHUT'          -- As {SHUT}: the server has another configuration.
 -- include share_permissions
 --   brings: permission_error()
 
-local READER_SLOT = 0
+local READER_SLOT = 0  -- Permits have slot numbers from 1. All readers have this one.
 
 -- Turns the exclusive holder into a reader, which lasts at least as long as the exclusive lock would have (S7).
 local function downgrade(nonce)
   local fence, holder_owner = read_exclusive(nonce)
-  -- While a cluster moves this hash slot, a script fails on a missing key. This read triggers that failure before the
-  -- DEL, which would else free the lock.
+  -- While a cluster moves this hash slot, a script fails on a missing key. Reading a key that never exists triggers
+  -- that failure now. After the DEL below, it would leave the lock free.
   redis.call('PTTL', guard_key .. ':none')
   local left_ms = redis.call('PTTL', lock_key)
   -- The clock is read after the TTL, and rounded up, so that their sum is not too early.
@@ -45,11 +45,11 @@ local function downgrade(nonce)
   get_holders().put(nonce, {fence = fence, expiry_ms = expiry_ms, slot = READER_SLOT, owner = holder_owner})
 end
 
--- This server may have granted a permit another slot than its quorum did. The permit then first claims the agreed slot,
--- as a negative number. An extension grants it once nobody else has or claims it (S5).
--- Returns the slot that the holder has on this server from now on.
+-- Returns the slot number that the holder has on this server from now on.
+-- This server may have granted a permit another slot number than the quorum did. The permit then first claims the
+-- quorum's slot, which is stored as a negative number. An extension grants it once nobody else has or claims it (S5).
 local function next_slot(holders, lease, old_slot)
-  local MAX_PER_SLOT = 9  -- The summary has one digit for each slot.
+  local MAX_PER_SLOT = 9  -- The holders and claims of a slot are counted in a single digit.
   if old_slot == lease.slot or not is_open or lease.limit == 0 then
     return old_slot
   end
@@ -72,7 +72,7 @@ local function extend_holder(holders, lease)
   local old = holders.find(lease.nonce)
   local slot = next_slot(holders, lease, old.slot)
   local expiry_ms = math.max(old.expiry_ms, now_ms + ttl_ms)
-  -- The key's expiry is set first, because a server whose memory is full lets a script write on after its first write.
+  -- PEXPIRE comes first: a server whose memory is full allows it, and then allows the script's further writes.
   holders.set_expiry()
   holders.put(lease.nonce, {fence = old.fence, expiry_ms = expiry_ms, slot = slot, owner = old.owner}, old)
   return old.slot, slot
@@ -140,7 +140,7 @@ local function extend(lease)
       pcall(confirm_limit, lease)
     end
     if may_have_room and is_open then
-      -- Redis pays for each function definition in each call, and few extensions need these.
+      -- Redis pays for each function definition in each call, and few extensions need these parts.
       -- include queue
       --   brings: LONGEST_POLL_MS, QUEUE_SPARE_MS, PAUSE_TICKET, LAST_PAUSE, is_listening(), keep_queue()
       -- include notify
@@ -157,7 +157,7 @@ local function extend(lease)
   return answer
 end
 
--- A call that only downgrades or moves can do nothing without these permissions.
+-- With ttl_ms 0, the call only downgrades a lock or moves a permit. Neither works if an ACL permission is missing.
 local denial = ttl_ms == 0 and permission_error()
 if denial then
   return denial

@@ -2,14 +2,14 @@
 -- locks over to the next waiters.
 --
 -- KEYS and ARGV are those of parts/share_call.lua.
---   time    is when a quorum had the lease's limit (parts/store_limit.lua).
+--   time    is when a quorum had the lease's number of permits (parts/store_limit.lua).
 --   fences  may also be NO_FENCE, or negative numbers (parts/revoke.lua).
 --
 -- Returns one of the answers below, or an array of them for several leases.
 
 local RELEASED = -1        -- The lease held all its locks, and they are released.
 local ABSENT = 'ABSENT'    -- It did not hold one of them, or had expired. The others are released.
-local REVOKED = 'REVOKED'  -- Replaces ABSENT if a tombstone shows that somebody has broken the lock.
+local REVOKED = 'REVOKED'  -- Replaces ABSENT if a tombstone shows that another release broke the lock.
 
 -- include node
 --   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text, floor_text,
@@ -29,9 +29,9 @@ if is_one_permit and is_open then
   local lease = leases[1]
   local limit_text, slot_text = string.format('%d', lease.limit), string.format('%d', lease.slot)
 
-  -- The shortcut needs a lock whose slots each have one holder, none of which has expired. The lease must be one of
-  -- them, with its own fence and slot. If so, returns soonest_ms, latest_ms and slots of the summary, as texts
-  -- (parts/holders.lua). Otherwise returns nil.
+  -- Returns soonest_ms, latest_ms and slots of the lock's summary, as texts (parts/holders.lua).
+  -- Returns nil unless each permit has exactly one holder, none has expired, and the lease is among the holders with
+  -- the fence and slot number that the caller has sent.
   local function read_full_summary()
     local found = redis.pcall('HMGET', lock_key, 'holders', lease.nonce)
     local summary, own_holder = found[1] or '', found[2] or ''
@@ -44,8 +44,8 @@ if is_one_permit and is_open then
     return nil
   end
 
-  -- Returns whether no writer keeps new permits out, and the server has a recent record of the same limit. Once a
-  -- minute, the general case has to keep that record from expiring.
+  -- Returns true if no writer blocks new permits, and the server has stored the same number of permits within the last
+  -- minute. An older record is left to the general case, which rewrites it so that it does not expire.
   local function may_grant_again()
     local MINUTE_MS = 60000
     local found = redis.pcall('MGET', tag .. 'holdfast:limit:' .. lock_name, tag .. 'holdfast:wanted:' .. lock_name)
@@ -58,8 +58,8 @@ if is_one_permit and is_open then
   if soonest_ms and may_grant_again() then
     -- include successor
     --   brings: dequeue_successor()
-    local takes_any_slot = '/' .. limit_text .. '/%d+$'
-    local least_ttl_ms = latest_ms - now_ms  -- So the successor is the last to expire, and the key ends with it.
+    local takes_any_slot = '/' .. limit_text .. '/%d+$'  -- Matches a waiter with this limit that accepts any slot.
+    local least_ttl_ms = latest_ms - now_ms  -- The successor must expire last, since the key gets its TTL.
     local fence = lease.proposed_fence
     local next_nonce, next_client, next_ttl_ms, next_owner = dequeue_successor(takes_any_slot, least_ttl_ms, fence)
     if next_nonce then
@@ -73,7 +73,8 @@ if is_one_permit and is_open then
         announce_expiry(next_ttl_ms + 0)
         return RELEASED
       end
-      -- The successor cannot be notified, so the general case releases its grant. It is queued again when it asks.
+      -- The successor cannot be notified, so the code below releases the permit in its name. It rejoins the queue at
+      -- its next poll.
       lease.nonce = next_nonce
     end
   end
@@ -90,12 +91,11 @@ end
 -- include revoke
 --   brings: revoke()
 
--- Removes the nonce from the selected lock. Returns the fence of its grant as text, or nil if it had none that was
--- still valid.
+-- Removes the holder `nonce` from the selected lock. Returns its fence as text, or nil if it was absent or had expired.
 local function remove_holder(nonce)
   local holders = get_holders()
   if not holders then
-    -- This server may have missed a downgrade.
+    -- This server may have missed the downgrade to a reader, and still have the lease as an exclusive lock.
     -- include read_exclusive
     --   brings: read_exclusive()
     local fence = read_exclusive(nonce)
@@ -135,11 +135,12 @@ local function release(lease)
     if not had_lock and fence ~= NO_FENCE then
       -- include repair_pause
       --   brings: resume_hand_overs()
-      resume_hand_overs()  -- The lease was held on other servers, so it may have tried a repair on this one.
+      -- The lease was held on other servers. Its attempt to restore the lock on this one may have paused the queue.
+      resume_hand_overs()
     end
 
     -- The steps below use pcall, because their failure must not fail the release.
-    -- The negative number of a release by token raises no counter.
+    -- A release by token sends a negative number as its fence, and so raises no counter.
     local is_counter_stale = fence ~= granted_fence and fence ~= NO_FENCE and tonumber(fence) > read_counter()
     if is_counter_stale then
       pcall(write_counter, fence)

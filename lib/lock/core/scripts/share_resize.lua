@@ -1,12 +1,12 @@
--- Sets the number of permits of a lock, and serves the waiters that have room then. Holders keep their permits.
+-- Sets the number of permits of a lock, and grants any new permits to waiters. Holders keep their permits.
 --
 -- KEYS and ARGV are those of parts/share_call.lua, with one lease of one lock. Its limit is the new number.
 --
 -- Returns one of the answers below.
 
-local RESIZED = 'RESIZED'
-local LATE = 'LATE'  -- As {LATE, now}: the deadline has passed.
-local SHUT = 'SHUT'  -- As {SHUT}: the server has another configuration.
+local RESIZED = 'RESIZED'  -- The new number of permits is stored.
+local LATE = 'LATE'        -- Returned as {LATE, now}. The deadline has passed.
+local SHUT = 'SHUT'        -- Returned as {SHUT}. The server has another configuration.
 
 -- include node
 --   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text, floor_text,
@@ -30,6 +30,7 @@ local SHUT = 'SHUT'  -- As {SHUT}: the server has another configuration.
 -- include store_limit
 --   brings: write_limit()
 
+-- Stores `lease.limit` as the number of permits, and returns the answer.
 local function resize(lease)
   local CLOCK_ERROR_MS = 5000  -- Holders know this server's clock only roughly.
   if now_ms > deadline_ms then
@@ -38,8 +39,8 @@ local function resize(lease)
   if redis.call('HGET', guard_key, 'config') ~= config then
     return {SHUT}
   end
-  -- Until the deadline, other servers may still grant permits by the old number. The record is dated after that, so
-  -- that the holders of those permits cannot bring the old number back (S6).
+  -- Until the deadline, other servers may still grant permits by the old number. So the new number gets a later date,
+  -- and the holders of those permits cannot bring the old number back (S6).
   write_limit(lease.limit, deadline_ms + CLOCK_ERROR_MS)
   if is_open then
     pcall(hand_over, lease.proposed_fence)

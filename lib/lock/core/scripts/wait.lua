@@ -5,8 +5,8 @@
 -- ARGV  nonce           32 hexadecimal digits that identify the attempt
 --       ttl_ms
 --       deadline_ms     in Unix time, by this server's clock
---       pass            what the guard gave the client when it connected
---       proposed_fence  the client's time in µs, or NO_FENCE
+--       pass            what admit.lua gave the client when it connected. It must equal the pass in the guard.
+--       proposed_fence  the client's time in µs, proposed as the fence, or fencing token. NO_FENCE turns fencing off.
 --       retention_ms    how long counters are kept
 --       owner           free text, which refused callers see
 --       client          the ID under which the caller listens for notifications. With '', it is not queued.
@@ -22,7 +22,7 @@
 
 local nonce, ttl_ms, deadline_ms, pass, proposed_fence, retention_ms, owner, client, ticket, previous_entry,
       knows_pollers = unpack(ARGV)
-local LOCK_POSITION = 1  -- This script has only one lock.
+local LOCK_POSITION = 1  -- BUSY says which of an attempt's locks is held. Here, there is only one.
 
 -- include node
 --   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_us, now_ms, current_pass, largest_counter_text, floor_text,
@@ -53,8 +53,8 @@ end
 local value = peek('GET', lock_key)
 local holder_nonce = type(value) == 'string' and string.sub(value, 1, NONCE_LENGTH)
 
--- This attempt replaces the previous one, and frees the lock if that was handed over to it. If it is still the
--- caller's turn, it gets a new grant in the answer.
+-- This attempt replaces the caller's previous one. If the lock has meanwhile been handed over to the previous attempt,
+-- it is freed. The code below then grants it to this attempt, if it is still the caller's turn.
 if previous_entry ~= '' then
   -- include drop_entry
   --   brings: drop_entry()
@@ -105,7 +105,7 @@ end
 local has_queue = first_entry() ~= nil
 if has_queue then
   if entry then
-    -- Without permission for this command, the caller cannot skip dead waiters. The error makes it poll.
+    -- This call only tests an ACL permission that is needed to skip dead waiters. Its error makes the client poll.
     redis.call('PUBSUB', numsub_command, tag .. 'holdfast:to:' .. client)
     enqueue(entry, ticket, client, owner, 0)
   end
@@ -115,10 +115,11 @@ if has_queue then
   if fence then
     return tonumber(fence)
   end
-  has_queue = first_entry() ~= nil  -- The others may all have been dead.
+  has_queue = first_entry() ~= nil  -- The handover may have emptied the queue.
 end
 
--- Case 3: nobody waits. If the last waiter has just got the lock, it is not free, and this grants nothing.
+-- Case 3: nobody waits. The handover above may just have given the lock to the last waiter. Then grant_exclusive()
+-- grants nothing, because it uses SET NX.
 if not has_queue then
   -- include grant_exclusive
   --   brings: grant_exclusive()
@@ -131,7 +132,7 @@ if not has_queue then
   end
 end
 
--- The lock has gone to a waiter, or stays free for pollers.
+-- The caller is refused: the lock has gone to a waiter, or the queue pauses and leaves it free for clients that poll.
 -- include pause
 --   brings: update_pause()
 local pause_left_ms = update_pause(first_entry())

@@ -1,4 +1,5 @@
--- Blocks new readers and permits on behalf of a writer that polls, and so has no entry in the locks' queues (S3).
+-- Blocks new readers and permits on behalf of a writer that polls. Such a writer has no entry in the locks' queues, so
+-- they would overtake it otherwise (S3).
 --
 -- KEYS  the guard
 --       for each lock: the lock, its fencing counter
@@ -6,7 +7,7 @@
 --
 -- Returns 'OK'.
 
-local LIFT = '0'
+local LIFT = '0'  -- In place of a duration: end the block.
 
 local duration_ms = ARGV[1]
 local lock_count = (#KEYS - 1) / 2

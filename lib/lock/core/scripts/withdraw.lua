@@ -6,7 +6,7 @@
 -- ARGV  nonce         identifies the attempt
 --       retention_ms  how long the entries are kept
 --
--- Returns one of the answers below, as release.lua does. The run record is taken back in each case.
+-- Returns one of the answers below, as release.lua does. The run record is removed whatever the answer is.
 
 local RELEASED = -1        -- The lock was ours, and is deleted.
 local ABSENT = 'ABSENT'    -- The lock does not exist.

@@ -1,4 +1,5 @@
--- Ends the script with LATE or SHUT for each attempt, unless this server may grant locks to the caller now.
+-- Ends the script unless this server may grant locks to the caller now. Each attempt then gets the answer LATE if the
+-- deadline has passed, or SHUT if the caller's pass differs from the one in the server's guard hash.
 --
 -- Takes:   guard_key, deadline_ms, pass, attempt_count, is_fenced
 -- Defines: largest_counter, floor, fence_limit
@@ -7,13 +8,14 @@ local time = redis.call('TIME')
 local seconds, microseconds = time[1], time[2]
 local now_us = seconds * 1000000 + microseconds
 
--- A client's clock may be wrong by years, and one such fence would use up the range of the counters.
+-- Clients propose their time in µs as the fence, or fencing token. A proposal that is over a day ahead is ignored: a
+-- client's clock may be wrong by years, and one such fence would use up the range of the counters.
 local DAY_US = 86400 * 1000000
 local fence_limit = now_us + DAY_US
 
-local current_pass
+local current_pass         -- What a request must carry to be granted a lock.
 local largest_counter = 0  -- No counter on this server has ever been larger. The guard calls it `hwm`.
-local floor = 0            -- New fences exceed it, because this server may have lost counters up to there.
+local floor = 0            -- This server may have lost counters up to this value, so new fences must exceed it.
 if is_fenced then
   local guard = redis.call('HMGET', guard_key, 'pass', 'hwm', 'floor')
   current_pass = guard[1]
@@ -23,9 +25,10 @@ else
   current_pass = redis.call('HGET', guard_key, 'pass')
 end
 
+-- The deadline's own millisecond is still in time, so a request is late from the start of the next one.
 local refusal
 if now_us >= (deadline_ms + 1) * 1000 then
-  -- A request may sit in a dead connection's buffer long after its attempt was undone (rule 4).
+  -- A request may sit in a dead connection's buffer long after the client has given its attempt up (rule 4).
   refusal = {'LATE', math.floor(now_us / 1000)}
 elseif pass == '' or pass ~= current_pass then
   -- The pass is empty during a quarantine, and changes whenever the server may have lost locks.

@@ -1,4 +1,4 @@
--- The fencing counter of the selected lock.
+-- Reads and raises the fencing counter of the selected lock. Each grant takes its fence, or fencing token, from it.
 --
 -- Takes:   NO_FENCE, guard_key, floor_text, fence_limit, counter_key, retention_ms
 -- Changes: largest_counter_text
@@ -6,7 +6,8 @@
 
 local COUNTER_BOUND = 2 ^ 53  -- Lua's numbers are exact below it.
 
--- Returns the counter. One that is missing, invalid or unreadable counts as `default`, or else as the server's largest.
+-- Returns the counter. If it is missing, invalid or unreadable, returns `default`. Without a default, returns the
+-- largest counter that this server has ever had.
 local function read_counter(default)
   local text = redis.pcall('GET', counter_key)
   local counter = type(text) == 'string' and string.match(text, '^%d+$') and text + 0
@@ -16,6 +17,7 @@ local function read_counter(default)
   return default or tonumber(largest_counter_text) or 0
 end
 
+-- Sets the counter to the fence. Also records the fence in the guard hash if it is the server's largest so far.
 local function write_counter(fence_text)
   redis.call('SET', counter_key, fence_text, 'PX', retention_ms)
   local largest_counter = tonumber(largest_counter_text) or 0
@@ -25,7 +27,8 @@ local function write_counter(fence_text)
   end
 end
 
--- Returns the fence of the next grant as text, or nil at the end of the counter's range.
+-- Returns the fence of the next grant as text: the client's proposal if that is neither too small nor too far ahead,
+-- and else the smallest valid fence. Returns nil at the end of the counter's range.
 local function next_fence(proposed_text)
   if proposed_text == NO_FENCE then
     return NO_FENCE

@@ -1,10 +1,10 @@
 -- Takes:   NONCE_LENGTH, lock_key
 -- Defines: NOT_SHARED, describe_holder()
 
-local NOT_SHARED = -1
+local NOT_SHARED = -1  -- Stands for `count` and `limit` of a lock that has neither readers nor permits.
 
--- Returns {owner, fence, count, limit} for a BUSY answer (parts/refusal.lua). `value` is what GET has answered for the
--- lock: a text, an error for a key of another type, or nothing.
+-- Returns {owner, fence, count, limit} for a BUSY answer (parts/refusal.lua). `value` is GET's reply for the lock's
+-- key: a string, an error for a key of another type, or nil or false for a missing key.
 local function describe_holder(value)
   local COUNTER_BOUND = 2 ^ 53  -- Lua's numbers are exact below it.
   local MAX_OWNER_LENGTH = 256
@@ -19,7 +19,7 @@ local function describe_holder(value)
       holder.fence = fence
     end
   else
-    local summary = redis.pcall('HGET', lock_key, 'holders')  -- See parts/holders.lua.
+    local summary = redis.pcall('HGET', lock_key, 'holders')  -- It begins with "count:limit:" (parts/holders.lua).
     if type(summary) == 'string' then
       local count, limit = string.match(summary, '^(%d+):(%d+):')
       holder.count = tonumber(count) or NOT_SHARED

@@ -1,7 +1,7 @@
 -- Takes:   leases
 -- Defines: answer_each_lease()
 
--- Answers each lease as if it came alone. Returns the answer, or an array of them for several leases.
+-- Calls `answer_lease` for each lease of this call. Returns the answer, or an array of answers for several leases.
 local function answer_each_lease(answer_lease)
   if #leases == 1 then
     return answer_lease(leases[1])

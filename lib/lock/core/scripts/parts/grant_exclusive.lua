@@ -1,8 +1,8 @@
 -- Takes:   NO_FENCE, lock_key, cache, write_counter(), next_fence()
 -- Defines: grant_exclusive()
 
--- Sets the lock if it is free, and returns the fence as text. Returns nil if it is not free, or if the counter is at
--- the end of its range. If the server refuses to write, returns nil and its error.
+-- Sets the lock if it is free, and returns its fencing token as text. Returns nil if the lock is held, or if its
+-- counter is at the end of its range. If the server refuses to write, returns nil and the server's error.
 local function grant_exclusive(nonce, owner, ttl_ms, proposed_fence)
   local fence = next_fence(proposed_fence)
   if not fence then

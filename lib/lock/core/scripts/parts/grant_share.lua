@@ -1,10 +1,11 @@
--- Grants the selected lock to a reader, or as a permit. `limit` is the number of permits, or 0 for a reader.
+-- Grants the selected lock to a reader, or grants one of its permits. `limit` is the number of permits, or 0 for a
+-- reader. Each permit has a slot number from 1 to `limit`.
 --
 -- Takes:   NO_FENCE, now_ms, write_counter(), next_fence(), get_holders(), has_other_kind(), writer_block_ms()
 -- Defines: find_room(), grant_share(), grant_text()
 
--- Returns a list of free slots for a further holder, which is to get the first one. Returns nil if it must wait.
--- The search begins at `slot`. A negative slot is pinned: no other will do (S4).
+-- Returns a list of free slot numbers, the first of which is for the new holder. Returns nil if that holder must wait.
+-- The search begins at `slot`. If `slot` is negative, the holder accepts only the slot number -slot (S4).
 local function find_room(limit, slot)
   local READER_SLOT = 0
   local holders = get_holders()
@@ -14,7 +15,7 @@ local function find_room(limit, slot)
   if limit == 0 then
     return {READER_SLOT}
   end
-  -- After a resize, the permits on slots above the limit count, too (S6).
+  -- After the limit was lowered, permits with slot numbers above it may still be held. They count, too (S6).
   if holders.count >= limit then
     return nil
   end
@@ -26,7 +27,7 @@ local function find_room(limit, slot)
   return nil
 end
 
--- Adds a holder on a slot that find_room() has found. Returns the fence as text.
+-- Adds a holder on a slot that find_room() has found. Returns its fencing token as text.
 local function grant_share(nonce, owner, ttl_ms, proposed_fence, limit, slot)
   local fence = next_fence(proposed_fence)
   assert(fence, 'a fencing counter has reached the end of its range')
@@ -39,7 +40,7 @@ local function grant_share(nonce, owner, ttl_ms, proposed_fence, limit, slot)
   return fence
 end
 
--- Returns "fence,granted slot,further free slot,...".
+-- Returns the text that reports a grant to its client: "fence,granted slot,further free slot,...".
 local function grant_text(fence, free_slots)
   return string.format('%s' .. string.rep(',%d', #free_slots), fence, unpack(free_slots))
 end

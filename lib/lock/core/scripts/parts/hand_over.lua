@@ -6,11 +6,11 @@
 --          first_entry(), put_entry()
 -- Defines: hand_over()
 
--- Serves the queue from its front, as far as the lock has room and unless the queue pauses. Drops the entries of dead
--- clients. The script must have checked the pass. The last two arguments are optional:
---   caller_entry   is the entry of the script's own caller, which wants the lock alone and is notified by the answer.
---                  Returns the fence as text if that caller has the lock now, and nil in all other cases.
---   before_ticket  lets only smaller tickets be served.
+-- Grants the lock to waiters from the front of the queue, until it has no more room or the queue pauses. Drops the
+-- entries of dead clients. The script must have checked that this server may grant locks. Two arguments are optional:
+--   caller_entry   is the queue entry of the script's own caller, who wants the lock exclusively and is not notified.
+--   before_ticket  limits the handover to waiters with a smaller ticket, who began to wait earlier.
+-- Returns the fence as text if `caller_entry` has got the lock, and nil in all other cases.
 local function hand_over(proposed_fence, caller_entry, before_ticket)
   local MAX_SERVED = 1000
   local entry, ticket = first_entry(before_ticket)
@@ -18,7 +18,7 @@ local function hand_over(proposed_fence, caller_entry, before_ticket)
     return nil
   end
 
-  -- Redis pays for each function definition in each call. These are in here, so that an empty queue does not pay.
+  -- Redis pays for each function definition in each call. So these parts are included only if somebody waits.
   -- include pause
   --   brings: update_pause()
   -- include serve
@@ -34,14 +34,16 @@ local function hand_over(proposed_fence, caller_entry, before_ticket)
 
     local waiter = read_waiter(entry, ticket)
     local is_caller = entry == caller_entry
-    local is_present = false
+    local is_present = false  -- Stays false for an entry that is invalid or outdated.
     if waiter then
       is_present = is_caller or is_listening(waiter.client)
     end
 
+    local is_presence_unknown = is_present == nil  -- The ACL forbids asking whether the client listens.
+
     local goes_on, fence
-    if is_present == nil then
-      goes_on = false  -- The user may not ask who listens, so the waiter is neither served nor dropped.
+    if is_presence_unknown then
+      goes_on = false  -- The waiter is neither served nor dropped.
     elseif not is_present then
       redis.call('ZREM', queue_key, entry)
       goes_on = true
@@ -61,7 +63,7 @@ local function hand_over(proposed_fence, caller_entry, before_ticket)
     end
   end
 
-  -- The server has other work, too. The next waiter asks again, which goes on with the queue.
+  -- A longer loop would stall the server. The next waiter is notified to ask again, which resumes the handover.
   local nonce, client = string.match(first_entry() or '', '^(%x+):(%x+):')
   if client then
     notify(client, nonce, ASK_AGAIN)

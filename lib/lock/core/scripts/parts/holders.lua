@@ -1,15 +1,16 @@
 -- While readers or permits hold a lock, its key is a hash (docs/internals/locks.md, Several holders):
---   <nonce>  "fence:expiry_ms:slot:owner" of one holder. A reader has slot 0. A negative slot is only claimed: it keeps
---            others out, but is not granted yet (S5).
---   holders  The summary "count:limit:soonest_ms:latest_ms:slots", which saves reading all holders. Readers have
---            limit 0. Expired holders are removed after soonest_ms, and none lasts beyond latest_ms. `slots` has a
---            digit for each slot: how many holders have or claim it.
+--   <nonce>  "fence:expiry_ms:slot:owner" of one holder. Permits have slot numbers from 1, and readers have 0. A
+--            negative number is a claim: it keeps others from that slot, which is not granted yet (S5).
+--   holders  The summary "count:limit:soonest_ms:latest_ms:slots", which saves reading all holders.
+--            `limit` is the number of permits, or 0 for readers. Expired holders are removed once soonest_ms has
+--            passed, and no holder lasts beyond latest_ms. `slots` has a digit for each slot: how many holders
+--            have or claim it.
 --
 -- Takes:   NONCE_LENGTH, NO_KEY, now_ms, peek()
 -- Defines: read_holders()
 
 -- Returns the holders of `key`: a table with the fields of the summary, and with the functions below. A missing key has
--- no holders. Returns nil if the key is of another kind. Removes expired holders if that is due.
+-- no holders. Returns nil for an exclusive lock, or another program's key. May remove expired holders.
 -- One holder is a table {fence, expiry_ms, slot, owner}, whose fence is a text.
 local function read_holders(key)
   local holders = {count = 0, limit = 0, soonest_ms = 0, latest_ms = 0, slots = ''}
@@ -30,7 +31,7 @@ local function read_holders(key)
     return nil  -- The hash of another program.
   end
 
-  -- Redis pays for each function definition in each call. These are in here, so that exclusive locks do not pay.
+  -- Redis pays for each function definition in each call. These are nested, so exclusive locks skip them.
 
   local MANY_HOLDERS = 32  -- Above this number, reading all holders takes too long to do it often.
   local DIGIT_ZERO = 48    -- The character code of '0'.
@@ -44,13 +45,14 @@ local function read_holders(key)
     return {fence = fence, expiry_ms = expiry_ms + 0, slot = slot + 0, owner = owner}
   end
 
+  -- Returns the value for the hash's field `holders`.
   local function summary_text()
     local numbers = string.format('%d:%d:%.0f:%.0f:', holders.count, holders.limit, holders.soonest_ms,
                                   holders.latest_ms)
     return numbers .. holders.slots
   end
 
-  -- Returns how many holders have or claim the slot.
+  -- Returns how many holders have or claim the permit with this slot number.
   function holders.count_on_slot(slot)
     local digit = string.byte(holders.slots, slot) or DIGIT_ZERO
     return digit - DIGIT_ZERO
@@ -68,6 +70,7 @@ local function read_holders(key)
     end
   end
 
+  -- Counts the holder, and widens the summary's range of expiry times to include it.
   local function add_to_summary(holder)
     if holders.count > 0 then
       holders.soonest_ms = math.min(holders.soonest_ms, holder.expiry_ms)
@@ -79,15 +82,15 @@ local function read_holders(key)
     change_counts(holder, 1)
   end
 
-  -- The key lasts as long as its last holder (S1).
+  -- Makes the key expire together with its last holder (S1).
   function holders.set_expiry()
     redis.call('PEXPIRE', key, math.max(holders.latest_ms - now_ms, 1))
   end
 
-  -- Removes the expired holders, and works out the summary again. Only this function reads all holders. While many of
-  -- them live, it runs about once in a TTL.
+  -- Removes the expired holders, and works out the summary again. Only this function reads all holders. If many
+  -- holders keep extending their leases, it runs about once in a TTL.
   local function sweep()
-    local HOLDERS_PER_MS = 5
+    local HOLDERS_PER_MS = 5  -- With many holders, the next run waits 1 ms for every 5 of them.
     local fields = redis.call('HGETALL', key)
     holders.count = 0
     holders.slots = ''
@@ -104,7 +107,7 @@ local function read_holders(key)
       redis.call('DEL', key)
       return
     end
-    -- If many expire one after the other, a sweep for each of them would stall the server.
+    -- If many holders expire one after the other, reading all of them each time would stall the server.
     if holders.count > MANY_HOLDERS then
       local next_sweep_ms = now_ms + math.floor(holders.count / HOLDERS_PER_MS)
       holders.soonest_ms = math.max(holders.soonest_ms, next_sweep_ms)
@@ -139,8 +142,8 @@ local function read_holders(key)
       return
     end
     redis.call('HDEL', key, nonce)
-    -- The others may have died, and then the key should end with their leases. Among many holders it would take too
-    -- long to find the latest one at each release, so that is made up for when they have become few.
+    -- The key must not outlast the remaining holders, who may have died. Among many holders, finding the last expiry at
+    -- each release would take too long. So that waits until their number has fallen to MANY_HOLDERS.
     local have_become_few = holders.count == MANY_HOLDERS
     local was_latest_of_few = holders.count < MANY_HOLDERS and holder.expiry_ms >= holders.latest_ms
     if have_become_few or was_latest_of_few then
@@ -150,7 +153,7 @@ local function read_holders(key)
     end
   end
 
-  -- Returns a list of the first free slots from `first_slot` on, where slot 1 follows slot `limit`.
+  -- Returns a list of free slot numbers. The search begins at `first_slot`, and wraps around from `limit` to 1.
   function holders.free_slots(limit, first_slot)
     local MAX_LISTED = 16
     local slots = string.sub(holders.slots, 1, limit) .. string.rep('0', limit - #holders.slots)

@@ -1,19 +1,20 @@
--- A node that has lost data may have lost the run records of jobs, and must not vote for their times again (J3).
--- Two fields of the guard tell how far that goes. admit.lua writes them, and a missing one is false:
+-- A node that has lost data may have lost the records of jobs' runs. It must refuse their scheduled times, or the jobs
+-- could run twice (J3). admit.lua writes two fields of the guard hash that say which times. A missing field is false.
 --   till  the end of the latest quarantine, in Unix ms
---   lost  "loss_time:till": when the node last may have lost data, or 0 for never, and the quarantine that this is for
+--   lost  "loss_time:quarantine_end". loss_time is the latest time at which the node may have lost data, or 0 for
+--         never. It is valid only while quarantine_end equals `till`, since a later quarantine may mean a later loss.
 --
 -- Defines: refused_up_to()
 
 -- Returns the latest scheduled time whose run record this node may have lost, or 0 if it has lost none.
 local function latest_lost_run(till, lost)
-  local EARLY_MS = 1000     -- A run record may be written this long before its time.
-  local ROUNDING_MS = 1000  -- A loss time may come from an uptime that was rounded up.
+  local EARLY_MS = 1000     -- A run record may be written this long before its scheduled time.
+  local ROUNDING_MS = 1000  -- A loss time may be this much too early, since Redis reports its uptime in seconds.
 
   local bound_by_quarantine = (tonumber(till) or 0) + EARLY_MS
   local loss_time, its_till = string.match(lost or '', '^(%d+):(%d+)$')
   if not loss_time or its_till ~= till then
-    return bound_by_quarantine  -- Without a loss time for the latest quarantine, only the end of that is known.
+    return bound_by_quarantine  -- No loss time is stored for the latest quarantine, so its end is the only bound.
   end
   if loss_time == '0' then
     return 0
@@ -21,8 +22,9 @@ local function latest_lost_run(till, lost)
   return math.min(tonumber(loss_time) + EARLY_MS + ROUNDING_MS, bound_by_quarantine)
 end
 
--- Returns the latest scheduled time to refuse because of such a record and its deduplication window, or 0.
--- Schedulers get this very limit from job.lua, because they would wait for ever for a time that only fire.lua refuses.
+-- Returns the latest scheduled time that this node must refuse, or 0. A lost run record also covers the times within
+-- `deduplication_ms` after its own. job.lua reports the same limit to schedulers, which would otherwise wait for ever
+-- for a time that fire.lua refuses.
 local function refused_up_to(till, lost, deduplication_ms)
   local lost_run = latest_lost_run(till, lost)
   if lost_run > 0 then

@@ -1,28 +1,29 @@
--- What all scripts with queues know of this server, and of the lock that they are working on.
+-- Reads the server's clock and its guard hash, and selects the lock that the other parts work on.
 -- KEYS must begin with the guard, followed by pairs of a lock and its fencing counter.
 --
 -- Defines: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_us, now_ms, current_pass, largest_counter_text, floor_text,
 --          fence_limit, tag, lock_key, counter_key, lock_name, queue_key, cache, select_lock()
 
-local NONCE_LENGTH = 32  -- A nonce is the hexadecimal ID of one attempt, and of the lease that comes of it.
+local NONCE_LENGTH = 32  -- A nonce is the hexadecimal ID of one attempt, and of the lease that it wins.
 local NO_KEY = -2        -- What PTTL answers for a missing key.
-local NO_FENCE = '0'     -- As a proposed fence, it turns fencing off: the fence is 0, and no counter is touched.
+local NO_FENCE = '0'     -- A client proposes it to turn fencing off: the fence is 0, and no counter is touched.
 
 local time = redis.call('TIME')
 local seconds, microseconds = time[1], time[2]
 local now_us = seconds * 1000000 + microseconds
 local now_ms = (now_us - now_us % 1000) / 1000
 
--- The guard is a hash that says whether this server may grant locks. It may, for a caller that shows its pass. The
--- pass is empty during a quarantine, and changes whenever the server may have lost locks.
+-- The guard is a hash that says whether this server may grant locks. A request must carry the guard's current pass.
+-- The pass is empty during a quarantine, and changes whenever the server may have lost locks.
 local guard_key = KEYS[1]
 local guard = redis.call('HMGET', guard_key, 'pass', 'hwm', 'floor')
 local current_pass = guard[1]
--- These two stay texts, because parsing takes time and most calls do not need them.
+-- The next two numbers stay texts, because parsing takes time and most calls do not need them.
 local largest_counter_text = guard[2]  -- No counter on this server has ever been larger.
-local floor_text = guard[3]            -- New fences exceed it, because this server may have lost counters up to there.
+local floor_text = guard[3]            -- This server may have lost counters up to this value. New fences exceed it.
 
--- A client's clock may be wrong by years, and one such fence would use up the range of the counters.
+-- Clients propose their time in µs as the fence, or fencing token. A proposal that is over a day ahead is ignored: a
+-- client's clock may be wrong by years, and one such fence would use up the range of the counters.
 local DAY_US = 86400 * 1000000
 local fence_limit = now_us + DAY_US
 
@@ -31,7 +32,7 @@ local tag = string.sub(guard_key, 1, -1 - #'holdfast:guard')
 
 -- The selected lock. The functions of the other parts work on it.
 local lock_key, counter_key, queue_key
-local lock_name  -- Includes the key prefix, but not the tag.
+local lock_name  -- The lock's key without the hash tag. It includes the client's key prefix.
 local cache      -- What has been read of the lock so far: `holders` and `limit_record` (parts/shares.lua).
 
 -- Selects a lock by its position among the locks in KEYS.

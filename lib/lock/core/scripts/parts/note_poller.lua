@@ -1,12 +1,12 @@
--- A client that polls never finds a lock with a queue free. So it sets a flag, which makes the queue pause from time
--- to time (Q1, Q2).
+-- A lock with a queue goes straight from one waiter to the next, so a client that polls would never find it free. Such
+-- a client sets the lock's polling flag, which makes the queue pause from time to time (Q1, Q2).
 --
 -- Defines: note_poller()
 
--- Keeps the flag of the lock with this counter for at least `duration_ms`. The request must not fail for a flag, so
--- errors are ignored.
+-- Sets the polling flag for at least `duration_ms`. Its key is derived from that of the lock's counter. Errors are
+-- ignored, because the request must not fail for the sake of the flag.
 local function note_poller(lock_counter_key, duration_ms)
-  local SPARE_MS = 1000  -- With this, the flag is written at most once per second.
+  local SPARE_MS = 1000  -- Added to the TTL, so that the flag is written at most once per second.
   local flag_key = string.gsub(lock_counter_key, 'holdfast:fence:', 'holdfast:way:polled:', 1)
   local left_ms = redis.pcall('PTTL', flag_key)
   if type(left_ms) == 'number' and left_ms < duration_ms then

@@ -1,7 +1,7 @@
 -- Notifies waiters. A notification is "nonce:news:pass:key of the lock", and its news is one of these:
---   a fence          The waiter has the lock now. For readers and permits, slots follow (parts/grant_share.lua).
+--   a fence          The waiter has the lock now. For readers and permits, slot numbers follow (parts/grant_share.lua).
 --   in<ms>           The lock expires in so many ms.
---   way, behind      The queue pauses (parts/pause.lua).
+--   way, behind      The queue pauses (parts/pause.lua). The first waiter gets `way`, and the next ones `behind`.
 --   out              The waiter must ask again.
 --
 -- Takes:   current_pass, tag, lock_key, queue_key, LONGEST_POLL_MS, QUEUE_SPARE_MS, is_listening()
@@ -11,7 +11,7 @@ local function notification_text(nonce, news)
   return nonce .. ':' .. news .. ':' .. current_pass .. ':' .. lock_key
 end
 
--- Returns false if the user has no permission to publish.
+-- Publishes news for the attempt `nonce` to its client. Returns false if the user has no ACL permission to publish.
 local function notify(client, nonce, news)
   local command = 'PUBLISH'
   if tag ~= '' then
@@ -21,8 +21,8 @@ local function notify(client, nonce, news)
   return type(reply) == 'number'
 end
 
--- The first waiter may have left by the time it should ask, or its client may have died. So several are notified, and
--- not all of them in one client.
+-- Notifies the first few waiters whose clients listen. One would not be enough, because it may give up before it asks
+-- again. Its client may also die, so the notified waiters are not all from one client.
 local function notify_first_waiters(news_for_first, news_for_others)
   local MAX_NOTIFIED, MAX_PER_CLIENT = 3, 2
   local LAST_RANK = '999'
@@ -42,8 +42,8 @@ local function notify_first_waiters(news_for_first, news_for_others)
   end
 end
 
--- A holder that dies hands nothing over, so waiters must poll when the lock expires, in `left_ms`. Notifies the first
--- ones if they may sleep for longer than that. Errors are ignored.
+-- Notifies the first waiters that the lock expires in `left_ms`, if they might otherwise sleep past that time. They
+-- must poll then, because a holder that has died hands nothing over. Errors are ignored.
 local function announce_expiry(left_ms)
   local TOLERANCE_MS = 50
   if left_ms < 0 or left_ms >= LONGEST_POLL_MS then
@@ -53,7 +53,7 @@ local function announce_expiry(left_ms)
   if type(queue_left_ms) ~= 'number' then
     return
   end
-  local longest_sleep_ms = queue_left_ms - QUEUE_SPARE_MS  -- See keep_queue().
+  local longest_sleep_ms = queue_left_ms - QUEUE_SPARE_MS  -- keep_queue() sets the TTL to their sum.
   if longest_sleep_ms > left_ms + TOLERANCE_MS then
     local news = string.format('in%d', left_ms)
     pcall(notify_first_waiters, news, news)

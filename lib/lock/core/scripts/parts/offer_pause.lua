@@ -4,19 +4,19 @@
 --          read_counter(), first_entry(), put_entry(), hand_over()
 -- Defines: pause_or_hand_over()
 
--- Returns whether there is evidence of clients that poll. A scheduler only reads the lock until it is free, and sets no
--- flag. So the record of a job counts as one (Q1, Q2).
+-- Returns whether clients are known to poll for the lock. Most of them set a flag. A job's scheduler sets none, because
+-- it only reads the lock until it is free. So a job record counts like the flag (Q1, Q2).
 local function is_polled()
   local flag_key = tag .. 'holdfast:way:polled:' .. lock_name
   local job_key = tag .. 'holdfast:job:' .. lock_name
   return redis.call('PTTL', flag_key) >= 0 or redis.call('PTTL', job_key) >= 0
 end
 
--- Pauses the queue once in a period, if the lock was wanted when the period began. Otherwise hands the lock over.
--- leave.lua explains the fields of `mode`.
+-- Pauses the queue at the first release in each period of time, if the holder or a waiter already wanted the lock when
+-- the period began. Otherwise hands the lock over. leave.lua explains the fields of `mode`.
 local function pause_or_hand_over(mode, proposed_fence)
-  local PERIOD_KEY_MS = '10000'  -- Outlasts a period.
-  local FIRST_PAUSE = 1
+  local PERIOD_KEY_MS = '10000'  -- The key that notes a period's pause must outlast the period.
+  local FIRST_PAUSE = 1  -- Pauses in a row are numbered.
   local pause_ms, period_us, holder_waited, if_polled = string.match(mode, '^(%d+):(%d+):(%d)(.*)$')
   local period_key = tag .. 'holdfast:way:' .. period_us .. ':' .. lock_name
 
@@ -24,7 +24,7 @@ local function pause_or_hand_over(mode, proposed_fence)
   if may_have_pollers then
     local before_ticket
     if holder_waited == '0' then
-      before_ticket = period_us + 0  -- Then a waiter must have wanted the lock before the period.
+      before_ticket = period_us + 0  -- The holder came later, so a waiter must have come before the period began.
     end
     local first = first_entry(before_ticket)
     if first and not is_pause(first) then

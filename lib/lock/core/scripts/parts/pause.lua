@@ -1,12 +1,13 @@
--- A client that polls never finds a lock with a queue free. So the queue pauses at times, and leaves the free lock to
--- such clients. A pause is the entry "way:end_ms:length_ms:counter:number" at the front of the queue.
+-- A lock with a queue goes straight from one waiter to the next, so a client that polls would never find it free. The
+-- queue therefore pauses at times, and leaves the free lock to such clients.
+-- A pause is the entry "way:end_ms:length_ms:counter:number" at the front of the queue.
 --   counter  the fencing counter when the pause began. If it has changed, a poller has had the lock.
 --   number   counts the pauses in a row, from 1 to LAST_PAUSE
 --
 -- Takes:   now_ms, queue_key, PAUSE_TICKET, LAST_PAUSE, notify_first_waiters(), read_counter(), put_entry()
 -- Defines: pause_queue(), update_pause()
 
--- No script runs when a pause ends, so the first waiters are notified that they have to ask then.
+-- Begins a pause. No script runs when it ends, so the first waiters are notified that they have to ask again then.
 local function pause_queue(length_ms, number)
   local NEWS_FOR_FIRST, NEWS_FOR_OTHERS = 'way', 'behind'
   local pause = string.format('way:%.0f:%d:%.0f:%d', now_ms + length_ms, length_ms, read_counter(0), number)
@@ -14,8 +15,8 @@ local function pause_queue(length_ms, number)
   notify_first_waiters(NEWS_FOR_FIRST, NEWS_FOR_OTHERS)
 end
 
--- Given the first entry of the queue, or nil, returns for how many ms the queue still pauses. Removes a pause that is
--- over. Pollers keep each other out, too, so another pause follows as long as some of them come.
+-- Returns for how many ms the queue still pauses, or 0. `entry` is its first entry, or nil. Removes a pause that is
+-- over. If a poller took the lock during that pause, it may have kept other pollers out, so another pause begins.
 local function update_pause(entry)
   local end_ms, length_ms, counter, number = string.match(entry or '', '^way:(%d+):(%d+):(%d+):(%d+)$')
   if not end_ms then

@@ -2,7 +2,7 @@
 
 -- Returns the number of waiters in a queue, or 0 if the user has no ACL permission for queues.
 local function queue_length(queue_key)
-  -- The documented ACL lacks ZCARD, so the rank of the last entry gives the length.
+  -- The ACL that the manual recommends does not allow ZCARD, so the rank of the last entry gives the length.
   local last_entry = redis.pcall('ZRANGE', queue_key, '-1', '-1')[1]
   if not last_entry then
     return 0
@@ -13,7 +13,7 @@ local function queue_length(queue_key)
   end
   local entry_count = last_rank + 1
 
-  -- The first entry may be no waiter, but a pause for pollers.
+  -- The first entry may stand for a pause of the queue instead of a waiter.
   local PAUSE_PREFIX = 'way:'
   local first_entry = redis.call('ZRANGE', queue_key, '0', '0')[1]
   if string.sub(first_entry, 1, #PAUSE_PREFIX) == PAUSE_PREFIX then

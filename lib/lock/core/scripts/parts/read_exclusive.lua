@@ -1,7 +1,7 @@
 -- Takes:   lock_key, peek()
 -- Defines: read_exclusive()
 
--- Returns the fence, as text, and the owner if `nonce` holds the lock exclusively, as it does before a downgrade.
+-- If the attempt `nonce` holds the selected lock exclusively, returns its fencing token, as text, and its owner.
 -- Otherwise returns nil.
 local function read_exclusive(nonce)
   local value = peek('GET', lock_key)

@@ -1,4 +1,4 @@
--- Reads the key of a lock for administration, whatever it holds.
+-- Reads the key of a lock, whatever its type and value, for the scripts that inspect, list or break locks.
 --
 -- Takes:   hash_tag, peek()
 -- Defines: read_key(), stored_permits(), reserve_room(), reply_room, ELEMENT_SIZE
@@ -8,7 +8,7 @@
 local reply_room = 62000
 local ELEMENT_SIZE = 64
 
--- For what the including script adds to the reply itself.
+-- Takes `size` bytes from the reply's budget, for something that the including script adds to the reply.
 local function reserve_room(size)
   reply_room = reply_room - size
 end
@@ -24,14 +24,14 @@ end
 
 -- Readers and permits share a hash (parts/holders.lua). Returns nil for any other hash, and otherwise
 -- {count, limit, more, holder, ...}:
---   count   The number of holders, less those that were read and have expired.
+--   count   The number of holders, without those that this function has found expired.
 --   limit   The number of permits, or 0 for readers.
 --   more    1 if further holders follow the listed ones, else 0.
 --   holder  "nonce:fence:left_ms:slot:owner", sorted by nonce.
 -- Without the ACL permission for HGETALL, the holders are only counted. The arguments are those of read_key().
 local function describe_holders(key, after_nonce, is_quick)
   local NONCE_LENGTH, MAX_FENCE_LENGTH, MAX_HOLDER_LENGTH = 32, 20, 330
-  local SAMPLE_SIZE = 100
+  local SAMPLE_SIZE = 100  -- How many holders are listed if there is no `after_nonce`.
   local ROOM_FOR_HOLDER = 400
 
   local summary = peek('HGET', key, 'holders')
@@ -73,7 +73,7 @@ local function describe_holders(key, after_nonce, is_quick)
   end
   table.sort(holders)
 
-  -- The stored number of permits, which a resize changes, replaces the one in the hash.
+  -- A resize changes only the separately stored number of permits, so that number overrides the one in the hash.
   local limit = tonumber(limit_text)
   if limit_text ~= '0' then
     local permits = stored_permits(key)
@@ -107,7 +107,7 @@ end
 --   the first 320 bytes of a string,
 --   the result of describe_holders() for readers or permits,
 --   or else the key's type, as a status: {ok = 'list'}.
--- With after_nonce, the holders behind that nonce are listed while the reply has room. With nil, any 100 holders are.
+-- With after_nonce, holders with larger nonces are listed until the reply is full. Without it, any 100 are listed.
 -- is_quick is for reading many keys: long strings are not read in full, and more than 100 holders are only counted.
 local function read_key(key, after_nonce, is_quick)
   local NO_KEY = -2
@@ -132,7 +132,7 @@ local function read_key(key, after_nonce, is_quick)
     return value, left_ms
   end
 
-  local TYPE_NAME_LENGTH = 12
+  local TYPE_NAME_LENGTH = 12  -- The bytes to allow for the reply of TYPE.
   local key_type = redis.call('TYPE', key)
   reply_room = reply_room - TYPE_NAME_LENGTH
   local holders = key_type.ok == 'hash' and describe_holders(key, after_nonce, is_quick)

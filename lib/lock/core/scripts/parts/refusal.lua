@@ -13,7 +13,8 @@
 -- Takes:   guard_key, now_us, tag, queue_key, is_pause(), is_listening(), keep_queue()
 -- Defines: enqueue(), busy_answer()
 
--- `left_ms` is the time after which the caller will ask again.
+-- Adds the caller's entry to the queue, and refreshes the key that shows its client to be alive. The caller will ask
+-- again in `left_ms`.
 local function enqueue(entry, ticket, client, owner, left_ms)
   local PRESENCE_MS, WAITS_MS = '5000', '600000'
   redis.call('SET', tag .. 'holdfast:client:' .. client, owner, 'PX', PRESENCE_MS)
@@ -55,8 +56,8 @@ local function measure_queue(entry, rank)
   return rank + 1 - pause_count, last_rank + 1 - pause_count
 end
 
--- Returns the answer for a caller with this `entry`, if it has one, and drops dead entries ahead of it.
--- `holder` has the form of parts/describe_holder.lua.
+-- Returns the BUSY answer. If the caller has a queue `entry`, first drops the entries of dead clients just ahead of it.
+-- `holder` is a table {owner, fence, count, limit}, as describe_holder() returns it.
 local function busy_answer(lock_position, left_ms, holder, entry)
   local queue_position, queue_length = 0, 0
   local rank = entry and redis.call('ZRANK', queue_key, entry)

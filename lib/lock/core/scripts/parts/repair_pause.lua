@@ -1,11 +1,12 @@
--- A waiter that has the lock on too few servers passes that grant from one attempt to the next, so the real holder's
--- repairs would always fail. A refused repair therefore suspends handovers (R6). It does so by a pause with no length
--- and no counter, whose number is LAST_PAUSE, so that no other pause follows it (parts/pause.lua).
+-- A holder repairs its lock by restoring the key on a server that lacks it. That server may have granted the lock to a
+-- waiter, whose every new attempt would get the grant again, so the repair would never succeed. A refused repair
+-- therefore suspends handovers (R6). It adds a pause (parts/pause.lua) whose length and counter are 0, and whose number
+-- is LAST_PAUSE, so that no other pause follows.
 --
 -- Takes:   now_ms, queue_key, PAUSE_TICKET, LAST_PAUSE, is_pause(), first_entry(), put_entry()
 -- Defines: suspend_hand_overs(), resume_hand_overs()
 
--- Replaces any pause that the queue has.
+-- Pauses the queue for `duration_ms`, in place of any pause that it already has.
 local function suspend_hand_overs(duration_ms)
   local entry = first_entry()
   if entry and is_pause(entry) then
@@ -14,7 +15,7 @@ local function suspend_hand_overs(duration_ms)
   put_entry(string.format('way:%.0f:0:0:%d', now_ms + duration_ms, LAST_PAUSE), PAUSE_TICKET)
 end
 
--- Ends the pause of a refused repair. If other holders still need it, they ask for it again.
+-- Ends the pause of a refused repair. If another holder still needs the pause, its next refused repair starts one.
 local function resume_hand_overs()
   local entry = first_entry()
   local is_repair_pause = entry and is_pause(entry) and string.find(entry, '^way:%d+:0:0:' .. LAST_PAUSE .. '$')

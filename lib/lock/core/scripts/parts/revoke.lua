@@ -1,14 +1,16 @@
--- A release by token, such as `holdfast break`, leaves a tombstone, which keeps the holder from repairing the lock
--- (R9). For each key that such a release has deleted, the tombstone lists its random ID (rule 17).
+-- Anybody who knows a lease's release token can release it, as `holdfast break` does. Such a release by token leaves a
+-- tombstone: a key that keeps the holder from restoring the lock (R9). Each release by token has a random ID, which it
+-- adds to the tombstone once for each lock that it deletes (rule 17).
 --
--- A release by token knows no fence. In its place, it sends "-<lifetime of the tombstone in ms>.<its ID>". That reads
--- as a negative number, so it raises no counter.
+-- A release by token does not know the lease's fence. It sends "-<lifetime of the tombstone in ms>.<its ID>" instead.
+-- That text reads as a negative number, so it raises no counter.
 --
 -- Takes:   guard_key
 -- Defines: revoke()
 
--- Writes the tombstone if `fence` shows a release by token. Returns the server's error if the client must try again.
--- That is not needed if this server `had_lock`, because the holder then notices the deletion (R4).
+-- Writes the tombstone if `fence` shows a release by token. If the write fails, returns the error, so that the client
+-- tries again. But if this server `had_lock`, the failure is ignored: the holder will notice that its key was deleted,
+-- and will stop restoring the lock even without a tombstone (R4).
 local function revoke(lease_nonce, fence, had_lock)
   local is_by_token = string.sub(fence, 1, 1) == '-'
   if not is_by_token then

@@ -7,10 +7,10 @@
 -- include grant_exclusive
 --   brings: grant_exclusive()
 
-local ASK_AGAIN = 'out'
+local ASK_AGAIN = 'out'  -- The notification that makes a waiter repeat its attempt.
 
--- Returns the waiter of an entry. Its limit and slot are nil if it wants the lock alone.
--- Returns nil if the entry is invalid or has an old pass, or if its client has no presence key.
+-- Returns the waiter of a queue entry, as a table. Its limit and slot are nil if it wants the lock exclusively.
+-- Returns nil if the entry is invalid or has an outdated pass, or if its client's presence key has expired.
 local function read_waiter(entry, ticket)
   local ENTRY_PATTERN = '^(%x+):(%x+):(%d+):([^/]*)/?(%d*)/?(%-?%d*)$'
   local nonce, client, ttl_ms, pass, limit, slot = string.match(entry, ENTRY_PATTERN)
@@ -27,13 +27,13 @@ local function read_waiter(entry, ticket)
   }
 end
 
--- Grants the lock, if it is free, to a waiter that wants it alone. Returns the fence as text if the waiter has the lock
--- now. The script's own caller is not notified. A waiter that cannot be granted or notified stays in the queue.
+-- Grants the lock, if it is free, to a waiter that wants it exclusively. Returns the fence as text if that succeeds.
+-- The script's own caller is not notified. If the grant or the notification fails, the waiter stays in the queue.
 local function serve_exclusive(waiter, proposed_fence, is_caller)
   if redis.call('PTTL', lock_key) ~= NO_KEY then
     return nil
   end
-  -- This comes before the grant, because a server whose memory is full lets a script write on after its first write.
+  -- ZREM comes first: a server whose memory is full allows it, and then allows the script's further writes.
   redis.call('ZREM', queue_key, waiter.entry)
   local fence = grant_exclusive(waiter.nonce, waiter.owner, waiter.ttl_ms, proposed_fence)
   if fence then
@@ -51,20 +51,20 @@ local function serve_shared(waiter, proposed_fence)
   local nonce, limit = waiter.nonce, waiter.limit
   local known_limit = limit > 0 and read_limit()
   if known_limit and known_limit ~= limit then
-    -- The answer to its next attempt has the right number of permits (S6).
+    -- The waiter expects another number of permits. The answer to its next attempt will report the right one (S6).
     notify(waiter.client, nonce, ASK_AGAIN)
     redis.call('ZREM', queue_key, waiter.entry)
     return true
   end
 
-  -- Redis pays for each function definition, so exclusive locks do without these.
+  -- Redis pays for each function definition, so this part is included here, where exclusive locks skip it.
   -- include grant_share
   --   brings: find_room(), grant_share(), grant_text()
   local free_slots = find_room(limit, waiter.slot)
   if not free_slots then
     return false
   end
-  redis.call('ZREM', queue_key, waiter.entry)  -- Before the grant, as in serve_exclusive().
+  redis.call('ZREM', queue_key, waiter.entry)  -- ZREM comes first, since a server with full memory allows it.
   local fence = grant_share(nonce, waiter.owner, waiter.ttl_ms, proposed_fence, limit, free_slots[1])
   local holders = get_holders()
   if notify(waiter.client, nonce, grant_text(fence, free_slots)) then

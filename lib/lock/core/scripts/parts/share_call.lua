@@ -5,8 +5,8 @@
 --       for each lease and lock: the lock, its fencing counter
 -- ARGV  ttl_ms
 --       deadline_ms      in Unix time, by this server's clock
---       pass             what the guard gave the client when it connected. With '', nothing is granted or handed over.
---       config           the fingerprint of the client's configuration
+--       pass             must equal the pass in the guard hash, or nothing is granted or handed over. May be ''.
+--       config           the ID of the server's configuration, as admit.lua has answered it
 --       retention_ms     how long counters are kept
 --       owner            free text
 --       locks_per_lease
@@ -14,10 +14,10 @@
 --         nonce
 --         proposed_fence  the client's time in µs, for the grants that this call makes, or NO_FENCE
 --         limit           the number of permits, or 0 for a reader
---         slot            of a permit, or 0 for a reader
+--         slot            the permit's slot number, from 1 to `limit`, or 0 for a reader
 --         entry           its queue entry without the nonce (parts/queue.lua), or '' for none
 --         time            each script says what this means
---         fences          one for each lock
+--         fences          a fencing token for each lock
 --
 -- Takes:   current_pass
 -- Defines: ttl_ms, deadline_ms, config, retention_ms, owner, locks_per_lease, is_open, leases

@@ -1,8 +1,8 @@
 -- Takes:   lock_key
 -- Defines: permission_error()
 
--- The ACL could stop a script in the middle of a change of holders, or let the user add a holder but not remove it.
--- Returns an error in that case, and otherwise nil. Servers before Redis 7.0 cannot be asked.
+-- Returns an error if the user lacks an ACL permission that readers and permits need, and otherwise nil. Such a user
+-- could leave a change half done, or add a holder that it cannot remove. Servers before Redis 7.0 cannot be asked.
 local function permission_error()
   local may_run = redis.acl_check_cmd
   if not may_run then

@@ -14,14 +14,15 @@ local function get_holders()
   return cache.holders
 end
 
--- Returns whether readers keep a permit out, or permits a reader (S1). The newcomer's `limit` is 0 for a reader.
+-- Returns whether a reader finds the lock held by permits, or a permit finds it held by readers. The two kinds exclude
+-- each other (S1). `limit` is the newcomer's number of permits, or 0 for a reader.
 local function has_other_kind(holders, limit)
   local are_readers, is_reader = holders.limit == 0, limit == 0
   return holders.count > 0 and are_readers ~= is_reader
 end
 
--- Returns the number of permits that this server knows, or nil. Until a holder has confirmed the number
--- (parts/store_limit.lua), the server only knows it from the attempts that it has granted (S6).
+-- Returns the lock's number of permits, or nil if this server does not know it. The number is stored when a holder
+-- extends or releases (parts/store_limit.lua). Until then, the number that the present holders asked for counts (S6).
 local function read_limit()
   if not cache.limit_record then
     cache.limit_record = redis.call('GET', tag .. 'holdfast:limit:' .. lock_name) or ''
@@ -37,7 +38,7 @@ local function read_limit()
   return nil
 end
 
--- Returns for how long a writer that polls keeps new readers and permits out, or a negative number (S3).
+-- A writer that polls can block new readers and permits. Returns the ms left of that block, or a negative number (S3).
 local function writer_block_ms()
   return redis.call('PTTL', tag .. 'holdfast:wanted:' .. lock_name)
 end

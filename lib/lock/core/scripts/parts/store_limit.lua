@@ -5,24 +5,25 @@
 -- Defines: write_limit(), confirm_limit()
 
 local function write_limit(limit, since_ms)
-  local WEEK_MS = '604800000'  -- The record is kept for so long after the last use of a permit.
+  local WEEK_MS = '604800000'  -- How long the record is kept after the last use of a permit.
   cache.limit_record = string.format('%d:%.0f', limit, since_ms)
   redis.call('SET', tag .. 'holdfast:limit:' .. lock_name, cache.limit_record, 'PX', WEEK_MS)
 end
 
--- The holder of a permit knows that a quorum had its limit at `lease.time`, which is 0 if that was long ago. Stores
--- that limit, unless the server has a later record of another one.
+-- Stores the number of permits that a holder reports, unless the server has a later record of another number.
+-- `lease.time` is when a quorum had the holder's number, or 0 if that was long ago.
 local function confirm_limit(lease)
   read_limit()  -- Fills the cache.
   local stored_limit, stored_since_ms = string.match(cache.limit_record, '^(%d+):(%d+)$')
 
-  -- The holder's idea of this server's clock may have drifted. The time from its request to the deadline has not.
+  -- The holder's estimate of this server's clock may be ahead. Its deadline is then ahead by as much, so
+  -- subtracting the time until the deadline removes that error.
   local until_deadline_ms = math.max(deadline_ms - now_ms, 0)
   local since_ms = math.max(lease.time - until_deadline_ms, 0)
 
   local limit = lease.limit
   if limit <= 0 then
-    -- A permit that was taken over by its token knows neither the limit nor the time.
+    -- A client that took the permit over by its release token does not know the number of permits.
     limit = get_holders().limit
   end
 

@@ -1,14 +1,14 @@
--- The usual handover: the first waiter is there, wants what the holder has, and can get the proposed fence.
--- This takes two thirds of the time of parts/hand_over.lua, which does all other cases.
+-- A shortcut for the usual handover: the first waiter is alive, wants the same kind of lock as the holder, and can get
+-- the proposed fencing token. It takes two thirds of the time of parts/hand_over.lua, which handles all other cases.
 --
 -- Takes:   guard_key, current_pass, floor_text, fence_limit, tag, counter_key, queue_key, retention_ms, is_listening()
 -- Changes: largest_counter_text
 -- Defines: dequeue_successor()
 
--- If this is the usual case, takes the first waiter out of the queue, and raises the counter to the proposed fence.
+-- If the shortcut applies, takes the first waiter out of the queue, and raises the counter to the proposed fence.
 -- Returns the waiter's nonce, client, ttl_ms and owner. The script must then put it in place of the holder, and notify
 -- it. In all other cases, changes nothing and returns nil.
---   kind_pattern  must match what follows the pass in the waiter's entry
+--   kind_pattern  is a Lua pattern for the end of the waiter's entry, which shows the kind of lock that it wants
 --   least_ttl_ms  is the shortest TTL that the waiter may ask for
 --   own_client    is optional. That client is notified by the script's answer, so it need not listen.
 local function dequeue_successor(kind_pattern, least_ttl_ms, proposed_fence, own_client)

@@ -6,14 +6,16 @@
 
 local COUNTER_BOUND = 2 ^ 53  -- Lua's numbers are exact below it.
 
--- Returns the fence of the next grant, as a number and as text. `counter_text` is false for a missing counter.
+-- Returns the fence, or fencing token, of the next grant, as a number and as text. It is the client's proposal, unless
+-- that is too small or exceeds fence_limit. Then it is the smallest valid fence.
+-- `counter_text` is false for a missing counter.
 local function choose_fence(proposed_text, counter_text)
   if not is_fenced then
     return 0, '0'
   end
   local counter = counter_text and string.find(counter_text, '^%d+$') and counter_text + 0
   if not counter or counter >= COUNTER_BOUND then
-    -- Whatever a missing or invalid counter once was, it was no larger than this.
+    -- The counter is missing or invalid. Its last value cannot have exceeded the server's largest counter.
     counter = largest_counter
   end
   local proposed = proposed_text + 0
@@ -36,6 +38,7 @@ local function set_lock(lock_key, lease_nonce, fence, fence_text)
   return false, reply
 end
 
+-- Sets the counter to the fence. A new largest counter is only noted: the including script writes it to the guard hash.
 local function write_counter(counter_key, fence, fence_text)
   if not is_fenced then
     return
@@ -57,7 +60,7 @@ end
 local function why_not_set(lock_key, position, lease_nonce, set_error)
   local NONCE_LENGTH, MAX_OWNER_LENGTH = 32, 256
 
-  -- If the lock is held, that says more than the error of a server that may not write.
+  -- If the lock is held, the caller gets BUSY even if the server has also refused the write.
   local value = redis.pcall('GET', lock_key)
   if not value then
     return set_error or {err = 'ERR a fencing counter has reached the end of its range'}

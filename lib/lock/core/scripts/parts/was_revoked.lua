@@ -1,16 +1,18 @@
--- A repeated release finds no key, whether its own first request has deleted it or somebody has broken the lock. The
--- lease's tombstone tells these cases apart (rule 17). parts/revoke.lua writes it.
+-- If a repeated release finds no key, either its own first request has deleted the key, or somebody else has broken the
+-- lock. The lease's tombstone, a key that parts/revoke.lua writes, distinguishes these cases (rule 17).
 --
 -- Takes:   guard_key
 -- Defines: was_revoked()
 
--- Returns whether the tombstone proves a break: it lists another release, and the caller has not deleted all of its
--- `key_count` keys itself. A caller that releases by token has its ID in `fence`. A refused read proves nothing.
+-- Returns whether the tombstone proves that somebody else has broken the lock: it lists the ID of another release, and
+-- the caller has not deleted all of its `key_count` keys itself. Returns false if the tombstone cannot be read.
 local function was_revoked(lease_nonce, fence, key_count)
   local releaser_ids = redis.pcall('GET', guard_key .. ':revoked:' .. lease_nonce)
   if type(releaser_ids) ~= 'string' then
     return false
   end
+  -- A caller that releases by token has its ID at the end of `fence`. For an ordinary fence, own_id is nil, and so all
+  -- IDs in the tombstone count as those of others.
   local own_id = string.match(fence, '%.(%d+)$')
   local deleted_by_caller, deleted_by_others = 0, 0
   for releaser_id in string.gmatch(releaser_ids, '%S+') do

@@ -30,7 +30,7 @@ local attempt_count = (#KEYS - 1) / 2
 local is_fenced = proposed_fence ~= '0'
 
 -- include check_attempts
---   brings: largest_counter, floor, fence_limit
+--   brings: largest_counter, fence_floor, max_proposed_fence
 
 local counters  -- By attempt, as text. A missing counter is false.
 if is_fenced then
@@ -53,14 +53,14 @@ for attempt = 1, attempt_count do
     local counter = counters[attempt]
     -- Comparing the texts is faster than parsing the counter.
     local exceeds_counter = not counter or (#counter <= #proposed_fence and counter < proposed_fence)
-    local exceeds_all = exceeds_counter and fence > largest_counter and fence > floor
-    if not exceeds_all or fence > fence_limit then
+    local exceeds_all = exceeds_counter and fence > largest_counter and fence > fence_floor
+    if not exceeds_all or fence > max_proposed_fence then
       break
     end
   end
 
-  local set = redis.pcall('SET', lock_key, nonce .. ':' .. proposed_fence .. ':' .. owner, 'NX', 'PX', ttl_ms)
-  if not (set and set.ok) then
+  local set_reply = redis.pcall('SET', lock_key, nonce .. ':' .. proposed_fence .. ':' .. owner, 'NX', 'PX', ttl_ms)
+  if not (set_reply and set_reply.ok) then
     break
   end
   if is_fenced then

@@ -20,14 +20,14 @@ local lock_count = keys_per_attempt / 2
 local is_fenced = proposed_fence ~= '0'
 
 -- include check_attempts
---   brings: largest_counter, floor, fence_limit
+--   brings: largest_counter, fence_floor, max_proposed_fence
 
 local new_largest_text  -- The server's largest counter, if this call raises it. It is stored once, at the end.
 -- include take
 --   brings: choose_fence(), set_lock(), why_not_set(), write_counter()
 
 -- Takes all locks of the current attempt or none, and returns its answer. `keys` has pairs of a lock and its counter.
-local function take_all(keys)
+local function take_all_locks(keys)
   local values = redis.call('MGET', unpack(keys))
 
   -- A lock that somebody else holds is tried first, so that the refusal writes nothing.
@@ -75,7 +75,7 @@ local answers = {}
 local first_key = 2
 for attempt = 1, attempt_count do
   local last_key = first_key + keys_per_attempt - 1
-  answers[attempt] = take_all({unpack(KEYS, first_key, last_key)})
+  answers[attempt] = take_all_locks({unpack(KEYS, first_key, last_key)})
 
   first_key = last_key + 1
   nonce, proposed_fence = ARGV[next_argument], ARGV[next_argument + 1]

@@ -150,7 +150,7 @@ if replaces_config then
   end
 end
 
-local guard = {}  -- The fields as they were before this call, as text. A missing field is false.
+local guard = {}                         -- The fields as they were before this call, as text. A missing field is false.
 for i, value in ipairs(guard_values) do  -- ipairs() stops only at nil, so it goes on past a missing field.
   guard[GUARD_FIELDS[i]] = value
 end
@@ -161,7 +161,7 @@ local old_overlap_ms = tonumber(guard.overlap)     -- How long the last master m
 local was_durable = guard.durable ~= '0'           -- A missing field counts as yes, for clients that do not write it.
 local was_copied = guard.copied == '1'             -- Another server may have had a copy of the data.
 local had_io_threads = guard.threads == '1'
-local is_forced = guard.run_id == 'quarantine'     -- An operator has ordered a quarantine (docs/operations.md).
+local is_forced = guard.run_id == 'quarantine'  -- An operator has ordered a quarantine (docs/operations.md).
 
 -- The node's state. The next steps change it, and step 8 stores it.
 local pass = guard.pass or NO_PASS
@@ -169,8 +169,8 @@ local till, client_till = old_till, old_client_till  -- The quarantine's end, by
 local cause = guard.cause or NO_CAUSE
 local young_till = tonumber(guard.young) or 0  -- Until then, other nodes must not rely on this one's largest counter.
 local largest_counter = tonumber(guard.hwm) or 0
-local floor = tonumber(guard.floor) or 0  -- The node may have lost counters up to this value.
-local config = guard.config or ''  -- The ID of the installed configuration.
+local fence_floor = tonumber(guard.floor) or 0  -- The node may have lost counters up to this value.
+local config = guard.config or ''               -- The ID of the installed configuration.
 
 -- Step 3: ask the server about itself.
 -- A flush or an eviction may have followed the client's own check, so the script checks again. If scripts may not
@@ -213,8 +213,8 @@ if is_read_only and not is_set_up then
   if not is_first_use() then
     return {'EMPTY'}
   end
-  local useless_pass, left_ms, no_counter, young, no_config, no_till = 'none', 0, 0, '1', '', '0'
-  return {'STATE', useless_pass, left_ms, no_counter, young, now, no_config, no_till, CAUSE_UNUSED, shown_run_id}
+  local placeholder_pass, left_ms, no_counter, young, no_config, no_till = 'none', 0, 0, '1', '', '0'
+  return {'STATE', placeholder_pass, left_ms, no_counter, young, now, no_config, no_till, CAUSE_UNUSED, shown_run_id}
 end
 
 -- Step 5: find out whether the guard was written on this very server, and whether its uptime and disk can be trusted.
@@ -231,8 +231,8 @@ end
 
 -- admitted_id is the ID of the server that this script last checked, or one of the next two values. Neither equals a
 -- run_id. This step assigns them to make step 6 treat the server as unknown.
-local NO_SERVER = false    -- As for a missing guard, whose fields read as false. Step 6 treats the node as empty.
-local ANOTHER_SERVER = ''  -- Step 6 treats the guard as that of another server.
+local NO_SERVER_ID = false  -- As for a missing guard, whose fields read as false. Step 6 treats the node as empty.
+local OTHER_SERVER_ID = ''  -- Step 6 treats the guard as that of another server.
 local admitted_id = without_dropped_suffix(guard.run_id)
 local checked_id = without_dropped_suffix(guard.checked)  -- The server whose overlap and I/O threads are stored.
 
@@ -243,16 +243,16 @@ end
 
 -- examine.lua may have proven that this server has had no lock since its start. That proof is dropped if another server
 -- has answered at this address, because it says nothing about the other server's locks.
-local unused, proof = guard.unused, guard.proof
+local applied_proof, saved_proof = guard.unused, guard.proof
 if other_server_at then
-  if proof and proof ~= '' and pass == NO_PASS then
+  if saved_proof and saved_proof ~= '' and pass == NO_PASS then
     redis.call('HSET', guard_key, 'proof', '', 'unused', '')
   end
-  unused, proof = nil, nil
+  applied_proof, saved_proof = nil, nil
 end
 
 -- Another server may have a copy of the data if a replica follows this one, or did so lately.
-local is_copied = not (info_has('connected_slaves:0') and info_has('repl_backlog_active:0'))
+local may_have_copy = not (info_has('connected_slaves:0') and info_has('repl_backlog_active:0'))
 local was_promoted = string.find(run_id, ':', 1, true) ~= nil
 local needs_replicas = info_has('min_slaves_good_slaves:')  -- The server has min-replicas-to-write.
 
@@ -273,12 +273,12 @@ end
 -- Older versions of Holdfast ignore I/O threads, and the time for which an old master still writes. If such a version
 -- has checked this server although one of the two matters, the server is treated as unknown again (F5).
 local admitted_by_older_client = admitted_id == run_id and checked_id ~= run_id
-local waits_too_briefly = pass == NO_PASS and old_master_writes_ms > 0 and (was_promoted or cause == CAUSE_COPY)
-if admitted_by_older_client and (had_io_threads or waits_too_briefly) then
+local wait_omits_overlap = pass == NO_PASS and old_master_writes_ms > 0 and (was_promoted or cause == CAUSE_COPY)
+if admitted_by_older_client and (had_io_threads or wait_omits_overlap) then
   if cause == CAUSE_EMPTY then
-    admitted_id = NO_SERVER
+    admitted_id = NO_SERVER_ID
   else
-    admitted_id = ANOTHER_SERVER
+    admitted_id = OTHER_SERVER_ID
   end
   if cause == CAUSE_COPY then
     was_copied = true
@@ -288,12 +288,12 @@ end
 -- An address may move to another server and back. This server's guard then looks sound, but the other's locks are
 -- missing. Only the client can know. One sign is that the guard is older than the last one that the client saw at this
 -- address. That shows in the quarantine's end and in the largest counter, because both only grow.
-local guard_went_back = till < seen_till or (till == seen_till and largest_counter < seen_counter)
+local guard_is_outdated = till < seen_till or (till == seen_till and largest_counter < seen_counter)
 local address_has_moved
 if admitted_id ~= run_id then
   -- If the two servers ran at the same time, it was no restart.
   address_has_moved = other_server_at and ran_beside_other
-elseif guard_went_back then
+elseif guard_is_outdated then
   address_has_moved = true
 elseif other_server_at then
   local opened_at_us = tonumber(pass) or 0
@@ -302,12 +302,12 @@ elseif other_server_at then
   local quarantine_covers_other = till >= other_server_at + max_ttl_ms
   address_has_moved = (ran_beside_other or was_open_beside_other) and not quarantine_covers_other
 end
-if address_has_moved and admitted_id ~= NO_SERVER then
-  admitted_id = ANOTHER_SERVER
+if address_has_moved and admitted_id ~= NO_SERVER_ID then
+  admitted_id = OTHER_SERVER_ID
   uptime_s = 0
   largest_counter = math.max(largest_counter, seen_counter)
 end
-if address_has_moved or guard_went_back then
+if address_has_moved or guard_is_outdated then
   trusts_disk = false
 end
 if till < seen_till then
@@ -317,24 +317,24 @@ end
 local is_same_server = admitted_id == run_id
 
 -- Whether the data may come from another server or a backup. The uptime does not show when such data arrived.
-local is_copy = false
-if admitted_id == NO_SERVER then
+local data_may_be_copy = false
+if admitted_id == NO_SERVER_ID then
   -- An empty server that is set up for replicas may be a promoted replica that has since lost its data.
-  is_copy = needs_replicas
+  data_may_be_copy = needs_replicas
 elseif not is_same_server then
   -- A guard that is present after a flush comes from a restored backup.
-  is_copy = was_copied or is_forced or was_flushed()
+  data_may_be_copy = was_copied or is_forced or was_flushed()
 end
 
 -- Step 6: decide whether the node is open or in quarantine.
 
 -- The longest lease that a quarantine must outlast. Until the node opens, that may be a lease of the old configuration.
-local longest_ms = math.max(max_ttl_ms, old_max_ttl_ms, other_leases_ms)
+local longest_lease_ms = math.max(max_ttl_ms, old_max_ttl_ms, other_leases_ms)
 -- Whether leases may exist that were granted under another configuration.
 local leases_may_differ = installs_config or other_leases_ms > 0
 local max_ttl_to_store = max_ttl_ms
 if pass == NO_PASS or leases_may_differ then
-  max_ttl_to_store = longest_ms
+  max_ttl_to_store = longest_lease_ms
 end
 
 local fresh_pass = as_text(now_us)  -- Differs from every pass that clients got before.
@@ -347,10 +347,10 @@ local took_over_at = now  -- The latest time at which another server may have se
 local NOTHING_LOST = 0  -- The loss_time of a node that has never lost data.
 local loss_time  -- Up to when the node may have lost the run records of jobs. nil unless this call finds that out (J3).
 
-local function begin_quarantine(its_end, its_cause)
+local function begin_quarantine(quarantine_end, new_cause)
   pass = NO_PASS
-  till = its_end
-  cause = its_cause
+  till = quarantine_end
+  cause = new_cause
 end
 
 -- Opens a node that has never had a lock, without a quarantine.
@@ -389,7 +389,7 @@ end
 local function why_server_changed()
   if is_forced then
     return CAUSE_FORCED
-  elseif is_copy then
+  elseif data_may_be_copy then
     return CAUSE_COPY
   elseif address_has_moved then
     return CAUSE_MOVED
@@ -400,8 +400,8 @@ end
 -- Returns the latest time at which the node may have lost data before its previous quarantine. If no such time is
 -- stored for that quarantine, returns the quarantine's end.
 local function previous_loss_time()
-  local stored_time, its_till = string.match(guard.lost or '', '^(%d+):(%d+)$')
-  if its_till == guard.till then
+  local stored_time, stored_quarantine_end = string.match(guard.lost or '', '^(%d+):(%d+)$')
+  if stored_quarantine_end == guard.till then
     return tonumber(stored_time)
   end
   return old_till
@@ -410,12 +410,12 @@ end
 if reconfigures and (replaces_config or other_leases_ms > 0) then
   -- The leases of the old configuration must expire first, however durable the node is. A new node has no such
   -- leases, but must wait too, because new nodes could form a quorum among themselves.
-  begin_quarantine(math.max(till, now + longest_ms), CAUSE_SETUP)
+  begin_quarantine(math.max(till, now + longest_lease_ms), CAUSE_SETUP)
 
-elseif admitted_id == NO_SERVER then
+elseif admitted_id == NO_SERVER_ID then
   if is_first_use() then
     open_for_first_use()
-  elseif unused == run_id and not is_set_up then
+  elseif applied_proof == run_id and not is_set_up then
     quarantine_from_start()
   else
     -- The uptime does not show how long a node has been empty: a durable node may have been flushed before its last
@@ -428,14 +428,14 @@ elseif not is_same_server then
   -- Counters are times in µs. If one from the disk is later than the server's start, the server's clock has been set,
   -- and its uptime is wrong. The uptime is also useless if the data is a copy, which may have arrived at any time.
   local counter_is_after_start = largest_counter > (client_now - uptime_s * 1000) * 1000
-  if is_copy or counter_is_after_start then
+  if data_may_be_copy or counter_is_after_start then
     uptime_s = 0
   end
 
   -- A durable server keeps its locks over a restart. But a copy, or an older state of the disk, may lack the latest
   -- locks. And a server whose clock is ahead drops locks as expired while it loads them.
   local CLOCK_TOLERANCE_MS = 1000
-  local data_is_current = not is_copy and largest_counter >= seen_counter
+  local data_is_current = not data_may_be_copy and largest_counter >= seen_counter
   local clock_is_ahead = now > client_now + CLOCK_TOLERANCE_MS
   local kept_its_locks = trusts_disk and was_durable and data_is_current and not clock_is_ahead
   if kept_its_locks then
@@ -448,9 +448,9 @@ elseif not is_same_server then
     -- The stored times are capped, because a guard from another server has times by that server's clock.
     local unfinished_till = 0
     if pass == NO_PASS then
-      unfinished_till = math.min(till, now + longest_ms)
+      unfinished_till = math.min(till, now + longest_lease_ms)
     end
-    young_till = math.min(young_till, now + longest_ms)
+    young_till = math.min(young_till, now + longest_lease_ms)
 
     local uptime_ms = uptime_s * 1000
     begin_quarantine(math.max(unfinished_till, now - uptime_ms + max_ttl_ms), why_server_changed())
@@ -460,7 +460,7 @@ elseif not is_same_server then
 elseif pass == NO_PASS then
   -- The same server is still in quarantine. Two things can shorten that.
   local was_found_empty = cause == CAUSE_EMPTY or cause == CAUSE_STARTED
-  local is_proven_unused = unused == run_id .. ':' .. as_text(till)
+  local is_proven_unused = applied_proof == run_id .. ':' .. as_text(till)
   if was_found_empty and is_first_use() then
     -- The client that began the quarantine did not know that this is the node's first use.
     open_for_first_use()
@@ -475,15 +475,15 @@ local is_open = pass ~= NO_PASS
 -- Step 7: adjust the end of a quarantine.
 
 -- After a failover, the last lease of the previous master begins when that master stops writing (F2).
-local may_follow_master = old_master_writes_ms > 0 and (was_promoted or is_copy)
-if not is_open and not is_same_server and may_follow_master then
+local may_have_replaced_master = old_master_writes_ms > 0 and (was_promoted or data_may_be_copy)
+if not is_open and not is_same_server and may_have_replaced_master then
   local last_lease_ms = max_ttl_ms
   if cause == CAUSE_SETUP and leases_may_differ then
-    last_lease_ms = longest_ms  -- The previous master still grants leases by the old configuration.
+    last_lease_ms = longest_lease_ms  -- The previous master still grants leases by the old configuration.
   end
   local quarantine_ms = old_master_writes_ms + last_lease_ms
   till = math.max(till, took_over_at + quarantine_ms)
-  longest_ms = math.max(longest_ms, quarantine_ms)
+  longest_lease_ms = math.max(longest_lease_ms, quarantine_ms)
   -- Older versions wait no longer than the guard's max_ttl. So the quarantine's full length is stored there.
   max_ttl_to_store = math.max(max_ttl_to_store, quarantine_ms)
 end
@@ -494,8 +494,8 @@ if not is_open then
   if till ~= old_till then
     client_till = client_now + till - now
   end
-  till = math.min(till, now + longest_ms)
-  client_till = math.min(client_till, client_now + longest_ms)
+  till = math.min(till, now + longest_lease_ms)
+  client_till = math.min(client_till, client_now + longest_lease_ms)
 end
 local till_text = as_text(till)
 
@@ -507,7 +507,7 @@ if durability == '' then
 end
 
 local end_has_changed = till ~= old_till or client_till ~= old_client_till
-local storage_has_changed = is_durable ~= was_durable or is_copied ~= was_copied or not guard.durable
+local storage_has_changed = is_durable ~= was_durable or may_have_copy ~= was_copied or not guard.durable
 if not is_same_server or installs_config or end_has_changed or storage_has_changed then
   redis.call('HSET', guard_key,
              'run_id', id_to_store,
@@ -517,10 +517,10 @@ if not is_same_server or installs_config or end_has_changed or storage_has_chang
              'till', till_text,
              'young', as_text(young_till),
              'hwm', as_text(largest_counter),
-             'floor', as_text(floor),
+             'floor', as_text(fence_floor),
              'config', config,
              'durable', as_flag(is_durable),
-             'copied', as_flag(is_copied),
+             'copied', as_flag(may_have_copy),
              'wall', as_text(client_till),
              'cause', cause,
              'new', '')  -- A server can be declared new only once.
@@ -532,7 +532,7 @@ end
 if loss_time then
   local has_hash_tag = string.sub(guard_key, 1, 1) == '{'
   local other_master_may_write = old_master_writes_ms > 0 and (needs_replicas or address_has_moved)
-  local may_have_had_master = is_copy or was_promoted or other_master_may_write or has_hash_tag
+  local may_have_had_master = data_may_be_copy or was_promoted or other_master_may_write or has_hash_tag
   if loss_time == NOTHING_LOST or not may_have_had_master then
     redis.call('HSET', guard_key, 'lost', as_text(loss_time) .. ':' .. till_text)
   end
@@ -557,35 +557,35 @@ end
 local MAX_PREFIXES = 8
 local MAX_PREFIX_LENGTH = 200
 local PREFIX_LIFETIME_S = 25 * 3600  -- So that a daily job stays listed.
-local PREFIX_REFRESH_S = 10 * 60      -- A prefix's record is rewritten at most this often.
+local PREFIX_REFRESH_S = 10 * 60     -- A prefix's record is rewritten at most this often.
 
 local listed_prefixes = {}
-local new_records = {seconds .. prefix}
-local must_record = prefix ~= ''
+local prefix_records = {seconds .. prefix}
+local must_record_prefix = prefix ~= ''
 for recorded_at, recorded_prefix in string.gmatch(guard.prefixes or '', '(%d+)(=%x*)') do
   local age_s = math.abs(seconds - recorded_at)
   if age_s < PREFIX_LIFETIME_S and #listed_prefixes < MAX_PREFIXES and #recorded_prefix <= MAX_PREFIX_LENGTH then
     listed_prefixes[#listed_prefixes + 1] = recorded_prefix
     if recorded_prefix == prefix then
-      must_record = age_s >= PREFIX_REFRESH_S
-    elseif #new_records < MAX_PREFIXES then
-      new_records[#new_records + 1] = recorded_at .. recorded_prefix
+      must_record_prefix = age_s >= PREFIX_REFRESH_S
+    elseif #prefix_records < MAX_PREFIXES then
+      prefix_records[#prefix_records + 1] = recorded_at .. recorded_prefix
     end
   end
 end
-if must_record then
+if must_record_prefix then
   -- Errors are ignored, so that the client can still release locks on a server that refuses writes. The next call of
   -- this script tries again.
-  redis.pcall('HSET', guard_key, 'prefixes', table.concat(new_records, ' '))
+  redis.pcall('HSET', guard_key, 'prefixes', table.concat(prefix_records, ' '))
 end
 
 -- Step 10: a saved proof that the server has had no lock is valid only during the first quarantine. So append the end
 -- of that quarantine to the proof.
 
 local this_quarantine = run_id .. ':' .. till_text
-if proof == run_id and not is_set_up and cause == CAUSE_EMPTY then
-  proof = this_quarantine
-  redis.call('HSET', guard_key, 'proof', proof)
+if saved_proof == run_id and not is_set_up and cause == CAUSE_EMPTY then
+  saved_proof = this_quarantine
+  redis.call('HSET', guard_key, 'proof', saved_proof)
 end
 
 -- Step 11: answer.
@@ -596,6 +596,6 @@ if not is_open and waited_till ~= till_text then
   left_ms = math.max(left_ms, client_till - client_now)
 end
 local is_young = is_open and now < young_till
-local is_proven = not is_open and proof == this_quarantine
+local is_proven = not is_open and saved_proof == this_quarantine
 return {'STATE', pass, left_ms, largest_counter, as_flag(is_young), now, config, till_text, cause, shown_run_id,
         table.concat(listed_prefixes, ' '), as_flag(is_proven)}

@@ -18,29 +18,29 @@ local MAY_WAIT = '1'  -- This node may still hand the lock over to the attempt.
 local DOES_NOT_WAIT = '0'
 
 local NONCE_LENGTH = 32
-local NO_KEY = -2  -- What PTTL answers for a missing key.
+local PTTL_NO_KEY = -2  -- What PTTL answers for a missing key.
 
 local lock_key = KEYS[1]
 local after_nonce = ARGV[1]
-local first_target, last_target = 2, #ARGV - 1  -- The positions of the digests and nonces.
+local first_item_index, last_item_index = 2, #ARGV - 1  -- The positions of the digests and nonces.
 local hash_tag = ARGV[#ARGV]
 
 -- include peek
 --   brings: peek()
 -- include read_key
---   brings: read_key(), reserve_room()
+--   brings: read_key(), reserve_reply_bytes()
 
 -- Step 1: find out which of the attempts wait.
-local waiting, position_of = {}, {}  -- A digit for each nonce, and each nonce's index among the digits.
-for i = first_target, last_target do
-  local target = ARGV[i]
-  if #target == NONCE_LENGTH then
-    waiting[#waiting + 1] = DOES_NOT_WAIT
-    position_of[target] = #waiting
+local wait_digits, position_of = {}, {}  -- A digit for each nonce, and each nonce's index among the digits.
+for i = first_item_index, last_item_index do
+  local digest_or_nonce = ARGV[i]
+  if #digest_or_nonce == NONCE_LENGTH then
+    wait_digits[#wait_digits + 1] = DOES_NOT_WAIT
+    position_of[digest_or_nonce] = #wait_digits
   end
 end
 
-if #waiting > 0 then
+if #wait_digits > 0 then
   -- Returns whether a client still listens for notifications and has its presence key. A refused command counts as yes.
   local function is_present(client)
     local subcommand = 'NUMSUB'
@@ -54,9 +54,9 @@ if #waiting > 0 then
   local queue_key = hash_tag .. 'holdfast:wait:' .. string.sub(lock_key, #hash_tag + 1)
   local entries = redis.pcall('ZRANGE', queue_key, '0', '-1')
   -- If the queue may exist, but the ACL forbids reading it, any of the attempts may be waiting (rule 12).
-  if entries.err and redis.pcall('PTTL', queue_key) ~= NO_KEY then
-    for i = 1, #waiting do
-      waiting[i] = MAY_WAIT
+  if entries.err and redis.pcall('PTTL', queue_key) ~= PTTL_NO_KEY then
+    for i = 1, #wait_digits do
+      wait_digits[i] = MAY_WAIT
     end
   end
 
@@ -70,18 +70,18 @@ if #waiting > 0 then
         is_removed = redis.pcall('ZREM', queue_key, entry) == 1
       end
       if not is_removed then
-        waiting[position] = MAY_WAIT
+        wait_digits[position] = MAY_WAIT
       end
     end
   end
 end
-local waiting_text = table.concat(waiting)
-reserve_room(#waiting_text)
+local waiting_text = table.concat(wait_digits)
+reserve_reply_bytes(#waiting_text)
 
 -- Step 2: read the key.
 local value, left_ms = read_key(lock_key, after_nonce)
 local has_readers_or_permits = type(value) == 'table' and not value.ok
-if left_ms == NO_KEY or has_readers_or_permits then
+if left_ms == PTTL_NO_KEY or has_readers_or_permits then
   return {value, left_ms, '', waiting_text}
 end
 
@@ -93,7 +93,7 @@ else
   whole_value = redis.call('DUMP', lock_key)
 end
 local digest = redis.sha1hex(whole_value)
-for i = first_target, last_target do
+for i = first_item_index, last_item_index do
   if ARGV[i] == digest then
     redis.call('DEL', lock_key)
   end

@@ -22,19 +22,19 @@ local nonce, retention_ms, outcome, ago_ms = unpack(ARGV)
 
 -- Matches this attempt's record while `ended` and `outcome` are empty. Captures three things: all fields before
 -- `ended`, the field `began`, and the owner.
-local unfinished_record = '^(%d+:' .. nonce .. ':%d*:(%d*):)::(.*)$'
+local unfinished_run_pattern = '^(%d+:' .. nonce .. ':%d*:(%d*):)::(.*)$'
 
 local entries = {}
 local is_found = false
 for line in string.gmatch(text_of(entries_key), '[^\n]+') do
-  local front, began, owner = string.match(line, unfinished_record)
-  if front then
+  local fields_before_end, began, owner = string.match(line, unfinished_run_pattern)
+  if fields_before_end then
     local time = redis.call('TIME')
     local seconds, microseconds = time[1], time[2]
     local now_ms = seconds * 1000 + math.floor(microseconds / 1000)
     local ended = now_ms - (tonumber(ago_ms) or 0)
     ended = math.max(ended, tonumber(began) or 0)  -- No run ends before it began.
-    line = string.format('%s%.0f:%s:%s', front, ended, outcome, owner)
+    line = string.format('%s%.0f:%s:%s', fields_before_end, ended, outcome, owner)
     is_found = true
   end
   entries[#entries + 1] = line

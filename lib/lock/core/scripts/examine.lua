@@ -17,7 +17,7 @@
 local guard_key = KEYS[1]
 local action, given_stamp = ARGV[1], ARGV[2]
 
-local admitted_id, pass, cause, till, declared_new_id, stamp, proof =
+local admitted_id, pass, cause, till, declared_new_id, stamp, saved_proof =
   unpack(redis.call('HMGET', guard_key, 'run_id', 'pass', 'cause', 'till', 'new', 'stamp', 'proof'))
 
 if admitted_id == 'quarantine' or cause == 'forced' then
@@ -30,7 +30,7 @@ end
 -- A saved proof that the server has had no lock is valid until its first quarantine ends, because no lock is granted
 -- before that. admit.lua appends that quarantine's end to the proof, which then reads "run_id:till".
 if admitted_id then
-  local is_in_proven_quarantine = pass == '' and proof == admitted_id .. ':' .. (till or '')
+  local is_in_proven_quarantine = pass == '' and saved_proof == admitted_id .. ':' .. (till or '')
   if not is_in_proven_quarantine then
     return {'DOUBT', 'a client has already set it up'}
   end
@@ -62,9 +62,9 @@ if declared_new_id == run_id then
 end
 -- Whether an earlier call has proven that the server has had no lock. If admit.lua has set the server up, the checks
 -- above have already required such a proof.
-local is_proven = proof == run_id or admitted_id == run_id
+local is_proven = saved_proof == run_id or admitted_id == run_id
 -- Whether the first of the two calls has written its stamp since the server's start.
-local is_stamped = string.match(stamp or '', '^%w+') == run_id
+local has_stamp = string.match(stamp or '', '^%w+') == run_id
 
 -- Each of the next four functions returns a reason to doubt that the server has had no lock, or nil.
 
@@ -110,7 +110,7 @@ local function doubt_about_data()
   end
   -- INFO does not count keys from an append-only file, so any content of that file may have been loaded. The stamp
   -- itself goes into the file, so this check works only until the stamp is written.
-  if not is_stamped and info_number('aof_current_size') > 0 then
+  if not has_stamp and info_number('aof_current_size') > 0 then
     return 'it may have loaded data from its append-only file'
   end
   if info_number('evicted_keys') > 0 then
@@ -143,7 +143,7 @@ if action == 'stamp' then
     return {'PROVEN'}
   end
   -- Concurrent callers share a stamp, because replacing it would make another caller's second call fail.
-  if not is_stamped then
+  if not has_stamp then
     stamp = run_id .. ':' .. table.concat(redis.call('TIME'), '.')
     redis.call('HSET', guard_key, 'stamp', stamp)
   end
@@ -152,16 +152,16 @@ end
 
 -- The second call must find the first call's stamp. Otherwise the guard was lost after the caller read the script
 -- cache, and a client may have set the server up meanwhile.
-local has_given_stamp = is_stamped and stamp == given_stamp
+local has_given_stamp = has_stamp and stamp == given_stamp
 if not is_proven and not has_given_stamp then
   return {'DOUBT', 'it lost data while it was examined'}
 end
 if action == 'use' then
-  local proven_for = run_id
+  local proof_to_apply = run_id
   if admitted_id then
-    proven_for = proof  -- "run_id:till", which also identifies the quarantine that has already begun.
+    proof_to_apply = saved_proof  -- "run_id:till", which also identifies the quarantine that has already begun.
   end
-  redis.call('HSET', guard_key, 'unused', proven_for)
+  redis.call('HSET', guard_key, 'unused', proof_to_apply)
 elseif not is_proven then
   redis.call('HSET', guard_key, 'proof', run_id)
 end

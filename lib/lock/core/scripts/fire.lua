@@ -46,7 +46,7 @@ local fence = ARGV[4]
 local retention_ms = ARGV[5]
 local owner = ARGV[6]
 local catch_up_to = ARGV[7]
-local FIRST_EARLIER_NONCE = 8  -- Where the nonces of the caller's earlier attempts begin in ARGV.
+local FIRST_EARLIER_NONCE = 8                -- Where the nonces of the caller's earlier attempts begin in ARGV.
 local accepts_repeat = ARGV[#ARGV] == 'run'  -- The caller would rather run the job twice than not at all.
 local is_check = fence == ''                 -- The caller only asks whether the job may run.
 
@@ -69,7 +69,7 @@ if not is_check then
     return 'GONE'
   end
 
-  local pass, till, lost = unpack(redis.call('HMGET', guard_key, 'pass', 'till', 'lost'))
+  local pass, quarantine_end, loss_record = unpack(redis.call('HMGET', guard_key, 'pass', 'till', 'lost'))
   if not pass or pass == '' then
     return {'SHUT'}
   end
@@ -83,7 +83,7 @@ if not is_check then
     return {'EARLY', now}
   end
 
-  local lost_up_to = refused_up_to(till, lost, window_ms)
+  local lost_up_to = refused_up_to(quarantine_end, loss_record, window_ms)
   -- Run records also expire, but they last for longer than a run may be delayed.
   local MAX_DELAY_MS = 31 * 86400 * 1000
   local too_old_up_to = math.max(now - MAX_DELAY_MS, 0)
@@ -100,9 +100,9 @@ if not is_check then
   end
 end
 
-local success = 'FIRED'
+local success_answer = 'FIRED'
 if may_be_repeat then
-  success = 'UNSURE'
+  success_answer = 'UNSURE'
 end
 
 -- Step 2: read the entries. The run records of the caller's earlier attempts are left out, because withdraw.lua may not
@@ -128,7 +128,7 @@ for _, line in ipairs(entries) do
     string.match(line, '^(%d+):(%x*):%d*:(%d*):%d*:([^:]*):(.*)$')
   entry_time = tonumber(entry_time) or 0
   if entry_nonce == nonce and entry_time == scheduled_time then
-    return success
+    return success_answer
   end
 
   local is_cutoff = entry_nonce == CUTOFF_NONCE
@@ -170,7 +170,7 @@ else
     fence = '0' .. fence
   end
   new_entry = string.format('%.0f:%s:%s:%.0f:::%s', scheduled_time, nonce, fence, now, owner)
-  answer = success
+  answer = success_answer
 end
 local MAX_ENTRIES = 20
 local kept_entries = {new_entry, unpack(entries, 1, MAX_ENTRIES - 1)}

@@ -8,11 +8,11 @@
 --
 -- Returns {heartbeats, now}: the text after this call, and this node's Unix time in ms, as text.
 
-local MAX_LENGTH = 60000  -- The text must fit into one reply.
+local MAX_TEXT_LENGTH = 60000  -- The text must fit into one reply.
 -- A scheduler counts as gone after a minute without a heartbeat. Its line is then kept only if it lies within the first
 -- 8000 bytes, because each heartbeat rewrites all lines.
 local GONE_AFTER_MS = 60000
-local MAX_LENGTH_FOR_GONE = 8000
+local MAX_OFFSET_IF_GONE = 8000
 
 local heartbeats_key = KEYS[1]
 local own_line, retention_ms = ARGV[1], ARGV[2]
@@ -28,7 +28,7 @@ local seconds, microseconds = time[1], time[2]
 local now_ms = seconds * 1000 + math.floor(microseconds / 1000)
 local now_text = string.format('%.0f', now_ms)
 
-local heartbeats = string.sub(text_of(heartbeats_key), 1, MAX_LENGTH)
+local heartbeats = string.sub(text_of(heartbeats_key), 1, MAX_TEXT_LENGTH)
 
 if wants_to_write then
   local own_id, further_fields = string.match(own_line, '^%d+\t([^\t]*)(.*)$')
@@ -39,9 +39,9 @@ if wants_to_write then
     length = length + #line + 1
     local written_at, id = string.match(line, '^(%d+)\t([^\t]*)')
     if written_at and id ~= own_id then
-      local max_length = MAX_LENGTH
+      local max_length = MAX_TEXT_LENGTH
       if now_ms - written_at >= GONE_AFTER_MS then
-        max_length = MAX_LENGTH_FOR_GONE
+        max_length = MAX_OFFSET_IF_GONE
       end
       if length < max_length then
         lines[#lines + 1] = line

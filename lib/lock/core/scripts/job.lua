@@ -50,8 +50,8 @@ if wants_to_write and entries == seen_entries and record == seen_record then
   -- Either write may be refused, so their order matters. An entry that pauses the job is written first, because a
   -- paused job record without that entry would count as resumed (J9). In all other cases the job record is written
   -- first, because the new entries say that the job record has already imported them.
-  local BEGINS_WITH_PAUSE = '^%d+::%d*:%d*::paused:'
-  local adds_pause = string.find(new_entries, BEGINS_WITH_PAUSE) and not string.find(entries, BEGINS_WITH_PAUSE)
+  local PAUSE_ENTRY_PATTERN = '^%d+::%d*:%d*::paused:'
+  local adds_pause = string.find(new_entries, PAUSE_ENTRY_PATTERN) and not string.find(entries, PAUSE_ENTRY_PATTERN)
   if adds_pause then
     store(entries_key, new_entries)
     store(record_key, new_record)
@@ -66,11 +66,11 @@ local time = redis.call('TIME')
 local seconds, microseconds = time[1], time[2]
 local now_ms = seconds * 1000 + math.floor(microseconds / 1000)
 
-local pass, till, lost = unpack(redis.call('HMGET', guard_key, 'pass', 'till', 'lost'))
+local pass, quarantine_end, loss_record = unpack(redis.call('HMGET', guard_key, 'pass', 'till', 'lost'))
 
 local AFTER_ALL_NONCES = 'z'  -- Sorts after every nonce, so that read_key() lists no holders.
 local lock_value, lock_left_ms = read_key(lock_key, AFTER_ALL_NONCES)
 
-local refused_time = refused_up_to(till, lost, SCHEDULER_WINDOW_MS)
-return {lock_value, lock_left_ms, entries, record, string.format('%.0f', now_ms), pass or '', till or '',
+local refused_time = refused_up_to(quarantine_end, loss_record, SCHEDULER_WINDOW_MS)
+return {lock_value, lock_left_ms, entries, record, string.format('%.0f', now_ms), pass or '', quarantine_end or '',
         string.format('%.0f', refused_time)}

@@ -35,12 +35,14 @@ local FIRST_FENCE_INDEX = 7  -- In ARGV.
 local nonce, retention_ms, pass, proposed_fence, entry_tail, mode, first_fence = unpack(ARGV)
 
 -- include node
---   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text, floor_text,
---           fence_limit, tag, lock_key, counter_key, lock_name, queue_key, cache, select_lock()
+--   brings: NONCE_LENGTH, PTTL_NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text,
+--           fence_floor_text, max_proposed_fence, hash_tag, lock_key, counter_key, lock_name, queue_key, lock_cache,
+--           select_lock()
 -- include count_locks
 --   brings: lock_count
 -- include queue
---   brings: LONGEST_POLL_MS, QUEUE_SPARE_MS, PAUSE_TICKET, LAST_PAUSE, is_pause(), is_listening(), keep_queue()
+--   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_pause(), is_listening(),
+--           extend_queue_ttl()
 -- include notify
 --   brings: notification_text(), notify(), notify_first_waiters(), announce_expiry()
 
@@ -54,11 +56,11 @@ if lock_count == 1 and mode == HAND_OVER and is_open then
   if type(value) == 'string' and string.sub(value, 1, #own_prefix) == own_prefix then
     -- include successor
     --   brings: dequeue_successor()
-    local EXCLUSIVE_ENTRY = '$'  -- A Lua pattern. An exclusive waiter's entry ends without "/limit/slot".
-    local ANY_TTL = 0            -- The next holder may ask for a TTL as short as it likes.
+    local EXCLUSIVE_PATTERN = '$'  -- A Lua pattern. An exclusive waiter's entry ends without "/limit/slot".
+    local ANY_TTL = 0              -- The next holder may ask for a TTL as short as it likes.
     local own_client = string.sub(entry_tail, #':' + 1, #':' + CLIENT_LENGTH)
     local next_nonce, next_client, next_ttl_ms, next_owner =
-      dequeue_successor(EXCLUSIVE_ENTRY, ANY_TTL, proposed_fence, own_client)
+      dequeue_successor(EXCLUSIVE_PATTERN, ANY_TTL, proposed_fence, own_client)
     if next_nonce then
       redis.call('SET', lock_key, next_nonce .. ':' .. proposed_fence .. ':' .. next_owner, 'PX', next_ttl_ms)
       if next_client == own_client then
@@ -129,7 +131,7 @@ local function release_lock(fence)
   -- include counter
   --   brings: read_counter(), write_counter(), next_fence()
   -- include shares
-  --   brings: get_holders(), has_other_kind(), read_limit(), writer_block_ms(), expires_in_ms()
+  --   brings: get_holders(), is_held_by_other_kind(), read_permit_limit(), writer_block_ms(), expires_in_ms()
   -- include hand_over
   --   brings: hand_over()
 

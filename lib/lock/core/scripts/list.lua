@@ -14,18 +14,18 @@ local hash_tag = ARGV[#ARGV]
 -- include peek
 --   brings: peek()
 -- include read_key
---   brings: read_key(), reserve_room(), reply_room, ELEMENT_SIZE
+--   brings: read_key(), reserve_reply_bytes(), reply_bytes_left, BYTES_PER_ELEMENT
 -- include queue_length
 --   brings: queue_length()
 
-local ANY_HOLDERS, QUICKLY = nil, true  -- For read_key(): list any few holders, and skip the rest of long values.
+local ANY_HOLDERS, IS_QUICK = nil, true  -- For read_key(): list any few holders, and skip the rest of long values.
 
 local may_have_queues = redis.pcall('EXISTS', unpack(KEYS, lock_count + 1)) ~= 0  -- Also true if EXISTS is refused.
 
 local answer, queue_lengths = {}, {}
 for i = 1, lock_count do
-  local value, left_ms = read_key(KEYS[i], ANY_HOLDERS, QUICKLY)
-  if reply_room < 0 then
+  local value, left_ms = read_key(KEYS[i], ANY_HOLDERS, IS_QUICK)
+  if reply_bytes_left < 0 then
     break
   end
   answer[2 * i - 1] = value
@@ -33,7 +33,7 @@ for i = 1, lock_count do
   if may_have_queues then
     local queue_key = KEYS[lock_count + i]
     queue_lengths[i] = queue_length(queue_key)
-    reserve_room(ELEMENT_SIZE)
+    reserve_reply_bytes(BYTES_PER_ELEMENT)
   end
 end
 answer[#answer + 1] = queue_lengths

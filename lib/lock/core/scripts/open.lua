@@ -26,14 +26,14 @@ local seconds, microseconds = time[1], time[2]
 local now_us = seconds * 1000000 + microseconds
 local now_ms = math.floor(now_us / 1000)
 
-local admitted_id, installed_fingerprint, pass, till, young_till, largest_counter, floor, config, cause = unpack(
+local admitted_id, installed_fingerprint, pass, till, young_till, largest_counter, fence_floor, config, cause = unpack(
   redis.call('HMGET', guard_key, 'run_id', 'fingerprint', 'pass', 'till', 'young', 'hwm', 'floor', 'config', 'cause'))
 admitted_id = admitted_id or ''
 pass = pass or NO_PASS
 till = tonumber(till) or 0
 young_till = tonumber(young_till) or 0
 largest_counter = tonumber(largest_counter) or 0
-floor = tonumber(floor) or 0
+fence_floor = tonumber(fence_floor) or 0
 
 -- A promoted replica has the ID "run_id:offset". Without replicas of its own, it loses that suffix after a while, but
 -- is still the same server.
@@ -49,8 +49,8 @@ end
 local till_text = string.format('%.0f', till)
 local is_same_quarantine = seen_till == till_text
 if pass == NO_PASS and now_ms >= till and is_same_quarantine then
-  floor = math.max(floor, new_floor)
-  largest_counter = math.max(largest_counter, floor)
+  fence_floor = math.max(fence_floor, new_floor)
+  largest_counter = math.max(largest_counter, fence_floor)
   pass = string.format('%.0f', now_us)
   young_till = 0
   if young_ms > 0 then
@@ -60,7 +60,7 @@ if pass == NO_PASS and now_ms >= till and is_same_quarantine then
              'pass', pass,
              'young', string.format('%.0f', young_till),
              'hwm', string.format('%.0f', largest_counter),
-             'floor', string.format('%.0f', floor),
+             'floor', string.format('%.0f', fence_floor),
              'cause', NO_CAUSE)
 end
 

@@ -6,12 +6,12 @@
 --
 -- Returns 'OK'.
 
-local PRESENCE_MS = 5000
+local PRESENCE_TTL_MS = 5000
 
 local guard_key = KEYS[1]
 local client_id, owner = ARGV[1], ARGV[2]
 
 -- In a cluster, all keys begin with the guard's hash tag.
 local hash_tag = string.match(guard_key, '^{[^}]*}') or ''
-redis.call('SET', hash_tag .. 'holdfast:client:' .. client_id, owner, 'PX', PRESENCE_MS)
+redis.call('SET', hash_tag .. 'holdfast:client:' .. client_id, owner, 'PX', PRESENCE_TTL_MS)
 return 'OK'

@@ -17,7 +17,7 @@
 -- Fences are positive, so no client can take one of these numbers for a grant.
 local RELEASED = -1        -- All locks were ours, and are deleted.
 local HAND_OVER = -2       -- Others wait. Nothing is deleted: the caller must now run leave.lua.
-local HAND_OVER_PART = -3  -- Like HAND_OVER, but not all locks were ours.
+local HAND_OVER_SOME = -3  -- Like HAND_OVER, but not all locks were ours.
 local ABSENT = 'ABSENT'    -- The first lock that was not ours does not exist.
 local FOREIGN = 'FOREIGN'  -- The first lock that was not ours belongs to somebody else.
 local REVOKED = 'REVOKED'  -- Replaces ABSENT or FOREIGN if a tombstone shows that another release broke the lock.
@@ -100,19 +100,19 @@ local answers = {}
 -- Step 1: if others wait for a lease's locks, the locks stay for a moment, so that leave.lua can hand them over.
 if anybody_waits then
   local HAND_OVER_MS = 500  -- The time that the caller has to run leave.lua.
-  local POLLER_MS = 10000
+  local POLLING_FLAG_MS = 10000
   -- include note_poller
   --   brings: note_poller()
   for lease = 1, lease_count do
     local first, last = (lease - 1) * locks_per_lease + 1, lease * locks_per_lease
-    local is_awaited, all_ours = false, true
+    local has_waiters, all_ours = false, true
     for i = first, last do
       local counter_key = KEYS[2 * i + 1]
       local queue_key = string.gsub(counter_key, 'holdfast:fence:', 'holdfast:wait:', 1)
       if fences[i] == POLLS then
         local queue = redis.pcall('ZRANGE', queue_key, '0', '0')
         if queue[1] or queue.err then  -- If the ACL forbids reading the queue, assume that it has waiters.
-          note_poller(counter_key, POLLER_MS)
+          note_poller(counter_key, POLLING_FLAG_MS)
         end
       end
 
@@ -120,40 +120,40 @@ if anybody_waits then
       all_ours = all_ours and is_ours
       -- A caller that has waited for one of several locks frees it without a handover, and then asks for all of them.
       -- If that attempt has failed, the lock is missing, but its waiters still need the handover.
-      local was_given_up = locks_per_lease > 1 and not values[i]
-      local first_waiter = (is_ours or was_given_up) and redis.pcall('ZRANGE', queue_key, '0', '0')[1]
+      local may_have_been_freed = locks_per_lease > 1 and not values[i]
+      local first_waiter = (is_ours or may_have_been_freed) and redis.pcall('ZRANGE', queue_key, '0', '0')[1]
       if first_waiter then
-        is_awaited = true
+        has_waiters = true
         if is_ours and redis.call('PTTL', lock_keys[i]) > HAND_OVER_MS then
           redis.call('PEXPIRE', lock_keys[i], HAND_OVER_MS)
         end
       end
     end
-    if is_awaited then
-      answers[lease] = all_ours and HAND_OVER or HAND_OVER_PART
+    if has_waiters then
+      answers[lease] = all_ours and HAND_OVER or HAND_OVER_SOME
     end
   end
 end
 
 -- Step 2: the leases without waiters collect the locks that they hold, and one DEL deletes them all.
 local has_tombstone_keys = #KEYS > 2 * lock_count + 2
-local to_delete, is_deleted, stale_counters = {}, {}, {}
+local keys_to_delete, will_be_deleted, stale_counters = {}, {}, {}
 for lease = 1, lease_count do
   if not answers[lease] then
     local first, last = (lease - 1) * locks_per_lease + 1, lease * locks_per_lease
     local nonce, answer = nonces[lease], RELEASED
     for i = first, last do
       local lock_key, fence = lock_keys[i], fences[i]
-      local value = not is_deleted[lock_key] and values[i]  -- An earlier lease of this call may have released it.
+      local value = not will_be_deleted[lock_key] and values[i]  -- An earlier lease of this call may have released it.
       -- If this server has granted this very fence, its counter is up to date.
       local has_this_fence = starts_with(value, nonce .. ':' .. fence .. ':')
       local is_ours = has_this_fence or starts_with(value, nonce .. ':')
       if is_ours then
-        is_deleted[lock_key] = true
-        to_delete[#to_delete + 1] = lock_key
+        will_be_deleted[lock_key] = true
+        keys_to_delete[#keys_to_delete + 1] = lock_key
       elseif answer == RELEASED then
         -- MGET reads a key of another type as missing.
-        local exists = value or (not is_deleted[lock_key] and redis.call('TYPE', lock_key).ok ~= 'none')
+        local exists = value or (not will_be_deleted[lock_key] and redis.call('TYPE', lock_key).ok ~= 'none')
         answer = exists and FOREIGN or ABSENT
         if has_tombstone_keys then
           -- include was_revoked
@@ -170,8 +170,8 @@ for lease = 1, lease_count do
     answers[lease] = answer
   end
 end
-if #to_delete > 0 then
-  redis.call('DEL', unpack(to_delete))
+if #keys_to_delete > 0 then
+  redis.call('DEL', unpack(keys_to_delete))
 end
 
 -- Step 3: raise each counter to the lease's fence, which saves the next holder a round trip. That is safe but optional,

@@ -13,18 +13,19 @@ local LATE = 'LATE'          -- Returned as {LATE, now}. The deadline has passed
 local SHUT = 'SHUT'          -- Returned as {SHUT}. The server is in quarantine, or the caller's pass is outdated.
 
 -- include node
---   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text, floor_text,
---           fence_limit, tag, lock_key, counter_key, lock_name, queue_key, cache, select_lock()
+--   brings: NONCE_LENGTH, PTTL_NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text,
+--           fence_floor_text, max_proposed_fence, hash_tag, lock_key, counter_key, lock_name, queue_key, lock_cache,
+--           select_lock()
 -- include share_call
 --   brings: ttl_ms, deadline_ms, retention_ms, owner, locks_per_lease, is_open, leases
 -- include peek
 --   brings: peek()
 -- include queue
---   brings: PAUSE_TICKET, LAST_PAUSE, is_pause(), keep_queue()
+--   brings: PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_pause(), extend_queue_ttl()
 -- include counter
 --   brings: read_counter(), write_counter()
 -- include shares
---   brings: get_holders(), has_other_kind()
+--   brings: get_holders(), is_held_by_other_kind()
 -- include entries
 --   brings: first_entry(), put_entry(), leave_queue()
 -- include repair_pause
@@ -40,17 +41,17 @@ end
 
 -- Returns whether another holder keeps the lease from the selected lock. A repair never evicts that holder. Even if it
 -- is only a waiter without a quorum, it still counts this server's grant (R2).
-local function is_blocked(lease)
+local function is_blocked_by_other(lease)
   if is_exclusive(lease) then
-    return redis.call('PTTL', lock_key) ~= NO_KEY and not read_exclusive(lease.nonce)
+    return redis.call('PTTL', lock_key) ~= PTTL_NO_KEY and not read_exclusive(lease.nonce)
   end
   local holders = get_holders()
-  if not holders or has_other_kind(holders, lease.limit) then
+  if not holders or is_held_by_other_kind(holders, lease.limit) then
     return true
   end
-  local own = holders.find(lease.nonce)
-  if own then
-    return own.slot ~= lease.slot
+  local own_holder = holders.find(lease.nonce)
+  if own_holder then
+    return own_holder.slot ~= lease.slot
   end
   local is_permit = lease.slot > 0
   return is_permit and holders.count_on_slot(lease.slot) > 0
@@ -71,7 +72,7 @@ local function pause_for_next_repair(lease)
 end
 
 -- Gives the selected lock to the lease. Never shortens what it already has.
-local function restore(lease, fence)
+local function restore_lock(lease, fence)
   -- If the lease's own queue entry stayed, its release would hand the lock back to it (R7).
   if lease.entry then
     leave_queue(lease.entry)
@@ -86,15 +87,15 @@ local function restore(lease, fence)
     redis.call('SET', lock_key, lease.nonce .. ':' .. fence .. ':' .. owner, 'PX', left_ms)
   else
     local holders = get_holders()
-    local own = holders.find(lease.nonce)
+    local own_holder = holders.find(lease.nonce)
     local expiry_ms = now_ms + ttl_ms
-    if own then
-      expiry_ms = math.max(own.expiry_ms, expiry_ms)
+    if own_holder then
+      expiry_ms = math.max(own_holder.expiry_ms, expiry_ms)
     end
     if holders.count <= 0 then
       holders.limit = lease.limit
     end
-    holders.put(lease.nonce, {fence = fence, expiry_ms = expiry_ms, slot = lease.slot, owner = owner}, own)
+    holders.put(lease.nonce, {fence = fence, expiry_ms = expiry_ms, slot = lease.slot, owner = owner}, own_holder)
   end
   resume_hand_overs()
 end
@@ -111,22 +112,22 @@ local function repair(lease)
   if tombstone then
     return REVOKED
   end
-  local denial = not is_exclusive(lease) and permission_error()
-  if denial then
-    return denial
+  local acl_error = not is_exclusive(lease) and permission_error()
+  if acl_error then
+    return acl_error
   end
 
   local is_any_blocked = false
   for i = 1, locks_per_lease do
     select_lock(lease.locks_before + i)
-    is_any_blocked = is_any_blocked or is_blocked(lease)
+    is_any_blocked = is_any_blocked or is_blocked_by_other(lease)
   end
   for i = 1, locks_per_lease do
     select_lock(lease.locks_before + i)
     if is_any_blocked then
       pcall(pause_for_next_repair, lease)
     else
-      restore(lease, lease.fences[i])
+      restore_lock(lease, lease.fences[i])
     end
   end
   if is_any_blocked then

@@ -11,8 +11,8 @@
 local MAX_KEY_LENGTH = 3000
 -- A reply that is too large would end the client's connection. So it has a budget of bytes, from which each key takes
 -- its length plus a fixed amount. That also limits the number of elements.
-local REPLY_ROOM = 62000
-local ELEMENT_SIZE = 64
+local MAX_REPLY_BYTES = 62000
+local BYTES_PER_ELEMENT = 64
 -- A page of the first size takes less than a millisecond. If it does not fit into a reply, the next size is tried.
 local PAGE_SIZES = {300, 20, 1}
 
@@ -29,15 +29,15 @@ for _, page_size in ipairs(PAGE_SIZES) do
   end
 
   local next_cursor, keys = page[1], page[2]
-  local room = REPLY_ROOM
+  local bytes_left = MAX_REPLY_BYTES
   for i = #keys, 1, -1 do
     if #keys[i] > MAX_KEY_LENGTH then
       table.remove(keys, i)
     else
-      room = room - #keys[i] - ELEMENT_SIZE
+      bytes_left = bytes_left - #keys[i] - BYTES_PER_ELEMENT
     end
   end
-  if room >= 0 then
+  if bytes_left >= 0 then
     return {next_cursor, keys, #key_start}
   end
 end

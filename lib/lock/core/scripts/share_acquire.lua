@@ -18,12 +18,14 @@ local POLLS = '0'     -- In place of a ticket: the caller polls, and does not jo
 local NO_ENTRY = '0'  -- In place of the queue entry of a previous attempt: there is none.
 
 -- include node
---   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_us, now_ms, current_pass, largest_counter_text, floor_text,
---           fence_limit, tag, lock_key, counter_key, lock_name, queue_key, cache, select_lock()
+--   brings: NONCE_LENGTH, PTTL_NO_KEY, NO_FENCE, guard_key, now_us, now_ms, current_pass, largest_counter_text,
+--           fence_floor_text, max_proposed_fence, hash_tag, lock_key, counter_key, lock_name, queue_key, lock_cache,
+--           select_lock()
 -- include share_call
 --   brings: ttl_ms, deadline_ms, retention_ms, owner, locks_per_lease, is_open, leases
 -- include queue
---   brings: LONGEST_POLL_MS, QUEUE_SPARE_MS, PAUSE_TICKET, LAST_PAUSE, is_pause(), is_listening(), keep_queue()
+--   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_pause(), is_listening(),
+--           extend_queue_ttl()
 -- include refusal
 --   brings: enqueue(), busy_answer()
 
@@ -40,11 +42,11 @@ if waits_for_permit and is_open and now_ms <= deadline_ms then
   local summary = found[1] or ''  -- parts/holders.lua explains its fields.
   local caller_has_permit = found[2] or found[3]
 
-  local count_text, limit_text, soonest_ms = string.match(summary, '^(%d+):(%d+):(%d+)')
+  local count_text, limit_text, first_expiry_ms = string.match(summary, '^(%d+):(%d+):(%d+)')
   local is_full = count_text and count_text == limit_text and limit_text + 0 == limit
-  local left_ms = is_full and soonest_ms - now_ms  -- Until the first permit expires.
+  local left_ms = is_full and first_expiry_ms - now_ms  -- Until the first permit expires.
   if is_full and left_ms >= 0 and not caller_has_permit then
-    local limit_record = redis.call('GET', tag .. 'holdfast:limit:' .. lock_name)
+    local limit_record = redis.call('GET', hash_tag .. 'holdfast:limit:' .. lock_name)
     local knows_other_limit = limit_record and string.match(limit_record, '^%d+') ~= limit_text
     if not knows_other_limit then
       local ticket, client = first_lease.time, string.match(entry, '^:(%x+):', #nonce + 1)
@@ -67,7 +69,7 @@ end
 -- include counter
 --   brings: read_counter(), write_counter(), next_fence()
 -- include shares
---   brings: get_holders(), has_other_kind(), read_limit(), writer_block_ms(), expires_in_ms()
+--   brings: get_holders(), is_held_by_other_kind(), read_permit_limit(), writer_block_ms(), expires_in_ms()
 -- include entries
 --   brings: first_entry(), put_entry()
 -- include grant_share
@@ -79,7 +81,7 @@ end
 
 -- Ends the caller's previous attempt. If that attempt was granted a permit, the new one prefers the same slot number.
 -- The other servers do so too.
-local function replace_attempt(lease, previous_entry)
+local function end_previous_attempt(lease, previous_entry)
   -- include drop_entry
   --   brings: drop_entry()
   drop_entry(previous_entry)
@@ -100,9 +102,9 @@ end
 -- Serves the waiters that came before the caller, since nobody may overtake them (S3). Returns whether it is then the
 -- caller's turn. A caller that polls comes after all waiters, but may go first while the queue pauses.
 local function serve_earlier_waiters(lease)
-  local polls = lease.time == POLLS
+  local caller_polls = lease.time == POLLS
   local ticket = math.huge
-  if not polls then
+  if not caller_polls then
     ticket = tonumber(lease.time)
   end
   if not first_entry(ticket) then
@@ -117,7 +119,7 @@ local function serve_earlier_waiters(lease)
   end
   -- include pause
   --   brings: update_pause()
-  return polls and update_pause(entry_ahead) > 0
+  return caller_polls and update_pause(entry_ahead) > 0
 end
 
 -- Returns the free slot numbers of the selected lock, or nil if it has no room or earlier waiters come first.
@@ -140,8 +142,8 @@ local function retry_after_ms(lease)
   else
     left_ms = redis.call('PTTL', lock_key)
   end
-  local block_ms = cache.holders and writer_block_ms()
-  if left_ms == NO_KEY then
+  local block_ms = lock_cache.holders and writer_block_ms()
+  if left_ms == PTTL_NO_KEY then
     -- include pause
     --   brings: update_pause()
     left_ms = math.max(update_pause(first_entry()), 1)
@@ -153,7 +155,7 @@ local function retry_after_ms(lease)
 end
 
 -- Queues the caller at the selected lock, or notes that it polls (Q1). Returns the BUSY answer.
-local function refuse(lease, lock_position)
+local function refuse_lease(lease, lock_position)
   local left_ms = retry_after_ms(lease)
   if lease.entry then
     local ticket, client = lease.time, string.match(lease.entry, '^:(%x+):', #lease.nonce + 1)
@@ -161,17 +163,17 @@ local function refuse(lease, lock_position)
   elseif lease.time == POLLS then
     local queue = redis.pcall('ZRANGE', queue_key, '0', '0')
     if queue[1] or queue.err then  -- If the ACL forbids reading the queue, assume that it has waiters.
-      local POLLER_MS = 10000
+      local POLLING_FLAG_MS = 10000
       -- include note_poller
       --   brings: note_poller()
-      note_poller(counter_key, POLLER_MS)
+      note_poller(counter_key, POLLING_FLAG_MS)
     end
   end
 
   local holder = describe_holder(redis.pcall('GET', lock_key))
-  if cache.holders then
-    holder.count = cache.holders.count
-    holder.limit = cache.holders.limit
+  if lock_cache.holders then
+    holder.count = lock_cache.holders.count
+    holder.limit = lock_cache.holders.limit
   end
   return busy_answer(lock_position, left_ms, holder, lease.entry)
 end
@@ -192,20 +194,20 @@ local function acquire(lease)
     select_lock(lease.locks_before + i)
     local previous_entry = lease.fences[i]
     if previous_entry ~= NO_ENTRY then
-      replace_attempt(lease, previous_entry)
+      end_previous_attempt(lease, previous_entry)
     end
-    local known_limit = is_permit and read_limit()
+    local known_limit = is_permit and read_permit_limit()
     if known_limit and known_limit ~= lease.limit then
       return {'LIMIT', known_limit}
     end
     free_slots = find_room_in_turn(lease)
     -- A proxy may repeat a request. The nonce is not granted twice.
-    local is_repeated = cache.holders and cache.holders.find(lease.nonce)
+    local is_repeated = lock_cache.holders and lock_cache.holders.find(lease.nonce)
     if is_repeated then
       return busy_answer(i, ttl_ms, describe_holder(nil))
     end
     if not free_slots then
-      return refuse(lease, i)
+      return refuse_lease(lease, i)
     end
   end
 
@@ -226,9 +228,9 @@ local function acquire(lease)
   return answer
 end
 
-local denial = permission_error()
-if denial then
-  return denial
+local acl_error = permission_error()
+if acl_error then
+  return acl_error
 end
 -- include each_lease
 --   brings: answer_each_lease()

@@ -15,14 +15,15 @@ local LATE = 'LATE'          -- Returned as {LATE, now}. The deadline has passed
 local SHUT = 'SHUT'          -- Returned as {SHUT}. The server has another configuration.
 
 -- include node
---   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text, floor_text,
---           fence_limit, tag, lock_key, counter_key, lock_name, queue_key, cache, select_lock()
+--   brings: NONCE_LENGTH, PTTL_NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text,
+--           fence_floor_text, max_proposed_fence, hash_tag, lock_key, counter_key, lock_name, queue_key, lock_cache,
+--           select_lock()
 -- include share_call
 --   brings: ttl_ms, deadline_ms, config, retention_ms, locks_per_lease, is_open, leases
 -- include peek
 --   brings: peek()
 -- include shares
---   brings: get_holders(), has_other_kind(), read_limit(), writer_block_ms(), expires_in_ms()
+--   brings: get_holders(), is_held_by_other_kind(), read_permit_limit(), writer_block_ms(), expires_in_ms()
 -- include read_exclusive
 --   brings: read_exclusive()
 -- include share_permissions
@@ -48,8 +49,8 @@ end
 -- Returns the slot number that the holder has on this server from now on.
 -- This server may have granted a permit another slot number than the quorum did. The permit then first claims the
 -- quorum's slot, which is stored as a negative number. An extension grants it once nobody else has or claims it (S5).
-local function next_slot(holders, lease, old_slot)
-  local MAX_PER_SLOT = 9  -- The holders and claims of a slot are counted in a single digit.
+local function decide_slot(holders, lease, old_slot)
+  local MAX_HOLDERS_PER_SLOT = 9  -- The holders and claims of a slot are counted in a single digit.
   if old_slot == lease.slot or not is_open or lease.limit == 0 then
     return old_slot
   end
@@ -61,7 +62,7 @@ local function next_slot(holders, lease, old_slot)
   if rival_count == 0 and ttl_ms > 0 then
     return lease.slot
   end
-  if rival_count < MAX_PER_SLOT then
+  if rival_count < MAX_HOLDERS_PER_SLOT then
     return claim
   end
   return old_slot
@@ -69,13 +70,14 @@ end
 
 -- Extends a reader or a permit at the selected lock. Returns its old slot and its new one.
 local function extend_holder(holders, lease)
-  local old = holders.find(lease.nonce)
-  local slot = next_slot(holders, lease, old.slot)
-  local expiry_ms = math.max(old.expiry_ms, now_ms + ttl_ms)
+  local old_holder = holders.find(lease.nonce)
+  local slot = decide_slot(holders, lease, old_holder.slot)
+  local expiry_ms = math.max(old_holder.expiry_ms, now_ms + ttl_ms)
   -- PEXPIRE comes first: a server whose memory is full allows it, and then allows the script's further writes.
   holders.set_expiry()
-  holders.put(lease.nonce, {fence = old.fence, expiry_ms = expiry_ms, slot = slot, owner = old.owner}, old)
-  return old.slot, slot
+  local new_holder = {fence = old_holder.fence, expiry_ms = expiry_ms, slot = slot, owner = old_holder.owner}
+  holders.put(lease.nonce, new_holder, old_holder)
+  return old_holder.slot, slot
 end
 
 -- Returns ABSENT or FOREIGN if the lease does not hold the selected lock, and otherwise nil.
@@ -136,13 +138,14 @@ local function extend(lease)
     local is_permit = lease.slot > 0
     if is_permit then
       -- include store_limit
-      --   brings: confirm_limit()
-      pcall(confirm_limit, lease)
+      --   brings: store_limit_if_newer()
+      pcall(store_limit_if_newer, lease)
     end
     if may_have_room and is_open then
       -- Redis pays for each function definition in each call, and few extensions need these parts.
       -- include queue
-      --   brings: LONGEST_POLL_MS, QUEUE_SPARE_MS, PAUSE_TICKET, LAST_PAUSE, is_listening(), keep_queue()
+      --   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_listening(),
+      --           extend_queue_ttl()
       -- include notify
       --   brings: notify(), notify_first_waiters(), announce_expiry()
       -- include counter
@@ -158,9 +161,9 @@ local function extend(lease)
 end
 
 -- With ttl_ms 0, the call only downgrades a lock or moves a permit. Neither works if an ACL permission is missing.
-local denial = ttl_ms == 0 and permission_error()
-if denial then
-  return denial
+local acl_error = ttl_ms == 0 and permission_error()
+if acl_error then
+  return acl_error
 end
 -- include each_lease
 --   brings: answer_each_lease()

@@ -12,12 +12,14 @@ local ABSENT = 'ABSENT'    -- It did not hold one of them, or had expired. The o
 local REVOKED = 'REVOKED'  -- Replaces ABSENT if a tombstone shows that another release broke the lock.
 
 -- include node
---   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text, floor_text,
---           fence_limit, tag, lock_key, counter_key, lock_name, queue_key, cache, select_lock()
+--   brings: NONCE_LENGTH, PTTL_NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text,
+--           fence_floor_text, max_proposed_fence, hash_tag, lock_key, counter_key, lock_name, queue_key, lock_cache,
+--           select_lock()
 -- include share_call
 --   brings: deadline_ms, retention_ms, locks_per_lease, is_open, leases
 -- include queue
---   brings: LONGEST_POLL_MS, QUEUE_SPARE_MS, PAUSE_TICKET, LAST_PAUSE, is_pause(), is_listening(), keep_queue()
+--   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_pause(), is_listening(),
+--           extend_queue_ttl()
 -- include notify
 --   brings: notify(), notify_first_waiters(), announce_expiry()
 
@@ -29,43 +31,44 @@ if is_one_permit and is_open then
   local lease = leases[1]
   local limit_text, slot_text = string.format('%d', lease.limit), string.format('%d', lease.slot)
 
-  -- Returns soonest_ms, latest_ms and slots of the lock's summary, as texts (parts/holders.lua).
+  -- Returns first_expiry_ms, last_expiry_ms and slots of the lock's summary, as texts (parts/holders.lua).
   -- Returns nil unless each permit has exactly one holder, none has expired, and the lease is among the holders with
   -- the fence and slot number that the caller has sent.
-  local function read_full_summary()
+  local function read_summary_if_full()
     local found = redis.pcall('HMGET', lock_key, 'holders', lease.nonce)
     local summary, own_holder = found[1] or '', found[2] or ''
-    local count, limit, soonest_ms, latest_ms, slots = string.match(summary, '^(%d+):(%d+):(%d+):(%d+):(1+)$')
+    local count, limit, first_expiry_ms, last_expiry_ms, slots = string.match(summary, '^(%d+):(%d+):(%d+):(%d+):(1+)$')
     local is_full = count == limit_text and limit == limit_text and #slots == lease.limit
     local is_ours = is_full and string.find(own_holder, '^' .. lease.fences[1] .. ':%d+:' .. slot_text .. ':')
-    if is_ours and now_ms <= soonest_ms + 0 then
-      return soonest_ms, latest_ms, slots
+    if is_ours and now_ms <= first_expiry_ms + 0 then
+      return first_expiry_ms, last_expiry_ms, slots
     end
     return nil
   end
 
   -- Returns true if no writer blocks new permits, and the server has stored the same number of permits within the last
   -- minute. An older record is left to the general case, which rewrites it so that it does not expire.
-  local function may_grant_again()
+  local function may_pass_permit_on()
     local MINUTE_MS = 60000
-    local found = redis.pcall('MGET', tag .. 'holdfast:limit:' .. lock_name, tag .. 'holdfast:wanted:' .. lock_name)
+    local found = redis.pcall('MGET', hash_tag .. 'holdfast:limit:' .. lock_name,
+                              hash_tag .. 'holdfast:wanted:' .. lock_name)
     local limit_record, writer_waits = found[1] or '', found[2]
     local limit, since_ms = string.match(limit_record, '^(%d+):(%d+)$')
     return not writer_waits and limit == limit_text and now_ms <= since_ms + MINUTE_MS
   end
 
-  local soonest_ms, latest_ms, slots = read_full_summary()
-  if soonest_ms and may_grant_again() then
+  local first_expiry_ms, last_expiry_ms, slots = read_summary_if_full()
+  if first_expiry_ms and may_pass_permit_on() then
     -- include successor
     --   brings: dequeue_successor()
-    local takes_any_slot = '/' .. limit_text .. '/%d+$'  -- Matches a waiter with this limit that accepts any slot.
-    local least_ttl_ms = latest_ms - now_ms  -- The successor must expire last, since the key gets its TTL.
+    local permit_pattern = '/' .. limit_text .. '/%d+$'  -- Matches a waiter with this limit that accepts any slot.
+    local least_ttl_ms = last_expiry_ms - now_ms         -- The successor must expire last, since the key gets its TTL.
     local fence = lease.proposed_fence
-    local next_nonce, next_client, next_ttl_ms, next_owner = dequeue_successor(takes_any_slot, least_ttl_ms, fence)
+    local next_nonce, next_client, next_ttl_ms, next_owner = dequeue_successor(permit_pattern, least_ttl_ms, fence)
     if next_nonce then
       local expiry_ms = string.format('%.0f', now_ms + next_ttl_ms)
       local next_holder = fence .. ':' .. expiry_ms .. ':' .. slot_text .. ':' .. next_owner
-      local summary = limit_text .. ':' .. limit_text .. ':' .. soonest_ms .. ':' .. expiry_ms .. ':' .. slots
+      local summary = limit_text .. ':' .. limit_text .. ':' .. first_expiry_ms .. ':' .. expiry_ms .. ':' .. slots
       redis.call('HDEL', lock_key, lease.nonce)
       redis.call('HSET', lock_key, next_nonce, next_holder, 'holders', summary)
       redis.call('PEXPIRE', lock_key, next_ttl_ms)
@@ -85,7 +88,7 @@ end
 -- include counter
 --   brings: read_counter(), write_counter(), next_fence()
 -- include shares
---   brings: get_holders(), has_other_kind(), read_limit(), writer_block_ms(), expires_in_ms()
+--   brings: get_holders(), is_held_by_other_kind(), read_permit_limit(), writer_block_ms(), expires_in_ms()
 -- include entries
 --   brings: first_entry(), put_entry(), leave_queue()
 -- include revoke
@@ -148,10 +151,10 @@ local function release(lease)
     local is_permit = lease.slot > 0
     if is_permit and (had_lock or lease.limit > 0) then
       -- include store_limit
-      --   brings: confirm_limit()
-      pcall(confirm_limit, lease)
+      --   brings: store_limit_if_newer()
+      pcall(store_limit_if_newer, lease)
     end
-    local may_have_room = had_lock or cache.holders ~= nil
+    local may_have_room = had_lock or lock_cache.holders ~= nil
     if may_have_room and is_open then
       -- include hand_over
       --   brings: hand_over()

@@ -9,26 +9,27 @@ local LATE = 'LATE'        -- Returned as {LATE, now}. The deadline has passed.
 local SHUT = 'SHUT'        -- Returned as {SHUT}. The server has another configuration.
 
 -- include node
---   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text, floor_text,
---           fence_limit, tag, lock_key, counter_key, lock_name, queue_key, cache
+--   brings: NONCE_LENGTH, PTTL_NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text,
+--           fence_floor_text, max_proposed_fence, hash_tag, lock_key, counter_key, lock_name, queue_key, lock_cache
 -- include share_call
 --   brings: deadline_ms, config, retention_ms, is_open, leases
 -- include peek
 --   brings: peek()
 -- include queue
---   brings: LONGEST_POLL_MS, QUEUE_SPARE_MS, PAUSE_TICKET, LAST_PAUSE, is_listening(), keep_queue()
+--   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_listening(),
+--           extend_queue_ttl()
 -- include notify
 --   brings: notify(), notify_first_waiters(), announce_expiry()
 -- include counter
 --   brings: read_counter(), write_counter(), next_fence()
 -- include shares
---   brings: get_holders(), has_other_kind(), read_limit(), writer_block_ms(), expires_in_ms()
+--   brings: get_holders(), is_held_by_other_kind(), read_permit_limit(), writer_block_ms(), expires_in_ms()
 -- include entries
 --   brings: first_entry(), put_entry()
 -- include hand_over
 --   brings: hand_over()
 -- include store_limit
---   brings: write_limit()
+--   brings: write_permit_limit()
 
 -- Stores `lease.limit` as the number of permits, and returns the answer.
 local function resize(lease)
@@ -41,7 +42,7 @@ local function resize(lease)
   end
   -- Until the deadline, other servers may still grant permits by the old number. So the new number gets a later date,
   -- and the holders of those permits cannot bring the old number back (S6).
-  write_limit(lease.limit, deadline_ms + CLOCK_ERROR_MS)
+  write_permit_limit(lease.limit, deadline_ms + CLOCK_ERROR_MS)
   if is_open then
     pcall(hand_over, lease.proposed_fence)
   end

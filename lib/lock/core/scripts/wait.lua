@@ -21,12 +21,12 @@
 --   {'LATE', now}  The deadline has passed.
 
 local nonce, ttl_ms, deadline_ms, pass, proposed_fence, retention_ms, owner, client, ticket, previous_entry,
-      knows_pollers = unpack(ARGV)
+      knows_of_pollers = unpack(ARGV)
 local LOCK_POSITION = 1  -- BUSY says which of an attempt's locks is held. Here, there is only one.
 
 -- include node
---   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_us, now_ms, current_pass, largest_counter_text, floor_text,
---           fence_limit, tag, lock_key, counter_key, lock_name, queue_key, cache
+--   brings: NONCE_LENGTH, PTTL_NO_KEY, NO_FENCE, guard_key, now_us, now_ms, current_pass, largest_counter_text,
+--           fence_floor_text, max_proposed_fence, hash_tag, lock_key, counter_key, lock_name, queue_key, lock_cache
 
 if now_ms > tonumber(deadline_ms) then
   return {'LATE', now_ms}
@@ -38,8 +38,8 @@ end
 -- include peek
 --   brings: peek()
 -- include queue
---   brings: LONGEST_POLL_MS, QUEUE_SPARE_MS, PAUSE_TICKET, LAST_PAUSE, numsub_command, is_pause(), is_listening(),
---           keep_queue()
+--   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, numsub_command, is_pause(),
+--           is_listening(), extend_queue_ttl()
 -- include refusal
 --   brings: enqueue(), busy_answer()
 -- include describe_holder
@@ -78,14 +78,14 @@ if value then
 
   -- A key without an owner, a fence and holders is another library's, whose clients are assumed to poll (Q2).
   local is_foreign = holder.owner == '' and holder.fence == 0 and holder.count == NOT_SHARED
-  if entry and (is_foreign or knows_pollers) then
-    local FOREIGN_POLLER_MS, POLLER_MS = 600000, 10000
+  if entry and (is_foreign or knows_of_pollers) then
+    local FOREIGN_POLLING_FLAG_MS, POLLING_FLAG_MS = 600000, 10000
     -- include note_poller
     --   brings: note_poller()
     if is_foreign then
-      note_poller(counter_key, FOREIGN_POLLER_MS)
+      note_poller(counter_key, FOREIGN_POLLING_FLAG_MS)
     else
-      note_poller(counter_key, POLLER_MS)
+      note_poller(counter_key, POLLING_FLAG_MS)
     end
   end
   return answer
@@ -97,7 +97,7 @@ end
 -- include counter
 --   brings: read_counter(), write_counter(), next_fence()
 -- include shares
---   brings: get_holders(), has_other_kind(), read_limit(), writer_block_ms(), expires_in_ms()
+--   brings: get_holders(), is_held_by_other_kind(), read_permit_limit(), writer_block_ms(), expires_in_ms()
 -- include entries
 --   brings: first_entry(), put_entry()
 
@@ -106,7 +106,7 @@ local has_queue = first_entry() ~= nil
 if has_queue then
   if entry then
     -- This call only tests an ACL permission that is needed to skip dead waiters. Its error makes the client poll.
-    redis.call('PUBSUB', numsub_command, tag .. 'holdfast:to:' .. client)
+    redis.call('PUBSUB', numsub_command, hash_tag .. 'holdfast:to:' .. client)
     enqueue(entry, ticket, client, owner, 0)
   end
   -- include hand_over
@@ -141,7 +141,7 @@ if left_ms < 0 then
   left_ms = math.max(pause_left_ms, writer_block_ms(), 1)
 end
 if entry then
-  keep_queue(left_ms)
+  extend_queue_ttl(left_ms)
 end
 local holder = describe_holder(redis.pcall('GET', lock_key))
 return busy_answer(LOCK_POSITION, left_ms, holder, entry)

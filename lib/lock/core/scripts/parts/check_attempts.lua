@@ -2,7 +2,7 @@
 -- deadline has passed, or SHUT if the caller's pass differs from the one in the server's guard hash.
 --
 -- Takes:   guard_key, deadline_ms, pass, attempt_count, is_fenced
--- Defines: largest_counter, floor, fence_limit
+-- Defines: largest_counter, fence_floor, max_proposed_fence
 
 local time = redis.call('TIME')
 local seconds, microseconds = time[1], time[2]
@@ -11,16 +11,16 @@ local now_us = seconds * 1000000 + microseconds
 -- Clients propose their time in µs as the fence, or fencing token. A proposal that is over a day ahead is ignored: a
 -- client's clock may be wrong by years, and one such fence would use up the range of the counters.
 local DAY_US = 86400 * 1000000
-local fence_limit = now_us + DAY_US
+local max_proposed_fence = now_us + DAY_US
 
 local current_pass         -- What a request must carry to be granted a lock.
 local largest_counter = 0  -- No counter on this server has ever been larger. The guard calls it `hwm`.
-local floor = 0            -- This server may have lost counters up to this value, so new fences must exceed it.
+local fence_floor = 0      -- This server may have lost counters up to this value, so new fences must exceed it.
 if is_fenced then
   local guard = redis.call('HMGET', guard_key, 'pass', 'hwm', 'floor')
   current_pass = guard[1]
   largest_counter = tonumber(guard[2]) or 0
-  floor = tonumber(guard[3]) or 0
+  fence_floor = tonumber(guard[3]) or 0
 else
   current_pass = redis.call('HGET', guard_key, 'pass')
 end

@@ -1,6 +1,6 @@
 -- Reads and raises the fencing counter of the selected lock. Each grant takes its fence, or fencing token, from it.
 --
--- Takes:   NO_FENCE, guard_key, floor_text, fence_limit, counter_key, retention_ms
+-- Takes:   NO_FENCE, guard_key, fence_floor_text, max_proposed_fence, counter_key, retention_ms
 -- Changes: largest_counter_text
 -- Defines: read_counter(), write_counter(), next_fence()
 
@@ -33,10 +33,10 @@ local function next_fence(proposed_text)
   if proposed_text == NO_FENCE then
     return NO_FENCE
   end
-  local floor = tonumber(floor_text) or 0
-  local least_fence = math.max(read_counter(), floor) + 1
+  local fence_floor = tonumber(fence_floor_text) or 0
+  local least_fence = math.max(read_counter(), fence_floor) + 1
   local proposed = proposed_text + 0
-  if proposed >= least_fence and proposed <= fence_limit then
+  if proposed >= least_fence and proposed <= max_proposed_fence then
     return proposed_text
   end
   if least_fence >= COUNTER_BOUND then

@@ -1,6 +1,6 @@
 -- Reads and changes single entries of the selected lock's queue (parts/queue.lua).
 --
--- Takes:   NO_KEY, queue_key, keep_queue()
+-- Takes:   PTTL_NO_KEY, queue_key, extend_queue_ttl()
 -- Defines: first_entry(), put_entry(), leave_queue()
 
 -- Returns the queue's first entry, which may be a pause, and its ticket, which is its score. Returns nil if the queue
@@ -17,7 +17,7 @@ end
 -- Adds an entry to the queue, with the ticket as its score.
 local function put_entry(entry, ticket)
   redis.call('ZADD', queue_key, ticket, entry)
-  keep_queue(0)  -- If ZADD has just created the queue, it has no TTL yet.
+  extend_queue_ttl(0)  -- If ZADD has just created the queue, it has no TTL yet.
 end
 
 -- Removes the entry, and returns whether it was in the queue. Raises an error if the entry may still be there, so that
@@ -26,7 +26,8 @@ local function leave_queue(entry)
   local reply = redis.pcall('ZREM', queue_key, entry)
   local is_refused = type(reply) == 'table'
   -- If ZRANK or PTTL is refused too, its error counts as "may remain".
-  local may_remain = is_refused and redis.pcall('ZRANK', queue_key, entry) and redis.pcall('PTTL', queue_key) ~= NO_KEY
+  local may_remain = is_refused and redis.pcall('ZRANK', queue_key, entry) and
+                     redis.pcall('PTTL', queue_key) ~= PTTL_NO_KEY
   if may_remain then
     reply = redis.call('ZREM', queue_key, entry)
   end

@@ -1,4 +1,4 @@
--- Takes:   NO_FENCE, lock_key, cache, write_counter(), next_fence()
+-- Takes:   NO_FENCE, lock_key, lock_cache, write_counter(), next_fence()
 -- Defines: grant_exclusive()
 
 -- Sets the lock if it is free, and returns its fencing token as text. Returns nil if the lock is held, or if its
@@ -12,7 +12,7 @@ local function grant_exclusive(nonce, owner, ttl_ms, proposed_fence)
   if not (reply and reply.ok) then
     return nil, reply
   end
-  cache.holders = nil
+  lock_cache.holders = nil
   if proposed_fence ~= NO_FENCE then
     write_counter(fence)
   end

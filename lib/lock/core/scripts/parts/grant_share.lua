@@ -1,7 +1,7 @@
 -- Grants the selected lock to a reader, or grants one of its permits. `limit` is the number of permits, or 0 for a
 -- reader. Each permit has a slot number from 1 to `limit`.
 --
--- Takes:   NO_FENCE, now_ms, write_counter(), next_fence(), get_holders(), has_other_kind(), writer_block_ms()
+-- Takes:   NO_FENCE, now_ms, write_counter(), next_fence(), get_holders(), is_held_by_other_kind(), writer_block_ms()
 -- Defines: find_room(), grant_share(), grant_text()
 
 -- Returns a list of free slot numbers, the first of which is for the new holder. Returns nil if that holder must wait.
@@ -9,7 +9,7 @@
 local function find_room(limit, slot)
   local READER_SLOT = 0
   local holders = get_holders()
-  if not holders or has_other_kind(holders, limit) or writer_block_ms() >= 0 then
+  if not holders or is_held_by_other_kind(holders, limit) or writer_block_ms() >= 0 then
     return nil
   end
   if limit == 0 then

@@ -1,9 +1,9 @@
 -- A handover grants the selected lock to the first waiters in its queue (parts/queue.lua), and notifies them.
 --
--- Takes:   NO_KEY, NO_FENCE, now_ms, current_pass, tag, lock_key, queue_key, cache, PAUSE_TICKET, LAST_PAUSE,
---          is_listening(), notify(), notify_first_waiters(), announce_expiry(), read_counter(), write_counter(),
---          next_fence(), get_holders(), has_other_kind(), read_limit(), writer_block_ms(), expires_in_ms(),
---          first_entry(), put_entry()
+-- Takes:   PTTL_NO_KEY, NO_FENCE, now_ms, current_pass, hash_tag, lock_key, queue_key, lock_cache, PAUSE_TICKET,
+--          MAX_PAUSES_IN_A_ROW, is_listening(), notify(), notify_first_waiters(), announce_expiry(), read_counter(),
+--          write_counter(), next_fence(), get_holders(), is_held_by_other_kind(), read_permit_limit(),
+--          writer_block_ms(), expires_in_ms(), first_entry(), put_entry()
 -- Defines: hand_over()
 
 -- Grants the lock to waiters from the front of the queue, until it has no more room or the queue pauses. Drops the
@@ -12,7 +12,7 @@
 --   before_ticket  limits the handover to waiters with a smaller ticket, who began to wait earlier.
 -- Returns the fence as text if `caller_entry` has got the lock, and nil in all other cases.
 local function hand_over(proposed_fence, caller_entry, before_ticket)
-  local MAX_SERVED = 1000
+  local MAX_ENTRIES_PER_CALL = 1000
   local entry, ticket = first_entry(before_ticket)
   if not entry then
     return nil
@@ -22,9 +22,9 @@ local function hand_over(proposed_fence, caller_entry, before_ticket)
   -- include pause
   --   brings: update_pause()
   -- include serve
-  --   brings: ASK_AGAIN, read_waiter(), serve_exclusive(), serve_shared()
+  --   brings: NEWS_ASK_AGAIN, read_waiter(), serve_exclusive(), serve_shared()
 
-  for turn = 1, MAX_SERVED do
+  for turn = 1, MAX_ENTRIES_PER_CALL do
     if turn > 1 then
       entry, ticket = first_entry(before_ticket)
     end
@@ -41,20 +41,20 @@ local function hand_over(proposed_fence, caller_entry, before_ticket)
 
     local is_presence_unknown = is_present == nil  -- The ACL forbids asking whether the client listens.
 
-    local goes_on, fence
+    local may_serve_next, fence
     if is_presence_unknown then
-      goes_on = false  -- The waiter is neither served nor dropped.
+      may_serve_next = false  -- The waiter is neither served nor dropped.
     elseif not is_present then
       redis.call('ZREM', queue_key, entry)
-      goes_on = true
+      may_serve_next = true
     elseif waiter.limit then
-      goes_on = serve_shared(waiter, proposed_fence)
+      may_serve_next = serve_shared(waiter, proposed_fence)
     else
       fence = serve_exclusive(waiter, proposed_fence, is_caller)
-      goes_on = false
+      may_serve_next = false
     end
 
-    if not goes_on then
+    if not may_serve_next then
       announce_expiry(expires_in_ms())
       if is_caller then
         return fence
@@ -66,7 +66,7 @@ local function hand_over(proposed_fence, caller_entry, before_ticket)
   -- A longer loop would stall the server. The next waiter is notified to ask again, which resumes the handover.
   local nonce, client = string.match(first_entry() or '', '^(%x+):(%x+):')
   if client then
-    notify(client, nonce, ASK_AGAIN)
+    notify(client, nonce, NEWS_ASK_AGAIN)
   end
   return nil
 end

@@ -1,33 +1,34 @@
 -- While readers or permits hold a lock, its key is a hash (docs/internals/locks.md, Several holders):
 --   <nonce>  "fence:expiry_ms:slot:owner" of one holder. Permits have slot numbers from 1, and readers have 0. A
 --            negative number is a claim: it keeps others from that slot, which is not granted yet (S5).
---   holders  The summary "count:limit:soonest_ms:latest_ms:slots", which saves reading all holders.
---            `limit` is the number of permits, or 0 for readers. Expired holders are removed once soonest_ms has
---            passed, and no holder lasts beyond latest_ms. `slots` has a digit for each slot: how many holders
+--   holders  The summary "count:limit:first_expiry_ms:last_expiry_ms:slots", which saves reading all holders.
+--            `limit` is the number of permits, or 0 for readers. Expired holders are removed once first_expiry_ms has
+--            passed, and no holder lasts beyond last_expiry_ms. `slots` has a digit for each slot: how many holders
 --            have or claim it.
 --
--- Takes:   NONCE_LENGTH, NO_KEY, now_ms, peek()
+-- Takes:   NONCE_LENGTH, PTTL_NO_KEY, now_ms, peek()
 -- Defines: read_holders()
 
 -- Returns the holders of `key`: a table with the fields of the summary, and with the functions below. A missing key has
 -- no holders. Returns nil for an exclusive lock, or another program's key. May remove expired holders.
 -- One holder is a table {fence, expiry_ms, slot, owner}, whose fence is a text.
 local function read_holders(key)
-  local holders = {count = 0, limit = 0, soonest_ms = 0, latest_ms = 0, slots = ''}
+  local holders = {count = 0, limit = 0, first_expiry_ms = 0, last_expiry_ms = 0, slots = ''}
   local summary = peek('HGET', key, 'holders')
   if type(summary) == 'string' then
-    local count, limit, soonest_ms, latest_ms, slots = string.match(summary, '^(%d+):(%d+):(%d+):(%d+):(%d*)$')
+    local count, limit, first_expiry_ms, last_expiry_ms, slots =
+      string.match(summary, '^(%d+):(%d+):(%d+):(%d+):(%d*)$')
     if not count then
       return nil
     end
     holders.count = count + 0
     holders.limit = limit + 0
-    holders.soonest_ms = soonest_ms + 0
-    holders.latest_ms = latest_ms + 0
+    holders.first_expiry_ms = first_expiry_ms + 0
+    holders.last_expiry_ms = last_expiry_ms + 0
     holders.slots = slots
   elseif summary then
     return nil  -- An error: the key is no hash.
-  elseif redis.call('PTTL', key) ~= NO_KEY then
+  elseif redis.call('PTTL', key) ~= PTTL_NO_KEY then
     return nil  -- The hash of another program.
   end
 
@@ -47,8 +48,8 @@ local function read_holders(key)
 
   -- Returns the value for the hash's field `holders`.
   local function summary_text()
-    local numbers = string.format('%d:%d:%.0f:%.0f:', holders.count, holders.limit, holders.soonest_ms,
-                                  holders.latest_ms)
+    local numbers = string.format('%d:%d:%.0f:%.0f:', holders.count, holders.limit, holders.first_expiry_ms,
+                                  holders.last_expiry_ms)
     return numbers .. holders.slots
   end
 
@@ -59,7 +60,7 @@ local function read_holders(key)
   end
 
   -- Adds `change`, which is 1 or -1, to the number of holders and to the digit of this holder's slot.
-  local function change_counts(holder, change)
+  local function change_holder_counts(holder, change)
     holders.count = holders.count + change
     local slot = math.abs(holder.slot)
     if slot > 0 then
@@ -73,23 +74,23 @@ local function read_holders(key)
   -- Counts the holder, and widens the summary's range of expiry times to include it.
   local function add_to_summary(holder)
     if holders.count > 0 then
-      holders.soonest_ms = math.min(holders.soonest_ms, holder.expiry_ms)
-      holders.latest_ms = math.max(holders.latest_ms, holder.expiry_ms)
+      holders.first_expiry_ms = math.min(holders.first_expiry_ms, holder.expiry_ms)
+      holders.last_expiry_ms = math.max(holders.last_expiry_ms, holder.expiry_ms)
     else
-      holders.soonest_ms = holder.expiry_ms
-      holders.latest_ms = holder.expiry_ms
+      holders.first_expiry_ms = holder.expiry_ms
+      holders.last_expiry_ms = holder.expiry_ms
     end
-    change_counts(holder, 1)
+    change_holder_counts(holder, 1)
   end
 
   -- Makes the key expire together with its last holder (S1).
   function holders.set_expiry()
-    redis.call('PEXPIRE', key, math.max(holders.latest_ms - now_ms, 1))
+    redis.call('PEXPIRE', key, math.max(holders.last_expiry_ms - now_ms, 1))
   end
 
   -- Removes the expired holders, and works out the summary again. Only this function reads all holders. If many
   -- holders keep extending their leases, it runs about once in a TTL.
-  local function sweep()
+  local function remove_expired_holders()
     local HOLDERS_PER_MS = 5  -- With many holders, the next run waits 1 ms for every 5 of them.
     local fields = redis.call('HGETALL', key)
     holders.count = 0
@@ -109,8 +110,8 @@ local function read_holders(key)
     end
     -- If many holders expire one after the other, reading all of them each time would stall the server.
     if holders.count > MANY_HOLDERS then
-      local next_sweep_ms = now_ms + math.floor(holders.count / HOLDERS_PER_MS)
-      holders.soonest_ms = math.max(holders.soonest_ms, next_sweep_ms)
+      local next_removal_ms = now_ms + math.floor(holders.count / HOLDERS_PER_MS)
+      holders.first_expiry_ms = math.max(holders.first_expiry_ms, next_removal_ms)
     end
     holders.set_expiry()
     redis.call('HSET', key, 'holders', summary_text())
@@ -127,7 +128,7 @@ local function read_holders(key)
   -- Adds `holder`, or puts it in place of `old_holder`.
   function holders.put(nonce, holder, old_holder)
     if old_holder then
-      change_counts(old_holder, -1)
+      change_holder_counts(old_holder, -1)
     end
     add_to_summary(holder)
     local text = string.format('%s:%.0f:%d:', holder.fence, holder.expiry_ms, holder.slot) .. holder.owner
@@ -136,7 +137,7 @@ local function read_holders(key)
   end
 
   function holders.remove(nonce, holder)
-    change_counts(holder, -1)
+    change_holder_counts(holder, -1)
     if holders.count == 0 then
       redis.call('DEL', key)
       return
@@ -145,9 +146,9 @@ local function read_holders(key)
     -- The key must not outlast the remaining holders, who may have died. Among many holders, finding the last expiry at
     -- each release would take too long. So that waits until their number has fallen to MANY_HOLDERS.
     local have_become_few = holders.count == MANY_HOLDERS
-    local was_latest_of_few = holders.count < MANY_HOLDERS and holder.expiry_ms >= holders.latest_ms
-    if have_become_few or was_latest_of_few then
-      sweep()
+    local expires_last_of_few = holders.count < MANY_HOLDERS and holder.expiry_ms >= holders.last_expiry_ms
+    if have_become_few or expires_last_of_few then
+      remove_expired_holders()
     else
       redis.call('HSET', key, 'holders', summary_text())
     end
@@ -155,20 +156,20 @@ local function read_holders(key)
 
   -- Returns a list of free slot numbers. The search begins at `first_slot`, and wraps around from `limit` to 1.
   function holders.free_slots(limit, first_slot)
-    local MAX_LISTED = 16
+    local MAX_LISTED_SLOTS = 16
     local slots = string.sub(holders.slots, 1, limit) .. string.rep('0', limit - #holders.slots)
     local slots_twice = slots .. slots  -- So the search need not wrap around.
     local free = {}
     local index = string.find(slots_twice, '0', first_slot, true)
-    while index and index < first_slot + limit and #free < MAX_LISTED do
+    while index and index < first_slot + limit and #free < MAX_LISTED_SLOTS do
       free[#free + 1] = (index - 1) % limit + 1
       index = string.find(slots_twice, '0', index + 1, true)
     end
     return free
   end
 
-  if holders.count > 0 and now_ms > holders.soonest_ms then
-    sweep()
+  if holders.count > 0 and now_ms > holders.first_expiry_ms then
+    remove_expired_holders()
   end
   return holders
 end

@@ -1,32 +1,32 @@
 -- A node that has lost data may have lost the records of jobs' runs. It must refuse their scheduled times, or the jobs
 -- could run twice (J3). admit.lua writes two fields of the guard hash that say which times. A missing field is false.
---   till  the end of the latest quarantine, in Unix ms
---   lost  "loss_time:quarantine_end". loss_time is the latest time at which the node may have lost data, or 0 for
---         never. It is valid only while quarantine_end equals `till`, since a later quarantine may mean a later loss.
+--   till  quarantine_end: the end of the latest quarantine, in Unix ms
+--   lost  loss_record: "loss_time:stored_quarantine_end". loss_time is the latest time at which the node may have lost
+--         data, or 0 for never. It is valid only while both ends are equal: a new quarantine may mean a new loss.
 --
 -- Defines: refused_up_to()
 
 -- Returns the latest scheduled time whose run record this node may have lost, or 0 if it has lost none.
-local function latest_lost_run(till, lost)
-  local EARLY_MS = 1000     -- A run record may be written this long before its scheduled time.
-  local ROUNDING_MS = 1000  -- A loss time may be this much too early, since Redis reports its uptime in seconds.
+local function latest_lost_run(quarantine_end, loss_record)
+  local MAX_EARLY_WRITE_MS = 1000  -- A run record may be written this long before its scheduled time.
+  local UPTIME_ROUNDING_MS = 1000  -- A loss time may be this much too early, since Redis reports its uptime in seconds.
 
-  local bound_by_quarantine = (tonumber(till) or 0) + EARLY_MS
-  local loss_time, its_till = string.match(lost or '', '^(%d+):(%d+)$')
-  if not loss_time or its_till ~= till then
+  local bound_by_quarantine = (tonumber(quarantine_end) or 0) + MAX_EARLY_WRITE_MS
+  local loss_time, stored_quarantine_end = string.match(loss_record or '', '^(%d+):(%d+)$')
+  if not loss_time or stored_quarantine_end ~= quarantine_end then
     return bound_by_quarantine  -- No loss time is stored for the latest quarantine, so its end is the only bound.
   end
   if loss_time == '0' then
     return 0
   end
-  return math.min(tonumber(loss_time) + EARLY_MS + ROUNDING_MS, bound_by_quarantine)
+  return math.min(tonumber(loss_time) + MAX_EARLY_WRITE_MS + UPTIME_ROUNDING_MS, bound_by_quarantine)
 end
 
 -- Returns the latest scheduled time that this node must refuse, or 0. A lost run record also covers the times within
 -- `deduplication_ms` after its own. job.lua reports the same limit to schedulers, which would otherwise wait for ever
 -- for a time that fire.lua refuses.
-local function refused_up_to(till, lost, deduplication_ms)
-  local lost_run = latest_lost_run(till, lost)
+local function refused_up_to(quarantine_end, loss_record, deduplication_ms)
+  local lost_run = latest_lost_run(quarantine_end, loss_record)
   if lost_run > 0 then
     return lost_run + math.max(deduplication_ms, 1)
   end

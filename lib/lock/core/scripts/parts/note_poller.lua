@@ -6,10 +6,10 @@
 -- Sets the polling flag for at least `duration_ms`. Its key is derived from that of the lock's counter. Errors are
 -- ignored, because the request must not fail for the sake of the flag.
 local function note_poller(lock_counter_key, duration_ms)
-  local SPARE_MS = 1000  -- Added to the TTL, so that the flag is written at most once per second.
+  local EXTRA_TTL_MS = 1000  -- Added to the TTL, so that the flag is written at most once per second.
   local flag_key = string.gsub(lock_counter_key, 'holdfast:fence:', 'holdfast:way:polled:', 1)
   local left_ms = redis.pcall('PTTL', flag_key)
   if type(left_ms) == 'number' and left_ms < duration_ms then
-    redis.pcall('SET', flag_key, '1', 'PX', duration_ms + SPARE_MS)
+    redis.pcall('SET', flag_key, '1', 'PX', duration_ms + EXTRA_TTL_MS)
   end
 end

@@ -1,26 +1,26 @@
 -- Lets a release pause the queue for clients that poll (parts/pause.lua), in place of a handover.
 --
--- Takes:   now_ms, tag, lock_name, queue_key, PAUSE_TICKET, LAST_PAUSE, is_pause(), notify_first_waiters(),
---          read_counter(), first_entry(), put_entry(), hand_over()
+-- Takes:   now_ms, hash_tag, lock_name, queue_key, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_pause(),
+--          notify_first_waiters(), read_counter(), first_entry(), put_entry(), hand_over()
 -- Defines: pause_or_hand_over()
 
 -- Returns whether clients are known to poll for the lock. Most of them set a flag. A job's scheduler sets none, because
 -- it only reads the lock until it is free. So a job record counts like the flag (Q1, Q2).
-local function is_polled()
-  local flag_key = tag .. 'holdfast:way:polled:' .. lock_name
-  local job_key = tag .. 'holdfast:job:' .. lock_name
+local function has_pollers()
+  local flag_key = hash_tag .. 'holdfast:way:polled:' .. lock_name
+  local job_key = hash_tag .. 'holdfast:job:' .. lock_name
   return redis.call('PTTL', flag_key) >= 0 or redis.call('PTTL', job_key) >= 0
 end
 
 -- Pauses the queue at the first release in each period of time, if the holder or a waiter already wanted the lock when
 -- the period began. Otherwise hands the lock over. leave.lua explains the fields of `mode`.
 local function pause_or_hand_over(mode, proposed_fence)
-  local PERIOD_KEY_MS = '10000'  -- The key that notes a period's pause must outlast the period.
-  local FIRST_PAUSE = 1  -- Pauses in a row are numbered.
+  local PERIOD_KEY_TTL_MS = '10000'  -- The key that notes a period's pause must outlast the period.
+  local FIRST_PAUSE = 1              -- Pauses in a row are numbered.
   local pause_ms, period_us, holder_waited, if_polled = string.match(mode, '^(%d+):(%d+):(%d)(.*)$')
-  local period_key = tag .. 'holdfast:way:' .. period_us .. ':' .. lock_name
+  local period_key = hash_tag .. 'holdfast:way:' .. period_us .. ':' .. lock_name
 
-  local may_have_pollers = if_polled == '' or is_polled()
+  local may_have_pollers = if_polled == '' or has_pollers()
   if may_have_pollers then
     local before_ticket
     if holder_waited == '0' then
@@ -28,7 +28,7 @@ local function pause_or_hand_over(mode, proposed_fence)
     end
     local first = first_entry(before_ticket)
     if first and not is_pause(first) then
-      local reply = redis.pcall('SET', period_key, '1', 'NX', 'PX', PERIOD_KEY_MS)
+      local reply = redis.pcall('SET', period_key, '1', 'NX', 'PX', PERIOD_KEY_TTL_MS)
       local is_first_in_period = reply and reply.ok
       if is_first_in_period then
         -- include pause

@@ -2,9 +2,9 @@
 -- queue therefore pauses at times, and leaves the free lock to such clients.
 -- A pause is the entry "way:end_ms:length_ms:counter:number" at the front of the queue.
 --   counter  the fencing counter when the pause began. If it has changed, a poller has had the lock.
---   number   counts the pauses in a row, from 1 to LAST_PAUSE
+--   number   counts the pauses in a row, from 1 to MAX_PAUSES_IN_A_ROW
 --
--- Takes:   now_ms, queue_key, PAUSE_TICKET, LAST_PAUSE, notify_first_waiters(), read_counter(), put_entry()
+-- Takes:   now_ms, queue_key, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, notify_first_waiters(), read_counter(), put_entry()
 -- Defines: pause_queue(), update_pause()
 
 -- Begins a pause. No script runs when it ends, so the first waiters are notified that they have to ask again then.
@@ -28,7 +28,7 @@ local function update_pause(entry)
   end
   redis.call('ZREM', queue_key, entry)
   local has_poller_come = tonumber(counter) ~= read_counter(0)
-  if has_poller_come and tonumber(number) < LAST_PAUSE then
+  if has_poller_come and tonumber(number) < MAX_PAUSES_IN_A_ROW then
     pause_queue(tonumber(length_ms), number + 1)
     return tonumber(length_ms)
   end

@@ -6,18 +6,18 @@
 -- channel holdfast:to:<client>. It also keeps refreshing its presence key holdfast:client:<client>, whose value is the
 -- owner's name.
 --
--- Takes:   tag, queue_key
--- Defines: LONGEST_POLL_MS, QUEUE_SPARE_MS, PAUSE_TICKET, LAST_PAUSE, numsub_command, is_pause(), is_listening(),
---          keep_queue()
+-- Takes:   hash_tag, queue_key
+-- Defines: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, numsub_command, is_pause(),
+--          is_listening(), extend_queue_ttl()
 
-local LONGEST_POLL_MS = 10000  -- A waiter asks again after this time at the latest.
-local QUEUE_SPARE_MS = 600000  -- How long a queue outlasts the time at which its last waiter should ask again.
+local MAX_POLL_INTERVAL_MS = 10000  -- A waiter asks again after this time at the latest.
+local QUEUE_EXTRA_TTL_MS = 600000   -- How long a queue outlasts the time at which its last waiter should ask again.
 
 local PAUSE_TICKET = 0  -- The score of a pause, which puts it at the front of the queue.
-local LAST_PAUSE = 5
+local MAX_PAUSES_IN_A_ROW = 5
 
 local numsub_command = 'NUMSUB'  -- The subcommand of PUBSUB that counts a channel's subscribers.
-if tag ~= '' then
+if hash_tag ~= '' then
   numsub_command = 'SHARDNUMSUB'
 end
 
@@ -28,7 +28,7 @@ end
 -- Returns whether the client is subscribed on this server, or nil if the user has no ACL permission to ask. Check this
 -- before notifying a client, because a published message also reaches subscribers on replicas.
 local function is_listening(client)
-  local reply = redis.pcall('PUBSUB', numsub_command, tag .. 'holdfast:to:' .. client)
+  local reply = redis.pcall('PUBSUB', numsub_command, hash_tag .. 'holdfast:to:' .. client)
   local subscriber_count = reply[2]
   if not subscriber_count then
     return nil
@@ -36,14 +36,14 @@ local function is_listening(client)
   return subscriber_count > 0
 end
 
--- Makes the queue last until QUEUE_SPARE_MS after a waiter's next poll. That poll comes when the lock expires,
--- in `left_ms`, or after LONGEST_POLL_MS if that is sooner. So the queue's TTL shows how long waiters may sleep.
-local function keep_queue(left_ms)
-  local sleep_ms = LONGEST_POLL_MS
-  if left_ms >= 0 and left_ms < LONGEST_POLL_MS then
+-- Makes the queue last until QUEUE_EXTRA_TTL_MS after a waiter's next poll. That poll comes when the lock expires,
+-- in `left_ms`, or after MAX_POLL_INTERVAL_MS if that is sooner. So the queue's TTL shows how long waiters may sleep.
+local function extend_queue_ttl(left_ms)
+  local sleep_ms = MAX_POLL_INTERVAL_MS
+  if left_ms >= 0 and left_ms < MAX_POLL_INTERVAL_MS then
     sleep_ms = left_ms
   end
-  local queue_ttl_ms = sleep_ms + QUEUE_SPARE_MS
+  local queue_ttl_ms = sleep_ms + QUEUE_EXTRA_TTL_MS
   if redis.call('PTTL', queue_key) < queue_ttl_ms then
     redis.call('PEXPIRE', queue_key, queue_ttl_ms)
   end

@@ -1,16 +1,16 @@
 -- Reads the key of a lock, whatever its type and value, for the scripts that inspect, list or break locks.
 --
 -- Takes:   hash_tag, peek()
--- Defines: read_key(), stored_permits(), reserve_room(), reply_room, ELEMENT_SIZE
+-- Defines: read_key(), stored_permits(), reserve_reply_bytes(), reply_bytes_left, BYTES_PER_ELEMENT
 
 -- A reply with more than 64 KiB of text or 1,024 elements would end the client's connection. One budget covers both
--- limits: each element of the reply takes its length plus ELEMENT_SIZE from reply_room.
-local reply_room = 62000
-local ELEMENT_SIZE = 64
+-- limits: each element of the reply takes its length plus BYTES_PER_ELEMENT from reply_bytes_left.
+local reply_bytes_left = 62000
+local BYTES_PER_ELEMENT = 64
 
 -- Takes `size` bytes from the reply's budget, for something that the including script adds to the reply.
-local function reserve_room(size)
-  reply_room = reply_room - size
+local function reserve_reply_bytes(size)
+  reply_bytes_left = reply_bytes_left - size
 end
 
 -- Returns the number of permits that this node stores for a lock, or 0.
@@ -32,7 +32,7 @@ end
 local function describe_holders(key, after_nonce, is_quick)
   local NONCE_LENGTH, MAX_FENCE_LENGTH, MAX_HOLDER_LENGTH = 32, 20, 330
   local SAMPLE_SIZE = 100  -- How many holders are listed if there is no `after_nonce`.
-  local ROOM_FOR_HOLDER = 400
+  local MAX_BYTES_PER_HOLDER = 400
 
   local summary = peek('HGET', key, 'holders')
   if type(summary) ~= 'string' then
@@ -61,10 +61,10 @@ local function describe_holders(key, after_nonce, is_quick)
       local fence, expiry, slot_and_owner = string.match(value, '^(%d+):(%d+):(%-?%d+:.*)$')
       if fence then
         local left_ms = expiry - now_ms
-        local has_enough = is_sample and #holders > SAMPLE_SIZE  -- One holder too many shows that more follow.
+        local is_sample_complete = is_sample and #holders > SAMPLE_SIZE  -- One holder too many shows that more follow.
         if left_ms < 0 then
           count = count - 1
-        elseif not has_enough then
+        elseif not is_sample_complete then
           local numbers = string.format(':%s:%.0f:', string.sub(fence, 1, MAX_FENCE_LENGTH), left_ms)
           holders[#holders + 1] = string.sub(nonce .. numbers .. slot_and_owner, 1, MAX_HOLDER_LENGTH)
         end
@@ -82,22 +82,22 @@ local function describe_holders(key, after_nonce, is_quick)
     end
   end
 
-  local MORE = 3  -- The position of `more`, the last field in front of the holders.
+  local MORE_INDEX = 3  -- The position of `more`, the last field in front of the holders.
   local description = {count, limit, 0}
-  reply_room = reply_room - #description * ELEMENT_SIZE
+  reply_bytes_left = reply_bytes_left - #description * BYTES_PER_ELEMENT
   for i, holder in ipairs(holders) do
     local is_full
     if is_sample then
       is_full = i > SAMPLE_SIZE
     else
-      is_full = reply_room < ROOM_FOR_HOLDER
+      is_full = reply_bytes_left < MAX_BYTES_PER_HOLDER
     end
     if is_full then
-      description[MORE] = 1
+      description[MORE_INDEX] = 1
       break
     end
-    description[MORE + i] = holder
-    reply_room = reply_room - #holder - ELEMENT_SIZE
+    description[MORE_INDEX + i] = holder
+    reply_bytes_left = reply_bytes_left - #holder - BYTES_PER_ELEMENT
   end
   return description
 end
@@ -110,31 +110,31 @@ end
 -- With after_nonce, holders with larger nonces are listed until the reply is full. Without it, any 100 are listed.
 -- is_quick is for reading many keys: long strings are not read in full, and more than 100 holders are only counted.
 local function read_key(key, after_nonce, is_quick)
-  local NO_KEY = -2
-  local MAX_VALUE_LENGTH, LAST_BYTE = 320, '319'
+  local PTTL_NO_KEY = -2
+  local MAX_VALUE_LENGTH, LAST_BYTE_INDEX = 320, '319'
 
   local left_ms = redis.call('PTTL', key)
   local value
-  if left_ms == NO_KEY then
+  if left_ms == PTTL_NO_KEY then
     value = ''
   elseif is_quick then
-    value = peek('GETRANGE', key, '0', LAST_BYTE)
+    value = peek('GETRANGE', key, '0', LAST_BYTE_INDEX)
   else
     value = peek('GET', key)
   end
-  reply_room = reply_room - 2 * ELEMENT_SIZE
+  reply_bytes_left = reply_bytes_left - 2 * BYTES_PER_ELEMENT
 
   if type(value) == 'string' then
     if #value > MAX_VALUE_LENGTH then
       value = string.sub(value, 1, MAX_VALUE_LENGTH)
     end
-    reply_room = reply_room - #value
+    reply_bytes_left = reply_bytes_left - #value
     return value, left_ms
   end
 
   local TYPE_NAME_LENGTH = 12  -- The bytes to allow for the reply of TYPE.
   local key_type = redis.call('TYPE', key)
-  reply_room = reply_room - TYPE_NAME_LENGTH
+  reply_bytes_left = reply_bytes_left - TYPE_NAME_LENGTH
   local holders = key_type.ok == 'hash' and describe_holders(key, after_nonce, is_quick)
   return holders or key_type, left_ms
 end

@@ -10,28 +10,28 @@
 --                        not for this caller.
 --   now_us               this server's time
 --
--- Takes:   guard_key, now_us, tag, queue_key, is_pause(), is_listening(), keep_queue()
+-- Takes:   guard_key, now_us, hash_tag, queue_key, is_pause(), is_listening(), extend_queue_ttl()
 -- Defines: enqueue(), busy_answer()
 
 -- Adds the caller's entry to the queue, and refreshes the key that shows its client to be alive. The caller will ask
 -- again in `left_ms`.
 local function enqueue(entry, ticket, client, owner, left_ms)
-  local PRESENCE_MS, WAITS_MS = '5000', '600000'
-  redis.call('SET', tag .. 'holdfast:client:' .. client, owner, 'PX', PRESENCE_MS)
+  local PRESENCE_TTL_MS, WAITS_KEY_TTL_MS = '5000', '600000'
+  redis.call('SET', hash_tag .. 'holdfast:client:' .. client, owner, 'PX', PRESENCE_TTL_MS)
   redis.call('ZADD', queue_key, ticket, entry)
-  keep_queue(left_ms)
-  redis.call('SET', guard_key .. ':waits', '1', 'PX', WAITS_MS)  -- Makes release.lua look for queues.
+  extend_queue_ttl(left_ms)
+  redis.call('SET', guard_key .. ':waits', '1', 'PX', WAITS_KEY_TTL_MS)  -- Makes release.lua look for queues.
 end
 
 -- The entries of dead clients would pile up while one holder keeps the lock. Removes those just ahead of the entry at
 -- `rank`, and returns its new rank.
 local function drop_dead_entries_before(rank)
-  local MAX_DROPPED = 100
-  local lowest_rank = math.max(rank - MAX_DROPPED, 0)
+  local MAX_DROPPED_ENTRIES = 100
+  local lowest_rank = math.max(rank - MAX_DROPPED_ENTRIES, 0)
   while rank > lowest_rank do
     local entry_ahead = redis.call('ZRANGE', queue_key, rank - 1, rank - 1)[1]
     local client = string.match(entry_ahead, '^%x+:(%x+):')
-    local lacks_presence_key = client and not redis.call('GET', tag .. 'holdfast:client:' .. client)
+    local lacks_presence_key = client and not redis.call('GET', hash_tag .. 'holdfast:client:' .. client)
     local is_dead = lacks_presence_key and is_listening(client) == false
     if not is_dead then
       break

@@ -1,9 +1,9 @@
 -- A holder repairs its lock by restoring the key on a server that lacks it. That server may have granted the lock to a
 -- waiter, whose every new attempt would get the grant again, so the repair would never succeed. A refused repair
 -- therefore suspends handovers (R6). It adds a pause (parts/pause.lua) whose length and counter are 0, and whose number
--- is LAST_PAUSE, so that no other pause follows.
+-- is MAX_PAUSES_IN_A_ROW, so that no other pause follows.
 --
--- Takes:   now_ms, queue_key, PAUSE_TICKET, LAST_PAUSE, is_pause(), first_entry(), put_entry()
+-- Takes:   now_ms, queue_key, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_pause(), first_entry(), put_entry()
 -- Defines: suspend_hand_overs(), resume_hand_overs()
 
 -- Pauses the queue for `duration_ms`, in place of any pause that it already has.
@@ -12,13 +12,14 @@ local function suspend_hand_overs(duration_ms)
   if entry and is_pause(entry) then
     redis.call('ZREM', queue_key, entry)
   end
-  put_entry(string.format('way:%.0f:0:0:%d', now_ms + duration_ms, LAST_PAUSE), PAUSE_TICKET)
+  put_entry(string.format('way:%.0f:0:0:%d', now_ms + duration_ms, MAX_PAUSES_IN_A_ROW), PAUSE_TICKET)
 end
 
 -- Ends the pause of a refused repair. If another holder still needs the pause, its next refused repair starts one.
 local function resume_hand_overs()
   local entry = first_entry()
-  local is_repair_pause = entry and is_pause(entry) and string.find(entry, '^way:%d+:0:0:' .. LAST_PAUSE .. '$')
+  local is_repair_pause = entry and is_pause(entry) and
+                          string.find(entry, '^way:%d+:0:0:' .. MAX_PAUSES_IN_A_ROW .. '$')
   if is_repair_pause then
     redis.pcall('ZREM', queue_key, entry)
   end

@@ -1,13 +1,14 @@
 -- The steps of a handover for one entry of the queue.
 --
--- Takes:   NO_KEY, NO_FENCE, now_ms, current_pass, tag, lock_key, queue_key, cache, notify(), write_counter(),
---          next_fence(), get_holders(), has_other_kind(), read_limit(), writer_block_ms(), put_entry()
--- Defines: ASK_AGAIN, read_waiter(), serve_exclusive(), serve_shared()
+-- Takes:   PTTL_NO_KEY, NO_FENCE, now_ms, current_pass, hash_tag, lock_key, queue_key, lock_cache, notify(),
+--          write_counter(), next_fence(), get_holders(), is_held_by_other_kind(), read_permit_limit(),
+--          writer_block_ms(), put_entry()
+-- Defines: NEWS_ASK_AGAIN, read_waiter(), serve_exclusive(), serve_shared()
 
 -- include grant_exclusive
 --   brings: grant_exclusive()
 
-local ASK_AGAIN = 'out'  -- The notification that makes a waiter repeat its attempt.
+local NEWS_ASK_AGAIN = 'out'  -- The notification that makes a waiter repeat its attempt.
 
 -- Returns the waiter of a queue entry, as a table. Its limit and slot are nil if it wants the lock exclusively.
 -- Returns nil if the entry is invalid or has an outdated pass, or if its client's presence key has expired.
@@ -17,7 +18,7 @@ local function read_waiter(entry, ticket)
   if not nonce or pass ~= current_pass then
     return nil
   end
-  local owner = redis.call('GET', tag .. 'holdfast:client:' .. client)
+  local owner = redis.call('GET', hash_tag .. 'holdfast:client:' .. client)
   if not owner then
     return nil
   end
@@ -30,7 +31,7 @@ end
 -- Grants the lock, if it is free, to a waiter that wants it exclusively. Returns the fence as text if that succeeds.
 -- The script's own caller is not notified. If the grant or the notification fails, the waiter stays in the queue.
 local function serve_exclusive(waiter, proposed_fence, is_caller)
-  if redis.call('PTTL', lock_key) ~= NO_KEY then
+  if redis.call('PTTL', lock_key) ~= PTTL_NO_KEY then
     return nil
   end
   -- ZREM comes first: a server whose memory is full allows it, and then allows the script's further writes.
@@ -49,10 +50,10 @@ end
 -- Grants the lock, if it has room, to a reader or as a permit. Returns whether the next waiter may be served, too.
 local function serve_shared(waiter, proposed_fence)
   local nonce, limit = waiter.nonce, waiter.limit
-  local known_limit = limit > 0 and read_limit()
+  local known_limit = limit > 0 and read_permit_limit()
   if known_limit and known_limit ~= limit then
     -- The waiter expects another number of permits. The answer to its next attempt will report the right one (S6).
-    notify(waiter.client, nonce, ASK_AGAIN)
+    notify(waiter.client, nonce, NEWS_ASK_AGAIN)
     redis.call('ZREM', queue_key, waiter.entry)
     return true
   end

@@ -1,20 +1,20 @@
 -- A server stores the number of permits of a lock as "limit:since_ms", in holdfast:limit:<name>. since_ms is a time at
 -- which a quorum had this limit. The later record wins, so a server learns of a resize that it has missed (S6).
 --
--- Takes:   now_ms, tag, lock_name, cache, deadline_ms, get_holders(), read_limit()
--- Defines: write_limit(), confirm_limit()
+-- Takes:   now_ms, hash_tag, lock_name, lock_cache, deadline_ms, get_holders(), read_permit_limit()
+-- Defines: write_permit_limit(), store_limit_if_newer()
 
-local function write_limit(limit, since_ms)
+local function write_permit_limit(limit, since_ms)
   local WEEK_MS = '604800000'  -- How long the record is kept after the last use of a permit.
-  cache.limit_record = string.format('%d:%.0f', limit, since_ms)
-  redis.call('SET', tag .. 'holdfast:limit:' .. lock_name, cache.limit_record, 'PX', WEEK_MS)
+  lock_cache.limit_record = string.format('%d:%.0f', limit, since_ms)
+  redis.call('SET', hash_tag .. 'holdfast:limit:' .. lock_name, lock_cache.limit_record, 'PX', WEEK_MS)
 end
 
 -- Stores the number of permits that a holder reports, unless the server has a later record of another number.
 -- `lease.time` is when a quorum had the holder's number, or 0 if that was long ago.
-local function confirm_limit(lease)
-  read_limit()  -- Fills the cache.
-  local stored_limit, stored_since_ms = string.match(cache.limit_record, '^(%d+):(%d+)$')
+local function store_limit_if_newer(lease)
+  read_permit_limit()  -- Fills the cache.
+  local stored_limit, stored_since_ms = string.match(lock_cache.limit_record, '^(%d+):(%d+)$')
 
   -- The holder's estimate of this server's clock may be ahead. Its deadline is then ahead by as much, so
   -- subtracting the time until the deadline removes that error.
@@ -29,8 +29,8 @@ local function confirm_limit(lease)
 
   local is_later = not stored_limit or since_ms > tonumber(stored_since_ms)
   if tonumber(stored_limit) == limit then
-    write_limit(limit, math.max(stored_since_ms, since_ms))
+    write_permit_limit(limit, math.max(stored_since_ms, since_ms))
   elseif limit > 0 and is_later then
-    write_limit(limit, since_ms)
+    write_permit_limit(limit, since_ms)
   end
 end

@@ -1,7 +1,8 @@
 -- A shortcut for the usual handover: the first waiter is alive, wants the same kind of lock as the holder, and can get
 -- the proposed fencing token. It takes two thirds of the time of parts/hand_over.lua, which handles all other cases.
 --
--- Takes:   guard_key, current_pass, floor_text, fence_limit, tag, counter_key, queue_key, retention_ms, is_listening()
+-- Takes:   guard_key, current_pass, fence_floor_text, max_proposed_fence, hash_tag, counter_key, queue_key,
+--          retention_ms, is_listening()
 -- Changes: largest_counter_text
 -- Defines: dequeue_successor()
 
@@ -18,12 +19,12 @@ local function dequeue_successor(kind_pattern, least_ttl_ms, proposed_fence, own
     return nil
   end
 
-  local found = redis.pcall('MGET', tag .. 'holdfast:client:' .. client, counter_key)
+  local found = redis.pcall('MGET', hash_tag .. 'holdfast:client:' .. client, counter_key)
   local owner, counter_text = found[1], found[2]
   local counter = string.match(counter_text or '', '^%d+$')
   local fence = proposed_fence + 0  -- Parses in half the time of tonumber().
-  local floor = tonumber(floor_text) or 0
-  local is_fence_usable = counter and fence > counter + 0 and fence > floor and fence <= fence_limit
+  local fence_floor = tonumber(fence_floor_text) or 0
+  local is_fence_usable = counter and fence > counter + 0 and fence > fence_floor and fence <= max_proposed_fence
   if not is_fence_usable then
     return nil
   end

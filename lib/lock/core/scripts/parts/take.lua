@@ -1,13 +1,13 @@
 -- The steps of taking one exclusive lock.
 --
--- Takes:   ttl_ms, retention_ms, owner, is_fenced, floor, fence_limit
+-- Takes:   ttl_ms, retention_ms, owner, is_fenced, fence_floor, max_proposed_fence
 -- Changes: largest_counter, new_largest_text
 -- Defines: choose_fence(), set_lock(), why_not_set(), write_counter()
 
 local COUNTER_BOUND = 2 ^ 53  -- Lua's numbers are exact below it.
 
 -- Returns the fence, or fencing token, of the next grant, as a number and as text. It is the client's proposal, unless
--- that is too small or exceeds fence_limit. Then it is the smallest valid fence.
+-- that is too small or exceeds max_proposed_fence. Then it is the smallest valid fence.
 -- `counter_text` is false for a missing counter.
 local function choose_fence(proposed_text, counter_text)
   if not is_fenced then
@@ -19,10 +19,10 @@ local function choose_fence(proposed_text, counter_text)
     counter = largest_counter
   end
   local proposed = proposed_text + 0
-  if proposed > counter and proposed > floor and proposed <= fence_limit then
+  if proposed > counter and proposed > fence_floor and proposed <= max_proposed_fence then
     return proposed, proposed_text
   end
-  local fence = math.max(counter, floor) + 1
+  local fence = math.max(counter, fence_floor) + 1
   return fence, string.format('%.0f', fence)
 end
 

@@ -84,8 +84,8 @@ TEST_F(IoThreadTest, TheThreadRunsItWhenNobodyCalls) {
   }
 }
 
-// Without a nudge, the thread takes a millisecond to notice that the calls have stopped.
-TEST_F(IoThreadTest, WhatIsNudgedIsDoneAtOnce) {
+// Without RequestTurn(), the thread takes a millisecond to notice that the calls have stopped.
+TEST_F(IoThreadTest, ARequestedTurnIsTakenAtOnce) {
   auto fastest = Clock::duration::max();
   for (int i = 0; i < 300; ++i) {
     ASSERT_TRUE(RunHere(*thread_, [] {}));
@@ -96,7 +96,7 @@ TEST_F(IoThreadTest, WhatIsNudgedIsDoneAtOnce) {
   EXPECT_LT(fastest, 700us);
 }
 
-TEST_F(IoThreadTest, AHandleThatGoesIsANudge) {
+TEST_F(IoThreadTest, AHandleThatGoesRequestsATurn) {
   auto fastest = Clock::duration::max();
   for (int i = 0; i < 300; ++i) {
     std::shared_ptr<IoThread> handle = thread_->NewHandle();

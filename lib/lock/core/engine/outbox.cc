@@ -11,7 +11,7 @@ void Outbox::Add(Round& round, NodeSet nodes, bool with_text) {
        {.is_joinable = MayBeJoined(round) && (round.needs_own_call_on & nodes).none(),
         .with_text = with_text,
         .nodes = nodes,
-        .writer = &ScriptWriterOf(round),
+        .encoder = &ScriptEncoderOf(round),
         .name_count = round.lease().keys.size(),
         .ttl = sends_ttl ? round.ttl : milliseconds(0),
         .deadline_ms = sends_ttl ? FloorMs(round.deadline) : 0}});
@@ -20,7 +20,7 @@ void Outbox::Add(Round& round, NodeSet nodes, bool with_text) {
 // Thousands of requests may get NOSCRIPT at once, and a script has up to 30 KB, so only one of them
 // carries the text. Requests that are combined into one script call share a copy anyway.
 bool Outbox::NeedsScriptText(const Round& round, int node) {
-  const Script* const script = ScriptWriterOf(round).script;
+  const Script* const script = ScriptEncoderOf(round).script;
   if (script == nullptr || MayBeJoined(round)) return true;
   const auto is_same = [&](const ScriptInFlight& text) {
     return text.script == script && text.node == node;
@@ -61,17 +61,17 @@ std::size_t Outbox::CountJoinableRequests() const {
 }
 
 const ScriptCall& Outbox::CallFor(const Recipient& to) {
-  const ScriptWriter& writer = *call_properties_.writer;
+  const ScriptEncoder& encoder = *call_properties_.encoder;
   const Round& first = *rounds_.front();
   const bool has_same_keys = !has_seats_ && in_one_slot_ == to.needs_one_slot;
-  if (writer.is_same_for_all_nodes && !call_.empty() && has_same_keys) {
+  if (encoder.is_same_for_all_nodes && !call_.empty() && has_same_keys) {
     WriteNodeArguments(first, to, call_);
     return call_;
   }
   in_one_slot_ = to.needs_one_slot;
-  const Script& script = writer.script != nullptr ? *writer.script : *first.query->query.script;
+  const Script& script = encoder.script != nullptr ? *encoder.script : *first.query->query.script;
   call_.Clear(script, call_properties_.with_text);
-  writer.write(rounds_, to, call_);
+  encoder.write(rounds_, to, call_);
   return call_;
 }
 

@@ -53,7 +53,7 @@ class Outbox {
     NodeSet nodes;
     // The script, and how its arguments are written. Add() chooses it, because the state of the
     // lock may change before the request is sent.
-    const ScriptWriter* writer = nullptr;
+    const ScriptEncoder* encoder = nullptr;
     std::size_t name_count = 0;  // The number of lock names in each request.
     milliseconds ttl{0};
     std::int64_t deadline_ms = 0;

@@ -393,36 +393,36 @@ void WriteQuery(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
 }
 
 // Each of these pairs a Lua script with the function that writes its keys and arguments.
-constexpr ScriptWriter kAcquireWriter = {
+constexpr ScriptEncoder kAcquireEncoder = {
     .script = &kAcquireScript, .write = WriteAcquire, .is_same_for_all_nodes = true};
-constexpr ScriptWriter kAcquireAllWriter = {
+constexpr ScriptEncoder kAcquireAllEncoder = {
     .script = &kAcquireAllScript, .write = WriteAcquire, .is_same_for_all_nodes = true};
-constexpr ScriptWriter kExtendWriter = {
+constexpr ScriptEncoder kExtendEncoder = {
     .script = &kExtendScript, .write = WriteExtend, .is_same_for_all_nodes = true};
-constexpr ScriptWriter kReleaseWriter = {
+constexpr ScriptEncoder kReleaseEncoder = {
     .script = &kReleaseScript, .write = WriteRelease, .is_same_for_all_nodes = true};
-constexpr ScriptWriter kAcquireOrQueueWriter = {.script = &kWaitScript,
-                                                .write = WriteAcquireOrQueue};
-constexpr ScriptWriter kFinaliseFenceWriter = {.script = &kFinaliseScript,
-                                               .write = WriteFinaliseFence};
-constexpr ScriptWriter kLeaveQueueWriter = {.script = &kLeaveScript, .write = WriteLeaveQueue};
-constexpr ScriptWriter kClientKeepAliveWriter = {.script = &kPresentScript,
-                                                 .write = WriteClientKeepAlive};
-constexpr ScriptWriter kReaderBlockWriter = {.script = &kWantScript, .write = WriteReaderBlock};
-constexpr ScriptWriter kRunRecordWriter = {.script = &kFireScript, .write = WriteRunRecord};
-constexpr ScriptWriter kRunRecordRemovalWriter = {.script = &kWithdrawScript,
-                                                  .write = WriteRunRecordRemoval};
-constexpr ScriptWriter kRunOutcomeWriter = {.script = &kEndedScript, .write = WriteRunOutcome};
-constexpr ScriptWriter kSharedLockAcquireWriter = {.script = &kShareAcquireScript,
+constexpr ScriptEncoder kAcquireOrQueueEncoder = {.script = &kWaitScript,
+                                                  .write = WriteAcquireOrQueue};
+constexpr ScriptEncoder kFinaliseFenceEncoder = {.script = &kFinaliseScript,
+                                                 .write = WriteFinaliseFence};
+constexpr ScriptEncoder kLeaveQueueEncoder = {.script = &kLeaveScript, .write = WriteLeaveQueue};
+constexpr ScriptEncoder kClientKeepAliveEncoder = {.script = &kPresentScript,
+                                                   .write = WriteClientKeepAlive};
+constexpr ScriptEncoder kReaderBlockEncoder = {.script = &kWantScript, .write = WriteReaderBlock};
+constexpr ScriptEncoder kRunRecordEncoder = {.script = &kFireScript, .write = WriteRunRecord};
+constexpr ScriptEncoder kRunRecordRemovalEncoder = {.script = &kWithdrawScript,
+                                                    .write = WriteRunRecordRemoval};
+constexpr ScriptEncoder kRunOutcomeEncoder = {.script = &kEndedScript, .write = WriteRunOutcome};
+constexpr ScriptEncoder kSharedLockAcquireEncoder = {.script = &kShareAcquireScript,
+                                                     .write = WriteSharedLockArguments};
+constexpr ScriptEncoder kSharedLockExtendEncoder = {.script = &kShareExtendScript,
+                                                    .write = WriteSharedLockArguments};
+constexpr ScriptEncoder kSharedLockReleaseEncoder = {.script = &kShareReleaseScript,
+                                                     .write = WriteSharedLockArguments};
+constexpr ScriptEncoder kRepairEncoder = {.script = &kRepairScript, .write = WriteRepair};
+constexpr ScriptEncoder kSemaphoreResizeEncoder = {.script = &kShareResizeScript,
                                                    .write = WriteSharedLockArguments};
-constexpr ScriptWriter kSharedLockExtendWriter = {.script = &kShareExtendScript,
-                                                  .write = WriteSharedLockArguments};
-constexpr ScriptWriter kSharedLockReleaseWriter = {.script = &kShareReleaseScript,
-                                                   .write = WriteSharedLockArguments};
-constexpr ScriptWriter kRepairWriter = {.script = &kRepairScript, .write = WriteRepair};
-constexpr ScriptWriter kSemaphoreResizeWriter = {.script = &kShareResizeScript,
-                                                 .write = WriteSharedLockArguments};
-constexpr ScriptWriter kQueryWriter = {.script = nullptr, .write = WriteQuery};
+constexpr ScriptEncoder kQueryEncoder = {.script = nullptr, .write = WriteQuery};
 
 }  // namespace
 
@@ -430,8 +430,8 @@ constexpr ScriptWriter kQueryWriter = {.script = nullptr, .write = WriteQuery};
 constexpr RequestTraits kRequestTraits[] = {
     {
         .kind = RequestKind::kAcquire,
-        .writer = kAcquireWriter,
-        .shared_writer = kSharedLockAcquireWriter,
+        .encoder = kAcquireEncoder,
+        .shared_encoder = kSharedLockAcquireEncoder,
         .parse = ParseAcquire,
         .decider = RequestTraits::kAcquirer,
         .recipients = RequestTraits::kVoters,
@@ -441,8 +441,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kWait,
-        .writer = kAcquireOrQueueWriter,
-        .shared_writer = kSharedLockAcquireWriter,
+        .encoder = kAcquireOrQueueEncoder,
+        .shared_encoder = kSharedLockAcquireEncoder,
         .parse = ParseAcquire,
         .decider = RequestTraits::kAcquirer,
         .recipients = RequestTraits::kVoters,
@@ -451,8 +451,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kFinalise,
-        .writer = kFinaliseFenceWriter,
-        .shared_writer = kFinaliseFenceWriter,
+        .encoder = kFinaliseFenceEncoder,
+        .shared_encoder = kFinaliseFenceEncoder,
         .parse = ParseFinalise,
         .decider = RequestTraits::kAcquirer,
         .recipients = RequestTraits::kVoters,
@@ -460,8 +460,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kCheckRun,
-        .writer = kRunRecordWriter,
-        .shared_writer = kRunRecordWriter,
+        .encoder = kRunRecordEncoder,
+        .shared_encoder = kRunRecordEncoder,
         .parse = ParseRun,
         .decider = RequestTraits::kAcquirer,
         .recipients = RequestTraits::kConnected,
@@ -469,8 +469,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kRecordRun,
-        .writer = kRunRecordWriter,
-        .shared_writer = kRunRecordWriter,
+        .encoder = kRunRecordEncoder,
+        .shared_encoder = kRunRecordEncoder,
         .parse = ParseRun,
         .decider = RequestTraits::kAcquirer,
         .recipients = RequestTraits::kVoters,
@@ -478,8 +478,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kEndRun,
-        .writer = kRunOutcomeWriter,
-        .shared_writer = kRunOutcomeWriter,
+        .encoder = kRunOutcomeEncoder,
+        .shared_encoder = kRunOutcomeEncoder,
         .parse = ParseConfirmation,
         .decider = RequestTraits::kReleases,
         .recipients = RequestTraits::kConnected,
@@ -487,8 +487,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kMovePermit,
-        .writer = kSharedLockExtendWriter,
-        .shared_writer = kSharedLockExtendWriter,
+        .encoder = kSharedLockExtendEncoder,
+        .shared_encoder = kSharedLockExtendEncoder,
         .parse = IgnoreReply,
         .decider = RequestTraits::kNobody,
         .recipients = RequestTraits::kVoters,
@@ -496,8 +496,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kBlockReaders,
-        .writer = kReaderBlockWriter,
-        .shared_writer = kReaderBlockWriter,
+        .encoder = kReaderBlockEncoder,
+        .shared_encoder = kReaderBlockEncoder,
         .parse = IgnoreReply,
         .decider = RequestTraits::kNobody,
         .recipients = RequestTraits::kVoters,
@@ -505,8 +505,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kRefreshPresence,
-        .writer = kClientKeepAliveWriter,
-        .shared_writer = kClientKeepAliveWriter,
+        .encoder = kClientKeepAliveEncoder,
+        .shared_encoder = kClientKeepAliveEncoder,
         .parse = IgnoreReply,
         .decider = RequestTraits::kNobody,
         .recipients = RequestTraits::kConnected,
@@ -514,8 +514,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kExtend,
-        .writer = kExtendWriter,
-        .shared_writer = kSharedLockExtendWriter,
+        .encoder = kExtendEncoder,
+        .shared_encoder = kSharedLockExtendEncoder,
         .parse = ParseExtend,
         .decider = RequestTraits::kExtensions,
         .recipients = RequestTraits::kExtenders,
@@ -525,8 +525,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kRepair,
-        .writer = kRepairWriter,
-        .shared_writer = kRepairWriter,
+        .encoder = kRepairEncoder,
+        .shared_encoder = kRepairEncoder,
         .parse = ParseExtend,
         .decider = RequestTraits::kNobody,
         .recipients = RequestTraits::kVoters,
@@ -536,8 +536,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kRelease,
-        .writer = kReleaseWriter,
-        .shared_writer = kSharedLockReleaseWriter,
+        .encoder = kReleaseEncoder,
+        .shared_encoder = kSharedLockReleaseEncoder,
         .parse = ParseRelease,
         .decider = RequestTraits::kReleases,
         .recipients = RequestTraits::kConnected,
@@ -547,8 +547,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kDequeue,
-        .writer = kLeaveQueueWriter,
-        .shared_writer = kLeaveQueueWriter,
+        .encoder = kLeaveQueueEncoder,
+        .shared_encoder = kLeaveQueueEncoder,
         .parse = ParseConfirmation,
         .decider = RequestTraits::kNobody,
         .recipients = RequestTraits::kConnected,
@@ -557,8 +557,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kResize,
-        .writer = kSemaphoreResizeWriter,
-        .shared_writer = kSemaphoreResizeWriter,
+        .encoder = kSemaphoreResizeEncoder,
+        .shared_encoder = kSemaphoreResizeEncoder,
         .parse = ParseResize,
         .decider = RequestTraits::kQueries,
         .recipients = RequestTraits::kExtenders,
@@ -566,8 +566,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kQuery,
-        .writer = kQueryWriter,
-        .shared_writer = kQueryWriter,
+        .encoder = kQueryEncoder,
+        .shared_encoder = kQueryEncoder,
         .parse = KeepReply,
         .decider = RequestTraits::kQueries,
         .recipients = RequestTraits::kConnected,
@@ -575,16 +575,16 @@ constexpr RequestTraits kRequestTraits[] = {
     },
 };
 
-const ScriptWriter& ScriptWriterOf(const Round& round) {
+const ScriptEncoder& ScriptEncoderOf(const Round& round) {
   const RequestTraits& traits = TraitsOf(round);
   Assert(traits.kind == round.kind(), "the rows of kKindRows are in the order of RequestKind");
   const Lease& lease = round.lease();
-  if (lease.share.is_shared) return traits.shared_writer;
-  if (traits.kind == RequestKind::kAcquire && lease.keys.size() > 1) return kAcquireAllWriter;
+  if (lease.share.is_shared) return traits.shared_encoder;
+  if (traits.kind == RequestKind::kAcquire && lease.keys.size() > 1) return kAcquireAllEncoder;
   if (traits.kind == RequestKind::kRelease && lease.must_withdraw_run())
-    return kRunRecordRemovalWriter;
-  if (traits.kind == RequestKind::kRelease && lease.uses_queue()) return kLeaveQueueWriter;
-  return traits.writer;
+    return kRunRecordRemovalEncoder;
+  if (traits.kind == RequestKind::kRelease && lease.uses_queue()) return kLeaveQueueEncoder;
+  return traits.encoder;
 }
 
 bool MayBeJoined(const Round& round) {

@@ -43,7 +43,7 @@ inline constexpr std::int64_t kPausePeriodUs = 9'000'000;
 using RoundsInCall = std::span<const Round* const>;
 
 // How a request is sent: its script, and the function that writes its keys and arguments.
-struct ScriptWriter {
+struct ScriptEncoder {
   const Script* script;  // Null for a query, which brings its own script.
   void (*write)(RoundsInCall rounds, const Recipient& to, ScriptCall& call);
   // Whether the call can be written once for all nodes, apart from the arguments that
@@ -72,8 +72,8 @@ struct RequestTraits {
   enum Decider : std::uint8_t { kNobody, kAcquirer, kExtensions, kReleases, kQueries };
 
   RequestKind kind;
-  const ScriptWriter& writer;         // The script for exclusive locks.
-  const ScriptWriter& shared_writer;  // The script for read locks and permits.
+  const ScriptEncoder& encoder;         // The script for exclusive locks.
+  const ScriptEncoder& shared_encoder;  // The script for read locks and permits.
   Answer (*parse)(const Round& round, ReplyView reply);
   Decider decider;
   Recipients recipients;
@@ -91,7 +91,7 @@ inline const RequestTraits& TraitsOf(const Round& round) {
 }
 
 // Returns the script for the round's request, which depends on the current state of its lease.
-const ScriptWriter& ScriptWriterOf(const Round& round);
+const ScriptEncoder& ScriptEncoderOf(const Round& round);
 // Whether the round's request may share a script call with others.
 bool MayBeJoined(const Round& round);
 

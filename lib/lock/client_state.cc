@@ -283,7 +283,7 @@ core::Leftover ClientState::WorstLeftover() const {
 bool ClientState::IsLastReleasePending(core::TimePoint now) const {
   if (skips_last_release_) return false;
   return std::ranges::any_of(groups_, [now](const auto& group) {
-    return now < group->engine().last_release_repeat_at() + kMaxWaitForLastReply;
+    return now < group->engine().final_release_due_at() + kMaxWaitForLastReply;
   });
 }
 

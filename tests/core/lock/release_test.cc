@@ -444,18 +444,18 @@ TEST(CloseTest, AwaitsTheLastReleaseAfterAnUnansweredAcquire) {
   Connected h(1);
   h.Acquire({.ttl = 10s});
   h.Down(0);
-  EXPECT_EQ(h.engine()->last_release_repeat_at(), kLongAgo) << "not connected";
+  EXPECT_EQ(h.engine()->final_release_due_at(), kLongAgo) << "not connected";
   h.Advance(123ms);
   h.Up(0);
   h.Absent(0);
-  const TimePoint due = h.engine()->last_release_repeat_at();
+  const TimePoint due = h.engine()->final_release_due_at();
   ASSERT_GT(due, h.now());
   while (h.now() <= due) {
-    EXPECT_EQ(h.engine()->last_release_repeat_at(), due);
+    EXPECT_EQ(h.engine()->final_release_due_at(), due);
     h.Advance(1ms);
     h.AnswerAll("ABSENT");
   }
-  EXPECT_EQ(h.engine()->last_release_repeat_at(), kLongAgo);
+  EXPECT_EQ(h.engine()->final_release_due_at(), kLongAgo);
   EXPECT_EQ(h.engine()->rounds_in_use(), 0U);
 }
 
@@ -464,9 +464,9 @@ TEST(CloseTest, AwaitsAnAcquireThatIsUnderWayOnlyIfItCanKeepOthersOut) {
   h.Acquire({.ttl = 10s});
   h.engine()->CancelAll(h.now());
   h.Grant(0);
-  EXPECT_GT(h.engine()->last_release_repeat_at(), h.now());
+  EXPECT_GT(h.engine()->final_release_due_at(), h.now());
   h.Grant(1);
-  EXPECT_EQ(h.engine()->last_release_repeat_at(), kLongAgo);
+  EXPECT_EQ(h.engine()->final_release_due_at(), kLongAgo);
 }
 
 TEST(CloseTest, DoesNotAwaitAnUnansweredAcquireThatHasArrived) {
@@ -475,7 +475,7 @@ TEST(CloseTest, DoesNotAwaitAnUnansweredAcquireThatHasArrived) {
   h.Down(0);
   h.Up(0);
   h.Deleted(0);
-  EXPECT_EQ(h.engine()->last_release_repeat_at(), kLongAgo);
+  EXPECT_EQ(h.engine()->final_release_due_at(), kLongAgo);
 }
 
 TEST(CloseTest, DoesNotAwaitUnansweredRequestsThatCreateNoKeys) {
@@ -486,7 +486,7 @@ TEST(CloseTest, DoesNotAwaitUnansweredRequestsThatCreateNoKeys) {
   h.Down(0);
   h.Up(0);
   h.Absent(0);
-  EXPECT_EQ(h.engine()->last_release_repeat_at(), kLongAgo);
+  EXPECT_EQ(h.engine()->final_release_due_at(), kLongAgo);
   EXPECT_EQ(h.engine()->rounds_in_use(), 0U);
 }
 

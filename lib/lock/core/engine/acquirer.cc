@@ -83,7 +83,7 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
   call.deadline = options.wait.count() > 0 ? now + options.wait : context_.Deadline(now);
   call.waiting = {.name_index = names.size() == 1 ? 0 : -1};
   call.shared_lock = {};
-  call.job.recorded_nonces.clear();
+  call.run_check.recorded_nonces.clear();
   if (call_id != 0) cancellable_[call_id] = &call;
   if (is_closed_) {
     AbortCall(call, CancelledFailure(), now);
@@ -156,7 +156,8 @@ void Acquirer::RecordLockBusy(Round& round, int node, const answer::LockBusy& bu
 void Acquirer::Decide(Round& round, TimePoint now) {
   Acquisition& call = *round.acquisition;
   const bool is_check = round.kind() == RequestKind::kCheckRun;
-  Assert(&round == &*(is_check ? call.job.round : call.round), "a call knows its active rounds");
+  Assert(&round == &*(is_check ? call.run_check.round : call.round),
+         "a call knows its active rounds");
   const NextAction next = is_check ? run_records_.DecideRunCheck(call) : DecideStage(call, now);
   if (next.step == NextAction::Step::kRefuseJob) {
     AbortCall(call, run_records_.RefusalOf(round), now);

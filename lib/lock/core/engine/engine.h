@@ -184,7 +184,7 @@ class Engine {
   Leftover leftover() const { return rounds_.leftover(); }
   // For a client that is closing: when a release must be repeated for the last time, because an
   // unanswered request may still create its keys. kLongAgo if there is no such release.
-  TimePoint last_release_repeat_at() const { return rounds_.last_release_repeat_at(); }
+  TimePoint final_release_due_at() const { return rounds_.final_release_due_at(); }
 
   int node_count() const { return context_.node_count(); }
   // The number of attempts and held locks in memory, and that of requests to the nodes. Both are 0

@@ -527,8 +527,8 @@ struct Acquisition : AcquireProgress {
   AcquireDone done;
   WaitProgress waiting;
   SharedLockProgress shared_lock;
-  RunCheckProgress job;  // Only for the lock of a scheduled run.
-  Votes votes;           // The votes of the latest attempt that failed.
+  RunCheckProgress run_check;  // Only for the lock of a scheduled run.
+  Votes votes;                 // The votes of the latest attempt that failed.
 };
 
 // What an Acquire call must do next. WaitQueue, Permits and RunRecords may not call Acquirer, so

@@ -628,7 +628,7 @@ bool Rounds::IsAcquireUnderWay(const Round& round) const {
   return round.votes.PreventsQuorum(silent);
 }
 
-TimePoint Rounds::last_release_repeat_at() const {
+TimePoint Rounds::final_release_due_at() const {
   TimePoint last = kLongAgo;
   pool_.ForEach([&](Tag, const Round& round) {
     if (!MustRepeatRelease(round) && !IsAcquireUnderWay(round)) return;

@@ -116,7 +116,7 @@ class Rounds {
   Leftover leftover() const;
   // A release is repeated while an unanswered request can still create its keys. Returns when the
   // last such repetition to a connected node is due, or kLongAgo if none can be needed (rule 4).
-  TimePoint last_release_repeat_at() const;
+  TimePoint final_release_due_at() const;
 
  private:
   // Holds the round back until nodes have connected, at most until its deadline.

@@ -130,7 +130,7 @@ bool WaitQueue::ChooseNameToWaitFor(Acquisition& call) {
   if (call.names.size() == 1) return false;
   WaitProgress& waiting = call.waiting;
   // If the failed attempt tried to queue, it got no entry, and the next one needs the retry delay.
-  const bool was_queued = waiting.is_listed_as_waiter;
+  const bool has_tried_to_queue = waiting.is_listed_as_waiter;
   RemoveWaiter(call);
   waiting.name_index = -1;
   if (call.failure_kind != Failure::Kind::kHeld || !MayQueue(call)) return false;
@@ -148,7 +148,7 @@ bool WaitQueue::ChooseNameToWaitFor(Acquisition& call) {
   waiting.minority_refusal_count =
       call.votes.PreventsQuorum(most_refusals) ? 0 : waiting.minority_refusal_count + 1;
   return most_refusals > 0 && waiting.minority_refusal_count <= kMaxUndelayedRetries &&
-         !was_queued && IsListening();
+         !has_tried_to_queue && IsListening();
 }
 
 void WaitQueue::RemoveWaiter(Acquisition& call) {

@@ -46,7 +46,7 @@ constexpr std::pair<std::string_view, QuarantineCause> kQuarantineCauseWords[] =
     {"copy", QuarantineCause::kCopiedData},
     {"moved", QuarantineCause::kAddressMovedOrRollback},
     {"restart", QuarantineCause::kRestarted},
-    {"unused", QuarantineCause::kDeclaredNew}};
+    {"unused", QuarantineCause::kNoQuarantineAsNew}};
 
 QuarantineCause ParseQuarantineCause(ReplyView field) {
   for (const auto& [word, cause] : kQuarantineCauseWords) {
@@ -370,7 +370,7 @@ Admission::Request Admission::ChooseRequest(int index, TimePoint now) const {
 TimePoint Admission::NextPeriodicReadAt(int index) const {
   const Node& node = nodes_[index];
   const TimePoint last_read_at = node.request_sent_at;
-  if (node.quarantine_cause == QuarantineCause::kDeclaredNew)
+  if (node.quarantine_cause == QuarantineCause::kNoQuarantineAsNew)
     return last_read_at + kGuardPollInterval;
   if (node.is_proven_never_locked) return last_read_at + kNeverLockedPollInterval;
   if (AreOwnNodesWitnesses()) return last_read_at + kClusterConfigPollInterval;
@@ -573,7 +573,7 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
   node.config_id = answer.at(GuardReply::kConfigId).text();
   node.quarantine_end_text = end_text;
   node.quarantine_cause = ParseQuarantineCause(answer.at(GuardReply::kQuarantineCause));
-  if (node.quarantine_cause == QuarantineCause::kDeclaredNew) node.had_metadata = false;
+  if (node.quarantine_cause == QuarantineCause::kNoQuarantineAsNew) node.had_metadata = false;
   if (has_pass) node.server_change.clear();
   if (has_pass || node.largest_counter > 0) OnEvidenceOfEarlierLocks();
 }

@@ -124,7 +124,7 @@ enum class QuarantineCause {
   // The node is not in quarantine: the user has declared it new, and no client has set it up yet.
   // Only a read-only client gets this value. That client lets the node vote, and polls the node
   // until it is set up.
-  kDeclaredNew,
+  kNoQuarantineAsNew,
 };
 
 // What a client knows about one node and its *guard*, the Redis hash that records whether the node

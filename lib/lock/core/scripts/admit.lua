@@ -399,7 +399,7 @@ end
 
 -- Returns the latest time at which the node may have lost data before its previous quarantine. If no such time is
 -- stored for that quarantine, returns the quarantine's end.
-local function previous_loss_time()
+local function previous_data_loss_time()
   local stored_time, stored_quarantine_end = string.match(guard.lost or '', '^(%d+):(%d+)$')
   if stored_quarantine_end == guard.till then
     return tonumber(stored_time)
@@ -454,7 +454,7 @@ elseif not is_same_server then
 
     local uptime_ms = uptime_s * 1000
     begin_quarantine(math.max(unfinished_till, now - uptime_ms + max_ttl_ms), why_server_changed())
-    loss_time = math.max(math.max(now, client_now) - uptime_ms, previous_loss_time())
+    loss_time = math.max(math.max(now, client_now) - uptime_ms, previous_data_loss_time())
   end
 
 elseif pass == NO_PASS then

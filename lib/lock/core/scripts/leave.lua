@@ -115,9 +115,9 @@ local function release_lock(fence)
     local was_queued = entry and leave_queue(entry)
     if fence ~= NO_FENCE then
       -- include repair_pause
-      --   brings: resume_hand_overs()
+      --   brings: end_repair_pause()
       -- The lease was held on other servers. Its attempt to restore the lock on this one may have paused the queue.
-      resume_hand_overs()
+      end_repair_pause()
     end
     if is_exclusive then
       if was_queued then

@@ -29,7 +29,7 @@ local SHUT = 'SHUT'          -- Returned as {SHUT}. The server is in quarantine,
 -- include entries
 --   brings: first_entry(), put_entry(), leave_queue()
 -- include repair_pause
---   brings: suspend_hand_overs(), resume_hand_overs()
+--   brings: pause_queue_for_repair(), end_repair_pause()
 -- include read_exclusive
 --   brings: read_exclusive()
 -- include share_permissions
@@ -68,7 +68,7 @@ local function pause_for_next_repair(lease)
       return
     end
   end
-  suspend_hand_overs(math.max(lease.time + 0, SHORTEST_PAUSE_MS))
+  pause_queue_for_repair(math.max(lease.time + 0, SHORTEST_PAUSE_MS))
 end
 
 -- Gives the selected lock to the lease. Never shortens what it already has.
@@ -97,7 +97,7 @@ local function restore_lock(lease, fence)
     end
     holders.put(lease.nonce, {fence = fence, expiry_ms = expiry_ms, slot = lease.slot, owner = owner}, own_holder)
   end
-  resume_hand_overs()
+  end_repair_pause()
 end
 
 -- Returns the answer for one lease.

@@ -137,9 +137,9 @@ local function release(lease)
     end
     if not had_lock and fence ~= NO_FENCE then
       -- include repair_pause
-      --   brings: resume_hand_overs()
+      --   brings: end_repair_pause()
       -- The lease was held on other servers. Its attempt to restore the lock on this one may have paused the queue.
-      resume_hand_overs()
+      end_repair_pause()
     end
 
     -- The steps below use pcall, because their failure must not fail the release.

@@ -4,10 +4,10 @@
 -- is MAX_PAUSES_IN_A_ROW, so that no other pause follows.
 --
 -- Takes:   now_ms, queue_key, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_pause(), first_entry(), put_entry()
--- Defines: suspend_hand_overs(), resume_hand_overs()
+-- Defines: pause_queue_for_repair(), end_repair_pause()
 
 -- Pauses the queue for `duration_ms`, in place of any pause that it already has.
-local function suspend_hand_overs(duration_ms)
+local function pause_queue_for_repair(duration_ms)
   local entry = first_entry()
   if entry and is_pause(entry) then
     redis.call('ZREM', queue_key, entry)
@@ -16,7 +16,7 @@ local function suspend_hand_overs(duration_ms)
 end
 
 -- Ends the pause of a refused repair. If another holder still needs the pause, its next refused repair starts one.
-local function resume_hand_overs()
+local function end_repair_pause()
   local entry = first_entry()
   local is_repair_pause = entry and is_pause(entry) and
                           string.find(entry, '^way:%d+:0:0:' .. MAX_PAUSES_IN_A_ROW .. '$')

@@ -286,8 +286,8 @@ void SchedulerCore::ContinuePeriodicSync() {
 }
 
 void SchedulerCore::StartSync(JobEntry& entry, bool reserves_attempt) {
-  // If a sync is in progress, another one follows, but the first one's result is still used.
-  // Otherwise a slow node could prevent all decisions.
+  // If a sync is in progress, another one follows. The first one's result is not discarded, because
+  // with a slow node each result would be, and the job would never run.
   entry.needs_another_sync = entry.is_syncing;
   if (entry.is_syncing) return;
   const std::string& name = entry.job.spec().name;

@@ -48,8 +48,8 @@ void SaveFailure(Acquisition& call, Round& round, const NextAction& failure) {
   call.failure_kind = failure.kind;
   call.summary = failure.summary;
   std::swap(call.votes, round.votes);
-  round.votes.Reset(call.votes.node_count(),
-                    call.votes.quorum());  // Late answers still cast votes.
+  // The round needs valid votes again, because answers that arrive late are still counted in it.
+  round.votes.Reset(call.votes.node_count(), call.votes.quorum());
 }
 
 }  // namespace

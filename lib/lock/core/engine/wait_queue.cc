@@ -129,7 +129,8 @@ std::int64_t WaitQueue::TicketOf(const Acquisition& call, TimePoint now) const {
 bool WaitQueue::ChooseNameToWaitFor(Acquisition& call) {
   if (call.names.size() == 1) return false;
   WaitProgress& waiting = call.waiting;
-  // If the failed attempt tried to queue, it got no entry, and the next one needs the retry delay.
+  // An attempt that tries to queue fails only if it gets no entry. Trying that again at once would
+  // be a busy loop, so the next attempt then waits for the retry delay.
   const bool has_tried_to_queue = waiting.is_listed_as_waiter;
   RemoveWaiter(call);
   waiting.name_index = -1;

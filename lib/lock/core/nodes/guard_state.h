@@ -73,7 +73,8 @@ struct AdmissionOptions {
   std::optional<std::string> key_prefix = {};
   // Whether to record our key prefix, and when to warn about others.
   PrefixCheck prefix_check = {};
-  SettingStyle setting_style = SettingStyle::kMembers;  // How messages spell the settings.
+  // Whether messages name a setting as a C++ member, a key of the configuration file, or a flag.
+  SettingStyle setting_style = SettingStyle::kMembers;
 };
 
 // The positions of the fields in the replies of admit.lua, which checks whether a node may vote,

@@ -318,7 +318,7 @@ class NodeTable {
   // Sends a script that checks or changes the node's right to vote: by EVAL if `with_text` is set,
   // and otherwise by EVALSHA.
   void SendGuardRequest(int node, Admission::Request request, bool with_text, TimePoint now);
-  // Whether the node refuses this client or its login, for a reason that is not waited out.
+  // Whether the node refuses this client or its login, for a reason that is not `tolerable`.
   bool IsRefusing(int node, TolerableProblems tolerable) const;
   // Warns the observer, once, if other clients use other key prefixes on the node.
   void WarnAboutPrefixes(int node);

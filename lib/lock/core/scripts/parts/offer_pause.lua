@@ -18,7 +18,6 @@ local function pause_or_hand_over(mode, proposed_fence)
   local PERIOD_KEY_TTL_MS = '10000'  -- The key that notes a period's pause must outlast the period.
   local FIRST_PAUSE = 1              -- Pauses in a row are numbered.
   local pause_ms, period_us, holder_waited, if_polled = string.match(mode, '^(%d+):(%d+):(%d)(.*)$')
-  local period_key = hash_tag .. 'holdfast:way:' .. period_us .. ':' .. lock_name
 
   local may_have_pollers = if_polled == '' or has_pollers()
   if may_have_pollers then
@@ -28,6 +27,7 @@ local function pause_or_hand_over(mode, proposed_fence)
     end
     local first = first_entry(before_ticket)
     if first and not is_pause(first) then
+      local period_key = hash_tag .. 'holdfast:way:' .. period_us .. ':' .. lock_name
       local reply = redis.pcall('SET', period_key, '1', 'NX', 'PX', PERIOD_KEY_TTL_MS)
       local is_first_in_period = reply and reply.ok
       if is_first_in_period then

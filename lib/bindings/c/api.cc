@@ -81,7 +81,11 @@ holdfast_error* CallClient(holdfast_client* client, Function function) noexcept 
 // For functions that return no error. They do nothing in a forked child.
 template <class Function>
 void Try(holdfast_client* client, Function function) noexcept {
-  holdfast_error_free(CallClient(client, [&](Locks& l) { return function(l), absl::OkStatus(); }));
+  holdfast_error* const error = CallClient(client, [&](Locks& locks) {
+    function(locks);
+    return absl::OkStatus();
+  });
+  holdfast_error_free(error);
 }
 
 // The checks of TLS name members of C++, which the caller knows as keys of the configuration.
@@ -168,7 +172,10 @@ void holdfast_give_password(holdfast_client* client, uint64_t tag, const char* t
 }
 
 holdfast_error* holdfast_trust(const char* pem) {
-  return c::Call([&] { return holdfast::net::ExtraAuthorities::Set(pem), absl::OkStatus(); });
+  return c::Call([&] {
+    holdfast::net::ExtraAuthorities::Set(pem);
+    return absl::OkStatus();
+  });
 }
 
 void holdfast_close(holdfast_client* client) {

@@ -94,7 +94,7 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
 
 void Acquirer::SetStage(Acquisition& call, Stage stage, Round* round) {
   Assert((stage == Stage::kBetweenAttempts) == (round == nullptr),
-         "only a paused call has no round");
+         "a call has no round only between attempts");
   call.stage = stage;
   call.round = round;
   if (round != nullptr) round->acquisition = &call;
@@ -209,7 +209,7 @@ void Acquirer::OnTimer(AcquisitionNumber number, TimePoint now) {
   } else if (call.stage == Stage::kRequeuing) {
     Requeue(call, now);
   } else {
-    Assert(call.stage == Stage::kQueued, "only a paused or queued call has a timer");
+    Assert(call.stage == Stage::kQueued, "only a waiting call has a timer");
     const NextAction next = queue_.OnTimer(call, now);
     CarryOutStep(call, next, now);
   }

@@ -122,7 +122,7 @@ void Engine::Decide(Round& round, TimePoint now) {
         queries_.Decide(round, now);
         break;
       case RequestTraits::kNobody:
-        Assert(false, "a round without a judge runs in the background");
+        Assert(false, "a round without a decider runs in the background");
     }
   }
   const Rounds::UnpinResult freed = rounds_.Unpin(round, now);

@@ -307,7 +307,7 @@ Round* Rounds::NextToDecide() {
 }
 
 Rounds::UnpinResult Rounds::Unpin(Round& round, TimePoint now) {
-  Assert(round.state_.pin_count > 0, "a round has a pin while it is judged");
+  Assert(round.state_.pin_count > 0, "a round has a pin while it is decided");
   --round.state_.pin_count;
   if (round.state_.pin_count > 0 || round.is_active()) return {};
   Lease& lease = round.lease();

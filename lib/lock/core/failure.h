@@ -1,5 +1,4 @@
-// Creates the absl::Status errors of locks. Each carries a Failure (holdfast/errors.h) as its
-// payload.
+// Creates the absl::Status errors of locks. Their payload is a Failure (holdfast/errors.h).
 #ifndef HOLDFAST_LOCK_CORE_FAILURE_H_
 #define HOLDFAST_LOCK_CORE_FAILURE_H_
 

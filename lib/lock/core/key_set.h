@@ -28,9 +28,10 @@ inline constexpr milliseconds kRunRecordRetention = std::chrono::hours(24 * 400)
 
 // The keys that the scripts create for queues (docs/internals/locks.md, Queues).
 inline constexpr std::string_view kQueuePrefix = "holdfast:wait:";
-// Exists while a waiting client is alive.
+// A key with this prefix shows that a waiting client is still alive.
 inline constexpr std::string_view kClientKeyPrefix = "holdfast:client:";
-// Exists while a queue is paused, so that clients that poll can get the lock.
+// A queue pauses at times, so that clients that poll can get the lock. Keys with this prefix show
+// that somebody polls, and in which period a pause was last due.
 inline constexpr std::string_view kPausePrefix = "holdfast:way:";
 // Exists if any client has recently joined a queue on the node.
 inline constexpr std::string_view kRecentWaitersKey = "holdfast:guard:waits";
@@ -55,8 +56,7 @@ std::string QueueKeyOf(std::string_view counter);
 class KeySet {
  public:
   // Builds the keys of the locks `names`. `tags` has the hash tag with which each node's keys
-  // begin, or "" for a node without one. If `tags` itself is empty, the keys are the same on all
-  // nodes.
+  // begin, or "" for a node without one. If `tags` itself is empty, all nodes share the keys.
   void Assign(std::span<const std::string> names, std::string_view prefix,
               std::span<const std::string> tags = {});
 

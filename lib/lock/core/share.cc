@@ -13,7 +13,7 @@
 namespace holdfast::core {
 namespace {
 
-// How many slot numbers of permits a grant may list. This must match share_acquire.lua.
+// How many slot numbers of permits a grant may list. Must match scripts/parts/holders.lua.
 constexpr std::size_t kMostListedSlots = 16;
 
 }  // namespace

@@ -30,8 +30,7 @@ struct Share {
   int slot_argument() const { return needs_preferred_slot ? -preferred_slot : preferred_slot; }
 };
 
-// The slot number of the permit that a node has granted, followed by other numbers that were free
-// there.
+// The number of the permit that a node has granted, followed by other numbers that it had free.
 using Slots = absl::InlinedVector<int, 4>;
 
 // What a node returns when it grants a lock. The scripts write it as the fencing counter, followed

@@ -48,7 +48,7 @@ void SaveFailure(Acquisition& call, Round& round, const NextAction& failure) {
   call.failure_kind = failure.kind;
   call.summary = failure.summary;
   std::swap(call.votes, round.votes);
-  // The round needs valid votes again, because answers that arrive late are still counted in it.
+  // The swap has left the round with stale votes. Reset them, because nodes may still answer it.
   round.votes.Reset(call.votes.node_count(), call.votes.quorum());
 }
 
@@ -243,8 +243,8 @@ void Acquirer::CarryOutStep(Acquisition& call, const NextAction& next, TimePoint
   }
 }
 
-// The stages after the grant are kFinalisingFence and kRecordingRun, in this order. Most calls need
-// neither.
+// Most calls are complete once a quorum has granted the lock. The others still pass through
+// kFinalisingFence, kRecordingRun, or both in this order.
 void Acquirer::ProceedAfterStage(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   if (call.stage == Stage::kAskingWithoutQueue || call.stage == Stage::kQueued) {
@@ -366,8 +366,8 @@ void Acquirer::RepeatAttempt(Acquisition& call, TimePoint start_at, TimePoint no
 void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoint now) {
   Round& round = *call.round;
   const bool has_waited_in_queue = call.stage == Stage::kQueued && !LacksAnswers(failure.kind);
-  // If the client's Pub/Sub subscriptions became ready during this attempt, WakeWaiters() has
-  // skipped the call, so it must be woken here.
+  // If the client's Pub/Sub subscriptions became ready during this attempt, the call can queue at
+  // once. WakeWaiters() has skipped it, because its attempt was under way.
   const bool can_queue_now = call.stage == Stage::kAskingWithoutQueue &&
                              call.waiting.name_index >= 0 && queue_.IsListening() &&
                              queue_.MayQueue(call);
@@ -446,7 +446,8 @@ bool Acquirer::ScheduleRetry(Acquisition& call, TimePoint now) {
   const bool is_contended =
       call.failure_kind == Failure::Kind::kHeld || call.failure_kind == Failure::Kind::kUndecided;
   if (is_contended && may_queue) nodes_.Subscribe(now);
-  // After a first attempt, the client may only just have subscribed, so the call expects to queue.
+  // Queuing needs Pub/Sub subscriptions. After a first attempt they may still be under way, so the
+  // call expects to queue even if the client is not listening yet.
   const bool will_queue = may_queue && (call.attempts == 1 || queue_.IsListening());
   permits_.BlockReaders(call, will_queue, retry_at, now);
   const bool queues_at_once = queue_.ChooseNameToWaitFor(call);

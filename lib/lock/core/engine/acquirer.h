@@ -1,7 +1,6 @@
-// Acquirer: makes attempts at a lock until one succeeds or the time is over
+// Acquirer: makes attempts at a lock for each Acquire call, until one succeeds or the time is over
 // (docs/internals/locks.md, rules 1 to 5). An attempt passes through the stages of
-// AcquireProgress::Stage. Each stage decides on the nodes' votes and returns a NextAction for
-// CarryOutStep().
+// AcquireProgress::Stage. In each stage, the nodes' votes determine what the call does next.
 // Owns: the pool of acquisitions, the AcquireProgress of each, and the fencing tokens of leases.
 // Calls: all other parts of the engine except Queries and Repairs.
 // Invariants:
@@ -77,9 +76,9 @@ class Acquirer {
   void CompleteWithLock(Acquisition& call, TimePoint now);
   // Ends the current attempt, and releases its keys.
   void UndoAttempt(Acquisition& call, TimePoint now);
-  // Allows the call an extra attempt if this one failed because a connection broke, and returns
-  // whether it did. Each node can cause one extra attempt, because idle connections are found
-  // broken one after another (rule 13).
+  // Allows the call an extra attempt if its current attempt failed because a connection broke, and
+  // returns whether it did. Each node can cause one extra attempt, because idle connections are
+  // found broken one after another (rule 13).
   bool AllowExtraAttempt(Acquisition& call, const NextAction& failure, TimePoint now) const;
   // Replaces the attempt by one that starts at `at`. The two count as one towards max_attempts.
   void RepeatAttempt(Acquisition& call, TimePoint at, TimePoint now);
@@ -89,7 +88,8 @@ class Acquirer {
   // because nodes may have lost the job's run records.
   absl::Status LastFailureOf(const Acquisition& call, bool has_forgotten_runs = false) const;
   // Postpones the deadline of a call for a job, so that its wait begins only when the nodes may
-  // vote again. The call itself may have started their quarantine, which outlasts most waits (J13).
+  // vote again. The call itself may have revealed a data loss, after which nodes may not vote for
+  // longer than most calls wait (J13).
   void ExtendWaitForQuarantine(Acquisition& call, TimePoint now) const;
   // Whether further attempts must fail too, until somebody changes a setting.
   bool IsRetryHopeless(const Acquisition& call, TimePoint now) const;

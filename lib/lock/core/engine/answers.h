@@ -31,8 +31,7 @@ struct Late {
 struct Granted {
   absl::InlinedVector<std::int64_t, 1> counters;  // The fencing counter of each lock name.
 };
-// The node refuses, because the semaphore has `limit` permits and the caller expects another
-// number.
+// The node refuses, because the semaphore has `limit` permits, not the caller's number.
 struct LimitMismatch {
   int limit;
 };

@@ -27,8 +27,7 @@ Engine::Engine(EngineOptions options, Transport& transport, Randomness& randomne
 
 void Engine::OnNodeReady(int node, const HandshakeResult& handshake, TimePoint now) {
   nodes_.OnReady(node, handshake, now);
-  // Any keys that the previous connection has left behind are released before any new request (rule
-  // 4).
+  // Keys that the previous connection has left behind are released before new requests (rule 4).
   rounds_.ResendUnconfirmedTo(node, now);
   nodes_.AdvanceAdmission(node, now);
   OnVotersChanged(now);
@@ -51,8 +50,8 @@ void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
         nodes_.admission().voting_state(node) == Admission::VotingState::kUnknown;
     nodes_.OnGuardReply(node, tag, reply, now);
     OnVotersChanged(now);
-    // If the subscription began before the node was allowed to vote, the waiting calls have not
-    // queued there yet.
+    // If the Pub/Sub subscription began before the node was allowed to vote, the waiting calls have
+    // not queued there yet.
     const NodeSet ready = nodes_.admission().voters() & nodes_.listening();
     if (was_unknown && ready.test(node)) OnListening(node, true, now);
     return;
@@ -143,8 +142,8 @@ void Engine::PrefetchRounds(Tag soon, Tag later) const {
 }
 
 void Engine::OnNodeNoReply(int node, Tag tag, TimePoint now) {
-  // Higher tags belong to requests that check whether the node may vote. The next connection
-  // repeats those.
+  // Tags from kGuardTag up belong to requests that check whether the node may vote. They need no
+  // handling, because the next connection repeats them.
   if (tag < kGuardTag) Decide(rounds_.OnNoReply(node, tag, now), now);
 }
 

@@ -1,6 +1,5 @@
 // Engine: the lock protocol of one client (docs/internals/locks.md), without any I/O. A lease is
-// one attempt at a lock, and then the held lock. A round is one request to the nodes, with their
-// votes.
+// one attempt at a lock, and then the held lock. A round is a request to the nodes, with its votes.
 // Owns: the classes that do the work, called parts (docs/internals/architecture.md, The engine). It
 //   only passes events and calls on to them.
 // Calls: all parts.
@@ -58,8 +57,7 @@ class Engine {
   // An optimization: loads the state of two requests into the CPU cache, ahead of their replies.
   void PrefetchRounds(Tag soon, Tag later) const;
 
-  // Reports that this client's Pub/Sub subscription (Transport::Listen()) has begun or ended on a
-  // node.
+  // Reports that the Pub/Sub subscription (Transport::Listen()) has begun or ended on a node.
   void OnListening(int node, bool listening, TimePoint now);
   // Delivers a Pub/Sub message from a node, such as the grant of a queued attempt. `persisted` is
   // false if a durable server may have sent it before writing the grant to its disk.
@@ -138,9 +136,10 @@ class Engine {
   // Tests the nodes: each must take, extend and release a lock that nobody else uses, whatever the
   // others answer. Returns a vote for each node: kGranted, or the node's first failure.
   void Probe(VotesDone done, TimePoint now) { queries_.Probe(std::move(done), now); }
-  // In a Redis Cluster, a client has several engines. The nodes of one engine, called witnesses,
-  // must accept the client's configuration before the other engines send anything. Returns the
-  // state of those nodes, which changes only inside calls of this class.
+  // A client of one Redis Cluster may have several engines. The nodes of one engine, called
+  // witnesses, must accept the client's configuration before the other engines send anything.
+  // Returns the state of the witnesses if this engine has them. It changes only inside calls of
+  // this class.
   const WitnessState& witnesses() const { return nodes_.admission().witnesses(); }
   // Reports whether the nodes that check the client's configuration, which belong to another
   // engine, have accepted it. Must be called after each change of that engine's witnesses().
@@ -152,14 +151,12 @@ class Engine {
   }
   // Stores this client's configuration on all connected nodes, and calls back when each has taken
   // it or failed. With several engines, call it first on the one that checks the configuration for
-  // the others. A stored configuration is not replaced if it differs in the options `seats` or
-  // `groups`.
+  // the others. A stored configuration with other `seats` or `groups` is not replaced.
   void Reconfigure(NodeStatusesCallback done, TimePoint now) {
     nodes_.Reconfigure(std::move(done), now);
   }
 
-  // Returns this engine's statistics. `now` matters only for NodeStats::votes_in and
-  // LabelStats::near_max_hold.
+  // `now` matters only for NodeStats::votes_in and LabelStats::near_max_hold.
   Stats GetStats(TimePoint now = TimePoint::max()) const;
   // Adds this engine's statistics to those of a client's other engines.
   void AddTo(StatsSum& sum, TimePoint now) const;

@@ -58,13 +58,14 @@ Round& Extensions::NewRound(Lease& lease, milliseconds ttl, TimePoint deadline) 
 
 void Extensions::StartAutoExtend(Lease& lease, milliseconds max_hold, TimePoint now) {
   if (max_hold.count() > 0) lease.extension.hold_until = now + max_hold;
-  // A grant from a queue may have used up much of the ttl already, so its extension comes sooner.
+  // The ttl counts from the request, so after a wait in a queue, much of it may be used up. The
+  // first extension then comes sooner.
   const TimePoint granted_at = std::min(now, lease.valid_until() - lease.ttl() * 3 / 4);
   lease.extension.next_at = kNever;
   lease.extension.regular_due_at = granted_at + lease.ttl() / kExtensionsPerTtl;
   ExtendNoLaterThan(lease, lease.extension.regular_due_at);
-  // Some nodes may never grant this lock. An early extension finds them, and creates the keys there
-  // (R8).
+  // Some nodes may never grant this lock. An early extension finds them, so that a repair can
+  // create the keys there (R8).
   ExtendAfterDelay(lease, now);
 }
 
@@ -97,8 +98,8 @@ void Extensions::OnAutoExtendTimer(Lease& lease, TimePoint now) {
     ttl = std::min(ttl, std::chrono::floor<milliseconds>(lease.extension.hold_until - now));
     const TimePoint until = CertainUntil(now, ttl, context_.options.drift_factor);
     if (ttl < kMinTtl) return;
-    // Stop if this last extension would gain nothing. Any other automatic extension is sent even if
-    // a long manual one has made it useless, because it schedules the next.
+    // Stop if this last extension would gain nothing. Earlier automatic extensions are sent even
+    // after a long manual extension, because each of them schedules its successor.
     const bool is_last = ttl < lease.ttl();
     if (is_last && until <= lease.valid_until()) return;
   }

@@ -24,7 +24,7 @@ class Extensions {
         rounds_(rounds),
         leases_(leases) {}
 
-  // Extends the lock to `ttl` from now, at a caller's request.
+  // Extends the lock to at least `ttl` from now, at a caller's request.
   void Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint now);
   // Starts to extend a newly acquired lock automatically, for at most `max_hold` unless that is 0.
   void StartAutoExtend(Lease& lease, milliseconds max_hold, TimePoint now);

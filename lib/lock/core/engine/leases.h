@@ -1,5 +1,5 @@
-// Leases: tracks whether each lock is held, and until when (docs/internals/locks.md, rules 1 and
-// 6). A lease is one attempt at a lock, identified by a random nonce, and then the held lock.
+// Leases: tracks which locks are held, and until when (docs/internals/locks.md, rules 1 and 6). A
+// lease is one attempt at a lock, identified by a random nonce, and then the held lock.
 // Owns: the pool of leases; the phase, validity and loss timer of each; the index of queued leases
 //   by nonce.
 // Calls: NodeTable. It sends no request.
@@ -56,8 +56,7 @@ class Leases {
 
   // Returns the record of a new attempt, with a new nonce. The caller must send a request for it.
   Lease& New(std::span<const std::string> names, milliseconds ttl);
-  // Returns a lease for a lock of which only the release token is known. Any node may have its
-  // keys.
+  // Returns a lease for a lock that is known only by its release token. It may be on any node.
   Lease& NewFromToken(std::span<const std::string> names, std::string_view token, TimePoint now);
   // Makes the lease of a successful attempt a held lock, and returns its ID for the caller.
   LeaseId MarkAcquired(Lease& lease);

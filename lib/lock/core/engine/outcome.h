@@ -1,5 +1,4 @@
-// Turns the nodes' votes on a request into a Failure: its kind for programs, and its text for
-// people.
+// Turns the nodes' votes on a request into a Failure: a kind for programs, and a text for people.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_OUTCOME_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_OUTCOME_H_
 

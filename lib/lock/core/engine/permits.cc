@@ -12,8 +12,7 @@ namespace {
 constexpr int kMaxDelayDoublings = 7;  // How often SplitVoteDelay() doubles at most.
 constexpr milliseconds kMinSplitVoteDelay = kMaxSplitVoteDelay / (1 << kMaxDelayDoublings);
 
-// A call that is not queued retries at most this many times because the nodes granted it different
-// permits.
+// How often at most a call that is not queued retries because the nodes granted different permits.
 constexpr int kMaxSlotMismatches = 6;
 
 // A waiting writer blocks new readers for this much longer than it expects to need, but never for

@@ -34,8 +34,7 @@ class Permits {
   void PrepareAttempt(Acquisition& call);
   // Whether a quorum has granted a permit the same slot number. Always true for other locks.
   static bool HasAgreedPermitSlot(const Round& round);
-  // Chooses the slot number for the next attempt, after the nodes have granted this one different
-  // numbers.
+  // After the nodes have granted different permit numbers, chooses one for the next attempt.
   void ChooseNextPermitSlot(Acquisition& call);
   // Returns what to do after a quorum has granted a permit, but with different slot numbers. Only
   // for attempts that do not queue.
@@ -63,8 +62,8 @@ class Permits {
   void Downgrade(LeaseId id, StatusDone done, TimePoint now);
 
  private:
-  // Asks the nodes in `wrong_slot` to move the permit to the slot number of its quorum. Otherwise
-  // they would hand the wrong number to the next holder, too (S5).
+  // Asks the nodes in `wrong_slot` to move the permit to the slot number of its quorum. Without
+  // that, they would hand the wrong number to the next holder, too (S5).
   void StartMovingPermit(Lease& lease, NodeSet wrong_slot, TimePoint now);
   // Blocks new readers and permits of the call's names. A duration of 0 lifts the block.
   void SendReaderBlock(const Acquisition& call, milliseconds block_for, TimePoint now);

@@ -12,8 +12,8 @@ constexpr milliseconds kPollSpreadPerWaiter{20};
 constexpr milliseconds kMaxPollSpread{1'000};
 
 // Waiters also poll before the key expires, because a holder may release the lock without handing
-// it to the next waiter. The waiters share the work: at position n, a waiter polls within
-// kMinPollDelay + n * kPollDelayPerPosition.
+// it to the next waiter. The waiters share the work: at position n, a waiter at first polls within
+// kMinPollDelay + n * kPollDelayPerPosition. After a long wait, it polls more rarely.
 constexpr milliseconds kPollDelayPerPosition{200};
 constexpr milliseconds kMinPollDelay{50};
 constexpr milliseconds kMaxFirstWaiterPollDelay{1'800};
@@ -82,7 +82,7 @@ TimePoint PlanRetryAfterSplitVote(Acquisition& call, std::int64_t awaited_name_c
   const Votes& votes = call.round->votes;
   nanoseconds delay = SplitVoteDelay(votes, call.waiting.split_count);
   ++call.waiting.split_count;
-  // The other nodes may have a holder that died, so retry no later than when its keys expire.
+  // The holder on the refusing nodes may have died, so shorten the delay if its keys expire sooner.
   if (const auto free_in = TimeUntilFree(votes)) {
     const nanoseconds shortest = SplitVoteDelay(votes, /*earlier_splits=*/0);
     delay = std::clamp<nanoseconds>(*free_in + kExpiryMargin, shortest, delay);

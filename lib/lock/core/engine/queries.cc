@@ -14,9 +14,8 @@ namespace {
 // A probe tests the nodes: it acquires, extends and releases a lock that nobody else uses.
 constexpr milliseconds kMaxProbeTtl{5'000};
 
-// Adds the result of one step of a node test to `votes`, which keeps each node's first failure.
-// `latest` has the votes of that step, `round`. The reasons for failures get the prefix
-// `failed_step`.
+// Merges `latest`, the votes on the step `round` of a node test, into `votes`, which keeps each
+// node's first failure. The reason for a new failure gets the prefix `failed_step`.
 void MergeProbeVotes(std::vector<NodeVote> latest, const Round& round, const char* failed_step,
                      std::vector<NodeVote>& votes) {
   for (int node = 0; node < round.votes.node_count(); ++node) {

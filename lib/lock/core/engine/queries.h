@@ -1,6 +1,6 @@
 // Queries: the operations that hold no lock for a caller: running any script, resizing a semaphore,
-// and the probe, which tests whether each node can hold a lock. They wait for all nodes, not a
-// quorum.
+// and the probe, which tests whether each node can hold a lock. They await all nodes' answers, not
+// only those of a quorum.
 // Owns: the running probes, and each round's RunningQuery.
 // Calls: Leases, Rounds, NodeTable.
 // Invariant: a probe releases its lock on every node that may have it.

@@ -1,13 +1,12 @@
 // The three records that the parts of the engine share:
-//   - An Acquisition is one call of Acquire. It makes attempts until one succeeds or its time is
-//     over.
+//   - An Acquisition is one call of Acquire. It makes attempts until one succeeds or time runs out.
 //   - A Lease is one attempt: a random ID, the nonce, and the keys that hold it on the nodes. If
 //     the attempt succeeds, the lease is the held lock.
 //   - A Round is one request to the nodes, with their votes.
 //
 // Each group of members names the class that writes it. The records are kept in pools and reused,
-// so that taking a lock allocates nothing. Rule numbers refer to docs/internals/locks.md and
-// jobs.md.
+// so that taking a lock allocates nothing. Rule numbers, such as "rule 4" or "J13", refer to
+// docs/internals/locks.md and jobs.md.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_RECORDS_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_RECORDS_H_
 
@@ -74,7 +73,8 @@ using VotesDone = absl::AnyInvocable<void(std::vector<NodeVote>)>;
 // Which nodes may have the keys of an attempt or a held lock, and for how long. This determines
 // where its release is sent, and how long that is repeated. Updated by Rounds with each request.
 struct LeaseOnNodes {
-  // Nodes that were sent a request that creates or extends the keys, whatever they answered.
+  // Nodes that may have executed a request that creates or extends the keys, even if they refused
+  // the lock. All nodes if the lock was taken over by its release token.
   NodeSet may_have_keys;
   // Nodes whose connection broke while a request for this lease was unanswered.
   NodeSet lost_answer = {};
@@ -88,8 +88,7 @@ struct LeaseOnNodes {
   bool has_overtaken_release = false;
   // Whether a caller has waited for the release until its deadline, without a result.
   bool is_release_overdue = false;
-  // The number of requests (Round objects) that refer to the lease. It is not freed before this is
-  // 0.
+  // The number of requests (Round objects) that refer to the lease, and keep it from being freed.
   int round_count = 0;
   // After this time, no node executes any of the requests sent so far that can create the keys.
   TimePoint may_create_keys_until = kLongAgo;
@@ -123,8 +122,7 @@ struct HoldTimes {
   nanoseconds held{0};    // Set when the lock is released or lost.
 };
 
-// Whether the keys of a held lock may still be restored on nodes that lack them. Written by
-// Repairs.
+// Whether a held lock's keys may still be restored on nodes that lack them. Written by Repairs.
 struct RepairState {
   // The node on which somebody has deleted a key, or -1. A deletion ends all repairs (R4).
   int removed_on_node = -1;
@@ -132,15 +130,13 @@ struct RepairState {
 };
 
 // For each node, the ID of the Pub/Sub subscriber that the attempt's queue entry there names, or 0
-// if it has requested no entry. Empty if the attempt did not queue. The ID changes with each
-// connection.
+// if it has requested no entry. Empty if the attempt did not queue. Each connection has a new ID.
 using SubscriberIds = std::vector<std::uint64_t>;
 
 // Identifies the queue entry of an attempt, so that the call's next attempt can replace it.
 struct QueueEntryId {
   std::array<char, kNonceDigits> nonce;
-  // Which of a semaphore's numbered permits the attempt asks for, as Share::slot_argument() encodes
-  // it.
+  // The number of the semaphore's permit that the attempt asks for (Share::slot_argument()).
   int preferred_slot;
   SubscriberIds subscribers = {};  // For each node: whom it notifies of a grant.
 };
@@ -160,8 +156,8 @@ struct LateGrants {
 // How a lease takes part in the queue of its lock. Written mostly by WaitQueue. The release reads
 // it to remove the queue entries, and to hand the lock over to the next waiter.
 struct LeaseInQueue {
-  // Whether the release may pause the queue, so that clients that poll get a chance at the lock
-  // (AcquireOptions::gives_way).
+  // Whether the release may pause the queue, so that clients that poll instead of queuing get a
+  // chance at the lock (AcquireOptions::gives_way).
   bool may_pause_queue = false;
   // Whether the attempt was refused, and its caller polls instead of queuing. The release of the
   // attempt then sets a flag on the nodes, which makes the queue pause for polling clients (Q1).
@@ -263,8 +259,7 @@ class Lease {
     milliseconds ttl{0};
     nanoseconds loss_margin{0};  // The lock is reported as lost this long before `valid_until`.
     LeaseObserver* observer = nullptr;
-    // When the holder's own timer will report the loss: the last `lost_at` that the observer
-    // accepted.
+    // When the holder's own timer reports the loss: the last `lost_at` that the observer accepted.
     TimePoint holder_timer_at = {};
   };
 
@@ -293,9 +288,8 @@ struct RoundRequest {
   // Once in each period of kPausePeriodUs, the queue may pause for polling clients. For a release
   // that may cause this, the start of the current period, in µs by the nodes' clocks; otherwise 0.
   std::int64_t pause_period_start_us = 0;
-  // Whether this client assumes that others poll for the lock without setting the nodes' flag that
-  // announces pollers. An attempt then sets the flag for them, and a release acts as if it were set
-  // (Q3).
+  // Clients that poll for a lock set a flag on the nodes, but older versions do not. If this member
+  // is true, an attempt sets the flag for them, and a release acts as if it were set (Q3).
   bool expects_pollers = false;
   TimePoint deadline;
   SlotPtr<Acquisition> acquisition;  // The Acquire call that waits for the round, if any.
@@ -310,8 +304,7 @@ struct QueueVotes {
   // Nodes that have notified this client of a grant that cannot count as a vote, because the grant
   // lacks a fencing counter or may not be on disk yet.
   NodeSet uncounted_grants;
-  // Whether a node has granted the lock by a notification, so the other nodes' refusals may be
-  // outdated.
+  // Whether a node has sent a notification of a grant, so the others' refusals may be outdated.
   bool was_notified = false;
 };
 
@@ -356,8 +349,7 @@ class Round : public RoundRequest {
   bool may_have_missed_nodes(TimePoint now) const {
     return state_.began_while_connecting && !state_.is_overdue && now < deadline;
   }
-  // Whether a connected node has yet to answer a request that needs confirmation, such as a
-  // release.
+  // Whether a connected node has yet to answer a request that needs confirmation, like a release.
   bool awaits_confirmation() const { return confirmations_.in_flight.any(); }
   // Whether a connection has broken while a request of this round was unanswered.
   bool has_lost_an_answer() const { return confirmations_.lost_answer.any(); }
@@ -383,8 +375,7 @@ class Round : public RoundRequest {
     bool began_while_connecting = false;
     bool is_overdue = false;    // The deadline passed before the decision.
     NodeSet given_script_text;  // Nodes that were sent the script with EVAL, after NOSCRIPT.
-    // The round's index in Rounds::awaiting_connections_ while it waits for connections; otherwise
-    // -1.
+    // The round's index in Rounds::awaiting_connections_; -1 unless it waits for connections.
     int connection_wait_index = -1;
     int pin_count = 0;  // A reference count: unanswered requests, and decisions to be made.
     std::uint32_t incarnations_seen = 0;
@@ -435,20 +426,19 @@ struct WaitProgress {
   int name_index = 0;
   // The index of the name for which the call last reached the front of a queue; -1 if it never has.
   int last_granted_name_index = -1;
-  // The number of attempts in a row in which no single name was held on enough nodes to prevent a
-  // quorum.
+  // How many attempts in a row found no single name held on enough nodes to prevent a quorum.
   int minority_refusal_count = 0;
   // The number of attempts in a row that some nodes granted, but fewer than a quorum.
   int split_count = 0;
-  // Whether only some nodes have granted the current attempt, and a timer will replace it.
+  // Whether a timer will replace the current attempt because the nodes disagree: too few have
+  // granted it, or they have granted different permits.
   bool has_split_vote = false;
   // Whether an attempt was repeated because its grant came late and left little validity. The next
   // grant is accepted even if it is late, too.
   bool has_repeated_late_grant = false;
   // Whether the call is in WaitQueue's list of this client's calls that wait for the same lock.
   bool is_listed_as_waiter = false;
-  // Whether the lock got a new holder while the call did not advance, so somebody bypasses the
-  // queue.
+  // Whether somebody bypasses the queue: the lock got a new holder, but the call did not advance.
   bool was_overtaken = false;
   // The call's position in the queue, from 1, and the queue's length, as the nodes last reported
   // them. Both are 0 if the call has never had a queue entry.
@@ -467,8 +457,8 @@ struct WaitProgress {
 };
 
 // What an Acquire call remembers about permits and readers from one attempt to the next. The
-// permits of a semaphore are numbered slots, and a quorum must grant the same slot. Written by
-// Permits.
+// permits of a semaphore are numbered slots, and a quorum must grant the same one. The members are
+// written by Permits and WaitQueue.
 struct SharedLockProgress {
   // Whether the call is a writer that has asked the nodes to block new readers and permits.
   bool has_blocked_readers = false;
@@ -478,8 +468,7 @@ struct SharedLockProgress {
   int slot_mismatch_count = 0;  // How often the nodes have granted different slots.
 };
 
-// How an Acquire call for a scheduled run finds out whether the run was already started. Written by
-// RunRecords.
+// How an Acquire call finds out whether its job's run was already started. Written by RunRecords.
 struct RunCheckProgress {
   SlotPtr<Round> round;  // The round that checks whether the job has run; null if none is active.
   // The nonces of the call's attempts that may have left run records on the nodes.

@@ -39,13 +39,12 @@ class Releases {
  private:
   // Writes the outcome of a job's run into its run records, in the background if `done` is null.
   void RecordOutcome(Lease& lease, StatusDone done, TimePoint now);
-  // Calls back once a quorum has stored the outcome of a job's run, or no answer is pending. It
-  // always reports success, because no lock stays taken, and the request is repeated in the
-  // background.
+  // Calls back once a quorum has stored the outcome of a job's run, or no answer is pending.
+  // Reports success even without a quorum: the run holds no lock that could stay taken, and the
+  // request is repeated in the background.
   void DecideOutcome(Round& round);
   // Sets the arguments with which a release hands the lock to the next waiter. All nodes get the
-  // same ones, so they agree on the next fencing token, and on when to pause the queue for polling
-  // clients.
+  // same ones, so they agree on the next fencing token, and on when to pause for pollers.
   void PlanHandOver(Round& release, TimePoint now);
 
   Context& context_;

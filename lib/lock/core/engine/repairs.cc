@@ -55,8 +55,8 @@ void Repairs::CountExtension(Round& round, int node, answer::Extended answer, Ti
   // Each node that lacks the key gets one repair, as soon as a quorum has confirmed the lease (R1).
   const Votes& votes = round.votes;
   if (votes.count(Vote::kAbsent) == 0 || votes.verdict() != Verdict::kWon) return;
-  // A deleted key stops all repairs. That is reported only if the lock is still held; otherwise the
-  // loss is reported.
+  // A deleted key stops all repairs. The observer learns of that only if the lock is still held. A
+  // lost lock is reported as a loss instead.
   RepairState& repair = lease.repair;
   if (repair.removed_on_node >= 0 && lease.is_held() && !repair.was_removal_reported) {
     repair.was_removal_reported = true;
@@ -65,8 +65,7 @@ void Repairs::CountExtension(Round& round, int node, answer::Extended answer, Ti
   if (!answer.has_lock) {
     Start(round, NodeSet().set(node), now);
   } else if (votes.count(Vote::kGranted) == votes.quorum()) {
-    // This answer has completed the quorum, so the nodes that lacked the key earlier are repaired
-    // now.
+    // This answer has completed the quorum, so repair the nodes that have reported a missing key.
     Start(round, votes.nodes_with(Vote::kAbsent), now);
   }
 }

@@ -78,8 +78,7 @@ std::string QueueEntryText(const Lease& lease, const Recipient& to) {
   return QueueEntryText(lease, to, lease.queue.subscribers, lease.share.slot_argument());
 }
 
-// Returns the queue entry of the attempt that `lease` replaces, with its nonce; "" if there is
-// none.
+// Returns the queue entry of the attempt that `lease` replaces, including its nonce, or "".
 std::string PreviousEntryText(const Lease& lease, const Recipient& to) {
   const std::optional<QueueEntryId>& previous = lease.queue.previous_entry;
   if (!previous) return "";
@@ -241,8 +240,8 @@ void WriteLeaveQueue(RoundsInCall rounds, const Recipient& to, ScriptCall& call)
   call.Argument(HandoverPassOf(lease, to));
   call.Argument(round.proposed_fence);
   const std::string entry = QueueEntryText(lease, to);
-  // Even without an entry, the node needs the client ID, to notify this client's waiters in its
-  // reply.
+  // Even without an entry, the node needs the client ID: if the next waiter belongs to this client,
+  // the node reports the grant in its reply.
   call.Argument(entry.empty() ? ":" + SubscriberText(to.subscriber) : entry);
   if (round.kind() == RequestKind::kDequeue) {
     call.Argument(kKeepLock);
@@ -321,8 +320,7 @@ void WriteRunOutcome(RoundsInCall rounds, const Recipient& to, ScriptCall& call)
 // depends on the script.
 std::int64_t TimeArgumentOf(const Round& round, const Recipient& to) {
   const Lease& lease = round.lease();
-  // An attempt sends its ticket: the time at which its caller began to wait, which orders the
-  // queue.
+  // An attempt sends its ticket, which orders the queue: the time when its caller began to wait.
   if (TraitsOf(round).keys == RequestTraits::kCreates) return lease.queue.ticket;
   // A node that refuses a repair pauses the lock's queue. The argument is the length of that pause
   // in ms, or 0 for the default. Without automatic extension, the next repair comes after about a
@@ -590,7 +588,7 @@ const ScriptEncoder& ScriptEncoderOf(const Round& round) {
 bool MayBeJoined(const Round& round) {
   const Lease& lease = round.lease();
   // The recipients of an extension depend on is_unconfirmed(), which may change before the call is
-  // sent. And the scripts that use a queue take only one request.
+  // sent. A lease that uses a queue is not joined either: leave.lua takes only one request.
   const bool needs_own_call =
       TraitsOf(round).keys == RequestTraits::kExtends ? lease.is_unconfirmed() : lease.uses_queue();
   return TraitsOf(round).is_joinable && !needs_own_call && !lease.must_withdraw_run() &&

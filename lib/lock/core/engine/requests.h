@@ -97,8 +97,7 @@ bool MayBeJoined(const Round& round);
 
 // For a request with a ttl, writes the two arguments that differ between nodes. One is the deadline
 // by the node's clock. The other lets the node verify this client: a token that the node has
-// issued, or the client's configuration. Replaces what an earlier call of this function has
-// written.
+// issued, or the client's configuration. A further call replaces both arguments.
 void WriteNodeArguments(const Round& round, const Recipient& to, ScriptCall& call);
 
 }  // namespace holdfast::core

@@ -49,8 +49,7 @@ TimePoint RepeatUntil(const Round& round) {
 }
 
 // Returns when an unconfirmed request is sent again. A request from a broken connection may still
-// create the keys, so a release is repeated once more as soon as that has become impossible (rule
-// 4).
+// create the keys, so a last release is sent as soon as that has become impossible (rule 4).
 TimePoint NextRepetitionAt(const LeaseOnNodes& on_nodes, TimePoint now) {
   const TimePoint regular_at = now + kRepeatInterval;
   if (on_nodes.may_create_keys_late.none() || now > on_nodes.may_create_keys_until)
@@ -68,8 +67,7 @@ bool MayHaveQueueEntry(const Lease& lease, NodeSet nodes) {
 
 // Whether the script was not executed because of one of its keys: the user may not access the key,
 // or the key is missing while its hash slot is being moved. The key may belong to another request
-// in the same script call. (If the error came from inside the script, the script may have made
-// changes.)
+// in the same script call. A denial inside the script does not count: it may have made changes.
 bool IsRefusedForKeys(std::string_view error) {
   const bool has_started =
       error.find("@user_script") != error.npos || error.find("in script") != error.npos;
@@ -113,8 +111,7 @@ void Rounds::Start(Round& round, TimePoint now) {
 }
 
 bool Rounds::NeedsReconnect(const Round& round, TimePoint now) const {
-  // An automatic extension is retried anyway. If it were sent late, it could keep the lock beyond
-  // max_hold.
+  // An automatic extension is retried anyway. Sent late, it could keep the lock beyond max_hold.
   if (nodes_.reconnecting().none() || round.is_automatic) return false;
   // Releases, outcomes and queued attempts wait for a reconnect by other means. kFinalise and
   // kRecordRun continue an attempt, which is repeated as a whole.
@@ -315,7 +312,7 @@ Rounds::UnpinResult Rounds::Unpin(Round& round, TimePoint now) {
 
   const NodeSet outstanding = round.confirmations_.outstanding;
   TimePoint repeat_until = RepeatUntil(round);
-  // A node that refuses to remove a queue entry is asked until that queue can have expired (Q4).
+  // If a node refuses to remove a queue entry, keep asking until its queue has expired (Q4).
   if (outstanding.any() && now >= repeat_until &&
       MayHaveQueueEntry(lease, outstanding & round.confirmations_.refused)) {
     repeat_until += kQueueLifetime;
@@ -669,8 +666,7 @@ bool Rounds::SendTo(int node, TimePoint now) {
     first.lease().queue.subscribers[node] = to.subscriber;
   }
   // On a new connection, this client does not yet have the node's pass, the token that allows
-  // grants. A release that should hand the lock to a waiter is therefore repeated once the pass is
-  // known.
+  // grants. A release that should hand the lock to a waiter is repeated once the pass is known.
   if (IsRelease(first) && to.pass.empty() && !nodes_.admission().is_check_complete(node)) {
     for (Round* const round : outbox_.rounds()) {
       const Lease& lease = round->lease();

@@ -155,8 +155,7 @@ class Rounds {
   // from a broken connection may still create the keys there.
   bool MustRepeatRelease(const Round& round) const;
   // Whether the round is an acquire that is unanswered on so many nodes that it could keep other
-  // clients out. Its release is sent after it, but a proxy may drop the release when the client
-  // disconnects.
+  // clients out. A proxy may deliver it, but drop its release when the client disconnects.
   bool IsAcquireUnderWay(const Round& round) const;
   // Sends the outbox's current script call to the node. Returns false if it was not sent.
   bool SendTo(int node, TimePoint now);
@@ -175,8 +174,7 @@ class Rounds {
   TimePoint joined_call_split_at_ = kLongAgo;
   // The rounds that wait for connections. An entry is null if its round has started or ended.
   std::vector<Round*> awaiting_connections_;
-  // The lock names and tags of releases that have been sent more than once, for
-  // MayHaveOvertakenRelease().
+  // The lock names and tags of releases that were sent repeatedly, for MayHaveOvertakenRelease().
   std::set<std::pair<std::string_view, Tag>> repeated_releases_;
   std::vector<Round*> to_decide_;  // The rounds that DecideLater() has listed.
   std::size_t decided_count_ = 0;  // The number of entries of `to_decide_` that are done.

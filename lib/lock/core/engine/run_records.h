@@ -33,8 +33,8 @@ class RunRecords {
   static NextAction DecideRunRecord(const Round& round);
   // Returns why the job must not run, after NextAction::Step::kRefuseJob.
   Failure RefusalOf(const Round& round) const;
-  // Called when the job starts, so the records of its run must stay. Releases the lock at once if
-  // runs may overlap.
+  // Called when the caller gets the job's lock, so the run records must stay. Releases the lock at
+  // once if runs may overlap.
   void OnAcquired(Lease& lease, milliseconds max_hold, TimePoint now);
 
   // Casts the vote of a node that knows of an earlier run, or cannot rule one out.

@@ -41,8 +41,7 @@ class Validity {
   // Removes the confirmations of `node`, which has answered that the key does not exist any more.
   void RemoveConfirmation(int node);
 
-  // Returns until when `quorum` servers certainly have the key: the quorum-th largest of their
-  // times.
+  // Returns until when `quorum` servers certainly have the key: the quorum-th latest expiry.
   TimePoint ValidUntil(int quorum) const;
 
   // Returns the nodes whose latest confirmations last longer than until `time`.
@@ -51,8 +50,7 @@ class Validity {
  private:
   // One node's confirmation that it has the key. Server processes (incarnations) are numbered in
   // the order in which the client first saw them, and these numbers also serve as moments in time.
-  // The server was running at least from the moment `incarnation` to the moment
-  // `incarnations_seen`.
+  // The server ran at least from the moment `incarnation` to the moment `incarnations_seen`.
   struct Confirmed {
     TimePoint until = kLongAgo;
     std::uint32_t incarnation = 0;        // The number of the server process that has confirmed.
@@ -77,8 +75,7 @@ class Validity {
   // Returns the end of the validity, counting only the server processes that were running at
   // `moment`. Each node has one vote, and so does each server, even if two nodes lead to it.
   TimePoint ValidUntilForServersAt(std::uint32_t moment, int quorum) const;
-  // Returns the node's longest confirmation by a server process that was running at `moment`, if
-  // any.
+  // Returns the node's longest confirmation by a server process that ran at `moment`, if any.
   Confirmed ConfirmationOfServerAt(std::uint32_t moment, std::size_t node) const;
 
   // Whether the second half of `confirmed_` is in use.

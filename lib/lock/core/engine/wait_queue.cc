@@ -107,7 +107,7 @@ void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
     if (old != nullptr) previous->subscribers = old->queue.subscribers;
   }
 
-  // Repeats the subscription on nodes that have refused it.
+  // Repeats the Pub/Sub subscription on nodes that lack it.
   if (nodes_.has_subscribed()) nodes_.Subscribe(now);
   context_.SetTimer(Timer::kAcquisition, call.number, std::max(call.deadline, now));
   if (presence_refreshed_at_ != kLongAgo) return;
@@ -124,13 +124,12 @@ std::int64_t WaitQueue::TicketOf(const Acquisition& call, TimePoint now) const {
   return call.waiting.ticket != 0 ? call.waiting.ticket : kFenceCounterBound;
 }
 
-// If one of several names is held, the caller waits in the queue of that name, and holds nothing
-// meanwhile.
+// If one of several names is held, the caller waits in its queue, and holds nothing meanwhile.
 bool WaitQueue::ChooseNameToWaitFor(Acquisition& call) {
   if (call.names.size() == 1) return false;
   WaitProgress& waiting = call.waiting;
-  // An attempt that tries to queue fails only if it gets no entry. Trying that again at once would
-  // be a busy loop, so the next attempt then waits for the retry delay.
+  // If the failed attempt has tried to queue, too few nodes gave it an entry. Trying again at once
+  // would be a busy loop, so the next attempt waits for the retry delay.
   const bool has_tried_to_queue = waiting.is_listed_as_waiter;
   RemoveWaiter(call);
   waiting.name_index = -1;
@@ -208,7 +207,7 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
   }
   if (round.lease().share.needs_preferred_slot) {
     // An attempt that accepts only one particular permit holds up the queue until that permit is
-    // free. So the call soon makes a new attempt instead.
+    // free. So a timer soon replaces the attempt.
     if (call.waiting.has_split_vote) return {};
     call.waiting.has_split_vote = true;
     WakeAt(call, now + SplitVoteDelay(votes, call.shared_lock.slot_mismatch_count));
@@ -225,8 +224,7 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
       SchedulePoll(call, now);
     }
   } else if (pending == 0) {
-    // Each node that has queued the request has also refreshed the key that shows this client to be
-    // alive.
+    // Queuing a request also refreshes the key that shows the node that this client is alive.
     const bool is_queued_everywhere = (nodes_.listening() - round.queue.queued).none();
     if (is_queued_everywhere) {
       presence_refreshed_at_ = std::max(presence_refreshed_at_, round.sent_at());

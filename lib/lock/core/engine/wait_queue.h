@@ -36,8 +36,7 @@ class WaitQueue {
 
   // Returns whether the attempt that starts now uses the queue. Call it once for each attempt.
   bool NextAttemptQueues(Acquisition& call, TimePoint now);
-  // Makes the call's new attempt request a queue entry, which replaces that of its previous
-  // attempt.
+  // Makes the call's new attempt request a queue entry, in place of the previous attempt's entry.
   void Enqueue(Acquisition& call, TimePoint now);
   // Returns the ticket, or rank in the queue, for an attempt at a read lock or a permit. Such an
   // attempt must not overtake earlier waiters even if it does not queue. The result is 0 if the
@@ -51,8 +50,7 @@ class WaitQueue {
 
   // Records the queue position, and the node's time, that a refusal reports.
   void RecordQueuePosition(Round& round, int node, const answer::LockBusy& busy, TimePoint now);
-  // These return what a call in the stage kQueued must do next, after a vote or when its timer
-  // fires.
+  // These return what a queued call must do next, after a vote or when its timer fires.
   NextAction Decide(Acquisition& call, TimePoint now);
   NextAction OnTimer(Acquisition& call, TimePoint now);
 
@@ -101,8 +99,7 @@ class WaitQueue {
   Releases& releases_;
   Permits& permits_;
   absl::flat_hash_map<std::string, Waiters> waiters_;  // By name.
-  // When this client last showed the nodes that it is alive; kLongAgo while no timer is set for
-  // that.
+  // When this client last showed the nodes that it is alive; kLongAgo if no refresh is planned.
   TimePoint presence_refreshed_at_ = kLongAgo;
   bool has_attempted_ = false;  // Whether this client has made any attempt.
 };

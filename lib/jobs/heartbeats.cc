@@ -37,8 +37,7 @@ bool HasSameFile(const SchedulerHeartbeat& responsible, const SchedulerHeartbeat
 
 }  // namespace
 
-// The key begins with kClientKeyPrefix, so that older Holdfast versions do not mistake it for a
-// lock.
+// Older Holdfast versions know that a key with kClientKeyPrefix is not a lock.
 Query HeartbeatQuery(const std::string& key_prefix, const SchedulerHeartbeat* own) {
   Query query = {&kHeartbeatScript, {std::string(kClientKeyPrefix) + "schedulers:" + key_prefix}};
   if (own != nullptr) query.arguments = {own->Text(), absl::StrCat(kRunRecordRetention.count())};
@@ -111,7 +110,8 @@ std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) con
   SchedulerHeartbeat latest = has_heartbeat ? found->second : responsible;
   JobTime& last_seen_at = latest.scheduler.seen;
   last_seen_at = std::max(last_seen_at, responsible.scheduler.seen);
-  // A reload that kept the job would have updated `responsible`. So a later reload has removed it.
+  // A scheduler that reloads and still has the job stores its new heartbeat in the job record. So
+  // if it has reloaded since the stored heartbeat, it no longer has the job.
   const bool has_job = latest.loaded_at <= responsible.loaded_at;
   if (has_job && IsAlive(latest)) return std::nullopt;
 
@@ -128,7 +128,8 @@ std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) con
   absence.is_drop_certain = TimeOfReloadWithoutJob(responsible, state.last_loaded_at(), absence,
                                                    /*any_host=*/false) != JobTime();
   absence.is_dropped = dropped_at != JobTime();
-  // Without its last heartbeat, assume that the scheduler ran the job until the job was removed.
+  // If the nodes no longer have the responsible scheduler's heartbeat, assume that it ran the job
+  // until the job was removed from the file.
   if (!has_heartbeat) absence.since = std::max(absence.since, dropped_at);
   return absence;
 }

@@ -72,8 +72,8 @@ class Heartbeats {
   // Whether the scheduler has not stopped, and its heartbeat is recent.
   bool IsAlive(const SchedulerHeartbeat& heartbeat) const;
   // Returns when a scheduler last read the job's file and did not find the job in it, or zero.
-  // `last_load_with_job` is when one last found it. Only schedulers on the host of `responsible`
-  // count, unless `any_host` is set.
+  // `last_load_with_job` is when a scheduler last found the job there. Schedulers on the host of
+  // `responsible` count. With `any_host`, so do others that reloaded in the same deployment.
   JobTime TimeOfReloadWithoutJob(const SchedulerHeartbeat& responsible, JobTime last_load_with_job,
                                  const SchedulerAbsence& absence, bool any_host) const;
 

@@ -50,8 +50,8 @@ class JobHost {
   virtual ~JobHost() = default;
 
   virtual JobTime Now() = 0;
-  // Parses a schedule as the nodes store it: a time zone, a blank, and an expression such as "0 3 *
-  // * *". Returns null if this process cannot parse it.
+  // Parses a schedule as the nodes store it: a time zone, a blank, and an expression, such as
+  // "UTC 0 3 * * *". Returns null if this process cannot parse it.
   virtual NextJobTime ParseStoredSchedule(const std::string& times) = 0;
 
   // Locks may be spread over several groups of nodes. Returns the number of the group that stores

@@ -76,8 +76,8 @@ Query ReadJobQuery(const std::string& lock_key) {
 void JobNode::Update(const QueryAnswer& answer) {
   const holdfast::Reply& reply = answer.reply;
   const NodeStatus& status = answer.status;
-  // A node that the client refuses to use may be a replica, or a second address of another node.
-  // So its answer does not count.
+  // An answer does not count if the client refuses to use the node, which may be a replica, or a
+  // second address of another node.
   answered = reply.size() == kJobReplySize && status.vote != Vote::kRefused;
   const std::string& failure = answered ? "quarantined" : answer.reason;
   failure_text = absl::StrCat(status.node, ": ", status.ready ? failure : status.reason);
@@ -90,8 +90,7 @@ void JobNode::Update(const QueryAnswer& answer) {
   is_locked = answered && reply[kJobReplyLockTtl].integer() != kTtlOfMissingLock;
   if (!answered) return;
 
-  // The value of a Holdfast lock has three parts. It begins with the nonce, and ends with the
-  // owner.
+  // A Holdfast lock's value has three parts. The first is the nonce, and the last is the owner.
   constexpr int kLockValueParts = 3;
   const std::vector<std::string> lock_parts = absl::StrSplit(
       ToAbsl(reply[kJobReplyLockValue].text()), absl::MaxSplits(':', kLockValueParts - 1));

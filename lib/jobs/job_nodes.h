@@ -59,15 +59,14 @@ struct JobNode {
   bool needs_data_loss_check = false;
   // The node may have lost its votes for scheduled times up to this one (J3).
   JobTime votes_lost_up_to{};
-  // Whether the client's check for lost data has failed on this node. A loss may then be
-  // undetected.
+  // Whether the client's check for lost data has failed on this node, so a loss may be undetected.
   bool has_failed_data_loss_check = false;
   bool is_locked = false;  // Whether the job's lock is held on this node.
   // The random ID of the attempt that holds the lock. Empty if no Holdfast client holds it.
   std::string lock_nonce = {};
   std::string lock_owner = {};  // The holder's description of itself, for messages.
-  // The next two texts are `entries` and `state` as the node stores them. A later write succeeds
-  // only if the stored texts are unchanged.
+  // The next two texts are `entries` and `state` as the node stores them. A later write to the node
+  // succeeds only if the node still has these texts.
   std::string entries_text = {};
   std::string state_text = {};
   RunEntries entries = {};  // The node's votes for runs, and the scheduled times that it refuses.

@@ -84,8 +84,8 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
   std::optional<StartedRun> running = situation_.nodes.RunHoldingLock(situation_.state);
   if (!running && spec.overlap != Overlap::kAllow) running = own_run;
   const bool is_previous_running = running && running->run.planned < situation_.time;
-  // If the previous run began only after this one was due, the job is catching up on missed runs.
-  // Then this run is not skipped, but is next in line (J4).
+  // The due run is skipped only if the previous run was already in progress at its due time. If the
+  // previous run began later, the job is catching up, and the due run is next in line (J4).
   if (spec.overlap == Overlap::kSkip && is_previous_running && running->run.began <= due_at) {
     JobVerdict skip = GiveUp(due_up_to, GapReason::kOverlap);
     skip.why = StillRunningText(running->run);
@@ -101,9 +101,9 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
 
   const bool is_next_run_due = situation_.next_time_after(situation_.time) <= due_up_to;
   if (is_previous_running) return WaitVerdict(StillRunningText(running->run));
-  // The run in progress is for this time or a later one. Older Holdfast versions do not report the
-  // start of a run, so this time is given up. Otherwise the next due run would wait until that run
-  // ends.
+  // Here, a run in progress is for the due time or a later one. An older Holdfast version does not
+  // report the start of its run, so the due time would lack an outcome until that run ends. If
+  // another run is due already, the due time is given up, so that it does not hold up that run.
   if (running && is_next_run_due) return GiveUp(situation_.time, GapReason::kOvertaken);
   // Missed runs are caught up one after the other, even if runs may overlap.
   const bool is_catching_up =
@@ -171,9 +171,9 @@ JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const 
     return node.is_open && node.RefusesTimesUpTo(unknown) < situation_.time;
   };
   const bool is_refused_by_some_node = nodes.Count(accepts_time) < nodes.Count(&JobNode::is_open);
-  // If some nodes refuse this time, the run depends on the other nodes, and one of those may be
-  // faulty. Waiting for it must not hold up the next run, which the refusing nodes would accept
-  // (J4). Some faults, such as refused writes, show only in failed attempts.
+  // If some nodes refuse the due run's time, the run depends on the other nodes, one of which may
+  // be faulty. The run is then given up once the next run is due, which the refusing nodes would
+  // accept (J4). Some faults, such as refused writes, show only in failed attempts.
   const auto is_usable = [](const JobNode& node) {
     const bool has_foreign_lock = node.is_locked && node.lock_nonce.empty();
     return node.is_open && !has_foreign_lock;
@@ -219,9 +219,8 @@ JobVerdict JobRules::GiveUp(JobTime end, GapReason reason) const {
     }
   }
   JobTime last = std::max(situation_.time, LatestScheduledTime(end));
-  // Cron or a systemd timer may have started the run for `last`, which then must not count as
-  // missed. So `last` is left out of the range, or gets an unknown outcome if it is the only time
-  // (J18).
+  // If cron or a systemd timer has started the run for `last`, that time must not count as missed
+  // (J18). It is left out of the range, or gets an unknown outcome if it is the only time in it.
   if (HasTimerRunFor(situation_.state, situation_.next_time_after, last) ||
       HasVoteForTimerRun(last)) {
     if (last == situation_.time) reason = GapReason::kUnreported;

@@ -47,8 +47,7 @@ struct JobVerdict {
     kWait,
     // The first step of giving runs up: make the nodes refuse to vote for their scheduled times.
     kWriteCutoff,
-    // The second step of giving runs up: note in the job's history that no run is known for their
-    // times.
+    // The second step of giving runs up: add their times to the job's history, as a gap.
     kRecordGap,
   };
   Kind kind = Kind::kWait;
@@ -90,8 +89,8 @@ class JobRules {
   JobVerdict GiveUp(JobTime end, GapReason reason) const;
 
  private:
-  // If some scheduler has begun to give up the due run, continues that, with the reason that it has
-  // stored on the nodes. The cause, such as an overlapping run, may be gone by now.
+  // If some scheduler has begun to give up the due run, finishes giving it up. It uses the reason
+  // stored on the nodes, because the cause, such as an overlapping run, may be gone by now.
   std::optional<JobVerdict> ContinueGivingUp() const;
   // Skips the runs that became due during a catch-up, if the last run took longer than the job's
   // interval. Otherwise the catch-up would never end.

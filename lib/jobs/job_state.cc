@@ -384,8 +384,8 @@ void JobState::TrimOldestRun() {
 bool JobState::IsGapFilledByRun(const JobGap& gap) const {
   const auto run = runs_.lower_bound(gap.first);
   if (gap.first != gap.last || run == runs_.end()) return false;
-  // A run that cron or a systemd timer started just after that time counts, too (J18). Until that
-  // run ends, the time is recorded as kUnreported, or by older Holdfast versions as kOvertaken.
+  // A run that cron or a systemd timer started just after the gap's time fills it, too (J18). Until
+  // that run ends, the gap's reason is kUnreported, or kOvertaken from older Holdfast versions.
   const bool was_claimed =
       gap.reason == GapReason::kUnreported || gap.reason == GapReason::kOvertaken;
   return run->first == gap.first || (was_claimed && CountsAsRunFor(run->first, gap.first));
@@ -452,8 +452,8 @@ void JobState::MergeFact(const JobSchedule& schedule, JobTime settled) {
   schedule_ = schedule;
 }
 
-// A reset removes all facts that are dated after it. Merge() applies the reset to both copies, so
-// that a copy that has missed it does not bring those facts back (J11).
+// A reset removes the runs and gaps that are dated after it, and backdates other later facts.
+// Merge() applies it to both copies, so that a copy that has missed it cannot undo it (J11).
 void JobState::MergeFact(const JobReset& reset) {
   if (reset.rank() <= reset_.rank()) return;
   reset_ = reset;

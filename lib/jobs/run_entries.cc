@@ -95,8 +95,8 @@ JobTime RunEntries::OldestTime() const {
   return lines_.empty() || lines_.back().is_pause() ? JobTime() : lines_.back().scheduled_time;
 }
 
-// The line is added even if the node has voted for a later run. That vote also makes the node
-// refuse `time`, but it may be withdrawn (J5).
+// The cutoff is added even if the node has voted for a later run. Such a vote makes the node refuse
+// `time` too, but unlike a cutoff it may be withdrawn (J5).
 void RunEntries::AddGapCutoff(JobTime time, GapReason reason, JobTime now) {
   if (HasCutoffAtOrAfter(time)) return;
   InsertCutoff({.scheduled_time = time,
@@ -124,8 +124,9 @@ void RunEntries::InsertCutoff(RunEntry cutoff) {
   // Readers trust that no vote later than the oldest line was trimmed from the list. A new line
   // that is older still would extend that trust to times whose votes may be gone (J5).
   if (older == lines_.end() && OldestTime() != JobTime()) return;
-  // Many cutoff lines with the same reason would push the votes for runs out of the list. So a
-  // cutoff replaces the next older line if that is such a cutoff, and is not the oldest line.
+  // Many cutoffs with the same reason would push the votes for runs out of the list. So a new
+  // cutoff replaces the next older line if that is a cutoff with the same reason. The oldest line
+  // is never replaced, because it shows how far back the list is complete.
   const bool replaces_older =
       lines_.end() - older > 1 && older->is_cutoff() && older->result == cutoff.result;
   if (replaces_older) older = lines_.erase(older);

@@ -2,8 +2,8 @@
 // which fire.lua describes. A line is one of these:
 //   - A *run record* is the node's vote for an attempt to run the job at one scheduled time. The
 //     attempt may still withdraw it.
-//   - A *cutoff* makes the node refuse all scheduled times up to its own. A resume is a cutoff,
-//   too.
+//   - A *cutoff* makes the node refuse all scheduled times up to its own. Resuming a paused job
+//     also writes a cutoff.
 //   - The *pause line* makes the node refuse all times while the job is paused.
 #ifndef HOLDFAST_JOBS_RUN_ENTRIES_H_
 #define HOLDFAST_JOBS_RUN_ENTRIES_H_
@@ -65,7 +65,7 @@ class RunEntries {
   void AddGapCutoff(JobTime time, GapReason reason, JobTime now);
   // Makes the node refuse all times up to `time`, because the job record has their outcomes.
   void AddSettledCutoff(JobTime time, JobTime now);
-  // Makes the node refuse all times up to `time`, when the job was resumed, so that the runs that
+  // Makes the node refuse all times up to `time`, at which the job was resumed. So the runs that
   // fell into the pause are not caught up.
   void AddResumeCutoff(JobTime time, const JobPause& pause);
 

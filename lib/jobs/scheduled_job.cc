@@ -94,8 +94,7 @@ ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
   if (MustYieldName(nodes)) return YieldNameToOwner();
   // After its retirement, this job leaves its name to a new owner until the next reload (J19).
   if (was_retired_ && HasOtherOwner()) return StandByForOtherOwner();
-  // StandByForNewerSchedule() sets this flag again if the stored schedule is still disabled or
-  // retired.
+  // If the job is still disabled or retired, StandByForNewerSchedule() sets this flag again.
   was_retired_ = false;
   if (OutranksOwner()) {
     DisplaceOwner();
@@ -274,8 +273,8 @@ bool ScheduledJob::RecordReloadAndResponsibility(const JobNodes& nodes) {
   return has_changed;
 }
 
-// A scheduler that has the stored schedule takes over if the responsible scheduler has the job from
-// another user, has loaded its jobs earlier, is gone, or no longer has the job (J15).
+// This scheduler takes over if none is responsible, or if the responsible one has the job from
+// another owner, has loaded its jobs earlier, is gone, or no longer has the job (J15).
 bool ScheduledJob::MustBecomeResponsible() const {
   if (!IsOwnScheduleStored()) return false;
   const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
@@ -458,7 +457,8 @@ ScheduledJob::NextStep ScheduledJob::PostponeRun(const std::string& why, const c
   const JobTime now = host_.Now();
   const milliseconds waited = now - pending_run_.waiting_since;
   if (!why.empty()) pending_run_.wait_reason = why;
-  // Even a new reason is not logged at once, because on a lossy network it changes with each sync.
+  // Once a wait has been logged, a new reason for it is not logged at once, because on a lossy
+  // network the reason changes with each sync.
   const bool was_wait_logged = last_logged_at_ >= pending_run_.waiting_since + kShortestLoggedWait;
   const bool may_log = !was_wait_logged || now >= last_logged_at_ + kShortestLogRepeatInterval;
   if (!why.empty() && waited >= kShortestLoggedWait && may_log) {
@@ -557,8 +557,7 @@ void ScheduledJob::ReportOutcomes() {
   std::erase_if(times_run_here_, [&](JobTime planned) { return planned <= up_to; });
   for (JobGap gap : state_.gaps()) {
     if (gap.last <= after || gap.first > up_to) continue;
-    // If a range of times without a run has grown since it was reported, only the new part is
-    // reported.
+    // If the gap has grown since it was reported, only its new part is reported.
     if (gap.first <= after)
       gap.first = spec_.next_time_after ? spec_.next_time_after(after) : gap.last;
     gap.first = std::min(gap.first, gap.last);

@@ -26,8 +26,8 @@ struct KnownSchedulers {
   // heartbeats that are sent to the nodes show the new time only later.
   SchedulerHeartbeat self = {};
   Heartbeats heartbeats = {};  // The latest heartbeats of all schedulers, as read from the nodes.
-  // Since when all heartbeats of this scheduler have reached a quorum. kJobNever if the last one
-  // failed.
+  // Since when each of this scheduler's heartbeats has reached a quorum. kJobNever if the latest
+  // heartbeat has failed.
   JobTime heartbeats_succeed_since = kJobNever;
 };
 
@@ -112,7 +112,7 @@ class ScheduledJob {
   bool IsOwnScheduleStored() const;
 
   // Whether a newly added job must still wait for the schedulers' heartbeats before its first
-  // decision. Only they show whether the job had been removed from its file.
+  // decision. Only the heartbeats show whether the job had been removed from its file.
   bool MustWaitForHeartbeats(JobTime now) const;
   // If the job was removed from its file and has been added again, keeps it from catching up on the
   // runs in between (J17).
@@ -141,8 +141,7 @@ class ScheduledJob {
   // crontab have priority (J19). The job record changes later, in RegisterSchedule() and
   // RecordReloadAndResponsibility().
   void DisplaceOwner();
-  // Begins to take the name for a user's job, if the name's previous owner has stopped using it
-  // (J19).
+  // Begins to take the name for a user's job, if its previous owner has given the name up (J19).
   void TakeNameIfAbandoned(JobTime now);
   // Replaces the stored schedule with an empty one. The empty one is dated just before this
   // scheduler's definition of the job, so that RegisterSchedule() replaces it in turn.

@@ -286,8 +286,8 @@ void SchedulerCore::ContinuePeriodicSync() {
 }
 
 void SchedulerCore::StartSync(JobEntry& entry, bool reserves_attempt) {
-  // If a sync is in progress, another one follows. The first one's result is not discarded, because
-  // with a slow node each result would be, and the job would never run.
+  // If the job is being synced, another sync follows, but the result of the one in progress still
+  // counts. Otherwise a slow node would make each result outdated, and the job would never run.
   entry.needs_another_sync = entry.is_syncing;
   if (entry.is_syncing) return;
   const std::string& name = entry.job.spec().name;
@@ -313,7 +313,8 @@ void SchedulerCore::StartSync(JobEntry& entry, bool reserves_attempt) {
 }
 
 void SchedulerCore::OnSynced(JobEntry& entry, const JobSyncResult& result) {
-  // A timer would point to the name inside the job's definition, which Decide() may replace.
+  // The job must have no timer now: a timer points to the name inside the job's definition, and
+  // Decide() may replace that definition.
   Assert(entry.sync_at == kJobNever, "a job gets no timer during its sync");
   if (entry.has_changed_during_sync) {
     entry.has_changed_during_sync = false;

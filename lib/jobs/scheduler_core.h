@@ -117,14 +117,14 @@ class SchedulerCore {
   // Picks the next batch of jobs whose records are routinely merged with the nodes' copies, and has
   // the client check the nodes that have lost their data. `interval` is the time between two calls.
   void DoPeriodicWork(JobTime now, milliseconds interval);
-  // Reads from the nodes again the jobs whose due run was waiting for a free slot, one job for each
-  // slot that is free. Each of these jobs may then attempt its run.
+  // Syncs the jobs whose due run was queued because too many attempts were in progress, as many as
+  // there is room for now. Each of these jobs may then attempt its run.
   void SyncJobsWithQueuedRun();
   // Calls StartSync() for each job whose `sync_at` has come, as far as the limit on concurrent
   // calls of SyncJob() allows.
   void SyncDueJobs();
   // All jobs take turns, by name, to have their records merged with the nodes' copies (J1). Starts
-  // that for the next jobs of the current batch.
+  // the merges for the next jobs of the current batch.
   void ContinuePeriodicSync();
   // Starts to merge the job's record with the nodes' copies. With `reserves_attempt`, room for one
   // attempt stays reserved until the sync has ended.
@@ -181,7 +181,7 @@ class SchedulerCore {
   std::size_t starting_attempt_count_ = 0;  // How many attempts have not started their run yet.
   // How many calls of SyncJob() are waiting for the nodes. A heartbeat in progress counts as one.
   std::size_t syncs_in_progress_ = 0;
-  // How many slots for attempts are reserved for queued jobs that are being read from the nodes.
+  // Room for one attempt is reserved for each queued job that is being synced. This counts them.
   std::size_t reserved_attempt_count_ = 0;
 
   // This scheduler, and the heartbeats by which all schedulers show that they are alive (J14).

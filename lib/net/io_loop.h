@@ -33,8 +33,7 @@ namespace holdfast::detail {
 // thread at a time runs the loop.
 //
 // While calls follow one another, the client's thread leaves the loop to them, and takes over after
-// a moment without calls. Work in the loop that no caller waits for needs a RequestTurn()
-// meanwhile.
+// a moment without calls. Until then, work that no caller waits for needs a RequestTurn().
 //
 // Callers that are woken together usually make their next calls together. So new calls are held
 // back until these callers run again, and then share their writes and scripts.

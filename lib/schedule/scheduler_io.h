@@ -37,7 +37,7 @@ core::JobSpec SpecOf(const std::string& name, const std::optional<CronTimes>& ti
 
 // Call the members only on `strand`, which also calls the listener. The client may run on the same
 // event loop or on another. Before destroying the object, call Stop(), and run the loop until
-// idle().
+// is_idle() returns true.
 class SchedulerIo final : private core::JobHost {
  public:
   SchedulerIo(const asio::any_io_executor& strand, Client client, core::JobListener& listener,
@@ -53,7 +53,7 @@ class SchedulerIo final : private core::JobHost {
   void SetHasUnreadableJobs(bool is_incomplete) { scheduler_.SetHasUnreadableJobs(is_incomplete); }
   void Put(core::JobSpec spec, core::JobTime defined_at, std::vector<core::JobSpec> rivals = {});
   void Remove(const std::string& name);
-  // `on_idle` is called once, when idle() has become true. It may destroy the scheduler.
+  // `on_idle` is called once, when is_idle() has become true. It may destroy the scheduler.
   void Stop(std::function<void()> on_idle = nullptr);
   // Switches to this client, once it has tried to connect to all nodes, and the scheduler waits for
   // no more answers from the previous one.

@@ -101,8 +101,7 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
 
  private:
   // The arguments of the calls that are queued for the strand. The LockState itself is the element
-  // of that queue, and keeps the arguments in `queued_call_`. This saves an allocation for each
-  // call.
+  // of that queue, and keeps the arguments in `queued_call_`. That saves an allocation per call.
   struct AcquireCall {
     std::shared_ptr<LockState> lock;
     std::uint64_t call_id;

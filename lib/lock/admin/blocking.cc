@@ -1,5 +1,4 @@
-// The administrative calls of BlockingClient. Most of them wait for the Client call of the same
-// name.
+// The administrative calls of BlockingClient. Most wait for the Client call of the same name.
 #include "holdfast/blocking.h"
 
 #include "lock/admin/operation.h"

@@ -2,8 +2,8 @@
 //
 // A server without Holdfast's metadata may have lost locks, so it normally grants none for
 // `max_ttl` after a client first sees it. If it is proven unused, this quarantine counts from the
-// server's start instead (rule 14). core::NeverLockedProof chooses the commands and decides; this
-// class only carries the commands to the servers.
+// server's start instead (rule 14). core::NeverLockedProof chooses the commands and decides;
+// Examination only carries the commands to the servers.
 #ifndef HOLDFAST_LOCK_ADMIN_EXAMINATION_H_
 #define HOLDFAST_LOCK_ADMIN_EXAMINATION_H_
 

@@ -179,8 +179,7 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
 
   // Whether to repeat an examination that has failed because servers were unavailable. Servers
   // often start at the same time as this call. Once its client has connected to them, they cannot
-  // be proven unused any more. When a quorum is first available, this also sets
-  // `stop_examining_at_`.
+  // be proven unused any more. May set `stop_examining_at_` once a quorum is available.
   bool IsWorthExaminingAgain(std::size_t unavailable_count) {
     const core::TimePoint now = net::Now();
     const milliseconds time_left = TimeLeft();
@@ -278,8 +277,7 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
 
   void Release(Lock& lock) {
     lock.Release([self = shared_from_this()](const absl::Status& status) {
-      // The test lock may have expired because this process stalled. That is no fault of the
-      // servers.
+      // The test lock may have expired because this process stalled. The servers are not at fault.
       if (!status.ok() && !IsLost(status)) {
         self->Finish(status);
         return;

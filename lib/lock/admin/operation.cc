@@ -37,8 +37,7 @@ void Operation::Send(int group, core::Query query, core::QueryDone done) {
 // Records which nodes have failed the query, and which have answered but may not vote.
 void Operation::RecordAnswers(int group_index, const core::QueryResult& result) {
   GroupStatus& group = groups_[group_index];
-  // A result without nodes means that an exception has closed the client. All nodes count as
-  // failed.
+  // A result has no nodes if an exception has closed the client. Then all nodes count as failed.
   if (result.nodes.empty()) group.failed_nodes = core::NodeSet::First(core::kMaxNodes);
   group.quorum = std::max({group.quorum, result.quorum, 1});
   group.votes.resize(std::max(group.votes.size(), result.nodes.size()));

@@ -50,8 +50,7 @@ HolderIds HoldersAtRisk(const LockVerdict& lock) {
   return {largest->id};
 }
 
-// Carries out one check. Its asynchronous steps run one after the other, and each keeps the object
-// alive.
+// Carries out one check. Its asynchronous steps run in sequence, and each keeps the object alive.
 class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
  public:
   RestartChecker(Client client, const detail::ClientState& state,
@@ -245,8 +244,7 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
   Clock::time_point listing_began_at_;
   // When to stop waiting for the holders at risk. Set after the first listing.
   std::optional<Clock::time_point> give_up_at_;
-  // The holders at risk in the previous listing and in the current one, by the hash of the lock's
-  // name.
+  // The holders at risk in the previous and the current listing, by the hash of the lock's name.
   absl::flat_hash_map<std::size_t, HolderIds> previously_at_risk_;
   absl::flat_hash_map<std::size_t, HolderIds> at_risk_;
 };

@@ -60,8 +60,7 @@ milliseconds ParseAnswerDuration(ReplyView field_ms) {
   return milliseconds(std::clamp<std::int64_t>(field_ms.integer(), 0, kMaxAnswerDurationMs));
 }
 
-// Whether a STATE answer of admit.lua or open.lua has all required fields, and a valid fencing
-// counter.
+// Whether a STATE answer of admit.lua or open.lua has all required fields, and a valid counter.
 bool IsValidStateAnswer(ReplyView answer) {
   return answer.size() > GuardReply::kQuarantineCause &&
          IsValidFenceCounter(answer.at(GuardReply::kLargestCounter).integer());
@@ -83,14 +82,14 @@ struct AdmitArguments {
   // The stored end time of the node's quarantine, if that time is over by the client's own clock.
   // Otherwise empty.
   std::string_view elapsed_quarantine_end;
-  // When reconfiguring: the old configuration's max_ttl, as other nodes may still hold such locks.
+  // When reconfiguring: the old configuration's max_ttl, because locks that long may still be held.
   milliseconds replaced_max_ttl{0};
   milliseconds overlap{0};        // How long the server accepts writes after losing its replicas.
   bool is_overlap_exact = false;  // `overlap` was just read from the server's configuration.
   std::optional<bool> has_io_threads;  // Set only for Redis 8 or later.
   bool is_read_only = false;  // The script must not write to a node that no client has set up.
-  // If the node was granting locks at its last check, the time that it stored then as the end of
-  // its previous quarantine. Otherwise empty.
+  // The stored end of the node's latest quarantine, as read at the last check. Empty unless the
+  // node was granting locks at that check.
   std::string_view quarantine_end_when_open;
   // When another server last served at this address, by the present server's clock.
   std::optional<std::int64_t> previous_server_unix_ms;
@@ -172,9 +171,9 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
 
   const std::uint32_t incarnations_before = incarnations_seen_;
   node.incarnation = AssignIncarnation(index, handshake.info.run_id);
-  // A new run_id may belong to a restarted server that has already answered for another node. That
-  // server's fencing counters must not count twice, so all nodes are read again before any
-  // quarantine is ended.
+  // A new run_id may be that of a restarted server, which earlier answered under the address of
+  // another node. One server must not count twice towards ending a quarantine, so the fencing
+  // counters of all nodes are read again.
   if (incarnations_seen_ > incarnations_before) opening_policy_.RestartReread(now);
 
   node.run_id = handshake.info.run_id;
@@ -208,8 +207,9 @@ void Admission::RecordSlotServerChange(Node& node, const HandshakeResult& handsh
   }
 }
 
-// admit.lua decides from the recorded time whether the server was restarted or the address has
-// moved. A cluster slot needs no such record, because its guard hash moves with the slot.
+// From `previous_server_served_at`, admit.lua decides whether the server was restarted or the
+// address has moved to another server. A cluster slot needs no such record, because its guard hash
+// moves with the slot.
 void Admission::RecordAddressMove(int index, const HandshakeResult& handshake, TimePoint now) {
   Node& node = nodes_[index];
   if (node.run_id != handshake.info.run_id) {
@@ -346,8 +346,8 @@ Admission::Request Admission::TakeNextRequest(int index, TimePoint now) {
   return request;
 }
 
-// A node whose handshake shows that it must not vote gets no request. A node that merely stores
-// another configuration does get requests, because that may change.
+// A node whose handshake shows that it must not vote gets no request. A node that stores another
+// configuration still gets requests, because it may be reconfigured.
 bool Admission::MaySendRequestTo(int index) const {
   const Node& node = nodes_[index];
   if (!node.connected || node.has_pending_request()) return false;
@@ -365,8 +365,8 @@ Admission::Request Admission::ChooseRequest(int index, TimePoint now) const {
   return Request::kNone;
 }
 
-// The slots that store a cluster's configuration are polled because they may get no lock requests,
-// whose errors would show a change.
+// Usually, a refused lock request shows that a node's configuration has changed. A cluster's
+// witness slots may get no lock requests, so they are polled.
 TimePoint Admission::NextPeriodicReadAt(int index) const {
   const Node& node = nodes_[index];
   const TimePoint last_read_at = node.request_sent_at;
@@ -420,8 +420,9 @@ milliseconds Admission::QuarantineLength(int index) const {
 }
 
 void Admission::WriteOpenArguments(int index, ScriptCall& call) const {
-  // The node gets a lower bound for its fencing counters. If that bound may be too low, the node
-  // reports for this long that it may lack counters, so that other nodes do not rely on it.
+  // open.lua gives the node a lower bound for its fencing counters. If that bound may be too low,
+  // the node reports for the length of one quarantine that it may lack counters. Clients then do
+  // not rely on it for the bounds of other nodes.
   const milliseconds may_lack_counters_for =
       opening_policy_.IsCounterFloorCertain(index) ? milliseconds(0) : QuarantineLength(index);
   call.Argument(nodes_[index].quarantine_end_text);
@@ -435,8 +436,8 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
   const HandshakeResult& handshake = node.handshake;
   const ServerInfo& info = handshake.info;
   // A server's uptime and persistence prove nothing about data that came from another server. That
-  // is possible in a cluster, on a promoted replica, and if the node's guard hash has been replaced
-  // since it was read on this connection.
+  // is possible in a cluster, on a promoted replica, and in any check but the first on a
+  // connection, because the data may have been replaced since the handshake.
   const bool may_have_foreign_data =
       IsSeat(index) || node.was_guard_read || !info.promotion_offset.empty();
   // A server reports whole seconds, which can be up to a second more than its real uptime.
@@ -479,7 +480,7 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
   if (is_outdated) return;
   const std::string_view kind = answer.at(GuardReply::kKind).text();
   if (kind == "SHUT") {
-    // The server restarted or lost its data before open.lua could end the quarantine.
+    // open.lua could not end the quarantine, because the server has restarted or lost its data.
     node.is_guard_info_current = false;
     node.retry_at = now + kGuardPollInterval;
   } else if (kind == "MISMATCH") {
@@ -554,8 +555,8 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
   node.was_quarantine_over = is_over;
 
   node.largest_counter = answer.at(GuardReply::kLargestCounter).integer();
-  // admit.lua has checked what this client saw earlier for signs of lost data. Those observations
-  // are replaced, so that they do not cause a second quarantine.
+  // admit.lua has used the old values of the next three members to detect lost data. They are
+  // replaced, so that the same loss does not cause a second quarantine.
   node.largest_counter_seen = node.largest_counter;
   node.quarantine_end_when_open = has_pass ? end_text : std::string_view();
   node.previous_server_served_at = kLongAgo;

@@ -27,8 +27,8 @@ namespace holdfast::core {
 // Whether a Redis Cluster accepts this client's configuration. The *witnesses* are three fixed hash
 // slots that each store a configuration, and their majority decides.
 struct WitnessState {
-  // Two of the three slots store our configuration, or two store another, or the client has tried
-  // once to read each of them.
+  // Whether the first check of the witnesses has ended: two have our configuration, two have
+  // another, or the client has tried once to read all three.
   bool is_check_complete = false;
   bool has_agreed = false;              // The majority stores this client's configuration.
   std::string refusal = {};             // If the majority stores another one, how that differs.
@@ -76,8 +76,8 @@ class Admission {
   // Records that the first attempt to find out whether `node` may vote has succeeded or failed.
   void OnFirstCheckEnded(int node);
   // Whether a cluster stores our configuration in its *witnesses*, the three hash slots that all
-  // clients check. If our nodes are not those slots, another engine reads them and calls the
-  // setter.
+  // clients check. If our nodes are not those slots, another engine reads them, and its result
+  // arrives through SetWitnesses().
   const WitnessState& witnesses() const { return witnesses_; }
   void SetWitnesses(const WitnessState& witnesses);
   // Starts to replace the configuration that is stored on each connected node with this client's.
@@ -85,8 +85,7 @@ class Admission {
   // Whether a request of StartReconfiguration() is still to be sent or answered.
   bool is_reconfiguring() const;
 
-  // Returns which script call `node` needs next, or kNone. The call counts as sent from this
-  // moment.
+  // Returns which script call `node` needs next, or kNone. The call then counts as sent.
   Request TakeNextRequest(int node, TimePoint now);
   // Writes the key and the arguments of `request`. `unix_ms` is this machine's wall clock.
   void WriteRequest(int node, Request request, std::int64_t unix_ms, TimePoint now,
@@ -177,11 +176,9 @@ class Admission {
   bool ShouldRecordKeyPrefix() const {
     return options_.key_prefix && options_.prefix_check.records;
   }
-  // Whether our nodes are the *witnesses*: the three hash slots that store a cluster's
-  // configuration.
+  // Whether our nodes are the *witnesses*, the three slots that store a cluster's configuration.
   bool AreOwnNodesWitnesses() const { return AreNodesWitnesses(options_.witnesses); }
-  // Whether we still wait to learn that the cluster's *witnesses*, the three hash slots that store
-  // its configuration, have ours. Another engine reads them.
+  // Whether another engine has yet to confirm that the cluster's witnesses store our configuration.
   bool WaitsForWitnesses() const {
     return options_.witnesses == WitnessRole::kReliesOnOtherEngine && !witnesses_.has_agreed;
   }
@@ -249,8 +246,9 @@ class Admission {
   std::string SharedMasterWarning(int node) const;
 
   const AdmissionOptions options_;
-  // Our configuration as a text, which admit.lua compares with the stored one. It is that of the
-  // options, but a lone server may be stored under another address, which is then used (rule 15).
+  // Our configuration as a text, which admit.lua compares with the stored one. It equals
+  // `options_.fingerprint`, unless the only server has stored another address for itself. Then it
+  // has that address (rule 15).
   std::string fingerprint_ = options_.fingerprint;
   // Whether the three hash slots that store a cluster's configuration (its *witnesses*) have ours.
   WitnessState witnesses_;

@@ -165,8 +165,8 @@ std::string Admission::MismatchText(int index, std::string_view stored) const {
   std::string difference = FingerprintDifference(stored, fingerprint_);
   if (!HaveDifferentSeats(stored, options_.fingerprint)) return difference;
   // No reconfiguration can change which slots of a cluster vote, so the message names the keys to
-  // delete. If this node is one of the three witness slots, which store the cluster's
-  // configuration, these are the guard hashes of all three. Otherwise it is the node's own.
+  // delete. That is the node's guard hash, or, if the node is one of the three witness slots that
+  // store the cluster's configuration, the guard hashes of all three.
   std::vector<std::string> guards;
   for (const std::string_view tag : kWitnessTags) guards.push_back(GuardKeyOf(tag));
   const bool is_witness = std::ranges::count(guards, guard_keys_[index]) > 0;

@@ -51,7 +51,6 @@ enum class Timer {
 };
 inline constexpr std::uint32_t kTimerKindCount = 9;
 
-// What all parts of one engine share.
 struct Context {
   // Returns a timer's ID in `timers`. `number` identifies the request, held lock, acquire call or
   // node that the timer is for.

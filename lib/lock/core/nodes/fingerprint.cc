@@ -103,8 +103,8 @@ bool IsKnownFingerprint(std::string_view text) {
 }
 
 // Returns the server's address if the fingerprint has just one node, and names it by its address.
-// Otherwise returns an empty text. The names of clusters and Sentinel groups end with a bracket, so
-// they never seem to have a port.
+// Otherwise returns an empty text. The name of a cluster or a Sentinel group ends with a bracket,
+// not a port, so it is never taken for an address.
 std::string_view SingleServerAddress(std::string_view text) {
   const FieldValues values = ParseFieldValues(text, kNodeListFields);
   if (values.empty() || values[kNodeCountIndex] != "1") return {};

@@ -159,11 +159,11 @@ struct GuardState {
   // The node has had Holdfast's metadata before, so if that is missing, the node has lost data.
   bool had_metadata = false;
 
-  // The largest fencing counter that the node is known to have written. admit.lua compares this
-  // member and the next with the stored values, to detect data that was rolled back.
+  // The largest fencing counter that the node is known to have written. admit.lua compares it and
+  // `quarantine_end_when_open` with the stored values, to detect data that was rolled back.
   std::int64_t largest_counter_seen = 0;
-  // If the node was granting locks at its last check, the time that it stored then as the end of
-  // its previous quarantine. Otherwise empty.
+  // The stored end of the node's latest quarantine, as read at the last check. Empty unless the
+  // node was granting locks at that check.
   std::string quarantine_end_when_open;
 
   // The latest time at which a master is known to have answered at the node's address.
@@ -184,8 +184,7 @@ struct GuardState {
   // The end of the node's latest quarantine as the node stores it, by the node's clock. The scripts
   // also use this text to identify the quarantine.
   std::string quarantine_end_text;
-  // The end of that quarantine by this machine's clock. It stays valid while the node is
-  // disconnected.
+  // The end of the latest quarantine by this machine's clock.
   TimePoint quarantine_ends_at;
 
   // --- The present connection ---
@@ -220,8 +219,8 @@ struct GuardState {
   QuarantineCause quarantine_cause = QuarantineCause::kUnknown;
   bool was_quarantine_over = false;  // No quarantine time was left when the node answered.
   std::int64_t largest_counter = 0;  // The largest fencing counter that the node has stored.
-  // The node has recently left a quarantine, and too few nodes with complete data could supply the
-  // fencing counters that it may have lost. The scripts call such a node `young`.
+  // The node's fencing counters may be too small: it has recently left a quarantine, at a time when
+  // too few nodes with complete data could report theirs. The scripts call such a node `young`.
   bool may_lack_counters = false;
   // Scripts on the node cannot call INFO, or see another run_id in it than the handshake did.
   bool is_info_hidden_from_scripts = false;

@@ -95,7 +95,7 @@ void PushCrossSlotTest(Pipeline& pipeline, Tag tag, TimePoint deadline) {
 }
 
 NodeProblem MissingCommandProblem(std::string_view error_reply) {
-  // The arguments that the server quotes are cut off: they may be a script, or a lock's token.
+  // Leaves out the arguments that the error quotes, which may be a script or a lock's token.
   const std::string_view words = error_reply.substr(0, error_reply.find(", with args beginning"));
   return {Vote::kRefused,
           "it lacks a command that locks need (docs/servers.md): " + Printable(words)};
@@ -204,8 +204,8 @@ void Handshake::ReadFsyncSettings(ReplyView reply) {
                     ConfigValue(reply, "no-appendfsync-on-rewrite") == "no";
 }
 
-// A min-replicas-max-lag of 0 turns the limit off, so no value is right. Then Redis's default is
-// assumed.
+// Assumes Redis's default for min-replicas-max-lag if the server hides it or has set it to 0. With
+// 0 the limit is off, so any value is only a guess.
 void Handshake::ReadMinReplicas(ReplyView reply) {
   result_.min_replicas = ParseNumber<int>(ConfigValue(reply, "min-replicas-to-write"));
   const int lag_s = ParseNumber<int>(ConfigValue(reply, "min-replicas-max-lag")).value_or(0);
@@ -260,8 +260,8 @@ void Handshake::ReadTime(ReplyView reply) {
     return;
   }
   result_.unix_ms = *seconds * 1000 + *micros / 1000;
-  // The node read its clock after the request was sent, and the 1 rounds its time up. So the offset
-  // is never too small, and too large by at most the time that the request took.
+  // The node read its clock after the request was sent, and adding 1 ms rounds its time up. So the
+  // offset is never too small, and too large by at most the time that the request took.
   result_.clock_offset_ms = result_.unix_ms + 1 - FloorMs(started_at_);
 }
 

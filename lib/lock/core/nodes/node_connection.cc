@@ -32,8 +32,7 @@ constexpr milliseconds kMaxBackoffWhileCallerWaits{50};
 // rarer ones would say too little about it.
 constexpr milliseconds kMinHeartbeatInterval{20};
 constexpr milliseconds kMaxHeartbeatInterval{5'000};
-// The heartbeat never cuts the command timeout below this, or any brief delay would close the
-// socket.
+// CapCommandTimeout() caps no lower than this, so that a brief delay does not close the socket.
 constexpr milliseconds kMinCommandTimeout{50};
 
 // Older versions of Holdfast do not announce that they poll for a lock, but their scripts in the
@@ -136,7 +135,7 @@ void NodeConnection::CheckInvariants() const {
   // A link, or socket, exists from the start of an attempt to connect until it is closed.
   const bool needs_link = state_ == State::kConnecting || is_connected();
   Assert((link_ != nullptr) == needs_link, "there is a link exactly while connecting or connected");
-  // A master that may be replaced is watched for as long as it is connected, and no other one is.
+  // Only a master that may be replaced gets heartbeats, for as long as it is connected.
   const bool needs_heartbeat = is_connected() && may_change_server();
   Assert(heartbeat_.has_value() == needs_heartbeat,
          "there is a heartbeat exactly while a replaceable master is connected");
@@ -228,8 +227,8 @@ void NodeConnection::OnReplicaFound(const HandshakeResult& handshake) {
     BecomeReady(handshake);
     return;
   }
-  // If there was a master before, this is a failover, which will end. Otherwise it looks like a
-  // mistake in the configuration. In both cases the next attempt may find a master.
+  // If the address led to a master before, a failover is under way. If it never did, the
+  // configuration is probably wrong. In both cases the next attempt may find a master.
   link_->Fail({had_master_ ? Vote::kDown : Vote::kRefused,
                "it is a replica, and only masters can hold locks", NodeCause::kReplica});
 }
@@ -294,8 +293,8 @@ bool NodeConnection::Send(std::span<const Tag> tags, const ScriptCall& call, boo
   if (!urgent && state_ == State::kReady) EndIfStale();
   if (heartbeat_ && state_ == State::kEnding) {
     if (should_retry_at_once_) return false;
-    // The command fails only after OnDown() has announced the reconnect, so that its caller can
-    // wait for the new socket (rule 13).
+    // The command is accepted but not sent. OnEnd() fails it after OnDown() has announced the
+    // reconnect, so that its caller can wait for the new socket (rule 13).
     unsent_tags_.insert(unsent_tags_.end(), tags.begin(), tags.end());
     return true;
   }
@@ -357,9 +356,9 @@ void NodeConnection::OnNoReply(Tag tag) {
 }
 
 void NodeConnection::OnErrorReply(std::string_view error) {
-  // NOSCRIPT is harmless for a script that the handshake does not load. But a proxy may also lead
-  // to a server that was restarted, and may have forgotten locks. INFO goes out before the script
-  // is sent again, so a wrong server is found before it can grant anything.
+  // NOSCRIPT is normal for a script that the handshake does not load. But it can also mean that a
+  // proxy now leads to a restarted server, which may have forgotten locks. INFO goes out before the
+  // script is sent again, so a wrong server is found before it can grant anything.
   if (error.starts_with("NOSCRIPT")) SendOwnCommand(kServerIdentityTag, {{"INFO"}}, Now());
   if (is_seat()) {
     const Redirect::Kind kind = ReadRedirect(error).kind;
@@ -454,8 +453,7 @@ void NodeConnection::CheckForOldClients(TimePoint now) {
 void NodeConnection::OnOldClientsReply(ReplyView reply) {
   if (reply.is_error() && IsDenial(reply.text()))
     next_old_clients_check_at_ += kCheckIntervalAfterAclDenial;
-  // An error reply has no elements. Older clients are then assumed, because they cannot be ruled
-  // out.
+  // An error reply has no elements. It cannot rule out older clients, so it counts as found.
   bool found = reply.size() == 0;
   for (const ReplyView is_cached : reply) {
     if (is_cached.integer() != 0) found = true;
@@ -501,8 +499,8 @@ void NodeConnection::OnEnd(NodeProblem problem) {
   for (const Tag tag : unsent) OnNoReply(tag);
 }
 
-// After a replica, the next attempt starts at once, because a host name that covers both a master
-// and its replicas is no failure.
+// If the address has led to a replica, the next attempt starts at once, because it is normal for a
+// host name to cover both a master and its replicas.
 bool NodeConnection::TryNextAddress(const NodeProblem& problem) {
   // If the server has answered with an error such as MASTERDOWN, `reason` is the server's own text.
   const bool is_replica = handshake_.result().info.replica || ShowsReplica(problem.reason);

@@ -44,7 +44,7 @@ class Heartbeat {
   TimePoint next_due_at() const { return last_sent_at_ + interval_; }
 
   // Whether the server has been silent for so long that its answers do not count. Urgent commands,
-  // such as releases, may still be sent to it, so OnSent() does not assert !IsStale().
+  // such as releases, may still be sent to it.
   bool IsStale(TimePoint now) const { return SilenceAt(now) > max_silence_; }
   // Returns the time since the server was last known to be alive.
   nanoseconds SilenceAt(TimePoint now) const { return now - alive_at_; }
@@ -135,8 +135,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
     milliseconds locate_timeout;
     std::unique_ptr<Alarm> alarm;  // For the next attempt, heartbeat or identity check.
     // Makes a link, that is, one socket. The vector lists IP addresses that have failed. If the
-    // host name has others, the link must try those first. That is not asserted, because a link
-    // does not reveal its order.
+    // host name has others, the link must try those first.
     std::function<std::shared_ptr<LinkBase>(LinkBase::Owner&, std::vector<std::string>)> make_link;
   };
 
@@ -199,8 +198,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   bool is_connected() const { return state_ == State::kReady || state_ == State::kEnding; }
   // Whether the node is a *seat*: a hash slot of a Redis Cluster that votes as one node.
   bool is_seat() const { return !guard_key_.empty(); }
-  // Whether the node is a cluster slot or a Sentinel group, whose master may be replaced at any
-  // time.
+  // Whether the node is a cluster slot or a Sentinel group, whose master may change at any time.
   bool may_change_server() const { return is_seat() || group_.has_value(); }
 
   void CheckInvariants() const;
@@ -228,8 +226,8 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   void OnIdentityReply(ReplyView reply);
   // Handles the reply that shows whether an older version of Holdfast uses the server.
   void OnOldClientsReply(ReplyView reply);
-  // Records that the server was replaced or demoted. If that keeps happening soon after connecting,
-  // the backoff grows.
+  // Records that the server was replaced or demoted. The backoff grows if one new connection after
+  // another soon ends like this.
   void RecordServerChange();
 
   // Closes the socket after the current handler has returned.
@@ -261,8 +259,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   // How many sockets in a row have ended because their server was soon replaced or demoted.
   int quick_server_changes_ = 0;
   bool had_master_ = false;  // The latest socket that became ready led to a master.
-  // After the next failure, the client reconnects without a pause, unless it has just failed
-  // before.
+  // Whether to reconnect without a pause after the next failure, if that is the first in a row.
   bool should_retry_at_once_ = false;
   TimePoint short_backoff_until_ = kLongAgo;  // Until then, pauses between attempts stay short.
   // The host name's IP addresses at which no master answered.

@@ -107,8 +107,8 @@ void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {
     context_.SetTimer(Timer::kReconnectTimeout, node, now + MaxConnectWait(context_.options));
   }
   connected_.reset(node);
-  // An address at which something other than Redis answers is refused, unless it has led to a Redis
-  // server before. Then it may soon do so again.
+  // If something other than Redis answers, the node is refused. An address that has led to Redis
+  // before is exempt, because it may soon do so again.
   if (!expected_back_.test(node) && problem.cause == NodeCause::kNotRedis) {
     problem.vote = Vote::kRefused;
   }
@@ -471,9 +471,10 @@ void NodeTable::RefineClockOffset(int node, std::int64_t node_us, TimePoint sent
   offset_us = std::min(std::max(estimate_us, lower_bound_us), upper_bound_us);
 }
 
-// Attempts with the same `now` share one reading of the wall clock, but each proposes a larger
-// fence, or fencing token. If two locks are new to a node, it gives the second a larger token than
-// the first. All nodes agree on that token only if the second proposal is larger as well.
+// Acquire attempts with the same `now` share one reading of the wall clock, but each proposes a
+// larger fencing token than the one before. If two locks are new to a node, it gives the second a
+// larger token than the first. All nodes agree on that token only if the second proposal is larger
+// as well.
 std::int64_t NodeTable::ProposeFence(TimePoint now) {
   if (!context_.options.fencing) return 0;
   const bool is_same_moment = fence_proposed_at_ == now;

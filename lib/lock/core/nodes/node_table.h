@@ -108,8 +108,7 @@ class StartupGate {
   void EndStartup() { is_startup_over_ = true; }
 
  private:
-  // Once a quorum may vote, the first operations wait for the other nodes for a time within these
-  // limits.
+  // The limits of how long the first operations wait for the other nodes, once a quorum may vote.
   static constexpr milliseconds kMinWaitAfterQuorum{20};
   static constexpr milliseconds kMaxWaitAfterQuorum{200};
 
@@ -158,8 +157,8 @@ class NodeTable {
  public:
   NodeTable(Context& context, Transport& transport, WallClock& wall_clock, TimePoint now);
 
-  // The event handlers. After one that takes `now`, requests that wait for connections may be able
-  // to go on: TakeShouldRecheckWaiting() says so.
+  // The event handlers. After calling one that takes `now`, ask TakeShouldRecheckWaiting() whether
+  // requests that wait for connections may be able to go on.
   void OnConnecting(int node, NodeProblem missing) { nodes_[node].problem = std::move(missing); }
   void OnReady(int node, const HandshakeResult& handshake, TimePoint now);
   // Sends the due requests that check whether nodes may vote, and reports changes to the observer.
@@ -167,7 +166,8 @@ class NodeTable {
   // the node.
   void AdvanceAdmission(int node, TimePoint now);
   void OnDown(int node, NodeProblem problem, TimePoint now);
-  // The node has refused a lock request, because it has lost data or has been in quarantine.
+  // The node has refused a lock request, because it has lost data, or another client has changed
+  // its state.
   void OnNotOpen(int node, TimePoint now);
   // The node's server lacks a Redis command that locks need.
   void OnMissingCommand(int node) { nodes_lacking_command_.set(node); }
@@ -182,7 +182,7 @@ class NodeTable {
   // Stops waiting for `node` to reconnect.
   void OnReconnectTimer(int node, TimePoint now);
   // Sends the due calls of admit.lua and open.lua, which check or change the nodes' right to vote,
-  // and sets the timer for the next.
+  // and sets the timer for the next such call.
   void SendGuardRequests(TimePoint now);
   // Returns whether requests that wait for connections should be reconsidered. That is so if, since
   // the last call, the first operations were allowed to start, the startup has ended, or a node has
@@ -192,8 +192,7 @@ class NodeTable {
   // Records whether a cluster stores our configuration in its *witnesses*, the three hash slots
   // that all clients check. Another engine has read them.
   void SetWitnesses(const WitnessState& witnesses, TimePoint now);
-  // Calls `done` once the first attempt to connect to each node and check it has ended or timed
-  // out.
+  // Calls `done` once the first connection and check of every node have ended or timed out.
   void AfterStartup(NodeStatusesCallback done, TimePoint now);
   // Stores this client's configuration on all connected nodes, and then calls `done`.
   void Reconfigure(NodeStatusesCallback done, TimePoint now);
@@ -237,9 +236,9 @@ class NodeTable {
   // caller will wait out.
   int CountRefusingNodes(TolerableProblems tolerable) const;
 
-  // Returns the arguments for a request to `node`. If the request joins a queue, also records the
-  // node's present pass, a value that changes with each quarantine. Only notifications with that
-  // value count.
+  // Returns the arguments for a request to `node`. If the request joins a queue and the node can
+  // notify this client, also records the node's present pass, a value that changes with each
+  // quarantine. Only notifications with that value count.
   Recipient PrepareRequest(int node, bool joins_queue, TimePoint now);
   // Calls Transport::Send(), and adds the requests to the node's backlog if they were accepted.
   bool Send(int node, std::span<const Tag> tags, const ScriptCall& call, bool urgent,
@@ -295,8 +294,7 @@ class NodeTable {
     std::int64_t clock_offset_ms = 0;  // The node's Unix time minus this machine's boot clock.
     // This machine's wall clock minus its boot clock, at the node's last handshake.
     std::int64_t wall_offset_ms = 0;
-    // A more precise `clock_offset_ms`, once RefineClockOffset() has been called on this
-    // connection.
+    // A more precise `clock_offset_ms`, from RefineClockOffset(). Each new connection resets it.
     std::optional<std::int64_t> precise_clock_offset_us;
     // The node's *pass*, a value that changes with each quarantine, from when this client last
     // joined a queue on it.

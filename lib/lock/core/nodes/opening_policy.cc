@@ -59,7 +59,7 @@ bool OpeningPolicy::IsRereadComplete() const {
 //   1. N-q+1 other nodes that have lost no counters, where N is the number of nodes and q the
 //      quorum. Each fencing token is stored on a quorum, and so on at least one of them.
 //   2. All nodes, because there is nobody else to ask.
-//   3. A quorum, if the others in it are new or have lost data as well, as at a first start.
+//   3. A quorum, if all other nodes that answered are new or have lost data, as at a first start.
 bool OpeningPolicy::HaveEnoughNodesAnswered(int index) const {
   if (has_conflicting_quorum_) return false;
   if (IsCounterFloorCertain(index)) return true;

@@ -11,7 +11,7 @@
 namespace holdfast::core {
 
 // Returns the entry for `prefix` in a node's list of the key prefixes in use: "=" and its bytes in
-// hexadecimal.
+// hexadecimal. A long prefix is shortened first.
 std::string PrefixEntry(std::string_view prefix);
 
 // Decodes the `list` of entries that admit.lua returns, and leaves out the prefix `own`. Long

@@ -20,8 +20,8 @@ inline constexpr int kMaxNodes = 15;
 inline constexpr std::size_t kVoteKindCount = static_cast<std::size_t>(Vote::kRefused) + 1;
 
 // Returns how many of `nodes` must grant a lock. `forgetful` is how many may lose their data within
-// one TTL. The result is a majority or more, so that any two quorums share a node that has kept its
-// data.
+// one TTL. The result is at least a majority, and so large that any two quorums share a node that
+// has kept its data.
 constexpr int QuorumSize(int nodes, int forgetful) {
   return (nodes + forgetful + 2) / 2;  // ceil((nodes + forgetful + 1) / 2)
 }

@@ -24,8 +24,7 @@ inline constexpr std::string_view kWitnessTags[kWitnessCount] = {"{54h}", "{fjl}
 // Returns, for each group, the hash tags of its seats, the cluster slots that vote. The tags
 // include their braces. Each seat is a different slot, and the seats of a group are spread evenly
 // over all slots. Group 0 does not depend on the number of groups; with three seats it consists of
-// the witnesses. The tags must be the same in all versions, because they are part of the locks'
-// keys.
+// the witnesses. The tags are part of the locks' keys, so no version may change them.
 std::vector<std::vector<std::string>> SeatTags(int seats, int groups);
 
 // Returns which group of cluster slots votes on the lock `name`. If the name has a hash tag, only

@@ -70,7 +70,8 @@ void NeverLockedProof::OnReply(int index, const holdfast::Reply& reply) {
     return;
   }
   // A cached marker script usually means that the server may have had locks. But a health check may
-  // have loaded it after storing its own proof of the opposite, so that proof is looked for next.
+  // have loaded it after storing a proof that the server had none. So if the marker is found, the
+  // next step looks for such a proof.
   server.step = ShowsNoMarker(reply) ? Step::kStoreProof : Step::kFindStoredProof;
 }
 

@@ -71,8 +71,7 @@ class NeverLockedProof {
     std::string name;
     Step step = Step::kWriteStamp;
     bool awaits_reply = false;
-    // The value that examine.lua wrote to the server in the first step. The last step must find it
-    // unchanged.
+    // What examine.lua wrote to the server in the first step. The last step must find it unchanged.
     std::string stamp = {};
   };
 

@@ -44,8 +44,8 @@ end
 local answers = {}
 local new_largest_text  -- The server's largest counter, if this call raises it. It is stored once, at the end.
 
--- Shortcut while the locks are free and the proposed fences are above all counters. It defines no function, because
--- Redis pays for each definition in each call.
+-- Shortcut for the usual attempt, whose lock is free and whose proposed fence is above all counters. The loop stops at
+-- the first other attempt. It defines no function, because Redis pays for each definition in each call.
 for attempt = 1, attempt_count do
   local lock_key, counter_key = KEYS[2 * attempt], KEYS[2 * attempt + 1]
   local fence = proposed_fence + 0  -- Parses in half the time of tonumber().
@@ -73,8 +73,8 @@ for attempt = 1, attempt_count do
   next_argument = next_argument + 2
 end
 
--- The general case continues with the attempt at which the shortcut has stopped. `nonce` and `proposed_fence` are still
--- those of that attempt.
+-- The general case answers the remaining attempts, from the one at which the shortcut above has stopped. `nonce` and
+-- `proposed_fence` still belong to that attempt.
 if #answers < attempt_count then
   local LOCK_POSITION = 1  -- BUSY says which of an attempt's locks is held. Here, each attempt has only one.
   -- include take

@@ -1,6 +1,7 @@
--- Takes several locks for each attempt: all of them or none. All attempts want the same number of locks.
+-- Takes a set of locks: all of them or none.
+-- One call may carry several attempts with the same number of locks. Each is answered as if it came alone.
 --
--- KEYS  the guard
+-- KEYS  the guard, a hash that says whether this server may grant locks
 --       for each attempt and lock: the lock, its fencing counter
 -- ARGV  as for acquire.lua
 --
@@ -30,7 +31,7 @@ local new_largest_text  -- The server's largest counter, if this call raises it.
 local function take_all_locks(keys)
   local values = redis.call('MGET', unpack(keys))
 
-  -- A lock that somebody else holds is tried first, so that the refusal writes nothing.
+  -- If somebody else holds one of the locks, begin with that one. The attempt then fails before it writes anything.
   local position = 1
   for i = 1, lock_count do
     local value = values[2 * i - 1]
@@ -51,8 +52,8 @@ local function take_all_locks(keys)
       local answer = why_not_set(lock_key, position, nonce, set_error)
       local verdict, earlier_fence = answer[1], answer[2]
       if verdict ~= 'OWN' then
-        -- MGET does not see readers, permits or other keys that are not strings. So this attempt may already
-        -- have set some locks, and deletes them again.
+        -- The attempt has failed, so delete the locks that it has just set. There may be some, because the search for a
+        -- held lock above finds only string keys, and misses readers and permits.
         for i in pairs(new_fence_texts) do
           redis.pcall('DEL', keys[2 * i - 1])
         end

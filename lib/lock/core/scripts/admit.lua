@@ -1,7 +1,8 @@
 -- Checks whether this node may grant locks, and puts it into quarantine if it may have forgotten some.
 --
--- A node is open if its guard has a pass, a value that each request for a lock must carry. In quarantine the pass is
--- '', and the node grants nothing until all forgotten locks have expired. Then a client runs open.lua.
+-- The node's state is in a hash called the guard. The node is open if that hash has a pass, a value that each request
+-- for a lock must carry. In quarantine the pass is '', and the node grants nothing until all forgotten locks have
+-- expired. Then a client runs open.lua.
 -- Rules are cited from docs/internals: "rule 14" from locks.md, F2 from failover.md, J3 from jobs.md.
 --
 -- KEYS  the guard, a hash whose fields are listed below
@@ -172,9 +173,9 @@ local largest_counter = tonumber(guard.hwm) or 0
 local fence_floor = tonumber(guard.floor) or 0  -- The node may have lost counters up to this value.
 local config = guard.config or ''               -- The ID of the installed configuration.
 
--- Step 3: ask the server about itself.
--- A flush or an eviction may have followed the client's own check, so the script checks again. If scripts may not
--- call INFO, only saw_data_loss counts.
+-- Step 3: read from INFO whether the server has lost data by a flush or an eviction.
+-- The client has checked that too, and sends the result as saw_data_loss. But data may have been lost since then. If
+-- scripts may not call INFO, the client's result is the only evidence.
 
 local info = redis.pcall('INFO')
 if type(info) ~= 'string' then
@@ -221,7 +222,7 @@ end
 
 -- A promoted replica has the ID "run_id:offset". Without replicas of its own, it loses that suffix after a while, but
 -- is still the same server.
--- Returns run_id if `id` is run_id with a suffix, and otherwise `id`.
+-- Returns the stored `id` without its suffix if the rest equals run_id. Returns any other `id` unchanged.
 local function without_dropped_suffix(id)
   if id and string.sub(id, 1, #run_id + 1) == run_id .. ':' then
     return run_id
@@ -229,8 +230,8 @@ local function without_dropped_suffix(id)
   return id
 end
 
--- admitted_id is the ID of the server that this script last checked, or one of the next two values. Neither equals a
--- run_id. This step assigns them to make step 6 treat the server as unknown.
+-- admitted_id is the ID of the server that this script last checked. If that check can no longer be trusted, the code
+-- below replaces the ID with one of these two constants, which equal no run_id.
 local NO_SERVER_ID = false  -- As for a missing guard, whose fields read as false. Step 6 treats the node as empty.
 local OTHER_SERVER_ID = ''  -- Step 6 treats the guard as that of another server.
 local admitted_id = without_dropped_suffix(guard.run_id)
@@ -238,7 +239,7 @@ local checked_id = without_dropped_suffix(guard.checked)  -- The server whose ov
 
 local id_to_store = run_id
 if admitted_id == run_id then
-  id_to_store = guard.run_id  -- With its suffix, because clients that connected earlier still send that.
+  id_to_store = guard.run_id  -- Keeps any ":offset" suffix, which clients that connected earlier still send.
 end
 
 -- examine.lua may have proven that this server has had no lock since its start. That proof is dropped if another server
@@ -263,8 +264,8 @@ if old_overlap_ms or was_promoted or needs_replicas then
   old_master_writes_ms = math.max(old_overlap_ms or 0, overlap_ms)
 end
 
--- Redis 8 with I/O threads may have lost acknowledged writes. Older versions of Holdfast call such a server durable,
--- and do not record whether it has threads.
+-- Redis 8 with I/O threads may lose acknowledged writes in a restart, so its disk is not trusted. The same goes for a
+-- Redis 8 that was last checked by an older version of Holdfast, which does not record whether there are threads.
 local threads_are_unknown = io_threads ~= '' and checked_id ~= admitted_id
 if had_io_threads or threads_are_unknown then
   trusts_disk = false
@@ -285,13 +286,13 @@ if admitted_by_older_client and (had_io_threads or wait_omits_overlap) then
   end
 end
 
--- An address may move to another server and back. This server's guard then looks sound, but the other's locks are
--- missing. Only the client can know. One sign is that the guard is older than the last one that the client saw at this
--- address. That shows in the quarantine's end and in the largest counter, because both only grow.
+-- An address may move to another server and back. This server's guard then looks sound, but it lacks the locks that the
+-- other server granted. Only the client can know. One sign is that the client has seen a newer guard at this address:
+-- one with a later end of quarantine, or with the same end and a larger counter. Both values only grow.
 local guard_is_outdated = till < seen_till or (till == seen_till and largest_counter < seen_counter)
 local address_has_moved
 if admitted_id ~= run_id then
-  -- If the two servers ran at the same time, it was no restart.
+  -- The server has changed. If it was already running while the previous one still answered, that was no restart.
   address_has_moved = other_server_at and ran_beside_other
 elseif guard_is_outdated then
   address_has_moved = true
@@ -322,7 +323,7 @@ if admitted_id == NO_SERVER_ID then
   -- An empty server that is set up for replicas may be a promoted replica that has since lost its data.
   data_may_be_copy = needs_replicas
 elseif not is_same_server then
-  -- A guard that is present after a flush comes from a restored backup.
+  -- A flush deletes the guard. So if a flushed server has an earlier server's guard, a backup was restored.
   data_may_be_copy = was_copied or is_forced or was_flushed()
 end
 
@@ -445,7 +446,8 @@ elseif not is_same_server then
       pass = fresh_pass
     end
   else
-    -- The stored times are capped, because a guard from another server has times by that server's clock.
+    -- The server may have lost locks, so a quarantine begins. The guard's times are capped, because they may come from
+    -- another server with another clock.
     local unfinished_till = 0
     if pass == NO_PASS then
       unfinished_till = math.min(till, now + longest_lease_ms)
@@ -458,7 +460,7 @@ elseif not is_same_server then
   end
 
 elseif pass == NO_PASS then
-  -- The same server is still in quarantine. Two things can shorten that.
+  -- The server is unchanged, and still in quarantine. A first use ends that, and a proof of no locks shortens it.
   local was_found_empty = cause == CAUSE_EMPTY or cause == CAUSE_STARTED
   local is_proven_unused = applied_proof == run_id .. ':' .. as_text(till)
   if was_found_empty and is_first_use() then
@@ -484,12 +486,12 @@ if not is_open and not is_same_server and may_have_replaced_master then
   local quarantine_ms = old_master_writes_ms + last_lease_ms
   till = math.max(till, took_over_at + quarantine_ms)
   longest_lease_ms = math.max(longest_lease_ms, quarantine_ms)
-  -- Older versions wait no longer than the guard's max_ttl. So the quarantine's full length is stored there.
+  -- Older versions of Holdfast cut a quarantine to the guard's max_ttl, so that field gets the full length.
   max_ttl_to_store = math.max(max_ttl_to_store, quarantine_ms)
 end
 
 -- The node's clock may be set during a quarantine. So the end is also stored by a client's clock, and the later end
--- counts. But no quarantine lasts longer than the longest lease.
+-- counts. Both are capped at the length of a full quarantine from now.
 if not is_open then
   if till ~= old_till then
     client_till = client_now + till - now
@@ -526,9 +528,9 @@ if not is_same_server or installs_config or end_has_changed or storage_has_chang
              'new', '')  -- A server can be declared new only once.
 end
 
--- A previous master may still write jobs' run records during the quarantine, and this node would lack them. Then no
--- loss time is stored, and the quarantine's end counts instead. A hash tag means a cluster or a sharded service, where
--- a previous master can never be ruled out (J3).
+-- Store up to when this node may have lost jobs' run records (J3). That time is not stored if a previous master may
+-- still write records, which this node would lack too. The quarantine's end then serves as the limit. A hash tag means
+-- a cluster or a sharded service, where a previous master can never be ruled out.
 if loss_time then
   local has_hash_tag = string.sub(guard_key, 1, 1) == '{'
   local other_master_may_write = old_master_writes_ms > 0 and (needs_replicas or address_has_moved)
@@ -579,8 +581,8 @@ if must_record_prefix then
   redis.pcall('HSET', guard_key, 'prefixes', table.concat(prefix_records, ' '))
 end
 
--- Step 10: a saved proof that the server has had no lock is valid only during the first quarantine. So append the end
--- of that quarantine to the proof.
+-- Step 10: examine.lua may have saved a proof that the server has had no lock. That proof is valid only during the
+-- first quarantine, so append the end of that quarantine to it.
 
 local this_quarantine = run_id .. ':' .. till_text
 if saved_proof == run_id and not is_set_up and cause == CAUSE_EMPTY then
@@ -591,7 +593,7 @@ end
 -- Step 11: answer.
 
 local left_ms = math.max(till - now, 0)
--- The end by a client's clock counts too, unless this client has waited out the whole quarantine by its own timer.
+-- The client must also wait for the quarantine's end by a client's clock, unless it has timed the whole wait itself.
 if not is_open and waited_till ~= till_text then
   left_ms = math.max(left_ms, client_till - client_now)
 end

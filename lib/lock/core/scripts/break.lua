@@ -1,6 +1,6 @@
--- Reads a lock that is to be broken, and deletes it if the caller sends the digest of its value. Only the key
--- of another program is deleted in this way: Holdfast's own locks are released by their nonces. The script also reports
--- which attempts may still get the lock from its queue.
+-- Reads a lock that is to be broken, and deletes it if the caller sends the digest of its value. Callers do that only
+-- for the key of another program: they release Holdfast's own locks by their nonces. The script also reports which
+-- attempts may still get the lock from its queue.
 --
 -- KEYS  the lock
 -- ARGV  after_nonce  only readers and permits with a larger nonce are listed. With '', the list starts at the first.
@@ -30,7 +30,7 @@ local hash_tag = ARGV[#ARGV]
 -- include read_key
 --   brings: read_key(), reserve_reply_bytes()
 
--- Step 1: find out which of the attempts wait.
+-- Step 1: for each nonce in ARGV, find out whether its attempt waits in the lock's queue.
 local wait_digits, position_of = {}, {}  -- A digit for each nonce, and each nonce's index among the digits.
 for i = first_item_index, last_item_index do
   local digest_or_nonce = ARGV[i]

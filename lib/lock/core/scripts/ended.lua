@@ -10,7 +10,7 @@
 -- Returns one of the answers below.
 
 local NOTED = 'NOTED'  -- The run record now has its end.
-local GONE = 'GONE'    -- This node has no such run record, or that already has an end. Nothing has changed.
+local GONE = 'GONE'    -- The run record is missing, or already has an end. Nothing has changed.
 
 local entries_key = KEYS[3]
 local nonce, retention_ms, outcome, ago_ms = unpack(ARGV)

@@ -1,10 +1,11 @@
 -- Proves that this server has had no lock since its start, so that its quarantine may count from the start (rule 14).
 -- Each client that can take locks leaves a marker in the script cache, which a script cannot read. So the caller runs
--- this script, reads the cache, and runs this script again. admit.lua explains the fields of the guard hash.
+-- this script, reads the cache itself, and runs this script again. The first call writes a stamp, a unique text, into
+-- the guard hash. If the second call still finds it, no data was lost in between. admit.lua explains the other fields.
 --
 -- KEYS  the guard
 --       keys in three slots, which make a sharded service refuse the call
--- ARGV  action       'stamp'   The first call: writes a unique stamp into the guard, for the second call to find.
+-- ARGV  action       'stamp'   The first call: writes the stamp.
 --                    'record'  The second call: saves the proof in the guard, but does not shorten the quarantine.
 --                    'use'     The second call: lets admit.lua count the quarantine from the server's start.
 --       given_stamp  what the first call has answered, or ''
@@ -63,10 +64,10 @@ end
 -- Whether an earlier call has proven that the server has had no lock. If admit.lua has set the server up, the checks
 -- above have already required such a proof.
 local is_proven = saved_proof == run_id or admitted_id == run_id
--- Whether the first of the two calls has written its stamp since the server's start.
+-- Whether a call with the action 'stamp' has written its text, "run_id:time", since the server's start.
 local has_stamp = string.match(stamp or '', '^%w+') == run_id
 
--- Each of the next four functions returns a reason to doubt that the server has had no lock, or nil.
+-- Each doubt_about_*() function returns a reason why the server may have had locks, or nil.
 
 -- Returns a reason for doubt if the server has run one of these commands.
 local function doubt_about_commands(...)
@@ -108,8 +109,8 @@ local function doubt_about_data()
   if info_number('rdb_last_load_keys_loaded') + info_number('rdb_last_load_keys_expired') > 0 then
     return 'it loaded data at its start'
   end
-  -- INFO does not count keys from an append-only file, so any content of that file may have been loaded. The stamp
-  -- itself goes into the file, so this check works only until the stamp is written.
+  -- INFO does not count keys from an append-only file, so any content of that file may have been loaded. This script's
+  -- own write of the field `stamp` also goes into the file, so the check works only before that write.
   if not has_stamp and info_number('aof_current_size') > 0 then
     return 'it may have loaded data from its append-only file'
   end
@@ -137,12 +138,12 @@ if doubt then
   return {'DOUBT', doubt}
 end
 
--- The first call writes a stamp into the guard, for the second call to find.
+-- Write a unique text, the stamp. The caller then reads the script cache, and calls again to check the stamp.
 if action == 'stamp' then
   if is_proven then
     return {'PROVEN'}
   end
-  -- Concurrent callers share a stamp, because replacing it would make another caller's second call fail.
+  -- An existing stamp is kept, because a concurrent caller may have received it, and would fail without it.
   if not has_stamp then
     stamp = run_id .. ':' .. table.concat(redis.call('TIME'), '.')
     redis.call('HSET', guard_key, 'stamp', stamp)
@@ -150,8 +151,8 @@ if action == 'stamp' then
   return {'STAMPED', stamp}
 end
 
--- The second call must find the first call's stamp. Otherwise the guard was lost after the caller read the script
--- cache, and a client may have set the server up meanwhile.
+-- The caller has now read the script cache. If the stamp that it received before is gone, the guard was lost meanwhile,
+-- and a client may have set the server up unnoticed.
 local has_given_stamp = has_stamp and stamp == given_stamp
 if not is_proven and not has_given_stamp then
   return {'DOUBT', 'it lost data while it was examined'}

@@ -53,7 +53,7 @@ else
       local value = values[i]
       local is_ours = value and string.sub(value, 1, #own_prefix) == own_prefix
       if not is_ours then
-        -- MGET reads a key of another type as missing.
+        -- `value` is also false for a key that is no string, so TYPE must tell whether the key exists.
         local exists = value or redis.call('TYPE', lock_keys[i]).ok ~= 'none'
         answer = exists and FOREIGN or ABSENT
         break

@@ -63,8 +63,8 @@ local holder_nonce = string.match(text_of(lock_key), '^(%x+):')  -- nil if the l
 local now
 local may_be_repeat = false  -- Whether the job may already have run for this time, and this node has lost the record.
 if not is_check then
-  -- If the attempt does not hold the lock, withdraw.lua may already have run for it. Nothing would then remove a run
-  -- record that is written now.
+  -- An attempt that does not hold the lock may already have been undone by withdraw.lua. A run record that is written
+  -- now would then never be removed.
   if holder_nonce ~= nonce then
     return 'GONE'
   end
@@ -84,7 +84,7 @@ if not is_check then
   end
 
   local lost_up_to = refused_up_to(quarantine_end, loss_record, window_ms)
-  -- Run records also expire, but they last for longer than a run may be delayed.
+  -- Run records also expire, though not within MAX_DELAY_MS. So scheduled times older than that are refused too.
   local MAX_DELAY_MS = 31 * 86400 * 1000
   local too_old_up_to = math.max(now - MAX_DELAY_MS, 0)
 
@@ -119,9 +119,9 @@ for line in string.gmatch(text_of(entries_key), '[^\n]+') do
   end
 end
 
--- Step 3: look for an entry that blocks the scheduled time. The search goes from the newest entry to the first run
--- record, and so passes only cutoffs. The first blocking entry is reported. But the search goes on after it, because
--- the run record may be this attempt's own, written before a cutoff was added.
+-- Step 3: look for an entry that blocks the scheduled time. The search reads the entries, latest first, and ends with
+-- the latest run record. The first blocking entry is reported, unless that run record is this attempt's own: a repeated
+-- request must succeed again, even if a cutoff was added meanwhile.
 local refusal
 for _, line in ipairs(entries) do
   local entry_time, entry_nonce, began, outcome, entry_owner =

@@ -10,7 +10,7 @@
 
 local MAX_TEXT_LENGTH = 60000  -- The text must fit into one reply.
 -- A scheduler counts as gone after a minute without a heartbeat. Its line is then kept only if it lies within the first
--- 8000 bytes, because each heartbeat rewrites all lines.
+-- 8000 bytes. That keeps the text short, since each heartbeat rewrites all of it.
 local GONE_AFTER_MS = 60000
 local MAX_OFFSET_IF_GONE = 8000
 

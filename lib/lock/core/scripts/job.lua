@@ -47,9 +47,9 @@ if wants_to_write and entries == seen_entries and record == seen_record then
     end
   end
 
-  -- Either write may be refused, so their order matters. An entry that pauses the job is written first, because a
-  -- paused job record without that entry would count as resumed (J9). In all other cases the job record is written
-  -- first, because the new entries say that the job record has already imported them.
+  -- The server may refuse either of the two writes, so their order matters. An entry that pauses the job is written
+  -- first, because a paused job record without that entry would count as resumed (J9). In all other cases the job
+  -- record is written first, because the new entries say that the job record has already imported them.
   local PAUSE_ENTRY_PATTERN = '^%d+::%d*:%d*::paused:'
   local adds_pause = string.find(new_entries, PAUSE_ENTRY_PATTERN) and not string.find(entries, PAUSE_ENTRY_PATTERN)
   if adds_pause then

@@ -71,8 +71,8 @@ if lock_count == 1 and mode == HAND_OVER and is_open then
         announce_expiry(next_ttl_ms + 0)
         return RELEASED
       end
-      -- The successor cannot be notified, so the code below releases the lock in its name. It rejoins the queue at
-      -- its next poll.
+      -- The next waiter has the lock now, but cannot be notified. So the code below releases the lock in its name. The
+      -- waiter rejoins the queue at its next poll.
       nonce = next_nonce
     end
   end
@@ -102,7 +102,7 @@ end
 -- include revoke
 --   brings: revoke()
 
--- Releases the selected lock, or leaves its queue. Returns RELEASED, ABSENT or FOREIGN.
+-- Releases the lock at `lock_key` if it is ours, and otherwise leaves its queue. Returns RELEASED, ABSENT or FOREIGN.
 local function release_lock(fence)
   local value = peek('GET', lock_key)
   local is_exclusive = type(value) == 'string'
@@ -116,7 +116,7 @@ local function release_lock(fence)
     if fence ~= NO_FENCE then
       -- include repair_pause
       --   brings: end_repair_pause()
-      -- The lease was held on other servers. Its attempt to restore the lock on this one may have paused the queue.
+      -- The lease had a fence, so it was held on other servers. A refused repair may have paused the queue here (R6).
       end_repair_pause()
     end
     if is_exclusive then

@@ -45,7 +45,7 @@ if installed_fingerprint ~= fingerprint then
   return {'MISMATCH', installed_fingerprint}
 end
 
--- new_floor is valid only for the quarantine that the client saw, because counters may grow before a later one.
+-- The client has read new_floor for the quarantine that ends at seen_till. It may be too low for a later quarantine.
 local till_text = string.format('%.0f', till)
 local is_same_quarantine = seen_till == till_text
 if pass == NO_PASS and now_ms >= till and is_same_quarantine then

@@ -43,7 +43,7 @@ local guard_key = KEYS[1]
 local first_nonce, retention_ms = ARGV[1], ARGV[2]
 -- include count_locks
 --   brings: waits_key, lock_count
--- ARGV has retention_ms, a fence for each lock, and a nonce for each lease. So the nonces give the number of leases.
+-- Besides retention_ms and a fence for each lock, ARGV has one nonce for each lease.
 local lease_count = #ARGV - 1 - lock_count
 local locks_per_lease = lock_count / lease_count
 
@@ -69,7 +69,7 @@ if locks_per_lease == 1 and lease_count > 1 and not anybody_waits then
   end
   if #answers == lease_count then
     local deleted_count = redis.call('DEL', unpack(lock_keys, 1, lock_count))
-    -- The count is lower if a lease is named twice. Then the general case works out the answers.
+    -- DEL counts fewer keys if a lease is named twice. The general case below then works out the answers.
     if deleted_count == lease_count then
       return answers
     end
@@ -135,7 +135,7 @@ if anybody_waits then
   end
 end
 
--- Step 2: the leases without waiters collect the locks that they hold, and one DEL deletes them all.
+-- Step 2: collect the locks of all leases that need no handover, and delete them with one DEL.
 local has_tombstone_keys = #KEYS > 2 * lock_count + 2
 local keys_to_delete, will_be_deleted, stale_counters = {}, {}, {}
 for lease = 1, lease_count do
@@ -145,14 +145,14 @@ for lease = 1, lease_count do
     for i = first, last do
       local lock_key, fence = lock_keys[i], fences[i]
       local value = not will_be_deleted[lock_key] and values[i]  -- An earlier lease of this call may have released it.
-      -- If this server has granted this very fence, its counter is up to date.
+      -- If the lock's value has the caller's fence, the grant has set the counter to it, so it need not be raised.
       local has_this_fence = starts_with(value, nonce .. ':' .. fence .. ':')
       local is_ours = has_this_fence or starts_with(value, nonce .. ':')
       if is_ours then
         will_be_deleted[lock_key] = true
         keys_to_delete[#keys_to_delete + 1] = lock_key
       elseif answer == RELEASED then
-        -- MGET reads a key of another type as missing.
+        -- `value` is also false for a key that is no string, so TYPE must tell whether the key exists.
         local exists = value or (not will_be_deleted[lock_key] and redis.call('TYPE', lock_key).ok ~= 'none')
         answer = exists and FOREIGN or ABSENT
         if has_tombstone_keys then
@@ -175,7 +175,7 @@ if #keys_to_delete > 0 then
 end
 
 -- Step 3: raise each counter to the lease's fence, which saves the next holder a round trip. That is safe but optional,
--- so errors are ignored. A release by token has no fence, and writes a tombstone instead.
+-- so its errors are ignored. A release by token has no fence, and writes a tombstone instead, whose errors count.
 if #stale_counters > 0 then
   -- include revoke
   --   brings: revoke()

@@ -39,8 +39,8 @@ local function is_exclusive(lease)
   return lease.slot < 0
 end
 
--- Returns whether another holder keeps the lease from the selected lock. A repair never evicts that holder. Even if it
--- is only a waiter without a quorum, it still counts this server's grant (R2).
+-- Returns whether another holder keeps the lease from the lock at `lock_key`. A repair never evicts that holder, even
+-- if it is only a waiter without a quorum: that waiter still counts this server's grant (R2).
 local function is_blocked_by_other(lease)
   if is_exclusive(lease) then
     return redis.call('PTTL', lock_key) ~= PTTL_NO_KEY and not read_exclusive(lease.nonce)
@@ -57,12 +57,12 @@ local function is_blocked_by_other(lease)
   return is_permit and holders.count_on_slot(lease.slot) > 0
 end
 
--- Keeps waiters from getting the selected lock before the next repair (R6).
+-- Keeps waiters from getting the lock at `lock_key` before the next repair (R6).
 local function pause_for_next_repair(lease)
   local SHORTEST_PAUSE_MS = 1000
   local is_permit = lease.slot > 0
   if is_permit then
-    -- If the permit is among the holders, it has claimed its slot number. No waiter can get that slot anyway (S5).
+    -- A permit that is already among the holders needs no pause: its claim keeps waiters from its number (S5).
     local holders = get_holders()
     if holders and holders.find(lease.nonce) then
       return
@@ -71,7 +71,7 @@ local function pause_for_next_repair(lease)
   pause_queue_for_repair(math.max(lease.time + 0, SHORTEST_PAUSE_MS))
 end
 
--- Gives the selected lock to the lease. Never shortens what it already has.
+-- Gives the lock at `lock_key` to the lease. If the lease already has it, its TTL is never shortened.
 local function restore_lock(lease, fence)
   -- If the lease's own queue entry stayed, its release would hand the lock back to it (R7).
   if lease.entry then

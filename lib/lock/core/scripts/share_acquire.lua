@@ -1,5 +1,5 @@
--- Takes locks as a reader, all of them or none, or takes one permit. If it must wait, an attempt with an entry is
--- queued.
+-- Takes locks as a reader, all of them or none, or takes one permit. Permits are numbered, and a permit's number is
+-- called its slot. An attempt that must wait is queued, if the caller has sent a queue entry for it.
 --
 -- KEYS and ARGV are those of parts/share_call.lua.
 --   slot    is the slot number at which the search for a free permit begins. With -n, only slot n will do (S4).
@@ -79,8 +79,8 @@ end
 -- include share_permissions
 --   brings: permission_error()
 
--- Ends the caller's previous attempt. If that attempt was granted a permit, the new one prefers the same slot number.
--- The other servers do so too.
+-- Ends the caller's previous attempt. If that attempt was granted a permit, the new attempt prefers the permit with the
+-- same number (`slot`), as it does on the other servers.
 local function end_previous_attempt(lease, previous_entry)
   -- include drop_entry
   --   brings: drop_entry()
@@ -122,7 +122,8 @@ local function serve_earlier_waiters(lease)
   return caller_polls and update_pause(entry_ahead) > 0
 end
 
--- Returns the free slot numbers of the selected lock, or nil if it has no room or earlier waiters come first.
+-- Returns a list of the numbers of free permits at `lock_key`, or {0} for a reader. Returns nil if the caller must
+-- wait, because the lock has no room or earlier waiters come first.
 local function find_room_in_turn(lease)
   if not find_room(lease.limit, lease.slot) then
     return nil
@@ -154,7 +155,7 @@ local function retry_after_ms(lease)
   return left_ms
 end
 
--- Queues the caller at the selected lock, or notes that it polls (Q1). Returns the BUSY answer.
+-- Queues the caller for the lock at `lock_key`, or notes that it polls (Q1). Returns the BUSY answer.
 local function refuse_lease(lease, lock_position)
   local left_ms = retry_after_ms(lease)
   if lease.entry then
@@ -201,7 +202,7 @@ local function acquire(lease)
       return {'LIMIT', known_limit}
     end
     free_slots = find_room_in_turn(lease)
-    -- A proxy may repeat a request. The nonce is not granted twice.
+    -- If the nonce already holds the lock, a proxy has repeated the request. It must not be granted twice.
     local is_repeated = lock_cache.holders and lock_cache.holders.find(lease.nonce)
     if is_repeated then
       return busy_answer(i, ttl_ms, describe_holder(nil))
@@ -211,7 +212,8 @@ local function acquire(lease)
     end
   end
 
-  -- Step 2: grant the locks. `free_slots` is valid for all: a permit has only one lock, and a reader always has slot 0.
+  -- Step 2: grant the locks. `free_slots` is that of the last lock, but fits all of them: a permit has only one lock,
+  -- and for a reader the list is always {0}.
   local answer = {'OK'}
   for i = 1, locks_per_lease do
     select_lock(lease.locks_before + i)

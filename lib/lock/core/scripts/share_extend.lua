@@ -1,5 +1,6 @@
 -- Extends the lease of a reader or a permit, but never adds a holder or shortens a lease. It also downgrades an
--- exclusive lock of the same nonce to a reader, and moves a permit to the slot number that a quorum has granted it.
+-- exclusive lock of the same nonce to a reader. And if this server has given a permit another number (its slot) than
+-- the quorum did, it moves the permit to the quorum's number.
 --
 -- KEYS and ARGV are those of parts/share_call.lua.
 --   ttl_ms  may be 0. Then the script only downgrades or moves.
@@ -35,7 +36,7 @@ local READER_SLOT = 0  -- Permits have slot numbers from 1. All readers have thi
 local function downgrade(nonce)
   local fence, holder_owner = read_exclusive(nonce)
   -- While a cluster moves this hash slot, a script fails on a missing key. Reading a key that never exists triggers
-  -- that failure now. After the DEL below, it would leave the lock free.
+  -- that failure now. A failure after the DEL below would leave the lock free.
   redis.call('PTTL', guard_key .. ':none')
   local left_ms = redis.call('PTTL', lock_key)
   -- The clock is read after the TTL, and rounded up, so that their sum is not too early.
@@ -46,9 +47,9 @@ local function downgrade(nonce)
   get_holders().put(nonce, {fence = fence, expiry_ms = expiry_ms, slot = READER_SLOT, owner = holder_owner})
 end
 
--- Returns the slot number that the holder has on this server from now on.
--- This server may have granted a permit another slot number than the quorum did. The permit then first claims the
--- quorum's slot, which is stored as a negative number. An extension grants it once nobody else has or claims it (S5).
+-- Returns the permit's number, or slot, that the holder has on this server from now on.
+-- This server may have granted another number than the quorum did. The holder then first claims the quorum's number,
+-- and the claim is stored as its negative. An extension grants the number once nobody else has or claims it (S5).
 local function decide_slot(holders, lease, old_slot)
   local MAX_HOLDERS_PER_SLOT = 9  -- The holders and claims of a slot are counted in a single digit.
   if old_slot == lease.slot or not is_open or lease.limit == 0 then
@@ -68,7 +69,7 @@ local function decide_slot(holders, lease, old_slot)
   return old_slot
 end
 
--- Extends a reader or a permit at the selected lock. Returns its old slot and its new one.
+-- Extends a reader or a permit at `lock_key`. Returns the permit's old and new number (0 for a reader).
 local function extend_holder(holders, lease)
   local old_holder = holders.find(lease.nonce)
   local slot = decide_slot(holders, lease, old_holder.slot)
@@ -80,7 +81,7 @@ local function extend_holder(holders, lease)
   return old_holder.slot, slot
 end
 
--- Returns ABSENT or FOREIGN if the lease does not hold the selected lock, and otherwise nil.
+-- Returns ABSENT or FOREIGN if the lease does not hold the lock at `lock_key`, and otherwise nil.
 local function why_not_held(lease)
   local holders = get_holders()
   if holders then

@@ -23,9 +23,9 @@ local REVOKED = 'REVOKED'  -- Replaces ABSENT if a tombstone shows that another 
 -- include notify
 --   brings: notify(), notify_first_waiters(), announce_expiry()
 
--- Shortcut for the usual handover of one permit, which passes its slot straight to the next waiter. It comes first,
--- because Redis pays for each function definition in each call. For the same reason, parts are included only where
--- they are needed.
+-- Shortcut for the usual handover of one permit, which goes straight to the next waiter with its number (`slot`). It
+-- comes first, because Redis pays for each function definition in each call. For the same reason, parts are included
+-- only where they are needed.
 local is_one_permit = #leases == 1 and locks_per_lease == 1 and leases[1].limit ~= 0
 if is_one_permit and is_open then
   local lease = leases[1]
@@ -76,8 +76,8 @@ if is_one_permit and is_open then
         announce_expiry(next_ttl_ms + 0)
         return RELEASED
       end
-      -- The successor cannot be notified, so the code below releases the permit in its name. It rejoins the queue at
-      -- its next poll.
+      -- The next waiter has the permit now, but cannot be notified. So the code below releases the permit in its name.
+      -- The waiter rejoins the queue at its next poll.
       lease.nonce = next_nonce
     end
   end
@@ -94,7 +94,7 @@ end
 -- include revoke
 --   brings: revoke()
 
--- Removes the holder `nonce` from the selected lock. Returns its fence as text, or nil if it was absent or had expired.
+-- Removes the holder `nonce` from `lock_key`. Returns its fence as text, or nil if it was absent or had expired.
 local function remove_holder(nonce)
   local holders = get_holders()
   if not holders then
@@ -138,7 +138,7 @@ local function release(lease)
     if not had_lock and fence ~= NO_FENCE then
       -- include repair_pause
       --   brings: end_repair_pause()
-      -- The lease was held on other servers. Its attempt to restore the lock on this one may have paused the queue.
+      -- The lease had a fence, so it was held on other servers. A refused repair may have paused the queue here (R6).
       end_repair_pause()
     end
 

@@ -40,8 +40,8 @@ local function resize(lease)
   if redis.call('HGET', guard_key, 'config') ~= config then
     return {SHUT}
   end
-  -- Until the deadline, other servers may still grant permits by the old number. So the new number gets a later date,
-  -- and the holders of those permits cannot bring the old number back (S6).
+  -- Until the deadline, other servers may still grant permits by the old limit. Their holders will report that limit,
+  -- and the later record wins. So the new limit is dated after the deadline (S6).
   write_permit_limit(lease.limit, deadline_ms + CLOCK_ERROR_MS)
   if is_open then
     pcall(hand_over, lease.proposed_fence)

@@ -69,7 +69,7 @@ end
 -- Case 1: the lock is held.
 if value then
   local left_ms = redis.call('PTTL', lock_key)
-  -- A proxy may repeat a request. A nonce that has the lock is not queued.
+  -- If the nonce already holds the lock, a proxy has repeated the request. It must not be queued.
   if entry and holder_nonce ~= nonce then
     enqueue(entry, ticket, client, owner, left_ms)
   end
@@ -105,7 +105,7 @@ end
 local has_queue = first_entry() ~= nil
 if has_queue then
   if entry then
-    -- This call only tests an ACL permission that is needed to skip dead waiters. Its error makes the client poll.
+    -- Skipping dead waiters needs PUBSUB. If the ACL forbids it, this call fails, and the client polls instead.
     redis.call('PUBSUB', numsub_command, hash_tag .. 'holdfast:to:' .. client)
     enqueue(entry, ticket, client, owner, 0)
   end
@@ -118,8 +118,8 @@ if has_queue then
   has_queue = first_entry() ~= nil  -- The handover may have emptied the queue.
 end
 
--- Case 3: nobody waits. The handover above may just have given the lock to the last waiter. Then grant_exclusive()
--- grants nothing, because it uses SET NX.
+-- Case 3: nobody waits, so the caller gets the lock. If the handover above has just given it to the last waiter,
+-- grant_exclusive() grants nothing, because it uses SET NX.
 if not has_queue then
   -- include grant_exclusive
   --   brings: grant_exclusive()

@@ -1,5 +1,5 @@
 -- Blocks new readers and permits on behalf of a writer that polls. Such a writer has no entry in the locks' queues, so
--- they would overtake it otherwise (S3).
+-- without the block, new readers and permits would overtake it (S3).
 --
 -- KEYS  the guard
 --       for each lock: the lock, its fencing counter

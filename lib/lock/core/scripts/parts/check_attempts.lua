@@ -1,5 +1,5 @@
--- Ends the script unless this server may grant locks to the caller now. Each attempt then gets the answer LATE if the
--- deadline has passed, or SHUT if the caller's pass differs from the one in the server's guard hash.
+-- Ends the script unless this server may grant locks to the caller now. All attempts of the call then get one answer:
+-- LATE if the deadline has passed, or SHUT if the caller's pass differs from the one in the server's guard hash.
 --
 -- Takes:   guard_key, deadline_ms, pass, attempt_count, is_fenced
 -- Defines: largest_counter, fence_floor, max_proposed_fence

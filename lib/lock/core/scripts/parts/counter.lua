@@ -1,4 +1,4 @@
--- Reads and raises the fencing counter of the selected lock. Each grant takes its fence, or fencing token, from it.
+-- Reads and raises the fencing counter at `counter_key`. Each grant takes its fence, or fencing token, from it.
 --
 -- Takes:   NO_FENCE, guard_key, fence_floor_text, max_proposed_fence, counter_key, retention_ms
 -- Changes: largest_counter_text

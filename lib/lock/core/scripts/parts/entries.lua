@@ -1,4 +1,4 @@
--- Reads and changes single entries of the selected lock's queue (parts/queue.lua).
+-- Reads and changes single entries of the queue at `queue_key` (parts/queue.lua).
 --
 -- Takes:   PTTL_NO_KEY, queue_key, extend_queue_ttl()
 -- Defines: first_entry(), put_entry(), leave_queue()

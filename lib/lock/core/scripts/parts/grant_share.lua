@@ -1,11 +1,11 @@
--- Grants the selected lock to a reader, or grants one of its permits. `limit` is the number of permits, or 0 for a
--- reader. Each permit has a slot number from 1 to `limit`.
+-- Grants the lock at `lock_key` to a reader, or grants one of its permits. `limit` is the number of permits, or 0 for a
+-- reader. Permits are numbered from 1 to `limit`, and a permit's number is called its slot.
 --
 -- Takes:   NO_FENCE, now_ms, write_counter(), next_fence(), get_holders(), is_held_by_other_kind(), writer_block_ms()
 -- Defines: find_room(), grant_share(), grant_text()
 
--- Returns a list of free slot numbers, the first of which is for the new holder. Returns nil if that holder must wait.
--- The search begins at `slot`. If `slot` is negative, the holder accepts only the slot number -slot (S4).
+-- Returns a list of the numbers of free permits, or {0} for a reader. The new holder is to get the first. Returns nil
+-- if it must wait. The search begins at the number `slot`. If `slot` is negative, only the number -slot will do (S4).
 local function find_room(limit, slot)
   local READER_SLOT = 0
   local holders = get_holders()
@@ -27,7 +27,7 @@ local function find_room(limit, slot)
   return nil
 end
 
--- Adds a holder on a slot that find_room() has found. Returns its fencing token as text.
+-- Adds a holder. `slot` is the first number that find_room() has returned. Returns the fencing token as text.
 local function grant_share(nonce, owner, ttl_ms, proposed_fence, limit, slot)
   local fence = next_fence(proposed_fence)
   assert(fence, 'a fencing counter has reached the end of its range')

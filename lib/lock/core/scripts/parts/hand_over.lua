@@ -1,4 +1,4 @@
--- A handover grants the selected lock to the first waiters in its queue (parts/queue.lua), and notifies them.
+-- A handover grants the lock at `lock_key` to the first waiters in its queue (parts/queue.lua), and notifies them.
 --
 -- Takes:   PTTL_NO_KEY, NO_FENCE, now_ms, current_pass, hash_tag, lock_key, queue_key, lock_cache, PAUSE_TICKET,
 --          MAX_PAUSES_IN_A_ROW, is_listening(), notify(), notify_first_waiters(), announce_expiry(), read_counter(),

@@ -59,7 +59,7 @@ local function read_holders(key)
     return digit - DIGIT_ZERO
   end
 
-  -- Adds `change`, which is 1 or -1, to the number of holders and to the digit of this holder's slot.
+  -- Adds `change`, which is 1 or -1, to the number of holders, and to the digit in `slots` for this holder's permit.
   local function change_holder_counts(holder, change)
     holders.count = holders.count + change
     local slot = math.abs(holder.slot)
@@ -108,7 +108,7 @@ local function read_holders(key)
       redis.call('DEL', key)
       return
     end
-    -- If many holders expire one after the other, reading all of them each time would stall the server.
+    -- Postpone the next removal: if many holders expire one after the other, a run for each would stall the server.
     if holders.count > MANY_HOLDERS then
       local next_removal_ms = now_ms + math.floor(holders.count / HOLDERS_PER_MS)
       holders.first_expiry_ms = math.max(holders.first_expiry_ms, next_removal_ms)
@@ -143,8 +143,8 @@ local function read_holders(key)
       return
     end
     redis.call('HDEL', key, nonce)
-    -- The key must not outlast the remaining holders, who may have died. Among many holders, finding the last expiry at
-    -- each release would take too long. So that waits until their number has fallen to MANY_HOLDERS.
+    -- The key must not outlast the remaining holders, who may have died, so remove_expired_holders() works out its TTL
+    -- again. That reads all holders, and so is skipped while there are more than MANY_HOLDERS.
     local have_become_few = holders.count == MANY_HOLDERS
     local expires_last_of_few = holders.count < MANY_HOLDERS and holder.expiry_ms >= holders.last_expiry_ms
     if have_become_few or expires_last_of_few then
@@ -154,7 +154,7 @@ local function read_holders(key)
     end
   end
 
-  -- Returns a list of free slot numbers. The search begins at `first_slot`, and wraps around from `limit` to 1.
+  -- Lists the numbers of free permits. The search begins at `first_slot`, and wraps around from `limit` to 1.
   function holders.free_slots(limit, first_slot)
     local MAX_LISTED_SLOTS = 16
     local slots = string.sub(holders.slots, 1, limit) .. string.rep('0', limit - #holders.slots)

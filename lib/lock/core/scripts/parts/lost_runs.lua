@@ -2,7 +2,8 @@
 -- could run twice (J3). admit.lua writes two fields of the guard hash that say which times. A missing field is false.
 --   till  quarantine_end: the end of the latest quarantine, in Unix ms
 --   lost  loss_record: "loss_time:stored_quarantine_end". loss_time is the latest time at which the node may have lost
---         data, or 0 for never. It is valid only while both ends are equal: a new quarantine may mean a new loss.
+--         data, or 0 for never. It is valid only while stored_quarantine_end equals `till`, because a new quarantine
+--         may mean a new loss.
 --
 -- Defines: refused_up_to()
 

@@ -21,8 +21,8 @@ local function notify(client, nonce, news)
   return type(reply) == 'number'
 end
 
--- Notifies the first few waiters whose clients listen. One would not be enough, because it may give up before it asks
--- again. Its client may also die, so the notified waiters are not all from one client.
+-- Notifies the first few waiters whose clients listen. One waiter would not be enough, because it may give up before it
+-- asks again. Its client may also die, so only MAX_PER_CLIENT of the notified waiters belong to one client.
 local function notify_first_waiters(news_for_first, news_for_others)
   local MAX_NOTIFIED_WAITERS, MAX_PER_CLIENT = 3, 2
   local LAST_RANK_TO_READ = '999'
@@ -53,7 +53,7 @@ local function announce_expiry(left_ms)
   if type(queue_left_ms) ~= 'number' then
     return
   end
-  local longest_sleep_ms = queue_left_ms - QUEUE_EXTRA_TTL_MS  -- extend_queue_ttl() sets the TTL to their sum.
+  local longest_sleep_ms = queue_left_ms - QUEUE_EXTRA_TTL_MS  -- extend_queue_ttl() stores it in the TTL.
   if longest_sleep_ms > left_ms + OVERSLEEP_TOLERANCE_MS then
     local news = string.format('in%d', left_ms)
     pcall(notify_first_waiters, news, news)

@@ -12,8 +12,8 @@ local function has_pollers()
   return redis.call('PTTL', flag_key) >= 0 or redis.call('PTTL', job_key) >= 0
 end
 
--- Pauses the queue at the first release in each period of time, if the holder or a waiter already wanted the lock when
--- the period began. Otherwise hands the lock over. leave.lua explains the fields of `mode`.
+-- Pauses the queue or hands the lock over. Time is divided into periods, and only the first release in a period pauses.
+-- It does so if the holder or a waiter already wanted the lock when the period began. leave.lua explains `mode`.
 local function pause_or_hand_over(mode, proposed_fence)
   local PERIOD_KEY_TTL_MS = '10000'  -- The key that notes a period's pause must outlast the period.
   local FIRST_PAUSE = 1              -- Pauses in a row are numbered.
@@ -23,7 +23,7 @@ local function pause_or_hand_over(mode, proposed_fence)
   if may_have_pollers then
     local before_ticket
     if holder_waited == '0' then
-      before_ticket = period_us + 0  -- The holder came later, so a waiter must have come before the period began.
+      before_ticket = period_us + 0  -- Then the queue pauses only if a waiter came before the period began.
     end
     local first = first_entry(before_ticket)
     if first and not is_pause(first) then

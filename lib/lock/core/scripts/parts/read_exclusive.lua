@@ -1,7 +1,7 @@
 -- Takes:   lock_key, peek()
 -- Defines: read_exclusive()
 
--- If the attempt `nonce` holds the selected lock exclusively, returns its fencing token, as text, and its owner.
+-- If the attempt `nonce` holds the lock at `lock_key` exclusively, returns its fencing token, as text, and its owner.
 -- Otherwise returns nil.
 local function read_exclusive(nonce)
   local value = peek('GET', lock_key)

@@ -16,8 +16,8 @@ local function store_limit_if_newer(lease)
   read_permit_limit()  -- Fills the cache.
   local stored_limit, stored_since_ms = string.match(lock_cache.limit_record, '^(%d+):(%d+)$')
 
-  -- The holder's estimate of this server's clock may be ahead. Its deadline is then ahead by as much, so
-  -- subtracting the time until the deadline removes that error.
+  -- `lease.time` comes from the holder's estimate of this server's clock, which may be ahead. The request's deadline is
+  -- then ahead by as much, so subtracting the time until the deadline removes that error.
   local until_deadline_ms = math.max(deadline_ms - now_ms, 0)
   local since_ms = math.max(lease.time - until_deadline_ms, 0)
 

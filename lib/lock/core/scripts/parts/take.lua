@@ -60,7 +60,7 @@ end
 local function why_not_set(lock_key, position, lease_nonce, set_error)
   local NONCE_LENGTH, MAX_OWNER_LENGTH = 32, 256
 
-  -- If the lock is held, the caller gets BUSY even if the server has also refused the write.
+  -- Read the lock even after a refused write: if it is held, BUSY tells the caller more than the server's error.
   local value = redis.pcall('GET', lock_key)
   if not value then
     return set_error or {err = 'ERR a fencing counter has reached the end of its range'}

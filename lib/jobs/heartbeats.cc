@@ -92,8 +92,9 @@ bool Heartbeats::IsAlive(const SchedulerHeartbeat& heartbeat) const {
 std::vector<SchedulerRecord> Heartbeats::Schedulers() const {
   std::vector<SchedulerRecord> schedulers;
   for (const auto& [id, heartbeat] : heartbeats_) {
-    if (heartbeat.stopped || heartbeat.scheduler.seen + kSilentSchedulerListedFor < read_at_)
+    if (heartbeat.stopped || heartbeat.scheduler.seen + kSilentSchedulerListedFor < read_at_) {
       continue;
+    }
     SchedulerRecord& scheduler = schedulers.emplace_back(heartbeat.scheduler);
     scheduler.alive = IsAlive(heartbeat);
   }

@@ -240,8 +240,9 @@ void JobNodes::MergeInto(JobState& state) const {
   const auto lacks_load_time = [](const JobNode& node) {
     return node.state.schedule().number > 0 && node.state.last_loaded_at() == JobTime();
   };
-  if (state.last_loaded_at() != JobTime() && QuorumAgrees(lacks_load_time))
+  if (state.last_loaded_at() != JobTime() && QuorumAgrees(lacks_load_time)) {
     state.NoteLoadedAt(QuorumClock());
+  }
   for (const JobNode& node : nodes_) {
     std::optional<JobPause> command = LegacyPauseOrResume(node);
     if (!command) continue;

@@ -54,7 +54,8 @@ struct JobNode {
   std::string incarnation = {};
   // Whether the node has the guard hash, a marker key that is missing after a loss of data.
   bool has_guard = false;
-  bool is_open = false;  // Whether the node is out of the quarantine that follows a loss of data.
+  // Whether the node votes: it is not in quarantine, and the check for lost data has not failed.
+  bool is_open = false;
   // Whether the node stays out of the vote until a client checks it for lost data (admit.lua).
   bool needs_data_loss_check = false;
   // The node may have lost its votes for scheduled times up to this one (J3).

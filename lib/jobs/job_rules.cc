@@ -132,8 +132,10 @@ std::optional<JobVerdict> JobRules::ContinueGivingUp() const {
 std::optional<JobVerdict> JobRules::SkipIfCatchUpIsTooSlow(const JobSpec& spec, JobTime now) const {
   const JobTime due_at = situation_.time + spec.delay;
   const bool catches_up = spec.missed == Missed::kAll && spec.overlap == Overlap::kSkip;
-  if (!catches_up || due_at <= situation_.behind_schedule_since || situation_.state.runs().empty())
+  if (!catches_up || due_at <= situation_.behind_schedule_since ||
+      situation_.state.runs().empty()) {
     return std::nullopt;
+  }
   const JobRecord::Run& last_run = situation_.state.runs().rbegin()->second.run;
   const JobTime ended = std::min(last_run.ended.value_or(JobTime()), now);
   if (ended < due_at) return std::nullopt;
@@ -165,8 +167,9 @@ std::optional<JobVerdict> JobRules::GiveUpIfLate(const JobSpec& spec, JobTime no
 
 JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const {
   const JobNodes& nodes = situation_.nodes;
-  if (!nodes.QuorumAgrees(&JobNode::is_open))
+  if (!nodes.QuorumAgrees(&JobNode::is_open)) {
     return {.why = nodes.WhyNodesDoNotVote(), .lacks_quorum = true};
+  }
   const auto accepts_time = [&](const JobNode& node) {
     return node.is_open && node.RefusesTimesUpTo(unknown) < situation_.time;
   };
@@ -191,8 +194,9 @@ JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const 
   const auto is_free = [&](const JobNode& node) {
     return accepts_time(node) && !node.is_locked && node.entries.LatestTime() < situation_.time;
   };
-  if (nodes.QuorumAgrees(is_free))
+  if (nodes.QuorumAgrees(is_free)) {
     return {.kind = VerdictKind::kAttempt, .is_refused_by_some_node = is_refused_by_some_node};
+  }
   for (const JobNode& node : nodes.all()) {
     if (!node.is_locked) continue;
     return WaitVerdict("its lock is held by " +
@@ -206,15 +210,17 @@ JobVerdict JobRules::GiveUp(JobTime end, GapReason reason) const {
   // changes: before a time with a recorded outcome, at the end of the range that is already being
   // given up, at the last time that the nodes may have forgotten, and before a time with a vote.
   end = std::min(end, situation_.state.NextTimeWithOutcome(situation_.time) - kSmallestTimeStep);
-  if (situation_.gap_being_given_up && situation_.gap_being_given_up->first == situation_.time)
+  if (situation_.gap_being_given_up && situation_.gap_being_given_up->first == situation_.time) {
     end = std::min(end, situation_.gap_being_given_up->last);
+  }
   const JobTime remembered_after = situation_.nodes.VotesRememberedAfter();
   if (situation_.time <= remembered_after) end = std::min(end, remembered_after);
   for (const JobNode& node : situation_.nodes.all()) {
     for (const RunEntry& line : node.entries.lines()) {
       if (!line.is_run_record() || line.scheduled_time < situation_.time) continue;
-      if (line.scheduled_time == situation_.time && node.IsAwaitingStartReport(line))
+      if (line.scheduled_time == situation_.time && node.IsAwaitingStartReport(line)) {
         return WaitVerdict("");
+      }
       end = std::min(end, std::max(situation_.time, line.scheduled_time - kSmallestTimeStep));
     }
   }

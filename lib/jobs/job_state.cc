@@ -306,8 +306,9 @@ std::string JobState::Text() const {
     absl::StrAppend(&text, "trimmed:", UnixMs(last_trimmed_failure_at_), ":",
                     UnixMs(last_trimmed_unknown_at_), "\n");
   }
-  if (last_loaded_at_ != JobTime())
+  if (last_loaded_at_ != JobTime()) {
     absl::StrAppend(&text, "listed:", UnixMs(last_loaded_at_), "\n");
+  }
   if (responsible_scheduler_.number > 0) {
     absl::StrAppend(&text, "sponsor:", responsible_scheduler_.number, ":",
                     UnixMs(responsible_scheduler_.since), ":", responsible_scheduler_.origin, "\t",
@@ -341,8 +342,9 @@ void JobState::Merge(JobState other) {
   const JobTime last_trimmed_unknown_at =
       std::max(last_trimmed_unknown_at_, other.last_trimmed_unknown_at_);
   NoteLoadedAt(other.last_loaded_at_);
-  if (other.responsible_scheduler_.rank() > responsible_scheduler_.rank())
+  if (other.responsible_scheduler_.rank() > responsible_scheduler_.rank()) {
     responsible_scheduler_ = other.responsible_scheduler_;
+  }
   for (const auto& [planned, run] : other.runs_) MergeFact(run);
   gaps_.insert(gaps_.end(), other.gaps_.begin(), other.gaps_.end());
   JoinAndTrimGaps();

@@ -186,8 +186,9 @@ bool ScheduledJob::MustYieldName(const JobNodes& nodes) {
 }
 
 bool ScheduledJob::OwnerMayMissRetirement(const JobNodes& nodes) const {
-  if (!name_owners_scheduler_ || !schedulers_.heartbeats.StillHasJob(*name_owners_scheduler_))
+  if (!name_owners_scheduler_ || !schedulers_.heartbeats.StillHasJob(*name_owners_scheduler_)) {
     return false;
+  }
   const auto job_count =
       static_cast<std::int64_t>(name_owners_scheduler_->heartbeat.scheduler.jobs);
   return nodes.QuorumClock() <
@@ -196,8 +197,9 @@ bool ScheduledJob::OwnerMayMissRetirement(const JobNodes& nodes) const {
 
 ScheduledJob::NextStep ScheduledJob::YieldNameToOwner() {
   is_name_taken_ = true;
-  if (state_.responsible_scheduler() != nullptr)
+  if (state_.responsible_scheduler() != nullptr) {
     name_owners_scheduler_ = *state_.responsible_scheduler();
+  }
   const bool has_origin = name_owners_scheduler_ && !name_owners_scheduler_->origin.empty();
   Log(absl::StrCat("conflict: the job at ", spec_.origin, " is ignored, because its name ",
                    "belongs to ",
@@ -246,8 +248,9 @@ void ScheduledJob::RetireStoredSchedule() {
 std::string ScheduledJob::ConflictingUser() const {
   if (is_name_taken_) return spec_.user;
   if (!same_name_jobs_.empty()) return same_name_jobs_.front().user;
-  if (displaced_scheduler_ && schedulers_.heartbeats.StillHasJob(*displaced_scheduler_))
+  if (displaced_scheduler_ && schedulers_.heartbeats.StillHasJob(*displaced_scheduler_)) {
     return displaced_scheduler_->User();
+  }
   return "";
 }
 
@@ -293,8 +296,9 @@ bool ScheduledJob::IsStoredScheduleAbandoned(const JobNodes& nodes) {
   }
   // Holdfast 0.1.0 writes no heartbeats, so only an overdue run shows that its schedulers are gone.
   const NextJobTime stored_times = host_.ParseStoredSchedule(state_.schedule().times);
-  if (!stored_times || nodes.RunHoldingLock(state_) || !nodes.QuorumAgrees(&JobNode::is_open))
+  if (!stored_times || nodes.RunHoldingLock(state_) || !nodes.QuorumAgrees(&JobNode::is_open)) {
     return false;
+  }
   const JobTime pending_time = AdvanceToPendingTime(state_, stored_times);
   return pending_time + state_.schedule().delay + kTakeoverTime < nodes.QuorumClock();
 }
@@ -327,9 +331,10 @@ ScheduledJob::NextStep ScheduledJob::DecideWithQuorum(const JobNodes& nodes, Job
   if (!own_runs_.empty()) own_run = own_runs_.rbegin()->second;
   const JobRules rules({state_, nodes, spec_.next_time_after, time, synced_gap,
                         behind_schedule_since_, pending_run_.failed_attempts_duration});
-  if (due_at < no_catch_up_before_)
+  if (due_at < no_catch_up_before_) {
     return ApplyVerdict(
         rules.GiveUp(no_catch_up_before_ - spec_.delay, GapReasonForScheduleChange()));
+  }
   return ApplyVerdict(rules.Decide(spec_, now, own_run));
 }
 
@@ -404,8 +409,9 @@ JobTime ScheduledJob::StartOfFirstSchedule(const JobNodes& nodes) const {
   // Older Holdfast versions store no schedule. A run that a scheduler has started shows that the
   // job already had a schedule, so the job catches up from that run on.
   const JobTime last_run = std::max(state_.LatestDecidedTime(), nodes.VotedOrRefusedUpTo());
-  if (last_run != JobTime() && !IsTimerOrManualRun(last_run))
+  if (last_run != JobTime() && !IsTimerOrManualRun(last_run)) {
     return std::min(last_run, schedule_effective_from_);
+  }
   // A new job begins after the times that newly started nodes refuse, so that it misses no run.
   return std::max(schedule_effective_from_, nodes.QuorumAcceptsTimesAfter(spec_.unknown));
 }
@@ -558,8 +564,9 @@ void ScheduledJob::ReportOutcomes() {
   for (JobGap gap : state_.gaps()) {
     if (gap.last <= after || gap.first > up_to) continue;
     // If the gap has grown since it was reported, only its new part is reported.
-    if (gap.first <= after)
+    if (gap.first <= after) {
       gap.first = spec_.next_time_after ? spec_.next_time_after(after) : gap.last;
+    }
     gap.first = std::min(gap.first, gap.last);
     const bool has_waited_for_it = gap.first <= pending_run_.time && pending_run_.time <= gap.last;
     listener_.OnGap(spec_.name, gap, has_waited_for_it ? pending_run_.wait_reason : "");

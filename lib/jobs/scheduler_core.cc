@@ -106,8 +106,9 @@ void SchedulerCore::OnReconnected(std::string key_prefix, milliseconds max_ttl) 
 }
 
 bool SchedulerCore::EraseIfRemovedAndIdle(JobEntry& entry) {
-  if (!entry.is_removed || entry.is_syncing || entry.has_unsynced_run || entry.attempt_count > 0)
+  if (!entry.is_removed || entry.is_syncing || entry.has_unsynced_run || entry.attempt_count > 0) {
     return false;
+  }
   SetSyncTime(entry, kJobNever);
   entries_.erase(entries_.find(entry.job.spec().name));
   return true;
@@ -145,8 +146,9 @@ JobTime SchedulerCore::Advance() {
   // After the clock was set back, the jobs' timers would fire too late.
   const bool was_clock_set_back = now < last_periodic_work_at_;
   if (was_clock_set_back) SyncAllSoon();
-  if (was_clock_set_back || now >= last_periodic_work_at_ + work_interval)
+  if (was_clock_set_back || now >= last_periodic_work_at_ + work_interval) {
     DoPeriodicWork(now, work_interval);
+  }
   SyncJobsWithQueuedRun();
   SyncDueJobs();
   ContinuePeriodicSync();
@@ -206,8 +208,9 @@ void SchedulerCore::NoteStartOrReload() {
 }
 
 JobTime SchedulerCore::SendHeartbeatIfDue(JobTime now) {
-  if (schedulers_.self.id.empty() || schedulers_.self.stopped || is_sending_heartbeat_)
+  if (schedulers_.self.id.empty() || schedulers_.self.stopped || is_sending_heartbeat_) {
     return kJobNever;
+  }
   const milliseconds interval =
       schedulers_.heartbeats.has_quorum() ? kHeartbeatInterval : kIntervalWhileNodesFail;
   const bool is_due =
@@ -358,8 +361,9 @@ void SchedulerCore::TrackNodeRestartsAndHealth(int group, const JobNodes& nodes)
     incarnations[i] = node.incarnation;
     // A node that has restarted or returned needs the records of all jobs before the next node
     // restarts, so all jobs are synced at once (J1).
-    if (has_changed && !node.incarnation.empty() && !is_first_sync)
+    if (has_changed && !node.incarnation.empty() && !is_first_sync) {
       periodic_syncs_left_ = entries_.size();
+    }
   }
   // A node that could vote when it was read counts as healthy, even if a write has failed since.
   // Otherwise a node that refuses writes would seem to come and go.
@@ -375,8 +379,9 @@ void SchedulerCore::TrackNodeRestartsAndHealth(int group, const JobNodes& nodes)
 
 void SchedulerCore::LogHealthChange(int group, const JobNodes& nodes) {
   NodeHealth health = NodeHealth::kAllNodesVote;
-  for (const auto& [unhealthy_group, its_health] : unhealthy_groups_)
+  for (const auto& [unhealthy_group, its_health] : unhealthy_groups_) {
     health = std::max(health, its_health);
+  }
   if (health < logged_health_) {
     LogRecovery(health, nodes);
     return;

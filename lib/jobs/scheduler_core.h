@@ -87,8 +87,8 @@ class SchedulerCore {
     ScheduledJob job;
     JobTime sync_at = kJobNever;  // When the job is next synced with the nodes.
     int attempt_count = 0;        // How many of the job's attempts are not over yet.
-    bool is_syncing =
-        false;  // Whether SyncJob() is merging the job's record with the nodes' copies.
+    // Whether SyncJob() is merging the job's record with the nodes' copies.
+    bool is_syncing = false;
     bool needs_another_sync = false;  // Whether another sync became due during the one in progress.
     // Whether the job was redefined, or one of its attempts has made progress, since the current
     // sync began.

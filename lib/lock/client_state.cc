@@ -63,8 +63,9 @@ class GroupAnswers : public std::enable_shared_from_this<GroupAnswers<Answer>> {
     --missing_group_count_;
     if (missing_group_count_ > 0) return;
     Answers all;
-    for (Answers& part : answers_by_group_)
+    for (Answers& part : answers_by_group_) {
       std::move(part.begin(), part.end(), std::back_inserter(all));
+    }
     done_(std::move(all));
   }
 
@@ -265,8 +266,9 @@ void ClientState::Shutdown() {
     self->poll_set_->Call([self] {
       const core::TimePoint now = net::Now();
       if (self->WorstLeftover() != core::Leftover::kNothing) {
-        for (const auto& group : self->groups_)
+        for (const auto& group : self->groups_) {
           group->ShortenBackoff(now + kMaxWaitForLeftoverLocks);
+        }
       }
       self->CloseAfterReleases(now);
     });

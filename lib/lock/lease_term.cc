@@ -61,12 +61,14 @@ std::chrono::nanoseconds LeaseTerm::remaining_validity() {
 
   // The loss is overdue, and a lock without listeners is not watched. So this call ends the lock.
   const bool has_ended_here = valid_until_.compare_exchange_strong(valid_until, kEnded);
-  if (!has_ended_here)
+  if (!has_ended_here) {
     return remaining_validity();  // Another thread has just extended or ended the lock.
+  }
   // A listener may have been added meanwhile. The watch thread notifies it, because its callbacks
   // must not run inside this call.
-  if (const Listeners* const listeners = listeners_.load())
+  if (const Listeners* const listeners = listeners_.load()) {
     loss_watch_.Move(listeners->ticket, now);
+  }
   return std::chrono::nanoseconds(0);
 }
 

@@ -209,8 +209,9 @@ std::chrono::nanoseconds Lock::valid_for() const {
 }
 
 std::stop_token Lock::lost() const {
-  if (parts_.state->client().CheckProcess().ok())
+  if (parts_.state->client().CheckProcess().ok()) {
     return detail::LockState::LossTokenOf(parts_.state);
+  }
   std::stop_source already_lost;
   already_lost.request_stop();
   return already_lost.get_token();

@@ -144,8 +144,9 @@ void IoLoop::WakeAnswered() {
     core::Assert(std::ssize(answered_) <= waiting_callers_,
                  "each answered caller counts as waiting");
     core::Assert(waking_callers_ >= 0, "a woken caller resumes once");
-    if (holds_back_)
+    if (holds_back_) {
       core::Assert(waking_callers_ > 0, "calls are held back only for woken callers");
+    }
     // A caller that is still missing from an earlier wake-up must not delay every later call.
     const auto now = std::chrono::steady_clock::now();
     if (waking_callers_ == 0) held_until_ = now + kLongestHold;

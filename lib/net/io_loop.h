@@ -170,8 +170,8 @@ class IoLoop {
   Driver driver_ = Driver::kThread;
   int waiting_callers_ = 0;         // They wait while another thread drives.
   std::uint64_t calls_driven_ = 0;  // Counts the calls that drove, to show whether calls go on.
-  bool is_turn_requested_ =
-      false;                    // Handlers may be ready. Any thread sets it; the thread clears it.
+  // Handlers may be ready. Any thread sets this, and the client's thread clears it.
+  bool is_turn_requested_ = false;
   bool thread_stays_ = false;   // Stay() was called, by any thread.
   bool thread_sleeps_ = false;  // The thread sleeps until a long call ends.
   bool ending_ = false;         // End() was called, by any thread.

@@ -131,8 +131,9 @@ std::optional<JobProblem> ProblemOfLongRun(const JobRecord& job,
   const auto delay = job.schedule->delay;
   const int delayed_runs = detail::CountJobTimes(job, std::max(run.planned, run.began - delay),
                                                  job.read_at - delay, kDelayedRunsUntilStuck);
-  if (delayed_runs < kDelayedRunsUntilStuck || job.read_at - run.began < min_duration)
+  if (delayed_runs < kDelayedRunsUntilStuck || job.read_at - run.began < min_duration) {
     return std::nullopt;
+  }
   return JobProblem{ProblemKind::kStuck, job.name,
                     absl::StrCat("the run of ", core::JobTimeText(run.planned), " by ", run.owner,
                                  " has kept later runs from starting for ",

@@ -227,8 +227,8 @@ Json FindingAsJson(const Finding& finding) {
 // Checks the other addresses of host names, and the replicas of Sentinel groups, which come last.
 std::vector<AddressFinding> CheckOtherServers(ClientOptions options,
                                               const std::vector<NodeStatus>& nodes) {
-  core::ApplyUrlQuerySettings(options)
-      .IgnoreError();  // A CA in one URL is for all. No error is new.
+  // A CA in one URL is for all. No error is new.
+  core::ApplyUrlQuerySettings(options).IgnoreError();
   std::vector<AddressFinding> findings = CompareAddresses(options);
   findings.resize(nodes.size() - options.sentinel_groups.size());
   for (const SentinelGroup& group : options.sentinel_groups) {

@@ -87,8 +87,9 @@ class Lister final : public Operation {
       done(TakePage());
     }
     while (reads_in_flight_ < kMaxReadsInFlight && !unread_batches_.empty() &&
-           locks_.size() < kMaxBufferedLocks)
+           locks_.size() < kMaxBufferedLocks) {
       ReadNextBatch();
+    }
     // Scans that find no new names fill no buffer, so no limit would stop them. Therefore scans
     // start only while a caller waits or a read is in flight.
     while ((waiting_caller_ || reads_in_flight_ > 0) && can_scan() &&
@@ -122,8 +123,9 @@ class Lister final : public Operation {
       }
       return is_duplicate || IsProtocolKey(key_prefix() + name);
     });
-    if (!page.names.empty())
+    if (!page.names.empty()) {
       unread_batches_.push_back({.page = std::move(page), .is_deduplicated = has_room});
+    }
   }
 
   void ReadNextBatch() {

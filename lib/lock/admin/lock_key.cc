@@ -105,8 +105,9 @@ std::vector<LockKey> ReadKeys(const core::QueryResult& result, std::size_t index
     const Reply pttl = answer.reply[offset + KeyReply::kPttl];
     LockKey& key = keys[node];
     if (pttl.is_integer()) key = ParseKey(answer.reply[offset + KeyReply::kValue], pttl.integer());
-    if (key.kind == LockKey::Kind::kNone && !answer.status.ready)
+    if (key.kind == LockKey::Kind::kNone && !answer.status.ready) {
       key.kind = LockKey::Kind::kMayHaveLostKey;
+    }
     key.node = node;
     key.nodes_on_server = NodesOfServer(node, node_count, server_of);
   }

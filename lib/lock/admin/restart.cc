@@ -116,8 +116,9 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
       return;
     }
     if (IsMajorityVote(Vote::kDenied)) check_.error = absl::PermissionDeniedError(kRefusalMessage);
-    if (IsMajorityVote(Vote::kRefused))
+    if (IsMajorityVote(Vote::kRefused)) {
       check_.error = absl::FailedPreconditionError(kRefusalMessage);
+    }
     if (!check_.error.ok()) {
       Finish(State::kUnknown, kRefusalMessage);
       return;

@@ -114,8 +114,9 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   ++context_.counters.attempts;
   // If the attempt may be sent on a new connection, its nonce needs fresh random bytes. Processes
   // that were restored from one VM snapshot would all have the same buffered ones (rule 11).
-  if (!nodes_.startup_gate().is_open() || nodes_.reconnecting().any())
+  if (!nodes_.startup_gate().is_open() || nodes_.reconnecting().any()) {
     context_.randomness.Discard();
+  }
   // A call waits in the queue of one name at a time.
   const auto names = will_queue ? call.names.subspan(call.waiting.name_index, 1) : call.names;
   const RequestKind kind = will_queue ? RequestKind::kWait : RequestKind::kAcquire;
@@ -390,8 +391,9 @@ void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoi
     return;
   }
   if (can_queue_now) context_.SetTimer(Timer::kAcquisition, call.number, now);
-  if (event_reporter_.has_observer())
+  if (event_reporter_.has_observer()) {
     event_reporter_.OnAttemptFailed(call.names, LastFailureOf(call));
+  }
 }
 
 absl::Status Acquirer::LastFailureOf(const Acquisition& call, bool has_forgotten_runs) const {

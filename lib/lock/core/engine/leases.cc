@@ -96,7 +96,7 @@ void Leases::End(Lease& lease) {
 
 void Leases::InvalidateId(Lease& lease) {
   Assert(lease.state_.has_caller && lease.phase() == Lease::Phase::kEnded,
-         "a lease is closed once ended");
+         "a lease ends before its ID becomes invalid");
   lease.state_.has_caller = false;
   --caller_lease_count_;
   FreeIfUnused(lease);
@@ -290,8 +290,9 @@ absl::Status Leases::FailureOf(const Round& round) const {
 absl::Status Leases::ErrorOf(const Lease& lease, Failure::Kind kind, const char* summary,
                              const Round* round) const {
   Failure failure = {.kind = kind, .summary = summary};
-  if (round != nullptr)
+  if (round != nullptr) {
     failure.votes = VotesWithReasons(round->votes, context_.options.admission.nodes);
+  }
   return MakeFailure(lease.keys.Text(), failure);
 }
 

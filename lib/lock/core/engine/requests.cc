@@ -575,12 +575,13 @@ constexpr RequestTraits kRequestTraits[] = {
 
 const ScriptEncoder& ScriptEncoderOf(const Round& round) {
   const RequestTraits& traits = TraitsOf(round);
-  Assert(traits.kind == round.kind(), "the rows of kKindRows are in the order of RequestKind");
+  Assert(traits.kind == round.kind(), "the rows are in the order of RequestKind");
   const Lease& lease = round.lease();
   if (lease.share.is_shared) return traits.shared_encoder;
   if (traits.kind == RequestKind::kAcquire && lease.keys.size() > 1) return kAcquireAllEncoder;
-  if (traits.kind == RequestKind::kRelease && lease.must_withdraw_run())
+  if (traits.kind == RequestKind::kRelease && lease.must_withdraw_run()) {
     return kRunRecordRemovalEncoder;
+  }
   if (traits.kind == RequestKind::kRelease && lease.uses_queue()) return kLeaveQueueEncoder;
   return traits.encoder;
 }

@@ -52,8 +52,9 @@ TimePoint RepeatUntil(const Round& round) {
 // create the keys, so a last release is sent as soon as that has become impossible (rule 4).
 TimePoint NextRepetitionAt(const LeaseOnNodes& on_nodes, TimePoint now) {
   const TimePoint regular_at = now + kRepeatInterval;
-  if (on_nodes.may_create_keys_late.none() || now > on_nodes.may_create_keys_until)
+  if (on_nodes.may_create_keys_late.none() || now > on_nodes.may_create_keys_until) {
     return regular_at;
+  }
   return std::min(regular_at, on_nodes.may_create_keys_until + milliseconds(1));
 }
 
@@ -530,8 +531,9 @@ void Rounds::CountConfirmation(Round& round, int node, answer::Confirmation conf
   if (confirmations.sent_without_pass.test(node)) {
     // The release lacked the pass, the token that allows grants, so no waiter got the lock. It is
     // repeated once the client has checked whether the node may vote.
-    if (nodes_.admission().is_check_complete(node))
+    if (nodes_.admission().is_check_complete(node)) {
       AddRequest(round, this_node, /*with_text=*/false, now);
+    }
     return;
   }
   // Requests of a broken connection may still be executed after this release. So the confirmation

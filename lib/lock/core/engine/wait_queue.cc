@@ -156,10 +156,11 @@ void WaitQueue::RemoveWaiter(Acquisition& call) {
   call.waiting.is_listed_as_waiter = false;
   context_.ClearTimer(Timer::kAcquisition, call.number);
   const auto found = waiters_.find(AwaitedName(call));
-  Assert(found != waiters_.end(), "a call keeps its name and ticket while it is in a line");
+  Assert(found != waiters_.end(),
+         "a call keeps its name and ticket while it is listed as a waiter");
   Waiters& waiters = found->second;
   const std::size_t erased = waiters.erase({call.waiting.ticket, call.number});
-  Assert(erased > 0, "a call keeps its name and ticket while it is in a line");
+  Assert(erased > 0, "a call keeps its name and ticket while it is listed as a waiter");
   if (waiters.empty()) waiters_.erase(found);
 }
 
@@ -230,8 +231,9 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
       presence_refreshed_at_ = std::max(presence_refreshed_at_, round.sent_at());
     }
     SchedulePoll(call, now);
-    if (event_reporter_.has_observer())
+    if (event_reporter_.has_observer()) {
       event_reporter_.OnAttemptFailed(call.names, leases_.FailureOf(round));
+    }
   } else if (queued >= votes.quorum() && IsOldestLocalWaiter(call)) {
     SchedulePoll(call, now);  // A silent node must not keep the client from polling.
   }

@@ -370,8 +370,9 @@ Admission::Request Admission::ChooseRequest(int index, TimePoint now) const {
 TimePoint Admission::NextPeriodicReadAt(int index) const {
   const Node& node = nodes_[index];
   const TimePoint last_read_at = node.request_sent_at;
-  if (node.quarantine_cause == QuarantineCause::kNoQuarantineAsNew)
+  if (node.quarantine_cause == QuarantineCause::kNoQuarantineAsNew) {
     return last_read_at + kGuardPollInterval;
+  }
   if (node.is_proven_never_locked) return last_read_at + kNeverLockedPollInterval;
   if (AreOwnNodesWitnesses()) return last_read_at + kClusterConfigPollInterval;
   if (node.handshake.durable && !IsSeat(index)) return last_read_at + kDurableRecheckInterval;

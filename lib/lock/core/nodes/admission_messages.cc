@@ -189,8 +189,9 @@ NodeProblem Admission::Problem(int index, TimePoint now) const {
   if (!node.is_guard_info_current) return {Vote::kQuarantined, "connected, but not admitted yet"};
   const std::optional<milliseconds> time_left = QuarantineTimeLeft(index, now);
   if (!time_left) {
-    if (is_leaving_quarantine(index))
+    if (is_leaving_quarantine(index)) {
       return {Vote::kQuarantined, "it is about to be opened: try again"};
+    }
     return {Vote::kQuarantined, "it waits for the other nodes, whose counters it needs"};
   }
   if (DoAllNodesLookNew()) return {Vote::kQuarantined, NewServersText(now), NodeCause::kFirstWait};
@@ -230,8 +231,9 @@ bool Admission::DoAllNodesLookNew() const {
 
 std::string Admission::NewServersText(TimePoint now) const {
   std::vector<milliseconds> waits;
-  for (int i = 0; i < node_count(); ++i)
+  for (int i = 0; i < node_count(); ++i) {
     waits.push_back(QuarantineTimeLeft(i, now).value_or(milliseconds(0)));
+  }
   std::ranges::sort(waits);
   const milliseconds wait_for_quorum = waits[options_.quorum - 1];
 
@@ -317,8 +319,9 @@ std::string Admission::Warning(int index) const {
   };
   add(WarningKind::kEviction, EvictionWarning(handshake.info.maxmemory_policy));
   if (!handshake.info.cluster) add(WarningKind::kFailOver, FailOverWarning(handshake));
-  if (nodes_[index].is_info_hidden_from_scripts)
+  if (nodes_[index].is_info_hidden_from_scripts) {
     add(WarningKind::kHiddenFailOver, kHiddenInfoWarning);
+  }
   if (handshake.group) add(WarningKind::kFewSentinels, UnlistedSentinelsWarning(*handshake.group));
   if (handshake.acknowledges_before_fsync && options_.trust_persistence) {
     add(WarningKind::kIoThreads, kIoThreadsWarning);

@@ -44,8 +44,8 @@ class Backlog {
 
  private:
   std::size_t request_count_ = 0;
-  TimePoint last_progress_at_ =
-      kLongAgo;  // The time of the latest answer, or of the backlog's start.
+  // The time of the latest answer, or of the backlog's start.
+  TimePoint last_progress_at_ = kLongAgo;
 };
 
 // The backlogs of all nodes.

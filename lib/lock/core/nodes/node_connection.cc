@@ -451,8 +451,9 @@ void NodeConnection::CheckForOldClients(TimePoint now) {
 }
 
 void NodeConnection::OnOldClientsReply(ReplyView reply) {
-  if (reply.is_error() && IsDenial(reply.text()))
+  if (reply.is_error() && IsDenial(reply.text())) {
     next_old_clients_check_at_ += kCheckIntervalAfterAclDenial;
+  }
   // An error reply has no elements. It cannot rule out older clients, so it counts as found.
   bool found = reply.size() == 0;
   for (const ReplyView is_cached : reply) {
@@ -529,15 +530,17 @@ void NodeConnection::ScheduleRetry() {
   should_retry_at_once_ = false;
   nanoseconds pause(0);
   if (!skips_backoff) pause = ReconnectPause(consecutive_failures_, listener_.Random());
-  if (Now() < short_backoff_until_)
+  if (Now() < short_backoff_until_) {
     pause = std::min<nanoseconds>(pause, kMaxBackoffWhileCallerWaits);
+  }
   io_.alarm->Set(pause, [self = shared_from_this()] { self->EndBackoff(); });
 }
 
 void NodeConnection::ShortenBackoff(TimePoint until) {
   short_backoff_until_ = std::max(short_backoff_until_, until);
-  if (state_ == State::kWaiting && io_.alarm->remaining() > kMaxBackoffWhileCallerWaits)
+  if (state_ == State::kWaiting && io_.alarm->remaining() > kMaxBackoffWhileCallerWaits) {
     ScheduleRetry();
+  }
 }
 
 void NodeConnection::EndBackoff() {

@@ -313,8 +313,9 @@ void NodeTable::StartReconfiguration(TimePoint now) {
 
 void NodeTable::FinishReconfigureIfDone(TimePoint now) {
   if (reconfigure_waiters_.empty() || !startup_gate_.is_startup_over() ||
-      admission_.is_reconfiguring())
+      admission_.is_reconfiguring()) {
     return;
+  }
   CompleteWaiters(reconfigure_waiters_, now);
 }
 

@@ -27,8 +27,9 @@ using TagsBySlot = std::array<int, kSlots>;
 TagsBySlot FindTagOfEachSlot() {
   TagsBySlot tags;
   tags.fill(kNoTag);
-  for (int number = kTagCount - 1; number >= 0; --number)
+  for (int number = kTagCount - 1; number >= 0; --number) {
     tags[SlotOf(TagWithNumber(number))] = number;
+  }
   return tags;
 }
 

@@ -37,7 +37,8 @@ bool HasSameFile(const SchedulerHeartbeat& responsible, const SchedulerHeartbeat
 
 }  // namespace
 
-// Older Holdfast versions know that a key with kClientKeyPrefix is not a lock.
+// The heartbeats' key begins with kClientKeyPrefix, so that older Holdfast versions do not mistake
+// it for a lock.
 Query HeartbeatQuery(const std::string& key_prefix, const SchedulerHeartbeat* own) {
   Query query = {&kHeartbeatScript, {std::string(kClientKeyPrefix) + "schedulers:" + key_prefix}};
   if (own != nullptr) query.arguments = {own->Text(), absl::StrCat(kRunRecordRetention.count())};
@@ -111,8 +112,8 @@ std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) con
   SchedulerHeartbeat latest = has_heartbeat ? found->second : responsible;
   JobTime& last_seen_at = latest.scheduler.seen;
   last_seen_at = std::max(last_seen_at, responsible.scheduler.seen);
-  // A scheduler that reloads and still has the job stores its new heartbeat in the job record. So
-  // if it has reloaded since the stored heartbeat, it no longer has the job.
+  // If the scheduler still had the job after a reload, it would have stored that reload in the job
+  // record. So a reload that only its `latest` heartbeat shows has removed the job.
   const bool has_job = latest.loaded_at <= responsible.loaded_at;
   if (has_job && IsAlive(latest)) return std::nullopt;
 
@@ -121,8 +122,9 @@ std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) con
   const auto job_count = static_cast<std::int64_t>(responsible.scheduler.jobs);
   absence.is_unattended =
       absence.since + kTakeoverTime + job_count * kPeriodicSyncTimePerJob <= read_at_;
-  // A reload on another host proves that the job was removed only during a deployment, in which the
-  // responsible scheduler has stopped cleanly or reloaded, too. It proves nothing after a crash.
+  // If another host has reloaded the jobs file without this job, its copy of the file may be
+  // outdated. It is trusted only if a deployment may be under way, that is, if the job's own
+  // scheduler has stopped cleanly or reloaded, rather than crashed.
   const bool may_be_deployment = latest.stopped || !has_job;
   const JobTime dropped_at =
       TimeOfReloadWithoutJob(responsible, state.last_loaded_at(), absence, may_be_deployment);
@@ -164,7 +166,8 @@ JobTime Heartbeats::TimeOfReloadWithoutJob(const SchedulerHeartbeat& responsible
       if (IsAlive(other) && !absence.is_unattended) return {};
       continue;
     }
-    // A scheduler that ended before the responsible one, such as an aborted canary, does not count.
+    // Skip a scheduler that ended while the job's own scheduler was still running the job. Its
+    // file, such as that of an aborted canary, does not prove that the job was removed.
     if (other.scheduler.seen < absence.since) continue;
     const bool is_on_same_host = other.scheduler.host == responsible.scheduler.host;
     const bool is_same_deployment =

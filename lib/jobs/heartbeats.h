@@ -71,9 +71,10 @@ class Heartbeats {
  private:
   // Whether the scheduler has not stopped, and its heartbeat is recent.
   bool IsAlive(const SchedulerHeartbeat& heartbeat) const;
-  // Returns when a scheduler last read the job's file and did not find the job in it, or zero.
-  // `last_load_with_job` is when a scheduler last found the job there. Schedulers on the host of
-  // `responsible` count. With `any_host`, so do others that reloaded in the same deployment.
+  // Returns the time of the latest reload that shows that a job was removed from its file, or zero.
+  // Only reloads after `last_load_with_job` count. `responsible` is the scheduler that ran the job
+  // until `absence.since`. The reload must be on its host, or, with `any_host`, within minutes of
+  // that time.
   JobTime TimeOfReloadWithoutJob(const SchedulerHeartbeat& responsible, JobTime last_load_with_job,
                                  const SchedulerAbsence& absence, bool any_host) const;
 

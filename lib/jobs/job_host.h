@@ -14,7 +14,7 @@ namespace holdfast::core {
 
 // An attempt to acquire the lock of a job for a scheduled time, and then to run the job.
 struct JobAttempt {
-  std::uint64_t id = 0;  // The listener passes it back when it reports on the attempt.
+  std::uint64_t id = 0;  // Identifies the attempt in later reports on its progress.
   std::string job = {};  // The job's name.
   JobTime planned{};     // The scheduled time.
   milliseconds wait{0};  // How long the attempt may wait for the lock.
@@ -29,7 +29,7 @@ class JobListener {
  public:
   virtual ~JobListener() = default;
 
-  // Begins to acquire the job's lock, and then to run the job. The listener later reports its
+  // Begins to acquire the job's lock, and then to run the job. The implementation later reports its
   // progress to the SchedulerCore, with MayStartRun(), OnRunStartedOrEnded() and OnAttemptOver().
   virtual void StartAttempt(const JobAttempt& attempt) = 0;
 

@@ -25,7 +25,7 @@ constexpr std::ptrdiff_t kRunsThatImplyResume = 10;
 enum JobReplyField {
   kJobReplyLockValue,
   kJobReplyLockTtl,
-  kJobReplyRunEntries,     // The votes for runs, and the refused times, as lines of text.
+  kJobReplyRunEntries,     // Text that says which runs the node has granted or blocked.
   kJobReplyRecord,         // The job's schedule, pause state and history.
   kJobReplyClock,          // The node's Unix time, in ms.
   kJobReplyPass,           // A token that the node has only while it is out of quarantine.
@@ -108,7 +108,8 @@ void JobNode::Update(const QueryAnswer& answer) {
   needs_data_loss_check = pass.text().empty() && ParseJobTime(quarantine_end.text()) <= now;
   incarnation = absl::StrCat(ToAbsl(pass.text()), ":", ToAbsl(quarantine_end.text()));
   has_guard = !quarantine_end.text().empty();
-  // A node without its guard hash may have lost all data, and so its votes for any time until now.
+  // Holdfast keeps a metadata hash, the guard, on each node. If it is missing, the node may have
+  // been wiped, so any vote that it has cast until now may be lost.
   votes_lost_up_to =
       has_guard ? ParseJobTime(reply[kJobReplyVotesLostUpTo].text()) : now + kJobClockSlack;
 }
@@ -170,8 +171,8 @@ JobTime JobNodes::QuorumAcceptsTimesAfter(Unknown unknown) const {
   const auto refuses_up_to = [unknown](const JobNode& node) {
     return node.is_open ? node.RefusesTimesUpTo(unknown) : JobTime::max();
   };
-  // A voting node refuses times at most 1 s ahead of its clock, unless that clock was wrong (J3).
-  // So the result is capped a little beyond that.
+  // With correct clocks, the latest time that a voting node refuses is no later than its clock plus
+  // 1 s (J3). The cap keeps a wrong clock from pushing the result far into the future.
   return std::min(EarliestTimeCoveringQuorum(refuses_up_to), QuorumClock() + 2 * kJobClockSlack);
 }
 
@@ -235,8 +236,9 @@ void JobNodes::MergeInto(JobState& state) const {
     }
     state.Merge(std::move(facts));
   }
-  // An older Holdfast version erases the record's time of the last scheduler start or reload. The
-  // erased time may have been later than the one in `state`, so the current time is used (J17).
+  // Older Holdfast versions erase last_loaded_at() from the nodes. Restoring an outdated value
+  // could make the job look as if a later reload had removed it. So the current time is stored
+  // instead (J17).
   const auto lacks_load_time = [](const JobNode& node) {
     return node.state.schedule().number > 0 && node.state.last_loaded_at() == JobTime();
   };
@@ -246,8 +248,8 @@ void JobNodes::MergeInto(JobState& state) const {
   for (const JobNode& node : nodes_) {
     std::optional<JobPause> command = LegacyPauseOrResume(node);
     if (!command) continue;
-    // If the job has kept running since the pause, it was resumed. This node has missed the resume,
-    // and the other nodes have since trimmed its line (J9).
+    // This node says "paused". But if the job has kept running, the node has merely missed a
+    // resume, which is too old for the other nodes to remember (J9).
     if (command->paused && HasKeptRunningSince(state, command->at, QuorumClock())) {
       command = JobPause{command->version + 1, /*paused=*/false, command->at};
     }

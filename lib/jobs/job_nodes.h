@@ -34,12 +34,13 @@ struct JobNode {
   // keep their values.
   void Update(const QueryAnswer& answer);
 
-  // Whether this node gave the vote for a run so recently that the host that got the vote may still
-  // be about to report that the run has started.
+  // Whether the node granted this run so recently that the report of the run's start may still be
+  // on its way.
   bool IsAwaitingStartReport(const RunEntry& run_record) const;
-  // Returns the latest scheduled time for which the node refuses to vote. It refuses all earlier
-  // times too, and for good, unless a stalled host withdraws a run. Times whose votes the node may
-  // have lost count as refused, unless the job's setting `unknown` is kRun.
+  // Returns the latest scheduled time for which this node will not grant a run. All earlier times
+  // are refused too. That is final, unless a stalled host takes back a run that it never started.
+  // After a loss of data, the node also refuses the times that it may have granted before, unless
+  // the policy is Unknown::kRun.
   JobTime RefusesTimesUpTo(Unknown unknown) const;
   // Returns the scheduled time after which the node certainly still has all its votes for runs.
   JobTime RemembersVotesAfter() const;
@@ -66,12 +67,13 @@ struct JobNode {
   // The random ID of the attempt that holds the lock. Empty if no Holdfast client holds it.
   std::string lock_nonce = {};
   std::string lock_owner = {};  // The holder's description of itself, for messages.
-  // The next two texts are `entries` and `state` as the node stores them. A later write to the node
-  // succeeds only if the node still has these texts.
+  // The unparsed forms of the two members that follow them. A write to the node succeeds only if
+  // the node still stores exactly these texts.
   std::string entries_text = {};
   std::string state_text = {};
-  RunEntries entries = {};  // The node's votes for runs, and the scheduled times that it refuses.
-  JobState state = {};      // The node's copy of the job record.
+  // Which scheduled runs the node has granted, and which it has blocked.
+  RunEntries entries = {};
+  JobState state = {};  // The node's copy of the job record.
 };
 
 // The answers of all nodes about one job, and what a quorum of them proves.
@@ -101,18 +103,20 @@ class JobNodes {
 
   // Returns the latest time that the clocks of a quorum have reached.
   JobTime QuorumClock() const;
-  // Returns the scheduled time up to which so many nodes refuse to vote that no quorum is left.
+  // Returns the latest scheduled time that cannot get a quorum, because too many nodes refuse it.
+  // The policy says whether a node that has lost data refuses the times from before the loss.
   JobTime TimesRefusedUpTo(Unknown unknown = Unknown::kSkip) const;
-  // Returns the scheduled time up to which so many nodes have already voted or refuse to vote that
-  // no quorum is left for a new attempt. Votes count even if they may still be withdrawn.
+  // Returns the latest scheduled time that a new attempt cannot win, because too many nodes have
+  // already granted or blocked it. A grant counts even if its host may still take it back.
   JobTime VotedOrRefusedUpTo() const;
-  // Returns the time after which a quorum would vote for a run at any scheduled time. The result is
-  // at most 2 s ahead of QuorumClock(). `unknown` is the job's setting for times with lost votes.
+  // Returns the scheduled time after which a quorum accepts runs, capped at QuorumClock() + 2 s.
+  // The policy says whether a node that has lost data refuses the times from before the loss.
   JobTime QuorumAcceptsTimesAfter(Unknown unknown) const;
-  // Returns the scheduled time up to which no quorum is sure to have all its votes for runs,
-  // because nodes have lost data. Returns zero if there is no such time.
+  // Returns the latest scheduled time for which too many nodes may have forgotten, in a loss of
+  // data, whether they granted a run. Returns zero if there is none.
   JobTime VotesForgottenUpTo() const;
-  // Returns the scheduled time after which a quorum certainly still has all its votes for runs.
+  // Returns the scheduled time after which a quorum remembers every run that it has granted. This
+  // allows not only for losses of data, but also for the trimming of old entries.
   JobTime VotesRememberedAfter() const;
   // A wrong clock can record a run in the future, which blocks the job (J11). If that has happened,
   // returns the time up to which the job counts as run.

@@ -101,9 +101,9 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
 
   const bool is_next_run_due = situation_.next_time_after(situation_.time) <= due_up_to;
   if (is_previous_running) return WaitVerdict(StillRunningText(running->run));
-  // Here, a run in progress is for the due time or a later one. An older Holdfast version does not
-  // report the start of its run, so the due time would lack an outcome until that run ends. If
-  // another run is due already, the due time is given up, so that it does not hold up that run.
+  // A run for this time, or a later one, may be in progress. If an older Holdfast version started
+  // it, it is recorded only when it ends. Waiting for that would delay the next run, so this time
+  // is given up once the next run is due.
   if (running && is_next_run_due) return GiveUp(situation_.time, GapReason::kOvertaken);
   // Missed runs are caught up one after the other, even if runs may overlap.
   const bool is_catching_up =
@@ -174,9 +174,10 @@ JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const 
     return node.is_open && node.RefusesTimesUpTo(unknown) < situation_.time;
   };
   const bool is_refused_by_some_node = nodes.Count(accepts_time) < nodes.Count(&JobNode::is_open);
-  // If some nodes refuse the due run's time, the run depends on the other nodes, one of which may
-  // be faulty. The run is then given up once the next run is due, which the refusing nodes would
-  // accept (J4). Some faults, such as refused writes, show only in failed attempts.
+  // A node that has lost data may refuse to vote for this run, but will vote for the next one. If
+  // the remaining nodes give no quorum, this run is given up as soon as the next one is due (J4).
+  // They may be down or locked by another program, or have a fault that shows only in failed
+  // attempts, such as refusing writes.
   const auto is_usable = [](const JobNode& node) {
     const bool has_foreign_lock = node.is_locked && node.lock_nonce.empty();
     return node.is_open && !has_foreign_lock;
@@ -206,9 +207,8 @@ JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const 
 }
 
 JobVerdict JobRules::GiveUp(JobTime end, GapReason reason) const {
-  // Times that are given up together get the same outcome. So the range ends where the evidence
-  // changes: before a time with a recorded outcome, at the end of the range that is already being
-  // given up, at the last time that the nodes may have forgotten, and before a time with a vote.
+  // All times in the range get one outcome, so the range must not mix times about which different
+  // facts are known. The steps below move `end` back until that holds.
   end = std::min(end, situation_.state.NextTimeWithOutcome(situation_.time) - kSmallestTimeStep);
   if (situation_.gap_being_given_up && situation_.gap_being_given_up->first == situation_.time) {
     end = std::min(end, situation_.gap_being_given_up->last);

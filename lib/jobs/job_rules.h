@@ -30,9 +30,10 @@ struct JobSpec {
   milliseconds delay{0};             // A run is due this long after its scheduled time.
   Overlap overlap = Overlap::kSkip;  // What to do if the previous run is still in progress.
   Missed missed = Missed::kLatest;   // Which missed runs to catch up.
-  Unknown unknown = Unknown::kSkip;  // Whether to run a time whose records the nodes may have lost.
-  std::string origin = {};           // Where the job is defined, such as a file and a line.
-  std::string user = {};  // The user whose crontab has the job. Empty for a system file (J19).
+  // Whether to run the job if the nodes have lost data, and cannot tell whether it has already run.
+  Unknown unknown = Unknown::kSkip;
+  std::string origin = {};  // Where the job is defined, such as a file and a line.
+  std::string user = {};    // The user whose crontab has the job. Empty for a system file (J19).
 };
 
 // Returns the first scheduled time that has neither been run nor given up. Also advances
@@ -68,14 +69,15 @@ class JobRules {
   struct Situation {
     const JobState& state;               // The job's schedule, pause state and history.
     const JobNodes& nodes;               // The nodes' latest answers about the job.
-    const NextJobTime& next_time_after;  // The job's schedule.
+    const NextJobTime& next_time_after;  // Computes the job's next scheduled time.
     JobTime time;                        // The oldest scheduled time without an outcome.
     // The scheduled times that this scheduler has just asked the nodes to refuse, to give them up.
     std::optional<JobGap> gap_being_given_up;
-    // When the job fell behind its schedule: some run has been due ever since. Runs that were due
-    // before then count as missed.
+    // Since when this scheduler has had a backlog of due runs without a break. A run that was
+    // already due at that moment, as after downtime, is a missed run that is being caught up.
     JobTime behind_schedule_since = kJobNever;
-    // How long attempts to run the job for `time` have failed while some node was refusing `time`.
+    // The total duration of the failed attempts at this run. Only attempts count during which some
+    // node refused to vote for the run's scheduled time.
     milliseconds failed_attempts_duration{0};
   };
   explicit JobRules(const Situation& situation) : situation_(situation) {}
@@ -95,17 +97,19 @@ class JobRules {
   // Skips the runs that became due during a catch-up, if the last run took longer than the job's
   // interval. Otherwise the catch-up would never end.
   std::optional<JobVerdict> SkipIfCatchUpIsTooSlow(const JobSpec& spec, JobTime now) const;
-  // Gives up the due run if it is too old for the nodes, if later runs are due in its place, or if
-  // `start_by` has passed.
+  // Gives up the due run if it is about 31 days old, which is the oldest that nodes accept, if
+  // later runs are due in its place, or if `start_by` has passed.
   std::optional<JobVerdict> GiveUpIfLate(const JobSpec& spec, JobTime now, JobTime start_by) const;
-  // Asks for an attempt if a quorum would grant the lock and vote for the due run. Otherwise waits,
-  // or gives the run up if it would hold up the next one.
+  // Decides by the state of the nodes. The verdict is to attempt the due run if a quorum would
+  // grant it. Otherwise it is to wait, or to give the run up if it would delay the next one. The
+  // policy says whether a node that has lost data refuses the times from before the loss.
   JobVerdict AttemptOrWait(bool is_next_run_due, Unknown unknown) const;
   // Whether some node has voted for a run that cron or a systemd timer started just after the
   // scheduled `time`. The job record does not show such a run until it has ended (J18).
   bool HasVoteForTimerRun(JobTime time) const;
-  // Decides whether the given-up times in `gap` certainly have no run, or have an unknown outcome.
-  // If more nodes must first be made to refuse these times, the verdict asks for that instead.
+  // Returns the next step in giving up the runs in `gap`, a range of scheduled times. The first
+  // step blocks these times on the nodes, so that no host can still run them. The second records
+  // them as not run, or as unknown if the nodes cannot rule out a run.
   JobVerdict DetermineGapOutcome(JobGap gap) const;
   // Returns the `n`-th latest scheduled time between Situation::time and `end`, or zero if there
   // are fewer than `n`.

@@ -386,8 +386,9 @@ void JobState::TrimOldestRun() {
 bool JobState::IsGapFilledByRun(const JobGap& gap) const {
   const auto run = runs_.lower_bound(gap.first);
   if (gap.first != gap.last || run == runs_.end()) return false;
-  // A run that cron or a systemd timer started just after the gap's time fills it, too (J18). Until
-  // that run ends, the gap's reason is kUnreported, or kOvertaken from older Holdfast versions.
+  // A run that cron or a systemd timer starts just after a scheduled time counts as the run for
+  // that time (J18). While such a run is in progress, schedulers record the time as claimed by a
+  // host: this version writes kUnreported for that, and older versions write kOvertaken.
   const bool was_claimed =
       gap.reason == GapReason::kUnreported || gap.reason == GapReason::kOvertaken;
   return run->first == gap.first || (was_claimed && CountsAsRunFor(run->first, gap.first));
@@ -454,8 +455,9 @@ void JobState::MergeFact(const JobSchedule& schedule, JobTime settled) {
   schedule_ = schedule;
 }
 
-// A reset removes the runs and gaps that are dated after it, and backdates other later facts.
-// Merge() applies it to both copies, so that a copy that has missed it cannot undo it (J11).
+// An operator resets a job when a wrong clock has dated its history in the future. So history after
+// the moment of the reset is removed, and other future times are moved back to that moment. Merge()
+// resets both copies, so that an outdated copy cannot bring that history back (J11).
 void JobState::MergeFact(const JobReset& reset) {
   if (reset.rank() <= reset_.rank()) return;
   reset_ = reset;

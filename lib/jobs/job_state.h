@@ -49,8 +49,8 @@ std::optional<GapReason> ParseGapReasonWord(std::string_view word);
 
 // A gap in a job's history: consecutive scheduled times, from `first` to `last`, without a run.
 struct JobGap {
-  // A time before `first`, with no scheduled time in between. It lets a merge see that two ranges
-  // are adjacent, without knowing the schedule.
+  // The range covers all scheduled times later than this one, up to `last`. This lets a merge see
+  // that two ranges are adjacent, without knowing the schedule.
   JobTime after{};
   JobTime first{};
   JobTime last{};
@@ -76,8 +76,8 @@ struct JobSchedule {
   std::int64_t number = 0;  // Grows with each change. 0 if no scheduler has registered the job.
   JobTime since{};          // When this schedule took effect.
   milliseconds delay{0};    // A run is due this long after its scheduled time.
-  // The time zone and the schedule's expression, as "<zone> <times>". Empty for a job that is
-  // disabled, or that an operator has retired.
+  // For example, "UTC 0 3 * * *". Empty for a job that is disabled, or that an operator has
+  // retired.
   std::string times = {};
 
   // A merge keeps the copy with the higher rank: the higher number, and then the earlier `since`.
@@ -129,7 +129,7 @@ inline constexpr std::string_view kSpoolFolder = "/spool/cron/";
 // shows that the job still has a scheduler. If it goes away, another one takes over (J15).
 struct ResponsibleScheduler {
   std::int64_t number = 0;  // Grows with each takeover. 0 if there has been no such scheduler.
-  // Identifies the schedule that this scheduler is responsible for, by its JobSchedule::since.
+  // When the schedule that this scheduler looks after took effect. It identifies that schedule.
   JobTime since{};
   std::string origin = {};  // Where its definition of the job is, such as a file and a line.
   SchedulerHeartbeat heartbeat = {};  // Its heartbeat at the time when it became responsible.
@@ -156,9 +156,9 @@ inline bool IsTimerOrManualRun(JobTime time) {
   return time.time_since_epoch().count() % 1'000 != 0;
 }
 
-// Cron or a systemd timer may start a job too, and gives the run the current time, `planned`.
-// Returns whether such a run follows the scheduled `time` closely enough to count as its run (J18).
-// The caller checks that no other scheduled time lies between the two.
+// Whether a run that cron or a systemd timer started at `timer_run_at` counts as the run for
+// `scheduled_time`, because it followed within a minute (J18). The caller checks that no other
+// scheduled time lies between the two.
 bool CountsAsRunFor(JobTime planned, JobTime time);
 
 // One copy of a job record, which holds the job's schedule, pause state and history.
@@ -195,7 +195,8 @@ class JobState {
   // Each scheduled time up to this one has a recorded run, or a recorded reason for having none.
   JobTime settled_up_to() const { return settled_up_to_; }
   const JobPause& pause() const { return pause_; }  // The last pause or resume.
-  const JobReset& reset() const { return reset_; }  // The last reset by an operator.
+  // An operator's last command to remove history that a wrong clock has dated in the future.
+  const JobReset& reset() const { return reset_; }
   // When the last successful run ended, or zero.
   JobTime last_success() const { return last_success_; }
   // The end of the latest failed run that was trimmed from the history, or zero.
@@ -224,7 +225,7 @@ class JobState {
   JobTime LatestDecidedTime() const;
 
  private:
-  // Adds the fact in one line of a stored job record.
+  // Parses one line of a stored job record, such as a run or a pause, into this object.
   void ParseLine(std::string_view text);
   // Removes the oldest run, but remembers its time if it has failed or has an unknown outcome.
   void TrimOldestRun();
@@ -238,13 +239,17 @@ class JobState {
   bool IsGapFilledByRun(const JobGap& gap) const;
 
   JobSchedule schedule_;
-  JobTime settled_up_to_{};            // Each scheduled time up to this one has a recorded outcome.
-  JobPause pause_;                     // The last pause or resume.
-  JobReset reset_;                     // The last reset by an operator.
-  JobTime last_success_{};             // When the last successful run ended.
-  JobTime last_trimmed_failure_at_{};  // When the latest failed run dropped from `runs_` ended.
-  JobTime last_trimmed_unknown_at_{};  // The latest time with an unknown outcome that was trimmed.
-  // Outdated if it was named for a schedule other than `schedule_`.
+  JobTime settled_up_to_{};  // Each scheduled time up to this one has a recorded outcome.
+  JobPause pause_;           // The last pause or resume.
+  JobReset reset_;           // The last reset by an operator.
+  JobTime last_success_{};   // When the last successful run ended.
+  // `runs_` and `gaps_` keep only recent history. Of what they have discarded, this is when the
+  // latest failed run ended.
+  JobTime last_trimmed_failure_at_{};
+  // Of the discarded history: the latest scheduled time for which the job's result is unknown.
+  JobTime last_trimmed_unknown_at_{};
+  // The scheduler whose heartbeat shows that somebody still runs this job. It is valid only for the
+  // schedule that the job had when that scheduler took it on.
   ResponsibleScheduler responsible_scheduler_;
   JobTime last_loaded_at_{};            // When a scheduler last started or reloaded with this job.
   std::map<JobTime, StartedRun> runs_;  // The latest runs, by scheduled time.

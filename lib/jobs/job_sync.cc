@@ -19,14 +19,15 @@ constexpr int kMostWriteTries = 5;
 std::string WantedRunEntriesText(const JobNode& node, const JobState& state,
                                  const std::optional<JobGap>& gap_to_give_up) {
   RunEntries entries = node.entries;
-  // A line for a time after `latest_allowed` would block the job until the node's clock gets there.
+  // A node grants runs only for times later than those in its entries. So an entry after
+  // `latest_allowed` would block the job until the node's clock gets there.
   const JobTime latest_allowed = node.now + kJobClockSlack;
   const bool has_missed_reset = state.reset().rank() > node.state.reset().rank();
   if (has_missed_reset) entries.DropAfter(latest_allowed);
   const JobPause& pause = state.pause();
   entries.UpdatePauseLines(pause);
-  // The node must refuse all times that have an outcome. Of the two cutoffs below, the earlier one
-  // is added first, because a cutoff that is older than all other lines cannot be inserted.
+  // Add cutoffs, entries that stop the node from granting runs for times that are already decided.
+  // The earlier cutoff goes first, because RunEntries ignores one that would be its oldest entry.
   if (state.settled_up_to() <= latest_allowed)
     entries.AddSettledCutoff(state.settled_up_to(), node.now);
   if (state.LatestDecidedTime() <= latest_allowed)

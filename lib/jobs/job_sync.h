@@ -29,9 +29,9 @@ struct JobSyncResult {
 // Called once, when SyncJob() has finished.
 using JobSyncDone = absl::AnyInvocable<void(JobSyncResult)>;
 
-// Reads the nodes, merges their job records into `state`, and writes back what they lack. If
-// `gap_to_give_up` is set, the nodes refuse its scheduled times from then on. If no quorum answers,
-// nothing changes.
+// Reads the nodes, merges their job records into `state`, and writes back what they lack.
+// `gap_to_give_up` is a range of scheduled times that the caller has decided not to run. The sync
+// blocks them on the nodes, so that no other host runs them. If no quorum answers, nothing changes.
 //
 // The caller may change `state` during the sync, but must keep it alive until `done` is called. No
 // assertion can check the lifetime of a reference.

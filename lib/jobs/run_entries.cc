@@ -26,7 +26,7 @@ enum RunEntryField {
   kEntryFence,   // The run's fencing token.
   kEntryBegan,   // When the run began.
   kEntryEnded,   // When the run ended. Empty until then.
-  kEntryResult,  // How the run ended, or why a line without a run was written.
+  kEntryResult,  // How the run ended, or else why the line blocks runs, such as "paused".
   kEntryOwner,   // Who has started the run, or has paused or resumed the job.
   kEntryFieldCount,
 };
@@ -95,8 +95,8 @@ JobTime RunEntries::OldestTime() const {
   return lines_.empty() || lines_.back().is_pause() ? JobTime() : lines_.back().scheduled_time;
 }
 
-// The cutoff is added even if the node has voted for a later run. Such a vote makes the node refuse
-// `time` too, but unlike a cutoff it may be withdrawn (J5).
+// A node that has granted a later run already refuses `time`, but only until that run's host takes
+// the grant back. So the cutoff, which blocks `time` for good, is added even then (J5).
 void RunEntries::AddGapCutoff(JobTime time, GapReason reason, JobTime now) {
   if (HasCutoffAtOrAfter(time)) return;
   InsertCutoff({.scheduled_time = time,
@@ -121,8 +121,8 @@ void RunEntries::InsertCutoff(RunEntry cutoff) {
   auto older = std::find_if(lines_.begin(), lines_.end(), [&](const RunEntry& line) {
     return line.scheduled_time < cutoff.scheduled_time;
   });
-  // Readers trust that no vote later than the oldest line was trimmed from the list. A new line
-  // that is older still would extend that trust to times whose votes may be gone (J5).
+  // Old lines are trimmed, so the list is known to be complete only back to its oldest line. Adding
+  // an even older line would make the list look complete for times that may have been trimmed (J5).
   if (older == lines_.end() && OldestTime() != JobTime()) return;
   // Many cutoffs with the same reason would push the votes for runs out of the list. So a new
   // cutoff replaces the next older line if that is a cutoff with the same reason. The oldest line

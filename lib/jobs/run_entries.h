@@ -1,10 +1,11 @@
-// One node's votes on the scheduled times of a job: the lines of its key holdfast:fired:<job>,
-// which fire.lua describes. A line is one of these:
+// A job runs at a scheduled time only if a quorum of nodes grants that run. Each node lists what it
+// has granted or blocked in its key holdfast:fired:<job>, one entry on each line of text (see
+// fire.lua). An entry is one of these:
 //   - A *run record* is the node's vote for an attempt to run the job at one scheduled time. The
 //     attempt may still withdraw it.
-//   - A *cutoff* makes the node refuse all scheduled times up to its own. Resuming a paused job
-//     also writes a cutoff.
-//   - The *pause line* makes the node refuse all times while the job is paused.
+//   - A *cutoff* has a scheduled time, and blocks all runs at or before that time. Resuming a
+//     paused job also writes a cutoff.
+//   - The *pause line* blocks all runs while the job is paused.
 #ifndef HOLDFAST_JOBS_RUN_ENTRIES_H_
 #define HOLDFAST_JOBS_RUN_ENTRIES_H_
 
@@ -17,20 +18,22 @@
 
 namespace holdfast::core {
 
-// One line of the list that a node keeps for a job. A line with a nonce is the node's vote for a
-// run. Any other line makes the node refuse to vote for some scheduled times.
+// One entry of the list that a node keeps for a job, stored as a line of text. An entry with a
+// nonce grants a run to one attempt. Any other entry blocks runs.
 struct RunEntry {
   JobTime scheduled_time{};
   std::string nonce = {};  // The random ID of the attempt that the node has voted for.
   // The run's fencing token. In a line that pauses or resumes the job, this is JobPause::version
   // instead, or empty if an older Holdfast version wrote the line.
   std::string fence = {};
-  JobTime began{};          // When the run began, or when a line without a run was written.
-  std::string ended = {};   // In Unix milliseconds. Empty until the run has ended.
-  std::string result = {};  // How the run ended, or why a line without a run was written.
-  std::string owner = {};   // Who has started the run, or has paused or resumed the job.
+  // When the run began. In an entry that blocks runs: when the entry was written.
+  JobTime began{};
+  std::string ended = {};  // In Unix milliseconds. Empty until the run has ended.
+  // How the run ended. In an entry that blocks runs: the reason, such as "paused".
+  std::string result = {};
+  std::string owner = {};  // Who has started the run, or has paused or resumed the job.
 
-  // Whether the line is the node's vote for an attempt to run the job.
+  // Whether this entry records that the node has granted a run. The run need not have started.
   bool is_run_record() const { return !nonce.empty(); }
   bool is_pause() const { return !is_run_record() && result == "paused"; }
   bool is_resume() const { return !is_run_record() && result == "resumed"; }
@@ -42,19 +45,22 @@ struct RunEntry {
   StartedRun AsRun() const;
 };
 
-// One node's votes for the runs of a job, and the lines that make it refuse scheduled times.
+// One node's list of the scheduled runs of a job that it has granted or blocked. Each entry is
+// stored as a line of text.
 class RunEntries {
  public:
   static RunEntries Parse(std::string_view text);
   std::string Text() const;
 
-  const std::vector<RunEntry>& lines() const { return lines_; }  // The latest line comes first.
+  // The entries, one for each stored line of text. The latest scheduled time comes first.
+  const std::vector<RunEntry>& lines() const { return lines_; }
   // Whether some line makes the node refuse all scheduled times up to `time`, for good.
   bool HasCutoffAtOrAfter(JobTime time) const;
-  // Whether the node has voted for a run at some scheduled time from `first` to `last`.
+  // Whether the list has a run record, an entry that grants a run, for some scheduled time from
+  // `first` to `last`.
   bool HasRunRecordIn(JobTime first, JobTime last) const;
-  // Return the scheduled time of the latest or the oldest line, or zero. The line that pauses the
-  // job does not count.
+  // Return the latest and the oldest scheduled time in the list, or zero. They ignore the entry for
+  // a pause, whose time is a placeholder in the far future.
   JobTime LatestTime() const;
   JobTime OldestTime() const;
 
@@ -69,15 +75,16 @@ class RunEntries {
   // fell into the pause are not caught up.
   void AddResumeCutoff(JobTime time, const JobPause& pause);
 
-  // Adds or removes the line that pauses the job, as `pause` says. Resume lines from older Holdfast
-  // versions get `pause.version`, which marks them as imported into the job record.
+  // Adds or removes the entry that blocks all runs while the job is paused. Older Holdfast versions
+  // write the entry for a resume without a version number. This function fills in `pause.version`,
+  // so that the same resume is not taken for a new command again.
   void UpdatePauseLines(const JobPause& pause);
   // For a reset of the job: removes the lines for scheduled times after `time`, but keeps a pause.
   void DropAfter(JobTime time);
 
  private:
-  // Inserts a line that refuses all times up to its own, keeping the lines sorted by time. Does
-  // nothing if the line would be older than all existing ones.
+  // Inserts `cutoff`, an entry that blocks all runs at or before its scheduled time, and keeps the
+  // list sorted. Does nothing if it would be older than all existing entries.
   void InsertCutoff(RunEntry cutoff);
 
   std::vector<RunEntry> lines_;

@@ -92,7 +92,8 @@ ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
 
   SwitchToOwnersDefinition();
   if (MustYieldName(nodes)) return YieldNameToOwner();
-  // After its retirement, this job leaves its name to a new owner until the next reload (J19).
+  // This job was retired or disabled, and another user or a system file has since taken its name.
+  // It does not take the name back before the next reload (J19).
   if (was_retired_ && HasOtherOwner()) return StandByForOtherOwner();
   // If the job is still disabled or retired, StandByForNewerSchedule() sets this flag again.
   was_retired_ = false;
@@ -136,8 +137,9 @@ bool ScheduledJob::MustWaitForHeartbeats(JobTime now) const {
          now < first_synced_at_ + kLongestWaitForHeartbeats;
 }
 
-// If the removal is certain, the stored schedule is retired, and the job is registered again.
-// Otherwise the runs since the removal are recorded as missed (J17).
+// If the job was certainly missing from its jobs file, its stored schedule is cleared, so that it
+// starts afresh like a new job. If only another host, whose file may be outdated, lacked the job,
+// the runs in between are recorded as missed (J17).
 void ScheduledJob::PreventCatchUpAfterRemoval() {
   const std::optional<SchedulerAbsence> absence = schedulers_.heartbeats.AbsenceOf(state_);
   const bool was_dropped = absence && absence->is_dropped;
@@ -175,7 +177,8 @@ bool ScheduledJob::MustYieldName(const JobNodes& nodes) {
   const bool is_switched_off = state_.schedule().times.empty();
   if (state_.responsible_scheduler() == nullptr) {
     if (is_switched_off) return OwnerMayMissRetirement(nodes);
-    // Holdfast 0.1.0 stores no owner. If the stored schedule is equal, it most likely is this job.
+    // Holdfast 0.1.0 does not store whose job this is. A stored schedule that differs from this
+    // job's is taken to be somebody else's, and keeps the name until its schedulers are gone.
     return !IsOwnScheduleStored() && !IsStoredScheduleAbandoned(nodes);
   }
   if (!HasOtherOwner()) return false;
@@ -210,8 +213,8 @@ ScheduledJob::NextStep ScheduledJob::YieldNameToOwner() {
   return StandByForOtherOwner();
 }
 
-// Not even the time of this scheduler's last reload is written to the job record. That time would
-// hide that the owner has removed the job from its file (J17).
+// Leaves the record of the other user's or system's job untouched. If this scheduler stored its
+// reload time there as usual, that job would seem to be still in its file after a removal (J17).
 ScheduledJob::NextStep ScheduledJob::StandByForOtherOwner() {
   is_standing_by_ = true;
   recorded_loaded_at_ = schedulers_.self.loaded_at;
@@ -234,7 +237,8 @@ void ScheduledJob::TakeNameIfAbandoned(JobTime now) {
   const bool was_name_abandoned =
       HasOtherOwner() || (is_name_taken_ && has_no_owner && !IsOwnScheduleStored());
   if (!was_name_abandoned) return;
-  // The former owner's job is retired first, so that the user's job catches up none of its runs.
+  // Clear the previous job's schedule, so that this job does not catch up on runs that the previous
+  // job has missed.
   schedule_effective_from_ = now;
   RetireStoredSchedule();
 }
@@ -276,8 +280,9 @@ bool ScheduledJob::RecordReloadAndResponsibility(const JobNodes& nodes) {
   return has_changed;
 }
 
-// This scheduler takes over if none is responsible, or if the responsible one has the job from
-// another owner, has loaded its jobs earlier, is gone, or no longer has the job (J15).
+// This scheduler takes over if no scheduler is responsible for the job. It also does if the
+// responsible one has loaded its jobs earlier, is gone, no longer has the job, or has a different
+// user's or the system's job of the same name (J15).
 bool ScheduledJob::MustBecomeResponsible() const {
   if (!IsOwnScheduleStored()) return false;
   const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
@@ -353,8 +358,8 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
   Assert(!IsOwnScheduleStored(), "a schedule is registered only if the stored one differs");
   const std::optional<JobGap> synced_gap = std::exchange(gap_to_give_up_, std::nullopt);
   const JobSchedule stored = state_.schedule();
-  // The schedule that was deployed last applies (J7). But a job whose file outranks the stored
-  // owner's crontab wins, whichever was loaded first (J19).
+  // The schedule that was deployed last applies (J7). The exception is a job from a system file or
+  // root's crontab, which always replaces a less privileged user's job of the same name (J19).
   const bool displaces_owner = OutranksOwner();
   const bool is_stored_newer = stored.number > 0 && stored.since >= schedule_effective_from_;
   if (is_stored_newer && !displaces_owner) return StandByForNewerSchedule();
@@ -362,7 +367,8 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
   // record on them (J6).
   if (!nodes.QuorumAgrees(&JobNode::is_open)) return AwaitServers(nodes);
 
-  // If the times stay the same and only the delay changes, the pending runs stay, too.
+  // If the scheduled times are unchanged, only `spec_.delay`, the offset of each run from its
+  // scheduled time, differs. Runs that are still outstanding are then kept.
   const bool has_same_times = stored.times == spec_.times;
   JobTime settled = has_same_times ? state_.settled_up_to() : schedule_effective_from_;
   const NextJobTime old_times = has_same_times ? nullptr : host_.ParseStoredSchedule(stored.times);
@@ -374,10 +380,12 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
   }
   if (stored.number == 0) settled = StartOfFirstSchedule(nodes);
   if (displaces_owner) {
-    // A scheduler of an older Holdfast version may have replaced this job's schedule with that of
-    // the displaced user. The runs that were due since then are still caught up.
+    // This job is taking its name from a less privileged user's job. An older Holdfast version may
+    // have stored that job's schedule over this one's. Skip only the times that already have an
+    // outcome, so that the other runs since this job was loaded are still caught up.
     settled = std::max(settled, state_.settled_up_to());
-    // That older scheduler stops running the job only if the stored schedule is newer than its own.
+    // Date the new schedule after the one it replaces. Older Holdfast versions stop running a job
+    // only when they find a schedule that is newer than their own.
     schedule_effective_from_ = std::max(schedule_effective_from_, stored.since + milliseconds(1));
   }
   ReportOutcomes();
@@ -406,8 +414,8 @@ ScheduledJob::NextStep ScheduledJob::StandByForNewerSchedule() {
 }
 
 JobTime ScheduledJob::StartOfFirstSchedule(const JobNodes& nodes) const {
-  // Older Holdfast versions store no schedule. A run that a scheduler has started shows that the
-  // job already had a schedule, so the job catches up from that run on.
+  // The job may not be new, because older Holdfast versions ran jobs without storing a schedule. If
+  // its last run came from a scheduler, the job continues from that run, and catches up.
   const JobTime last_run = std::max(state_.LatestDecidedTime(), nodes.VotedOrRefusedUpTo());
   if (last_run != JobTime() && !IsTimerOrManualRun(last_run)) {
     return std::min(last_run, schedule_effective_from_);
@@ -475,7 +483,8 @@ ScheduledJob::NextStep ScheduledJob::PostponeRun(const std::string& why, const c
   }
   const milliseconds poll_interval =
       std::clamp(waited / 4, kShortestPollInterval, kLongestPollInterval);
-  // When the next run is due, it may replace the waiting one. So the job is synced by then.
+  // Read the nodes and decide again no later than when the next run is due, because that run may
+  // replace the waiting one.
   return {.sync_at = std::min(now + poll_interval, NextDueAfter(now))};
 }
 

@@ -71,8 +71,8 @@ class ScheduledJob {
 
   // Decides what to do next, after the job's record has been merged with the copies on `nodes`.
   NextStep Decide(const JobNodes& nodes);
-  // Asks the listener to acquire the lock and start the due run, after Decide() has asked for that.
-  // The job must be enabled, and must have no current attempt.
+  // Begins to acquire the lock and start the due run, after Decide() has asked for that. The job
+  // must be enabled, and must have no current attempt.
   void BeginAttempt(std::uint64_t id);
   // Puts off the attempt that Decide() has asked for, because too many are in progress.
   NextStep AwaitRoomForAttempt(bool is_at_max_running);
@@ -81,7 +81,9 @@ class ScheduledJob {
   bool MayStartRun(std::uint64_t id);
   // Records that the attempt's run has started or ended.
   void OnRunStartedOrEnded(std::uint64_t id, const StartedRun& run);
-  // Records the end of an attempt. If its run has not started, sets the time for a retry.
+  // Records the end of an attempt. If it did not start the job, sets the time for a retry, and
+  // keeps `error` for the log. `failed_start` means that this host could not launch the job's
+  // command, as opposed to not getting the lock.
   void OnAttemptOver(std::uint64_t id, const std::string& error, bool failed_start);
 
  private:
@@ -111,15 +113,16 @@ class ScheduledJob {
   // Whether the job record has this scheduler's schedule. The delay of a disabled job is ignored.
   bool IsOwnScheduleStored() const;
 
-  // Whether a newly added job must still wait for the schedulers' heartbeats before its first
-  // decision. Only the heartbeats show whether the job had been removed from its file.
+  // Whether to wait for the other schedulers' heartbeats before handling a job that was just
+  // loaded. They show whether the job was missing from the jobs file for a while, in which case the
+  // runs from that period must not be caught up.
   bool MustWaitForHeartbeats(JobTime now) const;
   // If the job was removed from its file and has been added again, keeps it from catching up on the
   // runs in between (J17).
   void PreventCatchUpAfterRemoval();
 
-  // Whether the stored schedule is known to belong to another owner than this scheduler's job does.
-  // An owner is a user with a crontab, or the system.
+  // Whether the nodes store a different owner under this job's name. An owner is a user with a
+  // crontab, or the system.
   bool HasOtherOwner() const;
   // Whether this job may take over its name from the user whose job has it. A job from a system
   // file wins against any crontab, and one from root's crontab wins against other users (J19).
@@ -130,8 +133,9 @@ class ScheduledJob {
   // Whether this job comes from a user's crontab, and must be ignored because a system file or
   // another user may still have a job of its name (J19).
   bool MustYieldName(const JobNodes& nodes);
-  // Whether the job that had this name was retired so recently that its scheduler, which is alive,
-  // may not have noticed. If this job took the name now, that scheduler would take it back.
+  // Whether it is too early to reuse the name of a job that an operator has just retired (switched
+  // off). That job's scheduler is alive and may not have noticed yet, so it would take the name
+  // back.
   bool OwnerMayMissRetirement(const JobNodes& nodes) const;
   // Ignores this job, because its name belongs to another user or a system file. Logs the conflict.
   NextStep YieldNameToOwner();
@@ -143,8 +147,8 @@ class ScheduledJob {
   void DisplaceOwner();
   // Begins to take the name for a user's job, if its previous owner has given the name up (J19).
   void TakeNameIfAbandoned(JobTime now);
-  // Replaces the stored schedule with an empty one. The empty one is dated just before this
-  // scheduler's definition of the job, so that RegisterSchedule() replaces it in turn.
+  // Clears the stored schedule. The newer of two schedules wins, so the empty one is dated 1 ms
+  // before this job's own, which RegisterSchedule() can then store.
   void RetireStoredSchedule();
 
   // Notes in the job record that this scheduler had the job at its last start or reload (J17), and
@@ -156,8 +160,9 @@ class ScheduledJob {
   // Whether all schedulers that had the stored schedule are gone, so that it may be replaced (J16).
   bool IsStoredScheduleAbandoned(const JobNodes& nodes);
 
-  // Registers the schedule, or else handles the oldest scheduled time without an outcome. A quorum
-  // must have answered. `now` is the host's time, capped at the latest time that the nodes accept.
+  // Stores this scheduler's schedule if the nodes have a different one. Otherwise decides whether
+  // to start, put off or give up the oldest outstanding run. A quorum must have answered. `now` is
+  // the host's time, capped at the latest time that the nodes accept.
   NextStep DecideWithQuorum(const JobNodes& nodes, JobTime now);
   // Logs that a wrong clock has recorded a run in the future, which blocks the job (J11). Then
   // waits until the log line is to be repeated, or the block ends.
@@ -186,8 +191,7 @@ class ScheduledJob {
   // Returns the first moment after `time` at which a run is due, including the job's delay.
   JobTime NextDueAfter(JobTime time) const;
 
-  // Reports to the listener the runs of other hosts, and the times without a run, that are new in
-  // the job record.
+  // Reports what is new in the job record: the runs of other hosts, and the times without a run.
   void ReportOutcomes();
   // Whether a log line is written again if it equals the previous one: never, or ever more rarely.
   enum class LogRepeat { kNever, kWithBackoff };
@@ -213,10 +217,12 @@ class ScheduledJob {
   // Runs that were due before this time are not caught up, because the job was missing from its
   // file at the time (J17).
   JobTime no_catch_up_before_{};
-  // Each start or reload of the scheduler is noted in the job record. This is the time of the
-  // latest one that a quorum has stored, or that needs no storing.
+  // The time of the scheduler's latest start or reload that this job has dealt with. Normally that
+  // means that a quorum has stored it in the job record. Nothing is stored for a job that was never
+  // enabled, or whose name belongs to somebody else.
   JobTime recorded_loaded_at_{};
-  // Whether this scheduler does not run the job, because a newer schedule or another owner has it.
+  // Whether this scheduler does not run the job, because another host has stored a newer schedule,
+  // or because the job's name belongs to another user or a system file.
   bool is_standing_by_ = false;
   // Whether an operator has retired the job, or another host has disabled it, since this scheduler
   // last loaded it.
@@ -225,12 +231,12 @@ class ScheduledJob {
   // The jobs of the same name that this scheduler has from other users' crontabs. Of all jobs with
   // one name, only one runs (J19).
   std::vector<JobSpec> same_name_jobs_;
-  // The scheduler of the user's job whose name this job has taken over. Set only if it runs an
-  // older Holdfast version, which does not report the name conflict, so that this scheduler must.
+  // The scheduler that lost this job's name to this one, if it runs an older Holdfast version. Such
+  // versions do not report name conflicts, so this scheduler reports the conflict instead.
   std::optional<ResponsibleScheduler> displaced_scheduler_;
   // Whether this job is ignored, because its name belongs to another user or a system file.
   bool is_name_taken_ = false;
-  // While this job is ignored because another job has its name: that job's last known scheduler.
+  // If another job has this job's name: the scheduler that was last known to run that other job.
   std::optional<ResponsibleScheduler> name_owners_scheduler_;
 
   JobState state_;  // This scheduler's copy of the job record.
@@ -247,7 +253,7 @@ class ScheduledJob {
   // The scheduled times that this scheduler has run, so that it does not report them as run
   // elsewhere. ReportOutcomes() removes those up to `outcomes_reported_up_to_`.
   std::vector<JobTime> times_run_here_;
-  // The outcomes of all runs up to this scheduled time have been reported to the listener.
+  // The outcomes of all runs up to this scheduled time have been reported.
   std::optional<JobTime> outcomes_reported_up_to_;
   std::size_t last_log_hash_ = 0;  // Identifies the last log line, so that it is not repeated.
   JobTime last_logged_at_{};

@@ -49,9 +49,9 @@ class SchedulerCore {
   // Adds a job, or replaces its definition. `defined_at` is when the scheduler got the definition.
   // Runs in progress continue.
   //
-  // `rivals` are jobs of the same name in the crontabs of other users. If the job record gives the
-  // name to one of these users, that user's job runs instead of `spec`, unless `spec` is from a
-  // system file or root's crontab (J19).
+  // `rivals` are jobs of the same name in other users' crontabs. Only one job of a name runs.
+  // `spec` wins if it is from a system file or root's crontab. Otherwise a rival wins if the nodes
+  // already store its user as the name's owner (J19).
   void Put(JobSpec spec, JobTime defined_at, std::vector<JobSpec> rivals = {});
   // Removes a job, if it exists. Its runs in progress continue, and their ends are recorded.
   void Remove(const std::string& name);
@@ -70,15 +70,16 @@ class SchedulerCore {
   // call it again.
   JobTime Advance();
 
-  // The listener reports the progress of an attempt with the next three functions. `attempt_id`
-  // must come from JobListener::StartAttempt(), and the attempt must not be over.
+  // The next three functions report the progress of an attempt. `attempt_id` must come from
+  // JobListener::StartAttempt(), and the attempt must not be over.
   //
   // Call this once the attempt has the lock. If it returns false, withdraw without running the job.
   bool MayStartRun(std::uint64_t attempt_id);
   // Call this when the run has started, and again when it has ended.
   void OnRunStartedOrEnded(std::uint64_t attempt_id, const StartedRun& run);
-  // The last call for each attempt. `error` says why the run has not started, unless another host
-  // has taken it. `failed_start` means that this host cannot start the job's command.
+  // The last call for each attempt. `error` says why the run could not start. It is empty if the
+  // run did start, here or on another host. `failed_start` means that this host cannot start the
+  // job's command.
   void OnAttemptOver(std::uint64_t attempt_id, const std::string& error, bool failed_start);
 
  private:
@@ -114,8 +115,9 @@ class SchedulerCore {
   // counts as outdated, and is repeated.
   void SyncSoon(JobEntry& entry);
   void SyncAllSoon();
-  // Picks the next batch of jobs whose records are routinely merged with the nodes' copies, and has
-  // the client check the nodes that have lost their data. `interval` is the time between two calls.
+  // Allows the next batch of jobs to be routinely synced with the nodes. `interval`, the time
+  // between two calls, determines the batch's size. Also lets nodes that have lost their data be
+  // checked, so that they can vote again.
   void DoPeriodicWork(JobTime now, milliseconds interval);
   // Syncs the jobs whose due run was queued because too many attempts were in progress, as many as
   // there is room for now. Each of these jobs may then attempt its run.
@@ -147,7 +149,8 @@ class SchedulerCore {
   // the name to the user whose job is ignored.
   std::map<std::uint64_t, std::string> JobNameConflicts() const;
 
-  // Notes from the answers of a group of nodes which of them have restarted, and which can vote.
+  // Records which nodes of `group` have restarted and which can vote, going by their latest
+  // answers.
   void TrackNodeRestartsAndHealth(int group, const JobNodes& nodes);
   // Logs a change in how many nodes can vote, in the group that is worst off. `nodes` are the
   // answers of `group` to the sync that has just ended.
@@ -159,7 +162,7 @@ class SchedulerCore {
   bool IsAtMaxRunning(std::size_t reserved = 0) const;
   // Whether another attempt may begin, if room is kept for `reserved` future ones.
   bool HasRoomForAttempt(std::size_t reserved = 0) const;
-  // Counts a new attempt to run the job, and has the listener start it.
+  // Counts a new attempt to run the job, and starts it.
   void BeginAttempt(JobEntry& entry);
   Attempt& AttemptWithId(std::uint64_t attempt_id);
 
@@ -181,7 +184,8 @@ class SchedulerCore {
   std::size_t starting_attempt_count_ = 0;  // How many attempts have not started their run yet.
   // How many calls of SyncJob() are waiting for the nodes. A heartbeat in progress counts as one.
   std::size_t syncs_in_progress_ = 0;
-  // Room for one attempt is reserved for each queued job that is being synced. This counts them.
+  // The number of attempts is limited. A job that leaves the queue is synced before it makes its
+  // attempt, and meanwhile reserves one attempt within that limit. This counts the reservations.
   std::size_t reserved_attempt_count_ = 0;
 
   // This scheduler, and the heartbeats by which all schedulers show that they are alive (J14).
@@ -205,11 +209,13 @@ class SchedulerCore {
   std::size_t periodic_syncs_left_ = 0;
   JobTime last_periodic_work_at_{};  // When DoPeriodicWork() last ran.
 
-  // For each group and node: the last JobNode::incarnation, which changes when the node restarts.
+  // The last JobNode::incarnation of each node, which changes when the node restarts. Jobs may be
+  // sharded over several groups of nodes, and the key is the group's number.
   std::map<int, std::vector<std::string>> node_incarnations_;
   std::map<int, NodeHealth> unhealthy_groups_;  // The groups in which some node does not vote.
   NodeHealth logged_health_ = NodeHealth::kAllNodesVote;  // What the log last said about the nodes.
-  // How many nodes could vote, according to the last log line about failing nodes.
+  // The severity of the last failure that was logged. Unlike `logged_health_`, it stays after a
+  // recovery, so that a recurring failure is not logged each time.
   NodeHealth health_at_logged_failure_ = NodeHealth::kAllNodesVote;
   JobTime failure_logged_at_{};  // When that line was written.
   // Whether some node has lost its data, and will not vote until JobHost::ReadmitNodes() is called.

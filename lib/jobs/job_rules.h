@@ -25,7 +25,8 @@ inline constexpr JobTime kJobNever{milliseconds(std::int64_t{1} << 60)};
 // The definition of a job, as one scheduler has it.
 struct JobSpec {
   std::string name = {};
-  std::string times = {};            // The time zone, a blank, and the schedule. Empty if disabled.
+  // For example, "UTC 0 3 * * *". Empty if the job is disabled.
+  std::string times = {};
   NextJobTime next_time_after = {};  // Computes the scheduled times. Null if the job is disabled.
   milliseconds delay{0};             // A run is due this long after its scheduled time.
   Overlap overlap = Overlap::kSkip;  // What to do if the previous run is still in progress.

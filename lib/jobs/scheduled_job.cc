@@ -293,7 +293,8 @@ bool ScheduledJob::MustBecomeResponsible() const {
 }
 
 bool ScheduledJob::IsStoredScheduleAbandoned(const JobNodes& nodes) {
-  if (state_.schedule().times.empty()) return false;  // A disabled or retired job stays off.
+  // A disabled or retired job stays off.
+  if (state_.schedule().times.empty()) return false;
   // After an outage, the other schedulers need time to show that they are alive.
   if (host_.Now() < schedulers_.heartbeats_succeed_since + kTakeoverTime) return false;
   if (state_.responsible_scheduler() != nullptr) {

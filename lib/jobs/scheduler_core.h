@@ -77,9 +77,9 @@ class SchedulerCore {
   bool MayStartRun(std::uint64_t attempt_id);
   // Call this when the run has started, and again when it has ended.
   void OnRunStartedOrEnded(std::uint64_t attempt_id, const StartedRun& run);
-  // The last call for each attempt. `error` says why the run could not start. It is empty if the
-  // run did start, here or on another host. `failed_start` means that this host cannot start the
-  // job's command.
+  // The last call for each attempt. `error` is used only if this host has not started the run, and
+  // says why, for the log. No reason is needed if another host got the run. `failed_start` means
+  // that this host cannot start the job's command.
   void OnAttemptOver(std::uint64_t attempt_id, const std::string& error, bool failed_start);
 
  private:

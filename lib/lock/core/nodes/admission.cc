@@ -84,12 +84,18 @@ struct AdmitArguments {
   std::string_view elapsed_quarantine_end;
   // When reconfiguring: the old configuration's max_ttl, because locks that long may still be held.
   milliseconds replaced_max_ttl{0};
-  milliseconds overlap{0};        // How long the server accepts writes after losing its replicas.
-  bool is_overlap_exact = false;  // `overlap` was just read from the server's configuration.
+  // How long the server still accepts writes after losing its replicas. For that long, it may
+  // overlap with a new master.
+  milliseconds overlap{0};
+  // The time for which the server accepts writes without its replicas was just read from its
+  // configuration, so it may replace a longer stored value.
+  bool is_overlap_exact = false;
   std::optional<bool> has_io_threads;  // Set only for Redis 8 or later.
-  bool is_read_only = false;  // The script must not write to a node that no client has set up.
-  // The stored end of the node's latest quarantine, as read at the last check. Empty unless the
-  // node was granting locks at that check.
+  // This client only reads. If the node has no guard (its metadata hash), the script must not
+  // create one.
+  bool is_read_only = false;
+  // If the last check found the node open, that is, granting locks: the end of its latest
+  // quarantine, as stored then. Otherwise empty.
   std::string_view quarantine_end_when_open;
   // When another server last served at this address, by the present server's clock.
   std::optional<std::int64_t> previous_server_unix_ms;
@@ -171,9 +177,9 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
 
   const std::uint32_t incarnations_before = incarnations_seen_;
   node.incarnation = AssignIncarnation(index, handshake.info.run_id);
-  // A new run_id may be that of a restarted server, which earlier answered under the address of
-  // another node. One server must not count twice towards ending a quarantine, so the fencing
-  // counters of all nodes are read again.
+  // Ending a quarantine needs the fencing counters of enough distinct servers. A new run_id may
+  // belong to a restarted server that has already reported its counter as another node. The
+  // counters read so far could include that server twice, so all are read again.
   if (incarnations_seen_ > incarnations_before) opening_policy_.RestartReread(now);
 
   node.run_id = handshake.info.run_id;
@@ -187,8 +193,8 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
   UpdateRefusals();
 }
 
-// Each voting slot of a single cluster has a fixed number, because it has a vote of its own even if
-// it shares a server.
+// If all nodes are hash slots of one cluster, each counts as a server process of its own, numbered
+// by its index, because it has its own vote even if it shares a server.
 std::uint32_t Admission::AssignIncarnation(int index, const std::string& run_id) {
   if (options_.is_single_cluster) return index + 1;
   for (const Node& node : nodes_) {
@@ -207,15 +213,15 @@ void Admission::RecordSlotServerChange(Node& node, const HandshakeResult& handsh
   }
 }
 
-// From `previous_server_served_at`, admit.lua decides whether the server was restarted or the
-// address has moved to another server. A cluster slot needs no such record, because its guard hash
-// moves with the slot.
+// If the node's run_id has changed, records when the previous server last answered, so that
+// admit.lua can distinguish a restart from a change to another server. A node that is a cluster
+// slot needs no such record, because its metadata moves with the slot.
 void Admission::RecordAddressMove(int index, const HandshakeResult& handshake, TimePoint now) {
   Node& node = nodes_[index];
   if (node.run_id != handshake.info.run_id) {
     node.previous_server_served_at = std::max(node.previous_server_served_at, node.last_served_at);
-    // If this client reaches the old or the new server by another of its addresses, the locks on
-    // that server are not lost, and so the change is not reported as a move.
+    // If another configured node leads to the old or the new server, the locks on that server are
+    // not lost, and so the change is not reported as a move.
     const auto leads_to_either_server = [&](const Node& other) {
       if (&other == &node || other.run_id.empty()) return false;
       return other.run_id == node.run_id || other.run_id == handshake.info.run_id;
@@ -262,16 +268,16 @@ void Admission::OnNotOpen(int index) {
   node.request_sent_at = kLongAgo;
 }
 
-// --- Witnesses and reconfiguration --------------------------------------------------------------
+// --- Agreement on the stored configuration, and reconfiguration ---------------------------------
 
 void Admission::OnFirstCheckEnded(int index) {
   nodes_[index].has_first_check_ended = true;
   UpdateClusterAgreement();
 }
 
-// Only one configuration can be stored on a majority of the three witness slots. A disconnected
-// slot counts with its last answer. Once the majority has agreed with our configuration, that stays
-// valid until a majority reports another one.
+// Updates whether the cluster accepts our configuration. Three fixed hash slots, the witnesses,
+// each store a configuration, and their majority decides. A disconnected slot counts with its last
+// answer. An acceptance stays valid until a majority reports another configuration.
 void Admission::UpdateClusterAgreement() {
   if (!AreOwnNodesWitnesses()) return;
   const auto is_true_of_majority = [&](auto predicate) {
@@ -365,8 +371,9 @@ Admission::Request Admission::ChooseRequest(int index, TimePoint now) const {
   return Request::kNone;
 }
 
-// Usually, a refused lock request shows that a node's configuration has changed. A cluster's
-// witness slots may get no lock requests, so they are polled.
+// A client normally learns that a node's configuration has changed when the node refuses a lock
+// request. The three hash slots that store a cluster's configuration may get no lock requests, so
+// they are polled.
 TimePoint Admission::NextPeriodicReadAt(int index) const {
   const Node& node = nodes_[index];
   const TimePoint last_read_at = node.request_sent_at;
@@ -421,9 +428,9 @@ milliseconds Admission::QuarantineLength(int index) const {
 }
 
 void Admission::WriteOpenArguments(int index, ScriptCall& call) const {
-  // open.lua gives the node a lower bound for its fencing counters. If that bound may be too low,
-  // the node reports for the length of one quarantine that it may lack counters. Clients then do
-  // not rely on it for the bounds of other nodes.
+  // open.lua sets a lower bound for the node's fencing counters. If that bound may be too low, the
+  // node is flagged for as long as a quarantine lasts. Clients do not trust the counters of a
+  // flagged node when they compute such a bound for another node.
   const milliseconds may_lack_counters_for =
       opening_policy_.IsCounterFloorCertain(index) ? milliseconds(0) : QuarantineLength(index);
   call.Argument(nodes_[index].quarantine_end_text);
@@ -488,8 +495,9 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
     const std::string_view stored = answer.at(GuardReply::kStoredFingerprint).text();
     std::string adapted = WithStoredAddress(stored, options_.fingerprint);
     if (adapted != fingerprint_) {
-      // A single server is the same under any address, so the check is repeated with the address
-      // that the server has stored (rule 15).
+      // With only one node, the configuration includes the server's address, but clients may reach
+      // that server under different addresses. So the check is repeated with the stored address
+      // (rule 15).
       fingerprint_ = std::move(adapted);
       OnNotOpen(index);
       return;
@@ -633,9 +641,9 @@ NodeSet Admission::extending_nodes(TimePoint now) const {
 }
 
 // A quarantined node may extend the locks that it still has, because only its new grants could be
-// wrong. But if it has replaced a master, the old master does not see these extensions, and can
-// grant the same locks while it still accepts writes. The quarantine lasts for that time plus
-// max_ttl, so extensions count during its last max_ttl (F3).
+// wrong. The exception is a node that has replaced a master: the old master does not see the
+// extensions, and can grant the same locks until it stops accepting writes. The quarantine ends
+// max_ttl after those writes stop, so extensions count once at most max_ttl of it is left (F3).
 bool Admission::MayExtendInQuarantine(int index, TimePoint now) const {
   if (voting_state(index) != VotingState::kQuarantined) return false;
   return now + options_.max_ttl >= nodes_[index].quarantine_ends_at;

@@ -44,8 +44,8 @@ enum class InitAdvice {
   kNone,             // Nothing: init cannot help, or the message comes from init itself.
 };
 
-// Returns the message for the user that all `nodes` servers look new, so that locks are granted
-// only after a quarantine, of which `wait` is left.
+// Returns a message that explains why no locks are granted yet: all servers look new, and so are in
+// their first quarantine. `nodes` is the number of servers, and `wait` is the remaining time.
 std::string FirstQuarantineText(std::size_t nodes, milliseconds wait, InitAdvice advice,
                                 SettingStyle style);
 
@@ -62,6 +62,7 @@ class Admission {
     kQuarantined,  // The node may release and extend locks, but not grant them.
     kRefused,      // The node must not vote, for example because it has another configuration.
   };
+  // A script call that checks or changes whether a node may grant locks.
   using Request = GuardState::Request;
 
   explicit Admission(AdmissionOptions options);
@@ -75,10 +76,10 @@ class Admission {
   void OnNotOpen(int node);
   // Records that the first attempt to find out whether `node` may vote has succeeded or failed.
   void OnFirstCheckEnded(int node);
-  // Whether a cluster stores our configuration in its *witnesses*, the three hash slots that all
-  // clients check. If our nodes are not those slots, another engine reads them, and its result
-  // arrives through SetWitnesses().
+  // Returns what is known about the cluster's *witnesses*, three fixed hash slots that store the
+  // configuration that all clients must share.
   const WitnessState& witnesses() const { return witnesses_; }
+  // Records the result of another engine of this client, which has read those three slots.
   void SetWitnesses(const WitnessState& witnesses);
   // Starts to replace the configuration that is stored on each connected node with this client's.
   void StartReconfiguration();
@@ -138,7 +139,7 @@ class Admission {
   // one server process, from its start to its end, as its run_id identifies it. The client numbers
   // them from 1, in the order in which it first sees them.
   std::uint32_t incarnation(int node) const { return nodes_[node].incarnation; }
-  // Returns how many server processes have been given such a number.
+  // Returns how many distinct server processes this client has seen.
   std::uint32_t incarnations_seen() const { return incarnations_seen_; }
   // Returns host:port of the node's server. Without a connection, it returns the node's name, or an
   // empty text if the node is a hash slot of a cluster.
@@ -148,8 +149,8 @@ class Admission {
   std::string_view pass(int node) const { return nodes_[node].pass; }
   // Returns the ID of the node's stored configuration, which requests to extend a lock must carry.
   std::string_view config_id(int node) const { return nodes_[node].config_id; }
-  // Returns the nodes that count towards the quorum for extending a lock: all voters, and each
-  // quarantined node unless it has replaced a master that may still grant locks.
+  // Returns the nodes that count towards the quorum for extending a lock: all voters, and the
+  // quarantined nodes with at most max_ttl of their quarantine left.
   NodeSet extending_nodes(TimePoint now) const;
   // Returns why a connected node does not vote.
   NodeProblem Problem(int node, TimePoint now) const;
@@ -210,7 +211,8 @@ class Admission {
   // Handles MISMATCH, the answer of a node that stores another configuration.
   void ReadMismatchAnswer(int node, ReplyView answer, TimePoint now);
 
-  // If our nodes store a cluster's configuration, computes whether their majority has ours.
+  // If our nodes are the three hash slots that store a cluster's Holdfast settings, updates whether
+  // at least two of them store the same settings as this client has.
   void UpdateClusterAgreement();
   // Recomputes for each node the reason, if any, why it must not vote.
   void UpdateRefusals();
@@ -230,7 +232,8 @@ class Admission {
   NodeCause RefusalCause(int node) const;
   // Returns the message about how the `stored` configuration differs from ours.
   std::string MismatchText(int node, std::string_view stored) const;
-  // Returns why an empty node does not vote for a read-only client, which cannot set it up.
+  // Returns why a node without Holdfast's metadata does not vote. Only a read-only client has this
+  // problem, because other clients create the metadata.
   NodeProblem ProblemOfEmptyNode(int node, QuarantineCause cause) const;
   std::string WhyQuarantined(int node, TimePoint now) const;
   // Whether the node could be a new server that has never had a lock. Only the user can know.
@@ -246,9 +249,9 @@ class Admission {
   std::string SharedMasterWarning(int node) const;
 
   const AdmissionOptions options_;
-  // Our configuration as a text, which admit.lua compares with the stored one. It equals
-  // `options_.fingerprint`, unless the only server has stored another address for itself. Then it
-  // has that address (rule 15).
+  // Our configuration as a text, which admit.lua compares with the stored one. It starts as
+  // `options_.fingerprint`. With only one node, the text includes the server's address. If other
+  // clients have stored a different address for that server, this text adopts theirs (rule 15).
   std::string fingerprint_ = options_.fingerprint;
   // Whether the three hash slots that store a cluster's configuration (its *witnesses*) have ours.
   WitnessState witnesses_;
@@ -259,11 +262,13 @@ class Admission {
   // Clients with another configuration have a quorum of their own among the nodes. Then no node may
   // grant locks to this client, not even one that has our configuration.
   bool has_conflicting_quorum_ = false;
-  bool have_nodes_had_locks_ = false;  // Some node is known to have been open for locks.
+  // Some node is known to have been able to grant locks, so messages must not call the nodes new.
+  bool have_nodes_had_locks_ = false;
   // The max_ttl of the configuration that StartReconfiguration() replaces, or 0 if that
   // configuration was not stored on a quorum of nodes.
   milliseconds replaced_max_ttl_{0};
-  std::uint32_t incarnations_seen_ = 0;  // How many server processes have been given a number.
+  // How many distinct server processes (run_ids) this client has seen.
+  std::uint32_t incarnations_seen_ = 0;
   // Decides when a node's quarantine may be ended.
   OpeningPolicy opening_policy_{options_, nodes_, has_conflicting_quorum_};
 };

@@ -7,8 +7,8 @@
 namespace holdfast::core {
 namespace {
 
-// With at least this many unanswered requests, the client wakes up only for the node whose answers
-// complete the quorums.
+// From this many unanswered requests on a node, DecidingNode() predicts whose reply will complete
+// each quorum. The event loop then wakes up only for the replies of that node.
 constexpr std::size_t kMinBacklogForDecidingNode = 96;
 
 }  // namespace

@@ -1,5 +1,5 @@
-// Counts the unanswered requests of each node. The counts show which nodes have stalled, and which
-// node's answers will complete the quorums.
+// A node's *backlog* is the requests that were sent to it and are still unanswered. Comparing the
+// backlogs shows which nodes have stalled, and in which order the nodes are likely to answer.
 #ifndef HOLDFAST_LOCK_CORE_NODES_BACKLOG_H_
 #define HOLDFAST_LOCK_CORE_NODES_BACKLOG_H_
 
@@ -68,10 +68,10 @@ class Backlogs {
   // Whether `node` has stalled, while a quorum of `others` has not. A request can then skip it.
   bool IsLeftBehind(int node, NodeSet others, int quorum) const;
 
-  // Returns the voter whose answers will complete the quorums of the unanswered requests, if all
-  // nodes agree. Each node answers in order, so this is the voter with the quorum-th shortest
-  // backlog: faster ones are too few to decide, and slower ones answer after the decision. Returns
-  // nullopt if there are few requests, because then any node may be the deciding one.
+  // Predicts which voter's reply will complete the quorum of each unanswered request. Nodes with
+  // shorter backlogs answer first, so with a quorum of 3, this is the voter with the third shortest
+  // backlog. The prediction assumes that all nodes vote alike. Returns nullopt if the backlog is
+  // too short for a prediction.
   std::optional<int> DecidingNode(NodeSet voters, int quorum) const;
 
  private:

@@ -51,6 +51,7 @@ enum class Timer {
 };
 inline constexpr std::uint32_t kTimerKindCount = 9;
 
+// The state that all parts of one lock engine share: options, timers, statistics and randomness.
 struct Context {
   // Returns a timer's ID in `timers`. `number` identifies the request, held lock, acquire call or
   // node that the timer is for.

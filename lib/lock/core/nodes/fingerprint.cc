@@ -25,16 +25,18 @@ struct FingerprintField {
   std::string_view after_ours = "";   // Its words after that value.
 };
 
-// The fields that all fingerprints have. The schema is the version of the keys and scripts, and the
-// membership identifies the set of nodes.
+// The fields that every fingerprint (a configuration as a text) has. Each lists its key, and then
+// the words around its value in a mismatch message. The schema is the version of the keys and
+// scripts, and the membership identifies the set of nodes.
 constexpr FingerprintField kSchemaField = {"schema=", "for version ", " of the keys"};
 constexpr FingerprintField kQuorumField = {" quorum=", "for quorum ", ""};
 constexpr FingerprintField kMaxTtlField = {" max_ttl=", "for a maxTtl of ", " ms"};
 constexpr FingerprintField kMembershipField = {" membership=", "for other members (", ")", "(",
                                                ")"};
 
-// The fields of the two forms of a fingerprint, in their order. The membership comes last because
-// its value may contain spaces.
+// The fields of a fingerprint (a configuration as a text), in their order: first for a list of
+// independent nodes, then for a single Redis Cluster. The membership comes last because its value
+// may contain spaces.
 constexpr FingerprintField kNodeListFields[] = {
     kSchemaField, {" nodes=", "for ", " nodes"}, kQuorumField, kMaxTtlField, kMembershipField};
 constexpr FingerprintField kClusterFields[] = {kSchemaField,
@@ -43,9 +45,11 @@ constexpr FingerprintField kClusterFields[] = {kSchemaField,
                                                kQuorumField,
                                                kMaxTtlField,
                                                kMembershipField};
-// The positions of the numbers of nodes, of voting slots, and of their groups in those lists.
+// The index of "nodes=" in kNodeListFields.
 constexpr std::size_t kNodeCountIndex = 1;
+// The index of "seats=" in kClusterFields. A seat is a cluster hash slot that votes like a server.
 constexpr std::size_t kSeatCountIndex = 1;
+// The index of "groups=" in kClusterFields. Each lock is voted on by one group of seats.
 constexpr std::size_t kGroupCountIndex = 2;
 
 using FieldValues = std::vector<std::string_view>;  // The value of each field of a fingerprint.
@@ -83,7 +87,9 @@ std::string DescribeDifferingFields(const FieldValues& theirs, const FieldValues
   return difference;
 }
 
-// Describes whether a configuration uses a cluster for several votes, or as one of several nodes.
+// Returns words for a message about how the configuration `text` uses a cluster: "for 3 seats of
+// one cluster" if three of its hash slots each have a vote, or "as one of 5 nodes" if the whole
+// cluster has one vote.
 std::string DescribeClusterUse(std::string_view text) {
   if (const FieldValues seats = ParseFieldValues(text, kClusterFields); !seats.empty()) {
     return "for " + Printable(seats[kSeatCountIndex], kMaxShownBytes) + " seats of one cluster";

@@ -45,8 +45,9 @@ bool HaveDifferentSeats(std::string_view stored, std::string_view ours);
 // `stored` may be any text.
 std::string FingerprintDifference(std::string_view stored, std::string_view ours);
 
-// Returns the kind of difference between two configuration texts. If they vote on different hash
-// slots of a cluster, the result is kOther, because no reconfiguration can change that.
+// Classifies how the `stored` configuration differs from `ours`: kOtherMembers or kOtherSettings,
+// which a reconfiguration can fix. Returns kOther if the two keep their locks in different hash
+// slots of a cluster, which it cannot fix.
 NodeCause MismatchCause(std::string_view stored, std::string_view ours);
 
 }  // namespace holdfast::core

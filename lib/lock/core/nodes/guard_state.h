@@ -28,14 +28,14 @@ inline constexpr milliseconds kGuardPollInterval{500};
 enum class WitnessRole {
   // The configuration is checked only on the nodes on which the client takes locks.
   kNone,
-  // This engine's nodes are the three slots that store the configuration. It takes locks on them,
-  // and also checks the configuration for the client's other engines.
+  // The engine takes its locks on the witnesses, the three hash slots that store the configuration.
+  // It also checks that configuration on behalf of the whole client.
   kLocksOnWitnesses,
-  // This engine takes no locks. It only checks the three slots that store the configuration, for
-  // the client's other engines.
+  // The engine takes no locks. It only reads the configuration from the witnesses, three fixed hash
+  // slots, on behalf of the whole client.
   kOnlyReadsWitnesses,
-  // Another engine checks the three slots that store the configuration. This one sends nothing
-  // until they are known to store ours.
+  // A client has one engine for each set of nodes. This one sends nothing until another has found
+  // our configuration on the witnesses, three fixed hash slots.
   kReliesOnOtherEngine,
 };
 
@@ -53,7 +53,8 @@ struct AdmissionOptions {
   // no node is a seat.
   std::vector<std::string> tags = {};
   bool is_single_cluster = false;  // All nodes are slots of one cluster, so they may share servers.
-  // Whether this engine reads the three slots that store a cluster's configuration.
+  // How this engine uses the *witnesses*, three fixed hash slots of a Redis Cluster that store the
+  // configuration that all clients must share.
   WitnessRole witnesses = WitnessRole::kNone;
   // The time after which a cluster declares a silent server dead. If the server reports a longer
   // cluster-node-timeout, or if this is 0, the server's value applies.
@@ -68,8 +69,8 @@ struct AdmissionOptions {
   bool sets_up_empty_nodes = true;
   // The names of the warnings that the user has turned off.
   std::vector<std::string> acknowledged_warnings = {};
-  // The client's key prefix, to compare with the other clients' prefixes that the nodes list. It is
-  // nullopt if another engine of this client makes that comparison.
+  // The client's key prefix, to compare with those that other clients have listed on the nodes.
+  // Nullopt skips the comparison: a client with several sets of nodes need not make it on each.
   std::optional<std::string> key_prefix = {};
   // Whether to record our key prefix, and when to warn about others.
   PrefixCheck prefix_check = {};
@@ -83,7 +84,8 @@ struct GuardReply {
   static constexpr std::size_t kKind = 0;  // STATE, MISMATCH, EMPTY or SHUT.
 
   // The fields of the answer STATE, which says whether the node is in quarantine.
-  static constexpr std::size_t kPass = 1;  // The value that acquire requests must carry.
+  // The node's *pass*: a value that changes with each quarantine. Acquire requests must carry it.
+  static constexpr std::size_t kPass = 1;
   static constexpr std::size_t kQuarantineLeftMs = 2;
   static constexpr std::size_t kLargestCounter = 3;  // The node's largest fencing counter.
   // "1" if the node has lost fencing counters, and may not have caught up with the other nodes.
@@ -103,28 +105,30 @@ struct GuardReply {
   static constexpr std::size_t kStoredFingerprint = 1;
   static constexpr std::size_t kStoredMaxTtlMs = 2;
 
-  // A read-only client gets the answer EMPTY from a node that is not set up. If an operator has
-  // ordered a quarantine, this field of the answer says so.
+  // The field of the answer EMPTY, which a read-only client gets from a node without metadata. It
+  // says whether an operator has ordered a quarantine.
   static constexpr std::size_t kCauseInEmptyAnswer = 1;
 };
 
 // Why admit.lua last put a node into quarantine.
 enum class QuarantineCause {
-  kUnknown,                 // The script named no cause, or one that this version does not know.
-  kEmpty,                   // The node's metadata was missing: it is new or has lost its data.
-  kLostData,                // The metadata was missing, and a client knew of a loss of data.
-  kFlushed,                 // The metadata was missing, and the server had been flushed.
-  kEvicted,                 // The metadata was missing, and the server had evicted keys.
-  kFlushedOrEvicted,        // The metadata was missing, after both a flush and evictions.
-  kNoLockSinceStart,        // No lock since the server's start, so the wait counts from then.
+  kUnknown,           // The script named no cause, or one that this version does not know.
+  kEmpty,             // The node's metadata was missing: it is new or has lost its data.
+  kLostData,          // The metadata was missing, and a client knew of a loss of data.
+  kFlushed,           // The metadata was missing, and the server had been flushed.
+  kEvicted,           // The metadata was missing, and the server had evicted keys.
+  kFlushedOrEvicted,  // The metadata was missing, after both a flush and evictions.
+  // The metadata was missing, but the server is proven to have had no lock since its start. So the
+  // quarantine is measured from that start.
+  kNoLockSinceStart,
   kForced,                  // An operator has ordered the quarantine.
   kReconfigured,            // A client has stored another configuration.
   kCopiedData,              // The data may come from a replica or a backup.
   kAddressMovedOrRollback,  // The address has led to another server, or the data was rolled back.
   kRestarted,               // The server was restarted.
-  // The node is not in quarantine: the user has declared it new, and no client has set it up yet.
-  // Only a read-only client gets this value. That client lets the node vote, and polls the node
-  // until it is set up.
+  // There is no quarantine: the node has no metadata yet, and the user has declared that it has
+  // never had a lock. Only a read-only client gets this value, because it cannot create the
+  // metadata. It trusts the node's answers, and polls until another client has created it.
   kNoQuarantineAsNew,
 };
 
@@ -154,7 +158,8 @@ struct GuardState {
   std::string run_id;             // The run_id of the server at the latest connection.
   std::uint32_t incarnation = 0;  // This client's number for that run_id; 0 before any connection.
   std::string server;             // That server's host:port.
-  // For messages: how the server of a cluster slot has changed. Cleared when the slot votes again.
+  // If the node is a hash slot of a cluster: a message that says that its server was restarted or
+  // replaced. Cleared when the node may grant locks again.
   std::string server_change;
   // The node has had Holdfast's metadata before, so if that is missing, the node has lost data.
   bool had_metadata = false;
@@ -162,8 +167,8 @@ struct GuardState {
   // The largest fencing counter that the node is known to have written. admit.lua compares it and
   // `quarantine_end_when_open` with the stored values, to detect data that was rolled back.
   std::int64_t largest_counter_seen = 0;
-  // The stored end of the node's latest quarantine, as read at the last check. Empty unless the
-  // node was granting locks at that check.
+  // If the last check found the node open, that is, granting locks: the end of its latest
+  // quarantine, as stored then. Otherwise empty.
   std::string quarantine_end_when_open;
 
   // The latest time at which a master is known to have answered at the node's address.
@@ -201,8 +206,9 @@ struct GuardState {
   TimePoint retry_at = kLongAgo;  // No request is sent before this time, except to reconfigure.
   bool needs_reconfiguration = false;  // The next request stores our configuration on the node.
 
-  bool was_guard_read = false;  // The node's right to vote has been read on this connection.
-  // The node's right to vote has been read, and is not known to have changed since.
+  // The node's guard, the hash that records whether it may vote, has been read on this connection.
+  bool was_guard_read = false;
+  // The guard has been read, and is not known to have changed since.
   bool is_guard_info_current = false;
   NodeProblem request_problem;  // Why the last request failed.
   std::string config_mismatch;  // How the stored configuration differs from ours, or empty.
@@ -219,8 +225,8 @@ struct GuardState {
   QuarantineCause quarantine_cause = QuarantineCause::kUnknown;
   bool was_quarantine_over = false;  // No quarantine time was left when the node answered.
   std::int64_t largest_counter = 0;  // The largest fencing counter that the node has stored.
-  // The node's fencing counters may be too small: it has recently left a quarantine, at a time when
-  // too few nodes with complete data could report theirs. The scripts call such a node `young`.
+  // The node may have lost its largest fencing counter: its quarantine ended recently, while too
+  // few nodes with complete data could report theirs. The scripts call such a node `young`.
   bool may_lack_counters = false;
   // Scripts on the node cannot call INFO, or see another run_id in it than the handshake did.
   bool is_info_hidden_from_scripts = false;

@@ -40,8 +40,10 @@ struct HandshakeStep {
     kCrossSlotTest,       // An empty script with keys in three hash slots.
     kCheckScriptsCached,  // EVALSHA of the script that is loaded last, to see if all are cached.
     kSetClientName,       // CLIENT SETNAME
-    kLoadMarkerScript,  // SCRIPT LOAD of the script that shows that the server may have had locks.
-    kLoadFirstScript,   // SCRIPT LOAD of the first of kHandshakeScripts. The others follow.
+    // SCRIPT LOAD of the *marker*. It stays in the script cache, as a sign that a client that takes
+    // locks has connected.
+    kLoadMarkerScript,
+    kLoadFirstScript,  // SCRIPT LOAD of the first of kHandshakeScripts. The others follow.
     kLoadLastScript = kLoadFirstScript + std::size(kHandshakeScripts) - 1
   };
 };

@@ -76,8 +76,9 @@ class Handshake {
   enum class State { kUnderWay, kDone, kFailed };
 
   Handshake() = default;
-  // With `loads_marker`, the handshake loads a marker script, whose presence shows `holdfast init`
-  // that the server may have had locks. Only a client that takes no locks may omit it (rule 14).
+  // With `loads_marker`, the handshake leaves a *marker* script in the server's script cache.
+  // `holdfast init` looks for it, to learn whether a client that takes locks has connected since
+  // the server's start. So only a client that takes no locks may omit it (rule 14).
   explicit Handshake(bool loads_marker) : loads_marker_(loads_marker) {}
 
   // Appends the commands to `pipeline`, with tags that only this class knows. `is_seat` says that
@@ -111,8 +112,8 @@ class Handshake {
   NodeProblem ProblemOfStep(Tag tag, std::string_view error) const;
   void Fail(NodeProblem problem);
 
-  // Whether to load the *marker*, a script whose presence in the cache shows that the server may
-  // have had locks.
+  // Whether to leave the *marker* script in the server's script cache, as a sign that a client that
+  // takes locks has connected.
   bool loads_marker_ = true;
   State state_ = State::kUnderWay;
   TimePoint started_at_;

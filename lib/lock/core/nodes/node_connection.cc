@@ -239,7 +239,8 @@ void NodeConnection::ConfirmMaster(const HandshakeResult& handshake) {
   auto on_confirmed = [weak = weak_from_this(), link = link_,
                        handshake](const absl::StatusOr<Endpoint>& found) {
     const auto self = weak.lock();
-    // If the Sentinels name another master, the locator has closed the socket.
+    // Nothing is left to do if the socket has been closed meanwhile. That includes the case that
+    // the Sentinels have named another master.
     if (!self || self->link_ != link) return;
     if (!found.ok()) {
       link->Fail(
@@ -266,10 +267,10 @@ void NodeConnection::BecomeReady(HandshakeResult handshake) {
     const milliseconds reported = handshake.cluster_node_timeout;
     heartbeat_.emplace(reported.count() > 0 ? reported : policy_.cluster_node_timeout, opened_at_);
   } else if (group_) {
-    // `overlap` is how long a master accepts writes after losing its replicas, and the heartbeat
-    // tolerates a silence of half that time. A master that resumes after such a freeze reads old
-    // acknowledgments of its replicas, and then accepts writes for the whole time. So quarantines
-    // must allow for 1.5 times `overlap` (F7).
+    // `overlap` is how long a master accepts writes after losing its replicas. The heartbeat does
+    // not notice if the master freezes for up to half that time. On resuming, the master takes its
+    // replicas' old acknowledgments for new ones, and accepts writes for a whole `overlap` more. So
+    // quarantines must allow for the sum, 1.5 times `overlap` (F7).
     heartbeat_.emplace(handshake.overlap, opened_at_);
     handshake.overlap += handshake.overlap / 2;
   } else {

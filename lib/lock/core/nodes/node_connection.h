@@ -53,17 +53,18 @@ class Heartbeat {
   milliseconds CapCommandTimeout(milliseconds command_timeout) const;
 
  private:
-  nanoseconds interval_;     // The time without commands after which a heartbeat is sent.
-  nanoseconds max_silence_;  // After a longer silence, the server's answers do not count.
+  nanoseconds interval_;  // The time without commands after which a heartbeat is sent.
+  // After a longer silence, the server may have been replaced, so its late replies are discarded.
+  nanoseconds max_silence_;
   TimePoint last_sent_at_;
   TimePoint alive_at_;  // The server is known to have been alive at this time or later.
-  // One command at a time is *watched*. This is when it was sent, so its first answer will prove
-  // that the server was alive then.
+  // When the *probe* was sent: the one command whose reply will next advance `alive_at_`. Any
+  // command can serve as the probe.
   TimePoint watched_sent_at_;
-  // How many more answers must arrive to prove that the server was alive at `watched_sent_at_`, or
-  // 0 if no such proof is awaited.
+  // How many answers are outstanding, up to and including the probe's. 0 if there is no probe.
   std::uint64_t answers_until_watched_ = 0;
-  std::uint64_t answers_due_ = 0;  // How many answers are due in all.
+  // How many answers are outstanding for all sent commands.
+  std::uint64_t answers_due_ = 0;
 };
 
 // Returns why the master of a Sentinel group is refused as a voter, or an empty text. It is refused
@@ -79,23 +80,24 @@ struct ConnectionPolicy {
   // connection gets no errors that would show a change, and a replica that accepts writes never
   // returns such errors.
   milliseconds identity_interval{30'000};
-  // Whether to stay connected to a replica if the host name has no other address. It never votes.
+  // Whether to stay connected if the server is a replica, and its host name has no other address. A
+  // replica never votes.
   bool reads_replicas = false;
-  // False for a client that only reads. Its handshake does not load the script whose presence shows
-  // `holdfast init` that the server may have had locks (rule 14).
+  // False for a client that only reads. Other clients leave a marker in the server's script cache,
+  // from which `holdfast init` learns that the server may have had locks (rule 14).
   bool takes_locks = true;
 };
 
-// Asks a locator for the node's server, connects, makes the handshake and transports commands.
-// After each failure it starts again, with backoff, until Close(). Commands without an answer then
-// fail, because nothing is ever sent twice. It must be owned by a std::shared_ptr.
+// Finds the node's present server, connects, makes the handshake and transports commands. After
+// each failure it starts again, with backoff, until Close(). Commands without an answer then fail,
+// because nothing is ever sent twice. It must be owned by a std::shared_ptr.
 //
 // If a host name has several addresses, the connection goes to the first one that is a master.
 //
 // A working link is also ended in these cases:
 //   - Its server becomes a replica, because the address may lead to another server by then.
 //   - Another server answers on it, which happens if a proxy has kept the connection open.
-//   - The master of a seat or a Sentinel group has been silent for too long (see Heartbeat).
+//   - The master of a cluster slot or a Sentinel group has been silent too long (see Heartbeat).
 //
 // Invariants, which CheckInvariants() asserts:
 //   - There is a link exactly in the states kConnecting, kReady and kEnding.
@@ -106,7 +108,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   // Receives the connection's events. It gets none after Close() has returned.
   class Listener {
    public:
-    // The first attempt to connect is still in progress. `missing` says what it is waiting for.
+    // The first attempt to connect is still in progress. `progress` says what it is waiting for.
     virtual void OnConnecting(int /*node*/, NodeProblem /*missing*/) {}
     // The handshake has succeeded, so the connection takes commands.
     virtual void OnReady(int node, const HandshakeResult& handshake) = 0;
@@ -139,18 +141,20 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
     std::function<std::shared_ptr<LinkBase>(LinkBase::Owner&, std::vector<std::string>)> make_link;
   };
 
-  // `tag` is the hash tag of a node that is a cluster slot, and empty for other nodes.
+  // A node, that is, one voter, may be a hash slot of a Redis Cluster instead of a fixed server.
+  // Then `tag` is the hash tag that leads to that slot. Otherwise it is empty.
   NodeConnection(int node, std::string_view tag, ConnectionPolicy policy, Io io,
                  Listener& listener);
   ~NodeConnection();
 
   void Start();
 
-  // Sends a command, and returns whether the listener will get its outcome. Returns false if there
-  // is no connection, or if the server has too many unanswered commands and this one is not
-  // `urgent`. Once the socket to the master of a cluster slot or Sentinel group is about to be
-  // closed, as after a long silence, nothing more is sent: the command is refused, or gets
-  // OnNoReply() after OnDown().
+  // Sends a command. Returns true if the listener will get OnReply() or OnNoReply() for it. Returns
+  // false if there is no connection, or if the server has too many unanswered commands and this one
+  // is not `urgent`.
+  //
+  // While the socket to a cluster's or Sentinel group's master is closing, nothing is sent. The
+  // call then returns false, or OnNoReply() follows after OnDown().
   bool Send(std::span<const Tag> tags, const ScriptCall& call, bool urgent, TimePoint now);
 
   // Checks whether an older version of Holdfast, which polls for locks without announcing it, uses
@@ -218,7 +222,8 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   void SendOwnCommand(Tag tag, std::span<const std::string_view> words, TimePoint now);
   // Sets the alarm that calls CheckServer() at `due`.
   void ScheduleServerCheck(TimePoint due);
-  // Sends a heartbeat if one is due. A server that gets no heartbeats is sent INFO instead.
+  // Checks that the server is still the node's master. The master of a cluster slot or Sentinel
+  // group gets a heartbeat if one is due. A server at a fixed address gets INFO.
   void CheckServer();
   // Reacts to an error reply that suggests that the server or its role has changed.
   void OnErrorReply(std::string_view error);
@@ -232,8 +237,8 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
 
   // Closes the socket after the current handler has returned.
   void DisconnectSoon(NodeProblem problem, bool retry_at_once);
-  // Makes the next attempt prefer the host name's other IP addresses, if this one led to a replica
-  // or a silent server. Returns whether it has started that attempt.
+  // If this IP address led to a replica or a silent server, makes the next attempt prefer the host
+  // name's other addresses. For a replica, also starts that attempt at once, and returns true.
   bool TryNextAddress(const NodeProblem& problem);
   // Reports the node as down, and schedules the next attempt unless Close() was called.
   void OnFailure(NodeProblem problem);
@@ -243,12 +248,15 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   void OnStillConnecting(NodeProblem missing) override;
   void OnOpen() override;
   void OnReply(Tag tag, ReplyView reply) override;
+  // Receives the answers to several requests that were sent as one script call.
   void OnAnswers(Pipeline::Answers& answers) override;
+  // The socket has closed, or has failed to connect.
   void OnEnd(NodeProblem problem) override;
   void OnNoReply(Tag tag) override;
 
   const int node_;
-  // For a cluster slot, the key that heartbeats read. Otherwise empty.
+  // If the node is a hash slot of a cluster: the key of its guard, the node's metadata hash.
+  // Heartbeats read this key, to check that the server still owns the slot. Otherwise empty.
   const std::string guard_key_;
   const ConnectionPolicy policy_;
   const Io io_;

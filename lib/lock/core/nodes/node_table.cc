@@ -85,10 +85,10 @@ void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint no
   expected_back_.set(node);
   nodes_lacking_command_.reset(node);
   nodes_needing_one_slot_.Assign(NodeSet().set(node), handshake.needs_one_slot);
-  // In a process restored from a VM snapshot, the boot clock may have stood still. The node's last
-  // vote would then seem too recent, and a restart of its server would look like a change to
-  // another server. The missed time counts only if both our wall clock and the node's show it,
-  // because either may have been set.
+  // In a process restored from a VM snapshot, the boot clock may have missed some time, so the
+  // node's last vote seems more recent than it was. A restarted server would then seem to have been
+  // running already at that vote, and be mistaken for a different server. The missed time is
+  // measured by both our wall clock and the node's, because either may have been set.
   const std::int64_t wall_offset_ms = wall_clock_.UnixMicros() / 1'000 - FloorMs(now);
   const milliseconds missed(std::min(wall_offset_ms - nodes_[node].wall_offset_ms,
                                      handshake.clock_offset_ms - nodes_[node].clock_offset_ms));
@@ -405,8 +405,8 @@ Recipient NodeTable::PrepareRequest(int node, bool joins_queue, TimePoint now) {
   if (can_be_notified) nodes_[node].queue_pass = admission_.pass(node);
   return {.node = node,
           .guard_key = admission_.guard_key(node),
-          // Only a request with the node's pass can grant a lock. A release needs it too, because
-          // it may hand the lock to the next in the queue.
+          // A node grants a lock only if the request has its *pass*, a value that changes with each
+          // quarantine. A release needs it too, because it may hand the lock to a waiter.
           .pass = admission_.voters().test(node) ? admission_.pass(node) : std::string_view(),
           .config_id = admission_.config_id(node),
           .clock_offset_ms = nodes_[node].clock_offset_ms,
@@ -473,9 +473,9 @@ void NodeTable::RefineClockOffset(int node, std::int64_t node_us, TimePoint sent
 }
 
 // Acquire attempts with the same `now` share one reading of the wall clock, but each proposes a
-// larger fencing token than the one before. If two locks are new to a node, it gives the second a
-// larger token than the first. All nodes agree on that token only if the second proposal is larger
-// as well.
+// larger fencing token than the one before. For a lock without a counter, a node picks the proposal
+// or its own largest counter plus one, whichever is larger. A repeated proposal would lose to that
+// counter, which can differ between nodes, and so they would disagree on the token.
 std::int64_t NodeTable::ProposeFence(TimePoint now) {
   if (!context_.options.fencing) return 0;
   const bool is_same_moment = fence_proposed_at_ == now;

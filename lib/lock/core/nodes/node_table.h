@@ -47,10 +47,10 @@ class Transport {
   // waits for the node.
   virtual void ShortenBackoff(int /*node*/, TimePoint /*until*/) {}
 
-  // Subscribes to `channel` on `node`, instead of any other channel. The subscription outlasts
-  // broken connections, but ends if the server refuses it. Until then, a repeated call has no
-  // effect. On a cluster, the channel's name gets the node's hash tag as a prefix. Reports to
-  // Engine::OnListening() and Engine::OnNotification(), but not inside this call.
+  // Subscribes to `channel` on `node`, replacing a subscription to any other channel. Does nothing
+  // if already subscribed to `channel`. The subscription outlasts broken connections, but ends if
+  // the server refuses it. On a cluster, the channel's name gets the node's hash tag as a prefix.
+  // Reports to Engine::OnListening() and Engine::OnNotification(), but not inside this call.
   virtual void Listen(int /*node*/, const std::string& /*channel*/) {}
 
  protected:
@@ -64,7 +64,8 @@ class Transport {
 // is known whether the node may vote. If its quarantine was over, that includes ending the
 // quarantine. The gate opens for good as soon as one of these conditions is met:
 //   - The first check of all nodes has ended.
-//   - A quorum may vote, and the other nodes have had as much time again, from 20 to 200 ms.
+//   - A quorum may vote, and a grace period for the other nodes has passed. That period is as long
+//     as it took to get the quorum, but at least 20 and at most 200 ms.
 //   - `max_wait` has passed.
 //
 // Operations that report on the nodes need an answer for each one. They wait for the end of the
@@ -126,28 +127,30 @@ class StartupGate {
 // A callback that receives the status of each node.
 using NodeStatusesCallback = absl::AnyInvocable<void(std::vector<NodeStatus>)>;
 
-// The calls of admit.lua and open.lua, which check or change a node's right to vote, have this tag
-// or a larger one. All other requests have smaller tags.
+// The smallest tag of the requests that check or change a node's guard, the hash that records
+// whether it may vote (admit.lua and open.lua). All other requests have smaller tags.
 inline constexpr Tag kGuardTag = 0x8000'0000;
 
 // Formats the random ID under which a client waits in queues, as the nodes store it.
 std::string SubscriberText(std::uint64_t subscriber);
 
-// The arguments of a request that depend on its node or on this client.
+// The node to which a request goes, with the values that are needed to write the request for it.
 struct Recipient {
   int node = 0;
   std::string_view guard_key;  // The hash that records whether the node may grant locks.
-  // The node compares `pass` and `config_id` with the values in that hash, and so refuses a client
-  // that has missed a quarantine or a reconfiguration.
+  // The *pass* is a value in that hash that changes with each quarantine. The node compares `pass`
+  // and `config_id` with its own, and so refuses a client that has missed a quarantine or a
+  // reconfiguration.
   std::string_view pass;             // Empty if the node does not vote.
   std::string_view config_id;        // The ID of the node's stored configuration.
   std::int64_t clock_offset_ms = 0;  // The node's Unix time minus this machine's clock.
   bool needs_one_slot = false;       // The node needs all keys of a script in one hash slot.
   std::string_view owner;            // The text that others see as the holder of a lock.
   std::uint64_t subscriber = 0;      // The random ID of this client in the node's queues.
-  // The value of `pass`, which changes with each quarantine, when this client last joined a queue
-  // on the node.
+  // The node's *pass* at the time when this client last joined a queue on it. It is part of the
+  // client's queue entries. (A pass changes whenever the node may have lost data.)
   std::string_view queue_pass;
+  // When the request is sent, by this client's clock.
   TimePoint now;
   bool can_be_notified = false;  // The request joins a queue, and the node can notify this client.
 };
@@ -166,8 +169,8 @@ class NodeTable {
   // the node.
   void AdvanceAdmission(int node, TimePoint now);
   void OnDown(int node, NodeProblem problem, TimePoint now);
-  // The node has refused a lock request, because it has lost data, or another client has changed
-  // its state.
+  // The node has answered a lock request with SHUT, which means "not open for locks": it has lost
+  // data, or another client has changed its state. Checks again whether it may vote.
   void OnNotOpen(int node, TimePoint now);
   // The node's server lacks a Redis command that locks need.
   void OnMissingCommand(int node) { nodes_lacking_command_.set(node); }
@@ -184,13 +187,13 @@ class NodeTable {
   // Sends the due calls of admit.lua and open.lua, which check or change the nodes' right to vote,
   // and sets the timer for the next such call.
   void SendGuardRequests(TimePoint now);
-  // Returns whether requests that wait for connections should be reconsidered. That is so if, since
-  // the last call, the first operations were allowed to start, the startup has ended, or a node has
-  // connected or failed while some node was reconnecting.
+  // Returns and clears the flag that requests that wait for connections may be able to go on. The
+  // flag is set when the first operations may start, when the startup ends, and when a node
+  // connects or fails while some node is reconnecting.
   bool TakeShouldRecheckWaiting() { return std::exchange(should_recheck_waiting_, false); }
 
-  // Records whether a cluster stores our configuration in its *witnesses*, the three hash slots
-  // that all clients check. Another engine has read them.
+  // Records whether a cluster's *witnesses*, three fixed hash slots, store our configuration. They
+  // are not among this table's nodes, so the client reads them separately.
   void SetWitnesses(const WitnessState& witnesses, TimePoint now);
   // Calls `done` once the first connection and check of every node have ended or timed out.
   void AfterStartup(NodeStatusesCallback done, TimePoint now);
@@ -209,8 +212,8 @@ class NodeTable {
   const StartupGate& startup_gate() const { return startup_gate_; }
   // The counts of each node's unanswered requests.
   Backlogs& backlogs() { return backlogs_; }
-  // If many requests are unanswered, returns the node that is expected to cast their deciding
-  // votes. Otherwise returns nullopt.
+  // Under heavy load, predicts the node whose reply will complete the quorum of each unanswered
+  // request, judging by how far behind each node is. Returns nullopt if few are unanswered.
   std::optional<int> DecidingNode() const;
   NodeSet connected() const { return connected_; }
   // The nodes that were ever connected. If they are down, they are expected back.
@@ -236,13 +239,14 @@ class NodeTable {
   // caller will wait out.
   int CountRefusingNodes(TolerableProblems tolerable) const;
 
-  // Returns the arguments for a request to `node`. If the request joins a queue and the node can
-  // notify this client, also records the node's present pass, a value that changes with each
-  // quarantine. Only notifications with that value count.
+  // Returns the values that are needed to write a request for `node`. If the request joins a queue
+  // and the node can notify this client, first updates queue_pass(), by which outdated
+  // notifications are recognised.
   Recipient PrepareRequest(int node, bool joins_queue, TimePoint now);
-  // Calls Transport::Send(), and adds the requests to the node's backlog if they were accepted.
+  // Calls Transport::Send(). If that accepts the requests, counts them as unanswered by the node.
   bool Send(int node, std::span<const Tag> tags, const ScriptCall& call, bool urgent,
             TimePoint now);
+  // From now to `until`, keeps the pauses between attempts to connect to `node` short.
   void ShortenBackoff(int node, TimePoint until) { transport_.ShortenBackoff(node, until); }
 
   // Subscribes to this client's notifications on all nodes. Later calls try again, from time to
@@ -255,8 +259,8 @@ class NodeTable {
   }
   // The nodes on which the subscription works, so that they can notify this client.
   NodeSet listening() const { return listening_; }
-  // Returns the *pass* that the node had when this client last joined a queue on it. A pass is a
-  // value that changes with each quarantine.
+  // Returns the node's *pass* at the time when this client last joined a queue on it. A pass
+  // changes whenever the node may have lost data, so notifications with another one are outdated.
   std::string_view queue_pass(int node) const { return nodes_[node].queue_pass; }
 
   // Records whether an older version of Holdfast, which polls for locks, uses the node.
@@ -322,13 +326,16 @@ class NodeTable {
   void WarnAboutPrefixes(int node);
   // If the node's voting state has changed, counts that and notifies the observer.
   void ReportStateChange(int node, TimePoint now);
-  // Stops delaying the startup for `node`, whose first connection and check have ended.
+  // Records that the first attempt to connect to `node` and learn whether it may vote has ended.
+  // This may let the client's first operations start.
   void RecordFirstCheck(int node, TimePoint now);
-  // Stops waiting for each connected node whose right to vote has been checked.
+  // Finds the connected nodes whose right to vote has been checked, and records that neither the
+  // startup nor any call needs to wait for them.
   void RecordCompletedChecks(TimePoint now);
-  // Stops waiting for first connections, and calls the callbacks of AfterStartup().
+  // Called when even the slowest node has been checked, or has timed out. Lets the first operations
+  // start if they still wait, and calls the callbacks of AfterStartup().
   void EndStartup(TimePoint now);
-  // Lets the operations start that have waited for the client's first connections.
+  // Lets the client's first operations start. A quorum suffices, so this may precede EndStartup().
   void OpenStartupGate();
   // Stops waiting for `node` to reconnect.
   void StopAwaitingReconnect(int node);

@@ -25,7 +25,8 @@ void OpeningPolicy::StartRereadIfDue(TimePoint now) {
   if (reread_started_at_ != kLongAgo && now < reread_started_at_ + kGuardPollInterval) return;
   if (IsAnyRequestPending()) return;  // The previous reading may still be in progress.
   for (int i = 0; i < node_count(); ++i) {
-    // Starting again would discard the answers that allow this node's quarantine to end.
+    // The fencing counters that have been read suffice to end this node's quarantine. Reading all
+    // nodes again would discard them.
     if (ShouldEndQuarantine(i)) return;
   }
   const auto has_served_quarantine = [&](const GuardState& node) {

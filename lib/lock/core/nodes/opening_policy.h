@@ -26,11 +26,12 @@ class OpeningPolicy {
 
   // If some node's quarantine time is over, starts to read all nodes' fencing counters again.
   void StartRereadIfDue(TimePoint now);
-  // Discards the fencing counters that have been read so far, so that all nodes are read once more.
+  // Moves the start of the reading of all nodes' fencing counters to `now`, which makes the
+  // counters read so far outdated. Does nothing if no reading has started yet.
   void RestartReread(TimePoint now) {
     if (reread_started_at_ != kLongAgo) reread_started_at_ = now;
   }
-  // A node whose fencing counter was last requested before this time must be read again.
+  // When the latest reading of all nodes' fencing counters began. Earlier readings are outdated.
   TimePoint reread_started_at() const { return reread_started_at_; }
   // Returns when all nodes must be read again in order to end the quarantine of `node`, or kNever.
   TimePoint RereadDueAt(const GuardState& node) const;
@@ -48,8 +49,8 @@ class OpeningPolicy {
 
  private:
   int node_count() const { return static_cast<int>(nodes_.size()); }
-  // Whether this engine may end quarantines. One that only reads a cluster's configuration from
-  // these nodes may not, because it cannot compute a safe lower bound for their fencing counters.
+  // Whether this engine may end quarantines. Ending one sets a lower bound for the node's fencing
+  // counters. An engine that only reads a cluster's configuration cannot compute a safe bound.
   bool MayEndQuarantines() const { return options_.witnesses != WitnessRole::kOnlyReadsWitnesses; }
   bool IsAnyRequestPending() const;
   // Whether each node that can answer has reported its fencing counter since `reread_started_at_`.
@@ -61,7 +62,8 @@ class OpeningPolicy {
   const std::vector<GuardState>& nodes_;
   // Clients with another configuration have a quorum of their own among the nodes.
   const bool& has_conflicting_quorum_;
-  TimePoint reread_started_at_ = kLongAgo;  // When the latest reading of all nodes' counters began.
+  // When the latest reading of all nodes' fencing counters began.
+  TimePoint reread_started_at_ = kLongAgo;
 };
 
 }  // namespace holdfast::core

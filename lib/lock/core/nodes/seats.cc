@@ -8,8 +8,8 @@
 namespace holdfast::core {
 namespace {
 
-// The hash tag of a seat, a cluster slot that votes, has three characters, which are the digits of
-// its number in base 36.
+// The candidates for hash tags are all texts of three of these characters. Each candidate is
+// numbered by reading it as a number in base 36.
 constexpr std::string_view kTagDigits = "0123456789abcdefghijklmnopqrstuvwxyz";
 constexpr int kTagBase = 36;
 constexpr int kTagCount = kTagBase * kTagBase * kTagBase;
@@ -33,17 +33,17 @@ TagsBySlot FindTagOfEachSlot() {
   return tags;
 }
 
-// Returns the ideal hash slot for a seat, one of a group's voters. The slots are divided evenly
-// among the seats, and group 0 gets the middle of each part. Each further group is shifted by an
-// equal step towards the next seat.
+// Returns the hash slot that would space all seats evenly. A seat is a slot that votes like a
+// server, and a group is the seats that vote on the same locks. Each seat of group 0 is in the
+// middle of an equal share of the slots. The seats of other groups lie evenly between these.
 int IdealSlot(int seat, int group, int seats, int groups) {
   const int steps = 2 * groups * seats;
   const int step = ((2 * seat + 1) * groups + 2 * group) % steps;
   return step * kSlots / steps;
 }
 
-// Returns the tag of the first slot from `slot` on that has one. Removes it from the table, so that
-// no other voter gets that slot.
+// Returns a hash tag for `slot`, or if that has none, for the next slot that does. Removes the tag
+// from `tags`, so that no slot is used twice.
 std::string TakeFreeHashTag(TagsBySlot& tags, int slot) {
   while (tags[slot] == kNoTag) slot = (slot + 1) % kSlots;
   const int number = tags[slot];

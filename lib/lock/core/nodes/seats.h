@@ -21,10 +21,11 @@ inline constexpr int kWitnessCount = 3;
 // The hash tags that lead to the three slots that store the configuration.
 inline constexpr std::string_view kWitnessTags[kWitnessCount] = {"{54h}", "{fjl}", "{1x3}"};
 
-// Returns, for each group, the hash tags of its seats, the cluster slots that vote. The tags
-// include their braces. Each seat is a different slot, and the seats of a group are spread evenly
-// over all slots. Group 0 does not depend on the number of groups; with three seats it consists of
-// the witnesses. The tags are part of the locks' keys, so no version may change them.
+// Returns `groups` lists of `seats` hash tags each, with their braces. Each tag leads to a
+// different *seat*, a hash slot that votes like a server. One list is a *group*: the seats that
+// vote on the same locks, spread evenly over all slots. The first list is the same for any value of
+// `groups`, and with three seats it equals kWitnessTags. The tags are part of the locks' keys, so
+// no version may change them.
 std::vector<std::vector<std::string>> SeatTags(int seats, int groups);
 
 // Returns which group of cluster slots votes on the lock `name`. If the name has a hash tag, only

@@ -53,7 +53,8 @@ enum class WarningKind {
   kIoThreads,       // I/O threads may acknowledge a write before its fsync.
   kKeyPrefix,       // Other clients use another key prefix.
   kSeveralMasters,  // One host name leads to several masters.
-  kSharedMaster     // Several voting slots of a cluster are on one master.
+  // Cluster hash slots that act as separate Redlock nodes are on the same master.
+  kSharedMaster
 };
 
 // Returns the warning `text`, followed by how to acknowledge this kind of warning. Returns "" if

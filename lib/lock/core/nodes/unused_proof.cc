@@ -11,21 +11,23 @@
 namespace holdfast::core {
 namespace {
 
-// Each client that takes locks loads a *marker*: a script whose presence in the cache shows that
-// the server may have had locks. These are the markers' hashes. The three builds of Holdfast 0.1.0
-// have no script for this purpose, so their admit.lua serves as one.
+// Each client that takes locks leaves a *marker* script in the server's script cache when it
+// connects. These are the markers' hashes. The three builds of Holdfast 0.1.0 have no script for
+// this purpose, so their admit.lua serves as one.
 constexpr std::string_view kMarkerHashes[] = {
     kMarkerScript.sha1, "4814067ab0a5434a357c0a7d49db1f041a215fcc",
     "80054cf877fd94d0cc80a1aab226a77312b400b9", "e0d1d2c8beb4cbb3ea19094b681e7e73b0d80cd8"};
 
-// Returns the SCRIPT EXISTS that looks for the scripts that show that a lock client has connected.
+// Returns a SCRIPT EXISTS command for the marker scripts, which clients load before they take
+// locks.
 NeverLockedProof::CommandWords FindMarkersCommand() {
   NeverLockedProof::CommandWords words = {"SCRIPT", "EXISTS"};
   words.insert(words.end(), std::begin(kMarkerHashes), std::end(kMarkerHashes));
   return words;
 }
 
-// Whether the reply to SCRIPT EXISTS has none of the scripts that lock clients load on connecting.
+// Whether the reply to SCRIPT EXISTS says that no marker script is cached. Clients load a marker
+// before they take locks, so then none of them has connected.
 bool ShowsNoMarker(const holdfast::Reply& reply) {
   std::size_t absent = 0;
   for (const holdfast::Reply& cached : reply) {
@@ -69,9 +71,9 @@ void NeverLockedProof::OnReply(int index, const holdfast::Reply& reply) {
     ReadExamineReply(server, reply);
     return;
   }
-  // A cached marker script usually means that the server may have had locks. But a health check may
-  // have loaded it after storing a proof that the server had none. So if the marker is found, the
-  // next step looks for such a proof.
+  // Clients load a marker script when they connect, so a cached one means that the server may have
+  // had locks. But the client may have been a health check, which first stores a proof that the
+  // server has had none. So if a marker is found, the next step looks for such a proof.
   server.step = ShowsNoMarker(reply) ? Step::kStoreProof : Step::kFindStoredProof;
 }
 
@@ -126,8 +128,8 @@ bool NeverLockedProof::IsExamining() const {
                              [](const Server& server) { return server.step < Step::kStoreProof; });
 }
 
-// All servers must have been examined first, because a server that has had no lock may have
-// replaced one on which locks are held. Only the other servers would show that.
+// All servers must have been examined first. A server without locks may be a fresh replacement for
+// one that had granted locks. Those locks would then show only on the other servers.
 bool NeverLockedProof::MayStoreProof() const {
   if (IsExamining()) return false;
   return purpose_ == Purpose::kStoreOnly || !IsAnyServerAt(Step::kUnavailable);

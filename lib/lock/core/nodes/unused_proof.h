@@ -1,6 +1,8 @@
-// Proves that servers have had no lock since their start, so that their first quarantine can count
-// from then (docs/internals/locks.md, rule 14). The proof relies on the *marker*, a script that
-// each client that takes locks loads into a server's script cache when it connects.
+// A server without Holdfast's metadata may have lost locks, so it grants none until those would
+// have expired: its *quarantine*. This file proves that servers have had no lock since their start.
+// Their quarantine can then be measured from that start, and so ends sooner
+// (docs/internals/locks.md, rule 14). The proof relies on the *marker*, a script that each client
+// that takes locks loads into a server's script cache when it connects.
 #ifndef HOLDFAST_LOCK_CORE_NODES_UNUSED_PROOF_H_
 #define HOLDFAST_LOCK_CORE_NODES_UNUSED_PROOF_H_
 
@@ -27,9 +29,10 @@ class NeverLockedProof {
  public:
   // What is done with the proof that the servers have had no lock.
   enum class Purpose {
-    // Counts the first quarantine from the servers' start. All servers must be available.
+    // Measures the first quarantine from the servers' start. All servers must be available.
     kShortenQuarantine,
-    // Only stores the proof, for later. Leaves out the servers that are unavailable.
+    // Only records on each available server that it has had no lock, so that a later `holdfast
+    // init` can shorten its quarantine.
     kStoreOnly,
   };
   enum class State {
@@ -60,12 +63,17 @@ class NeverLockedProof {
  private:
   // A server's progress in the proof that it has had no lock, in the order of the steps.
   enum class Step {
-    kWriteStamp,       // examine.lua checks the server, and writes a stamp to recognise later.
-    kFindMarker,       // SCRIPT EXISTS looks for the script that all lock clients load.
-    kFindStoredProof,  // A lock client has connected, so only an earlier proof can help.
-    kStoreProof,       // examine.lua stores the proof if the stamp is still there.
-    kDone,             // The result is written.
-    kUnavailable,      // The server could not be examined.
+    // examine.lua checks the server, and writes a stamp to recognise later.
+    kWriteStamp,
+    // SCRIPT EXISTS looks for the marker, a script that clients load before they take locks.
+    kFindMarker,
+    // The marker was found. examine.lua looks for an earlier record that the server had no lock.
+    kFindStoredProof,
+    // examine.lua records that the server has had no lock, if the stamp shows that the server's
+    // metadata is unchanged since the first step.
+    kStoreProof,
+    kDone,         // The result is written.
+    kUnavailable,  // The server could not be examined.
   };
   struct Server {
     std::string name;
@@ -82,17 +90,20 @@ class NeverLockedProof {
   bool IsAnyServerAt(Step step) const;
   // Whether some server has yet to pass the checks that precede storing the proof.
   bool IsExamining() const;
-  // Whether the proof may be stored on the servers.
+  // Whether the servers may record that they have had no lock. All must have passed their checks,
+  // except that Purpose::kStoreOnly leaves out unavailable ones.
   bool MayStoreProof() const;
   // Handles a reply of examine.lua, and moves the server to its next step.
   void ReadExamineReply(Server& server, const holdfast::Reply& reply);
   // Ends the attempt, because `server` may have had a lock.
   void FailProof(const Server& server, const std::string& why);
 
+  // Whether to shorten the servers' quarantine, or only to record that they have had no lock.
   const Purpose purpose_;
   std::vector<Server> servers_;
   bool has_failed_ = false;
-  std::string obstacle_;  // Why the proof has failed or was interrupted, for the user.
+  // For the user: why it could not be proven that the servers have had no lock.
+  std::string obstacle_;
 };
 
 }  // namespace holdfast::core

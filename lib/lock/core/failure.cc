@@ -33,6 +33,7 @@ class Reader {
  public:
   explicit Reader(std::string_view in) : in_(in) {}
 
+  // Reads the next field, which has the form "<size>:<bytes>".
   std::string Bytes() {
     const std::size_t colon = in_.find(':');
     const auto size = core::ParseNumber<std::size_t>(in_.substr(0, colon));
@@ -150,7 +151,8 @@ absl::StatusCode CodeOf(Failure::Kind kind) {
 
 // Returns " (<node> <vote>: <reason>; …)", or "" if there is no vote to show.
 std::string VotesText(const Failure& failure) {
-  // The reason that all new servers share is shown once, and not at all if it is the summary.
+  // All servers that Holdfast has never used give the same reason for not voting yet. Show it only
+  // once, and not at all if it is the summary.
   const std::string first_wait = core::FirstQuarantineReason(failure.votes);
   std::string text;
   if (!first_wait.empty() && first_wait != failure.summary) text = " (" + first_wait;
@@ -201,6 +203,7 @@ std::optional<Failure> GetFailure(const absl::Status& status) {
 bool IsHeldByOther(const absl::Status& status) {
   return HasFailureKind(status, Failure::Kind::kHeld);
 }
+// Whether too few nodes answered in time to show whether the operation has succeeded.
 bool IsUndecided(const absl::Status& status) {
   return HasFailureKind(status, Failure::Kind::kUndecided);
 }
@@ -221,6 +224,7 @@ absl::Status HeldByOtherError(std::string_view name, std::string_view holder) {
                           .holder = std::string(holder)});
 }
 
+// Returns the error for an operation whose result is unknown, because answers are missing.
 absl::Status UndecidedError(std::string_view name) {
   return MakeError(name, {.kind = Failure::Kind::kUndecided, .summary = "undecided"});
 }

@@ -30,8 +30,8 @@ inline constexpr milliseconds kRunRecordRetention = std::chrono::hours(24 * 400)
 inline constexpr std::string_view kQueuePrefix = "holdfast:wait:";
 // A key with this prefix shows that a waiting client is still alive.
 inline constexpr std::string_view kClientKeyPrefix = "holdfast:client:";
-// A queue pauses at times, so that clients that poll can get the lock. Keys with this prefix show
-// that somebody polls, and in which period a pause was last due.
+// A queue regularly leaves its lock free for a moment, so that clients that poll can get it. Keys
+// with this prefix control these pauses: they show that somebody polls, and when one was last due.
 inline constexpr std::string_view kPausePrefix = "holdfast:way:";
 // Exists if any client has recently joined a queue on the node.
 inline constexpr std::string_view kRecentWaitersKey = "holdfast:guard:waits";
@@ -84,12 +84,14 @@ class KeySet {
     std::uint32_t start = 0;
     std::uint32_t size = 0;
   };
+  // Where the two keys of one lock are in `text_`.
   struct Pair {
-    Range lock;
-    Range counter;
+    Range lock;     // The key of the lock itself.
+    Range counter;  // The key of its fencing counter.
   };
 
   std::string_view View(Range range) const { return text_.text().substr(range.start, range.size); }
+  // Returns where the keys of the `i`-th lock on `node` are.
   const Pair& PairOf(int node, std::size_t i) const {
     return pairs_[(has_tags_ ? static_cast<std::size_t>(node) * name_count_ : 0) + i];
   }
@@ -100,8 +102,9 @@ class KeySet {
   // Adds the two keys of the lock `name` to `text_` and `pairs_`.
   void Append(std::string_view tag, std::string_view prefix, std::string_view name);
 
-  WrittenArguments text_;               // All keys, in RESP encoding.
-  absl::InlinedVector<Pair, 1> pairs_;  // For each name; with tags, for each node and name.
+  WrittenArguments text_;  // All keys, in RESP encoding.
+  // One element for each lock. If `has_tags_`, these elements are repeated for each node.
+  absl::InlinedVector<Pair, 1> pairs_;
   std::size_t name_count_ = 0;
   bool has_tags_ = false;  // Whether each node has its own keys, which begin with its hash tag.
   std::size_t name_start_ = 0;  // Where the name starts in the first node's keys.

@@ -34,6 +34,7 @@ absl::Status CheckToken(std::string_view token);  // Checks the format of a rele
 absl::Status CheckTtl(milliseconds ttl, milliseconds max_ttl,
                       SettingStyle style = SettingStyle::kMembers);
 absl::Status CheckPermits(int max_holders);
+// Checks `options.max_hold`, the longest time for which a lock is extended automatically.
 absl::Status CheckMaxHold(const AcquireOptions& options);
 absl::Status CheckAcquire(const AcquireOptions& options, milliseconds max_ttl,
                           SettingStyle style = SettingStyle::kMembers);

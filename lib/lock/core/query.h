@@ -28,12 +28,12 @@ struct Query {
 };
 
 struct QueryAnswer {
-  // kGranted: the script ran, and `reply` is its result. kPending: the node was not chosen.
-  // Any other vote is a failure, and `reason` describes it.
+  // Whether the script ran on this node, expressed as a Vote. kGranted: it ran, and `reply` is its
+  // result. kPending: the node is not in Query::nodes. Otherwise it failed, and `reason` says why.
   Vote vote = Vote::kPending;
   std::string reason = {};
   holdfast::Reply reply = {};
-  // The state of the node when the query ended, also if the node was not chosen.
+  // The state of the node when the query ended, even if the script was not sent to it.
   NodeStatus status = {};
   bool connected = false;
   NodeCause cause = NodeCause::kOther;  // A machine-readable form of `reason`.

@@ -61,7 +61,8 @@ int MostOfferedPermitSlot(std::span<const Slots> grants, std::uint64_t choice) {
   return best.empty() ? 0 : best[choice % best.size()];
 }
 
-// Slot 0 has a fast path, because every exclusive lock needs "-0" in case it becomes a read lock.
+// "-0", the suffix of a read lock, is not formatted, because it is needed so often: every exclusive
+// lock prepares it, in case it is downgraded to a read lock.
 std::string TokenSuffix(int slot) { return slot == 0 ? "-0" : absl::StrCat("-", slot); }
 
 std::optional<Share> ShareOfToken(std::string_view token) {

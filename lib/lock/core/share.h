@@ -37,6 +37,7 @@ using Slots = absl::InlinedVector<int, 4>;
 // for a reader or a permit by ",<slot>" for each slot.
 struct Grant {
   std::int64_t counter = 0;
+  // For a semaphore: the number of the granted permit, followed by other numbers that were free.
   Slots slots;
 };
 
@@ -55,7 +56,8 @@ int MostOfferedPermitSlot(std::span<const Slots> grants, std::uint64_t choice);
 // slot 0.
 std::string TokenSuffix(int slot);
 
-// Returns the Share that a release token describes, or nullopt if its suffix is malformed.
+// Returns the lock mode (exclusive, read lock or permit) and the permit number that a release token
+// encodes, or nullopt if its suffix is malformed.
 std::optional<Share> ShareOfToken(std::string_view token);
 
 // Returns "3 readers" or "4 of 5 permits".

@@ -268,9 +268,9 @@ void Acquirer::ProceedAfterStage(Acquisition& call, TimePoint now) {
   }
 }
 
-// Only the granting nodes whose counters are below the fencing token are asked. Each raises its
-// counter if it still has this very grant. If other nodes could complete the quorum, or the round
-// were repeated, two holders could get the same token (rule 3).
+// Asks the granting nodes whose counters are below the fencing token to raise them. A node does so
+// only if it still has this very grant. No other node is asked, and the round is never repeated,
+// because either could give two holders the same token (rule 3).
 Round& Acquirer::NewFenceRound(const Round& grants) {
   Lease& lease = grants.lease();
   Round& round = rounds_.New(RequestKind::kFinalise, lease, NextRoundDeadline(grants));
@@ -315,8 +315,8 @@ void Acquirer::CompleteWithLock(Acquisition& call, TimePoint now) {
 }
 
 // On each node, the new request replaces the queue entry of the old attempt, and gets the lock if
-// it is the call's turn. The release of the old attempt follows, for nodes that do not execute the
-// new request.
+// it is the call's turn. The old attempt is released afterwards all the same, in case a node does
+// not execute the new request.
 void Acquirer::Requeue(Acquisition& call, TimePoint now) {
   Round& old = *call.round;
   if (!throttle_.TryStartRequest(call, now)) {
@@ -372,9 +372,9 @@ void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoi
   const bool can_queue_now = call.stage == Stage::kAskingWithoutQueue &&
                              call.waiting.name_index >= 0 && queue_.IsListening() &&
                              queue_.MayQueue(call);
-  // A call that polls asks the nodes to pause their queues, so that it gets a chance. So does a
-  // call for several locks that has reached the front of one queue, because a pause frees all its
-  // locks together (Q1).
+  // A call that polls asks the nodes to pause their queues, which leaves the lock free for a
+  // moment. So does a call for several locks that has reached the front of one queue: in a pause,
+  // all the locks that it needs can be free at the same time (Q1).
   const bool needs_pause = queue_.IsPolling(call, now) || call.waiting.last_granted_name_index >= 0;
   round.lease().queue.is_caller_polling = needs_pause && failure.kind == Failure::Kind::kHeld;
   UndoAttempt(call, now);
@@ -409,8 +409,9 @@ absl::Status Acquirer::LastFailureOf(const Acquisition& call, bool has_forgotten
 void Acquirer::ExtendWaitForQuarantine(Acquisition& call, TimePoint now) const {
   const AcquireOptions& options = *call.options;
   if (!options.firing || !options.firing->waits_for_quarantine) return;
-  // A quarantine that is found after the end of the original wait means another data loss, so the
-  // nodes refuse the run anyway.
+  // Do not extend the wait a second time. A node that is found in quarantine after the original
+  // wait has lost its data again, perhaps with the record of this run. With kSkip, such a node
+  // refuses the run anyway.
   if (options.firing->unknown == Unknown::kSkip && now > call.started_at + options.wait) return;
   for (const int node : context_.all_nodes()) {
     if (const auto left = nodes_.admission().QuarantineTimeLeft(node, now)) {

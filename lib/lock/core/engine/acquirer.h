@@ -87,9 +87,9 @@ class Acquirer {
   // Returns the error of the call's latest failed attempt. `has_forgotten_runs`: the attempt failed
   // because nodes may have lost the job's run records.
   absl::Status LastFailureOf(const Acquisition& call, bool has_forgotten_runs = false) const;
-  // Postpones the deadline of a call for a job, so that its wait begins only when the nodes may
-  // vote again. The call itself may have revealed a data loss, after which nodes may not vote for
-  // longer than most calls wait (J13).
+  // If the call wants a job's lock, postpones its deadline by the nodes' remaining quarantine: the
+  // time after a data loss in which they must not vote. The call itself may have revealed the loss,
+  // and a quarantine outlasts the wait of most calls (J13).
   void ExtendWaitForQuarantine(Acquisition& call, TimePoint now) const;
   // Whether further attempts must fail too, until somebody changes a setting.
   bool IsRetryHopeless(const Acquisition& call, TimePoint now) const;

@@ -22,8 +22,10 @@ constexpr std::int64_t kMaxUnixMs = 100'000'000'000'000;
 // The integer replies of release.lua. If other clients are queued, the script keeps the keys, so
 // that the lock can be handed to the next waiter.
 constexpr std::int64_t kDeleted = -1;
-constexpr std::int64_t kOthersWait = -2;             // The caller still owned all its keys.
-constexpr std::int64_t kOthersWaitKeysMissing = -3;  // Some keys were gone, or had another owner.
+// Others are queued, and the caller still owned all its keys.
+constexpr std::int64_t kOthersWait = -2;
+// Others are queued, and some keys were gone or had another owner.
+constexpr std::int64_t kOthersWaitKeysMissing = -3;
 
 // An array reply begins with a word such as BUSY. The other fields depend on that word.
 constexpr std::size_t kReplyKindField = 0;
@@ -36,7 +38,8 @@ constexpr std::size_t kRunOwnerField = 1;    // In a DONE or RUNS reply: who sta
 constexpr std::size_t kRunOutcomeField = 2;  // In a DONE reply: how the run ended.
 constexpr std::size_t kRunStartField = 2;    // In a RUNS reply: when the current run began.
 
-// The fields of a BUSY reply. A script may omit those after the name, which then read as 0.
+// The indexes of the fields in a BUSY reply. A script may omit the fields after kBusyLockNumber,
+// which then read as 0.
 enum BusyField : std::uint8_t {
   kBusyTtlMs = 1,
   kBusyOwner,

@@ -53,8 +53,8 @@ struct Extended {
   // Somebody has released the lock by its token, as `holdfast break` does.
   bool is_revoked = false;
 };
-// The node has executed a request that is repeated until each node confirms it. The members
-// describe a release, and are all false or empty for other requests.
+// The node has executed a release, removed a queue entry, or stored a job's outcome. These requests
+// are repeated until each node confirms them. Only a release sets the members.
 struct Confirmation {
   bool had_lock;  // Whether the node had the lock for this holder when the release arrived.
   // The node has kept the lock because others wait, and needs a release that can hand it over.
@@ -75,7 +75,8 @@ struct EarlierRun {
   State state;
   std::string_view owner = {};  // Who has started the run, or has paused or resumed the job.
   std::string detail = {};      // For messages: how the run ended, or since when it is running.
-  RunRefusal refusal = RunRefusal::kAlreadyRun;  // For kDone.
+  // Why the node refuses the run, if `state` is kDone.
+  RunRefusal refusal = RunRefusal::kAlreadyRun;
   Firing::Time refused_up_to = {};  // For kForgotten: the latest scheduled time that is refused.
 };
 
@@ -93,6 +94,7 @@ Answer ParseAcquire(const Round& round, ReplyView reply);
 Answer ParseFinalise(const Round& round, ReplyView reply);
 // For a request that checks or records whether a job's scheduled run has been started.
 Answer ParseRun(const Round& round, ReplyView reply);
+// For a request that changes a semaphore's number of permits.
 Answer ParseResize(const Round& round, ReplyView reply);
 Answer ParseExtend(const Round& round, ReplyView reply);
 Answer ParseRelease(const Round& round, ReplyView reply);
@@ -112,14 +114,15 @@ struct Notification {
     kGrant,             // The node has handed the lock to the attempt.
     kPause,             // The lock is free, but left to polling clients for kPollerPause.
     kPauseBehindFirst,  // As kPause, but the attempt is not the first in the queue.
-    kExpiry,            // The lock expires in `expires_in`, sooner than the node may have said.
-    kNotServed,         // The node will not serve this attempt, so the caller must queue again.
+    kExpiry,     // The holder's key expires in `expires_in`, maybe earlier than last reported.
+    kNotServed,  // The node will not serve this attempt, so the caller must queue again.
   };
 
   std::string_view nonce;  // The random ID of the attempt.
   Event event;
   std::string_view event_text;  // The unparsed <event>. For kGrant, ParseGrant() parses it.
-  // Identifies the server that has queued the attempt: the token that it had issued to this client.
+  // The pass that the attempt's request carried. Each server issues its own pass to a client, so
+  // this shows which server has queued the attempt.
   std::string_view pass;
   std::string_view key;     // The Redis key of the lock.
   milliseconds expires_in;  // For kExpiry.

@@ -25,9 +25,9 @@ namespace holdfast::core {
 // with its time (`now`), and gets results through callbacks. It must call SendPending() to send the
 // collected requests, and OnTimer() at next_timer().
 //
-// Callbacks run inside calls of the engine, and must not call the engine. Only an AcquireDone may
-// observe, release or forget its lease. Arguments must be checked before (limits.h). Not
-// thread-safe: all calls must be made on one strand.
+// Callbacks run inside calls of the engine, and must not call the engine. The one exception is that
+// an AcquireDone may call Observe(), Release() or Forget() for the lock that it gets. Arguments
+// must be checked before (limits.h). Not thread-safe: all calls must be made on one strand.
 class Engine {
  public:
   Engine(EngineOptions options, Transport& transport, Randomness& randomness, WallClock& wall_clock,
@@ -118,12 +118,12 @@ class Engine {
 
   // The release token of an exclusive lock. For a read lock or a permit, append TokenSuffix().
   std::string_view token(LeaseId id) const { return leases_.at(id.slot).nonce(); }
-  // Whether the lock is a read lock or a semaphore's permit, and which permit.
+  // Returns the lock's mode (exclusive, read lock or semaphore permit), and a permit's number.
   const Share& share(LeaseId id) const { return leases_.at(id.slot).share; }
   // The fencing tokens, one for each name.
   std::span<const std::int64_t> fences(LeaseId id) const { return leases_.at(id.slot).fences; }
-  // Whether the job may have been started before for the same scheduled time (J13). The lease must
-  // be that of a job.
+  // Whether this run of a job may be a duplicate, because a node may have lost the record of an
+  // earlier start (J13). The lease must be that of a job.
   bool may_repeat(LeaseId id) const { return leases_.at(id.slot).job->may_repeat; }
   // Reports the present validity to `observer`, and each change until Release() or Forget().
   void Observe(LeaseId id, LeaseObserver* observer) { leases_.Observe(id, observer); }
@@ -136,13 +136,13 @@ class Engine {
   // Tests the nodes: each must take, extend and release a lock that nobody else uses, whatever the
   // others answer. Returns a vote for each node: kGranted, or the node's first failure.
   void Probe(VotesDone done, TimePoint now) { queries_.Probe(std::move(done), now); }
-  // A client of one Redis Cluster may have several engines. The nodes of one engine, called
-  // witnesses, must accept the client's configuration before the other engines send anything.
-  // Returns the state of the witnesses if this engine has them. It changes only inside calls of
-  // this class.
+  // Returns whether the witnesses have accepted the client's configuration. A client of one Redis
+  // Cluster may have several engines. The witnesses are the nodes of one of them, and check the
+  // configuration for all. Call this on that engine. The result changes only inside its calls.
   const WitnessState& witnesses() const { return nodes_.admission().witnesses(); }
-  // Reports whether the nodes that check the client's configuration, which belong to another
-  // engine, have accepted it. Must be called after each change of that engine's witnesses().
+  // Passes in the verdict of the witnesses, the nodes of another engine that check the client's
+  // configuration. This engine sends nothing until they accept it. Call it after each change of
+  // that engine's witness_state().
   void SetWitnesses(const WitnessState& witnesses, TimePoint now);
 
   // Calls back when each node's first connection has succeeded, failed or taken too long.
@@ -150,8 +150,9 @@ class Engine {
     nodes_.AfterStartup(std::move(done), now);
   }
   // Stores this client's configuration on all connected nodes, and calls back when each has taken
-  // it or failed. With several engines, call it first on the one that checks the configuration for
-  // the others. A stored configuration with other `seats` or `groups` is not replaced.
+  // it or failed. With several engines, call it first on the one whose nodes are the witnesses (see
+  // above). A stored configuration is kept if it differs in the options `seats` or `groups`, which
+  // determine the cluster hash slots that vote on a lock.
   void Reconfigure(NodeStatusesCallback done, TimePoint now) {
     nodes_.Reconfigure(std::move(done), now);
   }
@@ -179,8 +180,8 @@ class Engine {
   std::uint64_t completed_operation_count() const { return context_.completed_operations; }
   // For a client that is closing: what its unconfirmed releases may have left on the nodes.
   Leftover leftover() const { return rounds_.leftover(); }
-  // For a client that is closing: when a release must be repeated for the last time, because an
-  // unanswered request may still create its keys. kLongAgo if there is no such release.
+  // For a client that is closing: when it must resend a release for the last time. An unanswered
+  // acquire could create the lock's keys again until then. kLongAgo if no release needs that.
   TimePoint final_release_due_at() const { return rounds_.final_release_due_at(); }
 
   int node_count() const { return context_.node_count(); }
@@ -194,8 +195,8 @@ class Engine {
   void OnVotersChanged(TimePoint now);
   // Turns a node's answer into its vote, by calling the class that handles such answers.
   void CountAnswer(Round& round, int node, const Answer& answer, TimePoint now);
-  // If the outcome of `round` is still awaited, calls the class that acts on its votes. Then drops
-  // the caller's counted reference to the round, which may free it.
+  // Lets the part that is responsible for `round`, such as Acquirer, act on its votes if the round
+  // is still active. Then unpins the round, which may free it.
   void Decide(Round& round, TimePoint now);
   // Calls Decide() for each round that Rounds::DecideLater() has listed.
   void DecidePendingRounds(TimePoint now);
@@ -209,9 +210,12 @@ class Engine {
   Rounds rounds_{context_, nodes_};                   // Sends requests, and collects the votes.
   Leases leases_{context_, event_reporter_, nodes_};  // Tracks attempts and held locks.
   Extensions extensions_{context_, event_reporter_, nodes_, rounds_, leases_};
+  // Restores the keys of held locks on nodes that lack them.
   Repairs repairs_{context_, event_reporter_, nodes_, rounds_, leases_, extensions_};
+  // Deletes the keys of held locks and of failed attempts.
   Releases releases_{context_, event_reporter_, nodes_, rounds_, leases_, extensions_};
   Queries queries_{context_, nodes_, rounds_, leases_};
+  // Makes sure that only one host starts each scheduled run of a job.
   RunRecords run_records_{context_, rounds_, leases_, releases_};
   Permits permits_{context_, rounds_, leases_, extensions_};
   WaitQueue queue_{context_, event_reporter_, nodes_, rounds_, leases_, releases_, permits_};

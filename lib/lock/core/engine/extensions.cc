@@ -98,8 +98,8 @@ void Extensions::OnAutoExtendTimer(Lease& lease, TimePoint now) {
     ttl = std::min(ttl, std::chrono::floor<milliseconds>(lease.extension.hold_until - now));
     const TimePoint until = CertainUntil(now, ttl, context_.options.drift_factor);
     if (ttl < kMinTtl) return;
-    // Stop if this last extension would gain nothing. Earlier automatic extensions are sent even
-    // after a long manual extension, because each of them schedules its successor.
+    // Skip the last extension before max_hold if the lock is already valid for that long. Never
+    // skip an earlier one, even if it gains nothing, because each schedules the next.
     const bool is_last = ttl < lease.ttl();
     if (is_last && until <= lease.valid_until()) return;
   }
@@ -112,12 +112,13 @@ void Extensions::Decide(Round& round, TimePoint now) {
   Lease& lease = round.lease();
   const Verdict verdict = round.votes.verdict();
   if (verdict == Verdict::kWon && lease.is_held() && !lease.is_unconfirmed()) {
-    // The margin by which a loss is reported early depends on the ttl. An extension that was too
-    // short to change the validity does not change that margin either.
+    // A lock is reported as lost a margin before it expires, and that margin depends on the ttl.
+    // Adopt this extension's ttl only if the extension determines when the lock expires.
     const TimePoint until = CertainUntil(round.sent_at(), round.ttl, context_.options.drift_factor);
     if (until >= lease.valid_until()) leases_.SetLossMargin(lease, round.ttl);
   }
-  // SetLossMargin() notifies the holder, which may reveal a loss.
+  // Check this only now: SetLossMargin() marks the lock as lost if the holder's own timer has
+  // already fired.
   if (!lease.is_held()) {
     Complete(round, leases_.LostStatus(lease, &round), now);
     return;
@@ -134,9 +135,9 @@ void Extensions::Decide(Round& round, TimePoint now) {
     return;
   }
 
-  // If the client has only a release token, the lock may be on nodes that had not connected yet.
-  // All nodes must then be asked again, because confirmations form a quorum only if the client knew
-  // all their servers when it sent the requests.
+  // A lock that was taken over by its release token is unconfirmed at first, and may be on nodes
+  // that had not connected yet. Then ask all nodes again, not only those: Validity combines answers
+  // only from servers that the client already knew when it sent each request.
   const bool has_missed_nodes = lease.is_unconfirmed() && round.may_have_missed_nodes(now);
   // An extension that failed because a connection broke is repeated after the reconnect (rule 13).
   const bool awaits_reconnect =

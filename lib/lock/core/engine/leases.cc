@@ -235,7 +235,8 @@ void Leases::Expire(Lease& lease) {
         CertainUntil(hold_until - lease.ttl(), lease.ttl(), context_.options.drift_factor);
     has_reached_max_hold = lease.valid_until() + kMinTtl >= longest_validity;
   }
-  // A job that runs without its lock expires only at max_hold.
+  // A job that allows overlapping runs releases its lock when it starts. Its lease needs no
+  // extensions, so it can expire only by reaching max_hold.
   const char* const why =
       has_reached_max_hold || lease.state_.runs_without_lock
           ? "it was held for its max_hold: raise that limit if the work needs longer"

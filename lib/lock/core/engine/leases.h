@@ -81,9 +81,10 @@ class Leases {
   }
   // Whether any caller still has a LeaseId, even of a lost lock.
   bool has_caller_with_lease() const { return caller_lease_count_ > 0; }
+  // The number of attempts and held locks in memory.
   std::size_t in_use() const { return pool_.in_use(); }
 
-  // Records the fencing counters and the validity of a node's grant. The caller casts the vote.
+  // Records the fencing counters and the validity of a node's grant. Does not cast the node's vote.
   void CountGrant(Round& round, int node, std::span<const std::int64_t> counters);
   // Records the validity of a grant that a node's queue reports after the lease has got its quorum.
   void CountLateGrant(Lease& lease, int node);
@@ -140,7 +141,8 @@ class Leases {
   void UpdateValidity(Lease& lease, TimePoint now);
   // Moves the timer that reports the loss, and notifies the holder.
   void OnValidityChanged(Lease& lease);
-  // Passes the validity to the observer. Marks the lock as lost if the holder already thinks it is.
+  // Passes the current validity to the holder's LeaseObserver. If that replies that its own timer
+  // has already reported a loss, marks the lock as lost.
   void NotifyHolder(Lease& lease);
   void MarkLost(Lease& lease, TimePoint lost_at, const char* why);
   void FreeIfUnused(Lease& lease);

@@ -56,13 +56,13 @@ class Outbox {
     const ScriptEncoder* encoder = nullptr;
     std::size_t name_count = 0;  // The number of lock names in each request.
     milliseconds ttl{0};
-    std::int64_t deadline_ms = 0;
+    std::int64_t deadline_ms = 0;  // Absolute, by this host's steady clock; 0 without a ttl.
 
     friend bool operator==(const CallProperties&, const CallProperties&) = default;
   };
   struct Entry {
     Round* round;
-    CallProperties properties;
+    CallProperties properties;  // Determine which other requests may share its script call.
   };
 
   // An unanswered request that carries the text of a script to a node.
@@ -75,7 +75,9 @@ class Outbox {
   // Returns how many of the next requests can be sent in one call.
   std::size_t CountJoinableRequests() const;
 
-  const bool has_seats_;  // Whether each node is a hash slot, with keys of its own.
+  // Whether the nodes are seats: hash slots of one Redis Cluster that vote like servers. Each seat
+  // has keys of its own.
+  const bool has_seats_;
   std::vector<ScriptInFlight> scripts_in_flight_;
   std::vector<Entry> entries_;
   std::size_t next_ = 0;  // The index of the next entry to send.
@@ -83,7 +85,7 @@ class Outbox {
   // The current call, which SelectNextCall() has selected.
   CallProperties call_properties_;
   std::vector<Round*> rounds_;
-  std::vector<Tag> tags_;
+  std::vector<Tag> tags_;  // For each of `rounds_`: the ID that comes back with its reply.
   ScriptCall call_{kAcquireScript, false};
   // Whether the keys in `call_` begin with kOneSlotTag, which puts them into one hash slot.
   bool in_one_slot_ = false;

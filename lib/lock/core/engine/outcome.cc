@@ -32,7 +32,8 @@ int CountMisconfigured(const Tally& tally) {
 
 // Describes a node's refusal, such as "host:42, 3s left".
 std::string HeldText(const NodeView& view) {
-  std::string text = Visible(view.reason);  // The name that is held, if there are several.
+  // If the attempt was for several locks, `reason` is the name of the one that is held.
+  std::string text = Visible(view.reason);
   if (!view.holder.empty()) text += (text.empty() ? "" : " by ") + Visible(view.holder);
   if (view.ttl) text += (text.empty() ? "" : ", ") + FormatDuration(*view.ttl) + " left";
   return text;
@@ -54,6 +55,7 @@ std::string HolderOf(const Votes& votes) {
   return best;
 }
 
+// Returns the summary for an error message of a client that uses only one server.
 const char* SummaryOfOneServer(Failure::Kind kind, Vote vote) {
   switch (kind) {
     case Failure::Kind::kOther:

@@ -22,7 +22,8 @@ struct Votes : Tally {
 
   bool has_answered(int node) const { return round_trips[node].count() >= 0; }
 
-  // For each node that has voted kHeld: who holds the lock there. Empty until ViewOf() is called.
+  // For each node that has voted kHeld: the holder and the remaining ttl that it has reported. The
+  // vector stays empty until the first such report is stored through ViewOf().
   std::vector<NodeView> views;
   // For each node: how long its answer took; negative without an answer.
   std::array<nanoseconds, kMaxNodes> round_trips;

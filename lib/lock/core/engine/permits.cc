@@ -12,7 +12,8 @@ namespace {
 constexpr int kMaxDelayDoublings = 7;  // How often SplitVoteDelay() doubles at most.
 constexpr milliseconds kMinSplitVoteDelay = kMaxSplitVoteDelay / (1 << kMaxDelayDoublings);
 
-// How often at most a call that is not queued retries because the nodes granted different permits.
+// The maximum number of retries after the nodes have granted different permit numbers. Applies only
+// to calls that do not queue.
 constexpr int kMaxSlotMismatches = 6;
 
 // A waiting writer blocks new readers for this much longer than it expects to need, but never for
@@ -53,9 +54,9 @@ bool Permits::HasAgreedPermitSlot(const Round& round) {
   return round.lease().share.limit == 0 || AgreedPermitSlot(round.slots, round.votes.quorum()) != 0;
 }
 
-// When the nodes first grant different slot numbers, all callers follow the first node, which has
-// given each caller its own number. If that happens again, they choose at random among the numbers
-// that most nodes offer.
+// After one mismatch, a caller asks for the number that the lowest-numbered node has granted it.
+// That node gave each caller a different number, so the callers stop colliding. After further
+// mismatches, it picks at random among the numbers that most nodes offer.
 void Permits::ChooseNextPermitSlot(Acquisition& call) {
   const std::uint64_t choice = call.shared_lock.slot_mismatch_count == 0 ? 0 : context_.Random();
   call.shared_lock.next_permit_slot = MostOfferedPermitSlot(call.round->slots, choice);
@@ -133,7 +134,8 @@ void Permits::RecordSharedHolders(Round& round, int node, const answer::LockBusy
     return;
   }
   votes.holders = std::max(votes.holders, *busy.holders);
-  // The node has accepted the caller's number of permits. Holders may have an older one.
+  // Prefer the caller's number of permits: the node has not objected to it, whereas `busy.limit`
+  // may come from holders that acquired before the semaphore was resized.
   const Share& own = round.lease().share;
   const int limit = busy.limit > 0 && own.limit > 0 ? own.limit : busy.limit;
   if (votes.limit_mismatch.none()) votes.max_holders = limit;
@@ -150,11 +152,11 @@ void Permits::BlockReaders(Acquisition& call, bool will_queue, TimePoint next_at
   if (call.votes.holders == 0 || WantsSharedLock(*call.options)) return;
   const bool has_several_names = call.names.size() > 1;
   if (will_queue && !has_several_names) return;
-  // If the failed attempt had a queue entry, the client has just lost its subscriptions, and queues
-  // again as soon as they are back.
+  // A writer that had a queue entry needs no block. It only gets here if its client has lost its
+  // Pub/Sub subscriptions, and it queues again as soon as they are back.
   if (call.votes.queue_position > 0) return;
-  // A reader that holds one of the locks may be waiting for another, so readers must not be blocked
-  // for ever.
+  // A writer that polls for several locks stops blocking readers for the last attempts of each
+  // cycle. Otherwise it could deadlock with a reader that holds one lock and waits for another.
   const bool is_end_of_cycle = call.attempts % kAttemptsPerCycle >= kBlockingAttemptsPerCycle;
   if (has_several_names && !will_queue && is_end_of_cycle) return;
   const nanoseconds expected_wait = will_queue ? now - call.started_at : next_attempt - now;

@@ -29,10 +29,11 @@ class Permits {
   Permits(Context& context, Rounds& rounds, Leases& leases, Extensions& extensions)
       : context_(context), rounds_(rounds), leases_(leases), extensions_(extensions) {}
 
-  // Marks the call's new attempt as one at a read lock or at a semaphore's permit. Permits are
-  // numbered slots, so for a permit it also picks the slot to ask for.
+  // Records in the call's new attempt that it wants a read lock or a semaphore's permit. Permits
+  // are numbered slots, so for a permit it also picks the slot to ask for.
   void PrepareAttempt(Acquisition& call);
-  // Whether a quorum has granted a permit the same slot number. Always true for other locks.
+  // Whether a quorum of nodes agrees on which of a semaphore's numbered permits the attempt gets.
+  // Always true for other locks.
   static bool HasAgreedPermitSlot(const Round& round);
   // After the nodes have granted different permit numbers, chooses one for the next attempt.
   void ChooseNextPermitSlot(Acquisition& call);
@@ -62,8 +63,8 @@ class Permits {
   void Downgrade(LeaseId id, StatusDone done, TimePoint now);
 
  private:
-  // Asks the nodes in `wrong_slot` to move the permit to the slot number of its quorum. Without
-  // that, they would hand the wrong number to the next holder, too (S5).
+  // Asks the nodes in `wrong_slot` to change the number of the lease's permit to the one that a
+  // quorum has granted. Otherwise they would hand the wrong number to the next holder, too (S5).
   void StartMovingPermit(Lease& lease, NodeSet wrong_slot, TimePoint now);
   // Blocks new readers and permits of the call's names. A duration of 0 lifts the block.
   void SendReaderBlock(const Acquisition& call, milliseconds block_for, TimePoint now);

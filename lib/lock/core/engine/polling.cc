@@ -100,8 +100,8 @@ TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_name_count, Context& 
   const nanoseconds delay_by_position =
       kMinPollDelay + context.RandomTime(position * kPollDelayPerPosition);
   nanoseconds longest = position == 1 ? kMaxFirstWaiterPollDelay : kMaxPollDelay;
-  // A node that has granted this attempt lacks the key of the real holder, who may want to restore
-  // it. This call gives that grant up only when it polls, so it polls soon (R6).
+  // Poll soon if a node has granted this attempt while somebody else holds the lock. The grant
+  // keeps the holder from restoring its key on that node, and only the next poll gives it up (R6).
   const bool has_grant = votes.count(Vote::kGranted) > 0;
   if (has_grant) longest = kMaxSplitVoteDelay;
   // The longer a call has waited, the more rarely it polls. But clients of other libraries and of

@@ -24,8 +24,8 @@ TimePoint PlanRetryAfterSplitVote(Acquisition& call, std::int64_t awaited_name_c
 TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_name_count, Context& context,
                    TimePoint now);
 
-// Moves the next poll after a notification that the lock will soon be free, but will not be handed
-// to a waiter. Returns whether it has set `waiting.poll_at`.
+// Sets the next poll to when the lock will be free, according to `notification`. The node will not
+// hand the lock to a waiter then. Returns whether it has set `waiting.poll_at`.
 bool ReschedulePoll(WaitProgress& waiting, const Notification& notification, TimePoint now);
 
 }  // namespace holdfast::core

@@ -14,8 +14,8 @@ namespace {
 // A probe tests the nodes: it acquires, extends and releases a lock that nobody else uses.
 constexpr milliseconds kMaxProbeTtl{5'000};
 
-// Merges `latest`, the votes on the step `round` of a node test, into `votes`, which keeps each
-// node's first failure. The reason for a new failure gets the prefix `failed_step`.
+// A probe tests each node in several steps, and `votes` keeps each node's first failure. Adds the
+// failures in `latest`, the votes of the step `round`. Their reasons get the prefix `failed_step`.
 void MergeProbeVotes(std::vector<NodeVote> latest, const Round& round, const char* failed_step,
                      std::vector<NodeVote>& votes) {
   for (int node = 0; node < round.votes.node_count(); ++node) {

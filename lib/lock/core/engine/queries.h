@@ -15,15 +15,18 @@
 
 namespace holdfast::core {
 
-// Carries out the operations that take no lock for a caller, and that wait for all nodes.
+// Runs arbitrary scripts, resizes semaphores, and tests the nodes. These operations wait for the
+// answers of all nodes, not only for a quorum.
 class Queries {
  public:
   Queries(Context& context, NodeTable& nodes, Rounds& rounds, Leases& leases)
       : context_(context), nodes_(nodes), rounds_(rounds), leases_(leases) {}
 
-  // These implement the functions of the same names in engine.h.
+  // Runs a script on the nodes that `query` lists.
   void Run(Query query, QueryDone done, TimePoint now);
+  // Sets the number of permits of the semaphore `name`.
   void Resize(const std::string& name, int max_holders, StatusDone done, TimePoint now);
+  // Tests whether each node can take, extend and release a lock.
   void Probe(VotesDone done, TimePoint now);
   // Ends each Run() and Probe() with an empty result, after an exception in the engine.
   void Abandon();
@@ -55,7 +58,7 @@ class Queries {
   NodeTable& nodes_;
   Rounds& rounds_;
   Leases& leases_;
-  std::vector<RunningProbe> probes_;
+  std::vector<RunningProbe> probes_;  // The calls of Probe() that are still testing the nodes.
 };
 
 }  // namespace holdfast::core

@@ -101,8 +101,8 @@ struct ExtensionState {
   int pending_count = 0;          // The number of extensions under way.
   SlotPtr<Round> latest_round;    // The newest extension, or null once that has ended.
   TimePoint hold_until = kNever;  // The end of max_hold, when automatic extension stops.
-  // When the next automatic extension starts; kNever if none is scheduled. Without automatic
-  // extension it is kLongAgo, so that nothing can bring it forward.
+  // When the next automatic extension starts; kNever if none is scheduled at present. kLongAgo
+  // means that automatic extension is off: no new time is earlier, so none replaces it.
   TimePoint next_at = kLongAgo;
   // When the next extension is needed to keep the lock. An extension before this time only serves
   // to find and repair nodes that lack the keys.
@@ -113,8 +113,10 @@ struct ExtensionState {
 
 // The times of a held lock, for statistics and the observer. Written by EventReporter.
 struct HoldTimes {
-  LabelStats* stats = nullptr;  // Those of the lock's label; null if it was taken over by token.
-  TimePoint held_since = {};    // When the lock was acquired or taken over.
+  // The statistics for the label that the caller gave in AcquireOptions. Null if the lock was not
+  // acquired here, but taken over from another process.
+  LabelStats* stats = nullptr;
+  TimePoint held_since = {};  // When the lock was acquired or taken over.
   // When the lock will have used up 80 % of its max_hold, and is counted in
   // LabelStats::near_max_hold. kNever if it has no max_hold, or has been counted already.
   TimePoint near_max_hold_at = kNever;
@@ -129,8 +131,9 @@ struct RepairState {
   bool was_removal_reported = false;  // Whether the observer was notified of that deletion.
 };
 
-// For each node, the ID of the Pub/Sub subscriber that the attempt's queue entry there names, or 0
-// if it has requested no entry. Empty if the attempt did not queue. Each connection has a new ID.
+// For each node: the ID of the Pub/Sub connection on which it announces a grant to the attempt, or
+// 0 if no queue entry was requested there. Empty if the attempt did not queue. Each connection has
+// a new ID.
 using SubscriberIds = std::vector<std::uint64_t>;
 
 // Identifies the queue entry of an attempt, so that the call's next attempt can replace it.
@@ -146,11 +149,11 @@ struct QueueEntryId {
 struct LateGrants {
   // Nodes whose grant would still count. A node is removed when it answers an extension.
   NodeSet awaited;
-  // How many Redis server processes the client had seen when it sent the attempt, and when it sent
-  // it. Both are copied from the attempt's Round, which may be freed before the grants arrive.
+  // How many Redis server processes the client had seen when it sent the attempt. Copied from the
+  // attempt's Round, which may be freed before the grants arrive.
   std::uint32_t incarnations_seen = 0;
-  TimePoint sent_at;
-  NodeSet notified = {};  // Nodes whose late grant has arrived.
+  TimePoint sent_at;      // When the attempt was sent.
+  NodeSet notified = {};  // Nodes whose grant has arrived after the quorum was complete.
 };
 
 // How a lease takes part in the queue of its lock. Written mostly by WaitQueue. The release reads
@@ -175,9 +178,10 @@ struct LeaseInQueue {
   SubscriberIds subscribers;
   // The queue entry of the attempt that this one replaces.
   std::optional<QueueEntryId> previous_entry;
-  LateGrants late_grants;
+  LateGrants late_grants;        // Grants that arrive after a quorum has granted the attempt.
   SlotPtr<Round> waiting_round;  // The attempt's round while it waits in the queue; otherwise null.
 
+  // Whether the attempt has asked `node` for a queue entry.
   bool has_requested_entry(int node) const {
     return !subscribers.empty() && subscribers[node] != 0;
   }
@@ -215,8 +219,9 @@ class Lease {
   bool is_unconfirmed() const { return state_.is_unconfirmed; }
   // Whether this client has taken the lock over by its release token, instead of acquiring it.
   bool is_attached_by_token() const { return state_.is_attached_by_token; }
-  // A random ID that a release by token leaves on the nodes. If that release is repeated, the ID
-  // shows whether the keys were deleted by itself or by somebody else (rule 17).
+  // A random ID that the client stores on the nodes when it releases a lock that it has taken over.
+  // If it must resend the release, the ID shows whether its own first request or somebody else has
+  // deleted the keys (rule 17).
   std::uint64_t releaser_id() const { return releaser_id_; }
   // Whether the job keeps running without its lock. With Overlap::kAllow, the lock is released as
   // soon as the run starts.
@@ -239,10 +244,11 @@ class Lease {
   absl::InlinedVector<std::int64_t, 1> fences;
   LeaseOnNodes on_nodes;  // Which nodes may have the keys, and until when.
   ExtensionState extension;
-  HoldTimes times;
+  HoldTimes times;     // How long the lock was waited for and held, for statistics.
   RepairState repair;  // Whether missing keys may still be restored.
-  LeaseInQueue queue;
-  Share share;                    // Only for a read lock or a permit. Written by Permits.
+  LeaseInQueue queue;  // The lease's state in the lock's queue of waiters.
+  // Whether this is a read lock or a semaphore's permit, and which permit. Written by Permits.
+  Share share;
   std::unique_ptr<LeaseJob> job;  // Null unless the lock is for a scheduled run.
 
  private:
@@ -250,22 +256,23 @@ class Lease {
   struct State {
     Phase phase = Phase::kAcquiring;
     bool has_caller = false;  // Whether a caller has the LeaseId, even if the lock is lost.
-    // The accessors of the same names explain the next four members.
+    // Whether the lock was taken over from another process, by its release token.
     bool is_attached_by_token = false;
-    bool is_unconfirmed = false;
-    bool runs_without_lock = false;
-    bool uses_queue = false;
+    bool is_unconfirmed = false;  // Whether it was taken over, and no quorum has extended it yet.
+    bool runs_without_lock = false;  // Whether its job allows overlap, and so runs on unlocked.
+    bool uses_queue = false;  // Whether it has asked to queue, or its release has found waiters.
     TimePoint valid_until = kLongAgo;
     milliseconds ttl{0};
     nanoseconds loss_margin{0};  // The lock is reported as lost this long before `valid_until`.
     LeaseObserver* observer = nullptr;
-    // When the holder's own timer reports the loss: the last `lost_at` that the observer accepted.
+    // The holder runs a timer of its own, which reports the loss even if the engine is late. This
+    // is when it fires: the last `lost_at` that LeaseObserver::OnValidity() has accepted.
     TimePoint holder_timer_at = {};
   };
 
   State state_;
-  std::uint32_t generation_ = 0;  // Rises at each reuse of the record, to invalidate old LeaseIds.
-  std::uint64_t releaser_id_ = 0;
+  std::uint32_t generation_ = 0;   // Rises at each reuse of the record, to invalidate old LeaseIds.
+  std::uint64_t releaser_id_ = 0;  // Lets a resent release recognize its own earlier deletion.
   std::array<char, kNonceDigits> nonce_;
   Validity validity_;
 };
@@ -285,11 +292,12 @@ struct RoundRequest {
   // The lowest fencing token that the nodes may grant, so that they usually all grant the same. 0
   // without fencing.
   std::int64_t proposed_fence = 0;
-  // Once in each period of kPausePeriodUs, the queue may pause for polling clients. For a release
-  // that may cause this, the start of the current period, in µs by the nodes' clocks; otherwise 0.
+  // A queue pauses for polling clients at most once in each period of kPausePeriodUs. If this
+  // request is a release that may start a pause, this is when the current period began, in µs by
+  // the nodes' clocks. Otherwise it is 0.
   std::int64_t pause_period_start_us = 0;
-  // Clients that poll for a lock set a flag on the nodes, but older versions do not. If this member
-  // is true, an attempt sets the flag for them, and a release acts as if it were set (Q3).
+  // Whether to assume that some clients poll for the lock, so that its queue must pause for them.
+  // Polling clients normally set a flag on the nodes, but older versions of Holdfast do not (Q3).
   bool expects_pollers = false;
   TimePoint deadline;
   SlotPtr<Acquisition> acquisition;  // The Acquire call that waits for the round, if any.
@@ -308,8 +316,8 @@ struct QueueVotes {
   bool was_notified = false;
 };
 
-// Why a node refuses a scheduled run as done. Either it has recorded a run for that time or a later
-// one, or it has an entry that blocks all scheduled times up to a limit.
+// Why a node will never accept a job's run for some scheduled time. All but kAlreadyRun come from a
+// cutoff: a stored time up to which no run may start, as set by pausing the job.
 enum class RunRefusal : std::uint8_t {
   kAlreadyRun,  // The node has recorded a run.
   kPaused,      // The job is paused.
@@ -322,7 +330,8 @@ enum class RunRefusal : std::uint8_t {
 struct JobVotes {
   NodeSet running;  // Nodes on which the previous run is still in progress.
   NodeSet forgot;   // Nodes that may have lost the record of this run, and therefore refuse it.
-  std::array<RunRefusal, kMaxNodes> refusals = {};  // For each node that has voted kHeld.
+  // For each node that refuses the run for good, which is a vote of kHeld: its reason.
+  std::array<RunRefusal, kMaxNodes> refusals = {};
 };
 
 // A call of Engine::Run() that is in progress. Written by Queries.
@@ -342,8 +351,8 @@ class Round : public RoundRequest {
   bool is_active() const { return state_.is_active; }
   // A time before the first byte of the request was sent. Validity counts from it (rule 1).
   TimePoint sent_at() const { return state_.sent_at; }
-  // How many server processes the client had seen when it sent the request. Validity needs this so
-  // that a restarted server does not count twice.
+  // How many server processes the client had seen when it sent the request. The class Validity uses
+  // this so that a restarted server does not count twice towards a quorum.
   std::uint32_t incarnations_seen() const { return state_.incarnations_seen; }
   // Whether the round began while nodes were still connecting, and there is time to repeat it.
   bool may_have_missed_nodes(TimePoint now) const {
@@ -357,7 +366,7 @@ class Round : public RoundRequest {
   bool used = false;  // Set by Pool while the record is taken.
   Tag tag = 0;        // The round's index in its pool. The transport returns it with each reply.
   Votes votes;
-  QueueVotes queue;  // For an attempt that queues.
+  QueueVotes queue;  // Which nodes have put the attempt into their queues of waiters.
   JobVotes job;      // For a request about a scheduled run.
   // The fencing counters that the nodes have granted, at the index `node * names + name`.
   absl::InlinedVector<std::int64_t, 5> counters;
@@ -370,7 +379,7 @@ class Round : public RoundRequest {
   friend class Rounds;
   struct State {
     RequestKind kind = {};
-    bool is_active = false;
+    bool is_active = false;  // Whether somebody still waits for the outcome of the vote.
     // Some nodes were connecting for the first time when it was sent.
     bool began_while_connecting = false;
     bool is_overdue = false;    // The deadline passed before the decision.
@@ -378,7 +387,7 @@ class Round : public RoundRequest {
     // The round's index in Rounds::awaiting_connections_; -1 unless it waits for connections.
     int connection_wait_index = -1;
     int pin_count = 0;  // A reference count: unanswered requests, and decisions to be made.
-    std::uint32_t incarnations_seen = 0;
+    std::uint32_t incarnations_seen = 0;  // Server processes that the client had seen by `sent_at`.
     TimePoint sent_at;
     SlotPtr<Lease> lease;
   };
@@ -392,18 +401,19 @@ class Round : public RoundRequest {
     NodeSet confirmed;
     // Nodes that still had the lock when the release arrived.
     NodeSet had_lock;
-    // Nodes that reported a missing key while none of their answers had been lost, so this release
-    // cannot be what deleted the key.
+    // Nodes on which the key was gone before this release. A node that has lost an answer is not
+    // added, because an earlier copy of the release may have deleted the key there.
     NodeSet lacked_key;
     // Nodes whose connection broke before they answered, so they may have executed the request.
     NodeSet lost_answer;
     // Nodes whose answer to the latest request is expected.
     NodeSet in_flight;
-    // Nodes that need no further release: they were sent one after the deadline of all older
-    // requests that could create the keys.
+    // Nodes that need no further release. They were sent one when all requests that could create
+    // the keys were already past their deadlines.
     NodeSet got_final_request;
-    // Nodes that got the release before they had issued this client a pass: a token without which
-    // they grant nothing. They could not hand the lock to a waiter, so they get the release again.
+    // Nodes that got the release without a pass: the token that a node issues to a client, and
+    // requires for every grant. They could not grant the lock to the next waiter, so they get the
+    // release again.
     NodeSet sent_without_pass;
     // Nodes in `outstanding` that have answered with an error. Rounds::OnRetryTimer() retries them.
     NodeSet refused;
@@ -422,11 +432,12 @@ class Round : public RoundRequest {
 // How an Acquire call waits in a queue. A call for several names waits for one at a time. Written
 // by WaitQueue.
 struct WaitProgress {
-  // The index of the name that the call waits for; -1 until an attempt shows which name is held.
+  // The index of the lock name in whose queue the call waits. A call for several names has -1 while
+  // it does not know which of them is held.
   int name_index = 0;
-  // The index of the name for which the call last reached the front of a queue; -1 if it never has.
+  // The index of the name that a queue has last granted to this call; -1 if none has.
   int last_granted_name_index = -1;
-  // How many attempts in a row found no single name held on enough nodes to prevent a quorum.
+  // How many attempts in a row failed although each name was held only on a minority of nodes.
   int minority_refusal_count = 0;
   // The number of attempts in a row that some nodes granted, but fewer than a quorum.
   int split_count = 0;
@@ -456,14 +467,14 @@ struct WaitProgress {
   std::optional<QueueEntryId> latest_entry = {};
 };
 
-// What an Acquire call remembers about permits and readers from one attempt to the next. The
-// permits of a semaphore are numbered slots, and a quorum must grant the same one. The members are
-// written by Permits and WaitQueue.
+// What an Acquire call remembers between attempts if it wants a semaphore's permit, or is a writer
+// that waits for readers. Permits are numbered slots, and a quorum must grant the same one. Written
+// by Permits and WaitQueue.
 struct SharedLockProgress {
   // Whether the call is a writer that has asked the nodes to block new readers and permits.
   bool has_blocked_readers = false;
-  // The permit slot that the next attempt requests, after the nodes have granted different ones;
-  // otherwise 0.
+  // Which of the semaphore's numbered permits the next attempt requests, after the nodes have
+  // granted different ones; otherwise 0.
   int next_permit_slot = 0;
   int slot_mismatch_count = 0;  // How often the nodes have granted different slots.
 };
@@ -488,7 +499,7 @@ struct AcquireProgress {
     kBetweenAttempts,     // The call has no round, and waits for its timer.
     kAskingWithoutQueue,  // The attempt does not queue: each node grants or refuses at once.
     kQueued,              // Nodes that refuse put the attempt in their queue, and may grant later.
-    kRequeuing,           // The queued attempt will be replaced as soon as Throttle permits.
+    kRequeuing,           // Will renew its queue entry, once fewer such requests are unanswered.
     kFinalisingFence,     // A quorum has granted, and must still store the same fencing token.
     kRecordingRun,        // The lock of a job is granted, and a quorum must write the run record.
   };
@@ -512,12 +523,12 @@ struct AcquireProgress {
 struct Acquisition : AcquireProgress {
   bool used = false;  // Set by Pool while the record is taken.
   ThrottleState throttle_state = ThrottleState::kIdle;
-  AcquisitionNumber number = {};
+  AcquisitionNumber number = {};  // The index of this record in its pool.
   AcquireDone done;
   WaitProgress waiting;
-  SharedLockProgress shared_lock;
-  RunCheckProgress run_check;  // Only for the lock of a scheduled run.
-  Votes votes;                 // The votes of the latest attempt that failed.
+  SharedLockProgress shared_lock;  // For semaphores, and for writers that wait for readers.
+  RunCheckProgress run_check;      // For a job: the check whether its run was already started.
+  Votes votes;                     // The votes of the latest attempt that failed.
 };
 
 // What an Acquire call must do next. WaitQueue, Permits and RunRecords may not call Acquirer, so
@@ -527,7 +538,7 @@ struct NextAction {
     kWait,             // Wait for further answers, or for a timer that is already set.
     kProceed,          // The stage has succeeded: go on to the next one, or return the lock.
     kRequeue,          // Replace the attempt by a new one that keeps its position in the queue.
-    kRequestAllNames,  // The name that the call waited for is free: request all of its names.
+    kRequestAllNames,  // One of several wanted locks is free: request all of them together.
     kRepeat,           // Undo the attempt without counting it, and start another one at `start_at`.
     kFail,             // The attempt has failed. Another one may follow, unless `is_final` is set.
     kRefuseJob,        // A quorum says that the job must not run.
@@ -537,11 +548,12 @@ struct NextAction {
   }
 
   Step step = Step::kWait;
-  // For kFail: no retry can help, because too many nodes may have lost the job's run records.
+  // For kFail: whether no retry can help. The only such case is that too many nodes may have lost a
+  // job's run records.
   bool is_final = false;
   Failure::Kind kind = Failure::Kind::kOther;  // For kFail.
   const char* summary = nullptr;  // For kFail: a string literal, or null to describe the votes.
-  TimePoint start_at = {};        // For kRepeat.
+  TimePoint start_at = {};        // When the next attempt starts, if `step` is kRepeat.
 };
 
 }  // namespace holdfast::core

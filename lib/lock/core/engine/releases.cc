@@ -26,20 +26,21 @@ void Releases::Release(LeaseId id, StatusDone done, TimePoint now) {
   leases_.End(lease);
   extensions_.Cancel(lease, now);
 
-  // If the caller must wait for the nodes, `done` is passed on with that request. Otherwise it is
-  // called at the end of this function.
+  // `done` is called at the end of this function, unless it is moved into a request whose answers
+  // the caller must wait for.
   const bool has_run_job = lease.job != nullptr && !lease.job->must_withdraw_record;
   if (has_run_job) {
-    // A run that holds no lock has no release to wait for, so its caller waits for the outcome.
+    // If the job runs without its lock, there is nothing to release. `done` then waits until the
+    // nodes have stored how the run ended.
     StatusDone outcome_done = nullptr;
     if (!is_lost && lease.runs_without_lock()) outcome_done = std::exchange(done, nullptr);
     RecordOutcome(lease, std::move(outcome_done), now);
   }
-  // If a caller waits for the release, Decide() reports it.
+  // Report the release to the observer now, unless Decide() will when the nodes have answered.
   if (!is_lost && (!done || lease.runs_without_lock())) event_reporter_.OnReleased(lease, status);
 
-  // The keys of an expired lock are gone. But the lock may have been lost before it expired, or an
-  // extension may have been executed too late to count.
+  // Even a lost lock may still have keys to delete. It may have been reported as lost before its
+  // keys expire, or a node may have executed an extension whose answer came too late.
   const TimePoint keys_until =
       on_nodes.was_extension_sent ? on_nodes.keys_expire_by : lease.valid_until();
   const bool may_have_keys = !lease.runs_without_lock() && now < keys_until;
@@ -116,9 +117,8 @@ void Releases::PlanHandOver(Round& release, TimePoint now) {
   if (!entry.may_pause_queue || pause == PauseForPollers::kNever) return;
   release.expects_pollers = pause == PauseForPollers::kAlways || nodes_.any_has_old_clients();
   const std::int64_t period_start_us = nodes_.ToNodeMicros(now) / kPausePeriodUs * kPausePeriodUs;
-  // A queue pauses for polling clients at most once per period. The release asks for that only if
-  // the holder may have requested the lock before the current period began. That saves the nodes
-  // work in most releases.
+  // A queue pauses for polling clients at most once per period. If the holder began to wait in this
+  // period, no pause is requested. That saves the nodes work in most releases.
   if (entry.wanted_since == kNever || nodes_.ToNodeMicros(entry.wanted_since) < period_start_us) {
     release.pause_period_start_us = period_start_us;
   }
@@ -136,8 +136,8 @@ void Releases::CountConfirmation(Round& round, int node, answer::Confirmation co
 }
 
 // A release succeeds as soon as a quorum has deleted the lock. It reports a loss if so many nodes
-// lacked the lock that it had no quorum. Otherwise it also succeeds once a quorum is free and all
-// connected nodes have answered, without waiting for nodes whose connections broke.
+// lacked the lock that it had no quorum. Otherwise it succeeds once all connected nodes have
+// answered, if those that deleted the lock and those that lacked it together form a quorum.
 void Releases::Decide(Round& round, TimePoint now) {
   if (round.kind() == RequestKind::kEndRun) {
     DecideOutcome(round);

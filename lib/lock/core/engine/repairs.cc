@@ -7,9 +7,9 @@
 namespace holdfast::core {
 namespace {
 
-// When a node begins to vote, the locks that it lacks are extended early, at this interval. If very
-// many extensions were sent at once, they would exceed command_timeout, which closes the
-// connections to healthy nodes, too.
+// When a node begins to vote, the locks that it lacks are extended early, because an extension
+// finds and restores missing keys. This is the time from one lock to the next. Too many extensions
+// at once would exceed command_timeout, which closes the connections to healthy nodes, too.
 constexpr std::chrono::microseconds kEarlyExtensionSpacing{200};
 
 // A repair restores the keys of a held lock on a node that lacks them. Only the client that
@@ -19,8 +19,9 @@ bool MayBeRepaired(const Lease& lease) {
   return lease.is_held() && !lease.is_attached_by_token() && lease.repair.removed_on_node < 0;
 }
 
-// Whether the node is known to have had the key before it executed `round`. Replies arrive in
-// order, but the notification of a grant can overtake the reply to an earlier request (R4).
+// Whether the node is known to have had the key before it executed `round`. A grant from the node's
+// queue does not prove that if its Pub/Sub message arrived after `round` was sent: the node may
+// have made the grant after it executed `round` (R4).
 bool HadKeyBefore(const Round& round, int node, TimePoint now) {
   const LateGrants& late = round.lease().queue.late_grants;
   const NodeSet overtaken = (late.awaited & late.notified) - round.notified_before;
@@ -31,8 +32,8 @@ bool HadKeyBefore(const Round& round, int node, TimePoint now) {
 
 void Repairs::CountExtension(Round& round, int node, answer::Extended answer, TimePoint now) {
   Lease& lease = round.lease();
-  // A node that has lost its keys in a restart may not vote yet. So if a voting node lacks a key
-  // that it has confirmed, somebody has deleted the key, and repairs must not undo that (R4).
+  // A node that has lost its keys in a restart is not allowed to vote. So if a voting node lacks a
+  // key that it has confirmed, somebody has deleted the key, and repairs must not undo that (R4).
   const bool was_removed =
       !answer.has_lock && nodes_.admission().voters().test(node) && HadKeyBefore(round, node, now);
   if ((was_removed || answer.is_revoked) && MayBeRepaired(lease)) {
@@ -55,8 +56,8 @@ void Repairs::CountExtension(Round& round, int node, answer::Extended answer, Ti
   // Each node that lacks the key gets one repair, as soon as a quorum has confirmed the lease (R1).
   const Votes& votes = round.votes;
   if (votes.count(Vote::kAbsent) == 0 || votes.verdict() != Verdict::kWon) return;
-  // A deleted key stops all repairs. The observer learns of that only if the lock is still held. A
-  // lost lock is reported as a loss instead.
+  // If somebody has deleted a key on purpose, the lock's keys are never restored again. Report that
+  // to the observer once, unless the lock is lost, which has its own report.
   RepairState& repair = lease.repair;
   if (repair.removed_on_node >= 0 && lease.is_held() && !repair.was_removal_reported) {
     repair.was_removal_reported = true;
@@ -73,8 +74,9 @@ void Repairs::CountExtension(Round& round, int node, answer::Extended answer, Ti
 void Repairs::Start(const Round& extension, NodeSet lacking, TimePoint now) {
   Lease& lease = extension.lease();
   const NodeSet nodes = lacking & nodes_.admission().voters();
-  milliseconds ttl = extension.ttl;  // 0 for a downgrade.
-  // The repair is sent later than its extension, and must not go beyond max_hold either.
+  milliseconds ttl = extension.ttl;  // 0 if the round only turns the lock into a read lock.
+  // The restored keys must not outlast max_hold. Time has passed since the extension's ttl was
+  // limited to it, so limit the ttl again.
   if (extension.is_automatic && lease.extension.hold_until != kNever) {
     ttl = std::min(ttl, std::chrono::floor<milliseconds>(lease.extension.hold_until - now));
   }

@@ -24,7 +24,8 @@ class Repairs {
         leases_(leases),
         extensions_(extensions) {}
 
-  // Counts the answer to an extension or to a repair.
+  // Counts a node's answer to an extension, or to a repair, which restores missing keys. Starts a
+  // repair if a node lacks the keys.
   void CountExtension(Round& round, int node, answer::Extended answer, TimePoint now);
   // Must be called whenever the set of voting nodes can have changed.
   void OnVotersChanged(TimePoint now);

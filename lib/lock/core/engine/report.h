@@ -79,6 +79,7 @@ class EventReporter {
  private:
   Observer* const observer_;
   Stats& counters_;
+  // The statistics for each label, a name under which callers group their locks.
   const std::shared_ptr<LabelTable> labels_;
   Histogram acquire_times_;
   Histogram extend_times_;

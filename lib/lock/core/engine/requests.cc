@@ -18,15 +18,15 @@ namespace {
 // restarts above the node's largest counter. This is safe, and costs an extra round trip at most.
 constexpr milliseconds kCounterRetention = std::chrono::hours(1);
 
-// A permit's requests include the time at which a quorum accepted the semaphore's number of
-// permits, unless that time is older than this. Clocks drift apart, so an older time cannot be
+// A request for a permit carries a timestamp: when a quorum accepted the semaphore's number of
+// permits. A timestamp older than this is not sent, because clocks drift apart, and it could not be
 // converted to a node's clock (S6).
 constexpr milliseconds kMaxPermitLimitAge = std::chrono::minutes(1);
 
 // Special arguments of the scripts that release a lock.
-constexpr std::string_view kNoHandover = "";        // Do not grant the lock to the next waiter.
-constexpr std::string_view kNoPause = "0";          // Do not pause the queue for clients that poll.
-constexpr std::string_view kKeepLock = "keep";      // Remove only the queue entry, not the lock.
+constexpr std::string_view kNoHandover = "";    // Do not grant the lock to the next waiter.
+constexpr std::string_view kNoPause = "0";      // Do not leave the lock free for polling clients.
+constexpr std::string_view kKeepLock = "keep";  // Remove only the queue entry, not the lock.
 constexpr std::string_view kCallerPolls = "polls";  // The caller polls, so the queue should pause.
 
 // Tells wait.lua that other clients poll for locks, so the queue should pause for them.
@@ -112,6 +112,7 @@ void DeclareTombstone(const Lease& lease, const Recipient& to, ScriptCall& call)
            absl::StrCat(ToAbsl(kTombstonePrefix.substr(kGuardKey.size())), ToAbsl(lease.nonce())));
 }
 
+// Adds the key of each lock's queue to the script's KEYS.
 void DeclareQueues(const Lease& lease, const Recipient& to, ScriptCall& call) {
   for (std::size_t i = 0; i < lease.keys.size(); ++i) {
     call.Key(HashTagOf(to), QueueKeyOf(lease.keys.counter(to.node, i)));
@@ -123,11 +124,12 @@ void DeclareRecentWaitersKey(const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key, kRecentWaitersKey.substr(kGuardKey.size()));
 }
 
-// Writes the fencing token of each lock. A client that has only the lock's release token knows no
-// fencing token, and sends "-<lifetime in ms>.<releaser ID>" instead. Its release then leaves a
-// tombstone key, which keeps the original holder from restoring (repairing) the lock. The tombstone
-// must outlast the repetitions of the release and the holder's last repair, which take up to
-// max_ttl each (R9).
+// Writes the fencing token of each lock.
+//
+// A client that has taken the lock over from another process knows no fencing token. It writes
+// "-<tombstone ttl in ms>.<releaser ID>" instead. Its release then leaves a tombstone, a key that
+// keeps the original holder from restoring the lock. The tombstone must outlast both the resending
+// of the release and the holder's last repair, which take up to max_ttl each (R9).
 void WriteFences(const Lease& lease, ScriptCall& call) {
   for (const std::int64_t fence : lease.fences) {
     if (lease.is_attached_by_token()) {
@@ -220,10 +222,11 @@ void WriteRelease(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   for (const Round* round : rounds) DeclareTombstone(round->lease(), to, call);
 }
 
-// Returns the argument that lets leave.lua pause the queue once per period, so that polling clients
-// get a chance: "<ms>:<period start>:<waited>". <waited> is 1 if the holder is known to have wanted
-// the lock before the period began. With ":if-polled", the queue pauses only if the node knows of a
-// client that polls.
+// Returns the argument that lets leave.lua pause the queue, so that polling clients get a chance:
+// "<pause in ms>:<start of the current pause interval>:<waited>". <waited> is 1 if this client
+// acquired the lock itself. Releases::PlanHandOver() has then checked that it began to wait before
+// that interval. With the suffix ":if-polled", the node pauses only if it knows of a polling
+// client.
 std::string PauseText(const Round& release) {
   const bool has_waited = release.lease().queue.wanted_since != kNever;
   return absl::StrCat(kPollerPause.count(), ":", release.pause_period_start_us,
@@ -240,8 +243,8 @@ void WriteLeaveQueue(RoundsInCall rounds, const Recipient& to, ScriptCall& call)
   call.Argument(HandoverPassOf(lease, to));
   call.Argument(round.proposed_fence);
   const std::string entry = QueueEntryText(lease, to);
-  // Even without an entry, the node needs the client ID: if the next waiter belongs to this client,
-  // the node reports the grant in its reply.
+  // The text of a queue entry includes this client's ID. Without an entry, send the ID alone. If
+  // the next waiter belongs to this client too, the node can then report the handover in its reply.
   call.Argument(entry.empty() ? ":" + SubscriberText(to.subscriber) : entry);
   if (round.kind() == RequestKind::kDequeue) {
     call.Argument(kKeepLock);
@@ -316,15 +319,15 @@ void WriteRunOutcome(RoundsInCall rounds, const Recipient& to, ScriptCall& call)
   call.Argument(ended_ago.count());
 }
 
-// Returns the time argument that WriteSharedLockArguments() sends for each lease. Its meaning
-// depends on the script.
+// Returns the time that WriteSharedLockArguments() sends for each lease: the queue ticket for an
+// attempt, the length of a pause for a repair, and otherwise the timestamp of the permit limit.
 std::int64_t TimeArgumentOf(const Round& round, const Recipient& to) {
   const Lease& lease = round.lease();
   // An attempt sends its ticket, which orders the queue: the time when its caller began to wait.
   if (TraitsOf(round).keys == RequestTraits::kCreates) return lease.queue.ticket;
-  // A node that refuses a repair pauses the lock's queue. The argument is the length of that pause
-  // in ms, or 0 for the default. Without automatic extension, the next repair comes after about a
-  // third of the ttl (R6).
+  // If a node cannot restore the keys (a repair), it pauses the lock's queue for this many ms; 0
+  // selects the default. Without automatic extension, the next repair is expected after about a
+  // third of the ttl, so half the ttl covers it (R6).
   if (round.kind() == RequestKind::kRepair) {
     return lease.extension.is_automatic() ? 0 : round.ttl.count() / 2;
   }
@@ -335,6 +338,7 @@ std::int64_t TimeArgumentOf(const Round& round, const Recipient& to) {
   return is_recent ? FloorMs(lease.share.requested_at) + to.clock_offset_ms : 0;
 }
 
+// Returns the permit number to send: the preferred one for an attempt, otherwise the granted one.
 std::int64_t SlotArgumentOf(const Share& share, bool is_attempt) {
   if (!share.is_shared) return kSlotOfExclusiveLock;
   return is_attempt ? share.slot_argument() : share.slot;
@@ -364,7 +368,8 @@ void WriteSharedLockArguments(RoundsInCall rounds, const Recipient& to, ScriptCa
     call.Argument(SlotArgumentOf(lease.share, is_attempt));
     call.Argument(sends_entry ? QueueEntryText(lease, to) : "");
     call.Argument(TimeArgumentOf(*round, to));
-    // An attempt has no fencing token yet, so that argument can carry the entry that it replaces.
+    // An attempt has no fencing token yet. In the token's position, it sends the queue entry of the
+    // call's previous attempt, which the node replaces.
     if (is_attempt && lease.queue.previous_entry) {
       call.Argument(PreviousEntryText(lease, to));
     } else {
@@ -373,6 +378,7 @@ void WriteSharedLockArguments(RoundsInCall rounds, const Recipient& to, ScriptCa
   }
 }
 
+// For repair.lua, which restores the keys of a held lock on a node that lacks them.
 void WriteRepair(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   WriteSharedLockArguments(rounds, to, call);
   for (const Round* round : rounds) {
@@ -401,6 +407,7 @@ constexpr ScriptEncoder kReleaseEncoder = {
     .script = &kReleaseScript, .write = WriteRelease, .is_same_for_all_nodes = true};
 constexpr ScriptEncoder kAcquireOrQueueEncoder = {.script = &kWaitScript,
                                                   .write = WriteAcquireOrQueue};
+// Raises the nodes' fencing counters to the holder's fencing token.
 constexpr ScriptEncoder kFinaliseFenceEncoder = {.script = &kFinaliseScript,
                                                  .write = WriteFinaliseFence};
 constexpr ScriptEncoder kLeaveQueueEncoder = {.script = &kLeaveScript, .write = WriteLeaveQueue};
@@ -588,8 +595,9 @@ const ScriptEncoder& ScriptEncoderOf(const Round& round) {
 
 bool MayBeJoined(const Round& round) {
   const Lease& lease = round.lease();
-  // The recipients of an extension depend on is_unconfirmed(), which may change before the call is
-  // sent. A lease that uses a queue is not joined either: leave.lua takes only one request.
+  // Two kinds of requests need a script call of their own. One is the extension of a lock that was
+  // taken over and is not confirmed yet, because its recipients may change before it is sent. The
+  // other is the release of a lease that uses a queue, because leave.lua takes only one request.
   const bool needs_own_call =
       TraitsOf(round).keys == RequestTraits::kExtends ? lease.is_unconfirmed() : lease.uses_queue();
   return TraitsOf(round).is_joinable && !needs_own_call && !lease.must_withdraw_run() &&

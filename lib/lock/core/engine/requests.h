@@ -23,7 +23,7 @@ enum class RequestKind : std::uint8_t {
   kCheckRun,         // Checks whether somebody has started a job's scheduled run.
   kRecordRun,        // Records the start of a run, so that nobody else starts it.
   kEndRun,           // Adds the outcome of a run to its record.
-  kMovePermit,       // Moves a permit to the slot number that its quorum has granted.
+  kMovePermit,       // Renumbers a semaphore's permit to the number that a quorum has granted.
   kBlockReaders,     // Blocks new readers and permits, for a writer that has no queue entry.
   kRefreshPresence,  // Shows the nodes that a waiting client is still alive.
   kExtend,
@@ -34,7 +34,7 @@ enum class RequestKind : std::uint8_t {
   kQuery,    // Runs any script, for Engine::Run().
 };
 
-// While a lock has a queue, clients that poll would never find it free. So once in each period of
+// While a lock has a queue, clients that poll would never find it free. So once in each interval of
 // kPausePeriodUs, a release may pause the queue, and leave the lock free for kPollerPause.
 inline constexpr milliseconds kPollerPause{300};
 inline constexpr std::int64_t kPausePeriodUs = 9'000'000;
@@ -75,10 +75,10 @@ struct RequestTraits {
   const ScriptEncoder& encoder;         // The script for exclusive locks.
   const ScriptEncoder& shared_encoder;  // The script for read locks and permits.
   Answer (*parse)(const Round& round, ReplyView reply);
-  Decider decider;
+  Decider decider;  // The part of the engine that acts on the nodes' votes.
   Recipients recipients;
   Resend resend;
-  Keys keys = kUntouched;
+  Keys keys = kUntouched;    // What the request does to the keys of its lock.
   bool is_joinable = false;  // Whether several such requests can share one script call.
 
   bool sends_ttl() const { return keys == kCreates || keys == kExtends; }
@@ -95,9 +95,9 @@ const ScriptEncoder& ScriptEncoderOf(const Round& round);
 // Whether the round's request may share a script call with others.
 bool MayBeJoined(const Round& round);
 
-// For a request with a ttl, writes the two arguments that differ between nodes. One is the deadline
-// by the node's clock. The other lets the node verify this client: a token that the node has
-// issued, or the client's configuration. A further call replaces both arguments.
+// For a request with a ttl, writes the two arguments that differ between nodes, in place of any
+// written before. One is the deadline by the node's clock. The other lets the node verify this
+// client: the node's pass (its token for granting locks), or the ID of the client's configuration.
 void WriteNodeArguments(const Round& round, const Recipient& to, ScriptCall& call);
 
 }  // namespace holdfast::core

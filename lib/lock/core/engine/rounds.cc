@@ -19,8 +19,9 @@ constexpr milliseconds kDeadlineTolerance{500};
 // The scripts let a queue expire at most this long after it got its last entry.
 constexpr milliseconds kQueueLifetime{610'000};
 
-// If a node refuses a script call with several requests, they are resent one by one. If the node
-// seems to deny everything, at most one call is split up per interval.
+// If a node refuses a script call that carries several requests, they are resent one by one, to
+// find the culprit. That is wasted on a node that seems to deny everything, so there it is done at
+// most once in this interval.
 constexpr milliseconds kJoinedCallSplitInterval{1'000};
 
 // How long the caller of a release waits for nodes whose connections broke.
@@ -114,8 +115,8 @@ void Rounds::Start(Round& round, TimePoint now) {
 bool Rounds::NeedsReconnect(const Round& round, TimePoint now) const {
   // An automatic extension is retried anyway. Sent late, it could keep the lock beyond max_hold.
   if (nodes_.reconnecting().none() || round.is_automatic) return false;
-  // Releases, outcomes and queued attempts wait for a reconnect by other means. kFinalise and
-  // kRecordRun continue an attempt, which is repeated as a whole.
+  // kRelease and kEndRun are resent after a reconnect anyway, and kWait is repeated while it waits
+  // in the queue. kFinalise and kRecordRun continue an attempt, which is repeated as a whole.
   constexpr RequestKind kNeverDelayed[] = {RequestKind::kRelease, RequestKind::kEndRun,
                                            RequestKind::kWait, RequestKind::kFinalise,
                                            RequestKind::kRecordRun};
@@ -203,8 +204,8 @@ void Rounds::LaunchRequest(Round& round, TimePoint now) {
 NodeSet Rounds::RecipientsOf(const Round& round, TimePoint now) const {
   const RequestTraits::Recipients recipients = TraitsOf(round).recipients;
   if (recipients == RequestTraits::kConnected) return nodes_.connected();
-  // If the client has only a release token, nodes that may not vote yet do not count, because they
-  // may have forgotten that the lock was released.
+  // A lock that was taken over from another process must first be confirmed by voting nodes. Any
+  // other node may have lost recent writes, and so still have a lock that was released.
   if (recipients == RequestTraits::kVoters || round.lease().is_unconfirmed()) {
     return nodes_.admission().voters();
   }
@@ -221,8 +222,8 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
   }
   outbox_.Add(round, nodes, with_text);
   round.state_.pin_count += nodes.count();
-  // Records whether these nodes get the script's text. A repetition without the text clears the
-  // record, because it may use another script or reach another server, and so get NOSCRIPT again.
+  // Note which nodes get the script's text with EVAL. Clear the note for a repetition by EVALSHA:
+  // it may use another script or reach another server, and so need the text again.
   round.state_.given_script_text.Assign(nodes, with_text);
   if (traits.needs_confirmation()) {
     const bool is_repetition = std::exchange(round.confirmations_.was_sent, true);
@@ -244,8 +245,8 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
 
 void Rounds::SetRepeatedRelease(const Round& release, bool is_repeated) {
   const Lease& lease = release.lease();
-  // A lease that was never valid belongs to a failed attempt. Its release is tracked only if the
-  // attempt itself reached a node before an earlier release of this client (rule 16).
+  // A lease that was never valid belongs to a failed attempt. Leave its release out of the set,
+  // unless the attempt failed because it overtook another release of this client (rule 16).
   const bool was_never_valid = lease.valid_until() == kLongAgo;
   if (was_never_valid && !lease.on_nodes.has_overtaken_release) return;
   for (std::size_t i = 0; i < lease.keys.size(); ++i) {
@@ -429,7 +430,8 @@ bool Rounds::MaySplitJoinedCall(int node, TimePoint now) {
   const NodeSet others = nodes_.admission().voters() - denying_nodes_;
   if (!denying_nodes_.test(node) || others.count() < context_.quorum()) return true;
   if (now >= joined_call_split_at_ + kJoinedCallSplitInterval) joined_call_split_at_ = now;
-  // All requests of one script call get their errors with the same `now`.
+  // Only the call that has set the time above is split. Its requests are recognized by that time,
+  // because they all get their errors with the same `now`.
   return now == joined_call_split_at_;
 }
 
@@ -459,7 +461,8 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
         AddRequest(round, this_node, /*with_text=*/false, now);
         return;
       }
-      problem.vote = Vote::kError;  // Another request of the joined call may have caused the error.
+      // The error may be due to another request that shared the script call.
+      problem.vote = Vote::kError;
     } else {
       denying_nodes_.set(node);
     }
@@ -501,8 +504,8 @@ void Rounds::CountConfirmation(Round& round, int node, answer::Confirmation conf
   const NodeSet this_node = NodeSet().set(node);
   if (confirmation.had_lock) {
     confirmations.had_lock.set(node);
-    // The keys show that the acquire request has arrived, unless a repair may have created them.
-    // That request is sent only once, so it cannot create them again (rule 5).
+    // The node had the keys, so it has executed the acquire. That is sent only once, and cannot
+    // create them again (rule 5). But after an extension, a repair may have created the keys.
     if (!on_nodes.was_extension_sent) on_nodes.may_create_keys_late.reset(node);
   } else if (!confirmations.lost_answer.test(node)) {
     confirmations.lacked_key.set(node);
@@ -566,9 +569,9 @@ void Rounds::ResendUnconfirmed(Round& round, TimePoint now) {
   NodeSet due = (confirmations.outstanding & nodes_.connected()) - confirmations.in_flight -
                 confirmations.refused;
   const Lease& lease = round.lease();
-  // The handshake does not load the scripts of jobs, shared locks and queues, so a reconnected node
-  // gets their text. If the release got NOSCRIPT instead, the next attempt would overtake it, and
-  // find the lock held (rule 13).
+  // Send a reconnected node the script's text with EVAL, because the handshake does not load the
+  // scripts of jobs, shared locks and queues. A release that got NOSCRIPT would be delayed, and
+  // this client's next attempt at the lock could overtake it and be refused (rule 13).
   if (lease.job != nullptr || lease.share.is_shared || lease.uses_queue()) {
     for (const int node : (due & nodes_.reconnecting())) {
       const bool with_text = outbox_.NeedsScriptText(round, node);
@@ -608,8 +611,8 @@ Leftover Rounds::leftover() const {
 }
 
 bool Rounds::MustRepeatRelease(const Round& round) const {
-  // A node that has confirmed once, and is reconnecting again, does not count as down yet
-  // (rule 13).
+  // A node counts as reachable while it reconnects if it has confirmed this release before: one
+  // broken connection does not show that it is down (rule 13).
   const NodeSet reachable =
       nodes_.connected() | (nodes_.reconnecting() & round.confirmations_.confirmed);
   return (round.confirmations_.outstanding & round.lease().on_nodes.may_create_keys_late &

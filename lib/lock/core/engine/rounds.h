@@ -25,8 +25,8 @@
 
 namespace holdfast::core {
 
-// What unconfirmed releases may have left behind on the nodes that were ever connected. A release
-// past its deadline does not count. The unrecorded outcome of a job counts like a release.
+// What a closing client may leave on the nodes, because they have not confirmed its releases or the
+// outcomes of its jobs. Nodes that never connected and requests past their deadline are ignored.
 enum class Leftover {
   kNothing,
   kKeys,   // Keys on so few nodes that other clients can take the lock.
@@ -68,8 +68,9 @@ class Rounds {
   static void Pin(Round& round) { ++round.state_.pin_count; }
   // The result of Unpin().
   struct UnpinResult {
-    Lease* lease = nullptr;    // The lease of the freed round; null if the round still exists.
-    bool is_released = false;  // Whether the round was a release that all nodes have confirmed.
+    Lease* lease = nullptr;  // The lease of the freed round; null if the round still exists.
+    // Whether the round was a release that all nodes have confirmed.
+    bool is_released = false;
   };
   // Drops a counted reference. After the last one, frees an inactive round, or schedules the next
   // repetition of its request.
@@ -86,20 +87,24 @@ class Rounds {
   void OnRetryTimer(int node, TimePoint now);
   // Notes that the node has executed a script, so its ACL does not deny everything.
   void OnExecuted(int node) { denying_nodes_.reset(node); }
-  // These four handle a reply: each casts the node's vote, or sends the request again.
+  // Handles an error reply: casts the node's vote, or sends the request again.
   void OnError(Round& round, int node, std::string_view error, TimePoint now);
+  // Handles the reply that the node may not vote, because it has lost its data or was set up again.
   void OnNotOpen(Round& round, int node, TimePoint now);
+  // Handles the reply that the request came after its deadline. `node_ms` is the node's Unix time.
   void OnLate(Round& round, int node, std::int64_t node_ms, TimePoint now);
+  // Handles a node's confirmation of a request that is repeated until then, such as a release.
   void CountConfirmation(Round& round, int node, answer::Confirmation confirmation, TimePoint now);
-  // Whether the call's attempt may have reached `node` before this client's own release of the same
-  // lock, because the node has yet to answer a repetition of that release. A release counts only if
-  // it began before the call, or undoes an attempt that was replaced for this reason (rule 16).
+  // Whether `node` may have refused the call's attempt only because this client's own resent
+  // release of the same lock is still unanswered there. Two kinds of releases are considered: those
+  // that began before the call, and those of attempts that were refused in this way (rule 16).
   bool MayHaveOvertakenRelease(const Acquisition& call, int node) const;
   // Casts a vote for each node that has not answered: kNoAnswer, or the reason why it cannot vote.
   void CastMissingVotes(Round& round, TimePoint now);
   // Returns the nodes that may be sent the round's request now.
   NodeSet RecipientsOf(const Round& round, TimePoint now) const;
 
+  // Whether there are requests to send or rounds to decide.
   bool has_pending() const { return !outbox_.empty() || !to_decide_.empty(); }
   // Sends the outbox's next script call to its nodes. Returns false if the outbox is empty.
   bool SendNext(TimePoint now);
@@ -114,8 +119,9 @@ class Rounds {
   std::size_t in_use() const { return pool_.in_use(); }
   // Returns what the unconfirmed releases may have left on the nodes.
   Leftover leftover() const;
-  // A release is repeated while an unanswered request can still create its keys. Returns when the
-  // last such repetition to a connected node is due, or kLongAgo if none can be needed (rule 4).
+  // A delayed acquire can create a lock's keys after its release, so the release is resent after
+  // the acquire's deadline. Returns when the last such resend to a connected node is due, or
+  // kLongAgo if none can be needed (rule 4).
   TimePoint final_release_due_at() const;
 
  private:
@@ -128,7 +134,8 @@ class Rounds {
   // Puts the request into the outbox. It counts as sent and unanswered from here on, because later
   // requests to these nodes depend on that. `with_text` sends the script with EVAL.
   void AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint now);
-  // Adds the names of a release to `repeated_releases_`, or removes them.
+  // Records whether `release` is being resent, under each of its lock names. A new attempt at such
+  // a lock can overtake the release, which MayHaveOvertakenRelease() detects.
   void SetRepeatedRelease(const Round& release, bool is_repeated);
   // Casts the vote of a node that cannot take the request, with the reason why.
   void CastUnavailableVote(Round& round, int node, TimePoint now);
@@ -138,9 +145,9 @@ class Rounds {
   // Handles an error in reply to a request that each node must confirm, such as a release.
   // OnRetryTimer() will repeat the request.
   void OnConfirmationRefused(Round& round, int node, TimePoint now);
-  // Whether the requests that shared a refused script call may be resent to the node one by one. A
-  // node whose ACL denies everything would get every request twice. So if the other nodes are
-  // enough for a quorum, only one call in each kJoinedCallSplitInterval is split (rule 12).
+  // After a node has refused a script call with several requests: whether they may be resent one by
+  // one. If the node's ACL seems to deny everything, that only doubles its load. So unless the
+  // quorum needs such a node, it is done at most once per kJoinedCallSplitInterval (rule 12).
   bool MaySplitJoinedCall(int node, TimePoint now);
   // Whether a request that the node did not execute may be sent again. That is safe only while its
   // answer matters: an acquire that followed the release of its attempt would leave a lock behind.
@@ -155,11 +162,13 @@ class Rounds {
   // from a broken connection may still create the keys there.
   bool MustRepeatRelease(const Round& round) const;
   // Whether the round is an acquire that is unanswered on so many nodes that it could keep other
-  // clients out. A proxy may deliver it, but drop its release when the client disconnects.
+  // clients out. That matters to a closing client: after it disconnects, a proxy may still deliver
+  // the acquire, but drop the release behind it.
   bool IsAcquireUnderWay(const Round& round) const;
   // Sends the outbox's current script call to the node. Returns false if it was not sent.
   bool SendTo(int node, TimePoint now);
-  // Takes back what AddRequest() has recorded for `nodes`, and casts their votes.
+  // Called if the request could not be sent to `nodes`. Stops expecting their answers, and casts
+  // kNoAnswer for each, or the reason why it is unavailable.
   void OnNotSent(Round& round, NodeSet nodes, TimePoint now);
 
   Context& context_;

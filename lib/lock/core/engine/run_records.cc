@@ -74,7 +74,8 @@ void RunRecords::EndRunCheck(Acquisition& call) {
 
 Round& RunRecords::NewRunRecordRound(Acquisition& call, TimePoint deadline) {
   Lease& lease = call.round->lease();
-  EndRunCheck(call);  // From here on, only the answers to this attempt's own run records count.
+  // The read-only check for an earlier run is obsolete: the round below checks again as it writes.
+  EndRunCheck(call);
   lease.job->must_withdraw_record = true;
   call.run_check.recorded_nonces.emplace_back(lease.nonce());
   Round& round = rounds_.New(RequestKind::kRecordRun, lease, deadline);
@@ -88,9 +89,9 @@ NextAction RunRecords::DecideRunRecord(const Round& round) {
   if (votes.verdict() == Verdict::kUndecided) return {};
   if (votes.verdict() == Verdict::kWon) return {NextAction::Step::kProceed};
   if (votes.count(Vote::kHeld) >= votes.quorum()) return {NextAction::Step::kRefuseJob};
-  // With one node down, a single node that has lost its run records may already fail the attempt.
-  // Wait for the other answers, since only they can show that no retry will help. But a node for
-  // which the run is not due yet (kLate) will accept a later attempt.
+  // The attempt has failed. The failure is final if the nodes that have lost their run records
+  // prevent a quorum by themselves. Wait while the pending answers could still show that. Do not
+  // wait if a node says that the run is not due yet (kLate), since it will accept a later attempt.
   const int forgot = round.job.forgot.count();
   const bool is_final = votes.PreventsQuorum(forgot);
   const bool may_be_final =

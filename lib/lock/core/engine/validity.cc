@@ -55,8 +55,9 @@ void Validity::RemoveConfirmation(int node) {
   if (has_previous_) confirmed_[node_count() + node] = {};
 }
 
-// Confirmations form a quorum only if their server processes all ran at the same moment. If they
-// did, they all ran when the newest of them was first seen, so only such moments are checked.
+// Confirmations form a quorum only if their server processes all ran at the same time, which proves
+// that they are different servers. It is enough to try each process as the newest member of the
+// quorum, and to count those that were running when the client first saw it.
 TimePoint Validity::ValidUntil(int quorum) const {
   const TimePoint last = LatestExpiry();
   if (HasQuorumConfirmedExactly(quorum, last)) return last;
@@ -83,7 +84,8 @@ TimePoint Validity::LatestExpiry() const {
 }
 
 bool Validity::HasQuorumConfirmedExactly(int quorum, TimePoint until) const {
-  // All server processes that are counted were running from the first to the last of these moments.
+  // The range of moments at which all matching servers were running. Moment n is when the client
+  // first saw its n-th server process.
   std::uint32_t first_moment = 0;
   std::uint32_t last_moment = std::numeric_limits<std::uint32_t>::max();
   // One bit for each server process. Two that share a bit count as one, which is safe.

@@ -32,9 +32,9 @@ class Validity {
   // Removes all confirmations.
   void Reset(int nodes);
 
-  // Records that `node` has confirmed the key until `until`. `incarnation` numbers its server
-  // process, and `incarnations_seen` is how many such processes the client had seen when it asked.
-  // Never shortens an earlier confirmation.
+  // Records that `node` has the key until `until`. Never shortens an earlier confirmation.
+  // `incarnation` is the serial number of the node's server process. `incarnations_seen` is the
+  // highest such number on any node when the request was sent, and dates the confirmation.
   void Confirm(int node, TimePoint until, std::uint32_t incarnation,
                std::uint32_t incarnations_seen);
 
@@ -48,13 +48,13 @@ class Validity {
   NodeSet ConfirmedBeyond(TimePoint time) const;
 
  private:
-  // One node's confirmation that it has the key. Server processes (incarnations) are numbered in
-  // the order in which the client first saw them, and these numbers also serve as moments in time.
-  // The server ran at least from the moment `incarnation` to the moment `incarnations_seen`.
+  // One node's confirmation that it has the key. The client numbers the server processes
+  // (incarnations) in the order in which it first sees them. "Moment n" is when it first saw number
+  // n. This server was running from moment `incarnation` to moment `incarnations_seen`.
   struct Confirmed {
-    TimePoint until = kLongAgo;
+    TimePoint until = kLongAgo;           // The key certainly exists until this time.
     std::uint32_t incarnation = 0;        // The number of the server process that has confirmed.
-    std::uint32_t incarnations_seen = 0;  // How many processes the client had seen when it asked.
+    std::uint32_t incarnations_seen = 0;  // The highest process number when the request was sent.
   };
 
   std::size_t node_count() const { return confirmed_.size() / 2; }
@@ -69,20 +69,21 @@ class Validity {
   void KeepAsPrevious(int node);
   // Returns when the longest-lasting confirmation ends.
   TimePoint LatestExpiry() const;
-  // A fast check for the usual case, in which a quorum has confirmed exactly `until`. False can
-  // also mean that a full check is needed.
+  // A shortcut for ValidUntil(): usually a quorum has answered the same request, so that its keys
+  // all last until `until`. True proves that, whereas false proves nothing.
   bool HasQuorumConfirmedExactly(int quorum, TimePoint until) const;
-  // Returns the end of the validity, counting only the server processes that were running at
-  // `moment`. Each node has one vote, and so does each server, even if two nodes lead to it.
+  // Returns the end of the validity, counting only the servers that were running when the client
+  // first saw the server process number `moment`. No node and no server counts twice.
   TimePoint ValidUntilForServersAt(std::uint32_t moment, int quorum) const;
-  // Returns the node's longest confirmation by a server process that ran at `moment`, if any.
+  // Returns the node's confirmation that expires last, among those whose server was running when
+  // the client first saw the server process number `moment`. Without one, `until` is kLongAgo.
   Confirmed ConfirmationOfServerAt(std::uint32_t moment, std::size_t node) const;
 
-  // Whether the second half of `confirmed_` is in use.
+  // Whether `confirmed_` also has confirmations from server processes that have been replaced.
   bool has_previous_ = false;
-  // The first half has each node's current confirmation. If a node's server process has changed,
-  // the second half keeps its previous one, which may form a longer quorum with the other nodes. Up
-  // to five nodes need no allocation.
+  // Index `node` has the node's current confirmation. If its server process has changed, index
+  // `node_count() + node` keeps that of the previous process, which may still give the lock a later
+  // expiry. Up to five nodes need no allocation.
   absl::InlinedVector<Confirmed, 10> confirmed_;
 };
 

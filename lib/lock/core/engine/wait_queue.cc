@@ -9,8 +9,8 @@
 namespace holdfast::core {
 namespace {
 
-// How long a call waits for its client's Pub/Sub subscriptions, without jumping the queue. If they
-// are still missing then, the call polls.
+// A queued call learns of its grant by Pub/Sub. While its client is still subscribing, the call
+// keeps to the queue for this long. After that, it polls instead.
 constexpr milliseconds kMaxSubscribeWait{1'000};
 
 // If the nodes do not permit a call to queue, the call polls for this long, and then tries the
@@ -137,14 +137,15 @@ bool WaitQueue::ChooseNameToWaitFor(Acquisition& call) {
   int most_refusals = 0;
   for (int index = 0; index < std::ssize(call.names); ++index) {
     const int refusals = CountRefusalsFor(call.votes, call.names[index]);
-    // In a tie, prefer another name than the one that the call was last granted from a queue.
+    // A call for several locks may get one from its queue, and then find another one held. So in a
+    // tie, avoid the name that a queue has granted last.
     const bool wins_tie = refusals == most_refusals && most_refusals > 0 &&
                           waiting.name_index == waiting.last_granted_name_index;
     if (refusals > most_refusals || wins_tie) waiting.name_index = index;
     most_refusals = std::max(most_refusals, refusals);
   }
-  // A name that only a minority refuses may be granted at once. If the names stay held on
-  // different minorities, the caller would spin without a delay.
+  // Count the attempts in which only a minority refused, to limit the retries without a delay. The
+  // queue grants such a name at once, so the call could otherwise spin from name to name.
   waiting.minority_refusal_count =
       call.votes.PreventsQuorum(most_refusals) ? 0 : waiting.minority_refusal_count + 1;
   return most_refusals > 0 && waiting.minority_refusal_count <= kMaxUndelayedRetries &&
@@ -190,8 +191,8 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
   const int pending = votes.count(Vote::kPending);
   const int queued = round.queue.queued.count();
   if (granted >= votes.quorum()) return DecideGrants(call, now);
-  // Some notifications of grants cannot count as votes. A new attempt gets those grants again in
-  // its replies, where they do count.
+  // A grant that was announced by Pub/Sub is no vote if it lacks a fencing counter or may not be on
+  // disk yet. A new attempt gets such grants again in its replies, where they do count.
   const int reported_grants =
       (votes.nodes_with(Vote::kGranted) | round.queue.uncounted_grants).count();
   if (reported_grants >= votes.quorum()) return {NextAction::Step::kRequeue};
@@ -216,7 +217,8 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
     return {};
   }
 
-  // Until a quorum has answered, a grant only shows that one node is nearer than the others.
+  // Wait until a quorum has answered. Before that, a lone grant does not show a split vote: its
+  // node may just be the fastest.
   if (granted + votes.count(Vote::kHeld) < votes.quorum()) return {};
   if (reported_grants > 0) {
     if (IsSplitVote(round)) {
@@ -235,7 +237,8 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
       event_reporter_.OnAttemptFailed(call.names, leases_.FailureOf(round));
     }
   } else if (queued >= votes.quorum() && IsOldestLocalWaiter(call)) {
-    SchedulePoll(call, now);  // A silent node must not keep the client from polling.
+    // Some nodes have not answered, and perhaps never will. Schedule the poll without them.
+    SchedulePoll(call, now);
   }
   return {};
 }
@@ -243,8 +246,9 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
 NextAction WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   if (call.names.size() > 1) {
-    // The caller releases this name, and requests all its names in the same socket write. If
-    // another name is held by now, it queues for that one, and keeps its seniority.
+    // The queue has granted one of the call's locks. Acquirer releases it and requests all of them
+    // in the same socket write. If another is held by now, the call queues for it with its old
+    // ticket.
     RemoveWaiter(call);
     call.waiting.last_granted_name_index = std::exchange(call.waiting.name_index, -1);
     round.lease().queue.will_be_retaken = true;
@@ -305,8 +309,8 @@ NextAction WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
     WakeAt(call, now + kFirstWaiterCheckInterval);
     return {};
   }
-  // If a quorum has refused this attempt, earlier split votes and late grants concerned an earlier
-  // handover, so their counts start again.
+  // If a quorum has refused this attempt, somebody else holds the lock, and the call waits for a
+  // new handover. So forget the split votes and the delayed grant of the previous one.
   if (round.votes.count(Vote::kHeld) >= context_.quorum()) {
     call.waiting.split_count = 0;
     call.waiting.has_repeated_late_grant = false;
@@ -323,8 +327,9 @@ WaitQueue::NotificationResult WaitQueue::OnNotification(int node, std::string_vi
   const std::optional<Notification> notification = ParseNotification(text);
   if (!notification) return {};
   Lease* const lease = leases_.FindQueuedByNonce(notification->nonce);
-  // The attempt has ended, or this client has only its release token. A release with that token
-  // does not remove queue entries, so nodes may still grant the lock to them afterwards.
+  // No attempt waits for this message: it has ended, or this client has merely taken the lock over
+  // from another process. Releasing such a lock leaves the original attempt's queue entries, so a
+  // node may still grant the lock to one of those.
   if (lease == nullptr || lease->is_unconfirmed()) {
     if (notification->event == Event::kGrant) ReleaseStrayGrant(node, *notification, now);
     return {};
@@ -378,14 +383,14 @@ void WaitQueue::ReleaseStrayGrant(int node, const Notification& notification, Ti
       notification.nonce.size() != kNonceDigits || notification.key.size() <= name_start;
   if (is_malformed) return;
   const std::string name(notification.key.substr(name_start));
-  // The grant of a reader or a permit lists slot numbers. Its release works with any number, so 0
-  // will do.
+  // The grant of a read lock or a permit has a comma, followed by permit numbers. A release does
+  // not need the right number, so the token gets 0.
   const bool is_shared = notification.event_text.find(',') != std::string_view::npos;
   const std::string token = std::string(notification.nonce) + (is_shared ? TokenSuffix(0) : "");
   Lease& stray = leases_.NewFromToken(std::span(&name, 1), token, now);
-  // The release goes only to this node, and is not repeated on a later connection. Only the present
-  // connection proves that the grant is for this process, and not for another one restored from the
-  // same VM snapshot (rule 11).
+  // Release only on this node, and never on a later connection. Processes restored from one VM
+  // snapshot can share nonces, so only the connection that the grant came on proves that it is
+  // meant for this process (rule 11).
   stray.on_nodes = {.may_have_keys = NodeSet().set(node)};
   releases_.Start(stray, nullptr, now);
 }

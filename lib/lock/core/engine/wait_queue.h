@@ -26,7 +26,8 @@ class WaitQueue {
   WaitQueue(Context& context, EventReporter& report, NodeTable& nodes, Rounds& rounds,
             Leases& leases, Releases& releases, Permits& permits);
 
-  // Whether the call may queue as soon as a quorum of nodes can notify this client.
+  // Whether the call's options and the nodes allow it to queue. Does not check that the client is
+  // subscribed to notifications, which queuing needs too.
   bool MayQueue(const Acquisition& call) const;
   // Whether this client is subscribed to notifications on a quorum of nodes.
   bool IsListening() const { return nodes_.listening().count() >= context_.quorum(); }
@@ -38,9 +39,9 @@ class WaitQueue {
   bool NextAttemptQueues(Acquisition& call, TimePoint now);
   // Makes the call's new attempt request a queue entry, in place of the previous attempt's entry.
   void Enqueue(Acquisition& call, TimePoint now);
-  // Returns the ticket, or rank in the queue, for an attempt at a read lock or a permit. Such an
-  // attempt must not overtake earlier waiters even if it does not queue. The result is 0 if the
-  // call polls, and the last rank if it has no ticket yet.
+  // Returns the ticket that an attempt at a read lock or a permit sends. A ticket is the time when
+  // a call began to wait, and lets the node refuse an attempt that would overtake earlier waiters.
+  // A call without one gets the largest value, so it comes last. A call that polls sends 0.
   std::int64_t TicketOf(const Acquisition& call, TimePoint now) const;
   // After a failed attempt at several names, chooses the name in whose queue the call waits.
   // Returns whether it should queue at once, without the retry delay.

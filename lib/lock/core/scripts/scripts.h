@@ -52,8 +52,8 @@ inline constexpr Script kMarkerScript = {"marker", "311a81292bb0d1fa1ec3a0954ca8
 // (docs/internals/locks.md, Admission).
 inline constexpr std::string_view kGuardKey = "holdfast:guard";
 
-// Returns the key of the guard hash on a node whose keys start with the hash tag `tag`. The tag is
-// empty unless the node is a hash slot of a Redis Cluster.
+// Returns the key of a node's guard, the metadata that says whether it may grant locks. `tag` is
+// the node's Redis Cluster hash tag, or empty outside a cluster.
 inline std::string GuardKeyOf(std::string_view tag) { return std::string(tag).append(kGuardKey); }
 
 // Fencing counters stay below this bound, because Lua's numbers are exact only up to it.

@@ -1,5 +1,5 @@
 // What a SchedulerCore needs from the process that it runs in: a JobHost for the clock and the
-// nodes, and a JobListener that runs the jobs and writes the log.
+// nodes, and a JobRunner that runs the jobs and writes the log.
 #ifndef HOLDFAST_JOBS_JOB_HOST_H_
 #define HOLDFAST_JOBS_JOB_HOST_H_
 
@@ -25,9 +25,9 @@ struct JobAttempt {
 
 // Runs a scheduler's jobs, and writes its log. No function of this class may call the scheduler
 // before it returns. SchedulerCore asserts that.
-class JobListener {
+class JobRunner {
  public:
-  virtual ~JobListener() = default;
+  virtual ~JobRunner() = default;
 
   // Begins to acquire the job's lock, and then to run the job. The implementation later reports its
   // progress to the SchedulerCore, with MayStartRun(), OnRunStartedOrEnded() and OnAttemptOver().

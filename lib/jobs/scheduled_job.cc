@@ -518,7 +518,7 @@ void ScheduledJob::BeginAttempt(std::uint64_t id) {
   const bool is_catch_up =
       due_at < std::max(schedule_effective_from_ - seconds(1), now - kCountsAsCatchUpAfter);
   attempt_ = {id, now};
-  listener_.StartAttempt({id, spec_.name, pending_run_.time, lock_wait, is_catch_up, spec_.user});
+  runner_.StartAttempt({id, spec_.name, pending_run_.time, lock_wait, is_catch_up, spec_.user});
 }
 
 bool ScheduledJob::IsCurrentAttempt(std::uint64_t id) const {
@@ -567,7 +567,7 @@ void ScheduledJob::ReportOutcomes() {
   for (const auto& [planned, run] : state_.runs()) {
     const bool is_own = std::count(times_run_here_.begin(), times_run_here_.end(), planned) > 0;
     if (after < planned && planned <= up_to && !is_own) {
-      listener_.OnRunElsewhere(spec_.name, run.run);
+      runner_.OnRunElsewhere(spec_.name, run.run);
     }
   }
   std::erase_if(times_run_here_, [&](JobTime planned) { return planned <= up_to; });
@@ -579,7 +579,7 @@ void ScheduledJob::ReportOutcomes() {
     }
     gap.first = std::min(gap.first, gap.last);
     const bool has_waited_for_it = gap.first <= pending_run_.time && pending_run_.time <= gap.last;
-    listener_.OnGap(spec_.name, gap, has_waited_for_it ? pending_run_.wait_reason : "");
+    runner_.OnGap(spec_.name, gap, has_waited_for_it ? pending_run_.wait_reason : "");
   }
 }
 
@@ -594,7 +594,7 @@ void ScheduledJob::Log(const std::string& text, LogRepeat repeat, const std::str
     log_repeat_interval_ = kShortestLogRepeatInterval;
   }
   last_logged_at_ = now;
-  listener_.OnLogLine(spec_.name, text);
+  runner_.OnLogLine(spec_.name, text);
 }
 
 JobTime ScheduledJob::NextLogRepeatAt() const {

@@ -42,8 +42,8 @@ class ScheduledJob {
     bool wants_attempt = false;
   };
 
-  ScheduledJob(JobHost& host, JobListener& listener, const KnownSchedulers& schedulers)
-      : host_(host), listener_(listener), schedulers_(schedulers) {}
+  ScheduledJob(JobHost& host, JobRunner& runner, const KnownSchedulers& schedulers)
+      : host_(host), runner_(runner), schedulers_(schedulers) {}
 
   // Sets or replaces the job's definition, whose name must not change. `defined_at` is when the
   // scheduler got it. `rivals` are the jobs of the same name in the crontabs of other users.
@@ -203,7 +203,7 @@ class ScheduledJob {
   JobTime NextLogRepeatAt() const;
 
   JobHost& host_;                      // Provides the clock, and parses stored schedules.
-  JobListener& listener_;              // Runs the job, and writes the log.
+  JobRunner& runner_;                  // Runs the job, and writes the log.
   const KnownSchedulers& schedulers_;  // This scheduler, and the heartbeats of all schedulers.
 
   // The job's definition, as this scheduler has it.

@@ -69,7 +69,7 @@ void SchedulerCore::Put(JobSpec spec, JobTime defined_at, std::vector<JobSpec> r
     for (const JobSpec& rival : rivals) Assert(rival.name == spec.name, "rivals share one name");
   }
   JobEntry& entry =
-      entries_.try_emplace(spec.name, JobEntry{{host_, listener_, schedulers_}}).first->second;
+      entries_.try_emplace(spec.name, JobEntry{{host_, runner_, schedulers_}}).first->second;
   // The job's timer points to the name inside the old definition. So the timer is removed before
   // Define() replaces that definition.
   SetSyncTime(entry, kJobNever);
@@ -397,23 +397,23 @@ void SchedulerCore::LogHealthChange(int group, const JobNodes& nodes) {
   failure_logged_at_ = host_.Now();
   const std::string first_use_wait = nodes.FirstUseWaitText();
   if (!first_use_wait.empty()) {
-    listener_.OnLogLine("", "jobs are waiting: " + first_use_wait);
+    runner_.OnLogLine("", "jobs are waiting: " + first_use_wait);
     return;
   }
   const char* const lead =
       health == NodeHealth::kNoQuorum ? "no job can start: " : "jobs go on, but ";
-  listener_.OnLogLine("", lead + nodes.WhyNodesDoNotVote());
+  runner_.OnLogLine("", lead + nodes.WhyNodesDoNotVote());
 }
 
 void SchedulerCore::LogRecovery(NodeHealth health, const JobNodes& nodes) {
   const bool had_quorum = logged_health_ != NodeHealth::kNoQuorum;
   logged_health_ = health;
   if (nodes.all().size() == 1) {
-    listener_.OnLogLine("", "the server grants locks, so jobs start again");
+    runner_.OnLogLine("", "the server grants locks, so jobs start again");
   } else if (had_quorum) {
-    listener_.OnLogLine("", "all servers can vote again");
+    runner_.OnLogLine("", "all servers can vote again");
   } else {
-    listener_.OnLogLine("", "enough servers can vote, so jobs start again");
+    runner_.OnLogLine("", "enough servers can vote, so jobs start again");
   }
 }
 

@@ -36,8 +36,8 @@ struct SchedulerCoreOptions {
 // a destructor cannot throw.
 class SchedulerCore {
  public:
-  SchedulerCore(JobHost& host, JobListener& listener, SchedulerCoreOptions options)
-      : host_(host), listener_(listener), options_(std::move(options)) {}
+  SchedulerCore(JobHost& host, JobRunner& runner, SchedulerCoreOptions options)
+      : host_(host), runner_(runner), options_(std::move(options)) {}
 
   // Starts the heartbeat. Put() the first jobs before the next Advance(), or other schedulers
   // conclude that they were removed from this scheduler's file.
@@ -71,7 +71,7 @@ class SchedulerCore {
   JobTime Advance();
 
   // The next three functions report the progress of an attempt. `attempt_id` must come from
-  // JobListener::StartAttempt(), and the attempt must not be over.
+  // JobRunner::StartAttempt(), and the attempt must not be over.
   //
   // Call this once the attempt has the lock. If it returns false, withdraw without running the job.
   bool MayStartRun(std::uint64_t attempt_id);
@@ -171,8 +171,8 @@ class SchedulerCore {
   // Checks that the counts of attempts agree with the attempts, and stay within their limits.
   void CheckAttemptInvariants() const;
 
-  JobHost& host_;          // Provides the clock, and the access to the nodes.
-  JobListener& listener_;  // Runs the jobs, and writes the log.
+  JobHost& host_;      // Provides the clock, and the access to the nodes.
+  JobRunner& runner_;  // Runs the jobs, and writes the log.
   SchedulerCoreOptions options_;
   std::map<std::string, JobEntry> entries_;  // By the job's name.
   // The `sync_at` and name of each job that has a sync scheduled. The names point into the jobs.

@@ -265,7 +265,7 @@ JobEvent EventWithoutRun(const std::string& job, core::JobTime planned, JobEvent
 // Passes the jobs of a JobTable to a SchedulerIo, and makes an InProcessRun for each attempt. All
 // members run on the strand. The handlers of its pending waits keep this object alive.
 class InProcessScheduler final : public std::enable_shared_from_this<InProcessScheduler>,
-                                 private core::JobListener {
+                                 private core::JobRunner {
  public:
   InProcessScheduler(JobLoopSetup setup, std::initializer_list<std::stop_token> stops)
       : setup_(std::move(setup)), stop_(stops) {}
@@ -276,7 +276,7 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
   }
 
   void Begin(SoleRun::Ticket ticket, Completion<absl::Status> done) {
-    scheduler_.emplace(setup_.strand, setup_.client, static_cast<core::JobListener&>(*this),
+    scheduler_.emplace(setup_.strand, setup_.client, static_cast<core::JobRunner&>(*this),
                        jobs().options().max_running);
     jobs().Watch([strand = setup_.strand, weak = weak_from_this()](const std::string& job) {
       asio::post(strand, [weak, job] {

@@ -39,8 +39,8 @@ core::JobSpec SpecOf(const std::string& name, const std::optional<CronTimes>& ti
 }
 
 SchedulerIo::SchedulerIo(const asio::any_io_executor& strand, Client client,
-                         core::JobListener& listener, std::size_t max_running)
-    : strand_(strand), scheduler_(*this, listener, {.max_running = max_running}), timer_(strand) {
+                         core::JobRunner& runner, std::size_t max_running)
+    : strand_(strand), scheduler_(*this, runner, {.max_running = max_running}), timer_(strand) {
   UseClient(std::move(client));
 }
 

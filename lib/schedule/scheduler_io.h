@@ -40,12 +40,11 @@ core::JobSpec SpecOf(const std::string& name, const std::optional<CronTimes>& ti
 // is_idle() returns true.
 class SchedulerIo final : private core::JobHost {
  public:
-  SchedulerIo(const asio::any_io_executor& strand, Client client, core::JobListener& listener,
+  SchedulerIo(const asio::any_io_executor& strand, Client client, core::JobRunner& runner,
               std::size_t max_running);
   // For an io_context that only one thread runs, and that therefore needs no strand.
-  SchedulerIo(asio::io_context& io, Client client, core::JobListener& listener,
-              std::size_t max_running)
-      : SchedulerIo(io.get_executor(), std::move(client), listener, max_running) {}
+  SchedulerIo(asio::io_context& io, Client client, core::JobRunner& runner, std::size_t max_running)
+      : SchedulerIo(io.get_executor(), std::move(client), runner, max_running) {}
 
   // SchedulerCore describes the functions that have the same names there. `file` is where the jobs
   // are defined.

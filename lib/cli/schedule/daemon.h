@@ -52,7 +52,7 @@ struct RunnerOptions {
   bool verbose = false;
 };
 
-class SchedulerDaemon final : private core::JobListener {
+class SchedulerDaemon final : private core::JobRunner {
  public:
   // Catches the signals of the scheduler, which wait until Run() handles them.
   static void CatchSignals(CommandContext& context);

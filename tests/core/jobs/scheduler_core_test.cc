@@ -522,7 +522,7 @@ TEST_F(SchedulerCoreTest, NoRunIsLostWhenAnEarlierReleaseDisablesTheJobForAUser)
 }
 
 // A host and listener that does only what a test tells it to. No node ever answers by itself.
-class SchedulerMisuseTest : public ::testing::Test, public JobHost, public JobListener {
+class SchedulerMisuseTest : public ::testing::Test, public JobHost, public JobRunner {
  protected:
   JobTime Now() override { return kEpoch; }
   NextJobTime ParseStoredSchedule(const std::string&) override { return nullptr; }

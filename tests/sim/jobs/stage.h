@@ -10,7 +10,7 @@ namespace holdfast::core::job_sim {
 class Stage;
 
 // A scheduler process with the real SchedulerCore.
-class Host : JobHost, JobListener {
+class Host : JobHost, JobRunner {
  public:
   Host(Stage& stage, Process& its_process);
 

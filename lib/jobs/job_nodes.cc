@@ -40,7 +40,7 @@ constexpr std::int64_t kTtlOfMissingLock = -2;
 // Older Holdfast versions store a pause or resume only as a line among the node's votes for runs.
 // Returns such a pause or resume, if the node's job record lacks it (J9).
 std::optional<JobPause> LegacyPauseOrResume(const JobNode& node) {
-  const std::vector<RunEntry>& lines = node.entries.lines();
+  const std::vector<RunEntry>& lines = node.run_entries.lines();
   const JobPause& stored = node.state.pause();
   const auto version_at = [&](JobTime time) {
     return std::max<std::int64_t>(time.time_since_epoch().count(), stored.version + 1);
@@ -85,7 +85,7 @@ void JobNode::Update(const QueryAnswer& answer) {
   if (is_in_first_use_wait) failure_text = status.reason;
   entries_text = answered ? reply[kJobReplyRunEntries].text() : "";
   state_text = answered ? reply[kJobReplyRecord].text() : "";
-  entries = RunEntries::Parse(entries_text);
+  run_entries = RunEntries::Parse(entries_text);
   state = JobState::Parse(state_text);
   is_locked = answered && reply[kJobReplyLockTtl].integer() != kTtlOfMissingLock;
   if (!answered) return;
@@ -114,27 +114,27 @@ void JobNode::Update(const QueryAnswer& answer) {
       has_guard ? ParseJobTime(reply[kJobReplyVotesLostUpTo].text()) : now + kJobClockSlack;
 }
 
-bool JobNode::IsAwaitingStartReport(const RunEntry& run_record) const {
+bool JobNode::MayStartReportBeUnderWay(const RunEntry& run_record) const {
   return run_record.is_run_record() && run_record.ended.empty() &&
          std::chrono::abs(now - run_record.began) < kTimeToReportStart;
 }
 
-JobTime JobNode::RefusesTimesUpTo(Unknown unknown) const {
+JobTime JobNode::LatestRefusedTime(Unknown lost_votes_policy) const {
   // With `unknown: run`, the node also accepts times for which it may have lost its vote (J13).
-  const JobTime forgotten = unknown == Unknown::kRun ? JobTime() : votes_lost_up_to;
+  const JobTime forgotten = lost_votes_policy == Unknown::kRun ? JobTime() : votes_lost_up_to;
   const JobTime too_old = std::max(forgotten, now - kMaxScheduledTimeAge);
-  for (const RunEntry& line : entries.lines()) {
+  for (const RunEntry& line : run_entries.lines()) {
     // An attempt that still has the lock, or has only just got this vote, may yet fail and withdraw
     // the vote (J4).
     const bool may_be_withdrawn =
-        line.is_run_record() && (line.nonce == lock_nonce || IsAwaitingStartReport(line));
+        line.is_run_record() && (line.nonce == lock_nonce || MayStartReportBeUnderWay(line));
     if (!line.is_pause() && !may_be_withdrawn) return std::max(too_old, line.scheduled_time);
   }
   return too_old;
 }
 
-JobTime JobNode::RemembersVotesAfter() const {
-  const JobTime oldest = has_failed_data_loss_check ? JobTime() : entries.OldestTime();
+JobTime JobNode::StartOfVoteHistory() const {
+  const JobTime oldest = has_failed_data_loss_check ? JobTime() : run_entries.OldestTime();
   return std::max(votes_lost_up_to, oldest == JobTime() ? now + kJobClockSlack : oldest);
 }
 
@@ -157,37 +157,39 @@ JobTime JobNodes::EarliestTimeCoveringQuorum(const TimeOfNode& time_of) const {
 
 JobTime JobNodes::QuorumClock() const { return NthLatest(quorum_, &JobNode::now); }
 
-JobTime JobNodes::TimesRefusedUpTo(Unknown unknown) const {
-  return NthLatest(nodes_to_block_quorum(),
-                   [unknown](const JobNode& node) { return node.RefusesTimesUpTo(unknown); });
+JobTime JobNodes::LatestTimeBlockedByRefusals(Unknown lost_votes_policy) const {
+  return NthLatest(nodes_to_block_quorum(), [lost_votes_policy](const JobNode& node) {
+    return node.LatestRefusedTime(lost_votes_policy);
+  });
 }
 
-JobTime JobNodes::VotesForgottenUpTo() const {
+JobTime JobNodes::LatestTimeWithLostVotes() const {
   return EarliestTimeCoveringQuorum(
       [](const JobNode& node) { return node.has_guard ? node.votes_lost_up_to : JobTime(); });
 }
 
-JobTime JobNodes::QuorumAcceptsTimesAfter(Unknown unknown) const {
-  const auto refuses_up_to = [unknown](const JobNode& node) {
-    return node.is_open ? node.RefusesTimesUpTo(unknown) : JobTime::max();
+JobTime JobNodes::StartOfAcceptedTimes(Unknown lost_votes_policy) const {
+  const auto refuses_up_to = [lost_votes_policy](const JobNode& node) {
+    return node.is_open ? node.LatestRefusedTime(lost_votes_policy) : JobTime::max();
   };
   // With correct clocks, the latest time that a voting node refuses is no later than its clock plus
   // 1 s (J3). The cap keeps a wrong clock from pushing the result far into the future.
   return std::min(EarliestTimeCoveringQuorum(refuses_up_to), QuorumClock() + 2 * kJobClockSlack);
 }
 
-JobTime JobNodes::VotesRememberedAfter() const {
-  return EarliestTimeCoveringQuorum(&JobNode::RemembersVotesAfter);
+JobTime JobNodes::StartOfQuorumVoteHistory() const {
+  return EarliestTimeCoveringQuorum(&JobNode::StartOfVoteHistory);
 }
 
-JobTime JobNodes::VotedOrRefusedUpTo() const {
+JobTime JobNodes::LatestTimeTakenOrBlocked() const {
   return NthLatest(nodes_to_block_quorum(),
-                   [](const JobNode& node) { return node.entries.LatestTime(); });
+                   [](const JobNode& node) { return node.run_entries.LatestTime(); });
 }
 
 std::optional<JobTime> JobNodes::BlockedUntil(const JobState& state) const {
   const JobTime resumed_at = state.pause().paused ? JobTime() : state.pause().at;
-  const JobTime until = std::max({VotedOrRefusedUpTo(), resumed_at, state.LatestDecidedTime()});
+  const JobTime until =
+      std::max({LatestTimeTakenOrBlocked(), resumed_at, state.LatestDecidedTime()});
   return has_quorum() && until > QuorumClock() + kBlockedIfAheadBy ? std::optional(until)
                                                                    : std::nullopt;
 }
@@ -203,7 +205,7 @@ std::optional<StartedRun> JobNodes::RunHoldingLock(const JobState& state) const 
     if (holds_lock(run.nonce)) return run.run.ended ? std::nullopt : std::optional(run);
   }
   for (const JobNode& node : nodes_) {
-    for (const RunEntry& line : node.entries.lines()) {
+    for (const RunEntry& line : node.run_entries.lines()) {
       if (holds_lock(line.nonce)) return line.AsRun();
     }
   }
@@ -231,7 +233,7 @@ void JobNodes::MergeInto(JobState& state) const {
   for (const JobNode& node : nodes_) {
     JobState facts = node.state;
     // A vote for a run that has not ended may still be withdrawn, so it does not prove a run (J2).
-    for (const RunEntry& line : node.entries.lines()) {
+    for (const RunEntry& line : node.run_entries.lines()) {
       if (line.is_run_record() && !line.ended.empty()) facts.MergeFact(line.AsRun());
     }
     state.Merge(std::move(facts));

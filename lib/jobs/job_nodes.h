@@ -36,14 +36,14 @@ struct JobNode {
 
   // Whether the node granted this run so recently that the report of the run's start may still be
   // on its way.
-  bool IsAwaitingStartReport(const RunEntry& run_record) const;
+  bool MayStartReportBeUnderWay(const RunEntry& run_record) const;
   // Returns the latest scheduled time for which this node will not grant a run. All earlier times
   // are refused too. That is final, unless a stalled host takes back a run that it never started.
   // After a loss of data, the node also refuses the times that it may have granted before, unless
   // the policy is Unknown::kRun.
-  JobTime RefusesTimesUpTo(Unknown unknown) const;
+  JobTime LatestRefusedTime(Unknown lost_votes_policy) const;
   // Returns the scheduled time after which the node certainly still has all its votes for runs.
-  JobTime RemembersVotesAfter() const;
+  JobTime StartOfVoteHistory() const;
 
   // Whether the node has sent a valid reply, and the client may use the node.
   bool answered = false;
@@ -72,7 +72,7 @@ struct JobNode {
   std::string entries_text = {};
   std::string state_text = {};
   // Which scheduled runs the node has granted, and which it has blocked.
-  RunEntries entries = {};
+  RunEntries run_entries = {};
   JobState state = {};  // The node's copy of the job record.
 };
 
@@ -105,19 +105,19 @@ class JobNodes {
   JobTime QuorumClock() const;
   // Returns the latest scheduled time that cannot get a quorum, because too many nodes refuse it.
   // The policy says whether a node that has lost data refuses the times from before the loss.
-  JobTime TimesRefusedUpTo(Unknown unknown = Unknown::kSkip) const;
+  JobTime LatestTimeBlockedByRefusals(Unknown lost_votes_policy = Unknown::kSkip) const;
   // Returns the latest scheduled time that a new attempt cannot win, because too many nodes have
   // already granted or blocked it. A grant counts even if its host may still take it back.
-  JobTime VotedOrRefusedUpTo() const;
+  JobTime LatestTimeTakenOrBlocked() const;
   // Returns the scheduled time after which a quorum accepts runs, capped at QuorumClock() + 2 s.
   // The policy says whether a node that has lost data refuses the times from before the loss.
-  JobTime QuorumAcceptsTimesAfter(Unknown unknown) const;
+  JobTime StartOfAcceptedTimes(Unknown lost_votes_policy) const;
   // Returns the latest scheduled time for which too many nodes may have forgotten, in a loss of
   // data, whether they granted a run. Returns zero if there is none.
-  JobTime VotesForgottenUpTo() const;
+  JobTime LatestTimeWithLostVotes() const;
   // Returns the scheduled time after which a quorum remembers every run that it has granted. This
   // allows not only for losses of data, but also for the trimming of old entries.
-  JobTime VotesRememberedAfter() const;
+  JobTime StartOfQuorumVoteHistory() const;
   // A wrong clock can record a run in the future, which blocks the job (J11). If that has happened,
   // returns the time up to which the job counts as run.
   std::optional<JobTime> BlockedUntil(const JobState& state) const;

@@ -94,7 +94,8 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
   if (auto verdict = SkipIfCatchUpIsTooSlow(spec, now)) return *verdict;
   const JobTime start_by = StartDeadline(spec, situation_.state, due_at, is_previous_running);
   if (auto verdict = GiveUpIfLate(spec, now, start_by)) return *verdict;
-  const JobTime refused_up_to = situation_.nodes.TimesRefusedUpTo(spec.unknown);
+  const JobTime refused_up_to =
+      situation_.nodes.LatestTimeBlockedByRefusals(spec.lost_votes_policy);
   if (situation_.time <= refused_up_to) {
     return GiveUp(std::min(refused_up_to, due_up_to), GapReason::kOvertaken);
   }
@@ -109,7 +110,7 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
   const bool is_catching_up =
       own_run && is_next_run_due && due_at <= situation_.behind_schedule_since;
   if (running || is_catching_up) return WaitVerdict("");
-  JobVerdict verdict = AttemptOrWait(is_next_run_due, spec.unknown);
+  JobVerdict verdict = AttemptOrWait(is_next_run_due, spec.lost_votes_policy);
   verdict.start_by = start_by;
   return verdict;
 }
@@ -117,7 +118,7 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
 std::optional<JobVerdict> JobRules::ContinueGivingUp() const {
   const RunEntry* nearest = nullptr;
   for (const JobNode& node : situation_.nodes.all()) {
-    for (const RunEntry& line : node.entries.lines()) {
+    for (const RunEntry& line : node.run_entries.lines()) {
       if (!line.gap_reason() || line.scheduled_time < situation_.time) continue;
       if (nearest == nullptr || line.scheduled_time < nearest->scheduled_time) nearest = &line;
     }
@@ -165,13 +166,13 @@ std::optional<JobVerdict> JobRules::GiveUpIfLate(const JobSpec& spec, JobTime no
   return std::nullopt;
 }
 
-JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const {
+JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown lost_votes_policy) const {
   const JobNodes& nodes = situation_.nodes;
   if (!nodes.QuorumAgrees(&JobNode::is_open)) {
     return {.why = nodes.WhyNodesDoNotVote(), .lacks_quorum = true};
   }
   const auto accepts_time = [&](const JobNode& node) {
-    return node.is_open && node.RefusesTimesUpTo(unknown) < situation_.time;
+    return node.is_open && node.LatestRefusedTime(lost_votes_policy) < situation_.time;
   };
   const bool is_refused_by_some_node = nodes.Count(accepts_time) < nodes.Count(&JobNode::is_open);
   // A node that has lost data may refuse to vote for this run, but will vote for the next one. If
@@ -193,7 +194,7 @@ JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const 
     return WaitVerdict("a server refuses that time, and another one is needed in its place");
   }
   const auto is_free = [&](const JobNode& node) {
-    return accepts_time(node) && !node.is_locked && node.entries.LatestTime() < situation_.time;
+    return accepts_time(node) && !node.is_locked && node.run_entries.LatestTime() < situation_.time;
   };
   if (nodes.QuorumAgrees(is_free)) {
     return {.kind = VerdictKind::kAttempt, .is_refused_by_some_node = is_refused_by_some_node};
@@ -213,12 +214,12 @@ JobVerdict JobRules::GiveUp(JobTime end, GapReason reason) const {
   if (situation_.gap_being_given_up && situation_.gap_being_given_up->first == situation_.time) {
     end = std::min(end, situation_.gap_being_given_up->last);
   }
-  const JobTime remembered_after = situation_.nodes.VotesRememberedAfter();
+  const JobTime remembered_after = situation_.nodes.StartOfQuorumVoteHistory();
   if (situation_.time <= remembered_after) end = std::min(end, remembered_after);
   for (const JobNode& node : situation_.nodes.all()) {
-    for (const RunEntry& line : node.entries.lines()) {
+    for (const RunEntry& line : node.run_entries.lines()) {
       if (!line.is_run_record() || line.scheduled_time < situation_.time) continue;
-      if (line.scheduled_time == situation_.time && node.IsAwaitingStartReport(line)) {
+      if (line.scheduled_time == situation_.time && node.MayStartReportBeUnderWay(line)) {
         return WaitVerdict("");
       }
       end = std::min(end, std::max(situation_.time, line.scheduled_time - kSmallestTimeStep));
@@ -241,7 +242,7 @@ bool JobRules::HasVoteForTimerRun(JobTime time) const {
            line.scheduled_time < situation_.next_time_after(time);
   };
   const auto has_such_run = [&](const JobNode& node) {
-    return std::ranges::any_of(node.entries.lines(), serves_time);
+    return std::ranges::any_of(node.run_entries.lines(), serves_time);
   };
   return situation_.nodes.Count(has_such_run) > 0;
 }
@@ -250,16 +251,16 @@ bool JobRules::HasVoteForTimerRun(JobTime time) const {
 // never will, these times certainly have no run (J5).
 JobVerdict JobRules::DetermineGapOutcome(JobGap gap) const {
   const auto has_run_record = [&](const JobNode& node) {
-    return node.entries.HasRunRecordIn(gap.first, gap.last);
+    return node.run_entries.HasRunRecordIn(gap.first, gap.last);
   };
   const auto rules_out_run = [&](const JobNode& node) {
-    return node.entries.HasCutoffAtOrAfter(gap.last) && node.RemembersVotesAfter() < gap.first &&
+    return node.run_entries.HasCutoffAtOrAfter(gap.last) && node.StartOfVoteHistory() < gap.first &&
            !has_run_record(node);
   };
   if (situation_.nodes.QuorumAgrees(rules_out_run)) return {VerdictKind::kRecordGap, gap};
   const auto awaits_cutoff = [&](const JobNode& node) {
-    return !node.entries.HasCutoffAtOrAfter(gap.last) && node.entries.OldestTime() < gap.last &&
-           gap.last <= node.now + kJobClockSlack;
+    return !node.run_entries.HasCutoffAtOrAfter(gap.last) &&
+           node.run_entries.OldestTime() < gap.last && gap.last <= node.now + kJobClockSlack;
   };
   if (situation_.nodes.Count(awaits_cutoff) > 0) return {VerdictKind::kWriteCutoff, gap};
   // No further node can be made to refuse these times, so it stays unknown whether the job has run.

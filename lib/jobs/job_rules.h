@@ -32,7 +32,7 @@ struct JobSpec {
   Overlap overlap = Overlap::kSkip;  // What to do if the previous run is still in progress.
   Missed missed = Missed::kLatest;   // Which missed runs to catch up.
   // Whether to run the job if the nodes have lost data, and cannot tell whether it has already run.
-  Unknown unknown = Unknown::kSkip;
+  Unknown lost_votes_policy = Unknown::kSkip;
   std::string origin = {};  // Where the job is defined, such as a file and a line.
   std::string user = {};    // The user whose crontab has the job. Empty for a system file (J19).
 };
@@ -104,7 +104,7 @@ class JobRules {
   // Decides by the state of the nodes. The verdict is to attempt the due run if a quorum would
   // grant it. Otherwise it is to wait, or to give the run up if it would delay the next one. The
   // policy says whether a node that has lost data refuses the times from before the loss.
-  JobVerdict AttemptOrWait(bool is_next_run_due, Unknown unknown) const;
+  JobVerdict AttemptOrWait(bool is_next_run_due, Unknown lost_votes_policy) const;
   // Whether some node has voted for a run that cron or a systemd timer started just after the
   // scheduled `time`. The job record does not show such a run until it has ended (J18).
   bool HasVoteForTimerRun(JobTime time) const;

@@ -18,7 +18,7 @@ constexpr int kMostWriteTries = 5;
 // with the job record `state`.
 std::string WantedRunEntriesText(const JobNode& node, const JobState& state,
                                  const std::optional<JobGap>& gap_to_give_up) {
-  RunEntries entries = node.entries;
+  RunEntries entries = node.run_entries;
   // A node grants runs only for times later than those in its entries. So an entry after
   // `latest_allowed` would block the job until the node's clock gets there.
   const JobTime latest_allowed = node.now + kJobClockSlack;

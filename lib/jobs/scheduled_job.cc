@@ -417,12 +417,12 @@ ScheduledJob::NextStep ScheduledJob::StandByForNewerSchedule() {
 JobTime ScheduledJob::StartOfFirstSchedule(const JobNodes& nodes) const {
   // The job may not be new, because older Holdfast versions ran jobs without storing a schedule. If
   // its last run came from a scheduler, the job continues from that run, and catches up.
-  const JobTime last_run = std::max(state_.LatestDecidedTime(), nodes.VotedOrRefusedUpTo());
+  const JobTime last_run = std::max(state_.LatestDecidedTime(), nodes.LatestTimeTakenOrBlocked());
   if (last_run != JobTime() && !IsTimerOrManualRun(last_run)) {
     return std::min(last_run, schedule_effective_from_);
   }
   // A new job begins after the times that newly started nodes refuse, so that it misses no run.
-  return std::max(schedule_effective_from_, nodes.QuorumAcceptsTimesAfter(spec_.unknown));
+  return std::max(schedule_effective_from_, nodes.StartOfAcceptedTimes(spec_.lost_votes_policy));
 }
 
 GapReason ScheduledJob::GapReasonForScheduleChange() const {

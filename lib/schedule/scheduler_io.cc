@@ -34,7 +34,7 @@ core::JobSpec SpecOf(const std::string& name, const std::optional<CronTimes>& ti
           .delay = DelayOf(name, options.spread),
           .overlap = options.overlap,
           .missed = options.missed,
-          .unknown = options.unknown,
+          .lost_votes_policy = options.unknown,
           .origin = origin};
 }
 

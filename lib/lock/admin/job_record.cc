@@ -24,11 +24,11 @@ std::pair<std::string, std::string> SplitStoredTimes(const std::string& times) {
 void AddRunsFromRunRecords(const core::JobNodes& nodes, core::JobState& state) {
   const auto silent_nodes = std::ssize(nodes.all()) - nodes.Count(&core::JobNode::answered);
   for (const core::JobNode& node : nodes.all()) {
-    for (const core::RunEntry& run_record : node.entries.lines()) {
+    for (const core::RunEntry& run_record : node.run_entries.lines()) {
       if (!run_record.is_run_record() || state.runs().contains(run_record.scheduled_time)) continue;
       const auto has_run_record = [&run_record](const core::JobNode& other) {
-        return std::ranges::count(other.entries.lines(), run_record.nonce, &core::RunEntry::nonce) >
-               0;
+        return std::ranges::count(other.run_entries.lines(), run_record.nonce,
+                                  &core::RunEntry::nonce) > 0;
       };
       // If the time has another outcome already, it was closed by a cutoff, and a node with that
       // cutoff never voted for the run. Then the silent nodes do not count in favor of the run.
@@ -124,7 +124,7 @@ JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
   nodes.MergeInto(state);
   JobRecord job = {
       .name = name, .blocked_until = nodes.BlockedUntil(state), .read_at = nodes.QuorumClock()};
-  if (const core::JobTime time = nodes.VotesForgottenUpTo(); time != core::JobTime()) {
+  if (const core::JobTime time = nodes.LatestTimeWithLostVotes(); time != core::JobTime()) {
     job.forgotten_up_to = time;
   }
   AddRunsFromRunRecords(nodes, state);

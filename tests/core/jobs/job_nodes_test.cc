@@ -61,26 +61,26 @@ TEST(JobNodesTest, RefusedNodeDoesNotCount) {
   EXPECT_FALSE(nodes.has_quorum());
   EXPECT_EQ(nodes.WhyNodesDoNotVote(), "the server is unavailable (a: it is a replica)");
   EXPECT_EQ(nodes.BlockedUntil({}), std::nullopt);
-  EXPECT_EQ(nodes.VotesRememberedAfter(), JobTime());
+  EXPECT_EQ(nodes.StartOfQuorumVoteHistory(), JobTime());
 }
 
 TEST(JobNodesTest, NodeWhoseAdmissionHasFailedNeitherVotesNorRemembers) {
   QueryResult result = Answers({{.entries = "10000:::1::closed:"}});
-  EXPECT_EQ(JobNodes(result).VotesRememberedAfter(), At(10'000));
+  EXPECT_EQ(JobNodes(result).StartOfQuorumVoteHistory(), At(10'000));
   result.nodes[0].status.vote = Vote::kError;
-  EXPECT_GT(JobNodes(result).VotesRememberedAfter(), At(25'000));
+  EXPECT_GT(JobNodes(result).StartOfQuorumVoteHistory(), At(25'000));
   EXPECT_EQ(JobNodes(result).Count(&JobNode::is_open), 0);
 }
 
 TEST(JobNodesTest, NodeRefusesWhatIs31DaysBehindItsOwnClock) {
   const std::string now = std::to_string((kMaxScheduledTimeAge + milliseconds(20'000)).count());
-  EXPECT_EQ(JobNodes(Answers({{.now = now}})).TimesRefusedUpTo(), At(20'000));
+  EXPECT_EQ(JobNodes(Answers({{.now = now}})).LatestTimeBlockedByRefusals(), At(20'000));
 }
 
 TEST(JobNodesTest, NodeWithOnlyAPauseLineRefusesAndRemembersNothing) {
   const JobNodes nodes(Answers({{.entries = "9007199254740991::1:5::paused:me"}}));
-  EXPECT_EQ(nodes.TimesRefusedUpTo(), JobTime());
-  EXPECT_GT(nodes.VotesRememberedAfter(), At(25'000));
+  EXPECT_EQ(nodes.LatestTimeBlockedByRefusals(), JobTime());
+  EXPECT_GT(nodes.StartOfQuorumVoteHistory(), At(25'000));
 }
 
 TEST(JobNodesTest, MissingPauseLineIsAResumeWhoseLineWasTrimmed) {
@@ -119,13 +119,13 @@ TEST(JobNodesTest, WarningOfARepeatSurvivesCopiesWithoutIt) {
 TEST(JobNodesTest, RunsAreForgottenUnlessAQuorumRemembersThem) {
   JobNodes nodes(Answers({{}, {}, {}}));
   nodes.all()[0].votes_lost_up_to = At(9'000);
-  EXPECT_EQ(nodes.VotesForgottenUpTo(), JobTime());
+  EXPECT_EQ(nodes.LatestTimeWithLostVotes(), JobTime());
   nodes.all()[1].votes_lost_up_to = At(7'000);
-  EXPECT_EQ(nodes.VotesForgottenUpTo(), At(7'000));
-  EXPECT_EQ(nodes.TimesRefusedUpTo(Unknown::kSkip), At(7'000));
-  EXPECT_EQ(nodes.TimesRefusedUpTo(Unknown::kRun), JobTime());
+  EXPECT_EQ(nodes.LatestTimeWithLostVotes(), At(7'000));
+  EXPECT_EQ(nodes.LatestTimeBlockedByRefusals(Unknown::kSkip), At(7'000));
+  EXPECT_EQ(nodes.LatestTimeBlockedByRefusals(Unknown::kRun), JobTime());
   nodes.all()[1].has_guard = false;
-  EXPECT_EQ(nodes.VotesForgottenUpTo(), JobTime()) << "it may yet be declared new";
+  EXPECT_EQ(nodes.LatestTimeWithLostVotes(), JobTime()) << "it may yet be declared new";
 }
 
 TEST(JobRulesTest, NodeThatIsAwayHoldsUpATimeOnlyUntilTheNextOneIsDue) {

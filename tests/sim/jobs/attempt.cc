@@ -69,7 +69,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
         nonce_,     Digits(plan_.planned), Digits(plan_.apart),      fence,
         retention_, process_.name,         Digits(plan_.catch_up_to)};
     arguments.insert(arguments.end(), over_.begin(), over_.end());
-    if (job_.spec.unknown == Unknown::kRun) arguments.emplace_back("run");
+    if (job_.spec.lost_votes_policy == Unknown::kRun) arguments.emplace_back("run");
     Ask(process_.released ? kReleasedFire : kFireScript, kRunRecordsPrefix, std::move(arguments),
         next);
   }

@@ -62,7 +62,7 @@ void Director::Blackout() {
 void Director::Repeats() {
   period = 20s;
   Ledger& ledger = Set(Missed::kAll);
-  ledger.spec.unknown = Unknown::kRun;
+  ledger.spec.lost_votes_policy = Unknown::kRun;
   Until(T(1));
   Call(ledger, {T(1), 1s});
   Wait(2s, 2s);

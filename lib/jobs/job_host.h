@@ -52,7 +52,7 @@ class JobHost {
   virtual JobTime Now() = 0;
   // Parses a schedule as the nodes store it: a time zone, a blank, and an expression, such as
   // "UTC 0 3 * * *". Returns null if this process cannot parse it.
-  virtual NextJobTime ParseStoredSchedule(const std::string& times) = 0;
+  virtual NextJobTime ParseStoredSchedule(const std::string& zone_and_expression) = 0;
 
   // Locks may be spread over several groups of nodes. Returns the number of the group that stores
   // the job's lock and records.

@@ -46,7 +46,7 @@ std::optional<JobPause> LegacyPauseOrResume(const JobNode& node) {
     return std::max<std::int64_t>(time.time_since_epoch().count(), stored.version + 1);
   };
   for (const RunEntry& line : lines) {
-    if ((line.is_pause() || line.is_resume()) && line.fence.empty()) {
+    if ((line.is_pause() || line.is_resume()) && line.fence_or_pause_version.empty()) {
       return JobPause{version_at(line.began), line.is_pause(), line.began, line.owner};
     }
   }

@@ -54,7 +54,7 @@ JobTime StartDeadline(const JobSpec& spec, const JobState& state, JobTime due_at
 // `time`. Such a run counts as the run for that time (J18).
 bool HasTimerRunFor(const JobState& state, const NextJobTime& next_time_after, JobTime time) {
   const auto run = state.runs().upper_bound(time);
-  return run != state.runs().end() && CountsAsRunFor(run->first, time) &&
+  return run != state.runs().end() && TimerRunCountsFor(run->first, time) &&
          run->first < next_time_after(time);
 }
 
@@ -63,7 +63,7 @@ bool HasTimerRunFor(const JobState& state, const NextJobTime& next_time_after, J
 JobTime AdvanceToPendingTime(JobState& state, const NextJobTime& next_time_after) {
   while (true) {
     const JobTime time = next_time_after(state.settled_up_to());
-    const JobTime outcome_end = state.LastTimeOfOutcome(time);
+    const JobTime outcome_end = state.EndOfRunOrGapCovering(time);
     if (outcome_end == JobTime() && !HasTimerRunFor(state, next_time_after, time)) return time;
     state.SettleUpTo(std::max(time, outcome_end));
   }
@@ -238,7 +238,7 @@ JobVerdict JobRules::GiveUp(JobTime end, GapReason reason) const {
 
 bool JobRules::HasVoteForTimerRun(JobTime time) const {
   const auto serves_time = [&](const RunEntry& line) {
-    return line.is_run_record() && CountsAsRunFor(line.scheduled_time, time) &&
+    return line.is_run_record() && TimerRunCountsFor(line.scheduled_time, time) &&
            line.scheduled_time < situation_.next_time_after(time);
   };
   const auto has_such_run = [&](const JobNode& node) {

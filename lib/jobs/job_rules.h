@@ -26,7 +26,7 @@ inline constexpr JobTime kJobNever{milliseconds(std::int64_t{1} << 60)};
 struct JobSpec {
   std::string name = {};
   // For example, "UTC 0 3 * * *". Empty if the job is disabled.
-  std::string times = {};
+  std::string zone_and_expression = {};
   NextJobTime next_time_after = {};  // Computes the scheduled times. Null if the job is disabled.
   milliseconds delay{0};             // A run is due this long after its scheduled time.
   Overlap overlap = Overlap::kSkip;  // What to do if the previous run is still in progress.

@@ -222,8 +222,9 @@ bool ResponsibleScheduler::HasSameOwner(const std::string& user,
   return recorded_user.empty() && FileOfOrigin(origin) == FileOfOrigin(origin_as_stored);
 }
 
-bool CountsAsRunFor(JobTime planned, JobTime time) {
-  return IsTimerOrManualRun(planned) && time < planned && planned < time + std::chrono::minutes(1);
+bool TimerRunCountsFor(JobTime timer_run_at, JobTime scheduled_time) {
+  return IsTimerOrManualRun(timer_run_at) && scheduled_time < timer_run_at &&
+         timer_run_at < scheduled_time + std::chrono::minutes(1);
 }
 
 JobState JobState::Parse(std::string_view text) {
@@ -242,7 +243,7 @@ void JobState::ParseLine(std::string_view text) {
     schedule.since = line.NextTime();
     const JobTime settled = line.NextTime();
     schedule.delay = milliseconds(line.NextNumber());
-    schedule.times = line.NextText();
+    schedule.zone_and_expression = line.NextText();
     MergeFact(schedule, settled);
   } else if (line.Matches("pause:", /*field_count=*/4)) {
     JobPause pause;
@@ -258,7 +259,7 @@ void JobState::ParseLine(std::string_view text) {
     last_success_ = line.NextTime();
   } else if (line.Matches("trimmed:", /*field_count=*/2)) {
     last_trimmed_failure_at_ = line.NextTime();
-    last_trimmed_unknown_at_ = line.NextTime();
+    latest_trimmed_unknown_run_ = line.NextTime();
   } else if (line.Matches("listed:", /*field_count=*/1)) {
     last_loaded_at_ = line.NextTime();
   } else if (line.Matches("sponsor:", /*field_count=*/3)) {
@@ -279,7 +280,7 @@ void JobState::ParseLine(std::string_view text) {
     if (run != runs_.end()) run->second.run.may_repeat = true;
   } else if (line.Matches("gap:", /*field_count=*/4)) {
     JobGap gap;
-    gap.after = line.NextTime();
+    gap.exclusive_start = line.NextTime();
     gap.first = line.NextTime();
     gap.last = line.NextTime();
     gap.reason = ParseGapReasonWord(line.NextText()).value_or(GapReason::kForgotten);
@@ -291,8 +292,8 @@ std::string JobState::Text() const {
   std::string text;
   if (schedule_.number > 0) {
     absl::StrAppend(&text, "schedule:", schedule_.number, ":", UnixMs(schedule_.since), ":",
-                    UnixMs(settled_up_to_), ":", schedule_.delay.count(), ":", schedule_.times,
-                    "\n");
+                    UnixMs(settled_up_to_), ":", schedule_.delay.count(), ":",
+                    schedule_.zone_and_expression, "\n");
   }
   if (pause_.version > 0) {
     absl::StrAppend(&text, "pause:", pause_.version, ":", pause_.paused ? 1 : 0, ":",
@@ -302,17 +303,18 @@ std::string JobState::Text() const {
     absl::StrAppend(&text, "reset:", reset_.number, ":", UnixMs(reset_.at), "\n");
   }
   if (last_success_ != JobTime()) absl::StrAppend(&text, "success:", UnixMs(last_success_), "\n");
-  if (std::max(last_trimmed_failure_at_, last_trimmed_unknown_at_) != JobTime()) {
+  if (std::max(last_trimmed_failure_at_, latest_trimmed_unknown_run_) != JobTime()) {
     absl::StrAppend(&text, "trimmed:", UnixMs(last_trimmed_failure_at_), ":",
-                    UnixMs(last_trimmed_unknown_at_), "\n");
+                    UnixMs(latest_trimmed_unknown_run_), "\n");
   }
   if (last_loaded_at_ != JobTime()) {
     absl::StrAppend(&text, "listed:", UnixMs(last_loaded_at_), "\n");
   }
   if (responsible_scheduler_.number > 0) {
     absl::StrAppend(&text, "sponsor:", responsible_scheduler_.number, ":",
-                    UnixMs(responsible_scheduler_.since), ":", responsible_scheduler_.origin, "\t",
-                    responsible_scheduler_.heartbeat.Text(), "\n");
+                    UnixMs(responsible_scheduler_.schedule_since), ":",
+                    responsible_scheduler_.origin, "\t", responsible_scheduler_.heartbeat.Text(),
+                    "\n");
     const std::string& user = responsible_scheduler_.recorded_user;
     if (!user.empty()) absl::StrAppend(&text, "owner:", user, "\n");
   }
@@ -324,8 +326,8 @@ std::string JobState::Text() const {
     if (run.may_repeat) absl::StrAppend(&text, "repeat:", UnixMs(planned), "\n");
   }
   for (const JobGap& gap : gaps_) {
-    absl::StrAppend(&text, "gap:", UnixMs(gap.after), ":", UnixMs(gap.first), ":", UnixMs(gap.last),
-                    ":", ToAbsl(GapReasonWord(gap.reason)), "\n");
+    absl::StrAppend(&text, "gap:", UnixMs(gap.exclusive_start), ":", UnixMs(gap.first), ":",
+                    UnixMs(gap.last), ":", ToAbsl(GapReasonWord(gap.reason)), "\n");
   }
   return text;
 }
@@ -337,10 +339,10 @@ void JobState::Merge(JobState other) {
   MergeFact(other.pause_);
   last_success_ = std::max(last_success_, other.last_success_);
   last_trimmed_failure_at_ = std::max(last_trimmed_failure_at_, other.last_trimmed_failure_at_);
-  // History that this merge trims must not raise `last_trimmed_unknown_at_`: an outdated copy may
-  // call an outcome unknown that is known by now. So this value is restored at the end.
-  const JobTime last_trimmed_unknown_at =
-      std::max(last_trimmed_unknown_at_, other.last_trimmed_unknown_at_);
+  // History that this merge trims must not raise `latest_trimmed_unknown_run_`: an outdated copy
+  // may call an outcome unknown that is known by now. So this value is restored at the end.
+  const JobTime latest_trimmed_unknown_run =
+      std::max(latest_trimmed_unknown_run_, other.latest_trimmed_unknown_run_);
   NoteLoadedAt(other.last_loaded_at_);
   if (other.responsible_scheduler_.rank() > responsible_scheduler_.rank()) {
     responsible_scheduler_ = other.responsible_scheduler_;
@@ -348,7 +350,7 @@ void JobState::Merge(JobState other) {
   for (const auto& [planned, run] : other.runs_) MergeFact(run);
   gaps_.insert(gaps_.end(), other.gaps_.begin(), other.gaps_.end());
   JoinAndTrimGaps();
-  last_trimmed_unknown_at_ = last_trimmed_unknown_at;
+  latest_trimmed_unknown_run_ = latest_trimmed_unknown_run;
 }
 
 void JobState::SetResponsibleScheduler(const SchedulerHeartbeat& heartbeat, std::string_view origin,
@@ -378,7 +380,7 @@ void JobState::TrimOldestRun() {
   const auto& [planned, oldest] = *runs_.begin();
   last_trimmed_failure_at_ = std::max(last_trimmed_failure_at_, oldest.failed_at());
   if (!oldest.run.ended && !oldest.run.overlaps) {
-    last_trimmed_unknown_at_ = std::max(last_trimmed_unknown_at_, planned);
+    latest_trimmed_unknown_run_ = std::max(latest_trimmed_unknown_run_, planned);
   }
   runs_.erase(runs_.begin());
 }
@@ -391,7 +393,7 @@ bool JobState::IsGapFilledByRun(const JobGap& gap) const {
   // host: this version writes kUnreported for that, and older versions write kOvertaken.
   const bool was_claimed =
       gap.reason == GapReason::kUnreported || gap.reason == GapReason::kOvertaken;
-  return run->first == gap.first || (was_claimed && CountsAsRunFor(run->first, gap.first));
+  return run->first == gap.first || (was_claimed && TimerRunCountsFor(run->first, gap.first));
 }
 
 void JobState::MergeFact(const JobGap& gap) {
@@ -400,7 +402,7 @@ void JobState::MergeFact(const JobGap& gap) {
 }
 
 bool JobState::CanJoinGaps(const JobGap& earlier, const JobGap& later) const {
-  if (earlier.reason != later.reason || later.after > earlier.last) return false;
+  if (earlier.reason != later.reason || later.exclusive_start > earlier.last) return false;
   if (later.first <= earlier.last) return true;
   // A time that a host has claimed is not joined to others, because that host may still report its
   // run, which then replaces the gap.
@@ -414,7 +416,8 @@ bool JobState::CanJoinGaps(const JobGap& earlier, const JobGap& later) const {
 
 void JobState::JoinAndTrimGaps() {
   std::sort(gaps_.begin(), gaps_.end(), [](const JobGap& a, const JobGap& b) {
-    return std::tie(a.reason, a.first, a.after) < std::tie(b.reason, b.first, b.after);
+    return std::tie(a.reason, a.first, a.exclusive_start) <
+           std::tie(b.reason, b.first, b.exclusive_start);
   });
   std::vector<JobGap> joined;
   for (const JobGap& gap : gaps_) {
@@ -437,7 +440,7 @@ void JobState::JoinAndTrimGaps() {
   while (gaps_.size() > kMostRunsOrGaps) {
     const JobGap& oldest = gaps_.front();
     if (InfoOfGapReason(oldest.reason).kind == GapKind::kUnknown) {
-      last_trimmed_unknown_at_ = std::max(last_trimmed_unknown_at_, oldest.last);
+      latest_trimmed_unknown_run_ = std::max(latest_trimmed_unknown_run_, oldest.last);
     }
     gaps_.erase(gaps_.begin());
   }
@@ -462,7 +465,7 @@ void JobState::MergeFact(const JobReset& reset) {
   if (reset.rank() <= reset_.rank()) return;
   reset_ = reset;
   for (JobTime* const time : {&settled_up_to_, &schedule_.since, &pause_.at, &last_success_,
-                              &last_trimmed_failure_at_, &last_trimmed_unknown_at_}) {
+                              &last_trimmed_failure_at_, &latest_trimmed_unknown_run_}) {
     *time = std::min(*time, reset.at);
   }
   runs_.erase(runs_.upper_bound(reset.at), runs_.end());
@@ -474,7 +477,7 @@ void JobState::MergeFact(const JobReset& reset) {
   JoinAndTrimGaps();
 }
 
-JobTime JobState::LastTimeOfOutcome(JobTime time) const {
+JobTime JobState::EndOfRunOrGapCovering(JobTime time) const {
   JobTime end = runs_.contains(time) ? time : JobTime();
   for (const JobGap& gap : gaps_) {
     if (gap.first <= time && time <= gap.last) end = std::max(end, gap.last);

@@ -51,7 +51,7 @@ std::optional<GapReason> ParseGapReasonWord(std::string_view word);
 struct JobGap {
   // The range covers all scheduled times later than this one, up to `last`. This lets a merge see
   // that two ranges are adjacent, without knowing the schedule.
-  JobTime after{};
+  JobTime exclusive_start{};
   JobTime first{};
   JobTime last{};
   GapReason reason = GapReason::kForgotten;
@@ -78,10 +78,12 @@ struct JobSchedule {
   milliseconds delay{0};    // A run is due this long after its scheduled time.
   // For example, "UTC 0 3 * * *". Empty for a job that is disabled, or that an operator has
   // retired.
-  std::string times = {};
+  std::string zone_and_expression = {};
 
   // A merge keeps the copy with the higher rank: the higher number, and then the earlier `since`.
-  auto rank() const { return std::tuple(number, -since.time_since_epoch(), times, delay); }
+  auto rank() const {
+    return std::tuple(number, -since.time_since_epoch(), zone_and_expression, delay);
+  }
 };
 
 // The last pause or resume of a job.
@@ -130,7 +132,7 @@ inline constexpr std::string_view kSpoolFolder = "/spool/cron/";
 struct ResponsibleScheduler {
   std::int64_t number = 0;  // Grows with each takeover. 0 if there has been no such scheduler.
   // When the schedule that this scheduler looks after took effect. It identifies that schedule.
-  JobTime since{};
+  JobTime schedule_since{};
   std::string origin = {};  // Where its definition of the job is, such as a file and a line.
   SchedulerHeartbeat heartbeat = {};  // Its heartbeat at the time when it became responsible.
   // The user whose crontab has the job (J19). Empty for a system file, and if an older Holdfast
@@ -145,7 +147,7 @@ struct ResponsibleScheduler {
 
   // A merge keeps the copy with the higher rank.
   auto rank() const {
-    return std::tie(number, heartbeat.id, heartbeat.loaded_at, since, recorded_user);
+    return std::tie(number, heartbeat.id, heartbeat.loaded_at, schedule_since, recorded_user);
   }
 };
 
@@ -159,7 +161,7 @@ inline bool IsTimerOrManualRun(JobTime time) {
 // Whether a run that cron or a systemd timer started at `timer_run_at` counts as the run for
 // `scheduled_time`, because it followed within a minute (J18). The caller checks that no other
 // scheduled time lies between the two.
-bool CountsAsRunFor(JobTime planned, JobTime time);
+bool TimerRunCountsFor(JobTime timer_run_at, JobTime scheduled_time);
 
 // One copy of a job record, which holds the job's schedule, pause state and history.
 class JobState {
@@ -196,16 +198,17 @@ class JobState {
   JobTime settled_up_to() const { return settled_up_to_; }
   const JobPause& pause() const { return pause_; }  // The last pause or resume.
   // An operator's last command to remove history that a wrong clock has dated in the future.
-  const JobReset& reset() const { return reset_; }
+  const JobReset& last_reset() const { return reset_; }
   // When the last successful run ended, or zero.
   JobTime last_success() const { return last_success_; }
   // The end of the latest failed run that was trimmed from the history, or zero.
   JobTime last_trimmed_failure_at() const { return last_trimmed_failure_at_; }
   // The latest scheduled time with an unknown outcome that was trimmed from the history, or zero.
-  JobTime last_trimmed_unknown_at() const { return last_trimmed_unknown_at_; }
+  JobTime latest_trimmed_unknown_run() const { return latest_trimmed_unknown_run_; }
   // Returns null if no scheduler has become responsible for the present schedule.
   const ResponsibleScheduler* responsible_scheduler() const {
-    return responsible_scheduler_.number > 0 && responsible_scheduler_.since == schedule_.since
+    return responsible_scheduler_.number > 0 &&
+                   responsible_scheduler_.schedule_since == schedule_.since
                ? &responsible_scheduler_
                : nullptr;
   }
@@ -217,7 +220,7 @@ class JobState {
 
   // If the scheduled `time` has a run, returns `time`. If it lies in a recorded gap, a range of
   // times without a run, returns the end of that range. Otherwise returns zero.
-  JobTime LastTimeOfOutcome(JobTime time) const;
+  JobTime EndOfRunOrGapCovering(JobTime time) const;
   // Returns the first scheduled time after `time` that is recorded as run or as not run, or
   // JobTime::max().
   JobTime NextTimeWithOutcome(JobTime time) const;
@@ -247,7 +250,7 @@ class JobState {
   // latest failed run ended.
   JobTime last_trimmed_failure_at_{};
   // Of the discarded history: the latest scheduled time for which the job's result is unknown.
-  JobTime last_trimmed_unknown_at_{};
+  JobTime latest_trimmed_unknown_run_{};
   // The scheduler whose heartbeat shows that somebody still runs this job. It is valid only for the
   // schedule that the job had when that scheduler took it on.
   ResponsibleScheduler responsible_scheduler_;

@@ -22,7 +22,7 @@ std::string WantedRunEntriesText(const JobNode& node, const JobState& state,
   // A node grants runs only for times later than those in its entries. So an entry after
   // `latest_allowed` would block the job until the node's clock gets there.
   const JobTime latest_allowed = node.now + kJobClockSlack;
-  const bool has_missed_reset = state.reset().rank() > node.state.reset().rank();
+  const bool has_missed_reset = state.last_reset().rank() > node.state.last_reset().rank();
   if (has_missed_reset) entries.DropAfter(latest_allowed);
   const JobPause& pause = state.pause();
   entries.UpdatePauseLines(pause);
@@ -127,11 +127,11 @@ bool ApplyChange(JobChange change, const std::string& by, const JobNodes& nodes,
   const JobTime now = nodes.QuorumClock();
   if (change == JobChange::kReset) {
     if (!nodes.BlockedUntil(state)) return false;
-    state.MergeFact(JobReset{state.reset().number + 1, now});
+    state.MergeFact(JobReset{state.last_reset().number + 1, now});
   } else if (change == JobChange::kRetire) {
     const JobSchedule& schedule = state.schedule();
     // A job that is already retired is retired once more if it has run since then.
-    const bool is_retired = schedule.number > 0 && schedule.times.empty();
+    const bool is_retired = schedule.number > 0 && schedule.zone_and_expression.empty();
     const bool has_nothing_to_retire =
         is_retired ? state.LatestDecidedTime() <= schedule.since : state.Text().empty();
     if (has_nothing_to_retire) return false;
@@ -153,7 +153,7 @@ bool ApplyChange(JobChange change, const std::string& by, const JobNodes& nodes,
 bool QuorumHasChange(const JobNodes& nodes, const JobState& changed) {
   return nodes.QuorumAgrees([&](const JobNode& node) {
     return node.state.pause().version >= changed.pause().version &&
-           node.state.reset().number >= changed.reset().number &&
+           node.state.last_reset().number >= changed.last_reset().number &&
            node.state.schedule().number >= changed.schedule().number;
   });
 }

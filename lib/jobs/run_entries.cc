@@ -40,11 +40,12 @@ std::optional<GapReason> RunEntry::gap_reason() const {
 
 StartedRun RunEntry::AsRun() const {
   const auto end = ended.empty() ? std::nullopt : std::optional(ParseJobTime(ended));
-  JobRecord::Run run = {scheduled_time, began, end,
-                        result,         owner, ParseNumber<std::uint64_t>(fence).value_or(0)};
+  JobRecord::Run run = {
+      scheduled_time, began, end,
+      result,         owner, ParseNumber<std::uint64_t>(fence_or_pause_version).value_or(0)};
   // fire.lua writes a zero before the fencing token if the job may already have run for this time,
   // because the node has lost data (J13).
-  run.may_repeat = fence.size() > 1 && fence.front() == '0';
+  run.may_repeat = fence_or_pause_version.size() > 1 && fence_or_pause_version.front() == '0';
   return {std::move(run), nonce};
 }
 
@@ -66,8 +67,9 @@ std::string RunEntries::Text() const {
   for (std::size_t i = 0; i < std::min(lines_.size(), kMostRunEntries); ++i) {
     const RunEntry& line = lines_[i];
     absl::StrAppend(&text, i == 0 ? "" : "\n", line.scheduled_time.time_since_epoch().count(), ":",
-                    line.nonce, ":", line.fence, ":", line.began.time_since_epoch().count(), ":",
-                    line.ended, ":", line.result, ":", line.owner);
+                    line.nonce, ":", line.fence_or_pause_version, ":",
+                    line.began.time_since_epoch().count(), ":", line.ended, ":", line.result, ":",
+                    line.owner);
   }
   return text;
 }
@@ -111,7 +113,7 @@ void RunEntries::AddSettledCutoff(JobTime time, JobTime now) {
 void RunEntries::AddResumeCutoff(JobTime time, const JobPause& pause) {
   if (HasCutoffAtOrAfter(time)) return;
   InsertCutoff({.scheduled_time = time,
-                .fence = absl::StrCat(pause.version),
+                .fence_or_pause_version = absl::StrCat(pause.version),
                 .began = pause.at,
                 .result = "resumed",
                 .owner = pause.by});
@@ -137,11 +139,12 @@ void RunEntries::UpdatePauseLines(const JobPause& pause) {
   const std::string version = absl::StrCat(pause.version);
   std::erase_if(lines_, [](const RunEntry& line) { return line.is_pause(); });
   for (RunEntry& line : lines_) {
-    if (line.is_resume() && line.fence.empty()) line.fence = version;
+    if (line.is_resume() && line.fence_or_pause_version.empty())
+      line.fence_or_pause_version = version;
   }
   if (!pause.paused) return;
   RunEntry pause_line = {.scheduled_time = kPauseLineTime,
-                         .fence = version,
+                         .fence_or_pause_version = version,
                          .began = pause.at,
                          .result = "paused",
                          .owner = pause.by};

@@ -25,7 +25,7 @@ struct RunEntry {
   std::string nonce = {};  // The random ID of the attempt that the node has voted for.
   // The run's fencing token. In a line that pauses or resumes the job, this is JobPause::version
   // instead, or empty if an older Holdfast version wrote the line.
-  std::string fence = {};
+  std::string fence_or_pause_version = {};
   // When the run began. In an entry that blocks runs: when the entry was written.
   JobTime began{};
   std::string ended = {};  // In Unix milliseconds. Empty until the run has ended.

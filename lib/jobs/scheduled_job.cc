@@ -129,7 +129,8 @@ void ScheduledJob::AdjustToClockSetBack(JobTime now) {
 
 bool ScheduledJob::IsOwnScheduleStored() const {
   const JobSchedule& stored = state_.schedule();
-  return stored.times == spec_.times && (!spec_.next_time_after || stored.delay == spec_.delay);
+  return stored.zone_and_expression == spec_.zone_and_expression &&
+         (!spec_.next_time_after || stored.delay == spec_.delay);
 }
 
 bool ScheduledJob::MustWaitForHeartbeats(JobTime now) const {
@@ -174,7 +175,7 @@ void ScheduledJob::SwitchToOwnersDefinition() {
 
 bool ScheduledJob::MustYieldName(const JobNodes& nodes) {
   if (spec_.user.empty() || OutranksOwner()) return false;
-  const bool is_switched_off = state_.schedule().times.empty();
+  const bool is_switched_off = state_.schedule().zone_and_expression.empty();
   if (state_.responsible_scheduler() == nullptr) {
     if (is_switched_off) return OwnerMayMissRetirement(nodes);
     // Holdfast 0.1.0 does not store whose job this is. A stored schedule that differs from this
@@ -294,14 +295,14 @@ bool ScheduledJob::MustBecomeResponsible() const {
 
 bool ScheduledJob::IsStoredScheduleAbandoned(const JobNodes& nodes) {
   // A disabled or retired job stays off.
-  if (state_.schedule().times.empty()) return false;
+  if (state_.schedule().zone_and_expression.empty()) return false;
   // After an outage, the other schedulers need time to show that they are alive.
   if (host_.Now() < schedulers_.heartbeats_succeed_since + kTakeoverTime) return false;
   if (state_.responsible_scheduler() != nullptr) {
     return schedulers_.heartbeats.AbsenceOf(state_).value_or(SchedulerAbsence()).is_unattended;
   }
   // Holdfast 0.1.0 writes no heartbeats, so only an overdue run shows that its schedulers are gone.
-  const NextJobTime stored_times = host_.ParseStoredSchedule(state_.schedule().times);
+  const NextJobTime stored_times = host_.ParseStoredSchedule(state_.schedule().zone_and_expression);
   if (!stored_times || nodes.RunHoldingLock(state_) || !nodes.QuorumAgrees(&JobNode::is_open)) {
     return false;
   }
@@ -370,9 +371,10 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
 
   // If the scheduled times are unchanged, only `spec_.delay`, the offset of each run from its
   // scheduled time, differs. Runs that are still outstanding are then kept.
-  const bool has_same_times = stored.times == spec_.times;
+  const bool has_same_times = stored.zone_and_expression == spec_.zone_and_expression;
   JobTime settled = has_same_times ? state_.settled_up_to() : schedule_effective_from_;
-  const NextJobTime old_times = has_same_times ? nullptr : host_.ParseStoredSchedule(stored.times);
+  const NextJobTime old_times =
+      has_same_times ? nullptr : host_.ParseStoredSchedule(stored.zone_and_expression);
   const JobTime old_pending_time = old_times ? AdvanceToPendingTime(state_, old_times) : kJobNever;
   if (old_pending_time <= schedule_effective_from_) {
     SetPendingTime(old_pending_time);
@@ -390,11 +392,12 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
     schedule_effective_from_ = std::max(schedule_effective_from_, stored.since + milliseconds(1));
   }
   ReportOutcomes();
-  state_.MergeFact(
-      JobSchedule{stored.number + 1, schedule_effective_from_, spec_.delay, spec_.times}, settled);
+  state_.MergeFact(JobSchedule{stored.number + 1, schedule_effective_from_, spec_.delay,
+                               spec_.zone_and_expression},
+                   settled);
   outcomes_reported_up_to_ = settled;
   Log(absl::StrCat(stored.number == 0 ? "registered the schedule: " : "changed the schedule to: ",
-                   ScheduleText(spec_.times),
+                   ScheduleText(spec_.zone_and_expression),
                    spec_.next_time_after
                        ? ", from " + JobTimeText(spec_.next_time_after(settled)) + " on"
                        : ""),
@@ -405,10 +408,10 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
 ScheduledJob::NextStep ScheduledJob::StandByForNewerSchedule() {
   const JobSchedule& stored = state_.schedule();
   is_standing_by_ = true;
-  was_retired_ = stored.times.empty();
+  was_retired_ = stored.zone_and_expression.empty();
   outcomes_reported_up_to_ = state_.settled_up_to();
   Log(absl::StrCat("standing by: another schedule was registered at ", JobTimeText(stored.since),
-                   " (", ScheduleText(stored.times),
+                   " (", ScheduleText(stored.zone_and_expression),
                    "). If the schedule of this host should apply, reload or restart it"),
       LogRepeat::kNever);
   return kNothingToDo;
@@ -459,7 +462,7 @@ ScheduledJob::NextStep ScheduledJob::ApplyVerdict(JobVerdict verdict) {
 
 ScheduledJob::NextStep ScheduledJob::AwaitServers(const JobNodes& nodes) {
   if (!spec_.next_time_after) return kNothingToDo;
-  const bool has_same_times = state_.schedule().times == spec_.times;
+  const bool has_same_times = state_.schedule().zone_and_expression == spec_.zone_and_expression;
   const JobTime time = has_same_times ? AdvanceToPendingTime(state_, spec_.next_time_after)
                                       : spec_.next_time_after(schedule_effective_from_);
   const JobTime due_at = time + spec_.delay;

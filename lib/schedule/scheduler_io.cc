@@ -29,7 +29,7 @@ core::JobTime UnixNow() {
 core::JobSpec SpecOf(const std::string& name, const std::optional<CronTimes>& times,
                      const JobOptions& options, const std::string& origin) {
   return {.name = name,
-          .times = times ? admin::FormatStoredTimes(*times) : "",
+          .zone_and_expression = times ? admin::FormatStoredTimes(*times) : "",
           .next_time_after = times ? admin::NextTimeFunctionOf(*times) : nullptr,
           .delay = DelayOf(name, options.spread),
           .overlap = options.overlap,

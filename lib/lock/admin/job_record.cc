@@ -33,7 +33,7 @@ void AddRunsFromRunRecords(const core::JobNodes& nodes, core::JobState& state) {
       // If the time has another outcome already, it was closed by a cutoff, and a node with that
       // cutoff never voted for the run. Then the silent nodes do not count in favor of the run.
       const bool has_outcome =
-          state.LastTimeOfOutcome(run_record.scheduled_time) != core::JobTime();
+          state.EndOfRunOrGapCovering(run_record.scheduled_time) != core::JobTime();
       const bool may_have_run = !has_outcome || nodes.QuorumAgrees(has_run_record);
       if (may_have_run && nodes.Count(has_run_record) + silent_nodes >= nodes.quorum()) {
         state.MergeFact(run_record.AsRun());
@@ -51,11 +51,11 @@ bool MayHold(const LockVerdict& lock, const std::string& nonce, int quorum) {
 
 JobRecord::Schedule ScheduleOf(core::JobState state) {
   const core::JobSchedule& stored = state.schedule();
-  auto [zone, times] = SplitStoredTimes(stored.times);
+  auto [zone, times] = SplitStoredTimes(stored.zone_and_expression);
   JobRecord::Schedule schedule = {std::move(times), std::move(zone),
                                   std::chrono::floor<std::chrono::seconds>(stored.delay),
                                   stored.since};
-  if (const core::NextJobTime next_time = ParseStoredTimes(stored.times)) {
+  if (const core::NextJobTime next_time = ParseStoredTimes(stored.zone_and_expression)) {
     const core::JobTime time = core::AdvanceToPendingTime(state, next_time);
     if (time < core::kJobNever) schedule.due = time + stored.delay;
   }
@@ -94,7 +94,7 @@ void AddSchedule(const core::JobState& state, const core::Heartbeats& heartbeats
 // Fills in when the job last failed, and the last scheduled time whose outcome is unknown.
 void AddLastFailureAndUnknown(const core::JobState& state, JobRecord& job) {
   core::JobTime last_failure = state.last_trimmed_failure_at();
-  core::JobTime last_unknown = state.last_trimmed_unknown_at();
+  core::JobTime last_unknown = state.latest_trimmed_unknown_run();
   for (const auto& [planned, started] : state.runs()) {
     const JobRecord::Run& run = started.run;
     last_failure = std::max(last_failure, started.failed_at());
@@ -142,7 +142,7 @@ JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
   if (state.last_success() != core::JobTime()) job.last_success = state.last_success();
   AddLastFailureAndUnknown(state, job);
   job.conflict = heartbeats.NameConflictOf(name);
-  if (!state.schedule().times.empty()) {
+  if (!state.schedule().zone_and_expression.empty()) {
     AddSchedule(state, heartbeats, job);
   } else if (state.schedule().number > 0) {
     job.retired_since = state.schedule().since;

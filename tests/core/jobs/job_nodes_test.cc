@@ -156,7 +156,7 @@ TEST(JobRulesTest, GapEndsBeforeTheNextOutcome) {
              55'000);
   EXPECT_EQ(verdict.kind, Kind::kRecordGap);
   EXPECT_EQ(verdict.gap.last, At(30'000));
-  EXPECT_EQ(Merged({{"", "gap:30000:40000:40000:late\n"}}).LastTimeOfOutcome(At(30'000)),
+  EXPECT_EQ(Merged({{"", "gap:30000:40000:40000:late\n"}}).EndOfRunOrGapCovering(At(30'000)),
             JobTime());
 }
 

@@ -68,12 +68,12 @@ TEST(JobStateTest, FailuresAndUnknownOutcomesOutlastTheHistory) {
   for (int i = 10; i < 40; ++i) state.MergeFact(StartedRun{{At(i), At(i), At(i), "ok"}, "ab"});
   stale.Merge(JobState::Parse(state.Text()));
   EXPECT_EQ(stale.last_trimmed_failure_at(), At(2));
-  EXPECT_EQ(stale.last_trimmed_unknown_at(), At(3));
+  EXPECT_EQ(stale.latest_trimmed_unknown_run(), At(3));
   for (int i = 100; i < 350; i += 10) {
     state.MergeFact(
         JobGap{At(i - 1), At(i), At(i), i == 110 ? GapReason::kForgotten : GapReason::kPaused});
   }
-  EXPECT_EQ(state.last_trimmed_unknown_at(), At(110));
+  EXPECT_EQ(state.latest_trimmed_unknown_run(), At(110));
   EXPECT_EQ(JobState::Parse("sponsor:1:0:rubbish").responsible_scheduler(), nullptr);
 }
 

@@ -326,14 +326,14 @@ TEST_F(SchedulerCoreTest, ScheduleWithoutAHeartbeatIsReplacedOnceItsRunIsNeglect
   const std::string now = Digits(world_.now());
   SetOnAll("holdfast:job:job0", absl::StrCat("schedule:2:", now, ":", now, ":0:UTC odd\n"));
   Until(T(6) + 5s);
-  EXPECT_EQ(Record().schedule().times, "UTC odd");
+  EXPECT_EQ(Record().schedule().zone_and_expression, "UTC odd");
   EXPECT_GE(Record().last_loaded_at(), T(1))
       << "the line that was removed may have had a later time";
   Until(T(9) + 2s);
   EXPECT_TRUE(stage_.job().HasRun(T(9)));
   Order(JobChange::kRetire);
   Until(T(16));
-  EXPECT_EQ(Record().schedule().times, "") << "a retirement stays";
+  EXPECT_EQ(Record().schedule().zone_and_expression, "") << "a retirement stays";
 }
 
 TEST_F(SchedulerCoreTest, JobInAnUnreadableFileIsNotDropped) {
@@ -435,7 +435,7 @@ TEST_F(SchedulerCoreTest, AUserGetsAnotherUsersNameOnlyOnceThatJobIsDropped) {
   // An outage of the owner's scheduler frees nothing.
   stage_.Kill(alice.process);
   Until(T(12) + 1s);
-  EXPECT_EQ(Record().schedule().times, "UTC all");
+  EXPECT_EQ(Record().schedule().zone_and_expression, "UTC all");
   EXPECT_EQ(stage_.ConflictingUser(), "bob");
   Host& back = stage_.StartSpoolHost("alice", "UTC all");
   Until(T(13) + 1s);
@@ -502,7 +502,7 @@ TEST_F(SchedulerCoreTest, AUserCannotEnableADisabledJobOfASystemFile) {
   system.Load();
   const Host& alice = stage_.StartSpoolHost("alice", "UTC all");
   Until(T(9) + 1s);
-  EXPECT_EQ(Record().schedule().times, "");
+  EXPECT_EQ(Record().schedule().zone_and_expression, "");
   EXPECT_THAT(alice.started_attempts, ::testing::IsEmpty());
 }
 
@@ -517,7 +517,7 @@ TEST_F(SchedulerCoreTest, NoRunIsLostWhenAnEarlierReleaseDisablesTheJobForAUser)
                                  "/var/spool/cron/crontabs/alice:2");
   SetOnAll("holdfast:job:job0", record.Text());
   Until(T(3) + 4s);
-  EXPECT_EQ(Record().schedule().times, "UTC all");
+  EXPECT_EQ(Record().schedule().zone_and_expression, "UTC all");
   EXPECT_GT(Record().schedule().since, record.schedule().since);
 }
 

@@ -162,7 +162,7 @@ void Director::Canary() {
   Host& sponsor = StartHost();
   Wait(1s, 2s);
   for (Host* const canary : {&sponsor, &first}) {
-    if (world.Record("job0").schedule().times != "UTC even") {
+    if (world.Record("job0").schedule().zone_and_expression != "UTC even") {
       world.Fail("the schedule of a live scheduler is replaced");
     }
     Chance(50) ? canary->Stop() : Kill(canary->process);
@@ -194,7 +194,7 @@ void Director::Dropped() {
   Host& back = is_canary ? StartHost() : without;
   back.Load();
   Finish();
-  if (!is_canary && world.Record("job0").LastTimeOfOutcome(T(3)) != JobTime()) {
+  if (!is_canary && world.Record("job0").EndOfRunOrGapCovering(T(3)) != JobTime()) {
     world.Fail("a time gets an outcome although the job was dropped");
   }
 }
@@ -240,7 +240,7 @@ void Director::CronHost() {
   Wait(500ms, 15s);
   StartHosts(2);
   Finish();
-  if (world.Record("job0").LastTimeOfOutcome(served) != JobTime()) {
+  if (world.Record("job0").EndOfRunOrGapCovering(served) != JobTime()) {
     world.Fail("a time that a cron host has served gets another outcome");
   }
 }

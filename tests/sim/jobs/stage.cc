@@ -15,7 +15,7 @@ Host::Host(Stage& stage, Process& its_process)
 }
 
 void Host::Load() {
-  times_ = stage_.job().spec.times;
+  times_ = stage_.job().spec.zone_and_expression;
   world_.Say(process.name, "loads ", times_);
   for (const Ledger& job : stage_.jobs) scheduler_.Put(job.spec, Now());
   WakeIn(0ms);
@@ -24,7 +24,7 @@ void Host::Load() {
 void Host::LoadCrontab(const std::string& user, const std::string& times) {
   world_.Say(process.name, "loads the crontab of ", user, ": ", times);
   JobSpec spec = stage_.job().spec;
-  spec.times = times;
+  spec.zone_and_expression = times;
   spec.next_time_after = TimesOf(times, stage_.period);
   spec.origin = absl::StrCat("/var/spool/cron/", user, ":1");
   spec.user = user;
@@ -132,7 +132,7 @@ void Host::CheckEnd(JobTime calm_from) {
       requests > 3 * enough * world_.size() * std::ssize(stage_.jobs)) {
     world_.Fail(process.name + " does not come to rest");
   }
-  if (times_ != stage_.job().spec.times) return;
+  if (times_ != stage_.job().spec.zone_and_expression) return;
   for (Ledger& job : stage_.jobs) {
     job.CheckReports(process, std::max(calm_from, started_ + 2s), world_.now() - 3s);
   }
@@ -153,7 +153,7 @@ Ledger& Stage::job(const std::string& name) {
 
 void Stage::Deploy(const std::string& times) {
   job().deploys = true;
-  job().spec.times = times;
+  job().spec.zone_and_expression = times;
   job().spec.next_time_after = TimesOf(times, period);
 }
 
@@ -188,7 +188,7 @@ std::string Stage::ConflictingUser() {
 Process& Stage::StartReleasedHost() {
   Process& process = NewProcess("host", true);
   const JobSpec& spec = job().spec;
-  world.Say(process.name, "loads ", spec.times);
+  world.Say(process.name, "loads ", spec.zone_and_expression);
   const JobTime now = world.now() + process.skew - spec.delay;
   JobTime latest = spec.next_time_after(now - 2 * period);
   if (spec.next_time_after(latest) <= now) latest = spec.next_time_after(latest);

@@ -127,8 +127,8 @@ std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) con
   // scheduler has stopped cleanly or reloaded, rather than crashed.
   const bool may_be_deployment = latest.stopped || !has_job;
   const JobTime dropped_at =
-      TimeOfReloadWithoutJob(responsible, state.last_loaded_at(), absence, may_be_deployment);
-  absence.is_drop_certain = TimeOfReloadWithoutJob(responsible, state.last_loaded_at(), absence,
+      LatestReloadWithoutJob(responsible, state.last_loaded_at(), absence, may_be_deployment);
+  absence.is_drop_certain = LatestReloadWithoutJob(responsible, state.last_loaded_at(), absence,
                                                    /*any_host=*/false) != JobTime();
   absence.is_dropped = dropped_at != JobTime();
   // If the nodes no longer have the responsible scheduler's heartbeat, assume that it ran the job
@@ -153,7 +153,7 @@ std::optional<JobRecord::Conflict> Heartbeats::NameConflictOf(std::string_view j
   return std::nullopt;
 }
 
-JobTime Heartbeats::TimeOfReloadWithoutJob(const SchedulerHeartbeat& responsible,
+JobTime Heartbeats::LatestReloadWithoutJob(const SchedulerHeartbeat& responsible,
                                            JobTime last_load_with_job,
                                            const SchedulerAbsence& absence, bool any_host) const {
   JobTime dropped_at{};

@@ -75,7 +75,7 @@ class Heartbeats {
   // Only reloads after `last_load_with_job` count. `responsible` is the scheduler that ran the job
   // until `absence.since`. The reload must be on its host, or, with `any_host`, within minutes of
   // that time.
-  JobTime TimeOfReloadWithoutJob(const SchedulerHeartbeat& responsible, JobTime last_load_with_job,
+  JobTime LatestReloadWithoutJob(const SchedulerHeartbeat& responsible, JobTime last_load_with_job,
                                  const SchedulerAbsence& absence, bool any_host) const;
 
   // When the heartbeats were read, by the nodes' clocks. Zero if no quorum has answered.

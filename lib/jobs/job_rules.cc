@@ -21,7 +21,7 @@ constexpr milliseconds kTooLateAfter{60'000};
 constexpr milliseconds kSupersededAfter{3'000};
 // After one run was given up in favor of a later one, the next run may be this late. Otherwise,
 // with slow nodes, giving up one run could take so long that the next one is given up, too.
-constexpr milliseconds kSupersededAgainAfter{10'000};
+constexpr milliseconds kMaxLatenessAfterSuperseded{10'000};
 // The limit for a job that is set to catch up on all missed runs.
 constexpr std::size_t kMostRunsToCatchUp = 100;
 // Runs that are older than this are not caught up. That leaves an attempt one minute before the
@@ -110,7 +110,7 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
   const bool is_catching_up =
       own_run && is_next_run_due && due_at <= situation_.behind_schedule_since;
   if (running || is_catching_up) return WaitVerdict("");
-  JobVerdict verdict = AttemptOrWait(is_next_run_due, spec.lost_votes_policy);
+  JobVerdict verdict = DecideFromNodeStates(is_next_run_due, spec.lost_votes_policy);
   verdict.start_by = start_by;
   return verdict;
 }
@@ -158,7 +158,7 @@ std::optional<JobVerdict> JobRules::GiveUpIfLate(const JobSpec& spec, JobTime no
                                        gaps.back().reason == GapReason::kSuperseded &&
                                        gaps.back().last == situation_.state.settled_up_to();
   const bool gets_more_time =
-      was_previous_superseded && due_up_to - situation_.time < kSupersededAgainAfter;
+      was_previous_superseded && due_up_to - situation_.time < kMaxLatenessAfterSuperseded;
   if (situation_.time <= superseded_up_to && !gets_more_time) {
     return GiveUp(superseded_up_to, GapReason::kSuperseded);
   }
@@ -166,7 +166,7 @@ std::optional<JobVerdict> JobRules::GiveUpIfLate(const JobSpec& spec, JobTime no
   return std::nullopt;
 }
 
-JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown lost_votes_policy) const {
+JobVerdict JobRules::DecideFromNodeStates(bool is_next_run_due, Unknown lost_votes_policy) const {
   const JobNodes& nodes = situation_.nodes;
   if (!nodes.QuorumAgrees(&JobNode::is_open)) {
     return {.why = nodes.WhyNodesDoNotVote(), .lacks_quorum = true};
@@ -183,7 +183,7 @@ JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown lost_votes_poli
     const bool has_foreign_lock = node.is_locked && node.lock_nonce.empty();
     return node.is_open && !has_foreign_lock;
   };
-  const bool lacks_votes = situation_.failed_attempts_duration >= kSupersededAfter ||
+  const bool lacks_votes = situation_.time_failing_with_refusals >= kSupersededAfter ||
                            !nodes.QuorumAgrees([&](const JobNode& node) {
                              return is_usable(node) && accepts_time(node);
                            });
@@ -233,7 +233,7 @@ JobVerdict JobRules::GiveUp(JobTime end, GapReason reason) const {
     if (last == situation_.time) reason = GapReason::kUnreported;
     last = std::max(situation_.time, LatestScheduledTime(last - kSmallestTimeStep));
   }
-  return DetermineGapOutcome({situation_.state.settled_up_to(), situation_.time, last, reason});
+  return NextStepToGiveUp({situation_.state.settled_up_to(), situation_.time, last, reason});
 }
 
 bool JobRules::HasVoteForTimerRun(JobTime time) const {
@@ -249,7 +249,7 @@ bool JobRules::HasVoteForTimerRun(JobTime time) const {
 
 // Every run needs the votes of a quorum. So if a quorum has never voted for the times in `gap`, and
 // never will, these times certainly have no run (J5).
-JobVerdict JobRules::DetermineGapOutcome(JobGap gap) const {
+JobVerdict JobRules::NextStepToGiveUp(JobGap gap) const {
   const auto has_run_record = [&](const JobNode& node) {
     return node.run_entries.HasRunRecordIn(gap.first, gap.last);
   };

@@ -79,7 +79,7 @@ class JobRules {
     JobTime behind_schedule_since = kJobNever;
     // The total duration of the failed attempts at this run. Only attempts count during which some
     // node refused to vote for the run's scheduled time.
-    milliseconds failed_attempts_duration{0};
+    milliseconds time_failing_with_refusals{0};
   };
   explicit JobRules(const Situation& situation) : situation_(situation) {}
 
@@ -104,14 +104,14 @@ class JobRules {
   // Decides by the state of the nodes. The verdict is to attempt the due run if a quorum would
   // grant it. Otherwise it is to wait, or to give the run up if it would delay the next one. The
   // policy says whether a node that has lost data refuses the times from before the loss.
-  JobVerdict AttemptOrWait(bool is_next_run_due, Unknown lost_votes_policy) const;
+  JobVerdict DecideFromNodeStates(bool is_next_run_due, Unknown lost_votes_policy) const;
   // Whether some node has voted for a run that cron or a systemd timer started just after the
   // scheduled `time`. The job record does not show such a run until it has ended (J18).
   bool HasVoteForTimerRun(JobTime time) const;
   // Returns the next step in giving up the runs in `gap`, a range of scheduled times. The first
   // step blocks these times on the nodes, so that no host can still run them. The second records
   // them as not run, or as unknown if the nodes cannot rule out a run.
-  JobVerdict DetermineGapOutcome(JobGap gap) const;
+  JobVerdict NextStepToGiveUp(JobGap gap) const;
   // Returns the `n`-th latest scheduled time between Situation::time and `end`, or zero if there
   // are fewer than `n`.
   JobTime LatestScheduledTime(JobTime end, std::size_t n = 1) const;

@@ -76,7 +76,7 @@ ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
   if (is_attempt_in_progress) return {.sync_at = attempt_->began + kAttemptStalledAfter};
   attempt_.reset();
   // Attempts that failed during an outage say nothing about whether the run is still possible.
-  if (!nodes.QuorumAgrees(&JobNode::is_open)) pending_run_.failed_attempts_duration = {};
+  if (!nodes.QuorumAgrees(&JobNode::is_open)) pending_run_.time_failing_with_refusals = {};
   if (!nodes.has_quorum()) return AwaitServers(nodes);
 
   // The current time is capped by the nodes' clocks, because a host whose clock is ahead must not
@@ -94,7 +94,7 @@ ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
   if (MustYieldName(nodes)) return YieldNameToOwner();
   // This job was retired or disabled, and another user or a system file has since taken its name.
   // It does not take the name back before the next reload (J19).
-  if (was_retired_ && HasOtherOwner()) return StandByForOtherOwner();
+  if (was_retired_ && IsNameStoredForOtherOwner()) return StandByForOtherOwner();
   // If the job is still disabled or retired, StandByForNewerSchedule() sets this flag again.
   was_retired_ = false;
   if (OutranksOwner()) {
@@ -103,7 +103,7 @@ ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
     TakeNameIfAbandoned(agreed_now);
   }
   is_name_taken_ = false;
-  name_owners_scheduler_.reset();
+  scheduler_holding_name_.reset();
 
   const bool was_standing_by = std::exchange(is_standing_by_, false);
   if (was_standing_by && !IsOwnScheduleStored() && IsStoredScheduleAbandoned(nodes)) {
@@ -112,7 +112,7 @@ ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
     // This scheduler's schedule then counts as the newer one, and is registered (J16).
     schedule_effective_from_ = agreed_now;
   }
-  NextStep next = DecideWithQuorum(nodes, agreed_now);
+  NextStep next = RegisterOrHandleDueRun(nodes, agreed_now);
   const bool has_changed_record = RecordReloadAndResponsibility(nodes);
   if (has_changed_record) next.sync_at = kSyncAtOnce.sync_at;
   ReportOutcomes();
@@ -157,17 +157,18 @@ void ScheduledJob::PreventCatchUpAfterRemoval() {
   if (was_dropped || was_restored_by_reload) no_catch_up_before_ = schedule_effective_from_;
 }
 
-bool ScheduledJob::HasOtherOwner() const {
+bool ScheduledJob::IsNameStoredForOtherOwner() const {
   const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
   return responsible != nullptr && !responsible->HasSameOwner(spec_.user, spec_.origin);
 }
 
 bool ScheduledJob::OutranksOwner() const {
-  return HasOtherOwner() && Outranks(spec_.user, state_.responsible_scheduler()->User());
+  return IsNameStoredForOtherOwner() &&
+         Outranks(spec_.user, state_.responsible_scheduler()->User());
 }
 
 void ScheduledJob::SwitchToOwnersDefinition() {
-  if (!HasOtherOwner() || OutranksOwner()) return;
+  if (!IsNameStoredForOtherOwner() || OutranksOwner()) return;
   const auto owners_spec =
       std::ranges::find(same_name_jobs_, state_.responsible_scheduler()->User(), &JobSpec::user);
   if (owners_spec != same_name_jobs_.end()) std::swap(spec_, *owners_spec);
@@ -177,24 +178,24 @@ bool ScheduledJob::MustYieldName(const JobNodes& nodes) {
   if (spec_.user.empty() || OutranksOwner()) return false;
   const bool is_switched_off = state_.schedule().zone_and_expression.empty();
   if (state_.responsible_scheduler() == nullptr) {
-    if (is_switched_off) return OwnerMayMissRetirement(nodes);
+    if (is_switched_off) return IsTooEarlyToReuseName(nodes);
     // Holdfast 0.1.0 does not store whose job this is. A stored schedule that differs from this
     // job's is taken to be somebody else's, and keeps the name until its schedulers are gone.
     return !IsOwnScheduleStored() && !IsStoredScheduleAbandoned(nodes);
   }
-  if (!HasOtherOwner()) return false;
+  if (!IsNameStoredForOtherOwner()) return false;
   const SchedulerAbsence absence =
       schedulers_.heartbeats.AbsenceOf(state_).value_or(SchedulerAbsence());
   const bool is_dropped = absence.is_dropped && absence.is_drop_certain;
   return !is_dropped && !(is_switched_off && absence.is_unattended);
 }
 
-bool ScheduledJob::OwnerMayMissRetirement(const JobNodes& nodes) const {
-  if (!name_owners_scheduler_ || !schedulers_.heartbeats.StillHasJob(*name_owners_scheduler_)) {
+bool ScheduledJob::IsTooEarlyToReuseName(const JobNodes& nodes) const {
+  if (!scheduler_holding_name_ || !schedulers_.heartbeats.StillHasJob(*scheduler_holding_name_)) {
     return false;
   }
   const auto job_count =
-      static_cast<std::int64_t>(name_owners_scheduler_->heartbeat.scheduler.jobs);
+      static_cast<std::int64_t>(scheduler_holding_name_->heartbeat.scheduler.jobs);
   return nodes.QuorumClock() <
          state_.schedule().since + kTakeoverTime + job_count * kPeriodicSyncTimePerJob;
 }
@@ -202,12 +203,12 @@ bool ScheduledJob::OwnerMayMissRetirement(const JobNodes& nodes) const {
 ScheduledJob::NextStep ScheduledJob::YieldNameToOwner() {
   is_name_taken_ = true;
   if (state_.responsible_scheduler() != nullptr) {
-    name_owners_scheduler_ = *state_.responsible_scheduler();
+    scheduler_holding_name_ = *state_.responsible_scheduler();
   }
-  const bool has_origin = name_owners_scheduler_ && !name_owners_scheduler_->origin.empty();
+  const bool has_origin = scheduler_holding_name_ && !scheduler_holding_name_->origin.empty();
   Log(absl::StrCat("conflict: the job at ", spec_.origin, " is ignored, because its name ",
                    "belongs to ",
-                   has_origin ? name_owners_scheduler_->origin : "another scheduler's job",
+                   has_origin ? scheduler_holding_name_->origin : "another scheduler's job",
                    ". Give it its own # holdfast: name=, or if the job has moved here, run: ",
                    "holdfast jobs retire ", spec_.name),
       LogRepeat::kNever);
@@ -218,7 +219,7 @@ ScheduledJob::NextStep ScheduledJob::YieldNameToOwner() {
 // reload time there as usual, that job would seem to be still in its file after a removal (J17).
 ScheduledJob::NextStep ScheduledJob::StandByForOtherOwner() {
   is_standing_by_ = true;
-  recorded_loaded_at_ = schedulers_.self.loaded_at;
+  last_handled_reload_at_ = schedulers_.self.loaded_at;
   outcomes_reported_up_to_ = state_.settled_up_to();
   gap_to_give_up_.reset();
   return kNothingToDo;
@@ -236,7 +237,7 @@ void ScheduledJob::TakeNameIfAbandoned(JobTime now) {
   if (spec_.user.empty()) return;
   const bool has_no_owner = state_.responsible_scheduler() == nullptr;
   const bool was_name_abandoned =
-      HasOtherOwner() || (is_name_taken_ && has_no_owner && !IsOwnScheduleStored());
+      IsNameStoredForOtherOwner() || (is_name_taken_ && has_no_owner && !IsOwnScheduleStored());
   if (!was_name_abandoned) return;
   // Clear the previous job's schedule, so that this job does not catch up on runs that the previous
   // job has missed.
@@ -263,7 +264,7 @@ bool ScheduledJob::RecordReloadAndResponsibility(const JobNodes& nodes) {
   const JobTime loaded_at = schedulers_.self.loaded_at;
   if (state_.schedule().number == 0) {
     // A job that has never been enabled gets no job record, so the reload need not be stored.
-    if (!spec_.next_time_after) recorded_loaded_at_ = loaded_at;
+    if (!spec_.next_time_after) last_handled_reload_at_ = loaded_at;
     return false;
   }
   const bool becomes_responsible = MustBecomeResponsible();
@@ -277,7 +278,7 @@ bool ScheduledJob::RecordReloadAndResponsibility(const JobNodes& nodes) {
   const auto shows_load = [&](const JobNode& node) {
     return node.state.last_loaded_at() >= loaded_at;
   };
-  if (!has_changed && nodes.QuorumAgrees(shows_load)) recorded_loaded_at_ = loaded_at;
+  if (!has_changed && nodes.QuorumAgrees(shows_load)) last_handled_reload_at_ = loaded_at;
   return has_changed;
 }
 
@@ -287,7 +288,7 @@ bool ScheduledJob::RecordReloadAndResponsibility(const JobNodes& nodes) {
 bool ScheduledJob::MustBecomeResponsible() const {
   if (!IsOwnScheduleStored()) return false;
   const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
-  if (responsible == nullptr || HasOtherOwner()) return true;
+  if (responsible == nullptr || IsNameStoredForOtherOwner()) return true;
   if (responsible->heartbeat.loaded_at < schedulers_.self.loaded_at) return true;
   const bool is_another_scheduler = responsible->heartbeat.id != schedulers_.self.id;
   return is_another_scheduler && schedulers_.heartbeats.AbsenceOf(state_).has_value();
@@ -310,7 +311,7 @@ bool ScheduledJob::IsStoredScheduleAbandoned(const JobNodes& nodes) {
   return pending_time + state_.schedule().delay + kTakeoverTime < nodes.QuorumClock();
 }
 
-ScheduledJob::NextStep ScheduledJob::DecideWithQuorum(const JobNodes& nodes, JobTime now) {
+ScheduledJob::NextStep ScheduledJob::RegisterOrHandleDueRun(const JobNodes& nodes, JobTime now) {
   Assert(nodes.has_quorum(), "a decision rests on the answers of a quorum");
   const std::optional<JobGap> synced_gap = std::exchange(gap_to_give_up_, std::nullopt);
   const JobSchedule& stored = state_.schedule();
@@ -337,7 +338,7 @@ ScheduledJob::NextStep ScheduledJob::DecideWithQuorum(const JobNodes& nodes, Job
   std::optional<StartedRun> own_run;
   if (!own_runs_.empty()) own_run = own_runs_.rbegin()->second;
   const JobRules rules({state_, nodes, spec_.next_time_after, time, synced_gap,
-                        behind_schedule_since_, pending_run_.failed_attempts_duration});
+                        behind_schedule_since_, pending_run_.time_failing_with_refusals});
   if (due_at < no_catch_up_before_) {
     return ApplyVerdict(
         rules.GiveUp(no_catch_up_before_ - spec_.delay, GapReasonForScheduleChange()));
@@ -550,7 +551,7 @@ void ScheduledJob::OnAttemptOver(std::uint64_t id, const std::string& error, boo
   if (!IsCurrentAttempt(id)) return;
   const JobTime now = host_.Now();
   if (pending_run_.is_refused_by_some_node && !failed_start)
-    pending_run_.failed_attempts_duration += now - attempt_->began;
+    pending_run_.time_failing_with_refusals += now - attempt_->began;
   attempt_.reset();
   // A host that cannot start the command pauses longer, so that other hosts get their chance. It
   // does try again, because the cause may be fixed before the run is given up (J10).

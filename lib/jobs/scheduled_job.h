@@ -61,7 +61,9 @@ class ScheduledJob {
   // "" (J19).
   std::string ConflictingUser() const;
   // Whether a quorum's job records have the time of this scheduler's last start or reload.
-  bool is_last_reload_recorded() const { return recorded_loaded_at_ == schedulers_.self.loaded_at; }
+  bool is_last_reload_recorded() const {
+    return last_handled_reload_at_ == schedulers_.self.loaded_at;
+  }
 
   // This scheduler's copy of the job record. SyncJob() merges the nodes' copies into it.
   JobState& state() { return state_; }
@@ -98,7 +100,7 @@ class ScheduledJob {
     // Whether some node refused the run's time when the last attempt was decided on.
     bool is_refused_by_some_node = false;
     // How long attempts have failed while some node was refusing to vote for this scheduled time.
-    milliseconds failed_attempts_duration{0};
+    milliseconds time_failing_with_refusals{0};
     std::string wait_reason = {};  // The last reason why the run had to wait, for the log.
   };
   // An attempt to acquire the job's lock and start a run.
@@ -123,7 +125,7 @@ class ScheduledJob {
 
   // Whether the nodes store a different owner under this job's name. An owner is a user with a
   // crontab, or the system.
-  bool HasOtherOwner() const;
+  bool IsNameStoredForOtherOwner() const;
   // Whether this job may take over its name from the user whose job has it. A job from a system
   // file wins against any crontab, and one from root's crontab wins against other users (J19).
   bool OutranksOwner() const;
@@ -136,7 +138,7 @@ class ScheduledJob {
   // Whether it is too early to reuse the name of a job that an operator has just retired (switched
   // off). That job's scheduler is alive and may not have noticed yet, so it would take the name
   // back.
-  bool OwnerMayMissRetirement(const JobNodes& nodes) const;
+  bool IsTooEarlyToReuseName(const JobNodes& nodes) const;
   // Ignores this job, because its name belongs to another user or a system file. Logs the conflict.
   NextStep YieldNameToOwner();
   // Neither runs the job nor changes its record, which belongs to another user or a system file.
@@ -163,7 +165,7 @@ class ScheduledJob {
   // Stores this scheduler's schedule if the nodes have a different one. Otherwise decides whether
   // to start, put off or give up the oldest outstanding run. A quorum must have answered. `now` is
   // the host's time, capped at the latest time that the nodes accept.
-  NextStep DecideWithQuorum(const JobNodes& nodes, JobTime now);
+  NextStep RegisterOrHandleDueRun(const JobNodes& nodes, JobTime now);
   // Logs that a wrong clock has recorded a run in the future, which blocks the job (J11). Then
   // waits until the log line is to be repeated, or the block ends.
   NextStep WaitWhileBlocked(const JobNodes& nodes, JobTime blocked_until);
@@ -220,7 +222,7 @@ class ScheduledJob {
   // The time of the scheduler's latest start or reload that this job has dealt with. Normally that
   // means that a quorum has stored it in the job record. Nothing is stored for a job that was never
   // enabled, or whose name belongs to somebody else.
-  JobTime recorded_loaded_at_{};
+  JobTime last_handled_reload_at_{};
   // Whether this scheduler does not run the job, because another host has stored a newer schedule,
   // or because the job's name belongs to another user or a system file.
   bool is_standing_by_ = false;
@@ -237,7 +239,7 @@ class ScheduledJob {
   // Whether this job is ignored, because its name belongs to another user or a system file.
   bool is_name_taken_ = false;
   // If another job has this job's name: the scheduler that was last known to run that other job.
-  std::optional<ResponsibleScheduler> name_owners_scheduler_;
+  std::optional<ResponsibleScheduler> scheduler_holding_name_;
 
   JobState state_;  // This scheduler's copy of the job record.
   // The range of scheduled times whose runs are being given up. The nodes are to refuse them.

@@ -14,10 +14,11 @@ constexpr std::size_t kMostSyncsInProgress = 64;
 // most are in vain, because only one host gets each run.
 constexpr std::size_t kMostStartingAttempts = 32;
 
-// The longest time between two calls of DoPeriodicWork(). It also limits how long the scheduler
-// sleeps, because the clock may be set, or the host suspended.
+// The longest time between two calls of BeginPeriodicSyncBatch(). It also limits how long the
+// scheduler sleeps, because the clock may be set, or the host suspended.
 constexpr milliseconds kLongestPeriodicWorkInterval{10'000};
-// While nodes fail, DoPeriodicWork() and the heartbeat are repeated at this shorter interval.
+// While nodes fail, BeginPeriodicSyncBatch() and the heartbeat are repeated at this shorter
+// interval.
 constexpr milliseconds kIntervalWhileNodesFail{1'000};
 // All schedulers' heartbeats share one key, so the next three constants limit the size of each.
 constexpr std::size_t kLongestFileName = 300;
@@ -106,7 +107,8 @@ void SchedulerCore::OnReconnected(std::string key_prefix, milliseconds max_ttl) 
 }
 
 bool SchedulerCore::EraseIfRemovedAndIdle(JobEntry& entry) {
-  if (!entry.is_removed || entry.is_syncing || entry.has_unsynced_run || entry.attempt_count > 0) {
+  if (!entry.is_removed || entry.is_syncing || entry.has_unsynced_run ||
+      entry.attempts_in_progress > 0) {
     return false;
   }
   SetSyncTime(entry, kJobNever);
@@ -147,7 +149,7 @@ JobTime SchedulerCore::Advance() {
   const bool was_clock_set_back = now < last_periodic_work_at_;
   if (was_clock_set_back) SyncAllSoon();
   if (was_clock_set_back || now >= last_periodic_work_at_ + work_interval) {
-    DoPeriodicWork(now, work_interval);
+    BeginPeriodicSyncBatch(now, work_interval);
   }
   SyncJobsWithQueuedRun();
   SyncDueJobs();
@@ -157,7 +159,7 @@ JobTime SchedulerCore::Advance() {
   return std::min({next_heartbeat_at, last_periodic_work_at_ + work_interval, next_sync_at});
 }
 
-void SchedulerCore::DoPeriodicWork(JobTime now, milliseconds interval) {
+void SchedulerCore::BeginPeriodicSyncBatch(JobTime now, milliseconds interval) {
   // These checks visit all jobs, so they are too slow for each Advance().
   if constexpr (kAssertions) {
     CheckSyncInvariants();
@@ -390,10 +392,10 @@ void SchedulerCore::LogHealthChange(int group, const JobNodes& nodes) {
   // the last such line only said that some nodes fail.
   const bool was_logged_recently =
       std::chrono::abs(host_.Now() - failure_logged_at_) < kOutageLogInterval;
-  const bool may_log = !was_logged_recently || health > health_at_logged_failure_;
+  const bool may_log = !was_logged_recently || health > last_logged_failure_level_;
   if (health == logged_health_ || !may_log || !unhealthy_groups_.contains(group)) return;
   logged_health_ = health;
-  health_at_logged_failure_ = health;
+  last_logged_failure_level_ = health;
   failure_logged_at_ = host_.Now();
   const std::string first_use_wait = nodes.FirstUseWaitText();
   if (!first_use_wait.empty()) {
@@ -430,7 +432,7 @@ void SchedulerCore::BeginAttempt(JobEntry& entry) {
   Assert(!entry.is_removed, "a removed job gets no attempt");
   ++last_attempt_id_;
   attempts_[last_attempt_id_] = {.entry = &entry};
-  ++entry.attempt_count;
+  ++entry.attempts_in_progress;
   ++starting_attempt_count_;
   entry.job.BeginAttempt(last_attempt_id_);
 }
@@ -464,8 +466,8 @@ void SchedulerCore::OnAttemptOver(std::uint64_t attempt_id, const std::string& e
   attempts_.erase(attempt_id);
   if (!attempt.has_started_run) --starting_attempt_count_;
   JobEntry& entry = *attempt.entry;
-  Assert(entry.attempt_count > 0, "a job counts each of its attempts");
-  --entry.attempt_count;
+  Assert(entry.attempts_in_progress > 0, "a job counts each of its attempts");
+  --entry.attempts_in_progress;
   entry.job.OnAttemptOver(attempt_id, error, failed_start);
   const bool was_erased = EraseIfRemovedAndIdle(entry);
   if (!was_erased) SyncSoon(entry);
@@ -505,7 +507,8 @@ void SchedulerCore::CheckAttemptInvariants() const {
   }
   std::size_t queued_job_count = 0;
   for (const auto& [name, entry] : entries_) {
-    Assert(entry.attempt_count == attempts_by_job[&entry], "a job counts each of its attempts");
+    Assert(entry.attempts_in_progress == attempts_by_job[&entry],
+           "a job counts each of its attempts");
     if (entry.has_queued_run) ++queued_job_count;
   }
   Assert(attempts_by_job.size() == entries_.size(), "a job is kept until its attempts are over");

@@ -86,8 +86,8 @@ class SchedulerCore {
   // A job, and the state of its syncs and attempts.
   struct JobEntry {
     ScheduledJob job;
-    JobTime sync_at = kJobNever;  // When the job is next synced with the nodes.
-    int attempt_count = 0;        // How many of the job's attempts are not over yet.
+    JobTime sync_at = kJobNever;   // When the job is next synced with the nodes.
+    int attempts_in_progress = 0;  // How many of the job's attempts are not over yet.
     // Whether SyncJob() is merging the job's record with the nodes' copies.
     bool is_syncing = false;
     bool needs_another_sync = false;  // Whether another sync became due during the one in progress.
@@ -118,7 +118,7 @@ class SchedulerCore {
   // Allows the next batch of jobs to be routinely synced with the nodes. `interval`, the time
   // between two calls, determines the batch's size. Also lets nodes that have lost their data be
   // checked, so that they can vote again.
-  void DoPeriodicWork(JobTime now, milliseconds interval);
+  void BeginPeriodicSyncBatch(JobTime now, milliseconds interval);
   // Syncs the jobs whose due run was queued because too many attempts were in progress, as many as
   // there is room for now. Each of these jobs may then attempt its run.
   void SyncJobsWithQueuedRun();
@@ -207,7 +207,7 @@ class SchedulerCore {
   std::string last_periodically_synced_job_;
   // How many jobs of the current batch are still waiting for their turn.
   std::size_t periodic_syncs_left_ = 0;
-  JobTime last_periodic_work_at_{};  // When DoPeriodicWork() last ran.
+  JobTime last_periodic_work_at_{};  // When BeginPeriodicSyncBatch() last ran.
 
   // The last JobNode::incarnation of each node, which changes when the node restarts. Jobs may be
   // sharded over several groups of nodes, and the key is the group's number.
@@ -216,7 +216,7 @@ class SchedulerCore {
   NodeHealth logged_health_ = NodeHealth::kAllNodesVote;  // What the log last said about the nodes.
   // The severity of the last failure that was logged. Unlike `logged_health_`, it stays after a
   // recovery, so that a recurring failure is not logged each time.
-  NodeHealth health_at_logged_failure_ = NodeHealth::kAllNodesVote;
+  NodeHealth last_logged_failure_level_ = NodeHealth::kAllNodesVote;
   JobTime failure_logged_at_{};  // When that line was written.
   // Whether some node has lost its data, and will not vote until JobHost::ReadmitNodes() is called.
   bool needs_readmission_ = false;

@@ -51,7 +51,7 @@ TEST(RefusalTest, NobodyVotesWhileAnotherConfigurationHasAQuorum) {
   Mismatch(h, 0, kOfOneNode);
   EXPECT_EQ(h.admission.voters().count(), 0U);
   EXPECT_EQ(h.admission.Problem(1, h.now).vote, Vote::kRefused);
-  EXPECT_EQ(h.admission.extending_nodes(h.now).count(), 2U) << "leases that are held are kept";
+  EXPECT_EQ(h.admission.voters_for_extension(h.now).count(), 2U) << "leases that are held are kept";
   h.admission.OnDisconnected(0);
   EXPECT_EQ(h.admission.voters().count(), 0U) << "other clients may still reach it";
   h.Admit(0);

@@ -39,9 +39,9 @@ TEST(ReplicasAdmissionTest, NewMasterExtendsNothingDuringTheOverlap) {
   AdmissionHarness h(1, 1);
   h.guards[0] = {.open = false, .till = h.now + 42s, .cause = "copy"};
   h.Admit(0);
-  EXPECT_FALSE(h.admission.extending_nodes(h.now).test(0));
-  EXPECT_FALSE(h.admission.extending_nodes(h.now + 12s - 1ms).test(0));
-  EXPECT_TRUE(h.admission.extending_nodes(h.now + 12s).test(0));
+  EXPECT_FALSE(h.admission.voters_for_extension(h.now).test(0));
+  EXPECT_FALSE(h.admission.voters_for_extension(h.now + 12s - 1ms).test(0));
+  EXPECT_TRUE(h.admission.voters_for_extension(h.now + 12s).test(0));
 }
 
 // The configuration may have been changed since the handshake.

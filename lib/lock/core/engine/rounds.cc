@@ -209,7 +209,7 @@ NodeSet Rounds::RecipientsOf(const Round& round, TimePoint now) const {
   if (recipients == RequestTraits::kVoters || round.lease().is_unconfirmed()) {
     return nodes_.admission().voters();
   }
-  return nodes_.admission().extending_nodes(now);
+  return nodes_.admission().voters_for_extension(now);
 }
 
 void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint now) {

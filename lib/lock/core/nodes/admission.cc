@@ -39,14 +39,14 @@ constexpr std::pair<std::string_view, QuarantineCause> kQuarantineCauseWords[] =
     {"lost", QuarantineCause::kLostData},
     {"flushed", QuarantineCause::kFlushed},
     {"evicted", QuarantineCause::kEvicted},
-    {"flushed or evicted", QuarantineCause::kFlushedOrEvicted},
-    {"started", QuarantineCause::kNoLockSinceStart},
+    {"flushed or evicted", QuarantineCause::kFlushedAndEvicted},
+    {"started", QuarantineCause::kEmptyButNeverLocked},
     {"forced", QuarantineCause::kForced},
     {"setup", QuarantineCause::kReconfigured},
     {"copy", QuarantineCause::kCopiedData},
     {"moved", QuarantineCause::kAddressMovedOrRollback},
     {"restart", QuarantineCause::kRestarted},
-    {"unused", QuarantineCause::kNoQuarantineAsNew}};
+    {"unused", QuarantineCause::kWaivedForNewServer}};
 
 QuarantineCause ParseQuarantineCause(ReplyView field) {
   for (const auto& [word, cause] : kQuarantineCauseWords) {
@@ -86,17 +86,17 @@ struct AdmitArguments {
   milliseconds replaced_max_ttl{0};
   // How long the server still accepts writes after losing its replicas. For that long, it may
   // overlap with a new master.
-  milliseconds overlap{0};
+  milliseconds master_overlap{0};
   // The time for which the server accepts writes without its replicas was just read from its
   // configuration, so it may replace a longer stored value.
-  bool is_overlap_exact = false;
+  bool was_overlap_just_read = false;
   std::optional<bool> has_io_threads;  // Set only for Redis 8 or later.
   // This client only reads. If the node has no guard (its metadata hash), the script must not
   // create one.
   bool is_read_only = false;
   // If the last check found the node open, that is, granting locks: the end of its latest
   // quarantine, as stored then. Otherwise empty.
-  std::string_view quarantine_end_when_open;
+  std::string_view open_node_quarantine_end;
   // When another server last served at this address, by the present server's clock.
   std::optional<std::int64_t> previous_server_unix_ms;
   // The present server was already running while that other one served, so this is no restart.
@@ -124,11 +124,11 @@ void AppendAdmitArguments(const AdmitArguments& arguments, ScriptCall& call) {
   call.Argument(arguments.client_unix_ms);
   call.Argument(arguments.elapsed_quarantine_end);
   call.Argument(arguments.replaced_max_ttl.count());
-  call.Argument(arguments.overlap.count());
-  call.Argument(FlagArgument(arguments.is_overlap_exact));
+  call.Argument(arguments.master_overlap.count());
+  call.Argument(FlagArgument(arguments.was_overlap_just_read));
   call.Argument(OptionalFlagArgument(arguments.has_io_threads));
   call.Argument(FlagArgument(arguments.is_read_only));
-  call.Argument(arguments.quarantine_end_when_open);
+  call.Argument(arguments.open_node_quarantine_end);
   if (arguments.previous_server_unix_ms.has_value()) {
     call.Argument(*arguments.previous_server_unix_ms);
   } else {
@@ -180,7 +180,7 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
   // Ending a quarantine needs the fencing counters of enough distinct servers. A new run_id may
   // belong to a restarted server that has already reported its counter as another node. The
   // counters read so far could include that server twice, so all are read again.
-  if (incarnations_seen_ > incarnations_before) opening_policy_.RestartReread(now);
+  if (incarnations_seen_ > incarnations_before) opening_policy_.RestartCounterReread(now);
 
   node.run_id = handshake.info.run_id;
   node.server = handshake.server;
@@ -228,7 +228,7 @@ void Admission::RecordAddressMove(int index, const HandshakeResult& handshake, T
     };
     if (std::ranges::any_of(nodes_, leads_to_either_server)) {
       node.previous_server_served_at = kLongAgo;
-      node.quarantine_end_when_open.clear();
+      node.open_node_quarantine_end.clear();
     }
   }
   if (!handshake.info.replica) node.last_served_at = now;
@@ -245,7 +245,7 @@ void Admission::OnDisconnected(int index) {
   history.server_change = std::move(node.server_change);
   history.had_metadata = node.had_metadata;
   history.largest_counter_seen = node.largest_counter_seen;
-  history.quarantine_end_when_open = std::move(node.quarantine_end_when_open);
+  history.open_node_quarantine_end = std::move(node.open_node_quarantine_end);
   history.last_served_at = node.last_served_at;
   history.previous_server_served_at = node.previous_server_served_at;
   history.has_first_check_ended = node.has_first_check_ended;
@@ -365,7 +365,7 @@ Admission::Request Admission::ChooseRequest(int index, TimePoint now) const {
   if (node.needs_reconfiguration) return Request::kReconfigure;
   if (now < node.retry_at) return Request::kNone;
   if (!node.has_usable_guard_info()) return Request::kAdmit;
-  if (node.request_sent_at < opening_policy_.reread_started_at()) return Request::kAdmit;
+  if (node.request_sent_at < opening_policy_.counter_reread_started_at()) return Request::kAdmit;
   if (opening_policy_.ShouldEndQuarantine(index)) return Request::kOpen;
   if (now >= NextPeriodicReadAt(index)) return Request::kAdmit;
   return Request::kNone;
@@ -377,7 +377,7 @@ Admission::Request Admission::ChooseRequest(int index, TimePoint now) const {
 TimePoint Admission::NextPeriodicReadAt(int index) const {
   const Node& node = nodes_[index];
   const TimePoint last_read_at = node.request_sent_at;
-  if (node.quarantine_cause == QuarantineCause::kNoQuarantineAsNew) {
+  if (node.quarantine_cause == QuarantineCause::kWaivedForNewServer) {
     return last_read_at + kGuardPollInterval;
   }
   if (node.is_proven_never_locked) return last_read_at + kNeverLockedPollInterval;
@@ -468,11 +468,11 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
   arguments.client_unix_ms = unix_ms;
   if (node.quarantine_ends_at <= now) arguments.elapsed_quarantine_end = node.quarantine_end_text;
   if (reconfigures) arguments.replaced_max_ttl = replaced_max_ttl_;
-  arguments.overlap = handshake.overlap;
-  arguments.is_overlap_exact = handshake.min_replicas.has_value() && !node.was_guard_read;
+  arguments.master_overlap = handshake.overlap;
+  arguments.was_overlap_just_read = handshake.min_replicas.has_value() && !node.was_guard_read;
   if (info.is_redis_8_or_later()) arguments.has_io_threads = info.io_threads;
   arguments.is_read_only = !options_.sets_up_empty_nodes;
-  arguments.quarantine_end_when_open = node.quarantine_end_when_open;
+  arguments.open_node_quarantine_end = node.open_node_quarantine_end;
   SetPreviousServerArguments(node, arguments);
   if (ShouldRecordKeyPrefix()) arguments.key_prefix_entry = PrefixEntry(*options_.key_prefix);
   AppendAdmitArguments(arguments, call);
@@ -506,7 +506,7 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
   } else if (kind == "STATE" && IsValidStateAnswer(answer)) {
     ReadStateAnswer(node, answer, now);
   } else if (kind == "EMPTY") {
-    const QuarantineCause cause = ParseQuarantineCause(answer.at(GuardReply::kCauseInEmptyAnswer));
+    const QuarantineCause cause = ParseQuarantineCause(answer.at(GuardReply::kEmptyNodeCause));
     OnNoAnswer(index, ProblemOfEmptyNode(index, cause), now);
     return;
   } else {
@@ -567,7 +567,7 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
   // admit.lua has used the old values of the next three members to detect lost data. They are
   // replaced, so that the same loss does not cause a second quarantine.
   node.largest_counter_seen = node.largest_counter;
-  node.quarantine_end_when_open = has_pass ? end_text : std::string_view();
+  node.open_node_quarantine_end = has_pass ? end_text : std::string_view();
   node.previous_server_served_at = kLongAgo;
 
   if (answer.size() > GuardReply::kRunIdSeenByScripts) {
@@ -583,7 +583,7 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
   node.config_id = answer.at(GuardReply::kConfigId).text();
   node.quarantine_end_text = end_text;
   node.quarantine_cause = ParseQuarantineCause(answer.at(GuardReply::kQuarantineCause));
-  if (node.quarantine_cause == QuarantineCause::kNoQuarantineAsNew) node.had_metadata = false;
+  if (node.quarantine_cause == QuarantineCause::kWaivedForNewServer) node.had_metadata = false;
   if (has_pass) node.server_change.clear();
   if (has_pass || node.largest_counter > 0) OnEvidenceOfEarlierLocks();
 }
@@ -632,7 +632,7 @@ bool Admission::HasConflictingQuorum() const {
   });
 }
 
-NodeSet Admission::extending_nodes(TimePoint now) const {
+NodeSet Admission::voters_for_extension(TimePoint now) const {
   NodeSet found = voters_;
   for (int i = 0; i < node_count(); ++i) {
     if (MayExtendInQuarantine(i, now)) found.set(i);

@@ -111,7 +111,7 @@ class Admission {
     if (nodes_[node].last_served_at != kLongAgo) nodes_[node].last_served_at -= missed;
   }
   // Records that the nodes have granted locks before, so that messages do not call them new.
-  void OnEvidenceOfEarlierLocks() { have_nodes_had_locks_ = true; }
+  void OnEvidenceOfEarlierLocks() { may_nodes_have_had_locks_ = true; }
   // Returns the earliest time at which TakeNextRequest() may have another request.
   TimePoint next_timer() const;
 
@@ -151,7 +151,7 @@ class Admission {
   std::string_view config_id(int node) const { return nodes_[node].config_id; }
   // Returns the nodes that count towards the quorum for extending a lock: all voters, and the
   // quarantined nodes with at most max_ttl of their quarantine left.
-  NodeSet extending_nodes(TimePoint now) const;
+  NodeSet voters_for_extension(TimePoint now) const;
   // Returns why a connected node does not vote.
   NodeProblem Problem(int node, TimePoint now) const;
   // Returns the rest of the node's quarantine, or nullopt if it is not waiting for one to end.
@@ -263,7 +263,7 @@ class Admission {
   // grant locks to this client, not even one that has our configuration.
   bool has_conflicting_quorum_ = false;
   // Some node is known to have been able to grant locks, so messages must not call the nodes new.
-  bool have_nodes_had_locks_ = false;
+  bool may_nodes_have_had_locks_ = false;
   // The max_ttl of the configuration that StartReconfiguration() replaces, or 0 if that
   // configuration was not stored on a quorum of nodes.
   milliseconds replaced_max_ttl_{0};

@@ -79,7 +79,7 @@ DataLoss FindDataLoss(QuarantineCause cause, const ServerInfo& info) {
       return {.was_flushed = true};
     case QuarantineCause::kEvicted:
       return {.has_evicted = true};
-    case QuarantineCause::kFlushedOrEvicted:
+    case QuarantineCause::kFlushedAndEvicted:
       return {.was_flushed = true, .has_evicted = true};
     case QuarantineCause::kEmpty:
     case QuarantineCause::kLostData:
@@ -204,7 +204,7 @@ bool Admission::MayBeNew(int index) const {
   const Node& node = nodes_[index];
   if (node.quarantine_cause != QuarantineCause::kEmpty) return false;
   if (FindDataLoss(node.quarantine_cause, node.handshake.info).any()) return false;
-  return !options_.new_installation && !have_nodes_had_locks_;
+  return !options_.new_installation && !may_nodes_have_had_locks_;
 }
 
 NodeProblem Admission::ProblemOfEmptyNode(int index, QuarantineCause cause) const {
@@ -269,7 +269,7 @@ std::string Admission::WhyQuarantined(int index, TimePoint now) const {
   // Servers report their uptime in whole seconds.
   const auto uptime = std::chrono::seconds(info.uptime_s) +
                       std::chrono::floor<std::chrono::seconds>(now - node.connected_at);
-  if (cause == QuarantineCause::kNoLockSinceStart) {
+  if (cause == QuarantineCause::kEmptyButNeverLocked) {
     return "it started recently, and may have had locks before";
   }
   if (cause == QuarantineCause::kForced) return kForcedQuarantineText;

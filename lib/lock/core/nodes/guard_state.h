@@ -107,20 +107,20 @@ struct GuardReply {
 
   // The field of the answer EMPTY, which a read-only client gets from a node without metadata. It
   // says whether an operator has ordered a quarantine.
-  static constexpr std::size_t kCauseInEmptyAnswer = 1;
+  static constexpr std::size_t kEmptyNodeCause = 1;
 };
 
 // Why admit.lua last put a node into quarantine.
 enum class QuarantineCause {
-  kUnknown,           // The script named no cause, or one that this version does not know.
-  kEmpty,             // The node's metadata was missing: it is new or has lost its data.
-  kLostData,          // The metadata was missing, and a client knew of a loss of data.
-  kFlushed,           // The metadata was missing, and the server had been flushed.
-  kEvicted,           // The metadata was missing, and the server had evicted keys.
-  kFlushedOrEvicted,  // The metadata was missing, after both a flush and evictions.
+  kUnknown,            // The script named no cause, or one that this version does not know.
+  kEmpty,              // The node's metadata was missing: it is new or has lost its data.
+  kLostData,           // The metadata was missing, and a client knew of a loss of data.
+  kFlushed,            // The metadata was missing, and the server had been flushed.
+  kEvicted,            // The metadata was missing, and the server had evicted keys.
+  kFlushedAndEvicted,  // The metadata was missing, after both a flush and evictions.
   // The metadata was missing, but the server is proven to have had no lock since its start. So the
   // quarantine is measured from that start.
-  kNoLockSinceStart,
+  kEmptyButNeverLocked,
   kForced,                  // An operator has ordered the quarantine.
   kReconfigured,            // A client has stored another configuration.
   kCopiedData,              // The data may come from a replica or a backup.
@@ -129,7 +129,7 @@ enum class QuarantineCause {
   // There is no quarantine: the node has no metadata yet, and the user has declared that it has
   // never had a lock. Only a read-only client gets this value, because it cannot create the
   // metadata. It trusts the node's answers, and polls until another client has created it.
-  kNoQuarantineAsNew,
+  kWaivedForNewServer,
 };
 
 // What a client knows about one node and its *guard*, the Redis hash that records whether the node
@@ -165,11 +165,11 @@ struct GuardState {
   bool had_metadata = false;
 
   // The largest fencing counter that the node is known to have written. admit.lua compares it and
-  // `quarantine_end_when_open` with the stored values, to detect data that was rolled back.
+  // `open_node_quarantine_end` with the stored values, to detect data that was rolled back.
   std::int64_t largest_counter_seen = 0;
   // If the last check found the node open, that is, granting locks: the end of its latest
   // quarantine, as stored then. Otherwise empty.
-  std::string quarantine_end_when_open;
+  std::string open_node_quarantine_end;
 
   // The latest time at which a master is known to have answered at the node's address.
   TimePoint last_served_at = kLongAgo;

@@ -7,7 +7,7 @@ namespace holdfast::core {
 bool OpeningPolicy::ShouldEndQuarantine(int index) const {
   const GuardState& node = nodes_[index];
   if (!MayEndQuarantines() || !node.is_quarantined()) return false;
-  const bool has_ended_before_reread = node.quarantine_ends_at <= reread_started_at_;
+  const bool has_ended_before_reread = node.quarantine_ends_at <= counter_reread_started_at_;
   return has_ended_before_reread && IsRereadComplete() && HaveEnoughNodesAnswered(index);
 }
 
@@ -15,14 +15,16 @@ bool OpeningPolicy::IsLeavingQuarantine(int index) const {
   const GuardState& node = nodes_[index];
   if (!MayEndQuarantines() || !node.is_quarantined() || !node.was_quarantine_over) return false;
   const bool are_answers_outstanding = node.has_pending_request() ||
-                                       node.quarantine_ends_at > reread_started_at_ ||
+                                       node.quarantine_ends_at > counter_reread_started_at_ ||
                                        !IsRereadComplete();
   return are_answers_outstanding || HaveEnoughNodesAnswered(index);
 }
 
 void OpeningPolicy::StartRereadIfDue(TimePoint now) {
   if (!MayEndQuarantines()) return;
-  if (reread_started_at_ != kLongAgo && now < reread_started_at_ + kGuardPollInterval) return;
+  if (counter_reread_started_at_ != kLongAgo &&
+      now < counter_reread_started_at_ + kGuardPollInterval)
+    return;
   if (IsAnyRequestPending()) return;  // The previous reading may still be in progress.
   for (int i = 0; i < node_count(); ++i) {
     // The fencing counters that have been read suffice to end this node's quarantine. Reading all
@@ -32,13 +34,13 @@ void OpeningPolicy::StartRereadIfDue(TimePoint now) {
   const auto has_served_quarantine = [&](const GuardState& node) {
     return node.is_quarantined() && node.quarantine_ends_at <= now;
   };
-  if (std::ranges::any_of(nodes_, has_served_quarantine)) reread_started_at_ = now;
+  if (std::ranges::any_of(nodes_, has_served_quarantine)) counter_reread_started_at_ = now;
 }
 
 TimePoint OpeningPolicy::RereadDueAt(const GuardState& node) const {
   if (!node.is_quarantined() || IsAnyRequestPending() || !MayEndQuarantines()) return kNever;
-  if (reread_started_at_ == kLongAgo) return node.quarantine_ends_at;
-  return std::max(node.quarantine_ends_at, reread_started_at_ + kGuardPollInterval);
+  if (counter_reread_started_at_ == kLongAgo) return node.quarantine_ends_at;
+  return std::max(node.quarantine_ends_at, counter_reread_started_at_ + kGuardPollInterval);
 }
 
 bool OpeningPolicy::IsAnyRequestPending() const {
@@ -51,7 +53,7 @@ bool OpeningPolicy::IsRereadComplete() const {
     if (node.has_pending_request()) return true;
     // A node whose request has failed is treated like one that is down.
     if (!node.is_guard_info_current) return !node.has_request_failed();
-    return node.request_sent_at < reread_started_at_;
+    return node.request_sent_at < counter_reread_started_at_;
   };
   return std::ranges::none_of(nodes_, is_awaited);
 }
@@ -71,8 +73,8 @@ bool OpeningPolicy::HaveEnoughNodesAnswered(int index) const {
     if (!other.has_usable_guard_info()) continue;
     ++answer_count;
     if (i == index) continue;
-    const bool is_new =
-        other.is_open() ? other.may_lack_counters : other.quarantine_ends_at <= reread_started_at_;
+    const bool is_new = other.is_open() ? other.may_lack_counters
+                                        : other.quarantine_ends_at <= counter_reread_started_at_;
     if (!is_new) are_others_new = false;
   }
   if (answer_count == node_count()) return true;

@@ -28,11 +28,11 @@ class OpeningPolicy {
   void StartRereadIfDue(TimePoint now);
   // Moves the start of the reading of all nodes' fencing counters to `now`, which makes the
   // counters read so far outdated. Does nothing if no reading has started yet.
-  void RestartReread(TimePoint now) {
-    if (reread_started_at_ != kLongAgo) reread_started_at_ = now;
+  void RestartCounterReread(TimePoint now) {
+    if (counter_reread_started_at_ != kLongAgo) counter_reread_started_at_ = now;
   }
   // When the latest reading of all nodes' fencing counters began. Earlier readings are outdated.
-  TimePoint reread_started_at() const { return reread_started_at_; }
+  TimePoint counter_reread_started_at() const { return counter_reread_started_at_; }
   // Returns when all nodes must be read again in order to end the quarantine of `node`, or kNever.
   TimePoint RereadDueAt(const GuardState& node) const;
 
@@ -53,7 +53,8 @@ class OpeningPolicy {
   // counters. An engine that only reads a cluster's configuration cannot compute a safe bound.
   bool MayEndQuarantines() const { return options_.witnesses != WitnessRole::kOnlyReadsWitnesses; }
   bool IsAnyRequestPending() const;
-  // Whether each node that can answer has reported its fencing counter since `reread_started_at_`.
+  // Whether each node that can answer has reported its fencing counter since
+  // `counter_reread_started_at_`.
   bool IsRereadComplete() const;
   // Whether enough nodes have reported their fencing counters to end the quarantine of `node`.
   bool HaveEnoughNodesAnswered(int node) const;
@@ -63,7 +64,7 @@ class OpeningPolicy {
   // Clients with another configuration have a quorum of their own among the nodes.
   const bool& has_conflicting_quorum_;
   // When the latest reading of all nodes' fencing counters began.
-  TimePoint reread_started_at_ = kLongAgo;
+  TimePoint counter_reread_started_at_ = kLongAgo;
 };
 
 }  // namespace holdfast::core

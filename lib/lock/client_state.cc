@@ -166,7 +166,7 @@ void ClientState::MakeGroups(const Voters& voters, const ConnectionOptions& conn
   }
   const auto labels = std::make_shared<core::LabelTable>(options_.metric_label);
   const auto make_group = [&](core::AdmissionOptions admission, Observer* observer) {
-    const bool has_witnesses = core::AreNodesWitnesses(admission.witnesses);
+    const bool has_witnesses = core::AreNodesWitnesses(admission.witness_role);
     auto routes = RoutesOf(voters, admission.tags, connection);
     auto group = std::make_unique<LockGroup>(
         *this, *poll_set_, MakeEngineOptions(options_, std::move(admission), observer, labels),
@@ -431,7 +431,7 @@ void ClientState::OnException() {
 
 // Passes any change in what the cluster's witnesses report on to the engines of the other groups.
 void ClientState::BroadcastWitnessState() {
-  const core::WitnessState& state = witness_group_->engine().witnesses();
+  const core::WitnessState& state = witness_group_->engine().witness_state();
   if (state == last_witness_state_) return;
   last_witness_state_ = state;
   for (const auto& group : groups_) {

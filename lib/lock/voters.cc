@@ -245,15 +245,15 @@ NodeGroups NodeGroupsOf(const ClientOptions& options, const Voters& voters) {
   const bool is_first_group_witnesses = options.seats == core::kWitnessCount;
   if (is_first_group_witnesses && options.groups == 1) return node_groups;
   for (core::AdmissionOptions& group : node_groups.groups) {
-    group.witnesses = core::WitnessRole::kReliesOnOtherEngine;
+    group.witness_role = core::WitnessRole::kReliesOnOtherEngine;
   }
   if (is_first_group_witnesses) {
-    node_groups.groups.front().witnesses = core::WitnessRole::kLocksOnWitnesses;
+    node_groups.groups.front().witness_role = core::WitnessRole::kTakesLocksOnWitnesses;
     return node_groups;
   }
   node_groups.witnesses =
       AdmissionOfSeats(options, voters, core::SeatTags(core::kWitnessCount, /*groups=*/1).front());
-  node_groups.witnesses->witnesses = core::WitnessRole::kOnlyReadsWitnesses;
+  node_groups.witnesses->witness_role = core::WitnessRole::kOnlyReadsWitnesses;
   return node_groups;
 }
 

@@ -25,9 +25,9 @@ EngineOptions OptionsFor(int nodes, int forgetful, World::Kind kind) {
   options.admission.quorum = quorum <= nodes ? quorum : core::QuorumSize(nodes, 0);
   options.admission.is_single_cluster = seats;
   if (kind == World::Kind::kWitnessCount)
-    options.admission.witnesses = core::WitnessRole::kLocksOnWitnesses;
+    options.admission.witness_role = core::WitnessRole::kTakesLocksOnWitnesses;
   if (kind == World::Kind::kWitnessed)
-    options.admission.witnesses = core::WitnessRole::kReliesOnOtherEngine;
+    options.admission.witness_role = core::WitnessRole::kReliesOnOtherEngine;
   options.admission.fingerprint = "fingerprint";
   options.key_prefix = "lock:";
   options.owner = "me:1";
@@ -147,7 +147,7 @@ void World::AnswerAll() {
 }
 
 void World::SetWitnesses(bool agreed) {
-  if (options_.admission.witnesses != core::WitnessRole::kReliesOnOtherEngine) return;
+  if (options_.admission.witness_role != core::WitnessRole::kReliesOnOtherEngine) return;
   engine_.SetWitnesses({.is_check_complete = true, .has_agreed = agreed}, now_);
 }
 

@@ -9,11 +9,11 @@ constexpr char kMoved[] = "MOVED 2730 10.0.0.7:7003";
 
 std::string Message(const absl::Status& status) { return std::string(status.message()); }
 
-EngineOptions SeatedOptions(WitnessRole witnesses = WitnessRole::kNone) {
+EngineOptions SeatedOptions(WitnessRole witness_role = WitnessRole::kNone) {
   EngineOptions options = EngineHarness::OptionsFor(3);
   options.admission.nodes = options.admission.tags = {"{54h}", "{fjl}", "{1x3}"};
   options.admission.is_single_cluster = true;
-  options.admission.witnesses = witnesses;
+  options.admission.witness_role = witness_role;
   return options;
 }
 
@@ -88,21 +88,21 @@ TEST(EngineSeatsTest, IndependentNodeIsItsOwnServer) {
 }
 
 TEST(EngineWitnessesTest, SayWhatTheyKnowOnceTwoWereRead) {
-  SeatHarness h(SeatedOptions(WitnessRole::kLocksOnWitnesses));
+  SeatHarness h(SeatedOptions(WitnessRole::kTakesLocksOnWitnesses));
   h.Up(0);
-  EXPECT_FALSE(h.engine()->witnesses().is_check_complete);
+  EXPECT_FALSE(h.engine()->witness_state().is_check_complete);
   h.Up(1);
-  EXPECT_TRUE(h.engine()->witnesses().has_agreed);
+  EXPECT_TRUE(h.engine()->witness_state().has_agreed);
 }
 
 TEST(EngineWitnessesTest, ThatAreDownHaveBeenTried) {
-  SeatHarness h(SeatedOptions(WitnessRole::kLocksOnWitnesses));
+  SeatHarness h(SeatedOptions(WitnessRole::kTakesLocksOnWitnesses));
   h.Up(0);
   h.Down(1);
-  EXPECT_FALSE(h.engine()->witnesses().is_check_complete);
+  EXPECT_FALSE(h.engine()->witness_state().is_check_complete);
   h.Down(2);
-  EXPECT_TRUE(h.engine()->witnesses().is_check_complete);
-  EXPECT_FALSE(h.engine()->witnesses().has_agreed);
+  EXPECT_TRUE(h.engine()->witness_state().is_check_complete);
+  EXPECT_FALSE(h.engine()->witness_state().has_agreed);
 }
 
 TEST(EngineWitnessesTest, OtherGroupsAreToldWhatTheySay) {

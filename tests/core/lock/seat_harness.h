@@ -9,11 +9,11 @@ namespace holdfast::core {
 inline const std::string kSeats = MakeClusterFingerprint(3, 1, 2, 30s, "cluster");
 inline const std::string kFiveSeats = MakeClusterFingerprint(5, 1, 3, 30s, "cluster");
 
-inline AdmissionOptions SeatOptions(WitnessRole witnesses = WitnessRole::kNone) {
+inline AdmissionOptions SeatOptions(WitnessRole witness_role = WitnessRole::kNone) {
   AdmissionOptions options = AdmissionHarness::OptionsFor(3, 2);
   options.nodes = options.tags = {"{54h}", "{fjl}", "{1x3}"};
   options.is_single_cluster = true;
-  options.witnesses = witnesses;
+  options.witness_role = witness_role;
   options.fingerprint = kSeats;
   return options;
 }

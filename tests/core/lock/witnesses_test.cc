@@ -6,7 +6,7 @@ namespace holdfast::core::witnesses_test {
 namespace {
 
 AdmissionHarness TheWitnesses() {
-  return AdmissionHarness(SeatOptions(WitnessRole::kLocksOnWitnesses));
+  return AdmissionHarness(SeatOptions(WitnessRole::kTakesLocksOnWitnesses));
 }
 AdmissionHarness Others() {
   return AdmissionHarness(SeatOptions(WitnessRole::kReliesOnOtherEngine));
@@ -15,10 +15,10 @@ AdmissionHarness Others() {
 TEST(WitnessesTest, TwoOfThemAgree) {
   AdmissionHarness h = TheWitnesses();
   AdmitSeat(h, 0);
-  EXPECT_FALSE(h.admission.witnesses().has_agreed);
+  EXPECT_FALSE(h.admission.witness_state().has_agreed);
   AdmitSeat(h, 2);
-  EXPECT_TRUE(h.admission.witnesses().has_agreed);
-  EXPECT_TRUE(h.admission.witnesses().is_check_complete);
+  EXPECT_TRUE(h.admission.witness_state().has_agreed);
+  EXPECT_TRUE(h.admission.witness_state().is_check_complete);
 }
 
 TEST(WitnessesTest, MayBeInQuarantine) {
@@ -27,15 +27,15 @@ TEST(WitnessesTest, MayBeInQuarantine) {
     h.guards[node] = {.open = false, .till = h.now + 31s};
     AdmitSeat(h, node);
   }
-  EXPECT_TRUE(h.admission.witnesses().has_agreed);
+  EXPECT_TRUE(h.admission.witness_state().has_agreed);
 }
 
 TEST(WitnessesTest, OneThatDiffersIsOutvoted) {
   AdmissionHarness h = TheWitnesses();
   RefuseSeat(h, 0, kFiveSeats);
   for (const int node : {1, 2}) AdmitSeat(h, node);
-  EXPECT_TRUE(h.admission.witnesses().has_agreed);
-  EXPECT_EQ(h.admission.witnesses().refusal, "");
+  EXPECT_TRUE(h.admission.witness_state().has_agreed);
+  EXPECT_EQ(h.admission.witness_state().refusal, "");
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kRefused);
   EXPECT_EQ(h.admission.voting_state(1), VotingState::kVoting);
 }
@@ -43,12 +43,13 @@ TEST(WitnessesTest, OneThatDiffersIsOutvoted) {
 TEST(WitnessesTest, TwoThatDifferRefuse) {
   AdmissionHarness h = TheWitnesses();
   RefuseSeat(h, 0, kFiveSeats);
-  EXPECT_EQ(h.admission.witnesses().refusal, "");
+  EXPECT_EQ(h.admission.witness_state().refusal, "");
   AdmitSeat(h, 1);
   RefuseSeat(h, 2, kFiveSeats);
-  EXPECT_FALSE(h.admission.witnesses().has_agreed);
-  EXPECT_THAT(h.admission.witnesses().refusal, StartsWith("it is configured for 5 seats, not 3"));
-  EXPECT_THAT(h.admission.witnesses().refusal,
+  EXPECT_FALSE(h.admission.witness_state().has_agreed);
+  EXPECT_THAT(h.admission.witness_state().refusal,
+              StartsWith("it is configured for 5 seats, not 3"));
+  EXPECT_THAT(h.admission.witness_state().refusal,
               HasSubstr("stop all clients and delete {54h}holdfast:guard, "
                         "{fjl}holdfast:guard, "
                         "{1x3}holdfast:guard"));
@@ -59,7 +60,7 @@ TEST(WitnessesTest, WhatTheySaidStandsWhileTheyAreAway) {
   for (const int node : {0, 1}) AdmitSeat(h, node);
   for (const int node : {0, 1}) h.admission.OnDisconnected(node);
   h.admission.OnFirstCheckEnded(0);
-  EXPECT_TRUE(h.admission.witnesses().has_agreed);
+  EXPECT_TRUE(h.admission.witness_state().has_agreed);
 }
 
 TEST(WitnessesTest, AreReadAgainFromTimeToTime) {
@@ -72,15 +73,15 @@ TEST(WitnessesTest, AreReadAgainFromTimeToTime) {
     EXPECT_EQ(h.Next(node), Admission::Request::kAdmit);
     h.Answer(node, {"MISMATCH", kFiveSeats});
   }
-  EXPECT_FALSE(h.admission.witnesses().has_agreed);
-  EXPECT_NE(h.admission.witnesses().refusal, "");
+  EXPECT_FALSE(h.admission.witness_state().has_agreed);
+  EXPECT_NE(h.admission.witness_state().refusal, "");
   h.now += 5s;
   for (const int node : {0, 1}) {
     EXPECT_EQ(h.Next(node), Admission::Request::kAdmit);
     h.AnswerState(node);
   }
-  EXPECT_TRUE(h.admission.witnesses().has_agreed);
-  EXPECT_EQ(h.admission.witnesses().refusal, "");
+  EXPECT_TRUE(h.admission.witness_state().has_agreed);
+  EXPECT_EQ(h.admission.witness_state().refusal, "");
 }
 
 // The answer came a while after the request: the next one is due by the later of the two.
@@ -98,22 +99,22 @@ TEST(WitnessesTest, ThatAgreedDoSoUntilTwoDiffer) {
   AdmissionHarness h = TheWitnesses();
   for (const int node : {0, 1}) AdmitSeat(h, node);
   RefuseSeat(h, 0, kFiveSeats);
-  EXPECT_TRUE(h.admission.witnesses().has_agreed) << "of the third nothing is known";
+  EXPECT_TRUE(h.admission.witness_state().has_agreed) << "of the third nothing is known";
   RefuseSeat(h, 2, kFiveSeats);
-  EXPECT_FALSE(h.admission.witnesses().has_agreed);
+  EXPECT_FALSE(h.admission.witness_state().has_agreed);
 }
 
 // The witnesses' counters do not belong to the locks that may be on those seats.
 TEST(WitnessesTest, WithoutLocksAreNotOpened) {
-  for (const WitnessRole witnesses :
-       {WitnessRole::kLocksOnWitnesses, WitnessRole::kOnlyReadsWitnesses}) {
-    AdmissionHarness h(SeatOptions(witnesses));
+  for (const WitnessRole witness_role :
+       {WitnessRole::kTakesLocksOnWitnesses, WitnessRole::kOnlyReadsWitnesses}) {
+    AdmissionHarness h(SeatOptions(witness_role));
     for (const int node : {0, 1, 2}) {
       h.guards[node] = {.open = false, .till = h.now};
       AdmitSeat(h, node);
     }
     h.RunUntil(h.now + 20s);
-    EXPECT_EQ(h.admission.voting_state(0), witnesses == WitnessRole::kOnlyReadsWitnesses
+    EXPECT_EQ(h.admission.voting_state(0), witness_role == WitnessRole::kOnlyReadsWitnesses
                                                ? VotingState::kQuarantined
                                                : VotingState::kVoting);
   }
@@ -130,10 +131,10 @@ TEST(WitnessesTest, OnlyWitnessesAreReadAgain) {
 TEST(WitnessesTest, HaveBeenTriedOnceAllHave) {
   AdmissionHarness h = TheWitnesses();
   for (const int node : {0, 1}) h.admission.OnFirstCheckEnded(node);
-  EXPECT_FALSE(h.admission.witnesses().is_check_complete);
+  EXPECT_FALSE(h.admission.witness_state().is_check_complete);
   h.admission.OnFirstCheckEnded(2);
-  EXPECT_TRUE(h.admission.witnesses().is_check_complete);
-  EXPECT_FALSE(h.admission.witnesses().has_agreed);
+  EXPECT_TRUE(h.admission.witness_state().is_check_complete);
+  EXPECT_FALSE(h.admission.witness_state().has_agreed);
 }
 
 TEST(WitnessesTest, AreAskedBeforeAllOtherSeats) {

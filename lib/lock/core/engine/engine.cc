@@ -222,8 +222,8 @@ void Engine::DispatchTimer(Timer timer, std::uint32_t number, TimePoint now) {
   }
 }
 
-void Engine::SetWitnesses(const WitnessState& witnesses, TimePoint now) {
-  nodes_.SetWitnesses(witnesses, now);
+void Engine::SetWitnesses(const WitnessState& witness_state, TimePoint now) {
+  nodes_.SetWitnesses(witness_state, now);
   OnVotersChanged(now);
 }
 

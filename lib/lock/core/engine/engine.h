@@ -139,11 +139,11 @@ class Engine {
   // Returns whether the witnesses have accepted the client's configuration. A client of one Redis
   // Cluster may have several engines. The witnesses are the nodes of one of them, and check the
   // configuration for all. Call this on that engine. The result changes only inside its calls.
-  const WitnessState& witnesses() const { return nodes_.admission().witnesses(); }
+  const WitnessState& witness_state() const { return nodes_.admission().witness_state(); }
   // Passes in the verdict of the witnesses, the nodes of another engine that check the client's
   // configuration. This engine sends nothing until they accept it. Call it after each change of
   // that engine's witness_state().
-  void SetWitnesses(const WitnessState& witnesses, TimePoint now);
+  void SetWitnesses(const WitnessState& witness_state, TimePoint now);
 
   // Calls back when each node's first connection has succeeded, failed or taken too long.
   void AfterStartup(NodeStatusesCallback done, TimePoint now) {

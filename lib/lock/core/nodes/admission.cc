@@ -291,18 +291,18 @@ void Admission::UpdateClusterAgreement() {
     state.refusal = witness.last_mismatch;
     state.cause = MismatchCause(witness.other_fingerprint, options_.fingerprint);
   } else {
-    state.has_agreed = witnesses_.has_agreed || is_true_of_majority(&Node::had_our_fingerprint);
+    state.has_agreed = witness_state_.has_agreed || is_true_of_majority(&Node::had_our_fingerprint);
   }
   const bool were_all_checked = std::ranges::all_of(nodes_, &Node::has_first_check_ended);
   state.is_check_complete =
-      witnesses_.is_check_complete || state.has_agreed || is_refused || were_all_checked;
-  witnesses_ = std::move(state);
+      witness_state_.is_check_complete || state.has_agreed || is_refused || were_all_checked;
+  witness_state_ = std::move(state);
 }
 
-void Admission::SetWitnesses(const WitnessState& witnesses) {
+void Admission::SetWitnesses(const WitnessState& witness_state) {
   const absl::Cleanup update_voters = [this] { UpdateVoters(); };
-  const bool is_new_agreement = witnesses.has_agreed && !witnesses_.has_agreed;
-  witnesses_ = witnesses;
+  const bool is_new_agreement = witness_state.has_agreed && !witness_state_.has_agreed;
+  witness_state_ = witness_state;
   if (is_new_agreement) {
     // The cluster has just accepted our configuration, so each node is checked again at once.
     for (Node& node : nodes_) {
@@ -651,7 +651,7 @@ bool Admission::MayExtendInQuarantine(int index, TimePoint now) const {
 
 bool Admission::is_check_complete(int index) const {
   if (voting_state(index) != VotingState::kUnknown) return true;
-  if (WaitsForWitnesses()) return witnesses_.is_check_complete;
+  if (WaitsForWitnesses()) return witness_state_.is_check_complete;
   return nodes_[index].has_request_failed();
 }
 

@@ -78,9 +78,9 @@ class Admission {
   void OnFirstCheckEnded(int node);
   // Returns what is known about the cluster's *witnesses*, three fixed hash slots that store the
   // configuration that all clients must share.
-  const WitnessState& witnesses() const { return witnesses_; }
+  const WitnessState& witness_state() const { return witness_state_; }
   // Records the result of another engine of this client, which has read those three slots.
-  void SetWitnesses(const WitnessState& witnesses);
+  void SetWitnesses(const WitnessState& witness_state);
   // Starts to replace the configuration that is stored on each connected node with this client's.
   void StartReconfiguration();
   // Whether a request of StartReconfiguration() is still to be sent or answered.
@@ -178,10 +178,10 @@ class Admission {
     return options_.key_prefix && options_.prefix_check.records;
   }
   // Whether our nodes are the *witnesses*, the three slots that store a cluster's configuration.
-  bool AreOwnNodesWitnesses() const { return AreNodesWitnesses(options_.witnesses); }
+  bool AreOwnNodesWitnesses() const { return AreNodesWitnesses(options_.witness_role); }
   // Whether another engine has yet to confirm that the cluster's witnesses store our configuration.
   bool WaitsForWitnesses() const {
-    return options_.witnesses == WitnessRole::kReliesOnOtherEngine && !witnesses_.has_agreed;
+    return options_.witness_role == WitnessRole::kReliesOnOtherEngine && !witness_state_.has_agreed;
   }
 
   // For a node that is a cluster slot: records whether its server was restarted or replaced, so
@@ -254,7 +254,7 @@ class Admission {
   // clients have stored a different address for that server, this text adopts theirs (rule 15).
   std::string fingerprint_ = options_.fingerprint;
   // Whether the three hash slots that store a cluster's configuration (its *witnesses*) have ours.
-  WitnessState witnesses_;
+  WitnessState witness_state_;
   // For each node, the key of the Redis hash that records whether it may grant locks.
   std::vector<std::string> guard_keys_;
   std::vector<Node> nodes_;

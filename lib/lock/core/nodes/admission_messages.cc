@@ -146,8 +146,8 @@ std::string Admission::HandshakeRefusal(int index) const {
 
 std::string Admission::ConfigRefusal(int index) const {
   if (!nodes_[index].connected) return "";
-  if (WaitsForWitnesses() && !witnesses_.refusal.empty()) {
-    return "by its witnesses, " + witnesses_.refusal;
+  if (WaitsForWitnesses() && !witness_state_.refusal.empty()) {
+    return "by its witnesses, " + witness_state_.refusal;
   }
   return nodes_[index].config_mismatch;
 }
@@ -157,7 +157,7 @@ NodeCause Admission::RefusalCause(int index) const {
   if (node.is_refused_by_handshake) {
     return node.handshake.info.replica ? NodeCause::kReplica : NodeCause::kOther;
   }
-  if (WaitsForWitnesses() && !witnesses_.refusal.empty()) return witnesses_.cause;
+  if (WaitsForWitnesses() && !witness_state_.refusal.empty()) return witness_state_.cause;
   return MismatchCause(node.other_fingerprint, fingerprint_);
 }
 

@@ -30,7 +30,7 @@ enum class WitnessRole {
   kNone,
   // The engine takes its locks on the witnesses, the three hash slots that store the configuration.
   // It also checks that configuration on behalf of the whole client.
-  kLocksOnWitnesses,
+  kTakesLocksOnWitnesses,
   // The engine takes no locks. It only reads the configuration from the witnesses, three fixed hash
   // slots, on behalf of the whole client.
   kOnlyReadsWitnesses,
@@ -42,7 +42,7 @@ enum class WitnessRole {
 // Whether an engine with this role has as its nodes the *witnesses*: the three hash slots that
 // store a cluster's configuration.
 constexpr bool AreNodesWitnesses(WitnessRole role) {
-  return role == WitnessRole::kLocksOnWitnesses || role == WitnessRole::kOnlyReadsWitnesses;
+  return role == WitnessRole::kTakesLocksOnWitnesses || role == WitnessRole::kOnlyReadsWitnesses;
 }
 
 // The settings that determine which nodes may vote.
@@ -55,7 +55,7 @@ struct AdmissionOptions {
   bool is_single_cluster = false;  // All nodes are slots of one cluster, so they may share servers.
   // How this engine uses the *witnesses*, three fixed hash slots of a Redis Cluster that store the
   // configuration that all clients must share.
-  WitnessRole witnesses = WitnessRole::kNone;
+  WitnessRole witness_role = WitnessRole::kNone;
   // The time after which a cluster declares a silent server dead. If the server reports a longer
   // cluster-node-timeout, or if this is 0, the server's value applies.
   milliseconds cluster_node_timeout{0};

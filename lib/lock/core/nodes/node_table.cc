@@ -154,8 +154,8 @@ void NodeTable::AdvanceAdmission(int node, TimePoint now) {
   FinishReconfigureIfDone(now);
 }
 
-void NodeTable::SetWitnesses(const WitnessState& witnesses, TimePoint now) {
-  admission_.SetWitnesses(witnesses);
+void NodeTable::SetWitnesses(const WitnessState& witness_state, TimePoint now) {
+  admission_.SetWitnesses(witness_state);
   SendGuardRequests(now);
   for (int node = 0; node < context_.node_count(); ++node) {
     if (admission_.voting_state(node) != VotingState::kDown) ReportStateChange(node, now);

@@ -194,7 +194,7 @@ class NodeTable {
 
   // Records whether a cluster's *witnesses*, three fixed hash slots, store our configuration. They
   // are not among this table's nodes, so the client reads them separately.
-  void SetWitnesses(const WitnessState& witnesses, TimePoint now);
+  void SetWitnesses(const WitnessState& witness_state, TimePoint now);
   // Calls `done` once the first connection and check of every node have ended or timed out.
   void AfterStartup(NodeStatusesCallback done, TimePoint now);
   // Stores this client's configuration on all connected nodes, and then calls `done`.

@@ -51,7 +51,9 @@ class OpeningPolicy {
   int node_count() const { return static_cast<int>(nodes_.size()); }
   // Whether this engine may end quarantines. Ending one sets a lower bound for the node's fencing
   // counters. An engine that only reads a cluster's configuration cannot compute a safe bound.
-  bool MayEndQuarantines() const { return options_.witnesses != WitnessRole::kOnlyReadsWitnesses; }
+  bool MayEndQuarantines() const {
+    return options_.witness_role != WitnessRole::kOnlyReadsWitnesses;
+  }
   bool IsAnyRequestPending() const;
   // Whether each node that can answer has reported its fencing counter since
   // `counter_reread_started_at_`.

@@ -117,7 +117,7 @@ ConnectionOptions MakeConnectionOptions(const ClientOptions& options,
     connection.link.shortcut = std::bind_front(&Connector::Connect, options.connector);
   }
   connection.policy.cluster_node_timeout = options.cluster_node_timeout;
-  connection.policy.reads_replicas = options.read_only;
+  connection.policy.accepts_replica = options.read_only;
   connection.policy.takes_locks = !options.read_only;
   return connection;
 }

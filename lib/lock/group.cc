@@ -88,7 +88,7 @@ void LockGroup::Ask() {
 // If the pending requests will be decided by the replies of one particular node, lets only that
 // node's socket wake up the event loop. Waking up for the other nodes would be wasted time.
 void LockGroup::ChooseNodeToWakeFor() {
-  const std::optional<int> deciding_node = engine_->DecidingNode();
+  const std::optional<int> deciding_node = engine_->QuorumCompletingNode();
   if (!deciding_node && !wakes_for_one_node_) return;
   wakes_for_one_node_ = deciding_node.has_value();
   for (int node = 0; node < engine_->node_count(); ++node) {

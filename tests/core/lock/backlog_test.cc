@@ -109,26 +109,27 @@ TEST_F(BacklogTest, WhatIsHeldGoesToStuckNodesAsWell) {
 }
 
 TEST_F(BacklogTest, DecidingNodeIsTheOneWhoseAnswersMakeTheQuorum) {
-  EXPECT_EQ(h_.engine()->DecidingNode(), std::nullopt);
+  EXPECT_EQ(h_.engine()->QuorumCompletingNode(), std::nullopt);
   Acquire(200);
-  EXPECT_EQ(h_.engine()->DecidingNode(), 2) << "any may be the third; it is always the same";
+  EXPECT_EQ(h_.engine()->QuorumCompletingNode(), 2)
+      << "any may be the third; it is always the same";
   Grant(2, 2);
-  EXPECT_EQ(h_.engine()->DecidingNode(), 1);
+  EXPECT_EQ(h_.engine()->QuorumCompletingNode(), 1);
   Grant(4, 4);
-  EXPECT_EQ(h_.engine()->DecidingNode(), 0);
+  EXPECT_EQ(h_.engine()->QuorumCompletingNode(), 0);
   h_.Grant(3);
-  EXPECT_EQ(h_.engine()->DecidingNode(), 3) << "it is ahead of those behind";
+  EXPECT_EQ(h_.engine()->QuorumCompletingNode(), 3) << "it is ahead of those behind";
   Grant(3, 3);
-  EXPECT_EQ(h_.engine()->DecidingNode(), std::nullopt) << "all is decided";
+  EXPECT_EQ(h_.engine()->QuorumCompletingNode(), std::nullopt) << "all is decided";
 }
 
 TEST_F(BacklogTest, NodesThatDoNotVoteDecideNothing) {
   h_.Down(0);
   Acquire(200);
-  EXPECT_EQ(h_.engine()->DecidingNode(), 3);
+  EXPECT_EQ(h_.engine()->QuorumCompletingNode(), 3);
   h_.Down(1);
   h_.Down(2);
-  EXPECT_EQ(h_.engine()->DecidingNode(), std::nullopt);
+  EXPECT_EQ(h_.engine()->QuorumCompletingNode(), std::nullopt);
 }
 
 }  // namespace

@@ -204,7 +204,7 @@ TEST_F(NodeConnectionTest, AReplicaIsRefusedUnlessThereWasAMaster) {
   Start();
   Greet(kReplica);
   EXPECT_EQ(problem_.vote, Vote::kRefused);
-  policy_.reads_replicas = true;
+  policy_.accepts_replica = true;
   Start();
   for (const std::string& info : {kReplica, kMaster}) {
     Greet(info);
@@ -217,7 +217,7 @@ TEST_F(NodeConnectionTest, AReplicaIsRefusedUnlessThereWasAMaster) {
 }
 
 TEST_F(NodeConnectionTest, OtherAddressesAreTriedAfterReplicasAndSilence) {
-  policy_.reads_replicas = true;
+  policy_.accepts_replica = true;
   Start();
   link().more_addresses = true;
   Greet(kReplica);
@@ -259,7 +259,7 @@ TEST_F(NodeConnectionTest, ThePeriodicCheckEndsTheLinkToAChangedServer) {
       {kMaster, Bulk(kMaster + "second_repl_offset:5"), true},
       {kMaster, Bulk(kReplica), true},
       {kMaster, Bulk("run_id:" + std::string(40, 'b')), true}};
-  policy_.reads_replicas = true;
+  policy_.accepts_replica = true;
   for (const auto& [before, reply, ends] : cases) {
     Start();
     Greet(before);

@@ -1,5 +1,5 @@
 // Hundreds of locks in flight, when the loop wakes up only for the node that decides
-// (core::Engine::DecidingNode).
+// (core::Engine::QuorumCompletingNode).
 #include "server/suite.h"
 
 namespace holdfast::testing::crowd_test {

@@ -45,7 +45,7 @@ void Engine::OnNodeDown(int node, NodeProblem problem, TimePoint now) {
 }
 
 void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
-  if (tag >= kGuardTag) {
+  if (tag >= kFirstGuardRequestTag) {
     const bool was_unknown =
         nodes_.admission().voting_state(node) == Admission::VotingState::kUnknown;
     nodes_.OnGuardReply(node, tag, reply, now);
@@ -142,9 +142,9 @@ void Engine::PrefetchRounds(Tag soon, Tag later) const {
 }
 
 void Engine::OnNodeNoReply(int node, Tag tag, TimePoint now) {
-  // Tags from kGuardTag up belong to requests that check whether the node may vote. They need no
-  // handling, because the next connection repeats them.
-  if (tag < kGuardTag) Decide(rounds_.OnNoReply(node, tag, now), now);
+  // Tags from kFirstGuardRequestTag up belong to requests that check whether the node may vote.
+  // They need no handling, because the next connection repeats them.
+  if (tag < kFirstGuardRequestTag) Decide(rounds_.OnNoReply(node, tag, now), now);
 }
 
 void Engine::OnListening(int node, bool listening, TimePoint now) {
@@ -258,7 +258,7 @@ bool Engine::is_in_use() const {
 }
 
 void Engine::Stop(TimePoint now) {
-  nodes_.Stop();  // From here on, no release waits for a node to reconnect.
+  nodes_.StopExpectingReconnects();  // From here on, no release waits for a node to reconnect.
   rounds_.ForEachActive([&](const Round& round) { DispatchTimer(Timer::kRound, round.tag, now); });
   DecidePendingRounds(now);
 }

@@ -65,7 +65,7 @@ class Engine {
 
   // Whether the request with `tag` extends a held lock, or restores its missing keys.
   bool IsExtension(Tag tag) const {
-    return tag < kGuardTag && TraitsOf(rounds_.at(tag)).keys == RequestTraits::kExtends;
+    return tag < kFirstGuardRequestTag && TraitsOf(rounds_.at(tag)).keys == RequestTraits::kExtends;
   }
 
   // Whether there are requests to send or rounds to decide, so SendPending() should follow soon.
@@ -74,8 +74,8 @@ class Engine {
   void SendPending(TimePoint now);
 
   // Returns the node whose replies are expected to complete the quorums of the open requests, or
-  // nullopt if any node may (Backlogs::DecidingNode()).
-  std::optional<int> DecidingNode() const { return nodes_.DecidingNode(); }
+  // nullopt if any node may (Backlogs::QuorumCompletingNode()).
+  std::optional<int> QuorumCompletingNode() const { return nodes_.QuorumCompletingNode(); }
 
   TimePoint next_timer() { return context_.timers.next(); }
   // A cheap lower bound of next_timer(), for callers that may wake up too early.

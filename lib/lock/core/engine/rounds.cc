@@ -153,7 +153,7 @@ void Rounds::StopAwaitingConnections(Round& round) {
 }
 
 void Rounds::RetryDelayedStarts(TimePoint now) {
-  if (!nodes_.TakeShouldRecheckWaiting()) return;
+  if (!nodes_.TakeConnectionProgressFlag()) return;
   // Start() may put a round back into `awaiting_connections_`.
   const std::vector<Round*> waiting = std::exchange(awaiting_connections_, {});
   for (Round* const round : waiting) {
@@ -224,15 +224,16 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
   round.state_.pin_count += nodes.count();
   // Note which nodes get the script's text with EVAL. Clear the note for a repetition by EVALSHA:
   // it may use another script or reach another server, and so need the text again.
-  round.state_.given_script_text.Assign(nodes, with_text);
+  round.state_.given_script_text.SetMembership(nodes, with_text);
   if (traits.needs_confirmation()) {
     const bool is_repetition = std::exchange(round.confirmations_.was_sent, true);
     if (is_repetition && traits.keys == RequestTraits::kDeletes) {
       SetRepeatedRelease(round, /*is_repeated=*/true);
     }
     round.confirmations_.in_flight |= nodes;
-    round.confirmations_.sent_without_pass.Assign(nodes, false);
-    round.confirmations_.got_final_request.Assign(nodes, now > on_nodes.may_create_keys_until);
+    round.confirmations_.sent_without_pass.SetMembership(nodes, false);
+    round.confirmations_.got_final_request.SetMembership(nodes,
+                                                         now > on_nodes.may_create_keys_until);
   }
   if (!traits.sends_ttl()) return;
   if (traits.keys == RequestTraits::kExtends) on_nodes.was_extension_sent = true;
@@ -419,7 +420,7 @@ void Rounds::OnRetryTimer(int node, TimePoint now) {
 void Rounds::OnConfirmationRefused(Round& round, int node, TimePoint now) {
   Round::Confirmations& confirmations = round.confirmations_;
   if (!round.lease().on_nodes.may_have_keys.test(node)) confirmations.outstanding.reset(node);
-  confirmations.refused.Assign(NodeSet().set(node), confirmations.outstanding.test(node));
+  confirmations.refused.SetMembership(NodeSet().set(node), confirmations.outstanding.test(node));
   confirmations.refused_at = now;
   if (nodes_with_retry_timer_.test(node)) return;
   nodes_with_retry_timer_.set(node);
@@ -685,13 +686,13 @@ bool Rounds::SendTo(int node, TimePoint now) {
 
 void Rounds::OnNotSent(Round& round, NodeSet nodes, TimePoint now) {
   round.state_.pin_count -= nodes.count();
-  round.state_.given_script_text.Assign(nodes, false);
+  round.state_.given_script_text.SetMembership(nodes, false);
   for (const int node : nodes) outbox_.OnScriptTextDone(round, node);
-  round.confirmations_.in_flight.Assign(nodes, false);
+  round.confirmations_.in_flight.SetMembership(nodes, false);
   // A node that was sent nothing needs no release. If this request was sent to it before, the node
   // did not execute it (rule 4).
   if (TraitsOf(round).keys == RequestTraits::kCreates) {
-    round.lease().on_nodes.may_have_keys.Assign(nodes, false);
+    round.lease().on_nodes.may_have_keys.SetMembership(nodes, false);
   }
   std::string reason = "too many commands are unanswered";
   if (!context_.options.admission.tags.empty()) reason += ", or its server was silent for too long";

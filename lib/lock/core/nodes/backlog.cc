@@ -7,9 +7,9 @@
 namespace holdfast::core {
 namespace {
 
-// From this many unanswered requests on a node, DecidingNode() predicts whose reply will complete
-// each quorum. The event loop then wakes up only for the replies of that node.
-constexpr std::size_t kMinBacklogForDecidingNode = 96;
+// From this many unanswered requests on a node, QuorumCompletingNode() predicts whose reply will
+// complete each quorum. The event loop then wakes up only for the replies of that node.
+constexpr std::size_t kMinBacklogForPrediction = 96;
 
 }  // namespace
 
@@ -22,7 +22,7 @@ bool Backlogs::IsLeftBehind(int node, NodeSet others, int quorum) const {
   return responsive_nodes >= quorum;
 }
 
-std::optional<int> Backlogs::DecidingNode(NodeSet voters, int quorum) const {
+std::optional<int> Backlogs::QuorumCompletingNode(NodeSet voters, int quorum) const {
   if (voters.count() < quorum) return std::nullopt;
   // Pairs of a backlog's length and its node, which compare by the length first.
   std::array<std::pair<std::size_t, int>, kMaxNodes> lengths;
@@ -35,7 +35,7 @@ std::optional<int> Backlogs::DecidingNode(NodeSet voters, int quorum) const {
   const auto deciding = lengths.begin() + quorum - 1;
   std::nth_element(lengths.begin(), deciding, end);
   const auto [request_count, deciding_node] = *deciding;
-  if (request_count < kMinBacklogForDecidingNode) return std::nullopt;
+  if (request_count < kMinBacklogForPrediction) return std::nullopt;
   return deciding_node;
 }
 

@@ -72,7 +72,7 @@ class Backlogs {
   // shorter backlogs answer first, so with a quorum of 3, this is the voter with the third shortest
   // backlog. The prediction assumes that all nodes vote alike. Returns nullopt if the backlog is
   // too short for a prediction.
-  std::optional<int> DecidingNode(NodeSet voters, int quorum) const;
+  std::optional<int> QuorumCompletingNode(NodeSet voters, int quorum) const;
 
  private:
   std::vector<Backlog> per_node_;

@@ -188,7 +188,7 @@ void Handshake::ReadReply(Tag tag, ReplyView reply) {
   } else if (tag == HandshakeStep::kGetIoThreads) {
     ReadIoThreads(reply);
   } else if (tag == HandshakeStep::kGetNodeTimeout) {
-    ReadNodeTimeout(reply);
+    ReadClusterNodeTimeout(reply);
   } else if (tag == HandshakeStep::kCrossSlotTest) {
     result_.needs_one_slot = reply.is_error() && IsCrossSlot(reply.text());
   } else if (tag == HandshakeStep::kCheckScriptsCached) {
@@ -224,7 +224,7 @@ void Handshake::ReadIoThreads(ReplyView reply) {
   if (result_.acknowledges_before_fsync) result_.durable = false;
 }
 
-void Handshake::ReadNodeTimeout(ReplyView reply) {
+void Handshake::ReadClusterNodeTimeout(ReplyView reply) {
   constexpr std::size_t kValueField = 1;  // CONFIG GET answers with the name and the value.
   const auto timeout_ms = ParseNumber<std::int64_t>(reply.at(kValueField).text()).value_or(0);
   result_.cluster_node_timeout =

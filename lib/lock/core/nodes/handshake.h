@@ -104,7 +104,7 @@ class Handshake {
   void ReadFsyncSettings(ReplyView reply);
   void ReadMinReplicas(ReplyView reply);
   void ReadIoThreads(ReplyView reply);
-  void ReadNodeTimeout(ReplyView reply);
+  void ReadClusterNodeTimeout(ReplyView reply);
   // Called after INFO. Fails the handshake if the server is a Sentinel, or if an earlier command
   // has failed.
   void FailOnSentinelOrDeferredError();

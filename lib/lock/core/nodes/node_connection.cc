@@ -75,14 +75,14 @@ Heartbeat::Heartbeat(milliseconds node_timeout, TimePoint first_sent_at)
 // A command to a server that is already stale proves nothing.
 void Heartbeat::OnSent(TimePoint now, std::size_t answers) {
   last_sent_at_ = now;
-  answers_due_ += answers;
+  outstanding_answers_ += answers;
   if (answers_until_watched_ > 0 || IsStale(now)) return;
   watched_sent_at_ = now;
-  answers_until_watched_ = answers_due_ - answers + 1;
+  answers_until_watched_ = outstanding_answers_ - answers + 1;
 }
 
 void Heartbeat::OnReply() {
-  if (answers_due_ > 0) --answers_due_;
+  if (outstanding_answers_ > 0) --outstanding_answers_;
   if (answers_until_watched_ == 0) return;
   --answers_until_watched_;
   if (answers_until_watched_ == 0) alive_at_ = watched_sent_at_;
@@ -185,8 +185,8 @@ void NodeConnection::Connect(Endpoint endpoint) {
 }
 
 // Only the first attempt reports its progress. Later, the reason for the last failure says more.
-void NodeConnection::OnStillConnecting(NodeProblem missing) {
-  if (consecutive_failures_ == 0) listener_.OnConnecting(node_, std::move(missing));
+void NodeConnection::OnStillConnecting(NodeProblem progress) {
+  if (consecutive_failures_ == 0) listener_.OnConnecting(node_, std::move(progress));
 }
 
 void NodeConnection::OnOpen() {
@@ -223,7 +223,7 @@ void NodeConnection::OnReplicaFound(const HandshakeResult& handshake) {
     return;
   }
   const bool expects_master = had_master_ || link_->has_more_addresses();
-  if (policy_.reads_replicas && !expects_master) {
+  if (policy_.accepts_replica && !expects_master) {
     BecomeReady(handshake);
     return;
   }

@@ -64,7 +64,7 @@ class Heartbeat {
   // How many answers are outstanding, up to and including the probe's. 0 if there is no probe.
   std::uint64_t answers_until_watched_ = 0;
   // How many answers are outstanding for all sent commands.
-  std::uint64_t answers_due_ = 0;
+  std::uint64_t outstanding_answers_ = 0;
 };
 
 // Returns why the master of a Sentinel group is refused as a voter, or an empty text. It is refused
@@ -82,7 +82,7 @@ struct ConnectionPolicy {
   milliseconds identity_interval{30'000};
   // Whether to stay connected if the server is a replica, and its host name has no other address. A
   // replica never votes.
-  bool reads_replicas = false;
+  bool accepts_replica = false;
   // False for a client that only reads. Other clients leave a marker in the server's script cache,
   // from which `holdfast init` learns that the server may have had locks (rule 14).
   bool takes_locks = true;
@@ -109,7 +109,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   class Listener {
    public:
     // The first attempt to connect is still in progress. `progress` says what it is waiting for.
-    virtual void OnConnecting(int /*node*/, NodeProblem /*missing*/) {}
+    virtual void OnConnecting(int /*node*/, NodeProblem /*progress*/) {}
     // The handshake has succeeded, so the connection takes commands.
     virtual void OnReady(int node, const HandshakeResult& handshake) = 0;
     // The connection, or the attempt to connect, has failed. OnNoReply() follows for each of its
@@ -245,7 +245,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   void ScheduleRetry();
 
   // The events of the link, which is the present socket (LinkBase::Owner).
-  void OnStillConnecting(NodeProblem missing) override;
+  void OnStillConnecting(NodeProblem progress) override;
   void OnOpen() override;
   void OnReply(Tag tag, ReplyView reply) override;
   // Receives the answers to several requests that were sent as one script call.

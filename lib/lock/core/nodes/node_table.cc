@@ -15,7 +15,7 @@ namespace {
 using VotingState = Admission::VotingState;
 
 // Set in the tag of a call of admit.lua or open.lua that is sent by EVAL rather than EVALSHA. The
-// rest of the tag is kGuardTag plus the Admission::Request.
+// rest of the tag is kFirstGuardRequestTag plus the Admission::Request.
 constexpr Tag kWithScriptTextBit = 16;
 
 // The start of the name of the Pub/Sub channel on which a node notifies one client.
@@ -84,7 +84,7 @@ void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint no
   connected_.set(node);
   expected_back_.set(node);
   nodes_lacking_command_.reset(node);
-  nodes_needing_one_slot_.Assign(NodeSet().set(node), handshake.needs_one_slot);
+  nodes_needing_one_slot_.SetMembership(NodeSet().set(node), handshake.needs_one_slot);
   // In a process restored from a VM snapshot, the boot clock may have missed some time, so the
   // node's last vote seems more recent than it was. A restarted server would then seem to have been
   // running already at that vote, and be mistaken for a different server. The missed time is
@@ -122,7 +122,7 @@ void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {
 // Waiting requests are reconsidered even if the reconnecting node is not `node`, because any node
 // that comes or goes may decide whether they still need to wait.
 void NodeTable::StopAwaitingReconnect(int node) {
-  if (reconnecting_.any()) should_recheck_waiting_ = true;
+  if (reconnecting_.any()) has_connection_progress_ = true;
   if (!reconnecting_.test(node)) return;
   reconnecting_.reset(node);
   context_.ClearTimer(Timer::kReconnectTimeout, node);
@@ -178,7 +178,8 @@ void NodeTable::SendGuardRequest(int node, Admission::Request request, bool with
   ScriptCall call(request == Admission::Request::kOpen ? kOpenScript : kAdmitScript, with_text);
   admission_.WriteRequest(node, request, wall_clock_.UnixMicros() / 1000, now, call);
   nodes_[node].guard_request_sent_at = now;
-  const Tag tag = kGuardTag + static_cast<Tag>(request) + (with_text ? kWithScriptTextBit : 0);
+  const Tag tag =
+      kFirstGuardRequestTag + static_cast<Tag>(request) + (with_text ? kWithScriptTextBit : 0);
   transport_.Send(node, std::span(&tag, 1), call, /*urgent=*/true, now);
 }
 
@@ -274,7 +275,7 @@ void NodeTable::OnStartupGateTimer(TimePoint now) {
 
 void NodeTable::OpenStartupGate() {
   startup_gate_.Open();
-  should_recheck_waiting_ = true;
+  has_connection_progress_ = true;
 }
 
 void NodeTable::EndStartup(TimePoint now) {
@@ -332,8 +333,8 @@ void NodeTable::Abandon() {
   }
 }
 
-std::optional<int> NodeTable::DecidingNode() const {
-  return backlogs_.DecidingNode(admission_.voters(), context_.quorum());
+std::optional<int> NodeTable::QuorumCompletingNode() const {
+  return backlogs_.QuorumCompletingNode(admission_.voters(), context_.quorum());
 }
 
 NodeProblem NodeTable::ProblemOf(int node, TimePoint now) const {

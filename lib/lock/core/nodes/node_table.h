@@ -129,7 +129,7 @@ using NodeStatusesCallback = absl::AnyInvocable<void(std::vector<NodeStatus>)>;
 
 // The smallest tag of the requests that check or change a node's guard, the hash that records
 // whether it may vote (admit.lua and open.lua). All other requests have smaller tags.
-inline constexpr Tag kGuardTag = 0x8000'0000;
+inline constexpr Tag kFirstGuardRequestTag = 0x8000'0000;
 
 // Formats the random ID under which a client waits in queues, as the nodes store it.
 std::string SubscriberText(std::uint64_t subscriber);
@@ -160,9 +160,9 @@ class NodeTable {
  public:
   NodeTable(Context& context, Transport& transport, WallClock& wall_clock, TimePoint now);
 
-  // The event handlers. After calling one that takes `now`, ask TakeShouldRecheckWaiting() whether
-  // requests that wait for connections may be able to go on.
-  void OnConnecting(int node, NodeProblem missing) { nodes_[node].problem = std::move(missing); }
+  // The event handlers. After calling one that takes `now`, ask TakeConnectionProgressFlag()
+  // whether requests that wait for connections may be able to go on.
+  void OnConnecting(int node, NodeProblem progress) { nodes_[node].problem = std::move(progress); }
   void OnReady(int node, const HandshakeResult& handshake, TimePoint now);
   // Sends the due requests that check whether nodes may vote, and reports changes to the observer.
   // The caller of OnReady() must call this next, once it has queued the releases that it still owes
@@ -190,7 +190,7 @@ class NodeTable {
   // Returns and clears the flag that requests that wait for connections may be able to go on. The
   // flag is set when the first operations may start, when the startup ends, and when a node
   // connects or fails while some node is reconnecting.
-  bool TakeShouldRecheckWaiting() { return std::exchange(should_recheck_waiting_, false); }
+  bool TakeConnectionProgressFlag() { return std::exchange(has_connection_progress_, false); }
 
   // Records whether a cluster's *witnesses*, three fixed hash slots, store our configuration. They
   // are not among this table's nodes, so the client reads them separately.
@@ -202,7 +202,7 @@ class NodeTable {
   // Stops waiting for connections, and calls all waiting callbacks with the present statuses.
   void CancelAll(TimePoint now);
   // Stops expecting disconnected nodes to come back, so that no release waits for one.
-  void Stop() { expected_back_.reset(); }
+  void StopExpectingReconnects() { expected_back_.reset(); }
   // Calls all waiting callbacks with an empty list, after an exception in the engine.
   void Abandon();
 
@@ -214,7 +214,7 @@ class NodeTable {
   Backlogs& backlogs() { return backlogs_; }
   // Under heavy load, predicts the node whose reply will complete the quorum of each unanswered
   // request, judging by how far behind each node is. Returns nullopt if few are unanswered.
-  std::optional<int> DecidingNode() const;
+  std::optional<int> QuorumCompletingNode() const;
   NodeSet connected() const { return connected_; }
   // The nodes that were ever connected. If they are down, they are expected back.
   NodeSet expected_back() const { return expected_back_; }
@@ -255,7 +255,7 @@ class NodeTable {
   bool has_subscribed() const { return subscribed_at_ != kLongAgo; }
   // Records whether the Pub/Sub subscription on `node` works.
   void SetListening(int node, bool is_listening) {
-    listening_.Assign(NodeSet().set(node), is_listening);
+    listening_.SetMembership(NodeSet().set(node), is_listening);
   }
   // The nodes on which the subscription works, so that they can notify this client.
   NodeSet listening() const { return listening_; }
@@ -265,7 +265,7 @@ class NodeTable {
 
   // Records whether an older version of Holdfast, which polls for locks, uses the node.
   void SetHasOldClients(int node, bool found) {
-    nodes_with_old_clients_.Assign(NodeSet().set(node), found);
+    nodes_with_old_clients_.SetMembership(NodeSet().set(node), found);
   }
   bool any_has_old_clients() const { return nodes_with_old_clients_.any(); }
 
@@ -352,7 +352,7 @@ class NodeTable {
   Admission admission_;       // Decides which nodes may vote.
   StartupGate startup_gate_;  // Delays the first operations while the client connects.
   // Requests that wait for connections may be able to go on.
-  bool should_recheck_waiting_ = false;
+  bool has_connection_progress_ = false;
   std::vector<Node> nodes_;
   Backlogs backlogs_;                    // Counts each node's unanswered requests.
   bool has_warned_of_prefixes_ = false;  // The warning about other key prefixes has been given.

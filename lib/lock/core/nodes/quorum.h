@@ -47,7 +47,7 @@ class NodeSet {
   }
   void reset() { bits_ = 0; }
   // Adds `nodes` if `value` is true, and removes them otherwise.
-  void Assign(NodeSet nodes, bool value) {
+  void SetMembership(NodeSet nodes, bool value) {
     if (value) {
       *this |= nodes;
     } else {

@@ -110,7 +110,7 @@ std::string WithHints(Rows rows, const std::vector<NodeCause>& causes, const std
 
 // Leaves out the nodes whose first wait the summary explains.
 std::string VotesAsText(const Failure& failure) {
-  const bool is_explained = core::FirstQuarantineReason(failure.votes) == failure.summary;
+  const bool is_explained = core::NewServerQuarantineReason(failure.votes) == failure.summary;
   Rows rows;
   std::vector<NodeCause> causes;
   for (const NodeVote& vote : failure.votes) {
@@ -254,7 +254,7 @@ std::string NodeTable(Rows rows, const std::vector<NodeCause>& causes) {
 
 std::vector<std::string> MissingLines(const std::vector<NodeVote>& missing, bool tells_silent) {
   std::vector<std::string> lines;
-  const std::string wait = core::FirstQuarantineReason(missing);
+  const std::string wait = core::NewServerQuarantineReason(missing);
   if (!wait.empty()) lines.push_back(Printable(wait));
   for (const NodeVote& node : missing) {
     if (node.cause == NodeCause::kFirstWait) continue;

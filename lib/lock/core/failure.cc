@@ -34,7 +34,7 @@ class Reader {
   explicit Reader(std::string_view in) : in_(in) {}
 
   // Reads the next field, which has the form "<size>:<bytes>".
-  std::string Bytes() {
+  std::string ReadField() {
     const std::size_t colon = in_.find(':');
     const auto size = core::ParseNumber<std::size_t>(in_.substr(0, colon));
     const bool is_complete =
@@ -48,7 +48,7 @@ class Reader {
     return bytes;
   }
   std::int64_t Number() {
-    const auto number = core::ParseNumber<std::int64_t>(Bytes());
+    const auto number = core::ParseNumber<std::int64_t>(ReadField());
     if (!number) Fail();
     return number.value_or(0);
   }
@@ -99,8 +99,8 @@ std::optional<Failure> Decode(std::string_view bytes) {
   Reader reader(bytes);
   Failure failure;
   failure.kind = reader.Value(Failure::Kind::kAlreadyRun);
-  failure.summary = reader.Bytes();
-  failure.holder = reader.Bytes();
+  failure.summary = reader.ReadField();
+  failure.holder = reader.ReadField();
   const std::int64_t remaining = reader.Number();
   if (remaining >= 0) failure.remaining = std::chrono::milliseconds(remaining);
   failure.queue_position = static_cast<int>(reader.Number());
@@ -112,10 +112,10 @@ std::optional<Failure> Decode(std::string_view bytes) {
   if (refused_up_to.count() >= 0) failure.refused_up_to.emplace(refused_up_to);
   while (reader.ok() && !reader.done()) {
     NodeVote& vote = failure.votes.emplace_back();
-    vote.node = reader.Bytes();
+    vote.node = reader.ReadField();
     vote.vote = reader.Value(Vote::kRefused);
     vote.cause = reader.Value(NodeCause::kInvalidCertificate);
-    vote.reason = reader.Bytes();
+    vote.reason = reader.ReadField();
     const std::int64_t round_trip = reader.Number();
     if (round_trip >= 0) vote.round_trip = std::chrono::nanoseconds(round_trip);
   }
@@ -153,7 +153,7 @@ absl::StatusCode CodeOf(Failure::Kind kind) {
 std::string VotesText(const Failure& failure) {
   // All servers that Holdfast has never used give the same reason for not voting yet. Show it only
   // once, and not at all if it is the summary.
-  const std::string first_wait = core::FirstQuarantineReason(failure.votes);
+  const std::string first_wait = core::NewServerQuarantineReason(failure.votes);
   std::string text;
   if (!first_wait.empty() && first_wait != failure.summary) text = " (" + first_wait;
   for (const NodeVote& vote : failure.votes) {
@@ -253,7 +253,7 @@ absl::Status MakeError(std::string_view name, const Failure& failure) {
 
 namespace core {
 
-std::string FirstQuarantineReason(const std::vector<NodeVote>& votes) {
+std::string NewServerQuarantineReason(const std::vector<NodeVote>& votes) {
   const auto vote = std::ranges::find(votes, NodeCause::kFirstWait, &NodeVote::cause);
   return vote == votes.end() ? "" : vote->reason;
 }

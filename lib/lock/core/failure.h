@@ -23,7 +23,7 @@ absl::Status MakeFailure(std::string_view name, const Failure& failure);
 // A server that Holdfast has never used may not vote at first: it is in quarantine. Returns the
 // text that explains this wait if one of `votes` has it as its reason, or else "". All new servers
 // have the same text, so messages show it only once.
-std::string FirstQuarantineReason(const std::vector<NodeVote>& votes);
+std::string NewServerQuarantineReason(const std::vector<NodeVote>& votes);
 
 }  // namespace holdfast::core
 

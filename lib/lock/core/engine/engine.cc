@@ -80,9 +80,9 @@ void Engine::CountAnswer(Round& round, int node, const Answer& answer, TimePoint
         rounds_.OnNotOpen(round, node, now);
         OnVotersChanged(now);
       },
-      [&](answer::Late late) { rounds_.OnLate(round, node, late.node_ms, now); },
+      [&](answer::Late late) { rounds_.OnArrivedPastDeadline(round, node, late.node_ms, now); },
       [&](const answer::Granted& granted) {
-        leases_.CountGrant(round, node, granted.counters);
+        leases_.RecordGrant(round, node, granted.counters);
         round.votes.Cast(node, Vote::kGranted);
       },
       [&](const Grant& grant) {
@@ -91,15 +91,15 @@ void Engine::CountAnswer(Round& round, int node, const Answer& answer, TimePoint
       },
       [&](answer::LimitMismatch other) { Permits::CountLimitMismatch(round, node, other); },
       [&](const answer::LockBusy& busy) { acquirer_.RecordLockBusy(round, node, busy, now); },
-      [&](answer::Extended extended) { repairs_.CountExtension(round, node, extended, now); },
+      [&](answer::Extended extended) { repairs_.OnExtensionAnswer(round, node, extended, now); },
       [&](answer::Confirmation confirmation) {
         releases_.CountConfirmation(round, node, confirmation, now);
         if (!confirmation.notification.empty()) {
           OnNotification(node, confirmation.notification, now);
         }
       },
-      [&](const answer::EarlierRun& run) { RunRecords::CountEarlierRun(round, node, run); },
-      [&](ReplyView reply) { Queries::CountReply(round, node, reply); }};
+      [&](const answer::EarlierRun& run) { RunRecords::CastEarlierRunVote(round, node, run); },
+      [&](ReplyView reply) { Queries::StoreReply(round, node, reply); }};
   std::visit(count, answer);
 }
 

@@ -138,7 +138,7 @@ void Extensions::Decide(Round& round, TimePoint now) {
   // A lock that was taken over by its release token is unconfirmed at first, and may be on nodes
   // that had not connected yet. Then ask all nodes again, not only those: Validity combines answers
   // only from servers that the client already knew when it sent each request.
-  const bool has_missed_nodes = lease.is_unconfirmed() && round.may_have_missed_nodes(now);
+  const bool has_missed_nodes = lease.is_unconfirmed() && round.may_retry_for_missed_nodes(now);
   // An extension that failed because a connection broke is repeated after the reconnect (rule 13).
   const bool awaits_reconnect =
       rounds_.NeedsReconnect(round, now) && !IsDowngrade(round) && now < round.deadline;

@@ -123,7 +123,7 @@ Lease* Leases::FindById(LeaseId id) const {
   return is_open ? &lease : nullptr;
 }
 
-void Leases::CountGrant(Round& round, int node, std::span<const std::int64_t> counters) {
+void Leases::RecordGrant(Round& round, int node, std::span<const std::int64_t> counters) {
   if (context_.options.fencing) {
     if (round.counters.empty()) round.counters.resize(counters.size() * context_.node_count());
     std::int64_t largest = 0;
@@ -143,7 +143,7 @@ void Leases::RecordConfirmation(const Round& round, int node) {
                                   round.incarnations_seen());
 }
 
-void Leases::CountLateGrant(Lease& lease, int node) {
+void Leases::RecordLateGrant(Lease& lease, int node) {
   LateGrants& late = lease.queue.late_grants;
   if (!late.awaited.test(node)) return;
   late.notified.set(node);
@@ -205,16 +205,16 @@ void Leases::Observe(LeaseId id, LeaseObserver* observer) {
   Lease* const lease = FindById(id);
   if (lease == nullptr) return;
   lease->state_.observer = observer;
-  if (!lease->is_unconfirmed()) NotifyHolder(*lease);
+  if (!lease->is_unconfirmed()) SendValidityToHolder(*lease);
 }
 
 void Leases::OnValidityChanged(Lease& lease) {
   context_.SetTimer(Timer::kLeaseLoss, lease.number,
                     lease.valid_until() - lease.state_.loss_margin);
-  if (lease.state_.observer != nullptr) NotifyHolder(lease);
+  if (lease.state_.observer != nullptr) SendValidityToHolder(lease);
 }
 
-void Leases::NotifyHolder(Lease& lease) {
+void Leases::SendValidityToHolder(Lease& lease) {
   const TimePoint lost_at = lease.valid_until() - lease.state_.loss_margin;
   const bool is_accepted = lease.state_.observer->OnValidity(lease.valid_until(), lost_at);
   if (is_accepted) {

@@ -85,9 +85,9 @@ class Leases {
   std::size_t in_use() const { return pool_.in_use(); }
 
   // Records the fencing counters and the validity of a node's grant. Does not cast the node's vote.
-  void CountGrant(Round& round, int node, std::span<const std::int64_t> counters);
+  void RecordGrant(Round& round, int node, std::span<const std::int64_t> counters);
   // Records the validity of a grant that a node's queue reports after the lease has got its quorum.
-  void CountLateGrant(Lease& lease, int node);
+  void RecordLateGrant(Lease& lease, int node);
   // Records a node's answer to an extension or a repair as its vote, and updates the validity. The
   // lock may turn out to be lost.
   void CountExtension(Round& round, int node, bool has_lock, TimePoint now);
@@ -143,7 +143,7 @@ class Leases {
   void OnValidityChanged(Lease& lease);
   // Passes the current validity to the holder's LeaseObserver. If that replies that its own timer
   // has already reported a loss, marks the lock as lost.
-  void NotifyHolder(Lease& lease);
+  void SendValidityToHolder(Lease& lease);
   void MarkLost(Lease& lease, TimePoint lost_at, const char* why);
   void FreeIfUnused(Lease& lease);
 

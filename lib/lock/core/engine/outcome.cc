@@ -31,7 +31,7 @@ int CountMisconfigured(const Tally& tally) {
 }
 
 // Describes a node's refusal, such as "host:42, 3s left".
-std::string HeldText(const NodeView& view) {
+std::string DescribeHolder(const NodeView& view) {
   // If the attempt was for several locks, `reason` is the name of the one that is held.
   std::string text = Visible(view.reason);
   if (!view.holder.empty()) text += (text.empty() ? "" : " by ") + Visible(view.holder);
@@ -56,7 +56,7 @@ std::string HolderOf(const Votes& votes) {
 }
 
 // Returns the summary for an error message of a client that uses only one server.
-const char* SummaryOfOneServer(Failure::Kind kind, Vote vote) {
+const char* SingleServerErrorSummary(Failure::Kind kind, Vote vote) {
   switch (kind) {
     case Failure::Kind::kOther:
       return "permission denied by the server";
@@ -75,7 +75,7 @@ const char* SummaryOfOneServer(Failure::Kind kind, Vote vote) {
 // Returns the first part of the error message, for any failure except a held lock.
 std::string SummaryOf(Failure::Kind kind, const Tally& tally) {
   const int nodes = tally.node_count();
-  if (nodes == 1) return SummaryOfOneServer(kind, tally.vote(0));
+  if (nodes == 1) return SingleServerErrorSummary(kind, tally.vote(0));
   const auto nodes_text = [&](Vote vote) { return NodeCountText(tally.count(vote), nodes); };
   switch (kind) {
     case Failure::Kind::kOther:
@@ -135,7 +135,7 @@ std::vector<NodeVote> VotesWithReasons(const Votes& votes, std::span<const std::
   for (int node = 0; node < votes.node_count(); ++node) {
     const Vote vote = votes.vote(node);
     std::string reason = votes.reason(node);
-    if (vote == Vote::kHeld) reason = HeldText(votes.views[node]);
+    if (vote == Vote::kHeld) reason = DescribeHolder(votes.views[node]);
     if (vote == Vote::kPending) reason = "no answer yet when the others had decided";
     NodeVote& node_vote = node_votes.emplace_back(NodeVote{nodes[node], vote, std::move(reason)});
     node_vote.cause = votes.cause(node);
@@ -156,7 +156,7 @@ Failure FailureOf(const Votes& votes, std::span<const std::string> nodes) {
     return failure;
   }
   if (failure.kind != Failure::Kind::kHeld) {
-    failure.summary = FirstQuarantineReason(failure.votes);
+    failure.summary = NewServerQuarantineReason(failure.votes);
     if (failure.summary.empty()) failure.summary = SummaryOf(failure.kind, votes);
     return failure;
   }

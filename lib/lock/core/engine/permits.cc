@@ -94,17 +94,17 @@ void Permits::KeepAgreedPermitSlot(Round& round, TimePoint now) {
     round.votes.Recast(node, Vote::kAbsent);
     wrong_slot.set(node);
   }
-  if (wrong_slot.any()) StartMovingPermit(lease, wrong_slot, now);
+  if (wrong_slot.any()) StartRenumberingPermit(lease, wrong_slot, now);
 }
 
 bool Permits::MovePermitIfWrongSlot(Lease& lease, int node, const Grant& grant, TimePoint now) {
   const int agreed = lease.share.slot;
   if (agreed == 0 || grant.slots.empty() || grant.slots.front() == agreed) return false;
-  StartMovingPermit(lease, NodeSet().set(node), now);
+  StartRenumberingPermit(lease, NodeSet().set(node), now);
   return true;
 }
 
-void Permits::StartMovingPermit(Lease& lease, NodeSet wrong_slot, TimePoint now) {
+void Permits::StartRenumberingPermit(Lease& lease, NodeSet wrong_slot, TimePoint now) {
   if (lease.phase() == Lease::Phase::kEnded) return;
   Round& round = rounds_.New(RequestKind::kMovePermit, lease, context_.Deadline(now));
   round.ttl = milliseconds(0);
@@ -112,7 +112,7 @@ void Permits::StartMovingPermit(Lease& lease, NodeSet wrong_slot, TimePoint now)
 }
 
 void Permits::CountGrant(Round& round, int node, const Grant& grant) {
-  leases_.CountGrant(round, node, std::span(&grant.counter, 1));
+  leases_.RecordGrant(round, node, std::span(&grant.counter, 1));
   if (round.lease().share.limit > 0) round.slots[node] = grant.slots;
   round.queue.queued.reset(node);
   round.votes.Recast(node, Vote::kGranted);

@@ -65,7 +65,7 @@ class Permits {
  private:
   // Asks the nodes in `wrong_slot` to change the number of the lease's permit to the one that a
   // quorum has granted. Otherwise they would hand the wrong number to the next holder, too (S5).
-  void StartMovingPermit(Lease& lease, NodeSet wrong_slot, TimePoint now);
+  void StartRenumberingPermit(Lease& lease, NodeSet wrong_slot, TimePoint now);
   // Blocks new readers and permits of the call's names. A duration of 0 lifts the block.
   void SendReaderBlock(const Acquisition& call, milliseconds block_for, TimePoint now);
 

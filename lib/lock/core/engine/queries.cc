@@ -44,7 +44,7 @@ void Queries::Run(Query query, QueryDone done, TimePoint now) {
   }
 }
 
-void Queries::CountReply(Round& round, int node, ReplyView reply) {
+void Queries::StoreReply(Round& round, int node, ReplyView reply) {
   if (!round.is_active()) return;
   round.query->result.nodes[node].reply = detail::ReplyAccess::Copy(reply);
   round.votes.Cast(node, Vote::kGranted);

@@ -32,7 +32,7 @@ class Queries {
   void Abandon();
 
   // Stores a node's reply to the script of Run().
-  static void CountReply(Round& round, int node, ReplyView reply);
+  static void StoreReply(Round& round, int node, ReplyView reply);
   // Once all nodes have answered or failed, completes the operation or starts its next round.
   void Decide(Round& round, TimePoint now);
 

@@ -355,7 +355,7 @@ class Round : public RoundRequest {
   // this so that a restarted server does not count twice towards a quorum.
   std::uint32_t incarnations_seen() const { return state_.incarnations_seen; }
   // Whether the round began while nodes were still connecting, and there is time to repeat it.
-  bool may_have_missed_nodes(TimePoint now) const {
+  bool may_retry_for_missed_nodes(TimePoint now) const {
     return state_.began_while_connecting && !state_.is_overdue && now < deadline;
   }
   // Whether a connected node has yet to answer a request that needs confirmation, like a release.

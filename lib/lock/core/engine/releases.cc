@@ -140,7 +140,7 @@ void Releases::CountConfirmation(Round& round, int node, answer::Confirmation co
 // answered, if those that deleted the lock and those that lacked it together form a quorum.
 void Releases::Decide(Round& round, TimePoint now) {
   if (round.kind() == RequestKind::kEndRun) {
-    DecideOutcome(round);
+    CompleteIfOutcomeStored(round);
     return;
   }
   const Tally& tally = round.votes;
@@ -155,7 +155,7 @@ void Releases::Decide(Round& round, TimePoint now) {
   rounds_.Complete(round, std::move(status));
 }
 
-void Releases::DecideOutcome(Round& round) {
+void Releases::CompleteIfOutcomeStored(Round& round) {
   const Tally& tally = round.votes;
   const int confirmed = tally.count(Vote::kGranted) + tally.count(Vote::kAbsent);
   const NodeSet pending = tally.nodes_with(Vote::kPending) - round.skipped;

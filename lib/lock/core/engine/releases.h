@@ -42,7 +42,7 @@ class Releases {
   // Calls back once a quorum has stored the outcome of a job's run, or no answer is pending.
   // Reports success even without a quorum: the run holds no lock that could stay taken, and the
   // request is repeated in the background.
-  void DecideOutcome(Round& round);
+  void CompleteIfOutcomeStored(Round& round);
   // Sets the arguments with which a release hands the lock to the next waiter. All nodes get the
   // same ones, so they agree on the next fencing token, and on when to pause for pollers.
   void PlanHandOver(Round& release, TimePoint now);

@@ -30,7 +30,7 @@ bool HadKeyBefore(const Round& round, int node, TimePoint now) {
 
 }  // namespace
 
-void Repairs::CountExtension(Round& round, int node, answer::Extended answer, TimePoint now) {
+void Repairs::OnExtensionAnswer(Round& round, int node, answer::Extended answer, TimePoint now) {
   Lease& lease = round.lease();
   // A node that has lost its keys in a restart is not allowed to vote. So if a voting node lacks a
   // key that it has confirmed, somebody has deleted the key, and repairs must not undo that (R4).
@@ -61,7 +61,8 @@ void Repairs::CountExtension(Round& round, int node, answer::Extended answer, Ti
   RepairState& repair = lease.repair;
   if (repair.removed_on_node >= 0 && lease.is_held() && !repair.was_removal_reported) {
     repair.was_removal_reported = true;
-    event_reporter_.OnRepairEnded(lease, context_.options.admission.nodes[repair.removed_on_node]);
+    event_reporter_.OnRepairsAbandoned(lease,
+                                       context_.options.admission.nodes[repair.removed_on_node]);
   }
   if (!answer.has_lock) {
     Start(round, NodeSet().set(node), now);

@@ -26,7 +26,7 @@ class Repairs {
 
   // Counts a node's answer to an extension, or to a repair, which restores missing keys. Starts a
   // repair if a node lacks the keys.
-  void CountExtension(Round& round, int node, answer::Extended answer, TimePoint now);
+  void OnExtensionAnswer(Round& round, int node, answer::Extended answer, TimePoint now);
   // Must be called whenever the set of voting nodes can have changed.
   void OnVotersChanged(TimePoint now);
   // Returns how many held locks would be lost if one more node stopped.

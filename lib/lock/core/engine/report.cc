@@ -115,7 +115,7 @@ void EventReporter::OnReleased(const Lease& lease, const absl::Status& status) {
   observer_->OnReleased(EventOf(name, lease), status);
 }
 
-void EventReporter::OnRepairEnded(const Lease& lease, std::string_view node) {
+void EventReporter::OnRepairsAbandoned(const Lease& lease, std::string_view node) {
   if (observer_ == nullptr) return;
   const std::string name = lease.keys.Text();
   observer_->OnRepairEnded(EventOf(name, lease), "its key was deleted or evicted on " +

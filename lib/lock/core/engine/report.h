@@ -67,7 +67,7 @@ class EventReporter {
   void RecordReleaseTime(nanoseconds took) { release_times_.Record(took); }
   // Reports that the lock's missing keys will not be restored any more, because somebody has
   // deleted its key on `node`.
-  void OnRepairEnded(const Lease& lease, std::string_view node);
+  void OnRepairsAbandoned(const Lease& lease, std::string_view node);
   void OnLost(const Lease& lease, const char* why);
 
   // Adds `counters`, and this engine's latencies and statistics per label, to `sum`.

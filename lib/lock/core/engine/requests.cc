@@ -113,7 +113,7 @@ void DeclareTombstone(const Lease& lease, const Recipient& to, ScriptCall& call)
 }
 
 // Adds the key of each lock's queue to the script's KEYS.
-void DeclareQueues(const Lease& lease, const Recipient& to, ScriptCall& call) {
+void DeclareQueueKeys(const Lease& lease, const Recipient& to, ScriptCall& call) {
   for (std::size_t i = 0; i < lease.keys.size(); ++i) {
     call.Key(HashTagOf(to), QueueKeyOf(lease.keys.counter(to.node, i)));
   }
@@ -130,7 +130,7 @@ void DeclareRecentWaitersKey(const Recipient& to, ScriptCall& call) {
 // "-<tombstone ttl in ms>.<releaser ID>" instead. Its release then leaves a tombstone, a key that
 // keeps the original holder from restoring the lock. The tombstone must outlast both the resending
 // of the release and the holder's last repair, which take up to max_ttl each (R9).
-void WriteFences(const Lease& lease, ScriptCall& call) {
+void WriteFencesOrTombstone(const Lease& lease, ScriptCall& call) {
   for (const std::int64_t fence : lease.fences) {
     if (lease.is_attached_by_token()) {
       call.Argument(absl::StrCat("-", 2 * lease.ttl().count(), ".", lease.releaser_id()));
@@ -161,7 +161,7 @@ void WriteAcquireOrQueue(RoundsInCall rounds, const Recipient& to, ScriptCall& c
   const Round& round = *rounds.front();
   const Lease& lease = round.lease();
   WriteAcquire(rounds, to, call);
-  DeclareQueues(lease, to, call);
+  DeclareQueueKeys(lease, to, call);
   // Without a client ID, the node creates no queue entry.
   const std::string client_id = to.can_be_notified ? SubscriberText(to.subscriber) : "";
   call.Argument(client_id);
@@ -214,7 +214,7 @@ void WriteRelease(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
     if (lease.queue.is_caller_polling) {
       for (std::size_t i = 0; i < lease.keys.size(); ++i) call.Argument(kCallerPolls);
     } else {
-      WriteFences(lease, call);
+      WriteFencesOrTombstone(lease, call);
     }
   }
   DeclareRecentWaitersKey(to, call);
@@ -227,7 +227,7 @@ void WriteRelease(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
 // acquired the lock itself. Releases::PlanHandOver() has then checked that it began to wait before
 // that interval. With the suffix ":if-polled", the node pauses only if it knows of a polling
 // client.
-std::string PauseText(const Round& release) {
+std::string QueuePauseArgument(const Round& release) {
   const bool has_waited = release.lease().queue.wanted_since != kNever;
   return absl::StrCat(kPollerPause.count(), ":", release.pause_period_start_us,
                       has_waited ? ":1" : ":0", release.expects_pollers ? "" : ":if-polled");
@@ -239,7 +239,7 @@ void WriteLeaveQueue(RoundsInCall rounds, const Recipient& to, ScriptCall& call)
   const Lease& lease = round.lease();
   WriteCommonArguments(rounds, to, call);
   DeclareRecentWaitersKey(to, call);
-  DeclareQueues(lease, to, call);
+  DeclareQueueKeys(lease, to, call);
   call.Argument(HandoverPassOf(lease, to));
   call.Argument(round.proposed_fence);
   const std::string entry = QueueEntryText(lease, to);
@@ -253,9 +253,9 @@ void WriteLeaveQueue(RoundsInCall rounds, const Recipient& to, ScriptCall& call)
   if (round.pause_period_start_us == 0) {
     call.Argument(kNoPause);
   } else {
-    call.Argument(PauseText(round));
+    call.Argument(QueuePauseArgument(round));
   }
-  WriteFences(lease, call);
+  WriteFencesOrTombstone(lease, call);
 }
 
 // For present.lua, which shows the node that this waiting client is still alive.
@@ -281,7 +281,7 @@ void WriteCommonJobArguments(const Lease& lease, const Recipient& to, ScriptCall
 }
 
 // For fire.lua, which checks or writes a run record.
-void WriteRunRecord(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
+void WriteCheckOrRecordRun(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   const Round& round = *rounds.front();
   const Lease& lease = round.lease();
   const Firing& run = lease.job->scheduled_run;
@@ -339,7 +339,7 @@ std::int64_t TimeArgumentOf(const Round& round, const Recipient& to) {
 }
 
 // Returns the permit number to send: the preferred one for an attempt, otherwise the granted one.
-std::int64_t SlotArgumentOf(const Share& share, bool is_attempt) {
+std::int64_t PermitSlotArgumentOf(const Share& share, bool is_attempt) {
   if (!share.is_shared) return kSlotOfExclusiveLock;
   return is_attempt ? share.slot_argument() : share.slot;
 }
@@ -365,7 +365,7 @@ void WriteSharedLockArguments(RoundsInCall rounds, const Recipient& to, ScriptCa
     call.Argument(lease.nonce());
     call.Argument(round->proposed_fence);
     call.Argument(lease.share.limit);
-    call.Argument(SlotArgumentOf(lease.share, is_attempt));
+    call.Argument(PermitSlotArgumentOf(lease.share, is_attempt));
     call.Argument(sends_entry ? QueueEntryText(lease, to) : "");
     call.Argument(TimeArgumentOf(*round, to));
     // An attempt has no fencing token yet. In the token's position, it sends the queue entry of the
@@ -373,7 +373,7 @@ void WriteSharedLockArguments(RoundsInCall rounds, const Recipient& to, ScriptCa
     if (is_attempt && lease.queue.previous_entry) {
       call.Argument(PreviousEntryText(lease, to));
     } else {
-      WriteFences(lease, call);
+      WriteFencesOrTombstone(lease, call);
     }
   }
 }
@@ -383,7 +383,7 @@ void WriteRepair(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   WriteSharedLockArguments(rounds, to, call);
   for (const Round* round : rounds) {
     DeclareTombstone(round->lease(), to, call);
-    DeclareQueues(round->lease(), to, call);
+    DeclareQueueKeys(round->lease(), to, call);
   }
 }
 
@@ -414,7 +414,8 @@ constexpr ScriptEncoder kLeaveQueueEncoder = {.script = &kLeaveScript, .write = 
 constexpr ScriptEncoder kClientKeepAliveEncoder = {.script = &kPresentScript,
                                                    .write = WriteClientKeepAlive};
 constexpr ScriptEncoder kReaderBlockEncoder = {.script = &kWantScript, .write = WriteReaderBlock};
-constexpr ScriptEncoder kRunRecordEncoder = {.script = &kFireScript, .write = WriteRunRecord};
+constexpr ScriptEncoder kRunRecordEncoder = {.script = &kFireScript,
+                                             .write = WriteCheckOrRecordRun};
 constexpr ScriptEncoder kRunRecordRemovalEncoder = {.script = &kWithdrawScript,
                                                     .write = WriteRunRecordRemoval};
 constexpr ScriptEncoder kRunOutcomeEncoder = {.script = &kEndedScript, .write = WriteRunOutcome};

@@ -192,7 +192,7 @@ void Rounds::LaunchRequest(Round& round, TimePoint now) {
       CastUnavailableVote(round, node, now);
     }
   }
-  if (TraitsOf(round).needs_confirmation()) AwaitReconnect(round, now);
+  if (TraitsOf(round).needs_confirmation()) LimitWaitForReconnect(round, now);
   // An attempt that can no longer reach a quorum is not sent, because the nodes would have to
   // release it again.
   const bool is_lost_attempt =
@@ -228,7 +228,7 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
   if (traits.needs_confirmation()) {
     const bool is_repetition = std::exchange(round.confirmations_.was_sent, true);
     if (is_repetition && traits.keys == RequestTraits::kDeletes) {
-      SetRepeatedRelease(round, /*is_repeated=*/true);
+      TrackRepeatedRelease(round, /*is_repeated=*/true);
     }
     round.confirmations_.in_flight |= nodes;
     round.confirmations_.sent_without_pass.SetMembership(nodes, false);
@@ -244,7 +244,7 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
       std::max(on_nodes.may_create_keys_until, round.deadline + kDeadlineTolerance);
 }
 
-void Rounds::SetRepeatedRelease(const Round& release, bool is_repeated) {
+void Rounds::TrackRepeatedRelease(const Round& release, bool is_repeated) {
   const Lease& lease = release.lease();
   // A lease that was never valid belongs to a failed attempt. Leave its release out of the set,
   // unless the attempt failed because it overtook another release of this client (rule 16).
@@ -311,7 +311,7 @@ Rounds::UnpinResult Rounds::Unpin(Round& round, TimePoint now) {
   --round.state_.pin_count;
   if (round.state_.pin_count > 0 || round.is_active()) return {};
   Lease& lease = round.lease();
-  if (!repeated_releases_.empty()) SetRepeatedRelease(round, /*is_repeated=*/false);
+  if (!repeated_releases_.empty()) TrackRepeatedRelease(round, /*is_repeated=*/false);
 
   const NodeSet outstanding = round.confirmations_.outstanding;
   TimePoint repeat_until = RepeatUntil(round);
@@ -359,7 +359,7 @@ Round& Rounds::OnNoReply(int node, Tag tag, TimePoint now) {
   on_nodes.lost_answer.set(node);
   if (CreatesKeys(round)) on_nodes.may_create_keys_late.set(node);
   if (ShouldAwaitReconnect(round, node)) {
-    AwaitReconnect(round, now);
+    LimitWaitForReconnect(round, now);
   } else {
     const NodeProblem& problem = nodes_.last_problem(node);
     round.votes.Cast(node, problem.vote, problem.reason, problem.cause);
@@ -427,7 +427,7 @@ void Rounds::OnConfirmationRefused(Round& round, int node, TimePoint now) {
   context_.SetTimer(Timer::kResendToNode, node, now + kRepeatInterval);
 }
 
-bool Rounds::MaySplitJoinedCall(int node, TimePoint now) {
+bool Rounds::MayResendSeparately(int node, TimePoint now) {
   const NodeSet others = nodes_.admission().voters() - denying_nodes_;
   if (!denying_nodes_.test(node) || others.count() < context_.quorum()) return true;
   if (now >= joined_call_split_at_ + kJoinedCallSplitInterval) joined_call_split_at_ = now;
@@ -458,7 +458,7 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
     const bool is_own_denial = round.confirmations_.was_sent_alone && problem.vote == Vote::kDenied;
     if (traits.is_joinable && !round.needs_own_call_on.test(node) && !is_own_denial) {
       round.needs_own_call_on.set(node);
-      if (may_resend && MaySplitJoinedCall(node, now)) {
+      if (may_resend && MayResendSeparately(node, now)) {
         AddRequest(round, this_node, /*with_text=*/false, now);
         return;
       }
@@ -492,7 +492,7 @@ void Rounds::OnNotOpen(Round& round, int node, TimePoint now) {
   nodes_.OnNotOpen(node, now);
 }
 
-void Rounds::OnLate(Round& round, int node, std::int64_t node_ms, TimePoint now) {
+void Rounds::OnArrivedPastDeadline(Round& round, int node, std::int64_t node_ms, TimePoint now) {
   // If the request was in time by this host's clock, the node's clock was set forward.
   if (now <= round.deadline) nodes_.ResetClockOffset(node, node_ms, round.sent_at());
   round.votes.Cast(node, Vote::kLate, "it got the request after its deadline");
@@ -588,7 +588,7 @@ bool Rounds::ShouldAwaitReconnect(const Round& round, int node) const {
          (round.confirmations_.outstanding & nodes_.expected_back()).test(node);
 }
 
-void Rounds::AwaitReconnect(Round& round, TimePoint now) {
+void Rounds::LimitWaitForReconnect(Round& round, TimePoint now) {
   const NodeSet disconnected =
       (round.confirmations_.outstanding & nodes_.expected_back()) - nodes_.connected();
   if (!round.is_active() || disconnected.none()) return;
@@ -621,7 +621,7 @@ bool Rounds::MustRepeatRelease(const Round& round) const {
       .any();
 }
 
-bool Rounds::IsAcquireUnderWay(const Round& round) const {
+bool Rounds::MayPendingAcquireBlockOthers(const Round& round) const {
   if (TraitsOf(round).keys != RequestTraits::kCreates) return false;
   const LeaseOnNodes& on_nodes = round.lease().on_nodes;
   int silent = 0;
@@ -634,7 +634,7 @@ bool Rounds::IsAcquireUnderWay(const Round& round) const {
 TimePoint Rounds::final_release_due_at() const {
   TimePoint last = kLongAgo;
   pool_.ForEach([&](Tag, const Round& round) {
-    if (!MustRepeatRelease(round) && !IsAcquireUnderWay(round)) return;
+    if (!MustRepeatRelease(round) && !MayPendingAcquireBlockOthers(round)) return;
     last = std::max(last, round.lease().on_nodes.may_create_keys_until);
   });
   return last;

@@ -92,7 +92,7 @@ class Rounds {
   // Handles the reply that the node may not vote, because it has lost its data or was set up again.
   void OnNotOpen(Round& round, int node, TimePoint now);
   // Handles the reply that the request came after its deadline. `node_ms` is the node's Unix time.
-  void OnLate(Round& round, int node, std::int64_t node_ms, TimePoint now);
+  void OnArrivedPastDeadline(Round& round, int node, std::int64_t node_ms, TimePoint now);
   // Handles a node's confirmation of a request that is repeated until then, such as a release.
   void CountConfirmation(Round& round, int node, answer::Confirmation confirmation, TimePoint now);
   // Whether `node` may have refused the call's attempt only because this client's own resent
@@ -136,7 +136,7 @@ class Rounds {
   void AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint now);
   // Records whether `release` is being resent, under each of its lock names. A new attempt at such
   // a lock can overtake the release, which MayHaveOvertakenRelease() detects.
-  void SetRepeatedRelease(const Round& release, bool is_repeated);
+  void TrackRepeatedRelease(const Round& release, bool is_repeated);
   // Casts the vote of a node that cannot take the request, with the reason why.
   void CastUnavailableVote(Round& round, int node, TimePoint now);
   // Repeats the request on the connected nodes that must still confirm it, except those that have
@@ -148,7 +148,7 @@ class Rounds {
   // After a node has refused a script call with several requests: whether they may be resent one by
   // one. If the node's ACL seems to deny everything, that only doubles its load. So unless the
   // quorum needs such a node, it is done at most once per kJoinedCallSplitInterval (rule 12).
-  bool MaySplitJoinedCall(int node, TimePoint now);
+  bool MayResendSeparately(int node, TimePoint now);
   // Whether a request that the node did not execute may be sent again. That is safe only while its
   // answer matters: an acquire that followed the release of its attempt would leave a lock behind.
   bool MayResend(const Round& round, int node, TimePoint now) const;
@@ -157,14 +157,14 @@ class Rounds {
   // waited for (rule 4).
   bool ShouldAwaitReconnect(const Round& round, int node) const;
   // Limits the wait for disconnected nodes. If the quorum needs them, speeds up their reconnects.
-  void AwaitReconnect(Round& round, TimePoint now);
+  void LimitWaitForReconnect(Round& round, TimePoint now);
   // Whether the round is a release that must be repeated on a reachable node, because a request
   // from a broken connection may still create the keys there.
   bool MustRepeatRelease(const Round& round) const;
   // Whether the round is an acquire that is unanswered on so many nodes that it could keep other
   // clients out. That matters to a closing client: after it disconnects, a proxy may still deliver
   // the acquire, but drop the release behind it.
-  bool IsAcquireUnderWay(const Round& round) const;
+  bool MayPendingAcquireBlockOthers(const Round& round) const;
   // Sends the outbox's current script call to the node. Returns false if it was not sent.
   bool SendTo(int node, TimePoint now);
   // Called if the request could not be sent to `nodes`. Stops expecting their answers, and casts

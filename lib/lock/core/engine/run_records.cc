@@ -148,7 +148,7 @@ void RunRecords::OnAcquired(Lease& lease, milliseconds max_hold, TimePoint now) 
   releases_.Start(lease, nullptr, now);
 }
 
-void RunRecords::CountEarlierRun(Round& round, int node, const answer::EarlierRun& run) {
+void RunRecords::CastEarlierRunVote(Round& round, int node, const answer::EarlierRun& run) {
   using State = answer::EarlierRun::State;
   if (run.state == State::kUnsure) {
     round.lease().job->may_repeat = true;

@@ -38,7 +38,7 @@ class RunRecords {
   void OnAcquired(Lease& lease, milliseconds max_hold, TimePoint now);
 
   // Casts the vote of a node that knows of an earlier run, or cannot rule one out.
-  static void CountEarlierRun(Round& round, int node, const answer::EarlierRun& run);
+  static void CastEarlierRunVote(Round& round, int node, const answer::EarlierRun& run);
 
   // Notes that the job did not start, so the release must remove the records of its run.
   void WithdrawRun(LeaseId id);

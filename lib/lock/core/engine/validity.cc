@@ -60,11 +60,11 @@ void Validity::RemoveConfirmation(int node) {
 // quorum, and to count those that were running when the client first saw it.
 TimePoint Validity::ValidUntil(int quorum) const {
   const TimePoint last = LatestExpiry();
-  if (HasQuorumConfirmedExactly(quorum, last)) return last;
+  if (IsSurelyValidUntil(quorum, last)) return last;
   TimePoint until = kLongAgo;
   for (const Confirmed& latest : All()) {
     if (latest.until <= until) continue;
-    until = std::max(until, ValidUntilForServersAt(latest.incarnation, quorum));
+    until = std::max(until, ValidUntilAmongRunningAt(latest.incarnation, quorum));
   }
   return until;
 }
@@ -83,7 +83,7 @@ TimePoint Validity::LatestExpiry() const {
   return last;
 }
 
-bool Validity::HasQuorumConfirmedExactly(int quorum, TimePoint until) const {
+bool Validity::IsSurelyValidUntil(int quorum, TimePoint until) const {
   // The range of moments at which all matching servers were running. Moment n is when the client
   // first saw its n-th server process.
   std::uint32_t first_moment = 0;
@@ -102,7 +102,7 @@ bool Validity::HasQuorumConfirmedExactly(int quorum, TimePoint until) const {
   return first_moment <= last_moment && server_count >= quorum;
 }
 
-TimePoint Validity::ValidUntilForServersAt(std::uint32_t moment, int quorum) const {
+TimePoint Validity::ValidUntilAmongRunningAt(std::uint32_t moment, int quorum) const {
   std::array<Confirmed, kMaxNodes> votes;
   auto end = votes.begin();
   for (std::size_t node = 0; node < node_count(); ++node) {

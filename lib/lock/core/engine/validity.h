@@ -71,10 +71,10 @@ class Validity {
   TimePoint LatestExpiry() const;
   // A shortcut for ValidUntil(): usually a quorum has answered the same request, so that its keys
   // all last until `until`. True proves that, whereas false proves nothing.
-  bool HasQuorumConfirmedExactly(int quorum, TimePoint until) const;
+  bool IsSurelyValidUntil(int quorum, TimePoint until) const;
   // Returns the end of the validity, counting only the servers that were running when the client
   // first saw the server process number `moment`. No node and no server counts twice.
-  TimePoint ValidUntilForServersAt(std::uint32_t moment, int quorum) const;
+  TimePoint ValidUntilAmongRunningAt(std::uint32_t moment, int quorum) const;
   // Returns the node's confirmation that expires last, among those whose server was running when
   // the client first saw the server process number `moment`. Without one, `until` is kLongAgo.
   Confirmed ConfirmationOfServerAt(std::uint32_t moment, std::size_t node) const;

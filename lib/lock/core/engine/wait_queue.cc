@@ -190,7 +190,7 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
   const int granted = votes.count(Vote::kGranted);
   const int pending = votes.count(Vote::kPending);
   const int queued = round.queue.queued.count();
-  if (granted >= votes.quorum()) return DecideGrants(call, now);
+  if (granted >= votes.quorum()) return DecideAfterQuorumGranted(call, now);
   // A grant that was announced by Pub/Sub is no vote if it lacks a fencing counter or may not be on
   // disk yet. A new attempt gets such grants again in its replies, where they do count.
   const int reported_grants =
@@ -243,7 +243,7 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
   return {};
 }
 
-NextAction WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
+NextAction WaitQueue::DecideAfterQuorumGranted(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   if (call.names.size() > 1) {
     // The queue has granted one of the call's locks. Acquirer releases it and requests all of them
@@ -347,7 +347,7 @@ WaitQueue::NotificationResult WaitQueue::OnNotification(int node, std::string_vi
     const Admission& admission = nodes_.admission();
     const bool has_current_pass =
         admission.voters().test(node) && notification->pass == admission.pass(node);
-    if (grant && persisted && has_current_pass) leases_.CountLateGrant(*lease, node);
+    if (grant && persisted && has_current_pass) leases_.RecordLateGrant(*lease, node);
     return {};
   }
   Round& round = *lease->queue.waiting_round;

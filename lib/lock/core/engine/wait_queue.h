@@ -83,7 +83,7 @@ class WaitQueue {
   // Sets the call's timer to `time`, or to its deadline if that is earlier.
   void WakeAt(const Acquisition& call, TimePoint time);
   // Returns what the call must do next, after a quorum has granted its queued attempt.
-  NextAction DecideGrants(Acquisition& call, TimePoint now);
+  NextAction DecideAfterQuorumGranted(Acquisition& call, TimePoint now);
   // After a split vote, gives the other nodes some time to grant before the attempt is replaced.
   void AwaitOtherNodes(Acquisition& call, TimePoint now);
   // Sets the timer at which the call repeats its attempt if no grant comes.

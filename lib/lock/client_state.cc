@@ -293,8 +293,9 @@ bool ClientState::IsLastReleasePending(core::TimePoint now) const {
 void ClientState::CloseAfterReleases(core::TimePoint shutdown_began_at) {
   const core::TimePoint now = net::Now();
   const core::Leftover leftover = WorstLeftover();
-  const core::milliseconds max_wait =
-      leftover == core::Leftover::kLocks ? kMaxWaitForLeftoverLocks : kMaxWaitForLeftoverKeys;
+  const core::milliseconds max_wait = leftover == core::Leftover::kBlockingKeys
+                                          ? kMaxWaitForLeftoverLocks
+                                          : kMaxWaitForLeftoverKeys;
   const bool awaits_leftover =
       leftover != core::Leftover::kNothing && now < shutdown_began_at + max_wait;
   if (!awaits_leftover && !IsLastReleasePending(now)) {

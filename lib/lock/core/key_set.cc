@@ -15,7 +15,7 @@ std::string QueueKeyOf(std::string_view counter) {
 void KeySet::Assign(std::span<const std::string> names, std::string_view prefix,
                     std::span<const std::string> tags) {
   text_.Clear();
-  pairs_.resize(0);  // Unlike clear(), it keeps the memory.
+  key_ranges_.resize(0);  // Unlike clear(), it keeps the memory.
   name_count_ = names.size();
   has_tags_ = !tags.empty();
   name_start_ = prefix.size() + (has_tags_ ? tags.front().size() : 0);
@@ -33,8 +33,8 @@ void KeySet::Append(std::string_view tag, std::string_view prefix, std::string_v
   const std::size_t size = tag.size() + prefix.size() + name.size();
   const std::size_t lock_start = text_.Add(tag, prefix, name);
   const std::size_t counter_start = text_.Add(tag, kCounterPrefix, prefix, name);
-  pairs_.push_back({.lock = range(lock_start, size),
-                    .counter = range(counter_start, size + kCounterPrefix.size())});
+  key_ranges_.push_back({.lock = range(lock_start, size),
+                         .counter = range(counter_start, size + kCounterPrefix.size())});
 }
 
 std::string KeySet::Text() const {

@@ -62,17 +62,19 @@ class KeySet {
 
   std::size_t size() const { return name_count_; }  // The number of locks.
   // The key of a lock: <tag><prefix><name>.
-  std::string_view lock(int node, std::size_t i) const { return View(PairOf(node, i).lock); }
+  std::string_view lock(int node, std::size_t i) const { return View(KeyRangesOf(node, i).lock); }
   // The key of the lock's fencing counter.
-  std::string_view counter(int node, std::size_t i) const { return View(PairOf(node, i).counter); }
+  std::string_view counter(int node, std::size_t i) const {
+    return View(KeyRangesOf(node, i).counter);
+  }
   std::string_view name(std::size_t i) const { return lock(0, i).substr(name_start_); }
 
   // Returns all keys of a node in RESP encoding: for each name the key of the lock, then the key of
   // the counter.
   std::string_view Encoded(int node) const {
     const std::size_t first = has_tags_ ? static_cast<std::size_t>(node) * name_count_ : 0;
-    const std::uint32_t start = first == 0 ? 0 : EndOf(pairs_[first - 1]);
-    return View({start, EndOf(pairs_[first + name_count_ - 1]) - start});
+    const std::uint32_t start = first == 0 ? 0 : EndOf(key_ranges_[first - 1]);
+    return View({start, EndOf(key_ranges_[first + name_count_ - 1]) - start});
   }
 
   // Returns the names for messages, with ", " between them.
@@ -85,26 +87,26 @@ class KeySet {
     std::uint32_t size = 0;
   };
   // Where the two keys of one lock are in `text_`.
-  struct Pair {
+  struct KeyRanges {
     Range lock;     // The key of the lock itself.
     Range counter;  // The key of its fencing counter.
   };
 
   std::string_view View(Range range) const { return text_.text().substr(range.start, range.size); }
   // Returns where the keys of the `i`-th lock on `node` are.
-  const Pair& PairOf(int node, std::size_t i) const {
-    return pairs_[(has_tags_ ? static_cast<std::size_t>(node) * name_count_ : 0) + i];
+  const KeyRanges& KeyRangesOf(int node, std::size_t i) const {
+    return key_ranges_[(has_tags_ ? static_cast<std::size_t>(node) * name_count_ : 0) + i];
   }
   // Returns the offset in `text_` at which the encoding of the pair ends.
-  static std::uint32_t EndOf(const Pair& pair) {
+  static std::uint32_t EndOf(const KeyRanges& pair) {
     return pair.counter.start + pair.counter.size + static_cast<std::uint32_t>(kLineEndBytes);
   }
-  // Adds the two keys of the lock `name` to `text_` and `pairs_`.
+  // Adds the two keys of the lock `name` to `text_` and `key_ranges_`.
   void Append(std::string_view tag, std::string_view prefix, std::string_view name);
 
   WrittenArguments text_;  // All keys, in RESP encoding.
   // One element for each lock. If `has_tags_`, these elements are repeated for each node.
-  absl::InlinedVector<Pair, 1> pairs_;
+  absl::InlinedVector<KeyRanges, 1> key_ranges_;
   std::size_t name_count_ = 0;
   bool has_tags_ = false;  // Whether each node has its own keys, which begin with its hash tag.
   std::size_t name_start_ = 0;  // Where the name starts in the first node's keys.

@@ -143,7 +143,7 @@ TEST_F(FiringTest, TheOutcomeIsRepeatedUntilItIsConfirmed) {
   EXPECT_EQ(nodes_.Waiting(0), "ended release");
   nodes_.AnswerText(0, "NOTED");
   nodes_.Deleted(0);
-  EXPECT_EQ(nodes_.engine()->leftover(), Leftover::kKeys);
+  EXPECT_EQ(nodes_.engine()->leftover(), Leftover::kHarmlessKeys);
   nodes_.Advance(500ms);
   ASSERT_EQ(nodes_.Waiting(1), "ended");
   EXPECT_EQ(nodes_.At(1).arguments.back(), "500") << "so long ago";

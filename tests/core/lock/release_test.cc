@@ -60,7 +60,7 @@ TEST(ReleaseTest, IsRepeatedOnTheNextConnectionBeforeItsEndIsTold) {
   h.Release(id);
   h.Down(0, "End of file");
   EXPECT_FALSE(h.released());
-  EXPECT_EQ(h.engine()->leftover(), Leftover::kLocks);
+  EXPECT_EQ(h.engine()->leftover(), Leftover::kBlockingKeys);
   h.Advance(50ms);
   h.Up(0);
   EXPECT_EQ(h.Waiting(0), "release");
@@ -156,7 +156,7 @@ TEST(ReleaseTest, DoesNotWaitForANodeWithoutWhichAQuorumIsFree) {
   ASSERT_TRUE(h.released());
   EXPECT_TRUE(h.released()->ok()) << *h.released();
   EXPECT_EQ(h.hurried_until(0), kLongAgo);
-  EXPECT_EQ(h.engine()->leftover(), Leftover::kKeys);
+  EXPECT_EQ(h.engine()->leftover(), Leftover::kHarmlessKeys);
 }
 
 TEST(ReleaseTest, OfALockThatWasTakenAwayIsLost) {
@@ -432,7 +432,7 @@ TEST(CloseTest, EndsWhatIsWaitedForAndKeepsReleasing) {
   h.Acquire({.wait = 10s});
   h.engine()->CancelAll(h.now());
   EXPECT_TRUE(absl::IsCancelled(h.status())) << h.status();
-  EXPECT_EQ(h.engine()->leftover(), Leftover::kLocks);
+  EXPECT_EQ(h.engine()->leftover(), Leftover::kBlockingKeys);
   for (int node = 0; node < 3; ++node) {
     h.Grant(node);
     h.Deleted(node);

@@ -82,8 +82,8 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
   call.started_at = now;
   call.deadline = options.wait.count() > 0 ? now + options.wait : context_.Deadline(now);
   call.waiting = {.name_index = names.size() == 1 ? 0 : -1};
-  call.shared_lock = {};
-  call.run_check.recorded_nonces.clear();
+  call.sharing_progress = {};
+  call.run_check_progress.recorded_nonces.clear();
   if (call_id != 0) cancellable_[call_id] = &call;
   if (is_closed_) {
     AbortCall(call, CancelledFailure(), now);
@@ -157,7 +157,7 @@ void Acquirer::RecordLockBusy(Round& round, int node, const answer::LockBusy& bu
 void Acquirer::Decide(Round& round, TimePoint now) {
   Acquisition& call = *round.acquisition;
   const bool is_check = round.kind() == RequestKind::kCheckRun;
-  Assert(&round == &*(is_check ? call.run_check.round : call.round),
+  Assert(&round == &*(is_check ? call.run_check_progress.round : call.round),
          "a call knows its active rounds");
   const NextAction next = is_check ? run_records_.DecideRunCheck(call) : DecideStage(call, now);
   if (next.step == NextAction::Step::kRefuseJob) {

@@ -25,7 +25,7 @@ constexpr std::int64_t kDeleted = -1;
 // Others are queued, and the caller still owned all its keys.
 constexpr std::int64_t kOthersWait = -2;
 // Others are queued, and some keys were gone or had another owner.
-constexpr std::int64_t kOthersWaitKeysMissing = -3;
+constexpr std::int64_t kOthersWaitAndKeysMissing = -3;
 
 // An array reply begins with a word such as BUSY. The other fields depend on that word.
 constexpr std::size_t kReplyKindField = 0;
@@ -196,8 +196,8 @@ Answer ParseExtend(const Round&, ReplyView reply) {
 Answer ParseRelease(const Round&, ReplyView reply) {
   const std::int64_t code = reply.integer();
   if (code == kDeleted) return answer::Confirmation{.had_lock = true};
-  if (code == kOthersWait || code == kOthersWaitKeysMissing) {
-    return answer::Confirmation{.had_lock = code == kOthersWait, .others_wait = true};
+  if (code == kOthersWait || code == kOthersWaitAndKeysMissing) {
+    return answer::Confirmation{.had_lock = code == kOthersWait, .needs_handover = true};
   }
   const std::string_view text = reply.text();
   if (text == "ABSENT" || text == "FOREIGN") return answer::Confirmation{.had_lock = false};

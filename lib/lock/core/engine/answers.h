@@ -58,7 +58,7 @@ struct Extended {
 struct Confirmation {
   bool had_lock;  // Whether the node had the lock for this holder when the release arrived.
   // The node has kept the lock because others wait, and needs a release that can hand it over.
-  bool others_wait = false;
+  bool needs_handover = false;
   // If the node has handed the lock to a waiter of this client: the notification of that grant.
   std::string_view notification = {};
   bool is_revoked = false;  // Somebody else has released the lock by its token.

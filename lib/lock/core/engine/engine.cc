@@ -125,7 +125,7 @@ void Engine::Decide(Round& round, TimePoint now) {
     }
   }
   const Rounds::UnpinResult freed = rounds_.Unpin(round, now);
-  if (freed.lease != nullptr) leases_.OnRoundFreed(*freed.lease, freed.is_released);
+  if (freed.lease != nullptr) leases_.OnRoundFreed(*freed.lease, freed.is_confirmed_release);
 }
 
 void Engine::DecidePendingRounds(TimePoint now) {

@@ -50,7 +50,7 @@ void Extensions::Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint
 Round& Extensions::NewRound(Lease& lease, milliseconds ttl, TimePoint deadline) {
   Round& round = rounds_.New(RequestKind::kExtend, lease, deadline);
   round.ttl = ttl;
-  round.notified_before = lease.queue.late_grants.notified;
+  round.notified_before = lease.queue.late_grants.arrived_from;
   ++lease.extension.pending_count;
   lease.extension.latest_round = &round;
   return round;

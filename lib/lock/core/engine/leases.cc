@@ -102,9 +102,10 @@ void Leases::InvalidateId(Lease& lease) {
   FreeIfUnused(lease);
 }
 
-void Leases::OnRoundFreed(Lease& lease, bool is_released) {
+void Leases::OnRoundFreed(Lease& lease, bool is_confirmed_release) {
   // The last notifications for the lease may still be on their way.
-  if (is_released && lease.uses_queue() && !lease.is_unconfirmed()) released_.Add(lease.nonce());
+  if (is_confirmed_release && lease.uses_queue() && !lease.is_unconfirmed())
+    released_.Add(lease.nonce());
   FreeIfUnused(lease);
 }
 
@@ -146,7 +147,7 @@ void Leases::RecordConfirmation(const Round& round, int node) {
 void Leases::RecordLateGrant(Lease& lease, int node) {
   LateGrants& late = lease.queue.late_grants;
   if (!late.awaited.test(node)) return;
-  late.notified.set(node);
+  late.arrived_from.set(node);
   const TimePoint until = CertainUntil(late.sent_at, lease.ttl(), context_.options.drift_factor);
   lease.validity_.Confirm(node, until, nodes_.admission().incarnation(node),
                           late.incarnations_seen);

@@ -69,8 +69,8 @@ class Leases {
   // Invalidates the LeaseId of a lease that has ended. This may free the lease.
   void InvalidateId(Lease& lease);
   // Called when a request for the lease has been freed. Frees the lease if nothing else refers to
-  // it. `is_released`: the request was a release that all nodes have confirmed.
-  void OnRoundFreed(Lease& lease, bool is_released);
+  // it. `is_confirmed_release`: the request was a release that all nodes have confirmed.
+  void OnRoundFreed(Lease& lease, bool is_confirmed_release);
 
   // Returns the lease, or null if its caller has released or forgotten it.
   Lease* FindById(LeaseId id) const;

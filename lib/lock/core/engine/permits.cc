@@ -43,7 +43,7 @@ void Permits::PrepareAttempt(Acquisition& call) {
   share = {.is_shared = true, .limit = call.options->max_holders};
   if (share.limit == 0) return;
   call.round->slots.assign(context_.node_count(), {});
-  const int next_permit_slot = std::exchange(call.shared_lock.next_permit_slot, 0);
+  const int next_permit_slot = std::exchange(call.sharing_progress.next_permit_slot, 0);
   share.preferred_slot = next_permit_slot > 0
                              ? next_permit_slot
                              : 1 + static_cast<int>(context_.Random() % share.limit);
@@ -58,8 +58,9 @@ bool Permits::HasAgreedPermitSlot(const Round& round) {
 // That node gave each caller a different number, so the callers stop colliding. After further
 // mismatches, it picks at random among the numbers that most nodes offer.
 void Permits::ChooseNextPermitSlot(Acquisition& call) {
-  const std::uint64_t choice = call.shared_lock.slot_mismatch_count == 0 ? 0 : context_.Random();
-  call.shared_lock.next_permit_slot = MostOfferedPermitSlot(call.round->slots, choice);
+  const std::uint64_t choice =
+      call.sharing_progress.slot_mismatch_count == 0 ? 0 : context_.Random();
+  call.sharing_progress.next_permit_slot = MostOfferedPermitSlot(call.round->slots, choice);
 }
 
 NextAction Permits::DecideSlotMismatch(Acquisition& call, TimePoint now) {
@@ -72,8 +73,8 @@ NextAction Permits::DecideSlotMismatch(Acquisition& call, TimePoint now) {
     return {};
   }
   const TimePoint retry_at = now + context_.RandomTime(delay);
-  ++call.shared_lock.slot_mismatch_count;
-  if (call.shared_lock.slot_mismatch_count > kMaxSlotMismatches ||
+  ++call.sharing_progress.slot_mismatch_count;
+  if (call.sharing_progress.slot_mismatch_count > kMaxSlotMismatches ||
       retry_at + delay >= call.deadline) {
     return NextAction::Fail(Failure::Kind::kUndecided, "the nodes granted different permits");
   }
@@ -162,12 +163,12 @@ void Permits::BlockReaders(Acquisition& call, bool will_queue, TimePoint next_at
   const nanoseconds expected_wait = will_queue ? now - call.started_at : next_attempt - now;
   const milliseconds block_for = std::min(
       std::chrono::ceil<milliseconds>(expected_wait) + kReaderBlockMargin, kMaxReaderBlock);
-  call.shared_lock.has_blocked_readers = true;
+  call.sharing_progress.has_blocked_readers = true;
   SendReaderBlock(call, block_for, now);
 }
 
 void Permits::UnblockReaders(Acquisition& call, TimePoint now) {
-  if (call.shared_lock.has_blocked_readers) SendReaderBlock(call, milliseconds(0), now);
+  if (call.sharing_progress.has_blocked_readers) SendReaderBlock(call, milliseconds(0), now);
 }
 
 void Permits::SendReaderBlock(const Acquisition& call, milliseconds block_for, TimePoint now) {

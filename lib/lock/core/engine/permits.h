@@ -1,7 +1,7 @@
 // Permits: what read locks and semaphores need beyond exclusive locks (docs/internals/locks.md,
 // Several holders). Each permit of a semaphore has a slot, a number from 1 to its limit, and a
 // quorum of nodes must grant it the same slot.
-// Owns: each acquisition's SharedLockProgress, each lease's Share, each round's `slots`.
+// Owns: each acquisition's SharingProgress, each lease's Share, each round's `slots`.
 // Calls: Extensions, Leases, Rounds.
 // Invariant: only the grants of one slot count for a held permit (S4).
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_PERMITS_H_

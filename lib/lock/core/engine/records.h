@@ -152,8 +152,8 @@ struct LateGrants {
   // How many Redis server processes the client had seen when it sent the attempt. Copied from the
   // attempt's Round, which may be freed before the grants arrive.
   std::uint32_t incarnations_seen = 0;
-  TimePoint sent_at;      // When the attempt was sent.
-  NodeSet notified = {};  // Nodes whose grant has arrived after the quorum was complete.
+  TimePoint sent_at;          // When the attempt was sent.
+  NodeSet arrived_from = {};  // Nodes whose grant has arrived after the quorum was complete.
 };
 
 // How a lease takes part in the queue of its lock. Written mostly by WaitQueue. The release reads
@@ -292,7 +292,7 @@ struct RoundRequest {
   // The lowest fencing token that the nodes may grant, so that they usually all grant the same. 0
   // without fencing.
   std::int64_t proposed_fence = 0;
-  // A queue pauses for polling clients at most once in each period of kPausePeriodUs. If this
+  // A queue pauses for polling clients at most once in each period of kPauseIntervalUs. If this
   // request is a release that may start a pause, this is when the current period began, in µs by
   // the nodes' clocks. Otherwise it is 0.
   std::int64_t pause_period_start_us = 0;
@@ -410,7 +410,7 @@ class Round : public RoundRequest {
     NodeSet in_flight;
     // Nodes that need no further release. They were sent one when all requests that could create
     // the keys were already past their deadlines.
-    NodeSet got_final_request;
+    NodeSet was_sent_final_release;
     // Nodes that got the release without a pass: the token that a node issues to a client, and
     // requires for every grant. They could not grant the lock to the next waiter, so they get the
     // release again.
@@ -446,7 +446,7 @@ struct WaitProgress {
   bool has_split_vote = false;
   // Whether an attempt was repeated because its grant came late and left little validity. The next
   // grant is accepted even if it is late, too.
-  bool has_repeated_late_grant = false;
+  bool has_retried_after_late_grant = false;
   // Whether the call is in WaitQueue's list of this client's calls that wait for the same lock.
   bool is_listed_as_waiter = false;
   // Whether somebody bypasses the queue: the lock got a new holder, but the call did not advance.
@@ -470,7 +470,7 @@ struct WaitProgress {
 // What an Acquire call remembers between attempts if it wants a semaphore's permit, or is a writer
 // that waits for readers. Permits are numbered slots, and a quorum must grant the same one. Written
 // by Permits and WaitQueue.
-struct SharedLockProgress {
+struct SharingProgress {
   // Whether the call is a writer that has asked the nodes to block new readers and permits.
   bool has_blocked_readers = false;
   // Which of the semaphore's numbered permits the next attempt requests, after the nodes have
@@ -526,9 +526,9 @@ struct Acquisition : AcquireProgress {
   AcquisitionNumber number = {};  // The index of this record in its pool.
   AcquireDone done;
   WaitProgress waiting;
-  SharedLockProgress shared_lock;  // For semaphores, and for writers that wait for readers.
-  RunCheckProgress run_check;      // For a job: the check whether its run was already started.
-  Votes votes;                     // The votes of the latest attempt that failed.
+  SharingProgress sharing_progress;     // For semaphores, and for writers that wait for readers.
+  RunCheckProgress run_check_progress;  // For a job: the check whether its run was already started.
+  Votes votes;                          // The votes of the latest attempt that failed.
 };
 
 // What an Acquire call must do next. WaitQueue, Permits and RunRecords may not call Acquirer, so

@@ -116,7 +116,8 @@ void Releases::PlanHandOver(Round& release, TimePoint now) {
   const PauseForPollers pause = context_.options.pause_for_pollers;
   if (!entry.may_pause_queue || pause == PauseForPollers::kNever) return;
   release.expects_pollers = pause == PauseForPollers::kAlways || nodes_.any_has_old_clients();
-  const std::int64_t period_start_us = nodes_.ToNodeMicros(now) / kPausePeriodUs * kPausePeriodUs;
+  const std::int64_t period_start_us =
+      nodes_.ToNodeMicros(now) / kPauseIntervalUs * kPauseIntervalUs;
   // A queue pauses for polling clients at most once per period. If the holder began to wait in this
   // period, no pause is requested. That saves the nodes work in most releases.
   if (entry.wanted_since == kNever || nodes_.ToNodeMicros(entry.wanted_since) < period_start_us) {
@@ -128,7 +129,7 @@ void Releases::CountConfirmation(Round& round, int node, answer::Confirmation co
                                  TimePoint now) {
   // This client got the lock without queuing, so its release used a script that cannot hand the
   // lock to a waiter.
-  if (confirmation.others_wait && !round.lease().uses_queue()) {
+  if (confirmation.needs_handover && !round.lease().uses_queue()) {
     leases_.SetUsesQueue(round.lease());
     PlanHandOver(round, now);
   }

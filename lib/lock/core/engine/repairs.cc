@@ -24,7 +24,7 @@ bool MayBeRepaired(const Lease& lease) {
 // have made the grant after it executed `round` (R4).
 bool HadKeyBefore(const Round& round, int node, TimePoint now) {
   const LateGrants& late = round.lease().queue.late_grants;
-  const NodeSet overtaken = (late.awaited & late.notified) - round.notified_before;
+  const NodeSet overtaken = (late.awaited & late.arrived_from) - round.notified_before;
   return (round.lease().ConfirmedBeyond(now) - overtaken).test(node);
 }
 

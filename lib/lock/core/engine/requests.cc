@@ -21,7 +21,7 @@ constexpr milliseconds kCounterRetention = std::chrono::hours(1);
 // A request for a permit carries a timestamp: when a quorum accepted the semaphore's number of
 // permits. A timestamp older than this is not sent, because clocks drift apart, and it could not be
 // converted to a node's clock (S6).
-constexpr milliseconds kMaxPermitLimitAge = std::chrono::minutes(1);
+constexpr milliseconds kMaxLimitTimestampAge = std::chrono::minutes(1);
 
 // Special arguments of the scripts that release a lock.
 constexpr std::string_view kNoHandover = "";    // Do not grant the lock to the next waiter.
@@ -334,7 +334,7 @@ std::int64_t TimeArgumentOf(const Round& round, const Recipient& to) {
   // Other requests send the time at which a quorum accepted the number of permits, or 0. A node
   // keeps the number with the later time (S6).
   const bool is_recent =
-      lease.share.requested_at > to.now - kMaxPermitLimitAge && to.now <= round.deadline;
+      lease.share.requested_at > to.now - kMaxLimitTimestampAge && to.now <= round.deadline;
   return is_recent ? FloorMs(lease.share.requested_at) + to.clock_offset_ms : 0;
 }
 
@@ -413,7 +413,7 @@ constexpr ScriptEncoder kFinaliseFenceEncoder = {.script = &kFinaliseScript,
 constexpr ScriptEncoder kLeaveQueueEncoder = {.script = &kLeaveScript, .write = WriteLeaveQueue};
 constexpr ScriptEncoder kClientKeepAliveEncoder = {.script = &kPresentScript,
                                                    .write = WriteClientKeepAlive};
-constexpr ScriptEncoder kReaderBlockEncoder = {.script = &kWantScript, .write = WriteReaderBlock};
+constexpr ScriptEncoder kBlockReadersEncoder = {.script = &kWantScript, .write = WriteReaderBlock};
 constexpr ScriptEncoder kRunRecordEncoder = {.script = &kFireScript,
                                              .write = WriteCheckOrRecordRun};
 constexpr ScriptEncoder kRunRecordRemovalEncoder = {.script = &kWithdrawScript,
@@ -502,8 +502,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kBlockReaders,
-        .encoder = kReaderBlockEncoder,
-        .shared_encoder = kReaderBlockEncoder,
+        .encoder = kBlockReadersEncoder,
+        .shared_encoder = kBlockReadersEncoder,
         .parse = IgnoreReply,
         .decider = RequestTraits::kNobody,
         .recipients = RequestTraits::kVoters,

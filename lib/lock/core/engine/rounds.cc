@@ -22,7 +22,7 @@ constexpr milliseconds kQueueLifetime{610'000};
 // If a node refuses a script call that carries several requests, they are resent one by one, to
 // find the culprit. That is wasted on a node that seems to deny everything, so there it is done at
 // most once in this interval.
-constexpr milliseconds kJoinedCallSplitInterval{1'000};
+constexpr milliseconds kSeparateResendInterval{1'000};
 
 // How long the caller of a release waits for nodes whose connections broke.
 constexpr milliseconds kReconnectWait{1'000};
@@ -232,8 +232,8 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
     }
     round.confirmations_.in_flight |= nodes;
     round.confirmations_.sent_without_pass.SetMembership(nodes, false);
-    round.confirmations_.got_final_request.SetMembership(nodes,
-                                                         now > on_nodes.may_create_keys_until);
+    round.confirmations_.was_sent_final_release.SetMembership(nodes,
+                                                              now > on_nodes.may_create_keys_until);
   }
   if (!traits.sends_ttl()) return;
   if (traits.keys == RequestTraits::kExtends) on_nodes.was_extension_sent = true;
@@ -335,9 +335,9 @@ Rounds::UnpinResult Rounds::Unpin(Round& round, TimePoint now) {
   context_.ClearTimer(Timer::kRound, round.tag);
   --lease.on_nodes.round_count;
   round.query = nullptr;
-  const bool is_released = IsRelease(round) && outstanding.none();
+  const bool is_confirmed_release = IsRelease(round) && outstanding.none();
   pool_.GiveBack(round.tag);
-  return {.lease = &lease, .is_released = is_released};
+  return {.lease = &lease, .is_confirmed_release = is_confirmed_release};
 }
 
 Round& Rounds::OnReply(int node, Tag tag, TimePoint now) {
@@ -430,10 +430,10 @@ void Rounds::OnConfirmationRefused(Round& round, int node, TimePoint now) {
 bool Rounds::MayResendSeparately(int node, TimePoint now) {
   const NodeSet others = nodes_.admission().voters() - denying_nodes_;
   if (!denying_nodes_.test(node) || others.count() < context_.quorum()) return true;
-  if (now >= joined_call_split_at_ + kJoinedCallSplitInterval) joined_call_split_at_ = now;
+  if (now >= resent_separately_at_ + kSeparateResendInterval) resent_separately_at_ = now;
   // Only the call that has set the time above is split. Its requests are recognized by that time,
   // because they all get their errors with the same `now`.
-  return now == joined_call_split_at_;
+  return now == resent_separately_at_;
 }
 
 void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint now) {
@@ -518,7 +518,7 @@ void Rounds::CountConfirmation(Round& round, int node, answer::Confirmation conf
     ResendUnconfirmedTo(node, now);
     confirmations.in_flight.reset(node);
   }
-  if (confirmation.others_wait) {
+  if (confirmation.needs_handover) {
     // The node has kept the lock. The release is sent again with leave.lua, which hands it over.
     AddRequest(round, this_node, /*with_text=*/false, now);
     return;
@@ -543,7 +543,7 @@ void Rounds::CountConfirmation(Round& round, int node, answer::Confirmation conf
   // Requests of a broken connection may still be executed after this release. So the confirmation
   // is final only if the release was sent when no such request could follow.
   const bool is_final =
-      !on_nodes.may_create_keys_late.test(node) || confirmations.got_final_request.test(node);
+      !on_nodes.may_create_keys_late.test(node) || confirmations.was_sent_final_release.test(node);
   if (is_final) confirmations.outstanding.reset(node);
   confirmations.confirmed.set(node);
 }
@@ -606,7 +606,7 @@ Leftover Rounds::leftover() const {
     const bool is_overdue = round.state_.is_overdue || round.lease().on_nodes.is_release_overdue;
     if (is_overdue || unconfirmed.none()) return;
     const bool keeps_others_out = context_.node_count() - unconfirmed.count() < context_.quorum();
-    worst = std::max(worst, keeps_others_out ? Leftover::kLocks : Leftover::kKeys);
+    worst = std::max(worst, keeps_others_out ? Leftover::kBlockingKeys : Leftover::kHarmlessKeys);
   });
   return worst;
 }

@@ -29,8 +29,8 @@ namespace holdfast::core {
 // outcomes of its jobs. Nodes that never connected and requests past their deadline are ignored.
 enum class Leftover {
   kNothing,
-  kKeys,   // Keys on so few nodes that other clients can take the lock.
-  kLocks,  // Keys on so many nodes that other clients may be unable to take the lock.
+  kHarmlessKeys,  // Keys on so few nodes that other clients can take the lock.
+  kBlockingKeys,  // Keys on so many nodes that other clients may be unable to take the lock.
 };
 
 // Keeps all rounds. A round is one request to the nodes, with their votes.
@@ -70,7 +70,7 @@ class Rounds {
   struct UnpinResult {
     Lease* lease = nullptr;  // The lease of the freed round; null if the round still exists.
     // Whether the round was a release that all nodes have confirmed.
-    bool is_released = false;
+    bool is_confirmed_release = false;
   };
   // Drops a counted reference. After the last one, frees an inactive round, or schedules the next
   // repetition of its request.
@@ -147,7 +147,7 @@ class Rounds {
   void OnConfirmationRefused(Round& round, int node, TimePoint now);
   // After a node has refused a script call with several requests: whether they may be resent one by
   // one. If the node's ACL seems to deny everything, that only doubles its load. So unless the
-  // quorum needs such a node, it is done at most once per kJoinedCallSplitInterval (rule 12).
+  // quorum needs such a node, it is done at most once per kSeparateResendInterval (rule 12).
   bool MayResendSeparately(int node, TimePoint now);
   // Whether a request that the node did not execute may be sent again. That is safe only while its
   // answer matters: an acquire that followed the release of its attempt would leave a lock behind.
@@ -180,7 +180,7 @@ class Rounds {
   // have executed no script since.
   NodeSet denying_nodes_;
   // When the requests of one script call were last resent one by one to a node in `denying_nodes_`.
-  TimePoint joined_call_split_at_ = kLongAgo;
+  TimePoint resent_separately_at_ = kLongAgo;
   // The rounds that wait for connections. An entry is null if its round has started or ended.
   std::vector<Round*> awaiting_connections_;
   // The lock names and tags of releases that were sent repeatedly, for MayHaveOvertakenRelease().

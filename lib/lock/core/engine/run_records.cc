@@ -48,17 +48,17 @@ int MostInformativeNode(const Round& round, NodeSet nodes) {
 void RunRecords::StartRunCheck(Acquisition& call, TimePoint now) {
   EndRunCheck(call);
   Lease& lease = call.round->lease();
-  lease.job =
-      std::make_unique<LeaseJob>(LeaseJob{*call.options->firing, call.run_check.recorded_nonces});
-  call.run_check.round = &rounds_.New(RequestKind::kCheckRun, lease, call.deadline);
-  call.run_check.round->acquisition = &call;
-  rounds_.Start(*call.run_check.round, now);
+  lease.job = std::make_unique<LeaseJob>(
+      LeaseJob{*call.options->firing, call.run_check_progress.recorded_nonces});
+  call.run_check_progress.round = &rounds_.New(RequestKind::kCheckRun, lease, call.deadline);
+  call.run_check_progress.round->acquisition = &call;
+  rounds_.Start(*call.run_check_progress.round, now);
 }
 
 // An earlier run counts only if a quorum has recorded it. Records on fewer nodes may belong to a
 // failed attempt, which removes them again.
 NextAction RunRecords::DecideRunCheck(Acquisition& call) {
-  const Round& round = *call.run_check.round;
+  const Round& round = *call.run_check_progress.round;
   const int running = round.job.running.count();
   const int done = round.votes.count(Vote::kHeld) - running;
   if (std::max(running, done) >= context_.quorum()) return {NextAction::Step::kRefuseJob};
@@ -67,9 +67,9 @@ NextAction RunRecords::DecideRunCheck(Acquisition& call) {
 }
 
 void RunRecords::EndRunCheck(Acquisition& call) {
-  if (!call.run_check.round) return;
-  rounds_.End(*call.run_check.round);
-  call.run_check.round = nullptr;
+  if (!call.run_check_progress.round) return;
+  rounds_.End(*call.run_check_progress.round);
+  call.run_check_progress.round = nullptr;
 }
 
 Round& RunRecords::NewRunRecordRound(Acquisition& call, TimePoint deadline) {
@@ -77,7 +77,7 @@ Round& RunRecords::NewRunRecordRound(Acquisition& call, TimePoint deadline) {
   // The read-only check for an earlier run is obsolete: the round below checks again as it writes.
   EndRunCheck(call);
   lease.job->must_withdraw_record = true;
-  call.run_check.recorded_nonces.emplace_back(lease.nonce());
+  call.run_check_progress.recorded_nonces.emplace_back(lease.nonce());
   Round& round = rounds_.New(RequestKind::kRecordRun, lease, deadline);
   round.skipped = context_.all_nodes() - lease.on_nodes.may_have_keys;
   for (const int node : round.skipped) round.votes.Cast(node, Vote::kAbsent);

@@ -30,7 +30,7 @@ nanoseconds LossMargin(milliseconds ttl) {
 void Validity::Reset(int nodes) {
   confirmed_.resize(2 * static_cast<std::size_t>(nodes));
   std::fill_n(confirmed_.begin(), nodes, Confirmed());
-  has_previous_ = false;
+  has_previous_incarnations_ = false;
 }
 
 void Validity::Confirm(int node, TimePoint until, std::uint32_t incarnation,
@@ -45,14 +45,15 @@ void Validity::Confirm(int node, TimePoint until, std::uint32_t incarnation,
 }
 
 void Validity::KeepAsPrevious(int node) {
-  if (!has_previous_) std::fill(confirmed_.begin() + node_count(), confirmed_.end(), Confirmed());
-  has_previous_ = true;
+  if (!has_previous_incarnations_)
+    std::fill(confirmed_.begin() + node_count(), confirmed_.end(), Confirmed());
+  has_previous_incarnations_ = true;
   confirmed_[node_count() + node] = confirmed_[node];
 }
 
 void Validity::RemoveConfirmation(int node) {
   confirmed_[node] = {};
-  if (has_previous_) confirmed_[node_count() + node] = {};
+  if (has_previous_incarnations_) confirmed_[node_count() + node] = {};
 }
 
 // Confirmations form a quorum only if their server processes all ran at the same time, which proves

@@ -62,7 +62,7 @@ class Validity {
   std::span<const Confirmed> Current() const { return {confirmed_.data(), node_count()}; }
   // The latest confirmations, followed by those of the nodes' previous server processes, if any.
   std::span<const Confirmed> All() const {
-    return {confirmed_.data(), has_previous_ ? confirmed_.size() : node_count()};
+    return {confirmed_.data(), has_previous_incarnations_ ? confirmed_.size() : node_count()};
   }
   // Copies the node's confirmation to the second half of `confirmed_`, before that of a new server
   // process replaces it.
@@ -80,7 +80,7 @@ class Validity {
   Confirmed ConfirmationOfServerAt(std::uint32_t moment, std::size_t node) const;
 
   // Whether `confirmed_` also has confirmations from server processes that have been replaced.
-  bool has_previous_ = false;
+  bool has_previous_incarnations_ = false;
   // Index `node` has the node's current confirmation. If its server process has changed, index
   // `node_count() + node` keeps that of the previous process, which may still give the lock a later
   // expiry. Up to five nodes need no allocation.

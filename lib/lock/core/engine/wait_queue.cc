@@ -212,8 +212,8 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
     // free. So a timer soon replaces the attempt.
     if (call.waiting.has_split_vote) return {};
     call.waiting.has_split_vote = true;
-    WakeAt(call, now + SplitVoteDelay(votes, call.shared_lock.slot_mismatch_count));
-    ++call.shared_lock.slot_mismatch_count;
+    WakeAt(call, now + SplitVoteDelay(votes, call.sharing_progress.slot_mismatch_count));
+    ++call.sharing_progress.slot_mismatch_count;
     return {};
   }
 
@@ -262,12 +262,12 @@ NextAction WaitQueue::DecideAfterQuorumGranted(Acquisition& call, TimePoint now)
     AwaitOtherNodes(call, now);
     return {};
   }
-  call.shared_lock.next_permit_slot = 0;
+  call.sharing_progress.next_permit_slot = 0;
   // The validity counts from the request, so little is left of a late grant. A new attempt takes
   // the lock over from this one, with a full ttl.
   const bool is_late = now > round.sent_at() + round.ttl / 4;
-  if (is_late && !call.waiting.has_repeated_late_grant) {
-    call.waiting.has_repeated_late_grant = true;
+  if (is_late && !call.waiting.has_retried_after_late_grant) {
+    call.waiting.has_retried_after_late_grant = true;
     return {NextAction::Step::kRequeue};
   }
   context_.ClearTimer(Timer::kAcquisition, call.number);
@@ -313,7 +313,7 @@ NextAction WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
   // new handover. So forget the split votes and the delayed grant of the previous one.
   if (round.votes.count(Vote::kHeld) >= context_.quorum()) {
     call.waiting.split_count = 0;
-    call.waiting.has_repeated_late_grant = false;
+    call.waiting.has_retried_after_late_grant = false;
   }
   return {NextAction::Step::kRequeue};
 }

@@ -1,8 +1,8 @@
 -- Checks whether this node may grant locks, and puts it into quarantine if it may have forgotten some.
 --
--- The node's state is in a hash called the guard. The node is open if that hash has a pass, a value that each request
--- for a lock must carry. In quarantine the pass is '', and the node grants nothing until all forgotten locks have
--- expired. Then a client runs open.lua.
+-- The node's state is in its guard, a metadata hash. The node is open, and grants locks, if that hash has a pass: a
+-- value that each request for a lock must carry. In quarantine the pass is '', and the node grants nothing until all
+-- forgotten locks have expired. Then a client runs open.lua.
 -- Rules are cited from docs/internals: "rule 14" from locks.md, F2 from failover.md, J3 from jobs.md.
 --
 -- KEYS  the guard, a hash whose fields are listed below
@@ -12,20 +12,21 @@
 --    3  max_ttl_ms           the longest lease of that configuration, and so the usual length of a quarantine
 --    4  uptime_s             the server's
 --    5  trusts_disk          flag: the client trusts a server that persists each write to keep its locks over a restart
---    6  is_declared_new      flag: the user says that nobody has held a lock before
+--    6  is_declared_new      flag: the user says that this is the node's first use, so that it never had a lock
 --    7  saw_data_loss        flag: the client saw that the server lost its data while it ran
 --    8  reconfigures         flag: install this fingerprint in place of another
 --    9  durability           '1' if the server persists each write, '0' if not, '' to go by the guard
 --   10  seen_counter         the largest fencing counter that the client has seen on this node
 --   11  client_now           the client's time
 --   12  waited_till          the end of a quarantine that the client has waited out by its own timer, or ''
---   13  other_leases_ms      with `reconfigures`: how long leases may last that only other nodes know of. Else 0.
---   14  overlap_ms           how long this server still writes after its replicas have left it. It is 0 for a seat,
---                            a node that is one slot of a cluster, because there max_ttl_ms includes this time.
+--   13  other_leases_ms      with `reconfigures`: the longest lease that the other nodes' configurations allow. Else 0.
+--   14  overlap_ms           how long this server may go on accepting writes after a failover has replaced it. It is 0
+--                            for a seat, a cluster hash slot that votes like a server: max_ttl_ms includes that time.
 --   15  is_overlap_exact     flag: overlap_ms was just read from the server's configuration
 --   16  io_threads           for Redis 8 or later, '1' with I/O threads and '0' without. Else ''.
 --   17  is_read_only         flag: write nothing to a node that is not set up
---   18  seen_till            the quarantine's end in the last answer that showed the node open to this client, or ''
+--   18  seen_till            when the node's latest quarantine ended, as of the last answer that showed the node open
+--                            to this client, or ''
 --   19  other_server_at      when another server last answered at this address, by this node's clock, or ''
 --   20  ran_beside_other     flag: this server's uptime shows that it was already running at other_server_at
 --   21  prefix               the client's key prefix, as '=' and hexadecimal digits, or '' not to record it
@@ -53,16 +54,18 @@
 
 -- Why the node is in quarantine. why_empty() has further causes, for a node that is known to have lost its data.
 local NO_CAUSE = ''
-local CAUSE_EMPTY = 'empty'      -- The node had no guard.
-local CAUSE_STARTED = 'started'  -- The node had no guard, but was proven to have had no lock since its start.
+local CAUSE_EMPTY = 'empty'      -- The node's metadata hash, the guard, was missing.
+local CAUSE_STARTED = 'started'  -- Like CAUSE_EMPTY, but the quarantine counts from the server's start.
 local CAUSE_SETUP = 'setup'      -- It got another configuration.
 local CAUSE_RESTART = 'restart'  -- Its server was restarted.
 local CAUSE_COPY = 'copy'        -- Its data may come from another server, or from a backup.
-local CAUSE_MOVED = 'moved'      -- Its address has led to another server.
+local CAUSE_MOVED = 'moved'      -- Another server has answered at this node's address.
 local CAUSE_FORCED = 'forced'    -- An operator has ordered the quarantine.
-local CAUSE_UNUSED = 'unused'    -- No quarantine. A read-only client gets this for a node that never had a lock.
+-- Sent in place of a cause to a read-only client, if the node has never had a lock and so needs no quarantine.
+local CAUSE_UNUSED = 'unused'
 
-local NO_PASS = ''  -- The guard's pass during a quarantine. It matches no request.
+-- A request for a lock must carry the node's current pass. In quarantine the node has this one, which matches none.
+local NO_PASS = ''
 
 local guard_key = KEYS[1]
 local run_id = ARGV[1]
@@ -83,7 +86,8 @@ local is_overlap_exact = ARGV[15] == '1'
 local io_threads = ARGV[16] or ''
 local is_read_only = ARGV[17] == '1'
 local seen_till = tonumber(ARGV[18]) or 0
-local other_server_at = tonumber(ARGV[19])  -- nil if the client knows of no other server.
+-- When another server last answered at this node's address, in Unix ms. nil if the client has seen no such server.
+local other_server_at = tonumber(ARGV[19])
 local ran_beside_other = ARGV[20] == '1'
 local prefix = ARGV[21] or ''
 
@@ -91,7 +95,7 @@ local GUARD_FIELDS = {
   'run_id',       -- The server that this script last checked. An operator writes 'quarantine' here to order one.
   'fingerprint',  -- The installed configuration.
   'max_ttl',      -- The longest lease that a quarantine must outlast, in ms.
-  'pass',         -- The time in µs at which the node last opened, or ''.
+  'pass',         -- What lock requests must carry: the time in µs when granting began, or '' in quarantine.
   'till',         -- The end of the latest quarantine, by the node's clock.
   'young',        -- The time until which other nodes must not rely on this one's largest counter.
   'hwm',          -- The largest fencing counter that the node has ever had.
@@ -101,14 +105,20 @@ local GUARD_FIELDS = {
   'copied',       -- '1' if another server may have a copy of the data.
   'wall',         -- The end of the latest quarantine, by a client's clock.
   'cause',        -- Why the node is in quarantine.
-  'new',          -- The run_id, if the server's creator has declared it new.
+  'new',          -- The server's run_id, if an operator has declared that it never had a lock.
   'checked',      -- The server that `overlap` and `threads` describe. Older versions write none of the three.
   'overlap',      -- For how many ms that server still writes after its replicas have left it.
   'threads',      -- '1' if that server is Redis 8 or later with I/O threads.
-  'lost',         -- "loss_time:till": jobs' run records may be lost up to loss_time. Valid while `till` is unchanged.
+  -- "loss_time:quarantine_end": records of jobs' runs may be lost up to loss_time. Void once the quarantine's end
+  -- changes.
+  'lost',
   'prefixes',     -- The key prefixes in use, each preceded by the Unix second at which it was recorded.
-  'unused',       -- examine.lua's proof that the server has had no lock since its start, once init has applied it.
-  'proof',        -- Such a proof, only saved for a later `holdfast init`. Both fields hold "run_id" or "run_id:till".
+  -- examine.lua's proof that the server has been unused, without any lock, since its start. `holdfast init` writes it
+  -- here to make this script shorten the quarantine.
+  'unused',
+  -- A proof that the server has had no lock since its start, which has no effect until `holdfast init` applies it. Both
+  -- `proof` and `unused` hold "run_id" or "run_id:quarantine_end".
+  'proof',
 }
 
 -- Returns a whole number as text. Lua's own conversion would round it to 14 digits.
@@ -120,7 +130,7 @@ local function as_flag(condition)
   return condition and '1' or '0'
 end
 
--- Step 1: read the clock and the guard.
+-- Step 1: read the clock and the node's guard, its metadata hash.
 
 local time = redis.call('TIME')
 local seconds, microseconds = time[1], time[2]
@@ -143,8 +153,8 @@ local is_set_up = old_fingerprint ~= false
 local installs_config = old_fingerprint ~= fingerprint  -- The node's first configuration, or another one.
 local replaces_config = is_set_up and installs_config
 if replaces_config then
-  -- If a cluster's keys moved to other hash slots, old and new clients would not exclude each other.
-  -- If neither fingerprint has a layout, both results are nil, and so equal.
+  -- A new configuration must keep a cluster's keys in the same hash slots, or old and new clients would not exclude
+  -- each other. Outside a cluster, seat_layout() is nil for both fingerprints.
   local may_replace = reconfigures and seat_layout(old_fingerprint) == seat_layout(fingerprint)
   if not may_replace then
     return {'MISMATCH', old_fingerprint, old_max_ttl_ms}
@@ -158,7 +168,7 @@ end
 
 local old_till = tonumber(guard.till) or 0         -- The end of the latest quarantine, by the node's clock.
 local old_client_till = tonumber(guard.wall) or 0  -- The same end, by a client's clock.
-local old_overlap_ms = tonumber(guard.overlap)     -- How long the last master may outlast a failover, or nil.
+local old_overlap_ms = tonumber(guard.overlap)     -- How long the last master may write after a failover, or nil.
 local was_durable = guard.durable ~= '0'           -- A missing field counts as yes, for clients that do not write it.
 local was_copied = guard.copied == '1'             -- Another server may have had a copy of the data.
 local had_io_threads = guard.threads == '1'
@@ -168,7 +178,9 @@ local is_forced = guard.run_id == 'quarantine'  -- An operator has ordered a qua
 local pass = guard.pass or NO_PASS
 local till, client_till = old_till, old_client_till  -- The quarantine's end, by the node's clock and by a client's.
 local cause = guard.cause or NO_CAUSE
-local young_till = tonumber(guard.young) or 0  -- Until then, other nodes must not rely on this one's largest counter.
+-- A new node may not know the fencing counters that are in use. So until this time, a node that has lost its counters
+-- must not rely on this one's largest counter to restore them.
+local young_till = tonumber(guard.young) or 0
 local largest_counter = tonumber(guard.hwm) or 0
 local fence_floor = tonumber(guard.floor) or 0  -- The node may have lost counters up to this value.
 local config = guard.config or ''               -- The ID of the installed configuration.
@@ -199,7 +211,8 @@ local function was_flushed()
          string.find(statistics, 'cmdstat_swapdb:calls=[1-9]') ~= nil
 end
 
--- Returns whether the user or the server's creator says that this node never had a lock, and no data was lost.
+-- Returns whether this node never had a lock: the client's options or an operator's entry in the metadata hash say so,
+-- and the server shows no sign of lost data.
 local function is_first_use()
   local is_said_to_be_new = is_declared_new or guard.new == run_id
   return is_said_to_be_new and not saw_data_loss and not has_evicted and not was_flushed()
@@ -220,9 +233,8 @@ end
 
 -- Step 5: find out whether the guard was written on this very server, and whether its uptime and disk can be trusted.
 
--- A promoted replica has the ID "run_id:offset". Without replicas of its own, it loses that suffix after a while, but
--- is still the same server.
--- Returns the stored `id` without its suffix if the rest equals run_id. Returns any other `id` unchanged.
+-- A promoted replica has the ID "run_id:offset". Without replicas of its own, its ID later shrinks to "run_id".
+-- Returns run_id if the stored `id` is this server's ID with such a suffix, and otherwise `id`.
 local function without_dropped_suffix(id)
   if id and string.sub(id, 1, #run_id + 1) == run_id .. ':' then
     return run_id
@@ -230,12 +242,13 @@ local function without_dropped_suffix(id)
   return id
 end
 
--- admitted_id is the ID of the server that this script last checked. If that check can no longer be trusted, the code
--- below replaces the ID with one of these two constants, which equal no run_id.
-local NO_SERVER_ID = false  -- As for a missing guard, whose fields read as false. Step 6 treats the node as empty.
+-- Two values for admitted_id, the ID of the server on which the node's metadata was written. They replace a stored ID
+-- that cannot be trusted, and never match a real server's ID.
+local NO_SERVER_ID = false  -- Step 6 treats the node as empty. A missing hash field also reads as false.
 local OTHER_SERVER_ID = ''  -- Step 6 treats the guard as that of another server.
 local admitted_id = without_dropped_suffix(guard.run_id)
-local checked_id = without_dropped_suffix(guard.checked)  -- The server whose overlap and I/O threads are stored.
+-- The ID of the server that the stored fields `overlap` and `threads` describe.
+local checked_id = without_dropped_suffix(guard.checked)
 
 local id_to_store = run_id
 if admitted_id == run_id then
@@ -257,8 +270,8 @@ local may_have_copy = not (info_has('connected_slaves:0') and info_has('repl_bac
 local was_promoted = string.find(run_id, ':', 1, true) ~= nil
 local needs_replicas = info_has('min_slaves_good_slaves:')  -- The server has min-replicas-to-write.
 
--- If this server has replaced a master, the old master may still write for a while, called the overlap. The guard has
--- the old master's overlap, and the client sends this server's. The longer of the two counts (F4).
+-- A master that a failover has replaced may go on accepting writes for a time, the overlap. The node's metadata has the
+-- old master's overlap, and the client sends the one that this server is configured for. The longer one counts (F4).
 local old_master_writes_ms = 0
 if old_overlap_ms or was_promoted or needs_replicas then
   old_master_writes_ms = math.max(old_overlap_ms or 0, overlap_ms)
@@ -271,8 +284,8 @@ if had_io_threads or threads_are_unknown then
   trusts_disk = false
 end
 
--- Older versions of Holdfast ignore I/O threads, and the time for which an old master still writes. If such a version
--- has checked this server although one of the two matters, the server is treated as unknown again (F5).
+-- Older versions of Holdfast overlook two dangers: a server with I/O threads may lose writes in a restart, and a
+-- replaced master may still write. If such a version admitted this server despite either danger, admit it again (F5).
 local admitted_by_older_client = admitted_id == run_id and checked_id ~= run_id
 local wait_omits_overlap = pass == NO_PASS and old_master_writes_ms > 0 and (was_promoted or cause == CAUSE_COPY)
 if admitted_by_older_client and (had_io_threads or wait_omits_overlap) then
@@ -299,7 +312,8 @@ elseif guard_is_outdated then
 elseif other_server_at then
   local opened_at_us = tonumber(pass) or 0
   local was_open_beside_other = pass ~= NO_PASS and opened_at_us < other_server_at * 1000
-  -- One quarantine is enough, however many clients saw the other server.
+  -- Each client that saw another server at this address reports it. Begin no second quarantine if the latest one
+  -- already outlasts that server's leases.
   local quarantine_covers_other = till >= other_server_at + max_ttl_ms
   address_has_moved = (ran_beside_other or was_open_beside_other) and not quarantine_covers_other
 end
@@ -312,7 +326,9 @@ if address_has_moved or guard_is_outdated then
   trusts_disk = false
 end
 if till < seen_till then
-  uptime_s = 0  -- Another server may have served at this address since this one's restart.
+  -- The client has seen a later quarantine at this address than this server has stored. So another server may have
+  -- granted locks here since this one started, and the uptime must not shorten the quarantine.
+  uptime_s = 0
 end
 
 local is_same_server = admitted_id == run_id
@@ -323,7 +339,8 @@ if admitted_id == NO_SERVER_ID then
   -- An empty server that is set up for replicas may be a promoted replica that has since lost its data.
   data_may_be_copy = needs_replicas
 elseif not is_same_server then
-  -- A flush deletes the guard. So if a flushed server has an earlier server's guard, a backup was restored.
+  -- A flush deletes the node's metadata. So if a flushed server has metadata from an earlier server, it came from a
+  -- backup.
   data_may_be_copy = was_copied or is_forced or was_flushed()
 end
 
@@ -338,7 +355,8 @@ if pass == NO_PASS or leases_may_differ then
   max_ttl_to_store = longest_lease_ms
 end
 
-local fresh_pass = as_text(now_us)  -- Differs from every pass that clients got before.
+-- A new value for the pass, which each request for a lock must carry. The current time differs from all earlier passes.
+local fresh_pass = as_text(now_us)
 if installs_config then
   config = fresh_pass
 end
@@ -371,7 +389,7 @@ local function quarantine_from_start()
   loss_time = started_at + math.max(client_now - now, 0)
 end
 
--- Returns the cause of the quarantine of a node without a guard.
+-- Returns the quarantine's cause for a node whose guard, its metadata hash, is missing.
 local function why_empty()
   local is_flushed = was_flushed()
   if is_flushed and has_evicted then
@@ -386,7 +404,7 @@ local function why_empty()
   return CAUSE_EMPTY
 end
 
--- Returns the cause of the quarantine of a node that has the guard of another server, or one from before a restart.
+-- Returns the quarantine's cause for a node whose metadata exists, but does not name the running server.
 local function why_server_changed()
   if is_forced then
     return CAUSE_FORCED
@@ -398,8 +416,8 @@ local function why_server_changed()
   return CAUSE_RESTART
 end
 
--- Returns the latest time at which the node may have lost data before its previous quarantine. If no such time is
--- stored for that quarantine, returns the quarantine's end.
+-- Returns the time of the data loss that caused the node's previous quarantine. If that time is unknown, returns an
+-- upper bound: the end of that quarantine.
 local function previous_data_loss_time()
   local stored_time, stored_quarantine_end = string.match(guard.lost or '', '^(%d+):(%d+)$')
   if stored_quarantine_end == guard.till then
@@ -419,15 +437,16 @@ elseif admitted_id == NO_SERVER_ID then
   elseif applied_proof == run_id and not is_set_up then
     quarantine_from_start()
   else
-    -- The uptime does not show how long a node has been empty: a durable node may have been flushed before its last
-    -- start, or have been given an empty disk. So the quarantine counts from now.
+    -- The quarantine counts from now, not from the server's start: the uptime does not show when the data was lost, and
+    -- nothing proves that the server has had no lock since it started.
     begin_quarantine(now + max_ttl_ms, why_empty())
     loss_time = math.max(now, client_now)
   end
 
 elseif not is_same_server then
-  -- Counters are times in µs. If one from the disk is later than the server's start, the server's clock has been set,
-  -- and its uptime is wrong. The uptime is also useless if the data is a copy, which may have arrived at any time.
+  -- The uptime must not shorten the quarantine in two cases. The data may come from a backup or another server, and
+  -- have arrived at any time. Or a stored counter, which is a time in µs, is later than the start that the uptime
+  -- implies. Then the server's clock has been changed, and the uptime is wrong.
   local counter_is_after_start = largest_counter > (client_now - uptime_s * 1000) * 1000
   if data_may_be_copy or counter_is_after_start then
     uptime_s = 0
@@ -440,14 +459,14 @@ elseif not is_same_server then
   local clock_is_ahead = now > client_now + CLOCK_TOLERANCE_MS
   local kept_its_locks = trusts_disk and was_durable and data_is_current and not clock_is_ahead
   if kept_its_locks then
-    -- A quarantine goes on. An open node stays open, but gets a new pass, so that requests and queue entries from
-    -- before the restart no longer count.
+    -- No new quarantine is needed. A node that was granting locks goes on, but changes the pass that requests must
+    -- carry, so that requests and queue entries from before the restart are void.
     if pass ~= NO_PASS then
       pass = fresh_pass
     end
   else
-    -- The server may have lost locks, so a quarantine begins. The guard's times are capped, because they may come from
-    -- another server with another clock.
+    -- The server may have lost locks, so a quarantine begins. The stored end times are capped at one longest lease from
+    -- now, because another server with another clock may have written them.
     local unfinished_till = 0
     if pass == NO_PASS then
       unfinished_till = math.min(till, now + longest_lease_ms)
@@ -460,7 +479,8 @@ elseif not is_same_server then
   end
 
 elseif pass == NO_PASS then
-  -- The server is unchanged, and still in quarantine. A first use ends that, and a proof of no locks shortens it.
+  -- The server is unchanged, and still in quarantine. The quarantine ends if the user declares that the node never had
+  -- a lock. It is shortened if the server is proven to have had no lock since its start.
   local was_found_empty = cause == CAUSE_EMPTY or cause == CAUSE_STARTED
   local is_proven_unused = applied_proof == run_id .. ':' .. as_text(till)
   if was_found_empty and is_first_use() then
@@ -476,7 +496,8 @@ local is_open = pass ~= NO_PASS
 
 -- Step 7: adjust the end of a quarantine.
 
--- After a failover, the last lease of the previous master begins when that master stops writing (F2).
+-- After a failover, the previous master may grant leases until it stops accepting writes. The quarantine must outlast
+-- those leases too (F2).
 local may_have_replaced_master = old_master_writes_ms > 0 and (was_promoted or data_may_be_copy)
 if not is_open and not is_same_server and may_have_replaced_master then
   local last_lease_ms = max_ttl_ms
@@ -486,7 +507,7 @@ if not is_open and not is_same_server and may_have_replaced_master then
   local quarantine_ms = old_master_writes_ms + last_lease_ms
   till = math.max(till, took_over_at + quarantine_ms)
   longest_lease_ms = math.max(longest_lease_ms, quarantine_ms)
-  -- Older versions of Holdfast cut a quarantine to the guard's max_ttl, so that field gets the full length.
+  -- Store the quarantine's full length as max_ttl, because older versions of Holdfast wait no longer than that field.
   max_ttl_to_store = math.max(max_ttl_to_store, quarantine_ms)
 end
 
@@ -525,12 +546,11 @@ if not is_same_server or installs_config or end_has_changed or storage_has_chang
              'copied', as_flag(may_have_copy),
              'wall', as_text(client_till),
              'cause', cause,
-             'new', '')  -- A server can be declared new only once.
+             'new', '')  -- Clears an operator's declaration that the server never had a lock: it works only once.
 end
 
--- Store up to when this node may have lost jobs' run records (J3). That time is not stored if a previous master may
--- still write records, which this node would lack too. The quarantine's end then serves as the limit. A hash tag means
--- a cluster or a sharded service, where a previous master can never be ruled out.
+-- Store loss_time, the time up to which this node may have lost the records of jobs' runs (J3). Skip that if a previous
+-- master may have written later records: jobs then assume a loss up to the quarantine's end.
 if loss_time then
   local has_hash_tag = string.sub(guard_key, 1, 1) == '{'
   local other_master_may_write = old_master_writes_ms > 0 and (needs_replicas or address_has_moved)
@@ -540,9 +560,9 @@ if loss_time then
   end
 end
 
--- The overlap is how long a master still writes after a failover. The stored one is lowered only if the node is open,
--- and the new one was read from the server's configuration. During a quarantine the previous master may still write,
--- and the next server must know for how long (F4).
+-- Store the overlap: how long this server may go on accepting writes after a failover. In quarantine the stored value
+-- is never lowered, because it may describe a previous master that still writes. Nor is it lowered unless overlap_ms
+-- was just read from the server's configuration (F4).
 if overlap_ms > 0 then
   local overlap_to_store = overlap_ms
   local may_lower_overlap = is_overlap_exact and is_open
@@ -576,8 +596,8 @@ for recorded_at, recorded_prefix in string.gmatch(guard.prefixes or '', '(%d+)(=
   end
 end
 if must_record_prefix then
-  -- Errors are ignored, so that the client can still release locks on a server that refuses writes. The next call of
-  -- this script tries again.
+  -- The list of prefixes is only informative, so a server that refuses this write, as when its memory is full, must not
+  -- fail the script. The client could then not release its locks there.
   redis.pcall('HSET', guard_key, 'prefixes', table.concat(prefix_records, ' '))
 end
 
@@ -593,7 +613,8 @@ end
 -- Step 11: answer.
 
 local left_ms = math.max(till - now, 0)
--- The client must also wait for the quarantine's end by a client's clock, unless it has timed the whole wait itself.
+-- The node's clock may have jumped ahead, so the quarantine must also be over by the client's clock. That check is
+-- skipped if the client reports that it has waited out this quarantine with its own timer.
 if not is_open and waited_till ~= till_text then
   left_ms = math.max(left_ms, client_till - client_now)
 end

@@ -22,7 +22,8 @@ local PTTL_NO_KEY = -2  -- What PTTL answers for a missing key.
 
 local lock_key = KEYS[1]
 local after_nonce = ARGV[1]
-local first_item_index, last_item_index = 2, #ARGV - 1  -- The positions of the digests and nonces.
+-- The range of ARGV that has the SHA-1 digests of lock values to delete, and the nonces of attempts to look for.
+local first_item_index, last_item_index = 2, #ARGV - 1
 local hash_tag = ARGV[#ARGV]
 
 -- include peek
@@ -31,7 +32,8 @@ local hash_tag = ARGV[#ARGV]
 --   brings: read_key(), reserve_reply_bytes()
 
 -- Step 1: for each nonce in ARGV, find out whether its attempt waits in the lock's queue.
-local wait_digits, position_of = {}, {}  -- A digit for each nonce, and each nonce's index among the digits.
+-- wait_digits has MAY_WAIT or DOES_NOT_WAIT for each nonce. position_of maps a nonce to its index in that list.
+local wait_digits, position_of = {}, {}
 for i = first_item_index, last_item_index do
   local digest_or_nonce = ARGV[i]
   if #digest_or_nonce == NONCE_LENGTH then

@@ -1,17 +1,21 @@
--- Proves that this server has had no lock since its start, so that its quarantine may count from the start (rule 14).
--- Each client that can take locks leaves a marker in the script cache, which a script cannot read. So the caller runs
--- this script, reads the cache itself, and runs this script again. The first call writes a stamp, a unique text, into
--- the guard hash. If the second call still finds it, no data was lost in between. admit.lua explains the other fields.
+-- Proves that this server has had no lock since its start. Its quarantine, the wait for forgotten locks to expire, may
+-- then count from that start (rule 14).
 --
--- KEYS  the guard
---       keys in three slots, which make a sharded service refuse the call
+-- Each client that can take locks loads a marker script, so the script cache shows whether such a client has been here.
+-- Only the caller can read that cache, so the proof takes three steps:
+--   1. This script checks the server, and stores a unique text, the stamp.
+--   2. The caller checks that the script cache has no marker script.
+--   3. This script checks that the stamp is still there, so that no data was lost during step 2.
+--
+-- KEYS  the guard, the node's metadata hash (admit.lua)
+--       unused keys in three different hash slots, so that the call fails on a service that spreads keys over shards
 -- ARGV  action       'stamp'   The first call: writes the stamp.
 --                    'record'  The second call: saves the proof in the guard, but does not shorten the quarantine.
 --                    'use'     The second call: lets admit.lua count the quarantine from the server's start.
 --       given_stamp  what the first call has answered, or ''
 --
 -- Returns one of these answers:
---   {'STAMPED', stamp}  The server has had no lock, unless its script cache shows a client.
+--   {'STAMPED', stamp}  Step 1 has passed. The caller must go on with step 2.
 --   {'PROVEN'}          The server has had no lock. The first call gets this if a proof is already saved.
 --   {'DOUBT', why}      The server may have had locks. Nothing has changed.
 
@@ -28,8 +32,8 @@ if cause == 'started' then
   return {'DOUBT', 'it started recently'}
 end
 
--- A saved proof that the server has had no lock is valid until its first quarantine ends, because no lock is granted
--- before that. admit.lua appends that quarantine's end to the proof, which then reads "run_id:till".
+-- A server that a client has set up may have had locks. The exception is a server that was proven free of locks, and
+-- has been in one quarantine ever since. Its saved proof then reads "run_id:end of that quarantine".
 if admitted_id then
   local is_in_proven_quarantine = pass == '' and saved_proof == admitted_id .. ':' .. (till or '')
   if not is_in_proven_quarantine then
@@ -79,7 +83,8 @@ local function doubt_about_commands(...)
   end
 end
 
--- Returns a reason for doubt if another server may have served in this one's place, or if INFO cannot be relied on.
+-- Returns why the server may have had locks, judging by its role and by how far INFO can be trusted, or nil. For
+-- example, another server may have granted locks in its place.
 local function doubt_about_server()
   if info_number('redis_version') < 7 then
     return 'it is older than Redis 7'
@@ -103,8 +108,9 @@ local function doubt_about_server()
   return doubt_about_commands('config|resetstat', 'replicaof', 'slaveof', 'failover')
 end
 
--- Returns a reason for doubt if the server has loaded or lost data. Loaded data may be a backup of a server on which
--- locks are held. Lost data may have included the guard hash, or an operator's order to stay in quarantine.
+-- Returns why the server may have had locks if it has loaded or lost data, and otherwise nil. Loaded data may be a
+-- backup of a server on which locks are held. Lost data may have included the node's metadata, or an operator's order
+-- to stay in quarantine.
 local function doubt_about_data()
   if info_number('rdb_last_load_keys_loaded') + info_number('rdb_last_load_keys_expired') > 0 then
     return 'it loaded data at its start'
@@ -120,7 +126,8 @@ local function doubt_about_data()
   return doubt_about_commands('flushall', 'flushdb', 'swapdb', 'restore')
 end
 
--- Returns a reason for doubt if the script cache may have been emptied, since it then lacks earlier clients' markers.
+-- Each client that can take locks leaves a marker script in the script cache. If that cache may have been emptied, the
+-- server may have had locks unnoticed. Returns the reason in that case, and otherwise nil.
 local function doubt_about_script_cache()
   -- Valkey also empties the cache when lua-enable-insecure-api changes, or when its Lua module is unloaded.
   local is_valkey = info_text('valkey_version') ~= ''
@@ -138,12 +145,14 @@ if doubt then
   return {'DOUBT', doubt}
 end
 
--- Write a unique text, the stamp. The caller then reads the script cache, and calls again to check the stamp.
+-- The first call stores a unique text, the stamp. The caller then checks the script cache for traces of other clients,
+-- and calls again. If the stamp is still there, the server has lost no data in between.
 if action == 'stamp' then
   if is_proven then
     return {'PROVEN'}
   end
-  -- An existing stamp is kept, because a concurrent caller may have received it, and would fail without it.
+  -- Keep the stamp, the unique text that a concurrent caller may have stored: its second call fails if the text
+  -- differs.
   if not has_stamp then
     stamp = run_id .. ':' .. table.concat(redis.call('TIME'), '.')
     redis.call('HSET', guard_key, 'stamp', stamp)
@@ -151,8 +160,8 @@ if action == 'stamp' then
   return {'STAMPED', stamp}
 end
 
--- The caller has now read the script cache. If the stamp that it received before is gone, the guard was lost meanwhile,
--- and a client may have set the server up unnoticed.
+-- This is the caller's second call. If the stamp, the unique text that its first call stored, is gone, the server has
+-- lost data in between. A client may then have set the server up unnoticed.
 local has_given_stamp = has_stamp and stamp == given_stamp
 if not is_proven and not has_given_stamp then
   return {'DOUBT', 'it lost data while it was examined'}
@@ -160,7 +169,7 @@ end
 if action == 'use' then
   local proof_to_apply = run_id
   if admitted_id then
-    proof_to_apply = saved_proof  -- "run_id:till", which also identifies the quarantine that has already begun.
+    proof_to_apply = saved_proof  -- "run_id:quarantine_end", which admit.lua accepts only in that quarantine.
   end
   redis.call('HSET', guard_key, 'unused', proof_to_apply)
 elseif not is_proven then

@@ -12,8 +12,8 @@
 -- Returns one of the answers below, or an array of them for several leases.
 
 local EXTENDED = 'EXTENDED'  -- All locks last for at least ttl_ms.
-local ABSENT = 'ABSENT'      -- The first lock that is not ours does not exist. Nothing has changed.
-local FOREIGN = 'FOREIGN'    -- The first lock that is not ours belongs to somebody else. Nothing has changed.
+local ABSENT = 'ABSENT'      -- Not all locks are ours, and the first such key is missing. Nothing has changed.
+local FOREIGN = 'FOREIGN'    -- Not all locks are ours, and the first such key has another holder. Nothing has changed.
 local LATE = 'LATE'          -- Returned as {LATE, now}. The deadline has passed.
 local SHUT = 'SHUT'          -- Returned as {SHUT}. The server has another configuration.
 

@@ -43,7 +43,7 @@ for i = 1, lock_count do
   if final_fence > (counter or 0) then
     local largest_counter = tonumber(redis.call('HGET', guard_key, 'hwm')) or 0
     local fence_text = string.format('%.0f', final_fence)
-    -- A missing counter counts as the server's largest counter, so writing a smaller fence would lower it.
+    -- A missing counter defaults to largest_counter. Creating it with a smaller fence would move it backwards.
     if counter or final_fence > largest_counter then
       redis.call('SET', counter_key, fence_text, 'PX', retention_ms)
     end

@@ -2,17 +2,17 @@
 -- The record is this node's vote. With the fence '', the script only checks whether the job may run, and writes
 -- nothing. Rules such as J3 are cited from docs/internals/jobs.md.
 --
--- KEYS  the guard, a hash that says whether this node is open, and what it may have lost
+-- KEYS  the guard, a metadata hash that says whether this node may grant locks, and what it may have lost
 --       the job's lock, with the value "nonce:fence:owner"
---       the job's entries
+--       the job's entries: one string with a line for each recent run, or for a range of blocked times
 -- ARGV  nonce           identifies the caller's attempt at the lock
 --       scheduled_time  in Unix ms, like all times here
 --       window_ms       the deduplication window: scheduled times that differ by less are one run. 0 counts as 1.
 --       fence           the lock's fencing token, or '' only to check
 --       retention_ms    how long the entries are kept
 --       owner           free text, which refused callers see
---       catch_up_to     the latest scheduled time, if the caller catches up on missed runs, and else '0'. A job without
---                       entries is new, and has missed nothing. So it does not run, and gets a cutoff at this time.
+--       catch_up_to     the latest scheduled time, if the caller catches up on missed runs, and else '0'. A job that
+--                       has never run has missed nothing, so all times up to this one are then blocked instead of run.
 --       any number of nonces: the caller's earlier attempts that did not start the job. Their records are dropped.
 --       optionally 'run', to accept a time whose run record this node may have lost (J13)
 --
@@ -105,8 +105,8 @@ if may_be_repeat then
   success_answer = 'UNSURE'
 end
 
--- Step 2: read the entries. The run records of the caller's earlier attempts are left out, because withdraw.lua may not
--- have removed them yet. A final 'run' in ARGV also enters this set, which is harmless: no nonce equals it.
+-- Step 2: collect the nonces of the caller's earlier attempts, and read the job's entries without those attempts' run
+-- records, which withdraw.lua may not have removed yet. The option 'run' in ARGV is harmlessly collected too.
 local is_withdrawn = {}
 for i = FIRST_EARLIER_NONCE, #ARGV do
   is_withdrawn[ARGV[i]] = true
@@ -119,9 +119,9 @@ for line in string.gmatch(text_of(entries_key), '[^\n]+') do
   end
 end
 
--- Step 3: look for an entry that blocks the scheduled time. The search reads the entries, latest first, and ends with
--- the latest run record. The first blocking entry is reported, unless that run record is this attempt's own: a repeated
--- request must succeed again, even if a cutoff was added meanwhile.
+-- Step 3: look for an entry that blocks the scheduled time. An entry is the record of a run, or a cutoff, which blocks
+-- all times up to its own. The search goes from the latest entry back to the latest run record. If that record is this
+-- attempt's own, the request is a repeat, and succeeds again despite any later cutoff.
 local refusal
 for _, line in ipairs(entries) do
   local entry_time, entry_nonce, began, outcome, entry_owner =
@@ -132,8 +132,9 @@ for _, line in ipairs(entries) do
   end
 
   local is_cutoff = entry_nonce == CUTOFF_NONCE
-  -- Clients replace a lost run record by a cutoff with the outcome 'closed'. If this run may be a repeat, that cutoff
-  -- stands for the lost record, and so also blocks the deduplication window after its time (J13).
+  -- A run record also blocks the window_ms after its time, whereas a cutoff only blocks times up to its own. But
+  -- clients write a cutoff with the outcome 'closed' in place of a lost run record. If this run may be a repeat, that
+  -- cutoff blocks as the record would have (J13).
   local has_window = not is_cutoff or (may_be_repeat and outcome == 'closed')
   local first_free_time = entry_time + 1
   if has_window then

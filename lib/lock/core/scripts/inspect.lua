@@ -2,7 +2,7 @@
 --
 -- KEYS  the lock
 --       its fencing counter
---       its queue and its number of permits. The script derives these two names itself.
+--       its queue and the key with its number of permits. Passed only to declare them: the script derives both names.
 -- ARGV  optionally: max_waiters  how many waiters to list
 --       always last: hash_tag    what this node's keys begin with, or ''
 --
@@ -51,7 +51,7 @@ local time = redis.call('TIME')
 local seconds, microseconds = time[1], time[2]
 local now_us = seconds * 1000000 + microseconds
 
--- This reads one entry more than max_waiters, because the first may be a pause of the queue instead of a waiter.
+-- Read max_waiters + 1 entries, because the first may be no waiter, but an entry that pauses handovers.
 local entries_and_tickets = redis.call('ZRANGE', queue_key, '0', max_waiters, 'WITHSCORES')
 local full_length = #answer + max_waiters  -- The length of the answer once it lists max_waiters waiters.
 for i = 1, #entries_and_tickets, 2 do

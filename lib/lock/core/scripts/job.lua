@@ -1,9 +1,9 @@
--- Reads a job. If the caller sends new texts, it first replaces the job's entries and its job record, provided that
--- neither has changed since the caller read them.
+-- Reads a job's lock, its entries and its job record. The caller may also send new values for the last two. They are
+-- written first, provided that neither has changed since the caller read it.
 --
--- KEYS  the guard
+-- KEYS  the guard, the node's metadata hash
 --       the job's lock
---       the job's entries: its run records and cutoffs (fire.lua)
+--       the job's entries: a line for each recent run, or for a cutoff, which blocks all times up to its own (fire.lua)
 --       the job record: its schedule, pause state and history (jobs/job_state.h)
 -- ARGV  only to write: seen_entries, seen_record  the texts as the caller has read them
 --                      new_entries, new_record    '' deletes the key
@@ -14,12 +14,14 @@
 --   lock_value, lock_left_ms  See parts/read_key.lua. Readers and permits are counted, but not listed.
 --   entries, record           The texts after this call, or '' for a missing key.
 --   now                       This node's Unix time in ms, as text.
---   pass, till                The guard's fields (admit.lua), or ''.
+--   pass, till                What lock requests must carry ('' in quarantine), and the latest quarantine's end, or ''.
 --   refused_up_to             As text, the latest scheduled time that fire.lua refuses to a scheduler because this node
 --                             may have lost its run record, or 0 (J3).
 
 local MAX_TEXT_LENGTH = 24000  -- Both texts must fit into one reply.
-local SCHEDULER_WINDOW_MS = 0  -- All schedulers compute the same times, so they need no deduplication window.
+-- The deduplication window, within which two scheduled times count as one run. Schedulers need none, because they all
+-- compute exactly the same times.
+local SCHEDULER_WINDOW_MS = 0
 
 local guard_key, lock_key, entries_key, record_key = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 local seen_entries, seen_record, new_entries, new_record, retention_ms = unpack(ARGV, 1, 5)
@@ -47,9 +49,9 @@ if wants_to_write and entries == seen_entries and record == seen_record then
     end
   end
 
-  -- The server may refuse either of the two writes, so their order matters. An entry that pauses the job is written
-  -- first, because a paused job record without that entry would count as resumed (J9). In all other cases the job
-  -- record is written first, because the new entries say that the job record has already imported them.
+  -- The server may refuse either write, so their order matters. To pause the job, entries_key is written first, because
+  -- a paused job record without a pause entry would count as resumed (J9). Otherwise the job record is written first,
+  -- because the new entries are marked as already copied into it.
   local PAUSE_ENTRY_PATTERN = '^%d+::%d*:%d*::paused:'
   local adds_pause = string.find(new_entries, PAUSE_ENTRY_PATTERN) and not string.find(entries, PAUSE_ENTRY_PATTERN)
   if adds_pause then
@@ -68,7 +70,9 @@ local now_ms = seconds * 1000 + math.floor(microseconds / 1000)
 
 local pass, quarantine_end, loss_record = unpack(redis.call('HMGET', guard_key, 'pass', 'till', 'lost'))
 
-local AFTER_ALL_NONCES = 'z'  -- Sorts after every nonce, so that read_key() lists no holders.
+-- read_key() lists the holders whose nonces sort after its second argument. No nonce sorts after this, so it lists
+-- none.
+local AFTER_ALL_NONCES = 'z'
 local lock_value, lock_left_ms = read_key(lock_key, AFTER_ALL_NONCES)
 
 local refused_time = refused_up_to(quarantine_end, loss_record, SCHEDULER_WINDOW_MS)

@@ -7,24 +7,25 @@
 --       the queue of each lock
 -- ARGV  nonce
 --       retention_ms    how long counters are kept
---       pass            must equal the pass in the guard, or nothing is handed over. May be ''.
+--       pass            from admit.lua. Unless it is the server's current pass, nothing is handed over. May be ''.
 --       proposed_fence  the next holder's fence, or fencing token: the client's time in µs, or NO_FENCE
 --       entry_tail      the lease's queue entry without the nonce (parts/queue.lua). If it has none, only ":client".
---       mode            HAND_OVER, KEEP_LOCKS, or "pause_ms:period_us:holder_waited[:if-polled]", which lets the
---                       queue pause for clients that poll, in place of a handover
---                         period_us      the start of the present period. A queue pauses once in a period.
---                         holder_waited  1 if the holder is known to have wanted the lock before then, else 0
---                         :if-polled     pauses only if this server knows of clients that poll
+--       mode            HAND_OVER, KEEP_LOCKS, or "pause_ms:period_us:holder_waited[:if-polled]". The last form may
+--                       leave the lock free for pause_ms, so that clients that poll get a chance ahead of the queue.
+--                       Time is divided into periods, and each period has at most one such pause.
+--                         period_us      the start of the present period
+--                         holder_waited  1 if the holder is known to have wanted the lock before period_us, else 0
+--                         :if-polled     pause only if this server knows of clients that poll
 --       for each lock, except with KEEP_LOCKS: its fence, NO_FENCE, or a negative number (parts/revoke.lua)
 --
 -- Returns one of the answers below. If the next holder belongs to the same client, its notification (parts/notify.lua)
 -- may take the place of RELEASED.
 
 local RELEASED = -1        -- All locks were ours, and are released.
-local ABSENT = 'ABSENT'    -- The first lock that was not ours does not exist.
+local ABSENT = 'ABSENT'    -- Not all locks were ours, and the first such key is missing.
                            -- The mode KEEP_LOCKS always gets this answer, and reads no lock.
-local FOREIGN = 'FOREIGN'  -- The first lock that was not ours belongs to somebody else.
-local REVOKED = 'REVOKED'  -- Replaces ABSENT or FOREIGN if a tombstone shows that another release broke the lock.
+local FOREIGN = 'FOREIGN'  -- Not all locks were ours, and the first such key has another holder.
+local REVOKED = 'REVOKED'  -- Replaces ABSENT or FOREIGN if a third party, such as `holdfast break`, ended the lease.
 
 -- Values of the argument `mode`.
 local HAND_OVER = '0'      -- The locks are released, and go to the next waiters.

@@ -18,7 +18,8 @@ local hash_tag = ARGV[#ARGV]
 -- include queue_length
 --   brings: queue_length()
 
-local ANY_HOLDERS, IS_QUICK = nil, true  -- For read_key(): list any few holders, and skip the rest of long values.
+local ANY_HOLDERS = nil  -- As read_key()'s after_nonce: list a sample of the holders, not a page of them.
+local IS_QUICK = true    -- As read_key()'s is_quick: read only the start of a long value.
 
 local may_have_queues = redis.pcall('EXISTS', unpack(KEYS, lock_count + 1)) ~= 0  -- Also true if EXISTS is refused.
 

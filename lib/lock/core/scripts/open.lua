@@ -14,7 +14,8 @@
 --   {'MISMATCH', fingerprint}  The node has this other configuration.
 --   {'SHUT'}                   The server has restarted or lost its data, so admit.lua must run again.
 
-local NO_PASS = ''   -- The guard's pass during a quarantine. It matches no request.
+-- A request for a lock must carry the node's current pass. In quarantine the node has this one, which matches none.
+local NO_PASS = ''
 local NO_CAUSE = ''  -- An open node has no cause of a quarantine.
 
 local guard_key = KEYS[1]
@@ -45,7 +46,9 @@ if installed_fingerprint ~= fingerprint then
   return {'MISMATCH', installed_fingerprint}
 end
 
--- The client has read new_floor for the quarantine that ends at seen_till. It may be too low for a later quarantine.
+-- new_floor is the largest fencing counter that the node may have forgotten. The client worked it out for the
+-- quarantine that ends at seen_till. A later quarantine may mean that larger counters were lost, so it is not ended
+-- here.
 local till_text = string.format('%.0f', till)
 local is_same_quarantine = seen_till == till_text
 if pass == NO_PASS and now_ms >= till and is_same_quarantine then

@@ -9,18 +9,21 @@
 --       how long counters are kept, in ms
 --       the first lease's fences, one for each lock
 --       for each further lease: its nonce, its fences
--- In place of a fence, or fencing token, a caller may send NO_FENCE or POLLS. A release by token sends a negative
--- number, and leaves a tombstone: a key that keeps the holder from restoring the lock (parts/revoke.lua).
+-- In place of a fence, or fencing token, a caller may send one of these:
+--   NO_FENCE           It has none.
+--   POLLS              Its attempt was refused, and it will retry without joining the queue.
+--   a negative number  It is a third party that has the lease's release token. This leaves a tombstone: a key that
+--                      keeps the holder from writing the lock back to this server (parts/revoke.lua).
 --
 -- Returns one of the answers below, or an array of them for several leases.
 
--- Fences are positive, so no client can take one of these numbers for a grant.
+-- The numeric answers are negative, so that they cannot be confused with a fencing token, which is positive.
 local RELEASED = -1        -- All locks were ours, and are deleted.
 local HAND_OVER = -2       -- Others wait. Nothing is deleted: the caller must now run leave.lua.
 local HAND_OVER_SOME = -3  -- Like HAND_OVER, but not all locks were ours.
-local ABSENT = 'ABSENT'    -- The first lock that was not ours does not exist.
-local FOREIGN = 'FOREIGN'  -- The first lock that was not ours belongs to somebody else.
-local REVOKED = 'REVOKED'  -- Replaces ABSENT or FOREIGN if a tombstone shows that another release broke the lock.
+local ABSENT = 'ABSENT'    -- Not all locks were ours, and the first such key is missing.
+local FOREIGN = 'FOREIGN'  -- Not all locks were ours, and the first such key has another holder.
+local REVOKED = 'REVOKED'  -- Replaces ABSENT or FOREIGN if a third party, such as `holdfast break`, ended the lease.
 
 local KEYS, ARGV = KEYS, ARGV  -- Locals are faster than globals.
 
@@ -118,8 +121,9 @@ if anybody_waits then
 
       local is_ours = starts_with(values[i], nonces[lease] .. ':')
       all_ours = all_ours and is_ours
-      -- A caller that has waited for one of several locks frees it without a handover, and then asks for all of them.
-      -- If that attempt has failed, the lock is missing, but its waiters still need the handover.
+      -- A missing lock may need a handover too. When a caller that wants several locks is handed one, it frees that
+      -- lock without a handover, to ask for all at once. If that attempt failed, this release must wake the other
+      -- waiters.
       local may_have_been_freed = locks_per_lease > 1 and not values[i]
       local first_waiter = (is_ours or may_have_been_freed) and redis.pcall('ZRANGE', queue_key, '0', '0')[1]
       if first_waiter then
@@ -174,8 +178,9 @@ if #keys_to_delete > 0 then
   redis.call('DEL', unpack(keys_to_delete))
 end
 
--- Step 3: raise each counter to the lease's fence, which saves the next holder a round trip. That is safe but optional,
--- so its errors are ignored. A release by token has no fence, and writes a tombstone instead, whose errors count.
+-- Step 3: raise each counter to the lease's fence, which saves the next holder a round trip. That is optional, so
+-- errors are ignored. A third party that releases the lease does not know the fence. It writes a tombstone instead, a
+-- key that keeps the holder from restoring the lock, and an error in that write counts.
 if #stale_counters > 0 then
   -- include revoke
   --   brings: revoke()

@@ -1,6 +1,9 @@
 -- Restores the keys of a valid lease on a server that lacks them: all or none (docs/internals/locks.md, Repair).
+-- If somebody else holds one of the locks here, the repair is refused. It then pauses handovers to waiters, so that a
+-- later repair can find the lock free.
 --
--- KEYS and ARGV are those of parts/share_call.lua. The leases' tombstones and queues follow in KEYS.
+-- KEYS and ARGV are those of parts/share_call.lua. KEYS also has the queues, and each lease's tombstone: a key that
+-- exists if a third party has released the lease.
 --   slot  is -1 for an exclusive lease.
 --   time  is for how many ms a refused repair pauses the queue. The pause lasts at least a second.
 --
@@ -10,7 +13,7 @@ local EXTENDED = 'EXTENDED'  -- The lease has all its locks, for at least ttl_ms
 local FOREIGN = 'FOREIGN'    -- Somebody else holds one of the locks, or the permit's slot. No lock is restored.
 local REVOKED = 'REVOKED'    -- Somebody has ended the lease with its release token, as `holdfast break` does (R9).
 local LATE = 'LATE'          -- Returned as {LATE, now}. The deadline has passed.
-local SHUT = 'SHUT'          -- Returned as {SHUT}. The server is in quarantine, or the caller's pass is outdated.
+local SHUT = 'SHUT'          -- Returned as {SHUT}. The server is in quarantine, or the caller must be admitted again.
 
 -- include node
 --   brings: NONCE_LENGTH, PTTL_NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text,
@@ -39,8 +42,8 @@ local function is_exclusive(lease)
   return lease.slot < 0
 end
 
--- Returns whether another holder keeps the lease from the lock at `lock_key`. A repair never evicts that holder, even
--- if it is only a waiter without a quorum: that waiter still counts this server's grant (R2).
+-- Returns whether another holder of the lock at `lock_key` conflicts with the lease. That holder is never evicted, even
+-- if it has no quorum, because it still counts this server's grant towards one (R2).
 local function is_blocked_by_other(lease)
   if is_exclusive(lease) then
     return redis.call('PTTL', lock_key) ~= PTTL_NO_KEY and not read_exclusive(lease.nonce)
@@ -57,12 +60,14 @@ local function is_blocked_by_other(lease)
   return is_permit and holders.count_on_slot(lease.slot) > 0
 end
 
--- Keeps waiters from getting the lock at `lock_key` before the next repair (R6).
+-- Suspends handovers of the lock at `lock_key` to waiters, so that it is free when the lease's holder next tries to
+-- restore (repair) its key here (R6).
 local function pause_for_next_repair(lease)
   local SHORTEST_PAUSE_MS = 1000
   local is_permit = lease.slot > 0
   if is_permit then
-    -- A permit that is already among the holders needs no pause: its claim keeps waiters from its number (S5).
+    -- If the lease is already among the holders, it has reserved its permit's number here. No waiter can get that
+    -- permit, so handovers need not pause (S5).
     local holders = get_holders()
     if holders and holders.find(lease.nonce) then
       return
@@ -100,7 +105,8 @@ local function restore_lock(lease, fence)
   end_repair_pause()
 end
 
--- Returns the answer for one lease.
+-- Restores all keys of one lease on this server, or none. Returns EXTENDED on success, and otherwise the reason why
+-- not.
 local function repair(lease)
   if now_ms > deadline_ms then
     return {LATE, now_ms}

@@ -2,16 +2,16 @@
 -- called its slot. An attempt that must wait is queued, if the caller has sent a queue entry for it.
 --
 -- KEYS and ARGV are those of parts/share_call.lua.
---   slot    is the slot number at which the search for a free permit begins. With -n, only slot n will do (S4).
+--   slot    is the permit number at which the search for a free one begins. A negative slot, -n, accepts only n (S4).
 --   time    is the ticket: the time in µs at which the caller began to wait. POLLS if it does not use the queue.
---   fences  has the queue entry of the caller's previous attempt in place of a fence, or NO_ENTRY.
+--   fences  carries no fences here. It has, for each lock, the queue entry of the previous attempt, or NO_ENTRY.
 --
 -- Returns one of these answers, or an array of them for several leases:
 --   {'OK', fence, ...}           The reader is granted, with a fence for each lock.
 --   {'SLOT', 'fence,slot,...'}   The permit is granted on the first slot. The further ones are free.
 --   {'LIMIT', limit}             The server knows another number of permits (S6).
 --   {'BUSY', ...}                There is no room, or it is not the caller's turn. parts/refusal.lua lists the fields.
---   {'SHUT'}                     The server does not accept this pass.
+--   {'SHUT'}                     The server is in quarantine, or the caller must run admit.lua again.
 --   {'LATE', now}                The deadline has passed.
 
 local POLLS = '0'     -- In place of a ticket: the caller polls, and does not join the queue.
@@ -29,9 +29,9 @@ local NO_ENTRY = '0'  -- In place of the queue entry of a previous attempt: ther
 -- include refusal
 --   brings: enqueue(), busy_answer()
 
--- When permits are scarce, most calls only join the queue. This shortcut saves them a third of their time. It applies
--- if other callers have all permits, none has expired, and the server knows no other number of permits.
--- It defines no function, because Redis pays for each definition in each call.
+-- Shortcut: if other callers hold all permits, none has expired, and the stored limit is the caller's, queue the caller
+-- and answer BUSY at once. That is the usual case when permits are scarce, and saves a third of the time. The shortcut
+-- defines no function, because each definition takes time in each call.
 local first_lease = leases[1]  -- A lease with a queue entry is always the only one of its call.
 local waits_for_permit = first_lease.entry and first_lease.limit ~= 0
 if waits_for_permit and is_open and now_ms <= deadline_ms then
@@ -54,7 +54,7 @@ if waits_for_permit and is_open and now_ms <= deadline_ms then
       if previous_entry ~= NO_ENTRY then
         redis.call('ZREM', queue_key, previous_entry)
       end
-      local LOCK_POSITION = 1  -- A permit has one lock.
+      local LOCK_POSITION = 1  -- Tells the caller which of its locks is busy. A request for a permit has only one.
       local holder = {owner = '', fence = 0, count = limit, limit = limit}
       return busy_answer(LOCK_POSITION, left_ms, holder, entry)
     end
@@ -122,8 +122,8 @@ local function serve_earlier_waiters(lease)
   return caller_polls and update_pause(entry_ahead) > 0
 end
 
--- Returns a list of the numbers of free permits at `lock_key`, or {0} for a reader. Returns nil if the caller must
--- wait, because the lock has no room or earlier waiters come first.
+-- Serves earlier waiters first, and then returns the numbers (slots) of the permits that are free for the caller.
+-- Returns nil if the caller must wait. A reader needs no number, and gets the list {0}.
 local function find_room_in_turn(lease)
   if not find_room(lease.limit, lease.slot) then
     return nil
@@ -212,8 +212,8 @@ local function acquire(lease)
     end
   end
 
-  -- Step 2: grant the locks. `free_slots` is that of the last lock, but fits all of them: a permit has only one lock,
-  -- and for a reader the list is always {0}.
+  -- Step 2: grant the locks. Step 1 has kept only the last lock's list of free permit numbers. That is enough: a
+  -- request for a permit names only one lock, and a reader's list is always {0}.
   local answer = {'OK'}
   for i = 1, locks_per_lease do
     select_lock(lease.locks_before + i)

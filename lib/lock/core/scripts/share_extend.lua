@@ -4,13 +4,14 @@
 --
 -- KEYS and ARGV are those of parts/share_call.lua.
 --   ttl_ms  may be 0. Then the script only downgrades or moves.
---   time    is when a quorum had the lease's number of permits (parts/store_limit.lua).
+--   time    is when a quorum last confirmed the lease's `limit`, the semaphore's size (parts/store_limit.lua).
 --
 -- Returns one of the answers below, or an array of them for several leases.
 
 local EXTENDED = 'EXTENDED'  -- All locks last for at least ttl_ms.
-local ABSENT = 'ABSENT'      -- The lease is not among a lock's holders, or has expired. Nothing is extended.
-                             -- A permit also gets this answer if it is extended, but lacks its slot number here (S5).
+-- ABSENT has two meanings. Either the lease is not among a lock's holders or has expired, and nothing is extended. Or
+-- a permit was extended, but under another permit number than the quorum gave it (S5).
+local ABSENT = 'ABSENT'
 local FOREIGN = 'FOREIGN'    -- Somebody else holds a lock exclusively. Nothing is extended.
 local LATE = 'LATE'          -- Returned as {LATE, now}. The deadline has passed.
 local SHUT = 'SHUT'          -- Returned as {SHUT}. The server has another configuration.
@@ -47,9 +48,11 @@ local function downgrade(nonce)
   get_holders().put(nonce, {fence = fence, expiry_ms = expiry_ms, slot = READER_SLOT, owner = holder_owner})
 end
 
--- Returns the permit's number, or slot, that the holder has on this server from now on.
--- This server may have granted another number than the quorum did. The holder then first claims the quorum's number,
--- and the claim is stored as its negative. An extension grants the number once nobody else has or claims it (S5).
+-- Returns the permit number (slot) to store for the holder. This server may have granted `old_slot`, while the quorum
+-- granted lease.slot. The result is one of these (S5):
+--   lease.slot   The holder gets the quorum's number, because nobody else has or has reserved it.
+--   -lease.slot  A claim: the holder only reserves that number, until a later extension finds it free.
+--   old_slot     Nothing changes.
 local function decide_slot(holders, lease, old_slot)
   local MAX_HOLDERS_PER_SLOT = 9  -- The holders and claims of a slot are counted in a single digit.
   if old_slot == lease.slot or not is_open or lease.limit == 0 then

@@ -2,14 +2,14 @@
 -- locks over to the next waiters.
 --
 -- KEYS and ARGV are those of parts/share_call.lua.
---   time    is when a quorum had the lease's number of permits (parts/store_limit.lua).
---   fences  may also be NO_FENCE, or negative numbers (parts/revoke.lua).
+--   time    is when a quorum last confirmed the lease's `limit`, the semaphore's size (parts/store_limit.lua).
+--   fences  may also be NO_FENCE, or negative numbers if a third party releases the lease (parts/revoke.lua).
 --
 -- Returns one of the answers below, or an array of them for several leases.
 
 local RELEASED = -1        -- The lease held all its locks, and they are released.
 local ABSENT = 'ABSENT'    -- It did not hold one of them, or had expired. The others are released.
-local REVOKED = 'REVOKED'  -- Replaces ABSENT if a tombstone shows that another release broke the lock.
+local REVOKED = 'REVOKED'  -- Replaces ABSENT if a third party, such as `holdfast break`, ended the lease.
 
 -- include node
 --   brings: NONCE_LENGTH, PTTL_NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text,
@@ -23,17 +23,16 @@ local REVOKED = 'REVOKED'  -- Replaces ABSENT if a tombstone shows that another 
 -- include notify
 --   brings: notify(), notify_first_waiters(), announce_expiry()
 
--- Shortcut for the usual handover of one permit, which goes straight to the next waiter with its number (`slot`). It
--- comes first, because Redis pays for each function definition in each call. For the same reason, parts are included
--- only where they are needed.
+-- Shortcut for the usual handover of one permit: the next waiter takes the holder's place, and keeps the permit's
+-- number (`slot`). It comes before most includes, because their function definitions take time in each call.
 local is_one_permit = #leases == 1 and locks_per_lease == 1 and leases[1].limit ~= 0
 if is_one_permit and is_open then
   local lease = leases[1]
   local limit_text, slot_text = string.format('%d', lease.limit), string.format('%d', lease.slot)
 
-  -- Returns first_expiry_ms, last_expiry_ms and slots of the lock's summary, as texts (parts/holders.lua).
-  -- Returns nil unless each permit has exactly one holder, none has expired, and the lease is among the holders with
-  -- the fence and slot number that the caller has sent.
+  -- Checks that all permits are held, each by one unexpired holder, and that the lease is among them with the caller's
+  -- fence and permit number. If so, returns three texts: bounds on the holders' earliest and latest expiry, and a digit
+  -- for each permit that counts its holders. Otherwise returns nil.
   local function read_summary_if_full()
     local found = redis.pcall('HMGET', lock_key, 'holders', lease.nonce)
     local summary, own_holder = found[1] or '', found[2] or ''
@@ -46,8 +45,8 @@ if is_one_permit and is_open then
     return nil
   end
 
-  -- Returns true if no writer blocks new permits, and the server has stored the same number of permits within the last
-  -- minute. An older record is left to the general case, which rewrites it so that it does not expire.
+  -- Returns true if no writer blocks new permits, and the semaphore's stored limit equals the lease's and is at most a
+  -- minute old. An older one must be rewritten so that it does not expire, which only release() below does.
   local function may_pass_permit_on()
     local MINUTE_MS = 60000
     local found = redis.pcall('MGET', hash_tag .. 'holdfast:limit:' .. lock_name,
@@ -61,8 +60,10 @@ if is_one_permit and is_open then
   if first_expiry_ms and may_pass_permit_on() then
     -- include successor
     --   brings: dequeue_successor()
-    local permit_pattern = '/' .. limit_text .. '/%d+$'  -- Matches a waiter with this limit that accepts any slot.
-    local least_ttl_ms = last_expiry_ms - now_ms         -- The successor must expire last, since the key gets its TTL.
+    -- Matches a queue entry that ends in "/limit/slot" with this limit. A waiter that insists on one permit number
+    -- has a negative slot, and so does not match.
+    local permit_pattern = '/' .. limit_text .. '/%d+$'
+    local least_ttl_ms = last_expiry_ms - now_ms  -- The successor must expire last, since the key gets its TTL.
     local fence = lease.proposed_fence
     local next_nonce, next_client, next_ttl_ms, next_owner = dequeue_successor(permit_pattern, least_ttl_ms, fence)
     if next_nonce then
@@ -143,7 +144,7 @@ local function release(lease)
     end
 
     -- The steps below use pcall, because their failure must not fail the release.
-    -- A release by token sends a negative number as its fence, and so raises no counter.
+    -- A third party that releases the lease sends a negative number in place of the fence, and so raises no counter.
     local is_counter_stale = fence ~= granted_fence and fence ~= NO_FENCE and tonumber(fence) > read_counter()
     if is_counter_stale then
       pcall(write_counter, fence)

@@ -1,7 +1,7 @@
 -- Blocks new readers and permits on behalf of a writer that polls. Such a writer has no entry in the locks' queues, so
 -- without the block, new readers and permits would overtake it (S3).
 --
--- KEYS  the guard
+-- KEYS  the guard, the node's metadata hash, which this script does not read
 --       for each lock: the lock, its fencing counter
 -- ARGV  duration_ms  how long the block lasts at least, or END_BLOCK
 --

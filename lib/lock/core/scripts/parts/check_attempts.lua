@@ -1,5 +1,6 @@
 -- Ends the script unless this server may grant locks to the caller now. All attempts of the call then get one answer:
--- LATE if the deadline has passed, or SHUT if the caller's pass differs from the one in the server's guard hash.
+-- LATE if the deadline has passed, or SHUT if the server is in quarantine or the caller's pass is outdated. The pass is
+-- a value that clients get from admit.lua, and that changes whenever the server may have lost locks.
 --
 -- Takes:   guard_key, deadline_ms, pass, attempt_count, is_fenced
 -- Defines: largest_counter, fence_floor, max_proposed_fence
@@ -13,7 +14,7 @@ local now_us = seconds * 1000000 + microseconds
 local DAY_US = 86400 * 1000000
 local max_proposed_fence = now_us + DAY_US
 
-local current_pass         -- What a request must carry to be granted a lock.
+local current_pass         -- A text that requests must carry. It changes whenever the server may have lost locks.
 local largest_counter = 0  -- No counter on this server has ever been larger. The guard calls it `hwm`.
 local fence_floor = 0      -- This server may have lost counters up to this value, so new fences must exceed it.
 if is_fenced then

@@ -6,8 +6,9 @@
 
 local waits_key = guard_key .. ':waits'  -- Exists for 10 minutes after anybody has waited on this server.
 
--- The last counter stands just before `waits_key`, or at the end of KEYS if the caller has left that key out.
-local FIRST_POSSIBLE_INDEX = 4  -- The guard, a lock and its counter always come before `waits_key`.
+-- KEYS is {guard, lock, counter, lock, counter, ..., waits_key, ...}, and may end before `waits_key`. Search for that
+-- key to find where the pairs of a lock and its counter end.
+local FIRST_POSSIBLE_INDEX = 4  -- The lowest index of `waits_key` in KEYS: after the guard, a lock and its counter.
 local last_counter_index = #KEYS
 for index = #KEYS, FIRST_POSSIBLE_INDEX, -1 do
   if KEYS[index] == waits_key then

@@ -4,8 +4,9 @@
 -- Takes:   NO_FENCE, now_ms, write_counter(), next_fence(), get_holders(), is_held_by_other_kind(), writer_block_ms()
 -- Defines: find_room(), grant_share(), grant_text()
 
--- Returns a list of the numbers of free permits, or {0} for a reader. The new holder is to get the first. Returns nil
--- if it must wait. The search begins at the number `slot`. If `slot` is negative, only the number -slot will do (S4).
+-- Returns the numbers (slots) of free permits, of which the new holder gets the first, or nil if it must wait.
+-- A positive `slot` is the number at which the search begins. A negative one accepts only the number -slot (S4).
+-- A reader, whose `limit` is 0, needs no number, and gets the list {0}.
 local function find_room(limit, slot)
   local READER_SLOT = 0
   local holders = get_holders()
@@ -27,7 +28,8 @@ local function find_room(limit, slot)
   return nil
 end
 
--- Adds a holder. `slot` is the first number that find_room() has returned. Returns the fencing token as text.
+-- Adds a reader or a permit holder to the lock, and returns its fencing token as text. `slot` is the number of the
+-- permit to grant, or 0 for a reader.
 local function grant_share(nonce, owner, ttl_ms, proposed_fence, limit, slot)
   local fence = next_fence(proposed_fence)
   assert(fence, 'a fencing counter has reached the end of its range')

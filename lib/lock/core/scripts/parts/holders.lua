@@ -32,7 +32,8 @@ local function read_holders(key)
     return nil  -- The hash of another program.
   end
 
-  -- Redis pays for each function definition in each call. These are nested, so exclusive locks skip them.
+  -- Redis creates each Lua function again in each call of a script, which takes time. So the helpers for readers and
+  -- permits are defined from here on, after an exclusive lock has returned.
 
   local MANY_HOLDERS = 32  -- Above this number, reading all holders takes too long to do it often.
   local DIGIT_ZERO = 48    -- The character code of '0'.
@@ -53,7 +54,8 @@ local function read_holders(key)
     return numbers .. holders.slots
   end
 
-  -- Returns how many holders have or claim the permit with this slot number.
+  -- Returns how many holders have the permit with this number (slot), or have reserved it. A holder reserves, or
+  -- claims, a number that a quorum has granted to it, but that this server has not. So the result can exceed 1.
   function holders.count_on_slot(slot)
     local digit = string.byte(holders.slots, slot) or DIGIT_ZERO
     return digit - DIGIT_ZERO

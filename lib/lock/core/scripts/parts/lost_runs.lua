@@ -1,9 +1,8 @@
 -- A node that has lost data may have lost the records of jobs' runs. It must refuse their scheduled times, or the jobs
--- could run twice (J3). admit.lua writes two fields of the guard hash that say which times. A missing field is false.
---   till  quarantine_end: the end of the latest quarantine, in Unix ms
---   lost  loss_record: "loss_time:stored_quarantine_end". loss_time is the latest time at which the node may have lost
---         data, or 0 for never. It is valid only while stored_quarantine_end equals `till`, because a new quarantine
---         may mean a new loss.
+-- could run twice (J3). The functions here take two values from the node's metadata hash, or false for a missing one:
+--   quarantine_end  When the node's latest quarantine ends or ended, in Unix ms.
+--   loss_record     "loss_time:end". The node may have lost data up to loss_time, or never if that is 0. The record
+--                   counts only if `end` equals quarantine_end, because a later quarantine may mean a later loss.
 --
 -- Defines: refused_up_to()
 

@@ -1,4 +1,4 @@
--- Reads the server's clock and its guard hash, and selects the lock that the other parts work on.
+-- Reads the server's clock and its metadata hash, the guard. Selects the lock that the other parts work on.
 -- KEYS must begin with the guard, followed by pairs of a lock and its fencing counter.
 --
 -- Defines: NONCE_LENGTH, PTTL_NO_KEY, NO_FENCE, guard_key, now_us, now_ms, current_pass, largest_counter_text,

@@ -3,8 +3,8 @@
 --
 -- Defines: note_poller()
 
--- Sets the polling flag for at least `duration_ms`. Its key is derived from that of the lock's counter. Errors are
--- ignored, because the request must not fail for the sake of the flag.
+-- Notes, for at least `duration_ms`, that a client retries this lock without joining its queue. While this polling flag
+-- is set, releases sometimes leave the lock free for such clients. Errors are ignored: the flag is optional.
 local function note_poller(lock_counter_key, duration_ms)
   local EXTRA_TTL_MS = 1000  -- Added to the TTL, so that the flag is written at most once per second.
   local flag_key = string.gsub(lock_counter_key, 'holdfast:fence:', 'holdfast:way:polled:', 1)

@@ -1,7 +1,9 @@
--- Notifies waiters. A notification is "nonce:news:pass:key of the lock", and its news is one of these:
+-- Notifies waiters. A notification is "nonce:news:pass:key of the lock". The pass is a value that changes whenever the
+-- server may have lost locks. The news is one of these:
 --   a fence          The waiter has the lock now. For readers and permits, slot numbers follow (parts/grant_share.lua).
 --   in<ms>           The lock expires in so many ms.
---   way, behind      The queue pauses (parts/pause.lua). The first waiter gets `way`, and the next ones `behind`.
+--   way, behind      Handovers pause, to leave the free lock to clients that poll (parts/pause.lua). The first waiter
+--                    gets `way`, and the next ones `behind`. They must ask again when the pause ends.
 --   out              The waiter must ask again.
 --
 -- Takes:   current_pass, hash_tag, lock_key, queue_key, MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, is_listening()
@@ -53,7 +55,8 @@ local function announce_expiry(left_ms)
   if type(queue_left_ms) ~= 'number' then
     return
   end
-  local longest_sleep_ms = queue_left_ms - QUEUE_EXTRA_TTL_MS  -- extend_queue_ttl() stores it in the TTL.
+  -- The time until the last waiter polls again. The queue's TTL is always set to that time plus QUEUE_EXTRA_TTL_MS.
+  local longest_sleep_ms = queue_left_ms - QUEUE_EXTRA_TTL_MS
   if longest_sleep_ms > left_ms + OVERSLEEP_TOLERANCE_MS then
     local news = string.format('in%d', left_ms)
     pcall(notify_first_waiters, news, news)

@@ -12,18 +12,21 @@ local function has_pollers()
   return redis.call('PTTL', flag_key) >= 0 or redis.call('PTTL', job_key) >= 0
 end
 
--- Pauses the queue or hands the lock over. Time is divided into periods, and only the first release in a period pauses.
--- It does so if the holder or a waiter already wanted the lock when the period began. leave.lua explains `mode`.
+-- Hands the released lock to the next waiter, or pauses the queue: the lock then stays free for clients that poll.
+-- Time is divided into periods, and the queue pauses at most once in each. It pauses only if the holder or a waiter
+-- already wanted the lock when the period began, since pollers may have had no chance from then on.
+-- `mode` is "pause_ms:period_us:holder_waited[:if-polled]", as leave.lua describes it.
 local function pause_or_hand_over(mode, proposed_fence)
   local PERIOD_KEY_TTL_MS = '10000'  -- The key that notes a period's pause must outlast the period.
-  local FIRST_PAUSE = 1              -- Pauses in a row are numbered.
+  local FIRST_PAUSE = 1              -- Each pause stores its place in a series, so that the series can be limited.
   local pause_ms, period_us, holder_waited, if_polled = string.match(mode, '^(%d+):(%d+):(%d)(.*)$')
 
   local may_have_pollers = if_polled == '' or has_pollers()
   if may_have_pollers then
     local before_ticket
     if holder_waited == '0' then
-      before_ticket = period_us + 0  -- Then the queue pauses only if a waiter came before the period began.
+      -- The holder is not known to have waited since before period_us, so look for a waiter that has.
+      before_ticket = period_us + 0
     end
     local first = first_entry(before_ticket)
     if first and not is_pause(first) then

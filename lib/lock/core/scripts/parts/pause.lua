@@ -7,7 +7,8 @@
 -- Takes:   now_ms, queue_key, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, notify_first_waiters(), read_counter(), put_entry()
 -- Defines: pause_queue(), update_pause()
 
--- Begins a pause. No script runs when it ends, so the first waiters are notified that they have to ask again then.
+-- Suspends handovers for `length_ms`, so that clients that poll can take the free lock. `number` says which pause of a
+-- series this is, from 1. No script runs when the pause ends, so the first waiters are notified to ask again then.
 local function pause_queue(length_ms, number)
   local NEWS_FOR_FIRST, NEWS_FOR_OTHERS = 'way', 'behind'
   local pause = string.format('way:%.0f:%d:%.0f:%d', now_ms + length_ms, length_ms, read_counter(0), number)
@@ -15,8 +16,9 @@ local function pause_queue(length_ms, number)
   notify_first_waiters(NEWS_FOR_FIRST, NEWS_FOR_OTHERS)
 end
 
--- Returns for how many ms the queue still pauses, or 0. `entry` is its first entry, or nil. Removes a pause that is
--- over. If a poller took the lock during that pause, it may have kept other pollers out, so another pause begins.
+-- Returns for how many ms handovers stay paused in favour of clients that poll, or 0. `entry` is the queue's first
+-- entry, or nil.
+-- An expired pause is removed. If a polling client got the lock during it, a further pause begins for the other ones.
 local function update_pause(entry)
   local end_ms, length_ms, counter, number = string.match(entry or '', '^way:(%d+):(%d+):(%d+):(%d+)$')
   if not end_ms then

@@ -1,10 +1,10 @@
 -- The queue of a lock is a sorted set. Its scores are tickets: the times in µs at which the callers began to wait.
 --   nonce:client:ttl_ms:pass             The entry of an attempt that wants the lock exclusively.
 --   nonce:client:ttl_ms:pass/limit/slot  The entry of an attempt at a permit. A reader has /0/0.
---   way:...                              A pause (parts/pause.lua).
--- An entry is valid only while its pass equals the one in the server's guard hash. A waiting client listens on the
--- channel holdfast:to:<client>. It also keeps refreshing its presence key holdfast:client:<client>, whose value is the
--- owner's name.
+--   way:...                              No waiter, but a pause: it suspends handovers for a time (parts/pause.lua).
+-- A waiter's entry is valid only while it has the server's current pass, a value that changes whenever the server may
+-- have lost locks. A waiting client listens on the channel holdfast:to:<client>. It also keeps refreshing its presence
+-- key holdfast:client:<client>, whose value is the owner's name.
 --
 -- Takes:   hash_tag, queue_key
 -- Defines: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, numsub_command, is_pause(),
@@ -13,7 +13,8 @@
 local MAX_POLL_INTERVAL_MS = 10000  -- A waiter asks again after this time at the latest.
 local QUEUE_EXTRA_TTL_MS = 600000   -- How long a queue outlasts the time at which its last waiter should ask again.
 
-local PAUSE_TICKET = 0  -- The score of a pause, which puts it at the front of the queue.
+-- A pause is a special queue entry that suspends handovers to waiters. This score puts it at the front of the queue.
+local PAUSE_TICKET = 0
 local MAX_PAUSES_IN_A_ROW = 5
 
 local numsub_command = 'NUMSUB'  -- The subcommand of PUBSUB that counts a channel's subscribers.
@@ -21,12 +22,13 @@ if hash_tag ~= '' then
   numsub_command = 'SHARDNUMSUB'
 end
 
+-- Returns whether a queue entry is a pause, which suspends handovers to give way to clients that poll.
 local function is_pause(entry)
   return string.sub(entry, 1, #'way:') == 'way:'
 end
 
--- Returns whether the client is subscribed on this server, or nil if the user has no ACL permission to ask. Check this
--- before notifying a client, because a published message also reaches subscribers on replicas.
+-- Returns whether the client is subscribed on this very server, or nil if the user has no ACL permission to ask. Notify
+-- a client only if it is. Replicas relay published messages, so a grant could reach a client on another server.
 local function is_listening(client)
   local reply = redis.pcall('PUBSUB', numsub_command, hash_tag .. 'holdfast:to:' .. client)
   local subscriber_count = reply[2]

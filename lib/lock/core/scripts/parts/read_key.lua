@@ -13,7 +13,7 @@ local function reserve_reply_bytes(size)
   reply_bytes_left = reply_bytes_left - size
 end
 
--- Returns the number of permits that this node stores for a lock, or 0.
+-- Returns a semaphore's limit, its total number of permits, as this node stores it. Returns 0 if none is stored.
 local function stored_permits(key)
   local text = redis.pcall('GET', hash_tag .. 'holdfast:limit:' .. string.sub(key, #hash_tag + 1))
   if type(text) ~= 'string' then
@@ -82,7 +82,7 @@ local function describe_holders(key, after_nonce, is_quick)
     end
   end
 
-  local MORE_INDEX = 3  -- The position of `more`, the last field in front of the holders.
+  local MORE_INDEX = 3  -- The index in `description` of the flag that is 1 if the list of holders is incomplete.
   local description = {count, limit, 0}
   reply_bytes_left = reply_bytes_left - #description * BYTES_PER_ELEMENT
   for i, holder in ipairs(holders) do

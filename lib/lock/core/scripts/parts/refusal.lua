@@ -4,8 +4,8 @@
 --   left_ms              when it is worth asking again, usually when the lock expires. -1 if it never does.
 --   owner, fence         of an exclusive holder. '' and 0 in all other cases, as for the key of another program.
 --   lock_position        which of the attempt's locks is busy, from 1
---   queue_position       of the caller, from 1. A pause does not count. 0 if the caller has no entry.
---   queue_length         also without a pause, and also 0 if the caller has no entry
+--   queue_position       of the caller among the waiters, from 1. 0 if the caller is not in the queue.
+--   queue_length         the number of waiters. 0 if the caller is not in the queue.
 --   holder_count, limit  of readers (limit 0) or permits, else -1. holder_count is 0 for a lock that is free, but
 --                        not for this caller.
 --   now_us               this server's time

@@ -8,9 +8,10 @@
 -- Takes:   guard_key
 -- Defines: revoke()
 
--- Writes the tombstone if `fence` shows a release by token. If the write fails, returns the error, so that the client
--- tries again. But if this server `had_lock`, the failure is ignored: the holder will notice that its key was deleted,
--- and will stop restoring the lock even without a tombstone (R4).
+-- Writes a tombstone, a key that keeps the holder from restoring the lock, if a third party releases the lease. Such a
+-- caller sends a negative number as `fence`. For any other `fence`, does nothing.
+-- Returns the error of a failed write, so that the client tries again. The error is ignored if this server `had_lock`:
+-- the holder will notice that its key was deleted, and stop restoring the lock (R4).
 local function revoke(lease_nonce, fence, had_lock)
   local is_by_token = string.sub(fence, 1, 1) == '-'
   if not is_by_token then

@@ -10,8 +10,10 @@
 
 local NEWS_ASK_AGAIN = 'out'  -- The notification that makes a waiter repeat its attempt.
 
--- Returns the waiter of a queue entry, as a table. Its limit and slot are nil if it wants the lock exclusively.
--- Returns nil if the entry is invalid or has an outdated pass, or if its client's presence key has expired.
+-- Parses a queue entry into a table. `ticket` is the entry's score. `limit`, the number of permits, and `slot`, the
+-- wanted permit's number, are nil for an exclusive waiter.
+-- Returns nil if the entry is malformed, if it predates a restart or quarantine (its pass is outdated), or if its
+-- client has stopped refreshing the key that shows it to be alive.
 local function read_waiter(entry, ticket)
   local ENTRY_PATTERN = '^(%x+):(%x+):(%d+):([^/]*)/?(%d*)/?(%-?%d*)$'
   local nonce, client, ttl_ms, pass, limit, slot = string.match(entry, ENTRY_PATTERN)
@@ -47,7 +49,7 @@ local function serve_exclusive(waiter, proposed_fence, is_caller)
   return nil
 end
 
--- Grants the lock, if it has room, to a reader or as a permit. Returns whether the next waiter may be served, too.
+-- Grants a read lock or a permit to the waiter, if one is available. Returns whether the next waiter may be served too.
 local function serve_shared(waiter, proposed_fence)
   local nonce, limit = waiter.nonce, waiter.limit
   local known_limit = limit > 0 and read_permit_limit()
@@ -58,7 +60,7 @@ local function serve_shared(waiter, proposed_fence)
     return true
   end
 
-  -- Redis pays for each function definition, so this part is included here, where exclusive locks skip it.
+  -- The include below defines functions, which takes time in each call. It stands here so that exclusive locks skip it.
   -- include grant_share
   --   brings: find_room(), grant_share(), grant_text()
   local free_slots = find_room(limit, waiter.slot)

@@ -39,7 +39,7 @@ do
       proposed_fence = proposed_fence,
       limit = limit + 0,
       slot = slot + 0,
-      entry = entry_tail ~= '' and nonce .. entry_tail,  -- The whole entry, or false.
+      entry = entry_tail ~= '' and nonce .. entry_tail,  -- The lease's entry in the lock's queue, or false.
       time = lease_time,
       fences = {unpack(ARGV, fences_index, fences_index + locks_per_lease - 1)},
       locks_before = #leases * locks_per_lease,  -- How many locks in KEYS belong to earlier leases.

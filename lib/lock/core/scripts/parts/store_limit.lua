@@ -10,14 +10,14 @@ local function write_permit_limit(limit, since_ms)
   redis.call('SET', hash_tag .. 'holdfast:limit:' .. lock_name, lock_cache.limit_record, 'PX', WEEK_MS)
 end
 
--- Stores the number of permits that a holder reports, unless the server has a later record of another number.
--- `lease.time` is when a quorum had the holder's number, or 0 if that was long ago.
+-- Stores the semaphore's limit as a holder reports it, unless the server has stored a different limit that is newer.
+-- `lease.time` dates the holder's limit: a quorum confirmed it then, in Unix ms. It is 0 if that was long ago.
 local function store_limit_if_newer(lease)
   read_permit_limit()  -- Fills the cache.
   local stored_limit, stored_since_ms = string.match(lock_cache.limit_record, '^(%d+):(%d+)$')
 
-  -- `lease.time` comes from the holder's estimate of this server's clock, which may be ahead. The request's deadline is
-  -- then ahead by as much, so subtracting the time until the deadline removes that error.
+  -- `lease.time` must not be too late, but comes from the holder's estimate of this server's clock, which may be ahead.
+  -- The deadline comes from the same estimate, so the time until the deadline is subtracted as a bound on that error.
   local until_deadline_ms = math.max(deadline_ms - now_ms, 0)
   local since_ms = math.max(lease.time - until_deadline_ms, 0)
 

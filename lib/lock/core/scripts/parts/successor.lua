@@ -6,9 +6,9 @@
 -- Changes: largest_counter_text
 -- Defines: dequeue_successor()
 
--- If the shortcut applies, takes the first waiter out of the queue, and raises the counter to the proposed fence.
--- Returns the waiter's nonce, client, ttl_ms and owner. The script must then put it in place of the holder, and notify
--- it. In all other cases, changes nothing and returns nil.
+-- Takes the first waiter out of the queue if it is alive, fits the arguments below, and can get the proposed fence.
+-- Raises the counter to that fence, and returns the waiter's nonce, client, ttl_ms and owner. The script must then put
+-- the waiter in place of the holder, and notify it. In all other cases, changes nothing and returns nil.
 --   kind_pattern  is a Lua pattern for the end of the waiter's entry, which shows the kind of lock that it wants
 --   least_ttl_ms  is the shortest TTL that the waiter may ask for
 --   own_client    is optional. That client is notified by the script's answer, so it need not listen.

@@ -4,8 +4,9 @@
 -- Takes:   guard_key
 -- Defines: was_revoked()
 
--- Returns whether the tombstone proves that somebody else has broken the lock: it lists the ID of another release, and
--- the caller has not deleted all of its `key_count` keys itself. Returns false if the tombstone cannot be read.
+-- Returns whether a third party has ended the lease. The lease's tombstone key lists, for each lock deleted that way,
+-- the ID of the release that did it. Returns false if the caller has deleted all `key_count` locks itself, or if the
+-- tombstone cannot be read.
 local function was_revoked(lease_nonce, fence, key_count)
   local releaser_ids = redis.pcall('GET', guard_key .. ':revoked:' .. lease_nonce)
   if type(releaser_ids) ~= 'string' then

@@ -52,17 +52,17 @@
 --   {'STATE', ...}       It is the node's first use. The fields end with `server`, and the pass grants nothing.
 --   {'EMPTY'}            All other cases.
 
--- Why the node is in quarantine. why_empty() has further causes, for a node that is known to have lost its data.
+-- Why the node is in quarantine. cause_without_guard() has further causes, for known losses of data.
 local NO_CAUSE = ''
-local CAUSE_EMPTY = 'empty'      -- The node's metadata hash, the guard, was missing.
-local CAUSE_STARTED = 'started'  -- Like CAUSE_EMPTY, but the quarantine counts from the server's start.
-local CAUSE_SETUP = 'setup'      -- It got another configuration.
-local CAUSE_RESTART = 'restart'  -- Its server was restarted.
-local CAUSE_COPY = 'copy'        -- Its data may come from another server, or from a backup.
-local CAUSE_MOVED = 'moved'      -- Another server has answered at this node's address.
-local CAUSE_FORCED = 'forced'    -- An operator has ordered the quarantine.
+local CAUSE_EMPTY = 'empty'           -- The node's metadata hash, the guard, was missing.
+local CAUSE_RECENT_START = 'started'  -- Like CAUSE_EMPTY, but the quarantine counts from the server's start.
+local CAUSE_SETUP = 'setup'           -- It got another configuration.
+local CAUSE_RESTART = 'restart'       -- Its server was restarted.
+local CAUSE_COPY = 'copy'             -- Its data may come from another server, or from a backup.
+local CAUSE_MOVED = 'moved'           -- Another server has answered at this node's address.
+local CAUSE_FORCED = 'forced'         -- An operator has ordered the quarantine.
 -- Sent in place of a cause to a read-only client, if the node has never had a lock and so needs no quarantine.
-local CAUSE_UNUSED = 'unused'
+local NEVER_HAD_LOCK = 'unused'
 
 -- A request for a lock must carry the node's current pass. In quarantine the node has this one, which matches none.
 local NO_PASS = ''
@@ -180,7 +180,7 @@ local till, client_till = old_till, old_client_till  -- The quarantine's end, by
 local cause = guard.cause or NO_CAUSE
 -- A new node may not know the fencing counters that are in use. So until this time, a node that has lost its counters
 -- must not rely on this one's largest counter to restore them.
-local young_till = tonumber(guard.young) or 0
+local too_new_till = tonumber(guard.young) or 0
 local largest_counter = tonumber(guard.hwm) or 0
 local fence_floor = tonumber(guard.floor) or 0  -- The node may have lost counters up to this value.
 local config = guard.config or ''               -- The ID of the installed configuration.
@@ -228,14 +228,14 @@ if is_read_only and not is_set_up then
     return {'EMPTY'}
   end
   local placeholder_pass, left_ms, no_counter, young, no_config, no_till = 'none', 0, 0, '1', '', '0'
-  return {'STATE', placeholder_pass, left_ms, no_counter, young, now, no_config, no_till, CAUSE_UNUSED, shown_run_id}
+  return {'STATE', placeholder_pass, left_ms, no_counter, young, now, no_config, no_till, NEVER_HAD_LOCK, shown_run_id}
 end
 
 -- Step 5: find out whether the guard was written on this very server, and whether its uptime and disk can be trusted.
 
 -- A promoted replica has the ID "run_id:offset". Without replicas of its own, its ID later shrinks to "run_id".
 -- Returns run_id if the stored `id` is this server's ID with such a suffix, and otherwise `id`.
-local function without_dropped_suffix(id)
+local function normalize_server_id(id)
   if id and string.sub(id, 1, #run_id + 1) == run_id .. ':' then
     return run_id
   end
@@ -246,9 +246,9 @@ end
 -- that cannot be trusted, and never match a real server's ID.
 local NO_SERVER_ID = false  -- Step 6 treats the node as empty. A missing hash field also reads as false.
 local OTHER_SERVER_ID = ''  -- Step 6 treats the guard as that of another server.
-local admitted_id = without_dropped_suffix(guard.run_id)
+local admitted_id = normalize_server_id(guard.run_id)
 -- The ID of the server that the stored fields `overlap` and `threads` describe.
-local checked_id = without_dropped_suffix(guard.checked)
+local checked_id = normalize_server_id(guard.checked)
 
 local id_to_store = run_id
 if admitted_id == run_id then
@@ -377,20 +377,20 @@ local function open_for_first_use()
   pass = fresh_pass
   till = now
   cause = NO_CAUSE
-  young_till = now + max_ttl_ms
+  too_new_till = now + max_ttl_ms
   loss_time = NOTHING_LOST
 end
 
 -- Counts the quarantine from the server's start. `holdfast init` has proven that the server has had no lock since then,
 -- so only earlier locks must expire (rule 14).
 local function quarantine_from_start()
-  begin_quarantine(started_at + max_ttl_ms, CAUSE_STARTED)
+  begin_quarantine(started_at + max_ttl_ms, CAUSE_RECENT_START)
   took_over_at = started_at
   loss_time = started_at + math.max(client_now - now, 0)
 end
 
 -- Returns the quarantine's cause for a node whose guard, its metadata hash, is missing.
-local function why_empty()
+local function cause_without_guard()
   local is_flushed = was_flushed()
   if is_flushed and has_evicted then
     return 'flushed or evicted'
@@ -405,7 +405,7 @@ local function why_empty()
 end
 
 -- Returns the quarantine's cause for a node whose metadata exists, but does not name the running server.
-local function why_server_changed()
+local function cause_with_old_guard()
   if is_forced then
     return CAUSE_FORCED
   elseif data_may_be_copy then
@@ -439,7 +439,7 @@ elseif admitted_id == NO_SERVER_ID then
   else
     -- The quarantine counts from now, not from the server's start: the uptime does not show when the data was lost, and
     -- nothing proves that the server has had no lock since it started.
-    begin_quarantine(now + max_ttl_ms, why_empty())
+    begin_quarantine(now + max_ttl_ms, cause_without_guard())
     loss_time = math.max(now, client_now)
   end
 
@@ -471,17 +471,17 @@ elseif not is_same_server then
     if pass == NO_PASS then
       unfinished_till = math.min(till, now + longest_lease_ms)
     end
-    young_till = math.min(young_till, now + longest_lease_ms)
+    too_new_till = math.min(too_new_till, now + longest_lease_ms)
 
     local uptime_ms = uptime_s * 1000
-    begin_quarantine(math.max(unfinished_till, now - uptime_ms + max_ttl_ms), why_server_changed())
+    begin_quarantine(math.max(unfinished_till, now - uptime_ms + max_ttl_ms), cause_with_old_guard())
     loss_time = math.max(math.max(now, client_now) - uptime_ms, previous_data_loss_time())
   end
 
 elseif pass == NO_PASS then
   -- The server is unchanged, and still in quarantine. The quarantine ends if the user declares that the node never had
   -- a lock. It is shortened if the server is proven to have had no lock since its start.
-  local was_found_empty = cause == CAUSE_EMPTY or cause == CAUSE_STARTED
+  local was_found_empty = cause == CAUSE_EMPTY or cause == CAUSE_RECENT_START
   local is_proven_unused = applied_proof == run_id .. ':' .. as_text(till)
   if was_found_empty and is_first_use() then
     -- The client that began the quarantine did not know that this is the node's first use.
@@ -538,7 +538,7 @@ if not is_same_server or installs_config or end_has_changed or storage_has_chang
              'max_ttl', as_text(max_ttl_to_store),
              'pass', pass,
              'till', till_text,
-             'young', as_text(young_till),
+             'young', as_text(too_new_till),
              'hwm', as_text(largest_counter),
              'floor', as_text(fence_floor),
              'config', config,
@@ -618,7 +618,7 @@ local left_ms = math.max(till - now, 0)
 if not is_open and waited_till ~= till_text then
   left_ms = math.max(left_ms, client_till - client_now)
 end
-local is_young = is_open and now < young_till
+local is_young = is_open and now < too_new_till
 local is_proven = not is_open and saved_proof == this_quarantine
 return {'STATE', pass, left_ms, largest_counter, as_flag(is_young), now, config, till_text, cause, shown_run_id,
         table.concat(listed_prefixes, ' '), as_flag(is_proven)}

@@ -23,18 +23,18 @@ local PTTL_NO_KEY = -2  -- What PTTL answers for a missing key.
 local lock_key = KEYS[1]
 local after_nonce = ARGV[1]
 -- The range of ARGV that has the SHA-1 digests of lock values to delete, and the nonces of attempts to look for.
-local first_item_index, last_item_index = 2, #ARGV - 1
+local first_digest_or_nonce, last_digest_or_nonce = 2, #ARGV - 1
 local hash_tag = ARGV[#ARGV]
 
--- include peek
---   brings: peek()
+-- include read_any_type
+--   brings: read_any_type()
 -- include read_key
 --   brings: read_key(), reserve_reply_bytes()
 
 -- Step 1: for each nonce in ARGV, find out whether its attempt waits in the lock's queue.
 -- wait_digits has MAY_WAIT or DOES_NOT_WAIT for each nonce. position_of maps a nonce to its index in that list.
 local wait_digits, position_of = {}, {}
-for i = first_item_index, last_item_index do
+for i = first_digest_or_nonce, last_digest_or_nonce do
   local digest_or_nonce = ARGV[i]
   if #digest_or_nonce == NONCE_LENGTH then
     wait_digits[#wait_digits + 1] = DOES_NOT_WAIT
@@ -95,7 +95,7 @@ else
   whole_value = redis.call('DUMP', lock_key)
 end
 local digest = redis.sha1hex(whole_value)
-for i = first_item_index, last_item_index do
+for i = first_digest_or_nonce, last_digest_or_nonce do
   if ARGV[i] == digest then
     redis.call('DEL', lock_key)
   end

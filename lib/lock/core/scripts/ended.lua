@@ -15,8 +15,8 @@ local GONE = 'GONE'    -- The run record is missing, or already has an end. Noth
 local entries_key = KEYS[3]
 local nonce, retention_ms, outcome, ago_ms = unpack(ARGV)
 
--- include peek
---   brings: peek()
+-- include read_any_type
+--   brings: read_any_type()
 -- include text_of
 --   brings: text_of()
 

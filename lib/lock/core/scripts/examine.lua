@@ -71,10 +71,10 @@ local is_proven = saved_proof == run_id or admitted_id == run_id
 -- Whether a call with the action 'stamp' has written its text, "run_id:time", since the server's start.
 local has_stamp = string.match(stamp or '', '^%w+') == run_id
 
--- Each doubt_about_*() function returns a reason why the server may have had locks, or nil.
+-- Each of the next four functions returns a reason why the server may have had locks, or nil.
 
--- Returns a reason for doubt if the server has run one of these commands.
-local function doubt_about_commands(...)
+-- Returns "it has run COMMAND" for the first of these commands that the server has run, or nil.
+local function find_suspect_command(...)
   for _, command in ipairs({...}) do
     if has_run(command) then
       local words = string.gsub(command, '|', ' ')
@@ -85,7 +85,7 @@ end
 
 -- Returns why the server may have had locks, judging by its role and by how far INFO can be trusted, or nil. For
 -- example, another server may have granted locks in its place.
-local function doubt_about_server()
+local function why_server_is_suspect()
   if info_number('redis_version') < 7 then
     return 'it is older than Redis 7'
   end
@@ -105,13 +105,13 @@ local function doubt_about_server()
   if not has_run('info') or run_id == '' then
     return 'it hides its command statistics or its run_id'
   end
-  return doubt_about_commands('config|resetstat', 'replicaof', 'slaveof', 'failover')
+  return find_suspect_command('config|resetstat', 'replicaof', 'slaveof', 'failover')
 end
 
 -- Returns why the server may have had locks if it has loaded or lost data, and otherwise nil. Loaded data may be a
 -- backup of a server on which locks are held. Lost data may have included the node's metadata, or an operator's order
 -- to stay in quarantine.
-local function doubt_about_data()
+local function why_data_is_suspect()
   if info_number('rdb_last_load_keys_loaded') + info_number('rdb_last_load_keys_expired') > 0 then
     return 'it loaded data at its start'
   end
@@ -123,23 +123,23 @@ local function doubt_about_data()
   if info_number('evicted_keys') > 0 then
     return 'it has evicted keys'
   end
-  return doubt_about_commands('flushall', 'flushdb', 'swapdb', 'restore')
+  return find_suspect_command('flushall', 'flushdb', 'swapdb', 'restore')
 end
 
 -- Each client that can take locks leaves a marker script in the script cache. If that cache may have been emptied, the
 -- server may have had locks unnoticed. Returns the reason in that case, and otherwise nil.
-local function doubt_about_script_cache()
+local function why_script_cache_is_suspect()
   -- Valkey also empties the cache when lua-enable-insecure-api changes, or when its Lua module is unloaded.
   local is_valkey = info_text('valkey_version') ~= ''
   if is_valkey and has_run('script|load') then
-    return doubt_about_commands('script|flush', 'config|set', 'module|unload')
+    return find_suspect_command('script|flush', 'config|set', 'module|unload')
   end
-  return doubt_about_commands('script|flush')
+  return find_suspect_command('script|flush')
 end
 
-local doubt = doubt_about_server() or doubt_about_data()
+local doubt = why_server_is_suspect() or why_data_is_suspect()
 if not doubt and not is_proven then
-  doubt = doubt_about_script_cache()
+  doubt = why_script_cache_is_suspect()
 end
 if doubt then
   return {'DOUBT', doubt}

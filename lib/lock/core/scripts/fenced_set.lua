@@ -14,8 +14,8 @@ local STALE, WRITTEN = 0, 1
 local data_key, fence_key = KEYS[1], KEYS[2]
 local value, fence_text, ttl_text = ARGV[1], ARGV[2], ARGV[3]
 
--- include peek
---   brings: peek()
+-- include read_any_type
+--   brings: read_any_type()
 
 -- Returns the number in `text`, or nil unless it is a whole number from 1 to 2^53-1, where Lua's numbers are exact.
 -- Fences must be compared as numbers, since '9' > '10' as text.
@@ -36,7 +36,7 @@ if ttl_text and not ttl_ms then
   return redis.error_reply('ERR the ttl is no whole number of milliseconds from 1 to 2^53-1')
 end
 
-local stored = peek('GET', fence_key)
+local stored = read_any_type('GET', fence_key)
 local newest_fence = type(stored) == 'string' and parse_positive(stored)
 if stored and not newest_fence then
   -- The newest fence is unknown, so no write is safe.

@@ -16,8 +16,8 @@ local guard_key = KEYS[1]
 local nonce, retention_ms = ARGV[1], ARGV[2]
 local lock_count = (#KEYS - 1) / 2
 
--- include peek
---   brings: peek()
+-- include read_any_type
+--   brings: read_any_type()
 -- include peek_counter
 --   brings: peek_counter()
 
@@ -25,10 +25,10 @@ local lock_count = (#KEYS - 1) / 2
 -- another attempt holds the lock, both attempts could end up with the same fence.
 for i = 1, lock_count do
   local lock_key, granted_fence = KEYS[2 * i], ARGV[2 * i + 1]
-  local value = peek('GET', lock_key)
+  local value = read_any_type('GET', lock_key)
   if type(value) == 'table' then
     -- A reader or a permit is a field of a hash: the nonce is its name, and its value begins with the fence.
-    local holder = peek('HGET', lock_key, nonce)
+    local holder = read_any_type('HGET', lock_key, nonce)
     value = type(holder) == 'string' and nonce .. ':' .. holder
   end
   local grant = nonce .. ':' .. granted_fence .. ':'

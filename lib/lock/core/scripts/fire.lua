@@ -50,8 +50,8 @@ local FIRST_EARLIER_NONCE = 8                -- Where the nonces of the caller's
 local accepts_repeat = ARGV[#ARGV] == 'run'  -- The caller would rather run the job twice than not at all.
 local is_check = fence == ''                 -- The caller only asks whether the job may run.
 
--- include peek
---   brings: peek()
+-- include read_any_type
+--   brings: read_any_type()
 -- include text_of
 --   brings: text_of()
 -- include lost_runs

@@ -18,8 +18,8 @@ local heartbeats_key = KEYS[1]
 local own_line, retention_ms = ARGV[1], ARGV[2]
 local wants_to_write = #ARGV > 2
 
--- include peek
---   brings: peek()
+-- include read_any_type
+--   brings: read_any_type()
 -- include text_of
 --   brings: text_of()
 

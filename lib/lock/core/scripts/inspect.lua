@@ -21,10 +21,10 @@ local max_waiters = ARGV[1]
 local hash_tag = ARGV[#ARGV]
 local lists_waiters = #ARGV > 1
 
--- include peek
---   brings: peek()
+-- include read_any_type
+--   brings: read_any_type()
 -- include read_key
---   brings: read_key(), stored_permits()
+--   brings: read_key(), stored_permit_limit()
 -- include queue_length
 --   brings: queue_length()
 
@@ -38,7 +38,7 @@ end
 local queue_key = string.gsub(counter_key, 'holdfast:fence:', 'holdfast:wait:', 1)
 local waiter_count = queue_length(queue_key)
 local value, left_ms = read_key(lock_key)
-local answer = {value, left_ms, counter, waiter_count, stored_permits(lock_key)}
+local answer = {value, left_ms, counter, waiter_count, stored_permit_limit(lock_key)}
 if waiter_count == 0 or not lists_waiters then
   return answer
 end

@@ -28,8 +28,8 @@ local seen_entries, seen_record, new_entries, new_record, retention_ms = unpack(
 local hash_tag = ARGV[#ARGV]
 local wants_to_write = #ARGV > 5
 
--- include peek
---   brings: peek()
+-- include read_any_type
+--   brings: read_any_type()
 -- include text_of
 --   brings: text_of()
 -- include read_key

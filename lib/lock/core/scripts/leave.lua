@@ -79,8 +79,8 @@ if lock_count == 1 and mode == HAND_OVER and is_open then
   end
 end
 
--- include peek
---   brings: peek()
+-- include read_any_type
+--   brings: read_any_type()
 -- include entries
 --   brings: first_entry(), put_entry(), leave_queue()
 
@@ -101,11 +101,11 @@ if mode == KEEP_LOCKS then
 end
 
 -- include revoke
---   brings: revoke()
+--   brings: leave_tombstone()
 
 -- Releases the lock at `lock_key` if it is ours, and otherwise leaves its queue. Returns RELEASED, ABSENT or FOREIGN.
 local function release_lock(fence)
-  local value = peek('GET', lock_key)
+  local value = read_any_type('GET', lock_key)
   local is_exclusive = type(value) == 'string'
   local is_ours = is_exclusive and string.sub(value, 1, NONCE_LENGTH + 1) == nonce .. ':'
   local granted_fence
@@ -166,7 +166,7 @@ for i = 1, lock_count do
   select_lock(i)
   local fence = ARGV[FIRST_FENCE_INDEX + i - 1]
   local outcome = release_lock(fence)
-  local tombstone_error = revoke(nonce, fence, outcome == RELEASED)
+  local tombstone_error = leave_tombstone(nonce, fence, outcome == RELEASED)
   if tombstone_error then
     answer = tombstone_error
   elseif answer == RELEASED then

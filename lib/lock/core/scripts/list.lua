@@ -11,8 +11,8 @@
 local lock_count = #KEYS / 2
 local hash_tag = ARGV[#ARGV]
 
--- include peek
---   brings: peek()
+-- include read_any_type
+--   brings: read_any_type()
 -- include read_key
 --   brings: read_key(), reserve_reply_bytes(), reply_bytes_left, BYTES_PER_ELEMENT
 -- include queue_length

@@ -27,12 +27,13 @@ local seconds, microseconds = time[1], time[2]
 local now_us = seconds * 1000000 + microseconds
 local now_ms = math.floor(now_us / 1000)
 
-local admitted_id, installed_fingerprint, pass, till, young_till, largest_counter, fence_floor, config, cause = unpack(
-  redis.call('HMGET', guard_key, 'run_id', 'fingerprint', 'pass', 'till', 'young', 'hwm', 'floor', 'config', 'cause'))
+local admitted_id, installed_fingerprint, pass, till, too_new_till, largest_counter, fence_floor, config, cause =
+  unpack(redis.call('HMGET', guard_key,
+                    'run_id', 'fingerprint', 'pass', 'till', 'young', 'hwm', 'floor', 'config', 'cause'))
 admitted_id = admitted_id or ''
 pass = pass or NO_PASS
 till = tonumber(till) or 0
-young_till = tonumber(young_till) or 0
+too_new_till = tonumber(too_new_till) or 0
 largest_counter = tonumber(largest_counter) or 0
 fence_floor = tonumber(fence_floor) or 0
 
@@ -55,13 +56,13 @@ if pass == NO_PASS and now_ms >= till and is_same_quarantine then
   fence_floor = math.max(fence_floor, new_floor)
   largest_counter = math.max(largest_counter, fence_floor)
   pass = string.format('%.0f', now_us)
-  young_till = 0
+  too_new_till = 0
   if young_ms > 0 then
-    young_till = now_ms + young_ms
+    too_new_till = now_ms + young_ms
   end
   redis.call('HSET', guard_key,
              'pass', pass,
-             'young', string.format('%.0f', young_till),
+             'young', string.format('%.0f', too_new_till),
              'hwm', string.format('%.0f', largest_counter),
              'floor', string.format('%.0f', fence_floor),
              'cause', NO_CAUSE)
@@ -72,7 +73,7 @@ if is_open or not cause then
   cause = NO_CAUSE
 end
 local young = '0'  -- '1' while other nodes must not rely on this one's largest counter.
-if is_open and now_ms < young_till then
+if is_open and now_ms < too_new_till then
   young = '1'
 end
 local left_ms = math.max(till - now_ms, 0)

@@ -183,9 +183,9 @@ end
 -- key that keeps the holder from restoring the lock, and an error in that write counts.
 if #stale_counters > 0 then
   -- include revoke
-  --   brings: revoke()
-  -- include peek
-  --   brings: peek()
+  --   brings: leave_tombstone()
+  -- include read_any_type
+  --   brings: read_any_type()
   -- include peek_counter
   --   brings: peek_counter()
 
@@ -207,7 +207,7 @@ if #stale_counters > 0 then
   end
 
   for _, stale in ipairs(stale_counters) do
-    local failure = revoke(nonces[stale.lease], stale.fence, stale.had_lock)
+    local failure = leave_tombstone(nonces[stale.lease], stale.fence, stale.had_lock)
     if failure then
       answers[stale.lease] = failure
     end

@@ -21,8 +21,8 @@ local SHUT = 'SHUT'          -- Returned as {SHUT}. The server is in quarantine,
 --           select_lock()
 -- include share_call
 --   brings: ttl_ms, deadline_ms, retention_ms, owner, locks_per_lease, is_open, leases
--- include peek
---   brings: peek()
+-- include read_any_type
+--   brings: read_any_type()
 -- include queue
 --   brings: PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_pause(), extend_queue_ttl()
 -- include counter
@@ -62,7 +62,7 @@ end
 
 -- Suspends handovers of the lock at `lock_key` to waiters, so that it is free when the lease's holder next tries to
 -- restore (repair) its key here (R6).
-local function pause_for_next_repair(lease)
+local function pause_queue_until_retry(lease)
   local SHORTEST_PAUSE_MS = 1000
   local is_permit = lease.slot > 0
   if is_permit then
@@ -131,7 +131,7 @@ local function repair(lease)
   for i = 1, locks_per_lease do
     select_lock(lease.locks_before + i)
     if is_any_blocked then
-      pcall(pause_for_next_repair, lease)
+      pcall(pause_queue_until_retry, lease)
     else
       restore_lock(lease, lease.fences[i])
     end

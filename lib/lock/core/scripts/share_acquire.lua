@@ -62,8 +62,8 @@ if waits_for_permit and is_open and now_ms <= deadline_ms then
 end
 
 -- Redis pays for each function definition in each call, so parts are included only where they are needed.
--- include peek
---   brings: peek()
+-- include read_any_type
+--   brings: read_any_type()
 -- include notify
 --   brings: notify(), notify_first_waiters(), announce_expiry()
 -- include counter
@@ -73,7 +73,7 @@ end
 -- include entries
 --   brings: first_entry(), put_entry()
 -- include grant_share
---   brings: find_room(), grant_share(), grant_text()
+--   brings: find_free_slots(), add_holder(), grant_text()
 -- include describe_holder
 --   brings: describe_holder()
 -- include share_permissions
@@ -124,15 +124,15 @@ end
 
 -- Serves earlier waiters first, and then returns the numbers (slots) of the permits that are free for the caller.
 -- Returns nil if the caller must wait. A reader needs no number, and gets the list {0}.
-local function find_room_in_turn(lease)
-  if not find_room(lease.limit, lease.slot) then
+local function free_slots_after_waiters(lease)
+  if not find_free_slots(lease.limit, lease.slot) then
     return nil
   end
   local is_our_turn = serve_earlier_waiters(lease)
   if not is_our_turn then
     return nil
   end
-  return find_room(lease.limit, lease.slot)  -- The earlier waiters may have used up the room.
+  return find_free_slots(lease.limit, lease.slot)  -- The earlier waiters may have used up the room.
 end
 
 -- Returns when a refused caller should ask again, in ms from now.
@@ -201,7 +201,7 @@ local function acquire(lease)
     if known_limit and known_limit ~= lease.limit then
       return {'LIMIT', known_limit}
     end
-    free_slots = find_room_in_turn(lease)
+    free_slots = free_slots_after_waiters(lease)
     -- If the nonce already holds the lock, a proxy has repeated the request. It must not be granted twice.
     local is_repeated = lock_cache.holders and lock_cache.holders.find(lease.nonce)
     if is_repeated then
@@ -220,7 +220,7 @@ local function acquire(lease)
     if lease.entry then
       redis.call('ZREM', queue_key, lease.entry)
     end
-    local fence = grant_share(lease.nonce, owner, ttl_ms, lease.proposed_fence, lease.limit, free_slots[1])
+    local fence = add_holder(lease.nonce, owner, ttl_ms, lease.proposed_fence, lease.limit, free_slots[1])
     announce_expiry(ttl_ms)
     if is_permit then
       return {'SLOT', grant_text(fence, free_slots)}

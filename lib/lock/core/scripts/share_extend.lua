@@ -22,8 +22,8 @@ local SHUT = 'SHUT'          -- Returned as {SHUT}. The server has another confi
 --           select_lock()
 -- include share_call
 --   brings: ttl_ms, deadline_ms, config, retention_ms, locks_per_lease, is_open, leases
--- include peek
---   brings: peek()
+-- include read_any_type
+--   brings: read_any_type()
 -- include shares
 --   brings: get_holders(), is_held_by_other_kind(), read_permit_limit(), writer_block_ms(), expires_in_ms()
 -- include read_exclusive

@@ -33,7 +33,7 @@ if is_one_permit and is_open then
   -- Checks that all permits are held, each by one unexpired holder, and that the lease is among them with the caller's
   -- fence and permit number. If so, returns three texts: bounds on the holders' earliest and latest expiry, and a digit
   -- for each permit that counts its holders. Otherwise returns nil.
-  local function read_summary_if_full()
+  local function read_expiries_if_all_held()
     local found = redis.pcall('HMGET', lock_key, 'holders', lease.nonce)
     local summary, own_holder = found[1] or '', found[2] or ''
     local count, limit, first_expiry_ms, last_expiry_ms, slots = string.match(summary, '^(%d+):(%d+):(%d+):(%d+):(1+)$')
@@ -56,7 +56,7 @@ if is_one_permit and is_open then
     return not writer_waits and limit == limit_text and now_ms <= since_ms + MINUTE_MS
   end
 
-  local first_expiry_ms, last_expiry_ms, slots = read_summary_if_full()
+  local first_expiry_ms, last_expiry_ms, slots = read_expiries_if_all_held()
   if first_expiry_ms and may_pass_permit_on() then
     -- include successor
     --   brings: dequeue_successor()
@@ -84,8 +84,8 @@ if is_one_permit and is_open then
   end
 end
 
--- include peek
---   brings: peek()
+-- include read_any_type
+--   brings: read_any_type()
 -- include counter
 --   brings: read_counter(), write_counter(), next_fence()
 -- include shares
@@ -93,7 +93,7 @@ end
 -- include entries
 --   brings: first_entry(), put_entry(), leave_queue()
 -- include revoke
---   brings: revoke()
+--   brings: leave_tombstone()
 
 -- Removes the holder `nonce` from `lock_key`. Returns its fence as text, or nil if it was absent or had expired.
 local function remove_holder(nonce)
@@ -130,7 +130,7 @@ local function release(lease)
     if lease.entry and not had_lock then
       leave_queue(lease.entry)
     end
-    local tombstone_error = revoke(lease.nonce, fence, had_lock)
+    local tombstone_error = leave_tombstone(lease.nonce, fence, had_lock)
     if tombstone_error then
       answer = tombstone_error
     elseif not had_lock then

@@ -13,8 +13,8 @@ local SHUT = 'SHUT'        -- Returned as {SHUT}. The server has another configu
 --           fence_floor_text, max_proposed_fence, hash_tag, lock_key, counter_key, lock_name, queue_key, lock_cache
 -- include share_call
 --   brings: deadline_ms, config, retention_ms, is_open, leases
--- include peek
---   brings: peek()
+-- include read_any_type
+--   brings: read_any_type()
 -- include queue
 --   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_listening(),
 --           extend_queue_ttl()

@@ -35,8 +35,8 @@ if pass == '' or pass ~= current_pass then
   return {'SHUT'}
 end
 
--- include peek
---   brings: peek()
+-- include read_any_type
+--   brings: read_any_type()
 -- include queue
 --   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, numsub_command, is_pause(),
 --           is_listening(), extend_queue_ttl()
@@ -50,7 +50,7 @@ if client ~= '' then
   entry = nonce .. ':' .. client .. ':' .. ttl_ms .. ':' .. pass
 end
 
-local value = peek('GET', lock_key)
+local value = read_any_type('GET', lock_key)
 local holder_nonce = type(value) == 'string' and string.sub(value, 1, NONCE_LENGTH)
 
 -- This attempt replaces the caller's previous one. If the lock has meanwhile been handed over to the previous attempt,

@@ -15,8 +15,8 @@ local FOREIGN = 'FOREIGN'  -- The lock belongs to somebody else.
 local lock_key, entries_key = KEYS[2], KEYS[3]
 local nonce, retention_ms = ARGV[1], ARGV[2]
 
--- include peek
---   brings: peek()
+-- include read_any_type
+--   brings: read_any_type()
 -- include text_of
 --   brings: text_of()
 

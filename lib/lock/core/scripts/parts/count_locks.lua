@@ -8,9 +8,9 @@ local waits_key = guard_key .. ':waits'  -- Exists for 10 minutes after anybody 
 
 -- KEYS is {guard, lock, counter, lock, counter, ..., waits_key, ...}, and may end before `waits_key`. Search for that
 -- key to find where the pairs of a lock and its counter end.
-local FIRST_POSSIBLE_INDEX = 4  -- The lowest index of `waits_key` in KEYS: after the guard, a lock and its counter.
+local MIN_WAITS_KEY_INDEX = 4  -- The lowest index of `waits_key` in KEYS: after the guard, a lock and its counter.
 local last_counter_index = #KEYS
-for index = #KEYS, FIRST_POSSIBLE_INDEX, -1 do
+for index = #KEYS, MIN_WAITS_KEY_INDEX, -1 do
   if KEYS[index] == waits_key then
     last_counter_index = index - 1
     break

@@ -2,12 +2,12 @@
 -- reader. Permits are numbered from 1 to `limit`, and a permit's number is called its slot.
 --
 -- Takes:   NO_FENCE, now_ms, write_counter(), next_fence(), get_holders(), is_held_by_other_kind(), writer_block_ms()
--- Defines: find_room(), grant_share(), grant_text()
+-- Defines: find_free_slots(), add_holder(), grant_text()
 
 -- Returns the numbers (slots) of free permits, of which the new holder gets the first, or nil if it must wait.
 -- A positive `slot` is the number at which the search begins. A negative one accepts only the number -slot (S4).
 -- A reader, whose `limit` is 0, needs no number, and gets the list {0}.
-local function find_room(limit, slot)
+local function find_free_slots(limit, slot)
   local READER_SLOT = 0
   local holders = get_holders()
   if not holders or is_held_by_other_kind(holders, limit) or writer_block_ms() >= 0 then
@@ -30,7 +30,7 @@ end
 
 -- Adds a reader or a permit holder to the lock, and returns its fencing token as text. `slot` is the number of the
 -- permit to grant, or 0 for a reader.
-local function grant_share(nonce, owner, ttl_ms, proposed_fence, limit, slot)
+local function add_holder(nonce, owner, ttl_ms, proposed_fence, limit, slot)
   local fence = next_fence(proposed_fence)
   assert(fence, 'a fencing counter has reached the end of its range')
   if proposed_fence ~= NO_FENCE then

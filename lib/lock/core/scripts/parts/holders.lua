@@ -6,7 +6,7 @@
 --            passed, and no holder lasts beyond last_expiry_ms. `slots` has a digit for each slot: how many holders
 --            have or claim it.
 --
--- Takes:   NONCE_LENGTH, PTTL_NO_KEY, now_ms, peek()
+-- Takes:   NONCE_LENGTH, PTTL_NO_KEY, now_ms, read_any_type()
 -- Defines: read_holders()
 
 -- Returns the holders of `key`: a table with the fields of the summary, and with the functions below. A missing key has
@@ -14,7 +14,7 @@
 -- One holder is a table {fence, expiry_ms, slot, owner}, whose fence is a text.
 local function read_holders(key)
   local holders = {count = 0, limit = 0, first_expiry_ms = 0, last_expiry_ms = 0, slots = ''}
-  local summary = peek('HGET', key, 'holders')
+  local summary = read_any_type('HGET', key, 'holders')
   if type(summary) == 'string' then
     local count, limit, first_expiry_ms, last_expiry_ms, slots =
       string.match(summary, '^(%d+):(%d+):(%d+):(%d+):(%d*)$')

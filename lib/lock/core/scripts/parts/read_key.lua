@@ -1,7 +1,7 @@
 -- Reads the key of a lock, whatever its type and value, for the scripts that inspect, list or break locks.
 --
--- Takes:   hash_tag, peek()
--- Defines: read_key(), stored_permits(), reserve_reply_bytes(), reply_bytes_left, BYTES_PER_ELEMENT
+-- Takes:   hash_tag, read_any_type()
+-- Defines: read_key(), stored_permit_limit(), reserve_reply_bytes(), reply_bytes_left, BYTES_PER_ELEMENT
 
 -- A reply with more than 64 KiB of text or 1,024 elements would end the client's connection. One budget covers both
 -- limits: each element of the reply takes its length plus BYTES_PER_ELEMENT from reply_bytes_left.
@@ -14,7 +14,7 @@ local function reserve_reply_bytes(size)
 end
 
 -- Returns a semaphore's limit, its total number of permits, as this node stores it. Returns 0 if none is stored.
-local function stored_permits(key)
+local function stored_permit_limit(key)
   local text = redis.pcall('GET', hash_tag .. 'holdfast:limit:' .. string.sub(key, #hash_tag + 1))
   if type(text) ~= 'string' then
     return 0
@@ -34,7 +34,7 @@ local function describe_holders(key, after_nonce, is_quick)
   local SAMPLE_SIZE = 100  -- How many holders are listed if there is no `after_nonce`.
   local MAX_BYTES_PER_HOLDER = 400
 
-  local summary = peek('HGET', key, 'holders')
+  local summary = read_any_type('HGET', key, 'holders')
   if type(summary) ~= 'string' then
     return nil
   end
@@ -76,13 +76,13 @@ local function describe_holders(key, after_nonce, is_quick)
   -- A resize changes only the separately stored number of permits, so that number overrides the one in the hash.
   local limit = tonumber(limit_text)
   if limit_text ~= '0' then
-    local permits = stored_permits(key)
+    local permits = stored_permit_limit(key)
     if permits > 0 then
       limit = permits
     end
   end
 
-  local MORE_INDEX = 3  -- The index in `description` of the flag that is 1 if the list of holders is incomplete.
+  local HAS_MORE_INDEX = 3  -- The index in `description` of the flag that is 1 if the list of holders is incomplete.
   local description = {count, limit, 0}
   reply_bytes_left = reply_bytes_left - #description * BYTES_PER_ELEMENT
   for i, holder in ipairs(holders) do
@@ -93,10 +93,10 @@ local function describe_holders(key, after_nonce, is_quick)
       is_full = reply_bytes_left < MAX_BYTES_PER_HOLDER
     end
     if is_full then
-      description[MORE_INDEX] = 1
+      description[HAS_MORE_INDEX] = 1
       break
     end
-    description[MORE_INDEX + i] = holder
+    description[HAS_MORE_INDEX + i] = holder
     reply_bytes_left = reply_bytes_left - #holder - BYTES_PER_ELEMENT
   end
   return description
@@ -118,9 +118,9 @@ local function read_key(key, after_nonce, is_quick)
   if left_ms == PTTL_NO_KEY then
     value = ''
   elseif is_quick then
-    value = peek('GETRANGE', key, '0', LAST_BYTE_INDEX)
+    value = read_any_type('GETRANGE', key, '0', LAST_BYTE_INDEX)
   else
-    value = peek('GET', key)
+    value = read_any_type('GET', key)
   end
   reply_bytes_left = reply_bytes_left - 2 * BYTES_PER_ELEMENT
 

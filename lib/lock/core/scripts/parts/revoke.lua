@@ -6,13 +6,13 @@
 -- That text reads as a negative number, so it raises no counter.
 --
 -- Takes:   guard_key
--- Defines: revoke()
+-- Defines: leave_tombstone()
 
 -- Writes a tombstone, a key that keeps the holder from restoring the lock, if a third party releases the lease. Such a
 -- caller sends a negative number as `fence`. For any other `fence`, does nothing.
 -- Returns the error of a failed write, so that the client tries again. The error is ignored if this server `had_lock`:
 -- the holder will notice that its key was deleted, and stop restoring the lock (R4).
-local function revoke(lease_nonce, fence, had_lock)
+local function leave_tombstone(lease_nonce, fence, had_lock)
   local is_by_token = string.sub(fence, 1, 1) == '-'
   if not is_by_token then
     return nil

@@ -62,13 +62,13 @@ local function serve_shared(waiter, proposed_fence)
 
   -- The include below defines functions, which takes time in each call. It stands here so that exclusive locks skip it.
   -- include grant_share
-  --   brings: find_room(), grant_share(), grant_text()
-  local free_slots = find_room(limit, waiter.slot)
+  --   brings: find_free_slots(), add_holder(), grant_text()
+  local free_slots = find_free_slots(limit, waiter.slot)
   if not free_slots then
     return false
   end
   redis.call('ZREM', queue_key, waiter.entry)  -- ZREM comes first, since a server with full memory allows it.
-  local fence = grant_share(nonce, waiter.owner, waiter.ttl_ms, proposed_fence, limit, free_slots[1])
+  local fence = add_holder(nonce, waiter.owner, waiter.ttl_ms, proposed_fence, limit, free_slots[1])
   local holders = get_holders()
   if notify(waiter.client, nonce, grant_text(fence, free_slots)) then
     return limit == 0 or holders.count < limit

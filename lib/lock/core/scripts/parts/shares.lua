@@ -1,6 +1,6 @@
 -- Reads what the server knows of the readers and permits of the lock at `lock_key`.
 --
--- Takes:   NONCE_LENGTH, PTTL_NO_KEY, now_ms, hash_tag, lock_key, lock_name, lock_cache, peek()
+-- Takes:   NONCE_LENGTH, PTTL_NO_KEY, now_ms, hash_tag, lock_key, lock_name, lock_cache, read_any_type()
 -- Defines: get_holders(), is_held_by_other_kind(), read_permit_limit(), writer_block_ms(), expires_in_ms()
 
 -- include holders

@@ -40,7 +40,7 @@ constexpr int kHeartbeatGroup = 0;
 class SchedulerCore::ReentryCheck {
  public:
   explicit ReentryCheck(SchedulerCore& scheduler) : is_in_call_(scheduler.is_in_call_) {
-    Assert(!is_in_call_, "neither the host nor the listener calls the scheduler back");
+    Assert(!is_in_call_, "neither the host nor the runner calls the scheduler back");
     is_in_call_ = true;
   }
   ReentryCheck(const ReentryCheck&) = delete;

@@ -335,7 +335,7 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
                               std::move(on_over)},
         attempt);
     runs_[attempt.id] = run;
-    // Begin() is posted, because it may call the scheduler, which a listener must not do.
+    // Begin() is posted, because it may call the scheduler, which a runner must not do.
     asio::post(setup_.strand, [run] { run->Begin(); });
   }
 

@@ -35,7 +35,7 @@ core::JobTime UnixNow();
 core::JobSpec SpecOf(const std::string& name, const std::optional<CronTimes>& times,
                      const JobOptions& options, const std::string& origin);
 
-// Call the members only on `strand`, which also calls the listener. The client may run on the same
+// Call the members only on `strand`, which also calls the runner. The client may run on the same
 // event loop or on another. Before destroying the object, call Stop(), and run the loop until
 // is_idle() returns true.
 class SchedulerIo final : private core::JobHost {

@@ -17,7 +17,7 @@ namespace holdfast::admin {
 JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
                       const core::Heartbeats& heartbeats);
 
-// Returns a schedule as the nodes store it (core::JobSchedule::times): "<zone> <cron expression>".
+// Returns a schedule as the nodes store it: "<zone> <cron expression>".
 std::string FormatStoredTimes(const CronTimes& times);
 // Parses the result of FormatStoredTimes(), and returns a function that gives the next scheduled
 // time after any time. Returns null if the text is invalid.

@@ -62,12 +62,12 @@ void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
     queue_.OnError(round, node, reply.text());
   } else {
     rounds_.OnExecuted(node);
-    CountAnswer(round, node, TraitsOf(round).parse(round, reply), now);
+    DispatchAnswer(round, node, TraitsOf(round).parse(round, reply), now);
   }
   Decide(round, now);
 }
 
-void Engine::CountAnswer(Round& round, int node, const Answer& answer, TimePoint now) {
+void Engine::DispatchAnswer(Round& round, int node, const Answer& answer, TimePoint now) {
   const Overloaded count = {
       [&](answer::PlainVote plain) {
         if (plain.reason == nullptr) {
@@ -87,13 +87,13 @@ void Engine::CountAnswer(Round& round, int node, const Answer& answer, TimePoint
       },
       [&](const Grant& grant) {
         const bool has_wrong_slot = permits_.MovePermitIfWrongSlot(round.lease(), node, grant, now);
-        if (!has_wrong_slot) permits_.CountGrant(round, node, grant);
+        if (!has_wrong_slot) permits_.CastGrantVote(round, node, grant);
       },
-      [&](answer::LimitMismatch other) { Permits::CountLimitMismatch(round, node, other); },
+      [&](answer::LimitMismatch other) { Permits::CastLimitMismatchVote(round, node, other); },
       [&](const answer::LockBusy& busy) { acquirer_.RecordLockBusy(round, node, busy, now); },
       [&](answer::Extended extended) { repairs_.OnExtensionAnswer(round, node, extended, now); },
       [&](answer::Confirmation confirmation) {
-        releases_.CountConfirmation(round, node, confirmation, now);
+        releases_.OnConfirmation(round, node, confirmation, now);
         if (!confirmation.notification.empty()) {
           OnNotification(node, confirmation.notification, now);
         }

@@ -194,7 +194,7 @@ class Engine {
   // Must be called whenever the set of nodes that may vote can have changed.
   void OnVotersChanged(TimePoint now);
   // Turns a node's answer into its vote, by calling the class that handles such answers.
-  void CountAnswer(Round& round, int node, const Answer& answer, TimePoint now);
+  void DispatchAnswer(Round& round, int node, const Answer& answer, TimePoint now);
   // Lets the part that is responsible for `round`, such as Acquirer, act on its votes if the round
   // is still active. Then unpins the round, which may free it.
   void Decide(Round& round, TimePoint now);

@@ -153,7 +153,7 @@ void Leases::RecordLateGrant(Lease& lease, int node) {
                           late.incarnations_seen);
 }
 
-void Leases::CountExtension(Round& round, int node, bool has_lock, TimePoint now) {
+void Leases::RecordExtensionVote(Round& round, int node, bool has_lock, TimePoint now) {
   Lease& lease = round.lease();
   lease.queue.late_grants.awaited.reset(node);
   if (has_lock) {

@@ -90,7 +90,7 @@ class Leases {
   void RecordLateGrant(Lease& lease, int node);
   // Records a node's answer to an extension or a repair as its vote, and updates the validity. The
   // lock may turn out to be lost.
-  void CountExtension(Round& round, int node, bool has_lock, TimePoint now);
+  void RecordExtensionVote(Round& round, int node, bool has_lock, TimePoint now);
   // Stops counting the node towards the validity of the lease.
   static void RemoveConfirmation(Lease& lease, int node) {
     lease.validity_.RemoveConfirmation(node);

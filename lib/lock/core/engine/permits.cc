@@ -112,14 +112,14 @@ void Permits::StartRenumberingPermit(Lease& lease, NodeSet wrong_slot, TimePoint
   rounds_.StartInBackground(round, wrong_slot, now);
 }
 
-void Permits::CountGrant(Round& round, int node, const Grant& grant) {
+void Permits::CastGrantVote(Round& round, int node, const Grant& grant) {
   leases_.RecordGrant(round, node, std::span(&grant.counter, 1));
   if (round.lease().share.limit > 0) round.slots[node] = grant.slots;
   round.queue.queued.reset(node);
   round.votes.Recast(node, Vote::kGranted);
 }
 
-void Permits::CountLimitMismatch(Round& round, int node, answer::LimitMismatch other) {
+void Permits::CastLimitMismatchVote(Round& round, int node, answer::LimitMismatch other) {
   round.votes.limit_mismatch.set(node);
   round.votes.max_holders = other.limit;
   round.votes.requested_max_holders = round.lease().share.limit;

@@ -48,9 +48,9 @@ class Permits {
   // the permit, and returns true. Such a grant must not be counted.
   bool MovePermitIfWrongSlot(Lease& lease, int node, const Grant& grant, TimePoint now);
   // Counts the grant of one lock name as the node's vote, even if the node has refused before.
-  void CountGrant(Round& round, int node, const Grant& grant);
+  void CastGrantVote(Round& round, int node, const Grant& grant);
   // Records that the node refuses because the semaphore has another number of permits.
-  static void CountLimitMismatch(Round& round, int node, answer::LimitMismatch other);
+  static void CastLimitMismatchVote(Round& round, int node, answer::LimitMismatch other);
   // If readers or permits hold a busy lock, records their number and describes them for messages.
   static void RecordSharedHolders(Round& round, int node, const answer::LockBusy& busy);
 

@@ -125,15 +125,15 @@ void Releases::PlanHandOver(Round& release, TimePoint now) {
   }
 }
 
-void Releases::CountConfirmation(Round& round, int node, answer::Confirmation confirmation,
-                                 TimePoint now) {
+void Releases::OnConfirmation(Round& round, int node, answer::Confirmation confirmation,
+                              TimePoint now) {
   // This client got the lock without queuing, so its release used a script that cannot hand the
   // lock to a waiter.
   if (confirmation.needs_handover && !round.lease().uses_queue()) {
     leases_.SetUsesQueue(round.lease());
     PlanHandOver(round, now);
   }
-  rounds_.CountConfirmation(round, node, confirmation, now);
+  rounds_.OnConfirmation(round, node, confirmation, now);
 }
 
 // A release succeeds as soon as a quorum has deleted the lock. It reports a loss if so many nodes

@@ -42,7 +42,7 @@ void Repairs::OnExtensionAnswer(Round& round, int node, answer::Extended answer,
   const bool is_repair = round.kind() == RequestKind::kRepair;
   // Two extensions in flight may each find the key missing, and each cause a repair.
   const bool is_second_repair = is_repair && lease.ConfirmedBeyond(now).test(node);
-  leases_.CountExtension(round, node, answer.has_lock, now);
+  leases_.RecordExtensionVote(round, node, answer.has_lock, now);
 
   if (is_repair) {
     if (!answer.has_lock) {

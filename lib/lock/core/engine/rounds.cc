@@ -399,7 +399,7 @@ void Rounds::ResendUnconfirmedTo(int node, TimePoint now) {
 }
 
 // Only one of the requests that a node has refused is retried at a time, to limit the node's load.
-// Once one succeeds, CountConfirmation() sends all the others (rule 12).
+// Once one succeeds, OnConfirmation() sends all the others (rule 12).
 void Rounds::OnRetryTimer(int node, TimePoint now) {
   Round* oldest = nullptr;
   pool_.ForEach([&](Tag, Round& round) {
@@ -498,8 +498,8 @@ void Rounds::OnArrivedPastDeadline(Round& round, int node, std::int64_t node_ms,
   round.votes.Cast(node, Vote::kLate, "it got the request after its deadline");
 }
 
-void Rounds::CountConfirmation(Round& round, int node, answer::Confirmation confirmation,
-                               TimePoint now) {
+void Rounds::OnConfirmation(Round& round, int node, answer::Confirmation confirmation,
+                            TimePoint now) {
   Round::Confirmations& confirmations = round.confirmations_;
   LeaseOnNodes& on_nodes = round.lease().on_nodes;
   const NodeSet this_node = NodeSet().set(node);

@@ -94,7 +94,7 @@ class Rounds {
   // Handles the reply that the request came after its deadline. `node_ms` is the node's Unix time.
   void OnArrivedPastDeadline(Round& round, int node, std::int64_t node_ms, TimePoint now);
   // Handles a node's confirmation of a request that is repeated until then, such as a release.
-  void CountConfirmation(Round& round, int node, answer::Confirmation confirmation, TimePoint now);
+  void OnConfirmation(Round& round, int node, answer::Confirmation confirmation, TimePoint now);
   // Whether `node` may have refused the call's attempt only because this client's own resent
   // release of the same lock is still unanswered there. Two kinds of releases are considered: those
   // that began before the call, and those of attempts that were refused in this way (rule 16).

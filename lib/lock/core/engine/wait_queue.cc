@@ -370,7 +370,7 @@ WaitQueue::NotificationResult WaitQueue::OnNotification(int node, std::string_vi
     round.queue.uncounted_grants.set(node);
     return {.round = &round};
   }
-  permits_.CountGrant(round, node, *grant);
+  permits_.CastGrantVote(round, node, *grant);
   return {.round = &round};
 }
 

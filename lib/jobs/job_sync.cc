@@ -25,7 +25,7 @@ std::string WantedRunEntriesText(const JobNode& node, const JobState& state,
   const bool has_missed_reset = state.last_reset().rank() > node.state.last_reset().rank();
   if (has_missed_reset) entries.DropAfter(latest_allowed);
   const JobPause& pause = state.pause();
-  entries.UpdatePauseLines(pause);
+  entries.UpdatePauseEntries(pause);
   // Add cutoffs, entries that stop the node from granting runs for times that are already decided.
   // The earlier cutoff goes first, because RunEntries ignores one that would be its oldest entry.
   if (state.settled_up_to() <= latest_allowed)

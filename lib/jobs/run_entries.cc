@@ -135,7 +135,7 @@ void RunEntries::InsertCutoff(RunEntry cutoff) {
   lines_.insert(older, std::move(cutoff));
 }
 
-void RunEntries::UpdatePauseLines(const JobPause& pause) {
+void RunEntries::UpdatePauseEntries(const JobPause& pause) {
   const std::string version = absl::StrCat(pause.version);
   std::erase_if(lines_, [](const RunEntry& line) { return line.is_pause(); });
   for (RunEntry& line : lines_) {

@@ -78,7 +78,7 @@ class RunEntries {
   // Adds or removes the entry that blocks all runs while the job is paused. Older Holdfast versions
   // write the entry for a resume without a version number. This function fills in `pause.version`,
   // so that the same resume is not taken for a new command again.
-  void UpdatePauseLines(const JobPause& pause);
+  void UpdatePauseEntries(const JobPause& pause);
   // For a reset of the job: removes the lines for scheduled times after `time`, but keeps a pause.
   void DropAfter(JobTime time);
 

@@ -104,7 +104,7 @@ void LockState::Run(AcquireCall& call) {
 void LockState::Run(ReleaseCall& call) {
   const Lock::Parts keep_alive = std::move(call.lock);
   client_.group(group_).Enter([&](core::Engine& engine, core::TimePoint now) {
-    if (was_job_not_run_) engine.WithdrawRun(id_);
+    if (was_job_not_run_) engine.WithdrawRunAtRelease(id_);
     if (outcome_ != nullptr) engine.SetHowEnded(id_, std::move(*outcome_));
     engine.Release(id_, std::move(call.done), now);
     OnLost();
@@ -136,7 +136,7 @@ void LockState::OnAcquired(std::shared_ptr<LockState>&& self, core::Engine& engi
   std::shared_ptr<ClientHandle> client = client_.handle();
   if (client == nullptr) {
     // The last Client was destroyed during the acquisition, so the lock is given back unused.
-    engine.WithdrawRun(*id);
+    engine.WithdrawRunAtRelease(*id);
     engine.Release(*id, nullptr, net::Now());
     auto done = std::exchange(on_acquired_, nullptr);
     done(absl::CancelledError("the client was closed"));

@@ -161,7 +161,7 @@ TEST(MarkListTest, BarsAreInOrderAndNeverTheOldestLine) {
 
 TEST(MarkListTest, ResetKeepsThePause) {
   RunEntries list = RunEntries::Parse("900:ab:1:50:::me");
-  list.UpdatePauseLines({3, true, At(5), "me"});
+  list.UpdatePauseEntries({3, true, At(5), "me"});
   list.DropAfter(At(100));
   EXPECT_EQ(list.Text(), "9007199254740991::3:5::paused:me");
   EXPECT_EQ(list.OldestTime(), JobTime());

@@ -176,7 +176,7 @@ TEST_F(FiringTest, ARunThatAllowsOthersAndDoesNotStartTakesItsMarksBack) {
   ASSERT_TRUE(nodes_.acquired());
   for (int node = 0; node < 3; ++node) nodes_.AnswerText(node, ":-2");
   EXPECT_EQ(nodes_.Waiting(0), "leave");
-  nodes_.engine()->WithdrawRun(nodes_.id());
+  nodes_.engine()->WithdrawRunAtRelease(nodes_.id());
   nodes_.Release(nodes_.id());
   EXPECT_EQ(nodes_.Waiting(0), "leave withdraw");
   EXPECT_EQ(nodes_.At(0).keys.size(), 3U);
@@ -250,7 +250,7 @@ TEST_F(FiringTest, SoDoesOneThatWasGrantedTooLateToBeUsed) {
   nodes_.Acquire(kJob);
   for (int node = 0; node < 3; ++node) GrantFree(node);
   for (int node = 0; node < 3; ++node) nodes_.AnswerText(node, "FIRED");
-  nodes_.engine()->WithdrawRun(nodes_.id());
+  nodes_.engine()->WithdrawRunAtRelease(nodes_.id());
   nodes_.Release(nodes_.id());
   EXPECT_EQ(nodes_.Waiting(0), "withdraw");
 }

@@ -65,7 +65,8 @@ class Engine {
 
   // Whether the request with `tag` extends a held lock, or restores its missing keys.
   bool IsExtension(Tag tag) const {
-    return tag < kFirstGuardRequestTag && TraitsOf(rounds_.at(tag)).keys == RequestTraits::kExtends;
+    return tag < kFirstGuardRequestTag &&
+           TraitsOf(rounds_.at(tag)).effect == RequestTraits::kExtends;
   }
 
   // Whether there are requests to send or rounds to decide, so SendPending() should follow soon.
@@ -110,7 +111,7 @@ class Engine {
     releases_.Release(id, std::move(done), now);
   }
   // Call this before Release() if the lease's job did not start, so that another client may run it.
-  void WithdrawRun(LeaseId id) { run_records_.WithdrawRun(id); }
+  void WithdrawRunAtRelease(LeaseId id) { run_records_.WithdrawRunAtRelease(id); }
   // Call this before Release() if the lease's job has run, so that the nodes record its outcome.
   void SetHowEnded(LeaseId id, std::string how) { run_records_.SetHowEnded(id, std::move(how)); }
   // Invalidates `id` without releasing the lock, whose keys are left to expire.

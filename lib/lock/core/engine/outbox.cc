@@ -39,7 +39,7 @@ bool Outbox::SelectNextCall() {
     next_ = 0;
     return false;
   }
-  call_properties_ = entries_[next_].properties;
+  call_join_criteria_ = entries_[next_].properties;
   for (std::size_t count = CountJoinableRequests(); count > 0; --count) {
     Round* const round = entries_[next_].round;
     ++next_;
@@ -50,18 +50,18 @@ bool Outbox::SelectNextCall() {
 }
 
 std::size_t Outbox::CountJoinableRequests() const {
-  if (!call_properties_.is_joinable) return 1;
+  if (!call_join_criteria_.is_joinable) return 1;
   // Each name has the key of its lock and that of its fencing counter.
-  const std::size_t keys_per_request = 2 * call_properties_.name_count;
+  const std::size_t keys_per_request = 2 * call_join_criteria_.name_count;
   const std::size_t most =
       std::min({entries_.size() - next_, kMostJoinedCalls, kMostJoinedKeys / keys_per_request});
   std::size_t count = 1;
-  while (count < most && entries_[next_ + count].properties == call_properties_) ++count;
+  while (count < most && entries_[next_ + count].properties == call_join_criteria_) ++count;
   return count;
 }
 
 const ScriptCall& Outbox::CallFor(const Recipient& to) {
-  const ScriptEncoder& encoder = *call_properties_.encoder;
+  const ScriptEncoder& encoder = *call_join_criteria_.encoder;
   const Round& first = *rounds_.front();
   const bool has_same_keys = !has_seats_ && in_one_slot_ == to.needs_one_slot;
   if (encoder.is_same_for_all_nodes && !call_.empty() && has_same_keys) {
@@ -70,7 +70,7 @@ const ScriptCall& Outbox::CallFor(const Recipient& to) {
   }
   in_one_slot_ = to.needs_one_slot;
   const Script& script = encoder.script != nullptr ? *encoder.script : *first.query->query.script;
-  call_.Clear(script, call_properties_.with_text);
+  call_.Clear(script, call_join_criteria_.with_text);
   encoder.write(rounds_, to, call_);
   return call_;
 }

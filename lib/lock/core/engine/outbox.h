@@ -41,13 +41,13 @@ class Outbox {
   // that get the call.
   std::span<Round* const> rounds() const { return rounds_; }
   std::span<const Tag> tags() const { return tags_; }
-  NodeSet nodes() const { return call_properties_.nodes; }
+  NodeSet nodes() const { return call_join_criteria_.nodes; }
   // Returns the current call for one of these nodes. The result is valid until the next CallFor().
   const ScriptCall& CallFor(const Recipient& to);
 
  private:
   // Requests can share one script call only if all these properties are equal.
-  struct CallProperties {
+  struct JoinCriteria {
     bool is_joinable = false;
     bool with_text = false;  // Whether to use EVAL, for nodes that do not know the script.
     NodeSet nodes;
@@ -58,11 +58,11 @@ class Outbox {
     milliseconds ttl{0};
     std::int64_t deadline_ms = 0;  // Absolute, by this host's steady clock; 0 without a ttl.
 
-    friend bool operator==(const CallProperties&, const CallProperties&) = default;
+    friend bool operator==(const JoinCriteria&, const JoinCriteria&) = default;
   };
   struct Entry {
     Round* round;
-    CallProperties properties;  // Determine which other requests may share its script call.
+    JoinCriteria properties;  // Determine which other requests may share its script call.
   };
 
   // An unanswered request that carries the text of a script to a node.
@@ -83,7 +83,7 @@ class Outbox {
   std::size_t next_ = 0;  // The index of the next entry to send.
 
   // The current call, which SelectNextCall() has selected.
-  CallProperties call_properties_;
+  JoinCriteria call_join_criteria_;
   std::vector<Round*> rounds_;
   std::vector<Tag> tags_;  // For each of `rounds_`: the ID that comes back with its reply.
   ScriptCall call_{kAcquireScript, false};

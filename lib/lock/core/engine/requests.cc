@@ -324,7 +324,7 @@ void WriteRunOutcome(RoundsInCall rounds, const Recipient& to, ScriptCall& call)
 std::int64_t TimeArgumentOf(const Round& round, const Recipient& to) {
   const Lease& lease = round.lease();
   // An attempt sends its ticket, which orders the queue: the time when its caller began to wait.
-  if (TraitsOf(round).keys == RequestTraits::kCreates) return lease.queue.ticket;
+  if (TraitsOf(round).effect == RequestTraits::kCreates) return lease.queue.ticket;
   // If a node cannot restore the keys (a repair), it pauses the lock's queue for this many ms; 0
   // selects the default. Without automatic extension, the next repair is expected after about a
   // third of the ttl, so half the ttl covers it (R6).
@@ -347,7 +347,7 @@ std::int64_t PermitSlotArgumentOf(const Share& share, bool is_attempt) {
 // For repair.lua and all share_*.lua scripts, which take the same keys and arguments.
 void WriteSharedLockArguments(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   const Round& first = *rounds.front();
-  const bool is_attempt = TraitsOf(first).keys == RequestTraits::kCreates;
+  const bool is_attempt = TraitsOf(first).effect == RequestTraits::kCreates;
   const auto names_per_lease = static_cast<std::int64_t>(first.lease().keys.size());
   WriteKeys(rounds, to, call);
   call.Argument(first.ttl.count());
@@ -442,7 +442,7 @@ constexpr RequestTraits kRequestTraits[] = {
         .decider = RequestTraits::kAcquirer,
         .recipients = RequestTraits::kVoters,
         .resend = RequestTraits::kWhileActive,
-        .keys = RequestTraits::kCreates,
+        .effect = RequestTraits::kCreates,
         .is_joinable = true,
     },
     {
@@ -453,7 +453,7 @@ constexpr RequestTraits kRequestTraits[] = {
         .decider = RequestTraits::kAcquirer,
         .recipients = RequestTraits::kVoters,
         .resend = RequestTraits::kWhileActive,
-        .keys = RequestTraits::kCreates,
+        .effect = RequestTraits::kCreates,
     },
     {
         .kind = RequestKind::kFinalise,
@@ -526,7 +526,7 @@ constexpr RequestTraits kRequestTraits[] = {
         .decider = RequestTraits::kExtensions,
         .recipients = RequestTraits::kExtenders,
         .resend = RequestTraits::kWhileHeld,
-        .keys = RequestTraits::kExtends,
+        .effect = RequestTraits::kExtends,
         .is_joinable = true,
     },
     {
@@ -537,7 +537,7 @@ constexpr RequestTraits kRequestTraits[] = {
         .decider = RequestTraits::kNobody,
         .recipients = RequestTraits::kVoters,
         .resend = RequestTraits::kWhileHeld,
-        .keys = RequestTraits::kExtends,
+        .effect = RequestTraits::kExtends,
         .is_joinable = true,
     },
     {
@@ -548,7 +548,7 @@ constexpr RequestTraits kRequestTraits[] = {
         .decider = RequestTraits::kReleases,
         .recipients = RequestTraits::kConnected,
         .resend = RequestTraits::kUntilConfirmed,
-        .keys = RequestTraits::kDeletes,
+        .effect = RequestTraits::kDeletes,
         .is_joinable = true,
     },
     {
@@ -559,7 +559,7 @@ constexpr RequestTraits kRequestTraits[] = {
         .decider = RequestTraits::kNobody,
         .recipients = RequestTraits::kConnected,
         .resend = RequestTraits::kUntilConfirmed,
-        .keys = RequestTraits::kDeletes,
+        .effect = RequestTraits::kDeletes,
     },
     {
         .kind = RequestKind::kResize,
@@ -599,8 +599,9 @@ bool MayBeJoined(const Round& round) {
   // Two kinds of requests need a script call of their own. One is the extension of a lock that was
   // taken over and is not confirmed yet, because its recipients may change before it is sent. The
   // other is the release of a lease that uses a queue, because leave.lua takes only one request.
-  const bool needs_own_call =
-      TraitsOf(round).keys == RequestTraits::kExtends ? lease.is_unconfirmed() : lease.uses_queue();
+  const bool needs_own_call = TraitsOf(round).effect == RequestTraits::kExtends
+                                  ? lease.is_unconfirmed()
+                                  : lease.uses_queue();
   return TraitsOf(round).is_joinable && !needs_own_call && !lease.must_withdraw_run() &&
          lease.keys.Encoded(0).size() <= kLongestJoinedKeys;
 }
@@ -609,7 +610,7 @@ void WriteNodeArguments(const Round& round, const Recipient& to, ScriptCall& cal
   const RequestTraits& traits = TraitsOf(round);
   if (!traits.sends_ttl()) return;
   const std::string_view pass_or_config =
-      traits.keys == RequestTraits::kCreates ? to.pass : to.config_id;
+      traits.effect == RequestTraits::kCreates ? to.pass : to.config_id;
   call.ArgumentsOfServer(DeadlineOnNode(round, to), pass_or_config);
 }
 

@@ -60,7 +60,7 @@ struct RequestTraits {
     kConnected,
   };
   // What the request does to the keys of its lock.
-  enum Keys : std::uint8_t { kUntouched, kCreates, kExtends, kDeletes };
+  enum EffectOnKeys : std::uint8_t { kUntouched, kCreates, kExtends, kDeletes };
   // For how long a request is resent to a node that did not execute it, as after NOSCRIPT.
   enum Resend : std::uint8_t {
     kWhileActive,     // Until the outcome of the vote is known.
@@ -78,10 +78,10 @@ struct RequestTraits {
   Decider decider;  // The part of the engine that acts on the nodes' votes.
   Recipients recipients;
   Resend resend;
-  Keys keys = kUntouched;    // What the request does to the keys of its lock.
-  bool is_joinable = false;  // Whether several such requests can share one script call.
+  EffectOnKeys effect = kUntouched;  // What the request does to the keys of its lock.
+  bool is_joinable = false;          // Whether several such requests can share one script call.
 
-  bool sends_ttl() const { return keys == kCreates || keys == kExtends; }
+  bool sends_ttl() const { return effect == kCreates || effect == kExtends; }
   bool needs_confirmation() const { return resend == kUntilConfirmed; }
 };
 

@@ -38,7 +38,7 @@ bool RecordsJobOutcome(const Round& round) { return round.kind() == RequestKind:
 
 // Whether the request can give a node a key or a queue entry that it did not have.
 bool CreatesKeys(const Round& round) {
-  return TraitsOf(round).keys == RequestTraits::kCreates || round.kind() == RequestKind::kRepair;
+  return TraitsOf(round).effect == RequestTraits::kCreates || round.kind() == RequestKind::kRepair;
 }
 
 // Returns when the client stops repeating a request that some node has not confirmed.
@@ -164,13 +164,13 @@ void Rounds::RetryDelayedStarts(TimePoint now) {
 }
 
 void Rounds::LaunchRequest(Round& round, TimePoint now) {
-  const RequestTraits::Keys keys = TraitsOf(round).keys;
+  const RequestTraits::EffectOnKeys effect = TraitsOf(round).effect;
   StopAwaitingConnections(round);
   round.state_.sent_at = now;
   round.state_.incarnations_seen = nodes_.admission().incarnations_seen();
   round.state_.began_while_connecting = nodes_.startup_gate().is_starting_up(now);
   round.deadline = std::min(round.deadline, context_.Deadline(now));
-  if (keys == RequestTraits::kCreates) {
+  if (effect == RequestTraits::kCreates) {
     round.deadline =
         std::min(round.deadline, CertainUntil(now, round.ttl, context_.options.drift_factor));
   }
@@ -195,8 +195,8 @@ void Rounds::LaunchRequest(Round& round, TimePoint now) {
   if (TraitsOf(round).needs_confirmation()) LimitWaitForReconnect(round, now);
   // An attempt that can no longer reach a quorum is not sent, because the nodes would have to
   // release it again.
-  const bool is_lost_attempt =
-      keys == RequestTraits::kCreates && !round.is_probe && round.votes.verdict() == Verdict::kLost;
+  const bool is_lost_attempt = effect == RequestTraits::kCreates && !round.is_probe &&
+                               round.votes.verdict() == Verdict::kLost;
   if (reached.any() && !is_lost_attempt) AddRequest(round, reached, /*with_text=*/false, now);
   DecideLater(round);
 }
@@ -227,7 +227,7 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
   round.state_.given_script_text.SetMembership(nodes, with_text);
   if (traits.needs_confirmation()) {
     const bool is_repetition = std::exchange(round.confirmations_.was_sent, true);
-    if (is_repetition && traits.keys == RequestTraits::kDeletes) {
+    if (is_repetition && traits.effect == RequestTraits::kDeletes) {
       TrackRepeatedRelease(round, /*is_repeated=*/true);
     }
     round.confirmations_.in_flight |= nodes;
@@ -236,7 +236,7 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
                                                               now > on_nodes.may_create_keys_until);
   }
   if (!traits.sends_ttl()) return;
-  if (traits.keys == RequestTraits::kExtends) on_nodes.was_extension_sent = true;
+  if (traits.effect == RequestTraits::kExtends) on_nodes.was_extension_sent = true;
   on_nodes.may_have_keys |= nodes;
   on_nodes.keys_expire_by = std::max(on_nodes.keys_expire_by, round.deadline + round.ttl);
   if (!CreatesKeys(round)) return;
@@ -468,7 +468,7 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
       denying_nodes_.set(node);
     }
     // The node has executed nothing, so it needs no release (rule 4).
-    if (traits.keys == RequestTraits::kCreates) round.lease().on_nodes.may_have_keys.reset(node);
+    if (traits.effect == RequestTraits::kCreates) round.lease().on_nodes.may_have_keys.reset(node);
   }
   if (traits.needs_confirmation()) OnConfirmationRefused(round, node, now);
   // An error from a replica does not count as a vote yet: the client reconnects, perhaps to the
@@ -622,7 +622,7 @@ bool Rounds::MustRepeatRelease(const Round& round) const {
 }
 
 bool Rounds::MayPendingAcquireBlockOthers(const Round& round) const {
-  if (TraitsOf(round).keys != RequestTraits::kCreates) return false;
+  if (TraitsOf(round).effect != RequestTraits::kCreates) return false;
   const LeaseOnNodes& on_nodes = round.lease().on_nodes;
   int silent = 0;
   for (const int node : (on_nodes.may_have_keys & nodes_.connected()) - on_nodes.lost_answer) {
@@ -660,7 +660,7 @@ bool Rounds::SendTo(int node, TimePoint now) {
   // The recipients may have changed since AddRequest().
   const NodeSet recipients = RecipientsOf(first, now);
   if (!recipients.test(node)) return false;
-  if (TraitsOf(first).keys == RequestTraits::kCreates &&
+  if (TraitsOf(first).effect == RequestTraits::kCreates &&
       nodes_.backlogs().IsLeftBehind(node, recipients, context_.quorum())) {
     return false;
   }
@@ -691,7 +691,7 @@ void Rounds::OnNotSent(Round& round, NodeSet nodes, TimePoint now) {
   round.confirmations_.in_flight.SetMembership(nodes, false);
   // A node that was sent nothing needs no release. If this request was sent to it before, the node
   // did not execute it (rule 4).
-  if (TraitsOf(round).keys == RequestTraits::kCreates) {
+  if (TraitsOf(round).effect == RequestTraits::kCreates) {
     round.lease().on_nodes.may_have_keys.SetMembership(nodes, false);
   }
   std::string reason = "too many commands are unanswered";

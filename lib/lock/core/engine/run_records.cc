@@ -180,7 +180,7 @@ void RunRecords::CastEarlierRunVote(Round& round, int node, const answer::Earlie
   round.votes.Cast(node, Vote::kHeld);
 }
 
-void RunRecords::WithdrawRun(LeaseId id) {
+void RunRecords::WithdrawRunAtRelease(LeaseId id) {
   const Lease* const lease = leases_.FindById(id);
   if (lease != nullptr && lease->job != nullptr) lease->job->must_withdraw_record = true;
 }

@@ -41,7 +41,7 @@ class RunRecords {
   static void CastEarlierRunVote(Round& round, int node, const answer::EarlierRun& run);
 
   // Notes that the job did not start, so the release must remove the records of its run.
-  void WithdrawRun(LeaseId id);
+  void WithdrawRunAtRelease(LeaseId id);
   // Notes the outcome of the job's run, which the nodes record at the release.
   void SetHowEnded(LeaseId id, std::string how);
 

@@ -25,7 +25,7 @@ void OpeningPolicy::StartRereadIfDue(TimePoint now) {
   if (counter_reread_started_at_ != kLongAgo &&
       now < counter_reread_started_at_ + kGuardPollInterval)
     return;
-  if (IsAnyRequestPending()) return;  // The previous reading may still be in progress.
+  if (IsAnyGuardRequestPending()) return;  // The previous reading may still be in progress.
   for (int i = 0; i < node_count(); ++i) {
     // The fencing counters that have been read suffice to end this node's quarantine. Reading all
     // nodes again would discard them.
@@ -38,12 +38,12 @@ void OpeningPolicy::StartRereadIfDue(TimePoint now) {
 }
 
 TimePoint OpeningPolicy::RereadDueAt(const GuardState& node) const {
-  if (!node.is_quarantined() || IsAnyRequestPending() || !MayEndQuarantines()) return kNever;
+  if (!node.is_quarantined() || IsAnyGuardRequestPending() || !MayEndQuarantines()) return kNever;
   if (counter_reread_started_at_ == kLongAgo) return node.quarantine_ends_at;
   return std::max(node.quarantine_ends_at, counter_reread_started_at_ + kGuardPollInterval);
 }
 
-bool OpeningPolicy::IsAnyRequestPending() const {
+bool OpeningPolicy::IsAnyGuardRequestPending() const {
   return std::ranges::any_of(nodes_, &GuardState::has_pending_request);
 }
 

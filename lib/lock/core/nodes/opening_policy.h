@@ -54,7 +54,7 @@ class OpeningPolicy {
   bool MayEndQuarantines() const {
     return options_.witness_role != WitnessRole::kOnlyReadsWitnesses;
   }
-  bool IsAnyRequestPending() const;
+  bool IsAnyGuardRequestPending() const;
   // Whether each node that can answer has reported its fencing counter since
   // `counter_reread_started_at_`.
   bool IsRereadComplete() const;

@@ -28,10 +28,12 @@ std::string WantedRunEntriesText(const JobNode& node, const JobState& state,
   entries.UpdatePauseEntries(pause);
   // Add cutoffs, entries that stop the node from granting runs for times that are already decided.
   // The earlier cutoff goes first, because RunEntries ignores one that would be its oldest entry.
-  if (state.settled_up_to() <= latest_allowed)
+  if (state.settled_up_to() <= latest_allowed) {
     entries.AddSettledCutoff(state.settled_up_to(), node.now);
-  if (state.LatestDecidedTime() <= latest_allowed)
+  }
+  if (state.LatestDecidedTime() <= latest_allowed) {
     entries.AddSettledCutoff(state.LatestDecidedTime(), node.now);
+  }
   const bool has_missed_resume = !pause.paused && pause.rank() != node.state.pause().rank();
   if (has_missed_resume) entries.AddResumeCutoff(std::min(pause.at, node.now), pause);
   if (gap_to_give_up && gap_to_give_up->last <= latest_allowed) {

@@ -139,8 +139,9 @@ void RunEntries::UpdatePauseEntries(const JobPause& pause) {
   const std::string version = absl::StrCat(pause.version);
   std::erase_if(lines_, [](const RunEntry& line) { return line.is_pause(); });
   for (RunEntry& line : lines_) {
-    if (line.is_resume() && line.fence_or_pause_version.empty())
+    if (line.is_resume() && line.fence_or_pause_version.empty()) {
       line.fence_or_pause_version = version;
+    }
   }
   if (!pause.paused) return;
   RunEntry pause_line = {.scheduled_time = kPauseLineTime,

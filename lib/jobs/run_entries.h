@@ -76,8 +76,8 @@ class RunEntries {
   void AddResumeCutoff(JobTime time, const JobPause& pause);
 
   // Adds or removes the entry that blocks all runs while the job is paused. Older Holdfast versions
-  // write the entry for a resume without a version number. This function fills in `pause.version`,
-  // so that the same resume is not taken for a new command again.
+  // write the entry for a resume without a version number. This function copies `pause.version`
+  // there, so that the same resume is not taken for a new command again.
   void UpdatePauseEntries(const JobPause& pause);
   // For a reset of the job: removes the lines for scheduled times after `time`, but keeps a pause.
   void DropAfter(JobTime time);

@@ -315,8 +315,9 @@ ScheduledJob::NextStep ScheduledJob::RegisterOrHandleDueRun(const JobNodes& node
   Assert(nodes.has_quorum(), "a decision rests on the answers of a quorum");
   const std::optional<JobGap> synced_gap = std::exchange(gap_to_give_up_, std::nullopt);
   const JobSchedule& stored = state_.schedule();
-  if (!outcomes_reported_up_to_ && stored.number > 0)
+  if (!outcomes_reported_up_to_ && stored.number > 0) {
     outcomes_reported_up_to_ = state_.settled_up_to();
+  }
   const std::optional<JobTime> blocked_until = nodes.BlockedUntil(state_);
   if (blocked_until && spec_.next_time_after) return WaitWhileBlocked(nodes, *blocked_until);
   if (!IsOwnScheduleStored()) {
@@ -384,9 +385,9 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
   }
   if (stored.number == 0) settled = StartOfFirstSchedule(nodes);
   if (displaces_owner) {
-    // This job is taking its name from a less privileged user's job. An older Holdfast version may
-    // have stored that job's schedule over this one's. Skip only the times that already have an
-    // outcome, so that the other runs since this job was loaded are still caught up.
+    // This job is taking its name from a less privileged user's job. That may happen long after
+    // the load, since an older Holdfast version lets the user's job take the name back. So the runs
+    // since the load are still caught up, except those that already have an outcome.
     settled = std::max(settled, state_.settled_up_to());
     // Date the new schedule after the one it replaces. Older Holdfast versions stop running a job
     // only when they find a schedule that is newer than their own.
@@ -550,8 +551,9 @@ void ScheduledJob::OnAttemptOver(std::uint64_t id, const std::string& error, boo
   own_runs_.erase(id);
   if (!IsCurrentAttempt(id)) return;
   const JobTime now = host_.Now();
-  if (pending_run_.is_refused_by_some_node && !failed_start)
+  if (pending_run_.is_refused_by_some_node && !failed_start) {
     pending_run_.time_failing_with_refusals += now - attempt_->began;
+  }
   attempt_.reset();
   // A host that cannot start the command pauses longer, so that other hosts get their chance. It
   // does try again, because the cause may be fixed before the run is given up (J10).

@@ -24,10 +24,12 @@ EngineOptions OptionsFor(int nodes, int forgetful, World::Kind kind) {
   const int quorum = core::QuorumSize(nodes, forgetful);
   options.admission.quorum = quorum <= nodes ? quorum : core::QuorumSize(nodes, 0);
   options.admission.is_single_cluster = seats;
-  if (kind == World::Kind::kWitnessCount)
+  if (kind == World::Kind::kWitnesses) {
     options.admission.witness_role = core::WitnessRole::kTakesLocksOnWitnesses;
-  if (kind == World::Kind::kWitnessed)
+  }
+  if (kind == World::Kind::kWitnessed) {
     options.admission.witness_role = core::WitnessRole::kReliesOnOtherEngine;
+  }
   options.admission.fingerprint = "fingerprint";
   options.key_prefix = "lock:";
   options.owner = "me:1";

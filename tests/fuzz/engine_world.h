@@ -105,7 +105,7 @@ struct Holder final : core::LeaseObserver {
 
 class World final : core::Transport, core::Randomness, core::WallClock {
  public:
-  enum class Kind { kPlain, kUnfenced, kSeats, kWitnessCount, kWitnessed };
+  enum class Kind { kPlain, kUnfenced, kSeats, kWitnesses, kWitnessed };
 
   World(int nodes, int forgetful, Kind kind);
 

@@ -13,10 +13,12 @@ JobState DrawState(Random& random) {
   JobState state;
   const auto time = [&] { return At(10 * (1 + random.Below(60))); };
   if (random.Chance(20)) state.MergeFact(JobReset{1 + random.Below(2), time()});
-  if (random.Chance(70))
+  if (random.Chance(70)) {
     state.MergeFact(JobSchedule{1 + random.Below(2), time(), {}, "UTC x"}, time());
-  if (random.Chance(50))
+  }
+  if (random.Chance(50)) {
     state.MergeFact(JobPause{1 + random.Below(2), random.Chance(50), time(), "me"});
+  }
   for (int i = random.Below(25); i > 0; --i) {
     const auto ended = random.Chance(50) ? std::optional(time()) : std::nullopt;
     state.MergeFact(

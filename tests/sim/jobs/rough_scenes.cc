@@ -208,8 +208,9 @@ void Director::Refusals() {
     if (Chance(25)) {
       Command(std::exchange(pauses, !pauses) ? JobChange::kPause : JobChange::kResume);
     }
-    if (Chance(60))
+    if (Chance(60)) {
       Call(job(), {job().spec.next_time_after(world.now() - (1 + Below(2)) * period), 1s});
+    }
   }
   Finish(25s);
 }

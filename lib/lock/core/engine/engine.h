@@ -110,7 +110,8 @@ class Engine {
   void Release(LeaseId id, StatusDone done, TimePoint now) {
     releases_.Release(id, std::move(done), now);
   }
-  // Call this before Release() if the lease's job did not start, so that another client may run it.
+  // Notes that the lease's job did not start. Release() then also deletes the record of its run, so
+  // that another client may run the job.
   void WithdrawRunAtRelease(LeaseId id) { run_records_.WithdrawRunAtRelease(id); }
   // Call this before Release() if the lease's job has run, so that the nodes record its outcome.
   void SetHowEnded(LeaseId id, std::string how) { run_records_.SetHowEnded(id, std::move(how)); }

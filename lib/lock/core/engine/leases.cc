@@ -104,8 +104,9 @@ void Leases::InvalidateId(Lease& lease) {
 
 void Leases::OnRoundFreed(Lease& lease, bool is_confirmed_release) {
   // The last notifications for the lease may still be on their way.
-  if (is_confirmed_release && lease.uses_queue() && !lease.is_unconfirmed())
+  if (is_confirmed_release && lease.uses_queue() && !lease.is_unconfirmed()) {
     released_.Add(lease.nonce());
+  }
   FreeIfUnused(lease);
 }
 

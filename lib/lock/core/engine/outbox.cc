@@ -39,7 +39,7 @@ bool Outbox::SelectNextCall() {
     next_ = 0;
     return false;
   }
-  call_join_criteria_ = entries_[next_].properties;
+  call_join_criteria_ = entries_[next_].join_criteria;
   for (std::size_t count = CountJoinableRequests(); count > 0; --count) {
     Round* const round = entries_[next_].round;
     ++next_;
@@ -56,7 +56,7 @@ std::size_t Outbox::CountJoinableRequests() const {
   const std::size_t most =
       std::min({entries_.size() - next_, kMostJoinedCalls, kMostJoinedKeys / keys_per_request});
   std::size_t count = 1;
-  while (count < most && entries_[next_ + count].properties == call_join_criteria_) ++count;
+  while (count < most && entries_[next_ + count].join_criteria == call_join_criteria_) ++count;
   return count;
 }
 

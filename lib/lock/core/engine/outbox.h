@@ -46,7 +46,7 @@ class Outbox {
   const ScriptCall& CallFor(const Recipient& to);
 
  private:
-  // Requests can share one script call only if all these properties are equal.
+  // Requests can share one script call only if all these values are equal.
   struct JoinCriteria {
     bool is_joinable = false;
     bool with_text = false;  // Whether to use EVAL, for nodes that do not know the script.
@@ -62,7 +62,7 @@ class Outbox {
   };
   struct Entry {
     Round* round;
-    JoinCriteria properties;  // Determine which other requests may share its script call.
+    JoinCriteria join_criteria;
   };
 
   // An unanswered request that carries the text of a script to a node.
@@ -82,7 +82,7 @@ class Outbox {
   std::vector<Entry> entries_;
   std::size_t next_ = 0;  // The index of the next entry to send.
 
-  // The current call, which SelectNextCall() has selected.
+  // The selected call: what its requests have in common, and their rounds.
   JoinCriteria call_join_criteria_;
   std::vector<Round*> rounds_;
   std::vector<Tag> tags_;  // For each of `rounds_`: the ID that comes back with its reply.

@@ -31,7 +31,7 @@ class Releases {
   void UndoAttempt(Round& round, TimePoint now);
   // Deletes the keys of a lease, in the background if `done` is null.
   void Start(Lease& lease, StatusDone done, TimePoint now);
-  // Counts a node's confirmation of a release or of a job's outcome.
+  // Handles a node's confirmation of a release or of a job's outcome.
   void OnConfirmation(Round& round, int node, answer::Confirmation confirmation, TimePoint now);
   // Completes a release or the recording of an outcome, if the votes so far allow it.
   void Decide(Round& round, TimePoint now);

@@ -93,7 +93,7 @@ class Rounds {
   void OnNotOpen(Round& round, int node, TimePoint now);
   // Handles the reply that the request came after its deadline. `node_ms` is the node's Unix time.
   void OnArrivedPastDeadline(Round& round, int node, std::int64_t node_ms, TimePoint now);
-  // Handles a node's confirmation of a request that is repeated until then, such as a release.
+  // A node has confirmed a release or a job's outcome, so it normally needs no further repetition.
   void OnConfirmation(Round& round, int node, answer::Confirmation confirmation, TimePoint now);
   // Whether `node` may have refused the call's attempt only because this client's own resent
   // release of the same lock is still unanswered there. Two kinds of releases are considered: those
@@ -149,8 +149,8 @@ class Rounds {
   // one. If the node's ACL seems to deny everything, that only doubles its load. So unless the
   // quorum needs such a node, it is done at most once per kSeparateResendInterval (rule 12).
   bool MayResendSeparately(int node, TimePoint now);
-  // Whether a request that the node did not execute may be sent again. That is safe only while its
-  // answer matters: an acquire that followed the release of its attempt would leave a lock behind.
+  // Whether a request that the node did not execute may be sent again. An acquire may not once its
+  // attempt has ended: it would arrive after the attempt's release, and leave a lock behind.
   bool MayResend(const Round& round, int node, TimePoint now) const;
   // Whether the caller waits for the node to reconnect and confirm the request. A broken connection
   // is usually restored soon, and gives the real result. A node that was never connected is not

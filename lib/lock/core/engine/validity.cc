@@ -45,8 +45,9 @@ void Validity::Confirm(int node, TimePoint until, std::uint32_t incarnation,
 }
 
 void Validity::KeepAsPrevious(int node) {
-  if (!has_previous_incarnations_)
+  if (!has_previous_incarnations_) {
     std::fill(confirmed_.begin() + node_count(), confirmed_.end(), Confirmed());
+  }
   has_previous_incarnations_ = true;
   confirmed_[node_count() + node] = confirmed_[node];
 }

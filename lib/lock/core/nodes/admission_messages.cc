@@ -164,9 +164,9 @@ NodeCause Admission::RefusalCause(int index) const {
 std::string Admission::MismatchText(int index, std::string_view stored) const {
   std::string difference = FingerprintDifference(stored, fingerprint_);
   if (!HaveDifferentSeats(stored, options_.fingerprint)) return difference;
-  // No reconfiguration can change which slots of a cluster vote, so the message names the keys to
-  // delete. That is the node's guard hash, or, if the node is one of the three witness slots that
-  // store the cluster's configuration, the guard hashes of all three.
+  // The seats are the hash slots of a cluster that hold the locks. No reconfiguration can change
+  // them, so the message names the metadata keys to delete: this node's, or all three if the node
+  // is one of the three slots that store the cluster's configuration.
   std::vector<std::string> guards;
   for (const std::string_view tag : kWitnessTags) guards.push_back(GuardKeyOf(tag));
   const bool is_witness = std::ranges::count(guards, guard_keys_[index]) > 0;

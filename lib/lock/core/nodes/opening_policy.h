@@ -54,6 +54,7 @@ class OpeningPolicy {
   bool MayEndQuarantines() const {
     return options_.witness_role != WitnessRole::kOnlyReadsWitnesses;
   }
+  // Whether any node has yet to answer a script that checks or ends its quarantine.
   bool IsAnyGuardRequestPending() const;
   // Whether each node that can answer has reported its fencing counter since
   // `counter_reread_started_at_`.

@@ -43,7 +43,8 @@ if waiter_count == 0 or not lists_waiters then
   return answer
 end
 
-local UNKNOWN, NO_LIMIT = -1, -1  -- For an unknown waited_ms, and for the limit of an exclusive waiter.
+local UNKNOWN = -1   -- In place of waited_ms.
+local NO_LIMIT = -1  -- In place of the number of permits, for a waiter that wants the lock alone.
 local MAX_OWNER_LENGTH = 256
 local CLOCK_TOLERANCE_MS = 60000  -- How far in the future the start of a wait may lie, and still count as now.
 

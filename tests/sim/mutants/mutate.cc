@@ -185,6 +185,18 @@ std::string MutatedScript(const Mutant& mutant, int number, const std::string& f
   return text;
 }
 
+// As lib/lock/core/scripts/embed.cmake does it. Compilers limit the length of a string literal.
+std::string WithoutCommentLines(const std::string& script) {
+  std::istringstream lines(script);
+  std::string text;
+  for (std::string line; std::getline(lines, line);) {
+    line.erase(0, line.find_first_not_of(' '));
+    if (!line.starts_with("--")) text += line;
+    text += "\n";
+  }
+  return text;
+}
+
 // A hunk in a part changes all scripts that include the part.
 std::string Scripts(const Mutant& mutant, int number, const std::filesystem::path& source) {
   const auto in_lua = [](const Hunk& hunk) { return hunk.file.ends_with(".lua"); };
@@ -200,7 +212,7 @@ std::string Scripts(const Mutant& mutant, int number, const std::filesystem::pat
   std::stringstream code;
   for (const auto& [script, text] : texts) {
     code << "    {" << number << ", {\"" << script << "\", \"" << number << "-" << script
-         << "\", R\"lua(" << text << ")lua\"}},\n";
+         << "\", R\"lua(" << WithoutCommentLines(text) << ")lua\"}},\n";
   }
   return code.str();
 }

@@ -2,7 +2,7 @@
 #ifndef HOLDFAST_TESTS_SIM_MODEL_INIT_H_
 #define HOLDFAST_TESTS_SIM_MODEL_INIT_H_
 
-#include "lock/core/nodes/unused_proof.h"
+#include "lock/core/nodes/never_locked_proof.h"
 #include "model_node.h"
 
 namespace holdfast::core {

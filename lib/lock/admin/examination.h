@@ -19,7 +19,7 @@
 #include "holdfast/errors.h"
 #include "holdfast/options.h"
 #include "holdfast/redis.h"
-#include "lock/core/nodes/unused_proof.h"
+#include "lock/core/nodes/never_locked_proof.h"
 
 namespace holdfast::admin {
 

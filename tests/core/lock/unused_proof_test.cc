@@ -1,7 +1,6 @@
 // Rule 14: the order of the steps that prove servers unused.
-#include "lock/core/nodes/unused_proof.h"
-
 #include "core/suite.h"
+#include "lock/core/nodes/never_locked_proof.h"
 
 namespace holdfast::core::unused_proof_test {
 namespace {

@@ -292,7 +292,7 @@ struct RoundRequest {
   // The lowest fencing token that the nodes may grant, so that they usually all grant the same. 0
   // without fencing.
   std::int64_t proposed_fence = 0;
-  // A queue pauses for polling clients at most once in each period of kPauseIntervalUs. If this
+  // A queue pauses for polling clients at most once in each period of kPausePeriodUs. If this
   // request is a release that may start a pause, this is when the current period began, in µs by
   // the nodes' clocks. Otherwise it is 0.
   std::int64_t pause_period_start_us = 0;

@@ -259,14 +259,14 @@ void WriteLeaveQueue(RoundsInCall rounds, const Recipient& to, ScriptCall& call)
 }
 
 // For present.lua, which shows the node that this waiting client is still alive.
-void WriteClientKeepAlive(RoundsInCall, const Recipient& to, ScriptCall& call) {
+void WriteWaiterPresence(RoundsInCall, const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key);
   call.Argument(SubscriberText(to.subscriber));
   call.Argument(to.owner);
 }
 
 // For want.lua, which blocks new readers and permits while a writer waits.
-void WriteReaderBlock(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
+void WriteCallToBlockReaders(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   const milliseconds block_for = rounds.front()->ttl;
   WriteKeys(rounds, to, call);
   call.Argument(block_for.count());
@@ -411,9 +411,10 @@ constexpr ScriptEncoder kAcquireOrQueueEncoder = {.script = &kWaitScript,
 constexpr ScriptEncoder kFinaliseFenceEncoder = {.script = &kFinaliseScript,
                                                  .write = WriteFinaliseFence};
 constexpr ScriptEncoder kLeaveQueueEncoder = {.script = &kLeaveScript, .write = WriteLeaveQueue};
-constexpr ScriptEncoder kClientKeepAliveEncoder = {.script = &kPresentScript,
-                                                   .write = WriteClientKeepAlive};
-constexpr ScriptEncoder kBlockReadersEncoder = {.script = &kWantScript, .write = WriteReaderBlock};
+constexpr ScriptEncoder kWaiterPresenceEncoder = {.script = &kPresentScript,
+                                                  .write = WriteWaiterPresence};
+constexpr ScriptEncoder kBlockReadersEncoder = {.script = &kWantScript,
+                                                .write = WriteCallToBlockReaders};
 constexpr ScriptEncoder kRunRecordEncoder = {.script = &kFireScript,
                                              .write = WriteCheckOrRecordRun};
 constexpr ScriptEncoder kRunRecordRemovalEncoder = {.script = &kWithdrawScript,
@@ -511,8 +512,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kRefreshPresence,
-        .encoder = kClientKeepAliveEncoder,
-        .shared_encoder = kClientKeepAliveEncoder,
+        .encoder = kWaiterPresenceEncoder,
+        .shared_encoder = kWaiterPresenceEncoder,
         .parse = IgnoreReply,
         .decider = RequestTraits::kNobody,
         .recipients = RequestTraits::kConnected,

@@ -35,9 +35,9 @@ enum class RequestKind : std::uint8_t {
 };
 
 // While a lock has a queue, clients that poll would never find it free. So once in each interval of
-// kPauseIntervalUs, a release may pause the queue, and leave the lock free for kPollerPause.
+// kPausePeriodUs, a release may pause the queue, and leave the lock free for kPollerPause.
 inline constexpr milliseconds kPollerPause{300};
-inline constexpr std::int64_t kPauseIntervalUs = 9'000'000;
+inline constexpr std::int64_t kPausePeriodUs = 9'000'000;
 
 // The requests that are sent together in one script call.
 using RoundsInCall = std::span<const Round* const>;

@@ -169,7 +169,7 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
     RecordSlotServerChange(node, handshake);
   } else {
     guard_keys_[index] = GuardKeyOf(handshake.needs_one_slot ? kOneSlotTag : "");
-    RecordAddressMove(index, handshake, now);
+    RecordServerChangeAtAddress(index, handshake, now);
   }
   node.connected = true;
   node.handshake = handshake;
@@ -216,7 +216,8 @@ void Admission::RecordSlotServerChange(Node& node, const HandshakeResult& handsh
 // If the node's run_id has changed, records when the previous server last answered, so that
 // admit.lua can distinguish a restart from a change to another server. A node that is a cluster
 // slot needs no such record, because its metadata moves with the slot.
-void Admission::RecordAddressMove(int index, const HandshakeResult& handshake, TimePoint now) {
+void Admission::RecordServerChangeAtAddress(int index, const HandshakeResult& handshake,
+                                            TimePoint now) {
   Node& node = nodes_[index];
   if (node.run_id != handshake.info.run_id) {
     node.previous_server_served_at = std::max(node.previous_server_served_at, node.last_served_at);

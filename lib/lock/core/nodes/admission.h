@@ -189,7 +189,7 @@ class Admission {
   static void RecordSlotServerChange(Node& node, const HandshakeResult& handshake);
   // If the node's address leads to another run_id than before, records when the previous server
   // last served.
-  void RecordAddressMove(int node, const HandshakeResult& handshake, TimePoint now);
+  void RecordServerChangeAtAddress(int node, const HandshakeResult& handshake, TimePoint now);
   // Returns this client's number for the server process with this run_id: a new one, unless a node
   // already has that run_id.
   std::uint32_t AssignIncarnation(int node, const std::string& run_id);

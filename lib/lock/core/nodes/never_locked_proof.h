@@ -3,8 +3,8 @@
 // Their quarantine can then be measured from that start, and so ends sooner
 // (docs/internals/locks.md, rule 14). The proof relies on the *marker*, a script that each client
 // that takes locks loads into a server's script cache when it connects.
-#ifndef HOLDFAST_LOCK_CORE_NODES_UNUSED_PROOF_H_
-#define HOLDFAST_LOCK_CORE_NODES_UNUSED_PROOF_H_
+#ifndef HOLDFAST_LOCK_CORE_NODES_NEVER_LOCKED_PROOF_H_
+#define HOLDFAST_LOCK_CORE_NODES_NEVER_LOCKED_PROOF_H_
 
 #include <optional>
 #include <string>
@@ -108,4 +108,4 @@ class NeverLockedProof {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_NODES_UNUSED_PROOF_H_
+#endif  // HOLDFAST_LOCK_CORE_NODES_NEVER_LOCKED_PROOF_H_

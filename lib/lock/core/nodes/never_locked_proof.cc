@@ -1,4 +1,4 @@
-#include "lock/core/nodes/unused_proof.h"
+#include "lock/core/nodes/never_locked_proof.h"
 
 #include <algorithm>
 #include <iterator>

@@ -61,9 +61,9 @@ target_link_libraries(sim_mutants PRIVATE holdfast_core_mutants holdfast_sim hol
 
 # One for each checker, which notices it soon. scripts/soak takes all mutants.
 add_test(NAME sim_mutants COMMAND sim_mutants absent_key_still_counts acquire_deadline_ignored
-  attached_extended_in_quarantine attempt_not_undone counter_expires_without_high_water_mark
+  attached_extended_in_quarantine attempt_not_undone counter_expires_without_largest_counter
   drift_zero fire_without_comparison permit_grants_of_any_slot permit_limit_not_checked
-  queue_new_ticket repair_no_way)
+  queue_new_ticket repair_no_pause)
 set_tests_properties(sim_mutants PROPERTIES LABELS sim TIMEOUT 120)
 
 # All mutants of schedulers and of Sentinel groups, since the recorded seed of each takes only a

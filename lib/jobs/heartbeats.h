@@ -73,8 +73,8 @@ class Heartbeats {
   bool IsAlive(const SchedulerHeartbeat& heartbeat) const;
   // Returns the time of the latest reload that shows that a job was removed from its file, or zero.
   // Only reloads after `last_load_with_job` count. `responsible` is the scheduler that ran the job
-  // until `absence.since`. The reload must be on its host, or, with `any_host`, within minutes of
-  // that time.
+  // until `absence.since`. A reload counts if it is on its host, or, with `any_host`, within
+  // minutes of that time.
   JobTime LatestReloadWithoutJob(const SchedulerHeartbeat& responsible, JobTime last_load_with_job,
                                  const SchedulerAbsence& absence, bool any_host) const;
 

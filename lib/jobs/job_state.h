@@ -235,8 +235,8 @@ class JobState {
   // Tidies the ranges of times without a run: joins adjacent ones, removes those that a run or
   // another range replaces, and drops the oldest if there are too many.
   void JoinAndTrimGaps();
-  // Whether two ranges of times without a run may become one. At the least, they must have the same
-  // reason, and overlap or be adjacent.
+  // Whether two ranges of times without a run may become one. They never do unless they have the
+  // same reason, and overlap or are adjacent.
   bool CanJoinGaps(const JobGap& earlier, const JobGap& later) const;
   // Whether `gap` claims that a single scheduled time had no run, but a run is recorded for it.
   bool IsGapFilledByRun(const JobGap& gap) const;

@@ -117,7 +117,7 @@ class ScheduledJob {
 
   // Whether to wait for the other schedulers' heartbeats before handling a job that was just
   // loaded. They show whether the job was missing from the jobs file for a while, in which case the
-  // runs from that period must not be caught up.
+  // runs from that period are not caught up.
   bool MustWaitForHeartbeats(JobTime now) const;
   // If the job was removed from its file and has been added again, keeps it from catching up on the
   // runs in between (J17).
@@ -132,7 +132,7 @@ class ScheduledJob {
   // If this scheduler has jobs of this name from several unprivileged users, switches to the job of
   // the user who owns the stored schedule. So that user keeps the name, also after a restart (J19).
   void SwitchToOwnersDefinition();
-  // Whether this job comes from a user's crontab, and must be ignored because a system file or
+  // Whether this job comes from a user's crontab, and is ignored because a system file or
   // another user may still have a job of its name (J19).
   bool MustYieldName(const JobNodes& nodes);
   // Whether it is too early to reuse the name of a job that an operator has just retired (switched

@@ -114,7 +114,7 @@ class CallQueue {
 // A thread has a TurnSlot while it runs a turn of a poll set. An operation in the slot runs after
 // the turn, in the same handler, but off the strand. If the operation was posted, it would have to
 // wait until the loop has checked its sockets again. There is room for only one operation, because
-// several handlers must be able to run on several threads.
+// further handlers should be free to run on other threads.
 class TurnSlot {
  public:
   explicit TurnSlot(const asio::any_io_executor& executor)
@@ -194,7 +194,8 @@ class PollSet final : public std::enable_shared_from_this<PollSet> {
   // With `busy_poll`, the set keeps an io_context from sleeping while a fast reply is expected.
   explicit PollSet(const asio::any_io_executor& executor, bool busy_poll = false);
 
-  // Adds a socket until Remove(), which must be called before the socket is closed.
+  // Adds a socket until Remove(), which must be called before the socket is closed. A mistake
+  // shows, and is asserted, only when the descriptor is used again.
   asio::error_code Add(int socket, std::weak_ptr<Member> member);
   void Remove(int socket);
 

@@ -137,7 +137,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
     milliseconds locate_timeout;
     std::unique_ptr<Alarm> alarm;  // For the next attempt, heartbeat or identity check.
     // Makes a link, that is, one socket. The vector lists IP addresses that have failed. If the
-    // host name has others, the link must try those first.
+    // host name has others, the link tries those first.
     std::function<std::shared_ptr<LinkBase>(LinkBase::Owner&, std::vector<std::string>)> make_link;
   };
 

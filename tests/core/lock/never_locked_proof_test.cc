@@ -1,8 +1,9 @@
 // Rule 14: the order of the steps that prove servers unused.
-#include "core/suite.h"
 #include "lock/core/nodes/never_locked_proof.h"
 
-namespace holdfast::core::unused_proof_test {
+#include "core/suite.h"
+
+namespace holdfast::core::never_locked_proof_test {
 namespace {
 
 using Purpose = NeverLockedProof::Purpose;
@@ -98,4 +99,4 @@ TEST(UnusedProofTest, AnUnknownAnswerProvesNothing) {
 }
 
 }  // namespace
-}  // namespace holdfast::core::unused_proof_test
+}  // namespace holdfast::core::never_locked_proof_test

@@ -22,9 +22,9 @@ bool OpeningPolicy::IsLeavingQuarantine(int index) const {
 
 void OpeningPolicy::StartRereadIfDue(TimePoint now) {
   if (!MayEndQuarantines()) return;
-  if (counter_reread_started_at_ != kLongAgo &&
-      now < counter_reread_started_at_ + kGuardPollInterval)
-    return;
+  const bool was_reread_recently = counter_reread_started_at_ != kLongAgo &&
+                                   now < counter_reread_started_at_ + kGuardPollInterval;
+  if (was_reread_recently) return;
   if (IsAnyGuardRequestPending()) return;  // The previous reading may still be in progress.
   for (int i = 0; i < node_count(); ++i) {
     // The fencing counters that have been read suffice to end this node's quarantine. Reading all

@@ -54,7 +54,7 @@ class ReconnectLoop : public std::enable_shared_from_this<ReconnectLoop>, protec
 
   virtual void OnAttemptStarted() {}
   // The link or the attempt has failed. Must stop the loop, or set kWaiting and `last_error_`, and
-  // call RetryOrGiveUp(). That call asserts the state. Its absence cannot be seen from here.
+  // call RetryOrGiveUp(). The retry asserts the state; a missing call cannot be seen here.
   virtual void OnFailure(absl::Status error) = 0;
   virtual void OnRetryScheduled(core::milliseconds /*pause*/) {}
   virtual void OnGiveUp(const absl::Status& error) = 0;

@@ -1,7 +1,7 @@
 // The heartbeats of all schedulers, and what they show about a job: whether a live scheduler still
 // has it, and whether it was removed from its file (J14 to J17 in docs/internals/jobs.md).
 //
-// Of all schedulers that have a job, the job record names one, the job's *responsible scheduler*.
+// Several schedulers may have the same job. The job record names one as *responsible* for it.
 // If that one goes away, another one takes over.
 #ifndef HOLDFAST_JOBS_HEARTBEATS_H_
 #define HOLDFAST_JOBS_HEARTBEATS_H_

@@ -71,7 +71,7 @@ struct JobNode {
   // the node still stores exactly these texts.
   std::string entries_text = {};
   std::string state_text = {};
-  // Which scheduled runs the node has granted, and which it has blocked.
+  // The node's run records, and its cutoffs, which block earlier scheduled times.
   RunEntries run_entries = {};
   JobState state = {};  // The node's copy of the job record.
 };

@@ -127,8 +127,8 @@ struct SchedulerHeartbeat {
 // The folder of the users' crontabs. A file whose path contains this text is such a crontab.
 inline constexpr std::string_view kSpoolFolder = "/spool/cron/";
 
-// Of all schedulers that have a job's schedule, the one that the job record names. Its heartbeat
-// shows that the job still has a scheduler. If it goes away, another one takes over (J15).
+// The job record names one of the schedulers that have the job's schedule. That scheduler's
+// heartbeat shows that the job can still run. If it goes away, another one takes over (J15).
 struct ResponsibleScheduler {
   std::int64_t number = 0;  // Grows with each takeover. 0 if there has been no such scheduler.
   // When the schedule that this scheduler looks after took effect. It identifies that schedule.
@@ -249,7 +249,7 @@ class JobState {
   // `runs_` and `gaps_` keep only recent history. Of what they have discarded, this is when the
   // latest failed run ended.
   JobTime last_trimmed_failure_at_{};
-  // Of the discarded history: the latest scheduled time for which the job's result is unknown.
+  // The latest scheduled time with an unknown outcome that was trimmed from the job's history.
   JobTime latest_trimmed_unknown_run_{};
   // The scheduler whose heartbeat shows that somebody still runs this job. It is valid only for the
   // schedule that the job had when that scheduler took it on.

@@ -70,8 +70,8 @@ using AcquireDone = absl::AnyInvocable<void(Engine&, absl::StatusOr<LeaseId>)>;
 using StatusDone = detail::Completion<absl::Status>;
 using VotesDone = absl::AnyInvocable<void(std::vector<NodeVote>)>;
 
-// Which nodes may have the keys of an attempt or a held lock, and for how long. This determines
-// where its release is sent, and how long that is repeated. Updated by Rounds with each request.
+// Tracks the nodes that may have a lease's keys, and until when. The release goes to these nodes,
+// and is repeated until then. Rounds updates this with each request.
 struct LeaseOnNodes {
   // Nodes that may have executed a request that creates or extends the keys, even if they refused
   // the lock. All nodes if the lock was taken over by its release token.
@@ -473,8 +473,8 @@ struct WaitProgress {
 struct SharingProgress {
   // Whether the call is a writer that has asked the nodes to block new readers and permits.
   bool has_blocked_readers = false;
-  // Which of the semaphore's numbered permits the next attempt requests, after the nodes have
-  // granted different ones; otherwise 0.
+  // A semaphore's permits are numbered. If the nodes have granted different numbers, the next
+  // attempt requests this one. Otherwise it is 0.
   int next_permit_slot = 0;
   int slot_mismatch_count = 0;  // How often the nodes have granted different slots.
 };

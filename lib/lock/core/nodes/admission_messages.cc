@@ -62,7 +62,7 @@ constexpr char kHiddenInfoWarning[] =
 
 constexpr char kForcedQuarantineText[] = "an operator has put it into quarantine";
 
-// What has removed the data of a server while it was running.
+// A running server can lose its data by a flush or by evictions.
 struct DataLoss {
   bool any() const { return was_flushed || has_evicted; }
 

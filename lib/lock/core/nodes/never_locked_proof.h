@@ -27,7 +27,7 @@ namespace holdfast::core {
 // before all have passed step 2.
 class NeverLockedProof {
  public:
-  // What is done with the proof that the servers have had no lock.
+  // Says why the caller wants a proof that the servers have never had a lock.
   enum class Purpose {
     // Measures the first quarantine from the servers' start. All servers must be available.
     kShortenQuarantine,

@@ -49,7 +49,7 @@ include(scripts/cmake/flags.cmake)
 include(scripts/cmake/units.cmake)
 
 file(GLOB scripts CONFIGURE_DEPENDS lib/lock/core/scripts/*.lua)
-file(GLOB script_parts CONFIGURE_DEPENDS lib/lock/core/scripts/parts/*.lua)
+file(GLOB script_parts CONFIGURE_DEPENDS lib/lock/core/scripts/parts/*.lua lib/lock/core/scripts/wrappers/*.lua)
 list(JOIN scripts "," scripts_argument)
 add_custom_command(
   OUTPUT ${PROJECT_BINARY_DIR}/scripts.cc

@@ -11,7 +11,7 @@ complete and exact:
     -- include grant
     --   brings: is_free()          at an include: what the including file does use
 
-A list that ends with a comma continues on the next line.
+A list that ends with a comma continues on the next line. A wrapper is checked without its script.
 """
 import dataclasses
 import re
@@ -21,7 +21,7 @@ from pathlib import Path
 
 INCLUDE = re.compile(r"^ *-- include ([a-z_]+)$")
 LUACHECK = ["luacheck", "-", "--no-config", "--formatter", "plain", "--std", "lua51",
-            "--max-line-length", "120", "--read-globals", "KEYS", "ARGV", "redis", "uses"]
+            "--max-line-length", "120", "--globals", "KEYS", "--read-globals", "ARGV", "redis", "uses"]
 HIDDEN_LOCALS = ["411", "421"]  # The codes of luacheck's warnings.
 
 
@@ -74,6 +74,8 @@ def check_alone(file: Path, parts: Path) -> list[str]:
     source = declare(top, listed("Takes", lines) + listed("Changes", lines))
     for index, line in enumerate(lines):
         include = INCLUDE.match(line.text)
+        if line.text.strip() == "-- include the script":
+            source += use(line.origin, ["redis"])
         if not include:
             source.append(line)
             continue
@@ -113,7 +115,7 @@ def main() -> int:
     for file in folder.rglob("*.lua"):
         findings += check_alone(file, parts)
     # Only the whole script shows that a part's own local hides one of the including file.
-    for script in folder.glob("*.lua"):
+    for script in [*folder.glob("*.lua"), *folder.glob("wrappers/*.lua")]:
         findings += luacheck(expand(script, parts), "--only", *HIDDEN_LOCALS)
     for finding in sorted(set(findings)):
         print(finding)

@@ -155,6 +155,12 @@ void LockGroup::OnDown(int node, core::NodeProblem problem) {
   });
 }
 
+void LockGroup::OnEvictionPolicyChanged(int node, const std::string& policy) {
+  Enter([&](core::Engine& engine, core::TimePoint now) {
+    engine.OnEvictionPolicyChanged(node, policy, now);
+  });
+}
+
 // The reply to an extension is timed by the clock itself, not by the event loop's cached time. A
 // reply that comes too late must not count, and the process may have been suspended since the time
 // was cached.

@@ -129,6 +129,7 @@ class LockGroup final : public core::Transport,
   void OnOldClientsChecked(int node, bool found) override {
     engine_->OnOldClientsChecked(node, found);
   }
+  void OnEvictionPolicyChanged(int node, const std::string& policy) override;
   std::uint64_t Random() override;
 
   // Called at the end of the event loop's iteration. Sends the engine's pending requests together.

@@ -42,11 +42,10 @@ class JobReader final : public JobOperation {
       Read(names_);
       return;
     }
-    ScanNext(std::string(core::kRunRecordsPrefix) + key_prefix(), "*",
-             [this](const NamePage& page) {
-               names_.insert(page.names.begin(), page.names.end());
-               ReadAll();
-             });
+    ScanNext(Scanned::kJobs, "*", [this](const NamePage& page) {
+      names_.insert(page.names.begin(), page.names.end());
+      ReadAll();
+    });
   }
 
   // Reads the schedulers' heartbeats, which the first group of nodes stores, and then the jobs with

@@ -95,7 +95,7 @@ class Lister final : public Operation {
     while ((waiting_caller_ || reads_in_flight_ > 0) && can_scan() &&
            unread_batches_.size() < kMaxUnreadBatches) {
       ++scans_in_flight_;
-      ScanNext(key_prefix(), pattern_, [this](NamePage page) {
+      ScanNext(Scanned::kLocks, pattern_, [this](NamePage page) {
         --scans_in_flight_;
         OnScanned(std::move(page));
         Advance();

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/glob.h"
 #include "base/status.h"
 #include "lock/core/failure.h"
 #include "lock/core/scripts/scripts.h"
@@ -17,6 +18,8 @@ struct ScanReply {
   static constexpr std::size_t kCursor = 0;
   static constexpr std::size_t kKeys = 1;
   static constexpr std::size_t kNameOffset = 2;  // The number of bytes before the name in each key.
+  // 1 if the keys come from the guard's shadows (E11). The script has not applied the pattern then.
+  static constexpr std::size_t kIsUnfiltered = 3;
 };
 
 }  // namespace
@@ -92,16 +95,20 @@ absl::Status Operation::CheckQuorumAnswered(std::string_view subject) const {
   return absl::OkStatus();
 }
 
-void Operation::ScanNext(const std::string& key_start, const std::string& pattern,
+void Operation::ScanNext(Scanned scanned, const std::string& pattern,
                          absl::AnyInvocable<void(NamePage)> done) {
   const Scan scan = std::move(scans_.front());
   scans_.pop_front();
-  auto on_page = [this, page = NamePage{scan.group, scan.node},
+  auto on_page = [this, pattern, page = NamePage{scan.group, scan.node},
                   done = std::move(done)](const core::QueryResult& result) mutable {
     const Reply reply = result.nodes.empty() ? Reply() : result.nodes[page.node].reply;
     const auto name_offset = static_cast<std::size_t>(reply[ScanReply::kNameOffset].integer());
     for (const Reply& key : reply[ScanReply::kKeys]) {
       if (key.text().size() >= name_offset) page.names.emplace_back(key.text().substr(name_offset));
+    }
+    if (reply[ScanReply::kIsUnfiltered].integer() == 1) {
+      std::erase_if(page.names,
+                    [&](const std::string& name) { return !core::MatchesGlob(pattern, name); });
     }
     const Reply cursor = reply[ScanReply::kCursor];
     const bool has_more_pages = cursor.is_string() && cursor.text() != kInitialCursor;
@@ -118,8 +125,14 @@ void Operation::ScanNext(const std::string& key_start, const std::string& patter
     }
     done(std::move(page));
   };
+  const bool scans_jobs = scanned == Scanned::kJobs;
+  const std::string key_start =
+      std::string(scans_jobs ? core::kRunRecordsPrefix : "") + key_prefix();
   Send(scan.group,
-       {&core::kScanScript, {key_start}, {scan.cursor, pattern}, core::NodeSet().set(scan.node)},
+       {.script = &core::kScanScript,
+        .keys = {key_start},
+        .arguments = {scan.cursor, pattern, scans_jobs ? "jobs" : "locks"},
+        .nodes = core::NodeSet().set(scan.node)},
        std::move(on_page));
 }
 

@@ -52,11 +52,14 @@ class Operation : public std::enable_shared_from_this<Operation> {
     std::vector<std::string> names = {};
   };
 
-  // Reads the next page of the keys that consist of `key_start` and a name that matches `pattern`.
+  // What a scan looks for.
+  enum class Scanned { kLocks, kJobs };
+
+  // Reads the next page of the locks or jobs whose names match `pattern`, including evicted ones.
   // Every node is scanned, so the same name is reported several times. The first node of a group is
   // scanned first, and usually has nearly all names. The other nodes can then be scanned in
   // parallel.
-  void ScanNext(const std::string& key_start, const std::string& pattern,
+  void ScanNext(Scanned scanned, const std::string& pattern,
                 absl::AnyInvocable<void(NamePage)> done);
   // Whether ScanNext() may be called: some node has further pages, and is not being asked for one.
   bool can_scan() const { return !scans_.empty(); }

@@ -7,6 +7,7 @@ namespace holdfast::core {
 void ScriptCall::Clear(const Script& script, bool with_text) {
   script_ = &script;
   with_text_ = with_text;
+  is_wrapped_ = false;
   key_count_ = 0;
   argument_count_ = 0;
   keys_.Clear();
@@ -37,7 +38,7 @@ void ScriptCall::ArgumentsOfServer(std::int64_t first, std::string_view second) 
 
 void ScriptCall::AppendTo(std::string& out) const {
   const Digits key_count(static_cast<std::int64_t>(key_count_));
-  const std::string_view script = with_text_ ? script_->text : script_->sha1;
+  const std::string_view script = with_text_ ? sent_script().text : sent_script().sha1;
   const std::array<std::string_view, 3> head = {with_text_ ? "EVAL" : "EVALSHA", script,
                                                 key_count.view()};
   const std::string_view arguments = arguments_.text();

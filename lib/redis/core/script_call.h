@@ -17,6 +17,9 @@ struct Script {
   std::string_view name;
   std::string_view sha1;  // 40 hexadecimal digits, for EVALSHA.
   std::string_view text;
+  // The same script inside a wrapper that protects its keys from eviction, or null if it needs none
+  // (docs/internals/eviction.md).
+  const Script* wrapped = nullptr;
 };
 
 // Limits of one joined call (docs/internals/locks.md, Joined calls). A larger call would keep other
@@ -54,7 +57,13 @@ class ScriptCall {
   // Two that differ from server to server. Given again they take the place of what they were.
   void ArgumentsOfServer(std::int64_t first, std::string_view second);
 
+  // Sets whether the script is sent inside its wrapper, if it has one.
+  void SetWrapped(bool is_wanted) { is_wrapped_ = is_wanted && script_->wrapped != nullptr; }
+
   const Script& script() const { return *script_; }
+  bool is_wrapped() const { return is_wrapped_; }
+  // The script as the server gets it.
+  const Script& sent_script() const { return is_wrapped_ ? *script_->wrapped : *script_; }
   bool with_text() const { return with_text_; }
 
   // Appends the command.
@@ -63,6 +72,7 @@ class ScriptCall {
  private:
   const Script* script_ = nullptr;
   bool with_text_ = false;
+  bool is_wrapped_ = false;
   std::size_t key_count_ = 0;
   std::size_t argument_count_ = 0;
   // The RESP-encoded parts of the call.

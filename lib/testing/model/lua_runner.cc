@@ -223,7 +223,7 @@ void LuaRunner::OpenLibraries() {
     lua_pushcfunction(lua_.get(), open);
     lua_call(lua_.get(), 0, 0);
   }
-  for (const char* name : {"dofile", "loadfile", "newproxy", "print", "require", "xpcall"}) {
+  for (const char* name : {"dofile", "loadfile", "newproxy", "print", "require"}) {
     lua_pushnil(lua_.get());
     lua_setglobal(lua_.get(), name);
   }

@@ -22,7 +22,7 @@ namespace holdfast::core {
 
 // One runner serves all nodes of a test, so that each script is compiled once.
 //
-// Stricter than Redis: a script gets no pcall and nothing random, neither of which ours need. Less
+// Stricter than Redis: a script gets nothing random, which ours do not need. Less
 // strict: it could change what is in the libraries' tables.
 class LuaRunner {
  public:

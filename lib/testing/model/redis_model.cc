@@ -186,6 +186,7 @@ void RedisModel::Info(const Call& call) {
     add("redis_version", "7.0.15");
     if (is_valkey_) add("valkey_version", "9.1.0");
     add("run_id", run_id_);
+    add("uptime_in_seconds", Digits((call.now_us - started_at_us_) / 1'000'000).view());
     add("rdb_last_load_keys_loaded", Digits(loaded_keys_).view());
     add("evicted_keys", Digits(evictions_).view());
     add("pubsub_channels", "0");

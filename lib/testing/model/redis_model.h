@@ -69,6 +69,8 @@ class RedisModel {
   bool evicted() const { return evictions_ > 0; }  // Since the server started.
   // Lists a command that the model does not execute, such as "script|flush", in its statistics.
   void CountCommand(std::string name) { other_commands_.insert(std::move(name)); }
+  // Sets the Unix time from which INFO counts the uptime.
+  void SetStartTime(std::int64_t unix_us) { started_at_us_ = unix_us; }
   void PoseAsValkey() { is_valkey_ = true; }
   void Restart();
   void RestartEmpty();
@@ -152,6 +154,7 @@ class RedisModel {
   unsigned starts_ = 0;
   int flushes_ = 0;
   int evictions_ = 0;
+  std::int64_t started_at_us_ = 0;
   std::size_t loaded_keys_ = 0;
   std::set<std::string> other_commands_;
   bool is_valkey_ = false;

@@ -185,6 +185,12 @@ Answer ParseResize(const Round&, ReplyView reply) {
   return ParseRefusal(reply);
 }
 
+Answer ParseQuery(const Round& /*round*/, ReplyView reply) {
+  const bool is_shut = reply.size() == 1 && reply.at(0).text() == "SHUT";
+  if (is_shut) return answer::MayNotVote{};
+  return reply;
+}
+
 Answer ParseExtend(const Round&, ReplyView reply) {
   const std::string_view word = reply.text();
   if (word == "EXTENDED") return answer::Extended{.has_lock = true};

@@ -104,8 +104,8 @@ inline Answer ParseConfirmation(const Round&, ReplyView) {
 }
 // For a request whose reply does not matter: any reply counts as a grant.
 inline Answer IgnoreReply(const Round&, ReplyView) { return answer::PlainVote{Vote::kGranted}; }
-// For a query, whose caller parses the reply.
-inline Answer KeepReply(const Round&, ReplyView reply) { return reply; }
+// For a query, whose caller parses any reply but SHUT.
+Answer ParseQuery(const Round& round, ReplyView reply);
 
 // A node's Pub/Sub message to an attempt that waits in its queue. Its format is
 // <nonce>:<event>:<pass>:<lock key>.

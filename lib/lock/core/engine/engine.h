@@ -53,6 +53,10 @@ class Engine {
   // Reports whether the node is used by an older version of Holdfast, which polls for locks without
   // announcing that to the clients in the queue (Q3).
   void OnOldClientsChecked(int node, bool found) { nodes_.SetHasOldClients(node, found); }
+  // Reports that the node's server has another maxmemory-policy than before.
+  void OnEvictionPolicyChanged(int node, std::string policy, TimePoint now) {
+    nodes_.OnEvictionPolicyChanged(node, std::move(policy), now);
+  }
 
   // An optimization: loads the state of two requests into the CPU cache, ahead of their replies.
   void PrefetchRounds(Tag soon, Tag later) const;

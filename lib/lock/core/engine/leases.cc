@@ -12,14 +12,20 @@
 namespace holdfast::core {
 namespace {
 
-// Writes 16 random bytes as hexadecimal digits.
+// Scripts protect a lock from eviction only if its nonce begins with these digits. They show that
+// the holder removes that protection when it releases the lock (E7).
+constexpr std::string_view kNonceMark = "e71c";
+
+// Writes the mark, and then 14 random bytes as hexadecimal digits.
 void GenerateNonce(Randomness& randomness, std::array<char, kNonceDigits>& nonce) {
   constexpr char kDigits[] = "0123456789abcdef";
-  std::array<std::uint8_t, kNonceDigits / 2> random;
+  std::array<std::uint8_t, (kNonceDigits - kNonceMark.size()) / 2> random;
   randomness.Fill(std::as_writable_bytes(std::span(random)));
-  for (std::size_t i = 0; i < random.size(); ++i) {
-    nonce[2 * i] = kDigits[random[i] >> 4];
-    nonce[2 * i + 1] = kDigits[random[i] & 0x0F];
+  std::size_t next = kNonceMark.copy(nonce.data(), kNonceMark.size());
+  for (const std::uint8_t byte : random) {
+    nonce[next] = kDigits[byte >> 4];
+    nonce[next + 1] = kDigits[byte & 0x0F];
+    next += 2;
   }
 }
 

@@ -65,12 +65,14 @@ const ScriptCall& Outbox::CallFor(const Recipient& to) {
   const Round& first = *rounds_.front();
   const bool has_same_keys = !has_seats_ && in_one_slot_ == to.needs_one_slot;
   if (encoder.is_same_for_all_nodes && !call_.empty() && has_same_keys) {
+    call_.SetWrapped(to.needs_wrappers);
     WriteNodeArguments(first, to, call_);
     return call_;
   }
   in_one_slot_ = to.needs_one_slot;
   const Script& script = encoder.script != nullptr ? *encoder.script : *first.query->query.script;
   call_.Clear(script, call_join_criteria_.with_text);
+  call_.SetWrapped(to.needs_wrappers);
   encoder.write(rounds_, to, call_);
   return call_;
 }

@@ -392,6 +392,8 @@ void WriteQuery(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   // The key of the node's metadata begins with the node's hash tag.
   const std::string_view tag = to.guard_key.substr(0, to.guard_key.size() - kGuardKey.size());
   for (const std::string& key : query.keys) call.Key(tag, key);
+  // A query's own keys need not include the guard, so its wrapper gets it as the last key.
+  if (call.is_wrapped()) call.Key(to.guard_key);
   for (const std::string& argument : query.arguments) call.Argument(argument);
   call.Argument(tag);
 }
@@ -575,7 +577,7 @@ constexpr RequestTraits kRequestTraits[] = {
         .kind = RequestKind::kQuery,
         .encoder = kQueryEncoder,
         .shared_encoder = kQueryEncoder,
-        .parse = KeepReply,
+        .parse = ParseQuery,
         .decider = RequestTraits::kQueries,
         .recipients = RequestTraits::kConnected,
         .resend = RequestTraits::kWhileActive,

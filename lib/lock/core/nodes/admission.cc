@@ -102,6 +102,7 @@ struct AdmitArguments {
   // The present server was already running while that other one served, so this is no restart.
   bool ran_beside_previous_server = false;
   std::string key_prefix_entry;  // Our entry for the node's list of key prefixes, or empty.
+  bool may_evict_keys = false;
 };
 
 // Returns a boolean in the form in which admit.lua takes it.
@@ -136,6 +137,7 @@ void AppendAdmitArguments(const AdmitArguments& arguments, ScriptCall& call) {
   }
   call.Argument(FlagArgument(arguments.ran_beside_previous_server));
   call.Argument(arguments.key_prefix_entry);
+  call.Argument(FlagArgument(arguments.may_evict_keys));
 }
 
 // Sets the arguments from which admit.lua decides whether the node's address has moved between two
@@ -245,6 +247,7 @@ void Admission::OnDisconnected(int index) {
   history.server = std::move(node.server);
   history.server_change = std::move(node.server_change);
   history.had_metadata = node.had_metadata;
+  history.has_shadows = node.has_shadows;
   history.largest_counter_seen = node.largest_counter_seen;
   history.open_node_quarantine_end = std::move(node.open_node_quarantine_end);
   history.last_served_at = node.last_served_at;
@@ -267,6 +270,12 @@ void Admission::OnNotOpen(int index) {
   node.had_metadata = true;
   // The answer to a pending request may describe the node's earlier state, so it is ignored.
   node.request_sent_at = kLongAgo;
+}
+
+void Admission::OnEvictionPolicyChanged(int index, std::string policy) {
+  Node& node = nodes_[index];
+  node.handshake.info.maxmemory_policy = std::move(policy);
+  node.has_new_eviction_policy = true;
 }
 
 // --- Agreement on the stored configuration, and reconfiguration ---------------------------------
@@ -348,6 +357,7 @@ Admission::Request Admission::TakeNextRequest(int index, TimePoint now) {
   if (request == Request::kNone) return request;
   Node& node = nodes_[index];
   node.needs_reconfiguration = false;
+  node.has_new_eviction_policy = false;
   node.pending_request = request;
   node.request_sent_at = now;
   return request;
@@ -366,6 +376,7 @@ Admission::Request Admission::ChooseRequest(int index, TimePoint now) const {
   if (node.needs_reconfiguration) return Request::kReconfigure;
   if (now < node.retry_at) return Request::kNone;
   if (!node.has_usable_guard_info()) return Request::kAdmit;
+  if (node.has_new_eviction_policy) return Request::kAdmit;
   if (node.request_sent_at < opening_policy_.counter_reread_started_at()) return Request::kAdmit;
   if (opening_policy_.ShouldEndQuarantine(index)) return Request::kOpen;
   if (now >= NextPeriodicReadAt(index)) return Request::kAdmit;
@@ -476,6 +487,7 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
   arguments.open_node_quarantine_end = node.open_node_quarantine_end;
   SetPreviousServerArguments(node, arguments);
   if (ShouldRecordKeyPrefix()) arguments.key_prefix_entry = PrefixEntry(*options_.key_prefix);
+  arguments.may_evict_keys = info.may_evict_keys();
   AppendAdmitArguments(arguments, call);
 }
 
@@ -484,7 +496,7 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
 void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
   const absl::Cleanup update_voters = [this] { UpdateVoters(); };
   Node& node = nodes_[index];
-  node.pending_request = Request::kNone;
+  const Request request = std::exchange(node.pending_request, Request::kNone);
   const bool is_outdated = node.request_sent_at == kLongAgo;
   if (is_outdated) return;
   const std::string_view kind = answer.at(GuardReply::kKind).text();
@@ -505,6 +517,12 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
     }
     ReadMismatchAnswer(index, answer, now);
   } else if (kind == "STATE" && IsValidStateAnswer(answer)) {
+    // Only admit.lua reports whether the guard has shadows. Another client may have turned them on
+    // since then, which changes the configuration's ID (E1).
+    if (request == Request::kOpen && answer.at(GuardReply::kConfigId).text() != node.config_id) {
+      OnNotOpen(index);
+      return;
+    }
     ReadStateAnswer(node, answer, now);
   } else if (kind == "EMPTY") {
     const QuarantineCause cause = ParseQuarantineCause(answer.at(GuardReply::kEmptyNodeCause));
@@ -578,6 +596,9 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
   if (answer.size() > GuardReply::kKeyPrefixes && options_.key_prefix) {
     const std::string_view prefixes = answer.at(GuardReply::kKeyPrefixes).text();
     node.other_prefixes = OtherPrefixes(prefixes, *options_.key_prefix);
+  }
+  if (answer.size() > GuardReply::kHasShadows) {
+    node.has_shadows = answer.at(GuardReply::kHasShadows).text() == "1";
   }
   node.is_proven_never_locked = answer.at(GuardReply::kIsProvenNeverLocked).text() == "1";
   node.may_lack_counters = answer.at(GuardReply::kMayLackCounters).text() == "1";

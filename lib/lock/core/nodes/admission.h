@@ -74,6 +74,9 @@ class Admission {
   // The node has answered a lock request with SHUT, which means "not open for locks". Checks again
   // whether it may vote, because it has lost its data, or another client has changed its state.
   void OnNotOpen(int node);
+  // The server's maxmemory-policy has changed. Checks the node again, which turns on its protection
+  // against eviction if the new policy needs that (E1).
+  void OnEvictionPolicyChanged(int node, std::string policy);
   // Records that the first attempt to find out whether `node` may vote has succeeded or failed.
   void OnFirstCheckEnded(int node);
   // Returns what is known about the cluster's *witnesses*, three fixed hash slots that store the
@@ -149,6 +152,11 @@ class Admission {
   std::string_view pass(int node) const { return nodes_[node].pass; }
   // Returns the ID of the node's stored configuration, which requests to extend a lock must carry.
   std::string_view config_id(int node) const { return nodes_[node].config_id; }
+  // Whether the node's guard may have shadows, the copies of keys that survive an eviction. Scripts
+  // must then be sent in their wrappers, which are harmless if it has none (E1).
+  bool MayHaveShadows(int node) const {
+    return nodes_[node].has_shadows || nodes_[node].handshake.info.may_evict_keys();
+  }
   // Returns the nodes that count towards the quorum for extending a lock: all voters, and the
   // quarantined nodes with at most max_ttl of their quarantine left.
   NodeSet voters_for_extension(TimePoint now) const;

@@ -15,11 +15,13 @@
 namespace holdfast::core {
 namespace {
 
-// Returns a warning if this maxmemory-policy lets the server evict locks, or an empty text.
-std::string EvictionWarning(const std::string& policy) {
-  if (policy.empty() || policy == "noeviction") return "";
-  return "its maxmemory-policy is " + Printable(policy) +
-         ", under which it may evict locks: set it to noeviction";
+// Returns a warning if the server's maxmemory-policy is known to let it evict the guard, and
+// otherwise an empty text.
+std::string EvictionWarning(const ServerInfo& info) {
+  if (info.maxmemory_policy.empty() || !info.may_evict_keys_without_ttl()) return "";
+  return "its maxmemory-policy is " + Printable(info.maxmemory_policy) +
+         ", under which it may evict holdfast:guard. Each time, locks stop for the maximum TTL, "
+         "and jobs can lose runs, pauses and history: set it to volatile-lru or noeviction";
 }
 
 // Warns if the master could go on writing after a fail-over, because its min-replicas-to-write is
@@ -317,7 +319,7 @@ std::string Admission::Warning(int index) const {
     if (!warnings.empty()) warnings += "; ";
     warnings += warning;
   };
-  add(WarningKind::kEviction, EvictionWarning(handshake.info.maxmemory_policy));
+  add(WarningKind::kEviction, EvictionWarning(handshake.info));
   if (!handshake.info.cluster) add(WarningKind::kFailOver, FailOverWarning(handshake));
   if (nodes_[index].is_info_hidden_from_scripts) {
     add(WarningKind::kHiddenFailOver, kHiddenInfoWarning);

@@ -100,6 +100,8 @@ struct GuardReply {
   static constexpr std::size_t kKeyPrefixes = 10;        // The key prefixes that clients use.
   // "1" if the server is proven to have had no lock since its start.
   static constexpr std::size_t kIsProvenNeverLocked = 11;
+  // "1" if the guard has shadows: copies of the keys that must survive an eviction.
+  static constexpr std::size_t kHasShadows = 12;
 
   // The fields of MISMATCH, which says that the node stores another configuration.
   static constexpr std::size_t kStoredFingerprint = 1;
@@ -163,6 +165,8 @@ struct GuardState {
   std::string server_change;
   // The node has had Holdfast's metadata before, so if that is missing, the node has lost data.
   bool had_metadata = false;
+  // At the last check, the guard had shadows: copies of the keys that must survive an eviction.
+  bool has_shadows = false;
 
   // The largest fencing counter that the node is known to have written. admit.lua compares it and
   // `open_node_quarantine_end` with the stored values, to detect data that was rolled back.
@@ -204,7 +208,8 @@ struct GuardState {
   // When the last request was sent. Setting this to kLongAgo makes Admission ignore the answer.
   TimePoint request_sent_at = kLongAgo;
   TimePoint retry_at = kLongAgo;  // No request is sent before this time, except to reconfigure.
-  bool needs_reconfiguration = false;  // The next request stores our configuration on the node.
+  bool needs_reconfiguration = false;    // The next request stores our configuration on the node.
+  bool has_new_eviction_policy = false;  // The policy has changed since the last request.
 
   // The node's guard, the hash that records whether it may vote, has been read on this connection.
   bool was_guard_read = false;

@@ -67,10 +67,12 @@ bool IsOptionalStep(Tag tag) {
   return tag >= HandshakeStep::kGetFsync && tag <= HandshakeStep::kCheckScriptsCached;
 }
 
-// Returns the script that the SCRIPT LOAD with this tag loads.
-const Script& ScriptLoadedBy(Tag tag) {
+// Returns the script that the SCRIPT LOAD with this tag loads on the server with this `info`.
+const Script& ScriptLoadedBy(Tag tag, const ServerInfo& info) {
   if (tag < HandshakeStep::kLoadFirstScript) return kMarkerScript;
-  return *kHandshakeScripts[tag - HandshakeStep::kLoadFirstScript];
+  const Script& script = *kHandshakeScripts[tag - HandshakeStep::kLoadFirstScript];
+  const bool needs_wrapper = info.may_evict_keys() && script.wrapped != nullptr;
+  return needs_wrapper ? *script.wrapped : script;
 }
 
 // Returns the value of `name` in a reply to CONFIG GET, or an empty text.
@@ -149,7 +151,8 @@ Handshake::State Handshake::OnReply(Tag tag, ReplyView reply, Pipeline& pipeline
   } else if (tag == first_trip_end) {
     for (Tag load = HandshakeStep::kLoadFirstScript; load <= HandshakeStep::kLoadLastScript;
          ++load) {
-      PushCommand(pipeline, load, deadline_, {"SCRIPT", "LOAD", ScriptLoadedBy(load).text});
+      const Script& script = ScriptLoadedBy(load, result_.info);
+      PushCommand(pipeline, load, deadline_, {"SCRIPT", "LOAD", script.text});
     }
   }
   return state_;
@@ -193,7 +196,8 @@ void Handshake::ReadReply(Tag tag, ReplyView reply) {
     result_.needs_one_slot = reply.is_error() && IsCrossSlot(reply.text());
   } else if (tag == HandshakeStep::kCheckScriptsCached) {
     has_scripts_ = reply.integer() == 1;
-  } else if (tag >= HandshakeStep::kLoadMarkerScript && reply.text() != ScriptLoadedBy(tag).sha1) {
+  } else if (tag >= HandshakeStep::kLoadMarkerScript &&
+             reply.text() != ScriptLoadedBy(tag, result_.info).sha1) {
     Fail({Vote::kError, "not a Redis server: it does not know its scripts by their SHA-1",
           NodeCause::kNotRedis});
   }

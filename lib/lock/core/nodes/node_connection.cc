@@ -17,8 +17,9 @@ namespace {
 // A node with this many unanswered commands gets only urgent ones, such as releases.
 constexpr std::size_t kMaxUnansweredCommands = 16 * 1024;
 
-// The tags of the connection's own commands: a heartbeat, the INFO that identifies the server, and
-// the check for older versions of Holdfast. The engine's tags are all below kOldClientsCheckTag.
+// The tags of the connection's own commands: a sign of life, the INFO that identifies the server,
+// and the check for older versions of Holdfast. The engine's tags are all below
+// kOldClientsCheckTag.
 constexpr Tag kHeartbeatTag = kLinkTag + 2;
 constexpr Tag kServerIdentityTag = kLinkTag + 1;
 constexpr Tag kOldClientsCheckTag = kLinkTag - 1;
@@ -32,6 +33,8 @@ constexpr milliseconds kMaxBackoffWhileCallerWaits{50};
 // rarer ones would say too little about it.
 constexpr milliseconds kMinHeartbeatInterval{20};
 constexpr milliseconds kMaxHeartbeatInterval{5'000};
+// How often the guard is read on a server that may evict it. Redis notes a key's use in seconds.
+constexpr milliseconds kGuardTouchInterval{1'000};
 // CapCommandTimeout() caps no lower than this, so that a brief delay does not close the socket.
 constexpr milliseconds kMinCommandTimeout{50};
 
@@ -277,8 +280,9 @@ void NodeConnection::BecomeReady(HandshakeResult handshake) {
     consecutive_failures_ = quick_server_changes_;
   }
   CheckInvariants();
-  ScheduleServerCheck(heartbeat_ ? heartbeat_->next_due_at()
-                                 : opened_at_ + policy_.identity_interval);
+  next_identity_check_at_ = opened_at_ + policy_.identity_interval;
+  AdoptEvictionPolicy(handshake.info);
+  ScheduleServerCheck();
   const milliseconds timeout = link_->command_timeout();
   link_->SetReady(heartbeat_ ? heartbeat_->CapCommandTimeout(timeout) : timeout);
   listener_.OnReady(node_, handshake);
@@ -381,7 +385,9 @@ void NodeConnection::OnErrorReply(std::string_view error) {
 
 // --- Watching the server ------------------------------------------------------------------------
 
-void NodeConnection::ScheduleServerCheck(TimePoint due) {
+void NodeConnection::ScheduleServerCheck() {
+  TimePoint due = std::min(next_identity_check_at_, next_guard_touch_at_);
+  if (heartbeat_) due = std::min(due, heartbeat_->next_due_at());
   io_.alarm->Set(due - Now(), [self = shared_from_this(), link = link_] {
     if (self->link_ == link && self->state_ == State::kReady) self->CheckServer();
   });
@@ -390,21 +396,38 @@ void NodeConnection::ScheduleServerCheck(TimePoint due) {
 void NodeConnection::CheckServer() {
   CheckInvariants();
   const TimePoint now = Now();
-  if (!heartbeat_) {
-    SendOwnCommand(kServerIdentityTag, {{"INFO"}}, now);
-    ScheduleServerCheck(now + policy_.identity_interval);
-    return;
-  }
-  if (now >= heartbeat_->next_due_at()) {
+  if (heartbeat_ && now >= heartbeat_->next_due_at()) {
     if (EndIfStale()) return;
-    if (is_seat()) {
-      // A command with a key also shows whether the server still owns the node's hash slot.
-      SendOwnCommand(kHeartbeatTag, {{"EXISTS", guard_key_}}, now);
-    } else {
-      SendOwnCommand(kHeartbeatTag, {{"TIME"}}, now);
-    }
+    SendHeartbeat(now);
   }
-  ScheduleServerCheck(heartbeat_->next_due_at());
+  if (now >= next_identity_check_at_) {
+    SendOwnCommand(kServerIdentityTag, {{"INFO"}}, now);
+    next_identity_check_at_ = now + policy_.identity_interval;
+  }
+  if (now >= next_guard_touch_at_) TouchGuard(now);
+  ScheduleServerCheck();
+}
+
+void NodeConnection::SendHeartbeat(TimePoint now) {
+  if (is_seat()) {
+    // A command with a key also shows whether the server still owns the node's hash slot.
+    SendOwnCommand(kHeartbeatTag, {{"EXISTS", guard_key_}}, now);
+  } else {
+    SendOwnCommand(kHeartbeatTag, {{"TIME"}}, now);
+  }
+}
+
+// The command is HGET, because EXISTS and TYPE do not count as a use of the key.
+void NodeConnection::TouchGuard(TimePoint now) {
+  std::string key = guard_key_;
+  if (!is_seat()) key = GuardKeyOf(handshake_.result().needs_one_slot ? kOneSlotTag : "");
+  SendOwnCommand(kHeartbeatTag, {{"HGET", key, "pass"}}, now);
+  next_guard_touch_at_ = now + kGuardTouchInterval;
+}
+
+void NodeConnection::AdoptEvictionPolicy(const ServerInfo& info) {
+  eviction_policy_ = info.maxmemory_policy;
+  next_guard_touch_at_ = info.may_evict_keys_without_ttl() ? Now() + kGuardTouchInterval : kNever;
 }
 
 // Reads the clock itself, because the process may have been suspended since the caller read it.
@@ -429,14 +452,18 @@ void NodeConnection::OnIdentityReply(ReplyView reply) {
   } else if (!info.promotion_offset.empty() &&
              info.promotion_offset != at_handshake.promotion_offset) {
     change = "it was a replica meanwhile";
-  } else {
-    return;
   }
-  RecordServerChange();
-  should_retry_at_once_ = true;
-  // The socket is closed at once, not by DisconnectSoon(), because later answers of this server
-  // must not count.
-  link_->Fail({Vote::kDown, std::move(change)});
+  if (!change.empty()) {
+    RecordServerChange();
+    should_retry_at_once_ = true;
+    // The socket is closed at once, not by DisconnectSoon(), because later answers of this server
+    // must not count.
+    link_->Fail({Vote::kDown, std::move(change)});
+  } else if (state_ == State::kReady && info.maxmemory_policy != eviction_policy_) {
+    AdoptEvictionPolicy(info);
+    ScheduleServerCheck();
+    listener_.OnEvictionPolicyChanged(node_, eviction_policy_);
+  }
 }
 
 void NodeConnection::RecordServerChange() {

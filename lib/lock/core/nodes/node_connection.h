@@ -76,9 +76,9 @@ struct ConnectionPolicy {
   std::string client_name = {};  // The connection's name in CLIENT LIST, or empty for none.
   // The cluster-node-timeout to assume if a server does not report it, or 0 for Redis's default.
   milliseconds cluster_node_timeout{0};
-  // How often a node with a fixed address is asked whether it is still the same master. An idle
-  // connection gets no errors that would show a change, and a replica that accepts writes never
-  // returns such errors.
+  // How often a server is asked whether it is still the same master, with the same eviction policy.
+  // An idle connection gets no errors that would show a change, and a replica that accepts writes
+  // never returns such errors.
   milliseconds identity_interval{30'000};
   // Whether to stay connected if the server is a replica, and its host name has no other address. A
   // replica never votes.
@@ -124,6 +124,8 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
     virtual void OnNoReply(int node, Tag tag) = 0;
     // Reports whether CheckForOldClients() has found signs of an older version of Holdfast.
     virtual void OnOldClientsChecked(int /*node*/, bool /*found*/) {}
+    // The server has another maxmemory-policy than at the handshake, or at the last such event.
+    virtual void OnEvictionPolicyChanged(int /*node*/, const std::string& /*policy*/) {}
     // Returns a random number for the backoff.
     virtual std::uint64_t Random() = 0;
 
@@ -220,14 +222,20 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
 
   // Sends a command whose reply is for this class, not for the listener.
   void SendOwnCommand(Tag tag, std::span<const std::string_view> words, TimePoint now);
-  // Sets the alarm that calls CheckServer() at `due`.
-  void ScheduleServerCheck(TimePoint due);
-  // Checks that the server is still the node's master. The master of a cluster slot or Sentinel
-  // group gets a heartbeat if one is due. A server at a fixed address gets INFO.
+  // Sets the alarm that calls CheckServer() when its next command is due.
+  void ScheduleServerCheck();
+  // Sends the periodic commands that are due: the heartbeat, INFO, and the read of the guard.
   void CheckServer();
+  void SendHeartbeat(TimePoint now);
+  // Reads the node's guard, its metadata hash, so that the server does not evict it as unused (E9).
+  void TouchGuard(TimePoint now);
+  // Plans the next TouchGuard() if the eviction policy in `info` needs it, and cancels it
+  // otherwise.
+  void AdoptEvictionPolicy(const ServerInfo& info);
   // Reacts to an error reply that suggests that the server or its role has changed.
   void OnErrorReply(std::string_view error);
   // Closes the socket if this reply to INFO shows another server or role than the handshake did.
+  // Reports a new eviction policy.
   void OnIdentityReply(ReplyView reply);
   // Handles the reply that shows whether an older version of Holdfast uses the server.
   void OnOldClientsReply(ReplyView reply);
@@ -283,6 +291,9 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   // When the server may next be checked for clients of an older version of Holdfast.
   TimePoint next_old_clients_check_at_ = kLongAgo;
   std::optional<Heartbeat> heartbeat_;
+  std::string eviction_policy_;                // The maxmemory-policy in the latest reply to INFO.
+  TimePoint next_identity_check_at_ = kNever;  // When the next INFO is due.
+  TimePoint next_guard_touch_at_ = kNever;
 };
 
 }  // namespace holdfast::core

@@ -138,6 +138,16 @@ void NodeTable::OnNotOpen(int node, TimePoint now) {
   AdvanceAdmission(node, now);
 }
 
+void NodeTable::OnEvictionPolicyChanged(int node, std::string policy, TimePoint now) {
+  const std::string old_warning = admission_.Warning(node);
+  admission_.OnEvictionPolicyChanged(node, std::move(policy));
+  SendGuardRequests(now);
+  const std::string warning = admission_.Warning(node);
+  Observer* const observer = context_.options.observer;
+  if (observer == nullptr || warning.empty() || warning == old_warning) return;
+  observer->OnNodeWarning(context_.options.admission.nodes[node], warning);
+}
+
 void NodeTable::AdvanceAdmission(int node, TimePoint now) {
   Assert((admission_.voters() - connected_).none(), "voters are connected");
   SendGuardRequests(now);
@@ -412,6 +422,7 @@ Recipient NodeTable::PrepareRequest(int node, bool joins_queue, TimePoint now) {
           .config_id = admission_.config_id(node),
           .clock_offset_ms = nodes_[node].clock_offset_ms,
           .needs_one_slot = nodes_needing_one_slot_.test(node),
+          .needs_wrappers = admission_.MayHaveShadows(node),
           .owner = context_.options.owner,
           .subscriber = nodes_[node].subscriber,
           .queue_pass = nodes_[node].queue_pass,

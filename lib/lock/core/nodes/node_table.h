@@ -145,6 +145,7 @@ struct Recipient {
   std::string_view config_id;        // The ID of the node's stored configuration.
   std::int64_t clock_offset_ms = 0;  // The node's Unix time minus this machine's clock.
   bool needs_one_slot = false;       // The node needs all keys of a script in one hash slot.
+  bool needs_wrappers = false;       // Scripts must protect their keys from eviction.
   std::string_view owner;            // The text that others see as the holder of a lock.
   std::uint64_t subscriber = 0;      // The random ID of this client in the node's queues.
   // The node's *pass* at the time when this client last joined a queue on it. It is part of the
@@ -172,6 +173,8 @@ class NodeTable {
   // The node has answered a lock request with SHUT, which means "not open for locks": it has lost
   // data, or another client has changed its state. Checks again whether it may vote.
   void OnNotOpen(int node, TimePoint now);
+  // Checks the node again, and warns the observer if the new maxmemory-policy is a risk.
+  void OnEvictionPolicyChanged(int node, std::string policy, TimePoint now);
   // The node's server lacks a Redis command that locks need.
   void OnMissingCommand(int node) { nodes_lacking_command_.set(node); }
   // The node has granted, refused or extended a lock, for a request sent at `sent_at`.

@@ -37,6 +37,11 @@ struct ServerInfo {
 
   // With I/O threads, Redis 8 and later may acknowledge a write before its fsync. Valkey does not.
   bool is_redis_8_or_later() const { return major_version >= 8 && !valkey; }
+  // A server that does not show its policy may have any.
+  bool may_evict_keys() const { return maxmemory_policy != "noeviction"; }
+  bool may_evict_keys_without_ttl() const {
+    return may_evict_keys() && !maxmemory_policy.starts_with("volatile-");
+  }
 };
 
 // Adds the facts from an answer to INFO or `INFO commandstats` to `into`. Unknown lines are
@@ -46,7 +51,7 @@ bool ParseInfo(std::string_view text, ServerInfo& into);
 
 // The risks of a setup that Holdfast warns about. Users can turn off each warning by its name.
 enum class WarningKind {
-  kEviction,        // The server's maxmemory-policy may evict locks.
+  kEviction,        // The server's maxmemory-policy may evict the guard.
   kFailOver,        // The master would go on writing after a fail-over.
   kFewSentinels,    // The client's options list only some of the Sentinels.
   kHiddenFailOver,  // A proxy may be hiding restarts and fail-overs.

@@ -3,7 +3,8 @@
 -- The node's state is in its guard, a metadata hash. The node is open, and grants locks, if that hash has a pass: a
 -- value that each request for a lock must carry. In quarantine the pass is '', and the node grants nothing until all
 -- forgotten locks have expired. Then a client runs open.lua.
--- Rules are cited from docs/internals: "rule 14" from locks.md, F2 from failover.md, J3 from jobs.md.
+-- Rules are cited from docs/internals: "rule 14" from locks.md, F2 from failover.md, J3 from jobs.md, E1 from
+-- eviction.md.
 --
 -- KEYS  the guard, a hash whose fields are listed below
 -- ARGV  Flags are '1' for yes. Points in time are Unix ms. The arguments from overlap_ms on may be left out.
@@ -30,9 +31,10 @@
 --   19  other_server_at      when another server last answered at this address, by this node's clock, or ''
 --   20  ran_beside_other     flag: this server's uptime shows that it was already running at other_server_at
 --   21  prefix               the client's key prefix, as '=' and hexadecimal digits, or '' not to record it
+--   22  may_evict            flag: the server's maxmemory-policy is not known to be noeviction
 --
 -- Returns one of these answers:
---   {'STATE', pass, left_ms, largest_counter, young, now, config, till, cause, server, prefixes, proven}
+--   {'STATE', pass, left_ms, largest_counter, young, now, config, till, cause, server, prefixes, proven, shadows}
 --       pass             '' during a quarantine
 --       left_ms          the time until the node can be opened
 --       largest_counter  the largest fencing counter that was written on this node
@@ -45,6 +47,7 @@
 --       prefixes         the key prefixes that were on record before this call, like `prefix`, with spaces between
 --       proven           '1' if the guard has a proof that the server has had no lock since its start. With it,
 --                        `holdfast init` can shorten this quarantine. Else '0'.
+--       shadows          '1' if the guard holds copies of keys against eviction, so that scripts need their wrappers
 --   {'MISMATCH', fingerprint, max_ttl_ms}
 --       The node is set up for this other configuration. Nothing has changed.
 -- If the node is not set up, which means that its guard has no fingerprint, a read-only client gets one of these:
@@ -90,6 +93,7 @@ local seen_till = tonumber(ARGV[18]) or 0
 local other_server_at = tonumber(ARGV[19])
 local ran_beside_other = ARGV[20] == '1'
 local prefix = ARGV[21] or ''
+local may_evict = ARGV[22] == '1'
 
 local GUARD_FIELDS = {
   'run_id',       -- The server that this script last checked. An operator writes 'quarantine' here to order one.
@@ -119,6 +123,7 @@ local GUARD_FIELDS = {
   -- A proof that the server has had no lock since its start, which has no effect until `holdfast init` applies it. Both
   -- `proof` and `unused` hold "run_id" or "run_id:quarantine_end".
   'proof',
+  'shadows',      -- Exists if the guard holds copies of keys against eviction (parts/shadow_format.lua).
 }
 
 -- Returns a whole number as text. Lua's own conversion would round it to 14 digits.
@@ -610,7 +615,25 @@ if saved_proof == run_id and not is_set_up and cause == CAUSE_EMPTY then
   redis.call('HSET', guard_key, 'proof', saved_proof)
 end
 
--- Step 11: answer.
+-- Step 11: on a server that may evict keys, turn on the shadows: the guard's copies of those keys (E1).
+
+local has_shadows = guard.shadows ~= false
+if may_evict and not has_shadows and not is_read_only then
+  -- Connected clients must run this script again, to learn of the shadows. So the values that their requests carry
+  -- change. Each grows by only 1 µs, because it also records when the node was opened or configured.
+  config = as_text((tonumber(config) or 0) + 1)
+  if is_open then
+    pass = as_text(pass + 1)
+  end
+  local EMPTY_TABLE = '256:0'  -- The numbers of buckets and of shadows.
+  -- include allow_writes
+  --   brings: allow_writes_when_full()
+  allow_writes_when_full()
+  redis.call('HSET', guard_key, 'shadows', EMPTY_TABLE, 'job_shadows', EMPTY_TABLE, 'pass', pass, 'config', config)
+  has_shadows = true
+end
+
+-- Step 12: answer.
 
 local left_ms = math.max(till - now, 0)
 -- The node's clock may have jumped ahead, so the quarantine must also be over by the client's clock. That check is
@@ -621,4 +644,4 @@ end
 local is_young = is_open and now < too_new_till
 local is_proven = not is_open and saved_proof == this_quarantine
 return {'STATE', pass, left_ms, largest_counter, as_flag(is_young), now, config, till_text, cause, shown_run_id,
-        table.concat(listed_prefixes, ' '), as_flag(is_proven)}
+        table.concat(listed_prefixes, ' '), as_flag(is_proven), as_flag(has_shadows)}

@@ -1,6 +1,36 @@
-# Writes the Lua scripts into one C++ file, with the SHA-1 that servers know them by; the script of
-# some_name.lua is kSomeNameScript. A line `-- include part` stands for parts/part.lua:
+# Writes the Lua scripts into one C++ file, with the SHA-1 that servers know them by:
 #   cmake -DOUTPUT=scripts.cc -DSCRIPTS=a.lua,b.lua -P embed.cmake
+# The script of some_name.lua is kSomeNameScript. A line `-- include part` stands for parts/part.lua. A file in
+# wrappers/ lists scripts in a line `-- Wraps:`. Each of them gets a second version, which is that file with the script
+# in place of the line `-- include the script`.
+set(folder ${CMAKE_CURRENT_LIST_DIR})
+
+# Appends the definition of a Script to `code`, and adds its SHA-1 to the hash `all`.
+function(define_script variable name text wrapped)
+  while(text MATCHES "-- include ([a-z_]+)\n")
+    file(READ ${folder}/parts/${CMAKE_MATCH_1}.lua part)
+    string(REPLACE "-- include ${CMAKE_MATCH_1}\n" "\n${part}" text "${text}")
+  endwhile()
+  # Comment lines and indentation would double what a client sends to load a script. The line numbers stay.
+  string(REGEX REPLACE "\n *(--[^\n]*)?" "\n" text "\n${text}")
+  string(SUBSTRING "${text}" 1 -1 text)
+  string(SHA1 sha1 "${text}")
+  string(SHA1 all "${all}${sha1}")
+  string(APPEND code "\nconst Script ${variable} = {\"${name}\", \"${sha1}\", R\"lua(${text})lua\", ${wrapped}};\n")
+  set(all "${all}" PARENT_SCOPE)
+  set(code "${code}" PARENT_SCOPE)
+endfunction()
+
+file(GLOB wrappers ${folder}/wrappers/*.lua)
+foreach(path IN LISTS wrappers)
+  file(STRINGS ${path} line REGEX "^-- Wraps: ")
+  string(REPLACE "-- Wraps: " "" line "${line}")
+  string(REPLACE ", " ";" names "${line}")
+  foreach(name IN LISTS names)
+    file(READ ${path} wrapper_of_${name})
+  endforeach()
+endforeach()
+
 string(REPLACE "," ";" SCRIPTS "${SCRIPTS}")
 set(code "// Made from lib/lock/core/scripts/*.lua by lib/lock/core/scripts/embed.cmake.\n#include \"lock/core/scripts/scripts.h\"\n\n")
 string(APPEND code "namespace holdfast::core {\n")
@@ -15,19 +45,14 @@ foreach(path IN LISTS SCRIPTS)
     string(APPEND camel ${first}${rest})
   endforeach()
   file(READ ${path} text)
-  while(text MATCHES "-- include ([a-z_]+)\n")
-    file(READ ${CMAKE_CURRENT_LIST_DIR}/parts/${CMAKE_MATCH_1}.lua part)
-    string(REPLACE "-- include ${CMAKE_MATCH_1}\n" "\n${part}" text "${text}")
-  endwhile()
-  # Comment lines and indentation would double what a client sends to load a script. The line numbers stay.
-  string(REGEX REPLACE "\n *(--[^\n]*)?" "\n" text "\n${text}")
-  string(SUBSTRING "${text}" 1 -1 text)
-  string(SHA1 sha1 "${text}")
-  string(SHA1 all "${all}${sha1}")
-  string(APPEND code "\nconst Script k${camel}Script = {\"${name}\", \"${sha1}\", R\"lua(${text})lua\"};\n")
+  set(wrapped nullptr)
+  if(DEFINED wrapper_of_${name})
+    string(REPLACE "-- include the script\n" "\n${text}" wrapped_text "${wrapper_of_${name}}")
+    define_script(kWrapped${camel}Script "wrapped ${name}" "${wrapped_text}" nullptr)
+    set(wrapped &kWrapped${camel}Script)
+  endif()
+  define_script(k${camel}Script ${name} "${text}" ${wrapped})
 endforeach()
-set(text "return 1 -- holdfast ${all}")
-string(SHA1 sha1 "${text}")
-string(APPEND code "\nconst Script kReceiptScript = {\"receipt\", \"${sha1}\", \"${text}\"};\n")
+define_script(kReceiptScript receipt "return 1 -- holdfast ${all}" nullptr)
 string(APPEND code "\n}  // namespace holdfast::core\n")
 file(WRITE ${OUTPUT} "${code}")

@@ -24,7 +24,7 @@
 --
 -- Returns the first of these answers that applies. A check never gets GONE, SHUT, EARLY or FORGOT.
 --   'GONE'                    This attempt does not hold the lock.
---   {'SHUT'}                  The node is in quarantine, or has no guard.
+--   {'SHUT'}                  The node is in quarantine, has no guard, or needs this script's wrapper.
 --   {'EARLY', now}            The scheduled time is more than 1 s ahead of this node's clock.
 --   {'FORGOT', time}          The node refuses all scheduled times up to `time`. It may have lost their run records,
 --                             or they are 31 days old.
@@ -69,8 +69,13 @@ if not is_check then
     return 'GONE'
   end
 
-  local pass, quarantine_end, loss_record = unpack(redis.call('HMGET', guard_key, 'pass', 'till', 'lost'))
+  local pass, quarantine_end, loss_record, has_shadows =
+    unpack(redis.call('HMGET', guard_key, 'pass', 'till', 'lost', 'shadows'))
   if not pass or pass == '' then
+    return {'SHUT'}
+  end
+  -- Without its wrapper, this script would take evicted run records for missing ones (E1).
+  if has_shadows and not KEYS.are_protected then
     return {'SHUT'}
   end
 

@@ -17,6 +17,7 @@
 --   pass, till                What lock requests must carry ('' in quarantine), and the latest quarantine's end, or ''.
 --   refused_up_to             As text, the latest scheduled time that fire.lua refuses to a scheduler because this node
 --                             may have lost its run record, or 0 (J3).
+-- Returns {'SHUT'} instead if the node needs this script's wrapper.
 
 local MAX_TEXT_LENGTH = 24000  -- Both texts must fit into one reply.
 -- The deduplication window, within which two scheduled times count as one run. Schedulers need none, because they all
@@ -36,6 +37,13 @@ local wants_to_write = #ARGV > 5
 --   brings: read_key()
 -- include lost_runs
 --   brings: refused_up_to()
+
+local pass, quarantine_end, loss_record, has_shadows =
+  unpack(redis.call('HMGET', guard_key, 'pass', 'till', 'lost', 'shadows'))
+-- Without its wrapper, this script would take evicted records for missing ones (E1).
+if has_shadows and not KEYS.are_protected then
+  return {'SHUT'}
+end
 
 local entries = string.sub(text_of(entries_key), 1, MAX_TEXT_LENGTH)
 local record = string.sub(text_of(record_key), 1, MAX_TEXT_LENGTH)
@@ -67,8 +75,6 @@ end
 local time = redis.call('TIME')
 local seconds, microseconds = time[1], time[2]
 local now_ms = seconds * 1000 + math.floor(microseconds / 1000)
-
-local pass, quarantine_end, loss_record = unpack(redis.call('HMGET', guard_key, 'pass', 'till', 'lost'))
 
 -- read_key() lists the holders whose nonces sort after its second argument. No nonce sorts after this, so it lists
 -- none.

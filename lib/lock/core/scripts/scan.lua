@@ -3,6 +3,7 @@
 -- KEYS  key_start     what the keys begin with, in front of the name
 -- ARGV  cursor        as for SCAN
 --       name_pattern  as for SCAN's MATCH
+--       scanned       'locks' or 'jobs'. Only wrappers/scan.lua uses it.
 --       this node's hash tag, which is not used
 --
 -- Returns {next_cursor, {key, ...}, length of key_start}, or an error. Keys that are far too long for a lock are left

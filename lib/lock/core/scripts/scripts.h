@@ -1,5 +1,5 @@
 // The Lua scripts that run on the nodes: the text of lib/lock/core/scripts/*.lua, embedded at build
-// time.
+// time. Most have a second version for servers that evict keys: Script::wrapped.
 #ifndef HOLDFAST_LOCK_CORE_SCRIPTS_SCRIPTS_H_
 #define HOLDFAST_LOCK_CORE_SCRIPTS_SCRIPTS_H_
 

@@ -1,0 +1,86 @@
+-- Finds the keys that the server has evicted, and what they contained (E3).
+--
+-- Takes:   guard_key, STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW, LOCK_TABLE, JOB_TABLE, open_table(), parse_shadow(),
+--          load_buckets(), read_clock_ms()
+-- Defines: NONCE_LENGTH, NONCE_MARK, PTTL_NO_KEY, find_evicted()
+
+local NONCE_LENGTH = 32
+local NONCE_MARK = 'e71c'  -- Begins the nonces of clients that keep shadows up to date (E7).
+local PTTL_NO_KEY = -2     -- What PTTL answers for a missing key.
+
+-- Returns the key's shadow in this bucket as a table {expiry_ms, type, value}, or nil. It may have expired.
+local function find_shadow(bucket, key)
+  local start = 1
+  while start <= #bucket do
+    local next_start, other_key, expiry_ms, shadow_type, value_start = parse_shadow(bucket, start)
+    if other_key == key then
+      return {expiry_ms = expiry_ms, type = shadow_type, value = string.sub(bucket, value_start, next_start - 1)}
+    end
+    start = next_start
+  end
+  return nil
+end
+
+-- Adds an entry for each of these keys to `watched`, once. Does nothing if the guard has no shadows.
+local function watch(watched, table_name, keys, kind_of)
+  local shadows = #keys > 0 and open_table(table_name)
+  if not shadows then
+    return
+  end
+  local fields = load_buckets(shadows, keys)
+  local is_watched = {}
+  for i, key in ipairs(keys) do
+    if not is_watched[key] then
+      is_watched[key] = true
+      local shadow = find_shadow(shadows.buckets[fields[i]], key)
+      watched[#watched + 1] = {key = key, kind = kind_of[key], shadows = shadows, field = fields[i], shadow = shadow}
+    end
+  end
+end
+
+-- Looks up the shadows of some keys. `keys` has three optional lists: `locks`, `limits` and `job_keys`.
+-- Returns a list with a table for each key, which is empty if the guard has no shadows:
+--   key
+--   kind            'lock', 'limit' or 'job'
+--   shadows, field  the table and the bucket of the key's shadow
+--   shadow          see find_shadow()
+--   lost            only if the key was evicted: {left_ms, text} for a string, or {left_ms, hash} with fields and
+--                   values in turn
+local function find_evicted(keys)
+  local kind_of, lock_table_keys = {}, {}
+  for _, key in ipairs(keys.locks or {}) do
+    kind_of[key] = 'lock'
+    lock_table_keys[#lock_table_keys + 1] = key
+  end
+  for _, key in ipairs(keys.limits or {}) do
+    -- Most locks need no limit. So an error in reading it, as while a cluster moves the slot, is left to the script.
+    if type(redis.pcall('GET', key)) ~= 'table' then
+      kind_of[key] = 'limit'
+      lock_table_keys[#lock_table_keys + 1] = key
+    end
+  end
+  for _, key in ipairs(keys.job_keys or {}) do
+    kind_of[key] = 'job'
+  end
+
+  local watched = {}
+  watch(watched, LOCK_TABLE, lock_table_keys, kind_of)
+  watch(watched, JOB_TABLE, keys.job_keys or {}, kind_of)
+
+  local missing = {}
+  for _, entry in ipairs(watched) do
+    if entry.shadow and redis.call('PTTL', entry.key) == PTTL_NO_KEY then
+      missing[#missing + 1] = entry
+    end
+  end
+  if #missing > 0 then
+    -- Redis pays for each function definition in each call, and most calls find all their keys.
+    -- include lost_content
+    --   brings: lost_content()
+    local now_ms = read_clock_ms()
+    for _, entry in ipairs(missing) do
+      entry.lost = lost_content(entry, now_ms)
+    end
+  end
+  return watched
+end

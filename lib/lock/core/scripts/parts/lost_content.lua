@@ -1,0 +1,81 @@
+-- Decides what takes the place of a key that is missing, but has a shadow.
+--
+-- Takes:   guard_key, NONCE_LENGTH, NONCE_MARK, STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW
+-- Defines: lost_content()
+
+-- Returns whether version 1.0.0 or earlier has released all these holders by their tokens, as `holdfast break` does.
+-- Those versions leave the shadow behind, but also a tombstone with the value 1 (E7).
+local function were_released_by_old_version(nonces)
+  for _, nonce in ipairs(nonces) do
+    if redis.pcall('GET', guard_key .. ':revoked:' .. nonce) ~= '1' then
+      return false
+    end
+  end
+  return #nonces > 0
+end
+
+-- Returns whether the server's statistics show that no lock of this guard was ever evicted (E8).
+local function rules_out_eviction(now_ms)
+  local info = redis.pcall('INFO')
+  if type(info) ~= 'string' or not string.find(info, '\nevicted_keys:0', 1, true) then
+    return false
+  end
+  -- The statistics begin at the server's start, and do not cover a previous master.
+  local admitted_id, pass, config = unpack(redis.call('HMGET', guard_key, 'run_id', 'pass', 'config'))
+  local is_open_here = pass ~= '' and admitted_id == string.match(info, '\nrun_id:(%x+)')
+  local uptime_s = tonumber(string.match(info, '\nuptime_in_seconds:(%d+)')) or 0
+  local started_at_s = math.floor(now_ms / 1000) - uptime_s
+  local set_up_at_s = (tonumber(config) or 0) / 1000000
+  return is_open_here and set_up_at_s >= started_at_s
+end
+
+-- Returns the value of a blocker: an exclusive lock that nobody owns. Each has its own nonce, so that breaking one
+-- does not affect the next.
+local function blocker_text(entry, owner)
+  local random_digits = redis.sha1hex(entry.key .. entry.shadow.expiry_ms)
+  local nonce = string.sub(NONCE_MARK .. random_digits, 1, NONCE_LENGTH)
+  return nonce .. ':0:' .. owner
+end
+
+local was_deleted  -- The result of rules_out_eviction(), which takes too long to be called for each key.
+
+-- Returns the member `lost` of an entry of find_evicted(), or nil if the key is rightly missing.
+local function lost_content(entry, now_ms)
+  local shadow = entry.shadow
+  if now_ms > shadow.expiry_ms then
+    return nil
+  end
+  local left_ms = math.max(shadow.expiry_ms - now_ms, 1)
+  if shadow.type == BLOCKER_SHADOW then
+    return {left_ms = left_ms, text = blocker_text(entry, '(evicted holders)')}
+  end
+
+  local lost, nonces = {left_ms = left_ms}, {}
+  if shadow.type == STRING_SHADOW then
+    lost.text = shadow.value
+    nonces[1] = string.sub(shadow.value, 1, NONCE_LENGTH)
+  elseif shadow.type == HASH_SHADOW then
+    lost.hash = {}
+    for field, value in string.gmatch(shadow.value, '([^\n]*)\n([^\n]*)\n?') do
+      lost.hash[#lost.hash + 1] = field
+      lost.hash[#lost.hash + 1] = value
+      if #field == NONCE_LENGTH then
+        nonces[#nonces + 1] = field
+      end
+    end
+  end
+  if entry.kind ~= 'lock' then
+    return lost
+  end
+
+  if were_released_by_old_version(nonces) then
+    return nil
+  end
+  if was_deleted == nil then
+    was_deleted = rules_out_eviction(now_ms)
+  end
+  if was_deleted then
+    return {left_ms = left_ms, text = blocker_text(entry, '(deleted lock)')}
+  end
+  return lost
+end

@@ -1,0 +1,43 @@
+-- A server that lacks memory evicts keys. So the guard holds a copy of each key that safety depends on: its shadow
+-- (docs/internals/eviction.md). The shadows form two hash tables, whose buckets are fields of the guard (E5).
+--
+-- A table's own field is "bucket_count:shadow_count". A bucket is a series of shadows:
+--   <expiry_ms><type><length of the key>:<length of the value>:<key><value>
+--
+-- Takes:   guard_key
+-- Defines: LOCK_TABLE, JOB_TABLE, STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW, open_table(), parse_shadow()
+
+local LOCK_TABLE = 'shadows'     -- For locks and permit limits.
+local JOB_TABLE = 'job_shadows'  -- For run records, job records and heartbeats.
+
+-- The types of a shadow.
+local STRING_SHADOW = 's'
+local HASH_SHADOW = 'h'     -- The value has a line for each field of the hash, and one for each value.
+local BLOCKER_SHADOW = 'b'  -- The value is empty: the lock is held, but its holders are unknown (E6).
+
+-- Returns the table with this name, without reading its buckets. Returns nil if the guard has no shadows.
+local function open_table(name)
+  local counts = redis.call('HGET', guard_key, name)
+  if not counts then
+    return nil
+  end
+  local bucket_count, shadow_count = string.match(counts, '^(%d+):(%d+)$')
+  return {
+    name = name,
+    field_prefix = name == LOCK_TABLE and 'l' or 'j',  -- A bucket's field is this letter and the bucket's number.
+    bucket_count = bucket_count + 0,
+    shadow_count = shadow_count + 0,
+    buckets = {},  -- The text of each bucket that has been read, by its field.
+    changes = {},  -- Fields and their new texts in turn, as HSET takes them.
+  }
+end
+
+-- Parses the shadow that begins at the index `start` of a bucket. Returns the index behind it, its key, its expiry, its
+-- type, and the index of its value.
+local function parse_shadow(bucket, start)
+  local expiry_ms, shadow_type, key_length, value_length, key_start =
+    string.match(bucket, '^(%d+)(%a)(%d+):(%d+):()', start)
+  local value_start = key_start + key_length
+  local key = string.sub(bucket, key_start, value_start - 1)
+  return value_start + value_length, key, expiry_ms + 0, shadow_type, value_start
+end

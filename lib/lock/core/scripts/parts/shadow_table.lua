@@ -1,0 +1,88 @@
+-- Reads and changes the buckets of a table of shadows (parts/shadow_format.lua). The table grows by linear hashing: it
+-- splits one bucket at a time, in order, so that no call has to move all shadows (E5).
+--
+-- Takes:   guard_key, parse_shadow()
+-- Defines: load_buckets(), format_shadow(), replace_shadow(), save_table()
+
+-- Returns the field of the bucket of each key.
+local function fields_of(shadows, keys)
+  local HASH_DIGITS = 7
+  local bucket_count = shadows.bucket_count
+  local _, exponent = math.frexp(bucket_count - 1)
+  local span = 2 ^ exponent  -- The smallest power of two that is at least bucket_count.
+  local fields = {}
+  for i = 1, #keys do
+    local number = tonumber(string.sub(redis.sha1hex(keys[i]), 1, HASH_DIGITS), 16) % span
+    if number >= bucket_count then
+      number = number - span / 2  -- That bucket has not been split off this one yet.
+    end
+    fields[i] = shadows.field_prefix .. number
+  end
+  return fields
+end
+
+-- Reads the buckets of these keys into shadows.buckets, and returns the field of each key's bucket.
+local function load_buckets(shadows, keys)
+  local fields = fields_of(shadows, keys)
+  local texts = redis.call('HMGET', guard_key, unpack(fields))
+  local buckets = shadows.buckets
+  for i = 1, #fields do
+    buckets[fields[i]] = texts[i] or ''
+  end
+  return fields
+end
+
+local function format_shadow(key, expiry_ms, shadow_type, value)
+  return string.format('%.0f%s%d:%d:', expiry_ms, shadow_type, #key, #value) .. key .. value
+end
+
+local function set_bucket(shadows, field, text)
+  shadows.buckets[field] = text
+  local changes = shadows.changes
+  local length = #changes
+  changes[length + 1] = field
+  changes[length + 2] = text
+end
+
+-- Puts `new_shadow`, a result of format_shadow() or '' for none, in place of the key's shadow. The bucket at `field`
+-- must be loaded. Also drops its shadows that have expired before now_ms.
+local function replace_shadow(shadows, field, key, new_shadow, now_ms)
+  local bucket = shadows.buckets[field]
+  local new_bucket = new_shadow
+  local count_change = new_shadow == '' and 0 or 1
+  local start = 1
+  while start <= #bucket do
+    local next_start, other_key, expiry_ms = parse_shadow(bucket, start)
+    if other_key == key or expiry_ms < now_ms then
+      count_change = count_change - 1
+    else
+      new_bucket = new_bucket .. string.sub(bucket, start, next_start - 1)
+    end
+    start = next_start
+  end
+  shadows.shadow_count = shadows.shadow_count + count_change
+  set_bucket(shadows, field, new_bucket)
+end
+
+-- Writes the changed buckets to the guard, after adding buckets if the table has become too full.
+local function save_table(shadows)
+  local MAX_SHADOWS_PER_BUCKET = 2  -- On average.
+  local changes = shadows.changes
+  if #changes == 0 then
+    return
+  end
+  while shadows.shadow_count > MAX_SHADOWS_PER_BUCKET * shadows.bucket_count do
+    -- include split_bucket
+    --   brings: split_next_bucket()
+    split_next_bucket(shadows)
+  end
+
+  local counts = string.format('%d:%d', shadows.bucket_count, shadows.shadow_count)
+  local reply = redis.pcall('HSET', guard_key, shadows.name, counts, unpack(changes))
+  if type(reply) == 'table' then
+    -- include allow_writes
+    --   brings: allow_writes_when_full()
+    allow_writes_when_full()
+    redis.call('HSET', guard_key, shadows.name, counts, unpack(changes))
+  end
+end

@@ -1,0 +1,13 @@
+-- All that a wrapper without a shortcut needs to run a script that writes.
+--
+-- Takes:   guard_key, run_script()
+-- Defines: run_protected()
+
+-- include clock
+--   brings: read_clock_ms()
+-- include shadow_format
+--   brings: LOCK_TABLE, JOB_TABLE, STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW, open_table(), parse_shadow()
+-- include shadow_table
+--   brings: load_buckets(), format_shadow(), replace_shadow(), save_table()
+-- include run_protected
+--   brings: run_protected()

@@ -1,0 +1,108 @@
+-- Makes shadows match their keys (E4).
+--
+-- Takes:   NONCE_LENGTH, NONCE_MARK, STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW, format_shadow(), replace_shadow(),
+--          save_table(), read_clock_ms()
+-- Defines: update_shadows()
+
+-- include read_any_type
+--   brings: read_any_type()
+
+local function is_marked(nonce)
+  return string.sub(nonce, 1, #NONCE_MARK) == NONCE_MARK
+end
+
+-- Returns the type and the value of the shadow of a lock that is no string, or nil if it needs none.
+local function shadow_of_holders(key)
+  local MAX_LISTED_HOLDERS = 256
+  local summary = read_any_type('HGET', key, 'holders')  -- It begins with "count:" (parts/holders.lua).
+  local count = type(summary) == 'string' and tonumber(string.match(summary, '^(%d+):'))
+  if not count then
+    return nil
+  end
+  local hash = count <= MAX_LISTED_HOLDERS and redis.pcall('HGETALL', key)
+  if not hash or hash.err then
+    return BLOCKER_SHADOW, ''
+  end
+  for i = 1, #hash, 2 do
+    if is_marked(hash[i]) then
+      return HASH_SHADOW, table.concat(hash, '\n')
+    end
+  end
+  return nil
+end
+
+-- Returns the type and the value of the shadow of a key that exists, or nil if it needs none.
+local function shadow_of(key, kind)
+  local value = read_any_type('GET', key)
+  local is_string = type(value) == 'string'
+  if kind ~= 'lock' then
+    return is_string and STRING_SHADOW or nil, value
+  end
+  if not is_string then
+    return shadow_of_holders(key)
+  end
+  -- Older versions and other libraries would release their lock without removing its shadow (E7).
+  if is_marked(value) and string.find(value, '^:%d+:', NONCE_LENGTH + 1) then
+    return STRING_SHADOW, value
+  end
+  return nil
+end
+
+-- Adds the key's present state to an entry of find_evicted(). A key without TTL is not ours, and gets no shadow.
+local function read_key_state(entry)
+  entry.left_ms = redis.call('PTTL', entry.key)
+  if entry.left_ms >= 0 then
+    entry.new_type, entry.new_value = shadow_of(entry.key, entry.kind)
+  end
+  entry.is_read = true
+end
+
+-- Changes the shadow in the loaded table, if it differs from the state that read_key_state() has found.
+local function update_shadow(entry, now_ms)
+  -- An expiry that is worked out from the TTL varies a little. Storing each variation would slowly lengthen the lock.
+  local MAX_EARLY_MS, MAX_LATE_MS = 1, 50
+  local old = entry.shadow
+  if not entry.new_type then
+    if old then
+      replace_shadow(entry.shadows, entry.field, entry.key, '', now_ms)
+    end
+    return
+  end
+  local expiry_ms = now_ms + entry.left_ms
+  local has_same_value = old and old.type == entry.new_type and old.value == entry.new_value
+  if has_same_value and old.expiry_ms >= expiry_ms - MAX_EARLY_MS and old.expiry_ms <= expiry_ms + MAX_LATE_MS then
+    return
+  end
+  local new_shadow = format_shadow(entry.key, expiry_ms, entry.new_type, entry.new_value)
+  replace_shadow(entry.shadows, entry.field, entry.key, new_shadow, now_ms)
+end
+
+-- Updates the shadows of these entries of find_evicted(). If a key cannot be read, updates the others, and then raises
+-- the error: one of them may have been granted to a waiter.
+local function update_shadows(watched)
+  local unread_entry
+  for _, entry in ipairs(watched) do
+    if not pcall(read_key_state, entry) then
+      unread_entry = entry
+    end
+  end
+
+  local now_ms = read_clock_ms()  -- The clock is read after the TTLs, so that their sums are not too early.
+  local tables = {}
+  for _, entry in ipairs(watched) do
+    if entry.is_read then
+      update_shadow(entry, now_ms)
+    end
+    if entry.shadows ~= tables[#tables] then
+      tables[#tables + 1] = entry.shadows
+    end
+  end
+  for _, shadows in ipairs(tables) do
+    save_table(shadows)
+  end
+
+  if unread_entry then
+    read_key_state(unread_entry)  -- Raises the server's own error.
+    error({err = 'ERR a key could not be read'})
+  end
+end

@@ -1,0 +1,15 @@
+-- Restores an evicted lock before it is read or deleted, and removes the shadow of a deleted one.
+--
+-- Wraps: break
+
+local function run_script(redis)
+  -- include the script
+end
+
+local guard_key = table.remove(KEYS)  -- The client adds it to the script's own keys.
+-- include shadows
+--   brings: run_protected()
+-- include limit_keys
+--   brings: limit_keys_of()
+
+return run_protected({locks = KEYS, limits = limit_keys_of(KEYS)})

@@ -1,0 +1,13 @@
+-- Protects the locks of a script whose KEYS are the guard and any number of locks.
+--
+-- Wraps: extend
+
+local function run_script(redis)
+  -- include the script
+end
+
+local guard_key = KEYS[1]
+-- include shadows
+--   brings: run_protected()
+
+return run_protected({locks = {unpack(KEYS, 2)}})

@@ -1,0 +1,14 @@
+-- Shows an evicted lock to inspect.lua, which lists KEYS.
+--
+-- Wraps: inspect
+
+local function run_script(redis)
+  -- include the script
+end
+
+local guard_key = table.remove(KEYS)  -- The client adds it to the script's own keys.
+-- include view_locks
+--   brings: run_with_evicted_locks()
+
+local lock_key = KEYS[1]
+return run_with_evicted_locks({lock_key})

@@ -111,6 +111,7 @@ HandshakeResult ModelNode::Greet(TimePoint sent, unsigned life) {
   greeting.info.uptime_s = UptimeS();
   greeting.info.flushed = server.redis().flushed();
   greeting.info.evicted = server.redis().evicted();
+  greeting.info.maxmemory_policy = "noeviction";
   greeting.info.cluster = !tag_.empty();
   if (&server == &node_) greeting.info.promotion_offset = promoted_;
   greeting.info.replica = replica_;

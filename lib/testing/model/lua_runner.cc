@@ -204,6 +204,22 @@ void AddError(Reply& reply, const std::string& text) {
   reply.AddText(Reply::kNone, ReplyType::kError, OneLine(text));
 }
 
+// Returns 40 hexadecimal digits that are spread as evenly as those of a SHA-1.
+std::string StandInForSha1(std::string_view text) {
+  constexpr std::size_t kSha1Digits = 40;
+  constexpr std::uint64_t kFnvBasis = 0xcbf29ce484222325;
+  constexpr std::uint64_t kFnvPrime = 0x100000001b3;
+  constexpr std::uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;
+  std::uint64_t state = kFnvBasis;
+  for (const char c : text) state = (state ^ static_cast<unsigned char>(c)) * kFnvPrime;
+  std::string digits(kSha1Digits, '0');
+  for (char& digit : digits) {
+    state = (state ^ (state >> 32)) * kGoldenRatio;
+    digit = "0123456789abcdef"[state >> 60];
+  }
+  return digits;
+}
+
 }  // namespace
 
 void LuaRunner::Close::operator()(lua_State* lua) const { lua_close(lua); }
@@ -211,6 +227,7 @@ void LuaRunner::Close::operator()(lua_State* lua) const { lua_close(lua); }
 LuaRunner::LuaRunner(Edition edition) : edition_(edition), lua_(luaL_newstate()) {
   OpenLibraries();
   AddRedis();
+  AddSha1Hex(&StandInForSha1);
   SetWords("KEYS", {});
   SetWords("ARGV", {});
   ForbidNewGlobals();
@@ -257,6 +274,7 @@ void LuaRunner::AddSha1Hex(Hash sha1_hex) {
   lua_pushlightuserdata(lua_.get(), this);
   lua_pushcclosure(lua_.get(), &LuaRunner::Sha1Hex, 1);
   lua_setfield(lua_.get(), -2, "sha1hex");
+  lua_pop(lua_.get(), 1);
 }
 
 void LuaRunner::ForbidNewGlobals() {

@@ -34,7 +34,7 @@ class LuaRunner {
   LuaRunner(const LuaRunner&) = delete;
   LuaRunner& operator=(const LuaRunner&) = delete;
 
-  // Gives the scripts redis.sha1hex. The caller brings the function, since the core has no SHA-1.
+  // Replaces redis.sha1hex. The core has no SHA-1, so the default is another hash of that length.
   using Hash = std::string (*)(std::string_view text);
   void AddSha1Hex(Hash sha1_hex);
 

@@ -12,9 +12,11 @@
 #include <iomanip>
 #include <iostream>
 #include <map>
+#include <set>
 #include <sstream>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace {
@@ -162,30 +164,7 @@ void WriteCore(const std::vector<Mutant>& mutants, const std::filesystem::path& 
   }
 }
 
-// The text of a script and its parts, with this mutant's hunks in it.
-std::string MutatedScript(const Mutant& mutant, int number, const std::string& file,
-                          const std::filesystem::path& source) {
-  const Lines lines = ReadLines(source / file);
-  Places places;
-  for (const Hunk& hunk : mutant.hunks) {
-    if (hunk.file != file) continue;
-    Add(places, Find(lines, hunk, mutant.name), hunk, number, mutant.name);
-  }
-  CheckOverlaps(places, file);
-  std::string text = Replaced(
-      lines, places, [&](const Place& place) { return Joined(place.plus.begin()->second); });
-  // As lib/lock/core/scripts/embed.cmake does it.
-  constexpr std::string_view kInclude = "-- include ";
-  for (std::size_t at = text.find(kInclude); at != std::string::npos; at = text.find(kInclude)) {
-    const std::size_t end = text.find('\n', at);
-    const std::string name = text.substr(at + kInclude.size(), end - at - kInclude.size());
-    const std::string part = std::string(kScripts) + "parts/" + name + ".lua";
-    text.replace(at, end + 1 - at, "\n" + MutatedScript(mutant, number, part, source));
-  }
-  return text;
-}
-
-// As lib/lock/core/scripts/embed.cmake does it. Compilers limit the length of a string literal.
+// As lib/lock/core/scripts/embed.cmake does it.
 std::string WithoutCommentLines(const std::string& script) {
   std::istringstream lines(script);
   std::string text;
@@ -197,40 +176,143 @@ std::string WithoutCommentLines(const std::string& script) {
   return text;
 }
 
-// A hunk in a part changes all scripts that include the part.
-std::string Scripts(const Mutant& mutant, int number, const std::filesystem::path& source) {
-  const auto in_lua = [](const Hunk& hunk) { return hunk.file.ends_with(".lua"); };
-  if (std::none_of(mutant.hunks.begin(), mutant.hunks.end(), in_lua)) return "";
-  std::map<std::string, std::string> texts;  // By script.
+// Puts a script together as lib/lock/core/scripts/embed.cmake does, but with a mutant's hunks.
+class Assembler {
+ public:
+  Assembler(const std::filesystem::path& source, const Mutant& mutant, std::string script_file)
+      : source_(source), mutant_(mutant), script_file_(std::move(script_file)) {}
+
+  // `file` is that of the script or of its wrapper.
+  std::string Assemble(const std::string& file) { return WithoutCommentLines(Expand(file)); }
+  // The files that the text consists of.
+  const std::set<std::string>& files() const { return files_; }
+
+ private:
+  std::string Expand(const std::string& file) {
+    files_.insert(file);
+    const Lines lines = ReadLines(source_ / file);
+    Places places;
+    for (const Hunk& hunk : mutant_.hunks) {
+      if (hunk.file != file) continue;
+      Add(places, Find(lines, hunk, mutant_.name), hunk, 0, mutant_.name);
+    }
+    CheckOverlaps(places, file);
+    std::string text = Replaced(
+        lines, places, [&](const Place& place) { return Joined(place.plus.begin()->second); });
+    constexpr std::string_view kInclude = "-- include ";
+    for (std::size_t at = text.find(kInclude); at != std::string::npos; at = text.find(kInclude)) {
+      const std::size_t end = text.find('\n', at);
+      const std::string name = text.substr(at + kInclude.size(), end - at - kInclude.size());
+      const std::string part = std::string(kScripts) + "parts/" + name + ".lua";
+      text.replace(at, end + 1 - at, "\n" + Expand(name == "the script" ? script_file_ : part));
+    }
+    return text;
+  }
+
+  const std::filesystem::path& source_;
+  const Mutant& mutant_;
+  const std::string script_file_;
+  std::set<std::string> files_;
+};
+
+// A script without any mutant, alone or inside its wrapper.
+struct IntactScript {
+  std::string script_file;
+  std::string outer_file;  // The wrapper, or else the script again.
+  std::string text = {};
+  std::set<std::string> files = {};
+};
+using IntactScripts = std::map<std::string, IntactScript>;  // By Script::name.
+
+// Returns the names in the wrapper's line "-- Wraps: a, b".
+Lines WrappedBy(const std::filesystem::path& wrapper) {
+  constexpr std::string_view kWraps = "-- Wraps: ";
+  Lines names;
+  for (std::string line : ReadLines(wrapper)) {
+    if (!line.starts_with(kWraps)) continue;
+    std::erase(line, ',');
+    std::istringstream words(line.substr(kWraps.size()));
+    for (std::string name; words >> name;) names.push_back(name);
+  }
+  return names;
+}
+
+IntactScripts ReadScripts(const std::filesystem::path& source) {
+  IntactScripts scripts;
   for (const auto& entry : std::filesystem::directory_iterator(source / kScripts)) {
     if (entry.path().extension() != ".lua") continue;
     const std::string file = kScripts + entry.path().filename().string();
-    const std::string text = MutatedScript(mutant, number, file, source);
-    if (text != MutatedScript({}, number, file, source)) texts[entry.path().stem()] = text;
+    scripts[entry.path().stem()] = {.script_file = file, .outer_file = file};
   }
-  if (texts.empty()) Fail(mutant.name + ".mutant changes no script");
+  const std::string wrappers = std::string(kScripts) + "wrappers/";
+  for (const auto& entry : std::filesystem::directory_iterator(source / wrappers)) {
+    for (const std::string& name : WrappedBy(entry.path())) {
+      scripts["wrapped " + name] = {.script_file = kScripts + name + ".lua",
+                                    .outer_file = wrappers + entry.path().filename().string()};
+    }
+  }
+  const Mutant no_mutant;
+  for (auto& [name, script] : scripts) {
+    Assembler assembler(source, no_mutant, script.script_file);
+    script.text = assembler.Assemble(script.outer_file);
+    script.files = assembler.files();
+  }
+  return scripts;
+}
+
+// Returns the initializer of a ScriptEdit (table.h).
+std::string Edit(int number, const std::string& name, std::string_view intact,
+                 std::string_view mutated) {
+  const std::size_t intact_size = intact.size();
+  std::size_t start = 0;
+  while (!intact.empty() && mutated.starts_with(intact.front())) {
+    intact.remove_prefix(1);
+    mutated.remove_prefix(1);
+    ++start;
+  }
+  while (!intact.empty() && mutated.ends_with(intact.back())) {
+    intact.remove_suffix(1);
+    mutated.remove_suffix(1);
+  }
   std::stringstream code;
-  for (const auto& [script, text] : texts) {
-    code << "    {" << number << ", {\"" << script << "\", \"" << number << "-" << script
-         << "\", R\"lua(" << WithoutCommentLines(text) << ")lua\"}},\n";
-  }
+  code << "    {" << number << ", " << std::quoted(name) << ", " << intact_size << ", " << start
+       << ", " << intact.size() << ", R\"lua(" << mutated << ")lua\"},\n";
   return code.str();
+}
+
+// A hunk changes all scripts that include its file, with and without their wrappers.
+std::string Edits(const Mutant& mutant, int number, const IntactScripts& scripts,
+                  const std::filesystem::path& source) {
+  const auto in_lua = [](const Hunk& hunk) { return hunk.file.ends_with(".lua"); };
+  if (std::ranges::none_of(mutant.hunks, in_lua)) return "";
+  std::string code;
+  for (const auto& [name, script] : scripts) {
+    const std::set<std::string>& files = script.files;
+    const auto is_included = [&files](const Hunk& hunk) { return files.contains(hunk.file); };
+    if (std::ranges::none_of(mutant.hunks, is_included)) continue;
+    Assembler assembler(source, mutant, script.script_file);
+    const std::string text = assembler.Assemble(script.outer_file);
+    if (text != script.text) code += Edit(number, name, script.text, text);
+  }
+  if (code.empty()) Fail(mutant.name + ".mutant changes no script");
+  return code;
 }
 
 std::string Table(const std::vector<Mutant>& mutants, const std::filesystem::path& source) {
   std::stringstream list;
-  std::string scripts;
+  const IntactScripts scripts = ReadScripts(source);
+  std::string edits;
   for (std::size_t m = 0; m < mutants.size(); ++m) {
     const Mutant& mutant = mutants[m];
     list << "    {" << std::quoted(mutant.name) << ", " << std::quoted(mutant.description) << ", "
          << (mutant.hunks.empty() ? "true" : "false") << "},\n";
-    scripts += Scripts(mutant, static_cast<int>(m), source);
+    edits += Edits(mutant, static_cast<int>(m), scripts, source);
   }
   return "// Made by mutate.\n#include \"sim/mutants/table.h\"\n\nnamespace holdfast::mutants {\n"
          "namespace {\nconst Mutant list[] = {\n" +
-         list.str() + "};\nconst MutatedScript scripts[] = {\n" + scripts +
+         list.str() + "};\nconst ScriptEdit edits[] = {\n" + edits +
          "};\n}  // namespace\nconst std::span<const Mutant> kMutants = list;\n"
-         "const std::span<const MutatedScript> kMutatedScripts = scripts;\n"
+         "const std::span<const ScriptEdit> kScriptEdits = edits;\n"
          "}  // namespace holdfast::mutants\n";
 }
 

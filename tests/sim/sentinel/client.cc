@@ -45,7 +45,7 @@ void GroupClient::Connect() {
 
 bool GroupClient::Send(int, std::span<const Tag> tags, const ScriptCall& call, bool urgent,
                        TimePoint now) {
-  group_.scripts.insert(&call.script());
+  group_.scripts.insert(&call.sent_script());
   return connection_->Send(tags, call, urgent, now);
 }
 

@@ -79,6 +79,7 @@ ServerFacts Group::FactsOf(const Server& server) const {
     absl::StrAppend(&facts.info, "\r\n", key, ":", value);
   };
   add("uptime_in_seconds", ceil<seconds>(site_.now() - server.started).count());
+  add("maxmemory_policy", "noeviction");
   add("role", server.master == nullptr ? "master" : "slave");
   add("second_repl_offset", server.promoted.empty() ? "-1" : server.promoted);
   add("connected_slaves", CountReplicas(server, kReplTimeout));

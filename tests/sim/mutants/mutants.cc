@@ -49,8 +49,9 @@ bool Select(std::string_view name) {
 
 const core::Script& ScriptOf(const core::Script& script) {
   static std::map<const ScriptEdit*, MutatedScript> mutated;
-  const auto edits = std::ranges::equal_range(kScriptEdits, selected, {}, &ScriptEdit::mutant);
-  for (const ScriptEdit& edit : edits) {
+  const auto first = std::ranges::lower_bound(kScriptEdits, selected, {}, &ScriptEdit::mutant);
+  const auto end = std::ranges::upper_bound(kScriptEdits, selected, {}, &ScriptEdit::mutant);
+  for (const ScriptEdit& edit : std::span(first, end)) {
     if (edit.script_name != script.name) continue;
     return mutated.try_emplace(&edit, script, edit).first->second.script();
   }

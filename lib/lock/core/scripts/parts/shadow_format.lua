@@ -1,14 +1,15 @@
 -- A server that lacks memory evicts keys. So the guard holds a copy of each key that safety depends on: its shadow
 -- (docs/internals/eviction.md). The shadows form two hash tables, whose buckets are fields of the guard (E5).
 --
--- A table's own field is "bucket_count:shadow_count". A bucket is a series of shadows:
---   <expiry_ms><type><length of the key>:<length of the value>:<key><value>
+-- A table's own field is "bucket_count:shadow_count". A bucket is a series of shadows, the latest first:
+--   <expiry_ms, 13 digits><type><length of the key>:<length of the value>:<key><value>
 --
--- Takes:   guard_key
+-- Takes:   guard_key, LOCK_BUCKET_FORMAT
 -- Defines: LOCK_TABLE, JOB_TABLE, STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW, open_table(), parse_shadow()
 
 local LOCK_TABLE = 'shadows'     -- For locks and permit limits.
 local JOB_TABLE = 'job_shadows'  -- For run records, job records and heartbeats.
+local JOB_BUCKET_FORMAT = 'j%d'
 
 -- The types of a shadow.
 local STRING_SHADOW = 's'
@@ -24,7 +25,7 @@ local function open_table(name)
   local bucket_count, shadow_count = string.match(counts, '^(%d+):(%d+)$')
   return {
     name = name,
-    field_prefix = name == LOCK_TABLE and 'l' or 'j',  -- A bucket's field is this letter and the bucket's number.
+    field_format = name == LOCK_TABLE and LOCK_BUCKET_FORMAT or JOB_BUCKET_FORMAT,
     bucket_count = bucket_count + 0,
     shadow_count = shadow_count + 0,
     buckets = {},  -- The text of each bucket that has been read, by its field.

@@ -1,29 +1,11 @@
--- Reads and changes the buckets of a table of shadows (parts/shadow_format.lua). The table grows by linear hashing: it
--- splits one bucket at a time, in order, so that no call has to move all shadows (E5).
+-- Reads and changes the buckets of a table of shadows (parts/shadow_format.lua).
 --
--- Takes:   guard_key, parse_shadow()
+-- Takes:   guard_key, MAX_SHADOWS_PER_BUCKET, bucket_fields(), parse_shadow()
 -- Defines: load_buckets(), format_shadow(), replace_shadow(), save_table()
-
--- Returns the field of the bucket of each key.
-local function fields_of(shadows, keys)
-  local HASH_DIGITS = 7
-  local bucket_count = shadows.bucket_count
-  local _, exponent = math.frexp(bucket_count - 1)
-  local span = 2 ^ exponent  -- The smallest power of two that is at least bucket_count.
-  local fields = {}
-  for i = 1, #keys do
-    local number = tonumber(string.sub(redis.sha1hex(keys[i]), 1, HASH_DIGITS), 16) % span
-    if number >= bucket_count then
-      number = number - span / 2  -- That bucket has not been split off this one yet.
-    end
-    fields[i] = shadows.field_prefix .. number
-  end
-  return fields
-end
 
 -- Reads the buckets of these keys into shadows.buckets, and returns the field of each key's bucket.
 local function load_buckets(shadows, keys)
-  local fields = fields_of(shadows, keys)
+  local fields = bucket_fields(keys, shadows.field_format, shadows.bucket_count)
   local texts = redis.call('HMGET', guard_key, unpack(fields))
   local buckets = shadows.buckets
   for i = 1, #fields do
@@ -33,7 +15,7 @@ local function load_buckets(shadows, keys)
 end
 
 local function format_shadow(key, expiry_ms, shadow_type, value)
-  return string.format('%.0f%s%d:%d:', expiry_ms, shadow_type, #key, #value) .. key .. value
+  return string.format('%013.0f%s%d:%d:', expiry_ms, shadow_type, #key, #value) .. key .. value
 end
 
 local function set_bucket(shadows, field, text)
@@ -66,7 +48,6 @@ end
 
 -- Writes the changed buckets to the guard, after adding buckets if the table has become too full.
 local function save_table(shadows)
-  local MAX_SHADOWS_PER_BUCKET = 2  -- On average.
   local changes = shadows.changes
   if #changes == 0 then
     return

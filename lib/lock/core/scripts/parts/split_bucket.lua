@@ -1,4 +1,4 @@
--- Takes:   guard_key, parse_shadow(), fields_of(), set_bucket()
+-- Takes:   guard_key, parse_shadow(), bucket_fields(), set_bucket()
 -- Defines: split_next_bucket()
 
 -- Adds a bucket to a table of shadows, and moves into it the shadows that now belong there. They all come from one
@@ -6,8 +6,8 @@
 local function split_next_bucket(shadows)
   local new_number = shadows.bucket_count
   local _, bit_count = math.frexp(new_number)
-  local old_field = shadows.field_prefix .. (new_number - 2 ^ (bit_count - 1))
-  local new_field = shadows.field_prefix .. new_number
+  local old_field = string.format(shadows.field_format, new_number - 2 ^ (bit_count - 1))
+  local new_field = string.format(shadows.field_format, new_number)
   local bucket = shadows.buckets[old_field] or redis.call('HGET', guard_key, old_field) or ''
   shadows.bucket_count = new_number + 1
 
@@ -15,7 +15,7 @@ local function split_next_bucket(shadows)
   local start = 1
   while start <= #bucket do
     local next_start, key = parse_shadow(bucket, start)
-    local field = fields_of(shadows, {key})[1]
+    local field = bucket_fields({key}, shadows.field_format, shadows.bucket_count)[1]
     texts[field] = texts[field] .. string.sub(bucket, start, next_start - 1)
     start = next_start
   end

@@ -2,59 +2,80 @@
 --
 -- Wraps: release
 
-local function run_script(redis)
-  -- include the script
-end
-
 local guard_key = KEYS[1]
 -- include count_locks
---   brings: lock_count
--- include clock
---   brings: read_clock_ms()
--- include shadow_format
---   brings: LOCK_TABLE, JOB_TABLE, STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW, open_table(), parse_shadow()
--- include shadow_table
---   brings: load_buckets(), format_shadow(), replace_shadow(), save_table()
-
-local shadows = open_table(LOCK_TABLE)
-if not shadows then
-  return run_script(redis)
-end
-
+--   brings: waits_key, lock_count
 local lock_keys = {}
 for i = 1, lock_count do
   lock_keys[i] = KEYS[2 * i]
 end
 
-local lease_count = #ARGV - 1 - lock_count
-local is_usual = lease_count == lock_count
-if is_usual then
-  local values = redis.call('MGET', unpack(lock_keys))
+-- Shortcut for the usual call, in which each lease holds one lock that has its shadow, and for which nobody waits
+-- (E10). Returns the script's answer. In all other cases, it changes nothing and returns nil.
+local function release_all()
+  -- include bucket_fields
+  --   brings: LOCK_BUCKET_FORMAT, bucket_fields()
+  local RELEASED = -1
+  local EXPIRY_DIGITS = 13  -- A shadow begins with them (parts/shadow_format.lua).
+  local lease_count = #ARGV - 1 - lock_count
+  local counts = lease_count == lock_count and redis.call('HGET', guard_key, 'shadows')
+  if not counts then
+    return nil
+  end
+  local bucket_count, shadow_count = string.match(counts, '^(%d+):(%d+)$')
+  local fields = bucket_fields(lock_keys, LOCK_BUCKET_FORMAT, bucket_count + 0)
+  local old_buckets = redis.call('HMGET', guard_key, unpack(fields))
+  local found = redis.call('MGET', waits_key, unpack(lock_keys))
+  local anybody_waits = found[1]
+
+  local answers, new_buckets = {}, {}
+  local guard_changes = {'shadows', string.format('%s:%d', bucket_count, shadow_count - lock_count)}
+  local nonce = ARGV[1]
   for i = 1, lock_count do
-    is_usual = is_usual and values[i]
+    local lock_key, field, value = lock_keys[i], fields[i], found[i + 1]
+    local fence, next_nonce = ARGV[2 * i + 1], ARGV[2 * i + 2]
+    if not value or string.find(value, nonce .. ':' .. fence .. ':', 1, true) ~= 1 then
+      return nil
+    end
+    if anybody_waits then
+      local queue_key = string.gsub(KEYS[2 * i + 1], 'holdfast:fence:', 'holdfast:wait:', 1)
+      if redis.pcall('ZRANGE', queue_key, '0', '0')[1] then
+        return nil
+      end
+    end
+
+    -- The value has the lease's secret nonce, so no other shadow contains this text.
+    local bucket = new_buckets[field] or old_buckets[i] or ''
+    local shadow_tail = string.format('s%d:%d:', #lock_key, #value) .. lock_key .. value
+    local tail_start, tail_end = string.find(bucket, shadow_tail, 1, true)
+    if not tail_start then
+      return nil
+    end
+    new_buckets[field] = string.sub(bucket, 1, tail_start - EXPIRY_DIGITS - 1) .. string.sub(bucket, tail_end + 1)
+    guard_changes[2 * i + 1], guard_changes[2 * i + 2] = field, new_buckets[field]
+    answers[i] = RELEASED
+    nonce = next_nonce
   end
-end
-if not is_usual then
-  -- include run_protected
-  --   brings: run_protected()
-  return run_protected({locks = lock_keys})
+
+  -- DEL comes first: a server whose memory is full allows it, and then allows HSET.
+  redis.call('DEL', unpack(lock_keys))
+  redis.call('HSET', guard_key, unpack(guard_changes))
+  if lock_count == 1 then
+    return RELEASED
+  end
+  return answers
 end
 
--- Shortcut for the usual call, whose leases have one lock each, and whose locks all exist: only the shadows of the
--- released ones change (E10). If the script fails, the client repeats it.
-local RELEASED = -1  -- An answer of release.lua.
-local LONG_AGO = 0   -- In place of the time, which saves reading the clock. No shadow then counts as expired.
+local answer = release_all()
+if answer then
+  return answer
+end
 
-local fields = load_buckets(shadows, lock_keys)
-local result = run_script(redis)
-local answers = result
-if lease_count == 1 then
-  answers = {result}
+local function run_script(redis)
+  -- include the script
 end
-for i = 1, lock_count do
-  if answers[i] == RELEASED then
-    replace_shadow(shadows, fields[i], lock_keys[i], '', LONG_AGO)
-  end
-end
-save_table(shadows)
-return result
+
+-- include shadows
+--   brings: run_protected()
+
+return run_protected({locks = lock_keys})

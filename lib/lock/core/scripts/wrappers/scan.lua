@@ -26,6 +26,8 @@ if not first_bucket then
   return page
 end
 
+-- include bucket_fields
+--   brings: LOCK_BUCKET_FORMAT
 -- include shadow_format
 --   brings: LOCK_TABLE, JOB_TABLE, open_table(), parse_shadow()
 -- include clock
@@ -49,7 +51,7 @@ local keys, key_bytes, bytes_read = {}, 0, 0
 local number = tonumber(first_bucket)
 local end_number = math.min(number + MAX_BUCKETS, shadows.bucket_count)
 while number < end_number and #keys < MAX_KEYS and key_bytes < MAX_KEY_BYTES and bytes_read < MAX_BYTES_READ do
-  local bucket = redis.call('HGET', guard_key, shadows.field_prefix .. number) or ''
+  local bucket = redis.call('HGET', guard_key, string.format(shadows.field_format, number)) or ''
   local start = 1
   while start <= #bucket do
     local next_start, key, expiry_ms = parse_shadow(bucket, start)

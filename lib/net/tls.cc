@@ -118,7 +118,7 @@ void TlsSession::FeedEnd() {
   } else if (heard_) {
     End(State::kClosed, "the server closed the connection during the TLS handshake");
   } else {
-    End(State::kClosed, "the server closed the connection (does it speak TLS?)");
+    End(State::kClosed, "the server closed the connection");
   }
 }
 
@@ -161,7 +161,7 @@ std::string TlsSession::error() const {
   std::string error = error_;
   if (state_ == State::kHandshaking) {
     error = heard_ ? "it does not go on with the TLS handshake"
-                   : "it does not answer the TLS handshake (does it speak TLS?)";
+                   : "it does not answer the TLS handshake";
   }
   if (files_problem_.empty()) return error;
   return error + "; the client still uses its previous certificates (" + files_problem_ + ")";

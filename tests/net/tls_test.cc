@@ -152,10 +152,10 @@ TEST_F(TlsSessionTest, EndOfTheSocketEndsIt) {
   EXPECT_EQ(ready.error(), "the server closed the connection");
 
   TlsSession unanswered(*context_, "a.example");
-  EXPECT_EQ(unanswered.error(), "it does not answer the TLS handshake (does it speak TLS?)");
+  EXPECT_EQ(unanswered.error(), "it does not answer the TLS handshake");
   unanswered.FeedEnd();
   EXPECT_EQ(unanswered.state(), State::kClosed);
-  EXPECT_EQ(unanswered.error(), "the server closed the connection (does it speak TLS?)");
+  EXPECT_EQ(unanswered.error(), "the server closed the connection");
 
   TlsSession answered(*context_, "a.example");
   answered.Feed("\x16");

@@ -12,6 +12,7 @@
 
 #include "base/assert.h"
 #include "base/text.h"
+#include "redis/wire/answered.h"
 
 namespace holdfast::wire {
 namespace {
@@ -288,8 +289,9 @@ void Link::OnEncryptedBytes(std::string_view bytes) {
 
 void Link::Receive(std::string_view bytes) {
   const bool is_tls_alert = !has_received_ && !tls_ && bytes.front() == kTlsAlert;
-  has_received_ = true;
   if (is_tls_alert) return Fail({Vote::kError, kSpeaksTls});
+  if (!has_received_) RecordAnswerOf(endpoint_);
+  has_received_ = true;
   if (IsFetchingLogin() && bytes.front() == '-') {
     // A server that turns the connection away says so before any command.
     return Fail(core::ProblemOf(bytes.substr(1, bytes.find('\r') - 1)));
@@ -382,7 +384,11 @@ std::string Link::TimeoutReason() const {
 }
 
 std::string Link::TlsReason() const {
-  return tls_->error() + (tls_->heard() ? "" : "; without TLS its URL starts with redis://");
+  std::string reason = tls_->error();
+  if (tls_->heard() || HasAnswered(endpoint_)) return reason;
+  const bool is_silent = tls_->state() != net::TlsSession::State::kFailed;
+  if (is_silent) reason += " (does it speak TLS?)";
+  return reason + "; without TLS its URL starts with redis://";
 }
 
 // Reads what the server sent before it closed the connection: replies, or the reason.
@@ -403,7 +409,7 @@ void Link::FailBroken(const asio::error_code& error) {
   // A server that expects TLS mostly closes a plain connection without an answer.
   const bool was_silent =
       phase_ >= Phase::kAuthenticating && phase_ < Phase::kReady && !has_received_;
-  if (was_silent && !tls_ && endpoint_.unix_socket.empty()) {
+  if (was_silent && !tls_ && endpoint_.unix_socket.empty() && !HasAnswered(endpoint_)) {
     reason += " (does it speak TLS? Then its URL starts with rediss://)";
   }
   Fail({Vote::kDown, std::move(reason)});

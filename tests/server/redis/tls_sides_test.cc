@@ -1,5 +1,6 @@
 // TLS on one side only, and how a connection through TLS ends.
 #include "server/redis/harness.h"
+#include "support/proxy.h"
 
 namespace holdfast::testing::tls_sides_test {
 namespace {
@@ -79,6 +80,25 @@ TEST_F(TlsSidesTest, TlsClientOfAServerThatHangsUpLearnsOfRedis) {
   EXPECT_THAT(Ping("rediss://127.0.0.1:" + std::to_string(PortOf(listener))),
               AllOf(HasSubstr("the server closed the connection"), HasSubstr(kWriteRedis)));
   server.join();
+}
+
+// A proxy without a server behind it closes connections in silence, as during a failover.
+TEST_F(TlsSidesTest, AnAddressThatHasAnsweredGetsNoHint) {
+  RedisServer server(SetupOfServer());
+  const Proxy plain(server.port());
+  const Proxy secure(server.tls_port());
+  const std::string urls[] = {plain.url(), "rediss://" + secure.address()};
+  for (const std::string& url : urls) {
+    ASSERT_THAT(NewRedis({.url = url, .tls = trust_}).Execute({"PING"}), IsOk());
+  }
+  server.Kill();
+  for (const std::string& url : urls) {
+    const auto has_hint = AnyOf(HasSubstr("speak TLS"), HasSubstr("URL starts with"));
+    EXPECT_THAT(Ping(url), Not(has_hint));
+    EXPECT_THAT(Acquire(url), Not(has_hint));
+  }
+  EXPECT_THAT(Ping("redis://" + secure.address()), HasSubstr(kWriteRediss))
+      << "it has answered only with TLS";
 }
 
 TEST_F(TlsSidesTest, TheServerIsToldOfTheEnd) {

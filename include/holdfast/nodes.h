@@ -13,6 +13,20 @@
 
 namespace holdfast {
 
+// What a failover of a node's master costs (docs/servers.md, Failover). Both pauses begin when the
+// first client reaches the new master. They stop locks only if the other nodes form no quorum.
+struct FailoverCost {
+  // For this long, the new master extends no locks.
+  std::chrono::milliseconds extension_pause{0};
+  // For this long, it grants none. Under Unknown::kSkip, it then refuses the runs of jobs that were
+  // due meanwhile, or less than their deduplication window later.
+  std::chrono::milliseconds grant_pause{0};
+  // The shortest TTL with which a lock survives, if it is extended automatically. It may exceed
+  // `ClientOptions::max_ttl`. It allows 2 s to reach the new master, and 2 s for the holder to stop
+  // before a loss. Each further second needs about 1.5 s more.
+  std::chrono::milliseconds min_ttl{0};
+};
+
 // A node, or a seat of a cluster, as this client sees it.
 struct NodeStatus {
   // host:port, or the hash tag of a cluster's seat, such as "{fjl}". If each cluster has one vote,
@@ -38,6 +52,9 @@ struct NodeStatus {
   std::vector<std::string> other_key_prefixes = {};
   // `reason` as a value.
   NodeCause cause = NodeCause::kOther;
+  // Set if a failover can be expected: the server is connected, and has or requires replicas, was
+  // one itself, or is monitored by Sentinels.
+  std::optional<FailoverCost> failover = {};
 };
 
 // One node's view of a lock.

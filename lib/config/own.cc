@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "config/choices.h"
 #include "config/passwords.h"
 #include "config/sentinels.h"
 #include "config/servers.h"
@@ -274,7 +275,9 @@ void ReadOwn(const ConfigValue& file, ConfigReader& reader, Config& config) {
   AcquireOptions& program = config.program;
   reader.Read(file.Find("program"), "program",
               {{"ttl", WithUnit({"ttl", &program.ttl, core::kMinTtl.count(), longest})},
-               {"wait", WithUnit({"wait", &program.wait, 0, kWaitForever.count()})}});
+               {"wait", WithUnit({"wait", &program.wait, 0, kWaitForever.count()})},
+               {"unknown", ToUnknown(config.program_unknown)},
+               {"missed", ToMissed(config.program_missed)}});
   config.sets_lock_ttl = SetsTtl(file.Find("lock"));
   config.sets_program_ttl = SetsTtl(file.Find("program"));
   ReadData(file, reader, config, passwords);

@@ -134,6 +134,17 @@ TEST(ConfigOwnTest, TheProgramHasTimesOfItsOwn) {
               HasSubstr("test.yaml:1: ttl: must be a duration from 10ms to 3s"));
 }
 
+TEST(ConfigOwnTest, TheProgramHasDefaultsForItsJobs) {
+  const Config usual = MustParse("program: {ttl: 20s}\n");
+  EXPECT_EQ(usual.program_unknown, Unknown::kSkip);
+  EXPECT_EQ(usual.program_missed, Missed::kLatest);
+  const Config config = MustParse("program: {unknown: run, missed: all}\n");
+  EXPECT_EQ(config.program_unknown, Unknown::kRun);
+  EXPECT_EQ(config.program_missed, Missed::kAll);
+  EXPECT_THAT(ErrorOf("program: {unknown: yes}\n"),
+              HasSubstr("test.yaml:1: unknown: must be one of skip, run"));
+}
+
 TEST(ConfigOwnTest, DefaultsKeepToTheBoundOnTtls) {
   const Config config = MustParse("maxTtl: 3s\n");
   EXPECT_EQ(config.lock.ttl, 3s);

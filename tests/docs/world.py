@@ -17,7 +17,7 @@ Finished = subprocess.CompletedProcess[str]
 
 PATIENCE_S = 600  # Enough to compile an example on a busy host.
 HOSTS = {"localhost": "127.0.0.1", "a": "127.0.1.1", "b": "127.0.1.2", "c": "127.0.1.3",
-         "d": "127.0.1.4", "cache.example": "127.0.1.5"}
+         "d": "127.0.1.4", "primary.example": "127.0.1.4", "cache.example": "127.0.1.5"}
 LOCKS = (("a", 6379), ("b", 6379), ("c", 6379), ("c", 6380))
 DATA = (("localhost", 6379), ("d", 6379))
 CLUSTER = (("a", 7000), ("b", 7000), ("c", 7000))

@@ -182,6 +182,13 @@ void Proxy::Reset() {
   Do([this] { CloseAll(true); });
 }
 
+void Proxy::LeadTo(std::uint16_t target_port) {
+  Do([this, target_port] {
+    target_port_ = target_port;
+    CloseAll(false);
+  });
+}
+
 void Proxy::Refuse() {
   Do([this] { SetRefusing(true); });
 }

@@ -49,6 +49,9 @@ class Proxy final : public LoopbackServer {
   void Drop();   // Closes all connections; new ones are accepted.
   void Reset();  // As Drop, with a RST.
 
+  // Closes all connections, and leads new ones to another server, as a failover does.
+  void LeadTo(std::uint16_t target_port);
+
   void Refuse();  // Refuses new connections; open connections stay.
   void Accept();  // Accepts connections again, on the same port.
 
@@ -81,7 +84,7 @@ class Proxy final : public LoopbackServer {
   bool Frozen(Direction direction) const { return frozen_[IndexOf(direction)]; }
 
   // Once the proxy's thread has started, no other thread touches these members.
-  const std::uint16_t target_port_;
+  std::uint16_t target_port_;
   const ProxyFaults faults_;
   std::list<Link> links_;
   std::string reset_at_;  // Empty if no reset is pending.

@@ -38,6 +38,10 @@ struct Config {
   // lower them to a caller's shorter limit of the hold time.
   bool sets_lock_ttl = false;
   bool sets_program_ttl = false;
+
+  // `program.unknown` and `program.missed`: the defaults for the jobs of the program.
+  Unknown program_unknown = Unknown::kSkip;
+  Missed program_missed = Missed::kLatest;
 };
 
 // The tool that a file belongs to.

@@ -69,8 +69,10 @@ config::Sources SourcesOf(const CommonOptions& options) {
   return sources;
 }
 
-// Returns the default file, whose times for `run` and `acquire` apply to any servers.
-Config FileOfTimes(const CommonOptions& options, const config::MergedConfig& merged) {
+// Returns the file whose section `program` applies. That of a default file applies to any servers.
+Config FileOfProgramSection(const CommonOptions& options, const config::Sources& sources,
+                            const config::MergedConfig& merged) {
+  if (!sources.Text(setting::kConfig).empty()) return merged.config;
   const std::vector<std::string> files = DefaultFiles();
   if (files.empty()) return merged.config;
   const auto file = config::LoadConfigFile(files.front(), merged.file.format,
@@ -78,6 +80,11 @@ Config FileOfTimes(const CommonOptions& options, const config::MergedConfig& mer
   if (file.ok()) return file->config;
   Warn(options, Printable(std::string(file.status().message())));
   return merged.config;
+}
+
+JobDefaults JobDefaultsOf(const Config& file, const ClientOptions& client) {
+  return {
+      .max_ttl = client.max_ttl, .unknown = file.program_unknown, .missed = file.program_missed};
 }
 
 // A file that names no server must not move the locks to localhost if a default file names servers.
@@ -182,18 +189,17 @@ absl::StatusOr<Settings> ReadSettings(const CommonOptions& options) {
   DescribeCaller(options, client);
   PrefetchPasswords(client);
   FollowLogins(LoginFileOf(sources, *merged), client);
-  const bool has_file = !sources.Text(setting::kConfig).empty();
-  const Config times = has_file ? merged->config : FileOfTimes(options, *merged);
-  return Settings{client, times.program, times.sets_program_ttl};
+  const Config file = FileOfProgramSection(options, sources, *merged);
+  return Settings{client, file.program, file.sets_program_ttl, JobDefaultsOf(file, client)};
 }
 
-std::chrono::milliseconds ConfiguredMaxTtl(const CommonOptions& options) {
+JobDefaults ConfiguredJobDefaults(const CommonOptions& options) {
   const config::Sources sources = SourcesOf(options);
   const auto merged = config::MergeSources(sources, /*uses_cache=*/false);
-  if (!merged.ok()) return ClientOptions().max_ttl;
+  if (!merged.ok()) return {};
   for (const std::string& notice : merged->config.notices) Warn(options, notice);
   WarnOfIgnoredFlags(options, sources, *merged);
-  return merged->config.locks.max_ttl;
+  return JobDefaultsOf(FileOfProgramSection(options, sources, *merged), merged->config.locks);
 }
 
 absl::StatusOr<ClientOptions> MakeClientOptions(const CommonOptions& options) {

@@ -2,12 +2,12 @@
 #ifndef HOLDFAST_CLI_COMMON_CONNECT_H_
 #define HOLDFAST_CLI_COMMON_CONNECT_H_
 
-#include <chrono>
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "asio/any_io_executor.hpp"
 #include "cli/common/app.h"
+#include "cli/common/job_defaults.h"
 #include "holdfast/blocking.h"
 #include "holdfast/client.h"
 #include "holdfast/options.h"
@@ -18,6 +18,7 @@ struct Settings {
   ClientOptions client;
   AcquireOptions lock;    // The ttl and the wait of locks for which no flags give them.
   bool sets_ttl = false;  // That ttl is from a file, and not the default.
+  JobDefaults jobs = {};
 };
 
 // Joins the flags, the variables and the file. An error names the flag, the variable or the file
@@ -25,9 +26,9 @@ struct Settings {
 absl::StatusOr<Settings> ReadSettings(const CommonOptions& options);
 absl::StatusOr<ClientOptions> MakeClientOptions(const CommonOptions& options);
 
-// Returns the `max_ttl` of the settings, which need not name a server. The default after an error.
-// Prints the warnings about the settings, as ReadSettings() does.
-std::chrono::milliseconds ConfiguredMaxTtl(const CommonOptions& options);
+// Returns Settings::jobs, or the built-in defaults after an error. The settings need not name a
+// server. Prints the warnings about them, as ReadSettings() does.
+JobDefaults ConfiguredJobDefaults(const CommonOptions& options);
 
 // Returns the default file if flags or variables name the servers in its place, or else "".
 std::string SkippedDefaultFile(const CommonOptions& options);

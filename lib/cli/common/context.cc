@@ -35,6 +35,7 @@ absl::Status CommandContext::Open(const CommonOptions& options, Settings setting
                                   bool is_first_start) {
   lock_ = settings.lock;
   has_configured_ttl_ = settings.sets_ttl;
+  job_defaults_ = settings.jobs;
   if (!is_first_start) settings.client.new_installation = false;
   settings.client.observer = events_;
   ASSIGN_OR_RETURN(client_, OpenClient(io_.get_executor(), options, settings.client));

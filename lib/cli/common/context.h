@@ -160,6 +160,7 @@ class CommandContext {
   // The ttl and the wait of locks for which no flags give them.
   const AcquireOptions& lock_defaults() const { return lock_; }
   bool has_configured_ttl() const { return has_configured_ttl_; }
+  const JobDefaults& job_defaults() const { return job_defaults_; }
 
   // Whether the destructor would wait for a last release now.
   bool AwaitsLastRelease() const;
@@ -187,6 +188,7 @@ class CommandContext {
   std::vector<detail::ClosingWatch> watches_;  // Of the client, and of those that it has replaced.
   AcquireOptions lock_;
   bool has_configured_ttl_ = false;
+  JobDefaults job_defaults_;
   ClientOptions options_;
 };
 

@@ -20,6 +20,7 @@
 #include "cli/common/job_log.h"
 #include "cli/common/report.h"
 #include "cli/doctor/checks.h"
+#include "cli/doctor/failover.h"
 #include "cli/doctor/restart.h"
 #include "holdfast/errors.h"
 #include "holdfast/nodes.h"
@@ -59,6 +60,7 @@ struct Finding {
   bool flawless = true;  // All nodes vote, and there is no warning.
   RestartCheck restart;
   JobRefusal jobs;
+  std::optional<FailoverForecast> failover;
 };
 
 std::size_t CountVoting(const std::vector<NodeStatus>& nodes) {
@@ -165,6 +167,11 @@ std::string SkippedFileText(const Finding& finding) {
                       "pass the file to --config\n");
 }
 
+// No setting can avoid the pause of a failover, so this is no warning.
+std::string FailoverText(const Finding& finding) {
+  return finding.failover ? FailoverNotes(*finding.failover) : "";
+}
+
 std::string OneServerAsText(const NodeStatus& node) {
   const std::string server = "the server " + (node.server.empty() ? node.node : node.server);
   if (node.ready) return server + " grants locks\n";
@@ -177,7 +184,7 @@ std::string OneServerAsText(const NodeStatus& node) {
 std::string FindingAsText(const Finding& finding) {
   const std::string notes = UncomparedAddresses(finding) + MissingQueues(finding) +
                             MissingSharing(finding) + PrefixText(finding) +
-                            SkippedFileText(finding) + finding.jobs.note;
+                            SkippedFileText(finding) + FailoverText(finding) + finding.jobs.note;
   Rows rows = {{"NODE", "SERVER", "VOTES", "NOTE"}};
   std::vector<NodeCause> causes;
   std::string warnings;
@@ -200,6 +207,7 @@ Json NodeAsJson(const Finding& finding, std::size_t i) {
                {"reason", node.reason}, {"votes_in_ms", nullptr}, {"warning", node.warning},
                {"took_lock", nullptr},  {"queues", nullptr},      {"sharing", nullptr}};
   if (node.votes_in) json["votes_in_ms"] = node.votes_in->count();
+  if (node.failover) json["failover"] = FailoverCostAsJson(*node.failover);
   if (took_lock) json["took_lock"] = *took_lock;
   if (i < finding.rights.size() && node.ready) {
     json["queues"] = finding.rights[i].queues.ok();
@@ -221,6 +229,7 @@ Json FindingAsJson(const Finding& finding) {
                {"other_key_prefixes", finding.other_prefixes},
                {"version", HOLDFAST_VERSION}};
   if (const auto& time = finding.jobs.forgotten_up_to) json["jobs_refused_up_to"] = InUtc(*time);
+  if (finding.failover) json["failover"] = FailoverAsJson(*finding.failover);
   return json;
 }
 
@@ -240,7 +249,8 @@ std::vector<AddressFinding> CheckOtherServers(ClientOptions options,
 }
 
 absl::StatusOr<Finding> Look(const CommonOptions& common) {
-  ASSIGN_OR_RETURN(const auto options, MakeClientOptions(common));
+  ASSIGN_OR_RETURN(const Settings settings, ReadSettings(common));
+  const ClientOptions& options = settings.client;
   RecordProof(options);
   ASSIGN_OR_RETURN(auto client, OpenBlockingClient(common, options));
   ASSIGN_OR_RETURN(auto nodes, client.Nodes());
@@ -264,6 +274,8 @@ absl::StatusOr<Finding> Look(const CommonOptions& common) {
   finding.key_prefix = options.key_prefix;
   finding.other_prefixes = OtherKeyPrefixes(client);
   finding.skipped_file = SkippedDefaultFile(common);
+  const auto quorum = static_cast<std::size_t>(finding.quorum);
+  finding.failover = ForecastFailover(finding.nodes, quorum, settings);
   if (finding.short_groups == 0) finding.jobs = FindJobRefusal(client);
   if (!options.clusters.empty() && !core::IsOneCluster(options)) return finding;
   for (std::size_t i = 0; i < finding.nodes.size(); ++i) {

@@ -133,11 +133,12 @@ config::Table CommentKeys(JobEntry& entry, milliseconds max_ttl) {
 // Reads a crontab line by line, up to the first error.
 class CrontabReader {
  public:
-  CrontabReader(JobsFormat format, milliseconds max_ttl, ConfigReader& reader)
+  CrontabReader(JobsFormat format, const JobDefaults& configured, ConfigReader& reader)
       : format_(format),
         reader_(reader),
-        default_keys_(CommentKeys(defaults_, max_ttl)),
-        job_keys_(config::Join({{{"name", &name_}}, CommentKeys(entry_, max_ttl)})) {
+        default_keys_(CommentKeys(defaults_, configured.max_ttl)),
+        job_keys_(config::Join({{{"name", &name_}}, CommentKeys(entry_, configured.max_ttl)})) {
+    defaults_ = InitialEntry(configured);
     defaults_.settings.dir = "~";
     defaults_.shell = kCronShell;
     defaults_.SetVariable("SHELL", kCronShell);
@@ -397,9 +398,9 @@ class CrontabReader {
 
 }  // namespace
 
-JobsFile ReadCrontab(const std::string& text, JobsFormat format, milliseconds max_ttl,
+JobsFile ReadCrontab(const std::string& text, JobsFormat format, const JobDefaults& configured,
                      ConfigReader& reader) {
-  CrontabReader crontab(format, max_ttl, reader);
+  CrontabReader crontab(format, configured, reader);
   for (const absl::string_view line : absl::StrSplit(text, '\n')) {
     crontab.ReadLine(core::ToStd(line));
     if (!reader.status().ok()) return {};

@@ -2,7 +2,6 @@
 #ifndef HOLDFAST_CLI_JOBS_FILE_CRONTAB_H_
 #define HOLDFAST_CLI_JOBS_FILE_CRONTAB_H_
 
-#include <chrono>
 #include <string>
 
 #include "cli/jobs_file/jobs.h"
@@ -12,7 +11,7 @@ namespace holdfast::cli {
 
 // With kAuto it is a user's crontab, and a line that may be of the system format is an error.
 // Errors and warnings go to `reader`.
-JobsFile ReadCrontab(const std::string& text, JobsFormat format, std::chrono::milliseconds max_ttl,
+JobsFile ReadCrontab(const std::string& text, JobsFormat format, const JobDefaults& configured,
                      config::ConfigReader& reader);
 
 }  // namespace holdfast::cli

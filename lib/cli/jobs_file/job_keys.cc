@@ -7,6 +7,7 @@
 #include "absl/time/time.h"
 #include "base/time.h"
 #include "cli/jobs_file/crontab_hints.h"
+#include "config/choices.h"
 #include "holdfast/options.h"
 #include "lock/core/limits.h"
 
@@ -16,6 +17,7 @@ namespace {
 using config::ConfigReader;
 using config::ConfigValue;
 using config::Reading;
+using config::ToChoice;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
@@ -135,22 +137,6 @@ Reading ToZone(std::string& zone) {
     reader.Put(value, {"", &zone});
     const absl::Status known = CronTimes::Parse("@daily", zone).status();
     if (!known.ok()) reader.Report(value, config::MessageOf(known));
-  };
-}
-
-// Reads a word that stands for a value of an option.
-template <class Value>
-Reading ToChoice(Value& to, std::vector<std::pair<std::string, Value>> choices) {
-  return [&to, choices = std::move(choices)](const ConfigValue& value, ConfigReader& reader) {
-    std::string allowed;
-    for (const auto& [word, meaning] : choices) {
-      if (value.kind == ConfigValue::kText && value.text == word) {
-        to = meaning;
-        return;
-      }
-      absl::StrAppend(&allowed, allowed.empty() ? "" : ", ", word);
-    }
-    reader.Report(value, "must be one of " + allowed);
   };
 }
 
@@ -325,6 +311,13 @@ void JobEntry::SetVariable(const std::string& name, const std::string& value) {
   settings.env.emplace_back(name, value);
 }
 
+JobEntry InitialEntry(const JobDefaults& configured) {
+  JobEntry entry;
+  entry.options.unknown = configured.unknown;
+  entry.options.missed = configured.missed;
+  return entry;
+}
+
 config::Table SettingKeys(JobEntry& entry, milliseconds max_ttl, BareNumbers bare) {
   JobOptions& options = entry.options;
   JobSettings& settings = entry.settings;
@@ -334,11 +327,8 @@ config::Table SettingKeys(JobEntry& entry, milliseconds max_ttl, BareNumbers bar
       {"overlap", ToChoice<Overlap>(options.overlap, {{"skip", Overlap::kSkip},
                                                       {"queue", Overlap::kQueue},
                                                       {"allow", Overlap::kAllow}})},
-      {"missed", ToChoice<Missed>(options.missed, {{"none", Missed::kNone},
-                                                   {"latest", Missed::kLatest},
-                                                   {"all", Missed::kAll}})},
-      {"unknown",
-       ToChoice<Unknown>(options.unknown, {{"skip", Unknown::kSkip}, {"run", Unknown::kRun}})},
+      {"missed", config::ToMissed(options.missed)},
+      {"unknown", config::ToUnknown(options.unknown)},
       {"spread", ToSpread(options.spread, bare)},
       {"ttl", ToDuration(options.ttl, {kShortestJobTtl, max_ttl, bare})},
       {"maxHold", ToDuration(options.max_run, {zero, kOneYear, bare})},

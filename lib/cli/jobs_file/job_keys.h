@@ -45,6 +45,9 @@ struct JobEntry {
   void SetVariable(const std::string& name, const std::string& value);
 };
 
+// Returns what a job inherits before its file says anything.
+JobEntry InitialEntry(const JobDefaults& configured);
+
 // Whether a duration may be a number without a unit, which means milliseconds.
 enum class BareNumbers { kRefused, kWarned };
 

@@ -28,7 +28,6 @@ namespace {
 
 using config::ConfigReader;
 using config::ConfigValue;
-using std::chrono::milliseconds;
 
 constexpr std::size_t kMostWarnings = 100;
 
@@ -110,11 +109,13 @@ bool WarnOfTz(const ConfigValue& job, const JobEntry& entry, ConfigReader& reade
   return true;
 }
 
-JobsFile ReadYamlJobs(const ConfigValue& tree, milliseconds max_ttl, ConfigReader& reader) {
+JobsFile ReadYamlJobs(const ConfigValue& tree, const JobDefaults& configured,
+                      ConfigReader& reader) {
   JobsFile file;
-  JobEntry defaults, entry;
+  JobEntry defaults = InitialEntry(configured);
+  JobEntry entry;
   const config::Table keys =
-      config::Join({OwnKeys(entry), SettingKeys(entry, max_ttl, BareNumbers::kWarned)});
+      config::Join({OwnKeys(entry), SettingKeys(entry, configured.max_ttl, BareNumbers::kWarned)});
   const auto to_jobs = [&](const ConfigValue& jobs, ConfigReader& of) {
     if (jobs.kind != ConfigValue::kMap && jobs.kind != ConfigValue::kNull) {
       return of.Report(jobs, "must be a map of jobs by their names");
@@ -134,9 +135,9 @@ JobsFile ReadYamlJobs(const ConfigValue& tree, milliseconds max_ttl, ConfigReade
     }
   };
   // The defaults come first in the table, so they are known when the jobs are read.
-  reader.Read(
-      &tree, "a schedule",
-      config::Join({SettingKeys(defaults, max_ttl, BareNumbers::kRefused), {{"jobs", to_jobs}}}));
+  reader.Read(&tree, "a schedule",
+              config::Join({SettingKeys(defaults, configured.max_ttl, BareNumbers::kRefused),
+                            {{"jobs", to_jobs}}}));
   if (reader.status().ok() && tree.Find("jobs") == nullptr) {
     reader.Report({}, "there are no jobs: they stand under jobs:");
   }
@@ -189,7 +190,7 @@ void WarnOfSignalledShells(JobsFile& file) {
 }
 
 absl::StatusOr<JobsFile> ReadJobsFile(const std::string& path, JobsFormat format,
-                                      milliseconds max_ttl, bool in_folder) {
+                                      const JobDefaults& configured, bool in_folder) {
   ASSIGN_OR_RETURN(const std::string text, ReadJobsText(path));
   if (HasOnlyComments(text)) return JobsFile();
   if (format == JobsFormat::kAuto) {
@@ -199,9 +200,9 @@ absl::StatusOr<JobsFile> ReadJobsFile(const std::string& path, JobsFormat format
   JobsFile file;
   if (format == JobsFormat::kYaml) {
     ASSIGN_OR_RETURN(const auto tree, config::ParseConfigTree(text, path, kMostJobsFileMib));
-    file = ReadYamlJobs(tree, max_ttl, reader);
+    file = ReadYamlJobs(tree, configured, reader);
   } else {
-    file = ReadCrontab(text, format, max_ttl, reader);
+    file = ReadCrontab(text, format, configured, reader);
   }
   PlaceJobs(path, file.jobs, reader);
   if (!reader.status().ok()) return reader.status();
@@ -264,7 +265,8 @@ void RefuseTakenNames(JobsFile& folder, const std::vector<Job>& previous) {
 }
 
 absl::StatusOr<JobsFile> ReadJobsFolder(const FileStamps& files, JobsFormat format,
-                                        milliseconds max_ttl, const std::vector<Job>& previous) {
+                                        const JobDefaults& configured,
+                                        const std::vector<Job>& previous) {
   JobsFile folder;
   for (const auto& entry : files) {
     const std::string& path = entry.first;
@@ -279,7 +281,7 @@ absl::StatusOr<JobsFile> ReadJobsFolder(const FileStamps& files, JobsFormat form
       continue;
     }
     const absl::Status trusted = CheckWriters(path);
-    auto file = trusted.ok() ? ReadJobsFile(path, format, max_ttl, /*in_folder=*/true) : trusted;
+    auto file = trusted.ok() ? ReadJobsFile(path, format, configured, /*in_folder=*/true) : trusted;
     if (file.ok()) {
       if (folder.jobs.empty()) folder.zone = file->zone;
       std::ranges::move(file->jobs, std::back_inserter(folder.jobs));
@@ -328,12 +330,12 @@ void AddJobsFormat(CLI::App& app, JobsFormat& format) {
       ->type_name("FORMAT:auto|yaml|crontab|system-crontab");
 }
 
-absl::StatusOr<JobsFile> ReadJobs(const std::string& path, JobsFormat format, milliseconds max_ttl,
-                                  const std::vector<Job>& previous) {
+absl::StatusOr<JobsFile> ReadJobs(const std::string& path, JobsFormat format,
+                                  const JobDefaults& configured, const std::vector<Job>& previous) {
   ASSIGN_OR_RETURN(FileStamps stamps, StampsAt(path));
   ASSIGN_OR_RETURN(JobsFile file, stamps.contains(path)
-                                      ? ReadJobsFile(path, format, max_ttl, /*in_folder=*/false)
-                                      : ReadJobsFolder(stamps, format, max_ttl, previous));
+                                      ? ReadJobsFile(path, format, configured, /*in_folder=*/false)
+                                      : ReadJobsFolder(stamps, format, configured, previous));
   if (file.jobs.empty()) file.warnings.push_back(path + ": there are no jobs");
   file.warnings = FirstWarnings(std::move(file.warnings), path);
   file.stamps = std::move(stamps);

@@ -2,13 +2,13 @@
 #ifndef HOLDFAST_CLI_JOBS_FILE_JOBS_H_
 #define HOLDFAST_CLI_JOBS_FILE_JOBS_H_
 
-#include <chrono>
 #include <map>
 #include <string>
 #include <vector>
 
 #include "CLI/App.hpp"
 #include "absl/status/statusor.h"
+#include "cli/common/job_defaults.h"
 #include "cli/common/job_protocol.h"
 #include "holdfast/cron.h"
 #include "holdfast/scheduler.h"
@@ -48,11 +48,10 @@ enum class JobsFormat { kAuto, kYaml, kCrontab, kSystemCrontab };
 // Where `holdfast jobs` looks for the file.
 inline constexpr char kUsualJobsFile[] = "/etc/holdfast-jobs.yaml";
 
-// Reads a file, or a folder of crontabs. `max_ttl` is the bound on the ttl of the jobs. In a
-// folder, a file with an error keeps its `previous` jobs. Errors: kInvalidArgument names the line
-// and what is wrong with it; those of open(2).
+// Reads a file, or a folder of crontabs. In a folder, a file with an error keeps its `previous`
+// jobs. Errors: kInvalidArgument names the line and what is wrong with it; those of open(2).
 absl::StatusOr<JobsFile> ReadJobs(const std::string& path, JobsFormat format,
-                                  std::chrono::milliseconds max_ttl,
+                                  const JobDefaults& configured,
                                   const std::vector<Job>& previous = {});
 
 // Returns an error if the files of two owners have a job called `name`, or any name in common.

@@ -103,6 +103,7 @@ absl::Status OpenAndCheck(CommandContext& context, RunCommand& run, bool is_firs
   }
   absl::Status status = context.Open(run.common, is_first_start);
   run.acquire = context.lock_defaults();
+  if (!run.unknown) run.unknown = context.job_defaults().unknown;
   if (!context.has_configured_ttl()) {
     run.acquire.ttl = detail::DefaultTtlWithin(run.acquire.ttl, run.max_hold);
   }
@@ -218,8 +219,8 @@ void AddOnceOptions(CLI::App& app, RunCommand& run) {
       ->type_name("POLICY:skip|queue|allow");
   app.add_option_function<std::string>(
          "--unknown", [&run](const std::string& text) { run.unknown = ParseUnknown(text); },
-         "If a restart may have erased the record of a job's run: skip (default), or run and risk "
-         "a repeat")
+         "If a restart or failover may have erased the record of a job's run: skip (default), or "
+         "run and risk a repeat")
       ->type_name("POLICY:skip|run");
   app.add_option_function<std::string>(
          "--catch-up-to",

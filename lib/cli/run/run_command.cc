@@ -23,7 +23,7 @@ void SetFiring(const RunCommand& run, AcquireOptions& options) {
   const auto in_ms = [](absl::Time time) {
     return std::chrono::floor<milliseconds>(absl::ToChronoTime(time));
   };
-  Firing firing = {.overlap = run.overlap, .unknown = run.unknown};
+  Firing firing = {.overlap = run.overlap, .unknown = run.unknown.value_or(Unknown::kSkip)};
   if (run.once_at) {
     firing.instant = in_ms(*run.once_at);
   } else {

@@ -38,7 +38,7 @@ struct RunCommand {
   std::optional<absl::Time> once_at;
   std::optional<absl::Time> catch_up_to;
   Overlap overlap = Overlap::kSkip;
-  Unknown unknown = Unknown::kSkip;
+  std::optional<Unknown> unknown;  // Without the flag, it comes from the configuration.
   std::vector<std::string> names;
   std::string unexpected;            // What is wrong with a word that is no option.
   std::vector<std::string> command;  // The words behind `--`.

@@ -247,7 +247,7 @@ void SchedulerDaemon::Reload() {
   settings_.Check(/*always=*/true);
   const core::JobTime start = detail::UnixNow();
   absl::StatusOr<JobsFile> file =
-      ReadJobs(options_.file, options_.format, context_.max_ttl(), jobs_);
+      ReadJobs(options_.file, options_.format, context_.job_defaults(), jobs_);
   if (!file.ok()) {
     return log_.Write("reload_failed", "",
                       absl::StrCat("cannot reload, so the previous jobs stay in force: ",

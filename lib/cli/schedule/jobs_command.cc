@@ -32,6 +32,8 @@
 namespace holdfast::cli {
 namespace {
 
+constexpr std::chrono::hours kAnyJobTtl{24};  // No `max_ttl` is longer.
+
 // Named jobs are read one by one, which needs no scan of the servers' keys.
 absl::StatusOr<JobList> ReadJobRecords(const BlockingClient& client,
                                        const std::set<std::string>& names) {
@@ -186,13 +188,22 @@ absl::Status CheckNoRunIsPending(const JobsCommand& command, JobRecord::Time now
   return WithExitCode(absl::FailedPreconditionError(text), kExitNotObtained);
 }
 
+// Returns the defaults for a job that is run by hand. Its `holdfast run` checks the TTL, and prints
+// the warnings about the settings.
+JobDefaults LenientJobDefaults(CommonOptions common) {
+  common.has_warned = true;
+  JobDefaults defaults = ConfiguredJobDefaults(common);
+  defaults.max_ttl = kAnyJobTtl;
+  return defaults;
+}
+
 // The job takes the place of this process.
 CommandResult RunNow(const JobsCommand& command) {
   if (LacksUsualJobsFile(command)) {
     const std::string text = command.file + " does not exist: name your jobs file with --file";
     return WithExitCode(absl::NotFoundError(text), kExitConfig);
   }
-  auto jobs = ReadJobs(command.file, command.format, std::chrono::hours(24));
+  auto jobs = ReadJobs(command.file, command.format, LenientJobDefaults(command.common));
   if (!jobs.ok()) return WithExitCode(jobs.status(), kExitConfig);
   WarnAboutJobsFile(*jobs);
   if (const std::string warning = WritersWarning(command.file); !warning.empty()) {
@@ -297,7 +308,7 @@ bool LacksUsualJobsFile(const JobsCommand& command) {
 absl::StatusOr<JobsByName> ReadOptionalJobs(const JobsCommand& command) {
   JobsByName jobs;
   if (LacksUsualJobsFile(command)) return jobs;
-  ASSIGN_OR_RETURN(auto read, ReadJobs(command.file, command.format, std::chrono::hours(24)));
+  ASSIGN_OR_RETURN(auto read, ReadJobs(command.file, command.format, {.max_ttl = kAnyJobTtl}));
   if (command.check) {
     RETURN_IF_ERROR(FirstError(read));
   }

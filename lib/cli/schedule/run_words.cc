@@ -27,7 +27,8 @@ std::vector<std::string> WordsFor(const Job& job, JobRecord::Time planned,
   };
   if (overlap == Overlap::kQueue) words.emplace_back("--overlap=queue");
   if (overlap == Overlap::kAllow) words.emplace_back("--overlap=allow");
-  if (job.options.unknown == Unknown::kRun) words.emplace_back("--unknown=run");
+  // Even "skip" is passed, because the job's file may override the configuration with it.
+  words.emplace_back(job.options.unknown == Unknown::kRun ? "--unknown=run" : "--unknown=skip");
   add_time("--ttl", job.options.ttl);
   add_time("--max-hold", job.options.max_run);
   add_time("--wait", wait);

@@ -242,7 +242,7 @@ int NameJobsInFile(const JobsFile& file, bool json) {
 int CheckJobsFile(const ScheduleCommand& command) {
   const bool json = command.common.json;
   const absl::StatusOr<JobsFile> jobs =
-      ReadJobs(command.file, command.format, ConfiguredMaxTtl(command.common));
+      ReadJobs(command.file, command.format, ConfiguredJobDefaults(command.common));
   if (!jobs.ok()) return ReportError(jobs.status(), kExitConfig, json);
   for (const std::string& warning : jobs->warnings) PrintStderr("warning: " + warning);
   if (const std::string warning = WritersWarning(command.file); !warning.empty()) {
@@ -266,7 +266,7 @@ int Schedule(const ScheduleCommand& command) {
   if (!settings.ok()) return ReportError(settings.status(), json);
   SchedulerDaemon::CatchSignals(context);
   const core::JobTime start = detail::UnixNow();
-  absl::StatusOr<JobsFile> jobs = ReadJobs(command.file, command.format, settings->client.max_ttl);
+  absl::StatusOr<JobsFile> jobs = ReadJobs(command.file, command.format, settings->jobs);
   if (!jobs.ok()) return ReportError(jobs.status(), kExitConfig, json);
   if (settings->client.new_installation) DeclareNewInstallation(command.common, settings->client);
   const absl::Status opened =

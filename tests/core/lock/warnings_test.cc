@@ -1,5 +1,6 @@
 // What the admission says about risky servers, lost data and other key prefixes.
 #include "core/lock/admission_harness.h"
+#include "lock/core/nodes/failover_cost.h"
 #include "lock/core/nodes/prefixes.h"
 
 namespace holdfast::core::warnings_test {
@@ -59,9 +60,9 @@ TEST(WarningsTest, AQuarantineNamesHowTheDataWasLost) {
       {"flushed", "it lost its data in a flush"},
       {"evicted", "it has evicted keys"},
       {"flushed or evicted", "it was flushed, and has evicted keys"},
-      {"moved", "its address has led to another server"},
+      {"moved", "its address has led to another server, as in a failover"},
       {"setup", "its configuration was changed"},
-      {"copy", "it may have the data of a replica"}};
+      {"copy", "after a failover or restart, it may have the data of a replica"}};
   for (const auto& [cause, words] : cases) {
     AdmissionHarness h(1, 1);
     h.guards[0] = {.open = false, .till = h.now + 29s, .cause = cause};
@@ -70,6 +71,48 @@ TEST(WarningsTest, AQuarantineNamesHowTheDataWasLost) {
     h.AnswerState(0);
     EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr(words));
   }
+}
+
+TEST(WarningsTest, RequiringTheOnlyReplicaHasAPrice) {
+  for (const int replicas : {1, 2}) {
+    AdmissionHarness h(1, 1);
+    HandshakeResult handshake = AdmissionHarness::GreetingOf(0);
+    handshake.info.replicas = replicas;
+    h.Connect(0, handshake);
+    const std::string warning = h.admission.Warning(0);
+    EXPECT_THAT(warning, HasSubstr("set min-replicas-to-write 1"));
+    const char* const price = "all applications whenever that replica is down";
+    EXPECT_EQ(warning.find(price) != std::string::npos, replicas == 1) << warning;
+  }
+}
+
+TEST(WarningsTest, AFailoverIsExpectedOnlyWithASignOfReplicas) {
+  HandshakeResult alone = AdmissionHarness::GreetingOf(0);
+  alone.overlap = 12s;
+  std::vector<HandshakeResult> replicated(4, alone);
+  replicated[0].info.replicas = 1;
+  replicated[1].info.needs_replicas = true;
+  replicated[2].info.promotion_offset = "672";
+  replicated[3].group.emplace();
+
+  AdmissionHarness h(1, 1);
+  h.Connect(0, alone);
+  EXPECT_EQ(h.admission.ExpectedOverlap(0), std::nullopt);
+  for (const HandshakeResult& handshake : replicated) {
+    h.Connect(0, handshake);
+    EXPECT_EQ(h.admission.ExpectedOverlap(0), 12s);
+  }
+  h.admission.OnDisconnected(0);
+  EXPECT_EQ(h.admission.ExpectedOverlap(0), std::nullopt);
+}
+
+TEST(WarningsTest, TheCostOfAFailoverGrowsWithOverlapAndDrift) {
+  const FailoverCost cost = CostOfFailover(12s, 30s, 0.01);
+  EXPECT_EQ(cost.extension_pause, 12s);
+  EXPECT_EQ(cost.grant_pause, 42s);
+  EXPECT_EQ(cost.min_ttl, 26s);
+  EXPECT_EQ(CostOfFailover(6s, 30s, 0.01).min_ttl, 17s);
+  EXPECT_EQ(CostOfFailover(12s, 30s, 0.5).min_ttl, 101s);
 }
 
 TEST(WarningsTest, InfoShowsEvictionsAndReplicasButNoBackups) {

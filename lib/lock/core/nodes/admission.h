@@ -166,6 +166,9 @@ class Admission {
   std::optional<milliseconds> QuarantineTimeLeft(int node, TimePoint now) const;
   // Returns the problems that do not keep the node from voting, or an empty text.
   std::string Warning(int node) const;
+  // Returns for how long the node's master could still accept writes after a failover has replaced
+  // it. Returns nullopt if the node is not connected, or if nothing suggests that it has a replica.
+  std::optional<milliseconds> ExpectedOverlap(int node) const;
   // Returns the key prefixes that other clients use on the node.
   const std::vector<std::string>& other_prefixes(int node) const {
     return nodes_[node].other_prefixes;

@@ -38,9 +38,16 @@ std::string FailOverWarning(const HandshakeResult& handshake) {
     return has_replicas + ", so a safe fail-over needs " + setting +
            " or more, which cannot be checked without CONFIG GET: allow +config|get";
   }
-  return has_replicas +
-         " and would go on writing after a fail-over, so a lock could have two holders: set " +
-         setting + " and a min-replicas-max-lag above 0 on the master and all replicas";
+  std::string warning =
+      has_replicas +
+      " and would go on writing after a fail-over, so a lock could have two holders: set " +
+      setting + " and a min-replicas-max-lag above 0 on the master and all replicas";
+  if (replicas == 1) {
+    warning +=
+        ". Add a second replica first: with one replica, min-replicas-to-write 1 stops the writes "
+        "of all applications whenever that replica is down";
+  }
+  return warning;
 }
 
 // Returns a warning if the client's options list only some of the Sentinels, or an empty text.
@@ -267,7 +274,10 @@ std::string Admission::WhyQuarantined(int index, TimePoint now) const {
   const QuarantineCause cause = node.quarantine_cause;
   const DataLoss loss = FindDataLoss(cause, info);
   if (loss.any()) return DataLossText(loss);
-  if (!node.server_change.empty()) return node.server_change;
+  const bool was_promoted = !info.promotion_offset.empty();
+  if (!node.server_change.empty()) {
+    return was_promoted ? "after a failover or restart, " + node.server_change : node.server_change;
+  }
   // Servers report their uptime in whole seconds.
   const auto uptime = std::chrono::seconds(info.uptime_s) +
                       std::chrono::floor<std::chrono::seconds>(now - node.connected_at);
@@ -277,11 +287,12 @@ std::string Admission::WhyQuarantined(int index, TimePoint now) const {
   if (cause == QuarantineCause::kForced) return kForcedQuarantineText;
   if (cause == QuarantineCause::kReconfigured) return "its configuration was changed";
   // A restarted master that had replicas looks the same as a promoted replica.
-  if (cause == QuarantineCause::kCopiedData || !info.promotion_offset.empty()) {
-    return "it may have the data of a replica, and lack locks";
+  if (cause == QuarantineCause::kCopiedData || was_promoted) {
+    return "after a failover or restart, it may have the data of a replica, and lack locks";
   }
   if (cause == QuarantineCause::kAddressMovedOrRollback) {
-    return "its address has led to another server, or its data has gone back, so it may lack locks";
+    return "its address has led to another server, as in a failover, or its data has gone back, so "
+           "it may lack locks";
   }
   if (IsSeat(index)) return "it may have lost its locks";
   if (node.handshake.durable && cause == QuarantineCause::kRestarted) {
@@ -330,6 +341,20 @@ std::string Admission::Warning(int index) const {
   }
   add(WarningKind::kSharedMaster, SharedMasterWarning(index));
   return warnings;
+}
+
+std::optional<milliseconds> Admission::ExpectedOverlap(int index) const {
+  const Node& node = nodes_[index];
+  if (!node.connected) return std::nullopt;
+  const ServerInfo& info = node.handshake.info;
+  // Just after a failover, the old master is not a replica yet.
+  const bool was_promoted = !info.promotion_offset.empty();
+  const bool has_sentinels = node.handshake.group.has_value();
+  const bool may_fail_over =
+      info.replicas > 0 || info.needs_replicas || was_promoted || has_sentinels;
+  if (!may_fail_over) return std::nullopt;
+  if (IsSeat(index)) return QuarantineLength(index) - options_.max_ttl;
+  return node.handshake.overlap;
 }
 
 std::string Admission::PrefixWarning(int index) const {

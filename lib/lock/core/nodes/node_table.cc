@@ -5,6 +5,7 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
 #include "base/assert.h"
+#include "lock/core/nodes/failover_cost.h"
 #include "lock/core/nodes/setting_names.h"
 #include "lock/core/scripts/scripts.h"
 #include "redis/core/errors.h"
@@ -368,6 +369,10 @@ std::vector<NodeStatus> NodeTable::Statuses(TimePoint now) const {
     status.votes_in = admission_.QuarantineTimeLeft(node, now);
     status.warning = admission_.Warning(node);
     status.other_key_prefixes = admission_.other_prefixes(node);
+    if (const std::optional<milliseconds> overlap = admission_.ExpectedOverlap(node)) {
+      const EngineOptions& options = context_.options;
+      status.failover = CostOfFailover(*overlap, options.admission.max_ttl, options.drift_factor);
+    }
   }
   return statuses;
 }

@@ -1,0 +1,40 @@
+// What `holdfast doctor` says about a failover before it happens.
+#ifndef HOLDFAST_CLI_DOCTOR_FAILOVER_H_
+#define HOLDFAST_CLI_DOCTOR_FAILOVER_H_
+
+#include <chrono>
+#include <cstddef>
+#include <optional>
+#include <span>
+#include <string>
+
+#include "cli/common/connect.h"
+#include "holdfast/nodes.h"
+#include "holdfast/options.h"
+#include "nlohmann/json.hpp"
+
+namespace holdfast::cli {
+
+// The cost of one server's failover, and the settings that decide who suffers from it.
+struct FailoverForecast {
+  bool ttl_survives() const { return ttl >= cost.min_ttl; }
+
+  std::string server;
+  FailoverCost cost;
+  std::chrono::milliseconds ttl{0};  // That of `holdfast run` without --ttl.
+  JobDefaults jobs;
+};
+
+// Returns the longest failover that would leave a group of `nodes` without its `quorum`, if any.
+std::optional<FailoverForecast> ForecastFailover(std::span<const NodeStatus> nodes,
+                                                 std::size_t quorum, const Settings& settings);
+
+// Returns two lines, about locks and about jobs.
+std::string FailoverNotes(const FailoverForecast& forecast);
+
+nlohmann::ordered_json FailoverCostAsJson(const FailoverCost& cost);
+nlohmann::ordered_json FailoverAsJson(const FailoverForecast& forecast);
+
+}  // namespace holdfast::cli
+
+#endif  // HOLDFAST_CLI_DOCTOR_FAILOVER_H_

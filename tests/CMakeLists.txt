@@ -88,6 +88,11 @@ if(NOT HOLDFAST_SANITIZE AND NOT HOLDFAST_QUICK_TESTS)
   holdfast_tests(interop holdfast holdfast_test_support)
   add_subdirectory(interop)
   add_subdirectory(chaos)
+  # One short round with the usual policies. scripts/soak runs all policies, servers and layouts.
+  add_test(NAME eviction COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/eviction/evict.py $<TARGET_FILE:holdfast_program>
+    --policies volatile-lru allkeys-lru --holds 12)
+  add_test(NAME eviction_judge COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/eviction/ledger_test.py)
+  set_tests_properties(eviction eviction_judge PROPERTIES LABELS chaos TIMEOUT ${test_timeout} COST 20)
   if(NOT CMAKE_CROSSCOMPILING)
     holdfast_tests(examples holdfast holdfast_test_support)
     add_subdirectory(examples)

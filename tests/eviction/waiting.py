@@ -1,0 +1,26 @@
+"""Waits that end at a deadline, or when the test is interrupted."""
+import threading
+import time
+from collections.abc import Callable
+
+PATIENCE_S = 180  # Only a test that hangs reaches this.
+TICK_S = 0.25
+
+interrupted = threading.Event()
+
+
+class Stuck(Exception):
+    """The trial cannot go on."""
+
+
+def pause(seconds: float = TICK_S) -> None:
+    if interrupted.wait(seconds):
+        raise Stuck("the test was interrupted")
+
+
+def wait_for(what: str, condition: Callable[[], object], interval_s: float = TICK_S) -> None:
+    deadline = time.monotonic() + PATIENCE_S
+    while not condition():
+        if time.monotonic() > deadline:
+            raise Stuck(f"waited in vain for {what}")
+        pause(interval_s)

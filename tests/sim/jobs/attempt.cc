@@ -29,7 +29,9 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   }
 
   void Check() {
-    nonce_ = absl::StrCat(absl::Hex(world_.random.Next(), absl::kZeroPad16), std::string(16, '0'));
+    const char* const mark = process_.released ? "0000" : "e71c";  // E7
+    nonce_ =
+        absl::StrCat(mark, absl::Hex(world_.random.Next(), absl::kZeroPad16), std::string(12, '0'));
     Fire("", &Attempt::Acquire);
   }
 

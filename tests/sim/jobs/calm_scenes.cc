@@ -88,8 +88,8 @@ void Director::Amnesia() {
   Set(AnyMissed()).Owe(Owed::kOutcome, world.now());
   StartHosts(2);
   Until(T(1) + 1s);
-  Order(JobChange::kPause, Chance(30));
-  Order(JobChange::kResume, Chance(30));
+  Order(JobChange::kPause, IsReleased(30));
+  Order(JobChange::kResume, IsReleased(30));
   Wait(2500ms, 5s);
   StallAll(3s);
   RestartAll();
@@ -112,10 +112,10 @@ void Director::Rolling() {
   Snapshot();
   Until(T(1) + 3s);
   const JobTime from = world.now();
-  if (Chance(40)) Order(JobChange::kPause, Chance(30));
+  if (Chance(40)) Order(JobChange::kPause, IsReleased(30));
   for (int node = 0; node < world.size(); ++node) {
     Wait(3s, 4s);
-    world.RestartServer(node, Chance(70) ? Restart::kEmpty : static_cast<Restart>(Below(4)));
+    LoseData(node, Chance(70) ? Restart::kEmpty : static_cast<Restart>(Below(4)));
     Wait(world.max_ttl, world.max_ttl);
   }
   if (job().paused == false) job().Owe(Owed::kRun, from, world.now());
@@ -247,13 +247,14 @@ void Director::CronHost() {
 
 // J8, J9: operators and schedulers of both versions.
 void Director::Pauses() {
+  if (evicts_ && world.eviction_random.Chance(20)) return OldPause();
   period = 5s;
   Set(AnyMissed()).Owe(Owed::kOutcome, world.now());
   StartHosts(2);
-  if (Chance(60)) StartReleasedHost();
+  if (IsReleased(60)) StartReleasedHost();
   Wait(1s, 5s);
   for (int commands = 2 + Below(4), pause = 1; commands > 0; --commands, pause ^= Chance(85)) {
-    const bool released = Chance(40);
+    const bool released = IsReleased(40);
     const milliseconds ahead = pause && !released && Chance(30) ? 20s : 0s;
     if (ahead > 0s) StallAll(1300ms);
     for (Server& server : world.servers) server.skew += ahead;
@@ -265,12 +266,26 @@ void Director::Pauses() {
   Finish();
 }
 
+// E11: a job is paused before the servers begin to evict, and its keys are then only read.
+void Director::OldPause() {
+  evicts_ = false;  // This scene sets the policies itself.
+  Set(AnyMissed());
+  Order(JobChange::kPause);
+  BeginEvictions();
+  Order(JobChange::kPause);
+  Until(T(1));
+  Call(job(), {T(1), 1s});
+  Wait(2s, 2s);
+  StartHosts(2);
+  Finish();
+}
+
 // J8: commands on a lossy network, each of which the operator repeats until it succeeds.
 void Director::LossyPauses() {
   period = 5s;
   Set(AnyMissed());
   StartHosts(3);
-  if (Chance(50)) StartReleasedHost();
+  if (IsReleased(50)) StartReleasedHost();
   Wait(1s, 1s);
   job().Owe(Owed::kOutcome, world.now());
   world.lost_percent = world.late_percent = 8;
@@ -285,6 +300,7 @@ void Director::LossyPauses() {
 
 // J9: a server misses a resume of the last release, whose line the other servers may trim.
 void Director::Upgrade() {
+  evicts_ = false;
   period = 5s;
   Set(AnyMissed(), 3);
   Process& released = StartReleasedHost();
@@ -363,7 +379,7 @@ void Director::Brink() {
   if (one_is_out && !is_new) Disable(world.size() - 1, T(5) + 3s);
   for (int node = 0; node < empty; ++node) {
     // The last release stores no loss time, so the end of the quarantine counts.
-    Process& finder = NewProcess("client", Chance(25));
+    Process& finder = NewProcess("client", IsReleased(25));
     finder.skew = 0ms;
     const milliseconds margin = finder.released ? world.max_ttl + 1s : 2s;
     world.At(T(2) - world.Between(0ms, 2ms) - margin - world.servers[node].skew,

@@ -35,6 +35,7 @@ Result Play(std::uint64_t seed, LuaRunner& lua, std::FILE* trace) {
   const Scene& scene = kAll[seed % kScenes];
   Director director(seed, lua, trace);
   director.world.Say("scene", scene.name);
+  director.AllowEvictions();
   (director.*scene.play)();
   director.CheckRequests();
   Result result = {director.world.finding()};
@@ -43,9 +44,57 @@ Result Play(std::uint64_t seed, LuaRunner& lua, std::FILE* trace) {
   return result;
 }
 
+void Director::AllowEvictions() { evicts_ = world.eviction_random.Chance(50); }
+
+Policy Director::AnyEvictingPolicy() {
+  return world.eviction_random.Chance(60) ? Policy::kVolatile : Policy::kAllKeys;
+}
+
+void Director::ChoosePolicies() {
+  Random& random = world.eviction_random;
+  const int percent = std::array{3, 25, 100}[random.Below(3)];
+  for (Server& server : world.servers) server.evictor.percent = percent;
+  const bool evicts_from_start = random.Chance(50);
+  PlanPolicyChange(AnyEvictingPolicy(), evicts_from_start ? 0ms : 3 * period);
+  if (random.Chance(25)) PlanPolicyChange(Policy::kNoEviction, 6 * period);
+  if (random.Chance(25)) PlanPolicyChange(AnyEvictingPolicy(), 6 * period);
+}
+
+void Director::BeginEvictions() {
+  for (int node = 0; node < world.size(); ++node) {
+    world.servers[node].evictor.percent = world.eviction_random.Chance(70) ? 100 : 25;
+    world.SetPolicy(node, AnyEvictingPolicy());
+  }
+}
+
+void Director::PlanPolicyChange(Policy policy, milliseconds within) {
+  Random& random = world.eviction_random;
+  const bool is_at_once = random.Chance(70);
+  milliseconds delay{0};
+  for (int node = 0; node < world.size(); ++node) {
+    if (node == 0 || !is_at_once) delay = floor<milliseconds>(random.Between(0ms, within));
+    ChangePolicyAt(world.now() + delay, node, policy);
+  }
+}
+
+// The change waits for the end of an Order(), which would fail if it were answered with SHUT.
+void Director::ChangePolicyAt(JobTime time, int node, Policy policy) {
+  world.At(time, [this, node, policy] {
+    if (world.now() < order_ends_) return ChangePolicyAt(order_ends_, node, policy);
+    world.SetPolicy(node, policy);
+  });
+}
+
+void Director::LoseData(int node, Restart how) {
+  const bool may_evict_guard = world.servers[node].evictor.policy == Policy::kAllKeys;
+  if (may_evict_guard && world.eviction_random.Chance(70)) return world.EvictGuard(node);
+  world.RestartServer(node, how);
+}
+
 Ledger& Director::Set(Missed missed, int least_servers, bool as_new) {
   world.AddServers(std::max(least_servers, Chance(70) ? 3 : Chance(50) ? 1 : 5), as_new);
   world.Say("scene", world.size(), " servers");
+  if (evicts_) ChoosePolicies();
   Ledger& first = AddJob(Chance(60) ? Overlap::kSkip : static_cast<Overlap>(Below(3)), missed);
   Until(kEpoch + 1s);
   return first;
@@ -91,7 +140,8 @@ Refusal Director::AnyRefusal(JobTime till) {
 void Director::Order(JobChange change, bool released) {
   changed.reset();
   Command(change, released);
-  Until(world.now() + 1200ms);
+  order_ends_ = world.now() + 1200ms;
+  Until(order_ends_);
   if (!changed) world.Fail("a command fails without need");
 }
 

@@ -18,6 +18,7 @@ class Director : public Stage {
   void Race();
   void Downgrade();
   void Refusals();
+  void PolicyChange();
 
   // What operators do, and little else, so that much is owed (calm_scenes.cc).
   void Outage();
@@ -28,6 +29,7 @@ class Director : public Stage {
   void Rolling();
   void Deploys();
   void Pauses();
+  void OldPause();
   void LossyPauses();
   void Upgrade();
   void ClocksAhead();
@@ -38,6 +40,8 @@ class Director : public Stage {
   void Owners();
   void CronHost();
 
+  // Lets the servers of some seeds evict keys. Call it before the scene.
+  void AllowEvictions();
   // For the end of any scene.
   void CheckRequests();
 
@@ -48,6 +52,18 @@ class Director : public Stage {
   void Wait(milliseconds low, milliseconds high) { Until(world.now() + world.Between(low, high)); }
   Missed AnyMissed() { return static_cast<Missed>(Below(3)); }
   Restart AnyRestart() { return static_cast<Restart>(Below(3)); }
+  // Older versions are not safe on servers that evict keys, so they never meet.
+  bool IsReleased(int percent) { return Chance(percent) && !evicts_; }
+
+  void ChoosePolicies();
+  Policy AnyEvictingPolicy();
+  // All servers evict often from now on.
+  void BeginEvictions();
+  // Changes the policy of all servers at once, or of each at its own time.
+  void PlanPolicyChange(Policy policy, milliseconds within);
+  void ChangePolicyAt(JobTime time, int node, Policy policy);
+  // Restarts the server. If its policy allows that, it may evict its guard instead.
+  void LoseData(int node, Restart how);
 
   // Adds the servers and the first job, and lets a second pass.
   Ledger& Set(Missed missed, int least_servers = 1, bool as_new = true);
@@ -69,6 +85,9 @@ class Director : public Stage {
   void WildFault();
   void LayAmbush(int percent, bool replaces_host);
   void SendLatecomers(int percent);
+
+  bool evicts_ = false;
+  JobTime order_ends_{};  // When Order() stops waiting.
 };
 
 }  // namespace holdfast::core::job_sim

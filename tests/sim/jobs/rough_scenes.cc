@@ -26,7 +26,7 @@ void Director::Wild() {
   }
   while (world.now() < T(12)) {
     if (loses_data && Chance(25)) {
-      world.RestartServer(Below(world.size()), static_cast<Restart>(Below(4)));
+      LoseData(Below(world.size()), static_cast<Restart>(Below(4)));
     } else {
       WildFault();
     }
@@ -54,7 +54,7 @@ void Director::WildFault() {
       return Kill(process);
     case 1:
       Kill(process);
-      return Chance(30) ? void(StartReleasedHost()) : void(StartHost());
+      return IsReleased(30) ? void(StartReleasedHost()) : void(StartHost());
     case 2:
       return world.Stall(process, world.Between(0s, 10s));
     case 3:
@@ -64,7 +64,7 @@ void Director::WildFault() {
     case 4:
       return Snapshot();
     case 5:
-      return Command(Chance(40) ? JobChange::kPause : JobChange::kResume, Chance(35));
+      return Command(Chance(40) ? JobChange::kPause : JobChange::kResume, IsReleased(35));
     case 6:
       return world.Refuse(node, AnyRefusal(world.now() + world.Between(0s, 10s)));
     case 7:
@@ -81,10 +81,10 @@ void Director::LayAmbush(int percent, bool replaces_host) {
   mishaps.on_start = [this, percent, replaces_host](Process& runner, int voter) {
     if (!Chance(percent)) return;
     Kill(runner);
-    world.RestartServer(voter, AnyRestart());
+    LoseData(voter, AnyRestart());
     // Any client may be the first to find the server empty.
     world.At(world.now() + world.Between(1ms, 200ms), [this, replaces_host] {
-      replaces_host ? void(StartHost()) : Call(job(), {kEpoch - 1h}, Chance(20));
+      replaces_host ? void(StartHost()) : Call(job(), {kEpoch - 1h}, IsReleased(20));
     });
   };
 }
@@ -119,6 +119,7 @@ void Director::Ambush() {
 
 // J3: `run --once-per` on hosts whose timers differ, without any scheduler.
 void Director::Callers() {
+  if (evicts_ && world.eviction_random.Chance(50)) return PolicyChange();
   most_skew = 900ms;
   Set(Missed::kLatest).keeps = false;
   Call(job(), {kEpoch - 1s, 1s});
@@ -132,9 +133,9 @@ void Director::Callers() {
     const JobTime early = T(k) - world.Between(0ms, 900ms);
     Until(early);
     Snapshot();
-    Call(job(), {T(k), 1s, apart}, Chance(20));
+    Call(job(), {T(k), 1s, apart}, IsReleased(20));
     for (Until(T(k) + 7s); world.now() < T(k) + 10s; Wait(500ms, 1s)) {
-      Call(job(), {apart > 0ms ? world.now() : T(k), 0s, apart}, Chance(20));
+      Call(job(), {apart > 0ms ? world.now() : T(k), 0s, apart}, IsReleased(20));
     }
   }
   mishaps = {};
@@ -142,6 +143,23 @@ void Director::Callers() {
   Call(job(), {T(6), 1s, period / 2});
   Until(T(6) + 2s);
   CheckRunsSince(T(6));
+}
+
+// E1: a new client turns the shadows on while an attempt is under way. Others try its time later.
+void Director::PolicyChange() {
+  evicts_ = false;  // This scene sets the policies itself.
+  world.sends_all_unwrapped = true;
+  Set(Missed::kLatest).keeps = false;
+  Call(job(), {kEpoch, 1s});
+  Until(T(1));
+  Call(job(), {T(1), 5s});
+  Wait(0ms, 30ms);
+  BeginEvictions();
+  Call(job(), {kEpoch});
+  for (Until(T(1) + 4s); world.now() < T(2); Wait(1s, 2s)) Call(job(), {T(1), 1s});
+  Call(job(), {T(2), 1s});
+  Wait(2s, 2s);
+  CheckRunsSince(T(2));
 }
 
 // J5: times are closed while a later mark is in place, which is then withdrawn.
@@ -162,6 +180,7 @@ void Director::Race() {
 
 // J5: the last release runs the job for so long that the servers trim their marks.
 void Director::Downgrade() {
+  evicts_ = false;
   period = 5s;
   Set(AnyMissed(), 3).Owe(Owed::kOutcome, T(1) - 1s);
   StartHost();

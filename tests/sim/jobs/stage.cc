@@ -10,8 +10,9 @@ Host::Host(Stage& stage, Process& its_process)
       stage_(stage),
       world_(stage.world),
       scheduler_(*this, *this, {"", world_.max_ttl, stage.max_running}),
-      started_(world_.now()) {
-  scheduler_.StartHeartbeat(process.name, {.host = "host", .file = stage.file});
+      started_(world_.now()),
+      pid_(std::ssize(stage.processes)) {
+  scheduler_.StartHeartbeat(process.name, {.host = "host", .pid = pid_, .file = stage.file});
 }
 
 void Host::Load() {
@@ -132,7 +133,16 @@ void Host::CheckEnd(JobTime calm_from) {
       requests > 3 * enough * world_.size() * std::ssize(stage_.jobs)) {
     world_.Fail(process.name + " does not come to rest");
   }
+  const Heartbeats heartbeats = world_.AllHeartbeats();
+  const auto is_this_host = [this](const SchedulerRecord& scheduler) {
+    return scheduler.pid == pid_ && scheduler.alive;
+  };
+  if (std::ranges::none_of(heartbeats.Schedulers(), is_this_host)) {
+    world_.Fail(process.name + " seems to be gone");
+  }
   if (times_ != stage_.job().spec.zone_and_expression) return;
+  const auto absence = heartbeats.AbsenceOf(world_.Record(stage_.job().spec.name));
+  if (absence && absence->is_unattended) world_.Fail("a job seems unattended");
   for (Ledger& job : stage_.jobs) {
     job.CheckReports(process, std::max(calm_from, started_ + 2s), world_.now() - 3s);
   }

@@ -52,7 +52,8 @@ class Host : JobHost, JobRunner {
   World& world_;
   SchedulerCore scheduler_;
   const JobTime started_;
-  std::string times_;  // Of the first job.
+  const std::int64_t pid_;  // Identifies the host among the heartbeats.
+  std::string times_;       // Of the first job.
   std::uint64_t timer_ = 0;
   std::size_t syncs_ = 0;
   std::size_t attempts_ = 0;  // Those in progress.

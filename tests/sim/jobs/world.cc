@@ -1,10 +1,40 @@
 #include "sim/jobs/world.h"
 
+#include "absl/strings/str_join.h"
 #include "lock/core/key_set.h"
+#include "lock/core/nodes/guard_state.h"
 #include "redis/core/reply.h"
 #include "sim/jobs/released.h"
 
 namespace holdfast::core::job_sim {
+namespace {
+
+std::vector<std::string_view> Views(const std::vector<std::string>& words) {
+  return {words.begin(), words.end()};
+}
+
+// Whether the engine sends this script through Engine::Run.
+bool IsQueryScript(const Script* script) {
+  return script == &kJobScript || script == &kHeartbeatScript;
+}
+
+// Whether a server with shadows answers SHUT to a client that has not learned of them (E1).
+bool IsRefusedUnwrapped(const Script* script) {
+  return script == &kAcquireScript || script == &kExtendScript || script == &kFireScript ||
+         script == &kJobScript;
+}
+
+// Returns the query as a server gets it from the engine.
+Query AsSent(Query query, bool is_wrapped) {
+  if (IsQueryScript(query.script)) {
+    if (is_wrapped) query.keys.emplace_back(kGuardKey);
+    query.arguments.emplace_back();  // The hash tag.
+  }
+  if (is_wrapped) query.script = query.script->wrapped;
+  return query;
+}
+
+}  // namespace
 
 struct World::Round {
   Query query;
@@ -33,6 +63,7 @@ void World::RestartServer(int node, Restart how) {
                                   "is replaced by an older, empty server", "is flushed"};
   Say(absl::StrCat("server ", node), kHow[static_cast<int>(how)]);
   Server& server = servers[node];
+  server.evictor.OnGuardLost();
   if (how != Restart::kFromSnapshot) server.snapshot.clear();
   if (how == Restart::kFlush) return server.node.redis().Flush();
   server.node.RestartFrom(server.snapshot);
@@ -47,13 +78,64 @@ void World::Refuse(int node, Refusal refusal) {
   servers[node].refusal = std::move(refusal);
 }
 
+void World::SetPolicy(int node, Policy policy) {
+  Say(absl::StrCat("server ", node), "has the policy ", NameOf(policy));
+  servers[node].evictor.policy = policy;
+}
+
+void World::EvictGuard(int node) {
+  Server& server = servers[node];
+  const auto keys = server.evictor.EvictGuard(server.node.redis(), eviction_random);
+  Say(absl::StrCat("server ", node), "evicts ", absl::StrJoin(keys, " "));
+}
+
+void World::EvictSome(int node) {
+  Server& server = servers[node];
+  const auto keys = server.evictor.EvictSome(server.node.redis(), eviction_random);
+  if (!keys.empty()) Say(absl::StrCat("server ", node), "evicts ", absl::StrJoin(keys, " "));
+}
+
+std::int64_t World::ClockUs(int node) const {
+  return (now_ + servers[node].skew).time_since_epoch().count() * 1000;
+}
+
+holdfast::Reply World::Peek(int node, const Query& query) const {
+  RedisModel copy = servers[node].node.redis();
+  const Query sent = AsSent(query, HasShadows(copy));
+  Reply reply;
+  lua_.Run(*sent.script, Views(sent.keys), Views(sent.arguments), copy, ClockUs(node), reply);
+  return detail::ReplyAccess::Copy(reply.root());
+}
+
+JobNode World::PeekJob(int node, const std::string& job) const {
+  const RedisModel& redis = servers[node].node.redis();
+  JobNode seen;
+  if (HasShadows(redis)) {
+    seen.Update({.reply = Peek(node, ReadJobQuery(job))});
+    return seen;
+  }
+  const std::string* entries = redis.Peek(std::string(kRunRecordsPrefix) + job, 0);
+  const std::string* record = redis.Peek(std::string(kJobPrefix) + job, 0);
+  if (entries != nullptr) seen.entries_text = *entries;
+  if (record != nullptr) seen.state_text = *record;
+  return seen;
+}
+
 JobState World::Record(const std::string& job) const {
   JobState state;
-  for (const Server& server : servers) {
-    const std::string* text = server.node.redis().Peek(std::string(kJobPrefix) + job, 0);
-    if (text != nullptr) state.Merge(JobState::Parse(*text));
+  for (int node = 0; node < size(); ++node) {
+    const std::string text = PeekJob(node, job).state_text;
+    if (!text.empty()) state.Merge(JobState::Parse(text));
   }
   return state;
+}
+
+Heartbeats World::AllHeartbeats() const {
+  QueryResult result = {.quorum = quorum()};
+  for (int node = 0; node < size(); ++node) {
+    result.nodes.push_back({.reply = Peek(node, HeartbeatQuery(""))});
+  }
+  return Heartbeats(result);
 }
 
 void World::After(Process& process, milliseconds delay, Action action) {
@@ -120,28 +202,48 @@ void World::Send(Process& process, Query query, QueryDone done) {
 }
 
 holdfast::Reply World::Serve(Process& process, int node, const Query& query, JobTime sent) {
+  Server& server = servers[node];
   Process::Session& session = process.sessions[node];
-  const bool restarted = session.run_id != servers[node].node.redis().run_id();
-  const bool admits = restarted || (session.pass.empty() && now_ >= session.opens);
-  if (admits) Admit(process, node);
-  std::vector<std::string> arguments = query.arguments;
-  for (std::string& argument : arguments) {
+  if (NeedsAdmission(session, node)) Admit(process, node);
+  const bool has_shadows = HasShadows(server.node.redis());
+  const bool is_exempt = has_shadows && !sends_all_unwrapped && !IsRefusedUnwrapped(query.script);
+  const bool is_wrapped = session.uses_wrappers || is_exempt;
+  Query call = AsSent(query, is_wrapped);
+  for (std::string& argument : call.arguments) {
     if (argument == "$pass") argument = session.pass;
     if (argument == "$config") argument = session.config;
-    if (argument == "$deadline") argument = Digits(sent + servers[node].skew + kTimeout);
+    if (argument == "$deadline") argument = Digits(sent + server.skew + kTimeout);
   }
-  if (query.script == &kJobScript || query.script == &kHeartbeatScript) {
-    arguments.emplace_back();  // The hash tag.
+  const int earlier_refusals = server.refusals;
+  holdfast::Reply reply = Eval(process, node, *call.script, call.keys, call.arguments);
+  const bool has_failed = server.refusals != earlier_refusals;
+  if (has_shadows && is_wrapped && !has_failed) server.evictor.OnProtectedCall(query, reply);
+  EvictSome(node);
+  if (reply[0].text() == "SHUT") {
+    session.run_id.clear();
+    if (IsQueryScript(query.script)) return {};
   }
-  holdfast::Reply reply = Eval(process, node, *query.script, query.keys, arguments);
-  if (reply[0].text() == "SHUT") session.run_id.clear();
-  if (query.script == &kWithdrawScript && !reply.is_nil()) {
-    const std::string* marks = servers[node].node.redis().Peek(query.keys[2], 0);
-    if (marks != nullptr && marks->find(arguments[0]) != marks->npos) {
-      Fail("a withdrawal is confirmed, but its mark stays");
-    }
-  }
+  const bool may_be_undone = has_shadows && !is_wrapped;
+  if (query.script == &kWithdrawScript && !reply.is_nil() && !may_be_undone)
+    CheckWithdrawal(node, query);
   return reply;
+}
+
+void World::CheckWithdrawal(int node, const Query& withdrawal) {
+  const std::string& job = withdrawal.keys[1];
+  const std::string& nonce = withdrawal.arguments[0];
+  if (PeekJob(node, job).entries_text.find(nonce) != std::string::npos) {
+    Fail("a withdrawal is confirmed, but its mark stays");
+  }
+}
+
+bool World::NeedsAdmission(Process::Session& session, int node) const {
+  const Server& server = servers[node];
+  if (session.run_id != server.node.redis().run_id()) return true;
+  if (session.pass.empty() && now_ >= session.opens) return true;
+  if (now_ < session.policy_read_at + kPolicyReadInterval) return false;
+  session.policy_read_at = now_;
+  return session.policy != server.evictor.policy;
 }
 
 void World::Admit(Process& process, int node) {
@@ -151,47 +253,69 @@ void World::Admit(Process& process, int node) {
   // As in Redis, this is a difference of whole seconds, so it may be rounded up.
   const auto uptime =
       floor<std::chrono::seconds>(now_) - floor<std::chrono::seconds>(server.started);
+  std::vector<std::string> arguments = {run_id,
+                                        "fingerprint",
+                                        Digits(max_ttl),
+                                        absl::StrCat(uptime.count()),
+                                        "0",
+                                        "0",
+                                        "0",
+                                        "0",
+                                        "0",
+                                        "0",
+                                        Digits(now_ + process.skew),
+                                        "",
+                                        "0"};
+  const Policy policy = server.evictor.policy;
+  const bool may_evict = policy != Policy::kNoEviction;
+  if (may_evict) {
+    constexpr std::size_t kArgumentsBeforeMayEvict = 21;
+    arguments.resize(kArgumentsBeforeMayEvict);
+    arguments.emplace_back("1");
+  }
   holdfast::Reply state =
-      Eval(process, node, process.released ? kReleasedAdmit : kAdmitScript, keys,
-           {run_id, "fingerprint", Digits(max_ttl), absl::StrCat(uptime.count()), "0", "0", "0",
-            "0", "0", "0", Digits(now_ + process.skew), "", "0"});
+      Eval(process, node, process.released ? kReleasedAdmit : kAdmitScript, keys, arguments);
+  const bool has_shadows = state[GuardReply::kHasShadows].text() == "1";
   if (!state.is_nil() && state[1].text().empty() && state[2].integer() == 0) {
     state = Eval(process, node, kOpenScript, keys,
                  {run_id, "fingerprint", std::string(state[7].text()), "0", "0"});
     if (!state.is_nil()) Say(process.name, "opens server ", node);
   }
+  Process::Session& session = process.sessions[node];
   if (state.is_nil()) {
-    process.sessions[node] = {.refused = true};
+    session = {.refused = true, .uses_wrappers = may_evict || session.uses_wrappers};
     return;
   }
-  process.sessions[node] = {run_id, std::string(state[1].text()), std::string(state[6].text()),
-                            now_ + milliseconds(state[2].integer())};
+  session = {.run_id = run_id,
+             .pass = std::string(state[GuardReply::kPass].text()),
+             .config = std::string(state[GuardReply::kConfigId].text()),
+             .opens = now_ + milliseconds(state[GuardReply::kQuarantineLeftMs].integer()),
+             .uses_wrappers = may_evict || has_shadows,
+             .policy = policy,
+             .policy_read_at = now_};
 }
 
 holdfast::Reply World::Eval(const Process& process, int node, const Script& script,
                             const std::vector<std::string>& keys,
                             const std::vector<std::string>& arguments) {
   Server& server = servers[node];
-  const auto views = [](const std::vector<std::string>& words) {
-    return std::vector<std::string_view>(words.begin(), words.end());
-  };
   const Refusal& refusal = server.refusal;
-  bool refused = false;
+  const int earlier_refusals = server.refusals;
   server.node.redis().SetRefuser([&](std::string_view command, Words) {
     // The scripts of the last release take a refused GET for a missing key.
     if (now_ >= refusal.till || (process.released && command == "GET")) return std::string_view();
     const bool named =
         refusal.commands.empty() || std::ranges::count(refusal.commands, command) > 0;
     if (!named || !random.Chance(refusal.percent)) return std::string_view();
-    refused = true;
+    ++server.refusals;
     return refusal.error;
   });
   Reply reply;
-  server.node.Eval(script, views(keys), views(arguments),
-                   (now_ + server.skew).time_since_epoch().count() * 1000, reply);
+  server.node.Eval(script, Views(keys), Views(arguments), ClockUs(node), reply);
   server.node.redis().SetRefuser(nullptr);
   if (!reply.root().is_error()) return detail::ReplyAccess::Copy(reply.root());
-  if (!refused) Fail("a script failed: " + std::string(reply.root().text()));
+  if (server.refusals == earlier_refusals)
+    Fail("a script failed: " + std::string(reply.root().text()));
   return {};
 }
 

@@ -3,8 +3,11 @@
 #define HOLDFAST_TESTS_SIM_JOBS_WORLD_H_
 
 #include "absl/strings/str_cat.h"
+#include "jobs/heartbeats.h"
+#include "jobs/job_nodes.h"
 #include "jobs/job_state.h"
 #include "lock/core/query.h"
+#include "sim/jobs/evictor.h"
 #include "sim/random.h"
 #include "testing/model/lua_runner.h"
 
@@ -24,6 +27,9 @@ struct Process {
     std::string config = {};
     JobTime opens{};
     bool refused = false;  // The server has answered the admission with an error.
+    bool uses_wrappers = false;
+    Policy policy = Policy::kNoEviction;  // As the process has last read it.
+    JobTime policy_read_at{};
   };
 
   std::string name = {};
@@ -50,6 +56,8 @@ struct Server {
   JobTime down_till{};
   RedisModel::Entries snapshot = {};
   Refusal refusal = {};
+  int refusals = 0;  // The number of refused commands.
+  Evictor evictor = {};
 };
 
 enum class Restart { kEmpty, kFromSnapshot, kOlderEmptyServer, kFlush };
@@ -58,9 +66,10 @@ class World {
  public:
   using Action = absl::AnyInvocable<void()>;
   static constexpr milliseconds kTimeout = 300ms;
+  static constexpr milliseconds kPolicyReadInterval = 30s;  // E1
 
   World(std::uint64_t seed, LuaRunner& lua, std::FILE* trace)
-      : random(seed), lua_(lua), trace_(trace) {}
+      : random(seed), eviction_random(seed, 1), lua_(lua), trace_(trace) {}
 
   // With `as_new`, the servers are marked for their first use, and need no quarantine.
   void AddServers(int count, bool as_new);
@@ -68,10 +77,15 @@ class World {
   int quorum() const { return size() / 2 + 1; }
   void RestartServer(int node, Restart how);
   void Refuse(int node, Refusal refusal);
+  void SetPolicy(int node, Policy policy);
+  // This is a loss of data. All other evictions happen by themselves, after scripts.
+  void EvictGuard(int node);
   // Send() admits servers as needed.
   void Admit(Process& process, int node);
   // Returns what the records of all servers say together.
   JobState Record(const std::string& job) const;
+  // Returns what a health check would see if all servers answered.
+  Heartbeats AllHeartbeats() const;
 
   JobTime now() const { return now_; }
   void At(JobTime time, Action action) { events_.emplace(std::max(time, now_), std::move(action)); }
@@ -97,16 +111,28 @@ class World {
   const std::string& finding() const { return finding_; }
 
   Random random;
+  Random eviction_random;  // A stream of its own lets a seed play the same scene under any policy.
   std::deque<Server> servers;
   milliseconds max_ttl = 6s;
   int lost_percent = 0;  // Of the messages, as `late_percent`.
   int late_percent = 0;
+  // A server with shadows cannot refuse a release, `withdraw`, `ended` or `heartbeat` that lacks
+  // its wrapper, and an eviction may then undo it. So such calls get their wrappers, unless this is
+  // set.
+  bool sends_all_unwrapped = false;
 
  private:
   struct Round;
 
   void Transmit(Action arrive);
   holdfast::Reply Serve(Process& process, int node, const Query& query, JobTime sent);
+  bool NeedsAdmission(Process::Session& session, int node) const;
+  void EvictSome(int node);
+  void CheckWithdrawal(int node, const Query& withdrawal);
+  // Runs a query that only reads on a copy of the server, so that a check changes nothing.
+  holdfast::Reply Peek(int node, const Query& query) const;
+  JobNode PeekJob(int node, const std::string& job) const;
+  std::int64_t ClockUs(int node) const;
   // Returns nil if the server has refused.
   holdfast::Reply Eval(const Process& process, int node, const Script& script,
                        const std::vector<std::string>& keys,

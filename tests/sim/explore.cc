@@ -41,7 +41,8 @@ void Work(const Goal& goal, int number, Board& board, Clock::time_point start) {
   LuaRunner lua;
   Job& job = board.jobs[number];
   auto next_progress = start + kProgress;
-  for (std::uint64_t i = number; i < goal.schedules && !board.over; i += goal.jobs) {
+  std::uint64_t schedule = number;  // The processes take turns at the schedules, and at the seeds.
+  for (std::uint64_t i = number; schedule < goal.schedules && !board.over; i += goal.jobs) {
     const Clock::time_point now = Clock::now();
     if (now >= start + goal.time) return;
     if (number == 0 && now >= next_progress) {
@@ -50,6 +51,7 @@ void Work(const Goal& goal, int number, Board& board, Clock::time_point start) {
     }
     job.seed = goal.first_seed + i;
     if (!goal.wants(ShapeOf(job.seed))) continue;
+    schedule += goal.jobs;
     const auto simulate = SimulatorOf(goal.family);
     job.bad = !simulate({.seed = job.seed}, lua, job.happenings, nullptr).good();
     if (job.bad) board.over = true;

@@ -19,13 +19,14 @@ enum class Checker {
   kPermits,       // There are no more permits than the nodes were told.
   kTurns,         // Without faults, waiting callers are served in order and without delay.
   kRepairs,       // A lock outlasts rolling restarts, but neither a break nor its release.
+  kShadows,       // Shadows match their keys, and an evicted lock is still held.
   kAssertions,    // The invariants of the engine hold, if its assertions are on.
 };
 
 constexpr std::string_view NameOf(Checker checker) {
   constexpr std::string_view kNames[] = {
       "exclusion", "tokens",  "store",   "history", "liveness", "nothing left", "held on quorum",
-      "protocol",  "firings", "permits", "turns",   "repairs",  "assertions"};
+      "protocol",  "firings", "permits", "turns",   "repairs",  "shadows",      "assertions"};
   return kNames[static_cast<int>(checker)];
 }
 

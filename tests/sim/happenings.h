@@ -34,8 +34,13 @@ enum class Fault {
   kRefusal,
   kPowerCut,
   kReconfiguration,
+  kEvictedKey,
+  kEvictedGuard,
+  kNewPolicy,
+  kResetStatistics,
+  kOldVersion,
 };
-inline constexpr int kFaults = 24;
+inline constexpr int kFaults = 29;
 
 constexpr std::string_view NameOf(Fault fault) {
   constexpr std::string_view kNames[kFaults] = {"slow message",
@@ -61,7 +66,12 @@ constexpr std::string_view NameOf(Fault fault) {
                                                 "node that answers errors",
                                                 "node that refuses commands",
                                                 "power cut",
-                                                "reconfiguration"};
+                                                "reconfiguration",
+                                                "evicted key",
+                                                "evicted guard",
+                                                "new eviction policy",
+                                                "reset statistics",
+                                                "lock of an older version"};
   return kNames[static_cast<int>(fault)];
 }
 

@@ -2,13 +2,13 @@
 // many clients on many nodes, in virtual time, with all that can go wrong; each run from a seed.
 //
 //   sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S]
-//       [--only shares|line|masters|repairs|refusals|setup|jobs|sentinel]
+//       [--only shares|line|masters|repairs|refusals|setup|evictions|jobs|sentinel]
 //     explores: runs from the first seed on (default: HOLDFAST_TEST_SEED, or one that differs each
 //     time). The first that shows something wrong is made smaller, and printed as a command.
 //     --only skips the seeds without readers or permits, without a waiting line, without masters
-//     that fail over, without a scene of repairs, without refused commands, or without init and
-//     differing addresses. --only jobs simulates schedulers instead, and --only sentinel a Sentinel
-//     group.
+//     that fail over, without a scene of repairs, without refused commands, without init and
+//     differing addresses, or without servers that evict. Skipped seeds do not count towards N.
+//     --only jobs simulates schedulers instead, and --only sentinel a Sentinel group.
 //   sim --seed S [--length MS] [--without N,...] [--quick-network]
 //   sim --only jobs|sentinel --seed S
 //     repeats one run, and tells what happens in it.
@@ -31,7 +31,7 @@ namespace {
 int Usage() {
   fprintf(stderr,
           "usage: sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S] "
-          "[--only shares|line|masters|repairs|refusals|setup|jobs|sentinel]\n"
+          "[--only shares|line|masters|repairs|refusals|setup|evictions|jobs|sentinel]\n"
           "       sim --seed S [--length MS] [--without N,...] [--quick-network]\n"
           "       sim --only jobs|sentinel --seed S\n"
           "       sim --digest N [--first-seed S]\n");
@@ -79,6 +79,10 @@ bool ReadOnly(std::string_view kind, Goal& goal) {
     goal.wants = [](const Shape& shape) {
       return shape.scene == Scene::kRefusals || shape.refusals != 0;
     };
+    return true;
+  }
+  if (kind == "evictions") {
+    goal.wants = [](const Shape& shape) { return shape.evicts(); };
     return true;
   }
   if (kind == "setup") {

@@ -277,7 +277,8 @@ std::vector<Request> ModelClient::RequestsOf(std::span<const Tag> tags,
                         .deadline = world_.now() + ModelLink::kCommandTimeout + KeyWatch::kSlack,
                         .own = std::move(asked.own),
                         .joined = !requests.empty(),
-                        .declared = declared});
+                        .declared = declared,
+                        .is_wrapped = call.is_wrapped()});
     ShortenRetention(requests.back());
   }
   return requests;
@@ -296,6 +297,7 @@ bool ModelClient::Send(int node, std::span<const Tag> tags, const ScriptCall& ca
     keys_.OnRequest(request);
     if (acquire) stage_.tokens.Begin(request.nonce());
   }
+  if (&call.script() == &kOpenScript && stage_.at_opening) stage_.at_opening(*this, node);
   if (!links_[node]->Send(requests, urgent)) return false;
   stage_.happenings.joined += requests.size() - 1;
   if (&call.script() == &kOpenScript) HoldUpTheOpening(node);

@@ -132,7 +132,7 @@ class ModelClient final : public Transport,
     Record("hurry", node, until.time_since_epoch());
   }
   void Listen(int node, const std::string& channel) override;
-  void Fill(std::span<std::byte> bytes) override { world_.random().Fill(bytes); }
+  void Fill(std::span<std::byte> bytes) override { world_.random().FillWords(bytes); }
   void Discard() override { ++discards_; }
   std::int64_t UnixMicros() override { return BootMicros() + wall_offset_us_; }
 

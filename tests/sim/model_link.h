@@ -128,6 +128,17 @@ class ModelLink {
     node_ = &node;
   }
 
+  // Does what a connection does with the reply to its periodic INFO.
+  void ReadPolicy() {
+    host_.Do([this] {
+      if (!connection_ || !connection_->open) return;
+      const std::string policy(NameOf(connection_->node.policy()));
+      if (std::exchange(connection_->policy, policy) == policy) return;
+      if (stage_.trace.on()) Say("has the policy " + policy);
+      host_.engine().OnEvictionPolicyChanged(index_, policy, host_.now());
+    });
+  }
+
   // Whether the connection goes to a server that no longer has the seat.
   bool IsStale() const { return connection_ && !connection_->node.Serves(connection_->life); }
 
@@ -137,6 +148,7 @@ class ModelLink {
 
     ModelNode& node;
     const unsigned life;  // The node's life at the handshake.
+    std::string policy;   // The maxmemory-policy that the client knows of.
     bool open = true;
     bool watched = false;  // A timeout check is scheduled.
     std::deque<Request> to_node;
@@ -211,6 +223,7 @@ class ModelLink {
     host_.Do([this, &node, greeting, life] {
       if (&node != node_ || !node.Serves(life)) return FailToConnect();
       connection_ = std::make_shared<Connection>(node, life);
+      connection_->policy = greeting.info.maxmemory_policy;
       if (stage_.trace.on()) Say("is connected");
       host_.OnConnected(index_, greeting);
       for (const Request& request : std::exchange(again_, {})) Send({request}, true);

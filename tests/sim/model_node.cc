@@ -6,6 +6,8 @@ namespace holdfast::core {
 namespace {
 
 constexpr std::int64_t kStartUs = 1'700'000'000'000'000;
+// This nonce has the mark of a client that keeps shadows up to date (E7).
+constexpr std::string_view kStrayNonce = "e71cdddddddddddddddddddddddddddd";
 
 }  // namespace
 
@@ -18,7 +20,11 @@ ModelNode::ModelNode(Stage& stage, LuaRunner& lua, int index, bool durable, std:
       durable_(durable),
       clock_offset_(world_.random().Between(milliseconds(0), milliseconds(2'000))),
       clock_rate_(1 + (world_.random().Below(3) - 1) * 0.01),
-      started_us_(kStartUs) {
+      eviction_random_(stage.shape.evictions.seed, 1 + index) {
+  SetStartTime(kStartUs);
+  const bool evicts_at_first = index == 0 || eviction_random_.Chance(85);
+  if (evicts_at_first && !stage.shape.evictions.policy_changes)
+    policy_ = stage.shape.evictions.policy;
   if (stage.shape.jobs) clock_offset_ %= milliseconds(20);
   if (stage.shape.exact_clocks()) clock_rate_ = 1;
   node_.redis().SetPublisher(
@@ -37,10 +43,14 @@ void ModelNode::Refuse(const Refusal& refusal, nanoseconds pause) {
 }
 
 std::string_view ModelNode::RefusalOf(std::string_view command, Words arguments) {
-  if (command == "EVAL") refused_ = false;
+  if (command == "EVAL") refused_ = hindered_wrapper_ = false;
   const std::string_view error = IsRefusing() ? (*refusal_)(command, arguments) : "";
   refused_ = refused_ || !error.empty();
   ever_denied_ = ever_denied_ || error.starts_with("ERR");
+  if (error.empty()) return error;
+  if (command == "HGETALL") may_block_ = true;
+  const bool is_about_queue = command.starts_with('Z');
+  if (command != "HGETALL" && !is_about_queue) hindered_wrapper_ = true;
   return error;
 }
 
@@ -51,7 +61,7 @@ void ModelNode::AddStrayPlaces() {
     const auto last =
         *std::ranges::max_element(*queue, {}, [](const auto& place) { return place.second; });
     Ask({"ZADD", key, std::to_string(last.second),
-         std::string(kNonceDigits, 'd') + last.first.substr(kNonceDigits)});
+         std::string(kStrayNonce) + last.first.substr(kNonceDigits)});
   }
 }
 
@@ -92,6 +102,11 @@ std::int64_t ModelNode::UptimeS() const {
   return std::max<std::int64_t>(UnixUs() / 1'000'000 - started_us_ / 1'000'000, 0);
 }
 
+void ModelNode::SetStartTime(std::int64_t unix_us) {
+  started_us_ = unix_us;
+  node_.redis().SetStartTime(unix_us - unix_us % 1'000'000);
+}
+
 HandshakeResult ModelNode::Greet(TimePoint sent, unsigned life) {
   LuaNode& server = ServerOf(life);
   for (const Script* script :
@@ -101,7 +116,8 @@ HandshakeResult ModelNode::Greet(TimePoint sent, unsigned life) {
         &kLeaveScript,        &kPresentScript,     &kShareAcquireScript, &kShareExtendScript,
         &kShareReleaseScript, &kShareResizeScript, &kWantScript,         &kRepairScript,
         &kMarkerScript}) {
-    server.Load(*script);
+    const bool needs_wrapper = policy_ != Policy::kNoEviction && script->wrapped != nullptr;
+    server.Load(needs_wrapper ? *script->wrapped : *script);
   }
   server.redis().CountCommand("script|load");
   HandshakeResult greeting;
@@ -111,7 +127,7 @@ HandshakeResult ModelNode::Greet(TimePoint sent, unsigned life) {
   greeting.info.uptime_s = UptimeS();
   greeting.info.flushed = server.redis().flushed();
   greeting.info.evicted = server.redis().evicted();
-  greeting.info.maxmemory_policy = "noeviction";
+  greeting.info.maxmemory_policy = NameOf(policy_);
   greeting.info.cluster = !tag_.empty();
   if (&server == &node_) greeting.info.promotion_offset = promoted_;
   greeting.info.replica = replica_;
@@ -122,6 +138,24 @@ HandshakeResult ModelNode::Greet(TimePoint sent, unsigned life) {
   return greeting;
 }
 
+Reply ModelNode::RunScript(std::span<const Request> joined, Words keys, Words arguments,
+                           LuaNode& server) {
+  const Request& first = joined.front();
+  const Shadowed before = NoteShadowed(server);
+  const bool may_get_small_table = stage_.shape.evictions.has_small_tables &&
+                                   first.script == &kAdmitScript && !ShadowsOn(server).are_on();
+  for (const Request& request : joined) NoteUnwrapped(request, server);
+  Reply reply;
+  if (first.with_text) {
+    server.Eval(first.sent_script(), keys, arguments, UnixUs(), reply);
+  } else {
+    server.EvalSha(first.sent_script().sha1, keys, arguments, UnixUs(), reply);
+  }
+  CheckShadows(joined, before, server);
+  if (may_get_small_table && ShadowsOn(server).are_on()) ShrinkNewTable(server);
+  return reply;
+}
+
 Reply ModelNode::Execute(const Request& request, bool connected, unsigned life) {
   LuaNode& server = ServerOf(life);
   ++calls_;
@@ -130,13 +164,10 @@ Reply ModelNode::Execute(const Request& request, bool connected, unsigned life) 
   keys.insert(keys.end(), request.declared.begin(), request.declared.end());
   const std::vector<std::string_view> arguments(request.arguments.begin(), request.arguments.end());
   const bool opens = request.script == &kOpenScript && &server == &node_ && IsClosed();
+  EvictSome(server);
   const Before before = NoteBefore(request, server);
-  Reply reply;
-  if (request.with_text) {
-    server.Eval(*request.script, keys, arguments, UnixUs(), reply);
-  } else {
-    server.EvalSha(request.script->sha1, keys, arguments, UnixUs(), reply);
-  }
+  Reply reply = RunScript({&request, 1}, keys, arguments, server);
+  CheckEvictedLock(request, reply.root(), before, server);
   Check(request, reply.root(), connected, server);
   CheckRepair(request, reply.root(), before, server);
   NoteRemoval(request, before, server);
@@ -147,6 +178,7 @@ Reply ModelNode::Execute(const Request& request, bool connected, unsigned life) 
   }
   CheckNotices(request, server);
   if (opens && !IsClosed()) CheckOpening(request);
+  EvictSome(server);
   return reply;
 }
 
@@ -164,23 +196,21 @@ std::vector<Reply> ModelNode::Execute(std::span<const Request> joined, bool conn
     arguments.insert(arguments.end(), request.own.begin(), request.own.end());
   }
   keys.insert(keys.end(), first.declared.begin(), first.declared.end());
+  EvictSome(server);
   std::vector<Before> before;
   for (const Request& request : joined) before.push_back(NoteBefore(request, server));
-  Reply reply;
-  if (first.with_text) {
-    server.Eval(*first.script, keys, arguments, UnixUs(), reply);
-  } else {
-    server.EvalSha(first.script->sha1, keys, arguments, UnixUs(), reply);
-  }
+  const Reply reply = RunScript(joined, keys, arguments, server);
   notices_.clear();  // A later joined call may have undone what a notice announced.
   const ReplyView all = reply.root();
   std::vector<Reply> replies(joined.size());
   for (std::size_t i = 0; i < joined.size(); ++i) {
     AddCopy(replies[i], Reply::kNone, all.is_error() ? all : all.at(i));
+    CheckEvictedLock(joined[i], replies[i].root(), before[i], server);
     Check(joined[i], replies[i].root(), connected, server);
     CheckRepair(joined[i], replies[i].root(), before[i], server);
     NoteRemoval(joined[i], before[i], server);
   }
+  EvictSome(server);
   return replies;
 }
 
@@ -280,7 +310,7 @@ void ModelNode::SwitchServers() {
 void ModelNode::MoveToOldServer(Loss loss) {
   Stop(loss);
   up_ = true;
-  started_us_ = kStartUs;
+  SetStartTime(kStartUs);
 }
 
 void ModelNode::ForceQuarantine() {

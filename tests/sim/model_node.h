@@ -8,6 +8,7 @@
 #include "lock/core/nodes/handshake.h"
 #include "refusal.h"
 #include "request.h"
+#include "shadows.h"
 #include "stage.h"
 
 namespace holdfast::core {
@@ -38,7 +39,8 @@ class ModelNode {
     std::string_view nonce;
     std::int64_t rest_ms = 0;
     bool shared = false;
-    int slot = 0;  // Negative: only claimed.
+    int slot = 0;             // Negative: only claimed.
+    bool is_blocker = false;  // It stands for holders that the node does not know (E6, E8).
   };
 
   // A release that has deleted all keys of a lease.
@@ -132,6 +134,14 @@ class ModelNode {
     node_.redis().Flush();
   }
   void EvictAll();
+  void EvictGuard();
+  Policy policy() const { return policy_; }
+  void SetPolicy(Policy policy) { policy_ = policy; }
+  void ResetStatistics();
+  // Act as version 1.0.0, which knows nothing of shadows. The first two are about the lock "a".
+  bool LockAsOldVersion(const std::string& nonce, milliseconds ttl);
+  void ReleaseAsOldVersion(const std::string& nonce);
+  void LeaveOldTombstone(const std::string& nonce);
   // The address leads to another server, which is empty at first. The next call leads it back.
   void SwitchServers();
   // The address leads for good to a server that has run for long, and has had no client. It was
@@ -154,11 +164,13 @@ class ModelNode {
   std::int64_t Knows(std::string_view name);
 
   bool Holds(std::string_view name, std::string_view nonce, Role role);
+  // Whether a blocker keeps all callers from the lock.
+  bool Blocks(std::string_view name) const;
 
   // Whether the node has the record of this run of the job, but no end in it.
   bool LacksEndOf(std::string_view nonce);
 
-  // Views of what the node holds now.
+  // Views of what the node holds now. An evicted lock counts as long as its shadow does.
   std::vector<Lock> locks();
   // Counts the places in all queues that have the present pass, and a client that listens.
   int CountLivePlaces();
@@ -178,12 +190,22 @@ class ModelNode {
   const Removal* RemovalOf(const std::string& nonce) const;
 
  private:
-  // What a server had before a repair or a release.
+  // What a server had before a request.
   struct Before {
     std::set<std::pair<std::string, std::string>> holders;  // Keys and nonces.
     std::vector<std::int64_t> counters;                     // One for each name of the lease.
     int own = 0;                                            // The number of the lease's keys.
+    // The rest is only for wrapped scripts.
+    bool is_taken = false;    // Anybody holds one of the request's locks.
+    bool is_whole = false;    // The lease holds all of them.
+    bool is_evicted = false;  // The keys of all of them are missing.
   };
+  // The keys of a server that need shadows, and the keys whose shadows have not expired.
+  struct Shadowed {
+    RedisModel::Entries keys;
+    std::vector<std::string> live_shadows;
+  };
+  enum class KeyKind { kGuard, kShadowed, kCounter, kTombstone, kForWaiters };
   struct Old {
     LuaNode node;
     unsigned life = 0;
@@ -194,6 +216,8 @@ class ModelNode {
   Reply Error() const;
   bool IsRefusing() const { return world_.now() < refuses_until_ && !world_.healed(); }
   std::string_view RefusalOf(std::string_view command, Words arguments);
+  Reply RunScript(std::span<const Request> joined, Words keys, Words arguments, LuaNode& server);
+  void SetStartTime(std::int64_t unix_us);
   void NextLife();
   std::int64_t Publish(std::string_view channel, std::string_view text);
   std::string Identity() const;
@@ -227,6 +251,33 @@ class ModelNode {
   void CheckRepairedLease(const Request& request) const;
   void NoteRemoval(const Request& request, const Before& before, LuaNode& server);
 
+  // model_node_evictions.cc
+  KeyKind KindOf(std::string_view key) const;
+  Shadows ShadowsOn(const LuaNode& server) const;
+  bool IsFull() const;
+  bool MayEvict(const std::string& key, const Shadows& shadows) const;
+  void EvictSome(LuaNode& server);
+  void Evict(const std::string& key, LuaNode& server);
+  void ShrinkNewTable(LuaNode& server);
+  void AddEvictedLocks(const LuaNode& server, std::vector<Lock>& locks) const;
+  static Lock WriterOf(std::string_view key, std::string_view value, std::int64_t rest_ms);
+  Lock SharerOf(std::string_view key, std::string_view nonce, std::string_view holder) const;
+  bool Exists(const LuaNode& server, std::string_view key) const;
+  std::string TextOrShadowOf(const std::string& key);
+  Shadowed NoteShadowed(const LuaNode& server) const;
+  void NoteUnwrapped(const Request& request, const LuaNode& server);
+  void NoteEvictedLock(const Request& request, const LuaNode& server, Before& before) const;
+  void CheckShadows(std::span<const Request> joined, const Shadowed& before, const LuaNode& server);
+  void CheckWrittenKey(const Request& request, const std::string& key,
+                       const RedisModel::Entry& entry, const Shadow* shadow) const;
+  void CheckBystanders(std::span<const Request> joined, const Shadowed& before,
+                       const Shadows& shadows) const;
+  void CheckBlockers(const Request& request, const Shadowed& before, const LuaNode& server);
+  bool MayTakeGuardForItsOwn(const LuaNode& server) const;
+  void CheckEvictedLock(const Request& request, ReplyView reply, const Before& before,
+                        const LuaNode& server) const;
+  void FailShadows(std::string_view what, const Request& request) const;
+
   Stage& stage_;
   World& world_;
   const std::string name_;
@@ -239,6 +290,11 @@ class ModelNode {
   const bool durable_;
   nanoseconds clock_offset_;
   double clock_rate_;  // 1, or either extreme that the drift factor allows.
+  Random eviction_random_;
+  Policy policy_ = Policy::kNoEviction;
+  bool may_block_ = false;         // The statistics were reset, or HGETALL was refused (E6, E8).
+  bool hindered_wrapper_ = false;  // The latest call was refused a command that shadows need.
+  bool made_blocker_ = false;      // The latest script call replaced a lock with a blocker.
   bool up_ = true;
   bool cut_off_ = false;
   bool forgot_ = false;  // The node has lost data, or was shut for another reason.
@@ -257,10 +313,11 @@ class ModelNode {
   std::vector<std::string> notices_;                    // Published by the running script.
   std::map<std::string, milliseconds> asked_for_;       // The ttls of attempts that may queue.
   std::set<std::string> released_;                      // Nonces.
+  std::set<std::string> released_unwrapped_;            // Nonces. See NoteUnwrapped().
   std::set<std::string> repaired_;                      // Nonces.
   std::set<std::string> revoked_;                       // Nonces.
   std::map<std::string, Removal> removals_;             // By nonce.
-  // Nonces of deleted keys that came back with older data.
+  // Nonces of deleted keys that came back with older data, or from a stale shadow.
   std::set<std::string, std::less<>> revived_;
 };
 

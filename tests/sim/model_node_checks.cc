@@ -53,10 +53,13 @@ void ModelNode::BeFollowed() { node_.redis().SetFollowed(true); }
 
 void ModelNode::Start() {
   up_ = true;
-  started_us_ = UnixUs();
+  SetStartTime(UnixUs());
 }
 
-void ModelNode::DeleteLock(const std::string& key) { Ask({"DEL", key}); }
+void ModelNode::DeleteLock(const std::string& key) {
+  stage_.has_deleted_lock = true;
+  Ask({"DEL", key});
+}
 
 void ModelNode::SetLock(std::string_view name, std::string_view value, milliseconds ttl) {
   const std::string key = tag_ + std::string(kKeyPrefix) + std::string(name);
@@ -83,7 +86,7 @@ bool ModelNode::Holds(std::string_view name, std::string_view nonce, Role role) 
 
 bool ModelNode::LacksEndOf(std::string_view nonce) {
   const std::string key = tag_ + std::string(kRunRecordsPrefix) + std::string(kKeyPrefix) + "job";
-  const RunEntries runs = RunEntries::Parse(Ask({"GET", key}));
+  const RunEntries runs = RunEntries::Parse(TextOrShadowOf(key));
   return std::ranges::any_of(
       runs.lines(), [&](const RunEntry& run) { return run.nonce == nonce && run.ended.empty(); });
 }
@@ -115,8 +118,7 @@ std::vector<ModelNode::Lock> ModelNode::LocksOn(const LuaNode& server) const {
   for (const auto& [key, entry] : server.redis().entries()) {
     if (!key.starts_with(prefix) || entry.expires_ms < now_ms) continue;
     if (const auto* value = std::get_if<std::string>(&entry.value)) {
-      const std::string_view nonce = std::string_view(*value).substr(0, value->find(':'));
-      locks.push_back({key, nonce, entry.expires_ms - now_ms});
+      locks.push_back(WriterOf(key, *value, entry.expires_ms - now_ms));
       continue;
     }
     for (const auto& [nonce, holder] : std::get<RedisModel::Hash>(entry.value)) {
@@ -124,9 +126,10 @@ std::vector<ModelNode::Lock> ModelNode::LocksOn(const LuaNode& server) const {
       if (nonce.size() != kNonceDigits || rest_ms < 0) continue;
       stage_.findings.Expect(now_ms + rest_ms <= entry.expires_ms, Checker::kProtocol,
                              "a key expires before one of its holders");
-      locks.push_back({key, nonce, rest_ms, true, static_cast<int>(NumberAt(holder, 2))});
+      locks.push_back(SharerOf(key, nonce, holder));
     }
   }
+  if (stage_.shape.evicts()) AddEvictedLocks(server, locks);
   return locks;
 }
 
@@ -152,7 +155,8 @@ void ModelNode::Check(const Request& request, ReplyView reply, bool connected, L
     const bool other_name =
         !request.place_left().empty() && stage_.shape.scene == Scene::kOneServerTwice;
     const bool its_turn = !KnowsPlace(request) && ToldLately(request.nonce(), milliseconds(1));
-    if (LocksOf(request, server) > 0 && !other_name && !its_turn) {
+    const bool left_shadow = released_unwrapped_.contains(request.nonce());
+    if (LocksOf(request, server) > 0 && !other_name && !its_turn && !left_shadow) {
       Fail("released, and still there", request);
     }
   }

@@ -5,6 +5,7 @@ namespace holdfast::core {
 
 ModelNode::Before ModelNode::NoteBefore(const Request& request, LuaNode& server) const {
   Before before;
+  NoteEvictedLock(request, server, before);
   if (request.releases() && stage_.breaker != nullptr) before.own = LocksOf(request, server);
   if (!request.repairs()) return before;
   for (const Lock& lock : LocksOn(server)) before.holders.emplace(lock.key, lock.nonce);
@@ -18,7 +19,7 @@ ModelNode::Before ModelNode::NoteBefore(const Request& request, LuaNode& server)
 void ModelNode::NoteRemoval(const Request& request, const Before& before, LuaNode& server) {
   if (!request.releases()) return;
   const int names = static_cast<int>(request.keys.size() - 1) / 2;
-  if (refused_) {
+  if (refused_ || made_blocker_) {
     removals_.erase(request.nonce());
   } else if (before.own == names && LocksOf(request, server) == 0) {
     removals_[request.nonce()] = {world_.now(), request.revokes()};
@@ -44,7 +45,7 @@ std::int64_t ModelNode::CounterOn(LuaNode& server, std::string_view key) const {
 
 void ModelNode::CheckRepair(const Request& request, ReplyView reply, const Before& before,
                             LuaNode& server) {
-  if (!request.repairs() || reply.is_error()) return;
+  if (!request.repairs() || reply.is_error() || made_blocker_) return;
   const Before after = NoteBefore(request, server);
   if (!std::ranges::includes(after.holders, before.holders)) Fail("evicted a holder", request);
   const bool repaired = reply.text() == "EXTENDED";
@@ -57,7 +58,9 @@ void ModelNode::CheckRepair(const Request& request, ReplyView reply, const Befor
     if (after.counters[i] < before.counters[i]) Fail("lowered a counter", request);
     if (after.counters[i] < request.fence(i)) Fail("left a counter below the fence", request);
   }
-  if (&server == &node_ && revoked(request.nonce()) && !stage_.shape.clocks_step) {
+  const bool has_tombstone =
+      revoked(request.nonce()) && !stage_.evicted_tombstones.contains(request.nonce());
+  if (&server == &node_ && has_tombstone && !stage_.shape.clocks_step) {
     Fail("undid a release by token", request);
   }
   CheckRepairedLease(request);
@@ -74,7 +77,8 @@ void ModelNode::CheckRepairedLease(const Request& request) const {
     Fail("brought back a lease that had run out", request);
   }
   // An extension that preceded the break may lead to repairs until its deadline.
-  if (request.sent - ModelLink::kCommandTimeout > lease.broken) {
+  const bool is_broken = request.sent - ModelLink::kCommandTimeout > lease.broken;
+  if (is_broken && !stage_.evicted_tombstones.contains(request.nonce())) {
     Fail("brought back a lock after a break on all nodes", request);
   }
 }

@@ -331,6 +331,11 @@ void ModelUser::Inspect() {
   const auto call = client_.BeginCall(ModelLink::kCommandTimeout);
   const auto done = [this, call](const QueryResult&) { client_.EndCall(call); };
   const std::string key = std::string(ModelNode::kKeyPrefix).append(kHot);
+  if (stage_.shape.evicts() && random_.Chance(30)) {
+    // Without a digest, this script only reads the lock.
+    engine().Run({.script = &kBreakScript, .keys = {key}, .arguments = {""}}, done, client_.now());
+    return;
+  }
   engine().Run({.script = &kInspectScript, .keys = {key, std::string(kCounterPrefix) + key}}, done,
                client_.now());
 }

@@ -132,6 +132,7 @@ void ModelUser::CheckReleaseResult(const std::string& nonce, TimePoint called,
     broken_everywhere = broken_everywhere && has_tombstone && removal->when < called;
     released_everywhere = released_everywhere && !removal->by_token;
   }
+  if (stage_.evicted_tombstones.contains(nonce)) broken_everywhere = false;
   Expect(!broken_everywhere || !result.ok(), Checker::kLiveness,
          "the release of a broken lock succeeded");
   Expect(!released_everywhere || !IsLost(result), Checker::kLiveness,

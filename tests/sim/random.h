@@ -25,6 +25,12 @@ class Random {
   void Fill(std::span<std::byte> bytes) {
     for (std::byte& byte : bytes) byte = static_cast<std::byte>(Next());
   }
+  // Uses up whole words of the stream, so that a seed's run does not depend on how many bytes of a
+  // nonce are random.
+  void FillWords(std::span<std::byte> bytes) {
+    Fill(bytes);
+    for (std::size_t used = bytes.size(); used % sizeof(std::uint64_t) != 0; ++used) Next();
+  }
 
  private:
   static constexpr std::uint64_t kStep = 0x9e3779b97f4a7c15;

@@ -117,19 +117,25 @@ void RefusalScene::CheckRecovery() {
     return After(milliseconds(1), &RefusalScene::CheckRecovery);
   }
   for (const auto& node : stage_.nodes) {
-    stage_.findings.Expect(holder_->IsOn(*node), Checker::kRepairs,
+    stage_.findings.Expect(holder_->IsOn(*node) || stage_.has_evicted_queue, Checker::kRepairs,
                            "a held lock does not reach a healthy node");
     const int places = node->CountLivePlaces();
     stage_.findings.Expect(places <= std::ssize(waiters_), Checker::kTurns,
                            "an attempt has ended, and its client still has its place");
-    stage_.findings.Expect(places >= std::ssize(waiters_), Checker::kTurns,
-                           "a waiter does not queue after a refusal has ended");
+    stage_.findings.Expect(places >= std::ssize(waiters_) || stage_.has_evicted_queue,
+                           Checker::kTurns, "a waiter does not queue after a refusal has ended");
   }
   holder_->Release();
   After(kTurn * std::ssize(waiters_), &RefusalScene::CheckServed);
 }
 
+// A waiter whose queue or presence key was evicted may wait until its next poll (E2).
 void RefusalScene::CheckServed() {
+  if (stage_.has_evicted_queue) return After(kRecovery, &RefusalScene::CheckServedNow);
+  CheckServedNow();
+}
+
+void RefusalScene::CheckServedNow() {
   stage_.findings.Expect(std::ranges::all_of(waiters_, &Keeper::served), Checker::kTurns,
                          "the lock is free, and a caller goes on waiting");
   for (const auto& node : stage_.nodes) node->ForgetScripts();

@@ -24,6 +24,7 @@ class RefusalScene {
   void CheckRequests();
   void CheckRecovery();
   void CheckServed();
+  void CheckServedNow();
   void Retake(int times);
 
   Stage& stage_;

@@ -193,6 +193,8 @@ void RepairScene::AwaitRepairs(Step step) {
     for (const auto& node : stage_.nodes) {
       const auto is_on = [&](const Keeper& holder) { return holder.IsOn(*node); };
       if (std::ranges::all_of(holders_, is_on)) continue;
+      // The queue has the pause that keeps waiters from the node until the repair (R6).
+      if (stage_.has_evicted_queue && !standbys_.empty()) return End();
       stage_.findings.Add(Checker::kRepairs, node->name() + " votes, and was not repaired in time");
     }
     step();
@@ -278,6 +280,11 @@ void RepairScene::Delete(std::vector<int> nodes, nanoseconds step) {
   for (const std::string& name : holders_.front().names()) {
     node.DeleteLock(node.tag() + std::string(ModelNode::kKeyPrefix) + name);
   }
+  // A server that has evicted keys restores a deleted lock, unless the break of an older version
+  // has left its tombstones (E7).
+  if (shape_.evictions.percent > 0) {
+    for (const Keeper& holder : holders_) node.LeaveOldTombstone(holder.nonce());
+  }
   if (nodes.empty()) return AfterBreak();
   After(step, [this, nodes, step] { Delete(nodes, step); });
 }
@@ -288,7 +295,8 @@ void RepairScene::AfterBreak() {
   ++stage_.happenings.broken;
   for (const Keeper& holder : holders_) stage_.leases[holder.nonce()].broken = world_.now();
   After(ttl_, [this] {
-    stage_.findings.Expect(std::ranges::none_of(holders_, &Keeper::holds), Checker::kRepairs,
+    const bool has_ended = std::ranges::none_of(holders_, &Keeper::holds);
+    stage_.findings.Expect(has_ended || !stage_.evicted_tombstones.empty(), Checker::kRepairs,
                            "a lock has survived a break on all nodes");
     End();
   });

@@ -50,7 +50,9 @@ struct Request {
   bool joined = false;
   // The keys that a release declares behind those of its locks, for the whole script call.
   std::vector<std::string> declared = {};
+  bool is_wrapped = false;  // The script is sent inside its wrapper against eviction.
 
+  const Script& sent_script() const { return is_wrapped ? *script->wrapped : *script; }
   const std::string& nonce() const {
     return arguments.at(IsShareCall(script) ? kCommonShareArguments : 0);
   }

@@ -137,6 +137,17 @@ void DrawSetUp(std::uint64_t seed, Shape& shape) {
   SetScene(per_mille < 21 ? Scene::kInit : Scene::kOwnAddresses, random, shape);
 }
 
+// Runs of all kinds may have servers that evict keys.
+void DrawEvictions(std::uint64_t seed, Shape& shape) {
+  Random random(~seed * 47);
+  if (!random.Chance(15)) return;
+  shape.evictions = Evictions::Draw(random);
+  if (!shape.scripted()) return;
+  // The checks of these scenes allow for no further faults.
+  shape.evictions.policy_changes = false;
+  shape.evictions.resets_statistics = false;
+}
+
 }  // namespace
 
 Shape DrawShape(std::uint64_t seed, Random& random) {
@@ -151,6 +162,7 @@ Shape DrawShape(std::uint64_t seed, Random& random) {
   DrawHiddenLoss(seed, shape);
   DrawSetUp(seed, shape);
   DrawResetReleases(seed, shape);
+  DrawEvictions(seed, shape);
   return shape;
 }
 

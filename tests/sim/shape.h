@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_TESTS_SIM_SHAPE_H_
 #define HOLDFAST_TESTS_SIM_SHAPE_H_
 
+#include "eviction.h"
 #include "mistakes.h"
 #include "scene.h"
 
@@ -56,7 +57,9 @@ struct Shape {
   bool handed_over = false;  // The cast gets the lock from the queue, while one node is slow.
   // The seed of the commands that nodes refuse amid the other faults; 0: they refuse none.
   std::uint64_t refusals = 0;
+  Evictions evictions = {};
 
+  bool evicts() const { return evictions.policy != Policy::kNoEviction; }
   // Whether the scene has its own callers, a quick network, and no random faults.
   bool scripted() const {
     return scene == Scene::kWaitingLine || scene == Scene::kRepairs || scene == Scene::kRefusals;

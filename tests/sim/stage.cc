@@ -49,7 +49,7 @@ void Stage::CheckHeldOnQuorum(std::string_view name, std::string_view nonce, Rol
   if (!shape.steady() || shape.scene == Scene::kSwitchedBack) return;
   ++happenings.judged_on_nodes;
   const auto keeps = std::count_if(nodes.begin(), nodes.end(), [&](const auto& node) {
-    return node->is_shut() || node->Holds(name, nonce, role);
+    return node->is_shut() || node->Holds(name, nonce, role) || node->Blocks(name);
   });
   if (keeps >= shape.quorum) return;
   findings.Add(Checker::kHeldOnQuorum, std::string(name) + " is held, and only " +

@@ -58,6 +58,13 @@ struct Stage {
   std::optional<int> held_up_node = {};      // The node whose open request is delayed.
   std::map<std::string, Lease> leases = {};  // By nonce.
   ModelClient* breaker = nullptr;  // Releases the locks of others by their tokens, if there is one.
+  // Waiters may have lost their order, may wait until their next poll, and may delay a repair (E2).
+  bool has_evicted_queue = false;
+  std::set<std::string> evicted_tombstones = {};  // Their nonces. A break may be undone (E2).
+  bool has_deleted_lock = false;                  // Somebody has deleted a lock's key by hand.
+  bool has_blocked = false;                       // A blocker has replaced a lock (E6, E8).
+  // If set, this is called just before a client asks to open a node.
+  std::function<void(ModelClient&, int node)> at_opening = {};
   bool quick_network = false;
   Mistake mistake = Mistake::kNone;
   Digest* digest = nullptr;

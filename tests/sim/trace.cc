@@ -10,7 +10,7 @@ std::string Short(std::string_view word) {
   if (word.size() < kNonce || word.find_first_not_of("0123456789abcdef") < kNonce) {
     return Printable(word, 40);
   }
-  return std::string(word.substr(0, 6)) + Short(word.substr(kNonce));
+  return std::string(word.substr(0, 8)) + Short(word.substr(kNonce));
 }
 
 }  // namespace
@@ -32,7 +32,7 @@ std::string TextOf(ReplyView reply) {
 }
 
 std::string TextOf(const Request& request) {
-  std::string text(request.script->name);
+  std::string text(request.sent_script().name);
   for (std::size_t i = 1; i < request.keys.size(); i += 2) text += " " + request.keys[i];
   text += " (";
   for (const std::string& argument : request.arguments) {

@@ -16,6 +16,7 @@ Trouble::Trouble(Stage& stage, ModelClients& clients, const std::set<int>& witho
                     scene == Scene::kTokenForgotten || scene == Scene::kInit;
   Repeat(milliseconds(calm ? 800 : 150), [this] { TroubleAClient(); });
   if (stage_.shape.refusals != 0) RefuseAgain();
+  if (stage_.shape.evicts()) PlayEvictions();
   const bool has_scene = PlayScene();
   const int pause = 1 + random_.Below(4);
   if (!has_scene) Repeat(stage_.shape.max_ttl * pause, [this] { TroubleANode(); });

@@ -79,6 +79,16 @@ class Trouble {
   void LoseLocksBeforeInit();
   void LoseLocks(int index, LossBeforeInit loss);
 
+  // eviction_trouble.cc
+  void PlayEvictions();
+  void RepeatEviction(nanoseconds longest, void (Trouble::*fault)(int node));
+  void ChangePolicy(int index);
+  void ChangePolicyAtOpening(ModelClient& opener, int index);
+  void ResetStatistics(int index);
+  void RefuseWrappers(int index);
+  void EvictGuard(int index);
+  void LockAsOldVersion(int index);
+
   Stage& stage_;
   World& world_;
   ModelClients& clients_;
@@ -86,6 +96,7 @@ class Trouble {
   std::function<void()> add_client_;
   Random random_;
   Random refusals_{stage_.shape.refusals};
+  Random eviction_random_{stage_.shape.evictions.seed};
   const ModelClient* idle_ = nullptr;  // A client without users, if there is one.
   int number_ = 0;
 };

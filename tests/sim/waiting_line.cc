@@ -148,7 +148,7 @@ void WaitingLine::BreakEars(Caller& caller) {
 
 // Callers that are served together may be notified in any order.
 void WaitingLine::CheckOrder(const Caller& served) {
-  if (!served.options.fair) return;
+  if (!served.options.fair || stage_.has_evicted_queue) return;
   for (const Caller& other : callers_) {
     if (!other.waits || !other.options.fair || other.placed >= served.asked) continue;
     if (HasRoomFor(other)) continue;
@@ -195,7 +195,7 @@ void WaitingLine::WatchForStall() {
   const int changes = ++changes_;
   if (line_ == Line::kPollingWriter || line_ == Line::kPoller || !IsStalled()) return;
   world_.After(kLongestStall, [this, changes] {
-    stage_.findings.Expect(changes != changes_, Checker::kTurns,
+    stage_.findings.Expect(changes != changes_ || stage_.has_evicted_queue, Checker::kTurns,
                            "there is room for the first in the queue, and it goes on waiting");
   });
 }

@@ -67,10 +67,13 @@ class RedisModel {
   // Removes the key as a server does that lacks memory.
   void Evict(const std::string& key) { evictions_ += static_cast<int>(entries_.erase(key)); }
   bool evicted() const { return evictions_ > 0; }  // Since the server started.
+  // Does to the count of evictions what CONFIG RESETSTAT does.
+  void ResetEvictionCount() { evictions_ = 0; }
   // Lists a command that the model does not execute, such as "script|flush", in its statistics.
   void CountCommand(std::string name) { other_commands_.insert(std::move(name)); }
   // Sets the Unix time from which INFO counts the uptime.
   void SetStartTime(std::int64_t unix_us) { started_at_us_ = unix_us; }
+  std::int64_t start_time_us() const { return started_at_us_; }
   void PoseAsValkey() { is_valkey_ = true; }
   void Restart();
   void RestartEmpty();

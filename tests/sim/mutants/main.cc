@@ -3,6 +3,7 @@
 //   sim_mutants [--schedules N] [--jobs J] [--keep-seeds] [NAME...]
 // All of them, or those named; each for at most N schedules (400000). Those named job_* run in
 // the scenes of schedulers, and those named sentinel_* in the scenes of Sentinel groups.
+// Those named shadow_* run on servers that evict.
 // A mutant first gets the seed that killed it before (seeds.txt, which --keep-seeds writes). If
 // that makes another run by now, most further runs are set up like it. Their seeds come from
 // HOLDFAST_TEST_SEED, or differ each time. Exit 1 if one stays alive.
@@ -79,7 +80,8 @@ std::uint64_t NextLike(std::uint64_t model, std::uint64_t seed) {
     return std::tuple(shape.scene, shape.line, shape.successor, shape.plot, shape.cast, shape.seats,
                       shape.clocks_step, shape.queues, shape.jobs, shape.in_step, shape.stranger,
                       shape.permit_percent, shape.shares(), shape.resizes, shape.handed_over,
-                      shape.refusals != 0, shape.loss_before_init, shape.trouble > shape.max_ttl);
+                      shape.refusals != 0, shape.loss_before_init, shape.trouble > shape.max_ttl,
+                      shape.evicts(), shape.evictions.policy_changes);
   };
   const auto wanted = kind(ShapeOf(model));
   while (kind(ShapeOf(seed)) != wanted) ++seed;
@@ -102,12 +104,14 @@ void HuntFor(const Mutant& mutant, const Settings& settings, Hunt& hunt) {
   const bool led = known != settings.seeds.end();
   const Family* const family = FamilyOf(mutant);
   const auto simulate = SimulatorOf(family);
+  const bool needs_evictions = mutant.name.starts_with("shadow_");
   std::uint64_t next = settings.first_seed;
   while (hunt.schedules < settings.schedules && !hunt.killed) {
     if (led && hunt.schedules % 4 != 0) {
       if (family == nullptr) next = NextLike(known->second, next);
       while (family != nullptr && next % family->scenes != known->second % family->scenes) ++next;
     }
+    while (needs_evictions && !ShapeOf(next).evicts()) ++next;
     hunt.seed = led && hunt.schedules == 0 ? known->second : next++;
     ++hunt.schedules;
     const Outcome outcome =

@@ -69,6 +69,12 @@ void GroupClient::OnReply(int node, Tag tag, ReplyView reply) {
 // OnDown() has been called, or follows at once.
 void GroupClient::OnNoReply(int node, Tag tag) { engine_.OnNodeNoReply(node, tag, site_.now()); }
 
+void GroupClient::OnEvictionPolicyChanged(int node, const std::string& policy) {
+  site_.Say(host_.name, "learns of the policy " + policy);
+  engine_.OnEvictionPolicyChanged(node, policy, site_.now());
+  After(0ms, &GroupClient::Work);
+}
+
 void GroupClient::Work() {
   engine_.OnTimer(site_.now());
   while (engine_.has_pending()) engine_.SendPending(site_.now());

@@ -43,10 +43,11 @@ class GroupClient final : public NodeConnection::Listener,
   void OnDown(int node, NodeProblem problem) override;
   void OnReply(int node, Tag tag, ReplyView reply) override;
   void OnNoReply(int node, Tag tag) override;
+  void OnEvictionPolicyChanged(int node, const std::string& policy) override;
   std::uint64_t Random() override { return site_.random.Next(); }
   bool OnValidity(TimePoint valid_until, TimePoint lost_at) override;
   void OnLost() override {}  // The holder may go on until the validity ends.
-  void Fill(std::span<std::byte> bytes) override { site_.random.Fill(bytes); }
+  void Fill(std::span<std::byte> bytes) override { site_.random.FillWords(bytes); }
   std::int64_t UnixMicros() override { return site_.UnixUs(); }
 
   Site& site_;

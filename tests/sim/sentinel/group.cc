@@ -79,7 +79,7 @@ ServerFacts Group::FactsOf(const Server& server) const {
     absl::StrAppend(&facts.info, "\r\n", key, ":", value);
   };
   add("uptime_in_seconds", ceil<seconds>(site_.now() - server.started).count());
-  add("maxmemory_policy", "noeviction");
+  add("maxmemory_policy", std::string(NameOf(settings_.policy)));
   add("role", server.master == nullptr ? "master" : "slave");
   add("second_repl_offset", server.promoted.empty() ? "-1" : server.promoted);
   add("connected_slaves", CountReplicas(server, kReplTimeout));
@@ -98,6 +98,12 @@ std::string Group::Execute(Server& server, const CommandWords& words) {
       if (is_called) return RunScript(server, *script, words);
     }
   }
+  // EXISTS and TYPE would not count as a use of the key.
+  if (words[0] == "HGET" && words[1] == kGuardKey) server.guard_used = site_.now();
+  for (const Script* script : kHandshakeScripts) {
+    const Script* const wrapped = script->wrapped;
+    if (wrapped != nullptr && words.back() == wrapped->text) return Bulk(wrapped->sha1);
+  }
   if (words.back() == kReceiptScript.text) server.loaded_in = server.node.redis().run_id();
   return FactsOf(server).ReplyTo(words);
 }
@@ -115,9 +121,25 @@ std::string Group::RunScript(Server& server, const Script& script, const Command
   if (reply.root().is_error()) {
     site_.findings.Add(Checker::kProtocol, "a script failed: " + std::string(reply.root().text()));
   }
+  server.guard_used = site_.now();
+  EvictSome(server);
   std::string bytes;
   AppendReply(bytes, reply.root());
   return bytes;
+}
+
+// The clients use the guard all the time, so that only keys with a TTL go.
+void Group::EvictSome(Server& server) {
+  std::vector<std::string> victims;
+  for (const auto& [key, entry] : server.node.redis().entries()) {
+    if (entry.expires_ms == RedisModel::kForever) continue;
+    if (site_.eviction_random.Chance(settings_.eviction_percent)) victims.push_back(key);
+  }
+  for (const std::string& key : victims) {
+    site_.Say(server.host.name, "evicts " + key);
+    ++site_.happenings.faults[Fault::kEvictedKey];
+    server.node.redis().Evict(key);
+  }
 }
 
 void Group::Follow(Server& server, Server& master) {
@@ -141,6 +163,7 @@ void Group::RestartEmpty(Server& server) {
   server.node.RestartEmpty();
   server.up = true;
   server.started = site_.now();
+  server.node.redis().SetStartTime(site_.UnixUs());
   server.promoted.clear();
   server.acknowledged.clear();
   server.good_replicas = 0;

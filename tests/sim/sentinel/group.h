@@ -27,6 +27,7 @@ struct Server {
   int good_replicas = 0;                               // As of the last count.
   int holds = 0;                                       // That clients got from this server.
   std::string loaded_in = {};                          // The run_id under which it got the scripts.
+  TimePoint guard_used = {};  // When a command last read or wrote the guard.
 };
 
 struct Sentinel {
@@ -61,6 +62,7 @@ class Group {
  private:
   ServerFacts FactsOf(const Server& server) const;
   std::string RunScript(Server& server, const Script& script, const CommandWords& words);
+  void EvictSome(Server& server);
   bool NeedsReplicas() const;
   int CountReplicas(const Server& master, seconds max_lag) const;
   void Repeat(Host& host, nanoseconds first, nanoseconds period, const Action& action);

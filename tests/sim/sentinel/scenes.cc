@@ -21,6 +21,7 @@ class Director {
     settings_.down_after = milliseconds(1'000 + site.random.Below(4'000));
     settings_.max_ttl = milliseconds(1'000 + site.random.Below(2'000));
     settings_.timeout = site.random.Chance(50) ? 500ms : 2s;
+    if (site.eviction_random.Chance(25)) BeginToEvict();
   }
 
   // The old master restarts before or after the fail-over.
@@ -114,6 +115,35 @@ class Director {
     Recover();
   }
 
+  // Under allkeys-lru, the guard goes if it is idle for longer than the keys of a busy cache (E9).
+  void IdleUnderLru() {
+    constexpr seconds kLongestIdleTime = 2s;
+    settings_.policy = Policy::kAllKeys;
+    BeginSafely();
+    for (GroupClient& client : clients_) client.wanted.clear();
+    const TimePoint end = site_.now() + 4 * settings_.max_ttl + 10s;
+    while (site_.findings.empty() && site_.now() < end) {
+      site_.findings.Expect(site_.now() < old().guard_used + kLongestIdleTime, Checker::kShadows,
+                            "connected clients leave the guard to be evicted");
+      Wait(100ms);
+    }
+    Recover();
+  }
+
+  // The clients must notice a new policy by themselves, before the server runs out of memory (E1).
+  void NewPolicy() {
+    settings_.policy = Policy::kNoEviction;
+    settings_.eviction_percent = 0;
+    BeginSafely();
+    settings_.policy = Policy::kVolatile;
+    for (GroupClient& client : clients_) client.wanted.clear();
+    Wait(ConnectionPolicy().identity_interval);
+    BeginToEvict();
+    for (GroupClient& client : clients_) client.wanted = "a";
+    Wait(2 * settings_.max_ttl);
+    Recover();
+  }
+
   // In the other scenes the group breaks F1, so the old master never stops writing.
   void NoMinReplicas() {
     settings_.min_replicas = 0;
@@ -152,6 +182,11 @@ class Director {
       if (site_.now() > end) site_.findings.Add(Checker::kLiveness, "waited in vain for " + what);
       Wait(20ms);
     }
+  }
+
+  void BeginToEvict() {
+    settings_.policy = Policy::kVolatile;
+    settings_.eviction_percent = site_.eviction_random.Chance(50) ? 100 : 20;
   }
 
   void Begin() {
@@ -258,7 +293,9 @@ constexpr NamedScene kAllScenes[] = {
     {"min-replicas-to-write too low", &Director::TooFewMinReplicas},
     {"hidden settings", &Director::HiddenSettings},
     {"absent replicas", &Director::AbsentReplicas},
-    {"unknown replica", &Director::UnknownReplica}};
+    {"unknown replica", &Director::UnknownReplica},
+    {"idle under allkeys-lru", &Director::IdleUnderLru},
+    {"new eviction policy", &Director::NewPolicy}};
 static_assert(std::size(kAllScenes) == kScenes);
 
 }  // namespace

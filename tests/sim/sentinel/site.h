@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "sim/beliefs.h"
+#include "sim/eviction.h"
 #include "sim/findings.h"
 #include "sim/happenings.h"
 #include "sim/trace.h"
@@ -33,6 +34,8 @@ struct Settings {
   milliseconds down_after{0};
   milliseconds max_ttl{0};
   milliseconds timeout{0};  // Of the clients, for connections and commands.
+  Policy policy = Policy::kNoEviction;
+  int eviction_percent = 0;  // The chance of each lock and counter to go after a script.
 
   milliseconds overlap() const { return (shows_config && max_lag > 0s ? max_lag : 10s) + 2s; }
 };
@@ -58,7 +61,7 @@ struct Host {
 // What all parts of one run share.
 struct Site {
   Site(std::uint64_t seed, Happenings& counts, std::FILE* file)
-      : world(seed), trace(world, file), happenings(counts) {}
+      : world(seed), eviction_random(~seed), trace(world, file), happenings(counts) {}
 
   TimePoint now() const { return world.now(); }
   // All wall clocks agree, because over a fail-over fences are only as good as the clocks.
@@ -81,6 +84,7 @@ struct Site {
 
   World world;
   Random& random = world.random();
+  Random eviction_random;
   Trace trace;
   Happenings& happenings;
   Settings settings;

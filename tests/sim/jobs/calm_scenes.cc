@@ -272,7 +272,7 @@ void Director::OldPause() {
   Set(AnyMissed());
   Order(JobChange::kPause);
   BeginEvictions();
-  Order(JobChange::kPause);
+  world.Send(NewProcess("check"), ReadJobQuery(job().spec.name), [](const QueryResult&) {});
   Until(T(1));
   Call(job(), {T(1), 1s});
   Wait(2s, 2s);

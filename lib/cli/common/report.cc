@@ -156,8 +156,8 @@ constexpr std::pair<NodeCause, const char*> kHints[] = {
     {NodeCause::kOnlyUserName,
      "if the text before the @ is the password, write redis://:PASSWORD@HOST"},
     {NodeCause::kOutOfMemory,
-     "the server has reached its maxmemory: free some memory or raise the limit, but keep "
-     "maxmemory-policy noeviction"},
+     "the server has reached its maxmemory: free some memory or raise the limit. If a cache has "
+     "filled it, give the cache's keys a TTL, and set maxmemory-policy volatile-lru"},
     {NodeCause::kLacksPermission,
      "the Redis user lacks ACL permissions: see docs/operations.md, ACL permissions"},
     {NodeCause::kOtherMembers,

@@ -66,12 +66,12 @@ ExitStatus ReportOnceRefusal(const RunCommand& run, const Obtained& obtained) {
   }
   if (failure.refused_up_to) {
     return report(
-        absl::StrCat(
-            "the servers refuse runs up to ", core::FormatUtc(*failure.refused_up_to),
-            ", because they may have forgotten ",
-            "whether the job has run (after a restart or failover, or at their first use). ",
-            "Later runs are accepted. If a repeat is better than a lost run, use ",
-            run.order ? "unknown: run" : "--unknown run"),
+        absl::StrCat("the servers refuse runs up to ", core::FormatUtc(*failure.refused_up_to),
+                     ", because they may have forgotten ",
+                     "whether the job has run (after a restart, failover or eviction, or at their "
+                     "first use). ",
+                     "Later runs are accepted. If a repeat is better than a lost run, use ",
+                     run.order ? "unknown: run" : "--unknown run"),
         NotTakenCode(status, run.wait));
   }
   return {ReportNotObtained(obtained, run.names, run.wait, run.common.json), obtained.signal};

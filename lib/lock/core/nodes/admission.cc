@@ -541,6 +541,7 @@ void Admission::ReadMismatchAnswer(int index, ReplyView answer, TimePoint now) {
   const milliseconds stored_max_ttl = ParseAnswerDuration(answer.at(GuardReply::kStoredMaxTtlMs));
   Node& node = nodes_[index];
   node.had_metadata = true;
+  node.has_shadows = true;  // The answer does not say, and queries must not miss evicted keys.
   node.was_guard_read = true;
   node.is_guard_info_current = true;
   node.last_mismatch = MismatchText(index, stored);

@@ -618,19 +618,29 @@ end
 -- Step 11: on a server that may evict keys, turn on the shadows: the guard's copies of those keys (E1).
 
 local has_shadows = guard.shadows ~= false
-if may_evict and not has_shadows and not is_read_only then
+if may_evict and not has_shadows then
   -- Connected clients must run this script again, to learn of the shadows. So the values that their requests carry
   -- change. Each grows by only 1 µs, because it also records when the node was opened or configured.
+  local old_pass, old_config = pass, config
   config = as_text((tonumber(config) or 0) + 1)
   if is_open then
     pass = as_text(pass + 1)
   end
   local EMPTY_TABLE = '256:0'  -- The numbers of buckets and of shadows.
-  -- include allow_writes
-  --   brings: allow_writes_when_full()
-  allow_writes_when_full()
-  redis.call('HSET', guard_key, 'shadows', EMPTY_TABLE, 'job_shadows', EMPTY_TABLE, 'pass', pass, 'config', config)
-  has_shadows = true
+  local fields = {'shadows', EMPTY_TABLE, 'job_shadows', EMPTY_TABLE, 'pass', pass, 'config', config}
+  if is_read_only then
+    -- This client takes no locks, so it may go on without shadows if it may not write.
+    has_shadows = type(redis.pcall('HSET', guard_key, unpack(fields))) == 'number'
+  else
+    -- include allow_writes
+    --   brings: allow_writes_when_full()
+    allow_writes_when_full()
+    redis.call('HSET', guard_key, unpack(fields))
+    has_shadows = true
+  end
+  if not has_shadows then
+    pass, config = old_pass, old_config
+  end
 end
 
 -- Step 12: answer.

@@ -20,6 +20,10 @@ local function rules_out_eviction(now_ms)
   if type(info) ~= 'string' or not string.find(info, '\nevicted_keys:0', 1, true) then
     return false
   end
+  local statistics = redis.pcall('INFO', 'commandstats')
+  if type(statistics) ~= 'string' or string.find(statistics, 'cmdstat_config|resetstat', 1, true) then
+    return false
+  end
   -- The statistics begin at the server's start, and do not cover a previous master.
   local admitted_id, pass, config = unpack(redis.call('HMGET', guard_key, 'run_id', 'pass', 'config'))
   local is_open_here = pass ~= '' and admitted_id == string.match(info, '\nrun_id:(%x+)')

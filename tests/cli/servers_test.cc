@@ -178,7 +178,7 @@ TEST(UnfitServers, NeedNoQueues) {
 }
 
 TEST(ServerWarnings, HaveNamesAndAreSilencedByQuiet) {
-  const RedisServer node({.more = {"--maxmemory-policy", "volatile-lru"}});
+  const RedisServer node({.more = {"--maxmemory-policy", "allkeys-lru"}});
   ExpectEnd(RunOn(node.url()), 0, "add eviction to the acknowledged warnings");
   ExpectEnd(RunAlone({"doctor", "--nodes", node.url()},
                      {"HOLDFAST_ACKNOWLEDGED_WARNINGS=io-threads, eviction"}),

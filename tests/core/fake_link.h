@@ -87,6 +87,8 @@ struct ServerFacts {
     if (command.back() == kMarkerScript.text) return Bulk(kMarkerScript.sha1);
     for (const Script* script : kHandshakeScripts) {
       if (command.back() == script->text) return Bulk(script->sha1);
+      const Script* const wrapped = script->wrapped;
+      if (wrapped != nullptr && command.back() == wrapped->text) return Bulk(wrapped->sha1);
     }
     if (command[0] != "CONFIG") return ":0\r\n";
     std::string reply = "*" + std::to_string(config.size()) + "\r\n";

@@ -8,7 +8,8 @@ constexpr char kReadOnly[] = "-READONLY You can't write against a read only repl
 constexpr char kReplica[] = "it is a replica, and only masters can hold locks";
 
 Answer InfoOf(const std::string& role, char run = '7') {
-  const std::string info = "run_id:" + std::string(40, run) + "\r\nrole:" + role + "\r\n";
+  const std::string info =
+      "run_id:" + std::string(40, run) + "\r\nmaxmemory_policy:noeviction\r\nrole:" + role + "\r\n";
   return {.bytes = "$" + std::to_string(info.size()) + "\r\n" + info + "\r\n"};
 }
 

@@ -98,7 +98,8 @@ std::string FakeNode::Info() const {
   std::string run_id = std::to_string(reinterpret_cast<std::uintptr_t>(this));
   run_id.insert(0, 40 - run_id.size(), '0');
   return "# Server\r\nredis_version:7.0.15\r\nrun_id:" + run_id +
-         "\r\nuptime_in_seconds:1000\r\n# Replication\r\nrole:master\r\n";
+         "\r\nuptime_in_seconds:1000\r\n# Memory\r\nmaxmemory_policy:noeviction\r\n"
+         "# Replication\r\nrole:master\r\n";
 }
 
 std::string FakeNode::Reply(const Argv& argv) {

@@ -34,7 +34,9 @@ class AdmissionHarness {
     return options;
   }
   static HandshakeResult GreetingOf(int node) {
-    return {.info = {.run_id = "run" + std::to_string(node), .uptime_s = 100}};
+    return {.info = {.run_id = "run" + std::to_string(node),
+                     .uptime_s = 100,
+                     .maxmemory_policy = "noeviction"}};
   }
 
   void Connect(int node) { Connect(node, GreetingOf(node)); }

@@ -33,7 +33,7 @@ TEST(SeatAdmissionTest, IsNeverTrustedAndAlwaysAsIfJustStarted) {
   h.Connect(1, durable);
   EXPECT_THAT(h.ArgumentsOf(1, Admission::Request::kAdmit),
               ElementsAre("run1", kSeats, "45000", "0", "0", "0", "0", "0", "1", "0", "5000", "",
-                          "0", "0", "0", "", "0", "", "", "0", ""));
+                          "0", "0", "0", "", "0", "", "", "0", "", "0"));
 }
 
 TEST(SeatAdmissionTest, FreshInstallationIsTakenForThat) {
@@ -69,7 +69,7 @@ TEST(SeatAdmissionTest, NodesBesideASeatAreAskedAsEver) {
   h.Connect(0, durable);
   EXPECT_THAT(h.ArgumentsOf(0, Admission::Request::kAdmit),
               ElementsAre("run0", "ours", "30000", "99", "1", "0", "0", "0", "1", "0", "5000", "",
-                          "0", "0", "0", "", "0", "", "", "0", ""));
+                          "0", "0", "0", "", "0", "", "", "0", "", "0"));
 }
 
 TEST(SeatAdmissionTest, SaysThatItsSlotIsWithAnotherServer) {
@@ -87,6 +87,20 @@ TEST(SeatAdmissionTest, SaysThatItsSlotIsWithAnotherServer) {
   h.AnswerState(1);
   EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("another server than before"))
       << "also on the next connection to it";
+}
+
+TEST(SeatAdmissionTest, NamesTheFailoverAfterAPromotion) {
+  AdmissionHarness h(SeatOptions());
+  AdmitSeat(h, 1);
+  HandshakeResult promoted = SeatGreeting(5);
+  promoted.info.promotion_offset = "672";
+  promoted.cluster_node_timeout = 5s;
+  h.Connect(1, promoted);
+  EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
+  h.guards[1] = {.open = false, .till = h.now + 35s};
+  h.AnswerState(1);
+  EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("failover"));
+  EXPECT_EQ(h.admission.ExpectedOverlap(1), 5s);
 }
 
 TEST(SeatAdmissionTest, SaysNoMoreThanItKnowsOfWhyItIsShut) {

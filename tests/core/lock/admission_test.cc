@@ -23,7 +23,7 @@ TEST(AdmissionTest, AsksEachNewConnectionToAdmitIt) {
   ASSERT_EQ(h.Next(0), Admission::Request::kAdmit);
   EXPECT_THAT(h.ArgumentsOf(0, Admission::Request::kAdmit),
               ElementsAre("run0", "ours", "30000", "99", "0", "0", "0", "0", "0", "0", "5000", "",
-                          "0", "0", "0", "", "0", "", "", "0", ""));
+                          "0", "0", "0", "", "0", "", "", "0", "", "0"));
   EXPECT_EQ(h.Next(0), Admission::Request::kNone) << "one request at a time";
   h.AnswerState(0);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kVoting);

@@ -18,6 +18,7 @@ struct Sent {
   std::size_t together = 1;  // How many requests were joined in the call.
   std::vector<std::string> keys;
   std::vector<std::string> arguments;
+  bool is_wrapped = false;
 
   const std::string& nonce() const { return arguments.at(0); }
 };
@@ -86,7 +87,8 @@ class EngineHarness : public Transport, public Randomness, public WallClock, pub
     Deliver(std::find_if(sent_.begin(), sent_.end(), about_guard));
   }
   static HandshakeResult GreetingOf(int node) {
-    return {.clock_offset_ms = kClockOffsetMs, .info = {.run_id = "run" + std::to_string(node)}};
+    return {.clock_offset_ms = kClockOffsetMs,
+            .info = {.run_id = "run" + std::to_string(node), .maxmemory_policy = "noeviction"}};
   }
 
   // Breaks the connection: the node's unanswered commands get no reply.
@@ -239,7 +241,8 @@ class EngineHarness : public Transport, public Randomness, public WallClock, pub
                          .with_text = call.with_text(),
                          .together = tags.size(),
                          .keys = calls[i].keys,
-                         .arguments = calls[i].arguments};
+                         .arguments = calls[i].arguments,
+                         .is_wrapped = call.is_wrapped()};
       sent_.push_back(sent);
       history_.push_back(sent);
     }

@@ -14,6 +14,7 @@ constexpr std::string_view kTime = "*2\r\n$10\r\n1700000000\r\n$6\r\n123456\r\n"
 constexpr char kRunId[] = "0123456789abcdef0123456789abcdef01234567";
 constexpr std::string_view kInfo =
     "# Server\r\nrun_id:0123456789abcdef0123456789abcdef01234567\r\nuptime_in_seconds:77\r\n"
+    "# Memory\r\nmaxmemory_policy:noeviction\r\n"
     "# Persistence\r\naof_enabled:1\r\n# Replication\r\nrole:master\r\n";
 constexpr std::string_view kStats = "# Commandstats\r\ncmdstat_get:calls=5,usec=9\r\n";
 constexpr std::string_view kFsync =
@@ -97,6 +98,18 @@ TEST_F(HandshakeTest, AReaderLoadsNoMarker) {
   for (const Script* script : kHandshakeScripts) Receive(Bulk(script->sha1));
   EXPECT_EQ(handshake_.state(), State::kDone);
   EXPECT_EQ(pipeline_.StartWrite().find(kMarkerScript.text), std::string_view::npos);
+}
+
+TEST_F(HandshakeTest, LoadsTheWrappedScriptsOnAServerThatEvicts) {
+  Start();
+  Receive(kTime);
+  ReceiveInfo(std::string(kInfo) + "maxmemory_policy:volatile-lru\r\n");
+  ReceiveHashes("-NOSCRIPT No matching script\r\n");
+  for (const Script* script : kHandshakeScripts) {
+    Receive(Bulk(script->wrapped != nullptr ? script->wrapped->sha1 : script->sha1));
+  }
+  EXPECT_EQ(handshake_.state(), State::kDone);
+  EXPECT_NE(pipeline_.StartWrite().find(kAcquireScript.wrapped->text), std::string_view::npos);
 }
 
 TEST_F(HandshakeTest, TakesOneRoundTripIfTheServerHasTheScripts) {

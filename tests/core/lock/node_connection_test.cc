@@ -8,7 +8,7 @@
 namespace holdfast::core::node_connection_test {
 namespace {
 
-const std::string kMaster = "run_id:" + std::string(40, 'a') + "\n";
+const std::string kMaster = "run_id:" + std::string(40, 'a') + "\nmaxmemory_policy:noeviction\n";
 const std::string kReplica = kMaster + "role:slave\n";
 
 struct Loop {
@@ -134,6 +134,9 @@ class NodeConnectionTest : public ::testing::Test, public NodeConnection::Listen
   void OnNoReply(int, Tag tag) override { heard_.push_back("no reply " + std::to_string(tag)); }
   void OnOldClientsChecked(int, bool found) override {
     heard_.emplace_back(found ? "found" : "none");
+  }
+  void OnEvictionPolicyChanged(int, const std::string& policy) override {
+    heard_.push_back("policy " + policy);
   }
   std::uint64_t Random() override { return 0; }
 
@@ -270,6 +273,36 @@ TEST_F(NodeConnectionTest, ThePeriodicCheckEndsTheLinkToAChangedServer) {
     EXPECT_FALSE(problem_.reconnects) << reply;
     EXPECT_EQ(alarm_->remaining(), ends ? 0s : 30s) << reply;
   }
+}
+
+TEST_F(NodeConnectionTest, ReportsANewEvictionPolicyAndKeepsAnEvictableGuardInUse) {
+  const auto change_policy_to = [this](const std::string& policy) {
+    EXPECT_THAT(link().TakeCommands(), ElementsAre(CommandWords{"INFO"}));
+    link().Receive(Bulk(kMaster + "maxmemory_policy:" + policy));
+    EXPECT_THAT(Heard(), ElementsAre("policy " + policy));
+  };
+  Connect();
+  Pass(30s);
+  change_policy_to("allkeys-lru");
+  for (int second = 0; second < 3; ++second) {
+    Pass(1s);
+    EXPECT_THAT(link().TakeCommands(), ElementsAre(CommandWords{"HGET", "holdfast:guard", "pass"}));
+    link().Receive(Bulk("4711"));
+  }
+  ProvokeError("NOSCRIPT unknown");
+  change_policy_to("volatile-lru");
+  EXPECT_EQ(alarm_->remaining(), 27s);
+}
+
+TEST_F(NodeConnectionTest, ASeatReadsItsOwnGuardAndItsServersPolicy) {
+  policy_.identity_interval = 1500ms;
+  Start("{t}");
+  Greet(kMaster + "maxmemory_policy:allkeys-lfu\n");
+  Pass(1s);
+  EXPECT_THAT(link().TakeCommands(),
+              ElementsAre(CommandWords{"HGET", "{t}holdfast:guard", "pass"}));
+  Pass(500ms);
+  EXPECT_THAT(link().TakeCommands(), ElementsAre(CommandWords{"INFO"}));
 }
 
 TEST_F(NodeConnectionTest, AMissingScriptStartsTheCheckAtOnce) {

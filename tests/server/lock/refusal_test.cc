@@ -137,15 +137,15 @@ class Warnings final : public Observer {
   std::vector<std::string> seen_;
 };
 
-// A full server may evict locks, even under a volatile policy, since all lock keys have a ttl.
-TEST(EvictionPolicy, IsWarnedOf) {
+TEST(EvictionPolicy, IsWarnedOfIfItCanTakeTheGuard) {
   Nodes nodes(3);
-  nodes[1].Command({"CONFIG", "SET", "maxmemory-policy", "volatile-lru"});
+  nodes[0].Command({"CONFIG", "SET", "maxmemory-policy", "volatile-lru"});
+  nodes[1].Command({"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"});
   const auto warnings = std::make_shared<Warnings>();
   const BlockingClient client = NewClient({.nodes = nodes.urls(), .observer = warnings});
   AwaitNodes(client, 3);
   EXPECT_THAT(warnings->seen(), ::testing::ElementsAre(AllOf(HasSubstr(nodes[1].address()),
-                                                             HasSubstr("volatile-lru"))));
+                                                             HasSubstr("allkeys-lru"))));
   const auto statuses = client.Nodes();
   ASSERT_THAT(statuses, IsOk());
   EXPECT_THAT(statuses->at(1).warning, HasSubstr("noeviction"));

@@ -10,9 +10,9 @@ from typing import NoReturn
 from driver import report
 from driver.figures import Figures, progress
 from driver.machine import describe, stolen_seconds
-from driver.measures import (busy_poll, callers, contention, counts, data, earlier, faults,
-                             free_locks, fsync, holding, micro, others, pause, peers, permits,
-                             program, seats, server_cost, waiting)
+from driver.measures import (busy_poll, callers, contention, counts, data, earlier, eviction,
+                             faults, free_locks, fsync, holding, micro, others, pause, peers,
+                             permits, program, seats, server_cost, waiting)
 from driver.options import Bench, Options
 
 MEASURES: dict[str, Callable[[Bench, Figures], None]] = {
@@ -21,7 +21,7 @@ MEASURES: dict[str, Callable[[Bench, Figures], None]] = {
     "peers": peers.run, "server_cost": server_cost.run, "faults": faults.run,
     "holding": holding.run, "micro": micro.run, "data": data.run, "contention": contention.run,
     "pause": pause.run, "waiting": waiting.run, "permits": permits.run, "earlier": earlier.run,
-    "seats": seats.run, "fsync": fsync.run, "others": others.run}
+    "eviction": eviction.run, "seats": seats.run, "fsync": fsync.run, "others": others.run}
 # These have no bounds.
 NOT_CHECKED = ("callers", "busy_poll", "free_locks", "server_cost", "seats", "fsync")
 NOTABLE_STEAL = 0.05

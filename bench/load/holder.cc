@@ -2,6 +2,7 @@
 
 #include <time.h>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -41,6 +42,18 @@ class Holder {
     locks_.reserve(wanted);
     for (int i = 0; i < kInFlight; ++i) AcquireNext();
     while (locks_.size() < wanted) io_.run_one();
+  }
+
+  void ReleaseAll() {
+    std::size_t released = 0;
+    for (Lock& lock : locks_) {
+      lock.Release([&released](const absl::Status& status) {
+        MustBeOk(status);
+        ++released;
+      });
+    }
+    while (released < locks_.size()) io_.run_one();
+    locks_.clear();
   }
 
   // Starts calls for locks that another client holds, and allows 500 ms for their first refusals.
@@ -115,6 +128,20 @@ std::size_t BytesPerWaiter(const Setup& setup, int waiters) {
   const std::size_t before = AllocatedBytes();
   waiting.Wait(waiters);
   return (AllocatedBytes() - before) / static_cast<std::size_t>(waiters);
+}
+
+Hoard::Hoard(const Setup& setup, int locks) : holder_(std::make_unique<Holder>(setup, "hoarded:")) {
+  holder_->Acquire(locks, {.ttl = std::chrono::seconds(30)});
+}
+
+Hoard::~Hoard() = default;
+
+void UseNamesOnce(const Setup& setup, int locks) {
+  Holder holder(setup, "once:");
+  for (int used = 0; used < locks; used += kInFlight) {
+    holder.Acquire(std::min(kInFlight, locks - used), {});
+    holder.ReleaseAll();
+  }
 }
 
 Crowd::Crowd(const Setup& setup, int waiters) {

@@ -44,6 +44,19 @@ class Crowd {
   std::unique_ptr<Holder> holder_, waiting_;
 };
 
+// Holds many locks for 30 s without extending them, so that they cause no load.
+class Hoard {
+ public:
+  Hoard(const Setup& setup, int locks);
+  ~Hoard();
+
+ private:
+  std::unique_ptr<Holder> holder_;
+};
+
+// Acquires and releases `locks` locks with different names.
+void UseNamesOnce(const Setup& setup, int locks);
+
 }  // namespace holdfast::bench
 
 #endif  // HOLDFAST_BENCH_LOAD_HOLDER_H_

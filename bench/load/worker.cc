@@ -128,11 +128,17 @@ Handler ContenderHandler(const std::shared_ptr<Contending>& contender) {
 }
 
 Handler HolderHandler(const Setup& setup) {
-  return [setup, crowd = std::shared_ptr<Crowd>()](const std::string& word, std::istream& order,
-                                                   std::ostream& answer) mutable {
+  return [setup, crowd = std::shared_ptr<Crowd>(), hoard = std::shared_ptr<Hoard>()](
+             const std::string& word, std::istream& order, std::ostream& answer) mutable {
     const int count = ReadNumber(order);
     if (word == "crowd") {
       crowd = std::make_shared<Crowd>(setup, count);
+      answer << "{}";
+    } else if (word == "hoard") {
+      hoard = std::make_shared<Hoard>(setup, count);
+      answer << "{}";
+    } else if (word == "once") {
+      UseNamesOnce(setup, count);
       answer << "{}";
     } else if (word == "stay") {
       const CrowdLoad load = crowd->WaitFor(std::chrono::seconds(count));

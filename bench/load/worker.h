@@ -18,6 +18,7 @@ namespace holdfast::bench {
 //                            contend SECONDS HOLD_US: holds, failed
 //   holder                   hold LOCKS SECONDS: cpu_share, lost, bytes_per_lock
 //                            wait CALLS: bytes_per_waiter
+//                            hoard LOCKS, once LOCKS: {}
 //   data                     get|set|commands|pipelines IN_FLIGHT COUNT: seconds, cpu, kept_bytes
 int RunWorker(std::string_view kind, const Setup& setup);
 

@@ -85,7 +85,8 @@ void Keeper::OnLost() {
   lost_ = true;
   ++stage_.happenings.lost;
   client_.keys().LetExpire(nonce_);
-  stage_.findings.Expect(broken_, Checker::kRepairs, "a lock was lost although a quorum voted");
+  stage_.findings.Expect(broken_ || stage_.has_blocked, Checker::kRepairs,
+                         "a lock was lost although a quorum voted");
 }
 
 }  // namespace holdfast::core

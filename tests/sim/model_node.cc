@@ -48,7 +48,7 @@ std::string_view ModelNode::RefusalOf(std::string_view command, Words arguments)
   refused_ = refused_ || !error.empty();
   ever_denied_ = ever_denied_ || error.starts_with("ERR");
   if (error.empty()) return error;
-  if (command == "HGETALL") may_block_ = true;
+  if (command == "HGETALL") stage_.may_block = true;
   const bool is_about_queue = command.starts_with('Z');
   if (command != "HGETALL" && !is_about_queue) hindered_wrapper_ = true;
   return error;

@@ -292,7 +292,6 @@ class ModelNode {
   double clock_rate_;  // 1, or either extreme that the drift factor allows.
   Random eviction_random_;
   Policy policy_ = Policy::kNoEviction;
-  bool may_block_ = false;         // The statistics were reset, or HGETALL was refused (E6, E8).
   bool hindered_wrapper_ = false;  // The latest call was refused a command that shadows need.
   bool made_blocker_ = false;      // The latest script call replaced a lock with a blocker.
   bool up_ = true;

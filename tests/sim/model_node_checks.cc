@@ -57,7 +57,7 @@ void ModelNode::Start() {
 }
 
 void ModelNode::DeleteLock(const std::string& key) {
-  stage_.has_deleted_lock = true;
+  stage_.may_block = true;
   Ask({"DEL", key});
 }
 

@@ -93,7 +93,7 @@ void ModelNode::EvictGuard() {
 }
 
 void ModelNode::ResetStatistics() {
-  may_block_ = true;
+  stage_.may_block = true;
   node_.redis().ResetEvictionCount();
 }
 
@@ -102,7 +102,9 @@ void ModelNode::ShrinkNewTable(LuaNode& server) {
   constexpr int kMostBystanders = 6;
   constexpr std::int64_t kYearMs = 365LL * 24 * 3'600'000;
   const std::string guard_key = GuardKeyOf(tag_);
-  const int bystanders = eviction_random_.Below(kMostBystanders + 1);
+  // The shortcut of acquire needs a table with room (E10).
+  const int bystanders =
+      eviction_random_.Chance(40) ? 0 : 1 + eviction_random_.Below(kMostBystanders);
   std::string bucket;
   for (int i = 0; i < bystanders; ++i) {
     const std::string key =
@@ -234,7 +236,7 @@ void ModelNode::NoteUnwrapped(const Request& request, const LuaNode& server) {
   // A server with noeviction may have copied the shadows from another one.
   const bool may_be_news = stage_.shape.evictions.policy_changes || policy_ == Policy::kNoEviction;
   if (!may_be_news || !ShadowsOn(server).are_on()) return;
-  stage_.has_deleted_lock = true;
+  stage_.may_block = true;
   revived_.insert(request.nonce());
   released_unwrapped_.insert(request.nonce());
 }
@@ -301,9 +303,10 @@ void ModelNode::CheckBlockers(const Request& request, const Shadowed& before,
     if (!lock.is_blocker) continue;
     stage_.has_blocked = true;
     const bool is_new = !before.keys.contains(lock.key) && Exists(server, lock.key);
-    made_blocker_ = made_blocker_ || is_new;
-    if (!is_new || may_block_ || stage_.has_deleted_lock || MayTakeGuardForItsOwn(server)) continue;
-    FailShadows("took an evicted lock from its holders", request);
+    if (!is_new) continue;
+    made_blocker_ = true;
+    if (MayTakeGuardForItsOwn(server)) stage_.may_block = true;
+    if (!stage_.may_block) FailShadows("took an evicted lock from its holders", request);
   }
 }
 

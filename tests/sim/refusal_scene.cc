@@ -112,6 +112,7 @@ void RefusalScene::CheckRequests() {
 
 // A waiter that is replacing its attempt may lack its place for a moment.
 void RefusalScene::CheckRecovery() {
+  if (stage_.has_blocked) return holder_->Release();  // A blocker keeps everybody out (E6).
   const auto is_busy = [](const auto& client) { return client->awaits_replies(); };
   if (std::ranges::any_of(clients_, is_busy)) {
     return After(milliseconds(1), &RefusalScene::CheckRecovery);
@@ -136,6 +137,7 @@ void RefusalScene::CheckServed() {
 }
 
 void RefusalScene::CheckServedNow() {
+  if (stage_.has_blocked) return;
   stage_.findings.Expect(std::ranges::all_of(waiters_, &Keeper::served), Checker::kTurns,
                          "the lock is free, and a caller goes on waiting");
   for (const auto& node : stage_.nodes) node->ForgetScripts();

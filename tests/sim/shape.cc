@@ -140,7 +140,8 @@ void DrawSetUp(std::uint64_t seed, Shape& shape) {
 // Runs of all kinds may have servers that evict keys.
 void DrawEvictions(std::uint64_t seed, Shape& shape) {
   Random random(~seed * 47);
-  if (!random.Chance(15)) return;
+  // That scene needs locks that vanish, and shadows would bring them back.
+  if (shape.scene == Scene::kCarriedOutTwice || !random.Chance(15)) return;
   shape.evictions = Evictions::Draw(random);
   if (!shape.scripted()) return;
   // The checks of these scenes allow for no further faults.

@@ -61,8 +61,10 @@ struct Stage {
   // Waiters may have lost their order, may wait until their next poll, and may delay a repair (E2).
   bool has_evicted_queue = false;
   std::set<std::string> evicted_tombstones = {};  // Their nonces. A break may be undone (E2).
-  bool has_deleted_lock = false;                  // Somebody has deleted a lock's key by hand.
-  bool has_blocked = false;                       // A blocker has replaced a lock (E6, E8).
+  // A blocker has a reason: a lock was deleted, or a server cannot list its holders or has lost its
+  // count of evictions. Blockers are themselves evicted and copied, so this stays set.
+  bool may_block = false;
+  bool has_blocked = false;  // A blocker has replaced a lock (E6, E8).
   // If set, this is called just before a client asks to open a node.
   std::function<void(ModelClient&, int node)> at_opening = {};
   bool quick_network = false;

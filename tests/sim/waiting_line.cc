@@ -82,6 +82,11 @@ void WaitingLine::Acquire(Caller& caller) {
   WatchForStall();
   const auto done = [this, &caller](Engine&, const absl::StatusOr<LeaseId>& id) {
     if (id.ok()) return Hold(caller, *id);
+    // A caller that polls gets its turn from keys that may be evicted (E2).
+    if (!caller.options.fair && stage_.has_evicted_queue) {
+      caller.waits = false;
+      return After(nanoseconds(0), caller, &WaitingLine::Acquire);
+    }
     stage_.findings.Add(Checker::kTurns,
                         caller.role.Text() + " starves: " + id.status().ToString());
   };

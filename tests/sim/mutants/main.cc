@@ -74,17 +74,21 @@ struct Settings {
   std::vector<const Mutant*> mutants;
 };
 
-// Returns the first seed from `seed` on whose run is of the same kind as that of `model`.
-std::uint64_t NextLike(std::uint64_t model, std::uint64_t seed) {
+// Returns the first seed from `seed` on whose run is of the same kind as that of `model`. Its
+// servers evict only if that is needed, because evictions hide some faults, and take time.
+std::uint64_t NextLike(std::uint64_t model, std::uint64_t seed, bool needs_evictions) {
   const auto kind = [](const Shape& shape) {
     return std::tuple(shape.scene, shape.line, shape.successor, shape.plot, shape.cast, shape.seats,
                       shape.clocks_step, shape.queues, shape.jobs, shape.in_step, shape.stranger,
                       shape.permit_percent, shape.shares(), shape.resizes, shape.handed_over,
-                      shape.refusals != 0, shape.loss_before_init, shape.trouble > shape.max_ttl,
-                      shape.evicts(), shape.evictions.policy_changes);
+                      shape.refusals != 0, shape.loss_before_init, shape.trouble > shape.max_ttl);
   };
-  const auto wanted = kind(ShapeOf(model));
-  while (kind(ShapeOf(seed)) != wanted) ++seed;
+  const Shape wanted = ShapeOf(model);
+  const auto fits = [&](const Shape& shape) {
+    if (kind(shape) != kind(wanted) || shape.evicts() != needs_evictions) return false;
+    return !needs_evictions || shape.evictions.policy_changes == wanted.evictions.policy_changes;
+  };
+  while (!fits(ShapeOf(seed))) ++seed;
   return seed;
 }
 
@@ -108,7 +112,7 @@ void HuntFor(const Mutant& mutant, const Settings& settings, Hunt& hunt) {
   std::uint64_t next = settings.first_seed;
   while (hunt.schedules < settings.schedules && !hunt.killed) {
     if (led && hunt.schedules % 4 != 0) {
-      if (family == nullptr) next = NextLike(known->second, next);
+      if (family == nullptr) next = NextLike(known->second, next, needs_evictions);
       while (family != nullptr && next % family->scenes != known->second % family->scenes) ++next;
     }
     while (needs_evictions && !ShapeOf(next).evicts()) ++next;

@@ -35,23 +35,23 @@ end
 
 -- Returns the value of a blocker: an exclusive lock that nobody owns. Each has its own nonce, so that breaking one
 -- does not affect the next.
-local function blocker_text(entry, owner)
-  local random_digits = redis.sha1hex(entry.key .. entry.shadow.expiry_ms)
+local function blocker_text(lookup, owner)
+  local random_digits = redis.sha1hex(lookup.key .. lookup.shadow.expiry_ms)
   local nonce = string.sub(NONCE_MARK .. random_digits, 1, NONCE_LENGTH)
   return nonce .. ':0:' .. owner
 end
 
-local was_deleted  -- The result of rules_out_eviction(), which takes too long to be called for each key.
+local is_eviction_ruled_out  -- The result of rules_out_eviction(), which takes too long to be called for each key.
 
--- Returns the member `lost` of an entry of find_evicted(), or nil if the key is rightly missing.
-local function lost_content(entry, now_ms)
-  local shadow = entry.shadow
+-- Returns the member `lost` of a lookup (parts/look_up_keys.lua), or nil if the key is rightly missing.
+local function lost_content(lookup, now_ms)
+  local shadow = lookup.shadow
   if now_ms > shadow.expiry_ms then
     return nil
   end
   local left_ms = math.max(shadow.expiry_ms - now_ms, 1)
   if shadow.type == BLOCKER_SHADOW then
-    return {left_ms = left_ms, text = blocker_text(entry, '(evicted holders)')}
+    return {left_ms = left_ms, text = blocker_text(lookup, '(evicted holders)')}
   end
 
   local lost, nonces = {left_ms = left_ms}, {}
@@ -68,18 +68,18 @@ local function lost_content(entry, now_ms)
       end
     end
   end
-  if entry.kind ~= 'lock' then
+  if lookup.kind ~= 'lock' then
     return lost
   end
 
   if were_released_by_old_version(nonces) then
     return nil
   end
-  if was_deleted == nil then
-    was_deleted = rules_out_eviction(now_ms)
+  if is_eviction_ruled_out == nil then
+    is_eviction_ruled_out = rules_out_eviction(now_ms)
   end
-  if was_deleted then
-    return {left_ms = left_ms, text = blocker_text(entry, '(deleted lock)')}
+  if is_eviction_ruled_out then
+    return {left_ms = left_ms, text = blocker_text(lookup, '(deleted lock)')}
   end
   return lost
 end

@@ -10,25 +10,25 @@
 -- include shadow_table
 --   brings: load_buckets(), format_shadow(), replace_shadow(), save_table()
 -- include run_protected
---   brings: run_protected(), find_evicted(), update_shadows()
+--   brings: run_protected(), look_up_keys(), update_shadows()
 -- include view_shadows
 --   brings: redis_with_evicted_keys()
 
--- Runs a script that reads `keys` (parts/find_evicted.lua), and may write them. A read needs no permission to write.
+-- Runs a script that reads `keys` (parts/look_up_keys.lua), and may write them. A read needs no permission to write.
 local function run_on_job_keys(keys, wants_to_write)
   if wants_to_write then
     return run_protected(keys)
   end
-  local watched = find_evicted(keys)
-  local answer = run_script(redis_with_evicted_keys(watched))
+  local lookups = look_up_keys(keys)
+  local answer = run_script(redis_with_evicted_keys(lookups))
 
   -- A key that was written without a wrapper has no shadow, and may never be written again (E11).
-  local job_entries = {}
-  for _, entry in ipairs(watched) do
-    if entry.kind == 'job' and not entry.lost then
-      job_entries[#job_entries + 1] = entry
+  local job_lookups = {}
+  for _, lookup in ipairs(lookups) do
+    if lookup.kind == 'job' and not lookup.lost then
+      job_lookups[#job_lookups + 1] = lookup
     end
   end
-  pcall(update_shadows, job_entries)
+  pcall(update_shadows, job_lookups)
   return answer
 end

@@ -2,10 +2,10 @@
 --
 -- Takes:   guard_key, run_script(), STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW, LOCK_TABLE, JOB_TABLE, open_table(),
 --          parse_shadow(), load_buckets(), format_shadow(), replace_shadow(), save_table(), read_clock_ms()
--- Defines: run_protected(), find_evicted(), update_shadows()
+-- Defines: run_protected(), look_up_keys(), update_shadows()
 
--- include find_evicted
---   brings: NONCE_LENGTH, NONCE_MARK, find_evicted()
+-- include look_up_keys
+--   brings: NONCE_LENGTH, NONCE_MARK, look_up_keys()
 -- include update_shadows
 --   brings: update_shadows()
 
@@ -16,7 +16,8 @@ local function restore(key, lost)
     redis.call('SET', key, lost.text, 'PX', lost.left_ms)
     return
   end
-  redis.call('PEXPIRE', key, lost.left_ms)  -- Does nothing, but a refusal after HSET would leave a key without TTL.
+  -- This call only tests the ACL permission for PEXPIRE. A refusal after HSET would leave a key without TTL.
+  redis.call('PEXPIRE', key, lost.left_ms)
   redis.call('HSET', key, unpack(lost.hash))
   redis.call('PEXPIRE', key, lost.left_ms)
 end
@@ -32,28 +33,28 @@ local function permission_error(key)
 end
 
 -- Restores the evicted ones among `keys`, runs the script, and updates their shadows. Returns the script's answer.
--- find_evicted() explains `keys`.
+-- look_up_keys() explains `keys`.
 local function run_protected(keys)
-  local watched = find_evicted(keys)
-  if #watched == 0 then
+  local lookups = look_up_keys(keys)
+  if #lookups == 0 then
     return run_script(redis)
   end
-  local acl_error = permission_error(watched[1].key)
+  local acl_error = permission_error(lookups[1].key)
   if acl_error then
     return acl_error
   end
-  for _, entry in ipairs(watched) do
-    if entry.lost then
-      restore(entry.key, entry.lost)
+  for _, lookup in ipairs(lookups) do
+    if lookup.lost then
+      restore(lookup.key, lookup.lost)
     end
   end
 
   -- Redis replaces pcall() with a version that turns the server's errors into text. xpcall() keeps them.
   local has_succeeded, result = xpcall(function() return run_script(redis) end, function(failure) return failure end)
   if not has_succeeded then
-    pcall(update_shadows, watched)
+    pcall(update_shadows, lookups)
     error(result, 0)
   end
-  update_shadows(watched)
+  update_shadows(lookups)
   return result
 end

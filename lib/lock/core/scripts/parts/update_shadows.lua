@@ -48,61 +48,61 @@ local function shadow_of(key, kind)
   return nil
 end
 
--- Adds the key's present state to an entry of find_evicted(). A key without TTL is not ours, and gets no shadow.
-local function read_key_state(entry)
-  entry.left_ms = redis.call('PTTL', entry.key)
-  if entry.left_ms >= 0 then
-    entry.new_type, entry.new_value = shadow_of(entry.key, entry.kind)
+-- Adds the key's present state to a lookup. A key without TTL is not ours, and gets no shadow.
+local function read_key_state(lookup)
+  lookup.left_ms = redis.call('PTTL', lookup.key)
+  if lookup.left_ms >= 0 then
+    lookup.new_type, lookup.new_value = shadow_of(lookup.key, lookup.kind)
   end
-  entry.is_read = true
+  lookup.is_read = true
 end
 
 -- Changes the shadow in the loaded table, if it differs from the state that read_key_state() has found.
-local function update_shadow(entry, now_ms)
+local function update_shadow(lookup, now_ms)
   -- An expiry that is worked out from the TTL varies a little. Storing each variation would slowly lengthen the lock.
   local MAX_EARLY_MS, MAX_LATE_MS = 1, 50
-  local old = entry.shadow
-  if not entry.new_type then
+  local old = lookup.shadow
+  if not lookup.new_type then
     if old then
-      replace_shadow(entry.shadows, entry.field, entry.key, '', now_ms)
+      replace_shadow(lookup.shadow_table, lookup.field, lookup.key, '', now_ms)
     end
     return
   end
-  local expiry_ms = now_ms + entry.left_ms
-  local has_same_value = old and old.type == entry.new_type and old.value == entry.new_value
+  local expiry_ms = now_ms + lookup.left_ms
+  local has_same_value = old and old.type == lookup.new_type and old.value == lookup.new_value
   if has_same_value and old.expiry_ms >= expiry_ms - MAX_EARLY_MS and old.expiry_ms <= expiry_ms + MAX_LATE_MS then
     return
   end
-  local new_shadow = format_shadow(entry.key, expiry_ms, entry.new_type, entry.new_value)
-  replace_shadow(entry.shadows, entry.field, entry.key, new_shadow, now_ms)
+  local new_shadow = format_shadow(lookup.key, expiry_ms, lookup.new_type, lookup.new_value)
+  replace_shadow(lookup.shadow_table, lookup.field, lookup.key, new_shadow, now_ms)
 end
 
--- Updates the shadows of these entries of find_evicted(). If a key cannot be read, updates the others, and then raises
+-- Updates the shadows of these lookups. If a key cannot be read, updates the others, and then raises
 -- the error: one of them may have been granted to a waiter.
-local function update_shadows(watched)
-  local unread_entry
-  for _, entry in ipairs(watched) do
-    if not pcall(read_key_state, entry) then
-      unread_entry = entry
+local function update_shadows(lookups)
+  local unread_lookup
+  for _, lookup in ipairs(lookups) do
+    if not pcall(read_key_state, lookup) then
+      unread_lookup = lookup
     end
   end
 
   local now_ms = read_clock_ms()  -- The clock is read after the TTLs, so that their sums are not too early.
   local tables = {}
-  for _, entry in ipairs(watched) do
-    if entry.is_read then
-      update_shadow(entry, now_ms)
+  for _, lookup in ipairs(lookups) do
+    if lookup.is_read then
+      update_shadow(lookup, now_ms)
     end
-    if entry.shadows ~= tables[#tables] then
-      tables[#tables + 1] = entry.shadows
+    if lookup.shadow_table ~= tables[#tables] then
+      tables[#tables + 1] = lookup.shadow_table
     end
   end
   for _, shadows in ipairs(tables) do
     save_table(shadows)
   end
 
-  if unread_entry then
-    read_key_state(unread_entry)  -- Raises the server's own error.
+  if unread_lookup then
+    read_key_state(unread_lookup)  -- Raises the server's own error.
     error({err = 'ERR a key could not be read'})
   end
 end

@@ -9,8 +9,8 @@
 --   brings: LOCK_TABLE, JOB_TABLE, STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW, open_table(), parse_shadow()
 -- include shadow_table
 --   brings: load_buckets()
--- include find_evicted
---   brings: find_evicted()
+-- include look_up_keys
+--   brings: look_up_keys()
 -- include view_shadows
 --   brings: redis_with_evicted_keys()
 -- include limit_keys
@@ -18,6 +18,6 @@
 
 -- Runs a script that only reads. It sees the evicted ones among these locks and their numbers of permits (E11).
 local function run_with_evicted_locks(lock_keys)
-  local watched = find_evicted({locks = lock_keys, limits = limit_keys_of(lock_keys)})
-  return run_script(redis_with_evicted_keys(watched))
+  local lookups = look_up_keys({locks = lock_keys, limits = limit_keys_of(lock_keys)})
+  return run_script(redis_with_evicted_keys(lookups))
 end

@@ -4,7 +4,7 @@
 
 local WRONG_TYPE = {err = 'WRONGTYPE Operation against a key holding the wrong kind of value'}
 
--- Returns the server's reply to a read of a key with the content `lost` (parts/find_evicted.lua). It knows the commands
+-- Returns the server's reply to a read of a key with the content `lost` (parts/look_up_keys.lua). It knows the commands
 -- of parts/read_key.lua.
 local function reply_for_lost_key(lost, command, ...)
   if command == 'PTTL' then
@@ -29,11 +29,11 @@ local function reply_for_lost_key(lost, command, ...)
   return false
 end
 
--- Returns a replacement for the table `redis`, in which the evicted keys among these entries of find_evicted() exist.
-local function redis_with_evicted_keys(watched)
+-- Returns a replacement for the table `redis`, in which the evicted keys among these lookups exist.
+local function redis_with_evicted_keys(lookups)
   local lost_by_key = {}
-  for _, entry in ipairs(watched) do
-    lost_by_key[entry.key] = entry.lost
+  for _, lookup in ipairs(lookups) do
+    lost_by_key[lookup.key] = lookup.lost
   end
   if not next(lost_by_key) then
     return redis

@@ -2,6 +2,7 @@
 --
 -- Wraps: inspect
 
+-- The parameter may replace the global `redis` with one that shows evicted keys (parts/view_shadows.lua).
 local function run_script(redis)
   -- include the script
 end

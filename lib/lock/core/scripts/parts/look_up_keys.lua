@@ -1,8 +1,8 @@
--- Finds the keys that the server has evicted, and what they contained (E3).
+-- Finds the shadows of keys, and the content of those keys that the server has evicted (E3).
 --
 -- Takes:   guard_key, STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW, LOCK_TABLE, JOB_TABLE, open_table(), parse_shadow(),
 --          load_buckets(), read_clock_ms()
--- Defines: NONCE_LENGTH, NONCE_MARK, PTTL_NO_KEY, find_evicted()
+-- Defines: NONCE_LENGTH, NONCE_MARK, PTTL_NO_KEY, look_up_keys()
 
 local NONCE_LENGTH = 32
 local NONCE_MARK = 'e71c'  -- Begins the nonces of clients that keep shadows up to date (E7).
@@ -21,32 +21,34 @@ local function find_shadow(bucket, key)
   return nil
 end
 
--- Adds an entry for each of these keys to `watched`, once. Does nothing if the guard has no shadows.
-local function watch(watched, table_name, keys, kind_of)
+-- Adds a lookup for each of these keys to `lookups`, once. Does nothing if the guard has no shadows.
+local function add_lookups(lookups, table_name, keys, kind_of)
   local shadows = #keys > 0 and open_table(table_name)
   if not shadows then
     return
   end
   local fields = load_buckets(shadows, keys)
-  local is_watched = {}
+  local is_listed = {}
   for i, key in ipairs(keys) do
-    if not is_watched[key] then
-      is_watched[key] = true
+    if not is_listed[key] then
+      is_listed[key] = true
       local shadow = find_shadow(shadows.buckets[fields[i]], key)
-      watched[#watched + 1] = {key = key, kind = kind_of[key], shadows = shadows, field = fields[i], shadow = shadow}
+      lookups[#lookups + 1] = {
+        key = key, kind = kind_of[key], shadow_table = shadows, field = fields[i], shadow = shadow,
+      }
     end
   end
 end
 
 -- Looks up the shadows of some keys. `keys` has three optional lists: `locks`, `limits` and `job_keys`.
--- Returns a list with a table for each key, which is empty if the guard has no shadows:
+-- Returns a list with a lookup for each key. The list is empty if the guard has no shadows. A lookup has these members:
 --   key
---   kind            'lock', 'limit' or 'job'
---   shadows, field  the table and the bucket of the key's shadow
---   shadow          see find_shadow()
---   lost            only if the key was evicted: {left_ms, text} for a string, or {left_ms, hash} with fields and
---                   values in turn
-local function find_evicted(keys)
+--   kind                 'lock', 'limit' or 'job'
+--   shadow_table, field  the table and the bucket of the key's shadow
+--   shadow               see find_shadow()
+--   lost                 only if the key was evicted: {left_ms, text} for a string, or {left_ms, hash} with fields and
+--                        values in turn
+local function look_up_keys(keys)
   local kind_of, lock_table_keys = {}, {}
   for _, key in ipairs(keys.locks or {}) do
     kind_of[key] = 'lock'
@@ -63,14 +65,14 @@ local function find_evicted(keys)
     kind_of[key] = 'job'
   end
 
-  local watched = {}
-  watch(watched, LOCK_TABLE, lock_table_keys, kind_of)
-  watch(watched, JOB_TABLE, keys.job_keys or {}, kind_of)
+  local lookups = {}
+  add_lookups(lookups, LOCK_TABLE, lock_table_keys, kind_of)
+  add_lookups(lookups, JOB_TABLE, keys.job_keys or {}, kind_of)
 
   local missing = {}
-  for _, entry in ipairs(watched) do
-    if entry.shadow and redis.call('PTTL', entry.key) == PTTL_NO_KEY then
-      missing[#missing + 1] = entry
+  for _, lookup in ipairs(lookups) do
+    if lookup.shadow and redis.call('PTTL', lookup.key) == PTTL_NO_KEY then
+      missing[#missing + 1] = lookup
     end
   end
   if #missing > 0 then
@@ -78,9 +80,9 @@ local function find_evicted(keys)
     -- include lost_content
     --   brings: lost_content()
     local now_ms = read_clock_ms()
-    for _, entry in ipairs(missing) do
-      entry.lost = lost_content(entry, now_ms)
+    for _, lookup in ipairs(missing) do
+      lookup.lost = lost_content(lookup, now_ms)
     end
   end
-  return watched
+  return lookups
 end

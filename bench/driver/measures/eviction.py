@@ -17,7 +17,7 @@ NAMES_USED_ONCE = 1_000_000
 # By the number of calls in flight: the goal for the throughput, relative to noeviction, and the
 # bound on the Redis commands per pair.
 LEAST_THROUGHPUT = {1: 0.85, 64: 0.6}
-MOST_COMMANDS = {1: 18.1, 64: 2.6}
+MOST_COMMANDS = {1: 14.1, 64: 2.3}
 
 
 @contextlib.contextmanager

@@ -1,11 +1,14 @@
 -- Reads and changes the buckets of a table of shadows (parts/shadow_format.lua).
 --
--- Takes:   guard_key, MAX_SHADOWS_PER_BUCKET, bucket_fields(), parse_shadow()
+-- Takes:   guard_key, MAX_SHADOWS_PER_BUCKET, bucket_field(), parse_shadow()
 -- Defines: load_buckets(), format_shadow(), replace_shadow(), save_table()
 
 -- Reads the buckets of these keys into shadows.buckets, and returns the field of each key's bucket.
 local function load_buckets(shadows, keys)
-  local fields = bucket_fields(keys, shadows.field_format, shadows.bucket_count)
+  local fields = {}
+  for i, key in ipairs(keys) do
+    fields[i] = bucket_field(key, shadows.field_format, shadows.bucket_count)
+  end
   local texts = redis.call('HMGET', guard_key, unpack(fields))
   local buckets = shadows.buckets
   for i = 1, #fields do

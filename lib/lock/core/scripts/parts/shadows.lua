@@ -1,12 +1,10 @@
--- All that a wrapper needs to run a script that writes.
+-- Brings all further parts that a wrapper needs to run a script that writes.
 --
--- Takes:   guard_key, run_script()
+-- Takes:   guard_key, run_script(), LOCK_BUCKET_FORMAT, MAX_SHADOWS_PER_BUCKET, bucket_field()
 -- Defines: run_protected()
 
 -- include clock
 --   brings: read_clock_ms()
--- include bucket_fields
---   brings: LOCK_BUCKET_FORMAT, MAX_SHADOWS_PER_BUCKET, bucket_fields()
 -- include shadow_format
 --   brings: LOCK_TABLE, JOB_TABLE, STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW, open_table(), parse_shadow()
 -- include shadow_table

@@ -1,4 +1,4 @@
--- Takes:   guard_key, parse_shadow(), bucket_fields(), set_bucket()
+-- Takes:   guard_key, parse_shadow(), bucket_field(), set_bucket()
 -- Defines: split_next_bucket()
 
 -- Adds a bucket to a table of shadows, and moves into it the shadows that now belong there. They all come from one
@@ -15,7 +15,7 @@ local function split_next_bucket(shadows)
   local start = 1
   while start <= #bucket do
     local next_start, key = parse_shadow(bucket, start)
-    local field = bucket_fields({key}, shadows.field_format, shadows.bucket_count)[1]
+    local field = bucket_field(key, shadows.field_format, shadows.bucket_count)
     texts[field] = texts[field] .. string.sub(bucket, start, next_start - 1)
     start = next_start
   end

@@ -26,7 +26,7 @@ if not first_bucket then
   return page
 end
 
--- include bucket_fields
+-- include bucket_field
 --   brings: LOCK_BUCKET_FORMAT
 -- include shadow_format
 --   brings: LOCK_TABLE, JOB_TABLE, open_table(), parse_shadow()

@@ -21,7 +21,8 @@ from pathlib import Path
 
 INCLUDE = re.compile(r"^ *-- include ([a-z_]+)$")
 LUACHECK = ["luacheck", "-", "--no-config", "--formatter", "plain", "--std", "lua51",
-            "--max-line-length", "120", "--globals", "KEYS", "--read-globals", "ARGV", "redis", "uses"]
+            "--max-line-length", "120", "--globals", "KEYS",
+            "--read-globals", "ARGV", "redis", "uses"]
 HIDDEN_LOCALS = ["411", "421"]  # The codes of luacheck's warnings.
 
 

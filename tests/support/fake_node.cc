@@ -22,6 +22,8 @@ std::array<const core::Script*, 11> Scripts() {
 std::string LoadedSha(const std::string& text) {
   for (const core::Script* script : Scripts()) {
     if (script->text == text) return Bulk(script->sha1);
+    const core::Script* const wrapped = script->wrapped;
+    if (wrapped != nullptr && wrapped->text == text) return Bulk(wrapped->sha1);
   }
   return "-ERR not a script of this project\r\n";
 }
@@ -40,11 +42,16 @@ std::string Admitted() {
 
 }  // namespace
 
+bool IsCallOf(const Argv& argv, const core::Script* script) {
+  return script != nullptr && (argv.at(1) == script->sha1 || argv.at(1) == script->text);
+}
+
 std::string NameOf(const Argv& argv) {
   std::string name = Lower(argv.at(0));
   if (name != "evalsha" && name != "eval") return name;
   for (const core::Script* script : Scripts()) {
-    if (argv.at(1) == script->sha1 || argv.at(1) == script->text) return std::string(script->name);
+    const bool is_called = IsCallOf(argv, script) || IsCallOf(argv, script->wrapped);
+    if (is_called) return std::string(script->name);
   }
   return name;
 }

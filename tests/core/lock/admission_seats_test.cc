@@ -33,7 +33,7 @@ TEST(SeatAdmissionTest, IsNeverTrustedAndAlwaysAsIfJustStarted) {
   h.Connect(1, durable);
   EXPECT_THAT(h.ArgumentsOf(1, Admission::Request::kAdmit),
               ElementsAre("run1", kSeats, "45000", "0", "0", "0", "0", "0", "1", "0", "5000", "",
-                          "0", "0", "0", "", "0", "", "", "0", "", "0"));
+                          "0", "0", "0", "", "0", "", "", "0", "", "1"));
 }
 
 TEST(SeatAdmissionTest, FreshInstallationIsTakenForThat) {

@@ -283,10 +283,9 @@ class NoEvictionTest : public EvictionTest {
 };
 
 TEST_F(NoEvictionTest, TheServerRunsThePlainScripts) {
-  const int reads_before = server().CallsOf("hget");
   ASSERT_THAT(alice_.Acquire("a").value().Release(), IsOk());
+  EXPECT_EQ(server().CallsOf("hget"), 0);
   EXPECT_EQ(Counts(), "(nil)");
-  EXPECT_EQ(server().CallsOf("hget"), reads_before);
 }
 
 TEST_F(NoEvictionTest, AfterAChangeOfPolicyConnectedClientsProtectTheirKeys) {

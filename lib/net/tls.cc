@@ -113,9 +113,7 @@ void TlsSession::Feed(std::string_view ciphertext) {
 }
 
 void TlsSession::FeedEnd() {
-  if (state_ == State::kReady) {
-    End(State::kClosed, "the server closed the connection");
-  } else if (heard_) {
+  if (state_ != State::kReady && heard_) {
     End(State::kClosed, "the server closed the connection during the TLS handshake");
   } else {
     End(State::kClosed, "the server closed the connection");

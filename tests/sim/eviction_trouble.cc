@@ -18,8 +18,9 @@ void Trouble::PlayEvictions() {
   if (!has_usual_faults) return;
   if (eviction_random_.Chance(20)) RepeatEviction(milliseconds(300), &Trouble::LockAsOldVersion);
   // Runs with a stranger or with stepping clocks need nodes that keep their data.
-  if (!shape.stranger && !shape.clocks_step)
+  if (!shape.stranger && !shape.clocks_step) {
     RepeatEviction(2 * shape.max_ttl, &Trouble::EvictGuard);
+  }
 }
 
 void Trouble::RepeatEviction(nanoseconds longest, void (Trouble::*fault)(int node)) {

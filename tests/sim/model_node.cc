@@ -23,8 +23,9 @@ ModelNode::ModelNode(Stage& stage, LuaRunner& lua, int index, bool durable, std:
       eviction_random_(stage.shape.evictions.seed, 1 + index) {
   SetStartTime(kStartUs);
   const bool evicts_at_first = index == 0 || eviction_random_.Chance(85);
-  if (evicts_at_first && !stage.shape.evictions.policy_changes)
+  if (evicts_at_first && !stage.shape.evictions.policy_changes) {
     policy_ = stage.shape.evictions.policy;
+  }
   if (stage.shape.jobs) clock_offset_ %= milliseconds(20);
   if (stage.shape.exact_clocks()) clock_rate_ = 1;
   node_.redis().SetPublisher(

@@ -224,8 +224,9 @@ holdfast::Reply World::Serve(Process& process, int node, const Query& query, Job
     if (IsQueryScript(query.script)) return {};
   }
   const bool may_be_undone = has_shadows && !is_wrapped;
-  if (query.script == &kWithdrawScript && !reply.is_nil() && !may_be_undone)
+  if (query.script == &kWithdrawScript && !reply.is_nil() && !may_be_undone) {
     CheckWithdrawal(node, query);
+  }
   return reply;
 }
 
@@ -314,8 +315,9 @@ holdfast::Reply World::Eval(const Process& process, int node, const Script& scri
   server.node.Eval(script, Views(keys), Views(arguments), ClockUs(node), reply);
   server.node.redis().SetRefuser(nullptr);
   if (!reply.root().is_error()) return detail::ReplyAccess::Copy(reply.root());
-  if (server.refusals == earlier_refusals)
+  if (server.refusals == earlier_refusals) {
     Fail("a script failed: " + std::string(reply.root().text()));
+  }
   return {};
 }
 

@@ -22,12 +22,16 @@ local function restore(key, lost)
   redis.call('PEXPIRE', key, lost.left_ms)
 end
 
--- Returns an error if the ACL would keep update_shadows() from recording a grant that the script has already published.
--- Servers before Redis 7.0 cannot be asked.
+-- Returns an error if the ACL would keep update_shadows() from recording what the script does, such as a grant that it
+-- has already published. Servers before Redis 7.0 cannot be asked.
 local function permission_error(key)
   local may_run = redis.acl_check_cmd
-  if may_run and not (may_run('HSET', guard_key, 'field', '') and may_run('PTTL', key) and may_run('GET', key)) then
-    return {err = 'ERR ACL failure in script: locks need the ACL permissions +hset, +pttl and +get'}
+  if not may_run then
+    return nil
+  end
+  local may_read = may_run('PTTL', key) and may_run('GET', key) and may_run('TIME')
+  if not (may_read and may_run('HSET', guard_key, 'field', '')) then
+    return {err = 'ERR ACL failure in script: locks need the ACL permissions +pttl, +get, +time and +hset'}
   end
   return nil
 end

@@ -50,6 +50,8 @@ std::string_view ModelNode::RefusalOf(std::string_view command, Words arguments)
   ever_denied_ = ever_denied_ || error.starts_with("ERR");
   if (error.empty()) return error;
   if (command == "HGETALL") stage_.may_block = true;
+  // A release that may delete its lock, but not write the guard, leaves the shadow behind (E8).
+  if (command == "HSET" && error.starts_with("ERR")) stage_.may_block = true;
   const bool is_about_queue = command.starts_with('Z');
   if (command != "HGETALL" && !is_about_queue) hindered_wrapper_ = true;
   return error;

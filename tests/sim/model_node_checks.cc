@@ -85,6 +85,7 @@ bool ModelNode::Holds(std::string_view name, std::string_view nonce, Role role) 
 }
 
 bool ModelNode::LacksEndOf(std::string_view nonce) {
+  if (released_unwrapped_.contains(std::string(nonce))) return false;
   const std::string key = tag_ + std::string(kRunRecordsPrefix) + std::string(kKeyPrefix) + "job";
   const RunEntries runs = RunEntries::Parse(TextOrShadowOf(key));
   return std::ranges::any_of(

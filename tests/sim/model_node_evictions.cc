@@ -15,6 +15,12 @@ bool IsSameEntry(const RedisModel::Entry& a, const RedisModel::Entry& b) {
   return a.expires_ms == b.expires_ms && a.value == b.value;
 }
 
+// A release that the server has refused midway can leave a lock's hash with only its summary.
+bool IsHashWithoutHolders(const RedisModel::Entry& entry) {
+  const auto* const hash = std::get_if<RedisModel::Hash>(&entry.value);
+  return hash != nullptr && hash->size() == 1 && hash->contains("holders");
+}
+
 }  // namespace
 
 // --- Evicting ---------------------------------------------------------------------------------
@@ -93,6 +99,9 @@ void ModelNode::EvictGuard() {
 }
 
 void ModelNode::ResetStatistics() {
+  // The statistics are the only sign that a guard was evicted. Without them, the scenes that
+  // declare a used node new, or run init on it, would do what the manual forbids.
+  if (forgot_) return;
   stage_.may_block = true;
   node_.redis().ResetEvictionCount();
 }
@@ -229,10 +238,11 @@ ModelNode::Shadowed ModelNode::NoteShadowed(const LuaNode& server) const {
 }
 
 // A client that has not yet learned of a new policy may still release its lock without a wrapper.
-// The shadow then keeps the lock until its lease ends.
+// The shadow then keeps the lock until its lease ends. Likewise, it misses the end of a run.
 void ModelNode::NoteUnwrapped(const Request& request, const LuaNode& server) {
-  const bool may_delete_lock = request.releases() || request.script == &kLeaveScript;
-  if (!stage_.shape.evicts() || request.is_wrapped || !may_delete_lock) return;
+  const bool ends_lease =
+      request.releases() || request.script == &kLeaveScript || request.script == &kEndedScript;
+  if (!stage_.shape.evicts() || request.is_wrapped || !ends_lease) return;
   // A server with noeviction may have copied the shadows from another one.
   const bool may_be_news = stage_.shape.evictions.policy_changes || policy_ == Policy::kNoEviction;
   if (!may_be_news || !ShadowsOn(server).are_on()) return;
@@ -272,6 +282,7 @@ void ModelNode::CheckShadows(std::span<const Request> joined, const Shadowed& be
 void ModelNode::CheckWrittenKey(const Request& request, const std::string& key,
                                 const RedisModel::Entry& entry, const Shadow* shadow) const {
   if (shadow == nullptr) {
+    if (IsHashWithoutHolders(entry)) return;
     FailShadows("wrote " + key + " without a shadow", request);
   } else if (!shadow->HasValueOf(entry)) {
     FailShadows("the shadow of " + key + " has another value", request);
@@ -305,7 +316,8 @@ void ModelNode::CheckBlockers(const Request& request, const Shadowed& before,
     const bool is_new = !before.keys.contains(lock.key) && Exists(server, lock.key);
     if (!is_new) continue;
     made_blocker_ = true;
-    if (MayTakeGuardForItsOwn(server)) stage_.may_block = true;
+    // A clock that is set back revives the shadow of a lock that has expired.
+    if (stage_.shape.clocks_step || MayTakeGuardForItsOwn(server)) stage_.may_block = true;
     if (!stage_.may_block) FailShadows("took an evicted lock from its holders", request);
   }
 }
@@ -314,7 +326,7 @@ void ModelNode::CheckBlockers(const Request& request, const Shadowed& before,
 // that has moved to an older server, and after a restart within the second of the set-up.
 bool ModelNode::MayTakeGuardForItsOwn(const LuaNode& server) const {
   if (life_ == 0) return false;
-  if (stage_.shape.clocks_step || stage_.shape.scene == Scene::kClockSetLate) return true;
+  if (stage_.shape.scene == Scene::kClockSetLate) return true;
   const auto& entry = server.redis().entries().at(GuardKeyOf(tag_));
   const std::int64_t set_up_us = NumberAt(std::get<RedisModel::Hash>(entry.value).at("config"), 0);
   return set_up_us >= server.redis().start_time_us();

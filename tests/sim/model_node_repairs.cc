@@ -27,6 +27,8 @@ void ModelNode::NoteRemoval(const Request& request, const Before& before, LuaNod
 }
 
 const ModelNode::Removal* ModelNode::RemovalOf(const std::string& nonce) const {
+  // After a release without its wrapper, the lock returns, and may be removed a second time.
+  if (released_unwrapped_.contains(nonce)) return nullptr;
   const auto found = removals_.find(nonce);
   return found == removals_.end() ? nullptr : &found->second;
 }

@@ -130,6 +130,8 @@ void Schedule::ComeToRest() {
     permit_probe_.emplace(*clients_[first]);
     if (!run_until(18s)) return;
   }
+  // Each time that their queue is evicted, waiters may sleep until their next poll.
+  if (stage_.has_evicted_queue && !run_until(40s)) return;
   CheckEnd();
 }
 

@@ -302,12 +302,22 @@ holdfast::Reply World::Eval(const Process& process, int node, const Script& scri
   Server& server = servers[node];
   const Refusal& refusal = server.refusal;
   const int earlier_refusals = server.refusals;
-  server.node.redis().SetRefuser([&](std::string_view command, Words) {
+  // A real server does not change its mind during a script, and wrappers rely on that (E4). Plain
+  // scripts must cope even with a server that does.
+  const bool is_consistent = script.name.starts_with("wrapped ");
+  const bool refuses_all_along =
+      is_consistent && now_ < refusal.till && random.Chance(refusal.percent);
+  server.node.redis().SetRefuser([&](std::string_view command, Words words) {
+    if (command == "ACL" && refusal.error.find("NOPERM") != std::string_view::npos) {
+      command = words.front();
+    }
     // The scripts of the last release take a refused GET for a missing key.
     if (now_ >= refusal.till || (process.released && command == "GET")) return std::string_view();
     const bool named =
         refusal.commands.empty() || std::ranges::count(refusal.commands, command) > 0;
-    if (!named || !random.Chance(refusal.percent)) return std::string_view();
+    const bool refuses =
+        named && (is_consistent ? refuses_all_along : random.Chance(refusal.percent));
+    if (!refuses) return std::string_view();
     ++server.refusals;
     return refusal.error;
   });

@@ -20,9 +20,23 @@ import sys
 from pathlib import Path
 
 INCLUDE = re.compile(r"^ *-- include ([a-z_]+)$")
-LUACHECK = ["luacheck", "-", "--no-config", "--formatter", "plain", "--std", "lua51",
-            "--max-line-length", "120", "--globals", "KEYS",
-            "--read-globals", "ARGV", "redis", "uses"]
+LUACHECK = [
+    "luacheck",
+    "-",
+    "--no-config",
+    "--formatter",
+    "plain",
+    "--std",
+    "lua51",
+    "--max-line-length",
+    "120",
+    "--globals",
+    "KEYS",
+    "--read-globals",
+    "ARGV",
+    "redis",
+    "uses",
+]
 HIDDEN_LOCALS = ["411", "421"]  # The codes of luacheck's warnings.
 
 
@@ -81,7 +95,7 @@ def check_alone(file: Path, parts: Path) -> list[str]:
             source.append(line)
             continue
         part = read(parts / f"{include[1]}.lua")
-        rest = lines[index + 1:]
+        rest = lines[index + 1 :]
         if not rest or "brings:" not in rest[0].text:
             findings.append(f"{line.origin}: the next line must be '--   brings: NAME, ...'")
             continue

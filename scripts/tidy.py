@@ -23,6 +23,7 @@ INCLUDE_FOLDERS = [ROOT / name for name in ("include", "lib", "tests", "bench")]
 @dataclasses.dataclass
 class Unit:
     """Sources that are checked together, and the entry of compile_commands.json for them."""
+
     sources: list[Path]
     entry: dict[str, str]
 
@@ -77,15 +78,23 @@ def choose(units: list[Unit], files: set[Path]) -> list[Unit]:
         if header in with_headers(list(chosen)):
             continue
         # Prefers a unit that is checked anyway, and then the header's own source.
-        candidates = [(chosen.isdisjoint(unit.sources), source != header.with_suffix(".cc"), source)
-                      for unit in units for source in unit.sources
-                      if header in with_headers([source])]
+        candidates = [
+            (chosen.isdisjoint(unit.sources), source != header.with_suffix(".cc"), source)
+            for unit in units
+            for source in unit.sources
+            if header in with_headers([source])
+        ]
         if not candidates:
-            sys.exit(f"scripts/lint: cannot check {header}: the build does not use it; add it to a "
-                     "target, include it, or delete it")
+            sys.exit(
+                f"scripts/lint: cannot check {header}: the build does not use it; add it to a "
+                "target, include it, or delete it"
+            )
         chosen.add(min(candidates)[2])
-    return [Unit([source for source in unit.sources if source in chosen], unit.entry)
-            for unit in units if not chosen.isdisjoint(unit.sources)]
+    return [
+        Unit([source for source in unit.sources if source in chosen], unit.entry)
+        for unit in units
+        if not chosen.isdisjoint(unit.sources)
+    ]
 
 
 def fingerprint(unit: Unit) -> str:
@@ -117,14 +126,17 @@ def check(unit: Unit, build: Path) -> bool:
         words.append("--checks=-clang-analyzer-core.CallAndMessage")
     if all(source.name.endswith("_test.cc") for source in unit.sources):
         # A deep analysis spends its whole budget inside GoogleTest's macros.
-        words += [f"--extra-arg={word}"
-                  for word in ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow")]
+        words += [
+            f"--extra-arg={word}"
+            for word in ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow")
+        ]
     result = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if result.returncode == 0:
         (folder / "passed").touch()
         return True
-    findings = re.sub(re.escape(str(file)) + r":(\d+)", lambda at: unit.place(int(at[1])),
-                      result.stdout)
+    findings = re.sub(
+        re.escape(str(file)) + r":(\d+)", lambda at: unit.place(int(at[1])), result.stdout
+    )
     print(f"clang-tidy exited with {result.returncode}:\n{findings}", end="", flush=True)
     return False
 

@@ -10,18 +10,52 @@ from typing import NoReturn
 from driver import report
 from driver.figures import Figures, progress
 from driver.machine import describe, stolen_seconds
-from driver.measures import (busy_poll, callers, contention, counts, data, earlier, eviction,
-                             faults, free_locks, fsync, holding, micro, others, pause, peers,
-                             permits, program, seats, server_cost, waiting)
+from driver.measures import (
+    busy_poll,
+    callers,
+    contention,
+    counts,
+    data,
+    earlier,
+    eviction,
+    faults,
+    free_locks,
+    fsync,
+    holding,
+    micro,
+    others,
+    pause,
+    peers,
+    permits,
+    program,
+    seats,
+    server_cost,
+    waiting,
+)
 from driver.options import Bench, Options
 
 MEASURES: dict[str, Callable[[Bench, Figures], None]] = {
-    "counts": counts.run, "program": program.run, "callers": callers.run,
-    "busy_poll": busy_poll.run, "free_locks": free_locks.run,
-    "peers": peers.run, "server_cost": server_cost.run, "faults": faults.run,
-    "holding": holding.run, "micro": micro.run, "data": data.run, "contention": contention.run,
-    "pause": pause.run, "waiting": waiting.run, "permits": permits.run, "earlier": earlier.run,
-    "eviction": eviction.run, "seats": seats.run, "fsync": fsync.run, "others": others.run}
+    "counts": counts.run,
+    "program": program.run,
+    "callers": callers.run,
+    "busy_poll": busy_poll.run,
+    "free_locks": free_locks.run,
+    "peers": peers.run,
+    "server_cost": server_cost.run,
+    "faults": faults.run,
+    "holding": holding.run,
+    "micro": micro.run,
+    "data": data.run,
+    "contention": contention.run,
+    "pause": pause.run,
+    "waiting": waiting.run,
+    "permits": permits.run,
+    "earlier": earlier.run,
+    "eviction": eviction.run,
+    "seats": seats.run,
+    "fsync": fsync.run,
+    "others": others.run,
+}
 # These have no bounds.
 NOT_CHECKED = ("callers", "busy_poll", "free_locks", "server_cost", "seats", "fsync")
 NOTABLE_STEAL = 0.05
@@ -41,8 +75,11 @@ def parse(arguments: Sequence[str]) -> Options:
     options = parser.parse_args(arguments, Options())
     unknown = set(options.only.split(",")) - set(MEASURES) - {""}
     if unknown:
-        parser.exit(64, f"scripts/bench: --only does not know {', '.join(sorted(unknown))}; it "
-                    f"knows {', '.join(MEASURES)}\n")
+        parser.exit(
+            64,
+            f"scripts/bench: --only does not know {', '.join(sorted(unknown))}; it "
+            f"knows {', '.join(MEASURES)}\n",
+        )
     if "earlier" in options.only.split(",") and not options.against:
         parser.exit(64, "scripts/bench: --only earlier needs --against COMMIT\n")
     return options
@@ -68,8 +105,10 @@ def main() -> int:
         MEASURES[name](bench, figures)
         steal = (stolen_seconds() - stolen) / (bench.elapsed() - start)
         if steal > NOTABLE_STEAL:
-            figures.show(f"{name}: the hypervisor took {steal:.0%} of the CPU time (steal), so "
-                         "these figures are uncertain; run it again")
+            figures.show(
+                f"{name}: the hypervisor took {steal:.0%} of the CPU time (steal), so "
+                "these figures are uncertain; run it again"
+            )
         progress(f"{bench.elapsed():.0f} s")
     figures.print_bounds()
     if options.report:

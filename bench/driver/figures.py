@@ -37,14 +37,15 @@ def jain(shares: Sequence[int]) -> float:
     return sum(shares) ** 2 / (len(shares) * squares) if squares else 0.0
 
 
-def alternate(slices: Mapping[str, Callable[[], Measured]],
-              rounds: int) -> dict[str, list[Measured]]:
+def alternate(
+    slices: Mapping[str, Callable[[], Measured]], rounds: int
+) -> dict[str, list[Measured]]:
     """Lets contestants take turns, so that whatever else the machine does hits all alike. `slices`
     maps each name to a function; the result has all that the function returned."""
     measured: dict[str, list[Measured]] = {name: [] for name in slices}
     names = list(slices)
     for turn in range(rounds):
-        for name in names[turn % len(names):] + names[:turn % len(names)]:
+        for name in names[turn % len(names) :] + names[: turn % len(names)]:
             measured[name].append(slices[name]())
     return measured
 
@@ -57,12 +58,14 @@ def ratio_of(values: Sequence[float], base: Sequence[float]) -> float | None:
 
 class Added(NamedTuple):
     """The medians by contestant, and their ratios to the base where that is not zero."""
+
     medians: dict[str, float]
     ratios: dict[str, float]
 
 
 class Row(TypedDict):
     """One figure of one contestant."""
+
     section: str
     case: Case
     metric: str
@@ -76,6 +79,7 @@ class Row(TypedDict):
 
 class Bound(TypedDict):
     """What a figure has to be. Without a figure there were too few samples."""
+
     text: str
     figure: float | None
     bound: str
@@ -111,8 +115,9 @@ class Figures:
         self.distributions: list[tuple[str, Series]] = []
         self.page = ""  # That of `holdfast bench`.
 
-    def add(self, section: str, case: Case, metric: str, unit: str, measured: Values,
-            base: str = "") -> Added:
+    def add(
+        self, section: str, case: Case, metric: str, unit: str, measured: Values, base: str = ""
+    ) -> Added:
         """Adds the median of each contestant's slices. With a `base`, it also compares each slice
         to that contestant's, and adds the median of these ratios."""
         added = Added({}, {})
@@ -124,12 +129,24 @@ class Figures:
             ratio = ratio_of(values, measured[base]) if base in measured else None
             if ratio is not None:
                 added.ratios[name] = ratio
-            self.rows.append({"section": section, "case": case, "metric": metric, "unit": unit,
-                              "contestant": name, "median": median, "spread": spread(values),
-                              "slices": len(values), "ratio": ratio})
-            parts.append(f"{name} {number(median)}" +
-                         (f" ±{spread(values):.0%}" if len(values) > 1 else "") +
-                         (f" ({ratio:.2f})" if ratio is not None and name != base else ""))
+            self.rows.append(
+                {
+                    "section": section,
+                    "case": case,
+                    "metric": metric,
+                    "unit": unit,
+                    "contestant": name,
+                    "median": median,
+                    "spread": spread(values),
+                    "slices": len(values),
+                    "ratio": ratio,
+                }
+            )
+            parts.append(
+                f"{name} {number(median)}"
+                + (f" ±{spread(values):.0%}" if len(values) > 1 else "")
+                + (f" ({ratio:.2f})" if ratio is not None and name != base else "")
+            )
         words = ", ".join(f"{key} {value}" for key, value in case.items())
         print(f"{section} | {words} | {named(metric, unit)}: " + "; ".join(parts), flush=True)
         return added
@@ -138,20 +155,50 @@ class Figures:
         """Keeps the quantiles of each contestant's latencies, in µs: the latency that one in two
         exceeds, one in four, and so on, as far as the samples carry."""
         one_in = (1.02, 1.1, 1.5, 2, 4, 10, 20, 50, 100, 200, 500, 1000)
-        self.distributions.append((case, {
-            name: [(many, percentile(values, 1 - 1 / many)) for many in one_in
-                   if carries(len(values), 1 - 1 / many)]
-            for name, values in measured.items()}))
+        self.distributions.append(
+            (
+                case,
+                {
+                    name: [
+                        (many, percentile(values, 1 - 1 / many))
+                        for many in one_in
+                        if carries(len(values), 1 - 1 / many)
+                    ]
+                    for name, values in measured.items()
+                },
+            )
+        )
 
-    def bound(self, text: str, figure: float | None, *, at_most: float = math.inf,
-              at_least: float = -math.inf, unit: str = "") -> None:
+    def bound(
+        self,
+        text: str,
+        figure: float | None,
+        *,
+        at_most: float = math.inf,
+        at_least: float = -math.inf,
+        unit: str = "",
+    ) -> None:
         """Adds a bound, which is `at_most` or `at_least`. A figure of None misses it."""
         limit = limit_text(at_least, at_most)
-        self.bounds.append({"text": text, "figure": figure, "bound": limit + unit, "unit": unit,
-                            "kept": figure is not None and at_least <= figure <= at_most})
+        self.bounds.append(
+            {
+                "text": text,
+                "figure": figure,
+                "bound": limit + unit,
+                "unit": unit,
+                "kept": figure is not None and at_least <= figure <= at_most,
+            }
+        )
 
-    def ratio(self, text: str, values: Sequence[float], base: Sequence[float], *,
-              at_most: float = math.inf, at_least: float = -math.inf) -> None:
+    def ratio(
+        self,
+        text: str,
+        values: Sequence[float],
+        base: Sequence[float],
+        *,
+        at_most: float = math.inf,
+        at_least: float = -math.inf,
+    ) -> None:
         """Shows the median and range of the turns' ratios, beside their goal if they have one.
         A missed goal fails nothing, because times depend on the host."""
         ratios = [value / other for value, other in zip(values, base) if other]

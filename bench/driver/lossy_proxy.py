@@ -11,6 +11,7 @@ MESSAGE = b"*3\r\n$7\r\nmessage\r\n"
 
 class LossyProxy(socketserver.ThreadingTCPServer):
     """Serves on a free loopback port until the end of a `with`."""
+
     daemon_threads = True
     request_queue_size = 64
 
@@ -27,11 +28,13 @@ class LossyProxy(socketserver.ThreadingTCPServer):
 
 class Relay(socketserver.BaseRequestHandler):
     """One connection. Messages are short, so a read on loopback has whole ones."""
+
     server: LossyProxy
 
     def handle(self) -> None:
-        with socket.create_connection(("127.0.0.1", self.server.port)) as node, \
-                contextlib.suppress(ConnectionError):
+        with socket.create_connection(("127.0.0.1", self.server.port)) as node, contextlib.suppress(
+            ConnectionError
+        ):
             other = {node: self.request, self.request: node}
             for end in other:
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)

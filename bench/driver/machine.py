@@ -61,16 +61,18 @@ def node_modules() -> str:
 
 def versions(with_node: bool, with_others: bool) -> dict[str, str]:
     """Returns the versions of all that takes part, by name."""
-    found = {"holdfast": first_line("git", "-C", BENCH, "describe", "--always", "--dirty"),
-             "compiler": first_line("g++", "--version"),
-             "server": first_line("redis-server", "--version")}
+    found = {
+        "holdfast": first_line("git", "-C", BENCH, "describe", "--always", "--dirty"),
+        "compiler": first_line("g++", "--version"),
+        "server": first_line("redis-server", "--version"),
+    }
     if with_node:
         found["node"] = f"{first_line('node', '--version')}: {node_modules()}"
     if with_others:
         packages = ("python3-redis", "etcd-server", "libzookeeper-java", "python3-kazoo")
         found["others"] = ", ".join(
-            first_line("dpkg-query", "-W", "-f", "${Package} ${Version}", name)
-            for name in packages)
+            first_line("dpkg-query", "-W", "-f", "${Package} ${Version}", name) for name in packages
+        )
     return found
 
 

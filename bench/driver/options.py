@@ -8,6 +8,7 @@ from driver.machine import Cores
 
 class Options(argparse.Namespace):
     """The command line, as argparse fills it in."""
+
     program: str
     modules: str
     against: str

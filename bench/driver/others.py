@@ -58,12 +58,28 @@ class Etcd(Others):
     def command(self, index: int, folder: str) -> list[str]:
         client = f"http://127.0.0.1:{self.ports[index]}"
         peer = f"http://127.0.0.1:{self.peer_ports[index]}"
-        members = ",".join(f"n{i}=http://127.0.0.1:{port}"
-                           for i, port in enumerate(self.peer_ports))
-        return ["etcd", "--name", f"n{index}", "--data-dir", os.path.join(folder, "data"),
-                "--listen-client-urls", client, "--advertise-client-urls", client,
-                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                "--initial-cluster", members, "--initial-cluster-state", "new"]
+        members = ",".join(
+            f"n{i}=http://127.0.0.1:{port}" for i, port in enumerate(self.peer_ports)
+        )
+        return [
+            "etcd",
+            "--name",
+            f"n{index}",
+            "--data-dir",
+            os.path.join(folder, "data"),
+            "--listen-client-urls",
+            client,
+            "--advertise-client-urls",
+            client,
+            "--listen-peer-urls",
+            peer,
+            "--initial-advertise-peer-urls",
+            peer,
+            "--initial-cluster",
+            members,
+            "--initial-cluster-state",
+            "new",
+        ]
 
     def is_serving(self, port: int) -> bool:
         try:
@@ -80,18 +96,36 @@ class ZooKeeper(Others):
         super().__init__(cores)
 
     def command(self, index: int, folder: str) -> list[str]:
-        members = [f"server.{i}=127.0.0.1:{self.peer_ports[i]}:{self.election_ports[i]}"
-                   for i in range(NODES)]
-        settings = [f"dataDir={folder}", f"clientPort={self.ports[index]}",
-                    "clientPortAddress=127.0.0.1", "tickTime=2000", "initLimit=10", "syncLimit=5",
-                    "admin.enableServer=false", "maxClientCnxns=0", *members]
+        members = [
+            f"server.{i}=127.0.0.1:{self.peer_ports[i]}:{self.election_ports[i]}"
+            for i in range(NODES)
+        ]
+        settings = [
+            f"dataDir={folder}",
+            f"clientPort={self.ports[index]}",
+            "clientPortAddress=127.0.0.1",
+            "tickTime=2000",
+            "initLimit=10",
+            "syncLimit=5",
+            "admin.enableServer=false",
+            "maxClientCnxns=0",
+            *members,
+        ]
         config = os.path.join(folder, "zoo.cfg")
-        for path, text in ((config, "\n".join(settings)),
-                           (os.path.join(folder, "myid"), str(index))):
+        for path, text in (
+            (config, "\n".join(settings)),
+            (os.path.join(folder, "myid"), str(index)),
+        ):
             with open(path, "w", encoding="utf-8") as file:
                 file.write(text + "\n")
-        return ["java", "-Xmx256m", "-cp", ":".join(glob.glob("/usr/share/java/*.jar")),
-                "org.apache.zookeeper.server.quorum.QuorumPeerMain", config]
+        return [
+            "java",
+            "-Xmx256m",
+            "-cp",
+            ":".join(glob.glob("/usr/share/java/*.jar")),
+            "org.apache.zookeeper.server.quorum.QuorumPeerMain",
+            config,
+        ]
 
     def is_serving(self, port: int) -> bool:
         with socket.create_connection(("127.0.0.1", port), timeout=START_TIMEOUT_S) as connection:

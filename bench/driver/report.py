@@ -53,8 +53,12 @@ def cell(row: Row) -> str:
 def markdown(machine: Mapping[str, str], figures: Figures) -> str:
     lines = ["# Benchmark", ""]
     lines += [f"- {name}: {value}" for name, value in machine.items()]
-    lines += ["", "Medians; ± is the distance between the quartiles; in brackets the ratio to the "
-              "first of the row.", ""]
+    lines += [
+        "",
+        "Medians; ± is the distance between the quartiles; in brackets the ratio to the "
+        "first of the row.",
+        "",
+    ]
     if figures.lines():
         lines += ["## Bounds and goals", "", "```", *figures.lines(), "```", ""]
     for section, groups in grouped(figures.rows).items():
@@ -67,11 +71,18 @@ def markdown(machine: Mapping[str, str], figures: Figures) -> str:
 
 def write(folder: str, machine: Mapping[str, str], figures: Figures) -> None:
     os.makedirs(folder, exist_ok=True)
-    results = {"machine": machine, "rows": figures.rows, "bounds": figures.bounds,
-               "shown": figures.shown, "distributions": figures.distributions}
-    files = {"bench.json": json.dumps(results, indent=1, ensure_ascii=False) + "\n",
-             "bench.md": markdown(machine, figures),
-             "bench.html": figures.page}
+    results = {
+        "machine": machine,
+        "rows": figures.rows,
+        "bounds": figures.bounds,
+        "shown": figures.shown,
+        "distributions": figures.distributions,
+    }
+    files = {
+        "bench.json": json.dumps(results, indent=1, ensure_ascii=False) + "\n",
+        "bench.md": markdown(machine, figures),
+        "bench.html": figures.page,
+    }
     for name, text in files.items():
         with open(os.path.join(folder, name), "w", encoding="utf-8") as file:
             file.write(text)

@@ -89,8 +89,9 @@ def urls_of(servers: Group) -> list[str]:
 class Servers(Group):
     """redis-servers, which have started when the constructor returns."""
 
-    def __init__(self, cores: Cores, count: int, appendfsync: str = "",
-                 cluster: bool = False) -> None:
+    def __init__(
+        self, cores: Cores, count: int, appendfsync: str = "", cluster: bool = False
+    ) -> None:
         super().__init__()
         try:
             for _ in range(count):
@@ -109,9 +110,21 @@ class Servers(Group):
         port = free_port()
         folder = os.path.join(self.folder, str(port))
         os.mkdir(folder)
-        command = ["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "",
-                   "--dir", folder, "--logfile", os.path.join(folder, "log"),
-                   "--appendonly", "yes" if appendfsync else "no"]
+        command = [
+            "redis-server",
+            "--port",
+            str(port),
+            "--bind",
+            "127.0.0.1",
+            "--save",
+            "",
+            "--dir",
+            folder,
+            "--logfile",
+            os.path.join(folder, "log"),
+            "--appendonly",
+            "yes" if appendfsync else "no",
+        ]
         if appendfsync:
             command += ["--appendfsync", appendfsync]
         if cluster:
@@ -141,6 +154,7 @@ class Servers(Group):
 @dataclasses.dataclass
 class Counters:
     """What servers have done, by their own count."""
+
     commands: int = 0
     script_us: int = 0
     cpu_s: float = 0
@@ -153,8 +167,9 @@ class Counters:
         """Adds up what all of `servers` have done so far. Of the commands, only `sent` count."""
         total = cls()
         for port in servers.ports:
-            info = dict(line.split(":", 1) for line in ask(port, "INFO", "all").split("\r\n")
-                        if ":" in line)
+            info = dict(
+                line.split(":", 1) for line in ask(port, "INFO", "all").split("\r\n") if ":" in line
+            )
             total.cpu_s += float(info["used_cpu_user"]) + float(info["used_cpu_sys"])
             total.bytes_in += int(info["total_net_input_bytes"])
             total.bytes_out += int(info["total_net_output_bytes"])
@@ -167,6 +182,11 @@ class Counters:
         return total
 
     def since(self, before: "Counters") -> "Counters":
-        return Counters(self.commands - before.commands, self.script_us - before.script_us,
-                        self.cpu_s - before.cpu_s, self.bytes_in - before.bytes_in,
-                        self.bytes_out - before.bytes_out, self.executed - before.executed)
+        return Counters(
+            self.commands - before.commands,
+            self.script_us - before.script_us,
+            self.cpu_s - before.cpu_s,
+            self.bytes_in - before.bytes_in,
+            self.bytes_out - before.bytes_out,
+            self.executed - before.executed,
+        )

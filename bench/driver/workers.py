@@ -13,12 +13,13 @@ PEERS = os.path.join(BENCH, "peers")
 
 class Pairs(TypedDict):
     """What a worker measured while it ran pairs of acquire and release."""
+
     seconds: float
     cpu: float
     acquires: list[int]  # These are nanoseconds, as are those of the pairs.
     pairs: list[int]
     allocations: NotRequired[int]  # Only our own workers count them.
-    failed: NotRequired[int]       # Only the libraries of Node give pairs up.
+    failed: NotRequired[int]  # Only the libraries of Node give pairs up.
 
 
 class Worker:
@@ -27,8 +28,9 @@ class Worker:
 
     def __init__(self, name: str, cores: Iterable[int], command: Iterable[str]) -> None:
         self.name = name
-        self.process = subprocess.Popen(pinned(cores, command), stdin=subprocess.PIPE,
-                                        stdout=subprocess.PIPE, text=True)
+        self.process = subprocess.Popen(
+            pinned(cores, command), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+        )
         assert self.process.stdin and self.process.stdout  # Both are pipes.
         self.stdin, self.stdout = self.process.stdin, self.process.stdout
 
@@ -83,22 +85,34 @@ class Workers:
         self.made.append(Worker(name, self.cores.load, command))
         return self.made[-1]
 
-    def start_ours(self, kind: str, urls: Iterable[str], how: str = "fenced",
-                   under: Iterable[str] = ()) -> Worker:
-        return self.start(f"{kind} {how}",
-                          [*under, self.bench.program, "worker", kind, ",".join(urls), how])
+    def start_ours(
+        self, kind: str, urls: Iterable[str], how: str = "fenced", under: Iterable[str] = ()
+    ) -> Worker:
+        return self.start(
+            f"{kind} {how}", [*under, self.bench.program, "worker", kind, ",".join(urls), how]
+        )
 
     def ours(self, kind: str, urls: Iterable[str], how: str = "fenced") -> Worker:
         return self.start_ours(kind, urls, how).ready()
 
     def start_node(self, library: str, urls: Iterable[str], pipelining: bool = False) -> Worker:
         name = library + (" auto-pipelining" if pipelining else "")
-        return self.start(name, ["node", os.path.join(PEERS, "redlock.mjs"), self.bench.modules,
-                                 library, str(int(pipelining)), *urls])
+        return self.start(
+            name,
+            [
+                "node",
+                os.path.join(PEERS, "redlock.mjs"),
+                self.bench.modules,
+                library,
+                str(int(pipelining)),
+                *urls,
+            ],
+        )
 
     def start_python(self, name: str, script: str, *arguments: str | int) -> Worker:
-        return self.start(name, ["/usr/bin/python3", "-B", os.path.join(PEERS, script),
-                                 *map(str, arguments)])
+        return self.start(
+            name, ["/usr/bin/python3", "-B", os.path.join(PEERS, script), *map(str, arguments)]
+        )
 
     def proxy(self, port: int) -> tuple[Worker, int]:
         """Starts a proxy that can make a server slow, and returns it and its port."""

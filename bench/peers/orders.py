@@ -25,6 +25,7 @@ class Client(Protocol[Lock]):
 
 class Pairs(TypedDict):
     """The answer to `pairs`; the lists have nanoseconds."""
+
     seconds: float
     cpu: float
     acquires: list[int]
@@ -34,6 +35,7 @@ class Pairs(TypedDict):
 class Contention(TypedDict):
     """The answer to `contend`. A hold is the nanoseconds when the lock was asked for, acquired and
     released."""
+
     holds: list[tuple[int, int, int]]
     failed: int
 
@@ -45,8 +47,9 @@ def acquire_free(client: Client[Lock], name: str) -> Lock:
     return lock
 
 
-def run_pairs(client: Client[Lock], name: str, left: Iterator[int], acquires: list[int],
-              both: list[int]) -> None:
+def run_pairs(
+    client: Client[Lock], name: str, left: Iterator[int], acquires: list[int], both: list[int]
+) -> None:
     for _ in left:
         start = time.monotonic_ns()
         lock = acquire_free(client, name)
@@ -61,12 +64,18 @@ def pairs(clients: Callable[[int], Client[Lock]], in_flight: int, count: int) ->
     left = iter(list(range(count)))  # Threads may share a list's iterator.
     cpu, start = time.process_time(), time.monotonic()
     with concurrent.futures.ThreadPoolExecutor(in_flight) as pool:
-        running = [pool.submit(run_pairs, clients(i), f"free:{i}", left, acquires, both)
-                   for i in range(in_flight)]
+        running = [
+            pool.submit(run_pairs, clients(i), f"free:{i}", left, acquires, both)
+            for i in range(in_flight)
+        ]
     for one in running:
         one.result()
-    return {"seconds": time.monotonic() - start, "cpu": time.process_time() - cpu,
-            "acquires": acquires, "pairs": both}
+    return {
+        "seconds": time.monotonic() - start,
+        "cpu": time.process_time() - cpu,
+        "acquires": acquires,
+        "pairs": both,
+    }
 
 
 def contend(clients: Callable[[int], Client[Lock]], seconds: int, hold_us: int) -> Contention:
@@ -88,15 +97,18 @@ def contend(clients: Callable[[int], Client[Lock]], seconds: int, hold_us: int) 
 
 def serve(make_client: Callable[[], Client[Lock]]) -> None:
     """Answers the orders on standard input until it ends."""
+
     @functools.cache
     def clients(_: int) -> Client[Lock]:
         return make_client()
 
     client = clients(0)
     client.release(acquire_free(client, "ready"))
-    orders: dict[str, Callable[..., object]] = {"pairs": functools.partial(pairs, clients),
-                                                "contend": functools.partial(contend, clients),
-                                                "drain": dict}
+    orders: dict[str, Callable[..., object]] = {
+        "pairs": functools.partial(pairs, clients),
+        "contend": functools.partial(contend, clients),
+        "drain": dict,
+    }
     print("{}", flush=True)
     for line in sys.stdin:
         word, *numbers = line.split()

@@ -36,12 +36,18 @@ const libraries = {
 
   'redlock-4'() {
     const Redlock = require('redlock-4');
-    return usingRedlock(new Redlock(servers).on('clientError', () => {}), 'unlock');
+    return usingRedlock(
+      new Redlock(servers).on('clientError', () => {}),
+      'unlock',
+    );
   },
 
   'redlock-5'() {
     const Redlock = require('redlock-5').default;
-    return usingRedlock(new Redlock(servers).on('error', () => {}), 'release');
+    return usingRedlock(
+      new Redlock(servers).on('error', () => {}),
+      'release',
+    );
   },
 
   sesamecare() {
@@ -52,7 +58,8 @@ const libraries = {
   'redis-semaphore'() {
     const { Mutex, RedlockMutex } = require('redis-semaphore');
     return async (name) => {
-      const mutex = single ? new Mutex(servers[0], name, { lockTimeout: ttl })
+      const mutex = single
+        ? new Mutex(servers[0], name, { lockTimeout: ttl })
         : new RedlockMutex(servers, name, { lockTimeout: ttl });
       await mutex.acquire();
       return () => mutex.release();
@@ -63,7 +70,8 @@ const libraries = {
     const { createLock, createRedlock, IoredisAdapter } = require('redlock-universal');
     const adapters = servers.map((server) => new IoredisAdapter(server));
     return async (key) => {
-      const lock = single ? createLock({ adapter: adapters[0], key, ttl })
+      const lock = single
+        ? createLock({ adapter: adapters[0], key, ttl })
         : createRedlock({ adapters, key, ttl });
       const handle = await lock.acquire();
       return async () => {
@@ -89,7 +97,7 @@ async function runPairs(inFlight, count) {
         measured.acquires.push(acquired - start);
         measured.pairs.push(now() - start);
       } catch {
-        ++measured.failed;  // As on a machine so busy that a lock runs out before its release.
+        ++measured.failed; // As on a machine so busy that a lock runs out before its release.
       }
     }
   };

@@ -24,12 +24,30 @@ class Declared(NamedTuple):
 
 
 def read_tags(root: pathlib.Path) -> list[dict[str, str]]:
-    files = [str(file) for folder in ("include", "lib") for file in (root / folder).rglob("*")
-             if file.suffix in (".h", ".cc")]
+    files = [
+        str(file)
+        for folder in ("include", "lib")
+        for file in (root / folder).rglob("*")
+        if file.suffix in (".h", ".cc")
+    ]
     ctags = subprocess.run(
-        ["ctags", "--languages=C++", "--langmap=C++:.h.cc", "--kinds-C++=+p-dlm", "--fields=+sKn",
-         "--output-format=json", "-L", "-", "-f", "-"],
-        input="\n".join(files), stdout=subprocess.PIPE, text=True, check=True)
+        [
+            "ctags",
+            "--languages=C++",
+            "--langmap=C++:.h.cc",
+            "--kinds-C++=+p-dlm",
+            "--fields=+sKn",
+            "--output-format=json",
+            "-L",
+            "-",
+            "-f",
+            "-",
+        ],
+        input="\n".join(files),
+        stdout=subprocess.PIPE,
+        text=True,
+        check=True,
+    )
     return [json.loads(line) for line in ctags.stdout.splitlines()]
 
 
@@ -46,8 +64,13 @@ def declarations(tags: list[dict[str, str]]) -> Iterator[Declared]:
             scope, kind = around.get((tag["path"], scope), ("", None))
         if kind == "namespace" and tag["kind"] != "namespace":
             namespace, *unnamed = scope.split("::__anon")
-            yield Declared(namespace, tag["name"], f"{tag['path']}:{tag['line']}", bool(unnamed),
-                           tag["kind"] == "function")
+            yield Declared(
+                namespace,
+                tag["name"],
+                f"{tag['path']}:{tag['line']}",
+                bool(unnamed),
+                tag["kind"] == "function",
+            )
 
 
 def hidden(declared: list[Declared]) -> Iterator[str]:

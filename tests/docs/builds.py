@@ -7,18 +7,17 @@ from pages import Block, Checks, Wrong
 from world import mount
 
 PATIENCE_S = 3600
-CHECKS = Checks({
-    "apt install ./build/packages/*.deb":
-        "dpkg -s holdfast libholdfast-dev >/dev/null; /usr/bin/holdfast --version\n"
+CHECKS = Checks(
+    {
+        "apt install ./build/packages/*.deb": "dpkg -s holdfast libholdfast-dev >/dev/null; /usr/bin/holdfast --version\n"
         # Not the installed files, because container images make dpkg omit /usr/share/doc.
         "dpkg-deb -x build/packages/holdfast_*.deb build/unpacked\n"
         "tests/package/manual build/unpacked/usr/share/doc/holdfast",
-    "cmake --install build":
-        "/usr/local/bin/holdfast --version; pkg-config --exists holdfast",
-    "scripts/build portable program":
-        "build/portable/bin/holdfast --version\n"
+        "cmake --install build": "/usr/local/bin/holdfast --version; pkg-config --exists holdfast",
+        "scripts/build portable program": "build/portable/bin/holdfast --version\n"
         "[ -z \"$(ldd build/portable/bin/holdfast | grep -Ev 'vdso|lib[cm]\\.so|ld-linux')\" ]",
-})
+    }
+)
 
 
 def copy(folder: Path, place: Path, scratch: Path) -> None:
@@ -50,8 +49,14 @@ def run(root: Path, scratch: Path, block: Block) -> None:
     """Who is asked whether to go on says yes."""
     machine = copy_machine(root, scratch)
     commands = f"cd '{root}'\n{block.text}\n{CHECKS.of(block)}"
-    end = subprocess.run(["chroot", machine, "bash", "-exc", commands], input="y\n", text=True,
-                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
-                         timeout=PATIENCE_S)
+    end = subprocess.run(
+        ["chroot", machine, "bash", "-exc", commands],
+        input="y\n",
+        text=True,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        check=False,
+        timeout=PATIENCE_S,
+    )
     if end.returncode:
         raise Wrong(f"the commands end with {end.returncode}:\n{end.stdout}")

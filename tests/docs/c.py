@@ -5,9 +5,13 @@ from pages import Block, Checks, Wrong
 from world import World, write
 
 # Patterns for what the program must print. A holder may get any free slot.
-CHECKS = Checks({"oauth:refresh": "refreshing with the fencing token [1-9]",
-                 '"gpus"': "using GPU [1-4]$",
-                 "holdfast_metrics": 'wait_seconds_count{client="billing"} 0'})
+CHECKS = Checks(
+    {
+        "oauth:refresh": "refreshing with the fencing token [1-9]",
+        '"gpus"': "using GPU [1-4]$",
+        "holdfast_metrics": 'wait_seconds_count{client="billing"} 0',
+    }
+)
 
 
 def is_command(block: Block) -> bool:

@@ -40,8 +40,10 @@ def run_project(world: World, command: Block) -> None:
             write(world.folder / name[1], block.text)
     # Skips the wait at the server's first use.
     world.run(["holdfast", "doctor", "--nodes", "redis://localhost", "--new-installation"])
-    end = world.run(["bash", "-ec", command.text], {
-        "CMAKE_PREFIX_PATH": str(world.installed), "CMAKE_GENERATOR": "Ninja"})
+    end = world.run(
+        ["bash", "-ec", command.text],
+        {"CMAKE_PREFIX_PATH": str(world.installed), "CMAKE_GENERATOR": "Ninja"},
+    )
     if end.returncode or OUTPUTS[command.page] not in end.stdout:
         raise Wrong(end.stdout)
 
@@ -49,9 +51,19 @@ def run_project(world: World, command: Block) -> None:
 def run(world: World, block: Block) -> None:
     """Lines that are not a whole file must fit into a project with a program `app`."""
     write(world.folder / "CMakeLists.txt", PROJECT + block.text)
-    end = world.run(["cmake", "-S", ".", "-B", "build", "-G", "Ninja",
-                     f"-DCMAKE_PREFIX_PATH={world.installed}",
-                     # The repository that FetchContent would clone.
-                     f"-DFETCHCONTENT_SOURCE_DIR_HOLDFAST={world.root}"])
+    end = world.run(
+        [
+            "cmake",
+            "-S",
+            ".",
+            "-B",
+            "build",
+            "-G",
+            "Ninja",
+            f"-DCMAKE_PREFIX_PATH={world.installed}",
+            # The repository that FetchContent would clone.
+            f"-DFETCHCONTENT_SOURCE_DIR_HOLDFAST={world.root}",
+        ]
+    )
     if end.returncode:
         raise Wrong(f"CMake refuses a project with these lines:\n{end.stdout}")

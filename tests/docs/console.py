@@ -64,10 +64,14 @@ def normalized(text: str) -> str:
 
 def matches(expected: str, actual: str) -> bool:
     expected = normalized(expected)
-    actual = WAITING.sub(lambda notice: notice[0] if notice[0].partition("\n")[0] in expected
-                         else "", normalized(actual))
-    pattern = "".join(r"(.*\n)*" if line.strip() == "..." else re.escape(line)
-                      for line in expected.splitlines(keepends=True))
+    actual = WAITING.sub(
+        lambda notice: notice[0] if notice[0].partition("\n")[0] in expected else "",
+        normalized(actual),
+    )
+    pattern = "".join(
+        r"(.*\n)*" if line.strip() == "..." else re.escape(line)
+        for line in expected.splitlines(keepends=True)
+    )
     return re.fullmatch(pattern, actual) is not None
 
 
@@ -76,9 +80,15 @@ class Shell:
 
     def __init__(self, world: World, folder: Path, env: dict[str, str]) -> None:
         self._script = world.scratch / "console.sh"
-        self._bash = subprocess.Popen(["bash"], cwd=folder, env={**world.env, **env}, bufsize=0,
-                                      stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                      stderr=subprocess.STDOUT)
+        self._bash = subprocess.Popen(
+            ["bash"],
+            cwd=folder,
+            env={**world.env, **env},
+            bufsize=0,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+        )
 
     def run(self, commands: str) -> str:
         assert self._bash.stdin and self._bash.stdout
@@ -108,8 +118,15 @@ def tutorial_shell(world: World) -> Shell:
     if TUTORIAL not in _shared:
         home = world.scratch / "tutorial"
         home.mkdir()
-        _shared[TUTORIAL] = Shell(world, home, {"HOME": str(home), "XDG_RUNTIME_DIR": str(home),
-                                                "PATH": "/usr/bin:/bin:/usr/local/bin"})
+        _shared[TUTORIAL] = Shell(
+            world,
+            home,
+            {
+                "HOME": str(home),
+                "XDG_RUNTIME_DIR": str(home),
+                "PATH": "/usr/bin:/bin:/usr/local/bin",
+            },
+        )
     return _shared[TUTORIAL]
 
 
@@ -125,5 +142,7 @@ def run(world: World, block: Block) -> None:
         actual = shell.run(commands)
         shell.close()
     if not matches(expected, actual):
-        raise Wrong(f"the page shows:\n{expected}\nbut the commands print:\n{actual}\n"
-                    "tests/docs/console.py lists what may differ, in VARYING")
+        raise Wrong(
+            f"the page shows:\n{expected}\nbut the commands print:\n{actual}\n"
+            "tests/docs/console.py lists what may differ, in VARYING"
+        )

@@ -12,50 +12,38 @@ from pages import Block, Checks, Wrong
 from world import World, write
 
 # They see what the block has declared.
-CHECKS = Checks({
-    ".clusters = {{\"redis://a:7000\"":
-        'EXPECT(client.ok()); EXPECT(client->Acquire("order:42", {.wait = 5s}).ok());',
-    "options.node_filter =":
-        'EXPECT(options.node_filter({.zone = options.zones.at("10.0.1.1:7000")}));'
+CHECKS = Checks(
+    {
+        '.clusters = {{"redis://a:7000"': 'EXPECT(client.ok()); EXPECT(client->Acquire("order:42", {.wait = 5s}).ok());',
+        "options.node_filter =": 'EXPECT(options.node_filter({.zone = options.zones.at("10.0.1.1:7000")}));'
         'EXPECT(!options.node_filter({.zone = options.zones.at("10.0.2.1:7000")}));',
-    "std::scoped_lock both(from, to);":
-        'EXPECT(IsLocked("account:1")); EXPECT(IsLocked("account:2"));',
-    "holdfast::SharedMutex prices(":
-        'EXPECT(holdfast::IsHeldByOther(client->Acquire("prices", {.shared = true}).status()));',
-    "holdfast::Semaphore encoders(":
-        'EXPECT(encoders.TryAcquire().value().slot() != permit->slot());',
-    "holdfast::Scheduler scheduler(":
-        'EXPECT(ended.ok()); EXPECT(scheduler.GetStats().size() == 2);',
-    "holdfast::LockCursor cursor(": 'EXPECT(client->ListLocks(cursor).value().done);',
-    "nodes.StopQuorum()": 'EXPECT(holdfast::IsNoQuorum(during.status())); EXPECT(after.ok());',
-    "lock->Detach()":
-        'EXPECT(attached->fence() == 0); EXPECT(released.ok());'
+        "std::scoped_lock both(from, to);": 'EXPECT(IsLocked("account:1")); EXPECT(IsLocked("account:2"));',
+        "holdfast::SharedMutex prices(": 'EXPECT(holdfast::IsHeldByOther(client->Acquire("prices", {.shared = true}).status()));',
+        "holdfast::Semaphore encoders(": "EXPECT(encoders.TryAcquire().value().slot() != permit->slot());",
+        "holdfast::Scheduler scheduler(": "EXPECT(ended.ok()); EXPECT(scheduler.GetStats().size() == 2);",
+        "holdfast::LockCursor cursor(": "EXPECT(client->ListLocks(cursor).value().done);",
+        "nodes.StopQuorum()": "EXPECT(holdfast::IsNoQuorum(during.status())); EXPECT(after.ok());",
+        "lock->Detach()": "EXPECT(attached->fence() == 0); EXPECT(released.ok());"
         'EXPECT(client->Acquire("order:42", {.wait = 5s}).value().fence() > fence);',
-    "holdfast::RunOnce(": 'EXPECT(done.ok());',
-    "holdfast::Leader leader(": 'EXPECT(ended.ok()); EXPECT(leader.term() == 0);',
-    "lock->WaitLost(asio::use_awaitable));": 'EXPECT(imported.ok()); EXPECT(imports == 1);',
-    "holdfast::FencedSetCommand(":
-        'EXPECT(Ask(redis, "GET report") == text);'
+        "holdfast::RunOnce(": "EXPECT(done.ok());",
+        "holdfast::Leader leader(": "EXPECT(ended.ok()); EXPECT(leader.term() == 0);",
+        "lock->WaitLost(asio::use_awaitable));": "EXPECT(imported.ok()); EXPECT(imports == 1);",
+        "holdfast::FencedSetCommand(": 'EXPECT(Ask(redis, "GET report") == text);'
         'EXPECT(Ask(redis, "GET report:fence") == std::to_string(lock->fence()));',
-    "redis->Execute({\"HGETALL\", \"user:1\"})":
-        'EXPECT(fields.ok()); EXPECT(fields->at("name") == "Ann");'
-        'EXPECT(sold.ok()); EXPECT(sold->at(0).status().ok());',
-    "AskTheBank(\"EUR\")":
-        'EXPECT(price.ok()); EXPECT(*price == "1 EUR");'
+        'redis->Execute({"HGETALL", "user:1"})': 'EXPECT(fields.ok()); EXPECT(fields->at("name") == "Ann");'
+        "EXPECT(sold.ok()); EXPECT(sold->at(0).status().ok());",
+        'AskTheBank("EUR")': 'EXPECT(price.ok()); EXPECT(*price == "1 EUR");'
         'EXPECT(cache->GetOrCompute("EUR", {}, [] { return AskTheBank("EUR"); }).ok());'
-        'EXPECT(asked == 1);',
-    "http_reply << holdfast::PrometheusText(":
-        'EXPECT(http_reply.str().find("client=\\"billing\\"") != std::string::npos);',
-    # Configuration files.
-    "atomize: {channel: orders, wait: 5s}":
-        'EXPECT(config->locks.tls.ca_file == "/etc/ca.pem"); EXPECT(config->locks.max_ttl == 30s);'
-        'EXPECT(config->lock.auto_extend); EXPECT(config->atomize.wait == 5s);',
-    "lock: {ttl: 10s, wait: 5s":
-        'EXPECT(config->locks.nodes.size() == 3); EXPECT(config->lock.ttl == 10s);'
-        'EXPECT(config->lock.wait == 5s);',
-    "cache: {url: redis://d/3, prefix: \"app:\", ttl: 10m}":
-        'EXPECT(config->cache.prefix == "app:"); EXPECT(config->cache.ttl == 10min);',
-})
+        "EXPECT(asked == 1);",
+        "http_reply << holdfast::PrometheusText(": 'EXPECT(http_reply.str().find("client=\\"billing\\"") != std::string::npos);',
+        # Configuration files.
+        "atomize: {channel: orders, wait: 5s}": 'EXPECT(config->locks.tls.ca_file == "/etc/ca.pem"); EXPECT(config->locks.max_ttl == 30s);'
+        "EXPECT(config->lock.auto_extend); EXPECT(config->atomize.wait == 5s);",
+        "lock: {ttl: 10s, wait: 5s": "EXPECT(config->locks.nodes.size() == 3); EXPECT(config->lock.ttl == 10s);"
+        "EXPECT(config->lock.wait == 5s);",
+        'cache: {url: redis://d/3, prefix: "app:", ttl: 10m}': 'EXPECT(config->cache.prefix == "app:"); EXPECT(config->cache.ttl == 10min);',
+    }
+)
 READ_CONFIG = """auto config = holdfast::ReadConfigFile("holdfast.yaml");
 if (!config.ok()) return config.status();
 """
@@ -79,18 +67,31 @@ def function_of(block: Block, name: str) -> str:
     else:
         body = f'#line {block.line} "{block.page}"\n' + INCLUDE.sub("", block.text)
     check = CHECKS.of(block)
-    return (f"absl::Status {name}() {{\n{body}"
-            f'#line 1 "the check of {block.where}"\n{check}\nreturn absl::OkStatus();\n}}\n')
+    return (
+        f"absl::Status {name}() {{\n{body}"
+        f'#line 1 "the check of {block.where}"\n{check}\nreturn absl::OkStatus();\n}}\n'
+    )
 
 
 def source_of(blocks: Sequence[Block]) -> str:
-    includes = sorted({line for block in blocks for line in INCLUDE.findall(block.text)
-                       if block.language == "cpp"})
+    includes = sorted(
+        {
+            line
+            for block in blocks
+            for line in INCLUDE.findall(block.text)
+            if block.language == "cpp"
+        }
+    )
     names = {f"Block{i}": block for i, block in enumerate(blocks)}
     table = ", ".join(f'{{"{block.where}", {name}}}' for name, block in names.items())
-    return "\n".join(['#include "reader.h"', *includes,
-                      *(function_of(block, name) for name, block in names.items()),
-                      f"int main(int, char** argv) {{ return Run(argv[1], {{{table}}}); }}\n"])
+    return "\n".join(
+        [
+            '#include "reader.h"',
+            *includes,
+            *(function_of(block, name) for name, block in names.items()),
+            f"int main(int, char** argv) {{ return Run(argv[1], {{{table}}}); }}\n",
+        ]
+    )
 
 
 class Program:
@@ -100,21 +101,34 @@ class Program:
         self._folder = world.scratch / "app"
         write(self._folder / "app.cc", source_of(list(filter(is_fragment, blocks))))
         write(self._folder / "reader.h", (Path(__file__).parent / "reader.h").read_text())
-        world.run(["cmake", "--install", world.build, "--prefix", world.installed,
-                   "--component", "dev"])
-        self.command = next(block for block in blocks if block.page == "docs/install.md"
-                            and block.language == "sh" and " app.cc " in block.text)
+        world.run(
+            ["cmake", "--install", world.build, "--prefix", world.installed, "--component", "dev"]
+        )
+        self.command = next(
+            block
+            for block in blocks
+            if block.page == "docs/install.md"
+            and block.language == "sh"
+            and " app.cc " in block.text
+        )
         # Some blocks need the library for unit tests, too.
         line = self.command.text.replace("--libs holdfast", "--libs holdfast-testing holdfast")
-        self._compiler = subprocess.Popen(["sh", "-c", line], cwd=self._folder,
-                                          env=world.env, stdout=subprocess.PIPE,
-                                          stderr=subprocess.STDOUT, text=True)
+        self._compiler = subprocess.Popen(
+            ["sh", "-c", line],
+            cwd=self._folder,
+            env=world.env,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        )
 
     def await_compiler(self, _world: World, _block: Block) -> None:
         output, _ = self._compiler.communicate()
         if self._compiler.returncode:
-            raise Wrong("the C++ blocks do not compile. What a reader has himself is in "
-                        f"tests/docs/reader.h:\n{output}")
+            raise Wrong(
+                "the C++ blocks do not compile. What a reader has himself is in "
+                f"tests/docs/reader.h:\n{output}"
+            )
 
     def run(self, world: World, block: Block) -> None:
         if "RunOnce(" in block.text:

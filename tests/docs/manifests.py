@@ -34,8 +34,11 @@ touch "restart-$1"
 while [ -e "restart-$1" ]; do /bin/sleep 0.05; done
 """
 RESTARTED_HOSTS, RESTARTED_PORT = ("a", "b", "c"), 6500
-GITHUB = {"GITHUB_SERVER_URL": "https://github.example", "GITHUB_REPOSITORY": "shop/shop",
-          "GITHUB_RUN_ID": "42"}
+GITHUB = {
+    "GITHUB_SERVER_URL": "https://github.example",
+    "GITHUB_REPOSITORY": "shop/shop",
+    "GITHUB_RUN_ID": "42",
+}
 
 Process = subprocess.Popen[bytes]
 
@@ -49,6 +52,7 @@ class Command:
 @dataclass(frozen=True)
 class Start:
     """A line of DUMMY's log."""
+
     lock: str
     fence: int
     device: str
@@ -69,8 +73,14 @@ class Trial(ExitStack):
     def start(self, command: Command) -> Process:
         with self._output.open("a") as output:
             process = subprocess.Popen(
-                command.argv, cwd=self.world.folder, env={**self.world.env, **command.env},
-                stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
+                command.argv,
+                cwd=self.world.folder,
+                env={**self.world.env, **command.env},
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=output,
+                start_new_session=True,
+            )
         self.callback(kill_group, process)
         self._running.append(process)
         return process
@@ -99,8 +109,9 @@ class Trial(ExitStack):
             time.sleep(0.05)
 
     def await_success(self, *processes: Process) -> None:
-        self.until("the commands exit with 0",
-                   lambda: all(process.poll() == 0 for process in processes))
+        self.until(
+            "the commands exit with 0", lambda: all(process.poll() == 0 for process in processes)
+        )
 
     def await_starts(self, count: int) -> None:
         self.until(f"{count} programs start", lambda: len(self.starts()) >= count)
@@ -111,8 +122,11 @@ class Trial(ExitStack):
         self.await_starts(holders)
         processes.append(self.start(command))
         inspect = ["holdfast", "inspect", self.starts()[0].lock]
-        self.until("one more command waits", lambda: len(self.starts()) > holders
-                   or "1 in the queue" in self.world.run(inspect, command.env).stdout)
+        self.until(
+            "one more command waits",
+            lambda: len(self.starts()) > holders
+            or "1 in the queue" in self.world.run(inspect, command.env).stdout,
+        )
         self.expect(f"only {holders} programs run", len(self.starts()) == holders)
         return processes
 
@@ -164,20 +178,27 @@ def schedule(trial: Trial, command: Command) -> None:
     # The jobs run first: a running scheduler could hold the lock of a job that happens to be due.
     for job in jobs:
         trial.await_success(
-            trial.start(Command(["holdfast", "jobs", "run", "--file", file, job], command.env)))
+            trial.start(Command(["holdfast", "jobs", "run", "--file", file, job], command.env))
+        )
     trial.expect("each job runs", [start.lock for start in trial.starts()] == list(jobs))
     scheduler = trial.start(command)
-    trial.until("the scheduler registers each job", lambda: all(
-        f"{job}: registered the schedule" in trial.output() for job in jobs))
+    trial.until(
+        "the scheduler registers each job",
+        lambda: all(f"{job}: registered the schedule" in trial.output() for job in jobs),
+    )
     scheduler.terminate()
     trial.await_success(scheduler)
 
 
 def objects_of(world: World, kind: str) -> dict[str, Any]:
     """The Kubernetes objects of this kind in all recipes, by name."""
-    return {document["metadata"]["name"]: document
-            for block in recipes(world.root) if block.language == "yaml"
-            for document in yaml.safe_load_all(block.text) if document.get("kind") == kind}
+    return {
+        document["metadata"]["name"]: document
+        for block in recipes(world.root)
+        if block.language == "yaml"
+        for document in yaml.safe_load_all(block.text)
+        if document.get("kind") == kind
+    }
 
 
 def commands_of(world: World, pod: Any) -> Iterator[Command]:
@@ -212,8 +233,10 @@ def run_pod(trial: Trial, pod: Any, is_cron_job: bool = False) -> None:
 
 
 def run_workflow(trial: Trial, workflow: Any) -> None:
-    secrets = {f"${{{{ secrets.{name} }}}}": value for name, value
-               in objects_of(trial.world, "Secret")["holdfast"]["stringData"].items()}
+    secrets = {
+        f"${{{{ secrets.{name} }}}}": value
+        for name, value in objects_of(trial.world, "Secret")["holdfast"]["stringData"].items()
+    }
     steps = [step for job in workflow["jobs"].values() for step in job["steps"] if "run" in step]
     trial.expect("one step has commands", len(steps) == 1)
     env = {name: secrets.get(value, value) for name, value in steps[0]["env"].items()}
@@ -223,8 +246,11 @@ def run_workflow(trial: Trial, workflow: Any) -> None:
 def run_document(trial: Trial, document: Any) -> None:
     match document.get("kind"):
         case "Secret":
-            trial.await_success(trial.start(Command(
-                ["holdfast", "run", "secret", "--", "true"], document["stringData"])))
+            trial.await_success(
+                trial.start(
+                    Command(["holdfast", "run", "secret", "--", "true"], document["stringData"])
+                )
+            )
         case "ConfigMap":
             pass  # The pod that mounts it runs it.
         case "Deployment":
@@ -240,8 +266,10 @@ def run_document(trial: Trial, document: Any) -> None:
 
 def share_gpus(trial: Trial) -> None:
     take_turns(trial, Command(["./with-gpu", "./train", "--epochs", "10"], {}), holders=4)
-    trial.expect("each job has its own GPU",
-                 sorted(start.device for start in trial.starts()[:4]) == ["0", "1", "2", "3"])
+    trial.expect(
+        "each job has its own GPU",
+        sorted(start.device for start in trial.starts()[:4]) == ["0", "1", "2", "3"],
+    )
 
 
 def restart_servers(trial: Trial) -> None:
@@ -250,28 +278,52 @@ def restart_servers(trial: Trial) -> None:
 
     def start_server(host: str) -> Process:
         (folder / host).mkdir(exist_ok=True)
-        return trial.start(Command(
-            [os.environ.get("HOLDFAST_TEST_SERVER") or "redis-server", "--bind", HOSTS[host],
-             "--port", str(RESTARTED_PORT), "--dir", host, "--logfile", "log", "--save", "",
-             "--appendonly", "yes", "--appendfsync", "always"], {}))
+        return trial.start(
+            Command(
+                [
+                    os.environ.get("HOLDFAST_TEST_SERVER") or "redis-server",
+                    "--bind",
+                    HOSTS[host],
+                    "--port",
+                    str(RESTARTED_PORT),
+                    "--dir",
+                    host,
+                    "--logfile",
+                    "log",
+                    "--save",
+                    "",
+                    "--appendonly",
+                    "yes",
+                    "--appendfsync",
+                    "always",
+                ],
+                {},
+            )
+        )
 
     def stop_server(host: str) -> None:
         servers[host].terminate()
         trial.await_success(servers[host])
 
     write(folder / "bin/ssh", SSH)
-    env = {"PATH": f"{folder}/bin:{trial.world.env['PATH']}", "HOLDFAST_NODES": ",".join(
-        f"redis://{host}:{RESTARTED_PORT}" for host in RESTARTED_HOSTS)}
+    env = {
+        "PATH": f"{folder}/bin:{trial.world.env['PATH']}",
+        "HOLDFAST_NODES": ",".join(f"redis://{host}:{RESTARTED_PORT}" for host in RESTARTED_HOSTS),
+    }
     servers = {host: start_server(host) for host in RESTARTED_HOSTS}
-    trial.until("the servers vote", lambda: not trial.world.run(
-        ["holdfast", "doctor", "--new-installation"], env).returncode)
+    trial.until(
+        "the servers vote",
+        lambda: not trial.world.run(["holdfast", "doctor", "--new-installation"], env).returncode,
+    )
     holder = trial.start(Command(["holdfast", "run", "--ttl", "30s", "x", "--", "./worker"], env))
     trial.await_starts(1)
 
     stop_server("c")
     script = trial.start(Command(["./rolling-restart", *RESTARTED_HOSTS], env))
-    trial.until("the script waits while a server is down",
-                lambda: "restart: not yet" in trial.output() or "Restarting" in trial.output())
+    trial.until(
+        "the script waits while a server is down",
+        lambda: "restart: not yet" in trial.output() or "Restarting" in trial.output(),
+    )
     trial.expect("nothing restarts while a server is down", "Restarting" not in trial.output())
     servers["c"] = start_server("c")
 
@@ -291,13 +343,17 @@ SCRIPTS = {"with-gpu": share_gpus, "rolling-restart": restart_servers}
 
 def examples(root: Path, language: str, *patterns: str) -> list[Block]:
     """Each matching file of docs/examples as one block."""
-    return [Block(str(file.relative_to(root)), 1, language, file.read_text())
-            for pattern in patterns for file in sorted((root / EXAMPLES).glob(pattern))]
+    return [
+        Block(str(file.relative_to(root)), 1, language, file.read_text())
+        for pattern in patterns
+        for file in sorted((root / EXAMPLES).glob(pattern))
+    ]
 
 
 def recipes(root: Path) -> list[Block]:
-    return (examples(root, "yaml", "kubernetes/*.yaml", "deploy-workflow.yaml")
-            + examples(root, "script", *SCRIPTS))
+    return examples(root, "yaml", "kubernetes/*.yaml", "deploy-workflow.yaml") + examples(
+        root, "script", *SCRIPTS
+    )
 
 
 def is_manifest(block: Block) -> bool:

@@ -12,7 +12,7 @@ from world import World
 def look(world: World, span: Block) -> None:
     """--help of the command has its options and words."""
     words = span.text.removeprefix("sudo ").split()
-    own = words[1:words.index("--") if "--" in words else None]
+    own = words[1 : words.index("--") if "--" in words else None]
     named = [word for word in own if re.fullmatch("-*[a-z][-a-z]*", word) and word != "--help"]
     program = [words[0], *named[:1]] if words[0] == "holdfast" else [str(world.root / words[0])]
     end = world.run([*program, "--help"])

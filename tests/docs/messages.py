@@ -18,8 +18,12 @@ DOUBLE, SINGLE, TEMPLATE = (rf"{mark}(?:\\.|[^{mark}\\\n])*{mark}" for mark in "
 C_COMMENT = r"//.*|/\*[\s\S]*?\*/"
 # By file type: the patterns of a string literal, and of text in which quotation marks mean nothing.
 CPP = (DOUBLE, rf"{C_COMMENT}|'\\?.'")
-SYNTAX = {".cc": CPP, ".h": CPP, ".ts": (f"{DOUBLE}|{SINGLE}|{TEMPLATE}", C_COMMENT),
-          ".py": (f"{DOUBLE}|{SINGLE}", r'#.*|"""[\s\S]*?"""')}
+SYNTAX = {
+    ".cc": CPP,
+    ".h": CPP,
+    ".ts": (f"{DOUBLE}|{SINGLE}|{TEMPLATE}", C_COMMENT),
+    ".py": (f"{DOUBLE}|{SINGLE}", r'#.*|"""[\s\S]*?"""'),
+}
 
 
 def strings_of(source: Path) -> Iterator[str]:
@@ -42,10 +46,17 @@ def check(root: Path) -> None:
     quotes = list(quotes_of((root / PAGE).read_text()))
     if not quotes:
         raise Wrong(f"{PAGE} quotes no messages in a form that tests/docs/messages.py recognizes")
-    strings = "\n".join(string for source in (root / "lib").rglob("*") if source.suffix in SYNTAX
-                        for string in strings_of(source))
-    faults = [f"{PAGE}:{number}: no string in lib/ contains '{part}'. Update the quote: {quote}"
-              for number, quote in quotes for part in map(str.strip, quote.split("…"))
-              if part not in strings]
+    strings = "\n".join(
+        string
+        for source in (root / "lib").rglob("*")
+        if source.suffix in SYNTAX
+        for string in strings_of(source)
+    )
+    faults = [
+        f"{PAGE}:{number}: no string in lib/ contains '{part}'. Update the quote: {quote}"
+        for number, quote in quotes
+        for part in map(str.strip, quote.split("…"))
+        if part not in strings
+    ]
     if faults:
         raise Wrong("\n".join(faults))

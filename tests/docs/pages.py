@@ -53,7 +53,7 @@ def prose_of(page: str, text: str) -> str:
     lines = text.splitlines()
     for block in blocks_of(page, text):
         count = block.text.count("\n")
-        lines[block.line - 1:block.line - 1 + count] = [""] * count
+        lines[block.line - 1 : block.line - 1 + count] = [""] * count
     return "\n".join(lines)
 
 
@@ -68,8 +68,10 @@ def spans_of(page: str, text: str) -> Iterator[Block]:
 def read(root: Path) -> tuple[list[Block], list[Block]]:
     """All blocks, and all spans."""
     texts = [(str(page.relative_to(root)), page.read_text()) for page in pages(root)]
-    return ([block for page in texts for block in blocks_of(*page)],
-            [span for page in texts for span in spans_of(*page)])
+    return (
+        [block for page in texts for block in blocks_of(*page)],
+        [span for page in texts for span in spans_of(*page)],
+    )
 
 
 class Checks:
@@ -86,5 +88,7 @@ class Checks:
 
     def expect_used(self) -> None:
         if self._unused:
-            raise Wrong("tests/docs has checks for blocks with these texts, and no page has such "
-                        f"blocks any more. Change the checks with the pages: {self._unused}")
+            raise Wrong(
+                "tests/docs has checks for blocks with these texts, and no page has such "
+                f"blocks any more. Change the checks with the pages: {self._unused}"
+            )

@@ -47,19 +47,22 @@ def start_inside(namespaces: list[str]) -> None:
     if probe.returncode:
         print(f"skipped, since namespaces are not permitted here: {probe.stderr}")
         sys.exit(77)
-    os.execvp(namespaces[0],
-              [*namespaces, *FIRST_PROCESS, sys.executable, "-B", *sys.argv, "--inside"])
+    os.execvp(
+        namespaces[0], [*namespaces, *FIRST_PROCESS, sys.executable, "-B", *sys.argv, "--inside"]
+    )
 
 
 def is_run_elsewhere(block: Block) -> bool:
     """tests/node and tests/python run these blocks, with the installed packages."""
     return block.page in ("docs/node.md", "docs/python.md") or (
-        block.page == "README.md" and block.language in ("js", "python"))
+        block.page == "README.md" and block.language in ("js", "python")
+    )
 
 
 def is_build(block: Block) -> bool:
     return block.language == "sh" and any(
-        command in block.text for command in ("scripts/build", "cmake --install build"))
+        command in block.text for command in ("scripts/build", "cmake --install build")
+    )
 
 
 def check_jobs(world: World, block: Block) -> None:
@@ -86,8 +89,10 @@ def check_syntax(_: World, block: Block) -> None:
 
 
 def refuse(_: World, block: Block) -> None:
-    raise Wrong(f"no test runs the language '{block.language}': add it to tests/docs/run.py, or "
-                f"start the block with a comment '{NOT_RUN}REASON'")
+    raise Wrong(
+        f"no test runs the language '{block.language}': add it to tests/docs/run.py, or "
+        f"start the block with a comment '{NOT_RUN}REASON'"
+    )
 
 
 def runner_of(block: Block, program: cpp.Program) -> Runner:
@@ -107,9 +112,17 @@ def runner_of(block: Block, program: cpp.Program) -> Runner:
         return shell.expect_in_gate
     if shell.is_only(block, packagers.TOOLS):
         return packagers.run
-    return {"sh": shell.run, "cpp": program.run, "yaml": program.run_config, "sql": sql.run,
-            "cmake": cmake.run, "console": console.run, "jobs": check_jobs,
-            "config": check_config, "": unlabelled.run}.get(block.language, refuse)
+    return {
+        "sh": shell.run,
+        "cpp": program.run,
+        "yaml": program.run_config,
+        "sql": sql.run,
+        "cmake": cmake.run,
+        "console": console.run,
+        "jobs": check_jobs,
+        "config": check_config,
+        "": unlabelled.run,
+    }.get(block.language, refuse)
 
 
 def passes(block: Block, run: Callable[[], None]) -> bool:
@@ -129,20 +142,35 @@ def run_blocks(blocks: list[Block], spans: list[Block], world: World, only: list
         return not only or block.page in only
 
     # The shell blocks of all pages: one of them is the compiler's command.
-    program = cpp.Program(world, [
-        block for block in blocks if block.language == "sh" or is_wanted(block)
-        and not block.is_marked_as_not_run and not manifests.is_manifest(block)])
+    program = cpp.Program(
+        world,
+        [
+            block
+            for block in blocks
+            if block.language == "sh"
+            or is_wanted(block)
+            and not block.is_marked_as_not_run
+            and not manifests.is_manifest(block)
+        ],
+    )
     world.await_cluster()
     world.await_group()
     # What is compiled comes last: the compiler works meanwhile.
     blocks.sort(key=lambda block: (block.language in cpp.LANGUAGES, block is program.command))
     cc = next(filter(c.is_command, blocks))
     run_c: Runner = partial(c.run, command=cc)
-    tests = [(block, run_c if block.language == "c" else runner_of(block, program))
-             for block in blocks if not is_build(block) and block is not cc
-             and (is_wanted(block) or block is program.command)]
-    tests += [(span, look) for span in filter(is_wanted, spans)
-              if (look := mentions.runner_of(span, ROOT))]
+    tests = [
+        (block, run_c if block.language == "c" else runner_of(block, program))
+        for block in blocks
+        if not is_build(block)
+        and block is not cc
+        and (is_wanted(block) or block is program.command)
+    ]
+    tests += [
+        (span, look)
+        for span in filter(is_wanted, spans)
+        if (look := mentions.runner_of(span, ROOT))
+    ]
 
     def run(block: Block, runner: Runner) -> None:
         world.renew()
@@ -163,8 +191,11 @@ def run_blocks(blocks: list[Block], spans: list[Block], world: World, only: list
 
 
 def run_builds(blocks: list[Block], scratch: Path) -> bool:
-    passed = [passes(block, lambda: builds.run(ROOT, scratch / str(i), block))
-              for i, block in enumerate(blocks) if is_build(block)]
+    passed = [
+        passes(block, lambda: builds.run(ROOT, scratch / str(i), block))
+        for i, block in enumerate(blocks)
+        if is_build(block)
+    ]
     builds.CHECKS.expect_used()
     return all(passed)
 
@@ -172,10 +203,18 @@ def run_builds(blocks: list[Block], scratch: Path) -> bool:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=Path, help="the folder of a finished build")
-    parser.add_argument("--builds", action="store_true",
-                        help="as root: only the blocks that build Holdfast, which takes minutes")
-    parser.add_argument("--only", nargs="+", default=[], metavar="PAGE",
-                        help="only the blocks of these pages, such as docs/jobs.md")
+    parser.add_argument(
+        "--builds",
+        action="store_true",
+        help="as root: only the blocks that build Holdfast, which takes minutes",
+    )
+    parser.add_argument(
+        "--only",
+        nargs="+",
+        default=[],
+        metavar="PAGE",
+        help="only the blocks of these pages, such as docs/jobs.md",
+    )
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
     if not options.inside:

@@ -20,6 +20,7 @@ def statements_of(text: str) -> Iterator[str]:
 
 def check_read(table: sqlite3.Connection, statement: str) -> None:
     """The statement stores a token that is not stale, and only then returns the value."""
+
     def read(fence: int) -> list[tuple[str | None]]:
         return table.execute(statement, {"id": 1, "fence": fence}).fetchall()
 
@@ -43,10 +44,16 @@ def run(world: World, block: Block) -> None:
             continue
         if not statement.lstrip().startswith("INSERT"):
             table.execute("INSERT INTO report (id, value) VALUES (1, 'first')")
-        for value, fence, newest in (("new", 7, ("new", 7)), ("equal", 7, ("equal", 7)),
-                                     ("stale", 6, ("equal", 7)), ("newer", 8, ("newer", 8))):
+        for value, fence, newest in (
+            ("new", 7, ("new", 7)),
+            ("equal", 7, ("equal", 7)),
+            ("stale", 6, ("equal", 7)),
+            ("newer", 8, ("newer", 8)),
+        ):
             written = table.execute(statement, {"id": 1, "value": value, "fence": fence}).rowcount
             row = table.execute("SELECT value, fence FROM report").fetchall()
             if row != [newest] or written != (value == newest[0]):
-                raise Wrong(f"after {value} with the fence {fence} there is {row}, and {written} "
-                            f"rows were said to be written, by:\n{statement}")
+                raise Wrong(
+                    f"after {value} with the fence {fence} there is {row}, and {written} "
+                    f"rows were said to be written, by:\n{statement}"
+                )

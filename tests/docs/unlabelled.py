@@ -31,9 +31,11 @@ def compare_command(world: World, block: Block) -> None:
     shown = re.findall(r"<[^>]*>|\S+", block.text)
     script = re.findall(r"<sha1 of (\w+\.lua)>", block.text)[0]
     scripts = world.root / "lib/lock/core/scripts"
-    text = re.sub(rb"-- include (\w+)\n",
-                  lambda part: b"\n" + (scripts / f"parts/{part[1].decode()}.lua").read_bytes(),
-                  (scripts / script).read_bytes())
+    text = re.sub(
+        rb"-- include (\w+)\n",
+        lambda part: b"\n" + (scripts / f"parts/{part[1].decode()}.lua").read_bytes(),
+        (scripts / script).read_bytes(),
+    )
     text = re.sub(rb"(?m)^ *(--.*)?", b"", text)
     shown[1] = hashlib.sha1(text).hexdigest()
     lock = next(word.removeprefix("lock:") for word in shown if word.startswith("lock:"))
@@ -43,8 +45,11 @@ def compare_command(world: World, block: Block) -> None:
     with contextlib.ExitStack() as stack:
         outputs = []
         for host in NODES:
-            monitor = stack.enter_context(subprocess.Popen(
-                ["redis-cli", "-h", host, "MONITOR"], stdout=subprocess.PIPE, text=True))
+            monitor = stack.enter_context(
+                subprocess.Popen(
+                    ["redis-cli", "-h", host, "MONITOR"], stdout=subprocess.PIPE, text=True
+                )
+            )
             stack.callback(monitor.terminate)
             assert monitor.stdout
             monitor.stdout.readline()  # From now on it shows all commands.
@@ -54,9 +59,11 @@ def compare_command(world: World, block: Block) -> None:
         for output in outputs:
             lines = itertools.takewhile(lambda line: not line.endswith('"ECHO" "end"\n'), output)
             sent += [shlex.split(line.partition("] ")[2]) for line in lines if shown[1] in line]
-    if not any(len(words) == len(shown) and all(
-            word == given or given.startswith("<") for word, given in zip(words, shown))
-            for words in sent):
+    if not any(
+        len(words) == len(shown)
+        and all(word == given or given.startswith("<") for word, given in zip(words, shown))
+        for words in sent
+    ):
         raise Wrong(f"the program does not send this, but {sent}")
 
 
@@ -101,8 +108,10 @@ def compare_log(world: World, block: Block) -> None:
     world.grow_old()
     (world.folder / "log.yaml").write_text("jobs: {nightly-report: {every: 1h, command: exit 3}}")
     nodes = ",".join(f"redis://{host}" for host in NODES)
-    end = world.run(["holdfast", "jobs", "run", "--file", "log.yaml", "nightly-report"],
-                    {"HOLDFAST_NODES": nodes})
+    end = world.run(
+        ["holdfast", "jobs", "run", "--file", "log.yaml", "nightly-report"],
+        {"HOLDFAST_NODES": nodes},
+    )
     times = re.compile(r"\S+Z|(took|command:) [^)]+")
     shown, logged = (set(times.sub("", text).splitlines()) for text in (block.text, end.stdout))
     if not shown <= logged:
@@ -113,7 +122,8 @@ def compare_after_run(world: World, block: Block, command: str, *options: str) -
     """`holdfast jobs` prints this after nightly-report has run `command`."""
     (world.folder / "jobs.yaml").write_text(
         f"jobs:\n  nightly-report: {{every: 1d, command: {command}}}\n"
-        "  cleanup: {every: 15m, command: exit 0}\n")
+        "  cleanup: {every: 15m, command: exit 0}\n"
+    )
     world.run(["holdfast", "jobs", "run", "--file", "jobs.yaml", "nightly-report"])
     end = world.run(["holdfast", "jobs", *options])
     if not console.matches(block.text, end.stdout):
@@ -123,11 +133,19 @@ def compare_after_run(world: World, block: Block, command: str, *options: str) -
 def compare_job_table(world: World, block: Block) -> None:
     """With a scheduler, `holdfast jobs` prints tables with these headings."""
     (world.folder / "jobs.yaml").write_text("jobs: {cleanup: {every: 15m, command: exit 0}}")
-    end = world.run(["sh", "-c", "holdfast schedule jobs.yaml & "
-                     "until holdfast jobs | grep -q '^cleanup'; do sleep 0.1; done; "
-                     "holdfast jobs; kill $!; wait"])
-    shown, printed = ([line.split() for line in text.splitlines() if line.isupper()]
-                      for text in (block.text, end.stdout))
+    end = world.run(
+        [
+            "sh",
+            "-c",
+            "holdfast schedule jobs.yaml & "
+            "until holdfast jobs | grep -q '^cleanup'; do sleep 0.1; done; "
+            "holdfast jobs; kill $!; wait",
+        ]
+    )
+    shown, printed = (
+        [line.split() for line in text.splitlines() if line.isupper()]
+        for text in (block.text, end.stdout)
+    )
     if shown != printed:
         raise Wrong(f"the program prints:\n{end.stdout}")
 
@@ -154,5 +172,7 @@ def run(world: World, block: Block) -> None:
         if re.match(pattern, block.text):
             runner(world, block)
             return
-    raise Wrong("no test knows what this is: give the block its language (as ```sh), or its text "
-                "a line in KINDS of tests/docs/unlabelled.py")
+    raise Wrong(
+        "no test knows what this is: give the block its language (as ```sh), or its text "
+        "a line in KINDS of tests/docs/unlabelled.py"
+    )

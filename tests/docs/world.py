@@ -16,8 +16,15 @@ from pages import Wrong
 Finished = subprocess.CompletedProcess[str]
 
 PATIENCE_S = 600  # Enough to compile an example on a busy host.
-HOSTS = {"localhost": "127.0.0.1", "a": "127.0.1.1", "b": "127.0.1.2", "c": "127.0.1.3",
-         "d": "127.0.1.4", "primary.example": "127.0.1.4", "cache.example": "127.0.1.5"}
+HOSTS = {
+    "localhost": "127.0.0.1",
+    "a": "127.0.1.1",
+    "b": "127.0.1.2",
+    "c": "127.0.1.3",
+    "d": "127.0.1.4",
+    "primary.example": "127.0.1.4",
+    "cache.example": "127.0.1.5",
+}
 LOCKS = (("a", 6379), ("b", 6379), ("c", 6379), ("c", 6380))
 DATA = (("localhost", 6379), ("d", 6379))
 CLUSTER = (("a", 7000), ("b", 7000), ("c", 7000))
@@ -87,21 +94,35 @@ class World:
         self.root, self.build, self.scratch = root, build, scratch
         self.folder = scratch / "folder"  # Where the blocks run.
         self.installed = scratch / "installed"
-        self.env = {"PATH": "/usr/local/bin:/usr/bin:/bin", "HOME": str(scratch),
-                    "TMPDIR": str(scratch), "XDG_RUNTIME_DIR": str(scratch), "LC_ALL": "C.UTF-8",
-                    "PKG_CONFIG_PATH": f"{self.installed}/lib/pkgconfig:"
-                                       f"{self.installed}/lib64/pkgconfig"}
+        self.env = {
+            "PATH": "/usr/local/bin:/usr/bin:/bin",
+            "HOME": str(scratch),
+            "TMPDIR": str(scratch),
+            "XDG_RUNTIME_DIR": str(scratch),
+            "LC_ALL": "C.UTF-8",
+            "PKG_CONFIG_PATH": f"{self.installed}/lib/pkgconfig:"
+            f"{self.installed}/lib64/pkgconfig",
+        }
         link_loopback()
         self._lay_files()
         self._start_servers()
 
-    def run(self, argv: Sequence[str | Path], env: Mapping[str, str] | None = None,
-            text: str = "") -> Finished:
+    def run(
+        self, argv: Sequence[str | Path], env: Mapping[str, str] | None = None, text: str = ""
+    ) -> Finished:
         """With `text` as the input; both outputs are in `stdout`."""
         try:
-            return subprocess.run(argv, cwd=self.folder, env={**self.env, **(env or {})}, text=True,
-                                  input=text, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                                  check=False, timeout=PATIENCE_S)
+            return subprocess.run(
+                argv,
+                cwd=self.folder,
+                env={**self.env, **(env or {})},
+                text=True,
+                input=text,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+                check=False,
+                timeout=PATIENCE_S,
+            )
         except subprocess.TimeoutExpired as late:
             shown = late.output.decode() if late.output else ""
             raise Wrong(f"no end after {PATIENCE_S} s:\n{shown}") from late
@@ -134,18 +155,40 @@ class World:
     def await_cluster(self) -> None:
         """Nobody ever held a lock there, and its first client says so."""
         roots = ",".join(f"redis://{host}:{port}" for host, port in CLUSTER)
-        self._until("form a cluster", lambda: self.run(
-            ["holdfast", "doctor", "--cluster", roots, "--new-installation"]))
+        self._until(
+            "form a cluster",
+            lambda: self.run(["holdfast", "doctor", "--cluster", roots, "--new-installation"]),
+        )
 
     def await_group(self) -> None:
         """The same for the Sentinel group, and for the server with TLS."""
         sentinels = ",".join(f"redis://{host}:{port}" for host, port in SENTINELS)
-        self._until("form a Sentinel group", lambda: self.run(
-            ["holdfast", "doctor", "--sentinel", sentinels, "--sentinel-master", "mymaster",
-             "--new-installation"]))
-        self._until("accept TLS", lambda: self.run(
-            ["holdfast", "doctor", "--nodes", f"rediss://user:secret@{TLS_HOST}",
-             "--new-installation"]))
+        self._until(
+            "form a Sentinel group",
+            lambda: self.run(
+                [
+                    "holdfast",
+                    "doctor",
+                    "--sentinel",
+                    sentinels,
+                    "--sentinel-master",
+                    "mymaster",
+                    "--new-installation",
+                ]
+            ),
+        )
+        self._until(
+            "accept TLS",
+            lambda: self.run(
+                [
+                    "holdfast",
+                    "doctor",
+                    "--nodes",
+                    f"rediss://user:secret@{TLS_HOST}",
+                    "--new-installation",
+                ]
+            ),
+        )
 
     def _fill_folder(self) -> None:
         for name in ("report.sh", "deploy.sh"):
@@ -169,12 +212,34 @@ class World:
     def _certify(self, etc: Path) -> None:
         """The server's certificate is one of the system's authorities, too."""
         certificate = etc / "ca.pem"
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
-                        "ec_paramgen_curve:P-256", "-nodes", "-keyout", self.scratch / "key.pem",
-                        "-out", certificate, "-subj", f"/CN={TLS_HOST}", "-addext",
-                        f"subjectAltName=DNS:{TLS_HOST}"], check=True, capture_output=True)
-        name = subprocess.run(["openssl", "x509", "-hash", "-noout", "-in", certificate],
-                              check=True, capture_output=True, text=True).stdout.strip()
+        subprocess.run(
+            [
+                "openssl",
+                "req",
+                "-x509",
+                "-newkey",
+                "ec",
+                "-pkeyopt",
+                "ec_paramgen_curve:P-256",
+                "-nodes",
+                "-keyout",
+                self.scratch / "key.pem",
+                "-out",
+                certificate,
+                "-subj",
+                f"/CN={TLS_HOST}",
+                "-addext",
+                f"subjectAltName=DNS:{TLS_HOST}",
+            ],
+            check=True,
+            capture_output=True,
+        )
+        name = subprocess.run(
+            ["openssl", "x509", "-hash", "-noout", "-in", certificate],
+            check=True,
+            capture_output=True,
+            text=True,
+        ).stdout.strip()
         write(etc / f"ssl/certs/{name}.0", certificate.read_text())
 
     def _start_servers(self) -> None:
@@ -182,43 +247,96 @@ class World:
             self._start(host, port)
         for host, port in CLUSTER:
             # All of them call from 127.0.0.1.
-            self._start(host, port, "--cluster-enabled", "yes",
-                        "--cluster-announce-ip", HOSTS[host])
+            self._start(
+                host, port, "--cluster-enabled", "yes", "--cluster-announce-ip", HOSTS[host]
+            )
         self._start_group()
-        self._start(TLS_HOST, TLS_PLAIN_PORT, "--tls-port", "6379", "--tls-auth-clients", "no",
-                    "--tls-cert-file", "/etc/ca.pem", "--tls-key-file",
-                    str(self.scratch / "key.pem"),
-                    "--user", "user", "on", ">secret", "~*", "&*", "+@all")
+        self._start(
+            TLS_HOST,
+            TLS_PLAIN_PORT,
+            "--tls-port",
+            "6379",
+            "--tls-auth-clients",
+            "no",
+            "--tls-cert-file",
+            "/etc/ca.pem",
+            "--tls-key-file",
+            str(self.scratch / "key.pem"),
+            "--user",
+            "user",
+            "on",
+            ">secret",
+            "~*",
+            "&*",
+            "+@all",
+        )
         for host, port in (*LOCKS, *DATA, *CLUSTER, (TLS_HOST, TLS_PLAIN_PORT)):
-            self._until(f"start {host}:{port}",
-                        lambda: self.run(["redis-cli", "-e", "-h", host, "-p", str(port), "PING"]))
+            self._until(
+                f"start {host}:{port}",
+                lambda: self.run(["redis-cli", "-e", "-h", host, "-p", str(port), "PING"]),
+            )
         ask((TLS_HOST, TLS_PLAIN_PORT), "SELECT 3\r\nHSET user:1 name Ann")
         # They answer before the cluster stands; await_cluster waits for that.
         addresses = [f"{HOSTS[host]}:{port}" for host, port in CLUSTER]
-        subprocess.Popen(["redis-cli", "--cluster", "create", *addresses, "--cluster-yes"],
-                         stdout=subprocess.DEVNULL)
+        subprocess.Popen(
+            ["redis-cli", "--cluster", "create", *addresses, "--cluster-yes"],
+            stdout=subprocess.DEVNULL,
+        )
 
     def _start_group(self) -> None:
         """The long times keep a busy host from causing a fail-over."""
         master = [HOSTS[GROUP[0][0]], str(GROUP[0][1])]
         for host, port in GROUP:
             role = [] if (host, port) == GROUP[0] else ["--replicaof", *master]
-            self._start(host, port, *role, "--replica-announce-ip", HOSTS[host],
-                        "--repl-diskless-sync-delay", "0",
-                        "--min-replicas-to-write", "1", "--min-replicas-max-lag", "60")
+            self._start(
+                host,
+                port,
+                *role,
+                "--replica-announce-ip",
+                HOSTS[host],
+                "--repl-diskless-sync-delay",
+                "0",
+                "--min-replicas-to-write",
+                "1",
+                "--min-replicas-max-lag",
+                "60",
+            )
         for host, port in SENTINELS:
-            self._start(host, port, "--sentinel", settings=(
-                f"sentinel monitor mymaster {' '.join(master)} 2\n"
-                "sentinel down-after-milliseconds mymaster 600000\n"
-                f"sentinel announce-ip {HOSTS[host]}\n"))
+            self._start(
+                host,
+                port,
+                "--sentinel",
+                settings=(
+                    f"sentinel monitor mymaster {' '.join(master)} 2\n"
+                    "sentinel down-after-milliseconds mymaster 600000\n"
+                    f"sentinel announce-ip {HOSTS[host]}\n"
+                ),
+            )
 
     def _start(self, host: str, port: int, *more: str, settings: str = "") -> None:
         folder = self.scratch / f"{host}-{port}"
         write(folder / "conf", settings)
-        subprocess.Popen([os.environ.get("HOLDFAST_TEST_SERVER") or "redis-server", folder / "conf",
-                          "--port", str(port), "--bind", HOSTS[host], "--dir", folder,
-                          "--logfile", folder / "log", "--save", "", "--appendonly", "yes",
-                          "--appendfsync", "always", *more])
+        subprocess.Popen(
+            [
+                os.environ.get("HOLDFAST_TEST_SERVER") or "redis-server",
+                folder / "conf",
+                "--port",
+                str(port),
+                "--bind",
+                HOSTS[host],
+                "--dir",
+                folder,
+                "--logfile",
+                folder / "log",
+                "--save",
+                "",
+                "--appendonly",
+                "yes",
+                "--appendfsync",
+                "always",
+                *more,
+            ]
+        )
 
     def _until(self, what: str, attempt: Callable[[], Finished]) -> None:
         deadline = time.monotonic() + PATIENCE_S

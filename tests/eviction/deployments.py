@@ -72,8 +72,14 @@ def free_port() -> int:
 class Server:
     """A server process. The test uses its Unix socket, and Holdfast its port."""
 
-    def __init__(self, program: str, folder: Path, settings: list[str], cleanup: ExitStack,
-                 is_sentinel: bool = False) -> None:
+    def __init__(
+        self,
+        program: str,
+        folder: Path,
+        settings: list[str],
+        cleanup: ExitStack,
+        is_sentinel: bool = False,
+    ) -> None:
         folder.mkdir()
         self.socket_path = folder / "socket"
         self.hash_tag = ""
@@ -85,8 +91,14 @@ class Server:
         for _ in range(5):
             self.port = free_port()
             self.bus_port = free_port()
-            lines = [f"bind {HOST}", f"port {self.port}", f"cluster-port {self.bus_port}",
-                     f'unixsocket "{self.socket_path}"', "logfile log", *settings]
+            lines = [
+                f"bind {HOST}",
+                f"port {self.port}",
+                f"cluster-port {self.bus_port}",
+                f'unixsocket "{self.socket_path}"',
+                "logfile log",
+                *settings,
+            ]
             (folder / "redis.conf").write_text("\n".join(lines) + "\n")
             self._process = subprocess.Popen(command, cwd=folder, stdin=subprocess.DEVNULL)
             cleanup.callback(self._process.wait)
@@ -116,13 +128,18 @@ def urls(servers: list[Server]) -> str:
 class Deployment:
     """The servers of one trial. `masters` store the locks, and `environment` names them."""
 
-    def __init__(self, program: str, layout: str, policy: str, folder: Path,
-                 cleanup: ExitStack) -> None:
+    def __init__(
+        self, program: str, layout: str, policy: str, folder: Path, cleanup: ExitStack
+    ) -> None:
         self._program = program
         self._folder = folder
         self._cleanup = cleanup
-        self._settings = ['save ""', f"maxmemory {MAX_MEMORY}", f"maxmemory-policy {policy}",
-                          "notify-keyspace-events Ee"]
+        self._settings = [
+            'save ""',
+            f"maxmemory {MAX_MEMORY}",
+            f"maxmemory-policy {policy}",
+            "notify-keyspace-events Ee",
+        ]
         if layout == "cluster":
             self._start_cluster()
         elif layout == "sentinel":
@@ -133,8 +150,10 @@ class Deployment:
 
     def _start(self, role: str, count: int, settings: list[str]) -> list[Server]:
         folders = [self._folder / f"{role}{number}" for number in range(count)]
-        return [Server(self._program, folder, settings, self._cleanup, role == "sentinel")
-                for folder in folders]
+        return [
+            Server(self._program, folder, settings, self._cleanup, role == "sentinel")
+            for folder in folders
+        ]
 
     def _start_cluster(self) -> None:
         settings = [*self._settings, "cluster-enabled yes", "cluster-node-timeout 30000"]
@@ -154,8 +173,12 @@ class Deployment:
         self.environment = {"HOLDFAST_CLUSTER": urls(self.masters)}
 
     def _start_sentinel_group(self) -> None:
-        settings = [*self._settings, "min-replicas-to-write 1", "repl-backlog-size 16kb",
-                    "repl-diskless-sync-delay 0"]
+        settings = [
+            *self._settings,
+            "min-replicas-to-write 1",
+            "repl-backlog-size 16kb",
+            "repl-diskless-sync-delay 0",
+        ]
         self.masters = self._start("master", 1, settings)
         master = self.masters[0]
         replicas = self._start("replica", 2, [*settings, f"replicaof {HOST} {master.port}"])
@@ -164,14 +187,22 @@ class Deployment:
             return int(master.connection.call("INFO", "replication").count("state=online"))
 
         wait_for("the replicas", lambda: count_online_replicas() == len(replicas))
-        sentinels = self._start("sentinel", 3, [
-            f"sentinel monitor locks {HOST} {master.port} 2",
-            f"sentinel down-after-milliseconds locks {NEVER_MS}"])
-        self.environment = {"HOLDFAST_SENTINEL": urls(sentinels),
-                            "HOLDFAST_SENTINEL_MASTER": "locks"}
+        sentinels = self._start(
+            "sentinel",
+            3,
+            [
+                f"sentinel monitor locks {HOST} {master.port} 2",
+                f"sentinel down-after-milliseconds locks {NEVER_MS}",
+            ],
+        )
+        self.environment = {
+            "HOLDFAST_SENTINEL": urls(sentinels),
+            "HOLDFAST_SENTINEL_MASTER": "locks",
+        }
 
     def lacks(self, key: str) -> bool:
         """Whether a majority lacks the key. EXISTS does not count as a use of it."""
-        copies = sum(master.connection.call("EXISTS", master.hash_tag + key)
-                     for master in self.masters)
+        copies = sum(
+            master.connection.call("EXISTS", master.hash_tag + key) for master in self.masters
+        )
         return bool(2 * copies < len(self.masters))

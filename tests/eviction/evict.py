@@ -25,8 +25,16 @@ from deployments import LAYOUTS, Refused
 from neighbor import LOADS
 from trial import Plan, Result
 
-POLICIES = ["noeviction", "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl",
-            "allkeys-lru", "allkeys-lfu", "allkeys-random"]
+POLICIES = [
+    "noeviction",
+    "volatile-lru",
+    "volatile-lfu",
+    "volatile-random",
+    "volatile-ttl",
+    "allkeys-lru",
+    "allkeys-lfu",
+    "allkeys-random",
+]
 # The columns of the table, under their headings.
 COLUMNS = {
     "activity": ["grants", "runs", "newcomers"],
@@ -46,21 +54,51 @@ def find_program(name: str) -> str:
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", type=find_program, help="the holdfast program")
-    parser.add_argument("--servers", nargs="+", type=find_program, metavar="PROGRAM",
-                        help="default: HOLDFAST_TEST_SERVER, or else the installed server")
-    parser.add_argument("--layouts", nargs="+", choices=LAYOUTS, default=["one"],
-                        help="default: one server")
-    parser.add_argument("--policies", nargs="+", choices=POLICIES, default=POLICIES,
-                        metavar="POLICY", help="default: all")
-    parser.add_argument("--loads", nargs="+", choices=LOADS, default=list(LOADS),
-                        help="a cache whose keys have a TTL, or keys without one (default: both)")
-    parser.add_argument("--holds", nargs="+", type=int, default=[trial.TTL_S + 6, 12],
-                        metavar="SECONDS",
-                        help="the length of each round (default: one above the TTL, one below)")
-    parser.add_argument("--at-once", type=int, default=16, metavar="N",
-                        help="the number of simultaneous trials (default: 16)")
-    parser.add_argument("--expect-overlaps", action="store_true",
-                        help="succeed only if each load causes overlaps, as with Holdfast 1.0.0")
+    parser.add_argument(
+        "--servers",
+        nargs="+",
+        type=find_program,
+        metavar="PROGRAM",
+        help="default: HOLDFAST_TEST_SERVER, or else the installed server",
+    )
+    parser.add_argument(
+        "--layouts", nargs="+", choices=LAYOUTS, default=["one"], help="default: one server"
+    )
+    parser.add_argument(
+        "--policies",
+        nargs="+",
+        choices=POLICIES,
+        default=POLICIES,
+        metavar="POLICY",
+        help="default: all",
+    )
+    parser.add_argument(
+        "--loads",
+        nargs="+",
+        choices=LOADS,
+        default=list(LOADS),
+        help="a cache whose keys have a TTL, or keys without one (default: both)",
+    )
+    parser.add_argument(
+        "--holds",
+        nargs="+",
+        type=int,
+        default=[trial.TTL_S + 6, 12],
+        metavar="SECONDS",
+        help="the length of each round (default: one above the TTL, one below)",
+    )
+    parser.add_argument(
+        "--at-once",
+        type=int,
+        default=16,
+        metavar="N",
+        help="the number of simultaneous trials (default: 16)",
+    )
+    parser.add_argument(
+        "--expect-overlaps",
+        action="store_true",
+        help="succeed only if each load causes overlaps, as with Holdfast 1.0.0",
+    )
     arguments = parser.parse_args()
     if not arguments.servers:
         installed = shutil.which("redis-server") or "valkey-server"
@@ -120,10 +158,13 @@ def main() -> int:
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: waiting.interrupted.set())
 
-    combinations = itertools.product(arguments.servers, arguments.layouts, arguments.policies,
-                                     arguments.loads)
-    plans = [Plan(arguments.program, server, layout, policy, load, arguments.holds)
-             for server, layout, policy, load in combinations]
+    combinations = itertools.product(
+        arguments.servers, arguments.layouts, arguments.policies, arguments.loads
+    )
+    plans = [
+        Plan(arguments.program, server, layout, policy, load, arguments.holds)
+        for server, layout, policy, load in combinations
+    ]
     failed = 0
     loads_without_overlap = set(arguments.loads)
     print_headings()

@@ -101,8 +101,11 @@ class Trial:
         self._servers = Deployment(plan.server, plan.layout, plan.policy, folder, cleanup)
         self._neighbors = [Neighbor(master, plan.load) for master in self._servers.masters]
         self._listeners = [EvictionListener(master, cleanup) for master in self._servers.masters]
-        self._environment = {"PATH": os.environ["PATH"], "HOME": str(folder),
-                             **self._servers.environment}
+        self._environment = {
+            "PATH": os.environ["PATH"],
+            "HOME": str(folder),
+            **self._servers.environment,
+        }
         self._caller_count = 0
         self._running: list[Caller] = []
         self._holders: dict[str, list[Caller]] = {}  # By the key of their lock.
@@ -127,9 +130,14 @@ class Trial:
         if arguments[-1] == ledger.HOLD:
             arguments = [*arguments, "sh", who]
         with (self._folder / f"{who}.log").open("w") as log:
-            process = subprocess.Popen([self._plan.program, *arguments], cwd=self._folder,
-                                       env=self._environment, stdin=subprocess.PIPE, stdout=log,
-                                       stderr=log)
+            process = subprocess.Popen(
+                [self._plan.program, *arguments],
+                cwd=self._folder,
+                env=self._environment,
+                stdin=subprocess.PIPE,
+                stdout=log,
+                stderr=log,
+            )
         caller = Caller(who, process, statuses)
         self._running.append(caller)
         return caller
@@ -150,6 +158,7 @@ class Trial:
 
     def _command(self, *arguments: str) -> None:
         """Repeats a command until it succeeds, because it may time out on a busy host."""
+
         def succeeds() -> bool:
             caller = self._start("command", list(arguments), [SUCCESS, UNAVAILABLE])
             status = caller.process.wait(PATIENCE_S)
@@ -256,9 +265,11 @@ class Trial:
         self._replaced_scheduler = self._start_scheduler()
         self._stalling_scheduler.process.send_signal(signal.SIGCONT)
 
-        waiters = [self._start_run("waiter", ["single"], []),
-                   self._start_run("waiter", ["book"], []),
-                   self._start_run("waiter", permit(permits), [WRONG_PERMITS])]
+        waiters = [
+            self._start_run("waiter", ["single"], []),
+            self._start_run("waiter", ["book"], []),
+            self._start_run("waiter", permit(permits), [WRONG_PERMITS]),
+        ]
         for waiter in waiters:
             self._dismiss(waiter)
         self._compete(targets, hold_s / 2)
@@ -288,9 +299,11 @@ class Trial:
         def start(count: int, arguments: list[str]) -> list[Caller]:
             return [self._start_run("holder", arguments, []) for _ in range(count)]
 
-        holders = {"lock:single": start(1, ["single"]),
-                   "lock:book": start(2, ["--shared", "book"]),
-                   "lock:pool": start(permits, permit(permits))}
+        holders = {
+            "lock:single": start(1, ["single"]),
+            "lock:book": start(2, ["--shared", "book"]),
+            "lock:pool": start(permits, permit(permits)),
+        }
         names = [holder.who for group in holders.values() for holder in group]
         wait_for("the holders", lambda: all(self._ledger.count(f"enter {who}") for who in names))
         self._count_evictions()  # Earlier evictions have not hit a held lock.

@@ -76,10 +76,16 @@ const commands = {
   async keep({ names, ttl }) {
     const redlock = makeRedlock({ retryCount: 0, automaticExtensionThreshold: ttl / 2 });
     await new Promise((obtained, failed) => {
-      const run = redlock.using(names, ttl, {}, (signal) => new Promise((end) => {
-        locks.set(keyOf(names), { end: () => end(signal.aborted), run });
-        obtained();
-      }));
+      const run = redlock.using(
+        names,
+        ttl,
+        {},
+        (signal) =>
+          new Promise((end) => {
+            locks.set(keyOf(names), { end: () => end(signal.aborted), run });
+            obtained();
+          }),
+      );
       run.catch(failed);
     });
   },

@@ -15,6 +15,7 @@ from redis.lock import Lock
 
 class Request(TypedDict, total=False):
     """Each command has only those that it needs. Times are in milliseconds."""
+
     do: str
     names: list[str]
     ttl: int

@@ -8,25 +8,36 @@ const { config } = await startServers();
 
 test("four processes lose none of 200 increments under alova's atomize", async () => {
   writeFileSync('counter', '0');
-  const workers = [1, 2, 3, 4].map(() => child(async ({ config, wait, say, hear }) => {
-    const { readFile, writeFile } = require('fs/promises'), holdfast = require('holdfast');
-    const locker = holdfast.alovaLocker(holdfast.open(config, { log() {} }), { wait });
-    const alova = require('alova').createAlova({
-      l2Cache: { get() {}, set() {}, remove() {}, clear() {}, locker },
-      requestAdapter: () => ({
-        response: async () => writeFile('counter', `${Number(await readFile('counter')) + 1}`),
-        headers: async () => ({}),
-      }),
-    });
-    say('ready');
-    await hear();
-    await Promise.all([['a', 'b'], ['b', 'a']].map(async (channel) => {
-      for (let i = 0; i < 25; ++i) {
-        const method = alova.Post('/increment', {}, { shareRequest: false });
-        await require('alova/server').atomize(method, { channel, timeout: wait });
-      }
-    }));
-  }, { config, wait: PATIENCE }));
+  const workers = [1, 2, 3, 4].map(() =>
+    child(
+      async ({ config, wait, say, hear }) => {
+        const { readFile, writeFile } = require('fs/promises'),
+          holdfast = require('holdfast');
+        const locker = holdfast.alovaLocker(holdfast.open(config, { log() {} }), { wait });
+        const alova = require('alova').createAlova({
+          l2Cache: { get() {}, set() {}, remove() {}, clear() {}, locker },
+          requestAdapter: () => ({
+            response: async () => writeFile('counter', `${Number(await readFile('counter')) + 1}`),
+            headers: async () => ({}),
+          }),
+        });
+        say('ready');
+        await hear();
+        await Promise.all(
+          [
+            ['a', 'b'],
+            ['b', 'a'],
+          ].map(async (channel) => {
+            for (let i = 0; i < 25; ++i) {
+              const method = alova.Post('/increment', {}, { shareRequest: false });
+              await require('alova/server').atomize(method, { channel, timeout: wait });
+            }
+          }),
+        );
+      },
+      { config, wait: PATIENCE },
+    ),
+  );
   await Promise.all(workers.map((worker) => worker.next()));
   for (const worker of workers) worker.stdin.write('go\n');
   for (const worker of workers) assert.deepEqual(await worker.ended, [0, null]);
@@ -34,7 +45,8 @@ test("four processes lose none of 200 increments under alova's atomize", async (
 });
 
 test('the locker bounds its wait, and logs what atomize hides', async (t) => {
-  const locks = client(t, config), locker = alovaLocker(locks, { wait: 200 });
+  const locks = client(t, config),
+    locker = alovaLocker(locks, { wait: 200 });
   await locks.acquire('taken');
   await assert.rejects(locker.lock('taken'), HeldError);
   await assert.rejects(locker.unlock('taken'), InvalidArgumentError);

@@ -5,11 +5,13 @@ import { test } from 'node:test';
 import { FakeServers } from 'holdfast/testing';
 import { PATIENCE, client, startServer, until, withRedis } from './support.mjs';
 
-const wait = PATIENCE, code = (name) => ({ code: `HOLDFAST_${name}` });
+const wait = PATIENCE,
+  code = (name) => ({ code: `HOLDFAST_${name}` });
 
 /** Has the controls of FakeServers. */
 async function realServers(t) {
-  const server = await startServer(), run = (use) => withRedis(server.url, use);
+  const server = await startServer(),
+    run = (use) => withRedis(server.url, use);
   const open = ({ owner, ...options } = {}) =>
     client(t, { nodes: [server.url], newInstallation: true, owner }, options);
   await open().ready();
@@ -33,7 +35,7 @@ const BEHAVIOURS = {
     const next = other.using('a', { wait }, ({ fence }) => fence);
     assert.ok((await lock.extend(30_000)).validFor > 10_000);
     await lock.release();
-    assert.ok(await next > lock.fence && !lock.held);
+    assert.ok((await next) > lock.fence && !lock.held);
   },
   async 'a busy lock names its holder'(one, _, servers) {
     assert.deepEqual(await one.inspect('a'), { held: false });
@@ -43,31 +45,49 @@ const BEHAVIOURS = {
     await assert.rejects(one.acquire('a'), { name: 'HeldError', holder });
   },
   async 'a lock is lost, or expires'(one, _, servers) {
-    await assert.rejects(one.using('a', 2000, (lock) =>
-      Promise.all([once(lock.signal, 'abort'), servers.lose('a')])), code('LOST'));
-    await assert.rejects(one.using('b', 1000, { autoExtend: false }, (lock) =>
-      until(() => lock.signal.aborted)), code('LOST'));
+    await assert.rejects(
+      one.using('a', 2000, (lock) => Promise.all([once(lock.signal, 'abort'), servers.lose('a')])),
+      code('LOST'),
+    );
+    await assert.rejects(
+      one.using('b', 1000, { autoExtend: false }, (lock) => until(() => lock.signal.aborted)),
+      code('LOST'),
+    );
   },
   async 'a background release refuses no call, and logs its failure'(_, __, servers) {
-    const logged = [], locks = servers.open({ log: (line) => logged.push(line) });
+    const logged = [],
+      locks = servers.open({ log: (line) => logged.push(line) });
     const options = { releaseInBackground: true };
     await locks.ready();
     for (const kind of [{}, { shared: true }, {}, { maxHolders: 1 }, { maxHolders: 1 }, {}]) {
       assert.ok(!(await locks.using('a', { ...options, ...kind }, (lock) => lock)).held);
     }
-    await assert.rejects(locks.using('a', 1000, { ...options, autoExtend: false }, (lock) =>
-      until(() => !lock.held)), code('LOST'));
+    await assert.rejects(
+      locks.using('a', 1000, { ...options, autoExtend: false }, (lock) => until(() => !lock.held)),
+      code('LOST'),
+    );
     await locks.using('b', options, () => servers.setAvailable(false));
     await until(() => logged.some((line) => line.startsWith('the release of ["b"] failed')));
   },
   async 'a listener gets durations, and may throw'(_, __, servers) {
-    const events = [], logged = [], log = (line) => logged.push(line);
-    const locks = servers.open({ log, listener(event) { throw new Error(events.push(event)); } });
+    const events = [],
+      logged = [],
+      log = (line) => logged.push(line);
+    const locks = servers.open({
+      log,
+      listener(event) {
+        throw new Error(events.push(event));
+      },
+    });
     await locks.using(['b', 'a'], { wait }, () => {});
-    await assert.rejects(locks.using('c', 1000, { autoExtend: false }, () =>
-      until(() => events.length === 4)), code('LOST'));
-    assert.deepEqual(events.map(({ type, name }) => `${type} ${name}`),
-      ['acquired a, b', 'released a, b', 'acquired c', 'lost c']);
+    await assert.rejects(
+      locks.using('c', 1000, { autoExtend: false }, () => until(() => events.length === 4)),
+      code('LOST'),
+    );
+    assert.deepEqual(
+      events.map(({ type, name }) => `${type} ${name}`),
+      ['acquired a, b', 'released a, b', 'acquired c', 'lost c'],
+    );
     assert.ok(events[3].duration > 10 && events[3].duration < wait);
     assert.ok(logged.includes('the listener failed: Error: 4'));
     assert.equal(typeof locks.metrics(), 'string');
@@ -118,14 +138,24 @@ const BEHAVIOURS = {
   },
   async 'bad arguments are refused'(one) {
     await assert.rejects(one.runOnce('j', { per: 60 }, Object), /period/);
-    function* steps() { yield 1; }
-    for (const args of [['a', steps], ['a', () => steps()], ['', Object], ['a', 1, Object]]) {
+    function* steps() {
+      yield 1;
+    }
+    for (const args of [
+      ['a', steps],
+      ['a', () => steps()],
+      ['', Object],
+      ['a', 1, Object],
+    ]) {
       await assert.rejects(one.using(...args), code('INVALID_ARGUMENT'));
     }
   },
 };
 
-for (const [kind, start] of [['fake', () => new FakeServers()], ['real', realServers]]) {
+for (const [kind, start] of [
+  ['fake', () => new FakeServers()],
+  ['real', realServers],
+]) {
   for (const [name, check] of Object.entries(BEHAVIOURS)) {
     test(`${kind}: ${name}`, async (t) => {
       const servers = await start(t);
@@ -137,7 +167,8 @@ for (const [kind, start] of [['fake', () => new FakeServers()], ['real', realSer
 test('labels stay text, and their function may throw', async (t) => {
   const locks = (await realServers(t)).open({ metricLabel: (name) => name.match(/([^]*):/)[1] });
   for (const name of ['"\n\\:1', 'throws']) await locks.using(name, { wait }, () => {});
-  const text = locks.metrics({ at: '"\n\\' }), escaped = String.raw`\"\n\\`;
+  const text = locks.metrics({ at: '"\n\\' }),
+    escaped = String.raw`\"\n\\`;
   for (const label of [escaped, 'other']) {
     assert.ok(text.includes(`hold_seconds_count{at="${escaped}",lock_label="${label}"} 1\n`), text);
   }

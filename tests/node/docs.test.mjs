@@ -14,35 +14,46 @@ const LOCKS = `
 
 // By a text that the block contains: [the code before it, a condition that holds after it].
 const EXAMPLES = {
-  'oauth:refresh': [`let saved = { expiresAt: 0, refreshToken: 'r' };
+  'oauth:refresh': [
+    `let saved = { expiresAt: 0, refreshToken: 'r' };
     const store = { read: () => saved, write(token, fence) { saved = token; see(fence); } };
     const provider = { refresh: () => ({ accessToken: 'a', expiresAt: Infinity }) };`,
-  'accessToken === "a" && await getToken() === saved && seen.length === 1 && seen[0] > 0'],
-  'openFile': [`const require = (await import('node:module')).createRequire(import.meta.url);`,
+    'accessToken === "a" && await getToken() === saved && seen.length === 1 && seen[0] > 0',
+  ],
+  openFile: [
+    `const require = (await import('node:module')).createRequire(import.meta.url);`,
     `(await Promise.all([fromEnvironment, fromObject, fromText, fromFile].map((locks) =>
-      locks.using('open', { wait: 60_000 }, (lock) => lock.held)))).every(Boolean)`],
-  'await using': [`${LOCKS} const order = 1, store = { write: (...all) => see(all[1]) };`,
-    'seen[0] > 0'],
-  'runOnce': [`${LOCKS} const cleanUp = see;`, 'result.ran && !seen[0].aborted'],
-  'SIGTERM': ['', 'process.listenerCount("SIGINT") + process.listenerCount("SIGTERM") === 2'],
-  'alovaLocker': [`const cache = { get() {}, set() {}, remove() {}, clear() {} };
+      locks.using('open', { wait: 60_000 }, (lock) => lock.held)))).every(Boolean)`,
+  ],
+  'await using': [
+    `${LOCKS} const order = 1, store = { write: (...all) => see(all[1]) };`,
+    'seen[0] > 0',
+  ],
+  runOnce: [`${LOCKS} const cleanUp = see;`, 'result.ran && !seen[0].aborted'],
+  SIGTERM: ['', 'process.listenerCount("SIGINT") + process.listenerCount("SIGTERM") === 2'],
+  alovaLocker: [
+    `const cache = { get() {}, set() {}, remove() {}, clear() {} };
     const unprefixed = (await import('holdfast')).open({ nodes: urls, keyPrefix: '' });
     const server = (await import('node:http')).createServer((_, reply) =>
       unprefixed.acquire('orders').catch((error) => reply.end(error.name))).listen(0, '127.0.0.1');
     await new Promise((resolve) => server.once('listening', resolve));
     const baseURL = 'http://127.0.0.1:' + server.address().port;`,
-  'await response.text() === "HeldError"'],
-  'prom-client': ['const port = 0, host = "127.0.0.1";',
+    'await response.text() === "HeldError"',
+  ],
+  'prom-client': [
+    'const port = 0, host = "127.0.0.1";',
     `await locks.using('metrics:1', { wait: 60_000 }, () => true) && seen.length === 2 &&
       (await (await fetch('http://127.0.0.1:' + server.address().port)).text())
-        .includes('hold_seconds_count{client="billing",lock_label="metrics"} 1')`],
-  'FakeServers': ['', '!(await locks.inspect("order:42")).held'],
+        .includes('hold_seconds_count{client="billing",lock_label="metrics"} 1')`,
+  ],
+  FakeServers: ['', '!(await locks.inspect("order:42")).held'],
   'redlock.acquire': ['', '!lock.held && lock.fence > 0'],
 };
 
 async function run(...args) {
   const env = { ...process.env, HOLDFAST_NODES: nodes.join() };
-  const child = node(args, { env }), output = [];
+  const child = node(args, { env }),
+    output = [];
   for await (const line of child.lines) output.push(line);
   assert.deepEqual(await child.ended, [0, null], output.join('\n'));
   return output.join('\n');
@@ -50,10 +61,19 @@ async function run(...args) {
 
 /** Also checks types.mts, because each start of the compiler is slow. */
 async function compile(code) {
-  writeFileSync('example.mts', `declare const locks: import('holdfast').Client, order: number;
-    declare const store: { write(order: number, fence: number): Promise<void> };\n${code}`);
-  const compilerOptions = { strict: true, module: 'node16', target: 'es2022', types: [],
-    skipDefaultLibCheck: true, outDir: 'compiled' };
+  writeFileSync(
+    'example.mts',
+    `declare const locks: import('holdfast').Client, order: number;
+    declare const store: { write(order: number, fence: number): Promise<void> };\n${code}`,
+  );
+  const compilerOptions = {
+    strict: true,
+    module: 'node16',
+    target: 'es2022',
+    types: [],
+    skipDefaultLibCheck: true,
+    outDir: 'compiled',
+  };
   writeFileSync('tsconfig.json', JSON.stringify({ compilerOptions, include: ['*.mts'] }));
   await run('../node_modules/typescript/bin/tsc');
   return readFileSync('compiled/example.mjs', 'utf8');
@@ -69,9 +89,12 @@ for (const [, language, code] of page.matchAll(/^```(.*)\n([^]*?)^```/gm)) {
     assert.ok(key, `no test knows this block:\n${code}`);
     const [before, condition] = EXAMPLES[key];
     const native = language === 'js' || parseInt(process.versions.node) >= 24;
-    const compiled = language === 'ts' && await compile(code);
-    writeFileSync('example.mjs', `${READER}\n${before}\n${native ? code : compiled}
-      process.exit(${condition} ? 0 : 9);`);
+    const compiled = language === 'ts' && (await compile(code));
+    writeFileSync(
+      'example.mjs',
+      `${READER}\n${before}\n${native ? code : compiled}
+      process.exit(${condition} ? 0 : 9);`,
+    );
     await run('example.mjs');
   });
 }

@@ -8,7 +8,7 @@ module.exports = [
   {
     languageOptions: { globals: globals.node },
     rules: {
-      'eqeqeq': 'error',
+      eqeqeq: 'error',
       'max-len': ['error', 100],
       'no-var': 'error',
       'prefer-const': 'error',

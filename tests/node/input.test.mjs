@@ -23,7 +23,8 @@ test('the package has a license, and neither dependencies nor install scripts', 
 });
 
 test('{host, port} always warns, and a client with a URL warns of it', async (t) => {
-  const server = await startServer(), { hostname: host, port } = new URL(server.url);
+  const server = await startServer(),
+    { hostname: host, port } = new URL(server.url);
   const bare = client(t, { host, port: Number(port) });
   await bare.using('a', { wait: PATIENCE }, () => {});
   await until(() => bare.logged.some((line) => line.includes('no key prefix')));
@@ -52,10 +53,17 @@ test('the configuration sets the defaults', async (t) => {
 
 test('a bad configuration is refused', () => {
   for (const [bad, message] of [
-    [{ nodes, nods: 1 }, /nods/], [{ nodes, maxTtl: NaN }, /maxTtl/], [null, /configuration/],
-    [{ nodes, owner() {} }, /owner/], [5, /configuration/], [`nodes: [${nodes}]\0x`, /\\0/],
-    [undefined, /node|server/i], ['', /./], [{ nodes, tls: { caFile: 'a\0b' } }, /caFile.*\\0/],
-  ]) assert.throws(() => holdfast.open(bad), invalid(message));
+    [{ nodes, nods: 1 }, /nods/],
+    [{ nodes, maxTtl: NaN }, /maxTtl/],
+    [null, /configuration/],
+    [{ nodes, owner() {} }, /owner/],
+    [5, /configuration/],
+    [`nodes: [${nodes}]\0x`, /\\0/],
+    [undefined, /node|server/i],
+    ['', /./],
+    [{ nodes, tls: { caFile: 'a\0b' } }, /caFile.*\\0/],
+  ])
+    assert.throws(() => holdfast.open(bad), invalid(message));
   assert.throws(() => holdfast.open(config, { logger: 1 }), invalid(/logger/));
   assert.throws(() => holdfast.open(config, { log: 1 }), invalid(/log must/));
   assert.throws(() => holdfast.openFile('a\0b'), invalid(/path/));
@@ -66,9 +74,16 @@ test('bad options are refused by name', async (t) => {
   const locks = client(t, config);
   const times = [-1, -0.5, NaN, '5', null, 5n, 1e300];
   for (const [key, values] of Object.entries({
-    ttl: [...times, Infinity, 1, 31_000], wait: times, maxHold: [...times, 1], shared: [1],
-    fair: ['no'], autoExtend: [0], maxHolders: [0, -1, 1.5, 1001],
-    signal: [{}], retryCount: [3], at: [1],
+    ttl: [...times, Infinity, 1, 31_000],
+    wait: times,
+    maxHold: [...times, 1],
+    shared: [1],
+    fair: ['no'],
+    autoExtend: [0],
+    maxHolders: [0, -1, 1.5, 1001],
+    signal: [{}],
+    retryCount: [3],
+    at: [1],
   })) {
     for (const value of values) {
       await assert.rejects(locks.acquire('a', { [key]: value }), invalid(new RegExp(key)));
@@ -88,7 +103,8 @@ test('bad options are refused by name', async (t) => {
 });
 
 test('bad names are refused', async (t) => {
-  const locks = client(t, config), many = Array.from({ length: 1000 }, (_, i) => `${i}`);
+  const locks = client(t, config),
+    many = Array.from({ length: 1000 }, (_, i) => `${i}`);
   for (const names of ['', [], 5, undefined, [null], Array(2), '\ud800', 'x'.repeat(1e6), many]) {
     await assert.rejects(locks.acquire(names), invalid(/name/));
   }
@@ -99,8 +115,10 @@ test('unreachable servers and a wrong password have their own errors', async (t)
   await assert.rejects(absent.acquire('a'), holdfast.NoQuorumError);
   const { port } = await startServer(() => ['--requirepass', 'right']);
   const refused = client(t, { ...config, nodes: [`redis://:hunter2@127.0.0.1:${port}`] });
-  await assert.rejects(refused.acquire('a', { wait: PATIENCE }), (error) =>
-    error instanceof holdfast.PermissionDeniedError && !error.stack.includes('hunter2'));
+  await assert.rejects(
+    refused.acquire('a', { wait: PATIENCE }),
+    (error) => error instanceof holdfast.PermissionDeniedError && !error.stack.includes('hunter2'),
+  );
 });
 
 test('the wait for new servers is explained once', async (t) => {
@@ -118,8 +136,16 @@ test('a URL is a configuration, and a function supplies the password', async (t)
     return locks.ready().finally(() => locks.close());
   };
   await ready(async (server) => server === `127.0.0.1:${port}` && "a,'b");
-  await assert.rejects(ready(() => 'wrong'), holdfast.PermissionDeniedError);
-  await assert.rejects(ready(() => { throw new Error('no token'); }), /function failed.*no token/);
+  await assert.rejects(
+    ready(() => 'wrong'),
+    holdfast.PermissionDeniedError,
+  );
+  await assert.rejects(
+    ready(() => {
+      throw new Error('no token');
+    }),
+    /function failed.*no token/,
+  );
   await client(t, url.replace('//', "//:a,'b@")).ready();
   await client(t, nodes.join()).ready();
 });

@@ -2,7 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AlreadyRunError, HeldError } from 'holdfast';
 import {
-  PATIENCE, block, client, runProgram, startServer, startServers, until,
+  PATIENCE,
+  block,
+  client,
+  runProgram,
+  startServer,
+  startServers,
+  until,
 } from './support.mjs';
 
 const { config, nodes } = await startServers();
@@ -11,19 +17,25 @@ test('one of several clients runs a job for each scheduled time', async (t) => {
   const clients = [1, 2, 3].map(() => client(t, config));
   for (const at of [Date.now() - 5000, new Date()]) {
     const results = await Promise.all(clients.map((c) => c.runOnce('tick', { at }, () => 42)));
-    assert.deepEqual(results.filter(({ ran }) => ran), [{ ran: true, value: 42 }]);
+    assert.deepEqual(
+      results.filter(({ ran }) => ran),
+      [{ ran: true, value: 42 }],
+    );
   }
 });
 
 test('runs within half a period count as the same run', async (t) => {
-  const locks = client(t, config), options = { per: 3_600_000 };
+  const locks = client(t, config),
+    options = { per: 3_600_000 };
   assert.ok((await locks.runOnce('hourly', options, () => {})).ran);
   const { reason } = await locks.runOnce('hourly', options, assert.fail);
   assert.ok(reason instanceof AlreadyRunError);
 });
 
 test('overlap skips, allows or queues a run', async (t) => {
-  const locks = client(t, config), other = client(t, config), at = Date.now() - 60_000;
+  const locks = client(t, config),
+    other = client(t, config),
+    at = Date.now() - 60_000;
   let queued;
   await locks.runOnce('slow', { at }, async () => {
     const skipped = await other.runOnce('slow', { at: at + 1000 }, assert.fail);
@@ -38,7 +50,9 @@ test('overlap skips, allows or queues a run', async (t) => {
 
 test("a job's error rejects, and its class is the outcome", async (t) => {
   const locks = client(t, config);
-  const body = () => { throw new HeldError('from another lock'); };
+  const body = () => {
+    throw new HeldError('from another lock');
+  };
   await assert.rejects(locks.runOnce('bad', { at: Date.now() }, body), HeldError);
   await locks.runOnce('good', { at: Date.now() }, () => {});
   assert.match(runProgram(nodes, 'jobs', 'history', 'bad'), /HeldError/);
@@ -46,13 +60,17 @@ test("a job's error rejects, and its class is the outcome", async (t) => {
 });
 
 test('a job that another block delays beyond its ttl is left to other replicas', async (t) => {
-  const locks = client(t, config), options = { at: Date.now(), ttl: 1000, autoExtend: false };
+  const locks = client(t, config),
+    options = { at: Date.now(), ttl: 1000, autoExtend: false };
   await locks.using('connected', { wait: PATIENCE }, Object);
-  const beganHeld = new Map(), names = ['first', 'second'];
-  const runs = names.map((name) => locks.runOnce(name, options, (lock) => {
-    beganHeld.set(name, lock.held);
-    block(2000);
-  }));
+  const beganHeld = new Map(),
+    names = ['first', 'second'];
+  const runs = names.map((name) =>
+    locks.runOnce(name, options, (lock) => {
+      beganHeld.set(name, lock.held);
+      block(2000);
+    }),
+  );
   block(200); // Usually both grants then arrive together.
   await Promise.allSettled(runs);
   for (const name of names) {

@@ -20,11 +20,13 @@ async function measureGrowth({ config, count, wait, say }) {
   }
 
   for (const total of [count / 4, count]) {
-    await Promise.all(Array.from({ length: 50 }, async (_, lane) => {
-      for (let i = 0; i < total / 50; ++i) {
-        await locks.using(`leak:${lane}`, { wait }, (lock) => i % 10 || refuseAndCancel(lock));
-      }
-    }));
+    await Promise.all(
+      Array.from({ length: 50 }, async (_, lane) => {
+        for (let i = 0; i < total / 50; ++i) {
+          await locks.using(`leak:${lane}`, { wait }, (lock) => i % 10 || refuseAndCancel(lock));
+        }
+      }),
+    );
     await new Promise(setImmediate);
     globalThis.gc();
     globalThis.gc({ type: 'major', flavor: 'last-resort' }); // Newer V8 keeps spare pages.
@@ -34,9 +36,15 @@ async function measureGrowth({ config, count, wait, say }) {
 
 test(`${COUNT} locks leak no descriptors and no memory`, async (t) => {
   // A growing young generation and the memory of the compiler's threads would look like a leak.
-  const child = node(['--expose-gc', '--max-semi-space-size=2', '--single-threaded', '-e',
-    programOf(measureGrowth, { config, count: COUNT, wait: PATIENCE })]);
-  const before = await child.next(), after = await child.next();
+  const child = node([
+    '--expose-gc',
+    '--max-semi-space-size=2',
+    '--single-threaded',
+    '-e',
+    programOf(measureGrowth, { config, count: COUNT, wait: PATIENCE }),
+  ]);
+  const before = await child.next(),
+    after = await child.next();
   const [heap, rss] = [after.heapUsed - before.heapUsed, after.rss - before.rss];
   t.diagnostic(`growth: heap ${heap >> 10} KiB, RSS ${rss >> 10} KiB`);
   assert.equal(after.descriptors.length, before.descriptors.length);
@@ -46,7 +54,8 @@ test(`${COUNT} locks leak no descriptors and no memory`, async (t) => {
 });
 
 test('closed clients leave no descriptors', async () => {
-  const descriptors = () => readdirSync('/proc/self/fd').length, before = descriptors();
+  const descriptors = () => readdirSync('/proc/self/fd').length,
+    before = descriptors();
   for (let i = 0; i < 20; ++i) {
     const locks = open(config, { log() {} });
     await locks.acquire(`client:${i}`, { wait: PATIENCE });
@@ -56,14 +65,23 @@ test('closed clients leave no descriptors', async () => {
 });
 
 test('dropped clients are freed unless they hold a lock, and many are reported', async () => {
-  const child = node(['--expose-gc', '-e', programOf(async ({ config, wait, say }) => {
-    const logged = [], threads = () => require('fs').readdirSync('/proc/self/task').length;
-    const open = () => require('holdfast').open(config, { log: (line) => logged.push(line) });
-    await open().acquire('kept', { wait });
-    const before = threads();
-    Array.from({ length: 40 }, open);
-    while (threads() > before + 8) await new Promise((go) => setTimeout(go, 20, globalThis.gc()));
-    say([(await open().inspect('kept')).held, /32 clients are open/.test(logged)]);
-  }, { config, wait: PATIENCE })]);
+  const child = node([
+    '--expose-gc',
+    '-e',
+    programOf(
+      async ({ config, wait, say }) => {
+        const logged = [],
+          threads = () => require('fs').readdirSync('/proc/self/task').length;
+        const open = () => require('holdfast').open(config, { log: (line) => logged.push(line) });
+        await open().acquire('kept', { wait });
+        const before = threads();
+        Array.from({ length: 40 }, open);
+        while (threads() > before + 8)
+          await new Promise((go) => setTimeout(go, 20, globalThis.gc()));
+        say([(await open().inspect('kept')).held, /32 clients are open/.test(logged)]);
+      },
+      { config, wait: PATIENCE },
+    ),
+  ]);
   assert.deepEqual(await child.next(), [true, true]);
 });

@@ -4,7 +4,14 @@ import { getEventListeners, once } from 'node:events';
 import { test } from 'node:test';
 import * as holdfast from 'holdfast';
 import {
-  PATIENCE, block, client, runProgram, startServers, until, untilQueued, withRedis,
+  PATIENCE,
+  block,
+  client,
+  runProgram,
+  startServers,
+  until,
+  untilQueued,
+  withRedis,
 } from './support.mjs';
 
 const { CancelledError, DeadlockError, HeldError, LostError } = holdfast;
@@ -13,7 +20,8 @@ const wait = PATIENCE;
 const brief = { ttl: 1000, autoExtend: false, wait };
 
 test('a lock excludes others, names its holder, and has rising fencing tokens', async (t) => {
-  const first = client(t, { ...config, owner: 'web-1' }), second = client(t, config);
+  const first = client(t, { ...config, owner: 'web-1' }),
+    second = client(t, config);
   const lock = await first.acquire('order', { ttl: 20_000 });
   assert.ok(lock.held && lock.validFor <= 20_000 && lock.fence > 0);
   assert.deepEqual([lock.names, lock.fences, lock.slot], [['order'], [lock.fence], 0]);
@@ -28,7 +36,7 @@ test('a lock excludes others, names its holder, and has rising fencing tokens', 
   assert.ok(error.remaining > 0 && error.remaining <= 20_000);
   const next = second.using('order', { wait: Infinity }, ({ fence }) => fence);
   await lock.release();
-  assert.ok(await next > lock.fence);
+  assert.ok((await next) > lock.fence);
   await lock.release();
   assert.deepEqual([lock.held, lock.signal.aborted], [false, false]);
   assert.throws(() => lock.check(), /was released/);
@@ -38,7 +46,9 @@ test('a lock excludes others, names its holder, and has rising fencing tokens', 
 test('the stack of an error has the caller', async (t) => {
   const locks = client(t, config);
   await locks.acquire('stack');
-  async function theCaller() { await locks.acquire('stack'); }
+  async function theCaller() {
+    await locks.acquire('stack');
+  }
   await assert.rejects(theCaller(), { stack: /theCaller/ });
 });
 
@@ -82,13 +92,23 @@ test('extend prolongs a lock, also with the arguments of node-redlock', async (t
 
 test('a block releases its lock when it throws', async (t) => {
   const locks = client(t, config);
-  await assert.rejects(locks.using('throw', () => { throw new RangeError(); }), RangeError);
-  await assert.rejects(locks.using('throw', { wait }, () => Promise.reject(null)), (e) => !e);
+  await assert.rejects(
+    locks.using('throw', () => {
+      throw new RangeError();
+    }),
+    RangeError,
+  );
+  await assert.rejects(
+    locks.using('throw', { wait }, () => Promise.reject(null)),
+    (e) => !e,
+  );
   await locks.acquire('throw', { wait: 5000 });
 });
 
 test('a signal cancels a wait, and leaves no listener', async (t) => {
-  const locks = client(t, config), controller = new AbortController(), { signal } = controller;
+  const locks = client(t, config),
+    controller = new AbortController(),
+    { signal } = controller;
   const lock = await locks.acquire('cancel', { signal });
   assert.equal(getEventListeners(signal, 'abort').length, 0);
   const waiting = locks.using('cancel', { wait: Infinity, signal }, assert.fail);
@@ -100,7 +120,8 @@ test('a signal cancels a wait, and leaves no listener', async (t) => {
 });
 
 test('a cancelled wait that was granted is released', async (t) => {
-  const locks = client(t, config), controller = new AbortController();
+  const locks = client(t, config),
+    controller = new AbortController();
   const waiting = locks.acquire('granted', { wait, signal: controller.signal });
   block(300); // The grant arrives, but JavaScript does not see it.
   controller.abort();
@@ -110,31 +131,40 @@ test('a cancelled wait that was granted is released', async (t) => {
 
 test('renewal ends at maxHold, and the signal and the block report the loss', async (t) => {
   const locks = client(t, config);
-  await assert.rejects(locks.using('hung', { ttl: 1000, maxHold: 1000, wait }, async (lock) => {
-    await once(lock.signal, 'abort');
-    assert.ok(lock.signal.reason instanceof LostError && lock.aborted);
-    assert.equal(lock.error, lock.signal.reason);
-    assert.match(lock.error.message, /its maxHold/);
-  }), LostError);
+  await assert.rejects(
+    locks.using('hung', { ttl: 1000, maxHold: 1000, wait }, async (lock) => {
+      await once(lock.signal, 'abort');
+      assert.ok(lock.signal.reason instanceof LostError && lock.aborted);
+      assert.equal(lock.error, lock.signal.reason);
+      assert.match(lock.error.message, /its maxHold/);
+    }),
+    LostError,
+  );
 });
 
 test('a blocked event loop sees the loss in held and check', async (t) => {
   const locks = client(t, config);
   let lost;
-  await assert.rejects(locks.using('blocked', brief, (lock) => {
-    block(1100);
-    assert.equal(lock.held, false);
-    assert.throws(() => lock.check(), LostError);
-    lost = lock;
-  }), LostError);
+  await assert.rejects(
+    locks.using('blocked', brief, (lock) => {
+      block(1100);
+      assert.equal(lock.held, false);
+      assert.throws(() => lock.check(), LostError);
+      lost = lock;
+    }),
+    LostError,
+  );
   assert.ok(lost.signal.aborted);
 });
 
 test("the body's own error wins over the loss", async (t) => {
-  await assert.rejects(client(t, config).using('own', brief, async (lock) => {
-    await once(lock.signal, 'abort');
-    throw new RangeError();
-  }), RangeError);
+  await assert.rejects(
+    client(t, config).using('own', brief, async (lock) => {
+      await once(lock.signal, 'abort');
+      throw new RangeError();
+    }),
+    RangeError,
+  );
 });
 
 test('a release that gets no answer is logged, and does not fail the block', async (t) => {
@@ -150,7 +180,9 @@ test('close cancels waits, reports losses and releases locks', async (t) => {
   const lock = await locks.acquire('close', { ttl: 30_000, wait });
   const waiting = assert.rejects(locks.acquire('close', { wait }), CancelledError);
   let seen;
-  lock.signal.addEventListener('abort', () => { seen = runProgram(nodes, 'list', '--names'); });
+  lock.signal.addEventListener('abort', () => {
+    seen = runProgram(nodes, 'list', '--names');
+  });
   const closed = locks.close();
   assert.match(seen, /^close$/m, 'the signal comes before the release');
   await Promise.all([closed, locks[Symbol.asyncDispose](), waiting]);
@@ -162,10 +194,15 @@ test('close cancels waits, reports losses and releases locks', async (t) => {
 
 test('a block that waits for its own lock gets an error', async (t) => {
   const locks = client(t, config);
-  await locks.using(['outer', 'x'], () => locks.using('middle', () =>
-    assert.rejects(locks.acquire(['y', 'outer'], { wait: Infinity }), DeadlockError)));
-  await assert.rejects(locks.using('self', async () => locks.using('self', { wait }, assert.fail)),
-    DeadlockError);
+  await locks.using(['outer', 'x'], () =>
+    locks.using('middle', () =>
+      assert.rejects(locks.acquire(['y', 'outer'], { wait: Infinity }), DeadlockError),
+    ),
+  );
+  await assert.rejects(
+    locks.using('self', async () => locks.using('self', { wait }, assert.fail)),
+    DeadlockError,
+  );
 });
 
 test('a call that its block does not await is logged, and waits', async (t) => {
@@ -179,16 +216,23 @@ test('a call that its block does not await is logged, and waits', async (t) => {
 });
 
 test('work that outlives a block, and other callers, may wait for its lock', async (t) => {
-  const locks = client(t, config), entered = [];
+  const locks = client(t, config),
+    entered = [];
   const enter = (name, more) => locks.using(name, { wait, ...more }, () => entered.push(name));
-  await locks.using('short', () => { enter('short'); });
+  await locks.using('short', () => {
+    enter('short');
+  });
   await until(() => entered.length === 1);
 
   let end;
-  const held = locks.using('long', () => new Promise((resolve) => {
-    enter('long', { detached: true });
-    end = resolve;
-  }));
+  const held = locks.using(
+    'long',
+    () =>
+      new Promise((resolve) => {
+        enter('long', { detached: true });
+        end = resolve;
+      }),
+  );
   await until(() => end);
   enter('long');
   // This wait starts later, so the check for deadlocks has passed when it ends.
@@ -212,7 +256,8 @@ test('a block may take a second permit, or read again', async (t) => {
 
 test('1,000 calls may be in flight', async (t) => {
   const locks = client(t, config);
-  const results = await Promise.all(Array.from({ length: 1000 }, (_, i) =>
-    locks.using(`many:${i}`, { wait }, () => i)));
+  const results = await Promise.all(
+    Array.from({ length: 1000 }, (_, i) => locks.using(`many:${i}`, { wait }, () => i)),
+  );
   assert.equal(new Set(results).size, 1000);
 });

@@ -32,10 +32,18 @@ export async function freePort() {
 
 /** `args(port)` has more arguments for the server. */
 export async function startServer(args = () => []) {
-  for (let tries = 0; tries < 5; ++tries) { // Another process may take the port first.
+  for (let tries = 0; tries < 5; ++tries) {
+    // Another process may take the port first.
     const port = await freePort();
-    const server = start(process.env.HOLDFAST_TEST_SERVER || 'redis-server',
-      ['--bind', '127.0.0.1', '--port', port, '--save', '', ...args(port)]);
+    const server = start(process.env.HOLDFAST_TEST_SERVER || 'redis-server', [
+      '--bind',
+      '127.0.0.1',
+      '--port',
+      port,
+      '--save',
+      '',
+      ...args(port),
+    ]);
     for await (const line of server.lines) {
       if (!/ready to accept/i.test(line)) continue;
       for (const handle of [server, server.stdin, server.stdout.resume()]) handle.unref();
@@ -54,8 +62,13 @@ export async function withRedis(url, use) {
 export async function startServers() {
   const servers = await Promise.all([startServer(), startServer(), startServer()]);
   const nodes = servers.map(({ url }) => url);
-  await Promise.all(nodes.map((url) => withRedis(url, async (redis) =>
-    redis.hset('holdfast:guard', 'new', (await redis.info('server')).match(/run_id:(\w+)/)[1]))));
+  await Promise.all(
+    nodes.map((url) =>
+      withRedis(url, async (redis) =>
+        redis.hset('holdfast:guard', 'new', (await redis.info('server')).match(/run_id:(\w+)/)[1]),
+      ),
+    ),
+  );
   // Long timeouts, for a busy machine.
   const config = { nodes, connectTimeout: '20s', commandTimeout: '5s' };
   const first = open(config, { log() {} });
@@ -73,14 +86,14 @@ export function client(t, config, options) {
 }
 
 export async function until(condition) {
-  for (const end = Date.now() + PATIENCE; !await condition(); await sleep(10)) {
+  for (const end = Date.now() + PATIENCE; !(await condition()); await sleep(10)) {
     assert.ok(Date.now() < end, `never true: ${condition}`);
   }
 }
 
 /** Waits until a server has the queue of `name`. */
-export const untilQueued = (nodes, name) => withRedis(nodes[0], (redis) =>
-  until(() => redis.exists(`holdfast:wait:lock:${name}`)));
+export const untilQueued = (nodes, name) =>
+  withRedis(nodes[0], (redis) => until(() => redis.exists(`holdfast:wait:lock:${name}`)));
 
 /** Blocks the event loop without using the processor. */
 export const block = (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
@@ -105,5 +118,9 @@ export const programOf = (main, input) => `(${main})({
 
 export const child = (main, input, options) => node(['-e', programOf(main, input)], options);
 
-export const runProgram = (nodes, ...args) => execFileSync(process.env.HOLDFAST_TEST_PROGRAM, args,
-  { env: { ...process.env, HOLDFAST_NODES: nodes.join() }, encoding: 'utf8', stdio: 'pipe' });
+export const runProgram = (nodes, ...args) =>
+  execFileSync(process.env.HOLDFAST_TEST_PROGRAM, args, {
+    env: { ...process.env, HOLDFAST_NODES: nodes.join() },
+    encoding: 'utf8',
+    stdio: 'pipe',
+  });

@@ -6,12 +6,40 @@ import { test } from 'node:test';
 import { Redis } from 'ioredis';
 import { PATIENCE, client, startServer } from './support.mjs';
 
-execFileSync('openssl', ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256',
-  '-nodes', '-subj', '/CN=test', '-addext', 'subjectAltName=IP:127.0.0.1',
-  '-keyout', 'key.pem', '-out', 'cert.pem'], { stdio: 'pipe' });
+execFileSync(
+  'openssl',
+  [
+    'req',
+    '-x509',
+    '-newkey',
+    'ec',
+    '-pkeyopt',
+    'ec_paramgen_curve:P-256',
+    '-nodes',
+    '-subj',
+    '/CN=test',
+    '-addext',
+    'subjectAltName=IP:127.0.0.1',
+    '-keyout',
+    'key.pem',
+    '-out',
+    'cert.pem',
+  ],
+  { stdio: 'pipe' },
+);
 const [cert, key] = ['cert.pem', 'key.pem'].map((file) => readFileSync(file));
-const { port } = await startServer((port) => ['--port', 0, '--tls-port', port,
-  '--tls-cert-file', 'cert.pem', '--tls-key-file', 'key.pem', '--tls-ca-cert-file', 'cert.pem']);
+const { port } = await startServer((port) => [
+  '--port',
+  0,
+  '--tls-port',
+  port,
+  '--tls-cert-file',
+  'cert.pem',
+  '--tls-key-file',
+  'key.pem',
+  '--tls-ca-cert-file',
+  'cert.pem',
+]);
 const nodes = [`rediss://127.0.0.1:${port}`];
 const config = { nodes, newInstallation: true, connectTimeout: '20s', commandTimeout: '5s' };
 
@@ -21,10 +49,13 @@ test("locks work through TLS, at the same time as Node's own TLS", async (t) => 
   t.after(() => redis.disconnect());
   await redis.ping();
   const locks = client(t, { ...config, tls });
-  await Promise.all(Array.from({ length: 50 }, (_, i) =>
-    locks.using(`tls:${i}`, { wait: PATIENCE }, async () => {
-      assert.equal(await redis.exists(`lock:tls:${i}`), 1);
-    })));
+  await Promise.all(
+    Array.from({ length: 50 }, (_, i) =>
+      locks.using(`tls:${i}`, { wait: PATIENCE }, async () => {
+        assert.equal(await redis.exists(`lock:tls:${i}`), 1);
+      }),
+    ),
+  );
 });
 
 test('a certificate that is not trusted is refused', async (t) => {

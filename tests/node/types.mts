@@ -5,7 +5,11 @@ import type { AlovaStorageAdapterLocker } from 'alova';
 
 // alova's declarations need this type. Those of holdfast need nothing of @types/node.
 // eslint-disable-next-line @typescript-eslint/no-namespace
-declare global { namespace NodeJS { type Timeout = number } }
+declare global {
+  namespace NodeJS {
+    type Timeout = number;
+  }
+}
 
 const locks: Client = open({ nodes: [] }, { log: (line: string) => console.log(line) });
 export const fence: number = await locks.using(['a'], { wait: 1 }, async (lock) => lock.fence);
@@ -14,7 +18,7 @@ export const locker: AlovaStorageAdapterLocker = alovaLocker(locks, { wait: 1 })
 export const holder: string | undefined = new HeldError().holder;
 const result = await locks.runOnce('a', { at: new Date() }, () => 'text');
 export const text: string = result.ran ? result.value : result.reason.message;
-export const double: Client = { ...{} as { [K in keyof Client]: Client[K] } };
+export const double: Client = { ...({} as { [K in keyof Client]: Client[K] }) };
 export const fake: Lock | null = await new FakeServers().open().tryAcquire('a');
 export const names: readonly string[] | undefined = fake?.names;
 

@@ -26,10 +26,12 @@ def nodes(tmp_path_factory):
 def server(tmp_path_factory):
     """Starts a server for this test alone."""
     with ExitStack() as cleanup:
+
         def start(*arguments, **options):
             started = Server(tmp_path_factory.mktemp("server"), *arguments, **options)
             cleanup.callback(started.stop)
             return started
+
         yield start
 
 
@@ -59,10 +61,12 @@ def other():
 def python():
     """Starts Python with these arguments."""
     with ExitStack() as cleanup:
+
         def start(*arguments, **options):
             child = Child(*arguments, **options)
             cleanup.callback(child.stop)
             return child
+
         yield start
 
 

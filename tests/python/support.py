@@ -34,8 +34,9 @@ def descriptors():
 
 def program(*arguments):
     """Returns what the program `holdfast` prints."""
-    return subprocess.run(["holdfast", *arguments], stdout=subprocess.PIPE, text=True,
-                          timeout=PATIENCE, check=True).stdout
+    return subprocess.run(
+        ["holdfast", *arguments], stdout=subprocess.PIPE, text=True, timeout=PATIENCE, check=True
+    ).stdout
 
 
 def free_port():
@@ -58,9 +59,21 @@ class Server:
         port = str(free_port())
         self.url = f"{'rediss' if tls else 'redis'}://127.0.0.1:{port}"
         self.process = subprocess.Popen(
-            [os.environ.get("HOLDFAST_TEST_SERVER") or "redis-server", "--bind", "127.0.0.1",
-             *(["--port", "0", "--tls-port", port] if tls else ["--port", port]), "--save", "",
-             "--unixsocket", "socket", "--logfile", "log", *arguments], cwd=folder)
+            [
+                os.environ.get("HOLDFAST_TEST_SERVER") or "redis-server",
+                "--bind",
+                "127.0.0.1",
+                *(["--port", "0", "--tls-port", port] if tls else ["--port", port]),
+                "--save",
+                "",
+                "--unixsocket",
+                "socket",
+                "--logfile",
+                "log",
+                *arguments,
+            ],
+            cwd=folder,
+        )
         # The path of a socket must be short.
         self._folder = os.open(folder, os.O_RDONLY)
         self.redis = redis.Redis(unix_socket_path=f"/proc/self/fd/{self._folder}/socket")
@@ -81,9 +94,15 @@ class Child:
 
     def __init__(self, *arguments, cwd=None, **environment):
         self.process = subprocess.Popen(
-            [sys.executable, "-u", *arguments], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, text=True, cwd=cwd, env={**os.environ, **environment},
-            start_new_session=True)
+            [sys.executable, "-u", *arguments],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            cwd=cwd,
+            env={**os.environ, **environment},
+            start_new_session=True,
+        )
         self.lines, self._unread = [], queue.Queue()
         self._reader = threading.Thread(target=self._read, daemon=True)
         self._reader.start()
@@ -98,7 +117,7 @@ class Child:
         """Returns the rest of the next line that begins with `word`."""
         while (line := self._unread.get(timeout=PATIENCE)) is not None:
             if line.startswith(word):
-                return line[len(word):].strip()
+                return line[len(word) :].strip()
         raise AssertionError("\n".join([f"no line begins with {word!r}:", *self.lines]))
 
     def finish(self, status=0, timeout=PATIENCE):
@@ -119,6 +138,8 @@ class Child:
 
 def script(code, name):
     """Returns the arguments that run `code` with a client `locks` and the test's `name`."""
-    return "-c", ("import asyncio, os, signal, sys, threading, time, holdfast\n"
-                  "signal.signal(signal.SIGINT, signal.default_int_handler)\n"
-                  f"locks, name = holdfast.Client(), {json.dumps(name)}\n" + textwrap.dedent(code))
+    return "-c", (
+        "import asyncio, os, signal, sys, threading, time, holdfast\n"
+        "signal.signal(signal.SIGINT, signal.default_int_handler)\n"
+        f"locks, name = holdfast.Client(), {json.dumps(name)}\n" + textwrap.dedent(code)
+    )

@@ -116,14 +116,20 @@ def test_all_watchers_wake_up(locks, name, acquired_in, lost):
     async def main(lock):
         lock = lock or await request.acquire_async()
         assert not await lock.wait_lost_async(0.01)
-        watchers = asyncio.gather(lock.wait_lost_async(), lock.wait_lost_async(),
-                                  asyncio.to_thread(lock.wait_lost, 2 * PATIENCE))
+        watchers = asyncio.gather(
+            lock.wait_lost_async(),
+            lock.wait_lost_async(),
+            asyncio.to_thread(lock.wait_lost, 2 * PATIENCE),
+        )
         await asyncio.sleep(0)
         await asyncio.to_thread(locks.close if lost else lock.release)
         assert await asyncio.wait_for(watchers, PATIENCE) == [lost] * 3
 
-    earlier = {"this loop": lambda: None, "a thread": request.acquire,
-               "a closed loop": lambda: asyncio.run(request.acquire_async())}
+    earlier = {
+        "this loop": lambda: None,
+        "a thread": request.acquire,
+        "a closed loop": lambda: asyncio.run(request.acquire_async()),
+    }
     asyncio.run(main(earlier[acquired_in]()))
 
 

@@ -20,14 +20,17 @@ def servers(request, server):
         return
     node = server()
     with ExitStack() as cleanup:
+
         def client(listener=None, **more):
             config = {"nodes": [node.url], **more}
             return cleanup.enter_context(holdfast.Client(config, listener=listener))
 
         yield SimpleNamespace(
-            client=client, hold=lambda name, owner: client(owner=owner).lock(name).acquire(),
+            client=client,
+            hold=lambda name, owner: client(owner=owner).lock(name).acquire(),
             lose=lambda name: node.redis.delete("lock:" + name),
-            set_available=lambda _: node.stop())
+            set_available=lambda _: node.stop(),
+        )
 
 
 @pytest.fixture
@@ -146,16 +149,20 @@ def test_a_listener_gets_durations_and_may_raise(servers, caplog):
     with pytest.raises(holdfast.LostError), locks.lock("c", ttl=1, auto_extend=False):
         until(lambda: len(events) == 4)
     assert [event[:2] for event in events] == [
-        ("acquired", "a, b"), ("released", "a, b"), ("acquired", "c"), ("lost", "c")]
+        ("acquired", "a, b"),
+        ("released", "a, b"),
+        ("acquired", "c"),
+        ("lost", "c"),
+    ]
     assert 0.01 < events[3].duration < PATIENCE and isinstance(locks.metrics(), str)
     assert "the listener failed: ZeroDivisionError" in caplog.text
 
 
 def test_labels_stay_text_and_their_function_may_raise(server):
-    with holdfast.Client(server().url, metric_label=lambda name: name[:name.index(":")]) as locks:
+    with holdfast.Client(server().url, metric_label=lambda name: name[: name.index(":")]) as locks:
         for name in ('"\n\\:1', "raises"):
             locks.lock(name, wait=PATIENCE).acquire().release()
-        text, escaped = locks.metrics(at='"\n\\'), r'\"\n\\'
+        text, escaped = locks.metrics(at='"\n\\'), r"\"\n\\"
         for label in (escaped, "other"):
             assert f'hold_seconds_count{{at="{escaped}",lock_label="{label}"}} 1\n' in text
         with pytest.raises(holdfast.InvalidArgumentError):

@@ -19,19 +19,29 @@ INVALID = holdfast.InvalidArgumentError
 def test_forms_of_the_configuration(nodes, name, tmp_path, form):
     config = {"nodes": [node.url for node in nodes], "lock": {"ttl": "25s", "wait": "1m"}}
     (tmp_path / "holdfast.json").write_text(json.dumps(config))
-    arguments = {"dict": {"config": config}, "file": {"file": tmp_path / "holdfast.json"},
-                 "text": {"config": "".join(f"{key}: {value}\n" for key, value in config.items())}}
+    arguments = {
+        "dict": {"config": config},
+        "file": {"file": tmp_path / "holdfast.json"},
+        "text": {"config": "".join(f"{key}: {value}\n" for key, value in config.items())},
+    }
     with holdfast.Client(**arguments[form]) as locks, locks.lock(name) as lock:
         assert 10 < lock.remaining <= 25
 
 
-@pytest.mark.parametrize("arguments, error, text", [
-    ({"config": {"nodez": []}}, INVALID, "nodez"), ({"config": {}}, INVALID, "node"),
-    ({"config": ""}, INVALID, ""), ({"config": "nodes: []\0"}, INVALID, "config.*null"),
-    ({"config": {"password": print}}, TypeError, "password=function"),
-    ({"config": Path("a.yaml")}, TypeError, "file="), ({"file": "a\0b"}, ValueError, "null"),
-    ({"file": "missing.yaml"}, holdfast.OtherError, "missing.yaml"),
-    ({"config": {}, "file": "a"}, TypeError, "not both")])
+@pytest.mark.parametrize(
+    "arguments, error, text",
+    [
+        ({"config": {"nodez": []}}, INVALID, "nodez"),
+        ({"config": {}}, INVALID, "node"),
+        ({"config": ""}, INVALID, ""),
+        ({"config": "nodes: []\0"}, INVALID, "config.*null"),
+        ({"config": {"password": print}}, TypeError, "password=function"),
+        ({"config": Path("a.yaml")}, TypeError, "file="),
+        ({"file": "a\0b"}, ValueError, "null"),
+        ({"file": "missing.yaml"}, holdfast.OtherError, "missing.yaml"),
+        ({"config": {}, "file": "a"}, TypeError, "not both"),
+    ],
+)
 def test_bad_configuration(arguments, error, text):
     with pytest.raises(error, match=text):
         holdfast.Client(**arguments)
@@ -42,12 +52,26 @@ def test_bad_options_are_named(locks, name):
         for value in -1, -0.001, math.nan, timedelta(seconds=-1), 1e30, 2**64 + 5000, 10**400:
             with pytest.raises(INVALID, match=option):
                 locks.lock(name, **{option: value}).acquire()
-    for option, value in [("ttl", 0), ("ttl", 31), ("ttl", math.inf), ("max_hold", 0.0001),
-                          ("max_holders", -1), ("max_holders", 0), ("max_holders", 2**64 + 2)]:
+    for option, value in [
+        ("ttl", 0),
+        ("ttl", 31),
+        ("ttl", math.inf),
+        ("max_hold", 0.0001),
+        ("max_holders", -1),
+        ("max_holders", 0),
+        ("max_holders", 2**64 + 2),
+    ]:
         with pytest.raises(INVALID, match=option):
             locks.lock(name, **{option: value}).acquire()
-    for option, value in [("ttl", "5"), ("wait", True), ("shared", 1), ("fair", "no"),
-                          ("auto_extend", 0), ("max_holders", 2.0), ("timeout", 5)]:
+    for option, value in [
+        ("ttl", "5"),
+        ("wait", True),
+        ("shared", 1),
+        ("fair", "no"),
+        ("auto_extend", 0),
+        ("max_holders", 2.0),
+        ("timeout", 5),
+    ]:
         with pytest.raises(TypeError, match=option):
             locks.lock(name, **{option: value})
 
@@ -63,9 +87,13 @@ def test_bad_names(locks):
 
 def test_bad_options_of_jobs(locks, name):
     for options, error, text in [
-            ({}, TypeError, "`at`"), ({"at": datetime.now()}, INVALID, "time zone"),
-            ({"at": "now"}, TypeError, "at"), ({"at": -0.001}, INVALID, "at"),
-            ({"per": -1}, INVALID, "per"), ({"per": 1, "overlap": "x"}, INVALID, "overlap")]:
+        ({}, TypeError, "`at`"),
+        ({"at": datetime.now()}, INVALID, "time zone"),
+        ({"at": "now"}, TypeError, "at"),
+        ({"at": -0.001}, INVALID, "at"),
+        ({"per": -1}, INVALID, "per"),
+        ({"per": 1, "overlap": "x"}, INVALID, "overlap"),
+    ]:
         with pytest.raises(error, match=text):
             locks.run_once(name, **options)
 
@@ -87,13 +115,34 @@ def test_the_wait_for_new_servers_is_logged_once(server, name, caplog):
 
 def test_tls_together_with_the_ssl_module(server, python, tmp_path):
     key, certificate = tmp_path / "key.pem", tmp_path / "certificate.pem"
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
-                    "ec_paramgen_curve:prime256v1", "-nodes", "-subj", "/CN=test", "-addext",
-                    "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate],
-                   check=True, capture_output=True)
-    node = server("--tls-cert-file", certificate, "--tls-key-file", key,
-                  "--tls-auth-clients", "no", tls=True)
-    python("-c", """if True:
+    subprocess.run(
+        [
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:prime256v1",
+            "-nodes",
+            "-subj",
+            "/CN=test",
+            "-addext",
+            "subjectAltName=IP:127.0.0.1",
+            "-keyout",
+            key,
+            "-out",
+            certificate,
+        ],
+        check=True,
+        capture_output=True,
+    )
+    node = server(
+        "--tls-cert-file", certificate, "--tls-key-file", key, "--tls-auth-clients", "no", tls=True
+    )
+    python(
+        "-c",
+        """if True:
         import pathlib, socket, ssl, sys, holdfast
         url, authority = sys.argv[1], pathlib.Path(sys.argv[2])
         context = ssl.create_default_context(cafile=authority)
@@ -104,7 +153,10 @@ def test_tls_together_with_the_ssl_module(server, python, tmp_path):
                 with context.wrap_socket(plain, server_hostname="127.0.0.1") as connection:
                     connection.sendall(b"EXISTS lock:tls\\r\\n")
                     assert connection.recv(9) == b":1\\r\\n"
-    """, node.url, certificate).finish()
+    """,
+        node.url,
+        certificate,
+    ).finish()
     with holdfast.Client({"nodes": [node.url]}) as locks:
         with pytest.raises(holdfast.Error, match="certificate"):
             locks.lock("tls", wait=2).acquire()
@@ -112,8 +164,9 @@ def test_tls_together_with_the_ssl_module(server, python, tmp_path):
 
 @pytest.mark.parametrize("has_library", [True, False])
 def test_other_systems_get_a_clear_error(python, tmp_path, has_library):
-    shutil.copytree(Path(holdfast.__file__).parent, tmp_path / "holdfast",
-                    ignore=shutil.ignore_patterns("lib*"))
+    shutil.copytree(
+        Path(holdfast.__file__).parent, tmp_path / "holdfast", ignore=shutil.ignore_patterns("lib*")
+    )
     if has_library:
         (tmp_path / "holdfast/native/libholdfast_c.so.1").write_text("for another system")
     child = python("-c", "import holdfast; holdfast.Client()", PYTHONPATH=str(tmp_path))
@@ -127,8 +180,9 @@ def test_the_wheel():
     assert wheel.version == holdfast.__version__ == program("--version").split()[1]
     assert {"LICENSE", "THIRD-PARTY-NOTICES", "py.typed"} <= {file.name for file in wheel.files}
     assert not wheel.requires
-    assert re.search(r"Root-Is-Purelib: false\nTag: py3-none-\w*linux_\w+\n$",
-                     wheel.read_text("WHEEL"))
+    assert re.search(
+        r"Root-Is-Purelib: false\nTag: py3-none-\w*linux_\w+\n$", wheel.read_text("WHEEL")
+    )
 
 
 def test_no_bundled_library_has_the_name_of_a_system_library():

@@ -13,8 +13,11 @@ from prometheus_client import generate_latest
 from support import PATIENCE, ROOT, until
 
 EXAMPLES = ROOT / "docs/examples/python"
-BLOCKS = re.findall(r"^ *```(\w*)\n(.*?)^ *```$", (ROOT / "docs/python.md").read_text("utf-8"),
-                    re.MULTILINE | re.DOTALL)
+BLOCKS = re.findall(
+    r"^ *```(\w*)\n(.*?)^ *```$",
+    (ROOT / "docs/python.md").read_text("utf-8"),
+    re.MULTILINE | re.DOTALL,
+)
 
 
 class Store(dict):
@@ -80,14 +83,21 @@ def check_fake(page):
     page.test_a_busy_order()
 
 
-CHECKS = {"def access_token": check_token, "permit =": check_permit, "FakeServers": check_fake,
-          "def lead": check_leader, "def restock": check_atomize, "def nightly_report": check_job,
-          "LockCollector": check_metrics}
+CHECKS = {
+    "def access_token": check_token,
+    "permit =": check_permit,
+    "FakeServers": check_fake,
+    "def lead": check_leader,
+    "def restock": check_atomize,
+    "def nightly_report": check_job,
+    "LockCollector": check_metrics,
+}
 
 
 def test_each_block_is_known():
-    assert [[mark for mark in CHECKS if mark in code]
-            for _, code in BLOCKS] == [[mark] for mark in CHECKS]
+    assert [[mark for mark in CHECKS if mark in code] for _, code in BLOCKS] == [
+        [mark] for mark in CHECKS
+    ]
 
 
 @pytest.mark.parametrize("mark", CHECKS)
@@ -98,8 +108,9 @@ def test_block(locks, mark):
 
 
 def test_readme(capsys):
-    [code] = re.findall(r"^```python\n(.*?)^```$", (ROOT / "README.md").read_text("utf-8"),
-                        re.MULTILINE | re.DOTALL)
+    [code] = re.findall(
+        r"^```python\n(.*?)^```$", (ROOT / "README.md").read_text("utf-8"), re.MULTILINE | re.DOTALL
+    )
     exec(code, {})
     assert re.fullmatch(r"locked, fencing token [1-9]\d*\n", capsys.readouterr().out)
 
@@ -107,8 +118,10 @@ def test_readme(capsys):
 @pytest.mark.parametrize("package", ["node", "python"])
 def test_links_of_a_package_stay_inside_its_readme(package):
     text = subprocess.check_output([ROOT / "scripts/package/readme.sh", package], encoding="utf-8")
-    anchors = {"#" + heading.lower().replace(" ", "-")
-               for heading in re.findall(r"^#+ (.*)$", text, re.MULTILINE)}
+    anchors = {
+        "#" + heading.lower().replace(" ", "-")
+        for heading in re.findall(r"^#+ (.*)$", text, re.MULTILINE)
+    }
     links = set(re.findall(r"\]\((?!https:)([^)]*)\)", text))
     assert "#options" in links and links <= anchors
 
@@ -129,9 +142,27 @@ def test_apscheduler(python, server):
 
 
 def test_celery(python, server, tmp_path):
-    environment = {"HOLDFAST_NODES": server().url, "CELERY_BROKER_URL": server().url,
-                   "REPORT_PERIOD": "1"}
-    check_schedulers([
-        python("-m", "celery", "--app", "celery_job", "worker", "--beat", "--concurrency=2",
-               f"--hostname={host}", f"--schedule={tmp_path / host}", "--without-mingle",
-               cwd=EXAMPLES, **environment) for host in "ab"])
+    environment = {
+        "HOLDFAST_NODES": server().url,
+        "CELERY_BROKER_URL": server().url,
+        "REPORT_PERIOD": "1",
+    }
+    check_schedulers(
+        [
+            python(
+                "-m",
+                "celery",
+                "--app",
+                "celery_job",
+                "worker",
+                "--beat",
+                "--concurrency=2",
+                f"--hostname={host}",
+                f"--schedule={tmp_path / host}",
+                "--without-mingle",
+                cwd=EXAMPLES,
+                **environment,
+            )
+            for host in "ab"
+        ]
+    )

@@ -65,7 +65,8 @@ def test_atomize_refuses_work_that_would_run_after_the_release(locks, name):
 
 
 def test_type_checkers_see_the_signatures(python, tmp_path):
-    (tmp_path / "user.py").write_text("""if True:
+    (tmp_path / "user.py").write_text(
+        """if True:
         import holdfast
         locks = holdfast.Client()
         @locks.atomize(lambda order: f"order:{order}")
@@ -74,7 +75,8 @@ def test_type_checkers_see_the_signatures(python, tmp_path):
                 return lock.fence
         ship("7").close()
         locks.lock("a", wiat=5)
-    """)
+    """
+    )
     mypy = python("-m", "mypy", "--strict", "--cache-dir=/dev/null", "user.py", cwd=tmp_path)
     mypy.finish(1, timeout=4 * PATIENCE)
     errors = [(line.split(":")[1], line.split()[-1]) for line in mypy.lines if ": error:" in line]

@@ -106,9 +106,16 @@ def test_a_shared_request_releases_the_lock_of_its_own_caller(locks, name):
     assert not theirs.held
 
 
-@pytest.mark.parametrize("held, wanted", [
-    ({}, {}), ({}, {"shared": True}), ({"shared": True}, {}),
-    ({"max_holders": 1}, {"max_holders": 1}), ({"max_holders": 2}, {})])
+@pytest.mark.parametrize(
+    "held, wanted",
+    [
+        ({}, {}),
+        ({}, {"shared": True}),
+        ({"shared": True}, {}),
+        ({"max_holders": 1}, {"max_holders": 1}),
+        ({"max_holders": 2}, {}),
+    ],
+)
 def test_waiting_for_oneself_is_an_error(locks, name, held, wanted):
     with locks.lock(name, wait=PATIENCE, **held) as lock:
         with pytest.raises(holdfast.DeadlockError, match=name):

@@ -15,14 +15,16 @@ from support import PATIENCE, until
 @pytest.mark.parametrize("wait", ["request.acquire()", "asyncio.run(request.acquire_async())"])
 def test_ctrl_c_ends_a_wait(spawn, locks, name, queued, wait):
     with locks.lock(name, wait=PATIENCE):
-        child = spawn(f"""
+        child = spawn(
+            f"""
             request = locks.lock(name, wait=600)
             try:
                 {wait}
             except KeyboardInterrupt:
                 print("interrupted", time.monotonic())
             sys.stdin.read()
-        """)
+        """
+        )
         until(lambda: queued(name))
         sent = time.monotonic()
         child.process.send_signal(signal.SIGINT)
@@ -34,18 +36,21 @@ def test_ctrl_c_ends_a_wait(spawn, locks, name, queued, wait):
 
 
 def test_a_signal_handler_may_release_a_lock(spawn, name, taken):
-    spawn("""
+    spawn(
+        """
         lock = locks.lock(name, wait=60).acquire()
         signal.signal(signal.SIGALRM, lambda *_: lock.release())
         signal.setitimer(signal.ITIMER_REAL, 0.05)
         assert not lock.wait_lost() and not lock.held
-    """).finish()
+    """
+    ).finish()
     assert not taken(name)
 
 
 @pytest.mark.parametrize("end, status", [("pass", 0), ("raise KeyError", 1)])
 def test_an_exit_releases_locks(spawn, name, taken, end, status):
-    spawn(f"""
+    spawn(
+        f"""
         holdfast.Client().lock(name, ttl=30, wait=60).acquire()
         import gc; gc.collect()
         try:
@@ -53,16 +58,20 @@ def test_an_exit_releases_locks(spawn, name, taken, end, status):
             os._exit(9)
         except holdfast.Error:
             {end}
-    """).finish(status)
+    """
+    ).finish(status)
     assert not taken(name)
 
 
 def test_a_deploy_may_delete_the_package_of_a_running_process(spawn, name, taken, tmp_path):
     shutil.copytree(Path(holdfast.__file__).parent, tmp_path / "holdfast")
-    spawn("""
+    spawn(
+        """
         import shutil; shutil.rmtree(os.environ["PYTHONPATH"] + "/holdfast")
         locks.lock(name, ttl=30, wait=60).acquire()
-    """, PYTHONPATH=str(tmp_path)).finish()
+    """,
+        PYTHONPATH=str(tmp_path),
+    ).finish()
     assert not taken(name)
 
 
@@ -112,17 +121,20 @@ def test_an_exit_releases_locks_after_all_handlers(python, name, taken, end, sta
 
 
 def test_exit_handlers_that_python_code_runs_release_locks(spawn, name, taken):
-    spawn("""
+    spawn(
+        """
         import atexit
         locks.lock(name, ttl=30, wait=60).acquire()
         atexit._run_exitfuncs()
         os._exit(0)
-    """).finish()
+    """
+    ).finish()
     assert not taken(name)
 
 
 def test_an_exit_leaves_the_locks_of_running_daemon_threads(spawn, name, taken):
-    child = spawn("""
+    child = spawn(
+        """
         def work():
             with locks.lock(name + "running", ttl=30, wait=60):
                 entered.set()
@@ -134,14 +146,16 @@ def test_an_exit_leaves_the_locks_of_running_daemon_threads(spawn, name, taken):
         (ended := threading.Thread(target=request.acquire, daemon=True)).start()
         locks.lock(name + "main", ttl=30, wait=60).acquire()
         entered.wait(), ended.join()
-    """)
+    """
+    )
     child.finish()
     assert [kind for kind in ("running", "ended", "main") if taken(name + kind)] == ["running"]
     assert not any("Traceback" in line for line in child.lines)
 
 
 def test_a_forked_child_neither_holds_nor_releases_the_locks_of_its_parent(spawn):
-    spawn("""
+    spawn(
+        """
         def raises(error, function, *arguments):
             try:
                 function(*arguments)
@@ -163,11 +177,13 @@ def test_a_forked_child_neither_holds_nor_releases_the_locks_of_its_parent(spawn
         if os.fork() == 0:
             sys.exit(not raises(holdfast.CancelledError, locks.lock(name).acquire))
         assert os.wait()[1] == 0
-    """).finish()
+    """
+    ).finish()
 
 
 def test_forks_while_other_threads_lock(spawn):
-    spawn("""
+    spawn(
+        """
         from concurrent.futures import ThreadPoolExecutor
 
         def work(number):
@@ -191,7 +207,8 @@ def test_forks_while_other_threads_lock(spawn):
             finally:
                 stop.set()
             list(workers)
-    """).finish()
+    """
+    ).finish()
 
 
 APPLICATION = """
@@ -213,8 +230,18 @@ def application(environment, respond):
 
 def test_forked_gunicorn_workers_lock_under_load(python, tmp_path, name, taken):
     (tmp_path / "web.py").write_text(APPLICATION)
-    master = python("-m", "gunicorn", "--preload", "--workers=4", "--max-requests=40",
-                    "--timeout=120", "--bind=127.0.0.1:0", "web", cwd=tmp_path, NAME=name)
+    master = python(
+        "-m",
+        "gunicorn",
+        "--preload",
+        "--workers=4",
+        "--max-requests=40",
+        "--timeout=120",
+        "--bind=127.0.0.1:0",
+        "web",
+        cwd=tmp_path,
+        NAME=name,
+    )
     url = until(lambda: [line.split()[-2] for line in master.lines if "Listening at" in line])[0]
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
@@ -233,7 +260,9 @@ def test_forked_gunicorn_workers_lock_under_load(python, tmp_path, name, taken):
 
 
 def test_greenlets_wait_for_each_other(python, name):
-    python("-c", """if True:
+    python(
+        "-c",
+        """if True:
         from gevent import monkey; monkey.patch_all()
         import sys, gevent, holdfast
         locks, fences = holdfast.Client(), []
@@ -247,11 +276,15 @@ def test_greenlets_wait_for_each_other(python, name):
 
         gevent.joinall([gevent.spawn(append) for _ in range(30)], raise_error=True)
         assert len(fences) == 30 and fences == sorted(set(fences))
-    """, name).finish()
+    """,
+        name,
+    ).finish()
 
 
 def test_eventlet(python, name):
-    python("-c", """if True:
+    python(
+        "-c",
+        """if True:
         import eventlet; eventlet.monkey_patch()
         import sys, holdfast
         locks = holdfast.Client()
@@ -261,20 +294,25 @@ def test_eventlet(python, name):
                 return lock.wait_lost(0.01) or lock.fence
 
         assert len(set(eventlet.GreenPool().imap(hold, range(10)))) == 10
-    """, name).finish()
+    """,
+        name,
+    ).finish()
 
 
 def test_a_client_is_sent_to_a_process_pool(spawn):
-    spawn("""
+    spawn(
+        """
         import multiprocessing
         with locks.lock(name, wait=60), multiprocessing.get_context("spawn").Pool(1) as pool:
             assert pool.apply(locks.inspect, [name]).held
-    """).finish()
+    """
+    ).finish()
 
 
 def test_an_exception_at_any_call_leaves_no_lock(spawn):
     """A profiler raises where a signal handler can: when a function begins, and after a call."""
-    spawn("""
+    spawn(
+        """
         request, kept = locks.lock(name, wait=20), []
 
         def interrupt(frame, event, _):
@@ -294,13 +332,15 @@ def test_an_exception_at_any_call_leaves_no_lock(spawn):
             except KeyboardInterrupt as error:
                 kept.append(error)
         assert len(kept) > 50
-    """).finish()
+    """
+    ).finish()
 
 
 @pytest.mark.parametrize("ending", ["pass", "locks.close()", "del locks"])
 def test_exit_waits_for_background_releases(spawn, server, ending):
     node = server()
-    child = spawn(f"""
+    child = spawn(
+        f"""
         locks = holdfast.Client(dict(nodes=["{node.url}"], commandTimeout="1h"))
         options, held = dict(ttl=30, shared=True, release_in_background=True), threading.Event()
         def hold():  # Keeps the client open at exit.
@@ -317,7 +357,8 @@ def test_exit_waits_for_background_releases(spawn, server, ending):
         resume = threading.Timer(0.2, os.kill, ({node.process.pid}, signal.SIGCONT))
         resume.daemon = True
         resume.start()
-        {ending}""")
+        {ending}"""
+    )
     child.finish()
     node.process.send_signal(signal.SIGCONT)
     assert not node.redis.exists("lock:a", "lock:b", "lock:c")
@@ -325,7 +366,8 @@ def test_exit_waits_for_background_releases(spawn, server, ending):
 
 def test_a_dropped_client_awaits_an_unanswered_request_only_at_exit(spawn, server):
     node = server()
-    child = spawn("""
+    child = spawn(
+        """
         import gc
         locks = holdfast.Client({"nodes": [os.environ["NODE"]], "commandTimeout": "20s"})
         locks.ready()
@@ -338,7 +380,10 @@ def test_a_dropped_client_awaits_an_unanswered_request_only_at_exit(spawn, serve
         del locks
         gc.collect()
         print("dropped in", time.monotonic() - start)
-    """, NODE=node.url, SERVER=str(node.process.pid))
+    """,
+        NODE=node.url,
+        SERVER=str(node.process.pid),
+    )
     assert float(child.expect("dropped in")) < 5
     with pytest.raises(subprocess.TimeoutExpired):
         child.process.wait(0.5)

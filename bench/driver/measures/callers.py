@@ -15,6 +15,7 @@ TURNS = 11
 
 class Load(NamedTuple):
     """A kind of worker, and how many callers it has."""
+
     kind: str
     in_flight: int
 
@@ -24,6 +25,7 @@ class Load(NamedTuple):
 
 class Ratio(NamedTuple):
     """The throughput of `load` over that of `base`, with its goal on one node."""
+
     text: str
     load: Load
     base: Load
@@ -32,16 +34,26 @@ class Ratio(NamedTuple):
 
 RATIOS = (
     Ratio("16 blocking threads / 16 asynchronous callers", Load("blocking", 16), Load("async", 16)),
-    Ratio("10 threads on one name / one thread on a free name",
-          Load("hot", 10), Load("blocking", 1)),
+    Ratio(
+        "10 threads on one name / one thread on a free name", Load("hot", 10), Load("blocking", 1)
+    ),
     Ratio("one at a time, Holdfast / plain client", Load("async", 1), Load("plain", 1), 1),
     Ratio("one blocking thread / plain client", Load("blocking", 1), Load("plain", 1)),
     Ratio("16 in flight, Holdfast / plain client", Load("async", 16), Load("plain", 16)),
-    Ratio("64 in flight, Holdfast / plain client", Load("async", 64), Load("plain", 64)))
+    Ratio("64 in flight, Holdfast / plain client", Load("async", 64), Load("plain", 64)),
+)
 # The loads of a ratio are neighbours, so that their slices are close in time.
-LOADS = (Load("async", 1), Load("plain", 1), Load("blocking", 1), Load("hot", 10),
-         Load("blocking", 16), Load("async", 16), Load("plain", 16),
-         Load("async", 64), Load("plain", 64))
+LOADS = (
+    Load("async", 1),
+    Load("plain", 1),
+    Load("blocking", 1),
+    Load("hot", 10),
+    Load("blocking", 16),
+    Load("async", 16),
+    Load("plain", 16),
+    Load("async", 64),
+    Load("plain", 64),
+)
 
 
 def measure(bench: Bench, nodes: int) -> dict[str, list[float]]:
@@ -68,8 +80,12 @@ def release_in_background(bench: Bench, figures: Figures) -> None:
         clients = {kind: workers.ours(kind, urls) for kind in ("atomize", "background")}
         measured = rates(by_turns(clients, 1, 0.15, bench.rounds(TURNS)))
     figures.add("callers", {"round trip": "1 ms"}, "throughput", "pairs/s", measured)
-    figures.ratio("round trip of 1 ms, Atomize with a background release / without",
-                  measured["background"], measured["atomize"], at_least=1.8)
+    figures.ratio(
+        "round trip of 1 ms, Atomize with a background release / without",
+        measured["background"],
+        measured["atomize"],
+        at_least=1.8,
+    )
 
 
 def run(bench: Bench, figures: Figures) -> None:
@@ -78,6 +94,10 @@ def run(bench: Bench, figures: Figures) -> None:
         measured = measure(bench, nodes)
         figures.add("callers", {"nodes": nodes}, "throughput", "pairs/s", measured)
         for text, load, base, goal in RATIOS:
-            figures.ratio(f"{on_nodes(nodes)}, {text}", measured[str(load)], measured[str(base)],
-                          at_least=goal if nodes == 1 else -math.inf)
+            figures.ratio(
+                f"{on_nodes(nodes)}, {text}",
+                measured[str(load)],
+                measured[str(base)],
+                at_least=goal if nodes == 1 else -math.inf,
+            )
     release_in_background(bench, figures)

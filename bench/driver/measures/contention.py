@@ -15,21 +15,33 @@ from driver.workers import Worker, Workers
 NODES = 3
 HOLD_US = 1_000
 TURNS = {2: 1, 8: 5, 64: 3}  # By the number of contenders.
-SHOWN = (("acquisitions", "/s"), ("hand-over p50", "ms"), ("Jain's index", ""),
-         ("longest wait", "ms"), ("commands per acquisition", ""))
+SHOWN = (
+    ("acquisitions", "/s"),
+    ("hand-over p50", "ms"),
+    ("Jain's index", ""),
+    ("longest wait", "ms"),
+    ("commands per acquisition", ""),
+)
 # The commands by which each library acquires and releases.
-NODE_LIBRARIES = {"redlock-4": SCRIPTS, "redlock-5": SCRIPTS, "sesamecare": SCRIPTS,
-                  "redis-semaphore": ("set", *SCRIPTS), "redlock-universal": ("set", *SCRIPTS)}
+NODE_LIBRARIES = {
+    "redlock-4": SCRIPTS,
+    "redlock-5": SCRIPTS,
+    "sesamecare": SCRIPTS,
+    "redis-semaphore": ("set", *SCRIPTS),
+    "redlock-universal": ("set", *SCRIPTS),
+}
 
 
 class Contention(TypedDict):
     """What one process answers."""
+
     holds: list[list[int]]
     failed: int
 
 
 class Hold(NamedTuple):
     """The nanoseconds of a clock that all processes share."""
+
     asked: int
     acquired: int
     released: int
@@ -54,8 +66,9 @@ def one_run(peer: Peer, servers: Group, contending: Sequence[Worker], seconds: i
     return summary(results, commands, seconds)
 
 
-def measure(bench: Bench, peers: Mapping[str, Peer], contenders: int,
-            turns: int) -> dict[str, list[Summary]]:
+def measure(
+    bench: Bench, peers: Mapping[str, Peer], contenders: int, turns: int
+) -> dict[str, list[Summary]]:
     """Lets the contestants take turns, each on its own servers."""
     progress(f"{contenders} contenders: {'; '.join(peers)}")
     seconds = 3 if not bench.short else 2 if contenders > 8 else 1
@@ -79,8 +92,11 @@ def holds_of(results: Sequence[Contention]) -> list[Hold]:
 
 def times_in_ms(metric: str, nanoseconds: Sequence[int]) -> Summary:
     """Returns the median and p99, as far as the samples carry them."""
-    return {(f"{metric} {name}", "ms"): percentile(nanoseconds, share) * 1e-6
-            for name, share in (("p50", 0.5), ("p99", 0.99)) if carries(len(nanoseconds), share)}
+    return {
+        (f"{metric} {name}", "ms"): percentile(nanoseconds, share) * 1e-6
+        for name, share in (("p50", 0.5), ("p99", 0.99))
+        if carries(len(nanoseconds), share)
+    }
 
 
 def summary(results: Sequence[Contention], commands: int | None, seconds: float) -> Summary:
@@ -96,8 +112,10 @@ def summary(results: Sequence[Contention], commands: int | None, seconds: float)
         waits = [hold.acquired - hold.asked for hold in holds]
         found |= times_in_ms("hand-over", gaps) | times_in_ms("wait", waits)
         found["longest wait", "ms"] = max(waits) * 1e-6
-    found |= {("Jain's index", ""): jain(shares),
-              ("calls that failed", ""): sum(result["failed"] for result in results)}
+    found |= {
+        ("Jain's index", ""): jain(shares),
+        ("calls that failed", ""): sum(result["failed"] for result in results),
+    }
     if len(holds) > 1 and commands is not None:
         found["commands per acquisition", ""] = commands / len(holds)
     return found
@@ -108,21 +126,30 @@ def redis_nodes(bench: Bench) -> Group:
 
 
 def ours(kind: str, nodes: int = NODES) -> Peer:
-    return Peer(lambda bench: Servers(bench.cores, nodes),
-                lambda workers, servers: workers.start_ours(kind, urls_of(servers)), SCRIPTS)
+    return Peer(
+        lambda bench: Servers(bench.cores, nodes),
+        lambda workers, servers: workers.start_ours(kind, urls_of(servers)),
+        SCRIPTS,
+    )
 
 
 def of_node(library: str) -> Peer:
-    return Peer(redis_nodes, lambda workers, servers:
-                workers.start_node(library, urls_of(servers)), NODE_LIBRARIES[library])
+    return Peer(
+        redis_nodes,
+        lambda workers, servers: workers.start_node(library, urls_of(servers)),
+        NODE_LIBRARIES[library],
+    )
 
 
 def our_contestants(bench: Bench) -> dict[str, Peer]:
     made = {"holdfast": ours("contender")}
     if not bench.check:
-        made |= {"holdfast polling": ours("polling"), "ring": ours("ring"),
-                 "holdfast, 5 nodes": ours("contender", 5),
-                 "holdfast polling, 5 nodes": ours("polling", 5)}
+        made |= {
+            "holdfast polling": ours("polling"),
+            "ring": ours("ring"),
+            "holdfast, 5 nodes": ours("contender", 5),
+            "holdfast polling, 5 nodes": ours("polling", 5),
+        }
     return made
 
 
@@ -141,8 +168,9 @@ def measure_all(bench: Bench, figures: Figures, contenders: int) -> Metrics:
         for found in runs:
             for key, value in found.items():
                 metrics.setdefault(key, {}).setdefault(name, []).append(value)
-    metrics["longest wait", "ms"] = {name: [max(waits)]
-                                     for name, waits in metrics["longest wait", "ms"].items()}
+    metrics["longest wait", "ms"] = {
+        name: [max(waits)] for name, waits in metrics["longest wait", "ms"].items()
+    }
     return metrics
 
 
@@ -152,8 +180,10 @@ def run(bench: Bench, figures: Figures) -> None:
         for (metric, unit), values in metrics.items():
             added = figures.add("contention", {"contenders": contenders}, metric, unit, values)
             if (metric, unit) in SHOWN:
-                figures.show(f"{contenders} contenders, {named(metric, unit)}: " + "; ".join(
-                    f"{name} {number(value)}" for name, value in added.medians.items()))
+                figures.show(
+                    f"{contenders} contenders, {named(metric, unit)}: "
+                    + "; ".join(f"{name} {number(value)}" for name, value in added.medians.items())
+                )
         if contenders > 2:
             hold_to(figures, contenders, metrics)
 
@@ -175,10 +205,15 @@ def hold_to(figures: Figures, contenders: int, metrics: Metrics) -> None:
         if queue not in metrics["acquisitions", "/s"]:
             continue
         ratio("acquisitions", "/s", queue, polling)
-        figures.bound(f"{where}Jain's index{nodes}", of("Jain's index", "", queue),
-                      at_least=0.99 if contenders == 8 else 0.95)
+        figures.bound(
+            f"{where}Jain's index{nodes}",
+            of("Jain's index", "", queue),
+            at_least=0.99 if contenders == 8 else 0.95,
+        )
         if contenders == 8:
-            figures.bound(f"{where}calls for a hand-over and node{nodes}",
-                          of("commands per acquisition", "", queue) / (5 if nodes else NODES),
-                          at_most=2.3)
+            figures.bound(
+                f"{where}calls for a hand-over and node{nodes}",
+                of("commands per acquisition", "", queue) / (5 if nodes else NODES),
+                at_most=2.3,
+            )
     ratio("hand-over p50", "ms", "holdfast", "ring")

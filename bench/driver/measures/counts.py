@@ -13,8 +13,15 @@ from driver.servers import Counters, Servers
 from driver.workers import Worker, Workers
 
 PAIRS = 320  # In one slice.
-METRICS = ("instructions", "system calls", "wake-ups", "script calls", "Redis commands",
-           "bytes sent", "bytes received")
+METRICS = (
+    "instructions",
+    "system calls",
+    "wake-ups",
+    "script calls",
+    "Redis commands",
+    "bytes sent",
+    "bytes received",
+)
 # The bounds of METRICS by nodes and load, without busy polling; see Bounds in bench/README.md.
 MOST = {
     (1, Load("async", 1)): (26_500, 10, 2.1, 2.02, 10.1, 550, 25),
@@ -34,9 +41,19 @@ def field(file: Path, name: str) -> int:
 def under_callgrind(workers: Workers, servers: Servers, load: Load) -> tuple[float, float]:
     """Returns the instructions and the system calls per pair."""
     log, dump, slices = Path(servers.folder, "calls"), Path(servers.folder, "dump"), 4
-    worker = workers.start_ours(load.kind, servers.urls, "sleeping", [
-        "valgrind", "--tool=callgrind", "--dump-before=*::RunPairs(*)", "--trace-syscalls=yes",
-        f"--callgrind-out-file={dump}", f"--log-file={log}"]).ready()
+    worker = workers.start_ours(
+        load.kind,
+        servers.urls,
+        "sleeping",
+        [
+            "valgrind",
+            "--tool=callgrind",
+            "--dump-before=*::RunPairs(*)",
+            "--trace-syscalls=yes",
+            f"--callgrind-out-file={dump}",
+            f"--log-file={log}",
+        ],
+    ).ready()
     calls = []
     with log.open("rb") as trace:
         for _ in range(slices):
@@ -53,9 +70,12 @@ def under_callgrind(workers: Workers, servers: Servers, load: Load) -> tuple[flo
 
 def wake_ups(worker: Worker, in_flight: int) -> float:
     """Runs a slice, and returns how often a thread slept per pair."""
+
     def so_far() -> int:
-        return sum(field(status, "voluntary_ctxt_switches")
-                   for status in Path(f"/proc/{worker.process.pid}/task").glob("*/status"))
+        return sum(
+            field(status, "voluntary_ctxt_switches")
+            for status in Path(f"/proc/{worker.process.pid}/task").glob("*/status")
+        )
 
     before = so_far()
     worker.pairs(in_flight, PAIRS)
@@ -67,8 +87,10 @@ def at_full_speed(worker: Worker, servers: Servers, in_flight: int) -> list[floa
     first, before = Counters.of(servers), Counters.of(servers)
     woken = wake_ups(worker, in_flight)
     done = Counters.of(servers).since(before).since(before.since(first))  # Without INFO itself.
-    return [woken, *(count / PAIRS for count in
-                     (done.commands, done.executed, done.bytes_in, done.bytes_out))]
+    return [
+        woken,
+        *(count / PAIRS for count in (done.commands, done.executed, done.bytes_in, done.bytes_out)),
+    ]
 
 
 def pairs(bench: Bench, figures: Figures, cores: Cores, nodes: int, load: Load) -> None:
@@ -86,14 +108,19 @@ def polling(bench: Bench, figures: Figures, cores: Cores, kind: str) -> None:
     with Servers(cores, 1) as servers:
         while True:
             with Workers(bench, cores) as workers:
-                woken = alternate({
-                    how: functools.partial(wake_ups, workers.ours(kind, servers.urls, how), 1)
-                    for how in ("fenced", "sleeping")}, 7)
+                woken = alternate(
+                    {
+                        how: functools.partial(wake_ups, workers.ours(kind, servers.urls, how), 1)
+                        for how in ("fenced", "sleeping")
+                    },
+                    7,
+                )
             ratio = min(woken["fenced"]) / max(min(woken["sleeping"]), 1 / PAIRS)
             if ratio <= most or bench.elapsed() > deadline:
                 break
-    figures.bound(f"1 node, {kind} x1: wake-ups, polling on / off (needs two idle CPUs)", ratio,
-                  at_most=most)
+    figures.bound(
+        f"1 node, {kind} x1: wake-ups, polling on / off (needs two idle CPUs)", ratio, at_most=most
+    )
 
 
 def start(bench: Bench, figures: Figures) -> None:
@@ -102,8 +129,11 @@ def start(bench: Bench, figures: Figures) -> None:
         subprocess.run([*command, "--new-installation", "job", "--", "true"], check=True)
         before = Counters.of(servers)
         subprocess.run([*command, "job", "--", "true"], check=True)
-        figures.bound("holdfast run: bytes sent to a server that has the scripts",
-                      Counters.of(servers).since(before).bytes_in, at_most=4_000)
+        figures.bound(
+            "holdfast run: bytes sent to a server that has the scripts",
+            Counters.of(servers).since(before).bytes_in,
+            at_most=4_000,
+        )
 
 
 def run(bench: Bench, figures: Figures) -> None:

@@ -27,15 +27,21 @@ def free_locks(bench: Bench, figures: Figures, in_flight: int, how: str) -> None
     for _ in range(bench.rounds(24)):
         with Servers(cores, NODES) as servers, Workers(bench, cores) as workers:
             words = ["worker", "async", ",".join(servers.urls), how]
-            contestants = {name: workers.start(name, [program, *words]).ready()
-                           for name, program in programs.items()}
+            contestants = {
+                name: workers.start(name, [program, *words]).ready()
+                for name, program in programs.items()
+            }
             for name, slices in by_turns(contestants, in_flight, 0.05, 10).items():
                 measured[name] += slices
     case: Case = {"nodes": NODES, "in flight": in_flight, "script": how}
     figures.add("earlier", case, "throughput", "pairs/s", rates(measured), "before")
     figures.add("earlier", case, "client CPU per pair", "µs", cpu_per_pair(measured), "before")
-    figures.ratio(f"{in_flight} in flight, {how}: time for a free lock, now / before",
-                  rates(measured)["before"], rates(measured)["now"], at_most=1.03)
+    figures.ratio(
+        f"{in_flight} in flight, {how}: time for a free lock, now / before",
+        rates(measured)["before"],
+        rates(measured)["now"],
+        at_most=1.03,
+    )
 
 
 def contended_lock(bench: Bench, figures: Figures) -> None:
@@ -50,13 +56,28 @@ def contended_lock(bench: Bench, figures: Figures) -> None:
                 measured[name].append(found["acquisitions", "/s"])
     case: Case = {"nodes": NODES, "contenders": CONTENDERS}
     figures.add("earlier", case, "acquisitions", "/s", measured, "before")
-    figures.ratio(f"{CONTENDERS} contenders: time for a contended lock, now / before",
-                  measured["before"], measured["now"], at_most=1.05)
+    figures.ratio(
+        f"{CONTENDERS} contenders: time for a contended lock, now / before",
+        measured["before"],
+        measured["now"],
+        at_most=1.05,
+    )
 
 
 def old_run(bench: Bench, servers: Servers, *command: str) -> list[str]:
-    return [os.path.join(bench.against, "holdfast"), "run", "--nodes", ",".join(servers.urls),
-            "--membership", "bench", "-w", "60s", "contended", "--", *command]
+    return [
+        os.path.join(bench.against, "holdfast"),
+        "run",
+        "--nodes",
+        ",".join(servers.urls),
+        "--membership",
+        "bench",
+        "-w",
+        "60s",
+        "contended",
+        "--",
+        *command,
+    ]
 
 
 def programs_beside_queue(bench: Bench, figures: Figures) -> None:
@@ -69,13 +90,22 @@ def programs_beside_queue(bench: Bench, figures: Figures) -> None:
             worker.send("contend", seconds, HOLD_US)
         scene.await_queue()
         with ThreadPoolExecutor(OLD_PROGRAMS) as pool:
-            longest = max(pool.map(lambda command: seconds_of(command, os.environ),
-                                   [old_run(bench, servers, "true")] * OLD_PROGRAMS))
+            longest = max(
+                pool.map(
+                    lambda command: seconds_of(command, os.environ),
+                    [old_run(bench, servers, "true")] * OLD_PROGRAMS,
+                )
+            )
         found = summary([worker.answer() for worker in scene.workers], None, seconds)
-    figures.bound(f"{OLD_PROGRAMS} earlier programs beside a queue: longest wait / period of the "
-                  "pause", longest / PERIOD_S, at_most=MOST_PERIODS)
-    figures.show(f"the queue beside them: {found['acquisitions', '/s']:.0f} acquisitions a second, "
-                 f"longest wait {found['longest wait', 'ms']:.0f} ms")
+    figures.bound(
+        f"{OLD_PROGRAMS} earlier programs beside a queue: longest wait / period of the " "pause",
+        longest / PERIOD_S,
+        at_most=MOST_PERIODS,
+    )
+    figures.show(
+        f"the queue beside them: {found['acquisitions', '/s']:.0f} acquisitions a second, "
+        f"longest wait {found['longest wait', 'ms']:.0f} ms"
+    )
 
 
 def old_holder(bench: Bench, figures: Figures) -> None:
@@ -92,8 +122,11 @@ def old_holder(bench: Bench, figures: Figures) -> None:
                 raise RuntimeError("the earlier program did not run its command")
             ended = time.monotonic_ns()
         acquired = holds_of([worker.answer() for worker in waiters])[0].acquired
-    figures.bound(f"an earlier program releases after {OLD_HOLD_S} s: time without a new holder / "
-                  "hold", (acquired - ended) * 1e-9 / OLD_HOLD_S, at_most=1)
+    figures.bound(
+        f"an earlier program releases after {OLD_HOLD_S} s: time without a new holder / " "hold",
+        (acquired - ended) * 1e-9 / OLD_HOLD_S,
+        at_most=1,
+    )
 
 
 def run(bench: Bench, figures: Figures) -> None:

@@ -35,41 +35,65 @@ def cost_of_slice(worker: Worker, servers: Servers, in_flight: int, pairs: int) 
 
 def throughput(bench: Bench, figures: Figures, in_flight: int) -> None:
     cores = Cores(least=2)
-    with (server_with("noeviction", cores) as plain, server_with(EVICTING, cores) as evicting,
-          Workers(bench, cores) as workers):
-        clients = {"noeviction": workers.ours("async", plain.urls),
-                   EVICTING: workers.ours("async", evicting.urls)}
+    with (
+        server_with("noeviction", cores) as plain,
+        server_with(EVICTING, cores) as evicting,
+        Workers(bench, cores) as workers,
+    ):
+        clients = {
+            "noeviction": workers.ours("async", plain.urls),
+            EVICTING: workers.ours("async", evicting.urls),
+        }
         measured = rates(by_turns(clients, in_flight, bench.slice_seconds, bench.rounds(15)))
-    figures.add("eviction", {"in flight": in_flight}, "throughput", "pairs/s", measured,
-                "noeviction")
-    figures.ratio(f"{in_flight} in flight: throughput, {EVICTING} / noeviction", measured[EVICTING],
-                  measured["noeviction"], at_least=LEAST_THROUGHPUT[in_flight])
+    figures.add(
+        "eviction", {"in flight": in_flight}, "throughput", "pairs/s", measured, "noeviction"
+    )
+    figures.ratio(
+        f"{in_flight} in flight: throughput, {EVICTING} / noeviction",
+        measured[EVICTING],
+        measured["noeviction"],
+        at_least=LEAST_THROUGHPUT[in_flight],
+    )
 
 
 def with_held_locks(bench: Bench, figures: Figures, in_flight: int) -> None:
     """The held locks expire after 30 s, so the slices must end before then."""
     cores = Cores(least=2)
     pairs = 4 * PAIRS if in_flight == 1 else 32 * PAIRS
-    with (server_with(EVICTING, cores) as empty, server_with(EVICTING, cores) as busy,
-          Workers(bench, cores) as workers):
+    with (
+        server_with(EVICTING, cores) as empty,
+        server_with(EVICTING, cores) as busy,
+        Workers(bench, cores) as workers,
+    ):
         slices = {
-            name: functools.partial(cost_of_slice, workers.ours("async", servers.urls), servers,
-                                    in_flight, pairs)
-            for name, servers in (("none held", empty), ("many held", busy))}
+            name: functools.partial(
+                cost_of_slice, workers.ours("async", servers.urls), servers, in_flight, pairs
+            )
+            for name, servers in (("none held", empty), ("many held", busy))
+        }
         workers.ours("holder", busy.urls).order("hoard", HELD_LOCKS)
         costs = alternate(slices, bench.rounds(15))
         _, shadow_count = ask(busy.ports[0], "HGET", "holdfast:guard", "shadows").split(":")
-    figures.bound(f"{in_flight} in flight: locks still held after the slices", int(shadow_count),
-                  at_least=HELD_LOCKS)
+    figures.bound(
+        f"{in_flight} in flight: locks still held after the slices",
+        int(shadow_count),
+        at_least=HELD_LOCKS,
+    )
     cpu = {name: [cost.cpu_s / pairs * 1e6 for cost in turns] for name, turns in costs.items()}
     case: Case = {"in flight": in_flight, "held": HELD_LOCKS}
     figures.add("eviction", case, "server CPU per pair", "µs", cpu, "none held")
-    figures.ratio(f"{in_flight} in flight: server CPU with {HELD_LOCKS:,} locks held / with none",
-                  cpu["many held"], cpu["none held"], at_most=1.5)
+    figures.ratio(
+        f"{in_flight} in flight: server CPU with {HELD_LOCKS:,} locks held / with none",
+        cpu["many held"],
+        cpu["none held"],
+        at_most=1.5,
+    )
     for name, turns in costs.items():
-        figures.bound(f"{in_flight} in flight, {EVICTING}, {name}: Redis commands per pair",
-                      min(cost.executed for cost in turns) / pairs,
-                      at_most=MOST_COMMANDS[in_flight])
+        figures.bound(
+            f"{in_flight} in flight, {EVICTING}, {name}: Redis commands per pair",
+            min(cost.executed for cost in turns) / pairs,
+            at_most=MOST_COMMANDS[in_flight],
+        )
 
 
 def guard_size(bench: Bench, figures: Figures) -> None:
@@ -77,8 +101,12 @@ def guard_size(bench: Bench, figures: Figures) -> None:
     with server_with(EVICTING, bench.cores) as servers, Workers(bench) as workers:
         workers.ours("holder", servers.urls).order("once", names)
         reply = ask(servers.ports[0], "MEMORY", "USAGE", "holdfast:guard", "SAMPLES", "0")
-    figures.bound(f"the guard's size after {names:,} short locks with different names",
-                  int(reply.removeprefix(":")), at_most=100_000, unit=" B")
+    figures.bound(
+        f"the guard's size after {names:,} short locks with different names",
+        int(reply.removeprefix(":")),
+        at_most=100_000,
+        unit=" B",
+    )
 
 
 def run(bench: Bench, figures: Figures) -> None:

@@ -18,13 +18,21 @@ MOST = 2
 
 def report(figures: Figures, measured: Slices, in_flight: int, fault: str) -> None:
     for metric, share in (("p50", 0.5), ("p99", 0.99)):
-        added = figures.add("faults", {"nodes": NODES, "in flight": in_flight},
-                            f"{fault}: acquire {metric}", "µs",
-                            quantiles(measured, "acquires", share), "healthy")
+        added = figures.add(
+            "faults",
+            {"nodes": NODES, "in flight": in_flight},
+            f"{fault}: acquire {metric}",
+            "µs",
+            quantiles(measured, "acquires", share),
+            "healthy",
+        )
         for name in measured:
             if metric == "p50" and name != "healthy":
-                figures.bound(f"one of five {name}, {in_flight} in flight: acquire p50 / healthy",
-                              added.ratios.get(name), at_most=MOST)
+                figures.bound(
+                    f"one of five {name}, {in_flight} in flight: acquire p50 / healthy",
+                    added.ratios.get(name),
+                    at_most=MOST,
+                )
 
 
 def stopped_once(bench: Bench) -> dict[str, dict[int, Pairs]]:
@@ -36,8 +44,10 @@ def stopped_once(bench: Bench) -> dict[str, dict[int, Pairs]]:
 
         def pairs() -> dict[int, Pairs]:
             """Does not wait for every node's answers, since one will not answer."""
-            return {in_flight: worker.order("pairs", in_flight, count)
-                    for in_flight, count in counts.items()}
+            return {
+                in_flight: worker.order("pairs", in_flight, count)
+                for in_flight, count in counts.items()
+            }
 
         slices = {"healthy": pairs()}
         servers.stop(0)
@@ -52,8 +62,12 @@ def stopped_once(bench: Bench) -> dict[str, dict[int, Pairs]]:
 def stopped(bench: Bench, figures: Figures) -> None:
     rounds = [stopped_once(bench) for _ in range(3 if bench.short else 5)]
     for in_flight in IN_FLIGHTS:
-        report(figures, {name: [one[name][in_flight] for one in rounds] for name in rounds[0]},
-               in_flight, "one stopped")
+        report(
+            figures,
+            {name: [one[name][in_flight] for one in rounds] for name in rounds[0]},
+            in_flight,
+            "one stopped",
+        )
 
 
 def slow(bench: Bench, figures: Figures) -> None:
@@ -70,8 +84,10 @@ def slow(bench: Bench, figures: Figures) -> None:
                 proxy.order(delay_us)
                 return worker.pairs(in_flight, count)
 
-            return alternate({"healthy": lambda: pairs(0),
-                              "slow by 5 ms": lambda: pairs(DELAY_US)}, bench.rounds(9))
+            return alternate(
+                {"healthy": lambda: pairs(0), "slow by 5 ms": lambda: pairs(DELAY_US)},
+                bench.rounds(9),
+            )
 
         for in_flight in IN_FLIGHTS:
             report(figures, measure(in_flight), in_flight, "one slow by 5 ms")

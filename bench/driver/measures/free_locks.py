@@ -20,8 +20,11 @@ def start(workers: Workers, servers: Servers, kinds: Iterable[str]) -> dict[str,
     """Starts these kinds of workers, with fencing and without, and returns them by names like
     "async lean". The limit comes first, as in what is printed."""
     # The library starts first: what it is admitted with lets the bare client in.
-    made = {f"{kind} {how}": workers.ours(kind, servers.urls, how)
-            for kind in sorted(kinds, key=lambda kind: kind == "limit") for how in HOWS}
+    made = {
+        f"{kind} {how}": workers.ours(kind, servers.urls, how)
+        for kind in sorted(kinds, key=lambda kind: kind == "limit")
+        for how in HOWS
+    }
     return {name: made[name] for name in sorted(made, key=lambda name: "limit" not in name)}
 
 
@@ -45,17 +48,24 @@ def count_for(worker: Worker, in_flight: int, seconds: float) -> int:
     return trial(trial(least, seconds / 5), seconds)
 
 
-def by_turns(workers: Mapping[str, Worker], in_flight: int, seconds: float,
-             rounds: int) -> dict[str, list[Pairs]]:
+def by_turns(
+    workers: Mapping[str, Worker], in_flight: int, seconds: float, rounds: int
+) -> dict[str, list[Pairs]]:
     """Lets the workers run pairs by turns, in slices that take each about so many seconds."""
     counts = {name: count_for(worker, in_flight, seconds) for name, worker in workers.items()}
-    return alternate({name: functools.partial(worker.pairs, in_flight, counts[name])
-                      for name, worker in workers.items()}, rounds)
+    return alternate(
+        {
+            name: functools.partial(worker.pairs, in_flight, counts[name])
+            for name, worker in workers.items()
+        },
+        rounds,
+    )
 
 
 def quantiles(measured: Slices, timed: Timed, share: float) -> dict[str, list[float]]:
     """Returns the quantile of each slice. Slices that are too small for it are pooled, and a
     contestant that has too few samples in all is omitted."""
+
     def pools(slices: Sequence[Pairs], count: int) -> list[list[int]]:
         return [[time for one in slices[i::count] for time in one[timed]] for i in range(count)]
 
@@ -66,23 +76,31 @@ def quantiles(measured: Slices, timed: Timed, share: float) -> dict[str, list[fl
     count = min(map(len, kept.values()), default=0)
     while not all(suffice(slices, count) for slices in kept.values()):
         count -= 1
-    return {name: [percentile(pool, share) * MICRO for pool in pools(slices, count)]
-            for name, slices in kept.items()}
+    return {
+        name: [percentile(pool, share) * MICRO for pool in pools(slices, count)]
+        for name, slices in kept.items()
+    }
 
 
 def rates(measured: Slices) -> dict[str, list[float]]:
-    return {name: [len(one["pairs"]) / one["seconds"] for one in slices]
-            for name, slices in measured.items()}
+    return {
+        name: [len(one["pairs"]) / one["seconds"] for one in slices]
+        for name, slices in measured.items()
+    }
 
 
 def cpu_per_pair(measured: Slices) -> dict[str, list[float]]:
-    return {name: [one["cpu"] / len(one["pairs"]) * 1e6 for one in slices]
-            for name, slices in measured.items()}
+    return {
+        name: [one["cpu"] / len(one["pairs"]) * 1e6 for one in slices]
+        for name, slices in measured.items()
+    }
 
 
 def all_acquires(measured: Slices) -> dict[str, list[float]]:
-    return {name: [nanoseconds * MICRO for one in slices for nanoseconds in one["acquires"]]
-            for name, slices in measured.items()}
+    return {
+        name: [nanoseconds * MICRO for one in slices for nanoseconds in one["acquires"]]
+        for name, slices in measured.items()
+    }
 
 
 def one_at_a_time(bench: Bench, figures: Figures, nodes: int) -> None:
@@ -100,8 +118,9 @@ def one_at_a_time(bench: Bench, figures: Figures, nodes: int) -> None:
             add("pair p50", "µs", quantiles(measured, "pairs", 0.5))
             add("client CPU per pair", "µs", cpu_per_pair(measured))
             if nodes == 3:
-                figures.add_distribution(f"free locks: 3 nodes, one at a time, {how}",
-                                         all_acquires(measured))
+                figures.add_distribution(
+                    f"free locks: 3 nodes, one at a time, {how}", all_acquires(measured)
+                )
 
 
 def many_in_flight(bench: Bench, figures: Figures, nodes: int) -> None:
@@ -111,8 +130,9 @@ def many_in_flight(bench: Bench, figures: Figures, nodes: int) -> None:
             many_at_once(bench, figures, contestants, nodes, in_flight)
 
 
-def many_at_once(bench: Bench, figures: Figures, contestants: Mapping[str, Worker], nodes: int,
-                 in_flight: int) -> None:
+def many_at_once(
+    bench: Bench, figures: Figures, contestants: Mapping[str, Worker], nodes: int, in_flight: int
+) -> None:
     both = by_turns(contestants, in_flight, 0.1, bench.rounds(9))
     for how in HOWS:
         measured = {name: both[name] for name in only(contestants, how)}
@@ -123,8 +143,9 @@ def many_at_once(bench: Bench, figures: Figures, contestants: Mapping[str, Worke
         add("acquire p50", "µs", quantiles(measured, "acquires", 0.5))
         add("acquire p99", "µs", quantiles(measured, "acquires", 0.99))
         if nodes == 3 and in_flight == 64:
-            figures.add_distribution(f"free locks: 3 nodes, 64 in flight, {how}",
-                                     all_acquires(measured))
+            figures.add_distribution(
+                f"free locks: 3 nodes, 64 in flight, {how}", all_acquires(measured)
+            )
 
 
 def run(bench: Bench, figures: Figures) -> None:

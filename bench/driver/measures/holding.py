@@ -33,10 +33,12 @@ def run(bench: Bench, figures: Figures) -> None:
         held: Held = workers.ours("holder", servers.urls).order("hold", LOCKS, seconds)
         waiting: Waiting = workers.ours("holder", servers.urls).order("wait", LOCKS)
     case = {"nodes": 3, "locks": LOCKS}
-    for metric, unit, value in (("core", "%", 100 * held["cpu_share"]),
-                                ("memory per held lock", "B", held["bytes_per_lock"]),
-                                ("memory per waiter", "B", waiting["bytes_per_waiter"]),
-                                ("lost", "", held["lost"])):
+    for metric, unit, value in (
+        ("core", "%", 100 * held["cpu_share"]),
+        ("memory per held lock", "B", held["bytes_per_lock"]),
+        ("memory per waiter", "B", waiting["bytes_per_waiter"]),
+        ("lost", "", held["lost"]),
+    ):
         figures.add("holding", case, metric, unit, {"async": [value]})
     figures.bound("10,000 held locks: memory each", held["bytes_per_lock"], at_most=2048, unit=" B")
     figures.bound("10,000 held locks: CPU", 100 * held["cpu_share"], at_most=MOST_CPU, unit="%")
@@ -65,13 +67,21 @@ def wait_for_one(bench: Bench, figures: Figures) -> None:
                 break
         crowd, commands = stay(servers, waiting, seconds)
     case = {"nodes": 3, "waiters": WAITERS}
-    for metric, unit, value in (("core", "%", 100 * crowd["cpu_share"]),
-                                ("memory grown", "B", crowd["grown_bytes"]),
-                                ("commands to each node", "/s", commands)):
+    for metric, unit, value in (
+        ("core", "%", 100 * crowd["cpu_share"]),
+        ("memory grown", "B", crowd["grown_bytes"]),
+        ("commands to each node", "/s", commands),
+    ):
         figures.add("holding", case, metric, unit, {"async": [value]})
-    figures.bound("1,000 calls wait for one lock: commands to each node", commands, at_most=2,
-                  unit="/s")
-    figures.bound("1,000 calls wait for one lock: memory grown", crowd["grown_bytes"],
-                  at_most=100_000, unit=" B")
-    figures.bound("1,000 calls wait for one lock: CPU", 100 * crowd["cpu_share"], at_most=MOST_CPU,
-                  unit="%")
+    figures.bound(
+        "1,000 calls wait for one lock: commands to each node", commands, at_most=2, unit="/s"
+    )
+    figures.bound(
+        "1,000 calls wait for one lock: memory grown",
+        crowd["grown_bytes"],
+        at_most=100_000,
+        unit=" B",
+    )
+    figures.bound(
+        "1,000 calls wait for one lock: CPU", 100 * crowd["cpu_share"], at_most=MOST_CPU, unit="%"
+    )

@@ -17,6 +17,7 @@ NANOSECONDS = {"ns": 1, "us": 1e3, "ms": 1e6, "s": 1e9}
 
 class Benchmark(TypedDict):
     """What Google Benchmark reports of one, as far as it is read here."""
+
     name: str
     cpu_time: float
     time_unit: str
@@ -24,10 +25,18 @@ class Benchmark(TypedDict):
 
 
 def benchmarks(bench: Bench, seconds: float) -> list[Benchmark]:
-    command = [bench.program, "--benchmark_format=json", f"--benchmark_min_time={seconds}",
-               "--benchmark_filter=-BM_Cache"]
-    output = subprocess.run(pinned(bench.cores.load, command), stdout=subprocess.PIPE,
-                            stderr=subprocess.DEVNULL, check=True).stdout
+    command = [
+        bench.program,
+        "--benchmark_format=json",
+        f"--benchmark_min_time={seconds}",
+        "--benchmark_filter=-BM_Cache",
+    ]
+    output = subprocess.run(
+        pinned(bench.cores.load, command),
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+        check=True,
+    ).stdout
     measured: list[Benchmark] = json.loads(output)["benchmarks"]
     return measured
 
@@ -41,8 +50,11 @@ def run(bench: Bench, figures: Figures) -> None:
         figures.add("core", {"benchmark": name}, "time", "ns", {"core": [time]})
         figures.add("core", {"benchmark": name}, "allocations", "", {"core": [allocations]})
         if name.startswith("QuorumRounds"):
-            figures.bound(f"allocations per pair in the core, {name.split('/')[1]}",
-                          round(allocations, 3), at_most=0)
+            figures.bound(
+                f"allocations per pair in the core, {name.split('/')[1]}",
+                round(allocations, 3),
+                at_most=0,
+            )
     allocations_of_the_path(bench, figures)
 
 
@@ -51,10 +63,15 @@ def run_all(bench: Bench, arguments: Iterable[str]) -> int:
     with contextlib.ExitStack() as stack:
         sets = [stack.enter_context(Servers(bench.cores, count)) for count in (1, 3, 5)]
         cluster = stack.enter_context(Servers(bench.cores, 3, cluster=True))
-        environment = {"HOLDFAST_BENCH_NODES": " ".join(",".join(one.urls) for one in sets),
-                       "HOLDFAST_BENCH_CLUSTER": ",".join(cluster.urls)}
-        ended = subprocess.run(pinned(bench.cores.load, [bench.program, *arguments]),
-                               env=os.environ | environment, check=False)
+        environment = {
+            "HOLDFAST_BENCH_NODES": " ".join(",".join(one.urls) for one in sets),
+            "HOLDFAST_BENCH_CLUSTER": ",".join(cluster.urls),
+        }
+        ended = subprocess.run(
+            pinned(bench.cores.load, [bench.program, *arguments]),
+            env=os.environ | environment,
+            check=False,
+        )
     return ended.returncode
 
 
@@ -65,7 +82,15 @@ def allocations_of_the_path(bench: Bench, figures: Figures) -> None:
         for in_flight in (1, 64):
             worker.pairs(in_flight, 1000)
             allocations = worker.pairs(in_flight, 5000)["allocations"] / 5000
-            figures.add("core", {"nodes": 3, "in flight": in_flight}, "allocations per pair", "",
-                        {"async": [allocations]})
-            figures.bound(f"allocations per pair in the async path, {in_flight} in flight",
-                          round(allocations, 2), at_most=1)
+            figures.add(
+                "core",
+                {"nodes": 3, "in flight": in_flight},
+                "allocations per pair",
+                "",
+                {"async": [allocations]},
+            )
+            figures.bound(
+                f"allocations per pair in the async path, {in_flight} in flight",
+                round(allocations, 2),
+                at_most=1,
+            )

@@ -16,6 +16,7 @@ IN_FLIGHTS = (1, 16, 64)
 
 class Peer(NamedTuple):
     """Another lock service or library."""
+
     make_servers: Callable[[Bench], Group]
     start: Callable[[Workers, Group], Worker]  # It starts a client.
     sent: tuple[str, ...] = ()  # These commands ask for a lock, where servers count commands.
@@ -34,10 +35,13 @@ def start_zookeeper(workers: Workers, servers: Group) -> Worker:
     return workers.start_python("ZooKeeper", "zookeeper_lock.py", hosts)
 
 
-PEERS = {"redis-py, 1 node": Peer(lambda bench: Servers(bench.cores, 1), start_redis_py,
-                                  ("set", "evalsha")),
-         "etcd": Peer(lambda bench: Etcd(bench.cores), start_etcd),
-         "ZooKeeper": Peer(lambda bench: ZooKeeper(bench.cores), start_zookeeper)}
+PEERS = {
+    "redis-py, 1 node": Peer(
+        lambda bench: Servers(bench.cores, 1), start_redis_py, ("set", "evalsha")
+    ),
+    "etcd": Peer(lambda bench: Etcd(bench.cores), start_etcd),
+    "ZooKeeper": Peer(lambda bench: ZooKeeper(bench.cores), start_zookeeper),
+}
 
 
 def run(bench: Bench, figures: Figures) -> None:
@@ -45,12 +49,14 @@ def run(bench: Bench, figures: Figures) -> None:
         return
     with contextlib.ExitStack() as stack:
         nodes = stack.enter_context(Servers(bench.cores, 3))
-        services = {name: stack.enter_context(peer.make_servers(bench))
-                    for name, peer in PEERS.items()}
+        services = {
+            name: stack.enter_context(peer.make_servers(bench)) for name, peer in PEERS.items()
+        }
         workers = stack.enter_context(Workers(bench))
-        clients = {"async fenced": workers.ours("async", nodes.urls),
-                   "async fenced, 1 node":
-                       workers.ours("async", urls_of(services["redis-py, 1 node"]))}
+        clients = {
+            "async fenced": workers.ours("async", nodes.urls),
+            "async fenced, 1 node": workers.ours("async", urls_of(services["redis-py, 1 node"])),
+        }
         for name, peer in PEERS.items():
             clients[name] = peer.start(workers, services[name]).ready()
         for in_flight in IN_FLIGHTS:
@@ -59,5 +65,11 @@ def run(bench: Bench, figures: Figures) -> None:
             case = {"nodes": 3, "in flight": in_flight}
             figures.add("others", case, "throughput", "pairs/s", rates(measured), "async fenced")
             for metric, share in (("p50", 0.5), ("p99", 0.99)):
-                figures.add("others", case, f"acquire {metric}", "µs",
-                            quantiles(measured, "acquires", share), "async fenced")
+                figures.add(
+                    "others",
+                    case,
+                    f"acquire {metric}",
+                    "µs",
+                    quantiles(measured, "acquires", share),
+                    "async fenced",
+                )

@@ -38,22 +38,36 @@ def without_pollers(bench: Bench, figures: Figures) -> None:
             contenders = [workers.ours(kind, servers.urls) for _ in range(CONTENDERS)]
             results[name] = contend(contenders, windows[name] * WINDOW_S, HOLD_US)
     found = {name: summary(results[name], None, windows[name] * WINDOW_S) for name in results}
-    for key in (("longest wait", "ms"), ("wait p99", "ms"), ("wait p50", "ms"),
-                ("acquisitions", "/s")):
-        figures.add("pause", {"contenders": CONTENDERS}, *key,
-                    {name: [one[key]] for name, one in found.items() if key in one},
-                    "always pausing")
+    for key in (
+        ("longest wait", "ms"),
+        ("wait p99", "ms"),
+        ("wait p50", "ms"),
+        ("acquisitions", "/s"),
+    ):
+        figures.add(
+            "pause",
+            {"contenders": CONTENDERS},
+            *key,
+            {name: [one[key]] for name, one in found.items() if key in one},
+            "always pausing",
+        )
     median = found["default"]["wait p50", "ms"]
     # A pause would be in both windows, and a stall of the machine is mostly in one. The pause is
     # no yardstick, because it has the same length on a slow machine, where all waits are longer.
-    figures.bound(f"{CONTENDERS} contenders: longest wait in the better half of 20 s / median wait",
-                  min(longest_waits(results["default"], windows["default"])) / median, at_most=5)
+    figures.bound(
+        f"{CONTENDERS} contenders: longest wait in the better half of 20 s / median wait",
+        min(longest_waits(results["default"], windows["default"])) / median,
+        at_most=5,
+    )
 
 
 def poll_once(servers: Servers) -> bool:
     """Takes and releases the lock as other Redlock libraries do."""
-    taken = [port for port in servers.ports
-             if ask(port, "SET", KEY, "foreign", "NX", "PX", "10000") == "+OK"]
+    taken = [
+        port
+        for port in servers.ports
+        if ask(port, "SET", KEY, "foreign", "NX", "PX", "10000") == "+OK"
+    ]
     for port in taken:
         ask(port, "DEL", KEY)
     return len(taken) > NODES / 2
@@ -74,10 +88,18 @@ def with_a_poller(bench: Bench, figures: Figures) -> None:
             while not poll_once(servers) and time.monotonic() - start < 2 * PERIOD_S:
                 time.sleep(random.uniform(0.1, 0.3))
             waits.append(time.monotonic() - start)
-    figures.add("pause", {"contenders": CONTENDERS}, "wait of another library", "s",
-                {"always pausing": [max(waits)]})
-    figures.bound("another library polls at a queue that always pauses: wait / period",
-                  max(waits) / PERIOD_S, at_most=MOST_PERIODS)
+    figures.add(
+        "pause",
+        {"contenders": CONTENDERS},
+        "wait of another library",
+        "s",
+        {"always pausing": [max(waits)]},
+    )
+    figures.bound(
+        "another library polls at a queue that always pauses: wait / period",
+        max(waits) / PERIOD_S,
+        at_most=MOST_PERIODS,
+    )
 
 
 def run(bench: Bench, figures: Figures) -> None:

@@ -29,18 +29,29 @@ def run(bench: Bench, figures: Figures) -> None:
     progress("what a pair costs the server")
     with Servers(bench.cores, 1) as servers, Workers(bench) as workers:
         workers.ours("async", servers.urls)
-        clients = {"plain": workers.ours("plain", servers.urls),
-                   **{how: workers.ours("limit", servers.urls, how) for how in GOALS}}
+        clients = {
+            "plain": workers.ours("plain", servers.urls),
+            **{how: workers.ours("limit", servers.urls, how) for how in GOALS},
+        }
         for worker in clients.values():
             halves(worker, servers)  # New names cost the server memory.
-        taken = alternate({name: functools.partial(halves, worker, servers)
-                           for name, worker in clients.items()}, bench.rounds(9))
+        taken = alternate(
+            {name: functools.partial(halves, worker, servers) for name, worker in clients.items()},
+            bench.rounds(9),
+        )
     for half, part in taken["plain"][0]:
         # The plain client's acquire is no script.
-        costs = {name: [one[half, part] for one in turns] for name, turns in taken.items()
-                 if name in GOALS or part == "process"}
+        costs = {
+            name: [one[half, part] for one in turns]
+            for name, turns in taken.items()
+            if name in GOALS or part == "process"
+        }
         figures.add("server", {"half": half, "counted": part}, "server CPU", "µs", costs, "plain")
         if half == "pair":
             for how, most in GOALS.items():
-                figures.ratio(f"server CPU for a pair, {how} / plain client", costs[how],
-                              costs["plain"], at_most=most)
+                figures.ratio(
+                    f"server CPU for a pair, {how} / plain client",
+                    costs[how],
+                    costs["plain"],
+                    at_most=most,
+                )

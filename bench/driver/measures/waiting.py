@@ -32,9 +32,11 @@ class Scene(NamedTuple):
         return self.process_of(lambda: ask(self.servers.ports[0], "GET", KEY))
 
     def next_waiter(self) -> int:
-        script = ("local first = redis.call('ZRANGE', KEYS[1], 0, 0)[1] or '' "
-                  "local client = string.match(first, '^%x+:(%x+):') or '' "
-                  "return redis.call('GET', 'holdfast:client:' .. client) or ''")
+        script = (
+            "local first = redis.call('ZRANGE', KEYS[1], 0, 0)[1] or '' "
+            "local client = string.match(first, '^%x+:(%x+):') or '' "
+            "return redis.call('GET', 'holdfast:client:' .. client) or ''"
+        )
         return self.process_of(lambda: ask(self.servers.ports[0], "EVAL", script, "1", QUEUE))
 
     def await_queue(self) -> None:
@@ -125,7 +127,8 @@ FAULTS = (
     Fault("the subscriptions to one node are cut", cut_one, 1, AT_ONCE),
     Fault("all subscriptions are cut", cut_all, 1, AT_ONCE),
     Fault("a node is stopped for 2 s", stop_node, 1, AT_ONCE, 3),
-    Fault("a foreign holder deletes its key early", foreign_holder, 1, 600 / TTL_MS))
+    Fault("a foreign holder deletes its key early", foreign_holder, 1, 600 / TTL_MS),
+)
 
 
 def longest_time_without(bench: Bench, fault: Fault) -> float:
@@ -154,8 +157,9 @@ def longest_gap(results: list[Contention], end: float) -> float:
 def lose_notices(bench: Bench, figures: Figures) -> None:
     progress(f"{CONTENDERS} processes want one lock: 5 % of the notices are lost")
     seconds = 4 if bench.short else 7
-    with Servers(bench.cores, NODES) as servers, contextlib.ExitStack() as stack, \
-            Workers(bench) as workers:
+    with Servers(bench.cores, NODES) as servers, contextlib.ExitStack() as stack, Workers(
+        bench
+    ) as workers:
         proxies = [stack.enter_context(LossyProxy(port, 0.05)) for port in servers.ports]
         urls = [proxy.url for proxy in proxies]
         contenders = [workers.ours("contender", urls) for _ in range(CONTENDERS)]
@@ -167,8 +171,9 @@ def lose_notices(bench: Bench, figures: Figures) -> None:
 
 def add(figures: Figures, fault: str, longest_ms: float, at_most: float) -> None:
     metric = f"{fault}: longest time without a new holder"
-    figures.add("waiting", {"nodes": NODES, "contenders": CONTENDERS}, metric, "ms",
-                {"queue": [longest_ms]})
+    figures.add(
+        "waiting", {"nodes": NODES, "contenders": CONTENDERS}, metric, "ms", {"queue": [longest_ms]}
+    )
     figures.bound(f"{metric} / ttl", longest_ms / TTL_MS, at_most=at_most)
 
 

@@ -28,6 +28,11 @@ def report() -> None:
 if __name__ == "__main__":
     scheduler = BlockingScheduler(timezone="UTC")
     # With the same start date, all hosts have the same scheduled times.
-    scheduler.add_job(report, "interval", seconds=PERIOD, misfire_grace_time=PERIOD,
-                      start_date=datetime.fromtimestamp(0, timezone.utc))
+    scheduler.add_job(
+        report,
+        "interval",
+        seconds=PERIOD,
+        misfire_grace_time=PERIOD,
+        start_date=datetime.fromtimestamp(0, timezone.utc),
+    )
     scheduler.start()

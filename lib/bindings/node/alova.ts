@@ -3,8 +3,10 @@ import { HeldError } from './errors';
 import { demand, toFields, toNames } from './input';
 import type { Lock } from './lock';
 
-export type LockerOptions =
-  Pick<LockOptions, 'ttl' | 'wait' | 'maxHold' | 'fair' | 'releaseInBackground'>;
+export type LockerOptions = Pick<
+  LockOptions,
+  'ttl' | 'wait' | 'maxHold' | 'fair' | 'releaseInBackground'
+>;
 
 /** Returns a `locker` for the `l2Cache` of an alova instance, which `atomize` uses. */
 export function alovaLocker(client: Client, options: LockerOptions = {}) {
@@ -28,7 +30,8 @@ export function alovaLocker(client: Client, options: LockerOptions = {}) {
       throw new HeldError(`${key} is still in use in this process`);
     },
     async unlock(names: Names) {
-      const key = keyOf(names), lock = locks.get(key);
+      const key = keyOf(names),
+        lock = locks.get(key);
       demand(lock, `${key} was not locked by this locker`);
       locks.delete(key);
       await lock[Symbol.asyncDispose]();

@@ -30,8 +30,13 @@ export class Channel {
   #users = 0;
   #native: Native | undefined;
 
-  constructor(connect: Connect, options: ClientOptions, private password = options?.password,
-    private listener = options?.listener, private metricLabel = options?.metricLabel) {
+  constructor(
+    connect: Connect,
+    options: ClientOptions,
+    private password = options?.password,
+    private listener = options?.listener,
+    private metricLabel = options?.metricLabel,
+  ) {
     toFields(options, ['log', 'password', 'listener', 'metricLabel']);
     const { log = (message: string) => console.warn('holdfast: %s', message) } = options;
     // A logger that throws must not keep other events from their callers.
@@ -43,7 +48,9 @@ export class Channel {
   labelOf(names: string[]) {
     try {
       return this.metricLabel && toCString(this.metricLabel([...names].sort()[0]) ?? '', 'a label');
-    } catch { return Buffer.from('other\0'); }
+    } catch {
+      return Buffer.from('other\0');
+    }
   }
 
   /** Returns 0 once the client is freed. */
@@ -58,8 +65,14 @@ export class Channel {
   }
 
   /** Starts a call under the next tag. For an acquire it returns the lock. */
-  start(op: Op, target: unknown, argument: unknown, done: (failure?: Failure) => void,
-    token?: Uint8Array, label?: Uint8Array) {
+  start(
+    op: Op,
+    target: unknown,
+    argument: unknown,
+    done: (failure?: Failure) => void,
+    token?: Uint8Array,
+    label?: Uint8Array,
+  ) {
     if (this.closed) throw new CancelledError('the client was closed');
     const result = this.#native?.(op, target, argument, ++this.lastTag, token, label);
     if (Array.isArray(result)) throw toError(result as Failure);
@@ -68,7 +81,9 @@ export class Channel {
     return result as bigint;
   }
 
-  announceEnd(why: string) { for (const tag in this.watchers) this.watchers[tag](why); }
+  announceEnd(why: string) {
+    for (const tag in this.watchers) this.watchers[tag](why);
+  }
 
   close() {
     // The holders are told first, and their listeners already find the client closed.
@@ -86,13 +101,16 @@ export class Channel {
   #dispatch() {
     const events = this.call<unknown[]>(Op.Events) || [];
     for (let i = 0; i < events.length; i += 3) {
-      const type = events[i], tag = events[i + 1] as number, failure = events[i + 2] as Failure;
+      const type = events[i],
+        tag = events[i + 1] as number,
+        failure = events[i + 2] as Failure;
       if (type === Event.Lost) this.watchers[tag]?.(failure);
       if (type === Event.Notice) this.log(toError(failure).message);
       if (type === Event.Password) this.#givePassword(tag, failure[1]);
-      const kind = LOCK_EVENTS[type as number - Event.LockAcquired];
+      const kind = LOCK_EVENTS[(type as number) - Event.LockAcquired];
       if (kind) {
-        Promise.resolve({ type: kind, name: failure[1], duration: tag / 1000 }).then(this.listener)
+        Promise.resolve({ type: kind, name: failure[1], duration: tag / 1000 })
+          .then(this.listener)
           .catch((error) => this.log(`the listener failed: ${error}`));
       }
       if (type !== Event.Done || !this.#calls[tag]) continue;

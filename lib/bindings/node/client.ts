@@ -8,11 +8,17 @@ import { type Failure, Op, toError } from './native';
 
 export type Names = string | readonly string[];
 export type Body<T> = (lock: Lock) => T | PromiseLike<T>;
-export type RunResult<T> = { ran: true, value: T } | { ran: false, reason: Error };
-export interface Inspection { held: boolean, holder?: string, remaining?: number }
+export type RunResult<T> = { ran: true; value: T } | { ran: false; reason: Error };
+export interface Inspection {
+  held: boolean;
+  holder?: string;
+  remaining?: number;
+}
 /** `duration` is the wait of an acquired lock, and otherwise the hold, in milliseconds. */
 export interface LockEvent {
-  type: 'acquired' | 'released' | 'lost'; name: string; duration: number;
+  type: 'acquired' | 'released' | 'lost';
+  name: string;
+  duration: number;
 }
 export interface ClientOptions {
   /** Receives notices, such as why a call waits. By default they go to stderr. */
@@ -25,15 +31,19 @@ export interface ClientOptions {
 }
 /** All times are in milliseconds. */
 export interface CommonOptions {
-  ttl?: number | undefined; wait?: number | undefined;
-  autoExtend?: boolean | undefined; maxHold?: number | undefined;
+  ttl?: number | undefined;
+  wait?: number | undefined;
+  autoExtend?: boolean | undefined;
+  maxHold?: number | undefined;
   /** Cancels the wait, which rejects with `signal.reason`. Has no effect on a held lock. */
   signal?: AbortSignal | undefined;
   /** Turns off the deadlock check, for a task that the enclosing block does not await. */
   detached?: boolean;
 }
 export type LockOptions = CommonOptions & {
-  fair?: boolean; shared?: boolean; maxHolders?: number;
+  fair?: boolean;
+  shared?: boolean;
+  maxHolders?: number;
   /** A block ends without waiting for its release. A loss that only the servers know is logged. */
   releaseInBackground?: boolean | undefined;
 };
@@ -42,21 +52,26 @@ export type JobOptions = CommonOptions & {
   overlap?: 'skip' | 'queue' | 'allow';
   /** If a restart or failover may have erased the run's record, 'run' risks a repeat. */
   unknown?: 'skip' | 'run';
-} & ({ at: Date | number, per?: number } | { at?: Date | number, per: number });
+} & ({ at: Date | number; per?: number } | { at?: Date | number; per: number });
 type Settings = [options?: LockOptions] | [ttl: number, options?: Omit<LockOptions, 'ttl'>];
 
 const COMMON_KEYS = ['ttl', 'wait', 'autoExtend', 'maxHold', 'signal', 'detached'];
 const LOCK_KEYS = [...COMMON_KEYS, 'fair', 'shared', 'maxHolders', 'releaseInBackground'];
 const JOB_KEYS = [...COMMON_KEYS, 'at', 'per', 'overlap', 'unknown'];
 /** A running callback. `frame` is its name in stack traces. */
-interface Block { lock: Lock, shared: boolean, frame: string }
+interface Block {
+  lock: Lock;
+  shared: boolean;
+  frame: string;
+}
 const enclosing = new AsyncLocalStorage<Block[]>();
 let blocks = 0;
 
-const lastsASecond = (call: Promise<unknown>) => new Promise((resolve, reject) => {
-  const timer = setTimeout(resolve, 1000, true);
-  call.then(() => resolve(false), reject).finally(() => clearTimeout(timer));
-});
+const lastsASecond = (call: Promise<unknown>) =>
+  new Promise((resolve, reject) => {
+    const timer = setTimeout(resolve, 1000, true);
+    call.then(() => resolve(false), reject).finally(() => clearTimeout(timer));
+  });
 
 /** Unrelated work may inherit a block's context. Only the async stack shows who awaits a call. */
 function awaitsCaller({ frame }: Block) {
@@ -80,7 +95,9 @@ export type Client = Pick<ClientImpl, keyof ClientImpl>;
 export class ClientImpl {
   #channel;
   /** @internal */
-  constructor(channel: Channel) { this.#channel = channel; }
+  constructor(channel: Channel) {
+    this.#channel = channel;
+  }
 
   /** Locks all names together. Release the lock even if it is lost. */
   async acquire(names: Names, ...args: Settings): Promise<Lock> {
@@ -109,7 +126,8 @@ export class ClientImpl {
   /** Tells who holds a lock. Use it only for diagnosis, because that may change at any time. */
   async inspect(name: string): Promise<Inspection> {
     const failure = await new Promise<Failure | undefined>((done) =>
-      this.#channel.start(Op.Inspect, undefined, Buffer.from(toNames([name])[0]), done));
+      this.#channel.start(Op.Inspect, undefined, Buffer.from(toNames([name])[0]), done),
+    );
     if (!failure) return { held: false };
     const error = toError(failure);
     if (!(error instanceof HeldError)) throw error;
@@ -120,25 +138,38 @@ export class ClientImpl {
   metrics(labels: Record<string, string> = {}): string {
     if (this.#channel.closed) throw new CancelledError('the client was closed');
     demand(labels && typeof labels === 'object', 'labels must be an object, such as { app: "a" }');
-    const pairs = Object.entries(labels).map(([key, value]) =>
-      `${key}="${String(value).replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n')}"`).join();
+    const pairs = Object.entries(labels)
+      .map(
+        ([key, value]) =>
+          `${key}="${String(value).replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n')}"`,
+      )
+      .join();
     const text = this.#channel.call<string | Failure>(Op.Metrics, 0n, toCString(pairs, 'a label'));
     if (typeof text !== 'string') throw toError(text);
     return text;
   }
 
-  extend(lock: Lock, ttl: number) { return lock.extend(ttl); }
-  release(lock: Lock) { return lock.release(); }
+  extend(lock: Lock, ttl: number) {
+    return lock.extend(ttl);
+  }
+  release(lock: Lock) {
+    return lock.release();
+  }
   /** Cancels all waits and releases all locks. Finish the work under the locks first. */
-  close() { return this.#channel.close(); }
-  [Symbol.asyncDispose]() { return this.close(); }
+  close() {
+    return this.#channel.close();
+  }
+  [Symbol.asyncDispose]() {
+    return this.close();
+  }
 
   /** Runs `body` under the lock. Rejects with a LostError if the lock was lost meanwhile. */
   using<T>(names: Names, body: Body<T>): Promise<T>;
   using<T>(names: Names, options: LockOptions | number, body: Body<T>): Promise<T>;
   using<T>(names: Names, ttl: number, options: LockOptions, body: Body<T>): Promise<T>;
   async using<T>(names: Names, ...args: unknown[]) {
-    const body = args.pop() as Body<T>, options = optionsOf(args as Settings);
+    const body = args.pop() as Body<T>,
+      options = optionsOf(args as Settings);
     demand(typeof noGenerator(body) === 'function', 'the last argument must be a function');
     return this.#run(await this.#acquire(names, options), body, options.shared);
   }
@@ -157,18 +188,29 @@ export class ClientImpl {
   }
 
   async #acquire(given: Names, options: LockOptions, known = LOCK_KEYS, token?: Uint8Array) {
-    const channel = this.#channel, names = toNames(given), fields = toFields(options, known);
+    const channel = this.#channel,
+      names = toNames(given),
+      fields = toFields(options, known);
     const { signal, detached, shared, maxHolders = 1, releaseInBackground: background } = options;
     signal?.throwIfAborted();
-    let cancelled = false, cancel!: (reason: unknown) => void;
+    let cancelled = false,
+      cancel!: (reason: unknown) => void;
     const waiting = new Promise<LockImpl | Failure>((resolve, reject) => {
-      const id = channel.start(Op.Acquire, names.map((n) => Buffer.from(n)), fields, (failure) => {
-        signal?.removeEventListener('abort', onAbort);
-        if (failure) resolve(failure);
-        else if (channel.closed) cancel(new CancelledError('the client was closed'));
-        else if (!cancelled) resolve(new LockImpl(channel, id, tag, names, this, background));
-      }, token, channel.labelOf(names));
-      const tag = channel.lastTag, onAbort = () => cancel(signal?.reason);
+      const id = channel.start(
+        Op.Acquire,
+        names.map((n) => Buffer.from(n)),
+        fields,
+        (failure) => {
+          signal?.removeEventListener('abort', onAbort);
+          if (failure) resolve(failure);
+          else if (channel.closed) cancel(new CancelledError('the client was closed'));
+          else if (!cancelled) resolve(new LockImpl(channel, id, tag, names, this, background));
+        },
+        token,
+        channel.labelOf(names),
+      );
+      const tag = channel.lastTag,
+        onAbort = () => cancel(signal?.reason);
       cancel = (reason) => {
         cancelled = true;
         channel.call(Op.Cancel, id); // Releases the lock if it was granted meanwhile.
@@ -177,10 +219,19 @@ export class ClientImpl {
       signal?.addEventListener('abort', onAbort);
     });
     // Other holders return permits too, so a wait for a second permit can succeed.
-    const own = !detached && enclosing.getStore()?.find(({ lock }) => lock.client === this &&
-      !(lock.slot && maxHolders > 1) && names.some((name) => lock.names.includes(name)));
-    if (own && await lastsASecond(waiting) && own.lock.held) {
-      const why = `a call waits for ${JSON.stringify(names)} in a block that holds that lock, ` +
+    const own =
+      !detached &&
+      enclosing
+        .getStore()
+        ?.find(
+          ({ lock }) =>
+            lock.client === this &&
+            !(lock.slot && maxHolders > 1) &&
+            names.some((name) => lock.names.includes(name)),
+        );
+    if (own && (await lastsASecond(waiting)) && own.lock.held) {
+      const why =
+        `a call waits for ${JSON.stringify(names)} in a block that holds that lock, ` +
         'and locks are not re-entrant. If the block does not await the call, set detached: true';
       if (!(shared && own.shared) && awaitsCaller(own)) cancel(new DeadlockError(why));
       else this.log(`possible deadlock: ${why}`);
@@ -209,5 +260,7 @@ export class ClientImpl {
   }
 
   /** @internal */
-  log(message: string) { this.#channel.log(message); }
+  log(message: string) {
+    this.#channel.log(message);
+  }
 }

@@ -13,11 +13,14 @@ const dropped = new FinalizationRegistry<Channel>((channel) => channel.close());
 let tooMany = 32;
 
 function openClient(connect: Connect, options: ClientOptions): Client {
-  const channel = new Channel(connect, options), client = new ClientImpl(channel);
+  const channel = new Channel(connect, options),
+    client = new ClientImpl(channel);
   dropped.register(client, channel);
   if (channels.add(channel).size === tooMany) {
-    channel.log(`${tooMany} clients are open, each with a thread and connections: close() those ` +
-      'that you no longer need, or share one (through globalThis, if modules are reloaded)');
+    channel.log(
+      `${tooMany} clients are open, each with a thread and connections: close() those ` +
+        'that you no longer need, or share one (through globalThis, if modules are reloaded)',
+    );
     tooMany *= 2;
   }
   return client;

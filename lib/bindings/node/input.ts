@@ -25,10 +25,15 @@ const KINDS: Record<string, Kind> = {
   overlap: ["'skip', 'queue' or 'allow'", (v) => OVERLAPS.includes(v) && OVERLAPS.indexOf(v)],
   unknown: ["'skip' or 'run'", (v) => (v === 'skip' || v === 'run') && Number(v === 'run')],
   signal: ['an AbortSignal', (value) => value instanceof AbortSignal && 0],
-  detached: FLAG, releaseInBackground: FLAG,
-  log: FUNCTION, password: FUNCTION, listener: FUNCTION, metricLabel: FUNCTION,
+  detached: FLAG,
+  releaseInBackground: FLAG,
+  log: FUNCTION,
+  password: FUNCTION,
+  listener: FUNCTION,
+  metricLabel: FUNCTION,
 };
-const KEYS = Object.keys(KINDS), fields = new Float64Array(KEYS.length);
+const KEYS = Object.keys(KINDS),
+  fields = new Float64Array(KEYS.length);
 
 export function toField(key: string, value: unknown) {
   const field = KINDS[key][1](value);
@@ -51,15 +56,19 @@ export function toFields(options: unknown, known: string[]) {
 export function toNames(names: unknown): string[] {
   const list = Array.isArray(names) ? [...names] : [names];
   // UTF-8 has no lone surrogates, so different names would become the same.
-  demand(list.every((name) => typeof name === 'string' && !/\p{Surrogate}/u.test(name)),
-    'the name of a lock must be a string of well-formed Unicode, or an array of such strings');
+  demand(
+    list.every((name) => typeof name === 'string' && !/\p{Surrogate}/u.test(name)),
+    'the name of a lock must be a string of well-formed Unicode, or an array of such strings',
+  );
   return list;
 }
 
 /** Takes a callback, or its result. */
 export function noGenerator<T>(value: T) {
-  demand(!/Generator/.test(Object.prototype.toString.call(value)),
-    'a generator would run after the release: call acquire inside it, and release in `finally`');
+  demand(
+    !/Generator/.test(Object.prototype.toString.call(value)),
+    'a generator would run after the release: call acquire inside it, and release in `finally`',
+  );
   return value;
 }
 
@@ -69,12 +78,16 @@ export function toCString(text: unknown, what: string): Uint8Array {
 }
 
 /** JSON.stringify alone would drop or change some values in silence. */
-export const toJson = (config: object) => JSON.stringify(config, function (key, value) {
-  demand(key !== 'password' || typeof value !== 'function', 'a password function belongs in ' +
-    'the second argument, as in open(config, { password }); or use passwordFile');
-  const plain = !['function', 'symbol', 'bigint', 'number'].includes(typeof value);
-  demand(plain || Number.isFinite(value), `${key} in the configuration must be a JSON value`);
-  const result = Buffer.isBuffer(this[key]) ? this[key].toString() : value;
-  if (typeof result === 'string') toCString(result, `${key} in the configuration`);
-  return result;
-});
+export const toJson = (config: object) =>
+  JSON.stringify(config, function (key, value) {
+    demand(
+      key !== 'password' || typeof value !== 'function',
+      'a password function belongs in ' +
+        'the second argument, as in open(config, { password }); or use passwordFile',
+    );
+    const plain = !['function', 'symbol', 'bigint', 'number'].includes(typeof value);
+    demand(plain || Number.isFinite(value), `${key} in the configuration must be a JSON value`);
+    const result = Buffer.isBuffer(this[key]) ? this[key].toString() : value;
+    if (typeof result === 'string') toCString(result, `${key} in the configuration`);
+    return result;
+  });

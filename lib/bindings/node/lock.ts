@@ -25,13 +25,20 @@ export class LockImpl {
   #released?: Promise<void>;
 
   /** @internal */
-  constructor(channel: Channel, id: bigint, tag: number, readonly names: readonly string[],
+  constructor(
+    channel: Channel,
+    id: bigint,
+    tag: number,
+    readonly names: readonly string[],
     /** @internal Keeps the garbage collector from closing it. */ readonly client: object,
-    inBackground = false) {
+    inBackground = false,
+  ) {
     [this.#channel, this.#id, this.#tag, this.#inBackground] = [channel, id, tag, inBackground];
     this.fence = channel.call(Op.Fence, id);
-    this.fences = names.length === 1 ? [this.fence] :
-      names.map((name) => channel.call(Op.Fence, id, Buffer.from(name)));
+    this.fences =
+      names.length === 1
+        ? [this.fence]
+        : names.map((name) => channel.call(Op.Fence, id, Buffer.from(name)));
     this.slot = channel.call(Op.Slot, id);
     channel.watchers[tag] = (cause) => {
       if (typeof cause !== 'string') this.#error ??= toError(cause);
@@ -47,13 +54,21 @@ export class LockImpl {
     return this.#error || this.#released ? 0 : this.#channel.call(Op.ValidMs, this.#id);
   }
   /** Unlike `signal`, this is also correct while the event loop is blocked. */
-  get held() { return this.validFor > 0; }
+  get held() {
+    return this.validFor > 0;
+  }
   /** The opposite of `held`, for routines that were written for node-redlock. */
-  get aborted() { return !this.held; }
+  get aborted() {
+    return !this.held;
+  }
   /** Why the lock is not held. */
-  get error() { return this.held ? undefined : this.#whyNotHeld(); }
+  get error() {
+    return this.held ? undefined : this.#whyNotHeld();
+  }
   /** Throws a LostError unless the lock is held. */
-  check() { if (!this.held) throw this.#whyNotHeld(); }
+  check() {
+    if (!this.held) throw this.#whyNotHeld();
+  }
 
   /** Aborts with a LostError when the lock is lost, or before it expires or the client ends. */
   get signal(): AbortSignal {
@@ -67,9 +82,13 @@ export class LockImpl {
     return this.#send(Op.Extend, toField('ttl', ttl)).then(() => this);
   }
   /** Rejects with a LostError if the lock was lost. Later calls return the first result. */
-  release() { return this.#release(OK); }
+  release() {
+    return this.#release(OK);
+  }
   /** Releases the lock. Only a loss is an error; other failures go to the log. */
-  [Symbol.asyncDispose]() { return this.finish(); }
+  [Symbol.asyncDispose]() {
+    return this.finish();
+  }
 
   /** Stops extending the lock without releasing it, and returns the release token for `attach`. */
   detach() {
@@ -100,13 +119,14 @@ export class LockImpl {
   }
 
   #release(outcome: Uint8Array) {
-    return this.#released ??= this.#send(Op.Release, outcome);
+    return (this.#released ??= this.#send(Op.Release, outcome));
   }
 
   async #send(op: Op, argument: unknown) {
     if (this.#channel.closed || this.#released) throw this.#whyNotHeld();
     const failure = await new Promise<Failure | undefined>((done) =>
-      this.#channel.start(op, this.#id, argument, done));
+      this.#channel.start(op, this.#id, argument, done),
+    );
     if (op === Op.Release) delete this.#channel.watchers[this.#tag];
     if (failure) throw toError(failure);
   }

@@ -9,15 +9,25 @@ import { CLASSES, type Connect, Event, type Failure, Op } from './native';
 type Tell = (type: Event, failure?: Failure, tag?: number) => void;
 /** A waiting call, and then its lock. */
 interface Claim {
-  names: string[]; ttl: number; tell?: Tell; timer?: ReturnType<typeof setTimeout>;
+  names: string[];
+  ttl: number;
+  tell?: Tell;
+  timer?: ReturnType<typeof setTimeout>;
   capacity: number; // How many may hold the name together.
   lifetime: number; // For how long the client would keep it.
-  job?: { at: number, apart: number, skips: boolean };
-  fence?: number; slot?: number; ends?: number; token?: string;
+  job?: { at: number; apart: number; skips: boolean };
+  fence?: number;
+  slot?: number;
+  ends?: number;
+  token?: string;
   since: number; // The start of the wait, and then of the hold.
 }
-const SKIP = 0, ALLOW = 2, HOLDER = 'fake', LONGEST_TIMER = 2 ** 31 - 1;
-const DEFAULT_TTL = 10_000, SHORTEST_TTL = 10;
+const SKIP = 0,
+  ALLOW = 2,
+  HOLDER = 'fake',
+  LONGEST_TIMER = 2 ** 31 - 1;
+const DEFAULT_TTL = 10_000,
+  SHORTEST_TTL = 10;
 const fail = (kind: typeof HeldError, names: string[], why: string, holder = '', left = -1) =>
   [CLASSES.indexOf(kind) + 1, `${names.join(', ')}: ${why}`, holder, left] as Failure;
 const lost = ({ names }: Claim) => fail(LostError, names, 'lost: it expired, or was taken away');
@@ -68,18 +78,21 @@ export class FakeServers {
     const events: unknown[] = [];
     const claims = new Set<Claim>(); // A claim serves as the number of its lock.
     return (op, target, argument, tag, token) => {
-      const claim = target as Claim, tell: Tell = (type, failure, value = tag) => {
-        events.push(type, value, failure);
-        Promise.resolve().then(wake); // Fake timers may replace queueMicrotask.
-      };
+      const claim = target as Claim,
+        tell: Tell = (type, failure, value = tag) => {
+          events.push(type, value, failure);
+          Promise.resolve().then(wake); // Fake timers may replace queueMicrotask.
+        };
       switch (op) {
         case Op.Acquire: {
-          const names = (target as Buffer[]).map(String), key = token?.subarray(0, -1).toString();
+          const names = (target as Buffer[]).map(String),
+            key = token?.subarray(0, -1).toString();
           const started = this.#acquire(names, argument as Float64Array, tell, key);
           claims.add(started);
           return started;
         }
-        case Op.Extend: return tell(Event.Done, this.#extend(claim, argument as number));
+        case Op.Extend:
+          return tell(Event.Done, this.#extend(claim, argument as number));
         case Op.Release:
           tell(Event.Done, this.#problem(claim));
           return this.#end(claim);
@@ -87,30 +100,55 @@ export class FakeServers {
           claims.delete(claim);
           claim.tell = undefined;
           this.#expireIn(claim, validMs(claim));
-          return claim.token ??= randomBytes(16).toString('hex');
-        case Op.ValidMs: return validMs(claim);
-        case Op.Fence: return claim.fence;
-        case Op.Slot: return claim.slot;
-        case Op.Inspect: return tell(Event.Done, this.#refusal([String(argument)], 1));
-        case Op.Cancel: return this.#end(claim);
-        case Op.Close: return claims.forEach((each) => this.#end(each));
-        case Op.Metrics: return '';
-        case Op.Events: return events.splice(0);
+          return (claim.token ??= randomBytes(16).toString('hex'));
+        case Op.ValidMs:
+          return validMs(claim);
+        case Op.Fence:
+          return claim.fence;
+        case Op.Slot:
+          return claim.slot;
+        case Op.Inspect:
+          return tell(Event.Done, this.#refusal([String(argument)], 1));
+        case Op.Cancel:
+          return this.#end(claim);
+        case Op.Close:
+          return claims.forEach((each) => this.#end(each));
+        case Op.Metrics:
+          return '';
+        case Op.Events:
+          return events.splice(0);
       }
     };
   };
 
   #acquire(names: string[], fields: Float64Array, tell: Tell, token?: string) {
-    const [givenTtl, wait, autoExtend = 1, maxHold = 3_600_000, , shared,
-      permits, at, per, overlap = SKIP] = Array.from(fields, (n) => (n < 0 ? undefined : n));
+    const [
+      givenTtl,
+      wait,
+      autoExtend = 1,
+      maxHold = 3_600_000,
+      ,
+      shared,
+      permits,
+      at,
+      per,
+      overlap = SKIP,
+    ] = Array.from(fields, (n) => (n < 0 ? undefined : n));
     const ttlWithinMaxHold = Math.max(maxHold || Infinity, SHORTEST_TTL);
     const ttl = givenTtl ?? Math.min(DEFAULT_TTL, this.maxTtl, ttlWithinMaxHold);
     demand(names.length > 0 && names.length <= 16 && !names.includes(''), 'give 1 to 16 names');
     this.#checkTtl(ttl);
-    const capacity = shared || overlap === ALLOW ? Infinity : permits ?? 1;
+    const capacity = shared || overlap === ALLOW ? Infinity : (permits ?? 1);
     const lifetime = autoExtend ? maxHold || Infinity : ttl;
-    const claim: Claim = { names, ttl, tell, capacity, lifetime, slot: permits && 1,
-      since: Date.now() };
+    const claim: Claim = {
+      names,
+      ttl,
+      tell,
+      capacity,
+      lifetime,
+      slot: permits && 1,
+      since: Date.now(),
+    };
     if (token !== undefined) return this.#attach(claim, token);
     if (at ?? per) claim.job = { at: at ?? Date.now(), apart: (per ?? 0) / 2, skips: !overlap };
     demand(at || (per ?? Infinity) >= 2000, "the job's period must be at least 2 s");
@@ -122,8 +160,10 @@ export class FakeServers {
   }
 
   #attach(claim: Claim, token: string) {
-    const old = [...this.#holders].find((holder) =>
-      holder.token === token && claim.names.every((name) => holder.names.includes(name)));
+    const old = [...this.#holders].find(
+      (holder) =>
+        holder.token === token && claim.names.every((name) => holder.names.includes(name)),
+    );
     const problem = this.#extend(old ?? claim, claim.ttl);
     claim.tell?.(Event.Done, problem);
     const { tell, since } = claim;
@@ -131,7 +171,8 @@ export class FakeServers {
   }
 
   #attempt(claim: Claim, last: boolean) {
-    const { names, job } = claim, ran = this.#lastRuns.get(names[0]) ?? -Infinity;
+    const { names, job } = claim,
+      ran = this.#lastRuns.get(names[0]) ?? -Infinity;
     if (job && this.#available && job.at - ran < Math.max(job.apart, 1)) {
       return this.#end(claim, fail(AlreadyRunError, names, 'it has already run', HOLDER));
     }
@@ -177,8 +218,11 @@ export class FakeServers {
     this.#end(claim, lost(claim), Event.LockLost);
   }
 
-  #end(claim: Claim, why = fail(CancelledError, claim.names, 'the wait was cancelled'),
-    event = Event.LockReleased) {
+  #end(
+    claim: Claim,
+    why = fail(CancelledError, claim.names, 'the wait was cancelled'),
+    event = Event.LockReleased,
+  ) {
     clearTimeout(claim.timer);
     claim.ends = 0;
     if (this.#waiters.delete(claim)) claim.tell?.(Event.Done, why);
@@ -186,8 +230,12 @@ export class FakeServers {
     if (this.#holders.delete(claim)) this.#serve();
   }
 
-  #serve() { for (const claim of this.#waiters) this.#attempt(claim, false); }
-  #problem(claim: Claim) { return validMs(claim) ? this.#refusal([], 1) : lost(claim); }
+  #serve() {
+    for (const claim of this.#waiters) this.#attempt(claim, false);
+  }
+  #problem(claim: Claim) {
+    return validMs(claim) ? this.#refusal([], 1) : lost(claim);
+  }
   #checkTtl(ms: number) {
     demand(ms >= SHORTEST_TTL && ms <= this.maxTtl, 'ttl must be 10 ms to maxTtl');
   }

@@ -22,8 +22,9 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 MANUAL = ROOT / "docs/python.md"
-VERSION = re.findall(r'HOLDFAST_VERSION "(.+)"',
-                     (ROOT / "include/holdfast/version.h").read_text())[0]
+VERSION = re.findall(r'HOLDFAST_VERSION "(.+)"', (ROOT / "include/holdfast/version.h").read_text())[
+    0
+]
 NAME = f"holdfast_lock-{VERSION}"
 METADATA = f"""Metadata-Version: 2.1
 Name: holdfast-lock
@@ -41,11 +42,16 @@ Description-Content-Type: text/markdown
 
 def platform_tag(libraries: list[Path]) -> str:
     """Names the oldest systems that have every symbol version that the libraries need."""
-    elf = subprocess.check_output(["readelf", "--file-header", "--version-info", *libraries],
-                                  text=True, env={**os.environ, "LC_ALL": "C"})
+    elf = subprocess.check_output(
+        ["readelf", "--file-header", "--version-info", *libraries],
+        text=True,
+        env={**os.environ, "LC_ALL": "C"},
+    )
     machine = "aarch64" if "AArch64" in elf else platform.machine()
-    glibc, libstdcxx = (max(map(int, re.findall(rf"Name: {prefix}(\d+)", elf)), default=0)
-                        for prefix in (r"GLIBC_2\.", r"GLIBCXX_3\.4\."))
+    glibc, libstdcxx = (
+        max(map(int, re.findall(rf"Name: {prefix}(\d+)", elf)), default=0)
+        for prefix in (r"GLIBC_2\.", r"GLIBCXX_3\.4\.")
+    )
     # manylinux_2_34 promises the C++ runtime of gcc 11, and manylinux_2_35 that of gcc 12.
     if libstdcxx > 30:
         return f"linux_{machine}"
@@ -61,16 +67,18 @@ def pack(folder: str, readme: bytes, native: list[Path], tag: str) -> str:
     """Writes a wheel into `folder`, and returns its name."""
     sources = [*HERE.glob("holdfast/*.py"), HERE / "holdfast/py.typed"]
     files = {f"holdfast/{path.name}": path.read_bytes() for path in sorted(sources)}
-    files["holdfast/__init__.py"] = re.sub(rb"__version__ = .*",
-                                           f'__version__ = "{VERSION}"'.encode(),
-                                           files["holdfast/__init__.py"])
+    files["holdfast/__init__.py"] = re.sub(
+        rb"__version__ = .*", f'__version__ = "{VERSION}"'.encode(), files["holdfast/__init__.py"]
+    )
     files.update({f"holdfast/native/{path.name}": path.read_bytes() for path in sorted(native)})
     info = f"{NAME}.dist-info"
     files[f"{info}/LICENSE"] = (ROOT / "LICENSE").read_bytes()
     files[f"{info}/METADATA"] = METADATA.encode() + readme
-    files[f"{info}/WHEEL"] = (f"Wheel-Version: 1.0\nGenerator: holdfast ({VERSION})\n"
-                              f"Root-Is-Purelib: {'false' if native else 'true'}\n"
-                              f"Tag: py3-none-{tag}\n").encode()
+    files[f"{info}/WHEEL"] = (
+        f"Wheel-Version: 1.0\nGenerator: holdfast ({VERSION})\n"
+        f"Root-Is-Purelib: {'false' if native else 'true'}\n"
+        f"Tag: py3-none-{tag}\n"
+    ).encode()
     records = "".join(record(path, content) for path, content in files.items())
     files[f"{info}/RECORD"] = f"{records}{info}/RECORD,,\n".encode()
 
@@ -90,15 +98,18 @@ def compile_library(build: str) -> Path:
         subprocess.check_call(["cmake", "-S", ROOT, "-B", build, "-DHOLDFAST_BUILD_PROGRAM=OFF"])
         subprocess.check_call(["cmake", "--build", build, "--target", "holdfast_c", "-j", jobs])
     except (OSError, subprocess.CalledProcessError) as cause:
-        sys.exit(f"holdfast-lock cannot be compiled: {cause}\n"
-                 "Install a released wheel, or the build dependencies. On Debian:\n"
-                 "  apt install cmake make g++ libasio-dev libhiredis-dev libabsl-dev libssl-dev "
-                 "libyaml-cpp-dev")
+        sys.exit(
+            f"holdfast-lock cannot be compiled: {cause}\n"
+            "Install a released wheel, or the build dependencies. On Debian:\n"
+            "  apt install cmake make g++ libasio-dev libhiredis-dev libabsl-dev libssl-dev "
+            "libyaml-cpp-dev"
+        )
     return Path(build, "lib/bindings/c/libholdfast_c.so.1")
 
 
-def prepare_metadata_for_build_wheel(metadata_directory: str,
-                                     config_settings: object = None) -> str:
+def prepare_metadata_for_build_wheel(
+    metadata_directory: str, config_settings: object = None
+) -> str:
     """Lets tools resolve dependencies without compiling."""
     info = Path(metadata_directory, f"{NAME}.dist-info")
     info.mkdir()
@@ -106,8 +117,9 @@ def prepare_metadata_for_build_wheel(metadata_directory: str,
     return info.name
 
 
-def build_wheel(wheel_directory: str, config_settings: object = None,
-                metadata_directory: object = None) -> str:
+def build_wheel(
+    wheel_directory: str, config_settings: object = None, metadata_directory: object = None
+) -> str:
     readme = MANUAL.read_bytes()
     if platform.libc_ver()[0] != "glibc":
         return pack(wheel_directory, readme, [], "any")

@@ -37,8 +37,15 @@ class Holdfast(ConanFile):
 
     def export_sources(self) -> None:
         root = os.path.join(self.recipe_folder, "../../..")
-        for files in ("CMakeLists.txt", "LICENSE", "include/*", "lib/*", "scripts/cmake/*",
-                      "scripts/package/*.cmake", "scripts/package/*.in"):
+        for files in (
+            "CMakeLists.txt",
+            "LICENSE",
+            "include/*",
+            "lib/*",
+            "scripts/cmake/*",
+            "scripts/package/*.cmake",
+            "scripts/package/*.in",
+        ):
             copy(self, files, root, self.export_sources_folder)
 
     def layout(self) -> None:
@@ -85,14 +92,26 @@ class Holdfast(ConanFile):
         self.cpp_info.defines = ["ASIO_STANDALONE", "ASIO_DISABLE_STD_ALIGNED_ALLOC"]
         compiler = self.settings.compiler
         if compiler == "clang" and Version(compiler.version) < 17:
-            self.cpp_info.defines += ["__cpp_impl_coroutine=201902L", "ASIO_HAS_CO_AWAIT=1",
-                                      "ASIO_HAS_STD_COROUTINE=1"]
-            self.cpp_info.cxxflags = ["-Wno-builtin-macro-redefined",
-                                      "-Wno-reserved-macro-identifier"]
+            self.cpp_info.defines += [
+                "__cpp_impl_coroutine=201902L",
+                "ASIO_HAS_CO_AWAIT=1",
+                "ASIO_HAS_STD_COROUTINE=1",
+            ]
+            self.cpp_info.cxxflags = [
+                "-Wno-builtin-macro-redefined",
+                "-Wno-reserved-macro-identifier",
+            ]
         self.cpp_info.system_libs = ["pthread"]
         self.cpp_info.requires = [
-            "abseil::absl_any_invocable", "abseil::absl_flat_hash_map",
-            "abseil::absl_inlined_vector", "abseil::absl_status", "abseil::absl_statusor",
+            "abseil::absl_any_invocable",
+            "abseil::absl_flat_hash_map",
+            "abseil::absl_inlined_vector",
+            "abseil::absl_status",
+            "abseil::absl_statusor",
             "abseil::absl_time",
-            "asio::asio", "hiredis::hiredislib", "openssl::crypto", "openssl::ssl",
-            "yaml-cpp::yaml-cpp"]
+            "asio::asio",
+            "hiredis::hiredislib",
+            "openssl::crypto",
+            "openssl::ssl",
+            "yaml-cpp::yaml-cpp",
+        ]

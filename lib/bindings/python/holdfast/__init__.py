@@ -1,16 +1,45 @@
 """Distributed locks on Redis. A native thread extends them, even while Python is blocked."""
 from ._client import AsyncClientLike, Client, ClientLike, Inspection, LockLike
-from ._errors import (AlreadyRunError, CancelledError, DeadlockError, Error, HeldError,
-                      InvalidArgumentError, LostError, MisconfiguredError, NoQuorumError,
-                      OtherError, PermissionDeniedError, UndecidedError)
+from ._errors import (
+    AlreadyRunError,
+    CancelledError,
+    DeadlockError,
+    Error,
+    HeldError,
+    InvalidArgumentError,
+    LostError,
+    MisconfiguredError,
+    NoQuorumError,
+    OtherError,
+    PermissionDeniedError,
+    UndecidedError,
+)
 from ._lock import Lock, LockRequest
 from ._session import LockEvent
 
 __version__ = "0"  # Set by build_backend.py.
-__all__ = ["AlreadyRunError", "CancelledError", "Client", "DeadlockError", "Error", "HeldError",
-           "InvalidArgumentError", "Lock", "LockRequest", "LostError", "MisconfiguredError",
-           "NoQuorumError", "OtherError", "PermissionDeniedError", "UndecidedError",
-           "AsyncClientLike", "ClientLike", "Inspection", "LockEvent", "LockLike"]
+__all__ = [
+    "AlreadyRunError",
+    "CancelledError",
+    "Client",
+    "DeadlockError",
+    "Error",
+    "HeldError",
+    "InvalidArgumentError",
+    "Lock",
+    "LockRequest",
+    "LostError",
+    "MisconfiguredError",
+    "NoQuorumError",
+    "OtherError",
+    "PermissionDeniedError",
+    "UndecidedError",
+    "AsyncClientLike",
+    "ClientLike",
+    "Inspection",
+    "LockEvent",
+    "LockLike",
+]
 
 for _name in __all__:  # Tracebacks and pickles must not name private modules.
     globals()[_name].__module__ = __name__

@@ -18,8 +18,10 @@ log = logging.getLogger("holdfast")
 Time = Union[float, timedelta]
 Names = Union[str, Sequence[str]]
 _LARGEST = 2**42  # The largest time that the C interface converts, and then refuses by our name.
-_BARE_TIME = re.compile(r"""\b(ttl|wait|maxTtl|maxHold|retryDelay|retryJitter|[a-z]\w+Timeout)"""
-                        r"""["']?:\s*["']?([1-9][\d.]*)["']?[ \t]*(?:[,}#\r\n]|$)""")
+_BARE_TIME = re.compile(
+    r"""\b(ttl|wait|maxTtl|maxHold|retryDelay|retryJitter|[a-z]\w+Timeout)"""
+    r"""["']?:\s*["']?([1-9][\d.]*)["']?[ \t]*(?:[,}#\r\n]|$)"""
+)
 
 
 def _expect(option: str, value: object, expected: str, *types: type) -> None:
@@ -39,8 +41,14 @@ def configuration(config: Mapping[str, object] | str) -> bytes:
     if not isinstance(config, str):
         config = json.dumps(dict(config), ensure_ascii=False, default=_json_value)
     for key, number in _BARE_TIME.findall(config):
-        log.warning("%s in the configuration has no unit, and means %s milliseconds, not seconds: "
-                    "write '%sms', '%ss' or a timedelta", key, number, number, number)
+        log.warning(
+            "%s in the configuration has no unit, and means %s milliseconds, not seconds: "
+            "write '%sms', '%ss' or a timedelta",
+            key,
+            number,
+            number,
+            number,
+        )
     return encode("config", config)
 
 
@@ -59,8 +67,9 @@ def names(value: Names) -> dict[str, bytes]:
     return {name: encode("name", name, terminated=False) for name in listed}
 
 
-def milliseconds(option: str, value: Time | None, infinite: int = _LARGEST,
-                 default: int = DEFAULT) -> int:
+def milliseconds(
+    option: str, value: Time | None, infinite: int = _LARGEST, default: int = DEFAULT
+) -> int:
     if value is None:
         return default
     _expect(option, value, "a number of seconds or a timedelta", int, float, timedelta)
@@ -84,23 +93,44 @@ def _choice(option: str, value: str | None, choices: dict[str, int]) -> int:
     return DEFAULT if value is None else choices[value]
 
 
-def options(ttl: Time | None, wait: Time | None, max_hold: Time | None,
-            auto_extend: bool | None = None, fair: bool | None = None, shared: bool | None = None,
-            max_holders: int | None = None, release_in_background: bool = False) -> Options:
+def options(
+    ttl: Time | None,
+    wait: Time | None,
+    max_hold: Time | None,
+    auto_extend: bool | None = None,
+    fair: bool | None = None,
+    shared: bool | None = None,
+    max_holders: int | None = None,
+    release_in_background: bool = False,
+) -> Options:
     _expect("max_holders", max_holders, "an int", int, type(None))
     if max_holders is not None and not 1 <= max_holders <= 1000:
         raise InvalidArgumentError(f"max_holders must be 1 to 1,000, not {max_holders}")
     chosen = Options(
-        ctypes.sizeof(Options), milliseconds("ttl", ttl), milliseconds("wait", wait, WAIT_FOREVER),
-        _flag("auto_extend", auto_extend), milliseconds("max_hold", max_hold, 0),
-        _flag("fair", fair), _flag("shared", shared), max_holders or DEFAULT,
-        DEFAULT, DEFAULT, DEFAULT, DEFAULT)
+        ctypes.sizeof(Options),
+        milliseconds("ttl", ttl),
+        milliseconds("wait", wait, WAIT_FOREVER),
+        _flag("auto_extend", auto_extend),
+        milliseconds("max_hold", max_hold, 0),
+        _flag("fair", fair),
+        _flag("shared", shared),
+        max_holders or DEFAULT,
+        DEFAULT,
+        DEFAULT,
+        DEFAULT,
+        DEFAULT,
+    )
     chosen.release_in_background = _flag("release_in_background", release_in_background) == 1
     return chosen
 
 
-def add_job(to: Options, at: datetime | float | None, per: Time | None,
-            overlap: str | None, unknown: str | None) -> Options:
+def add_job(
+    to: Options,
+    at: datetime | float | None,
+    per: Time | None,
+    overlap: str | None,
+    unknown: str | None,
+) -> Options:
     if at is None and per is None:
         raise TypeError("run_once needs `at`, the scheduled time, or `per`, the job's period")
     _expect("at", at, "a datetime or seconds since 1970", datetime, int, float, type(None))

@@ -6,8 +6,13 @@ from collections.abc import Callable, Mapping
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from datetime import datetime
 from functools import wraps
-from inspect import (isasyncgenfunction, iscoroutine, iscoroutinefunction, isgeneratorfunction,
-                     unwrap)
+from inspect import (
+    isasyncgenfunction,
+    iscoroutine,
+    iscoroutinefunction,
+    isgeneratorfunction,
+    unwrap,
+)
 from typing import Any, Literal, NamedTuple, Protocol, cast
 
 from ._arguments import Names, Time, add_job, configuration, encode, names, options
@@ -21,17 +26,22 @@ class LockLike(Protocol):
 
     fence: int
 
-    def check(self) -> None: ...
+    def check(self) -> None:
+        ...
 
 
 class ClientLike(Protocol):
-    def lock(self, name: Names, *, ttl: Time | None = None,
-             wait: Time | None = None) -> AbstractContextManager[LockLike]: ...
+    def lock(
+        self, name: Names, *, ttl: Time | None = None, wait: Time | None = None
+    ) -> AbstractContextManager[LockLike]:
+        ...
 
 
 class AsyncClientLike(Protocol):
-    def lock(self, name: Names, *, ttl: Time | None = None,
-             wait: Time | None = None) -> AbstractAsyncContextManager[LockLike]: ...
+    def lock(
+        self, name: Names, *, ttl: Time | None = None, wait: Time | None = None
+    ) -> AbstractAsyncContextManager[LockLike]:
+        ...
 
 
 class Inspection(NamedTuple):
@@ -50,10 +60,15 @@ class Client(AbstractContextManager["Client"], AbstractAsyncContextManager["Clie
     block. `metric_label` maps a lock's name to its `lock_label` in the metrics.
     """
 
-    def __init__(self, config: Mapping[str, object] | str | None = None, *,
-                 file: str | os.PathLike[str] | None = None,
-                 password: Password | None = None, listener: Listener | None = None,
-                 metric_label: Labeler | None = None) -> None:
+    def __init__(
+        self,
+        config: Mapping[str, object] | str | None = None,
+        *,
+        file: str | os.PathLike[str] | None = None,
+        password: Password | None = None,
+        listener: Listener | None = None,
+        metric_label: Labeler | None = None,
+    ) -> None:
         if config is not None and file is not None:
             raise TypeError("pass either config or file, not both")
         if password is not None and (not callable(password) or iscoroutinefunction(password)):
@@ -97,45 +112,80 @@ class Client(AbstractContextManager["Client"], AbstractAsyncContextManager["Clie
 
     def metrics(self, **labels: str) -> str:
         """Returns the metrics as Prometheus text, with `labels` in each sample. Sends nothing."""
-        escapes = str.maketrans({"\\": r"\\", '"': r'\"', "\n": r"\n"})
+        escapes = str.maketrans({"\\": r"\\", '"': r"\"", "\n": r"\n"})
         pairs = (f'{key}="{str(value).translate(escapes)}"' for key, value in labels.items())
         return self._session().metrics(encode("a label", ",".join(pairs)))
 
     def attach(self, name: Names, token: str, *, ttl: Time | None = None) -> Lock:
         """Takes over a lock by the result of its `detach()`, and extends it once, by `ttl`."""
-        return LockRequest(self._session, names(name), options(ttl, 0, None),
-                           encode("token", token)).acquire()
+        return LockRequest(
+            self._session, names(name), options(ttl, 0, None), encode("token", token)
+        ).acquire()
 
     async def attach_async(self, name: Names, token: str, *, ttl: Time | None = None) -> Lock:
         return await asyncio.to_thread(self.attach, name, token, ttl=ttl)
 
-    def lock(self, name: Names, *, ttl: Time | None = None, wait: Time | None = None,
-             max_hold: Time | None = None, auto_extend: bool | None = None,
-             fair: bool | None = None, shared: bool | None = None,
-             max_holders: int | None = None, release_in_background: bool = False) -> LockRequest:
+    def lock(
+        self,
+        name: Names,
+        *,
+        ttl: Time | None = None,
+        wait: Time | None = None,
+        max_hold: Time | None = None,
+        auto_extend: bool | None = None,
+        fair: bool | None = None,
+        shared: bool | None = None,
+        max_holders: int | None = None,
+        release_in_background: bool = False,
+    ) -> LockRequest:
         """Describes a lock on one name or several. By default, acquiring it does not wait."""
-        return LockRequest(self._session, names(name), options(
-            ttl, wait, max_hold, auto_extend, fair, shared, max_holders, release_in_background))
+        return LockRequest(
+            self._session,
+            names(name),
+            options(
+                ttl, wait, max_hold, auto_extend, fair, shared, max_holders, release_in_background
+            ),
+        )
 
-    def run_once(self, name: str, *, at: datetime | float | None = None, per: Time | None = None,
-                 overlap: Literal["skip", "queue", "allow"] | None = None, ttl: Time | None = None,
-                 wait: Time | None = None, max_hold: Time | None = None,
-                 unknown: Literal["skip", "run"] | None = None) -> LockRequest:
+    def run_once(
+        self,
+        name: str,
+        *,
+        at: datetime | float | None = None,
+        per: Time | None = None,
+        overlap: Literal["skip", "queue", "allow"] | None = None,
+        ttl: Time | None = None,
+        wait: Time | None = None,
+        max_hold: Time | None = None,
+        unknown: Literal["skip", "run"] | None = None,
+    ) -> LockRequest:
         """Describes a job's lock: one caller for each time enters, others get AlreadyRunError.
 
         `at` is a datetime with a time zone, or seconds since 1970. The default is now.
         If a restart or failover may have erased the run's record, `unknown="run"` risks a repeat.
         """
-        return LockRequest(self._session, names(name),
-                           add_job(options(ttl, wait, max_hold), at, per, overlap, unknown))
+        return LockRequest(
+            self._session,
+            names(name),
+            add_job(options(ttl, wait, max_hold), at, per, overlap, unknown),
+        )
 
-    def atomize(self, name: Names | Callable[..., Names], *, ttl: Time | None = None,
-                wait: Time | None = 5, max_hold: Time | None = None, fair: bool | None = None,
-                shared: bool | None = None, max_holders: int | None = None,
-                release_in_background: bool = False) -> Callable[[Function], Function]:
+    def atomize(
+        self,
+        name: Names | Callable[..., Names],
+        *,
+        ttl: Time | None = None,
+        wait: Time | None = 5,
+        max_hold: Time | None = None,
+        fair: bool | None = None,
+        shared: bool | None = None,
+        max_holders: int | None = None,
+        release_in_background: bool = False,
+    ) -> Callable[[Function], Function]:
         """Runs each call of a function under a lock. A callable `name` gets its arguments."""
-        chosen = options(ttl, wait, max_hold, None, fair, shared, max_holders,
-                         release_in_background)
+        chosen = options(
+            ttl, wait, max_hold, None, fair, shared, max_holders, release_in_background
+        )
 
         def request(*args: Any, **kwargs: Any) -> LockRequest:
             computed = names(name(*args, **kwargs) if callable(name) else name)

@@ -49,5 +49,14 @@ class OtherError(Error):
     """Any other failure, such as a missing file."""
 
 
-BY_CODE = {1: HeldError, 2: UndecidedError, 3: NoQuorumError, 4: LostError, 5: MisconfiguredError,
-           6: AlreadyRunError, 7: CancelledError, 8: InvalidArgumentError, 9: PermissionDeniedError}
+BY_CODE = {
+    1: HeldError,
+    2: UndecidedError,
+    3: NoQuorumError,
+    4: LostError,
+    5: MisconfiguredError,
+    6: AlreadyRunError,
+    7: CancelledError,
+    8: InvalidArgumentError,
+    9: PermissionDeniedError,
+}

@@ -17,8 +17,16 @@ from functools import partial
 from typing import Any, TypeVar, cast
 
 from ._arguments import Time, encode, log, milliseconds
-from ._errors import (AlreadyRunError, CancelledError, DeadlockError, Error, HeldError, LostError,
-                      OtherError, UndecidedError)
+from ._errors import (
+    AlreadyRunError,
+    CancelledError,
+    DeadlockError,
+    Error,
+    HeldError,
+    LostError,
+    OtherError,
+    UndecidedError,
+)
 from ._native import DONE, LOST, NOTICE, OVERLAP, WAIT_FOREVER, Options, library
 from ._session import Result, Session, await_dropped_clients, sessions, tags
 
@@ -138,9 +146,13 @@ class Lock:
         if max(wanted.once_at_ms, wanted.once_per_ms) >= 0 and wanted.overlap <= OVERLAP["skip"]:
             return ""  # Such a job does not wait for its previous run.
         for name in self.names:
-            own = [lock._capacity for lock in self._session.held.get((self._caller, name), ())
-                   if lock.held and lock._options.overlap != OVERLAP["allow"]
-                   and (lock._block or not certainly)]
+            own = [
+                lock._capacity
+                for lock in self._session.held.get((self._caller, name), ())
+                if lock.held
+                and lock._options.overlap != OVERLAP["allow"]
+                and (lock._block or not certainly)
+            ]
             if own and (len(own) >= self._capacity or own[0] != self._capacity):
                 return name
         return ""
@@ -169,8 +181,13 @@ _SHARED = "a lock object that is used several times at once: call locks.lock() f
 class LockRequest:
     """Names and options, for `with`, `async with` or `acquire`. Each use is a separate holder."""
 
-    def __init__(self, session: Callable[[], Session], names: dict[str, bytes],
-                 options: Options, token: bytes | None = None) -> None:
+    def __init__(
+        self,
+        session: Callable[[], Session],
+        names: dict[str, bytes],
+        options: Options,
+        token: bytes | None = None,
+    ) -> None:
         self._session, self._names, self._options, self._token = session, names, options, token
         self._locks: dict[Lock, None] = {}  # Those not released, in order.
         self._entered: set[Lock] = set()
@@ -238,8 +255,10 @@ class LockRequest:
         # If threads share this object, one whose acquire has failed must not release for another.
         if own or len(locks) == len(self._users) == 1:
             return (own or locks)[-1]
-        raise LostError(f"this thread or task does not hold the lock {list(self._names)}: to "
-                        "release it for another one, use the result of acquire()")
+        raise LostError(
+            f"this thread or task does not hold the lock {list(self._names)}: to "
+            "release it for another one, use the result of acquire()"
+        )
 
     def _begin_block(self, lock: Lock) -> None:
         # The end of a block finds its lock by the caller, so each caller may have only one.
@@ -272,8 +291,10 @@ class LockRequest:
             session.acquire(list(self._names.values()), self._token, self._options, tag, number)
             yield lock
             lock.fence = session.invoke("fence", number, None, 0)
-            lock.fences = {name: session.invoke("fence", number, encoded, len(encoded))
-                           for name, encoded in self._names.items()}
+            lock.fences = {
+                name: session.invoke("fence", number, encoded, len(encoded))
+                for name, encoded in self._names.items()
+            }
             lock.slot = session.invoke("slot", number) or None
             if session.closed:  # The fencing tokens may be gone.
                 raise CancelledError("the client was closed")
@@ -356,8 +377,11 @@ def _end_locks(interpreter_ends: bool) -> None:
     locks = {lock for lock in _live_locks.copy() if lock._session.pid == os.getpid()}
     busy = {lock._session for lock in locks if lock._thread in daemons}
     ending = [lock for lock in locks if lock._thread not in daemons and lock._session in ours]
-    releases = _Deferred(partial(library(True).holdfast_release, lock._session.handle, lock._number,
-                                 b"SystemExit") for lock in ending if lock._session in busy)
+    releases = _Deferred(
+        partial(library(True).holdfast_release, lock._session.handle, lock._number, b"SystemExit")
+        for lock in ending
+        if lock._session in busy
+    )
     releases.extend(partial(library(True).holdfast_close, each.handle) for each in ours - busy)
     if interpreter_ends:
         # Python clears `sys` last, after it has flushed open files and run the other finalizers.

@@ -18,9 +18,23 @@ LOCK_EVENTS = {LOCK_ACQUIRED: "acquired", LOCK_RELEASED: "released", LOCK_LOST: 
 
 
 class Options(ctypes.Structure):
-    _fields_ = [(name, c_int64) for name in (
-        "size", "ttl_ms", "wait_ms", "auto_extend", "max_hold_ms", "fair", "shared", "max_holders",
-        "once_at_ms", "once_per_ms", "overlap", "unknown")]
+    _fields_ = [
+        (name, c_int64)
+        for name in (
+            "size",
+            "ttl_ms",
+            "wait_ms",
+            "auto_extend",
+            "max_hold_ms",
+            "fair",
+            "shared",
+            "max_holders",
+            "once_at_ms",
+            "once_per_ms",
+            "overlap",
+            "unknown",
+        )
+    ]
     release_in_background = False  # Only for this package.
 
 
@@ -30,19 +44,32 @@ class Event(ctypes.Structure):
 
 _P, _U64 = c_void_p, c_uint64
 _SIGNATURES: dict[str, list[Any]] = {  # The result, then the arguments.
-    "error_code": [c_int, _P], "error_message": [c_char_p, _P], "detach": [_P, _P, _U64, _P],
-    "error_holder": [c_char_p, _P], "error_remaining_ms": [c_int64, _P], "error_free": [None, _P],
-    "open_with": [_P, c_char_p, c_char_p, _P, c_int, _P], "close": [None, _P],
-    "free": [None, _P], "release": [_P, _P, _U64, c_char_p], "cancel": [None, _P, _U64],
-    "valid_ms": [c_int64, _P, _U64], "fence": [_U64, _P, _U64, c_char_p, c_size_t],
-    "slot": [c_int, _P, _U64], "queue_new": [_P, _P], "queue_fd": [c_int, _P],
-    "queue_next": [_P, _P, c_int, _P], "queue_free": [None, _P],
+    "error_code": [c_int, _P],
+    "error_message": [c_char_p, _P],
+    "detach": [_P, _P, _U64, _P],
+    "error_holder": [c_char_p, _P],
+    "error_remaining_ms": [c_int64, _P],
+    "error_free": [None, _P],
+    "open_with": [_P, c_char_p, c_char_p, _P, c_int, _P],
+    "close": [None, _P],
+    "free": [None, _P],
+    "release": [_P, _P, _U64, c_char_p],
+    "cancel": [None, _P, _U64],
+    "valid_ms": [c_int64, _P, _U64],
+    "fence": [_U64, _P, _U64, c_char_p, c_size_t],
+    "slot": [c_int, _P, _U64],
+    "queue_new": [_P, _P],
+    "queue_fd": [c_int, _P],
+    "queue_next": [_P, _P, c_int, _P],
+    "queue_free": [None, _P],
     "give_password": [None, _P, _U64, c_char_p, c_int],
     "start_inspect": [_P, _P, c_char_p, c_size_t, _P, _U64],
-    "metrics": [_P, _P, c_char_p, _P], "listen": [None, _P, _P],
+    "metrics": [_P, _P, c_char_p, _P],
+    "listen": [None, _P, _P],
     "start_acquire_with": [_P, _P, _P, _P, c_size_t, c_char_p, c_char_p, _P, _P, _U64, _P],
     "start_extend": [_P, _P, _U64, c_int64, _P, _U64],
-    "start_release": [_P, _P, _U64, c_char_p, _P, _U64]}
+    "start_release": [_P, _P, _U64, c_char_p, _P, _U64],
+}
 
 
 @cache
@@ -55,11 +82,18 @@ def library(blocking: bool = False) -> ctypes.CDLL:
         # This finds a loaded library even if a deploy has since deleted its file.
         loaded = ctypes.CDLL(path) if blocking else ctypes.PyDLL(path)
     except OSError as error:
-        cause = error if sys.platform != "linux" or os.path.exists(path) else (
-            "this installation has only the fake servers (pip replaces it only with "
-            "--force-reinstall)")
-        raise OtherError(f"{cause}. A real client needs Linux with glibc 2.34+ (not Alpine), and "
-                         "the manylinux wheel. Unit tests can use holdfast.testing") from None
+        cause = (
+            error
+            if sys.platform != "linux" or os.path.exists(path)
+            else (
+                "this installation has only the fake servers (pip replaces it only with "
+                "--force-reinstall)"
+            )
+        )
+        raise OtherError(
+            f"{cause}. A real client needs Linux with glibc 2.34+ (not Alpine), and "
+            "the manylinux wheel. Unit tests can use holdfast.testing"
+        ) from None
     for name, (result, *arguments) in _SIGNATURES.items():
         function = getattr(loaded, "holdfast_" + name)
         function.restype, function.argtypes = result, arguments

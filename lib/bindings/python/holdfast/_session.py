@@ -16,8 +16,18 @@ from typing import Any, NamedTuple
 
 from ._arguments import encode, log
 from ._errors import Error
-from ._native import (DONE, LOCK_EVENTS, NOTICE, PASSWORD, TOKEN_SIZE, Event, Options, check,
-                      library, take_error)
+from ._native import (
+    DONE,
+    LOCK_EVENTS,
+    NOTICE,
+    PASSWORD,
+    TOKEN_SIZE,
+    Event,
+    Options,
+    check,
+    library,
+    take_error,
+)
 
 Password = Callable[[str], str]
 sessions: weakref.WeakSet[Session] = weakref.WeakSet()  # Those of real servers.
@@ -52,8 +62,11 @@ class Session:
         check(lib.holdfast_queue_new(ctypes.byref(self.queue)))
         # The reader shares the queue. Daemon threads may still use both objects at exit.
         weakref.finalize(self.queue, lib.holdfast_queue_free, self.queue.value).atexit = False
-        check(lib.holdfast_open_with(text, path, self.queue, bool(password),
-                                     ctypes.byref(self.handle)))
+        check(
+            lib.holdfast_open_with(
+                text, path, self.queue, bool(password), ctypes.byref(self.handle)
+            )
+        )
         self.free = weakref.finalize(self, _free, self.handle, self.queue)
         self.free.atexit = False
         self.invoke("listen", self.queue if self._listener else None)
@@ -68,15 +81,32 @@ class Session:
     def invoke(self, function: str, target: Any, *more: Any) -> Any:
         return getattr(library(), "holdfast_" + function)(self.handle, target, *more)
 
-    def acquire(self, names: list[bytes], token: bytes | None, options: Options, tag: int,
-                number: ctypes.c_uint64) -> None:
+    def acquire(
+        self,
+        names: list[bytes],
+        token: bytes | None,
+        options: Options,
+        tag: int,
+        number: ctypes.c_uint64,
+    ) -> None:
         label = b"other" if self._metric_label else None
         if self._metric_label:
             with suppress(Exception):
                 label = encode("label", self._metric_label(min(names).decode()) or "")
-        check(self.invoke("start_acquire_with", (ctypes.c_char_p * len(names))(*names),
-                          (ctypes.c_size_t * len(names))(*map(len, names)), len(names), token,
-                          label, ctypes.byref(options), self.queue, tag, ctypes.byref(number)))
+        check(
+            self.invoke(
+                "start_acquire_with",
+                (ctypes.c_char_p * len(names))(*names),
+                (ctypes.c_size_t * len(names))(*map(len, names)),
+                len(names),
+                token,
+                label,
+                ctypes.byref(options),
+                self.queue,
+                tag,
+                ctypes.byref(number),
+            )
+        )
 
     def metrics(self, labels: bytes) -> str:
         check(self.invoke("metrics", labels, ctypes.byref(text := ctypes.c_char_p())))
@@ -124,6 +154,7 @@ class Session:
 
 def _free(handle: ctypes.c_void_p, queue: ctypes.c_void_p) -> None:
     """Frees a dropped client. That can take seconds, and a finalizer may run in an event loop."""
+
     def free(_queue_to_keep_alive: ctypes.c_void_p) -> None:
         library(blocking=True).holdfast_free(handle)
         del _freeing[under_way]

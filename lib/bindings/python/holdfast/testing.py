@@ -10,10 +10,26 @@ from collections.abc import Callable
 from typing import Any
 
 from ._client import Client
-from ._errors import (AlreadyRunError, CancelledError, Error, HeldError, InvalidArgumentError,
-                      LostError, NoQuorumError)
-from ._native import (DEFAULT, DONE, LOCK_ACQUIRED, LOCK_LOST, LOCK_RELEASED, LOST, NOTICE,
-                      OVERLAP, Options)
+from ._errors import (
+    AlreadyRunError,
+    CancelledError,
+    Error,
+    HeldError,
+    InvalidArgumentError,
+    LostError,
+    NoQuorumError,
+)
+from ._native import (
+    DEFAULT,
+    DONE,
+    LOCK_ACQUIRED,
+    LOCK_LOST,
+    LOCK_RELEASED,
+    LOST,
+    NOTICE,
+    OVERLAP,
+    Options,
+)
 from ._session import Listener, Session
 
 _DEFAULT_TTL_MS = 10_000
@@ -125,6 +141,7 @@ class FakeServers:
 
     def _limit(self, claim: _Claim, ms: float, holds: bool = True) -> None:
         """Sets when the lock or the wait ends."""
+
         def time_out() -> None:
             with self._mutex:
                 if claim.timer is timer and claim.ends:
@@ -176,8 +193,14 @@ class _FakeSession(Session):
             for claim in reversed(self._claims.values()):
                 self._servers._end(claim, CancelledError("the client was closed"))
 
-    def acquire(self, names: list[bytes], token: bytes | None, options: Options, tag: int,
-                number: ctypes.c_uint64) -> None:
+    def acquire(
+        self,
+        names: list[bytes],
+        token: bytes | None,
+        options: Options,
+        tag: int,
+        number: ctypes.c_uint64,
+    ) -> None:
         if not (1 <= len(names) <= 16 and all(names)):
             raise InvalidArgumentError("give 1 to 16 names")
         with (servers := self._servers)._mutex:

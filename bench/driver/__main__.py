@@ -24,6 +24,8 @@ from driver.measures import (
     holding,
     micro,
     others,
+    package_counts,
+    packages,
     pause,
     peers,
     permits,
@@ -36,11 +38,13 @@ from driver.options import Bench, Options
 
 MEASURES: dict[str, Callable[[Bench, Figures], None]] = {
     "counts": counts.run,
+    "package_counts": package_counts.run,
     "program": program.run,
     "callers": callers.run,
     "busy_poll": busy_poll.run,
     "free_locks": free_locks.run,
     "peers": peers.run,
+    "packages": packages.run,
     "server_cost": server_cost.run,
     "faults": faults.run,
     "holding": holding.run,
@@ -56,8 +60,8 @@ MEASURES: dict[str, Callable[[Bench, Figures], None]] = {
     "fsync": fsync.run,
     "others": others.run,
 }
-# These have no bounds.
-NOT_CHECKED = ("callers", "busy_poll", "free_locks", "server_cost", "seats", "fsync")
+# These have no bounds, except `packages`, whose bounds are all on times.
+NOT_CHECKED = ("callers", "busy_poll", "free_locks", "packages", "server_cost", "seats", "fsync")
 NOTABLE_STEAL = 0.05
 
 
@@ -65,6 +69,7 @@ def parse(arguments: Sequence[str]) -> Options:
     parser = argparse.ArgumentParser(prog="scripts/bench")
     parser.add_argument("--program", required=True)
     parser.add_argument("--modules", default="")
+    parser.add_argument("--python", default="")
     parser.add_argument("--against", default="")
     parser.add_argument("--check", action="store_true")
     parser.add_argument("--peers", action="store_true")
@@ -97,7 +102,7 @@ def main() -> int:
     if options.micro is not None:
         return micro.run_all(bench, options.micro)
     figures = Figures()
-    machine = describe(bench.cores, bool(bench.modules), bench.peers)
+    machine = describe(bench.cores, bool(bench.modules), options.python, bench.peers)
     for name, value in machine.items():
         print(f"{name}: {value}", flush=True)
     for name in chosen(options):

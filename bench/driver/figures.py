@@ -50,9 +50,13 @@ def alternate(
     return measured
 
 
-def ratio_of(values: Sequence[float], base: Sequence[float]) -> float | None:
+def ratios_of(values: Sequence[float], base: Sequence[float]) -> list[float]:
     """Compares slices that followed one another, and so had the same load of others beside them."""
-    ratios = [value / other for value, other in zip(values, base) if other]
+    return [value / other for value, other in zip(values, base) if other]
+
+
+def ratio_of(values: Sequence[float], base: Sequence[float]) -> float | None:
+    ratios = ratios_of(values, base)
     return statistics.median(ratios) if ratios else None
 
 
@@ -201,7 +205,7 @@ class Figures:
     ) -> None:
         """Shows the median and range of the turns' ratios, beside their goal if they have one.
         A missed goal fails nothing, because times depend on the host."""
-        ratios = [value / other for value, other in zip(values, base) if other]
+        ratios = ratios_of(values, base)
         if not ratios:
             self.show(f"{text}: too few samples")
             return
@@ -210,6 +214,19 @@ class Figures:
         if goal := limit_text(at_least, at_most):
             text += f"; goal {goal}: {'met' if at_least <= median <= at_most else 'MISSED'}"
         self.show(text)
+
+    def bound_ratio(
+        self, text: str, values: Sequence[float], base: Sequence[float], *, at_least: float
+    ) -> None:
+        """Adds a bound for the median of the turns' ratios, and shows their range."""
+        ratios = ratios_of(values, base)
+        if ratios:
+            text += f", turns from {min(ratios):.2f} to {max(ratios):.2f}"
+        self.bound(text, ratio_of(values, base), at_least=at_least)
+
+    def not_measured(self, what: str, command: str) -> None:
+        """Adds a missed bound, so that a check does not pass without its figures."""
+        self.bound(f"{what} (not measured; run {command})", None)
 
     def show(self, text: str) -> None:
         """Prints a figure that has no bound below those that have one."""
@@ -231,6 +248,8 @@ def bound_line(bound: Bound) -> str:
     word = "ok   " if bound["kept"] else "FAIL "
     value = bound["figure"]
     figure = "too few samples" if value is None else f"{round(value, 3):g}{bound['unit']}"
+    if not bound["bound"]:
+        return f"{word} {bound['text']}"
     return f"{word} {bound['text']}: {figure} ({bound['bound']})"
 
 

@@ -59,7 +59,17 @@ def node_modules() -> str:
     return ", ".join(f"{name} {version.removeprefix('npm:')}" for name, version in wanted.items())
 
 
-def versions(with_node: bool, with_others: bool) -> dict[str, str]:
+def redis_py_versions(python: str) -> str:
+    """Names the versions of this interpreter, and of the redis-py and hiredis that it imports."""
+    code = (
+        "import hiredis, redis\n"
+        "print(f'redis-py {redis.__version__}, hiredis {hiredis.__version__}')"
+    )
+    modules = subprocess.check_output([python, "-c", code], text=True).strip()
+    return f"{first_line(python, '--version')}: {modules}"
+
+
+def versions(with_node: bool, python: str, with_others: bool) -> dict[str, str]:
     """Returns the versions of all that takes part, by name."""
     found = {
         "holdfast": first_line("git", "-C", BENCH, "describe", "--always", "--dirty"),
@@ -68,6 +78,8 @@ def versions(with_node: bool, with_others: bool) -> dict[str, str]:
     }
     if with_node:
         found["node"] = f"{first_line('node', '--version')}: {node_modules()}"
+    if python:
+        found["python"] = redis_py_versions(python)
     if with_others:
         packages = ("python3-redis", "etcd-server", "libzookeeper-java", "python3-kazoo")
         found["others"] = ", ".join(
@@ -76,7 +88,7 @@ def versions(with_node: bool, with_others: bool) -> dict[str, str]:
     return found
 
 
-def describe(cores: Cores, with_node: bool, with_others: bool) -> dict[str, str]:
+def describe(cores: Cores, with_node: bool, python: str, with_others: bool) -> dict[str, str]:
     """Returns what a reader of the figures wants to know, by name."""
     with open("/proc/loadavg", encoding="ascii") as file:
         load = file.read().split()[0]
@@ -86,4 +98,4 @@ def describe(cores: Cores, with_node: bool, with_others: bool) -> dict[str, str]
         "processors": f"{os.cpu_count()} x {processor()}, servers and load {where}",
         "load before": load,
         "system": f"{platform.freedesktop_os_release()['PRETTY_NAME']}, Linux {platform.release()}",
-    } | versions(with_node, with_others)
+    } | versions(with_node, python, with_others)

@@ -5,12 +5,15 @@ import time
 
 from driver.machine import Cores
 
+SYSTEM_PYTHON = "/usr/bin/python3"
+
 
 class Options(argparse.Namespace):
     """The command line, as argparse fills it in."""
 
     program: str
     modules: str
+    python: str
     against: str
     check: bool
     peers: bool
@@ -26,7 +29,11 @@ class Bench:
     def __init__(self, options: Options) -> None:
         self.program = options.program
         self.holdfast = os.path.join(os.path.dirname(options.program), "holdfast")
+        self.c_worker = os.path.join(os.path.dirname(options.program), "holdfast_bench_c")
+        # This folder has the npm peers, and Holdfast's packages in `package` and `python`.
         self.modules = options.modules
+        self.has_redis_py = bool(options.python)  # It is that of peers/environment.txt.
+        self.python = options.python or SYSTEM_PYTHON
         self.against = options.against  # The folder with the programs of an earlier commit.
         self.peers = options.peers
         self.check = options.check

@@ -13,6 +13,7 @@ TITLES = {
     "free locks": "Free locks, beside the bare client",
     "server": "What a script costs a server",
     "peers": "Beside the lock libraries of Node",
+    "packages": "Python beside redis-py, and C beside C++",
     "others": "Beside other lock services",
     "faults": "One of five nodes stopped, or slow",
     "contention": "One lock, many processes",

@@ -6,9 +6,17 @@ from collections.abc import Iterable
 from typing import Any, NotRequired, Self, TypedDict
 
 from driver.machine import BENCH, Cores, pinned
-from driver.options import Bench
+from driver.options import SYSTEM_PYTHON, Bench
 
 PEERS = os.path.join(BENCH, "peers")
+WITH_BLOCKS = os.path.join(PEERS, "with_blocks.py")
+# The kinds of workers that start_package() knows, with their names in the output.
+PACKAGES = {
+    "C": "holdfast (C)",
+    "threads": "holdfast (Python threads)",
+    "asyncio": "holdfast (Python asyncio)",
+    "Node": "holdfast (Node)",
+}
 
 
 class Pairs(TypedDict):
@@ -86,32 +94,55 @@ class Workers:
         return self.made[-1]
 
     def start_ours(
-        self, kind: str, urls: Iterable[str], how: str = "fenced", under: Iterable[str] = ()
+        self,
+        kind: str,
+        urls: Iterable[str],
+        how: str = "fenced",
+        under: Iterable[str] = (),
+        name: str = "",
     ) -> Worker:
-        return self.start(
-            f"{kind} {how}", [*under, self.bench.program, "worker", kind, ",".join(urls), how]
-        )
+        command = [*under, self.bench.program, "worker", kind, ",".join(urls), how]
+        return self.start(name or f"{kind} {how}", command)
 
     def ours(self, kind: str, urls: Iterable[str], how: str = "fenced") -> Worker:
         return self.start_ours(kind, urls, how).ready()
 
     def start_node(self, library: str, urls: Iterable[str], pipelining: bool = False) -> Worker:
         name = library + (" auto-pipelining" if pipelining else "")
-        return self.start(
-            name,
-            [
-                "node",
-                os.path.join(PEERS, "redlock.mjs"),
-                self.bench.modules,
-                library,
-                str(int(pipelining)),
-                *urls,
-            ],
+        return self.start(name, self._node_command(library, urls, pipelining))
+
+    def _node_command(self, library: str, urls: Iterable[str], pipelining: bool) -> list[str]:
+        script = os.path.join(PEERS, "redlock.mjs")
+        return ["node", script, self.bench.modules, library, str(int(pipelining)), *urls]
+
+    def start_package(
+        self, package: str, url: str, busy_poll: bool = True, under: Iterable[str] = ()
+    ) -> Worker:
+        """Starts Holdfast in one of the PACKAGES."""
+        command = self._package_command(package, url, busy_poll)
+        return self.start(PACKAGES[package], [*under, *command])
+
+    def _package_command(self, package: str, url: str, busy_poll: bool) -> list[str]:
+        if package == "Node":
+            library = "holdfast" if busy_poll else "holdfast-sleeping"
+            return self._node_command(library, [url], pipelining=False)
+        configuration = json.dumps(
+            {"nodes": [url], "membership": "bench", "newInstallation": True, "busyPoll": busy_poll}
         )
+        if package == "C":
+            return [self.bench.c_worker, configuration]
+        site = os.path.join(self.bench.modules, "python")
+        python = ["env", f"PYTHONPATH={site}", self.bench.python, "-B"]
+        return [*python, WITH_BLOCKS, "holdfast", package, configuration]
+
+    def start_redis_py(self, callers: str, url: str) -> Worker:
+        """Starts redis-py with `callers`, which are "threads" or "asyncio"."""
+        command = [self.bench.python, "-B", WITH_BLOCKS, "redis-py", callers, url]
+        return self.start(f"redis-py ({callers})", command)
 
     def start_python(self, name: str, script: str, *arguments: str | int) -> Worker:
         return self.start(
-            name, ["/usr/bin/python3", "-B", os.path.join(PEERS, script), *map(str, arguments)]
+            name, [SYSTEM_PYTHON, "-B", os.path.join(PEERS, script), *map(str, arguments)]
         )
 
     def proxy(self, port: int) -> tuple[Worker, int]:

@@ -24,6 +24,7 @@ class Blocking final : public Contestant {
       : client_(BlockingClient::Create(OptionsFor(setup))), calls_(calls) {
     MustBeOk(client_.status());
     if (calls == Calls::kOneName) options_.wait = std::chrono::minutes(1);
+    options_.auto_extend = calls == Calls::kAutoExtend;
   }
   Blocking(const Blocking&) = delete;
   Blocking& operator=(const Blocking&) = delete;

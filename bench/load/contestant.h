@@ -41,7 +41,8 @@ class Contestant {
 std::unique_ptr<Contestant> MakeAsync(const Setup& setup);
 
 // The library's blocking API, with a thread for each caller and one client for all.
-enum class Calls { kOwnName, kOneName, kAtomize, kAtomizeInBackground };
+// kAutoExtend is kOwnName with `auto_extend`, which is the default of the C interface.
+enum class Calls { kOwnName, kAutoExtend, kOneName, kAtomize, kAtomizeInBackground };
 std::unique_ptr<Contestant> MakeBlocking(const Setup& setup, Calls calls);
 
 }  // namespace holdfast::bench

@@ -5,7 +5,7 @@ import functools
 import json
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import Protocol, TypedDict, TypeVar
 
 TTL_S = 10
@@ -95,9 +95,15 @@ def contend(clients: Callable[[int], Client[Lock]], seconds: int, hold_us: int) 
     return result
 
 
-def serve(make_client: Callable[[], Client[Lock]]) -> None:
-    """Answers the orders on standard input until it ends."""
+def answer_orders(orders: Mapping[str, Callable[..., object]]) -> None:
+    """Reports that the worker is ready, and answers the orders on standard input until it ends."""
+    print("{}", flush=True)
+    for line in sys.stdin:
+        word, *numbers = line.split()
+        print(json.dumps(orders[word](*map(int, numbers))), flush=True)
 
+
+def serve(make_client: Callable[[], Client[Lock]]) -> None:
     @functools.cache
     def clients(_: int) -> Client[Lock]:
         return make_client()
@@ -109,7 +115,4 @@ def serve(make_client: Callable[[], Client[Lock]]) -> None:
         "contend": functools.partial(contend, clients),
         "drain": dict,
     }
-    print("{}", flush=True)
-    for line in sys.stdin:
-        word, *numbers = line.split()
-        print(json.dumps(orders[word](*map(int, numbers))), flush=True)
+    answer_orders(orders)

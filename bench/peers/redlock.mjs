@@ -21,18 +21,22 @@ function usingRedlock(redlock, release) {
   };
 }
 
+async function usingHoldfast(settings) {
+  const config = { nodes: urls, membership: 'bench', newInstallation: true, ...settings };
+  const locks = require('./package/').open(config, { log() {} });
+  await locks.ready();
+  drain = () => locks.inspect('free:0');
+  return async (name) => {
+    const lock = await locks.acquire(name, { ttl });
+    return () => lock.release();
+  };
+}
+
 // Each entry returns a function that acquires a name and resolves to the function that releases it.
 const libraries = {
-  async holdfast() {
-    const config = { nodes: urls, membership: 'bench', newInstallation: true };
-    const locks = require('./package/').open(config, { log() {} });
-    await locks.ready();
-    drain = () => locks.inspect('free:0');
-    return async (name) => {
-      const lock = await locks.acquire(name, { ttl });
-      return () => lock.release();
-    };
-  },
+  holdfast: () => usingHoldfast({}),
+
+  'holdfast-sleeping': () => usingHoldfast({ busyPoll: false }),
 
   'redlock-4'() {
     const Redlock = require('redlock-4');

@@ -1,0 +1,154 @@
+// The blocking calls of the C interface, as a worker that takes `pairs` and `drain` (worker.h).
+// It works as blocking.cc does: each caller has a thread and a name, and all share one client.
+//   holdfast_bench_c CONFIGURATION
+#define _POSIX_C_SOURCE 200809L  // NOLINT(bugprone-reserved-identifier)
+
+#include <holdfast/c.h>
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+enum { kMaxCallers = 64 };
+
+// The work of one order. Times are nanoseconds.
+typedef struct {
+  holdfast_client* client;
+  int count;
+  atomic_int next;  // The index of the next pair.
+  int64_t* acquires;
+  int64_t* pairs;
+  pthread_barrier_t start;
+} Slice;
+
+typedef struct {
+  Slice* slice;
+  char name[32];
+  pthread_t thread;
+} Caller;
+
+static _Noreturn void Die(const char* what) {
+  fprintf(stderr, "bench: %s\n", what);
+  _Exit(1);
+}
+
+static void MustBeOk(const holdfast_error* error) {
+  if (error != NULL) Die(holdfast_error_message(error));
+}
+
+static int64_t Nanoseconds(clockid_t clock) {
+  struct timespec time;
+  clock_gettime(clock, &time);
+  return time.tv_sec * INT64_C(1000000000) + time.tv_nsec;
+}
+
+static double SecondsSince(clockid_t clock, int64_t start) {
+  return (double)(Nanoseconds(clock) - start) / 1e9;
+}
+
+static void RunPairs(Slice* slice, const char* name) {
+  for (int i = slice->next++; i < slice->count; i = slice->next++) {
+    const int64_t start = Nanoseconds(CLOCK_MONOTONIC);
+    holdfast_lock lock = 0;
+    MustBeOk(holdfast_acquire(slice->client, &name, NULL, 1, NULL, &lock));
+    slice->acquires[i] = Nanoseconds(CLOCK_MONOTONIC) - start;
+    MustBeOk(holdfast_release(slice->client, lock, NULL));
+    slice->pairs[i] = Nanoseconds(CLOCK_MONOTONIC) - start;
+  }
+}
+
+static void* RunCaller(void* argument) {
+  Caller* caller = argument;
+  pthread_barrier_wait(&caller->slice->start);
+  RunPairs(caller->slice, caller->name);
+  return NULL;
+}
+
+static void StartCaller(Caller* caller, Slice* slice, int number) {
+  caller->slice = slice;
+  snprintf(caller->name, sizeof caller->name, "free:%d", number);
+  if (pthread_create(&caller->thread, NULL, RunCaller, caller) != 0) Die("cannot start a thread");
+}
+
+// Prints the fields `seconds` and `cpu`. This thread is the first caller.
+static void Measure(Slice* slice, int in_flight) {
+  Caller callers[kMaxCallers];
+  pthread_barrier_init(&slice->start, NULL, (unsigned)in_flight);
+  for (int i = 1; i < in_flight; ++i) StartCaller(&callers[i], slice, i);
+
+  const int64_t cpu_at_start = Nanoseconds(CLOCK_PROCESS_CPUTIME_ID);
+  const int64_t start = Nanoseconds(CLOCK_MONOTONIC);
+  pthread_barrier_wait(&slice->start);
+  RunPairs(slice, "free:0");
+  for (int i = 1; i < in_flight; ++i) pthread_join(callers[i].thread, NULL);
+  const double seconds = SecondsSince(CLOCK_MONOTONIC, start);
+  const double cpu = SecondsSince(CLOCK_PROCESS_CPUTIME_ID, cpu_at_start);
+
+  pthread_barrier_destroy(&slice->start);
+  printf("\"seconds\": %.9f, \"cpu\": %.9f", seconds, cpu);
+}
+
+static void PrintTimes(const char* field, const int64_t* times, int count) {
+  printf(", \"%s\": [", field);
+  for (int i = 0; i < count; ++i) printf("%s%" PRId64, i == 0 ? "" : ", ", times[i]);
+  printf("]");
+}
+
+static void AnswerPairs(holdfast_client* client, int in_flight, int count) {
+  if (in_flight < 1 || in_flight > kMaxCallers) Die("`pairs` takes 1 to 64 callers");
+  if (count < 1) Die("`pairs` takes a count of at least 1");
+  Slice slice = {.client = client, .count = count};
+  slice.acquires = calloc((size_t)count, sizeof(int64_t));
+  slice.pairs = calloc((size_t)count, sizeof(int64_t));
+  if (slice.acquires == NULL || slice.pairs == NULL) Die("no memory for the times");
+
+  printf("{");
+  Measure(&slice, in_flight);
+  PrintTimes("acquires", slice.acquires, count);
+  PrintTimes("pairs", slice.pairs, count);
+  printf("}\n");
+
+  free(slice.acquires);
+  free(slice.pairs);
+}
+
+static void Answer(holdfast_client* client, const char* order) {
+  int in_flight = 0;
+  int count = 0;
+  if (sscanf(order, "pairs %d %d", &in_flight, &count) == 2) {
+    AnswerPairs(client, in_flight, count);
+  } else if (strcmp(order, "drain\n") == 0) {
+    printf("{}\n");  // This worker has one server, which has answered every call.
+  } else {
+    Die("the C worker knows only the orders `pairs IN_FLIGHT COUNT` and `drain`");
+  }
+}
+
+static void AwaitServer(holdfast_client* client) {
+  const char* name = "ready";
+  holdfast_options options = HOLDFAST_OPTIONS_INIT;
+  options.wait_ms = 60000;
+  holdfast_lock lock = 0;
+  MustBeOk(holdfast_acquire(client, &name, NULL, 1, &options, &lock));
+  MustBeOk(holdfast_release(client, lock, NULL));
+}
+
+int main(int argc, char** argv) {
+  if (argc != 2) Die("usage: holdfast_bench_c CONFIGURATION");
+  holdfast_client* client = NULL;
+  MustBeOk(holdfast_open(argv[1], &client));
+  AwaitServer(client);
+  printf("{}\n");
+  fflush(stdout);
+
+  char order[64];
+  while (fgets(order, sizeof order, stdin) != NULL) {
+    Answer(client, order);
+    fflush(stdout);
+  }
+  holdfast_free(client);
+  return 0;
+}

@@ -1,0 +1,109 @@
+"""Runs empty `with` blocks on the locks of Holdfast or redis-py, as a worker (../load/worker.h).
+  with_blocks.py holdfast threads|asyncio CONFIGURATION
+  with_blocks.py redis-py threads|asyncio URL
+All callers share one client. Both libraries have their default options, and the same ttl.
+"""
+import asyncio
+import concurrent.futures
+import contextlib
+import functools
+import sys
+import time
+from collections.abc import Callable, Iterator
+
+from orders import TTL_S, Pairs, answer_orders
+
+MakeLock = Callable[[str], contextlib.AbstractContextManager[object]]
+MakeAsyncLock = Callable[[str], contextlib.AbstractAsyncContextManager[object]]
+
+
+class Slice:
+    """Hands pairs out to the callers, and keeps their times. Its clocks start at once."""
+
+    def __init__(self, count: int) -> None:
+        self.left: Iterator[int] = iter(list(range(count)))  # Threads may share a list's iterator.
+        self.acquires: list[int] = []
+        self.pairs: list[int] = []
+        self.cpu_at_start = time.process_time()
+        self.start = time.monotonic()
+
+    def run(self, lock: MakeLock, name: str) -> None:
+        for _ in self.left:
+            start = time.monotonic_ns()
+            with lock(name):
+                self.acquires.append(time.monotonic_ns() - start)
+            self.pairs.append(time.monotonic_ns() - start)
+
+    async def run_async(self, lock: MakeAsyncLock, name: str) -> None:
+        for _ in self.left:
+            start = time.monotonic_ns()
+            async with lock(name):
+                self.acquires.append(time.monotonic_ns() - start)
+            self.pairs.append(time.monotonic_ns() - start)
+
+    def result(self) -> Pairs:
+        return {
+            "seconds": time.monotonic() - self.start,
+            "cpu": time.process_time() - self.cpu_at_start,
+            "acquires": self.acquires,
+            "pairs": self.pairs,
+        }
+
+
+def serve_threads(lock: MakeLock) -> None:
+    # The threads outlive a slice, as those of a server do. The first caller is the main thread.
+    pool = concurrent.futures.ThreadPoolExecutor(max_workers=64)
+
+    def pairs(in_flight: int, count: int) -> Pairs:
+        work = Slice(count)
+        others = [pool.submit(work.run, lock, f"free:{i}") for i in range(1, in_flight)]
+        work.run(lock, "free:0")
+        for other in others:
+            other.result()
+        return work.result()
+
+    answer_orders({"pairs": pairs, "drain": dict})
+
+
+def serve_tasks(lock: MakeAsyncLock) -> None:
+    loop = asyncio.new_event_loop()
+
+    async def run_tasks(in_flight: int, count: int) -> Pairs:
+        work = Slice(count)
+        await asyncio.gather(*(work.run_async(lock, f"free:{i}") for i in range(in_flight)))
+        return work.result()
+
+    def pairs(in_flight: int, count: int) -> Pairs:
+        return loop.run_until_complete(run_tasks(in_flight, count))
+
+    answer_orders({"pairs": pairs, "drain": dict})
+
+
+# Each library is imported by its own function, because the other one may not be installed.
+def serve_holdfast(callers: str, configuration: str) -> None:
+    import holdfast
+
+    locks = holdfast.Client(configuration)
+    locks.ready()
+    if callers == "threads":
+        serve_threads(locks.lock)
+    else:
+        serve_tasks(locks.lock)
+
+
+def serve_redis_py(callers: str, url: str) -> None:
+    import redis
+    import redis.asyncio
+
+    if callers == "threads":
+        serve_threads(functools.partial(redis.Redis.from_url(url).lock, timeout=TTL_S))
+    else:
+        serve_tasks(functools.partial(redis.asyncio.Redis.from_url(url).lock, timeout=TTL_S))
+
+
+def main(library: str, callers: str, server: str) -> None:
+    serve = {"holdfast": serve_holdfast, "redis-py": serve_redis_py}[library]
+    serve(callers, server)
+
+
+main(*sys.argv[1:])

@@ -2,13 +2,16 @@
 //
 // Each client has a thread that extends its locks, whatever the program does. Results are events in
 // a queue, which has a file descriptor for event loops. holdfast_acquire, holdfast_extend and
-// holdfast_release block instead. The only callback is that of holdfast_queue_set_waker.
+// holdfast_release block instead, and do the client's I/O on the calling thread. The only callback
+// is that of holdfast_queue_set_waker.
 //
 // Errors: a function that returns holdfast_error* returns NULL on success. Free each error with
 //   holdfast_error_free.
 // Arguments: are copied before a call returns. Pointers must not be NULL unless a comment says so.
 // Threads: any thread may call any function, but not at the same time as the function that frees
-//   the same object. No function may be called from a signal handler.
+//   the same object.
+// Signals: no function may be called from a signal handler. A thread blocks signals while it does
+//   the client's I/O, for about 5 ms at most, so that a slow handler delays no extension.
 // fork(2): the parent keeps its locks. In the child, calls on the parent's clients and queues fail
 //   with HOLDFAST_OTHER, and the child may free them. The child must open its own client.
 // Memory: if the client's thread cannot allocate memory, the process is terminated.
@@ -56,6 +59,10 @@ const char* holdfast_error_message(const holdfast_error* error);
 const char* holdfast_error_holder(const holdfast_error* error);
 // Returns the time that the holder's lease had left, or -1 if that is unknown.
 int64_t holdfast_error_remaining_ms(const holdfast_error* error);
+// For HOLDFAST_ALREADY_RUN, returns how the run for the same scheduled time has ended: "ok", or the
+// text of its failure (see holdfast_release). Returns "" if no end is recorded: the run goes on,
+// its process has died, the job is paused, or the time was passed over.
+const char* holdfast_error_outcome(const holdfast_error* error);
 void holdfast_error_free(holdfast_error* error);
 
 // --- Clients ------------------------------------------------------------------------------------
@@ -128,10 +135,13 @@ typedef struct holdfast_options {
   // with HOLDFAST_NO_QUORUM (SKIP, the default), or one caller runs the job, perhaps as a repeat
   // (RUN). With RUN, the default wait counts from the end of the servers' quarantine.
   int64_t unknown;
+
+  // 1: the lock is yours only once you call holdfast_confirm. Default: 0.
+  int64_t needs_confirmation;
 } holdfast_options;
 
 #define HOLDFAST_OPTIONS_INIT \
-  { sizeof(holdfast_options), -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1 }
+  { sizeof(holdfast_options), -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1 }
 
 // Locks `count` names together, all or none: 1 to 16 names of 1 to 1,024 bytes. `lengths` is NULL
 // if the names end with a null byte. `options` may be NULL. Blocks for up to `wait_ms`, and writes
@@ -197,6 +207,7 @@ typedef struct holdfast_event {
 
 holdfast_error* holdfast_queue_new(holdfast_queue** queue);
 // Returns a descriptor that is readable while the queue has events. Do not read or close it.
+// For a driving queue, see holdfast_queue_drive.
 int holdfast_queue_fd(const holdfast_queue* queue);
 // Takes the next event. Waits for up to `timeout_ms`: 0 does not wait, and -1 has no limit. The
 // type is HOLDFAST_EVENT_NONE if the time is over, or if a signal handler has run.
@@ -208,8 +219,8 @@ void holdfast_queue_free(holdfast_queue* queue);
 // HOLDFAST_EVENT_DONE with `tag`, which is any number of yours.
 
 // Sets `*lock` at once. The lock is yours when you take an event that reports success, and is freed
-// otherwise. If that event stays in the queue for one ttl, the lock is released. Then, or if it was
-// lost meanwhile, the error is HOLDFAST_UNDECIDED.
+// otherwise. The client extends it while that event waits in the queue. If it is lost meanwhile,
+// the error is HOLDFAST_UNDECIDED.
 holdfast_error* holdfast_start_acquire(holdfast_client* client, const char* const* names,
                                        const size_t* lengths, size_t count,
                                        const holdfast_options* options, holdfast_queue* queue,
@@ -222,6 +233,7 @@ holdfast_error* holdfast_start_release(holdfast_client* client, holdfast_lock lo
 // Gives up an acquire whose lock you have not used, and frees the lock. If the lock was granted
 // meanwhile, it is released in the background, and another caller may run its job. The event of the
 // acquire still comes, unless you have taken it: HOLDFAST_CANCELLED, or an earlier failure.
+// A lock that you were taking over by its release token is not released, but left as it is.
 void holdfast_cancel(holdfast_client* client, holdfast_lock lock);
 
 // Asks who holds a name. The event reports success if nobody does, and otherwise HOLDFAST_HELD with
@@ -239,7 +251,8 @@ holdfast_error* holdfast_detach(holdfast_client* client, holdfast_lock lock,
                                 char token[HOLDFAST_TOKEN_SIZE]);
 // As holdfast_start_acquire, but unless `token` is NULL, takes over the lock with this release
 // token and extends it once, by `ttl_ms`. The other options do not apply, and the fencing token is
-// 0. HOLDFAST_LOST: the lock has ended, or the token is not its own.
+// 0. HOLDFAST_LOST: the lock has ended, or the token is not its own. Until the lock is yours, the
+// client never releases it, because another process may take it over instead.
 // Unless `label` is NULL, it is the lock's `lock_label` in the metrics. Always give a name the same
 // label. Beyond 100 labels or 128 bytes, the label is "other".
 holdfast_error* holdfast_start_acquire_with(holdfast_client* client, const char* const* names,
@@ -254,26 +267,52 @@ holdfast_error* holdfast_start_acquire_with(holdfast_client* client, const char*
 // `labels` is NULL, or is added to each sample: `client="billing",zone="a"`. Sends nothing.
 holdfast_error* holdfast_metrics(holdfast_client* client, const char* labels, char** text);
 
+// Sets `*joined` to one page with the metrics of `count` texts of holdfast_metrics, which must have
+// different labels. Pass it to free(3).
+holdfast_error* holdfast_join_metrics(const char* const* texts, size_t count, char** joined);
+
 // From now on, `queue` gets an event whenever the client acquires, releases or loses a lock. Keep
 // reading it. It replaces the previous queue, and may be NULL. The message of the event's `error`
 // has the lock's names, separated by ", ". Its `tag` is a time in microseconds: the wait for
 // HOLDFAST_EVENT_LOCK_ACQUIRED, and otherwise the hold. Attaching and detaching cause no event.
 void holdfast_listen(holdfast_client* client, holdfast_queue* queue);
 
+// --- Driving the client -------------------------------------------------------------------------
+
+// Creates a driving queue for the calls of `client`. The thread that reads it does the I/O of these
+// calls, which saves two thread switches for each. The client's thread takes over within 2 ms
+// whenever you do not, so locks are extended and events arrive as with any queue.
+// holdfast_queue_next drives while it waits, and an event loop calls holdfast_queue_drive.
+// Only one thread at a time may read the queue. It has no descriptor until holdfast_queue_fd is
+// called, which returns -1 if the process has none left. It takes no waker.
+holdfast_error* holdfast_queue_new_driving(holdfast_client* client, holdfast_queue** queue);
+
+// Sends the requests of the calls that were started, and reads the replies that have arrived. Never
+// waits. Call it after you have started calls, and whenever the queue's descriptor is readable.
+// Returns the number of events in the queue. Take them all, because the descriptor may not show
+// them. Other queues only count their events.
+size_t holdfast_queue_drive(holdfast_queue* queue);
+
 // --- For packages of other languages ------------------------------------------------------------
 
 // As holdfast_open_file, or holdfast_open if `path` is NULL, with a queue that you always read.
 // It gets the notices for holders, and HOLDFAST_EVENT_DONE with the tag 0 after each close.
-// A task may never resume after its event loop has taken a grant. So this client also releases a
-// lock that is not passed to any function, such as holdfast_fence, within one ttl of the grant.
 // If `asks_password` is not 0, the queue gets HOLDFAST_EVENT_PASSWORD for new connections, after a
 // refused login, and every 10 s. The answers replace the configured passwords, except those in the
 // section `sentinel` that are for Sentinels or come from a file or command.
 holdfast_error* holdfast_open_with(const char* config, const char* path, holdfast_queue* queue,
                                    int asks_password, holdfast_client** client);
 // Answers HOLDFAST_EVENT_PASSWORD, within 30 s. If `failed` is not 0, `text` is no password but the
-// reason, which appears in errors, and the last good password stays in use.
+// reason, which appears in errors. The last good password stays in use. Without one, the server
+// counts as down, and the client asks again.
 void holdfast_give_password(holdfast_client* client, uint64_t tag, const char* text, int failed);
+
+// Makes a lock with `needs_confirmation` yours, after its acquire has reported success. A task may
+// never resume after its event loop has taken that event, so the client gives the lock up, as
+// holdfast_cancel does, if it is not confirmed within one ttl of the grant.
+// Returns 1 if the lock is held. Its HOLDFAST_EVENT_LOST then comes to `queue`, with the tag of the
+// acquire. Returns 0, and frees the lock, if it was given up or lost, or the client is closed.
+int holdfast_confirm(holdfast_client* client, holdfast_lock lock, holdfast_queue* queue);
 
 // Sets CA certificates in PEM form that later clients of this process trust besides the system's,
 // unless their configuration names CAs.

@@ -7,7 +7,7 @@
 
 #include "base/status.h"
 #include "holdfast/blocking_cache.h"
-#include "net/io_loop.h"
+#include "net/io_thread.h"
 
 namespace holdfast {
 namespace {

@@ -15,7 +15,7 @@
 #include "lock/connector.h"
 #include "lock/lock_state.h"
 #include "net/fork.h"
-#include "net/io_loop.h"
+#include "net/io_thread.h"
 
 namespace holdfast {
 namespace {

@@ -124,6 +124,9 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   // has cached.
   void ForgetCachedTime() { poll_set_->ForgetCachedTime(); }
 
+  // See PollSet::NewDescriptor().
+  absl::StatusOr<net::UniqueFd> NewSocketsDescriptor() { return poll_set_->NewDescriptor(); }
+
   // Thread-safe. Retries all broken connections at once, without waiting for their backoff.
   void Reconnect();
 

@@ -10,6 +10,20 @@
 
 namespace holdfast::net {
 
+// Keeps the poll sets from polling on this thread for as long as it lives.
+class NoBusyPolling {
+ public:
+  NoBusyPolling() { ++depth_; }
+  ~NoBusyPolling() { --depth_; }
+  NoBusyPolling(const NoBusyPolling&) = delete;
+  NoBusyPolling& operator=(const NoBusyPolling&) = delete;
+
+  static bool IsActive() { return depth_ > 0; }
+
+ private:
+  static inline thread_local int depth_ = 0;
+};
+
 // The history of one kind of wait. Polling pays while such waits are short and frequent, and a
 // thread that yields its processor soon gets it back. Not thread-safe.
 class BusyPoll {

@@ -5,14 +5,10 @@
 #include <algorithm>
 #include <asio/post.hpp>
 #include <chrono>
-#include <exception>
 #include <iterator>
-#include <string>
 #include <utility>
 
 #include "base/assert.h"
-#include "net/loss_watch.h"
-#include "net/system.h"
 
 namespace holdfast::detail {
 namespace {
@@ -29,6 +25,11 @@ constexpr int kLeastBatch = 3;
 constexpr std::chrono::microseconds kCallWindow{500};
 // From waking callers until they call again.
 constexpr std::chrono::microseconds kCallerWindow{150};
+
+// Other threads may keep posting handlers, and a turn must end all the same.
+constexpr int kMostHandlersInTurn = 1'000;
+
+constexpr IoLoop::Clock::time_point kNoDeadline = IoLoop::Clock::time_point::max();
 
 struct Polled {
   bool ready = false;
@@ -53,6 +54,14 @@ Polled PollUntil(core::TimePoint end, const Ready& ready) {
   return polled;
 }
 
+// Returns false at the deadline. A signal handler does not end the sleep.
+bool SleepUntilWoken(net::Wakeup& wake_up, IoLoop::Clock::time_point deadline) {
+  while (true) {
+    const net::Wakeup::Result result = wake_up.AwaitUntil(deadline);
+    if (result != net::Wakeup::Result::kInterrupted) return result == net::Wakeup::Result::kWoken;
+  }
+}
+
 }  // namespace
 
 IoLoop::IoLoop(bool busy_poll)
@@ -63,11 +72,71 @@ IoLoop::IoLoop(bool busy_poll)
 void IoLoop::AwaitAnswer(Call& call, Kind kind, Start start) noexcept {
   std::unique_lock lock(mutex_);
   Enqueue(kind, std::move(start));
+  DriveOrWait(call, kind, kNoDeadline, lock);
+}
+
+void IoLoop::Submit(Kind kind, Start start) noexcept {
+  const std::lock_guard lock(mutex_);
+  Enqueue(kind, std::move(start));
+}
+
+bool IoLoop::Visit(Call& call, Kind kind, Clock::time_point deadline) noexcept {
+  std::unique_lock lock(mutex_);
+  if (refuses_visitors_) return false;
+  ++visitors_;
+  if (!call.answered_) DriveOrWait(call, kind, deadline, lock);
+  if (forked()) return false;
+  OnVisitorLeft();
+  call.waits_ = false;
+  return call.answered_.exchange(false);
+}
+
+void IoLoop::EndVisit(Call& call) {
+  const std::lock_guard lock(mutex_);
+  if (!call.answered_) RecordAnswer(call);
+}
+
+bool IoLoop::TryTurn(absl::AnyInvocable<void()> on_free) noexcept {
+  std::unique_lock lock(mutex_);
+  if (refuses_visitors_) return false;
+  if (driver_ != Driver::kNobody) {
+    if (on_free) AskDriverToLeave(std::move(on_free));
+    return false;
+  }
+  ++visitors_;
+  StartDriving();
+  lock.unlock();
+  RunReadyHandlers();
+  lock.lock();
+  StopDriving();
+  OnVisitorLeft();
+  return true;
+}
+
+// A caller that drives leaves by itself, when it has its answer.
+void IoLoop::AskDriverToLeave(absl::AnyInvocable<void()> on_free) {
+  if (MustThreadStay()) return;
+  if (driver_ == Driver::kThread) asio::post(io_, [this] { thread_may_leave_ = true; });
+  on_free_.push_back(std::move(on_free));
+}
+
+void IoLoop::OnVisitorLeft() {
+  --visitors_;
+  if (refuses_visitors_ && visitors_ == 0) no_visitors_.notify_all();
+}
+
+void IoLoop::DriveOrWait(Call& call, Kind kind, Clock::time_point deadline,
+                         std::unique_lock<std::mutex>& lock) {
   if (driver_ == Driver::kNobody) {
-    DriveAsCaller(call, lock);
+    DriveAsCaller(call, deadline, lock);
     return;
   }
-  AwaitWakeUp(call, kind == Kind::kRelease ? release_waits_ : other_waits_, lock);
+  net::BusyPoll& history = kind == Kind::kRelease ? release_waits_ : other_waits_;
+  const bool was_woken = AwaitWakeUp(call, history, deadline, lock);
+  if (!was_woken) {
+    --waiting_callers_;
+    return;
+  }
   --waking_callers_;
   if (waking_callers_ > 0) return;
   StopHoldingBack();
@@ -75,7 +144,9 @@ void IoLoop::AwaitAnswer(Call& call, Kind kind, Start start) noexcept {
   if (IsThreadNeeded()) wake_thread_.notify_one();
 }
 
-void IoLoop::AwaitWakeUp(Call& call, net::BusyPoll& history, std::unique_lock<std::mutex>& lock) {
+// Returns false if the call has no answer at the deadline.
+bool IoLoop::AwaitWakeUp(Call& call, net::BusyPoll& history, Clock::time_point deadline,
+                         std::unique_lock<std::mutex>& lock) {
   call.waits_ = true;
   ++waiting_callers_;
   const core::TimePoint start = net::Now();
@@ -84,16 +155,18 @@ void IoLoop::AwaitWakeUp(Call& call, net::BusyPoll& history, std::unique_lock<st
       waiting_callers_ + waking_callers_ >= kLeastBatch ? history.PollUntil(start) : start;
   call.polls_ = start < end;
   lock.unlock();
-  const Polled polled = PollUntil(end, [&call] { return sem_trywait(&call.wake_up_) == 0; });
-  while (!polled.ready && sem_wait(&call.wake_up_) != 0) continue;  // Interrupted by a signal.
+  const Polled polled = PollUntil(end, [&call] { return call.wake_up_.TryConsume(); });
+  const bool was_woken = polled.ready || SleepUntilWoken(call.wake_up_, deadline);
   lock.lock();
+  if (!was_woken && call.answered_) {
+    // The driver has the call in its lists, and is about to wake it.
+    lock.unlock();
+    SleepUntilWoken(call.wake_up_, kNoDeadline);
+    lock.lock();
+  }
   history.OnYield(polled.yielded, polled.resumed);
   history.OnWait(start, net::Now());
-}
-
-void IoLoop::ReleaseWithNext(Start start) noexcept {
-  const std::lock_guard lock(mutex_);
-  Enqueue(Kind::kRelease, std::move(start));
+  return call.answered_;
 }
 
 void IoLoop::Enqueue(Kind kind, Start start) {
@@ -148,50 +221,71 @@ void IoLoop::WakeAnswered() {
       core::Assert(waking_callers_ > 0, "calls are held back only for woken callers");
     }
     // A caller that is still missing from an earlier wake-up must not delay every later call.
-    const auto now = std::chrono::steady_clock::now();
+    const Clock::time_point now = Clock::now();
     if (waking_callers_ == 0) held_until_ = now + kLongestHold;
     to_wake_.swap(answered_);
     const int count = static_cast<int>(to_wake_.size());
     waiting_callers_ -= count;
     waking_callers_ += count;
-    thread_may_leave_ = waiting_callers_ == 0 && waking_callers_ == 1 && !thread_stays_;
+    thread_may_leave_ = waking_callers_ == 1 && !MustThreadStay();
     holds_back_ = waking_callers_ >= kLeastBatch && now < held_until_;
     if (!holds_back_) PostQueued();
     callers_poll = std::ranges::any_of(to_wake_, &Call::polls_);
   }
-  for (Call* const call : to_wake_) sem_post(&call->wake_up_);
+  for (Call* const call : to_wake_) call->wake_up_.Signal();
   to_wake_.clear();
   woken_at_ = callers_poll ? net::Now() : core::kNever;
 }
 
-std::size_t IoLoop::RunOne() {
+std::size_t IoLoop::RunOne(Clock::time_point deadline) {
   if (woken_at_ != core::kNever) {
     const Polled polled =
         PollUntil(caller_waits_.PollUntil(woken_at_), [this] { return io_.poll_one() > 0; });
     caller_waits_.OnYield(polled.yielded, polled.resumed);
     if (polled.ready) return 1;
   }
-  if (!holds_back()) return io_.run_one();
+  if (!holds_back()) return deadline == kNoDeadline ? io_.run_one() : io_.run_one_until(deadline);
   if (io_.run_one_until(held_until_) > 0) return 1;
   const std::lock_guard lock(mutex_);
   StopHoldingBack();
   return 1;
 }
 
-void IoLoop::DriveAsCaller(Call& call, std::unique_lock<std::mutex>& lock) {
-  driver_ = Driver::kCaller;
-  ++calls_driven_;
+void IoLoop::RunReadyHandlers() {
+  const net::NoBusyPolling no_polling;  // Polling for a reply would be a wait.
+  for (int count = 0; count < kMostHandlersInTurn; ++count) {
+    if (io_.poll_one() == 0) return;
+  }
+  RequestTurn();
+}
+
+void IoLoop::DriveAsCaller(Call& call, Clock::time_point deadline,
+                           std::unique_lock<std::mutex>& lock) {
+  StartDriving();
   lock.unlock();
-  while (!call.answered_ && !forked()) RunOne();
+  while (!call.answered_ && !forked()) {
+    if (RunOne(deadline) == 0) break;
+  }
   if (forked()) return;  // Another thread may have held the mutex.
   lock.lock();
   StopDriving();
 }
 
+void IoLoop::StartDriving() {
+  driver_ = Driver::kCaller;
+  ++calls_driven_;
+}
+
 void IoLoop::StopDriving() {
-  driver_ = Driver::kNobody;
+  FreeLoop();
   if (thread_sleeps_ || IsThreadNeeded()) wake_thread_.notify_one();
   thread_sleeps_ = false;
+}
+
+void IoLoop::FreeLoop() {
+  driver_ = Driver::kNobody;
+  for (auto& on_free : on_free_) on_free();
+  on_free_.clear();
 }
 
 void IoLoop::Answer(Call& call) {
@@ -205,6 +299,10 @@ void IoLoop::Answer(Call& call) {
   core::Assert(driver_ != Driver::kNobody, "the loop has a driver while it runs");
   if (!call.waits_) core::Assert(driver_ == Driver::kCaller, "a caller waits or drives");
   if (thread_sleeps_) core::Assert(driver_ == Driver::kCaller, "the thread sleeps for a call");
+  RecordAnswer(call);
+}
+
+void IoLoop::RecordAnswer(Call& call) {
   call.answered_ = true;
   if (!call.waits_) return;
   // Posted, so that the callers of all answers of this turn are woken together.
@@ -222,12 +320,20 @@ void IoLoop::RequestTurn() noexcept {
 void IoLoop::Stay() noexcept {
   if (forked()) return;
   const std::lock_guard lock(mutex_);
-  thread_stays_ = true;
+  ++stays_;
   if (IsThreadNeeded()) wake_thread_.notify_one();
 }
 
-void IoLoop::End() noexcept {
+void IoLoop::EndStay() noexcept {
+  if (forked()) return;
   const std::lock_guard lock(mutex_);
+  --stays_;
+}
+
+void IoLoop::End() noexcept {
+  std::unique_lock lock(mutex_);
+  refuses_visitors_ = true;
+  no_visitors_.wait(lock, [this] { return visitors_ == 0; });
   ending_ = true;
   work_.reset();
   wake_thread_.notify_one();
@@ -248,7 +354,7 @@ void IoLoop::Run() noexcept {
 // what is ready now, so that the next call finds the loop free.
 bool IoLoop::AwaitTurnToDrive(std::unique_lock<std::mutex>& lock) {
   const bool calls_have_paused = AwaitPause(lock);
-  return calls_have_paused || waiting_callers_ > 0 || thread_stays_;
+  return calls_have_paused || MustThreadStay();
 }
 
 // Returns false if the thread is needed before the pause is over.
@@ -264,8 +370,7 @@ bool IoLoop::AwaitPause(std::unique_lock<std::mutex>& lock) {
 }
 
 bool IoLoop::IsThreadNeeded() const {
-  return driver_ == Driver::kNobody &&
-         (is_turn_requested_ || waiting_callers_ > 0 || thread_stays_ || ending_);
+  return driver_ == Driver::kNobody && (is_turn_requested_ || MustThreadStay() || ending_);
 }
 
 void IoLoop::DriveAsThread(std::unique_lock<std::mutex>& lock, bool waits) {
@@ -274,54 +379,17 @@ void IoLoop::DriveAsThread(std::unique_lock<std::mutex>& lock, bool waits) {
   thread_may_leave_ = false;
   lock.unlock();
   while (!thread_may_leave_) {
-    const std::size_t handlers_run = waits ? RunOne() : io_.poll_one();
+    const std::size_t handlers_run = waits ? RunOne(kNoDeadline) : io_.poll_one();
     if (handlers_run == 0) break;
   }
   lock.lock();
-  driver_ = Driver::kNobody;
-}
-
-absl::StatusOr<std::shared_ptr<IoThread>> IoThread::Start(bool busy_poll) {
-  try {
-    return std::make_shared<IoThread>(busy_poll)->NewHandle();
-  } catch (const std::exception& error) {
-    return absl::ResourceExhaustedError(std::string("no thread for the client: ") + error.what());
+  if (!on_free_.empty()) {
+    // The requests of the visitor that wants the loop are sent now, because it may be busy.
+    lock.unlock();
+    RunReadyHandlers();
+    lock.lock();
   }
-}
-
-IoThread::IoThread(bool busy_poll)
-    : loop_(std::make_shared<IoLoop>(busy_poll)),
-      thread_(std::make_unique<std::thread>(
-          net::StartThread("holdfast-io", [loop = loop_] { loop->Run(); }))) {}
-
-IoThread::~IoThread() {
-  if (loop_->forked()) {
-    // The thread does not exist in the child, and the epoll set belongs to the parent, so both are
-    // leaked.
-    static_cast<void>(thread_.release());
-    static_cast<void>(new std::shared_ptr<IoLoop>(std::move(loop_)));
-    return;
-  }
-  loop_->End();
-  // The last lock may be destroyed in a callback on the thread itself. Then the thread ends by
-  // itself.
-  if (thread_->get_id() == std::this_thread::get_id()) {
-    thread_->detach();
-  } else {
-    thread_->join();
-  }
-}
-
-std::shared_ptr<IoThread> IoThread::NewHandle() {
-  return {this, [self = shared_from_this()](IoThread* thread) { thread->RequestTurn(); }};
-}
-
-absl::Status IoThread::CheckCaller() const {
-  if (loop_->forked()) return net::ForkedError();
-  if (loop_->io().get_executor().running_in_this_thread() || net::LossWatch::IsThisThread()) {
-    return absl::FailedPreconditionError("a callback must not wait for its own thread");
-  }
-  return absl::OkStatus();
+  FreeLoop();
 }
 
 }  // namespace holdfast::detail

@@ -2,8 +2,6 @@
 #ifndef HOLDFAST_NET_IO_LOOP_H_
 #define HOLDFAST_NET_IO_LOOP_H_
 
-#include <semaphore.h>
-
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
 #include <atomic>
@@ -11,19 +9,13 @@
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <mutex>
-#include <optional>
-#include <thread>
-#include <type_traits>
-#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "net/busy_poll.h"
 #include "net/clock.h"
+#include "net/wakeup.h"
 
 namespace holdfast::detail {
 
@@ -38,15 +30,19 @@ namespace holdfast::detail {
 // Callers that are woken together usually make their next calls together. So new calls are held
 // back until these callers run again, and then share their writes and scripts.
 //
+// A *visitor* is a caller that must not keep the loop, because it has other work: a signal to
+// handle, or an event loop of its own. It submits its calls, and then waits or drives for a limited
+// time. The client's thread does what the visitor leaves.
+//
 // The thread that runs the loop is the *driver*. "The thread" is the client's own thread.
 //
 //   driver_                made by     when
 //   (new)    -> kThread    the owner   in the constructor, because the thread is starting
-//   kThread  -> kNobody    the thread  it has woken the only caller, and need not stay; or it came
-//                                      for a RequestTurn(), and no handler is ready; or no work is
-//                                      left
-//   kNobody  -> kCaller    a caller    it makes a call
-//   kCaller  -> kNobody    the caller  it has its answer
+//   kThread  -> kNobody    the thread  it need not stay, and has woken the only caller or was asked
+//                                      by TryTurn(); or it came for a RequestTurn(), and no handler
+//                                      is ready; or no work is left
+//   kNobody  -> kCaller    a caller    it makes a call or a visit
+//   kCaller  -> kNobody    the caller  it has its answer, or its visit is over
 //   kNobody  -> kThread    the thread  IsThreadNeeded(), or no call has driven for a pause
 //
 // After End() there are no callers, so the thread runs the remaining handlers in state kNobody.
@@ -64,6 +60,8 @@ namespace holdfast::detail {
 //   woken      the driver  moves from `waiting_callers_` to `waking_callers_`
 //   resumed    its caller  leaves `waking_callers_`
 //
+// A visitor whose time is over before the answer leaves `waiting_callers_` by itself.
+//
 // The driver sets `holds_back_` when enough callers are waking. The last of them to resume clears
 // it, or the driver does at `held_until_`.
 //
@@ -72,23 +70,18 @@ namespace holdfast::detail {
 // process.
 class IoLoop {
  public:
-  // The state of one call, on the stack of its caller.
-  class Call {
-   public:
-    Call() { sem_init(&wake_up_, 0, 0); }
-    ~Call() { sem_destroy(&wake_up_); }
-    Call(const Call&) = delete;
-    Call& operator=(const Call&) = delete;
+  using Clock = std::chrono::steady_clock;
 
+  // The state of one call, which its caller owns. A visitor may use it for many visits.
+  class Call {
    private:
     friend class IoLoop;
-    // The loop's mutex guards the flags. A caller that drives reads `answered_` without it, because
-    // only the driver sets it.
-    bool answered_ = false;
+    // The loop's mutex guards the flags, except that a caller that drives reads `answered_`.
+    std::atomic<bool> answered_ = false;
     bool waits_ = false;  // Another thread drives, and has to wake up the caller.
     bool polls_ = false;  // The caller polls `wake_up_` before it sleeps.
     // With a condition variable, the woken thread would have to wait for the mutex.
-    sem_t wake_up_;
+    net::Wakeup wake_up_;
   };
 
   // Starts an operation, in a handler of the loop.
@@ -115,40 +108,67 @@ class IoLoop {
 
   // Runs `start` with the next calls, without waiting. It must not be called in a forked child.
   // That is not asserted, because destructors call it.
-  void ReleaseWithNext(Start start) noexcept;
+  void Submit(Kind kind, Start start) noexcept;
 
   // Must be called once for each call, in a handler of the loop. Afterwards `call` may be
   // destroyed.
   void Answer(Call& call);
 
+  // Drives the loop, or waits while another thread does, until EndVisit(call) or `deadline`.
+  // `kind` is that of the call whose answer is expected. Returns false at the deadline, and after
+  // End().
+  bool Visit(Call& call, Kind kind, Clock::time_point deadline) noexcept;
+
+  // Ends the visit that uses `call`, or else its next one. If this is not called in a handler, a
+  // visitor that drives may notice it only at its deadline.
+  void EndVisit(Call& call);
+
+  // A visit that never waits: runs the handlers that are ready. Returns false if another thread
+  // drives. Then, unless `on_free` is null or the client's thread must stay, the driver soon
+  // leaves, and calls `on_free` with the loop's mutex. Does nothing after End().
+  bool TryTurn(absl::AnyInvocable<void()> on_free) noexcept;
+
   // Makes the thread run the posted handlers, unless another thread runs the loop.
   void RequestTurn() noexcept;
 
-  // Keeps the thread in the loop from now on, for handlers that may be posted at any time.
+  // Keeps the thread in the loop, for handlers that may be posted at any time. That lasts until
+  // EndStay() has been called as often.
   void Stay() noexcept;
+  void EndStay() noexcept;
 
   // The function of the client's thread. Returns when End() was called and no work is left.
   void Run() noexcept;
 
-  // No call may be under way or follow, which Answer() asserts.
+  // Waits for the visitors to leave. No other call may be under way or follow, which Answer()
+  // asserts.
   void End() noexcept;
 
  private:
   enum class Driver { kNobody, kCaller, kThread };
 
   // These run on a caller's thread, with the mutex. Those that take `lock` release it meanwhile.
-  void DriveAsCaller(Call& call, std::unique_lock<std::mutex>& lock);
-  void AwaitWakeUp(Call& call, net::BusyPoll& history, std::unique_lock<std::mutex>& lock);
+  void DriveOrWait(Call& call, Kind kind, Clock::time_point deadline,
+                   std::unique_lock<std::mutex>& lock);
+  void DriveAsCaller(Call& call, Clock::time_point deadline, std::unique_lock<std::mutex>& lock);
+  bool AwaitWakeUp(Call& call, net::BusyPoll& history, Clock::time_point deadline,
+                   std::unique_lock<std::mutex>& lock);
+  void StartDriving();
   void StopDriving();
+  void AskDriverToLeave(absl::AnyInvocable<void()> on_free);
+  void OnVisitorLeft();
 
-  // For the driver, without the mutex. Waits for a handler, and runs it. Returns 0 if no work is
-  // left.
-  std::size_t RunOne();
+  // These are for the driver, without the mutex. RunOne() waits for a handler, and runs it. It
+  // returns 0 if no work is left, or at the deadline.
+  std::size_t RunOne(Clock::time_point deadline);
+  void RunReadyHandlers();
 
   // These need the mutex.
   void Enqueue(Kind kind, Start start);
   void PostQueued();
   void StopHoldingBack();
+  void RecordAnswer(Call& call);
+  void FreeLoop();
+  bool MustThreadStay() const { return waiting_callers_ > 0 || stays_ > 0; }
   bool IsThreadNeeded() const;
 
   // These are handlers of the loop.
@@ -172,11 +192,14 @@ class IoLoop {
   std::uint64_t calls_driven_ = 0;  // Counts the calls that drove, to show whether calls go on.
   // Handlers may be ready. Any thread sets this, and the client's thread clears it.
   bool is_turn_requested_ = false;
-  bool thread_stays_ = false;   // Stay() was called, by any thread.
-  bool thread_sleeps_ = false;  // The thread sleeps until a long call ends.
-  bool ending_ = false;         // End() was called, by any thread.
-  // The only caller was woken, and can drive its next call. Only the driver uses this, so it reads
-  // it without the mutex.
+  std::int64_t stays_ = 0;         // The calls of Stay() that no EndStay() has ended.
+  bool thread_sleeps_ = false;     // The thread sleeps until a long call ends.
+  bool ending_ = false;            // End() was called, by any thread.
+  int visitors_ = 0;               // The visits that are under way.
+  bool refuses_visitors_ = false;  // End() waits for the last visitor, or is over.
+  std::condition_variable no_visitors_;
+  std::vector<absl::AnyInvocable<void()>> on_free_;  // From TryTurn(), until the driver leaves.
+  // A caller is about to drive. Only the driver uses this, so it reads it without the mutex.
   bool thread_may_leave_ = false;
   std::vector<Start> queued_releases_;
   std::vector<Start> queued_others_;
@@ -189,92 +212,12 @@ class IoLoop {
   net::BusyPoll other_waits_;
 
   // Only the driver uses the remaining members. A change of the driver goes through the mutex.
-  std::chrono::steady_clock::time_point held_until_;
+  Clock::time_point held_until_;
   std::vector<Start> starting_;  // Empty outside StartQueued(); a member to keep its memory.
   std::vector<Call*> to_wake_;   // Likewise for WakeAnswered().
   // From the answer to a polling caller until the next calls start.
   net::BusyPoll caller_waits_;
   core::TimePoint woken_at_ = core::kNever;
-};
-
-// An event loop, and the thread that runs its handlers while no caller does. The thread ends when
-// the client's last handle is destroyed and the connections are closed. The destructor waits for
-// that.
-class IoThread : public std::enable_shared_from_this<IoThread> {
- public:
-  // Errors: kResourceExhausted if no thread can be started.
-  static absl::StatusOr<std::shared_ptr<IoThread>> Start(bool busy_poll = false);
-
-  // Use Start().
-  explicit IoThread(bool busy_poll);
-  ~IoThread();
-  IoThread(const IoThread&) = delete;
-  IoThread& operator=(const IoThread&) = delete;
-
-  // Returns a handle for objects whose destructors start work in the background. When the last copy
-  // of the handle is destroyed, the thread does that work.
-  std::shared_ptr<IoThread> NewHandle();
-
-  asio::io_context& io() { return loop_->io(); }
-
-  // See IoLoop.
-  void RequestTurn() noexcept { loop_->RequestTurn(); }
-  void Stay() noexcept { loop_->Stay(); }
-
-  // Destroys `lock`, whose destructor starts a release, together with the next calls.
-  template <class Lock>
-  void LetGo(Lock lock) noexcept {
-    if (loop_->holds_back() && !loop_->forked()) {
-      loop_->ReleaseWithNext(
-          [lock = std::move(lock)]() mutable { const Lock gone(std::move(lock)); });
-    } else {
-      const Lock gone(std::move(lock));
-    }
-    RequestTurn();
-  }
-
-  // Returns an error if a call must not block here. In a forked child and inside the loop, the call
-  // would never be answered. On the watch thread, all reports of lost locks would have to wait.
-  absl::Status CheckCaller() const;
-
-  // Calls `start(handler)` in the loop, and returns the argument with which `handler` is called.
-  template <class Result, class Start>
-  Result Await(Start start, IoLoop::Kind kind = IoLoop::Kind::kOther) {
-    // A handler that runs on this thread may destroy the client.
-    const std::shared_ptr<IoThread> self = shared_from_this();
-    if (absl::Status status = CheckCaller(); !status.ok()) return Failed<Result>(status);
-    Waiting<Result> waiting;
-    auto run = [this, &waiting, &start] {
-      start([this, &waiting](Result result) {
-        waiting.result.emplace(std::move(result));
-        loop_->Answer(waiting.call);
-      });
-    };
-    loop_->AwaitAnswer(waiting.call, kind, [&run] { run(); });
-    if (loop_->forked()) return Failed<Result>(CheckCaller());
-    return *std::move(waiting.result);
-  }
-
- private:
-  template <class Result>
-  struct Waiting {
-    std::optional<Result> result;
-    IoLoop::Call call;
-  };
-
-  // Returns the error as a result. For several commands, whose number is unknown here, it returns a
-  // single result.
-  template <class Result>
-  static Result Failed(const absl::Status& status) {
-    if constexpr (std::is_constructible_v<Result, const absl::Status&>) {
-      return Result(status);
-    } else {
-      return Result(1, status);
-    }
-  }
-
-  std::shared_ptr<IoLoop> loop_;
-  std::unique_ptr<std::thread> thread_;
 };
 
 }  // namespace holdfast::detail

@@ -1,5 +1,6 @@
 #include "net/poll_set.h"
 
+#include <fcntl.h>
 #include <sched.h>
 #include <sys/epoll.h>
 #include <sys/timerfd.h>
@@ -82,6 +83,17 @@ void PollSet::Remove(int socket) {
   EpollControl(EPOLL_CTL_DEL, socket, 0);
   asio::error_code ignored;
   if (members_.empty() && awaits_events_) epoll_.cancel(ignored);
+}
+
+absl::StatusOr<UniqueFd> PollSet::NewDescriptor() {
+  constexpr char kFailure[] = "no file descriptor for the client's sockets";
+  if (!epoll_.is_open()) {
+    const asio::error_code error = Open();
+    if (error) return absl::ErrnoToStatus(error.value(), kFailure);
+  }
+  UniqueFd copy(fcntl(epoll_.native_handle(), F_DUPFD_CLOEXEC, 0));
+  if (!copy) return absl::ErrnoToStatus(errno, kFailure);
+  return copy;
 }
 
 PollSet::Entry& PollSet::EntryOf(int socket) {
@@ -340,6 +352,7 @@ void PollSet::ExpectReplies() {
 }
 
 bool PollSet::ShouldPoll(core::TimePoint now) const {
+  if (NoBusyPolling::IsActive()) return false;
   return now < busy_poll_.PollUntil(oldest_request_) && reads_ % kSleepPeriod != 0;
 }
 

@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "base/time.h"
 #include "holdfast/detail/queued.h"
 #include "holdfast/detail/recycled.h"
@@ -198,6 +199,10 @@ class PollSet final : public std::enable_shared_from_this<PollSet> {
   // shows, and is asserted, only when the descriptor is used again.
   asio::error_code Add(int socket, std::weak_ptr<Member> member);
   void Remove(int socket);
+
+  // Returns a descriptor that is readable while a turn has something to read, so that another event
+  // loop can tell when to run this one.
+  absl::StatusOr<UniqueFd> NewDescriptor();
 
   // Calls OnWritable() once, when the socket can take data. It must be in the set.
   void AwaitRoom(int socket);

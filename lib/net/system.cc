@@ -20,6 +20,18 @@ absl::Status Unreadable() { return absl::ErrnoToStatus(errno, "cannot be read");
 
 }  // namespace
 
+bool ScopedSignalMask::DelaysHandler() const {
+  sigset_t pending;
+  sigpending(&pending);
+  for (int number = 1; number < NSIG; ++number) {
+    if (sigismember(&pending, number) != 1 || sigismember(&before_, number) == 1) continue;
+    struct sigaction action {};
+    sigaction(number, nullptr, &action);
+    if (action.sa_handler != SIG_DFL && action.sa_handler != SIG_IGN) return true;
+  }
+  return false;
+}
+
 std::string AbsolutePath(const std::string& path) {
   std::error_code error;
   const std::filesystem::path absolute = std::filesystem::absolute(path, error);

@@ -90,6 +90,9 @@ class ScopedSignalMask {
   ScopedSignalMask(const ScopedSignalMask&) = delete;
   ScopedSignalMask& operator=(const ScopedSignalMask&) = delete;
 
+  // Whether a signal has come whose handler will run when the earlier mask is restored.
+  bool DelaysHandler() const;
+
  private:
   sigset_t before_;
 };

@@ -1,6 +1,6 @@
 #include "base/status.h"
 #include "holdfast/blocking_redis.h"
-#include "net/io_loop.h"
+#include "net/io_thread.h"
 
 namespace holdfast {
 

@@ -28,7 +28,7 @@ set(folders
   "testing/model: base redis/core lock/core/scripts"
   "testing: base net redis/core lock/core lock testing/model"
   "config: base net redis/core lock/core"
-  "bindings/c: base net lock/core config"
+  "bindings/c: base net lock/core lock config"
   "cli/common: base net lock/core jobs config"
   "cli/doctor: base net redis/core lock/core config cli/common"
   "cli/locks: base net redis/core lock/core cli/common"

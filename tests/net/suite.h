@@ -12,7 +12,7 @@
 #include "holdfast/reply.h"
 #include "net/async.h"
 #include "net/clock.h"
-#include "net/io_loop.h"
+#include "net/io_thread.h"
 #include "net/loss_watch.h"
 #include "net/poll_set.h"
 #include "net/seat_harness.h"

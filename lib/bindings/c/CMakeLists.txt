@@ -1,9 +1,10 @@
 # libholdfast_c: the C interface. It contains the C++ library, and exports none of it.
-add_library(holdfast_c_objects OBJECT api.cc locks.cc options.cc)
+file(GLOB sources CONFIGURE_DEPENDS *.cc)
+add_library(holdfast_c_objects OBJECT ${sources})
 compile_in_units(holdfast_c_objects)
 set_target_properties(holdfast_c_objects PROPERTIES POSITION_INDEPENDENT_CODE ON)
 target_include_directories(holdfast_c_objects PRIVATE ../..)
-target_compile_options(holdfast_c_objects PRIVATE $<$<CONFIG:Release>:-O1>)
+target_compile_options(holdfast_c_objects PRIVATE $<$<CONFIG:Release>:-O2>)
 target_link_libraries(holdfast_c_objects PRIVATE holdfast holdfast_flags)
 
 # The target `holdfast` may link a static Abseil, and that of Debian cannot be part of a shared library.

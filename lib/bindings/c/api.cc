@@ -2,33 +2,28 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstring>
-#include <exception>
+#include <map>
 #include <memory>
+#include <new>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_replace.h"
 #include "base/status.h"
-#include "bindings/c/locks.h"
+#include "bindings/c/errors.h"
+#include "bindings/c/native_client.h"
 #include "bindings/c/queue.h"
 #include "config/config.h"
 #include "holdfast/c.h"
-#include "holdfast/errors.h"
 #include "holdfast/version.h"
 #include "net/authorities.h"
 
 // NOLINTBEGIN(readability-identifier-naming)
-struct holdfast_error {
-  holdfast_code code = HOLDFAST_OTHER;
-  std::string message = {};
-  std::string holder = {};
-  std::int64_t remaining_ms = -1;
-};
-
 struct holdfast_client {
-  ~holdfast_client() { locks->Close(); }
+  explicit holdfast_client(std::shared_ptr<holdfast::c::Queue> queue) : native(std::move(queue)) {}
 
-  const std::shared_ptr<holdfast::c::Locks> locks = std::make_shared<holdfast::c::Locks>();
+  holdfast::c::NativeClient native;
 };
 
 struct holdfast_queue {
@@ -41,51 +36,43 @@ struct holdfast_queue {
 namespace holdfast::c {
 namespace {
 
-holdfast_error no_memory = {.message = "out of memory"};
-
-holdfast_code CodeOf(const absl::Status& status) {
-  if (IsHeldByOther(status)) return HOLDFAST_HELD;
-  if (IsUndecided(status)) return HOLDFAST_UNDECIDED;
-  if (IsNoQuorum(status)) return HOLDFAST_NO_QUORUM;
-  if (IsLost(status)) return HOLDFAST_LOST;
-  if (IsMisconfigured(status)) return HOLDFAST_MISCONFIGURED;
-  if (IsAlreadyRun(status)) return HOLDFAST_ALREADY_RUN;
-  if (absl::IsCancelled(status)) return HOLDFAST_CANCELLED;
-  if (absl::IsInvalidArgument(status)) return HOLDFAST_INVALID_ARGUMENT;
-  return absl::IsPermissionDenied(status) ? HOLDFAST_PERMISSION_DENIED : HOLDFAST_OTHER;
+// Returns the status of `function(client)` as an error. In a forked child, it fails instead.
+template <class Function>
+holdfast_error* CallClient(holdfast_client* client, const Function& function) noexcept {
+  NativeClient& native = client->native;
+  return CallForError([&] { return native.forked() ? net::ForkedError() : function(native); });
 }
 
-// Returns the status of `function()` as an error.
+// The same for functions that return no error. They do nothing in a forked child.
 template <class Function>
-holdfast_error* Call(Function function) noexcept try {
-  absl::Status status;
-  try {
-    status = function();
-  } catch (const std::exception& error) {
-    status = absl::InternalError(error.what());
-  }
-  if (status.ok()) return nullptr;
-  const Failure failure = GetFailure(status).value_or(Failure());
-  return new holdfast_error{CodeOf(status), std::string(status.message()), failure.holder,
-                            failure.remaining ? failure.remaining->count() : -1};
-} catch (...) {
-  return &no_memory;
-}
-
-template <class Function>
-holdfast_error* CallClient(holdfast_client* client, Function function) noexcept {
-  Locks& locks = *client->locks;
-  return Call([&] { return locks.forked() ? net::ForkedError() : function(locks); });
-}
-
-// For functions that return no error. They do nothing in a forked child.
-template <class Function>
-void Try(holdfast_client* client, Function function) noexcept {
-  holdfast_error* const error = CallClient(client, [&](Locks& locks) {
-    function(locks);
+void CallClientQuietly(holdfast_client* client, const Function& function) noexcept {
+  holdfast_error* const error = CallClient(client, [&](NativeClient& native) {
+    function(native);
     return absl::OkStatus();
   });
   holdfast_error_free(error);
+}
+
+// Returns `read(lock)`, or 0 if the lock is not the program's.
+template <class Number, class Read>
+Number ReadLock(holdfast_client* client, holdfast_lock number, const Read& read) noexcept {
+  Number result = 0;
+  if (client->native.forked()) return result;
+  client->native.locks().Use(number,
+                             [&](const LockTable::OwnedLock& owned) { result = read(owned.lock); });
+  return result;
+}
+
+// Sets `*copy` to a text that the program passes to free(3).
+absl::Status CopyForC(const std::string& text, char** copy) {
+  *copy = strdup(text.c_str());
+  return *copy == nullptr ? absl::InternalError("out of memory") : absl::OkStatus();
+}
+
+absl::StatusOr<Config> ReadConfig(const char* text, const char* path) {
+  if (path != nullptr) return ReadConfigFile(path);
+  if (text != nullptr) return config::ParseConfigInCode(text);
+  return ConfigFromEnvironment();
 }
 
 // The checks of TLS name members of C++, which the caller knows as keys of the configuration.
@@ -95,37 +82,95 @@ absl::Status WithKeyNames(const absl::Status& status) {
   return {status.code(), absl::StrReplaceAll(status.message(), keys)};
 }
 
-absl::Status Open(const char* text, const char* path, Caller program, bool asks_password,
-                  holdfast_client** client) {
+// Implements holdfast_open_with. `queue` may be null.
+holdfast_error* OpenClient(const char* text, const char* path, const holdfast_queue* queue,
+                           bool asks_password, holdfast_client** client) noexcept {
   *client = nullptr;
-  absl::StatusOr<Config> config = path != nullptr   ? ReadConfigFile(path)
-                                  : text != nullptr ? config::ParseConfigInCode(text)
-                                                    : ConfigFromEnvironment();
-  if (absl::IsPermissionDenied(config.status())) {  // That code is for the servers' refusals.
-    return absl::UnknownError(config.status().message());
+  return CallForError([&] {
+    absl::StatusOr<Config> config = ReadConfig(text, path);
+    // HOLDFAST_PERMISSION_DENIED is for the refusals of servers, not for those of files.
+    if (absl::IsPermissionDenied(config.status())) {
+      return absl::UnknownError(config.status().message());
+    }
+    if (!config.ok()) return config.status();
+    auto opened = std::make_unique<holdfast_client>(queue == nullptr ? nullptr : queue->events);
+    RETURN_IF_ERROR(WithKeyNames(opened->native.Open(*std::move(config), asks_password)));
+    *client = opened.release();
+    return absl::OkStatus();
+  });
+}
+
+// The arguments of holdfast_start_acquire_with, as C passes them.
+struct AcquireArguments {
+  const char* const* names = nullptr;
+  const size_t* lengths = nullptr;
+  size_t count = 0;
+  const char* token = nullptr;
+  const char* label = nullptr;
+  const holdfast_options* options = nullptr;
+};
+
+Names NamesOf(const AcquireArguments& arguments) {
+  std::vector<std::string> names;
+  for (size_t i = 0; i < arguments.count; ++i) {
+    const char* const name = arguments.names[i];
+    const size_t length = arguments.lengths == nullptr ? std::strlen(name) : arguments.lengths[i];
+    names.emplace_back(name, length);
   }
-  if (!config.ok()) return config.status();
-  auto opened = std::make_unique<holdfast_client>();
-  RETURN_IF_ERROR(WithKeyNames(opened->locks->Open(*config, std::move(program), asks_password)));
-  *client = opened.release();
+  return {std::move(names)};
+}
+
+absl::Status StartAcquire(NativeClient& client, const AcquireArguments& arguments, Caller caller,
+                          holdfast_lock* lock) {
+  ASSIGN_OR_RETURN(CallOptions options, ToCallOptions(arguments.options, client.defaults()));
+  AcquireRequest request = {
+      .names = NamesOf(arguments), .options = std::move(options), .caller = std::move(caller)};
+  if (arguments.token != nullptr) request.token = arguments.token;
+  if (arguments.label != nullptr) request.label = arguments.label;
+  ASSIGN_OR_RETURN(*lock, client.Acquire(std::move(request)));
   return absl::OkStatus();
 }
 
-// Calls `start(queue)`, and waits for the result.
+absl::Status StartExtend(NativeClient& client, holdfast_lock lock, int64_t ttl_ms, Caller caller) {
+  ASSIGN_OR_RETURN(const std::chrono::milliseconds ttl, ToTtl(ttl_ms));
+  return client.Extend(lock, ttl, std::move(caller));
+}
+
+void PrintIfNotice(const Event& event) {
+  if (event.type != HOLDFAST_EVENT_NOTICE) return;
+  std::fprintf(stderr, "holdfast: %s\n", std::string(event.status.message()).c_str());
+}
+
+// Calls `start(caller)`, and waits for the result that it sends to the caller.
 template <class Start>
-holdfast_error* Await(Start start) noexcept {
-  holdfast_queue* queue = nullptr;
-  holdfast_error* error = holdfast_queue_new(&queue);
-  if (error == nullptr) error = start(queue);
-  for (holdfast_event event = {}; error == nullptr && event.type != HOLDFAST_EVENT_DONE;) {
-    error = holdfast_queue_next(queue, -1, &event);
-    if (event.type == HOLDFAST_EVENT_DONE) error = event.error;
-    if (event.type != HOLDFAST_EVENT_NOTICE) continue;
-    std::fprintf(stderr, "holdfast: %s\n", holdfast_error_message(event.error));
-    holdfast_error_free(event.error);
+absl::Status StartAndWait(const NativeClient& client, const Start& start) {
+  const std::shared_ptr<DrivingQueue> queue = client.NewDrivingQueue();
+  Event event;
+  {
+    // The start takes mutexes that the event loop needs, so a slow handler must not interrupt it.
+    const net::ScopedSignalMask blocked(net::BackgroundSignalMask());
+    RETURN_IF_ERROR(start(Caller(queue, /*tag=*/0)));
+    queue->Visit();
+    event = queue->Take();
   }
-  holdfast_queue_free(queue);
-  return error;
+  while (event.type != HOLDFAST_EVENT_DONE) {
+    PrintIfNotice(event);
+    ASSIGN_OR_RETURN(event, queue->Next(/*timeout_ms=*/-1));
+  }
+  // Notices that came with the result would be lost with the queue.
+  for (Event late = queue->Take(); late.type != HOLDFAST_EVENT_NONE; late = queue->Take()) {
+    PrintIfNotice(late);
+  }
+  queue->Close();
+  return event.status;
+}
+
+// Makes a blocking function of `start(client, caller)`.
+template <class Start>
+holdfast_error* CallAndWait(holdfast_client* client, const Start& start) noexcept {
+  return CallClient(client, [&](NativeClient& native) {
+    return StartAndWait(native, [&](Caller caller) { return start(native, std::move(caller)); });
+  });
 }
 
 }  // namespace
@@ -135,136 +180,168 @@ namespace c = holdfast::c;
 
 const char* holdfast_version() { return HOLDFAST_VERSION; }
 
-holdfast_code holdfast_error_code(const holdfast_error* error) {
-  return error == nullptr ? HOLDFAST_OK : error->code;
-}
-const char* holdfast_error_message(const holdfast_error* error) {
-  return error == nullptr ? "" : error->message.c_str();
-}
-const char* holdfast_error_holder(const holdfast_error* error) {
-  return error == nullptr ? "" : error->holder.c_str();
-}
-int64_t holdfast_error_remaining_ms(const holdfast_error* error) {
-  return error == nullptr ? -1 : error->remaining_ms;
-}
-void holdfast_error_free(holdfast_error* error) {
-  if (error != &c::no_memory) delete error;
-}
+// --- Clients ------------------------------------------------------------------------------------
 
 holdfast_error* holdfast_open(const char* config, holdfast_client** client) {
-  return c::Call([&] { return c::Open(config, nullptr, {}, false, client); });
+  return c::OpenClient(config, /*path=*/nullptr, /*queue=*/nullptr, /*asks_password=*/false,
+                       client);
 }
 
 holdfast_error* holdfast_open_file(const char* path, holdfast_client** client) {
-  return c::Call([&] { return c::Open(nullptr, path, {}, false, client); });
+  return c::OpenClient(/*text=*/nullptr, path, /*queue=*/nullptr, /*asks_password=*/false, client);
 }
 
 holdfast_error* holdfast_open_with(const char* config, const char* path, holdfast_queue* queue,
                                    int asks_password, holdfast_client** client) {
-  return c::Call([&] { return c::Open(config, path, {queue->events}, asks_password, client); });
+  return c::OpenClient(config, path, queue, asks_password != 0, client);
 }
 
 void holdfast_give_password(holdfast_client* client, uint64_t tag, const char* text, int failed) {
-  c::Try(client, [&](c::Locks& locks) {
-    if (failed != 0) return locks.GivePassword(tag, absl::UnknownError(text));
-    locks.GivePassword(tag, holdfast::Credentials{.password = text});
+  c::CallClientQuietly(client, [&](c::NativeClient& native) {
+    if (failed != 0) {
+      // With this code, the server counts as down. It has refused nothing, and calls may wait.
+      native.passwords().Answer(tag, absl::UnavailableError(text));
+    } else {
+      native.passwords().Answer(tag, holdfast::Credentials{.password = text});
+    }
   });
 }
 
 holdfast_error* holdfast_trust(const char* pem) {
-  return c::Call([&] {
+  return c::CallForError([&] {
     holdfast::net::ExtraAuthorities::Set(pem);
     return absl::OkStatus();
   });
 }
 
 void holdfast_close(holdfast_client* client) {
-  c::Try(client, [](c::Locks& locks) { locks.Close(); });
+  c::CallClientQuietly(client, [](c::NativeClient& native) { native.Close(); });
 }
 
 // A forked child leaks the client, because another thread may have been changing it.
 void holdfast_free(holdfast_client* client) {
-  if (client != nullptr && !client->locks->forked()) delete client;
+  if (client != nullptr && !client->native.forked()) delete client;
 }
+
+// --- Blocking calls -----------------------------------------------------------------------------
 
 holdfast_error* holdfast_acquire(holdfast_client* client, const char* const* names,
                                  const size_t* lengths, size_t count,
                                  const holdfast_options* options, holdfast_lock* lock) {
-  holdfast_error* const error = c::Await([&](holdfast_queue* queue) {
-    return holdfast_start_acquire(client, names, lengths, count, options, queue, 0, lock);
-  });
+  const c::AcquireArguments arguments = {
+      .names = names, .lengths = lengths, .count = count, .options = options};
+  holdfast_error* const error =
+      c::CallAndWait(client, [&](c::NativeClient& native, c::Caller caller) {
+        return c::StartAcquire(native, arguments, std::move(caller), lock);
+      });
   if (error != nullptr) *lock = 0;
   return error;
 }
 
 holdfast_error* holdfast_extend(holdfast_client* client, holdfast_lock lock, int64_t ttl_ms) {
-  return c::Await(
-      [&](holdfast_queue* queue) { return holdfast_start_extend(client, lock, ttl_ms, queue, 0); });
+  return c::CallAndWait(client, [&](c::NativeClient& native, c::Caller caller) {
+    return c::StartExtend(native, lock, ttl_ms, std::move(caller));
+  });
 }
 
 holdfast_error* holdfast_release(holdfast_client* client, holdfast_lock lock, const char* outcome) {
-  holdfast_error* const error = c::Await([&](holdfast_queue* queue) {
-    return holdfast_start_release(client, lock, outcome, queue, 0);
+  return c::CallAndWait(client, [&](c::NativeClient& native, c::Caller caller) {
+    return native.Release(lock, outcome, std::move(caller));
   });
-  // Without a descriptor for the queue, the release has not started.
-  if (error != nullptr) {
-    c::Try(client, [&](c::Locks& locks) { locks.Release(lock, outcome, {}).IgnoreError(); });
-  }
-  return error;
 }
 
+// --- Calls that send nothing --------------------------------------------------------------------
+
 int64_t holdfast_valid_ms(holdfast_client* client, holdfast_lock lock) {
-  return client->locks->ReadLock(lock, [](const holdfast::Lock& held) {
+  return c::ReadLock<int64_t>(client, lock, [](const holdfast::Lock& held) {
     return std::chrono::floor<std::chrono::milliseconds>(held.valid_for()).count();
   });
 }
 
 uint64_t holdfast_fence(holdfast_client* client, holdfast_lock lock, const char* name,
                         size_t length) {
-  return client->locks->ReadLock(lock, [&](const holdfast::Lock& held) -> uint64_t {
+  return c::ReadLock<uint64_t>(client, lock, [&](const holdfast::Lock& held) -> uint64_t {
     if (name == nullptr) return held.fence();
     const auto found = std::ranges::find(held.names(), std::string_view(name, length));
-    return found == held.names().end() ? 0 : held.fences()[found - held.names().begin()];
+    if (found == held.names().end()) return 0;
+    return held.fences()[found - held.names().begin()];
   });
 }
 
 int holdfast_slot(holdfast_client* client, holdfast_lock lock) {
-  return client->locks->ReadLock(lock, [](const holdfast::Lock& held) { return held.slot(); });
+  return c::ReadLock<int>(client, lock, [](const holdfast::Lock& held) { return held.slot(); });
 }
 
-holdfast_error* holdfast_queue_new(holdfast_queue** queue) {
-  *queue = nullptr;
-  return c::Call([&] {
-    const auto events = std::make_shared<c::Queue>();
-    if (events->fd() < 0) return absl::ErrnoToStatus(errno, "no file descriptor for a queue");
-    *queue = new holdfast_queue{events};
+int holdfast_confirm(holdfast_client* client, holdfast_lock lock, holdfast_queue* queue) {
+  bool is_held = false;
+  c::CallClientQuietly(client, [&](c::NativeClient& native) {
+    is_held = native.locks().Confirm(lock, queue->events);
+  });
+  return is_held ? 1 : 0;
+}
+
+holdfast_error* holdfast_detach(holdfast_client* client, holdfast_lock lock,
+                                char token[HOLDFAST_TOKEN_SIZE]) {
+  return c::CallClient(client, [&](c::NativeClient& native) {
+    ASSIGN_OR_RETURN(const std::string text, native.Detach(lock));
+    const size_t length = text.copy(token, HOLDFAST_TOKEN_SIZE - 1);
+    token[length] = '\0';
     return absl::OkStatus();
   });
 }
 
-int holdfast_queue_fd(const holdfast_queue* queue) { return queue->events->fd(); }
+// --- Queues -------------------------------------------------------------------------------------
 
-holdfast_error* holdfast_queue_next(holdfast_queue* queue, int timeout_ms, holdfast_event* event) {
-  *event = {};
-  return c::Call([&] {
-    const absl::StatusOr<c::Event> next = queue->events->Next(timeout_ms);
-    if (next.ok()) *event = {next->type, next->tag, c::Call([&] { return next->status; })};
-    return next.status();
+holdfast_error* holdfast_queue_new(holdfast_queue** queue) {
+  *queue = nullptr;
+  return c::CallForError([&] {
+    ASSIGN_OR_RETURN(auto has_events, c::EventFlag::New());
+    *queue = new holdfast_queue{std::make_shared<c::PlainQueue>(std::move(has_events))};
+    return absl::OkStatus();
   });
 }
 
+holdfast_error* holdfast_queue_new_driving(holdfast_client* client, holdfast_queue** queue) {
+  *queue = nullptr;
+  return c::CallClient(client, [&](const c::NativeClient& native) {
+    *queue = new holdfast_queue{native.NewDrivingQueue()};
+    return absl::OkStatus();
+  });
+}
+
+int holdfast_queue_fd(const holdfast_queue* queue) {
+  try {
+    return queue->events->Descriptor();
+  } catch (const std::bad_alloc&) {
+    return -1;
+  }
+}
+
+holdfast_error* holdfast_queue_next(holdfast_queue* queue, int timeout_ms, holdfast_event* event) {
+  *event = {};
+  return c::CallForError([&] {
+    ASSIGN_OR_RETURN(const c::Event next, queue->events->Next(timeout_ms));
+    *event = {.type = next.type, .tag = next.tag, .error = c::ToError(next.status)};
+    return absl::OkStatus();
+  });
+}
+
+size_t holdfast_queue_drive(holdfast_queue* queue) { return queue->events->Drive(); }
+
 void holdfast_queue_set_waker(holdfast_queue* queue, void (*wake)(void*), void* data) {
-  queue->events->set_waker([wake, data] { wake(data); });
+  queue->events->SetWaker([wake, data] { wake(data); });
 }
 
 void holdfast_queue_free(holdfast_queue* queue) { delete queue; }
+
+// --- Calls whose result is an event -------------------------------------------------------------
 
 holdfast_error* holdfast_start_acquire(holdfast_client* client, const char* const* names,
                                        const size_t* lengths, size_t count,
                                        const holdfast_options* options, holdfast_queue* queue,
                                        uint64_t tag, holdfast_lock* lock) {
-  return holdfast_start_acquire_with(client, names, lengths, count, nullptr, nullptr, options,
-                                     queue, tag, lock);
+  return holdfast_start_acquire_with(client, names, lengths, count, /*token=*/nullptr,
+                                     /*label=*/nullptr, options, queue, tag, lock);
 }
 
 holdfast_error* holdfast_start_acquire_with(holdfast_client* client, const char* const* names,
@@ -273,59 +350,65 @@ holdfast_error* holdfast_start_acquire_with(holdfast_client* client, const char*
                                             holdfast_queue* queue, uint64_t tag,
                                             holdfast_lock* lock) {
   *lock = 0;
-  return c::CallClient(client, [&](c::Locks& locks) {
-    std::vector<std::string> list;
-    for (size_t i = 0; i < count; ++i) {
-      list.push_back(lengths == nullptr ? names[i] : std::string(names[i], lengths[i]));
-    }
-    ASSIGN_OR_RETURN(*lock,
-                     locks.Acquire(std::move(list), token, label, options, {queue->events, tag}));
-    return absl::OkStatus();
+  const c::AcquireArguments arguments = {.names = names,
+                                         .lengths = lengths,
+                                         .count = count,
+                                         .token = token,
+                                         .label = label,
+                                         .options = options};
+  return c::CallClient(client, [&](c::NativeClient& native) {
+    return c::StartAcquire(native, arguments, c::Caller(queue->events, tag), lock);
   });
 }
 
 holdfast_error* holdfast_start_extend(holdfast_client* client, holdfast_lock lock, int64_t ttl_ms,
                                       holdfast_queue* queue, uint64_t tag) {
-  return c::CallClient(client, [&](c::Locks& locks) {
-    RETURN_IF_ERROR(holdfast::core::CheckNumber<int64_t>("ttl_ms", ttl_ms, 0, c::kLargest));
-    return locks.Extend(lock, std::chrono::milliseconds(ttl_ms), {queue->events, tag});
+  return c::CallClient(client, [&](c::NativeClient& native) {
+    return c::StartExtend(native, lock, ttl_ms, c::Caller(queue->events, tag));
   });
 }
 
 holdfast_error* holdfast_start_release(holdfast_client* client, holdfast_lock lock,
                                        const char* outcome, holdfast_queue* queue, uint64_t tag) {
-  return c::CallClient(client, [&](c::Locks& locks) {
-    return locks.Release(lock, outcome, {queue->events, tag});
+  return c::CallClient(client, [&](c::NativeClient& native) {
+    return native.Release(lock, outcome, c::Caller(queue->events, tag));
   });
-}
-
-void holdfast_cancel(holdfast_client* client, holdfast_lock lock) {
-  c::Try(client, [&](c::Locks& locks) { locks.Cancel(lock); });
 }
 
 holdfast_error* holdfast_start_inspect(holdfast_client* client, const char* name, size_t length,
                                        holdfast_queue* queue, uint64_t tag) {
-  return c::CallClient(client, [&](c::Locks& locks) {
-    return locks.Inspect({name, length}, {queue->events, tag});
+  return c::CallClient(client, [&](c::NativeClient& native) {
+    return native.Inspect(std::string(name, length), c::Caller(queue->events, tag));
   });
 }
 
-holdfast_error* holdfast_detach(holdfast_client* client, holdfast_lock lock,
-                                char token[HOLDFAST_TOKEN_SIZE]) {
-  return c::CallClient(client, [&](c::Locks& locks) { return locks.Detach(lock, token); });
+void holdfast_cancel(holdfast_client* client, holdfast_lock lock) {
+  c::CallClientQuietly(client, [&](c::NativeClient& native) { native.Cancel(lock); });
 }
+
+// --- Metrics ------------------------------------------------------------------------------------
 
 holdfast_error* holdfast_metrics(holdfast_client* client, const char* labels, char** text) {
   *text = nullptr;
-  return c::CallClient(client, [&](c::Locks& locks) {
-    ASSIGN_OR_RETURN(const holdfast::Stats stats, locks.GetStats());
+  return c::CallClient(client, [&](c::NativeClient& native) {
+    ASSIGN_OR_RETURN(const holdfast::Stats stats, native.GetStats());
     const std::string page = holdfast::PrometheusText(stats, labels == nullptr ? "" : labels);
-    RETURN_IF_ERROR(holdfast::JoinPrometheusTexts({page}).status());  // Checks the labels.
-    *text = strdup(page.c_str());
-    return *text == nullptr ? absl::InternalError(c::no_memory.message) : absl::OkStatus();
+    RETURN_IF_ERROR(holdfast::JoinPrometheusTexts({page}).status());  // This checks the labels.
+    return c::CopyForC(page, text);
+  });
+}
+
+holdfast_error* holdfast_join_metrics(const char* const* texts, size_t count, char** joined) {
+  *joined = nullptr;
+  return c::CallForError([&] {
+    const std::vector<std::string> pages(texts, texts + count);
+    ASSIGN_OR_RETURN(const std::string page, holdfast::JoinPrometheusTexts(pages));
+    return c::CopyForC(page, joined);
   });
 }
 
 void holdfast_listen(holdfast_client* client, holdfast_queue* queue) {
-  c::Try(client, [&](c::Locks& locks) { locks.Listen(queue ? queue->events : nullptr); });
+  c::CallClientQuietly(client, [&](c::NativeClient& native) {
+    native.reporter().SetListener(queue == nullptr ? nullptr : queue->events);
+  });
 }

@@ -1,20 +1,20 @@
-// The events of the C interface, on their way from a client's thread to the program.
+// The events of the C interface, on their way from a client's event loop to the program.
 #ifndef HOLDFAST_BINDINGS_C_QUEUE_H_
 #define HOLDFAST_BINDINGS_C_QUEUE_H_
 
-#include <poll.h>
-#include <sys/eventfd.h>
-
-#include <algorithm>
-#include <deque>
+#include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
+#include <utility>
 
 #include "absl/status/statusor.h"
+#include "base/ring.h"
 #include "holdfast/c.h"
 #include "net/clock.h"
+#include "net/io_loop.h"
 #include "net/system.h"
 
 namespace holdfast::c {
@@ -27,77 +27,110 @@ struct Event {
   std::function<absl::Status()> on_take = {};
 };
 
+// An eventfd that is readable while the flag is raised. Any thread may call the members.
+class EventFlag {
+ public:
+  // Errors: the process has no descriptor left.
+  static absl::StatusOr<std::shared_ptr<EventFlag>> New();
+
+  explicit EventFlag(net::UniqueFd fd) : fd_(std::move(fd)) {}
+
+  int fd() const { return fd_.get(); }
+  void Raise();
+  void Lower();
+
+ private:
+  const net::UniqueFd fd_;
+  std::mutex mutex_;
+  bool is_raised_ = false;  // Saves the system calls that would change nothing.
+};
+
+// The events that wait for the program. A subclass decides how their reader waits, and is woken.
 // Any thread may call the members.
 class Queue {
  public:
-  // Negative if the process had no descriptor left.
-  int fd() const { return fd_.get(); }
-  void set_waker(std::function<void()> wake) { wake_ = std::move(wake); }
+  virtual ~Queue() = default;
+
   // Returns false if the queue is closed.
-  bool Push(Event event) {
-    const std::lock_guard lock(mutex_);
-    if (!fd_) return false;
-    events_.push_back(std::move(event));
-    if (events_.size() == 1 && wake_) wake_();
-    if (events_.size() == 1 && !wake_) eventfd_write(fd(), 1);
-    return true;
+  bool Push(Event event);
+  bool PushNotice(const std::string& line);
+  // Returns the next event, or one of the type HOLDFAST_EVENT_NONE. Does not wait.
+  Event Take();
+  // Discards present and future events, and closes the descriptors. The destructor may be much
+  // later, because locks keep the queue alive.
+  void Close();
+
+  // These implement holdfast_queue_next, _fd, _drive and _set_waker.
+  absl::StatusOr<Event> Next(int timeout_ms);
+  virtual int Descriptor() = 0;
+  virtual std::size_t Drive();
+  virtual void SetWaker(std::function<void()> /*wake*/) {}
+
+  // Announces a call whose result will come to this queue. Returns whether the queue's reader will
+  // drive `loop` for it. Otherwise the client's thread must.
+  virtual bool OnCallStarted(const detail::IoLoop& /*loop*/, detail::IoLoop::Kind /*kind*/) {
+    return false;
   }
 
-  // See holdfast_queue_next.
-  absl::StatusOr<Event> Next(int timeout_ms) {
-    using std::chrono::milliseconds;
-    if (forked()) return net::ForkedError();
-    const core::TimePoint end = net::Now() + milliseconds(timeout_ms);
-    while (true) {
-      Event event = Pop();
-      if (event.on_take) event.status = event.on_take();
-      if (event.type != HOLDFAST_EVENT_NONE || timeout_ms == 0) return event;
-      pollfd readable = {.fd = fd(), .events = POLLIN, .revents = 0};
-      if (poll(&readable, 1, timeout_ms) <= 0) return event;
-      // Another thread may take the event first.
-      if (timeout_ms < 0) continue;
-      timeout_ms = std::max<int>(0, std::chrono::ceil<milliseconds>(end - net::Now()).count());
-    }
-  }
+ protected:
+  using Clock = detail::IoLoop::Clock;
 
-  // Discards present and future events. Closes the descriptor now: locks keep the queue alive.
-  void Close() {
-    if (forked()) return fd_.Reset();  // Another thread may have held the mutex.
-    const std::lock_guard lock(mutex_);
-    fd_.Reset();
-    events_.clear();
-  }
+  // Waits until the queue may have an event. Returns false at the deadline, or if a signal handler
+  // has run.
+  virtual bool AwaitEvent(Clock::time_point deadline) = 0;
+
+  // These are called with the mutex.
+  virtual void OnPushed() = 0;
+  virtual void OnEmptied() {}
+  virtual void CloseDescriptors() = 0;
+
+  bool forked() const { return net::ForkGeneration() != fork_generation_; }
+  std::mutex& mutex() { return mutex_; }
+  // Needs the mutex.
+  std::size_t size() const { return events_.size(); }
 
  private:
-  bool forked() const { return net::ForkGeneration() != fork_generation_; }
-  Event Pop() {
-    const std::lock_guard lock(mutex_);
-    if (events_.empty()) return {};
-    Event event = std::move(events_.front());
-    events_.pop_front();
-    eventfd_t count = 0;
-    if (events_.empty() && !wake_) eventfd_read(fd(), &count);
-    return event;
-  }
-
   const int fork_generation_ = net::ForkGeneration();
   std::mutex mutex_;
-  net::UniqueFd fd_{eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};  // Readable while there are events.
-  std::deque<Event> events_;
+  core::Ring<Event> events_;
+  bool is_closed_ = false;
+};
+
+// The queue of holdfast_queue_new. Its descriptor is readable while it has events.
+class PlainQueue final : public Queue {
+ public:
+  explicit PlainQueue(std::shared_ptr<EventFlag> has_events) : has_events_(std::move(has_events)) {}
+
+  int Descriptor() override { return has_events_->fd(); }
+  void SetWaker(std::function<void()> wake) override { wake_ = std::move(wake); }
+
+ private:
+  bool AwaitEvent(Clock::time_point deadline) override;
+  void OnPushed() override;
+  void OnEmptied() override { has_events_->Lower(); }
+  void CloseDescriptors() override { has_events_ = nullptr; }
+
+  std::shared_ptr<EventFlag> has_events_;
   std::function<void()> wake_;  // If set, it replaces the descriptor.
 };
 
-// Where the result of a call goes. Without a queue, the result is discarded.
-struct Caller {
-  void Tell(holdfast_event_type type, absl::Status status) const {
-    if (queue != nullptr) queue->Push({type, tag, std::move(status)});
-  }
-  bool Notify(const std::string& line) const {
-    return queue->Push({HOLDFAST_EVENT_NOTICE, 0, absl::UnknownError(line)});
-  }
+// Where the result of a call goes.
+class Caller {
+ public:
+  Caller(std::shared_ptr<Queue> queue, std::uint64_t tag) : queue_(std::move(queue)), tag_(tag) {}
 
-  std::shared_ptr<Queue> queue;
-  std::uint64_t tag = 0;
+  const std::shared_ptr<Queue>& queue() const { return queue_; }
+  std::uint64_t tag() const { return tag_; }
+
+  // Makes sure that some thread runs `loop` until Finish(): the queue's reader, or the client's.
+  void Begin(detail::IoLoop& loop, detail::IoLoop::Kind kind);
+  // Pushes HOLDFAST_EVENT_DONE. Must be called once after Begin(), in a handler of the loop.
+  void Finish(absl::Status status, std::function<absl::Status()> on_take = {}) const;
+
+ private:
+  std::shared_ptr<Queue> queue_;
+  std::uint64_t tag_;
+  detail::IoLoop* staying_loop_ = nullptr;  // Set if the client's thread stays for this call.
 };
 
 }  // namespace holdfast::c

@@ -3,7 +3,7 @@
 
 #include "lock/admin/operation.h"
 #include "lock/core/scripts/scripts.h"
-#include "net/io_loop.h"
+#include "net/io_thread.h"
 
 namespace holdfast {
 

@@ -1,0 +1,183 @@
+#include "bindings/c/acquire_calls.h"
+
+#include <asio/bind_cancellation_slot.hpp>
+#include <asio/post.hpp>
+#include <utility>
+
+#include "absl/strings/str_join.h"
+#include "bindings/c/errors.h"
+#include "holdfast/detail/admin_calls.h"
+#include "holdfast/errors.h"
+
+namespace holdfast::c {
+namespace {
+
+// Returns until when the program may confirm a lock that is granted now.
+LockTable::Clock::time_point ConfirmationDeadline(const CallOptions& options) {
+  if (!options.needs_confirmation) return LockTable::Clock::time_point::max();
+  return LockTable::Clock::now() + options.acquire.ttl;
+}
+
+// Decides the status of a grant's event, at the moment when the program takes it.
+absl::Status StatusOfGrant(LockTable& locks, holdfast_lock number, std::string_view name,
+                           LockTable::Clock::time_point confirm_by) {
+  const LockTable::Taken taken = locks.TakeGrant(number);
+  if (taken == LockTable::Taken::kValid) return absl::OkStatus();
+  const bool is_late = taken == LockTable::Taken::kExpired || LockTable::Clock::now() >= confirm_by;
+  if (!is_late) return WaitCancelledError();
+  return MakeError(
+      name, {.kind = Failure::Kind::kUndecided, .summary = "the program took its grant too late"});
+}
+
+}  // namespace
+
+void AcquireCalls::Open(const Client& client, asio::io_context& io) {
+  client_ = &client;
+  confirmation_timer_.emplace(io, Clock::time_point::max());
+}
+
+void AcquireCalls::Close() {
+  client_ = nullptr;
+  confirmation_timer_.reset();
+}
+
+void AcquireCalls::Start(holdfast_lock number, AcquireRequest request) {
+  const CallPtr call(new Call{.number = number, .request = std::move(request)});
+  const bool is_job = call->request.options.acquire.firing.has_value();
+  if (call->request.token) {
+    Attach(call);
+  } else if (is_job && call->request.names.list().size() == 1) {
+    RestoreJobRecordAndSend(call);
+  } else {
+    Send(call);
+  }
+}
+
+void AcquireCalls::Cancel(holdfast_lock number) {
+  const auto found = cancellable_.find(number);
+  if (found != cancellable_.end()) found->second->cancel.emit(asio::cancellation_type::terminal);
+}
+
+std::string AcquireCalls::LabelOf(std::string_view name) const {
+  const auto found = labels_.find(name);
+  return found == labels_.end() ? "" : found->second;
+}
+
+// --- A new lock ---------------------------------------------------------------------------------
+
+// Nodes that have lost the job's record would otherwise allow a second run.
+void AcquireCalls::RestoreJobRecordAndSend(const CallPtr& call) {
+  // A failure is ignored, because the acquire reports the same cause.
+  auto then_send = [this, call, executor = client_->get_executor()](const absl::Status&) {
+    asio::post(executor, [this, call] { Send(call); });
+  };
+  const std::string& job = call->request.names.list().front();
+  detail::AdminCalls::SyncJob(*client_, job, std::nullopt, "", std::move(then_send));
+}
+
+void AcquireCalls::Send(const CallPtr& call) {
+  const bool was_abandoned = !locks_->Contains(call->number);
+  if (was_abandoned) {
+    Fail(*call, WaitCancelledError());
+    return;
+  }
+  const AcquireRequest& request = call->request;
+  if (!request.label.empty() && !request.names.list().empty()) {
+    call->label = labels_.emplace(request.names.list().front(), request.label);
+  }
+  cancellable_.emplace(call->number, call.get());
+  auto on_result = [this, call](absl::StatusOr<Lock> result) { OnResult(call, std::move(result)); };
+  client_->Acquire(request.names, request.options.acquire,
+                   asio::bind_cancellation_slot(call->cancel.slot(), std::move(on_result)));
+}
+
+void AcquireCalls::OnResult(const CallPtr& call, absl::StatusOr<Lock> result) {
+  cancellable_.erase(call->number);
+  if (call->label) labels_.erase(*call->label);
+  if (!result.ok()) {
+    if (call->request.options.acquire.firing) {
+      OnJobRefused(call, result.status());
+    } else {
+      Fail(*call, result.status());
+    }
+    return;
+  }
+  std::string name = result->name();
+  const Clock::time_point confirm_by = ConfirmationDeadline(call->request.options);
+  if (locks_->Grant(call->number, *std::move(result), confirm_by)) {
+    Succeed(*call, std::move(name), confirm_by);
+  } else {
+    Fail(*call, WaitCancelledError());
+  }
+}
+
+// The refusal itself describes the job's latest run, which may be for a later time. So the outcome
+// of the run for this time comes from the job's record.
+void AcquireCalls::OnJobRefused(const CallPtr& call, const absl::Status& refusal) {
+  const Firing& run = *call->request.options.acquire.firing;
+  if (!IsAlreadyRun(refusal) || client_ == nullptr) {
+    Fail(*call, run.unknown == Unknown::kSkip ? WithQuarantineAdvice(refusal) : refusal);
+    return;
+  }
+  auto on_record = [this, call, run, refusal](const absl::StatusOr<JobInspection>& record) {
+    Fail(*call, record.ok() ? WithEarlierOutcome(refusal, run, record->job) : refusal);
+  };
+  client_->InspectJob(call->request.names.list().front(), std::move(on_record));
+}
+
+// --- A lock that is taken over by its release token ---------------------------------------------
+
+void AcquireCalls::Attach(const CallPtr& call) {
+  absl::StatusOr<Lock> lock = client_->Attach(call->request.names, *call->request.token);
+  if (!lock.ok()) {
+    Fail(*call, lock.status());
+    return;
+  }
+  // The extension proves the token, and tells for how long the lock is valid.
+  const auto extend = [&](Lock& attached) {
+    attached.Extend(call->request.options.acquire.ttl,
+                    [this, call](const absl::Status& status) { OnAttachResult(*call, status); });
+  };
+  if (!locks_->BeginAttach(call->number, *std::move(lock), extend)) {
+    Fail(*call, WaitCancelledError());
+  }
+}
+
+void AcquireCalls::OnAttachResult(const Call& call, const absl::Status& status) {
+  const Clock::time_point confirm_by = ConfirmationDeadline(call.request.options);
+  if (status.ok() && locks_->GrantAttached(call.number, confirm_by)) {
+    Succeed(call, absl::StrJoin(call.request.names.list(), ", "), confirm_by);
+    return;
+  }
+  // The extension of an abandoned lock fails as if the lock were lost.
+  const bool was_abandoned = !locks_->Contains(call.number);
+  Fail(call, was_abandoned ? WaitCancelledError() : status);
+}
+
+// --- Results ------------------------------------------------------------------------------------
+
+void AcquireCalls::Succeed(const Call& call, std::string name, Clock::time_point confirm_by) {
+  CheckConfirmationsBy(confirm_by);
+  auto on_take = [locks = locks_, number = call.number, name = std::move(name), confirm_by] {
+    return StatusOfGrant(*locks, number, name, confirm_by);
+  };
+  call.request.caller.Finish(absl::OkStatus(), std::move(on_take));
+}
+
+void AcquireCalls::Fail(const Call& call, absl::Status status) {
+  locks_->Abandon(call.number);
+  call.request.caller.Finish(std::move(status));
+}
+
+// A confirmation does not stop the timer, which would cost a system call for each lock.
+void AcquireCalls::CheckConfirmationsBy(Clock::time_point time) {
+  if (!confirmation_timer_ || time >= confirmation_timer_->expiry()) return;
+  confirmation_timer_->expires_at(time);
+  confirmation_timer_->async_wait([this](const asio::error_code& cancelled) {
+    if (cancelled || !confirmation_timer_) return;
+    confirmation_timer_->expires_at(Clock::time_point::max());
+    CheckConfirmationsBy(locks_->AbandonUnconfirmed());
+  });
+}
+
+}  // namespace holdfast::c

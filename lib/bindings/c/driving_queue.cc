@@ -1,0 +1,148 @@
+#include "bindings/c/driving_queue.h"
+
+#include <sys/epoll.h>
+
+#include <algorithm>
+#include <chrono>
+
+namespace holdfast::c {
+namespace {
+
+using detail::IoLoop;
+
+// A visit delays signals for this long at most. Few round trips take longer.
+constexpr std::chrono::milliseconds kLongestVisit{5};
+
+bool ChangeEpollSet(const net::UniqueFd& set, int operation, int descriptor) {
+  epoll_event readable = {};
+  readable.events = EPOLLIN;
+  return epoll_ctl(set.get(), operation, descriptor, &readable) == 0;
+}
+
+}  // namespace
+
+bool DrivingQueue::OnCallStarted(const IoLoop& loop, IoLoop::Kind kind) {
+  if (client_.loop.lock().get() != &loop) return false;
+  has_new_calls_ = true;
+  last_call_ = kind;
+  return true;
+}
+
+void DrivingQueue::OnPushed() {
+  switch (reader_) {
+    case Reader::kAway:
+      if (flag_ != nullptr) flag_->Raise();
+      break;
+    case Reader::kInTurn:
+      break;
+    case Reader::kVisiting:
+      if (const std::shared_ptr<IoLoop> loop = client_.loop.lock()) loop->EndVisit(visit_);
+      break;
+    case Reader::kSleeping:
+      wake_up_.Signal();
+      break;
+  }
+}
+
+void DrivingQueue::SetReader(Reader where) {
+  const std::lock_guard guard(mutex());
+  reader_ = where;
+}
+
+// --- A reader that waits ------------------------------------------------------------------------
+
+bool DrivingQueue::AwaitEvent(Clock::time_point deadline) {
+  {
+    const net::ScopedSignalMask blocked(net::BackgroundSignalMask());
+    if (Visit(deadline)) return true;
+    if (blocked.DelaysHandler()) return false;
+  }
+  return Sleep(deadline);
+}
+
+// Returns false if there is no need to wait, because the queue has an event.
+bool DrivingQueue::BeginWait(Reader how) {
+  const std::lock_guard guard(mutex());
+  if (size() > 0) return false;
+  reader_ = how;
+  return true;
+}
+
+bool DrivingQueue::Visit(Clock::time_point deadline) {
+  const std::shared_ptr<IoLoop> loop = client_.loop.lock();
+  if (loop == nullptr) return false;
+  deadline = std::min(deadline, Clock::now() + kLongestVisit);
+  // This repeats because the EndVisit() for an earlier event may end a visit at once.
+  while (BeginWait(Reader::kVisiting)) {
+    const bool was_ended = loop->Visit(visit_, last_call_, deadline);
+    SetReader(Reader::kAway);
+    if (!was_ended) return false;
+  }
+  return true;
+}
+
+// The client's thread drives meanwhile. A closed client must not stay in memory for a sleeper, so
+// the loop is looked up twice.
+bool DrivingQueue::Sleep(Clock::time_point deadline) {
+  if (!BeginWait(Reader::kSleeping)) return true;
+  if (const std::shared_ptr<IoLoop> loop = client_.loop.lock()) loop->Stay();
+  const net::Wakeup::Result result = wake_up_.AwaitUntil(deadline);
+  if (forked()) return false;  // A signal handler has forked.
+  if (const std::shared_ptr<IoLoop> loop = client_.loop.lock()) loop->EndStay();
+  SetReader(Reader::kAway);
+  return result == net::Wakeup::Result::kWoken;
+}
+
+// --- A reader with an event loop ----------------------------------------------------------------
+
+int DrivingQueue::Descriptor() {
+  if (epoll_ || forked()) return epoll_.get();
+  const absl::StatusOr<std::shared_ptr<EventFlag>> flag = EventFlag::New();
+  net::UniqueFd epoll(epoll_create1(EPOLL_CLOEXEC));
+  if (!flag.ok() || !epoll) return -1;
+  if (!ChangeEpollSet(epoll, EPOLL_CTL_ADD, (*flag)->fd())) return -1;
+  epoll_ = std::move(epoll);
+
+  const std::lock_guard guard(mutex());
+  flag_ = *flag;
+  if (size() > 0) flag_->Raise();
+  return epoll_.get();
+}
+
+std::size_t DrivingQueue::Drive() {
+  if (forked()) return 0;
+  const net::ScopedSignalMask blocked(net::BackgroundSignalMask());
+  SetReader(Reader::kInTurn);
+  if (flag_ != nullptr) flag_->Lower();
+  if (const std::shared_ptr<IoLoop> loop = client_.loop.lock()) TryTurn(*loop);
+
+  const std::lock_guard guard(mutex());
+  reader_ = Reader::kAway;
+  return size();
+}
+
+void DrivingQueue::TryTurn(IoLoop& loop) {
+  // A reader without new calls has no reason to take the loop from the client's thread.
+  const bool wants_loop = has_new_calls_.exchange(false);
+  absl::AnyInvocable<void()> on_free;
+  if (wants_loop && flag_ != nullptr) on_free = [flag = flag_] { flag->Raise(); };
+  const bool has_driven = loop.TryTurn(std::move(on_free));
+  // While another thread drives, each reply would wake the reader again and again, in vain.
+  WatchSockets(has_driven);
+}
+
+// If this fails, the client's thread reads the replies a moment later.
+void DrivingQueue::WatchSockets(bool watches) {
+  if (watches == watches_sockets_ || !epoll_) return;
+  const std::shared_ptr<const net::UniqueFd> sockets = client_.sockets.lock();
+  if (sockets == nullptr) return;
+  const int operation = watches ? EPOLL_CTL_ADD : EPOLL_CTL_DEL;
+  if (ChangeEpollSet(epoll_, operation, sockets->get())) watches_sockets_ = watches;
+}
+
+void DrivingQueue::CloseDescriptors() {
+  epoll_.Reset();
+  flag_ = nullptr;
+}
+
+}  // namespace holdfast::c

@@ -1,0 +1,83 @@
+// A queue whose reader runs the client's event loop, so that a call needs no other thread.
+#ifndef HOLDFAST_BINDINGS_C_DRIVING_QUEUE_H_
+#define HOLDFAST_BINDINGS_C_DRIVING_QUEUE_H_
+
+#include <atomic>
+#include <cstddef>
+#include <memory>
+#include <utility>
+
+#include "bindings/c/queue.h"
+#include "net/io_loop.h"
+#include "net/system.h"
+#include "net/wakeup.h"
+
+namespace holdfast::c {
+
+// The parts of a client that a driving queue uses. They expire when the client is closed.
+struct ClientLoop {
+  std::weak_ptr<detail::IoLoop> loop;
+  std::weak_ptr<const net::UniqueFd> sockets;  // Readable while a reply waits to be read.
+};
+
+// The reader is a *visitor* of the IoLoop. No lock is extended while a visitor drives the loop but
+// does not run. So it drives only within the functions of this class, which run none of the
+// program's code, and it blocks signals meanwhile.
+//
+// A reader that waits first visits the loop for a few milliseconds, which is enough for most
+// replies. Then it leaves the loop to the client's thread, and sleeps with its signals unblocked.
+//
+// A reader with an event loop watches Descriptor() instead, an epoll set of the client's sockets
+// and a flag. Other threads raise the flag when they push an event, or have left the loop.
+//
+// Only one thread at a time may read.
+class DrivingQueue final : public Queue {
+ public:
+  explicit DrivingQueue(ClientLoop client) : client_(std::move(client)) {}
+
+  int Descriptor() override;
+  std::size_t Drive() override;
+  bool OnCallStarted(const detail::IoLoop& loop, detail::IoLoop::Kind kind) override;
+
+  // Visits the loop until the queue has an event, and returns whether it has. Gives up at the
+  // deadline, or after a few milliseconds. The caller must have blocked signals.
+  bool Visit(Clock::time_point deadline = Clock::time_point::max());
+
+ private:
+  // Where the reader is, which decides how it learns of a new event.
+  enum class Reader {
+    kAway,      // It may be watching the descriptor.
+    kInTurn,    // It is in Drive(), and will count the events.
+    kVisiting,  // It is in IoLoop::Visit().
+    kSleeping,  // It waits for `wake_up_`.
+  };
+
+  bool AwaitEvent(Clock::time_point deadline) override;
+  void OnPushed() override;
+  void CloseDescriptors() override;
+
+  bool BeginWait(Reader how);
+  void SetReader(Reader where);
+  bool Sleep(Clock::time_point deadline);
+  void TryTurn(detail::IoLoop& loop);
+  void WatchSockets(bool watches);
+
+  const ClientLoop client_;
+  detail::IoLoop::Call visit_;
+  net::Wakeup wake_up_;
+  // Any thread that starts a call sets these two.
+  std::atomic<bool> has_new_calls_ = false;
+  std::atomic<detail::IoLoop::Kind> last_call_ = detail::IoLoop::Kind::kOther;
+
+  // The mutex guards these two. The reader, which alone changes them, reads them without it.
+  Reader reader_ = Reader::kAway;
+  std::shared_ptr<EventFlag> flag_;  // Null until Descriptor() is called.
+
+  // Only the reader uses the remaining members.
+  net::UniqueFd epoll_;
+  bool watches_sockets_ = false;
+};
+
+}  // namespace holdfast::c
+
+#endif  // HOLDFAST_BINDINGS_C_DRIVING_QUEUE_H_

@@ -1,0 +1,45 @@
+// The errors of the C interface: those that it makes itself, and their conversion for C.
+#ifndef HOLDFAST_BINDINGS_C_ERRORS_H_
+#define HOLDFAST_BINDINGS_C_ERRORS_H_
+
+#include <exception>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "holdfast/admin.h"
+#include "holdfast/c.h"
+#include "holdfast/options.h"
+
+namespace holdfast::c {
+
+inline constexpr char kClientClosed[] = "the client was closed";
+
+absl::Status LossOf(std::string_view name, std::string_view why);
+absl::Status NotHeldError(holdfast_lock number);
+absl::Status WaitCancelledError();
+
+// Returns the result of holdfast_start_inspect.
+absl::Status StatusOf(const Inspection& inspection);
+
+// Adds the way out to the failure of a job that has waited for servers in quarantine.
+absl::Status WithQuarantineAdvice(const absl::Status& status);
+// Adds to the refusal of `run` how the earlier run for its time has ended, if `job` knows that.
+absl::Status WithEarlierOutcome(absl::Status status, const Firing& run, const JobRecord& job);
+
+// Returns null for a success. Needs no memory if there is none.
+holdfast_error* ToError(const absl::Status& status) noexcept;
+holdfast_error* ToError(const std::exception& exception) noexcept;
+
+// Returns the status of `function()`, or its exception, as an error.
+template <class Function>
+holdfast_error* CallForError(const Function& function) noexcept {
+  try {
+    return ToError(function());
+  } catch (const std::exception& exception) {
+    return ToError(exception);
+  }
+}
+
+}  // namespace holdfast::c
+
+#endif  // HOLDFAST_BINDINGS_C_ERRORS_H_

@@ -1,0 +1,251 @@
+#include "bindings/c/lock_table.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/assert.h"
+#include "bindings/c/errors.h"
+
+namespace holdfast::c {
+namespace {
+
+constexpr std::size_t kMostNotices = 32;
+
+bool IsValid(const Lock& lock) { return lock.valid_for().count() > 0; }
+
+}  // namespace
+
+holdfast_lock LockTable::Add(NewCall call) {
+  const std::lock_guard guard(mutex_);
+  const holdfast_lock number = ++last_number_;
+  Entry& entry = entries_[number];
+  entry.call = std::move(call);
+  DeliverNotices(entry);
+  return number;
+}
+
+bool LockTable::Contains(holdfast_lock number) {
+  const std::lock_guard guard(mutex_);
+  return entries_.contains(number);
+}
+
+LockTable::Entry* LockTable::Find(holdfast_lock number) {
+  const auto found = entries_.find(number);
+  return found == entries_.end() ? nullptr : &found->second;
+}
+
+LockTable::Entry* LockTable::FindOwned(holdfast_lock number) {
+  Entry* const entry = Find(number);
+  return entry != nullptr && entry->is_owned() ? entry : nullptr;
+}
+
+// --- From the grant to the program --------------------------------------------------------------
+
+bool LockTable::BeginAttach(holdfast_lock number, Lock lock,
+                            absl::FunctionRef<void(Lock&)> extend) {
+  const std::lock_guard guard(mutex_);
+  Entry* const entry = Find(number);
+  if (entry == nullptr) {
+    lock.Detach();
+    return false;
+  }
+  core::Assert(entry->state == State::kWaiting, "a lock is attached once");
+  entry->state = State::kAttaching;
+  entry->is_attached = true;
+  entry->owned = OwnedLock{.lock = std::move(lock)};
+  extend(entry->owned->lock);
+  return true;
+}
+
+bool LockTable::Grant(holdfast_lock number, Lock lock, Clock::time_point confirm_by) {
+  const std::lock_guard guard(mutex_);
+  Entry* const entry = Find(number);
+  if (entry == nullptr) {
+    lock.NotRun();  // Its destructor releases it.
+    return false;
+  }
+  core::Assert(entry->state == State::kWaiting, "a lock is granted once");
+  entry->owned = OwnedLock{.lock = std::move(lock)};
+  MarkGranted(*entry, confirm_by);
+  return true;
+}
+
+bool LockTable::GrantAttached(holdfast_lock number, Clock::time_point confirm_by) {
+  const std::lock_guard guard(mutex_);
+  Entry* const entry = Find(number);
+  if (entry == nullptr) return false;
+  core::Assert(entry->state == State::kAttaching, "an attached lock is granted once");
+  MarkGranted(*entry, confirm_by);
+  return true;
+}
+
+void LockTable::MarkGranted(Entry& entry, Clock::time_point confirm_by) {
+  entry.state = State::kGranted;
+  if (entry.call.needs_confirmation) entry.confirm_by = confirm_by;
+}
+
+// A program that was blocked or stopped takes its grant late, and must not enter with a lost lock.
+LockTable::Taken LockTable::TakeGrant(holdfast_lock number) {
+  const std::lock_guard guard(mutex_);
+  Entry* const entry = Find(number);
+  if (entry == nullptr) return Taken::kAbandoned;
+  if (entry->state != State::kGranted)
+    return Taken::kValid;  // It was confirmed ahead of the event.
+  if (!IsValid(entry->owned->lock)) {
+    AbandonEntry(number);
+    return Taken::kExpired;
+  }
+  if (!entry->call.needs_confirmation) MarkHeld(number, *entry);
+  return Taken::kValid;
+}
+
+bool LockTable::Confirm(holdfast_lock number, std::shared_ptr<Queue> loss_queue) {
+  const std::lock_guard guard(mutex_);
+  Entry* const entry = Find(number);
+  if (entry == nullptr || !entry->owned) return false;
+  const bool is_valid = IsValid(entry->owned->lock);
+  if (entry->state != State::kGranted) return entry->is_owned() && is_valid;
+  if (!is_valid) {
+    AbandonEntry(number);
+    return false;
+  }
+  entry->call.queue = std::move(loss_queue);
+  MarkHeld(number, *entry);
+  return true;
+}
+
+void LockTable::MarkHeld(holdfast_lock number, Entry& entry) {
+  entry.state = State::kHeld;
+  entry.confirm_by = Clock::time_point::max();
+  held_.emplace(entry.owned->lock.name(), number);
+}
+
+// --- The locks of the program -------------------------------------------------------------------
+
+bool LockTable::Use(holdfast_lock number, absl::FunctionRef<void(OwnedLock&)> use) {
+  const std::lock_guard guard(mutex_);
+  Entry* const entry = FindOwned(number);
+  if (entry == nullptr) return false;
+  use(*entry->owned);
+  return true;
+}
+
+// The client names a lost lock only by its name, which several readers or permits may have.
+void LockTable::ReportLosses(std::string_view name, std::string_view why) {
+  const std::lock_guard guard(mutex_);
+  auto next = held_.lower_bound({name, 0});
+  while (next != held_.end() && next->first == name) {
+    const holdfast_lock number = next->second;
+    ++next;  // MarkLost() erases the present element.
+    Entry& entry = entries_.at(number);
+    if (IsValid(entry.owned->lock)) continue;
+    NoticeQueueOf(entry).PushNotice(absl::StrCat("lost the lock ", LossOf(name, why).message()));
+    MarkLost(number, entry, why);
+  }
+}
+
+void LockTable::MarkLost(holdfast_lock number, Entry& entry, std::string_view why) {
+  const std::string& name = entry.owned->lock.name();
+  held_.erase({name, number});
+  entry.state = State::kLost;
+  entry.owned->loss = LossOf(name, why);
+  entry.call.queue->Push(
+      {.type = HOLDFAST_EVENT_LOST, .tag = entry.call.tag, .status = entry.owned->loss});
+}
+
+// --- Removing entries ---------------------------------------------------------------------------
+
+LockTable::Entry LockTable::Extract(holdfast_lock number) {
+  Entry entry = std::move(entries_.extract(number).mapped());
+  if (entry.state == State::kHeld) held_.erase({entry.owned->lock.name(), number});
+  return entry;
+}
+
+std::optional<LockTable::OwnedLock> LockTable::Remove(holdfast_lock number) {
+  const std::lock_guard guard(mutex_);
+  if (FindOwned(number) == nullptr) return std::nullopt;
+  return Extract(number).owned;
+}
+
+bool LockTable::Abandon(holdfast_lock number) {
+  const std::lock_guard guard(mutex_);
+  if (!entries_.contains(number)) return false;
+  AbandonEntry(number);
+  return true;
+}
+
+void LockTable::AbandonEntry(holdfast_lock number) {
+  Entry entry = Extract(number);
+  if (!entry.owned) return;
+  Lock& lock = entry.owned->lock;
+  if (entry.is_attached) {
+    lock.Detach();  // Another process may have the same token, and work under the lock.
+  } else {
+    lock.NotRun();  // Its destructor releases it.
+  }
+}
+
+// Otherwise a hung program, or a closed event loop, would keep a lock that it cannot release.
+LockTable::Clock::time_point LockTable::AbandonUnconfirmed() {
+  const std::lock_guard guard(mutex_);
+  const Clock::time_point now = Clock::now();
+  Clock::time_point earliest = Clock::time_point::max();
+  std::vector<holdfast_lock> overdue;
+  for (const auto& [number, entry] : entries_) {
+    if (entry.confirm_by <= now) {
+      overdue.push_back(number);
+    } else {
+      earliest = std::min(earliest, entry.confirm_by);
+    }
+  }
+  for (const holdfast_lock number : overdue) AbandonEntry(number);
+  return earliest;
+}
+
+void LockTable::Clear() {
+  const std::lock_guard guard(mutex_);
+  while (!entries_.empty()) {
+    const holdfast_lock number = entries_.begin()->first;
+    Entry& entry = entries_.begin()->second;
+    if (!entry.is_owned()) {
+      AbandonEntry(number);
+      continue;
+    }
+    if (entry.state == State::kHeld) MarkLost(number, entry, kClientClosed);
+    entry.owned->lock.SetOutcome(kClientClosed);
+    entries_.erase(number);  // The destructor of the lock releases it.
+  }
+}
+
+// --- Notices ------------------------------------------------------------------------------------
+
+void LockTable::AddNotice(std::string line) {
+  const std::lock_guard guard(mutex_);
+  notices_.push_back(std::move(line));
+  // A caller that waits is sure to read its queue soon. A holder is not.
+  for (const auto& [number, entry] : entries_) {
+    if (entry.is_waiting() && DeliverNotices(entry)) return;
+  }
+  for (const auto& [number, entry] : entries_) {
+    if (!entry.is_waiting() && DeliverNotices(entry)) return;
+  }
+  if (notices_.size() > kMostNotices) notices_.pop_front();
+}
+
+Queue& LockTable::NoticeQueueOf(const Entry& entry) const {
+  if (entry.is_waiting() || client_queue_ == nullptr) return *entry.call.queue;
+  return *client_queue_;
+}
+
+// Returns false if the entry's queue is closed.
+bool LockTable::DeliverNotices(const Entry& entry) {
+  while (!notices_.empty()) {
+    if (!NoticeQueueOf(entry).PushNotice(notices_.front())) return false;
+    notices_.pop_front();
+  }
+  return true;
+}
+
+}  // namespace holdfast::c

@@ -1,0 +1,130 @@
+// The locks of a C client, by their numbers, and whose each of them is at present.
+#ifndef HOLDFAST_BINDINGS_C_LOCK_TABLE_H_
+#define HOLDFAST_BINDINGS_C_LOCK_TABLE_H_
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "bindings/c/queue.h"
+#include "holdfast/c.h"
+#include "holdfast/lock.h"
+
+namespace holdfast::c {
+
+// Each acquire has an entry, from its start until the program ends its lock.
+//
+//   from                   to          by
+//   (new)                  kWaiting    Add()
+//   kWaiting               kAttaching  BeginAttach()
+//   kWaiting, kAttaching   kGranted    Grant(), GrantAttached()
+//   kGranted               kHeld       TakeGrant(), or Confirm() if it needs confirmation
+//   kHeld                  kLost       ReportLosses(), Clear()
+//   kHeld, kLost           (removed)   Remove()
+//   any                    (removed)   Abandon(), Clear(); AbandonUnconfirmed() from kGranted
+//
+// A lock is the program's in kHeld and kLost. Before that, the program has done no work under it.
+//
+// Any thread may call the members. They may start operations of a Lock while they hold the mutex,
+// because these only queue work for the event loop.
+class LockTable {
+ public:
+  using Clock = std::chrono::steady_clock;
+
+  struct NewCall {
+    std::shared_ptr<Queue> queue;
+    std::uint64_t tag = 0;
+    bool needs_confirmation = false;
+  };
+
+  // A lock of the program.
+  struct OwnedLock {
+    Lock lock;
+    absl::Status loss = {};  // The first report of its loss, which has the precise reason.
+  };
+
+  // `client_queue` is that of holdfast_open_with, or null.
+  explicit LockTable(std::shared_ptr<Queue> client_queue)
+      : client_queue_(std::move(client_queue)) {}
+
+  holdfast_lock Add(NewCall call);
+  bool Contains(holdfast_lock number);
+
+  // The next three functions return false if the call was abandoned, and then abandon its lock.
+
+  // Keeps the lock of a release token, and calls `extend` with it, which proves the token.
+  bool BeginAttach(holdfast_lock number, Lock lock, absl::FunctionRef<void(Lock&)> extend);
+  // `confirm_by` applies only if the lock needs confirmation.
+  bool Grant(holdfast_lock number, Lock lock, Clock::time_point confirm_by);
+  bool GrantAttached(holdfast_lock number, Clock::time_point confirm_by);
+
+  // The program takes the event of the grant. An expired lock is abandoned.
+  enum class Taken { kValid, kExpired, kAbandoned };
+  Taken TakeGrant(holdfast_lock number);
+  // See holdfast_confirm.
+  bool Confirm(holdfast_lock number, std::shared_ptr<Queue> loss_queue);
+
+  // Calls `use` with a lock of the program. Returns false if it has none with this number.
+  bool Use(holdfast_lock number, absl::FunctionRef<void(OwnedLock&)> use);
+  // Removes a lock of the program, and returns it.
+  std::optional<OwnedLock> Remove(holdfast_lock number);
+
+  // Removes an entry whose lock, if it has one, was not used. Returns false if there is none.
+  bool Abandon(holdfast_lock number);
+  // Abandons the grants whose `confirm_by` has passed. Returns the earliest one that has not.
+  Clock::time_point AbandonUnconfirmed();
+  // Reports the program's locks as lost, releases them, and abandons the other entries.
+  void Clear();
+
+  // Tells the holders of the locks called `name` that are no longer valid.
+  void ReportLosses(std::string_view name, std::string_view why);
+  // Passes a line for the log to the queue of some entry, or keeps it for the next one.
+  void AddNotice(std::string line);
+
+ private:
+  enum class State { kWaiting, kAttaching, kGranted, kHeld, kLost };
+
+  struct Entry {
+    bool is_waiting() const { return state == State::kWaiting || state == State::kAttaching; }
+    bool is_owned() const { return state == State::kHeld || state == State::kLost; }
+
+    State state = State::kWaiting;
+    NewCall call;                    // From kHeld on, its queue is the one for the loss.
+    std::optional<OwnedLock> owned;  // Set in all states but kWaiting.
+    bool is_attached = false;
+    Clock::time_point confirm_by = Clock::time_point::max();
+  };
+
+  // These need the mutex.
+  Entry* Find(holdfast_lock number);
+  Entry* FindOwned(holdfast_lock number);
+  static void MarkGranted(Entry& entry, Clock::time_point confirm_by);
+  void MarkHeld(holdfast_lock number, Entry& entry);
+  void MarkLost(holdfast_lock number, Entry& entry, std::string_view why);
+  Entry Extract(holdfast_lock number);
+  void AbandonEntry(holdfast_lock number);
+  Queue& NoticeQueueOf(const Entry& entry) const;
+  bool DeliverNotices(const Entry& entry);
+
+  const std::shared_ptr<Queue> client_queue_;
+  std::mutex mutex_;  // Guards the members below.
+  holdfast_lock last_number_ = 0;
+  std::unordered_map<holdfast_lock, Entry> entries_;
+  // The entries in kHeld, with the names of their locks. Readers and permits may share a name.
+  std::set<std::pair<std::string_view, holdfast_lock>> held_;
+  std::deque<std::string> notices_;  // They wait for an entry whose queue is open.
+};
+
+}  // namespace holdfast::c
+
+#endif  // HOLDFAST_BINDINGS_C_LOCK_TABLE_H_

@@ -1,0 +1,185 @@
+#include "bindings/c/native_client.h"
+
+#include <future>
+#include <string_view>
+#include <utility>
+
+#include "base/status.h"
+#include "bindings/c/errors.h"
+#include "holdfast/detail/admin_calls.h"
+#include "lock/client_state.h"
+
+namespace holdfast::c {
+namespace {
+
+absl::Status ClosedError() { return absl::CancelledError(kClientClosed); }
+
+// Returns the handler of an operation on a lock. An earlier `loss` has the more precise reason.
+auto FinishUnlessLost(Caller caller, absl::Status loss) {
+  return [caller = std::move(caller), loss = std::move(loss)](const absl::Status& status) {
+    caller.Finish(loss.ok() ? status : loss);
+  };
+}
+
+// A job that has lost its lock is no success, whatever its program says.
+void SetJobOutcome(Lock& lock, const char* outcome) {
+  const bool claims_success = outcome == nullptr || std::string_view(outcome) == "ok";
+  if (claims_success && lock.valid_for().count() == 0) {
+    lock.SetOutcome("lock lost");
+  } else if (outcome != nullptr) {
+    lock.SetOutcome(outcome);
+  }
+}
+
+}  // namespace
+
+NativeClient::NativeClient(std::shared_ptr<Queue> client_queue)
+    : client_queue_(std::move(client_queue)),
+      locks_(std::make_shared<LockTable>(client_queue_)),
+      reporter_(std::make_shared<Reporter>(locks_)),
+      passwords_(std::make_shared<PasswordRequests>(client_queue_)),
+      acquire_calls_(locks_) {}
+
+absl::Status NativeClient::Open(Config config, bool asks_password) {
+  defaults_ = {.options = config.lock, .sets_ttl = config.sets_lock_ttl};
+  for (std::string& notice : config.notices) locks_->AddNotice(std::move(notice));
+
+  ASSIGN_OR_RETURN(auto thread, detail::IoThread::Start(config.locks.busy_poll));
+  ASSIGN_OR_RETURN(client_, Client::Create(thread->io().get_executor(),
+                                           WithOwnHooks(std::move(config.locks), asks_password)));
+  thread_ = std::move(thread);
+
+  const auto open_in_loop = [this](auto done) {
+    acquire_calls_.Open(*client_, thread_->io());
+    done(detail::AdminCalls::StateOf(*client_).NewSocketsDescriptor());
+  };
+  ASSIGN_OR_RETURN(auto sockets, thread_->Await<absl::StatusOr<net::UniqueFd>>(open_in_loop));
+  sockets_ = std::make_shared<const net::UniqueFd>(std::move(sockets));
+  client_loop_ = {.loop = thread_->loop(), .sockets = sockets_};
+  return absl::OkStatus();
+}
+
+ClientOptions NativeClient::WithOwnHooks(ClientOptions options, bool asks_password) {
+  options.setting_style = SettingStyle::kKeys;
+  options.prefix_check.setting = "`keyPrefix` in a configuration of Holdfast's own format";
+  options.observer = reporter_;
+  options.metric_label = [this](std::string_view name) { return acquire_calls_.LabelOf(name); };
+  if (asks_password) {
+    options.credentials = [passwords = passwords_](const Endpoint& server) {
+      return passwords->Ask(server);
+    };
+  }
+  return options;
+}
+
+void NativeClient::Close() {
+  // A second caller waits here for the first.
+  std::call_once(closed_, [this] { ReleaseAllAndStop(); });
+  if (client_queue_ != nullptr) client_queue_->Push({.type = HOLDFAST_EVENT_DONE, .tag = 0});
+}
+
+void NativeClient::ReleaseAllAndStop() {
+  std::unique_lock guard(mutex_);
+  if (!is_open()) return;
+  locks_->Clear();
+  loop().Submit(Kind::kOther, [this] {
+    acquire_calls_.Close();
+    client_->Close();
+    client_.reset();
+  });
+  sockets_ = nullptr;
+  std::shared_ptr<detail::IoThread> thread = std::move(thread_);
+  guard.unlock();
+  thread.reset();  // This waits until the loop has no work left.
+}
+
+std::shared_ptr<DrivingQueue> NativeClient::NewDrivingQueue() const {
+  return std::make_shared<DrivingQueue>(client_loop_);
+}
+
+absl::StatusOr<holdfast_lock> NativeClient::Acquire(AcquireRequest request) {
+  const std::lock_guard guard(mutex_);
+  if (!is_open()) return ClosedError();
+  const holdfast_lock number =
+      locks_->Add({.queue = request.caller.queue(),
+                   .tag = request.caller.tag(),
+                   .needs_confirmation = request.options.needs_confirmation});
+  request.caller.Begin(loop(), Kind::kOther);
+  loop().Submit(Kind::kOther, [this, number, request = std::move(request)]() mutable {
+    acquire_calls_.Start(number, std::move(request));
+  });
+  return number;
+}
+
+absl::Status NativeClient::Extend(holdfast_lock number, std::chrono::milliseconds ttl,
+                                  Caller caller) {
+  const std::lock_guard guard(mutex_);
+  const bool is_owned = locks_->Use(number, [&](LockTable::OwnedLock& owned) {
+    caller.Begin(loop(), Kind::kOther);
+    owned.lock.Extend(ttl, FinishUnlessLost(std::move(caller), owned.loss));
+  });
+  return is_owned ? absl::OkStatus() : NotHeldError(number);
+}
+
+absl::Status NativeClient::Release(holdfast_lock number, const char* outcome, Caller caller) {
+  const std::lock_guard guard(mutex_);
+  std::optional<LockTable::OwnedLock> owned = locks_->Remove(number);
+  if (!owned) {
+    CancelLocked(number);  // The call may still wait for its lock.
+    return NotHeldError(number);
+  }
+  SetJobOutcome(owned->lock, outcome);
+  caller.Begin(loop(), Kind::kRelease);
+  auto done = FinishUnlessLost(std::move(caller), std::move(owned->loss));
+  auto release = [lock = std::move(owned->lock), done = std::move(done)]() mutable {
+    lock.Release(std::move(done));
+  };
+  loop().Submit(Kind::kRelease, std::move(release));
+  return absl::OkStatus();
+}
+
+absl::Status NativeClient::Inspect(std::string name, Caller caller) {
+  const std::lock_guard guard(mutex_);
+  if (!is_open()) return ClosedError();
+  caller.Begin(loop(), Kind::kOther);
+  auto done = [caller = std::move(caller)](const absl::StatusOr<Inspection>& result) {
+    caller.Finish(result.ok() ? StatusOf(*result) : result.status());
+  };
+  loop().Submit(Kind::kOther, [this, name = std::move(name), done = std::move(done)] {
+    client_->Inspect(name, done);
+  });
+  return absl::OkStatus();
+}
+
+void NativeClient::Cancel(holdfast_lock number) {
+  const std::lock_guard guard(mutex_);
+  CancelLocked(number);
+}
+
+// A closed client has no entries.
+void NativeClient::CancelLocked(holdfast_lock number) {
+  if (!locks_->Abandon(number)) return;
+  loop().Submit(Kind::kOther, [this, number] { acquire_calls_.Cancel(number); });
+  loop().RequestTurn();
+}
+
+absl::StatusOr<std::string> NativeClient::Detach(holdfast_lock number) {
+  const std::lock_guard guard(mutex_);
+  std::optional<LockTable::OwnedLock> owned = locks_->Remove(number);
+  if (!owned) return NotHeldError(number);
+  return owned->lock.Detach();
+}
+
+absl::StatusOr<Stats> NativeClient::GetStats() {
+  const auto result = std::make_shared<std::promise<absl::StatusOr<Stats>>>();
+  std::future<absl::StatusOr<Stats>> stats = result->get_future();
+  const auto done = [result](absl::StatusOr<Stats> value) { result->set_value(std::move(value)); };
+  std::unique_lock guard(mutex_);
+  if (!is_open()) return ClosedError();
+  loop().Submit(Kind::kOther, [this, done] { client_->GetStats(done); });
+  loop().RequestTurn();
+  guard.unlock();
+  return stats.get();
+}
+
+}  // namespace holdfast::c

@@ -1,0 +1,90 @@
+// The client behind holdfast_client. It passes calls from the program's threads to the event loop.
+#ifndef HOLDFAST_BINDINGS_C_NATIVE_CLIENT_H_
+#define HOLDFAST_BINDINGS_C_NATIVE_CLIENT_H_
+
+#include <chrono>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "bindings/c/acquire_calls.h"
+#include "bindings/c/driving_queue.h"
+#include "bindings/c/lock_table.h"
+#include "bindings/c/options.h"
+#include "bindings/c/password_requests.h"
+#include "bindings/c/queue.h"
+#include "bindings/c/reporter.h"
+#include "holdfast/client.h"
+#include "holdfast/sync/config.h"
+#include "net/io_thread.h"
+
+namespace holdfast::c {
+
+// holdfast/c.h describes the operations. Any thread may call them, but not in a forked child.
+class NativeClient {
+ public:
+  // `client_queue` is that of holdfast_open_with, or null.
+  explicit NativeClient(std::shared_ptr<Queue> client_queue);
+  ~NativeClient() { Close(); }
+  NativeClient(const NativeClient&) = delete;
+  NativeClient& operator=(const NativeClient&) = delete;
+
+  // Must succeed before any other member is called.
+  absl::Status Open(Config config, bool asks_password);
+  void Close();
+  bool forked() const { return net::ForkGeneration() != fork_generation_; }
+
+  const LockDefaults& defaults() const { return defaults_; }
+  LockTable& locks() { return *locks_; }
+  Reporter& reporter() { return *reporter_; }
+  PasswordRequests& passwords() { return *passwords_; }
+  std::shared_ptr<DrivingQueue> NewDrivingQueue() const;
+
+  // Unless these return an error, their caller gets exactly one result.
+  absl::StatusOr<holdfast_lock> Acquire(AcquireRequest request);
+  absl::Status Extend(holdfast_lock number, std::chrono::milliseconds ttl, Caller caller);
+  absl::Status Release(holdfast_lock number, const char* outcome, Caller caller);
+  absl::Status Inspect(std::string name, Caller caller);
+
+  void Cancel(holdfast_lock number);
+  absl::StatusOr<std::string> Detach(holdfast_lock number);
+  absl::StatusOr<Stats> GetStats();
+
+ private:
+  using Kind = detail::IoLoop::Kind;
+
+  ClientOptions WithOwnHooks(ClientOptions options, bool asks_password);
+  void ReleaseAllAndStop();
+
+  // These need the mutex. The last two also need an open client.
+  bool is_open() const { return thread_ != nullptr; }
+  detail::IoLoop& loop() const { return *thread_->loop(); }
+  void CancelLocked(holdfast_lock number);
+
+  const int fork_generation_ = net::ForkGeneration();
+  const std::shared_ptr<Queue> client_queue_;
+  const std::shared_ptr<LockTable> locks_;
+  const std::shared_ptr<Reporter> reporter_;
+  const std::shared_ptr<PasswordRequests> passwords_;
+  std::once_flag closed_;
+
+  // Only Open() changes these two.
+  LockDefaults defaults_;
+  ClientLoop client_loop_;
+
+  // Only handlers of the loop use these two.
+  std::optional<Client> client_;
+  AcquireCalls acquire_calls_;
+
+  // A call holds the mutex until it has passed its work to the loop, so that no work follows
+  // Close(). The loop never takes it.
+  std::mutex mutex_;
+  std::shared_ptr<detail::IoThread> thread_;  // Null once the client is closed.
+  std::shared_ptr<const net::UniqueFd> sockets_;
+};
+
+}  // namespace holdfast::c
+
+#endif  // HOLDFAST_BINDINGS_C_NATIVE_CLIENT_H_

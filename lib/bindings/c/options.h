@@ -1,0 +1,34 @@
+// Converts the options of the C interface to those of the C++ library.
+#ifndef HOLDFAST_BINDINGS_C_OPTIONS_H_
+#define HOLDFAST_BINDINGS_C_OPTIONS_H_
+
+#include <chrono>
+#include <cstdint>
+
+#include "absl/status/statusor.h"
+#include "holdfast/c.h"
+#include "holdfast/options.h"
+
+namespace holdfast::c {
+
+// The `lock` section of a client's configuration.
+struct LockDefaults {
+  AcquireOptions options;
+  bool sets_ttl = false;
+};
+
+struct CallOptions {
+  AcquireOptions acquire;
+  bool needs_confirmation = false;
+};
+
+// `given` may be null, or have the size that it has in another version of holdfast/c.h.
+absl::StatusOr<CallOptions> ToCallOptions(const holdfast_options* given,
+                                          const LockDefaults& defaults);
+
+// Converts the `ttl_ms` of an extension.
+absl::StatusOr<std::chrono::milliseconds> ToTtl(std::int64_t ttl_ms);
+
+}  // namespace holdfast::c
+
+#endif  // HOLDFAST_BINDINGS_C_OPTIONS_H_

@@ -1,0 +1,29 @@
+#include "bindings/c/password_requests.h"
+
+#include <chrono>
+
+namespace holdfast::c {
+
+absl::StatusOr<Credentials> PasswordRequests::Ask(const Endpoint& server) {
+  std::unique_lock guard(mutex_);
+  const std::uint64_t tag = ++last_tag_;
+  std::future<absl::StatusOr<Credentials>> answer = unanswered_[tag].get_future();
+  guard.unlock();
+
+  const bool was_asked = queue_->Push(
+      {.type = HOLDFAST_EVENT_PASSWORD, .tag = tag, .status = absl::UnknownError(server.name())});
+  if (was_asked) answer.wait_for(std::chrono::seconds(30));
+  // This does nothing if the program has answered.
+  Answer(tag, absl::DeadlineExceededError("the password function gave no result in 30 s"));
+  return answer.get();
+}
+
+void PasswordRequests::Answer(std::uint64_t tag, absl::StatusOr<Credentials> answer) {
+  const std::lock_guard guard(mutex_);
+  const auto request = unanswered_.find(tag);
+  if (request == unanswered_.end()) return;
+  request->second.set_value(std::move(answer));
+  unanswered_.erase(request);
+}
+
+}  // namespace holdfast::c

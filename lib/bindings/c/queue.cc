@@ -1,0 +1,120 @@
+#include "bindings/c/queue.h"
+
+#include <poll.h>
+#include <sys/eventfd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <utility>
+
+namespace holdfast::c {
+
+absl::StatusOr<std::shared_ptr<EventFlag>> EventFlag::New() {
+  net::UniqueFd fd(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+  if (!fd) return absl::ErrnoToStatus(errno, "no file descriptor for a queue");
+  return std::make_shared<EventFlag>(std::move(fd));
+}
+
+void EventFlag::Raise() {
+  const std::lock_guard guard(mutex_);
+  if (is_raised_) return;
+  is_raised_ = true;
+  eventfd_write(fd(), 1);
+}
+
+void EventFlag::Lower() {
+  const std::lock_guard guard(mutex_);
+  if (!is_raised_) return;
+  is_raised_ = false;
+  eventfd_t count = 0;
+  eventfd_read(fd(), &count);
+}
+
+bool Queue::Push(Event event) {
+  const std::lock_guard guard(mutex_);
+  if (is_closed_) return false;
+  events_.push_back(std::move(event));
+  OnPushed();
+  return true;
+}
+
+bool Queue::PushNotice(const std::string& line) {
+  return Push({.type = HOLDFAST_EVENT_NOTICE, .status = absl::UnknownError(line)});
+}
+
+Event Queue::Take() {
+  std::unique_lock guard(mutex_);
+  if (events_.empty()) return {};
+  Event event = events_.pop_front();
+  if (events_.empty()) OnEmptied();
+  guard.unlock();  // The client pushes events while it holds the mutex that `on_take` needs.
+  if (event.on_take) event.status = event.on_take();
+  return event;
+}
+
+void Queue::Close() {
+  if (forked()) {
+    CloseDescriptors();  // Another thread of the parent may have held the mutex.
+    return;
+  }
+  const std::lock_guard guard(mutex_);
+  is_closed_ = true;
+  events_ = {};
+  CloseDescriptors();
+}
+
+absl::StatusOr<Event> Queue::Next(int timeout_ms) {
+  if (forked()) return net::ForkedError();
+  Event event = Take();
+  if (event.type != HOLDFAST_EVENT_NONE || timeout_ms == 0) return event;
+
+  Clock::time_point deadline = Clock::time_point::max();
+  if (timeout_ms > 0) deadline = Clock::now() + std::chrono::milliseconds(timeout_ms);
+  // This repeats because another thread may take the event first.
+  while (event.type == HOLDFAST_EVENT_NONE && AwaitEvent(deadline)) event = Take();
+  return event;
+}
+
+std::size_t Queue::Drive() {
+  if (forked()) return 0;
+  const std::lock_guard guard(mutex_);
+  return events_.size();
+}
+
+bool PlainQueue::AwaitEvent(Clock::time_point deadline) {
+  int timeout_ms = -1;
+  if (deadline != Clock::time_point::max()) {
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - Clock::now());
+    timeout_ms = static_cast<int>(std::max<std::int64_t>(left.count(), 0));
+  }
+  pollfd readable = {.fd = Descriptor(), .events = POLLIN, .revents = 0};
+  return poll(&readable, 1, timeout_ms) > 0;
+}
+
+void PlainQueue::OnPushed() {
+  const bool was_empty = size() == 1;
+  if (!was_empty) return;
+  if (wake_) {
+    wake_();
+  } else {
+    has_events_->Raise();
+  }
+}
+
+void Caller::Begin(detail::IoLoop& loop, detail::IoLoop::Kind kind) {
+  const bool reader_drives = queue_->OnCallStarted(loop, kind);
+  if (reader_drives) return;
+  loop.Stay();
+  staying_loop_ = &loop;
+}
+
+void Caller::Finish(absl::Status status, std::function<absl::Status()> on_take) const {
+  if (staying_loop_ != nullptr) staying_loop_->EndStay();
+  queue_->Push({.type = HOLDFAST_EVENT_DONE,
+                .tag = tag_,
+                .status = std::move(status),
+                .on_take = std::move(on_take)});
+}
+
+}  // namespace holdfast::c

@@ -9,13 +9,17 @@ from world import mount
 PATIENCE_S = 3600
 CHECKS = Checks(
     {
-        "apt install ./build/packages/*.deb": "dpkg -s holdfast libholdfast-dev >/dev/null; /usr/bin/holdfast --version\n"
-        # Not the installed files, because container images make dpkg omit /usr/share/doc.
-        "dpkg-deb -x build/packages/holdfast_*.deb build/unpacked\n"
-        "tests/package/manual build/unpacked/usr/share/doc/holdfast",
+        "apt install ./build/packages/*.deb": (
+            "dpkg -s holdfast libholdfast-dev >/dev/null; /usr/bin/holdfast --version\n"
+            # Not the installed files, because container images make dpkg omit /usr/share/doc.
+            "dpkg-deb -x build/packages/holdfast_*.deb build/unpacked\n"
+            "tests/package/manual build/unpacked/usr/share/doc/holdfast"
+        ),
         "cmake --install build": "/usr/local/bin/holdfast --version; pkg-config --exists holdfast",
-        "scripts/build portable program": "build/portable/bin/holdfast --version\n"
-        "[ -z \"$(ldd build/portable/bin/holdfast | grep -Ev 'vdso|lib[cm]\\.so|ld-linux')\" ]",
+        "scripts/build portable program": (
+            "build/portable/bin/holdfast --version\n"
+            "[ -z \"$(ldd build/portable/bin/holdfast | grep -Ev 'vdso|lib[cm]\\.so|ld-linux')\" ]"
+        ),
     }
 )
 

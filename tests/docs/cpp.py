@@ -14,34 +14,62 @@ from world import World, write
 # They see what the block has declared.
 CHECKS = Checks(
     {
-        '.clusters = {{"redis://a:7000"': 'EXPECT(client.ok()); EXPECT(client->Acquire("order:42", {.wait = 5s}).ok());',
-        "options.node_filter =": 'EXPECT(options.node_filter({.zone = options.zones.at("10.0.1.1:7000")}));'
-        'EXPECT(!options.node_filter({.zone = options.zones.at("10.0.2.1:7000")}));',
-        "std::scoped_lock both(from, to);": 'EXPECT(IsLocked("account:1")); EXPECT(IsLocked("account:2"));',
-        "holdfast::SharedMutex prices(": 'EXPECT(holdfast::IsHeldByOther(client->Acquire("prices", {.shared = true}).status()));',
-        "holdfast::Semaphore encoders(": "EXPECT(encoders.TryAcquire().value().slot() != permit->slot());",
-        "holdfast::Scheduler scheduler(": "EXPECT(ended.ok()); EXPECT(scheduler.GetStats().size() == 2);",
+        '.clusters = {{"redis://a:7000"': (
+            'EXPECT(client.ok()); EXPECT(client->Acquire("order:42", {.wait = 5s}).ok());'
+        ),
+        "options.node_filter =": (
+            'EXPECT(options.node_filter({.zone = options.zones.at("10.0.1.1:7000")}));'
+            'EXPECT(!options.node_filter({.zone = options.zones.at("10.0.2.1:7000")}));'
+        ),
+        "std::scoped_lock both(from, to);": (
+            'EXPECT(IsLocked("account:1")); EXPECT(IsLocked("account:2"));'
+        ),
+        "holdfast::SharedMutex prices(": (
+            'EXPECT(holdfast::IsHeldByOther(client->Acquire("prices", {.shared = true}).status()));'
+        ),
+        "holdfast::Semaphore encoders(": (
+            "EXPECT(encoders.TryAcquire().value().slot() != permit->slot());"
+        ),
+        "holdfast::Scheduler scheduler(": (
+            "EXPECT(ended.ok()); EXPECT(scheduler.GetStats().size() == 2);"
+        ),
         "holdfast::LockCursor cursor(": "EXPECT(client->ListLocks(cursor).value().done);",
         "nodes.StopQuorum()": "EXPECT(holdfast::IsNoQuorum(during.status())); EXPECT(after.ok());",
-        "lock->Detach()": "EXPECT(attached->fence() == 0); EXPECT(released.ok());"
-        'EXPECT(client->Acquire("order:42", {.wait = 5s}).value().fence() > fence);',
+        "lock->Detach()": (
+            "EXPECT(attached->fence() == 0); EXPECT(released.ok());"
+            'EXPECT(client->Acquire("order:42", {.wait = 5s}).value().fence() > fence);'
+        ),
         "holdfast::RunOnce(": "EXPECT(done.ok());",
         "holdfast::Leader leader(": "EXPECT(ended.ok()); EXPECT(leader.term() == 0);",
         "lock->WaitLost(asio::use_awaitable));": "EXPECT(imported.ok()); EXPECT(imports == 1);",
-        "holdfast::FencedSetCommand(": 'EXPECT(Ask(redis, "GET report") == text);'
-        'EXPECT(Ask(redis, "GET report:fence") == std::to_string(lock->fence()));',
-        'redis->Execute({"HGETALL", "user:1"})': 'EXPECT(fields.ok()); EXPECT(fields->at("name") == "Ann");'
-        "EXPECT(sold.ok()); EXPECT(sold->at(0).status().ok());",
-        'AskTheBank("EUR")': 'EXPECT(price.ok()); EXPECT(*price == "1 EUR");'
-        'EXPECT(cache->GetOrCompute("EUR", {}, [] { return AskTheBank("EUR"); }).ok());'
-        "EXPECT(asked == 1);",
-        "http_reply << holdfast::PrometheusText(": 'EXPECT(http_reply.str().find("client=\\"billing\\"") != std::string::npos);',
+        "holdfast::FencedSetCommand(": (
+            'EXPECT(Ask(redis, "GET report") == text);'
+            'EXPECT(Ask(redis, "GET report:fence") == std::to_string(lock->fence()));'
+        ),
+        'redis->Execute({"HGETALL", "user:1"})': (
+            'EXPECT(fields.ok()); EXPECT(fields->at("name") == "Ann");'
+            "EXPECT(sold.ok()); EXPECT(sold->at(0).status().ok());"
+        ),
+        'AskTheBank("EUR")': (
+            'EXPECT(price.ok()); EXPECT(*price == "1 EUR");'
+            'EXPECT(cache->GetOrCompute("EUR", {}, [] { return AskTheBank("EUR"); }).ok());'
+            "EXPECT(asked == 1);"
+        ),
+        "http_reply << holdfast::PrometheusText(": (
+            'EXPECT(http_reply.str().find("client=\\"billing\\"") != std::string::npos);'
+        ),
         # Configuration files.
-        "atomize: {channel: orders, wait: 5s}": 'EXPECT(config->locks.tls.ca_file == "/etc/ca.pem"); EXPECT(config->locks.max_ttl == 30s);'
-        "EXPECT(config->lock.auto_extend); EXPECT(config->atomize.wait == 5s);",
-        "lock: {ttl: 10s, wait: 5s": "EXPECT(config->locks.nodes.size() == 3); EXPECT(config->lock.ttl == 10s);"
-        "EXPECT(config->lock.wait == 5s);",
-        'cache: {url: redis://d/3, prefix: "app:", ttl: 10m}': 'EXPECT(config->cache.prefix == "app:"); EXPECT(config->cache.ttl == 10min);',
+        "atomize: {channel: orders, wait: 5s}": (
+            'EXPECT(config->locks.tls.ca_file == "/etc/ca.pem"); EXPECT(config->locks.max_ttl == 30s);'
+            "EXPECT(config->lock.auto_extend); EXPECT(config->atomize.wait == 5s);"
+        ),
+        "lock: {ttl: 10s, wait: 5s": (
+            "EXPECT(config->locks.nodes.size() == 3); EXPECT(config->lock.ttl == 10s);"
+            "EXPECT(config->lock.wait == 5s);"
+        ),
+        'cache: {url: redis://d/3, prefix: "app:", ttl: 10m}': (
+            'EXPECT(config->cache.prefix == "app:"); EXPECT(config->cache.ttl == 10min);'
+        ),
     }
 )
 READ_CONFIG = """auto config = holdfast::ReadConfigFile("holdfast.yaml");

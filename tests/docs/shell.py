@@ -7,15 +7,29 @@ from world import World, write
 # Their commands say in the file `log` what they ran under.
 CHECKS = Checks(
     {
-        "holdfast run deploy -- ./deploy.sh": "[ \"$(cat log)\" = 'deploy under deploy, which 1 has' ]",
-        "--config datasources.json#sessions report -- ./report.sh": "[ \"$(cat log)\" = 'report under report, which 1 has' ]",
-        "holdfast run --cluster redis://a:7000,redis://b:7000 nightly-report -- sleep 5": "[ \"$(cat log)\" = 'sleep 5 under nightly-report' ]",
+        "holdfast run deploy -- ./deploy.sh": (
+            "[ \"$(cat log)\" = 'deploy under deploy, which 1 has' ]"
+        ),
+        "--config datasources.json#sessions report -- ./report.sh": (
+            "[ \"$(cat log)\" = 'report under report, which 1 has' ]"
+        ),
+        "holdfast run --cluster redis://a:7000,redis://b:7000 nightly-report -- sleep 5": (
+            "[ \"$(cat log)\" = 'sleep 5 under nightly-report' ]"
+        ),
         "LOCKED=deploy exec holdfast run": "! holdfast inspect -q deploy",
         "holdfast acquire -nq --keep $$ deploy": "! holdfast inspect -q deploy",
-        "redis-cli HSET holdfast:guard new": "holdfast run -n --nodes redis://localhost report -- true",
-        "redis-cli HSET holdfast:guard run_id quarantine": "holdfast run -n --nodes redis://localhost report -- true 2>&1 | grep 'an operator'",
-        "/usr/bin/holdfast run --once-per 1m report": "[ \"$(cat log)\" = 'report under report, which 1 has' ]",
-        'eval "$(holdfast nodes up)"': "holdfast run -n nightly-report -- true; holdfast nodes down",
+        "redis-cli HSET holdfast:guard new": (
+            "holdfast run -n --nodes redis://localhost report -- true"
+        ),
+        "redis-cli HSET holdfast:guard run_id quarantine": (
+            "holdfast run -n --nodes redis://localhost report -- true 2>&1 | grep 'an operator'"
+        ),
+        "/usr/bin/holdfast run --once-per 1m report": (
+            "[ \"$(cat log)\" = 'report under report, which 1 has' ]"
+        ),
+        'eval "$(holdfast nodes up)"': (
+            "holdfast run -n nightly-report -- true; holdfast nodes down"
+        ),
     }
 )
 

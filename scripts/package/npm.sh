@@ -17,6 +17,12 @@ mkdir -p "$package/native"
 cp "$root/LICENSE" "$package"
 "$root/scripts/package/readme.sh" node >"$package/README.md"
 
+# The builds name only their C++ compiler, which needs `-x c` before each C file.
+sources=()
+for source in "$root"/lib/bindings/node/addon/*.c; do
+  sources+=(-x c "$source")
+done
+
 for build; do
   read -ra compiler < <(sed -nE 's/^CMAKE_CXX_COMPILER(_ARG1)?:[A-Z]*=//p' "$build/CMakeCache.txt" | paste -s)
   native=$package/native/$("${compiler[@]}" -dumpmachine | sed 's/-.*//; s/x86_64/x64/; s/aarch64/arm64/')
@@ -26,7 +32,7 @@ for build; do
   # nodelete: Node unloads an addon with its worker, but the library has a thread for all clients.
   # shellcheck disable=SC2016  # $ORIGIN is for the dynamic linker.
   "${compiler[@]}" -std=gnu11 -O2 -Wall -Wextra -fPIC -fvisibility=hidden -shared -s -Wl,--as-needed \
-    -I "$root/include" -isystem "$modules/node-api-headers/include" -x c "$root/lib/bindings/node/addon.c" \
+    -I "$root/include" -isystem "$modules/node-api-headers/include" "${sources[@]}" \
     -x none "$library" -Wl,-rpath,'$ORIGIN' -Wl,-z,nodelete -o "$native/holdfast.node"
 done
 

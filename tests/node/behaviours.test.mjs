@@ -143,7 +143,8 @@ const BEHAVIOURS = {
     }
     for (const args of [
       ['a', steps],
-      ['a', () => steps()],
+      ['a', steps.bind(null)],
+      ['a', async function* () {}],
       ['', Object],
       ['a', 1, Object],
     ]) {

@@ -131,9 +131,9 @@ test('the wait for new servers is explained once', async (t) => {
 
 test('a URL is a configuration, and a function supplies the password', async (t) => {
   const { url, port } = await startServer(() => ['--requirepass', "a,'b"]);
-  const ready = (password) => {
+  const ready = (password, wait) => {
     const locks = holdfast.open({ nodes: [url], newInstallation: true }, { password, log() {} });
-    return locks.ready().finally(() => locks.close());
+    return locks.ready({ wait }).finally(() => locks.close());
   };
   await ready(async (server) => server === `127.0.0.1:${port}` && "a,'b");
   await assert.rejects(
@@ -143,9 +143,14 @@ test('a URL is a configuration, and a function supplies the password', async (t)
   await assert.rejects(
     ready(() => {
       throw new Error('no token');
-    }),
-    /function failed.*no token/,
+    }, 2000),
+    { name: 'NoQuorumError', message: /function failed.*no token/ },
   );
+  let calls = 0;
+  await ready(async () => {
+    if (++calls === 1) throw Object.create(null);
+    return "a,'b";
+  });
   await client(t, url.replace('//', "//:a,'b@")).ready();
   await client(t, nodes.join()).ready();
 });

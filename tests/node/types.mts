@@ -4,8 +4,8 @@ import { FakeServers } from 'holdfast/testing';
 import type { AlovaStorageAdapterLocker } from 'alova';
 
 // alova's declarations need this type. Those of holdfast need nothing of @types/node.
-// eslint-disable-next-line @typescript-eslint/no-namespace
 declare global {
+  // eslint-disable-next-line @typescript-eslint/no-namespace
   namespace NodeJS {
     type Timeout = number;
   }

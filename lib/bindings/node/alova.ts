@@ -1,39 +1,63 @@
-import type { Client, LockOptions, Names } from './client';
+// Lets `atomize` of the request library alova use Holdfast's locks.
+import type { Client } from './client';
 import { HeldError } from './errors';
-import { demand, toFields, toNames } from './input';
+import { checkNames, checkOptions, demand } from './input';
 import type { Lock } from './lock';
+import type { LockOptions, Names } from './types';
 
 export type LockerOptions = Pick<
   LockOptions,
   'ttl' | 'wait' | 'maxHold' | 'fair' | 'releaseInBackground'
 >;
 
+const DEFAULT_TIMEOUT_OF_ATOMIZE = 5000;
+
+/** Returns the same text for the same names, in any order. */
+function keyOf(names: Names): string {
+  return JSON.stringify(checkNames(names).sort());
+}
+
+/** Acquires a lock for one request. A test double of a client or lock has no internal members. */
+async function acquireForRequest(
+  client: Client,
+  names: Names,
+  options: LockerOptions,
+): Promise<Lock> {
+  try {
+    return await client.acquire(names, options);
+  } catch (error) {
+    // atomize hides the reason.
+    if (!(error instanceof HeldError)) client.log?.(`atomize cannot lock: ${error}`);
+    throw error;
+  }
+}
+
 /** Returns a `locker` for the `l2Cache` of an alova instance, which `atomize` uses. */
 export function alovaLocker(client: Client, options: LockerOptions = {}) {
-  toFields(options, ['ttl', 'wait', 'maxHold', 'fair', 'releaseInBackground']);
-  const { wait = 5000 } = options; // The default timeout of atomize.
+  checkOptions(options, ['ttl', 'wait', 'maxHold', 'fair', 'releaseInBackground']);
+  const { wait = DEFAULT_TIMEOUT_OF_ATOMIZE } = options;
   demand(wait < Infinity, 'wait must be finite: atomize checks its timeout only between tries');
-  const locks = new Map<string, Lock>();
-  const keyOf = (names: Names) => JSON.stringify(toNames(names).sort());
+  const locksInUse = new Map<string, Lock>();
+
   return {
-    async lock(names: Names) {
-      const lock = await client.acquire(names, { ...options, wait }).catch((error) => {
-        // atomize hides the reason.
-        if (!(error instanceof HeldError)) client.log?.(`atomize cannot lock: ${error}`);
-        throw error;
-      });
-      lock.begin?.(); // A test double has no internal members.
+    async lock(names: Names): Promise<undefined> {
+      const lock = await acquireForRequest(client, names, { ...options, wait });
+      lock.throwIfTooLate?.(); // Other code may have blocked the event loop since the grant.
       const key = keyOf(names);
-      if (!locks.has(key)) return void locks.set(key, lock);
-      // An earlier caller has lost the lock, but still works. Its unlock would release this lock.
-      await lock[Symbol.asyncDispose]();
-      throw new HeldError(`${key} is still in use in this process`);
+      if (locksInUse.has(key)) {
+        // An earlier caller has lost the lock, but still works. Its unlock would release this one.
+        await lock[Symbol.asyncDispose]();
+        throw new HeldError(`${key} is still in use in this process`);
+      }
+      lock.beginBlock?.();
+      locksInUse.set(key, lock);
     },
-    async unlock(names: Names) {
-      const key = keyOf(names),
-        lock = locks.get(key);
+
+    async unlock(names: Names): Promise<void> {
+      const key = keyOf(names);
+      const lock = locksInUse.get(key);
       demand(lock, `${key} was not locked by this locker`);
-      locks.delete(key);
+      locksInUse.delete(key);
       await lock[Symbol.asyncDispose]();
     },
   };

@@ -1,131 +1,251 @@
-// Passes the events of one native client to the callers that wait for them.
-import type { ClientOptions } from './client';
+// Owns a native client. Turns its calls into promises, and passes its other events on: losses to
+// the locks, and the rest to the program's `log`, `listener` and `password` functions.
+import type { Block } from './block';
 import { CancelledError } from './errors';
-import { toCString, toFields } from './input';
-import { type Connect, Event, type Failure, type Native, Op, toError } from './native';
+import { checkOptions, checkText } from './input';
+import {
+  type Connect,
+  type Failure,
+  type LockId,
+  type NativeClient,
+  type NativeEvents,
+  type NativeOptions,
+  type Tag,
+  orThrow,
+  respellAdvice,
+} from './native';
+import type { ClientOptions, LockEvent } from './types';
 
-const LOCK_EVENTS = ['acquired', 'released', 'lost'] as const; // From Event.LockAcquired on.
-/** The open clients of real servers. */
-export const channels = new Set<Channel>();
-// A listener of our own could not be sure to be the last. The addon releases the locks afterwards.
-const emit = process.emit as (...args: unknown[]) => boolean;
-process.emit = function (this: unknown, ...args: unknown[]) {
+export const CLIENT_CLOSED = 'the client was closed';
+
+/** The end of a native call. It never rejects, and undefined means success. */
+export type CallResult = Promise<Failure | undefined>;
+
+/** An acquire that was started. */
+export interface AcquireCall {
+  lockId: LockId;
+  tag: Tag;
+  result: CallResult;
+}
+
+/** A held lock, as the channel and close() see it. */
+export interface Holder {
+  /** The block that runs under the lock, if any. */
+  readonly block: Block | undefined;
+  onLost(failure: Failure): void;
+  /** Aborts the lock's signal, but does not release the lock. */
+  tellToStop(why: string): void;
+  /** Releases the lock behind its owner's back. Never rejects. */
+  releaseForClose(): Promise<void>;
+}
+
+interface PendingCall {
+  resolve(failure: Failure | undefined): void;
+  /** The lock that an acquire waits for. */
+  awaitedLock: LockId | undefined;
+}
+
+/** This is no Map, whose outdated tables keep deleted entries alive and slow down collection. */
+type ByTag<T> = Record<Tag, T>;
+
+function logToStderr(message: string): void {
+  console.warn('holdfast: %s', message);
+}
+
+/** Returns a thrown value as text, even if it refuses to be converted. */
+function describe(thrown: unknown): string {
   try {
-    return emit.apply(this, args);
-  } finally {
-    if (args[0] === 'exit') channels.forEach((channel) => channel.announceEnd('the program exits'));
+    return String(thrown);
+  } catch {
+    return Object.prototype.toString.call(thrown);
   }
-} as typeof process.emit;
+}
 
-/** A Map's outdated tables keep deleted entries alive, which makes garbage collection slow. */
-type ByTag<T> = Record<number, T>;
+export class Channel implements NativeEvents {
+  /**
+   * open: all calls work.
+   * closing: close() waits for blocks. Only their locks may still be extended and released.
+   * closed: the native client is being closed, or is freed.
+   */
+  #state: 'open' | 'closing' | 'closed' = 'open';
+  #native: NativeClient | undefined;
+  #lastTag: Tag = 0;
+  #refCount = 0;
+  readonly #pendingCalls: ByTag<PendingCall> = {};
+  /** By the tag of their acquire. */
+  readonly #holders: ByTag<Holder> = {};
+  readonly #options: ClientOptions;
 
-export class Channel {
-  /** The handlers of losses, by the tag of the acquire. A text says why the lock will end. */
-  readonly watchers: ByTag<(cause: Failure | string) => void> = {};
-  readonly log: (message: string) => void;
-  closed?: Promise<void>;
-  lastTag = 0;
-  #calls: ByTag<(failure?: Failure) => void> = {};
-  #users = 0;
-  #native: Native | undefined;
-
-  constructor(
-    connect: Connect,
-    options: ClientOptions,
-    private password = options?.password,
-    private listener = options?.listener,
-    private metricLabel = options?.metricLabel,
-  ) {
-    toFields(options, ['log', 'password', 'listener', 'metricLabel']);
-    const { log = (message: string) => console.warn('holdfast: %s', message) } = options;
-    // A logger that throws must not keep other events from their callers.
-    this.log = (message) => queueMicrotask(() => log(message));
-    this.#native = connect(() => this.#dispatch(), Boolean(password));
-    if (listener) this.call(Op.Listen);
-  }
-
-  labelOf(names: string[]) {
-    try {
-      return this.metricLabel && toCString(this.metricLabel([...names].sort()[0]) ?? '', 'a label');
-    } catch {
-      return Buffer.from('other\0');
-    }
-  }
-
-  /** Returns 0 once the client is freed. */
-  call<T = number>(op: Op, lock?: bigint, argument?: unknown) {
-    return (this.#native?.(op, lock, argument) ?? 0) as T;
-  }
-
-  /** Node stays alive while there are users. */
-  use(change: 1 | -1) {
-    this.#users += change;
-    if (this.#users === Math.max(change, 0)) this.call(this.#users ? Op.Ref : Op.Unref);
-  }
-
-  /** Starts a call under the next tag. For an acquire it returns the lock. */
-  start(
-    op: Op,
-    target: unknown,
-    argument: unknown,
-    done: (failure?: Failure) => void,
-    token?: Uint8Array,
-    label?: Uint8Array,
-  ) {
-    if (this.closed) throw new CancelledError('the client was closed');
-    const result = this.#native?.(op, target, argument, ++this.lastTag, token, label);
-    if (Array.isArray(result)) throw toError(result as Failure);
-    this.#calls[this.lastTag] = done;
-    this.use(1);
-    return result as bigint;
-  }
-
-  announceEnd(why: string) {
-    for (const tag in this.watchers) this.watchers[tag](why);
-  }
-
-  close() {
-    // The holders are told first, and their listeners already find the client closed.
-    this.closed ??= Promise.resolve().then(async () => {
-      await this.call(Op.Close);
-      this.#dispatch();
-      this.call(Op.Free);
-      this.#native = undefined;
-      channels.delete(this);
+  constructor(connect: Connect, options: ClientOptions) {
+    checkOptions(options, ['log', 'password', 'listener', 'metricLabel']);
+    const { log, password, listener, metricLabel } = options;
+    this.#options = { log, password, listener, metricLabel };
+    this.#native = connect({
+      events: this,
+      asksPassword: password !== undefined,
+      listens: listener !== undefined,
     });
-    this.announceEnd('the client was closed');
-    return this.closed;
   }
 
-  #dispatch() {
-    const events = this.call<unknown[]>(Op.Events) || [];
-    for (let i = 0; i < events.length; i += 3) {
-      const type = events[i],
-        tag = events[i + 1] as number,
-        failure = events[i + 2] as Failure;
-      if (type === Event.Lost) this.watchers[tag]?.(failure);
-      if (type === Event.Notice) this.log(toError(failure).message);
-      if (type === Event.Password) this.#givePassword(tag, failure[1]);
-      const kind = LOCK_EVENTS[(type as number) - Event.LockAcquired];
-      if (kind) {
-        Promise.resolve({ type: kind, name: failure[1], duration: tag / 1000 })
-          .then(this.listener)
-          .catch((error) => this.log(`the listener failed: ${error}`));
-      }
-      if (type !== Event.Done || !this.#calls[tag]) continue;
-      this.#calls[tag](failure);
-      delete this.#calls[tag];
-      this.use(-1);
+  get state(): 'open' | 'closing' | 'closed' {
+    return this.#state;
+  }
+
+  /** The native client, for calls that return at once. Throws once it is freed. */
+  get native(): NativeClient {
+    if (!this.#native) throw new CancelledError(CLIENT_CLOSED);
+    return this.#native;
+  }
+
+  throwUnlessOpen(): void {
+    if (this.#state !== 'open') throw new CancelledError(CLIENT_CLOSED);
+  }
+
+  /** Calls the logger in a microtask, so that one that throws disturbs no call. */
+  log(message: string): void {
+    // Fake timers may replace queueMicrotask, but not promises.
+    void Promise.resolve(message).then(this.#options.log ?? logToStderr);
+  }
+
+  /** Keeps Node alive until each `ref` has had its `unref`. */
+  ref(): void {
+    this.#refCount += 1;
+    if (this.#refCount === 1) this.#native?.ref();
+  }
+
+  unref(): void {
+    this.#refCount -= 1;
+    if (this.#refCount === 0) this.#native?.unref();
+  }
+
+  // Calls. Each throws if it cannot start.
+
+  startAcquire(names: string[], options: NativeOptions, releaseToken?: string): AcquireCall {
+    const label = this.#metricLabelOf(names);
+    this.throwUnlessOpen();
+    const tag = this.#newTag();
+    const lockId = orThrow(this.native.startAcquire(tag, names, options, label, releaseToken));
+    return { lockId, tag, result: this.#resultOf(tag, lockId) };
+  }
+
+  extend(lockId: LockId, ttl: number): CallResult {
+    const tag = this.#newTag();
+    orThrow(this.native.startExtend(tag, lockId, ttl));
+    return this.#resultOf(tag);
+  }
+
+  release(lockId: LockId, outcome: string): CallResult {
+    const tag = this.#newTag();
+    orThrow(this.native.startRelease(tag, lockId, outcome));
+    return this.#resultOf(tag);
+  }
+
+  inspect(name: string): CallResult {
+    this.throwUnlessOpen();
+    const tag = this.#newTag();
+    orThrow(this.native.startInspect(tag, name));
+    return this.#resultOf(tag);
+  }
+
+  /** Gives up a wait, or a lock that was not used. */
+  cancel(lockId: LockId): void {
+    this.#native?.cancel(lockId);
+  }
+
+  #newTag(): Tag {
+    this.#lastTag += 1;
+    return this.#lastTag;
+  }
+
+  /** Returns the promise that `onDone` resolves. Node stays alive until then. */
+  #resultOf(tag: Tag, awaitedLock?: LockId): CallResult {
+    this.ref();
+    return new Promise((resolve) => {
+      this.#pendingCalls[tag] = { resolve, awaitedLock };
+    });
+  }
+
+  /** Asks the program's `metricLabel` function, whose failure must not fail the acquire. */
+  #metricLabelOf(names: string[]): string | undefined {
+    const { metricLabel } = this.#options;
+    if (!metricLabel) return undefined;
+    const [firstName] = [...names].sort();
+    try {
+      return checkText(metricLabel(firstName) ?? '', 'a label');
+    } catch {
+      return 'other';
     }
   }
 
-  async #givePassword(tag: number, server: string) {
-    const answer = (fails: bigint, text: unknown) => this.#native?.(Op.Password, fails, text, tag);
+  // Held locks. While a lock is listed here, neither it nor its client is garbage-collected.
+
+  addHolder(tag: Tag, holder: Holder): void {
+    this.#holders[tag] = holder;
+  }
+
+  removeHolder(tag: Tag): void {
+    delete this.#holders[tag];
+  }
+
+  holders(): Holder[] {
+    return Object.values(this.#holders);
+  }
+
+  // The two steps of closing. closer.ts waits for the running blocks between them.
+
+  /** Refuses new acquires, and cancels those that wait. */
+  beginClosing(): void {
+    this.#state = 'closing';
+    for (const { awaitedLock } of Object.values(this.#pendingCalls)) {
+      if (awaitedLock !== undefined) this.cancel(awaitedLock);
+    }
+  }
+
+  /** Closes and frees the native client, which ends all calls that are left. */
+  async finishClosing(): Promise<void> {
+    const { native } = this;
+    this.#state = 'closed';
+    await native.close();
+    native.dispatch();
+    this.#native = undefined;
+    native.free();
+  }
+
+  // The events of the native client.
+
+  onWake(): void {
+    this.#native?.dispatch();
+  }
+
+  onDone(tag: Tag, failure: Failure | undefined): void {
+    const call = this.#pendingCalls[tag];
+    if (!call) return; // The native client also reports its own close, with the tag 0.
+    delete this.#pendingCalls[tag];
+    call.resolve(failure);
+    this.unref();
+  }
+
+  onLost(tag: Tag, failure: Failure): void {
+    this.#holders[tag]?.onLost(failure);
+  }
+
+  onNotice(message: string): void {
+    this.log(respellAdvice(message));
+  }
+
+  onLockEvent(type: LockEvent['type'], name: string, duration: number): void {
+    Promise.resolve({ type, name, duration })
+      .then(this.#options.listener)
+      .catch((error) => this.log(`the listener failed: ${describe(error)}`));
+  }
+
+  async onPasswordRequest(tag: Tag, server: string): Promise<void> {
+    const { password } = this.#options;
     try {
-      answer(0n, toCString(await this.password?.(server), 'its result'));
+      const answer = checkText(await password?.(server), 'its result');
+      this.#native?.givePassword(tag, answer);
     } catch (error) {
-      answer(1n, Buffer.from(`the password function failed: ${error}\0`));
+      this.#native?.failPassword(tag, `the password function failed: ${describe(error)}`);
     }
   }
 }

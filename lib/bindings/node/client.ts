@@ -1,266 +1,204 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
+// The client that programs use. Each call that takes a lock has the same three steps:
+// 1. toRequest checks its arguments.
+// 2. waitForGrant starts the acquire, and waits for the servers.
+// 3. LockImpl.confirm accepts the grant, right before the caller's code gets the lock.
+// `using` and `runOnce` then run their callback in #runBlock, which releases the lock.
 import { randomUUID } from 'node:crypto';
 import type { Channel } from './channel';
-import { AlreadyRunError, CancelledError, DeadlockError, HeldError } from './errors';
-import { demand, noGenerator, toCString, toFields, toNames } from './input';
+import type { Closer } from './closer';
+import { AlreadyRunError, DeadlockError, HeldError } from './errors';
+import { type Grant, type LockRequest, toRequest, waitForGrant } from './grant';
+import { type OptionName, checkBody, checkNames, checkOptions, checkText, demand } from './input';
 import { type Lock, LockImpl } from './lock';
-import { type Failure, Op, toError } from './native';
+import { formatLabels } from './metrics';
+import { orThrow, toError } from './native';
+import type { Inspection, JobOptions, LockOptions, Names, RunResult } from './types';
 
-export type Names = string | readonly string[];
 export type Body<T> = (lock: Lock) => T | PromiseLike<T>;
-export type RunResult<T> = { ran: true; value: T } | { ran: false; reason: Error };
-export interface Inspection {
-  held: boolean;
-  holder?: string;
-  remaining?: number;
-}
-/** `duration` is the wait of an acquired lock, and otherwise the hold, in milliseconds. */
-export interface LockEvent {
-  type: 'acquired' | 'released' | 'lost';
-  name: string;
-  duration: number;
-}
-export interface ClientOptions {
-  /** Receives notices, such as why a call waits. By default they go to stderr. */
-  log?: ((message: string) => void) | undefined;
-  /** Returns the present password of a server, which is given as host:port. */
-  password?: ((server: string) => string | PromiseLike<string>) | undefined;
-  listener?: ((event: LockEvent) => unknown) | undefined;
-  /** Maps a lock's name to its `lock_label` in the metrics, such as order:42 to order. */
-  metricLabel?: ((name: string) => string | undefined) | undefined;
-}
-/** All times are in milliseconds. */
-export interface CommonOptions {
-  ttl?: number | undefined;
-  wait?: number | undefined;
-  autoExtend?: boolean | undefined;
-  maxHold?: number | undefined;
-  /** Cancels the wait, which rejects with `signal.reason`. Has no effect on a held lock. */
-  signal?: AbortSignal | undefined;
-  /** Turns off the deadlock check, for a task that the enclosing block does not await. */
-  detached?: boolean;
-}
-export type LockOptions = CommonOptions & {
-  fair?: boolean;
-  shared?: boolean;
-  maxHolders?: number;
-  /** A block ends without waiting for its release. A loss that only the servers know is logged. */
-  releaseInBackground?: boolean | undefined;
-};
-/** `at` is the scheduled time: a Date, or milliseconds since 1970. */
-export type JobOptions = CommonOptions & {
-  overlap?: 'skip' | 'queue' | 'allow';
-  /** If a restart or failover may have erased the run's record, 'run' risks a repeat. */
-  unknown?: 'skip' | 'run';
-} & ({ at: Date | number; per?: number } | { at?: Date | number; per: number });
+/** The options of a lock. As in node-redlock, a ttl may stand before them. */
 type Settings = [options?: LockOptions] | [ttl: number, options?: Omit<LockOptions, 'ttl'>];
 
-const COMMON_KEYS = ['ttl', 'wait', 'autoExtend', 'maxHold', 'signal', 'detached'];
-const LOCK_KEYS = [...COMMON_KEYS, 'fair', 'shared', 'maxHolders', 'releaseInBackground'];
-const JOB_KEYS = [...COMMON_KEYS, 'at', 'per', 'overlap', 'unknown'];
-/** A running callback. `frame` is its name in stack traces. */
-interface Block {
-  lock: Lock;
-  shared: boolean;
-  frame: string;
-}
-const enclosing = new AsyncLocalStorage<Block[]>();
-let blocks = 0;
+const COMMON_OPTIONS: OptionName[] = ['ttl', 'wait', 'autoExtend', 'maxHold', 'signal', 'detached'];
+const JOB_OPTIONS: OptionName[] = [...COMMON_OPTIONS, 'at', 'per', 'overlap', 'unknown'];
+const LOCK_OPTIONS: OptionName[] = [
+  ...COMMON_OPTIONS,
+  'fair',
+  'shared',
+  'maxHolders',
+  'releaseInBackground',
+];
+const LOCK_OPTIONS_AFTER_TTL = LOCK_OPTIONS.filter((name) => name !== 'ttl');
 
-const lastsASecond = (call: Promise<unknown>) =>
-  new Promise((resolve, reject) => {
-    const timer = setTimeout(resolve, 1000, true);
-    call.then(() => resolve(false), reject).finally(() => clearTimeout(timer));
-  });
+/** How many job names a client remembers, so that it warns only once of each. */
+const MOST_WARNED_JOBS = 1000;
 
-/** Unrelated work may inherit a block's context. Only the async stack shows who awaits a call. */
-function awaitsCaller({ frame }: Block) {
-  const limit = Error.stackTraceLimit;
-  Error.stackTraceLimit = Infinity;
-  const { stack } = new Error();
-  Error.stackTraceLimit = limit;
-  return String(stack).includes(frame);
+/** Merges a leading ttl, if there is one, into the options. */
+function toLockOptions([ttlOrOptions = {}, optionsAfterTtl = {}]: Settings): LockOptions {
+  if (typeof ttlOrOptions !== 'number') return ttlOrOptions;
+  checkOptions(optionsAfterTtl, LOCK_OPTIONS_AFTER_TTL);
+  return { ...optionsAfterTtl, ttl: ttlOrOptions };
 }
 
-/** Accepts node-redlock's ttl before the options. */
-function optionsOf([first = {}, second = {}]: Settings) {
-  if (typeof first !== 'number') return first;
-  toFields(second, LOCK_KEYS.slice(1));
-  return { ...second, ttl: first };
+/** Scheduled times are whole seconds. `new Date()` rarely is, and lies within seconds of now. */
+function looksLikeNow(time: number): boolean {
+  return time % 1000 !== 0 && Math.abs(time - Date.now()) < 5000;
 }
 
 /** A client for locks. A plain object can have this type. */
 export type Client = Pick<ClientImpl, keyof ClientImpl>;
 
 export class ClientImpl {
-  #channel;
+  readonly #channel: Channel;
+  readonly #closer: Closer;
+  readonly #warnedJobs = new Set<string>();
+
   /** @internal */
-  constructor(channel: Channel) {
+  constructor(channel: Channel, closer: Closer) {
     this.#channel = channel;
-  }
-
-  /** Locks all names together. Release the lock even if it is lost. */
-  async acquire(names: Names, ...args: Settings): Promise<Lock> {
-    return await this.#acquire(names, optionsOf(args));
-  }
-
-  /** As `acquire`, but returns null if the lock is held. Other failures still reject. */
-  async tryAcquire(names: Names, ...args: Settings): Promise<Lock | null> {
-    return await this.acquire(names, ...args).catch((error) => {
-      if (error instanceof HeldError || error instanceof DeadlockError) return null;
-      throw error;
-    });
-  }
-
-  /** Takes over a lock by the result of its `detach()`, and extends it once, by `ttl`. */
-  async attach(names: Names, token: string, options: Pick<LockOptions, 'ttl'> = {}): Promise<Lock> {
-    return await this.#acquire(names, options, ['ttl'], toCString(token, 'the release token'));
-  }
-
-  /** Waits until the servers grant locks, by default for 60 s. A wrong login rejects at once. */
-  async ready({ wait = 60_000, ...options }: Pick<LockOptions, 'wait' | 'signal'> = {}) {
-    // Not `using`: before Node 24, its AsyncLocalStorage slows down all promises of the program.
-    await (await this.#acquire(`holdfast-ready:${randomUUID()}`, { ...options, wait })).finish();
-  }
-
-  /** Tells who holds a lock. Use it only for diagnosis, because that may change at any time. */
-  async inspect(name: string): Promise<Inspection> {
-    const failure = await new Promise<Failure | undefined>((done) =>
-      this.#channel.start(Op.Inspect, undefined, Buffer.from(toNames([name])[0]), done),
-    );
-    if (!failure) return { held: false };
-    const error = toError(failure);
-    if (!(error instanceof HeldError)) throw error;
-    return { held: true, holder: error.holder, remaining: error.remaining };
-  }
-
-  /** Returns the metrics as text for Prometheus, with `labels` in each sample. Sends nothing. */
-  metrics(labels: Record<string, string> = {}): string {
-    if (this.#channel.closed) throw new CancelledError('the client was closed');
-    demand(labels && typeof labels === 'object', 'labels must be an object, such as { app: "a" }');
-    const pairs = Object.entries(labels)
-      .map(
-        ([key, value]) =>
-          `${key}="${String(value).replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n')}"`,
-      )
-      .join();
-    const text = this.#channel.call<string | Failure>(Op.Metrics, 0n, toCString(pairs, 'a label'));
-    if (typeof text !== 'string') throw toError(text);
-    return text;
-  }
-
-  extend(lock: Lock, ttl: number) {
-    return lock.extend(ttl);
-  }
-  release(lock: Lock) {
-    return lock.release();
-  }
-  /** Cancels all waits and releases all locks. Finish the work under the locks first. */
-  close() {
-    return this.#channel.close();
-  }
-  [Symbol.asyncDispose]() {
-    return this.close();
+    this.#closer = closer;
   }
 
   /** Runs `body` under the lock. Rejects with a LostError if the lock was lost meanwhile. */
   using<T>(names: Names, body: Body<T>): Promise<T>;
   using<T>(names: Names, options: LockOptions | number, body: Body<T>): Promise<T>;
   using<T>(names: Names, ttl: number, options: LockOptions, body: Body<T>): Promise<T>;
-  async using<T>(names: Names, ...args: unknown[]) {
-    const body = args.pop() as Body<T>,
-      options = optionsOf(args as Settings);
-    demand(typeof noGenerator(body) === 'function', 'the last argument must be a function');
-    return this.#run(await this.#acquire(names, options), body, options.shared);
+  async using<T>(names: Names, ...args: unknown[]): Promise<T> {
+    const body = args.at(-1) as Body<T>;
+    const options = toLockOptions(args.slice(0, -1) as Settings);
+    checkBody(body);
+    const request = toRequest(names, options, LOCK_OPTIONS);
+    const grant = await waitForGrant(this, this.#channel, request);
+    return await this.#runBlock(grant, body);
   }
 
   /** Runs `body` in only one of all processes that make this call for the same scheduled time. */
   async runOnce<T>(name: string, options: JobOptions, body: Body<T>): Promise<RunResult<T>> {
     demand((options?.at ?? options?.per) !== undefined, 'runOnce needs the option at or per');
-    demand(typeof noGenerator(body) === 'function', 'the last argument must be a function');
-    const result = await this.#acquire(name, options, JOB_KEYS).catch((error) => {
-      if (error instanceof HeldError) this.#channel.log(`a run is skipped: ${error.message}`);
-      if (error instanceof HeldError || error instanceof AlreadyRunError) return error;
-      throw error;
-    });
-    if (result instanceof LockImpl) return { ran: true, value: await this.#run(result, body) };
-    return { ran: false, reason: result };
-  }
-
-  async #acquire(given: Names, options: LockOptions, known = LOCK_KEYS, token?: Uint8Array) {
-    const channel = this.#channel,
-      names = toNames(given),
-      fields = toFields(options, known);
-    const { signal, detached, shared, maxHolders = 1, releaseInBackground: background } = options;
-    signal?.throwIfAborted();
-    let cancelled = false,
-      cancel!: (reason: unknown) => void;
-    const waiting = new Promise<LockImpl | Failure>((resolve, reject) => {
-      const id = channel.start(
-        Op.Acquire,
-        names.map((n) => Buffer.from(n)),
-        fields,
-        (failure) => {
-          signal?.removeEventListener('abort', onAbort);
-          if (failure) resolve(failure);
-          else if (channel.closed) cancel(new CancelledError('the client was closed'));
-          else if (!cancelled) resolve(new LockImpl(channel, id, tag, names, this, background));
-        },
-        token,
-        channel.labelOf(names),
-      );
-      const tag = channel.lastTag,
-        onAbort = () => cancel(signal?.reason);
-      cancel = (reason) => {
-        cancelled = true;
-        channel.call(Op.Cancel, id); // Releases the lock if it was granted meanwhile.
-        reject(reason);
-      };
-      signal?.addEventListener('abort', onAbort);
-    });
-    // Other holders return permits too, so a wait for a second permit can succeed.
-    const own =
-      !detached &&
-      enclosing
-        .getStore()
-        ?.find(
-          ({ lock }) =>
-            lock.client === this &&
-            !(lock.slot && maxHolders > 1) &&
-            names.some((name) => lock.names.includes(name)),
-        );
-    if (own && (await lastsASecond(waiting)) && own.lock.held) {
-      const why =
-        `a call waits for ${JSON.stringify(names)} in a block that holds that lock, ` +
-        'and locks are not re-entrant. If the block does not await the call, set detached: true';
-      if (!(shared && own.shared) && awaitsCaller(own)) cancel(new DeadlockError(why));
-      else this.log(`possible deadlock: ${why}`);
-    }
-    const result = await waiting;
-    if (result instanceof LockImpl) return result;
-    throw toError(result); // Made here, the error has the caller in its stack.
-  }
-
-  async #run<T>(lock: Lock, body: Body<T>, shared = false) {
-    const outer = enclosing.getStore()?.filter((block) => block.lock.held) ?? [];
-    const frame = `holdfast_${++blocks}_block`;
-    const named = Object.defineProperty(async () => await body(lock), 'name', { value: frame });
-    let thrown;
-    lock.begin();
-    this.#channel.use(1);
+    checkBody(body);
+    const request = toRequest(name, options, JOB_OPTIONS);
+    this.#warnIfScheduledForNow(request);
+    let grant: Grant;
     try {
-      return noGenerator(await enclosing.run([...outer, { lock, shared, frame }], named));
+      grant = await waitForGrant(this, this.#channel, request);
     } catch (error) {
-      thrown = error?.constructor?.name || 'Error';
-      throw error;
-    } finally {
-      this.#channel.use(-1);
-      await lock.finish(thrown);
+      if (error instanceof AlreadyRunError) return { ran: false, reason: error };
+      if (!(error instanceof HeldError)) throw error;
+      this.log(`a run is skipped: ${error.message}`);
+      return { ran: false, reason: error };
     }
+    return { ran: true, value: await this.#runBlock(grant, body) };
+  }
+
+  /** Locks all names together. Release the lock even if it is lost. */
+  async acquire(names: Names, ...args: Settings): Promise<Lock> {
+    const request = toRequest(names, toLockOptions(args), LOCK_OPTIONS);
+    const grant = await waitForGrant(this, this.#channel, request);
+    return LockImpl.confirm(this, this.#channel, grant);
+  }
+
+  /** As `acquire`, but returns null if the lock is held. Other failures still reject. */
+  async tryAcquire(names: Names, ...args: Settings): Promise<Lock | null> {
+    try {
+      return await this.acquire(names, ...args);
+    } catch (error) {
+      if (error instanceof HeldError || error instanceof DeadlockError) return null;
+      throw error;
+    }
+  }
+
+  /** Takes over a lock by the result of its `detach()`, and extends it once, by `ttl`. */
+  async attach(names: Names, token: string, options: Pick<LockOptions, 'ttl'> = {}): Promise<Lock> {
+    const releaseToken = checkText(token, 'the release token');
+    const request = { ...toRequest(names, options, ['ttl']), releaseToken };
+    const grant = await waitForGrant(this, this.#channel, request);
+    return LockImpl.confirm(this, this.#channel, grant);
+  }
+
+  /** Waits until the servers grant locks, by default for 60 s. A wrong login rejects at once. */
+  async ready({
+    wait = 60_000,
+    ...options
+  }: Pick<LockOptions, 'wait' | 'signal'> = {}): Promise<void> {
+    // This avoids `using`, whose AsyncLocalStorage slows down all promises before Node 24.
+    const request = toRequest(`holdfast-ready:${randomUUID()}`, { ...options, wait }, LOCK_OPTIONS);
+    const grant = await waitForGrant(this, this.#channel, request);
+    await LockImpl.confirm(this, this.#channel, grant).endAfterSuccess();
+  }
+
+  /** Tells who holds a lock. Use it only for diagnosis, because that may change at any time. */
+  async inspect(name: string): Promise<Inspection> {
+    checkNames([name]);
+    const failure = await this.#channel.inspect(name);
+    if (!failure) return { held: false };
+    if (failure.errorClass !== 'HeldError') throw toError(failure);
+    return { held: true, holder: failure.holder, remaining: failure.remaining };
+  }
+
+  /** Returns the metrics as text for Prometheus, with `labels` in each sample. Sends nothing. */
+  metrics(labels: Record<string, string> = {}): string {
+    this.#channel.throwUnlessOpen();
+    return orThrow(this.#channel.native.metrics(formatLabels(labels)));
+  }
+
+  /** The same as `lock.extend(ttl)`, for programs that were written for node-redlock. */
+  extend(lock: Lock, ttl: number): Promise<Lock> {
+    return lock.extend(ttl);
+  }
+
+  /** The same as `lock.release()`, for programs that were written for node-redlock. */
+  release(lock: Lock): Promise<void> {
+    return lock.release();
+  }
+
+  /**
+   * Cancels all waits, and aborts the signal of each lock. A running `using` or `runOnce` keeps its
+   * lock until it ends, and is awaited unless it is the caller. Other locks are released at once.
+   */
+  close(): Promise<void> {
+    return this.#closer.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   /** @internal */
-  log(message: string) {
+  log(message: string): void {
     this.#channel.log(message);
+  }
+
+  /** Accepts the grant, runs `body` under the lock, and releases the lock. */
+  async #runBlock<T>(grant: Grant, body: Body<T>): Promise<T> {
+    const lock = LockImpl.confirm(this, this.#channel, grant);
+    const block = lock.beginBlock();
+    this.#channel.ref(); // Node stays alive while the block runs.
+    let value: T;
+    try {
+      value = await block.run(() => body(lock));
+    } catch (error) {
+      await lock.endAfterFailure(error);
+      throw error;
+    } finally {
+      this.#channel.unref();
+    }
+    await lock.endAfterSuccess();
+    return value;
+  }
+
+  /** With `at: new Date()`, each replica has its own scheduled time, so all of them run the job. */
+  #warnIfScheduledForNow({ names, options: { at, per } }: LockRequest): void {
+    if (at === undefined || per || !looksLikeNow(at)) return;
+    const job = names.join(', ');
+    if (this.#warnedJobs.has(job)) return;
+    this.#warnedJobs.add(job);
+    if (this.#warnedJobs.size > MOST_WARNED_JOBS) {
+      const [oldest] = this.#warnedJobs;
+      this.#warnedJobs.delete(oldest);
+    }
+    this.log(
+      `the option at of the job ${JSON.stringify(job)} looks like the present moment. ` +
+        'That differs between replicas, so each replica will run the job. ' +
+        'Pass the scheduled time as at, or set per',
+    );
   }
 }

@@ -1,20 +1,41 @@
+/** Turns the name of a class, such as NoQuorumError, into its code: HOLDFAST_NO_QUORUM. */
+function codeOf(className: string): string {
+  const words = className.replace('Error', '').replace(/[A-Z]/g, '_$&');
+  return `HOLDFAST${words.toUpperCase()}`;
+}
+
 export class HoldfastError extends Error {
   override name = this.constructor.name;
   /** As in C: NoQuorumError has HOLDFAST_NO_QUORUM. */
-  code = `HOLDFAST${this.name.replace('Error', '').replace(/[A-Z]/g, '_$&').toUpperCase()}`;
+  code = codeOf(this.name);
   /** Who holds the lock or has run the job, if that is known. */
   declare holder?: string;
   /** The milliseconds that the holder's lease had left, if that is known. */
   declare remaining?: number;
 }
+
+/** The lock is held, or is reserved for its queue. */
 export class HeldError extends HoldfastError {}
+/** The call timed out before the servers decided. */
 export class UndecidedError extends HoldfastError {}
+/** Too few servers are reachable and grant locks. */
 export class NoQuorumError extends HoldfastError {}
+/** The lock has expired, or was broken or released. */
 export class LostError extends HoldfastError {}
+/** The servers have another configuration or `maxHolders`. */
 export class MisconfiguredError extends HoldfastError {}
-export class AlreadyRunError extends HoldfastError {}
+/** This run of the job has already started, or the job is paused. */
+export class AlreadyRunError extends HoldfastError {
+  /** How that run ended: 'ok', or the text of its failure. Absent if no end is recorded. */
+  declare outcome?: string;
+}
+/** The client was closed. */
 export class CancelledError extends HoldfastError {}
+/** A name, an option or the configuration is invalid. */
 export class InvalidArgumentError extends HoldfastError {}
+/** The login or the ACL permissions are wrong. */
 export class PermissionDeniedError extends HoldfastError {}
+/** Anything else, such as a missing file. */
 export class OtherError extends HoldfastError {}
+/** A block awaits the lock that it holds. */
 export class DeadlockError extends HoldfastError {}

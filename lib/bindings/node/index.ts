@@ -1,40 +1,67 @@
-import { Channel, channels } from './channel';
-import { type Client, ClientImpl, type ClientOptions } from './client';
-import { toCString, toJson } from './input';
-import { type Connect, toServers } from './native';
+import { type ConfigSource, connectToServers } from './addon';
+import { Channel } from './channel';
+import { type Client, ClientImpl } from './client';
+import { Closer } from './closer';
+import { toConfigText } from './config';
+import { addExitAction, removeExitAction } from './exit';
+import { checkText } from './input';
+import type { ClientOptions } from './types';
 
 export * from './alova';
 export * from './errors';
+export { joinMetrics } from './metrics';
 export type * from './client';
 export type * from './lock';
+export type * from './types';
 
-// Waiting calls and held locks refer to their client, so only an idle one is collected.
-const dropped = new FinalizationRegistry<Channel>((channel) => channel.close());
-let tooMany = 32;
+/** Waiting calls and held locks refer to their client, so only an idle one is collected. */
+const unreferencedClients = new FinalizationRegistry<Closer>((closer) => closer.close());
 
-function openClient(connect: Connect, options: ClientOptions): Client {
-  const channel = new Channel(connect, options),
-    client = new ClientImpl(channel);
-  dropped.register(client, channel);
-  if (channels.add(channel).size === tooMany) {
-    channel.log(
-      `${tooMany} clients are open, each with a thread and connections: close() those ` +
-        'that you no longer need, or share one (through globalThis, if modules are reloaded)',
-    );
-    tooMany *= 2;
-  }
+let openClients = 0;
+let nextWarningAt = 32;
+
+/** Warns when the number of open clients suggests a leak, and again whenever it has doubled. */
+function warnOfManyClients(channel: Channel): void {
+  if (openClients < nextWarningAt) return;
+  nextWarningAt *= 2;
+  channel.log(
+    `${openClients} clients are open, each with a thread and connections: close() those ` +
+      'that you no longer need, or share one (through globalThis, if modules are reloaded)',
+  );
+}
+
+/** Counts the client as open, and tells its holders of an exit, until it is closed. */
+function trackUntilClosed(channel: Channel): Closer {
+  // The addon releases the locks afterwards.
+  const announceExit = () => {
+    for (const holder of channel.holders()) holder.tellToStop('the program exits');
+  };
+  addExitAction(announceExit);
+  openClients += 1;
+  warnOfManyClients(channel);
+  return new Closer(channel, function onClosed() {
+    removeExitAction(announceExit);
+    openClients -= 1;
+  });
+}
+
+function openClient(source: ConfigSource, options: ClientOptions): ClientImpl {
+  const channel = new Channel((subscription) => connectToServers(source, subscription), options);
+  const closer = trackUntilClosed(channel);
+  const client = new ClientImpl(channel, closer);
+  unreferencedClients.register(client, closer);
   return client;
 }
 
 /** `config` is a URL, an object, or YAML or JSON. Without it, HOLDFAST_NODES and so on apply. */
-export function open(config?: object | string, options: ClientOptions = {}) {
-  if (config instanceof URL) config = config.href;
-  const text = config && typeof config === 'object' ? toJson(config) : config;
-  const bytes = text === undefined ? undefined : toCString(text, 'the configuration');
-  return openClient(toServers(bytes), options);
+export function open(config?: object | string, options: ClientOptions = {}): Client {
+  const { text, warnings } = toConfigText(config);
+  const client = openClient({ config: text }, options);
+  for (const warning of warnings) client.log(warning);
+  return client;
 }
 
 /** Reads the configuration from a YAML or JSON file. */
-export function openFile(path: string, options: ClientOptions = {}) {
-  return openClient(toServers(undefined, toCString(path, 'the path')), options);
+export function openFile(path: string, options: ClientOptions = {}): Client {
+  return openClient({ path: checkText(path, 'the path') }, options);
 }

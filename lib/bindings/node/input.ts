@@ -1,30 +1,100 @@
-// Checks the types of arguments, and converts them for the addon. The library checks the bounds.
+// Checks the types of arguments. The native client checks their bounds.
 import { InvalidArgumentError } from './errors';
+import type { NativeOptions } from './native';
 
 export function demand(condition: unknown, message: string): asserts condition {
   if (!condition) throw new InvalidArgumentError(message);
 }
 
-type Kind = [expected: string, convert: (value: unknown) => number | false];
-const OVERLAPS: unknown[] = ['skip', 'queue', 'allow'];
-const toMs = (ms: unknown) => typeof ms === 'number' && ms >= 0 && ms < 2 ** 42 && Math.ceil(ms);
-const TIME: Kind = ['a number of milliseconds, from 0 to a year', toMs];
-const FLAG: Kind = ['true or false', (value) => typeof value === 'boolean' && Number(value)];
-const FUNCTION: Kind = ['a function', (value) => typeof value === 'function' && 0];
-// The first eleven are the fields of holdfast_options, in their order.
-const KINDS: Record<string, Kind> = {
-  ttl: TIME,
-  wait: [TIME[0], (value) => (value === Infinity ? Infinity : toMs(value))],
+/** Returns a text that C can take, where a null byte would end it. `what` is for the error. */
+export function checkText(text: unknown, what: string): string {
+  demand(typeof text === 'string' && !text.includes('\0'), `${what} must be text without \\0`);
+  return text;
+}
+
+/** UTF-8 has no lone surrogates, so names that differ only in those would become the same. */
+function isWellFormedString(name: unknown): name is string {
+  return typeof name === 'string' && !/\p{Surrogate}/u.test(name);
+}
+
+/** Returns a new array with the one name, or the several names, of a lock. */
+export function checkNames(names: unknown): string[] {
+  const list: unknown[] = Array.isArray(names) ? [...names] : [names];
+  demand(
+    list.every(isWellFormedString),
+    'the name of a lock must be a string of well-formed Unicode, or an array of such strings',
+  );
+  return list;
+}
+
+/** Checks the callback of a block. */
+export function checkBody(body: unknown): void {
+  demand(
+    !Object.prototype.toString.call(body).endsWith('GeneratorFunction]'),
+    'a generator would run after the release: call acquire inside it, and release in `finally`',
+  );
+  demand(typeof body === 'function', 'the last argument must be a function');
+}
+
+/** The values that an option accepts. */
+interface OptionType {
+  /** Completes the message "ttl must be …". */
+  description: string;
+  /** Returns the value in the form that the native client takes, or undefined if it is invalid. */
+  parse(value: unknown): unknown;
+}
+
+/** About the year 2109, if it is counted from 1970. */
+const TIME_LIMIT = 2 ** 42;
+
+function parseMilliseconds(value: unknown): number | undefined {
+  const valid = typeof value === 'number' && value >= 0 && value < TIME_LIMIT;
+  return valid ? Math.ceil(value) : undefined;
+}
+
+/** Returns the type of the values that pass the test `accepts`, and need no conversion. */
+function typeOf(description: string, accepts: (value: unknown) => boolean): OptionType {
+  return { description, parse: (value) => (accepts(value) ? value : undefined) };
+}
+
+const DURATION: OptionType = {
+  description: 'a number of milliseconds, from 0 to a year',
+  parse: parseMilliseconds,
+};
+const DURATION_OR_INFINITY: OptionType = {
+  description: DURATION.description,
+  parse: (value) => (value === Infinity ? value : parseMilliseconds(value)),
+};
+const POINT_IN_TIME: OptionType = {
+  description: 'a Date, or milliseconds since 1970',
+  parse: (value) => parseMilliseconds(value instanceof Date ? value.getTime() : value),
+};
+const COUNT = typeOf(
+  'a whole number from 1 to 1,000',
+  (value) => Number.isInteger(value) && Number(value) >= 1 && Number(value) < 2 ** 31,
+);
+const FLAG = typeOf('true or false', (value) => typeof value === 'boolean');
+const FUNCTION = typeOf('a function', (value) => typeof value === 'function');
+
+const NATIVE_OPTION_TYPES: Record<keyof NativeOptions, OptionType> = {
+  ttl: DURATION,
+  wait: DURATION_OR_INFINITY,
   autoExtend: FLAG,
-  maxHold: [TIME[0], (value) => (value === Infinity ? 0 : toMs(value))],
+  maxHold: DURATION_OR_INFINITY,
   fair: FLAG,
   shared: FLAG,
-  maxHolders: ['a whole number from 1 to 1,000', (n) => (Number.isInteger(n) && toMs(n)) || false],
-  at: ['a Date, or milliseconds since 1970', (at) => toMs(at instanceof Date ? +at : at)],
-  per: TIME,
-  overlap: ["'skip', 'queue' or 'allow'", (v) => OVERLAPS.includes(v) && OVERLAPS.indexOf(v)],
-  unknown: ["'skip' or 'run'", (v) => (v === 'skip' || v === 'run') && Number(v === 'run')],
-  signal: ['an AbortSignal', (value) => value instanceof AbortSignal && 0],
+  maxHolders: COUNT,
+  at: POINT_IN_TIME,
+  per: DURATION,
+  overlap: typeOf(
+    "'skip', 'queue' or 'allow'",
+    (value) => value === 'skip' || value === 'queue' || value === 'allow',
+  ),
+  unknown: typeOf("'skip' or 'run'", (value) => value === 'skip' || value === 'run'),
+};
+const OPTION_TYPES = {
+  ...NATIVE_OPTION_TYPES,
+  signal: typeOf('an AbortSignal', (value) => value instanceof AbortSignal),
   detached: FLAG,
   releaseInBackground: FLAG,
   log: FUNCTION,
@@ -32,62 +102,33 @@ const KINDS: Record<string, Kind> = {
   listener: FUNCTION,
   metricLabel: FUNCTION,
 };
-const KEYS = Object.keys(KINDS),
-  fields = new Float64Array(KEYS.length);
+export type OptionName = keyof typeof OPTION_TYPES;
 
-export function toField(key: string, value: unknown) {
-  const field = KINDS[key][1](value);
-  if (field === false) throw new InvalidArgumentError(`${key} must be ${KINDS[key][0]}`);
-  return field;
+function checkOption(name: OptionName, value: unknown): unknown {
+  const type = OPTION_TYPES[name];
+  const parsed = type.parse(value);
+  if (parsed === undefined) throw new InvalidArgumentError(`${name} must be ${type.description}`);
+  return parsed;
 }
 
-/** The result is valid until the next call. */
-export function toFields(options: unknown, known: string[]) {
+/** Returns the ttl in whole milliseconds. */
+export function checkTtl(ttl: unknown): number {
+  return checkOption('ttl', ttl) as number;
+}
+
+/** Checks all options, which must be among `allowed`. Returns those for the native client. */
+export function checkOptions(options: unknown, allowed: readonly OptionName[]): NativeOptions {
   demand(options && typeof options === 'object', 'the options must be an object');
-  fields.fill(-1); // HOLDFAST_DEFAULT
+  const nativeOptions: Record<string, unknown> = {};
   for (const key in options) {
-    const value = options[key as keyof object];
-    if (!known.includes(key)) demand(false, `unknown option ${key}; use ${known.join(', ')}`);
-    if (value !== undefined) fields[KEYS.indexOf(key)] = toField(key, value);
+    const name = key as OptionName;
+    if (!allowed.includes(name)) {
+      throw new InvalidArgumentError(`unknown option ${name}; use ${allowed.join(', ')}`);
+    }
+    const value = (options as Record<OptionName, unknown>)[name];
+    if (value === undefined) continue;
+    const parsed = checkOption(name, value);
+    if (name in NATIVE_OPTION_TYPES) nativeOptions[name] = parsed;
   }
-  return fields;
+  return nativeOptions;
 }
-
-export function toNames(names: unknown): string[] {
-  const list = Array.isArray(names) ? [...names] : [names];
-  // UTF-8 has no lone surrogates, so different names would become the same.
-  demand(
-    list.every((name) => typeof name === 'string' && !/\p{Surrogate}/u.test(name)),
-    'the name of a lock must be a string of well-formed Unicode, or an array of such strings',
-  );
-  return list;
-}
-
-/** Takes a callback, or its result. */
-export function noGenerator<T>(value: T) {
-  demand(
-    !/Generator/.test(Object.prototype.toString.call(value)),
-    'a generator would run after the release: call acquire inside it, and release in `finally`',
-  );
-  return value;
-}
-
-export function toCString(text: unknown, what: string): Uint8Array {
-  demand(typeof text === 'string' && !text.includes('\0'), `${what} must be text without \\0`);
-  return Buffer.from(`${text}\0`);
-}
-
-/** JSON.stringify alone would drop or change some values in silence. */
-export const toJson = (config: object) =>
-  JSON.stringify(config, function (key, value) {
-    demand(
-      key !== 'password' || typeof value !== 'function',
-      'a password function belongs in ' +
-        'the second argument, as in open(config, { password }); or use passwordFile',
-    );
-    const plain = !['function', 'symbol', 'bigint', 'number'].includes(typeof value);
-    demand(plain || Number.isFinite(value), `${key} in the configuration must be a JSON value`);
-    const result = Buffer.isBuffer(this[key]) ? this[key].toString() : value;
-    if (typeof result === 'string') toCString(result, `${key} in the configuration`);
-    return result;
-  });

@@ -1,138 +1,279 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import type { Channel } from './channel';
-import { LostError, UndecidedError } from './errors';
-import { toField } from './input';
-import { type Failure, Op, toError } from './native';
+import { Block, type BlockLock } from './block';
+import { CLIENT_CLOSED, type Channel } from './channel';
+import { CancelledError, LostError, UndecidedError } from './errors';
+import type { Grant } from './grant';
+import { checkTtl } from './input';
+import { type Failure, type LockId, type Tag, orThrow, toError } from './native';
 
-const OK = Buffer.from('ok\0');
+/** The outcome of a job that has succeeded. */
+const OK = 'ok';
+
+/**
+ * Programs often let a lock expire instead of releasing it, but the native client keeps a lost lock
+ * for its release. Once nothing refers to the lock, `detach` frees it there, and sends nothing.
+ */
+const lostLocks = new FinalizationRegistry<{ channel: Channel; id: LockId }>(({ channel, id }) => {
+  if (channel.state !== 'closed') channel.native.detach(id);
+});
+
+/** Returns the error for a granted lock that has ended before its caller could use it. */
+function tooLateError(channel: Channel, names: readonly string[]): Error {
+  if (channel.state !== 'open') return new CancelledError(CLIENT_CLOSED);
+  return new UndecidedError(
+    `the lock ${JSON.stringify(names)} ended before its work began, ` +
+      'perhaps because the event loop was blocked. Try again, or raise its ttl',
+  );
+}
 
 /** A lock that was acquired. A plain object can have this type. */
 export type Lock = Pick<LockImpl, keyof LockImpl>;
 
 export class LockImpl {
+  readonly names: readonly string[];
   /** The fencing token. With several names, it is that of the first name in byte order. */
   readonly fence: number;
   /** The fencing token of each of `names`. */
   readonly fences: readonly number[];
   /** The number of a permit, from 1 to `maxHolders`. For other locks it is 0. */
   readonly slot: number;
-  #channel: Channel;
-  #id: bigint;
-  #tag: number;
-  #inBackground: boolean;
-  #controller?: AbortController; // Made on demand, because that is slow.
-  #error?: LostError;
+
+  /** This reference also keeps the garbage collector from closing the client. */
+  readonly #client: object;
+  readonly #channel: Channel;
+  readonly #id: LockId;
+  readonly #tag: Tag;
+  readonly #shared: boolean;
+  readonly #releasesInBackground: boolean;
+  #block?: Block;
+  /** Is made on demand, because that is slow. */
+  #controller?: AbortController;
+  /** Why the work must stop: the lock is lost, the client is closed, or the program exits. */
+  #stopReason?: LostError;
+  #lost = false;
+  /** Is set as soon as the release starts, or the lock is detached. */
   #released?: Promise<void>;
 
+  /** @internal Accepts a grant. Call this only when the caller's code is sure to get the lock. */
+  static confirm(client: object, channel: Channel, grant: Grant): LockImpl {
+    const { lockId } = grant.call;
+    if (channel.state === 'open' && channel.native.confirm(lockId)) {
+      return new LockImpl(client, channel, grant);
+    }
+    channel.cancel(lockId);
+    throw tooLateError(channel, grant.request.names);
+  }
+
   /** @internal */
-  constructor(
-    channel: Channel,
-    id: bigint,
-    tag: number,
-    readonly names: readonly string[],
-    /** @internal Keeps the garbage collector from closing it. */ readonly client: object,
-    inBackground = false,
-  ) {
-    [this.#channel, this.#id, this.#tag, this.#inBackground] = [channel, id, tag, inBackground];
-    this.fence = channel.call(Op.Fence, id);
+  constructor(client: object, channel: Channel, { request, call }: Grant) {
+    this.#client = client;
+    this.#channel = channel;
+    this.#id = call.lockId;
+    this.#tag = call.tag;
+    this.#shared = request.options.shared ?? false;
+    this.#releasesInBackground = request.releasesInBackground;
+
+    const { native } = channel;
+    this.names = request.names;
+    this.fence = native.fence(this.#id);
     this.fences =
-      names.length === 1
+      this.names.length === 1
         ? [this.fence]
-        : names.map((name) => channel.call(Op.Fence, id, Buffer.from(name)));
-    this.slot = channel.call(Op.Slot, id);
-    channel.watchers[tag] = (cause) => {
-      if (typeof cause !== 'string') this.#error ??= toError(cause);
-      else if (this.#released) return;
-      else this.#error ??= new LostError(`${names.join(', ')}: ${cause}`);
-      delete channel.watchers[tag];
-      this.#controller?.abort(this.#error);
-    };
+        : this.names.map((name) => native.fence(this.#id, name));
+    this.slot = native.slot(this.#id);
+    channel.addHolder(this.#tag, this);
   }
 
   /** For how many milliseconds the lock is certain to be held, by the local clock. */
-  get validFor() {
-    return this.#error || this.#released ? 0 : this.#channel.call(Op.ValidMs, this.#id);
+  get validFor(): number {
+    if (this.#stopReason || this.#released) return 0;
+    return this.#channel.state === 'closed' ? 0 : this.#channel.native.validFor(this.#id);
   }
+
   /** Unlike `signal`, this is also correct while the event loop is blocked. */
-  get held() {
+  get held(): boolean {
     return this.validFor > 0;
   }
+
   /** The opposite of `held`, for routines that were written for node-redlock. */
-  get aborted() {
+  get aborted(): boolean {
     return !this.held;
   }
+
   /** Why the lock is not held. */
-  get error() {
+  get error(): LostError | undefined {
     return this.held ? undefined : this.#whyNotHeld();
   }
+
   /** Throws a LostError unless the lock is held. */
-  check() {
+  check(): void {
     if (!this.held) throw this.#whyNotHeld();
   }
 
   /** Aborts with a LostError when the lock is lost, or before it expires or the client ends. */
   get signal(): AbortSignal {
     this.#controller ??= new AbortController();
-    if (this.#error) this.#controller.abort(this.#error);
+    if (this.#stopReason) this.#controller.abort(this.#stopReason);
     return this.#controller.signal;
   }
 
   /** Makes the lock last for at least `ttl` milliseconds from now. */
   async extend(ttl: number): Promise<Lock> {
-    return this.#send(Op.Extend, toField('ttl', ttl)).then(() => this);
+    const wholeTtl = checkTtl(ttl);
+    if (this.#released || this.#isEndedByClose()) throw this.#whyNotHeld();
+    const failure = await this.#channel.extend(this.#id, wholeTtl);
+    if (failure) throw toError(failure);
+    return this;
   }
+
   /** Rejects with a LostError if the lock was lost. Later calls return the first result. */
-  release() {
-    return this.#release(OK);
+  release(): Promise<void> {
+    return this.#releaseOnce(OK);
   }
+
   /** Releases the lock. Only a loss is an error; other failures go to the log. */
-  [Symbol.asyncDispose]() {
-    return this.finish();
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.endAfterSuccess();
   }
 
   /** Stops extending the lock without releasing it, and returns the release token for `attach`. */
-  detach() {
+  detach(): string {
     this.check();
-    const token = this.#channel.call<string | Failure>(Op.Detach, this.#id);
-    if (typeof token !== 'string') throw toError(token);
+    const releaseToken = orThrow(this.#channel.native.detach(this.#id));
     this.#released = Promise.resolve();
-    delete this.#channel.watchers[this.#tag];
-    return token;
+    this.#unregister();
+    return releaseToken;
   }
 
-  /** @internal Begins a block. Other code may have blocked the event loop since the grant. */
-  begin() {
+  // The beginning and the end of a block, which is the code that runs under the lock.
+
+  /** @internal */
+  get block(): Block | undefined {
+    return this.#block;
+  }
+
+  /** @internal From now on, close() leaves the lock to its block. */
+  beginBlock(): Block {
+    this.#block = new Block({ client: this.#client, names: this.names, kind: this.#kind() });
+    return this.#block;
+  }
+
+  /** @internal Gives the lock up, and throws, if it has ended before any work under it. */
+  throwIfTooLate(): void {
     if (this.held) return;
-    this.#channel.call(Op.Cancel, this.#id); // Another caller may run the lock's job.
-    delete this.#channel.watchers[this.#tag];
-    throw new UndecidedError(`the lock ${JSON.stringify(this.names)} ended before its work began`);
+    this.#channel.cancel(this.#id);
+    this.#unregister();
+    throw tooLateError(this.#channel, this.names);
   }
 
-  /** @internal Ends a block. `thrown` is the name of the block's own error. */
-  async finish(thrown?: string) {
-    const waits = !this.#inBackground || !this.held; // The release of a lost lock fails at once.
-    const released = this.#release(thrown ? Buffer.from(`${thrown}\0`) : OK).catch((error) => {
-      if (error instanceof LostError && waits && !thrown) throw error;
-      this.#channel.log(`the release of ${JSON.stringify(this.names)} failed: ${error}`);
-    });
-    if (waits) await released;
+  /** @internal Releases the lock after its work has succeeded. Rejects only if it was lost. */
+  async endAfterSuccess(): Promise<void> {
+    if (this.#mayReleaseInBackground()) return this.#releaseInBackground(OK);
+    try {
+      await this.#releaseOnce(OK);
+    } catch (error) {
+      if (error instanceof LostError) throw error;
+      this.#logFailedRelease(error);
+    }
   }
 
-  #release(outcome: Uint8Array) {
-    return (this.#released ??= this.#send(Op.Release, outcome));
+  /** @internal Releases the lock after its work has thrown. Never rejects, so that error wins. */
+  async endAfterFailure(thrown: unknown): Promise<void> {
+    const outcome = this.#outcomeOf(thrown);
+    if (this.#mayReleaseInBackground()) return this.#releaseInBackground(outcome);
+    await this.#releaseOnce(outcome).catch((error) => this.#logFailedRelease(error));
   }
 
-  async #send(op: Op, argument: unknown) {
-    if (this.#channel.closed || this.#released) throw this.#whyNotHeld();
-    const failure = await new Promise<Failure | undefined>((done) =>
-      this.#channel.start(op, this.#id, argument, done),
-    );
-    if (op === Op.Release) delete this.#channel.watchers[this.#tag];
-    if (failure) throw toError(failure);
+  // What the channel and close() need: see Holder in channel.ts.
+
+  /** @internal */
+  onLost(failure: Failure): void {
+    this.#lost = true;
+    this.#unregister();
+    if (!this.#released) lostLocks.register(this, { channel: this.#channel, id: this.#id });
+    this.#stop(toError(failure));
   }
 
-  #whyNotHeld() {
-    const why = this.#released ? 'released' : 'lost';
-    return this.#error ?? new LostError(`the lock ${JSON.stringify(this.names)} was ${why}`);
+  /** @internal */
+  tellToStop(why: string): void {
+    if (this.#released || this.#stopReason) return;
+    this.#stop(new LostError(`${this.names.join(', ')}: ${why}`));
+  }
+
+  /** @internal */
+  async releaseForClose(): Promise<void> {
+    this.#unregister();
+    try {
+      await this.#channel.release(this.#id, CLIENT_CLOSED);
+    } catch {
+      // The lock's owner has already started a release, or has detached the lock.
+    }
+  }
+
+  #kind(): BlockLock['kind'] {
+    if (this.slot > 0) return 'permit';
+    return this.#shared ? 'shared' : 'exclusive';
+  }
+
+  #stop(reason: LostError): void {
+    this.#stopReason = reason;
+    this.#controller?.abort(reason);
+  }
+
+  /** Makes the client forget the lock: it gets no more events, and close() does not wait for it. */
+  #unregister(): void {
+    this.#channel.removeHolder(this.#tag);
+    this.#block?.over.reach();
+  }
+
+  /** close() takes a lock outside a block at once, and the others only at its very end. */
+  #isEndedByClose(): boolean {
+    const { state } = this.#channel;
+    return state === 'closed' || (state === 'closing' && !this.#block);
+  }
+
+  #releaseOnce(outcome: string): Promise<void> {
+    this.#released ??= this.#sendRelease(outcome);
+    return this.#released;
+  }
+
+  async #sendRelease(outcome: string): Promise<void> {
+    if (this.#isEndedByClose()) throw this.#whyNotHeld();
+    try {
+      const failure = await this.#channel.release(this.#id, outcome);
+      if (failure) throw toError(failure);
+    } finally {
+      this.#unregister();
+    }
+  }
+
+  /** A known loss must be reported, and costs no time: the release of a lost lock fails at once. */
+  #mayReleaseInBackground(): boolean {
+    return this.#releasesInBackground && this.held;
+  }
+
+  #releaseInBackground(outcome: string): void {
+    this.#releaseOnce(outcome).catch((error) => this.#logFailedRelease(error));
+    this.#block?.over.reach();
+  }
+
+  #logFailedRelease(error: unknown): void {
+    this.#channel.log(`the release of ${JSON.stringify(this.names)} failed: ${error}`);
+  }
+
+  /** Returns what a job's history shows for a run that has thrown: usually the error's class. */
+  #outcomeOf(thrown: unknown): string {
+    const error = thrown as Error | null | undefined;
+    const reason = this.#stopReason;
+    const obeyedSignal = reason !== undefined && (error === reason || error?.cause === reason);
+    // After close(), the signal's reason is a LostError although the lock was never lost.
+    if (obeyedSignal && !this.#lost) return CLIENT_CLOSED;
+    return String(error?.constructor?.name || 'Error');
+  }
+
+  #whyNotHeld(): LostError {
+    const ending = this.#released ? 'released' : 'lost';
+    const names = JSON.stringify(this.names);
+    return this.#stopReason ?? new LostError(`the lock ${names} was ${ending}`);
   }
 }

@@ -1,113 +1,128 @@
-// The layer that the fake replaces. Only opening a real client loads the addon.
-import { existsSync, readFileSync } from 'node:fs';
-import { setImmediate } from 'node:timers';
-import * as tls from 'node:tls';
+// The interface of the lowest layer, which follows holdfast/c.h. The addon implements it for real
+// servers, and testing.ts for fake ones. All times are in milliseconds.
 import * as errors from './errors';
+import type { LockEvent } from './types';
 
-export type Failure = [code: number, message: string, holder: string, remaining: number];
-export enum Event {
-  Done = 1,
-  Lost,
-  Notice,
-  Password,
-  LockAcquired,
-  LockReleased,
-  LockLost,
-}
-export enum Op {
-  Acquire,
-  Extend,
-  Release,
-  ValidMs,
-  Fence,
-  Slot,
-  Cancel,
-  Detach,
-  Inspect,
-  Events,
-  Password,
-  Ref,
-  Unref,
-  Close,
-  Free,
-  Metrics,
-  Listen,
-}
-/** See Call in addon.c. */
-export type Native = (
-  op: Op,
-  target?: unknown,
-  argument?: unknown,
-  tag?: number,
-  token?: Uint8Array,
-  label?: Uint8Array,
-) => unknown;
-/** Opens a native client, which calls `wake` when it has events. */
-export type Connect = (wake: () => void, asksPassword: boolean) => Native;
+/** The number by which the native client knows a lock. */
+export type LockId = bigint;
+/** A number that pairs a call with its events. */
+export type Tag = number;
 
-/** In the order of holdfast_code, from 1. */
-export const CLASSES = [
-  errors.HeldError,
-  errors.UndecidedError,
-  errors.NoQuorumError,
-  errors.LostError,
-  errors.MisconfiguredError,
-  errors.AlreadyRunError,
-  errors.CancelledError,
-  errors.InvalidArgumentError,
-  errors.PermissionDeniedError,
-];
-
-export function toError([code, text, holder, remaining]: Failure) {
-  const kind = CLASSES[code - 1] ?? errors.OtherError;
-  // The library writes max_hold(ers). Spare lock names: they are quoted, or precede the reason.
-  const option =
-    kind === errors.InvalidArgumentError
-      ? /(?<=^|^[^"']* )max_hold(?=(ers)?( |,|$))/g
-      : /max_hold(?=: raise that limit[^:]*$)/;
-  const error = new kind(text.replace(option, 'maxHold'));
-  return Object.assign(error, holder && { holder }, remaining >= 0 && { remaining });
+/** An error as plain data. `toError` turns it into an exception. */
+export interface Failure {
+  errorClass: keyof typeof errors;
+  message: string;
+  holder?: string;
+  remaining?: number;
+  outcome?: string;
 }
 
-function loadAddon(): Record<'open' | 'call', (...args: unknown[]) => unknown> {
-  if (process.platform !== 'linux') {
-    throw new errors.OtherError(
-      `a real client needs Linux with glibc, not ${process.platform}: ` +
-        'use a container, or FakeServers of holdfast/testing in unit tests',
-    );
-  }
-  try {
-    // eslint-disable-next-line @typescript-eslint/no-require-imports -- Addons cannot be imported.
-    return require(`./native/${process.arch}/holdfast.node`);
-  } catch (cause) {
-    const why =
-      typeof __dirname === 'string' && existsSync(`${__dirname}/native`)
-        ? `It needs Linux with glibc 2.34+ (not Alpine), and a package built for ${process.arch}`
-        : 'Its folder "native" is missing: mark holdfast as external in your bundler, or reinstall it';
-    throw new errors.OtherError(`holdfast cannot load its addon. ${why}. ${cause}`, { cause });
-  }
+/** The options that the native client needs for an acquire. An absent one has its default. */
+export interface NativeOptions {
+  ttl?: number;
+  /** May be Infinity. */
+  wait?: number;
+  autoExtend?: boolean;
+  /** Infinity and 0 mean no limit. */
+  maxHold?: number;
+  fair?: boolean;
+  shared?: boolean;
+  maxHolders?: number;
+  at?: number;
+  per?: number;
+  overlap?: 'skip' | 'queue' | 'allow';
+  unknown?: 'skip' | 'run';
 }
 
-/** The CAs that Node trusts. Its built-in ones must not widen a choice by SSL_CERT_FILE. */
-function authorities() {
-  const { getCACertificates } = tls as { getCACertificates?: () => string[] }; // Since Node 22.15.
-  const { SSL_CERT_FILE: chosen, NODE_EXTRA_CA_CERTS: extra } = process.env;
-  const all = chosen ? [] : [...(getCACertificates?.() ?? tls.rootCertificates)];
-  try {
-    if (extra) all.push(readFileSync(extra, 'latin1'));
-  } catch {
-    /* Node itself warns of this file. */
-  }
-  return Buffer.from(`${all.join('\n')}\0`);
+/** Each `start` method either returns a failure, or leads to exactly one `onDone` with its tag. */
+export interface NativeClient {
+  /** With a release token, takes a detached lock over. A granted lock still needs `confirm`. */
+  startAcquire(
+    tag: Tag,
+    names: readonly string[],
+    options: NativeOptions,
+    metricLabel: string | undefined,
+    releaseToken: string | undefined,
+  ): LockId | Failure;
+  startExtend(tag: Tag, lock: LockId, ttl: number): Failure | undefined;
+  /** Also frees the lock. `outcome` is recorded if the lock is a job's. */
+  startRelease(tag: Tag, lock: LockId, outcome: string): Failure | undefined;
+  /** The call succeeds if the name is free, and otherwise fails with a HeldError. */
+  startInspect(tag: Tag, name: string): Failure | undefined;
+
+  /** Accepts a granted lock. Returns false, and frees the lock, if it has ended meanwhile. */
+  confirm(lock: LockId): boolean;
+  /** Gives up a wait, or a lock that was not used. Another caller may then run its job. */
+  cancel(lock: LockId): void;
+  /** Frees the lock without releasing it, and returns its release token. */
+  detach(lock: LockId): string | Failure;
+  validFor(lock: LockId): number;
+  /** Without a name, returns the fencing token of the first name in byte order. */
+  fence(lock: LockId, name?: string): number;
+  slot(lock: LockId): number;
+
+  metrics(labels: string): string | Failure;
+  givePassword(tag: Tag, password: string): void;
+  failPassword(tag: Tag, reason: string): void;
+
+  /** Keeps Node alive until `unref`. */
+  ref(): void;
+  unref(): void;
+  /** Passes the waiting events to their handlers. */
+  dispatch(): void;
+  /** Cancels all calls and releases all locks. The last events then wait for `dispatch`. */
+  close(): Promise<void>;
+  /** No method may be called afterwards. */
+  free(): void;
 }
 
-export const toServers =
-  (config?: Uint8Array, path?: Uint8Array): Connect =>
-  (wake, asks) => {
-    const addon = loadAddon(),
-      defer = setImmediate; // A test may replace the timers later.
-    // Node runs up to 1,000 wake-ups in a row, so handling events there would starve other I/O.
-    const handle = addon.open(config, path, authorities(), asks, () => defer(wake));
-    if (Array.isArray(handle)) throw toError(handle as Failure);
-    return addon.call.bind(addon, handle);
-  };
+/** The handlers of a native client's events. No method but `dispatch` calls them. */
+export interface NativeEvents {
+  /** Events wait for a call of `dispatch`. On Node, most arrive without that detour. */
+  onWake(): void;
+  onDone(tag: Tag, failure: Failure | undefined): void;
+  /** The confirmed lock whose acquire had this tag is lost, or is about to expire. */
+  onLost(tag: Tag, failure: Failure): void;
+  onNotice(message: string): void;
+  onPasswordRequest(tag: Tag, server: string): void;
+  onLockEvent(type: LockEvent['type'], name: string, duration: number): void;
+}
+
+export interface Subscription {
+  events: NativeEvents;
+  /** Whether `onPasswordRequest` is called. */
+  asksPassword: boolean;
+  /** Whether `onLockEvent` is called. */
+  listens: boolean;
+}
+
+/** Opens a native client. */
+export type Connect = (subscription: Subscription) => NativeClient;
+
+// The library's messages spell two options max_hold and max_holders. A lock's name may contain
+// these words too, and must not change, so the patterns match only where no name can stand.
+const OPTION_BEFORE_ANY_QUOTE = /(?<=^|^[^"']* )max_hold(?=(ers)?( |,|$))/g;
+const OPTION_IN_FINAL_ADVICE = /max_hold(?=: raise that limit[^:]*$)/;
+
+/** Gives the option in a message such as "… max_hold: raise that limit" its name in Node. */
+export function respellAdvice(message: string): string {
+  return message.replace(OPTION_IN_FINAL_ADVICE, 'maxHold');
+}
+
+export function toError({ errorClass, message, ...details }: Failure): errors.HoldfastError {
+  const text =
+    errorClass === 'InvalidArgumentError'
+      ? message.replace(OPTION_BEFORE_ANY_QUOTE, 'maxHold')
+      : respellAdvice(message);
+  return Object.assign(new errors[errorClass](text), details);
+}
+
+function isFailure(result: unknown): result is Failure {
+  return typeof result === 'object' && result !== null && 'errorClass' in result;
+}
+
+/** Returns the result of a native call, or throws if it is a failure. */
+export function orThrow<T>(result: T | Failure): T {
+  if (isFailure(result)) throw toError(result);
+  return result;
+}

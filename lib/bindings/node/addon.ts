@@ -1,0 +1,97 @@
+// Loads the addon, which connects to real servers. A program that uses only the fake never does.
+import { existsSync, readFileSync } from 'node:fs';
+import * as timers from 'node:timers';
+import * as tls from 'node:tls';
+import { OtherError } from './errors';
+import { type Failure, type NativeClient, type Subscription, orThrow } from './native';
+
+/** A configuration as text, or the path of its file. With neither, the environment applies. */
+export interface ConfigSource {
+  config?: string;
+  path?: string;
+}
+
+interface OpenRequest extends ConfigSource, Subscription {
+  /** The certificates of trusted CAs, in PEM form. */
+  authorities: string;
+  /** Whether the event loop does the I/O of calls, instead of the client's thread. */
+  drives: boolean;
+  /** Is called when the client's thread has queued events. */
+  wake: () => void;
+}
+
+/** The exports of addon/module.c. */
+interface Addon {
+  open(request: OpenRequest): NativeClient | Failure;
+  joinMetrics(texts: string[]): string | Failure;
+}
+
+const { setImmediate } = timers; // A test may replace the timers later.
+
+function adviceForLoadFailure(): string {
+  const hasNativeFolder = typeof __dirname === 'string' && existsSync(`${__dirname}/native`);
+  if (hasNativeFolder) {
+    return `It needs Linux with glibc 2.34+ (not Alpine), and a package built for ${process.arch}`;
+  }
+  return (
+    'Its folder "native" is missing: mark holdfast as external in your bundler, ' +
+    'or reinstall it'
+  );
+}
+
+export function loadAddon(): Addon {
+  if (process.platform !== 'linux') {
+    throw new OtherError(
+      `a real client needs Linux with glibc, not ${process.platform}: ` +
+        'use a container, or FakeServers of holdfast/testing in unit tests',
+    );
+  }
+  try {
+    // eslint-disable-next-line @typescript-eslint/no-require-imports -- Addons cannot be imported.
+    return require(`./native/${process.arch}/holdfast.node`);
+  } catch (cause) {
+    const message = `holdfast cannot load its addon. ${adviceForLoadFailure()}. ${cause}`;
+    throw new OtherError(message, { cause });
+  }
+}
+
+function builtInAuthorities(): readonly string[] {
+  const { getCACertificates } = tls as { getCACertificates?: () => string[] }; // Since Node 22.15.
+  return getCACertificates?.() ?? tls.rootCertificates;
+}
+
+function extraAuthorities(): string[] {
+  const path = process.env.NODE_EXTRA_CA_CERTS;
+  try {
+    return path ? [readFileSync(path, 'latin1')] : [];
+  } catch {
+    return []; // Node itself warns of a file that it cannot read.
+  }
+}
+
+/** Returns the CAs that Node trusts. Its built-in ones must not widen a choice by SSL_CERT_FILE. */
+function trustedAuthorities(): string {
+  const builtIn = process.env.SSL_CERT_FILE ? [] : builtInAuthorities();
+  return [...builtIn, ...extraAuthorities()].join('\n');
+}
+
+/** The addon drives a client through libuv, Node's event loop. Bun and Deno only imitate that. */
+function runsOnLibuv(): boolean {
+  return !process.versions.bun && !process.versions.deno;
+}
+
+export function connectToServers(source: ConfigSource, subscription: Subscription): NativeClient {
+  const drives = runsOnLibuv();
+  const wakeNow = () => subscription.events.onWake();
+  // Without driving, each result is a wake-up. A runtime handles many of those in a row, so a
+  // steady load of calls would starve other I/O.
+  const wakeLater = () => setImmediate(wakeNow);
+  const client = loadAddon().open({
+    ...source,
+    ...subscription,
+    authorities: trustedAuthorities(),
+    drives,
+    wake: drives ? wakeNow : wakeLater,
+  });
+  return orThrow(client);
+}

@@ -1,0 +1,82 @@
+// Closes a client without taking a lock from under a running block.
+//
+// 1. New and waiting acquires fail, and all holders are told to stop.
+// 2. Locks outside blocks are released at once.
+// 3. Each block keeps its lock until it ends. Then the native client is closed.
+import { type Block, enclosingBlocks } from './block';
+import { CLIENT_CLOSED, type Channel } from './channel';
+
+/** After this time, the log says what close() waits for. */
+const LONG_WAIT_MS = 2000;
+
+/** Resolves when a call of close() need no longer wait for `block`. */
+async function waitForBlock(block: Block, callerIsInBlock: boolean): Promise<void> {
+  // The caller might be inside such a block (alova's atomize), and would then wait for itself.
+  if (!block.hasContext) return;
+  if (callerIsInBlock) {
+    // Blocks that call close() wait neither for themselves nor for each other.
+    await Promise.race([block.over.wait(), block.calledClose.wait()]);
+  } else {
+    await block.over.wait();
+  }
+}
+
+export class Closer {
+  readonly #channel: Channel;
+  readonly #onClosed: () => void;
+  /** The blocks that held a lock when closing began. No block can begin later. */
+  #blocks: Block[] = [];
+  #otherLocksReleased?: Promise<unknown>;
+  #closed?: Promise<void>;
+
+  constructor(channel: Channel, onClosed: () => void = () => {}) {
+    this.#channel = channel;
+    this.#onClosed = onClosed;
+  }
+
+  /** Resolves when the client is closed, or when only blocks are left that it cannot wait for. */
+  async close(): Promise<void> {
+    if (this.#channel.state === 'open') this.#begin();
+    const callers = enclosingBlocks();
+    for (const block of callers) block.calledClose.reach();
+    await Promise.all(this.#blocks.map((block) => waitForBlock(block, callers.length > 0)));
+    if (this.#runningBlocks().length === 0) {
+      await this.#closed;
+    } else {
+      await this.#otherLocksReleased;
+    }
+  }
+
+  #begin(): void {
+    const holders = this.#channel.holders();
+    const outsideBlocks = holders.filter((holder) => !holder.block);
+    this.#blocks = holders.flatMap((holder) => holder.block ?? []);
+    // The signals' listeners find the client closed, and run before any release.
+    this.#channel.beginClosing();
+    for (const holder of holders) holder.tellToStop(CLIENT_CLOSED);
+    this.#otherLocksReleased = Promise.all(outsideBlocks.map((holder) => holder.releaseForClose()));
+    this.#closed = this.#closeAfterBlocks();
+  }
+
+  async #closeAfterBlocks(): Promise<void> {
+    const reminder = setTimeout(() => this.#logRunningBlocks(), LONG_WAIT_MS);
+    reminder.unref?.(); // The timers of Deno and of some test frameworks lack this method.
+    await Promise.all(this.#blocks.map((block) => block.over.wait()));
+    clearTimeout(reminder);
+    await this.#channel.finishClosing();
+    this.#onClosed();
+  }
+
+  #runningBlocks(): Block[] {
+    return this.#blocks.filter((block) => !block.over.reached);
+  }
+
+  #logRunningBlocks(): void {
+    const names = this.#runningBlocks().flatMap((block) => block.lock.names);
+    if (names.length === 0) return;
+    this.#channel.log(
+      `close() waits for the blocks that hold ${JSON.stringify(names)}. ` +
+        'To end sooner, a block should stop when lock.signal aborts',
+    );
+  }
+}

@@ -1,0 +1,106 @@
+// Turns the configuration that `open` gets into text for the native client.
+// An object may be the options of ioredis or node-redis, which can contain functions.
+import { InvalidArgumentError } from './errors';
+import { checkText, demand } from './input';
+
+/** Functions that only tune another library's connections. Holdfast works without them. */
+const IGNORED_FUNCTIONS = new Set([
+  'retryStrategy',
+  'reconnectOnError',
+  'reconnectStrategy',
+  'reconnectionStrategy',
+  'clusterRetryStrategy',
+  'clusterNodeRetryStrategy',
+  'sentinelRetryStrategy',
+  'sentinelReconnectStrategy',
+  'topologyRefreshOnReconnectionAttemptStrategy',
+  'preferredSlaves',
+  'lookup',
+  'dnsLookup',
+  'resolveSrv',
+  'natMap',
+  'nodeAddressMap',
+]);
+
+/** Objects with code for another library's commands and replies. */
+const IGNORED_CODE = new Set(['scripts', 'modules', 'functions', 'typeMapping', 'onread']);
+
+const USE_PASSWORD_OPTION =
+  'a password function belongs in the second argument, as in open(config, { password }); ' +
+  'or use passwordFile';
+
+/** Why these functions are refused. To ignore them would weaken security, or fail obscurely. */
+const REFUSED_FUNCTIONS = new Map([
+  ['password', USE_PASSWORD_OPTION],
+  ['credentialsProvider', USE_PASSWORD_OPTION],
+  ['sentinelPassword', 'give the password as text'],
+  ['username', 'give the name as text'],
+  [
+    'checkServerIdentity',
+    "Holdfast checks the server's certificate itself. Remove the function, and set ca and " +
+      'servername to say which certificate is valid',
+  ],
+  ['pskCallback', 'pre-shared keys are not supported. Use certificates: ca, cert and key'],
+  ['Connector', 'Holdfast opens its own connections. Name the servers instead'],
+  ['redlockFilter', 'all clients must lock on the same servers. Name only those'],
+]);
+
+/** Whether `value` is a function, or an object with a function at any depth. */
+function containsFunction(value: unknown, seen = new Set<unknown>()): boolean {
+  if (typeof value === 'function') return true;
+  if (typeof value !== 'object' || value === null || seen.has(value)) return false;
+  seen.add(value);
+  return Object.values(value).some((member) => containsFunction(member, seen));
+}
+
+function isIgnored(key: string, value: unknown): boolean {
+  if (IGNORED_FUNCTIONS.has(key)) return typeof value === 'function';
+  return IGNORED_CODE.has(key) && containsFunction(value);
+}
+
+/** Refuses a value that JSON.stringify would drop or change in silence. */
+function checkJsonValue(key: string, value: unknown): void {
+  const advice = REFUSED_FUNCTIONS.get(key);
+  if (advice && containsFunction(value)) {
+    throw new InvalidArgumentError(`${key} in the configuration cannot be a function: ${advice}`);
+  }
+  const isForeignType = ['function', 'symbol', 'bigint'].includes(typeof value);
+  const isForeignNumber = typeof value === 'number' && !Number.isFinite(value);
+  demand(!isForeignType && !isForeignNumber, `${key} in the configuration must be a JSON value`);
+  if (typeof value === 'string') checkText(value, `${key} in the configuration`);
+}
+
+export interface ConfigText {
+  /** Is undefined if the environment variables apply. */
+  text: string | undefined;
+  /** One for each key that was left out. */
+  warnings: string[];
+}
+
+function objectToJson(config: object): ConfigText {
+  const ignoredKeys = new Set<string>();
+  const text = JSON.stringify(config, function (this: Record<string, unknown>, key, converted) {
+    // A Buffer, such as a certificate, arrives here after its toJSON() has made it a list of bytes.
+    const original = this[key];
+    const value = Buffer.isBuffer(original) ? original.toString() : converted;
+    if (isIgnored(key, value)) {
+      ignoredKeys.add(key);
+      return undefined;
+    }
+    checkJsonValue(key, value);
+    return value;
+  });
+  const warnings = [...ignoredKeys].map(
+    (key) =>
+      `${key} in the configuration is ignored: Holdfast has its own connections, ` +
+      'which call no JavaScript. Remove the key to end this warning',
+  );
+  return { text, warnings };
+}
+
+export function toConfigText(config: unknown): ConfigText {
+  if (config === undefined) return { text: undefined, warnings: [] };
+  if (config instanceof URL) return { text: config.href, warnings: [] };
+  if (typeof config === 'object' && config !== null) return objectToJson(config);
+  return { text: checkText(config, 'the configuration'), warnings: [] };
+}

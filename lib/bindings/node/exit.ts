@@ -1,0 +1,85 @@
+// Runs actions when the program exits, after all of the program's own `exit` listeners.
+//
+// A plain listener cannot do that, because the program may add its own at the last moment. Nor can
+// a wrapper around process.emit, because modules such as signal-exit replace that function.
+// So each of the three ways to exit has its own hook:
+// - The event loop runs out of work: microtasks still run after the listeners.
+// - process.exit() calls process.reallyExit() after the listeners.
+// - An uncaught exception is announced before the listeners, which can then be rearranged.
+
+type Action = () => void;
+type ReallyExit = (code?: number) => never;
+
+const actions = new Set<Action>();
+let exiting = false;
+
+function runActions(): void {
+  const due = [...actions];
+  actions.clear();
+  for (const action of due) action();
+}
+
+/** Makes process.reallyExit run the actions first, even if a later exit listener replaces it. */
+function runActionsBeforeReallyExit(): void {
+  let current = (process as unknown as { reallyExit: ReallyExit }).reallyExit;
+  Object.defineProperty(process, 'reallyExit', {
+    configurable: true,
+    get(): ReallyExit {
+      const reallyExit = current;
+      return (code) => {
+        runActions();
+        return reallyExit.call(process, code);
+      };
+    },
+    set(replacement: ReallyExit) {
+      current = replacement;
+    },
+  });
+}
+
+/** This is the first exit listener, so it runs even if another one throws or exits. */
+function onExit(): void {
+  exiting = true;
+  void Promise.resolve().then(runActions);
+  runActionsBeforeReallyExit();
+}
+
+/** Replaces the exit listeners by one that calls them, and then runs the actions in any case. */
+function runActionsAfterExitListeners(): void {
+  const listeners = process.rawListeners('exit');
+  process.removeAllListeners('exit');
+  process.on('exit', (code) => {
+    try {
+      for (const listener of listeners) listener.call(process, code);
+    } finally {
+      runActions();
+    }
+  });
+}
+
+function onUncaughtException(): void {
+  const programHandlesIt =
+    process.listenerCount('uncaughtException') > 0 ||
+    process.hasUncaughtExceptionCaptureCallback?.();
+  if (exiting) {
+    runActions(); // An exit listener has thrown, so no other one will run.
+  } else if (!programHandlesIt) {
+    runActionsAfterExitListeners();
+  }
+}
+
+export function addExitAction(action: Action): void {
+  if (actions.size === 0) {
+    process.prependListener('exit', onExit);
+    process.on('uncaughtExceptionMonitor', onUncaughtException);
+  }
+  actions.add(action);
+}
+
+export function removeExitAction(action: Action): void {
+  actions.delete(action);
+  if (actions.size === 0) {
+    process.off('exit', onExit);
+    process.off('uncaughtExceptionMonitor', onUncaughtException);
+  }
+}

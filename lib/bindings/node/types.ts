@@ -1,0 +1,67 @@
+// The options and results of the package's calls. All times are in milliseconds.
+
+export type Names = string | readonly string[];
+
+/** If a run was refused because it had been started, `reason.outcome` says how it ended. */
+export type RunResult<T> =
+  | { ran: true; value: T }
+  | { ran: false; reason: Error & { outcome?: string } };
+
+export interface Inspection {
+  held: boolean;
+  holder?: string;
+  remaining?: number;
+}
+
+/** `duration` is the wait of an acquired lock, and otherwise the hold, in milliseconds. */
+export interface LockEvent {
+  type: 'acquired' | 'released' | 'lost';
+  name: string;
+  duration: number;
+}
+
+export interface ClientOptions {
+  /** Receives notices, such as why a call waits. By default they go to stderr. */
+  log?: ((message: string) => void) | undefined;
+  /** Returns the present password of a server, which is given as host:port. */
+  password?: ((server: string) => string | PromiseLike<string>) | undefined;
+  /** Is called whenever the client acquires, releases or loses a lock. */
+  listener?: ((event: LockEvent) => unknown) | undefined;
+  /** Maps a lock's name to its `lock_label` in the metrics, such as order:42 to order. */
+  metricLabel?: ((name: string) => string | undefined) | undefined;
+}
+
+/** All times are in milliseconds. */
+export interface CommonOptions {
+  /** How long the lock lasts unless it is extended. Default: 10 s. */
+  ttl?: number | undefined;
+  /** How long to wait for the lock; may be Infinity. Default: one attempt, and 10 s for a job. */
+  wait?: number | undefined;
+  /** Whether the client extends the lock. Default: true. */
+  autoExtend?: boolean | undefined;
+  /** When extension ends, so that a hung process loses its lock. Default: 1 hour. */
+  maxHold?: number | undefined;
+  /** Cancels the wait, which rejects with `signal.reason`. Has no effect on a held lock. */
+  signal?: AbortSignal | undefined;
+  /** Turns off the deadlock check, for a task that the enclosing block does not await. */
+  detached?: boolean;
+}
+
+export type LockOptions = CommonOptions & {
+  /** Whether the call queues instead of polling. Default: true. */
+  fair?: boolean;
+  /** Locks as a reader. Other callers are writers. */
+  shared?: boolean;
+  /** Takes one of this many permits. */
+  maxHolders?: number;
+  /** A block ends without waiting for its release. A loss that only the servers know is logged. */
+  releaseInBackground?: boolean | undefined;
+};
+
+/** `at` is the scheduled time, the same on all hosts: a Date, or milliseconds since 1970. */
+export type JobOptions = CommonOptions & {
+  /** What happens while the previous run continues. Default: 'skip'. */
+  overlap?: 'skip' | 'queue' | 'allow';
+  /** If a restart or failover may have erased the run's record, 'run' risks a repeat. */
+  unknown?: 'skip' | 'run';
+} & ({ at: Date | number; per?: number } | { at?: Date | number; per: number });

@@ -166,7 +166,7 @@ def test_all_watchers_wake_up(locks, name, lost):
     assert not lock.wait_lost(0) and not lock.wait_lost(0.01)
     with ThreadPoolExecutor(5) as pool:
         watchers = [pool.submit(lock.wait_lost, 2 * PATIENCE) for _ in range(5)]
-        until(lambda: len(lock._lost.wakers) == 5)
+        until(lambda: len(lock._claim.ended.wakers) == 5)
         locks.close() if lost else lock.release()
         assert [watcher.result(PATIENCE) for watcher in watchers] == [lost] * 5
 

@@ -3,141 +3,206 @@ from __future__ import annotations
 
 import ctypes
 import json
-import logging
 import math
 import os
 import re
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
+from functools import lru_cache
 from typing import Union
 
 from ._errors import InvalidArgumentError
 from ._native import DEFAULT, OVERLAP, UNKNOWN, WAIT_FOREVER, Options
+from ._threads import log
 
-log = logging.getLogger("holdfast")
 Time = Union[float, timedelta]
 Names = Union[str, Sequence[str]]
-_LARGEST = 2**42  # The largest time that the C interface converts, and then refuses by our name.
-_BARE_TIME = re.compile(
-    r"""\b(ttl|wait|maxTtl|maxHold|retryDelay|retryJitter|[a-z]\w+Timeout)"""
-    r"""["']?:\s*["']?([1-9][\d.]*)["']?[ \t]*(?:[,}#\r\n]|$)"""
+
+_LARGEST_MS = (
+    2**42
+)  # The C interface still converts this time, and refuses it by the option's name.
+_NO_HOLD_LIMIT = 0
+_TIME_WITHOUT_UNIT = re.compile(
+    r"""\b(?P<key>ttl|wait|maxTtl|maxHold|retryDelay|retryJitter|[a-z]\w+Timeout)"""
+    r"""["']?:\s*["']?(?P<number>[1-9][\d.]*)["']?[ \t]*(?:[,}#\r\n]|$)"""
 )
 
 
-def _expect(option: str, value: object, expected: str, *types: type) -> None:
-    if not isinstance(value, types) or (isinstance(value, bool) and bool not in types):
+def _check_type(option: str, value: object, expected: str, *types: type) -> None:
+    is_unwanted_bool = isinstance(value, bool) and bool not in types  # A bool is also an int.
+    if is_unwanted_bool or not isinstance(value, types):
         raise TypeError(f"{option} must be {expected}, not {type(value).__name__}")
 
 
-def encode(option: str, value: str, *, terminated: bool = True) -> bytes:
-    _expect(option, value, "a str", str)
-    if terminated and "\0" in value:
+def encode(option: str, value: str) -> bytes:
+    """Returns a string for C, where a null character would end it."""
+    encoded = encode_with_nulls(option, value)
+    if "\0" in value:
         raise InvalidArgumentError(f"{option} must not contain a null character")
-    return value.encode(errors="surrogateescape")  # As in file names and sys.argv.
+    return encoded
 
 
-def configuration(config: Mapping[str, object] | str) -> bytes:
-    _expect("config", config, "a URL, a dict, or YAML or JSON (a path goes in file=)", Mapping, str)
+def encode_with_nulls(option: str, value: str) -> bytes:
+    """Returns a string for a C function that also gets its length."""
+    if not isinstance(value, str):
+        raise TypeError(f"{option} must be a str, not {type(value).__name__}")
+    return value.encode("utf-8", "surrogateescape")  # Python treats file names and sys.argv alike.
+
+
+def encode_names(names: Names) -> dict[str, bytes]:
+    """Maps one name, or each of a list, to its bytes."""
+    if isinstance(names, str):
+        return {names: names.encode("utf-8", "surrogateescape")}
+    if isinstance(names, bytes) or not isinstance(names, Sequence):
+        raise TypeError(f"name must be a str or a list of str, not {type(names).__name__}")
+    return {name: encode_with_nulls("name", name) for name in names}
+
+
+def encode_configuration(config: Mapping[str, object] | str) -> bytes:
+    expected = "a URL, a dict, or YAML or JSON (a path goes in file=)"
+    _check_type("config", config, expected, Mapping, str)
     if not isinstance(config, str):
-        config = json.dumps(dict(config), ensure_ascii=False, default=_json_value)
-    for key, number in _BARE_TIME.findall(config):
+        config = json.dumps(dict(config), ensure_ascii=False, default=_to_json_string)
+    for key, number in _TIME_WITHOUT_UNIT.findall(config):
         log.warning(
-            "%s in the configuration has no unit, and means %s milliseconds, not seconds: "
-            "write '%sms', '%ss' or a timedelta",
-            key,
-            number,
-            number,
-            number,
+            f"{key} in the configuration has no unit, and means {number} milliseconds, not "
+            f"seconds: write '{number}ms', '{number}s' or a timedelta"
         )
     return encode("config", config)
 
 
-def _json_value(value: object) -> str:
+def _to_json_string(value: object) -> str:
+    """Converts a value of the configuration that JSON has no type for."""
     if isinstance(value, os.PathLike):
         return os.fsdecode(value)
     if isinstance(value, timedelta):
         return f"{milliseconds('a time in config', value)}ms"
-    hint = ": use Client(config, password=function), or passwordFile" if callable(value) else ""
-    raise TypeError(f"config cannot contain a {type(value).__name__}{hint}")
-
-
-def names(value: Names) -> dict[str, bytes]:
-    _expect("name", value, "a str or a list of str", Sequence)
-    listed = [value] if isinstance(value, (str, bytes)) else value
-    return {name: encode("name", name, terminated=False) for name in listed}
+    message = f"config cannot contain a {type(value).__name__}"
+    if callable(value):
+        message += ": use Client(config, password=function), or passwordFile"
+    raise TypeError(message)
 
 
 def milliseconds(
-    option: str, value: Time | None, infinite: int = _LARGEST, default: int = DEFAULT
+    option: str, value: Time | None, *, if_infinite: int = _LARGEST_MS, if_none: int = DEFAULT
 ) -> int:
+    """Converts seconds or a timedelta. Errors name the option."""
     if value is None:
-        return default
-    _expect(option, value, "a number of seconds or a timedelta", int, float, timedelta)
+        return if_none
+    _check_type(option, value, "a number of seconds or a timedelta", int, float, timedelta)
     seconds = value.total_seconds() if isinstance(value, timedelta) else value
-    if not seconds >= 0:
+    if not seconds >= 0:  # This also refuses NaN.
         raise InvalidArgumentError(f"{option} must be 0 or more seconds, not {seconds}")
     if seconds == math.inf:
-        return infinite
-    # A short time must not become 0, which has a meaning of its own.
-    return max(round(min(seconds * 1000, _LARGEST)), int(seconds > 0))
+        return if_infinite
+    if seconds == 0:
+        return 0
+    rounded = round(min(seconds * 1000, _LARGEST_MS))
+    return max(rounded, 1)  # A short time must not become 0, which has a meaning of its own.
 
 
 def _flag(option: str, value: bool | None) -> int:
-    _expect(option, value, "True or False", bool, type(None))
-    return DEFAULT if value is None else int(value)
+    if value is None:
+        return DEFAULT
+    _check_type(option, value, "True or False", bool)
+    return int(value)
 
 
 def _choice(option: str, value: str | None, choices: dict[str, int]) -> int:
-    if value not in (None, *choices):
+    if value is None:
+        return DEFAULT
+    if value not in list(choices):
         raise InvalidArgumentError(f"{option} must be one of {list(choices)}, not {value!r}")
-    return DEFAULT if value is None else choices[value]
+    return choices[value]
 
 
-def options(
-    ttl: Time | None,
-    wait: Time | None,
-    max_hold: Time | None,
+def _permits(max_holders: int | None) -> int:
+    if max_holders is None:
+        return DEFAULT
+    _check_type("max_holders", max_holders, "an int", int)
+    if not 1 <= max_holders <= 1000:
+        raise InvalidArgumentError(f"max_holders must be 1 to 1,000, not {max_holders}")
+    return max_holders
+
+
+def _new_options(
+    ttl: Time | None = None,
+    wait: Time | None = None,
+    max_hold: Time | None = None,
     auto_extend: bool | None = None,
     fair: bool | None = None,
     shared: bool | None = None,
     max_holders: int | None = None,
     release_in_background: bool = False,
 ) -> Options:
-    _expect("max_holders", max_holders, "an int", int, type(None))
-    if max_holders is not None and not 1 <= max_holders <= 1000:
-        raise InvalidArgumentError(f"max_holders must be 1 to 1,000, not {max_holders}")
-    chosen = Options(
-        ctypes.sizeof(Options),
-        milliseconds("ttl", ttl),
-        milliseconds("wait", wait, WAIT_FOREVER),
-        _flag("auto_extend", auto_extend),
-        milliseconds("max_hold", max_hold, 0),
-        _flag("fair", fair),
-        _flag("shared", shared),
-        max_holders or DEFAULT,
-        DEFAULT,
-        DEFAULT,
-        DEFAULT,
-        DEFAULT,
+    options = Options(
+        size=ctypes.sizeof(Options),
+        ttl_ms=milliseconds("ttl", ttl),
+        wait_ms=milliseconds("wait", wait, if_infinite=WAIT_FOREVER),
+        auto_extend=_flag("auto_extend", auto_extend),
+        max_hold_ms=milliseconds("max_hold", max_hold, if_infinite=_NO_HOLD_LIMIT),
+        fair=_flag("fair", fair),
+        shared=_flag("shared", shared),
+        max_holders=_permits(max_holders),
+        once_at_ms=DEFAULT,
+        once_per_ms=DEFAULT,
+        overlap=DEFAULT,
+        unknown=DEFAULT,
+        needs_confirmation=1,
     )
-    chosen.release_in_background = _flag("release_in_background", release_in_background) == 1
-    return chosen
+    options.release_in_background = _flag("release_in_background", release_in_background) == 1
+    return options
 
 
-def add_job(
-    to: Options,
+# Most programs pass the same few options again and again, and converting them takes microseconds.
+_cached_options = lru_cache(maxsize=256, typed=True)(_new_options)
+
+
+def lock_options(
+    ttl: Time | None = None,
+    wait: Time | None = None,
+    max_hold: Time | None = None,
+    auto_extend: bool | None = None,
+    fair: bool | None = None,
+    shared: bool | None = None,
+    max_holders: int | None = None,
+    release_in_background: bool = False,
+) -> Options:
+    """Returns the options of a lock. Other locks may share the result, so do not change it."""
+    given = (ttl, wait, max_hold, auto_extend, fair, shared, max_holders, release_in_background)
+    try:
+        return _cached_options(*given)
+    except TypeError:
+        pass  # If the cache cannot hash a value, its error does not name the option.
+    return _new_options(*given)
+
+
+def job_options(
+    *,
     at: datetime | float | None,
     per: Time | None,
     overlap: str | None,
     unknown: str | None,
+    ttl: Time | None,
+    wait: Time | None,
+    max_hold: Time | None,
 ) -> Options:
     if at is None and per is None:
         raise TypeError("run_once needs `at`, the scheduled time, or `per`, the job's period")
-    _expect("at", at, "a datetime or seconds since 1970", datetime, int, float, type(None))
-    if isinstance(at, datetime) and at.utcoffset() is None:
+    options = _new_options(ttl=ttl, wait=wait, max_hold=max_hold)
+    if at is not None:
+        options.once_at_ms = milliseconds("at", timestamp(at))
+    options.once_per_ms = milliseconds("per", per)
+    options.overlap = _choice("overlap", overlap, OVERLAP)
+    options.unknown = _choice("unknown", unknown, UNKNOWN)
+    return options
+
+
+def timestamp(at: datetime | float) -> float:
+    """Returns a job's scheduled time in seconds since 1970."""
+    _check_type("at", at, "a datetime or seconds since 1970", datetime, int, float)
+    if not isinstance(at, datetime):
+        return at
+    if at.utcoffset() is None:
         raise InvalidArgumentError("at needs a time zone, because those of the hosts may differ")
-    to.once_at_ms = milliseconds("at", at.timestamp() if isinstance(at, datetime) else at)
-    to.once_per_ms = milliseconds("per", per)
-    to.overlap = _choice("overlap", overlap, OVERLAP)
-    to.unknown = _choice("unknown", unknown, UNKNOWN)
-    return to
+    return at.timestamp()

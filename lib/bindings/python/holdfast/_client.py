@@ -1,7 +1,19 @@
+"""The client, where programs start.
+
+`with locks.lock(name):` takes this way through the package:
+
+    Client.lock             returns a LockRequest                        (_request.py)
+    LockRequest.__enter__   makes a Claim, the state of one lock         (_claim.py)
+    Claim.start_acquire     starts the call in the C library             (_native_session.py)
+    DrivingCall.wait        does the I/O until the result has come       (_blocking_calls.py)
+    Claim.confirm           accepts the grant, and the block gets a Lock (_lock.py)
+    LockRequest.__exit__    lets Claim.end_block release it in the same way
+"""
 from __future__ import annotations
 
 import asyncio
 import os
+import time
 from collections.abc import Callable, Mapping
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from datetime import datetime
@@ -13,12 +25,33 @@ from inspect import (
     isgeneratorfunction,
     unwrap,
 )
-from typing import Any, Literal, NamedTuple, Protocol, cast
+from typing import Any, Literal, NamedTuple, Protocol, TypeVar, cast
 
-from ._arguments import Names, Time, add_job, configuration, encode, names, options
-from ._errors import HeldError
-from ._lock import Function, Lock, LockRequest, close
-from ._session import Labeler, Listener, Password, Session
+from . import _closing
+from ._arguments import (
+    Names,
+    Time,
+    encode,
+    encode_configuration,
+    encode_names,
+    encode_with_nulls,
+    job_options,
+    lock_options,
+    timestamp,
+)
+from ._claim import report_loss
+from ._errors import Error, HeldError
+from ._lock import Lock
+from ._metrics import format_labels
+from ._native_session import Labeler, NativeSession
+from ._passwords import PasswordFunction
+from ._request import LockRequest
+from ._session import Listener, Session
+
+Function = TypeVar("Function", bound=Callable[..., Any])
+SomeClient = TypeVar("SomeClient", bound="Client")
+
+_NEAR_NOW_SECONDS = 5
 
 
 class LockLike(Protocol):
@@ -50,7 +83,7 @@ class Inspection(NamedTuple):
     remaining: float | None = None
 
 
-class Client(AbstractContextManager["Client"], AbstractAsyncContextManager["Client"]):
+class Client:
     """Connections to the lock servers, for all threads, event loops and forked children.
 
     `config` is a URL, a dict, or YAML or JSON text. Without `config` and `file`, the environment
@@ -65,65 +98,76 @@ class Client(AbstractContextManager["Client"], AbstractAsyncContextManager["Clie
         config: Mapping[str, object] | str | None = None,
         *,
         file: str | os.PathLike[str] | None = None,
-        password: Password | None = None,
+        password: PasswordFunction | None = None,
         listener: Listener | None = None,
         metric_label: Labeler | None = None,
     ) -> None:
         if config is not None and file is not None:
             raise TypeError("pass either config or file, not both")
-        if password is not None and (not callable(password) or iscoroutinefunction(password)):
+        if password is not None and not _is_plain_function(password):
             raise TypeError("password must be a plain function; a fixed password goes in the URL")
-        self._hooks = listener, metric_label
-        if any(not callable(hook) or iscoroutinefunction(hook) for hook in self._hooks if hook):
+        if not all(_is_plain_function(hook) for hook in (listener, metric_label) if hook):
             raise TypeError("listener and metric_label must be plain functions")
-        self._text, self._password = None if config is None else configuration(config), password
+        # Pickles have the names of these attributes.
+        self._hooks = (listener, metric_label)
+        self._password = password
+        self._text = None if config is None else encode_configuration(config)
         # A forked child may have another working directory.
         self._path = None if file is None else encode("file", os.path.abspath(file))
         self._sessions = {os.getpid(): self._open()}
 
     def __repr__(self) -> str:
-        state = "closed" if any(each.closed for each in self._sessions.copy().values()) else "open"
-        source = self._path or (b"the environment" if self._text is None else b"its argument")
-        return f"<holdfast.Client {state}, configured by {os.fsdecode(source)}>"
+        is_closed = any(session.closed for session in self._sessions.copy().values())
+        if self._path:
+            source = os.fsdecode(self._path)
+        elif self._text is None:
+            source = "the environment"
+        else:
+            source = "its argument"
+        return f"<holdfast.Client {'closed' if is_closed else 'open'}, configured by {source}>"
 
     def __getstate__(self) -> dict[str, object]:
         return {**vars(self), "_sessions": {}}  # The copy connects at its first use.
 
     def ready(self, wait: Time = 60) -> None:
         """Waits until the servers grant locks. A wrong login raises at once."""
-        with self.lock(f"holdfast-ready:{os.urandom(16).hex()}", wait=wait):
+        with self.lock(_unused_name(), wait=wait):
             pass
 
     async def ready_async(self, wait: Time = 60) -> None:
-        async with self.lock(f"holdfast-ready:{os.urandom(16).hex()}", wait=wait):
+        async with self.lock(_unused_name(), wait=wait):
             pass
 
     def inspect(self, name: str) -> Inspection:
         """Tells who holds a lock. Use it only for diagnosis: that may change at any time."""
-        key = encode("name", name, terminated=False)
-        try:
-            self._session().start("inspect", key, len(key)).wait()
-        except HeldError as error:
-            return Inspection(True, error.holder, error.remaining)
-        return Inspection(False)
+        encoded = encode_with_nulls("name", name)
+        session = self._session()
+        call = session.blocking_call()
+        session.start_inspect(call, encoded)
+        return _to_inspection(call.wait())
 
     async def inspect_async(self, name: str) -> Inspection:
-        return await asyncio.to_thread(self.inspect, name)
+        encoded = encode_with_nulls("name", name)
+        session = self._session()
+        call = session.async_call()
+        session.start_inspect(call, encoded)
+        return _to_inspection(await call.wait_async())
 
     def metrics(self, **labels: str) -> str:
         """Returns the metrics as Prometheus text, with `labels` in each sample. Sends nothing."""
-        escapes = str.maketrans({"\\": r"\\", '"': r"\"", "\n": r"\n"})
-        pairs = (f'{key}="{str(value).translate(escapes)}"' for key, value in labels.items())
-        return self._session().metrics(encode("a label", ",".join(pairs)))
+        return self._session().metrics(format_labels(labels))
 
     def attach(self, name: Names, token: str, *, ttl: Time | None = None) -> Lock:
         """Takes over a lock by the result of its `detach()`, and extends it once, by `ttl`."""
-        return LockRequest(
-            self._session, names(name), options(ttl, 0, None), encode("token", token)
-        ).acquire()
+        return self._attach_request(name, token, ttl).acquire()
 
     async def attach_async(self, name: Names, token: str, *, ttl: Time | None = None) -> Lock:
-        return await asyncio.to_thread(self.attach, name, token, ttl=ttl)
+        return await self._attach_request(name, token, ttl).acquire_async()
+
+    def _attach_request(self, name: Names, token: str, ttl: Time | None) -> LockRequest:
+        names = encode_names(name)
+        options = lock_options(ttl=ttl, wait=0)
+        return LockRequest(self._session, names, options, encode("token", token))
 
     def lock(
         self,
@@ -139,13 +183,11 @@ class Client(AbstractContextManager["Client"], AbstractAsyncContextManager["Clie
         release_in_background: bool = False,
     ) -> LockRequest:
         """Describes a lock on one name or several. By default, acquiring it does not wait."""
-        return LockRequest(
-            self._session,
-            names(name),
-            options(
-                ttl, wait, max_hold, auto_extend, fair, shared, max_holders, release_in_background
-            ),
+        names = encode_names(name)
+        options = lock_options(
+            ttl, wait, max_hold, auto_extend, fair, shared, max_holders, release_in_background
         )
+        return LockRequest(self._session, names, options)
 
     def run_once(
         self,
@@ -164,11 +206,16 @@ class Client(AbstractContextManager["Client"], AbstractAsyncContextManager["Clie
         `at` is a datetime with a time zone, or seconds since 1970. The default is now.
         If a restart or failover may have erased the run's record, `unknown="run"` risks a repeat.
         """
-        return LockRequest(
-            self._session,
-            names(name),
-            add_job(options(ttl, wait, max_hold), at, per, overlap, unknown),
+        names = encode_names(name)
+        options = job_options(
+            at=at, per=per, overlap=overlap, unknown=unknown, ttl=ttl, wait=wait, max_hold=max_hold
         )
+        if at is not None and per is None and _looks_like_now(timestamp(at)):
+            self._session().warn_once(
+                f"the job {name!r} has the present moment as `at`, which differs between "
+                "replicas, so each replica will run the job: pass the scheduled time, or set `per`"
+            )
+        return LockRequest(self._session, names, options)
 
     def atomize(
         self,
@@ -183,43 +230,108 @@ class Client(AbstractContextManager["Client"], AbstractAsyncContextManager["Clie
         release_in_background: bool = False,
     ) -> Callable[[Function], Function]:
         """Runs each call of a function under a lock. A callable `name` gets its arguments."""
-        chosen = options(
-            ttl, wait, max_hold, None, fair, shared, max_holders, release_in_background
+        options = lock_options(
+            ttl=ttl,
+            wait=wait,
+            max_hold=max_hold,
+            fair=fair,
+            shared=shared,
+            max_holders=max_holders,
+            release_in_background=release_in_background,
         )
 
         def request(*args: Any, **kwargs: Any) -> LockRequest:
-            computed = names(name(*args, **kwargs) if callable(name) else name)
-            return LockRequest(self._session, computed, chosen)
+            names = name(*args, **kwargs) if callable(name) else name
+            return LockRequest(self._session, encode_names(names), options)
 
         return lambda function: _atomized(function, request)
 
     def close(self) -> None:
-        """Cancels all waits and releases all locks. Finish the work under the locks first."""
-        for session in list(self._sessions.values()) or [self._session()]:  # A new copy has none.
-            close(session)
+        """Cancels all waits, and releases the locks that are in no `with` block.
+
+        Running blocks are told to stop, but keep their locks. This waits until they have ended,
+        except those that cannot end meanwhile, such as the caller's own.
+        """
+        for session in self._sessions_to_close():
+            _closing.close(session)
+
+    async def close_async(self) -> None:
+        for session in self._sessions_to_close():
+            await _closing.close_async(session)
+
+    # The class does not derive from contextlib's base classes, whose metaclass would conflict with
+    # that of a subclass. They recognize it by its methods.
+
+    def __enter__(self: SomeClient) -> SomeClient:
+        return self
 
     def __exit__(self, *_: object) -> None:
         self.close()
 
+    async def __aenter__(self: SomeClient) -> SomeClient:
+        return self
+
     async def __aexit__(self, *_: object) -> None:
-        await asyncio.to_thread(self.close)
+        if getattr(self.close, "__func__", None) is Client.close:
+            await self.close_async()
+        else:
+            await asyncio.to_thread(self.close)  # A subclass has its own way to close.
 
     def _open(self) -> Session:
-        return Session(*self._hooks).open(self._text, self._path, self._password)
+        listener, metric_label = self._hooks
+        return NativeSession(
+            config=self._text,
+            path=self._path,
+            password=self._password,
+            listener=listener,
+            metric_label=metric_label,
+            on_loss=report_loss,
+        )
 
     def _session(self) -> Session:
-        # No mutex, because another thread could hold it during a fork.
-        pid, sessions = os.getpid(), self._sessions.copy()
-        for session in sessions.values():
-            if session.pid == pid or session.closed:
+        """Returns the session of this process."""
+        return self._sessions.get(os.getpid()) or self._open_after_fork_or_copy()
+
+    def _open_after_fork_or_copy(self) -> Session:
+        # This takes no mutex, because another thread could hold it during a fork.
+        known = self._sessions.copy()
+        for session in known.values():
+            if session.closed or not session.is_inherited:
                 return session
-        session = self._sessions.setdefault(pid, self._open())
-        for parent in sessions:
-            self._sessions.pop(parent, None)
+        session = self._sessions.setdefault(os.getpid(), self._open())
+        for parent_pid in known:
+            self._sessions.pop(parent_pid, None)
         return session
+
+    def _sessions_to_close(self) -> list[Session]:
+        """A new copy has no session yet, but needs one to remember that it is closed."""
+        return list(self._sessions.values()) or [self._session()]
+
+
+def _is_plain_function(value: object) -> bool:
+    return callable(value) and not iscoroutinefunction(value)
+
+
+def _unused_name() -> str:
+    return f"holdfast-ready:{os.urandom(16).hex()}"
+
+
+def _to_inspection(error: Error | None) -> Inspection:
+    """Converts the result of a session's `start_inspect`, which reports a holder as an error."""
+    if error is None:
+        return Inspection(held=False)
+    if isinstance(error, HeldError):
+        return Inspection(held=True, holder=error.holder, remaining=error.remaining)
+    raise error
+
+
+def _looks_like_now(at: float) -> bool:
+    """Whether a time was probably read from the clock. A scheduled time is a whole second."""
+    return at % 1 > 0 and abs(at - time.time()) < _NEAR_NOW_SECONDS
 
 
 def _atomized(function: Function, request: Callable[..., LockRequest]) -> Function:
+    """Wraps `function` in a `with` block on the lock that `request` gives for its arguments."""
     if not callable(function):
         raise TypeError('atomize needs a name, as in @locks.atomize("orders"), and a function')
     if isgeneratorfunction(unwrap(function)) or isasyncgenfunction(unwrap(function)):
@@ -237,4 +349,5 @@ def _atomized(function: Function, request: Callable[..., LockRequest]) -> Functi
         async with request(*args, **kwargs):
             return await function(*args, **kwargs)
 
-    return cast(Function, wraps(function)(call_async if iscoroutinefunction(function) else call))
+    wrapper = call_async if iscoroutinefunction(function) else call
+    return cast(Function, wraps(function)(wrapper))

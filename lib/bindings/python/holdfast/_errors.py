@@ -1,3 +1,6 @@
+"""The errors of the package."""
+
+
 class Error(Exception):
     """The base of all errors. `holder` and `remaining` (seconds) are None if unknown."""
 
@@ -30,7 +33,13 @@ class MisconfiguredError(Error):
 
 
 class AlreadyRunError(Error):
-    """The job was started for this time, or is paused."""
+    """The job was started for this time, or is paused.
+
+    `outcome` is how that run has ended: "ok", or the text of its failure. It is None if no end is
+    recorded: the run goes on, its process has died, the job is paused, or the time was passed over.
+    """
+
+    outcome: "str | None" = None
 
 
 class CancelledError(Error):
@@ -49,7 +58,8 @@ class OtherError(Error):
     """Any other failure, such as a missing file."""
 
 
-BY_CODE = {
+# The keys are the values of holdfast_code.
+BY_CODE: dict[int, type[Error]] = {
     1: HeldError,
     2: UndecidedError,
     3: NoQuorumError,

@@ -1,39 +1,22 @@
-"""A client of the C interface, and its events: the layer that the fake replaces."""
+"""The lowest layer of a client, which the native library and the fake servers both implement."""
 from __future__ import annotations
 
-import _thread
-import asyncio
-import ctypes
 import itertools
-import math
 import os
-import selectors
-import threading
-import weakref
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
-from typing import Any, NamedTuple
+from abc import ABC, abstractmethod
+from collections.abc import Callable
+from ctypes import c_uint64, c_void_p
+from typing import NamedTuple, Protocol
 
-from ._arguments import encode, log
 from ._errors import Error
-from ._native import (
-    DONE,
-    LOCK_EVENTS,
-    NOTICE,
-    PASSWORD,
-    TOKEN_SIZE,
-    Event,
-    Options,
-    check,
-    library,
-    take_error,
-)
+from ._native import Options
+from ._notification import Notification
+from ._threads import log, running_user_code, warn
 
-Password = Callable[[str], str]
-sessions: weakref.WeakSet[Session] = weakref.WeakSet()  # Those of real servers.
+_MOST_REMEMBERED_WARNINGS = 1000
+
+#: Each call has a number, its tag, by which the events about it are found.
 tags = itertools.count(1)
-_freeing: dict[_thread.LockType, int] = {}  # A held mutex and the pid for each _free() under way.
-_FINALIZER_PATIENCE = 0.1  # Seconds.
 
 
 class LockEvent(NamedTuple):
@@ -43,194 +26,146 @@ class LockEvent(NamedTuple):
 
 
 Listener = Callable[[LockEvent], object]
-Labeler = Callable[[str], "str | None"]
+#: Gets the tag of the call that has acquired a lock, and the reason why the lock is lost.
+LossHandler = Callable[[int, Error], None]
 
 
-class Session:
-    """It works only in the process that has opened it."""
-
-    def __init__(self, listener: Listener | None, metric_label: Labeler | None = None) -> None:
-        self._listener, self._metric_label = listener, metric_label
-        self.pid, self.closed = os.getpid(), False
-        self.handle, self.queue = ctypes.c_void_p(), ctypes.c_void_p()
-        self.expected: dict[tuple[int, int], Result] = {}  # By the event's type and tag.
-        self.held: dict[tuple[object, str], list[Any]] = {}  # Locks, by caller and name.
-        self.suspect = ""  # The last name for which a possible deadlock was logged.
-
-    def open(self, text: bytes | None, path: bytes | None, password: Password | None) -> Session:
-        lib, self._password = library(blocking=True), password
-        check(lib.holdfast_queue_new(ctypes.byref(self.queue)))
-        # The reader shares the queue. Daemon threads may still use both objects at exit.
-        weakref.finalize(self.queue, lib.holdfast_queue_free, self.queue.value).atexit = False
-        check(
-            lib.holdfast_open_with(
-                text, path, self.queue, bool(password), ctypes.byref(self.handle)
-            )
-        )
-        self.free = weakref.finalize(self, _free, self.handle, self.queue)
-        self.free.atexit = False
-        self.invoke("listen", self.queue if self._listener else None)
-        sessions.add(self)
-        Result(weakref.proxy(self), DONE, 0)  # The last event.
-        _spawn(_read_events, weakref.proxy(self), self.queue)
-        return self
-
-    def close(self) -> None:
-        library(blocking=True).holdfast_close(self.handle)  # Does nothing in a forked child.
-
-    def invoke(self, function: str, target: Any, *more: Any) -> Any:
-        return getattr(library(), "holdfast_" + function)(self.handle, target, *more)
-
-    def acquire(
-        self,
-        names: list[bytes],
-        token: bytes | None,
-        options: Options,
-        tag: int,
-        number: ctypes.c_uint64,
-    ) -> None:
-        label = b"other" if self._metric_label else None
-        if self._metric_label:
-            with suppress(Exception):
-                label = encode("label", self._metric_label(min(names).decode()) or "")
-        check(
-            self.invoke(
-                "start_acquire_with",
-                (ctypes.c_char_p * len(names))(*names),
-                (ctypes.c_size_t * len(names))(*map(len, names)),
-                len(names),
-                token,
-                label,
-                ctypes.byref(options),
-                self.queue,
-                tag,
-                ctypes.byref(number),
-            )
-        )
-
-    def metrics(self, labels: bytes) -> str:
-        check(self.invoke("metrics", labels, ctypes.byref(text := ctypes.c_char_p())))
-        page = text.value or b""
-        ctypes.pythonapi.free(text)  # The process's own, which may not be that of libc.
-        return page.decode()
-
-    def detach(self, number: ctypes.c_uint64) -> str:
-        check(self.invoke("detach", number, token := ctypes.create_string_buffer(TOKEN_SIZE)))
-        return token.value.decode()
-
-    def start(self, operation: str, *arguments: object) -> Result:
-        done = Result(self, DONE, tag := next(tags))
-        if refusal := self.invoke("start_" + operation, *arguments, self.queue, tag):
-            done.set(take_error(refusal))
-        return done
-
-    def dispatch(self) -> None:
-        while self.queue and self.pid == os.getpid():
-            check(library().holdfast_queue_next(self.queue, 0, ctypes.byref(event := Event())))
-            if not event.type:
-                return
-            self.deliver(event.type, event.tag, take_error(event.error) if event.error else None)
-
-    def deliver(self, kind: int, tag: int, error: Error | None = None) -> None:
-        if kind == NOTICE:
-            with suppress(Exception):  # A broken log handler must not end the reader.
-                log.warning("%s", error)
-        elif kind in LOCK_EVENTS and self._listener:
-            try:
-                self._listener(LockEvent(LOCK_EVENTS[kind], str(error), tag / 1e6))
-            except (Exception, SystemExit) as failure:
-                self.deliver(NOTICE, 0, Error(f"the listener failed: {failure!r}"))
-        elif kind == PASSWORD:
-            _spawn(self._give_password, self._password, tag, str(error))
-        elif result := self.expected.get((kind, tag)):
-            result.set(error)
-
-    def _give_password(self, password: Password, tag: int, server: str) -> None:
-        try:
-            self.invoke("give_password", tag, encode("its result", password(server)), False)
-        except BaseException as error:  # Also sys.exit, which would end this thread in silence.
-            self.invoke("give_password", tag, b"the password function failed: %a" % error, True)
-
-
-def _free(handle: ctypes.c_void_p, queue: ctypes.c_void_p) -> None:
-    """Frees a dropped client. That can take seconds, and a finalizer may run in an event loop."""
-
-    def free(_queue_to_keep_alive: ctypes.c_void_p) -> None:
-        library(blocking=True).holdfast_free(handle)
-        del _freeing[under_way]
-        under_way.release()
-
-    under_way = _thread.allocate_lock()
-    under_way.acquire()
-    _freeing[under_way] = os.getpid()
+def tell_listener(listener: Listener, event: LockEvent) -> None:
     try:
-        # `threading` takes mutexes, which the code that a finalizer interrupts may hold.
-        _thread.start_new_thread(free, (queue,))
-    except RuntimeError:  # Python starts no thread while it exits.
-        free(queue)
-    if under_way.acquire(timeout=_FINALIZER_PATIENCE):
-        under_way.release()
+        with running_user_code():
+            listener(event)
+    except (Exception, SystemExit) as failure:
+        warn(f"the listener failed: {failure!r}")
 
 
-def await_dropped_clients() -> None:
-    """Waits until the clients that this process has dropped have sent their last releases."""
-    for under_way, pid in _freeing.copy().items():
-        if pid == os.getpid():
-            under_way.acquire()
-            under_way.release()
+class Call(Protocol):
+    """One operation of a session. Its result is an error, or None for success."""
+
+    queue: c_void_p  #: The native library sends the result to this queue.
+    tag: int
+
+    def finish(self, error: Error | None) -> None:
+        """Sets the result."""
 
 
-def _spawn(function: Callable[..., None], *arguments: object) -> None:
-    with suppress(RuntimeError):  # Python starts no thread while it exits.
-        threading.Thread(target=function, args=arguments, name="holdfast", daemon=True).start()
+class BlockingCall(Call, Protocol):
+    def wait(self) -> Error | None:
+        ...
 
 
-def _read_events(session: Session, queue: ctypes.c_void_p) -> None:
-    """Waits in Python, because it may be a greenlet. `session` is a weak proxy."""
-    selector = getattr(selectors, "PollSelector", selectors.SelectSelector)()  # eventlet has none.
-    selector.register(library().holdfast_queue_fd(queue), selectors.EVENT_READ)
-    with suppress(ReferenceError):
-        while (DONE, 0) in session.expected and session.pid == os.getpid():
-            selector.select()
-            session.dispatch()
+class AsyncCall(Call, Protocol):
+    async def wait_async(self) -> Error | None:
+        ...
 
 
-class Result:
-    """An event that a session may deliver. The waits raise the error of a call."""
+class RelayedCall:
+    """A call that another thread finishes. Any thread or task may wait for it, or none."""
 
-    def __init__(self, session: Session, kind: int, tag: int) -> None:
-        self.error: Error | None = None
-        self.wakers: dict[Callable[[], object], threading.Thread] = {}
-        self.ready, self._session, self._key = False, session, (kind, tag)
-        session.expected[kind, tag] = self
+    def __init__(self, queue: c_void_p, poll: Callable[[], None] | None = None) -> None:
+        """A blocking wait calls `poll` now and then, in case that other thread has stopped."""
+        self.queue = queue
+        self.tag = next(tags)
+        self.done = Notification()
+        self._poll = poll
 
-    def set(self, error: Error | None = None) -> None:
-        self.error, self.ready = self.error or error, True
-        self._session.expected.pop(self._key, None)
-        for wake in self.wakers.copy():
-            with suppress(RuntimeError):  # The waiter is awake, or its event loop is closed.
-                wake()
+    def finish(self, error: Error | None) -> None:
+        self.done.set(error)
 
-    def wait(self, timeout: float = math.inf) -> None:
-        (gate := threading.Lock()).acquire()
-        with self._waiting(gate.release):
-            while not self.ready and timeout > 0 and not gate.acquire(timeout=min(timeout, 0.25)):
-                timeout -= 0.25  # Reads no clock, which a test may have frozen.
-                self._session.dispatch()  # The reader stops while Python exits.
+    def wait(self) -> Error | None:
+        self.done.wait(poll=self._poll)
+        return self.done.error
 
-    async def wait_async(self, timeout: float = math.inf) -> None:
-        loop, woken = asyncio.get_running_loop(), asyncio.Event()
-        with self._waiting(lambda: loop.call_soon_threadsafe(woken.set)):
-            if not self.ready:
-                with suppress(asyncio.TimeoutError):
-                    await asyncio.wait_for(woken.wait(), timeout if timeout < math.inf else None)
+    async def wait_async(self) -> Error | None:
+        await self.done.wait_async()
+        return self.done.error
 
-    @contextmanager
-    def _waiting(self, wake: Callable[[], object]) -> Iterator[None]:
-        self.wakers[wake] = threading.current_thread()
-        try:
-            yield
-        finally:
-            del self.wakers[wake]
-        if self.error and self._key[0] == DONE:
-            raise self.error
+
+class Session(ABC):
+    """A client's connection to the servers. It works only in the process that has opened it.
+
+    An operation has three steps: get a call, pass it to a `start_` method, and wait for the call.
+    The session finishes each started call once. The methods mirror the functions of holdfast/c.h.
+    """
+
+    def __init__(self) -> None:
+        self.pid = os.getpid()
+        self.closed = False  #: Set when closing begins. Running blocks may still use the session.
+        self._warnings: set[str] = set()
+
+    @property
+    def is_inherited(self) -> bool:
+        """Whether this process is a forked child of the one that has opened the session."""
+        return self.pid != os.getpid()
+
+    def warn_once(self, message: str) -> None:
+        if message in self._warnings:
+            return
+        if len(self._warnings) >= _MOST_REMEMBERED_WARNINGS:
+            self._warnings.clear()
+        self._warnings.add(message)
+        log.warning("%s", message)
+
+    def blocking_call(self) -> BlockingCall:
+        """Returns a call that the current thread must wait for."""
+        return self.relayed_call()
+
+    def async_call(self) -> AsyncCall:
+        """Returns a call that a task of the running event loop must wait for."""
+        return self.relayed_call()
+
+    @abstractmethod
+    def relayed_call(self) -> RelayedCall:
+        """Returns a call that finishes even if nobody waits for it."""
+
+    def deliver_events(self) -> None:
+        """Delivers the losses and results that the session's own thread has not delivered yet."""
+
+    @abstractmethod
+    def start_acquire(
+        self, call: Call, names: list[bytes], options: Options, token: bytes | None, lock: c_uint64
+    ) -> None:
+        """Acquires a lock, or takes it over by its release token. Writes its number to `lock`."""
+
+    @abstractmethod
+    def confirm(self, lock: c_uint64) -> bool:
+        """Accepts a lock that was granted. Returns False if it has ended meanwhile."""
+
+    @abstractmethod
+    def cancel(self, lock: c_uint64) -> None:
+        """Gives up an acquire, and the lock if it was granted. An attached lock is left alone."""
+
+    @abstractmethod
+    def start_extend(self, call: Call, lock: c_uint64, ttl_ms: int) -> None:
+        """Makes the lock last for `ttl_ms` from now."""
+
+    @abstractmethod
+    def start_release(self, call: Call, lock: c_uint64, outcome: bytes) -> None:
+        """Releases and forgets the lock. The call fails with LostError if it was not held."""
+
+    @abstractmethod
+    def detach(self, lock: c_uint64) -> str:
+        """Forgets the lock without releasing it, and returns its release token."""
+
+    @abstractmethod
+    def start_inspect(self, call: Call, name: bytes) -> None:
+        """The call fails with HeldError if the name is locked."""
+
+    @abstractmethod
+    def valid_ms(self, lock: c_uint64) -> int:
+        """Returns how long the lock is certain to be held, or 0."""
+
+    @abstractmethod
+    def fence(self, lock: c_uint64, name: bytes | None) -> int:
+        """Returns the fencing token of one of the lock's names, or of the first in byte order."""
+
+    @abstractmethod
+    def slot(self, lock: c_uint64) -> int:
+        """Returns the number of a permit."""
+
+    @abstractmethod
+    def metrics(self, labels: bytes) -> str:
+        """Returns Prometheus text."""
+
+    @abstractmethod
+    def disconnect(self) -> None:
+        """Ends all calls and locks, and waits for the last replies. A repeat does nothing."""

@@ -1,14 +1,14 @@
-"""A fake of the native layer and of the servers. The real client and lock classes run on it."""
+"""Fake servers for unit tests. The real client and lock classes run on them."""
 from __future__ import annotations
 
-import ctypes
 import math
 import os
 import threading
 import time
 from collections.abc import Callable
-from typing import Any
+from ctypes import c_uint64, c_void_p
 
+from ._claim import CLIENT_CLOSED, report_loss
 from ._client import Client
 from ._errors import (
     AlreadyRunError,
@@ -19,221 +19,388 @@ from ._errors import (
     LostError,
     NoQuorumError,
 )
-from ._native import (
-    DEFAULT,
-    DONE,
-    LOCK_ACQUIRED,
-    LOCK_LOST,
-    LOCK_RELEASED,
-    LOST,
-    NOTICE,
-    OVERLAP,
-    Options,
-)
-from ._session import Listener, Session
+from ._native import DEFAULT, OVERLAP, Options
+from ._notification import Notification
+from ._session import Call, Listener, LockEvent, RelayedCall, Session, tell_listener
+from ._threads import start_hidden_thread, warn
 
 _DEFAULT_TTL_MS = 10_000
 _SHORTEST_TTL_MS = 10
+_DEFAULT_MAX_HOLD_MS = 3_600_000
+_DEFAULT_JOB_WAIT_MS = 10_000
+_MOST_NAMES = 16
 
 
-class _Claim:
-    """A waiting call, and then its lock. Times are milliseconds."""
+def _now_ms() -> float:
+    return time.monotonic() * 1000
 
-    tell: Callable[[int, Error | None], None]
-    session: Session | None  # None while the lock is detached.
 
-    def __init__(self, names: list[bytes], given: Options, max_ttl: float) -> None:
-        def option(field: str, default: float) -> float:
-            return default if getattr(given, field) == DEFAULT else float(getattr(given, field))
+def _or_default(option: int, default: float) -> float:
+    return default if option == DEFAULT else option
 
+
+class _Timer:
+    """Calls a function after a while, on a thread that threading.enumerate() does not list."""
+
+    def __init__(self, function: Callable[[_Timer], None]) -> None:
+        self._function = function
+        self._cancelled = Notification()
+
+    def start(self, delay_ms: float) -> None:
+        def run() -> None:
+            if not self._cancelled.wait(delay_ms / 1000):
+                self._function(self)
+
+        start_hidden_thread(run)
+
+    def cancel(self) -> None:
+        self._cancelled.set()
+
+
+class _Run:
+    """The record of a job's scheduled run."""
+
+    def __init__(self, job: bytes, options: Options) -> None:
+        self.job = job
+        self.at_ms = _or_default(options.once_at_ms, time.time() * 1000)
+        self.outcome: str | None = None
+        self._window_ms = max(options.once_per_ms / 2, 1)
+
+    def repeats(self, earlier: _Run) -> bool:
+        return bool(self.at_ms - earlier.at_ms < self._window_ms)
+
+
+class _Entry:
+    """What the servers know of a waiting call, and then of its lock."""
+
+    def __init__(
+        self,
+        session: _FakeSession,
+        call: Call,
+        names: list[bytes],
+        options: Options,
+        max_ttl_ms: float,
+    ) -> None:
+        self.session: _FakeSession | None = session  #: None while the lock is detached.
+        self.call = call
         self.names = set(map(os.fsdecode, names))
-        self.job = names[0] if max(given.once_at_ms, given.once_per_ms) >= 0 else None
-        self.at, self.apart = option("once_at_ms", time.time() * 1000), given.once_per_ms / 2
-        max_hold = option("max_hold_ms", 3.6e6) or math.inf
-        ttl_within_max_hold = max(max_hold, _SHORTEST_TTL_MS)
-        self.ttl = option("ttl_ms", min(_DEFAULT_TTL_MS, max_ttl, ttl_within_max_hold))
-        skips = self.job and given.overlap <= OVERLAP["skip"]
-        self.wait = 0 if skips else option("wait_ms", 10_000 if self.job else 0)
-        self.lifetime = max_hold if given.auto_extend else self.ttl
-        shares = given.shared == 1 or given.overlap == OVERLAP["allow"]
-        self.capacity = math.inf if shares else option("max_holders", 1)
-        self.fence, self.slot, self.ends = 0, int(given.max_holders > 0), 0.0
-        self.token, self.timer = os.urandom(16).hex().encode(), threading.Timer(0, lambda: None)
-        self.since = time.monotonic()  # The start of the wait, and then of the hold, in seconds.
+        self.run = _Run(names[0], options) if options.is_job else None
 
-    def announce(self, kind: int) -> None:
-        start, self.since, name = self.since, time.monotonic(), ", ".join(sorted(self.names))
-        if self.session:
-            self.session.deliver(kind, round((self.since - start) * 1e6), Error(name))
+        max_hold_ms = _or_default(options.max_hold_ms, _DEFAULT_MAX_HOLD_MS) or math.inf
+        default_ttl_ms = min(_DEFAULT_TTL_MS, max_ttl_ms, max(max_hold_ms, _SHORTEST_TTL_MS))
+        self.ttl_ms = _or_default(options.ttl_ms, default_ttl_ms)
+        self.lifetime_ms = max_hold_ms if options.auto_extend else self.ttl_ms
+        default_wait_ms = _DEFAULT_JOB_WAIT_MS if options.is_job else 0
+        self.wait_ms = 0 if options.skips_overlap else _or_default(options.wait_ms, default_wait_ms)
+        is_shared = options.shared == 1 or options.overlap == OVERLAP["allow"]
+        self.capacity = math.inf if is_shared else _or_default(options.max_holders, 1)
+        self.is_permit = options.max_holders != DEFAULT
+
+        self.is_held = False
+        self.is_attached = False
+        self.ends_at_ms = 0.0
+        self.fence = 0
+        self.slot = 0
+        self.token = os.urandom(16).hex().encode()
+        self.timer: _Timer | None = None
+        self.since_ms = _now_ms()  #: The start of the wait, and then of the hold.
 
     @property
     def valid_ms(self) -> float:
-        return min(self.ttl, max(self.ends - time.monotonic() * 1000, 1)) if self.ends else 0
+        if not self.is_held:
+            return 0
+        return min(self.ttl_ms, max(self.ends_at_ms - _now_ms(), 1))
+
+    def tell_listener(self, event_type: str) -> None:
+        """Reports the end of the wait or of the hold."""
+        duration = (_now_ms() - self.since_ms) / 1000
+        self.since_ms = _now_ms()
+        if self.session and self.session.listener:
+            event = LockEvent(event_type, ", ".join(sorted(self.names)), duration)
+            tell_listener(self.session.listener, event)
+
+    def cancel_timer(self) -> None:
+        if self.timer:
+            self.timer.cancel()
+        self.timer = None
 
 
 class FakeServers:
     """Lock servers in this process, for unit tests on any system."""
 
     def __init__(self, max_ttl: float = 30) -> None:
-        self._mutex, self._max_ttl = threading.RLock(), max_ttl * 1000
-        self._claims: list[_Claim] = []  # In order of arrival. Those with `ends` are held.
-        self._busy: dict[str, str] = {}
-        self._last_runs: dict[bytes | None, float] = {}
-        self._available, self._fence = True, 0
+        self._mutex = threading.RLock()
+        self._max_ttl_ms = max_ttl * 1000
+        self._entries: list[_Entry] = []  # They are in order of arrival.
+        self._foreign_holders: dict[str, str] = {}  # The keys are the names given to `hold`.
+        self._last_runs: dict[bytes, _Run] = {}  # The keys are the names of the jobs.
+        self._available = True
+        self._last_fence = 0
 
     def client(self, *, listener: Listener | None = None) -> Client:
         """All clients of these servers exclude each other."""
-        members = {"_open": lambda _: _FakeSession(self, listener), "metrics": lambda _, **__: ""}
-        fake: type[Client] = type("Client", (Client,), members)
-        return fake("fake", listener=listener)
+        servers = self
+
+        class FakeClient(Client):
+            def _open(self) -> Session:
+                return _FakeSession(servers, listener)
+
+        return FakeClient("fake", listener=listener)
 
     def hold(self, name: str, holder: str = "another process") -> None:
         """Makes another process hold the lock, until `lose`. Present holders lose it."""
         with self._mutex:
-            self._busy[name] = holder
-            for claim in self._holders({name}):
-                self._end(claim, LostError(f"lost the lock {name}: it was taken away"))
+            self._foreign_holders[name] = holder
+            for entry in self._holders({name}):
+                self._end(entry, LostError(f"lost the lock {name}: it was taken away"))
 
     def lose(self, name: str) -> None:
         """Takes the lock from all its holders."""
         with self._mutex:
             self.hold(name)
-            del self._busy[name]
-            self._serve()
+            del self._foreign_holders[name]
+            self._serve_waiters()
 
     def set_available(self, available: bool) -> None:
         """While the servers are unavailable, calls wait or fail with NoQuorumError."""
         with self._mutex:
             self._available = available
-            self._serve()
+            self._serve_waiters()
 
-    def _holders(self, names: set[str]) -> list[_Claim]:
-        return [claim for claim in self._claims if claim.ends and claim.names & names]
+    # The caller of each of the following methods holds the mutex.
+
+    def _holders(self, names: set[str]) -> list[_Entry]:
+        return [entry for entry in self._entries if entry.is_held and entry.names & names]
+
+    def _outage(self) -> Error | None:
+        return None if self._available else NoQuorumError("the servers are unavailable")
 
     def _refusal(self, names: set[str], capacity: float = 1) -> Error | None:
+        """Returns why a lock with room for `capacity` holders cannot be granted now, or None."""
         if not self._available:
-            return NoQuorumError("the servers are unavailable")
-        holders, busy = self._holders(names), [self._busy[name] for name in names & {*self._busy}]
-        if not busy and len(holders) < capacity and all(h.capacity == capacity for h in holders):
+            return self._outage()
+        for name in sorted(names):
+            if name in self._foreign_holders:
+                return _held_error(names, self._foreign_holders[name], self._max_ttl_ms)
+        holders = self._holders(names)
+        if len(holders) >= capacity or any(holder.capacity != capacity for holder in holders):
+            return _held_error(names, "fake", holders[0].valid_ms)
+        return None
+
+    def _repeat_error(self, entry: _Entry) -> Error | None:
+        """Returns AlreadyRunError if the entry is that of a job which has run for its time."""
+        if entry.run is None or not self._available:
             return None
-        holder, left = (busy[0], self._max_ttl) if busy else ("fake", holders[0].valid_ms)
-        error = HeldError(f"{sorted(names)}: held by {holder}")
-        error.holder, error.remaining = holder, left / 1000
+        earlier = self._last_runs.get(entry.run.job)
+        if earlier is None or not entry.run.repeats(earlier):
+            return None
+        error = AlreadyRunError(f"{sorted(entry.names)}: it has already run")
+        error.outcome = earlier.outcome
         return error
 
-    def _serve(self) -> None:
-        for claim in self._claims.copy():
-            if claim.ends or claim not in self._claims:
-                continue
-            since_run = claim.at - self._last_runs.get(claim.job, -math.inf)
-            if claim.job and self._available and since_run < max(claim.apart, 1):
-                self._end(claim, AlreadyRunError(f"{sorted(claim.names)}: it has already run"))
-            elif not (refusal := self._refusal(claim.names, claim.capacity)):
-                while claim.slot and claim.slot in [h.slot for h in self._holders(claim.names)]:
-                    claim.slot += 1
-                claim.fence = self._fence = self._fence + 1
-                self._last_runs[claim.job] = claim.at
-                self._limit(claim, claim.lifetime)
-                claim.announce(LOCK_ACQUIRED)
-                claim.tell(DONE, None)
-            elif not claim.wait:
-                self._end(claim, refusal)
+    def _enqueue(self, entry: _Entry) -> None:
+        self._entries.append(entry)
+        if entry.wait_ms:
+            self._set_timer(entry, entry.wait_ms)
+        self._serve_waiters()
 
-    def _limit(self, claim: _Claim, ms: float, holds: bool = True) -> None:
-        """Sets when the lock or the wait ends."""
+    def _serve_waiters(self) -> None:
+        for entry in self._entries.copy():
+            if not entry.is_held and entry in self._entries:  # Serving one may end others.
+                self._serve(entry)
 
-        def time_out() -> None:
+    def _serve(self, entry: _Entry) -> None:
+        """Grants the lock, refuses it, or lets the entry wait on."""
+        repeat = self._repeat_error(entry)
+        refusal = self._refusal(entry.names, entry.capacity)
+        if repeat:
+            self._end(entry, repeat)
+        elif refusal is None:
+            self._grant(entry)
+        elif not entry.wait_ms:
+            self._end(entry, refusal)
+
+    def _grant(self, entry: _Entry) -> None:
+        if entry.is_permit:
+            taken = {holder.slot for holder in self._holders(entry.names)}
+            entry.slot = min(set(range(1, len(taken) + 2)) - taken)
+        if entry.run:
+            self._last_runs[entry.run.job] = entry.run
+        self._last_fence += 1
+        entry.fence = self._last_fence
+        self._hold_for(entry, entry.lifetime_ms)
+        entry.tell_listener("acquired")
+        entry.call.finish(None)
+
+    def _hold_for(self, entry: _Entry, duration_ms: float) -> None:
+        entry.is_held = True
+        entry.ends_at_ms = _now_ms() + duration_ms
+        self._set_timer(entry, duration_ms)
+
+    def _set_timer(self, entry: _Entry, delay_ms: float) -> None:
+        """Sets when the entry's wait or lock ends."""
+
+        def time_out(timer: _Timer) -> None:
             with self._mutex:
-                if claim.timer is timer and claim.ends:
-                    self._end(claim, LostError(f"lost the lock {sorted(claim.names)}: it expired"))
-                claim.wait = 0
-                self._serve()
+                if timer is not entry.timer:
+                    return
+                if entry.is_held:
+                    self._end(entry, LostError(f"lost the lock {sorted(entry.names)}: it expired"))
+                else:
+                    entry.wait_ms = 0
+                    self._serve_waiters()
 
-        claim.timer.cancel()
-        claim.ends = time.monotonic() * 1000 + ms if holds else 0
-        claim.timer = timer = threading.Timer(min(ms / 1000, 86_400), time_out)
-        timer.daemon = True
-        timer.start()
+        entry.cancel_timer()
+        entry.timer = _Timer(time_out)
+        entry.timer.start(delay_ms)
 
-    def _end(self, claim: _Claim, error: Error | None = None) -> None:
-        if claim in self._claims:
-            self._claims.remove(claim)
-            claim.timer.cancel()
-            kind, claim.ends = LOST if claim.ends else DONE, 0
-            if isinstance(error, LostError):
-                claim.tell(NOTICE, error)
-            if kind == LOST:
-                claim.announce(LOCK_LOST if isinstance(error, LostError) else LOCK_RELEASED)
-            claim.tell(kind, error)
-            self._serve()
+    def _end(self, entry: _Entry, error: Error | None = None) -> None:
+        """Ends a wait or a lock, and tells its client. Without an error, the lock is released."""
+        if entry not in self._entries:
+            return
+        self._entries.remove(entry)
+        entry.cancel_timer()
+        was_held = entry.is_held
+        entry.is_held = False
+        if not was_held:
+            entry.call.finish(error)
+        elif isinstance(error, LostError):
+            warn(str(error))
+            entry.tell_listener("lost")
+            report_loss(entry.call.tag, error)
+        else:
+            entry.tell_listener("released")
+        self._serve_waiters()
 
-    def _problem(self, claim: _Claim | None) -> Error | None:
-        return self._refusal(set()) if claim and claim.ends else LostError("the lock is not held")
+    def _check_ttl(self, ttl_ms: float) -> Error | None:
+        if _SHORTEST_TTL_MS <= ttl_ms <= self._max_ttl_ms:
+            return None
+        return InvalidArgumentError(f"ttl must be 0.01 to {self._max_ttl_ms / 1000} seconds")
 
-    def _check_ttl(self, ttl: float) -> None:
-        if not _SHORTEST_TTL_MS <= ttl <= self._max_ttl:
-            raise InvalidArgumentError(f"ttl must be 0.01 to {self._max_ttl / 1000} seconds")
+    def _check_held(self, entry: _Entry | None) -> Error | None:
+        """Returns why a request about this lock fails, or None."""
+        if entry is None or not entry.is_held:
+            return LostError("the lock is not held")
+        return self._outage()
 
-    def _extend(self, claim: _Claim | None, ttl: float) -> Error | None:
-        self._check_ttl(ttl)
-        if not (problem := self._problem(claim)) and claim:
-            claim.ttl = max(claim.ttl, ttl)
-            self._limit(claim, max(ttl, claim.ends - time.monotonic() * 1000))
-        return problem
+    def _extend(self, entry: _Entry | None, ttl_ms: float) -> Error | None:
+        error = self._check_ttl(ttl_ms) or self._check_held(entry)
+        if entry and not error:
+            entry.ttl_ms = max(entry.ttl_ms, ttl_ms)
+            self._hold_for(entry, max(ttl_ms, entry.ends_at_ms - _now_ms()))
+        return error
+
+    def _find_by_token(self, token: bytes, names: set[str]) -> _Entry | None:
+        for entry in self._entries:
+            if entry.token == token and names <= entry.names:
+                return entry
+        return None
+
+
+def _held_error(names: set[str], holder: str, remaining_ms: float) -> HeldError:
+    error = HeldError(f"{sorted(names)}: held by {holder}")
+    error.holder = holder
+    error.remaining = remaining_ms / 1000
+    return error
 
 
 class _FakeSession(Session):
+    """Session describes the methods."""
+
     def __init__(self, servers: FakeServers, listener: Listener | None) -> None:
-        super().__init__(listener)
+        super().__init__()
+        self.listener = listener
         self._servers = servers
-        self._claims: dict[int, _Claim] = {}
+        self._entries: dict[int, _Entry] = {}  # The keys are the numbers of the locks.
 
-    def close(self) -> None:
-        with self._servers._mutex:
-            for claim in reversed(self._claims.values()):
-                self._servers._end(claim, CancelledError("the client was closed"))
+    def relayed_call(self) -> RelayedCall:
+        return RelayedCall(queue=c_void_p())
 
-    def acquire(
-        self,
-        names: list[bytes],
-        token: bytes | None,
-        options: Options,
-        tag: int,
-        number: ctypes.c_uint64,
+    def start_acquire(
+        self, call: Call, names: list[bytes], options: Options, token: bytes | None, lock: c_uint64
     ) -> None:
-        if not (1 <= len(names) <= 16 and all(names)):
-            raise InvalidArgumentError("give 1 to 16 names")
-        with (servers := self._servers)._mutex:
-            number.value, claim = tag, _Claim(names, options, servers._max_ttl)
-            claim.session, claim.tell = self, lambda kind, error: self.deliver(kind, tag, error)
-            servers._check_ttl(claim.ttl)
-            if token is None:
-                self._claims[tag] = claim
-                servers._claims.append(claim)
-                servers._limit(claim, claim.wait, holds=False)
-                return servers._serve()
-            old = {c.token: c for c in servers._claims if claim.names <= c.names}.get(token)
-            if not (problem := servers._extend(old, claim.ttl)) and old:
-                self._claims[tag], old.tell, old.fence = old, claim.tell, 0
-                old.session, old.since = self, claim.since
-            self.deliver(DONE, tag, problem)
-
-    def detach(self, number: ctypes.c_uint64) -> str:
+        if not 1 <= len(names) <= _MOST_NAMES or not all(names):
+            call.finish(InvalidArgumentError(f"give 1 to {_MOST_NAMES} names"))
+            return
         with self._servers._mutex:
-            self._servers._limit(claim := self._claims.pop(number.value), claim.valid_ms)
-            claim.session = None
-        return claim.token.decode()
+            entry = _Entry(self, call, names, options, self._servers._max_ttl_ms)
+            lock.value = call.tag
+            invalid = self._servers._check_ttl(entry.ttl_ms)
+            if invalid:
+                call.finish(invalid)
+            elif token is None:
+                self._entries[lock.value] = entry
+                self._servers._enqueue(entry)
+            else:
+                call.finish(self._attach(entry, token, lock))
 
-    def invoke(self, function: str, target: Any, *more: Any) -> Any:
-        with (servers := self._servers)._mutex:
-            if function == "start_inspect":
-                return self.deliver(DONE, more[-1], servers._refusal({os.fsdecode(target)}))
-            claim = self._claims.get(target.value)
-            if function in ("valid_ms", "fence", "slot"):
-                return getattr(claim, function, 0)
-            if function == "start_extend":
-                return self.deliver(DONE, more[-1], servers._extend(claim, more[0]))
-            if function == "start_release":
-                self.deliver(DONE, more[-1], servers._problem(claim))
-            if claim:  # It is released or cancelled.
-                servers._end(self._claims.pop(target.value))
+    def _attach(self, wanted: _Entry, token: bytes, lock: c_uint64) -> Error | None:
+        """Takes over the lock that has this release token."""
+        entry = self._servers._find_by_token(token, wanted.names)
+        error = self._servers._extend(entry, wanted.ttl_ms)
+        if entry and not error:
+            self._entries[lock.value] = entry
+            entry.session = self
+            entry.call = wanted.call
+            entry.since_ms = wanted.since_ms
+            entry.is_attached = True
+            entry.fence = 0
+        return error
+
+    def confirm(self, lock: c_uint64) -> bool:
+        return self.valid_ms(lock) > 0
+
+    def cancel(self, lock: c_uint64) -> None:
+        with self._servers._mutex:
+            entry = self._entries.pop(lock.value, None)
+            if entry and not entry.is_attached:
+                self._servers._end(entry, CancelledError("the wait for the lock was cancelled"))
+
+    def start_extend(self, call: Call, lock: c_uint64, ttl_ms: int) -> None:
+        with self._servers._mutex:
+            call.finish(self._servers._extend(self._entries.get(lock.value), ttl_ms))
+
+    def start_release(self, call: Call, lock: c_uint64, outcome: bytes) -> None:
+        with self._servers._mutex:
+            entry = self._entries.pop(lock.value, None)
+            error = self._servers._check_held(entry)
+            if entry and entry.run:
+                is_lost_success = outcome == b"ok" and not entry.is_held
+                entry.run.outcome = "lock lost" if is_lost_success else os.fsdecode(outcome)
+            if entry:
+                self._servers._end(entry)
+            call.finish(error)
+
+    def detach(self, lock: c_uint64) -> str:
+        with self._servers._mutex:
+            entry = self._entries.pop(lock.value, None)
+            if entry is None or not entry.is_held:
+                raise LostError("the lock is not held")
+            self._servers._hold_for(entry, entry.valid_ms)
+            entry.session = None
+            return entry.token.decode()
+
+    def start_inspect(self, call: Call, name: bytes) -> None:
+        with self._servers._mutex:
+            call.finish(self._servers._refusal({os.fsdecode(name)}))
+
+    def valid_ms(self, lock: c_uint64) -> int:
+        entry = self._entries.get(lock.value)
+        return int(entry.valid_ms) if entry else 0
+
+    def fence(self, lock: c_uint64, name: bytes | None) -> int:
+        entry = self._entries.get(lock.value)
+        return entry.fence if entry else 0
+
+    def slot(self, lock: c_uint64) -> int:
+        entry = self._entries.get(lock.value)
+        return entry.slot if entry else 0
+
+    def metrics(self, labels: bytes) -> str:
+        return ""
+
+    def disconnect(self) -> None:
+        with self._servers._mutex:
+            # Waiting calls go first, so that they do not get the locks that are released here.
+            for entry in reversed(list(self._entries.values())):
+                self._servers._end(entry, CancelledError(CLIENT_CLOSED))

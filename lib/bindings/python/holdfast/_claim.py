@@ -1,0 +1,286 @@
+"""The life of one lock, from the start of its acquire to its release or loss."""
+from __future__ import annotations
+
+import time
+from collections.abc import Coroutine
+from contextlib import suppress
+from ctypes import c_uint64
+from functools import partial
+from typing import Any
+
+from ._arguments import encode
+from ._blocks import Block
+from ._callers import Caller, current_caller
+from ._errors import CancelledError, Error, LostError, UndecidedError
+from ._finalizers import when_dropped
+from ._interrupts import watch_statement
+from ._native import Options
+from ._notification import Notification
+from ._session import AsyncCall, Call, RelayedCall, Session
+from ._threads import log, warn
+
+CLIENT_CLOSED = "the client was closed"
+
+#: The claims that are being acquired or are held, by the tag of their acquire. So a lock that the
+#: program has dropped stays held, and keeps its session alive.
+active_claims: dict[int, Claim] = {}
+#: The held claims of each caller, by the caller and each of their names.
+held_claims: dict[tuple[Caller, str], list[Claim]] = {}
+#: The releases that no caller waits for, by their tag. They too keep their session alive.
+background_releases: dict[int, tuple[Claim, RelayedCall]] = {}
+
+
+class Claim:
+    """One caller's claim to a lock. The program sees it through a `Lock`, once it is granted."""
+
+    def __init__(self, session: Session, names: dict[str, bytes], options: Options) -> None:
+        self.session = session
+        self.names = names
+        self.options = options
+        self.caller = current_caller()
+        self.number = c_uint64()  #: The session's number for the lock.
+        self.tag = 0  #: The tag of the acquire.
+        self.granted_at: float | None = None  #: A time of time.monotonic.
+        self.block: Block | None = None  #: Set while a `with` block owns the lock.
+        self.is_attached = False  #: It was taken over by its release token, and is not extended.
+        self.is_released = False
+        self.must_stop = False  #: The client is closing, and keeps the lock until the block ends.
+        #: Set when the work must end. It has an error, unless the program has released the lock.
+        self.ended = Notification()
+
+    @property
+    def is_active(self) -> bool:
+        return self.tag in active_claims
+
+    def remaining_seconds(self) -> float:
+        """Returns how long the lock is certain to be held."""
+        return self.session.valid_ms(self.number) / 1000
+
+    # Acquiring. Another thread may close the client at any time. It sets `closed`, and then looks
+    # at the active claims. So each step changes the claim first, and tests `closed` last.
+
+    def start_acquire(self, call: Call, token: bytes | None) -> None:
+        self.tag = call.tag
+        self.is_attached = token is not None
+        active_claims[self.tag] = self
+        names = list(self.names.values())
+        self.session.start_acquire(call, names, self.options, token, self.number)
+        self.refuse_if_closed()
+
+    def confirm(self) -> None:
+        """Accepts the granted lock. Without this, the session gives it up after one ttl."""
+        self.granted_at = time.monotonic()
+        self._list_as_held()
+        if not self.session.confirm(self.number):
+            self.refuse_if_closed()
+            raise UndecidedError(f"the lock {list(self.names)} ended before its work began")
+
+    def refuse_if_closed(self) -> None:
+        if self.session.closed:
+            raise CancelledError(CLIENT_CLOSED)
+
+    def give_up(self) -> None:
+        """Undoes an acquire that has failed or was interrupted, at any step."""
+        self.session.cancel(self.number)
+        self.is_released = True
+        self._deactivate()
+        self._forget_block()
+
+    # Releasing.
+
+    def release(self, outcome: str) -> None:
+        call = self.session.blocking_call()
+        is_first = self._start_release(call, encode("outcome", outcome))
+        error = call.wait()
+        if error and is_first:
+            raise self._best_reason(error)
+
+    async def release_async(self, outcome: str) -> None:
+        call = self.session.async_call()
+        is_first = self._start_release(call, encode("outcome", outcome))
+        error = await call.wait_async()
+        if error and is_first:
+            raise self._best_reason(error)
+
+    def _start_release(self, call: Call, outcome: bytes) -> bool:
+        """Returns False for a repeat, which completes a release that a signal has interrupted."""
+        is_first = not self.is_released
+        self.is_released = True
+        self.session.start_release(call, self.number, outcome)
+        self._deactivate()
+        return is_first
+
+    def _best_reason(self, error: Error) -> Error:
+        """Explains a failed release. After a close or a fork, the session knows no reason."""
+        self.notice_fork()
+        if self.must_stop:
+            return error  # That request to stop was no loss.
+        return self.ended.error or error
+
+    def detach(self) -> str:
+        token = self.session.detach(self.number)
+        self.is_released = True
+        self._deactivate()
+        return token
+
+    # Blocks.
+
+    def begin_block(self, manager: object) -> None:
+        """Lets the `with` statement that is entering `manager` own the lock."""
+        self.block = Block(watch_statement(manager, self.abandon_block))
+
+    def pass_to_current_caller(self) -> None:
+        """Makes the lock count as the current caller's, for deadlocks, closing and exit."""
+        caller = current_caller()
+        if caller is not self.caller:
+            self._unlist_as_held()
+            self.caller = caller
+            if self.is_active:
+                self._list_as_held()
+
+    def end_block(self, exception: type[BaseException] | None) -> None:
+        """Releases the lock. `exception` is the class of what the block has raised."""
+        outcome = self._failure(exception) if exception else b"ok"
+        if self.options.release_in_background and self._can_release_in_background():
+            self._end_block_in_background(outcome)
+            return
+        call = self.session.blocking_call()
+        is_first = self._start_release(call, outcome)
+        self._forget_block()
+        error = call.wait()
+        if error and is_first:
+            self._report_failed_release(error, exception)
+
+    def end_block_async(self, exception: type[BaseException] | None) -> Coroutine[Any, Any, None]:
+        """Starts the release at once, because an interruption may keep the result from running."""
+        outcome = self._failure(exception) if exception else b"ok"
+        if self.options.release_in_background and self._can_release_in_background():
+            self._end_block_in_background(outcome)
+            return _do_nothing()
+        call = self.session.async_call()
+        is_first = self._start_release(call, outcome)
+        self._forget_block()
+        if not is_first:
+            return _do_nothing()
+        return self._await_end_of_block(call, exception)
+
+    async def _await_end_of_block(
+        self, call: AsyncCall, exception: type[BaseException] | None
+    ) -> None:
+        error = await call.wait_async()
+        if error:
+            self._report_failed_release(error, exception)
+
+    def _failure(self, exception: type[BaseException]) -> bytes:
+        """Returns what a job's record says about a block that has raised this exception."""
+        if exception is LostError and self.must_stop:
+            return CLIENT_CLOSED.encode()  # `check` has stopped the block, but no lock was lost.
+        return exception.__name__.encode()
+
+    def _report_failed_release(self, error: Error, exception: type[BaseException] | None) -> None:
+        """Raises a loss, unless the block has its own exception. Other failures are only logged."""
+        error = self._best_reason(error)
+        if isinstance(error, LostError) and exception is None:
+            raise error
+        log.warning("releasing the lock %s: %s", list(self.names), error)
+
+    def _can_release_in_background(self) -> bool:
+        # The block must report a loss. A closed session, also at exit, may not finish the release.
+        return self.remaining_seconds() > 0 and not self.session.closed
+
+    def _end_block_in_background(self, outcome: bytes) -> None:
+        call = self.session.relayed_call()
+        call.done.wakers[partial(_end_background_release, call.tag)] = None
+        self._start_release(call, outcome)
+        self._forget_block()
+        background_releases[call.tag] = (self, call)
+        if call.done.is_set:
+            _end_background_release(call.tag)
+
+    def abandon_block(self, outcome: str = "interrupted") -> None:
+        """Ends a block that cannot reach its exit. This neither waits nor raises."""
+        if self.granted_at is None:
+            self.give_up()
+            return
+        self._start_release(self.session.relayed_call(), outcome.encode())
+        self._forget_block()
+
+    def _forget_block(self) -> None:
+        block = self.block
+        if block:
+            self.block = None
+            block.end()
+
+    # Ends that the holder has not asked for.
+
+    def lose(self, reason: Error) -> None:
+        """Tells the holder of the loss. The program may still release the lock, or drop it."""
+        if not self.is_released:
+            when_dropped(self, partial(_forget_lost_lock, self.session, self.number))
+        self._deactivate(reason)
+
+    def ask_block_to_stop(self) -> None:
+        self.must_stop = True
+        self.ended.set(self.loss_error(CLIENT_CLOSED))
+
+    def take_away(self) -> RelayedCall:
+        """Tells the holder that the client was closed, and starts the release."""
+        self._deactivate(self.loss_error(CLIENT_CLOSED))
+        call = self.session.relayed_call()
+        self.session.start_release(call, self.number, CLIENT_CLOSED.encode())
+        return call
+
+    def notice_fork(self) -> None:
+        """Makes the lock count as lost in a forked child."""
+        if self.session.is_inherited:
+            self.ended.wakers.clear()  # Those threads exist only in the parent.
+            self.ended.set(LostError(f"the lock {list(self.names)} is the parent process's"))
+
+    def loss_error(self, reason: str) -> LostError:
+        return LostError(f"{', '.join(self.names)}: {reason}")
+
+    # The tables at the top of this file.
+
+    def _deactivate(self, reason: Error | None = None) -> None:
+        active_claims.pop(self.tag, None)
+        self._unlist_as_held()
+        self.ended.set(reason)
+
+    def _list_as_held(self) -> None:
+        for name in self.names:
+            held_claims.setdefault((self.caller, name), []).append(self)
+
+    def _unlist_as_held(self) -> None:
+        # Each step is atomic, so other threads and signal handlers need no mutex.
+        for name in self.names:
+            key = (self.caller, name)
+            for claim in held_claims.pop(key, ()):
+                if claim is not self and claim.is_active:
+                    held_claims.setdefault(key, []).append(claim)
+
+
+def report_loss(tag: int, reason: Error) -> None:
+    """A session calls this when it has lost the lock whose acquire had this tag."""
+    claim = active_claims.get(tag)
+    if claim:
+        claim.lose(reason)
+
+
+def _forget_lost_lock(session: Session, number: c_uint64) -> None:
+    """Frees the session's memory. A release would end the key before its ttl is over."""
+    with suppress(Error):  # The program has released the lock after all.
+        session.detach(number)
+
+
+def _end_background_release(tag: int) -> None:
+    """Forgets a background release that has finished, and logs its failure."""
+    release = background_releases.pop(tag, None)
+    if release is None:
+        return
+    claim, call = release
+    if call.done.error:
+        warn(f"releasing the lock {list(claim.names)}: {call.done.error}")
+
+
+async def _do_nothing() -> None:
+    pass

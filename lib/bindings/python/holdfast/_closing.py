@@ -1,0 +1,162 @@
+"""Closes a client without taking a lock from a running block.
+
+Closing cancels the waiting calls, and releases the locks that are in no block. Each block is told
+to stop, and the session disconnects after the last of them has ended.
+"""
+from __future__ import annotations
+
+import asyncio
+import math
+import threading
+import time
+from functools import partial
+
+from ._blocks import Block, surrounding_blocks
+from ._claim import Claim, active_claims
+from ._notification import Notification
+from ._session import RelayedCall, Session
+from ._threads import start_hidden_thread, warn
+
+_POLL_SECONDS = 0.005
+_SECONDS_BEFORE_WARNING = 2
+_PATIENCE_AT_EXIT_SECONDS = 1
+_PATIENCE_FOR_RELEASES_SECONDS = 1
+
+
+def close(session: Session) -> None:
+    session.closed = True
+    if session.is_inherited:
+        return  # The locks are the parent's.
+    own_blocks = _blocks_around_caller(session, awaiting_loop=None)
+    # At exit, only daemon threads still run, and Python does not wait for those.
+    patience = _PATIENCE_AT_EXIT_SECONDS if _is_exit_handler() else math.inf
+    _close(session, own_blocks, patience)
+
+
+async def close_async(session: Session) -> None:
+    """Closes the session on another thread, which goes on if the task is cancelled."""
+    session.closed = True
+    if session.is_inherited:
+        return
+    own_blocks = _blocks_around_caller(session, awaiting_loop=asyncio.get_running_loop())
+    done = Notification()
+
+    def close_and_notify() -> None:
+        try:
+            _close(session, own_blocks, patience=math.inf)
+        finally:
+            done.set()
+
+    if not start_hidden_thread(close_and_notify):
+        _close(session, own_blocks, patience=0)
+        return
+    await done.wait_async()
+
+
+def _close(session: Session, own_blocks: set[Block], patience: float) -> None:
+    """Waits up to `patience` seconds for the running blocks, except the caller's own."""
+    for block in own_blocks:
+        block.has_called_close = True
+    try:
+        releases = _end_claims(session)
+        _await_blocks(session, is_in_block=bool(own_blocks), patience=patience)
+    except BaseException:
+        start_hidden_thread(partial(_disconnect_after_blocks, session))
+        raise
+    if _claims_in_blocks(session):
+        start_hidden_thread(partial(_disconnect_after_blocks, session))
+    else:
+        session.disconnect()
+    for release in releases:
+        if not release.done.wait(_PATIENCE_FOR_RELEASES_SECONDS):
+            break
+
+
+def _is_exit_handler() -> bool:
+    thread = threading.current_thread()
+    return thread is threading.main_thread() and not thread.is_alive()
+
+
+def _claims_of(session: Session) -> list[Claim]:
+    return [claim for claim in active_claims.copy().values() if claim.session is session]
+
+
+def _claims_in_blocks(session: Session) -> list[Claim]:
+    """Returns the claims that running blocks hold. A lost lock is no longer among them."""
+    return [claim for claim in _claims_of(session) if claim.block and claim.granted_at is not None]
+
+
+def _blocks_around_caller(
+    session: Session, awaiting_loop: asyncio.AbstractEventLoop | None
+) -> set[Block]:
+    """Returns the blocks that cannot end while the caller waits.
+
+    Those are the blocks that it is in, and all others of its thread. But if the caller awaits, the
+    other tasks of its event loop go on.
+    """
+    surrounding = surrounding_blocks()
+    blocks = set()
+    for claim in _claims_in_blocks(session):
+        block = claim.block
+        is_on_this_thread = claim.caller.thread is threading.current_thread()
+        goes_on = awaiting_loop is not None and claim.caller.loop is awaiting_loop
+        if block and (block in surrounding or (is_on_this_thread and not goes_on)):
+            blocks.add(block)
+    return blocks
+
+
+def _end_claims(session: Session) -> list[RelayedCall]:
+    """Cancels waits, tells blocks to stop, and starts the other locks' releases. Returns those."""
+    session.deliver_events()  # A lock that is lost already keeps its real reason.
+    granted = []
+    for claim in _claims_of(session):
+        if claim.granted_at is None:
+            session.cancel(claim.number)
+        else:
+            granted.append(claim)
+    releases = []
+    for claim in granted:
+        if claim.block:
+            claim.ask_block_to_stop()
+        elif not claim.is_released:
+            releases.append(claim.take_away())
+    return releases
+
+
+def _await_blocks(session: Session, is_in_block: bool, patience: float) -> None:
+    """Waits for the blocks that can end meanwhile, and says so in the log if that takes long."""
+    claims = _claims_in_blocks(session)
+    has_warned = False
+    waited = 0.0  # This reads no clock, which a test may have frozen.
+    while waited < patience:
+        claims = [claim for claim in claims if _is_worth_waiting_for(claim, is_in_block)]
+        if not claims:
+            return
+        if waited >= _SECONDS_BEFORE_WARNING and not has_warned:
+            names = sorted({name for claim in claims for name in claim.names})
+            warn(
+                f"close() waits for the blocks that hold the locks {names}: to end sooner, they "
+                "should call check() or wait_lost()"
+            )
+            has_warned = True
+        time.sleep(_POLL_SECONDS)
+        waited += _POLL_SECONDS
+
+
+def _is_worth_waiting_for(claim: Claim, waiter_is_in_block: bool) -> bool:
+    block = claim.block
+    if block is None or not claim.is_active:
+        return False
+    if waiter_is_in_block and block.has_called_close:
+        return False  # It is the waiter's own block, or one that may be waiting for that.
+    loop = claim.caller.loop
+    return loop is None or not loop.is_closed()
+
+
+def _disconnect_after_blocks(session: Session) -> None:
+    """Finishes a close() that has returned, or was interrupted, while blocks still run."""
+    _end_claims(session)
+    for claim in _claims_in_blocks(session):
+        while claim.is_active:
+            time.sleep(_POLL_SECONDS)
+    session.disconnect()

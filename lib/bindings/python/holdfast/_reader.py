@@ -1,0 +1,134 @@
+"""Reads a client's own queue on a hidden thread, whatever the program's threads and loops do.
+
+That queue has the losses of locks, lines for the log, events for the listener, requests for
+passwords, and the results of relayed calls.
+"""
+from __future__ import annotations
+
+import os
+import selectors
+import weakref
+from collections import defaultdict
+from collections.abc import Iterator
+from ctypes import c_void_p
+from functools import partial
+
+from ._errors import Error
+from ._native import (
+    EVENT_DONE,
+    EVENT_LOST,
+    EVENT_NONE,
+    EVENT_NOTICE,
+    EVENT_PASSWORD,
+    LISTENER_EVENTS,
+    Event,
+    check,
+    library,
+    take_error,
+)
+from ._passwords import Passwords
+from ._session import Listener, LockEvent, LossHandler, RelayedCall, tell_listener
+from ._threads import are_greenlets, start_hidden_thread, warn
+
+_TAG_OF_CLOSE = 0
+
+
+class Reader:
+    def __init__(
+        self,
+        queue: c_void_p,
+        on_loss: LossHandler,
+        listener: Listener | None,
+        passwords: Passwords | None,
+    ) -> None:
+        self._queue = queue
+        self._on_loss = on_loss
+        self._listener = listener
+        self._passwords = passwords
+        self._pid = os.getpid()
+        self._unfinished: dict[int, RelayedCall] = {}  # The keys are the tags of the calls.
+        self._client_is_closed = False
+        self._thread_identity: object = None  # Only the thread with this object goes on reading.
+        self._thread_is_greenlet: bool | None = None  # None until the thread has started.
+
+    def ensure_started(self) -> None:
+        """Starts the reading thread. If gevent has patched threads since then, starts a new one.
+
+        Only the first call of the client starts it. So no password function runs in a process that
+        just creates the client, and then forks its workers.
+        """
+        if self._thread_is_greenlet is are_greenlets() or self._pid != os.getpid():
+            return
+        identity = object()
+        self._thread_identity = identity
+        start_hidden_thread(partial(_read, weakref.ref(self), self._queue, identity))
+        self._thread_is_greenlet = are_greenlets()
+
+    def new_call(self) -> RelayedCall:
+        call = RelayedCall(self._queue, poll=self.deliver_events)
+        self._unfinished[call.tag] = call
+        call.done.wakers[partial(self._unfinished.pop, call.tag, None)] = None
+        return call
+
+    def deliver_events(self) -> None:
+        """Empties the queue. Threads that wait call this too, because ours stops at exit."""
+        if self._thread_identity is None or self._pid != os.getpid():
+            return
+        # Before the first call, many requests for the same password may have piled up.
+        password_requests = defaultdict(list)
+        for kind, tag, error in self._take_events():
+            if kind == EVENT_PASSWORD:
+                server = str(error)
+                password_requests[server].append(tag)
+            else:
+                self._deliver(kind, tag, error)
+        if self._passwords:
+            for server, tags in password_requests.items():
+                self._passwords.answer_soon(server, tags)
+
+    def _take_events(self) -> Iterator[tuple[int, int, Error | None]]:
+        """Yields the type, tag and error of each event."""
+        event = Event()
+        while True:
+            check(library().holdfast_queue_next(self._queue, 0, event))
+            if event.type == EVENT_NONE:
+                return
+            yield event.type, event.tag, take_error(event.error) if event.error else None
+
+    def _deliver(self, kind: int, tag: int, error: Error | None) -> None:
+        if kind == EVENT_DONE and tag == _TAG_OF_CLOSE:
+            self._client_is_closed = True
+        elif kind == EVENT_DONE:
+            call = self._unfinished.get(tag)
+            if call:
+                call.finish(error)
+        elif kind == EVENT_LOST and error:
+            self._on_loss(tag, error)
+        elif kind == EVENT_NOTICE:
+            warn(str(error))
+        elif kind in LISTENER_EVENTS and self._listener:
+            # These events have the lock's names as their message, and microseconds as their tag.
+            event = LockEvent(LISTENER_EVENTS[kind], name=str(error), duration=tag / 1e6)
+            tell_listener(self._listener, event)
+
+    def deliver_on_thread(self, identity: object) -> bool:
+        """Delivers events for the reading thread. Returns whether that thread must go on."""
+        if identity is not self._thread_identity or self._pid != os.getpid():
+            return False
+        self.deliver_events()
+        return not self._client_is_closed
+
+
+def _read(reference: weakref.ref[Reader], queue: c_void_p, identity: object) -> None:
+    """Runs the reading thread. It waits in Python, because it may be a greenlet.
+
+    The reference is weak, so that a client that the program has dropped is freed.
+    """
+    selector = getattr(selectors, "PollSelector", selectors.SelectSelector)()  # eventlet has none.
+    selector.register(library().holdfast_queue_fd(queue), selectors.EVENT_READ)
+    while True:
+        reader = reference()
+        if reader is None or not reader.deliver_on_thread(identity):
+            return
+        del reader
+        selector.select()

@@ -1,0 +1,148 @@
+"""The package's own threads, which must not disturb the program.
+
+A program may join all of threading.enumerate(), so these threads are started without `threading`.
+A program may also fork, and its child would inherit any mutex that one of these threads holds.
+Both matter most while such a thread runs the user's code: a listener, a log handler or a password
+function.
+"""
+from __future__ import annotations
+
+import _thread
+import logging
+import os
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from types import BuiltinFunctionType
+
+log = logging.getLogger("holdfast")
+
+_FORK_PATIENCE_SECONDS = 10
+_POLL_SECONDS = 0.005
+
+# These sets have a process ID and a thread ID for each thread, because uWSGI forks without running
+# the hooks that could clear them. For the same reason, no mutex guards them.
+_hidden: set[tuple[int, int]] = set()
+_in_user_code: set[tuple[int, int]] = set()
+_forking: set[tuple[int, int]] = set()
+
+
+def _this_thread() -> tuple[int, int]:
+    return os.getpid(), threading.get_ident()
+
+
+def _others_in_this_process(threads: set[tuple[int, int]]) -> bool:
+    others = threads - {_this_thread()}
+    return any(pid == os.getpid() for pid, _ in others)
+
+
+def are_greenlets() -> bool:
+    """Whether gevent or eventlet has replaced threads by greenlets, which must not block in C."""
+    return not isinstance(_thread.allocate_lock, BuiltinFunctionType)
+
+
+def start_hidden_thread(function: Callable[[], object]) -> bool:
+    """Runs `function` on a new thread or greenlet. Returns False if none can start, as at exit."""
+
+    def run() -> None:
+        thread = _this_thread()
+        _hidden.add(thread)
+        try:
+            function()
+        finally:
+            _hidden.discard(thread)
+
+    try:
+        _thread.start_new_thread(run, ())
+    except RuntimeError:
+        return False
+    return True
+
+
+def program_has_other_threads() -> bool:
+    """Whether a thread exists that is neither the current one nor one of this package."""
+    running = {(os.getpid(), ident) for ident in sys._current_frames()}
+    if _others_in_this_process(running - _hidden):
+        return True
+    # A thread that a C library has started has no frames between its calls into Python.
+    listed = {thread for thread in threading.enumerate() if not isinstance(thread, _StandIn)}
+    return bool(listed - {threading.current_thread()})
+
+
+def warn(message: str) -> None:
+    """Logs a warning on any thread. A broken log handler must not end that thread."""
+    if log.isEnabledFor(logging.WARNING):
+        with suppress(Exception), running_user_code():
+            log.warning("%s", message)
+
+
+@contextmanager
+def running_user_code() -> Iterator[None]:
+    """Surrounds each call of the user's code that may happen on a hidden thread."""
+    thread = _this_thread()
+    if thread not in _hidden or thread in _in_user_code:
+        yield
+        return
+    with _delaying_forks(thread), _standing_in():
+        yield
+
+
+class _StandIn(threading.Thread):
+    """What threading.current_thread() returns on a hidden thread."""
+
+    def join(self, timeout: float | None = None) -> None:
+        """Returns at once, because the program has no reason to wait for this thread."""
+
+
+@contextmanager
+def _standing_in() -> Iterator[None]:
+    """Keeps current_thread(), which `logging` calls, from listing a dummy thread forever."""
+    listed_threads = vars(threading)["_active"]
+    ident = threading.get_ident()
+    listed_threads[ident] = _StandIn(name="holdfast", daemon=True)
+    try:
+        yield
+    finally:
+        listed_threads.pop(ident, None)
+
+
+@contextmanager
+def _delaying_forks(thread: tuple[int, int]) -> Iterator[None]:
+    """Waits for a fork that has begun, and then makes later forks wait."""
+    # Each side announces itself before it looks for the other, so they cannot both go ahead.
+    _in_user_code.add(thread)
+    while _others_in_this_process(_forking):
+        _in_user_code.discard(thread)
+        time.sleep(_POLL_SECONDS)
+        _in_user_code.add(thread)
+    try:
+        yield
+    finally:
+        _in_user_code.discard(thread)
+
+
+def _before_fork() -> None:
+    """Waits until no hidden thread runs the user's code."""
+    _forking.add(_this_thread())
+    for _ in range(round(_FORK_PATIENCE_SECONDS / _POLL_SECONDS)):
+        if not _others_in_this_process(_in_user_code):
+            return
+        time.sleep(_POLL_SECONDS)
+    # The log cannot take this message, because a log handler may be what hangs.
+    print(
+        f"holdfast: a fork has waited {_FORK_PATIENCE_SECONDS} s for a password function, listener "
+        "or log handler, whose mutexes stay locked in the child: give that function a timeout",
+        file=sys.stderr,
+    )
+
+
+def _after_fork() -> None:
+    _forking.discard(_this_thread())
+
+
+if hasattr(os, "register_at_fork"):  # The fake servers also work on Windows.
+    os.register_at_fork(
+        before=_before_fork, after_in_parent=_after_fork, after_in_child=_forking.clear
+    )

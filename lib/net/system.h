@@ -90,6 +90,7 @@ class ScopedSignalMask {
   ScopedSignalMask(const ScopedSignalMask&) = delete;
   ScopedSignalMask& operator=(const ScopedSignalMask&) = delete;
 
+  const sigset_t& before() const { return before_; }
   // Whether a signal has come whose handler will run when the earlier mask is restored.
   bool DelaysHandler() const;
 

@@ -1,102 +1,11 @@
-// The C interface, through its shared library, on real servers.
+// The functions of the C interface.
 #include <regex>
 
-#include "absl/strings/str_join.h"
-#include "holdfast/c.h"
-#include "support/clients.h"
-#include "support/googletest.h"
+#include "c/fixture.h"
 #include "support/process.h"
 
 namespace holdfast::testing::c_test {
 namespace {
-
-using Words = std::vector<const char*>;
-using Settings = std::vector<std::pair<int64_t holdfast_options::*, int64_t>>;
-using O = holdfast_options;
-
-struct Result {
-  explicit Result(holdfast_error* error)
-      : code(holdfast_error_code(error)),
-        message(holdfast_error_message(error)),
-        holder(holdfast_error_holder(error)),
-        remaining_ms(holdfast_error_remaining_ms(error)) {
-    holdfast_error_free(error);
-  }
-  friend std::ostream& operator<<(std::ostream& os, const Result& result) {
-    return os << result.code << ": " << result.message;
-  }
-
-  holdfast_code code;
-  std::string message;
-  std::string holder;
-  int64_t remaining_ms;
-};
-
-MATCHER_P(Is, code, "") { return arg.code == code; }
-MATCHER_P2(Says, code, text, "") {
-  return arg.code == code && arg.message.find(text) != std::string::npos;
-}
-
-O OptionsOf(const Settings& settings) {
-  O options = HOLDFAST_OPTIONS_INIT;
-  for (const auto& [field, value] : settings) options.*field = value;
-  return options;
-}
-
-class CInterfaceTest : public ::testing::Test {
- protected:
-  CInterfaceTest() {
-    Open(nodes_, "owner: alice");
-    holdfast_queue_new(&queue_);
-  }
-  ~CInterfaceTest() override {
-    holdfast_free(client_);
-    holdfast_queue_free(queue_);
-  }
-
-  static std::string ConfigOf(const Nodes& nodes, const std::string& more = "") {
-    return "nodes: [" + absl::StrJoin(nodes.urls(), ", ") + "]\n" + more;
-  }
-  void Open(const Nodes& nodes, const std::string& more) {
-    holdfast_free(client_);
-    ASSERT_THAT(Result(holdfast_open(ConfigOf(nodes, more).c_str(), &client_)), Is(HOLDFAST_OK));
-  }
-
-  // These set `lock_`.
-  Result Acquire(const Words& names, const Settings& settings = {}) {
-    const O options = OptionsOf(settings);
-    return Result(holdfast_acquire(client_, names.data(), nullptr, names.size(), &options, &lock_));
-  }
-  Result Start(const char* name, uint64_t tag, const Settings& settings = {}) {
-    const O options = OptionsOf(settings);
-    return Result(
-        holdfast_start_acquire(client_, &name, nullptr, 1, &options, queue_, tag, &lock_));
-  }
-  Result Release(holdfast_lock lock, const char* outcome = nullptr) {
-    return Result(holdfast_release(client_, lock, outcome));
-  }
-
-  // Passes over notices that it does not wait for.
-  Result Next(holdfast_event_type type, uint64_t tag) {
-    while (true) {
-      holdfast_event event;
-      EXPECT_EQ(holdfast_queue_next(queue_, kPatience.count(), &event), nullptr);
-      Result result(event.error);
-      if (event.type == HOLDFAST_EVENT_NOTICE && type != event.type) continue;
-      EXPECT_EQ(std::pair(event.type, event.tag), std::pair(type, tag)) << result;
-      return result;
-    }
-  }
-  bool HasEvent(int timeout_ms) const {
-    pollfd readable = {holdfast_queue_fd(queue_), POLLIN, 0};
-    return poll(&readable, 1, timeout_ms) == 1;
-  }
-
-  Nodes nodes_{3};
-  holdfast_client* client_ = nullptr;
-  holdfast_queue* queue_ = nullptr;
-  holdfast_lock lock_ = 0;
-};
 
 TEST_F(CInterfaceTest, ExcludesNamesTheHolderAndRaisesTheFence) {
   ASSERT_THAT(Acquire({"b", "a"}), Is(HOLDFAST_OK));
@@ -147,6 +56,58 @@ TEST_F(CInterfaceTest, JobRunsOnceUnlessItIsCancelled) {
   EXPECT_EQ(NewClient(nodes_).InspectJob("job").value().job.runs.at(0).outcome, "exit 3");
 }
 
+TEST_F(CInterfaceTest, RefusedJobHasTheOutcomeOfTheRunForItsTime) {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  const int64_t first = std::chrono::floor<std::chrono::milliseconds>(now).count();
+  const auto run = [&](int64_t later_by) {
+    return Acquire({"job"}, {{&O::once_at_ms, first + later_by}});
+  };
+  ASSERT_THAT(run(0), Is(HOLDFAST_OK));
+  const holdfast_lock running = lock_;
+  EXPECT_THAT(run(0), AllOf(Is(HOLDFAST_ALREADY_RUN), ::testing::Field(&Result::outcome, "")));
+  ASSERT_THAT(Release(running, "ConnectionError"), Is(HOLDFAST_OK));
+  EXPECT_EQ(run(0).outcome, "ConnectionError");
+
+  ASSERT_TRUE(Eventually([&] { return run(2).code == HOLDFAST_OK; }));
+  ASSERT_THAT(Release(lock_), Is(HOLDFAST_OK));
+  EXPECT_EQ(run(2).outcome, "ok");
+  EXPECT_EQ(run(0).outcome, "ConnectionError") << "a later success hides no failure";
+  EXPECT_THAT(run(1), AllOf(Is(HOLDFAST_ALREADY_RUN), ::testing::Field(&Result::outcome, "")));
+}
+
+TEST_F(CInterfaceTest, FailedPasswordFunctionIsAskedAgainWhileTheCallWaits) {
+  Nodes guarded(1, {.password = "secret"});
+  OpenWithQueue(guarded[0].url(), /*asks_password=*/true);
+  Start("a", 1, {{&O::wait_ms, 60'000}});
+  int requests = 0;
+  holdfast_event event = {};
+  while (event.type != HOLDFAST_EVENT_DONE) {
+    holdfast_error_free(event.error);
+    ASSERT_EQ(holdfast_queue_next(queue_, -1, &event), nullptr);
+    if (event.type != HOLDFAST_EVENT_PASSWORD) continue;
+    const bool fails = ++requests <= 2;
+    holdfast_give_password(client_, event.tag, fails ? "no token" : "secret", fails);
+  }
+  EXPECT_THAT(Result(event.error), Is(HOLDFAST_OK));
+  EXPECT_GT(requests, 2);
+}
+
+TEST_F(CInterfaceTest, JoinsMetricsWithDifferentLabels) {
+  std::array<char*, 2> texts = {};
+  ASSERT_EQ(holdfast_metrics(client_, R"(client="a")", &texts.at(0)), nullptr);
+  ASSERT_EQ(holdfast_metrics(client_, R"(client="b")", &texts.at(1)), nullptr);
+  char* joined = nullptr;
+  ASSERT_EQ(holdfast_join_metrics(texts.data(), texts.size(), &joined), nullptr);
+  EXPECT_THAT(joined, AllOf(HasSubstr(R"(client="a")"), HasSubstr(R"(client="b")")));
+  EXPECT_LT(strlen(joined), strlen(texts[0]) + strlen(texts[1])) << "each metric has one header";
+  free(joined);
+
+  const Words twice = {texts[0], texts[0]};
+  EXPECT_THAT(Result(holdfast_join_metrics(twice.data(), twice.size(), &joined)),
+              Is(HOLDFAST_INVALID_ARGUMENT));
+  for (char* text : texts) free(text);
+}
+
 TEST_F(CInterfaceTest, CancelledWaitEndsAndLeavesNoLock) {
   ASSERT_THAT(Acquire({"a"}), Is(HOLDFAST_OK));
   const holdfast_lock held = lock_;
@@ -183,41 +144,6 @@ TEST_F(CInterfaceTest, RenewsUntilMaxHoldAndReportsOnlyTheLostReader) {
   EXPECT_THAT(Release(lock_), Says(HOLDFAST_LOST, "max_hold"));
   EXPECT_THAT(Release(other), Is(HOLDFAST_OK));
   EXPECT_FALSE(HasEvent(0));
-}
-
-TEST_F(CInterfaceTest, LockThatIsLostInTheQueueIsNotHandedOver) {
-  Start("a", 1, {{&O::ttl_ms, 1'000}, {&O::auto_extend, 0}, {&O::wait_ms, 20'000}});
-  ASSERT_TRUE(HasEvent(kPatience.count()));
-  ASSERT_THAT(Acquire({"a"}, {{&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
-  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_UNDECIDED));
-  EXPECT_FALSE(HasEvent(0));
-}
-
-TEST_F(CInterfaceTest, JobWhoseGrantWasNotTakenMayRunElsewhere) {
-  const Settings hourly = {{&O::once_per_ms, 3'600'000}, {&O::overlap, HOLDFAST_OVERLAP_QUEUE}};
-  Start("job", 1, hourly);
-  ASSERT_TRUE(HasEvent(kPatience.count()));
-  Open(nodes_, "");
-  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_CANCELLED));
-  EXPECT_THAT(Acquire({"job"}, hourly), Is(HOLDFAST_OK));
-}
-
-TEST_F(CInterfaceTest, GrantThatIsNotTakenWithinItsTtlIsReleased) {
-  Start("a", 1, {{&O::ttl_ms, 1'000}, {&O::wait_ms, 20'000}});
-  ASSERT_TRUE(HasEvent(kPatience.count()));
-  ASSERT_THAT(Acquire({"a"}, {{&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
-  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_UNDECIDED));
-}
-
-TEST_F(CInterfaceTest, GrantThatAPackageTakesButNeverUsesIsReleased) {
-  holdfast_free(client_);
-  const std::string urls = absl::StrJoin(nodes_.urls(), ", ");
-  ASSERT_THAT(Result(holdfast_open_with(urls.c_str(), nullptr, queue_, 0, &client_)),
-              Is(HOLDFAST_OK));
-  ASSERT_THAT(Acquire({"a"}, {{&O::ttl_ms, 2'000}, {&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
-  EXPECT_THAT(Acquire({"a"}, {{&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
-  holdfast_close(client_);
-  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 0), Is(HOLDFAST_OK));
 }
 
 TEST_F(CInterfaceTest, DetachedLockOutlivesItsClientAndIsAttachedByItsToken) {
@@ -308,6 +234,8 @@ TEST_F(CInterfaceTest, NamesBadInput) {
       {{{&O::overlap, 3}, {&O::once_per_ms, 1'000}}, "overlap of 3"},
       {{{&O::once_at_ms, 1'800'000'000}}, "31 days ago"},
       {{{&O::once_per_ms, 60}}, "at least 2 s"},
+      {{{&O::needs_confirmation, 2}}, "needs_confirmation"},
+      {{{&O::size, sizeof(O) - 1}}, "HOLDFAST_OPTIONS_INIT"},
       {{{&O::size, 0}}, "HOLDFAST_OPTIONS_INIT"}};
   for (const auto& [settings, text] : cases) {
     EXPECT_THAT(Acquire({"a"}, settings), Says(HOLDFAST_INVALID_ARGUMENT, text));
@@ -334,12 +262,19 @@ TEST_F(CInterfaceTest, OptionsOfALaterHeaderWorkUnlessTheyAreSet) {
   EXPECT_THAT(acquire(), Says(HOLDFAST_INVALID_ARGUMENT, "later version"));
 }
 
-TEST_F(CInterfaceTest, OptionsOfAnEarlierHeaderEndBeforeUnknown) {
+TEST_F(CInterfaceTest, OptionsOfEachEarlierHeaderWork) {
   EXPECT_THAT(Acquire({"a"}, {{&O::unknown, HOLDFAST_UNKNOWN_RUN}}),
               Says(HOLDFAST_INVALID_ARGUMENT, "unknown is for jobs"));
-  EXPECT_THAT(
-      Acquire({"a"}, {{&O::size, offsetof(O, unknown)}, {&O::unknown, HOLDFAST_UNKNOWN_RUN}}),
-      Is(HOLDFAST_OK));
+  for (size_t size = offsetof(O, unknown); size < sizeof(O); size += sizeof(int64_t)) {
+    O options = HOLDFAST_OPTIONS_INIT;
+    options.size = static_cast<int64_t>(size);
+    options.shared = 1;
+    std::memset(reinterpret_cast<char*>(&options) + size, 0x7F, sizeof options - size);
+    const char* name = "a";
+    EXPECT_THAT(Result(holdfast_acquire(client_, &name, nullptr, 1, &options, &lock_)),
+                Is(HOLDFAST_OK))
+        << size;
+  }
 }
 
 TEST_F(CInterfaceTest, ForkedChildLeavesTheParentsLocksAndEvents) {

@@ -5,8 +5,10 @@
 #define _POSIX_C_SOURCE 200809L  // NOLINT(bugprone-reserved-identifier)
 
 #include <holdfast/c.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -19,6 +21,7 @@ static atomic_int inside[kNames];
 static atomic_ullong last_fence[kNames];
 static atomic_int rounds_left;
 static atomic_bool closing;  // From then on, the locks protect nothing.
+static _Thread_local bool has_event_loop;
 
 #define CHECK(condition) ((condition) ? (void)0 : Fail(#condition, __LINE__))
 
@@ -33,11 +36,18 @@ static holdfast_code CodeOf(holdfast_error* error) {
   return code;
 }
 
+// Waits as an event loop does, until the queue has an event.
+static void Poll(holdfast_queue* queue) {
+  struct pollfd readable = {.fd = holdfast_queue_fd(queue), .events = POLLIN};
+  while (holdfast_queue_drive(queue) == 0) CHECK(poll(&readable, 1, kPatienceMs) == 1);
+}
+
 // Waits for the ends of the calls whose tags are the bits of `tags`. Returns the last result.
 static holdfast_code Await(holdfast_queue* queue, uint64_t tags) {
   holdfast_code code = HOLDFAST_OK;
   while (tags != 0) {
     holdfast_event event;
+    if (has_event_loop) Poll(queue);
     CHECK(holdfast_queue_next(queue, kPatienceMs, &event) == NULL);
     CHECK(event.type != HOLDFAST_EVENT_NONE);
     code = CodeOf(event.error);
@@ -101,16 +111,21 @@ static void* Run(void* seed) {
   options.ttl_ms = 20000;
   options.wait_ms = kPatienceMs;
   holdfast_queue* queue = NULL;
+  holdfast_queue* driving = NULL;
   CHECK(holdfast_queue_new(&queue) == NULL);
+  CHECK(holdfast_queue_new_driving(client, &driving) == NULL);
   for (; !closing; --rounds_left) {
+    const bool drives = rand_r(seed) % 4 != 0;
+    has_event_loop = rand_r(seed) % 2 == 0;
     const int name = rand_r(seed) % kNames;
     const int way = rand_r(seed) % 6;
-    if (way < 4) UseQueue(queue, name, &options, way);
+    if (way < 4) UseQueue(drives ? driving : queue, name, &options, way);
     if (way == 4) Block(name, &options);
     if (way == 5) Abandon();
   }
   holdfast_close(client);
   holdfast_queue_free(queue);
+  holdfast_queue_free(driving);
   return NULL;
 }
 

@@ -60,7 +60,8 @@ CHECKS = Checks(
         ),
         # Configuration files.
         "atomize: {channel: orders, wait: 5s}": (
-            'EXPECT(config->locks.tls.ca_file == "/etc/ca.pem"); EXPECT(config->locks.max_ttl == 30s);'
+            'EXPECT(config->locks.tls.ca_file == "/etc/ca.pem");'
+            "EXPECT(config->locks.max_ttl == 30s);"
             "EXPECT(config->lock.auto_extend); EXPECT(config->atomize.wait == 5s);"
         ),
         "lock: {ttl: 10s, wait: 5s": (

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <new>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -136,40 +137,37 @@ absl::Status StartExtend(NativeClient& client, holdfast_lock lock, int64_t ttl_m
   return client.Extend(lock, ttl, std::move(caller));
 }
 
-void PrintIfNotice(const Event& event) {
-  if (event.type != HOLDFAST_EVENT_NOTICE) return;
-  std::fprintf(stderr, "holdfast: %s\n", std::string(event.status.message()).c_str());
-}
-
-// Calls `start(caller)`, and waits for the result that it sends to the caller.
-template <class Start>
-absl::Status StartAndWait(const NativeClient& client, const Start& start) {
-  const std::shared_ptr<DrivingQueue> queue = client.NewDrivingQueue();
-  Event event;
-  {
-    // The start takes mutexes that the event loop needs, so a slow handler must not interrupt it.
-    const net::ScopedSignalMask blocked(net::BackgroundSignalMask());
-    RETURN_IF_ERROR(start(Caller(queue, /*tag=*/0)));
-    queue->Visit();
-    event = queue->Take();
+// Waits for the result of the only call in `queue`, and prints the notices that come with it.
+absl::Status AwaitResult(const NativeClient& client, DrivingQueue& queue,
+                         const net::ScopedSignalMask& blocked) {
+  std::optional<absl::Status> result;
+  while (!client.forked()) {  // A signal handler may fork.
+    const Event event = queue.Take();
+    if (event.type == HOLDFAST_EVENT_DONE) {
+      result = event.status;
+    } else if (event.type == HOLDFAST_EVENT_NOTICE) {
+      const std::string line(event.status.message());
+      const net::ScopedSignalMask unblocked(blocked.before());  // A full pipe blocks the write.
+      std::fprintf(stderr, "holdfast: %s\n", line.c_str());
+    } else if (event.type == HOLDFAST_EVENT_NONE) {
+      if (result) return *result;
+      queue.AwaitEvent(Queue::Clock::time_point::max(), blocked);
+    }
   }
-  while (event.type != HOLDFAST_EVENT_DONE) {
-    PrintIfNotice(event);
-    ASSIGN_OR_RETURN(event, queue->Next(/*timeout_ms=*/-1));
-  }
-  // Notices that came with the result would be lost with the queue.
-  for (Event late = queue->Take(); late.type != HOLDFAST_EVENT_NONE; late = queue->Take()) {
-    PrintIfNotice(late);
-  }
-  queue->Close();
-  return event.status;
+  return net::ForkedError();
 }
 
 // Makes a blocking function of `start(client, caller)`.
 template <class Start>
 holdfast_error* CallAndWait(holdfast_client* client, const Start& start) noexcept {
+  // The whole call takes mutexes that the event loop needs, so no slow handler may interrupt it.
+  const net::ScopedSignalMask blocked(net::BackgroundSignalMask());
   return CallClient(client, [&](NativeClient& native) {
-    return StartAndWait(native, [&](Caller caller) { return start(native, std::move(caller)); });
+    const std::shared_ptr<DrivingQueue> queue = native.NewDrivingQueue();
+    RETURN_IF_ERROR(start(native, Caller(queue, /*tag=*/0)));
+    absl::Status result = AwaitResult(native, *queue, blocked);
+    queue->Close();
+    return result;
   });
 }
 

@@ -52,12 +52,15 @@ void DrivingQueue::SetReader(Reader where) {
 // --- A reader that waits ------------------------------------------------------------------------
 
 bool DrivingQueue::AwaitEvent(Clock::time_point deadline) {
-  {
-    const net::ScopedSignalMask blocked(net::BackgroundSignalMask());
-    if (Visit(deadline)) return true;
-    if (blocked.DelaysHandler()) return false;
-  }
-  return Sleep(deadline);
+  const net::ScopedSignalMask blocked(net::BackgroundSignalMask());
+  return AwaitEvent(deadline, blocked);
+}
+
+bool DrivingQueue::AwaitEvent(Clock::time_point deadline, const net::ScopedSignalMask& blocked) {
+  if (Visit(deadline)) return true;
+  // A signal that came during the visit is handled just before the sleep, and would not end it.
+  if (blocked.DelaysHandler()) deadline = Clock::now();
+  return Sleep(deadline, blocked.before());
 }
 
 // Returns false if there is no need to wait, because the queue has an event.
@@ -68,6 +71,7 @@ bool DrivingQueue::BeginWait(Reader how) {
   return true;
 }
 
+// Returns whether the queue has an event.
 bool DrivingQueue::Visit(Clock::time_point deadline) {
   const std::shared_ptr<IoLoop> loop = client_.loop.lock();
   if (loop == nullptr) return false;
@@ -83,14 +87,18 @@ bool DrivingQueue::Visit(Clock::time_point deadline) {
 
 // The client's thread drives meanwhile. A closed client must not stay in memory for a sleeper, so
 // the loop is looked up twice.
-bool DrivingQueue::Sleep(Clock::time_point deadline) {
+bool DrivingQueue::Sleep(Clock::time_point deadline, const sigset_t& signal_mask) {
   if (!BeginWait(Reader::kSleeping)) return true;
   if (const std::shared_ptr<IoLoop> loop = client_.loop.lock()) loop->Stay();
-  const net::Wakeup::Result result = wake_up_.AwaitUntil(deadline);
+  bool was_woken = false;
+  {
+    const net::ScopedSignalMask unblocked(signal_mask);
+    was_woken = wake_up_.AwaitUntil(deadline) == net::Wakeup::Result::kWoken;
+  }
   if (forked()) return false;  // A signal handler has forked.
   if (const std::shared_ptr<IoLoop> loop = client_.loop.lock()) loop->EndStay();
   SetReader(Reader::kAway);
-  return result == net::Wakeup::Result::kWoken;
+  return was_woken;
 }
 
 // --- A reader with an event loop ----------------------------------------------------------------

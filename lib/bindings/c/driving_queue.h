@@ -39,9 +39,9 @@ class DrivingQueue final : public Queue {
   std::size_t Drive() override;
   bool OnCallStarted(const detail::IoLoop& loop, detail::IoLoop::Kind kind) override;
 
-  // Visits the loop until the queue has an event, and returns whether it has. Gives up at the
-  // deadline, or after a few milliseconds. The caller must have blocked signals.
-  bool Visit(Clock::time_point deadline = Clock::time_point::max());
+  // Does the same as the other AwaitEvent() for a caller that has `blocked` signals already. They
+  // are unblocked only while the thread sleeps.
+  bool AwaitEvent(Clock::time_point deadline, const net::ScopedSignalMask& blocked);
 
  private:
   // Where the reader is, which decides how it learns of a new event.
@@ -58,7 +58,8 @@ class DrivingQueue final : public Queue {
 
   bool BeginWait(Reader how);
   void SetReader(Reader where);
-  bool Sleep(Clock::time_point deadline);
+  bool Visit(Clock::time_point deadline);
+  bool Sleep(Clock::time_point deadline, const sigset_t& signal_mask);
   void TryTurn(detail::IoLoop& loop);
   void WatchSockets(bool watches);
 

@@ -52,6 +52,8 @@ const JobRecord::Run* FindSameRun(const JobRecord& job, const Firing& wanted) {
 
 }  // namespace
 
+absl::Status ClosedError() { return absl::CancelledError(kClientClosed); }
+
 absl::Status LossOf(std::string_view name, std::string_view why) {
   return MakeError(name, {.kind = Failure::Kind::kLost, .summary = std::string(why)});
 }

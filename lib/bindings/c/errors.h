@@ -14,6 +14,7 @@ namespace holdfast::c {
 
 inline constexpr char kClientClosed[] = "the client was closed";
 
+absl::Status ClosedError();
 absl::Status LossOf(std::string_view name, std::string_view why);
 absl::Status NotHeldError(holdfast_lock number);
 absl::Status WaitCancelledError();

@@ -12,8 +12,6 @@
 namespace holdfast::c {
 namespace {
 
-absl::Status ClosedError() { return absl::CancelledError(kClientClosed); }
-
 // Returns the handler of an operation on a lock. An earlier `loss` has the more precise reason.
 auto FinishUnlessLost(Caller caller, absl::Status loss) {
   return [caller = std::move(caller), loss = std::move(loss)](const absl::Status& status) {
@@ -90,7 +88,8 @@ void NativeClient::ReleaseAllAndStop() {
   sockets_ = nullptr;
   std::shared_ptr<detail::IoThread> thread = std::move(thread_);
   guard.unlock();
-  thread.reset();  // This waits until the loop has no work left.
+  thread.reset();       // This waits until the loop has no work left.
+  passwords_->Close();  // Only now, because the last releases may need a new connection.
 }
 
 std::shared_ptr<DrivingQueue> NativeClient::NewDrivingQueue() const {

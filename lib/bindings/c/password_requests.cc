@@ -2,10 +2,13 @@
 
 #include <chrono>
 
+#include "bindings/c/errors.h"
+
 namespace holdfast::c {
 
 absl::StatusOr<Credentials> PasswordRequests::Ask(const Endpoint& server) {
   std::unique_lock guard(mutex_);
+  if (is_closed_) return ClosedError();
   const std::uint64_t tag = ++last_tag_;
   std::future<absl::StatusOr<Credentials>> answer = unanswered_[tag].get_future();
   guard.unlock();
@@ -24,6 +27,13 @@ void PasswordRequests::Answer(std::uint64_t tag, absl::StatusOr<Credentials> ans
   if (request == unanswered_.end()) return;
   request->second.set_value(std::move(answer));
   unanswered_.erase(request);
+}
+
+void PasswordRequests::Close() {
+  const std::lock_guard guard(mutex_);
+  is_closed_ = true;
+  for (auto& [tag, answer] : unanswered_) answer.set_value(ClosedError());
+  unanswered_.clear();
 }
 
 }  // namespace holdfast::c

@@ -27,9 +27,13 @@ class PasswordRequests {
   // Answers the event with `tag`. Only the first answer counts.
   void Answer(std::uint64_t tag, absl::StatusOr<Credentials> answer);
 
+  // Ends the present and all later calls of Ask(), so that their threads do not outlast the client.
+  void Close();
+
  private:
   const std::shared_ptr<Queue> queue_;
   std::mutex mutex_;  // Guards the members below.
+  bool is_closed_ = false;
   std::uint64_t last_tag_ = 0;
   std::map<std::uint64_t, std::promise<absl::StatusOr<Credentials>>> unanswered_;
 };

@@ -49,6 +49,8 @@ class EventFlag {
 // Any thread may call the members.
 class Queue {
  public:
+  using Clock = detail::IoLoop::Clock;
+
   virtual ~Queue() = default;
 
   // Returns false if the queue is closed.
@@ -73,8 +75,6 @@ class Queue {
   }
 
  protected:
-  using Clock = detail::IoLoop::Clock;
-
   // Waits until the queue may have an event. Returns false at the deadline, or if a signal handler
   // has run.
   virtual bool AwaitEvent(Clock::time_point deadline) = 0;

@@ -74,6 +74,10 @@ TEST(UrlTest, SignsThatEndAPartMustBeEncodedInThePassword) {
   EXPECT_THAT(ParseUrl("redis://u:a/b@host"), IsRefusedFor("%2F"));
 }
 
+TEST(UrlTest, SaysWhereTheFakeServerWorks) {
+  EXPECT_THAT(ParseUrl("fake://"), IsRefusedFor("only in the Node and Python packages"));
+}
+
 TEST(UrlTest, RefusesOtherSchemes) {
   for (const std::string url :
        {"a", "a:6379", "REDIS://a", "http://a", "redis:/a", "//a", "/tmp/redis.sock"}) {

@@ -1,0 +1,189 @@
+// Threads of the program that run the client's event loop, and the thread that takes over.
+#include <pthread.h>
+
+#include <atomic>
+#include <csignal>
+#include <future>
+#include <random>
+#include <thread>
+
+#include "c/fixture.h"
+
+namespace holdfast::testing::c_test {
+namespace {
+
+// The handler of SIGUSR1 keeps its thread for as long as `handler_blocks` is set.
+std::atomic<bool> handler_blocks = false;
+std::atomic<bool> handler_runs = false;
+
+void BlockingHandler(int /*signal*/) {
+  handler_runs = true;
+  while (handler_blocks) poll(nullptr, 0, 1);
+  handler_runs = false;
+}
+
+class CDrivingTest : public CInterfaceTest {
+ protected:
+  CDrivingTest() {
+    holdfast_queue_free(queue_);
+    EXPECT_EQ(holdfast_queue_new_driving(client_, &queue_), nullptr);
+    EXPECT_THAT(Acquire({"connected"}, {{&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
+    EXPECT_THAT(Release(lock_), Is(HOLDFAST_OK));
+    struct sigaction action {};
+    action.sa_handler = BlockingHandler;
+    action.sa_flags = SA_RESTART;
+    sigaction(SIGUSR1, &action, &earlier_action_);
+  }
+  ~CDrivingTest() override { sigaction(SIGUSR1, &earlier_action_, nullptr); }
+
+  // Does what an event loop does, until the call with `tag` has ended.
+  Result DriveUntilDone(uint64_t tag) {
+    holdfast_queue_fd(queue_);
+    while (holdfast_queue_drive(queue_) == 0 && HasEvent(kPatience.count())) continue;
+    return Next(HOLDFAST_EVENT_DONE, tag);
+  }
+
+  // Whether the replies to a call wake this thread while they are unread, so that it reads them.
+  bool ReadsRepliesItself() {
+    holdfast_queue_fd(queue_);
+    Start("a", 1, {{&O::shared, 1}});
+    bool has_read = false;
+    while (holdfast_queue_drive(queue_) == 0 && HasEvent(kPatience.count())) {
+      holdfast_event event;
+      EXPECT_EQ(holdfast_queue_next(queue_, 0, &event), nullptr);
+      holdfast_error_free(event.error);
+      has_read = event.type == HOLDFAST_EVENT_NONE && holdfast_queue_drive(queue_) > 0;
+      if (event.type == HOLDFAST_EVENT_DONE) return false;
+    }
+    EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_OK));
+    return has_read;
+  }
+
+  struct sigaction earlier_action_ {};
+};
+
+TEST_F(CDrivingTest, EventLoopGetsTheLoopFromTheClientsThread) {
+  EXPECT_TRUE(Eventually([&] { return ReadsRepliesItself(); }));
+}
+
+TEST_F(CDrivingTest, CallEndsAlthoughItsReaderNeverDrives) {
+  ASSERT_FALSE(HasEvent(0));
+  Start("a", 1);
+  ASSERT_TRUE(HasEvent(kPatience.count()));
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_OK));
+  EXPECT_EQ(holdfast_queue_drive(queue_), 0U);
+}
+
+TEST_F(CDrivingTest, DescriptorShowsAnEventThatCameBeforeIt) {
+  Start("a", 1);
+  holdfast_close(client_);
+  EXPECT_TRUE(HasEvent(0));
+  EXPECT_EQ(holdfast_queue_drive(queue_), 1U);
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_CANCELLED));
+  EXPECT_FALSE(HasEvent(0));
+}
+
+TEST_F(CDrivingTest, DrivingDoesNotWaitForSilentServers) {
+  Open(nodes_, "commandTimeout: 20s\nlock: {ttl: 30s}");
+  holdfast_queue_free(queue_);
+  ASSERT_EQ(holdfast_queue_new_driving(client_, &queue_), nullptr);
+  ASSERT_THAT(Acquire({"connected"}, {{&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
+  for (const auto& server : nodes_) server->Stop();
+  Start("a", 1, {{&O::wait_ms, 20'000}});
+  for (int turn = 0; turn < 100; ++turn) EXPECT_EQ(holdfast_queue_drive(queue_), 0U);
+  for (const auto& server : nodes_) server->Continue();
+  EXPECT_THAT(DriveUntilDone(1), Is(HOLDFAST_OK));
+}
+
+TEST_F(CDrivingTest, ServesTheCallsOfAnotherClientAndOutlivesItsOwn) {
+  Open(nodes_, "");
+  Start("a", 1, {{&O::wait_ms, 20'000}});
+  EXPECT_THAT(DriveUntilDone(1), Is(HOLDFAST_OK));
+  ASSERT_EQ(holdfast_start_release(client_, lock_, nullptr, queue_, 2), nullptr);
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 2), Is(HOLDFAST_OK));
+}
+
+TEST_F(CDrivingTest, WaitEndsAtItsTimeout) {
+  for (const int timeout_ms : {1, 50}) {
+    holdfast_event event;
+    const auto waited = TimeOf([&] { holdfast_queue_next(queue_, timeout_ms, &event); });
+    EXPECT_EQ(event.type, HOLDFAST_EVENT_NONE);
+    EXPECT_GE(waited.count(), timeout_ms);
+  }
+}
+
+TEST_F(CDrivingTest, WaitEndsWhenASignalHandlerHasRun) {
+  std::atomic<bool> has_returned = false;
+  std::thread reader([&] {
+    holdfast_event event;
+    EXPECT_EQ(holdfast_queue_next(queue_, -1, &event), nullptr);
+    EXPECT_EQ(event.type, HOLDFAST_EVENT_NONE);
+    has_returned = true;
+  });
+  EXPECT_TRUE(Eventually([&] {
+    pthread_kill(reader.native_handle(), SIGUSR1);
+    return has_returned.load();
+  }));
+  reader.join();
+}
+
+TEST_F(CDrivingTest, CloseEndsTheWaitOfAnotherThread) {
+  ASSERT_THAT(Acquire({"a"}), Is(HOLDFAST_OK));
+  Start("a", 1, {{&O::wait_ms, HOLDFAST_WAIT_FOREVER}});
+  auto waiting = std::async(std::launch::async, [&] { return Next(HOLDFAST_EVENT_DONE, 1); });
+  holdfast_close(client_);
+  EXPECT_THAT(waiting.get(), Is(HOLDFAST_CANCELLED));
+}
+
+// A call of another thread ends only if the interrupted thread has left the loop, and its mutexes.
+TEST_F(CDrivingTest, SignalHandlerInABlockingCallDoesNotStopTheLoop) {
+  ASSERT_THAT(Acquire({"held"}), Is(HOLDFAST_OK));
+  const holdfast_lock held = lock_;
+  std::atomic<bool> ends = false;
+  std::thread caller([&] {
+    const char* name = "busy";
+    while (!ends) {
+      holdfast_lock lock = 0;
+      holdfast_error_free(holdfast_acquire(client_, &name, nullptr, 1, nullptr, &lock));
+      holdfast_error_free(holdfast_release(client_, lock, nullptr));
+    }
+  });
+  std::mt19937 random(1);
+  for (int moment = 0; moment < 100; ++moment) {
+    std::this_thread::sleep_for(std::chrono::microseconds(random() % 5'000));
+    handler_blocks = true;
+    pthread_kill(caller.native_handle(), SIGUSR1);
+    EXPECT_TRUE(Eventually([&] { return handler_runs.load(); }));
+    auto extension = std::async(std::launch::async,
+                                [&] { return Result(holdfast_extend(client_, held, 10'000)); });
+    const bool has_ended = extension.wait_for(kPatience) == std::future_status::ready;
+    handler_blocks = false;
+    EXPECT_THAT(extension.get(), Is(HOLDFAST_OK));
+    EXPECT_TRUE(has_ended) << "at moment " << moment;
+    EXPECT_TRUE(Eventually([&] { return !handler_runs; }));
+    if (HasFailure()) break;
+  }
+  ends = true;
+  caller.join();
+}
+
+TEST_F(CDrivingTest, ForkedChildLeavesTheParentsQueueAlone) {
+  Start("a", 1);
+  ASSERT_TRUE(HasEvent(kPatience.count()));
+  const pid_t child = fork();
+  if (child == 0) {
+    holdfast_event event;
+    const bool refused = holdfast_queue_drive(queue_) == 0 &&
+                         Result(holdfast_queue_next(queue_, -1, &event)).code == HOLDFAST_OTHER;
+    holdfast_queue_free(queue_);
+    _exit(refused ? 0 : 1);
+  }
+  int status = -1;
+  waitpid(child, &status, 0);
+  EXPECT_EQ(status, 0);
+  EXPECT_TRUE(HasEvent(0));
+  EXPECT_THAT(DriveUntilDone(1), Is(HOLDFAST_OK));
+}
+
+}  // namespace
+}  // namespace holdfast::testing::c_test

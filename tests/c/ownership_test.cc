@@ -1,0 +1,154 @@
+// When a lock of the C interface becomes the program's, and what happens to it before that.
+#include "c/fixture.h"
+
+namespace holdfast::testing::c_test {
+namespace {
+
+class COwnershipTest : public CInterfaceTest {
+ protected:
+  static constexpr int64_t kTtl = 2'000;
+
+  // Whether another caller fails to get "a" although it waits for more than the ttl.
+  bool StaysLocked() const {
+    const AcquireOptions waiting = {.wait = std::chrono::milliseconds(kTtl + 1'000)};
+    return IsHeldByOther(NewClient(nodes_).Acquire("a", waiting).status());
+  }
+};
+
+// The client takes over a lock on "a", which a second process could take over as well.
+class CAttachTest : public COwnershipTest {
+ protected:
+  void StartAttach(const Settings& settings = {}) {
+    const char* name = "a";
+    const O options = OptionsOf(settings);
+    ASSERT_EQ(holdfast_start_acquire_with(client_, &name, nullptr, 1, token_.c_str(), nullptr,
+                                          &options, queue_, 1, &lock_),
+              nullptr);
+  }
+
+  // Closes the client, so that it has sent all that it ever will.
+  absl::Status CloseAndExtendElsewhere() {
+    holdfast_close(client_);
+    return NewClient(nodes_).Attach("a", token_).value().Extend(30s);
+  }
+
+  const std::string token_ =
+      NewClient(nodes_).Acquire("a", {.ttl = 30s, .wait = kPatience}).value().Detach();
+};
+
+TEST_F(COwnershipTest, LockThatIsLostInTheQueueIsNotHandedOver) {
+  Start("a", 1, {{&O::ttl_ms, 1'000}, {&O::auto_extend, 0}, {&O::wait_ms, 20'000}});
+  ASSERT_TRUE(HasEvent(kPatience.count()));
+  ASSERT_THAT(Acquire({"a"}, {{&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_UNDECIDED));
+  EXPECT_FALSE(HasEvent(0));
+}
+
+TEST_F(COwnershipTest, JobWhoseGrantWasNotTakenMayRunElsewhere) {
+  const Settings hourly = {{&O::once_per_ms, 3'600'000}, {&O::overlap, HOLDFAST_OVERLAP_QUEUE}};
+  Start("job", 1, hourly);
+  ASSERT_TRUE(HasEvent(kPatience.count()));
+  Open(nodes_, "");
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_CANCELLED));
+  EXPECT_THAT(Acquire({"job"}, hourly), Is(HOLDFAST_OK));
+}
+
+TEST_F(COwnershipTest, GrantThatIsReadLateIsStillHeld) {
+  Start("a", 1, {{&O::ttl_ms, kTtl}, {&O::wait_ms, 20'000}});
+  ASSERT_TRUE(HasEvent(kPatience.count()));
+  EXPECT_TRUE(StaysLocked());
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_OK));
+  EXPECT_THAT(Release(lock_), Is(HOLDFAST_OK));
+}
+
+TEST_F(COwnershipTest, ClientWithItsOwnQueueKeepsALockThatIsNeverMentioned) {
+  OpenWithQueue(ConfigOf(nodes_), /*asks_password=*/false);
+  ASSERT_THAT(Acquire({"a"}, {{&O::ttl_ms, kTtl}, {&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
+  EXPECT_TRUE(StaysLocked());
+  holdfast_close(client_);
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 0), Is(HOLDFAST_OK));
+}
+
+TEST_F(COwnershipTest, GrantThatIsNotConfirmedIsReleased) {
+  const Settings unconfirmed = {
+      {&O::ttl_ms, kTtl}, {&O::wait_ms, 20'000}, {&O::needs_confirmation, 1}};
+  Start("taken", 1, unconfirmed);
+  const holdfast_lock taken = lock_;
+  ASSERT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_OK));
+  EXPECT_EQ(holdfast_fence(client_, taken, nullptr, 0), 0U) << "no getter confirms it";
+  Start("unread", 2, unconfirmed);
+  ASSERT_TRUE(HasEvent(kPatience.count()));
+
+  EXPECT_THAT(Acquire({"taken", "unread"}, {{&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
+  EXPECT_EQ(holdfast_confirm(client_, taken, queue_), 0);
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 2), Says(HOLDFAST_UNDECIDED, "unread"));
+}
+
+TEST_F(COwnershipTest, ConfirmedLockIsKeptAndReportsItsLossToTheGivenQueue) {
+  ASSERT_THAT(
+      Acquire({"a"}, {{&O::ttl_ms, kTtl}, {&O::wait_ms, 20'000}, {&O::needs_confirmation, 1}}),
+      Is(HOLDFAST_OK));
+  ASSERT_EQ(holdfast_confirm(client_, lock_, queue_), 1);
+  EXPECT_EQ(holdfast_confirm(client_, lock_, queue_), 1) << "a repeat changes nothing";
+  EXPECT_TRUE(StaysLocked());
+  holdfast_close(client_);
+  EXPECT_THAT(Next(HOLDFAST_EVENT_LOST, 0), Says(HOLDFAST_LOST, "closed"));
+  EXPECT_EQ(holdfast_confirm(client_, lock_, queue_), 0);
+}
+
+TEST_F(COwnershipTest, ExpiredGrantCannotBeConfirmed) {
+  const Settings brief = {{&O::ttl_ms, kTtl}, {&O::auto_extend, 0}, {&O::wait_ms, 20'000}};
+  Settings unconfirmed = brief;
+  unconfirmed.emplace_back(&O::needs_confirmation, 1);
+  ASSERT_THAT(Acquire({"a"}, unconfirmed), Is(HOLDFAST_OK));
+  const holdfast_lock expired = lock_;
+  ASSERT_THAT(Acquire({"a"}, brief), Is(HOLDFAST_OK));
+  EXPECT_EQ(holdfast_confirm(client_, expired, queue_), 0);
+}
+
+TEST_F(CAttachTest, AttachThatIsCancelledOnItsWayLeavesTheLock) {
+  for (const auto& server : nodes_) server->Stop();
+  StartAttach();
+  holdfast_cancel(client_, lock_);
+  for (const auto& server : nodes_) server->Continue();
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_CANCELLED));
+  EXPECT_EQ(CloseAndExtendElsewhere(), absl::OkStatus());
+}
+
+TEST_F(CAttachTest, AttachThatFailsLeavesTheLock) {
+  for (const auto& server : nodes_) server->Stop();
+  StartAttach();
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Not(Is(HOLDFAST_OK)));
+  for (const auto& server : nodes_) server->Continue();
+  EXPECT_EQ(CloseAndExtendElsewhere(), absl::OkStatus());
+}
+
+TEST_F(CAttachTest, AttachThatIsCancelledAfterItsEventLeavesTheLock) {
+  StartAttach();
+  ASSERT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_OK));
+  holdfast_cancel(client_, lock_);
+  EXPECT_EQ(CloseAndExtendElsewhere(), absl::OkStatus());
+}
+
+TEST_F(CAttachTest, AttachThatIsUnreadAtTheCloseLeavesTheLock) {
+  StartAttach();
+  ASSERT_TRUE(HasEvent(kPatience.count()));
+  EXPECT_EQ(CloseAndExtendElsewhere(), absl::OkStatus());
+}
+
+TEST_F(CAttachTest, AttachThatIsReadLateOrNeverConfirmedLeavesTheLock) {
+  StartAttach({{&O::ttl_ms, kTtl}, {&O::needs_confirmation, 1}});
+  ASSERT_TRUE(HasEvent(kPatience.count()));
+  EXPECT_TRUE(StaysLocked());
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_UNDECIDED));
+  EXPECT_EQ(CloseAndExtendElsewhere(), absl::OkStatus());
+}
+
+TEST_F(CAttachTest, AttachedLockOfTheProgramIsReleasedAtTheClose) {
+  StartAttach();
+  ASSERT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_OK));
+  EXPECT_TRUE(IsLost(CloseAndExtendElsewhere()));
+}
+
+}  // namespace
+}  // namespace holdfast::testing::c_test

@@ -1,0 +1,113 @@
+// Callers that drive the loop of a client, or wait for it, only for a limited time.
+#include "net/suite.h"
+
+namespace holdfast::testing::io_visit_test {
+namespace {
+
+using detail::IoLoop;
+using detail::IoThread;
+using Clock = IoLoop::Clock;
+
+constexpr IoLoop::Kind kOther = IoLoop::Kind::kOther;
+
+class IoVisitTest : public ::testing::Test {
+ protected:
+  // Tries turns until this thread has the loop. A pause would let the client's thread take it back.
+  bool TakeLoop() {
+    const Clock::time_point deadline = Clock::now() + kPatience;
+    while (Clock::now() < deadline) {
+      if (loop_->TryTurn([] {})) return true;
+      std::this_thread::yield();
+    }
+    return false;
+  }
+
+  // Returns once the client's thread is in the loop for good.
+  void KeepThread() {
+    loop_->Stay();
+    std::promise<void> ran;
+    loop_->Submit(kOther, [&] { ran.set_value(); });
+    ran.get_future().get();
+  }
+
+  std::shared_ptr<IoThread> thread_ = IoThread::Start().value();
+  std::shared_ptr<IoLoop> loop_ = thread_->loop();
+  IoLoop::Call call_;
+};
+
+TEST_F(IoVisitTest, OneCallServesManyVisitsWhoeverDrives) {
+  for (const bool thread_stays : {false, true}) {
+    if (thread_stays) KeepThread();
+    for (int round = 0; round < 50; ++round) {
+      EXPECT_FALSE(loop_->Visit(call_, kOther, Clock::now() + 100us));
+      loop_->Submit(kOther, [&] { loop_->EndVisit(call_); });
+      EXPECT_TRUE(loop_->Visit(call_, kOther, Clock::now() + kPatience));
+    }
+  }
+}
+
+TEST_F(IoVisitTest, EndThatComesFirstAppliesToTheNextVisitOnly) {
+  loop_->EndVisit(call_);
+  loop_->EndVisit(call_);
+  EXPECT_TRUE(loop_->Visit(call_, kOther, Clock::now()));
+  EXPECT_FALSE(loop_->Visit(call_, kOther, Clock::now()));
+}
+
+TEST_F(IoVisitTest, EndThatRacesWithTheDeadlineIsNeverLost) {
+  KeepThread();
+  for (int round = 0; round < 1'000; ++round) {
+    loop_->Submit(kOther, [&] { loop_->EndVisit(call_); });
+    const Clock::time_point soon = Clock::now() + std::chrono::microseconds(round % 100);
+    ASSERT_TRUE(loop_->Visit(call_, kOther, soon) ||
+                loop_->Visit(call_, kOther, Clock::now() + kPatience));
+  }
+}
+
+TEST_F(IoVisitTest, ThreadLeavesForAVisitorAndSaysSo) {
+  std::atomic<bool> is_free = false;
+  ASSERT_TRUE(Eventually([&] { return !loop_->TryTurn([&] { is_free = true; }); }));
+  EXPECT_TRUE(Eventually([&] { return is_free.load(); }));
+}
+
+TEST_F(IoVisitTest, ThreadThatMustStayKeepsTheLoopUntilItsStayEnds) {
+  KeepThread();
+  for (int turn = 0; turn < 100; ++turn) EXPECT_FALSE(loop_->TryTurn([] { ADD_FAILURE(); }));
+  loop_->EndStay();
+  EXPECT_TRUE(TakeLoop());
+}
+
+TEST_F(IoVisitTest, ThreadRunsWhatAVisitorLeaves) {
+  ASSERT_TRUE(TakeLoop());
+  std::promise<void> ran;
+  loop_->Submit(kOther, [&] { ran.set_value(); });
+  EXPECT_EQ(ran.get_future().wait_for(kPatience), std::future_status::ready);
+}
+
+TEST_F(IoVisitTest, TurnEndsAlthoughHandlersKeepComing) {
+  std::atomic<bool> ends = false;
+  std::atomic<bool> ran_here = false;
+  const std::thread::id here = std::this_thread::get_id();
+  std::function<void()> again = [&] {
+    if (std::this_thread::get_id() == here) ran_here = true;
+    if (!ends) asio::post(loop_->io(), again);
+  };
+  loop_->Submit(kOther, again);
+  EXPECT_TRUE(TakeLoop());
+  EXPECT_TRUE(ran_here);
+  ends = true;
+  thread_ = nullptr;
+}
+
+TEST_F(IoVisitTest, EndedLoopRefusesVisitors) {
+  auto visitor = std::async(std::launch::async, [&] {
+    while (loop_->Visit(call_, kOther, Clock::now() + 1ms) || !loop_->io().stopped()) continue;
+  });
+  thread_ = nullptr;
+  visitor.get();
+  loop_->EndVisit(call_);
+  EXPECT_FALSE(loop_->Visit(call_, kOther, Clock::now() + kPatience));
+  EXPECT_FALSE(loop_->TryTurn(nullptr));
+}
+
+}  // namespace
+}  // namespace holdfast::testing::io_visit_test

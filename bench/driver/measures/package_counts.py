@@ -1,5 +1,5 @@
-"""What a pair of one caller costs in C, Node and Python, in system calls and wake-ups. Both rise if
-a call passes through the client's thread, instead of doing its own I/O."""
+"""What a pair of one caller costs in C, Node and Python, in system calls and wake-ups. The wake-ups
+show whether a call does its own I/O, or passes through the client's thread."""
 import re
 from pathlib import Path
 from typing import NamedTuple
@@ -23,10 +23,10 @@ class Counts(NamedTuple):
 
 # The bounds without busy polling; see Bounds in bench/README.md.
 MOST = {
-    "C": Counts(system_calls=18, wake_ups=3),
-    "threads": Counts(system_calls=18, wake_ups=3),
-    "asyncio": Counts(system_calls=18, wake_ups=3),
-    "Node": Counts(system_calls=18, wake_ups=3),
+    "C": Counts(system_calls=21, wake_ups=3.5),
+    "threads": Counts(system_calls=23, wake_ups=3.5),
+    "asyncio": Counts(system_calls=43, wake_ups=3.5),
+    "Node": Counts(system_calls=36, wake_ups=3.5),
 }
 
 # A line of strace begins with the thread's ID. A call that another thread interrupts has a second

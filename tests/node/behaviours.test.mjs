@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
+import { joinMetrics } from 'holdfast';
 import { FakeServers } from 'holdfast/testing';
 import { PATIENCE, client, startServer, until, withRedis } from './support.mjs';
 
@@ -111,6 +112,41 @@ const BEHAVIOURS = {
     const { reason } = await other.runOnce('j', { per: 3.6e6 }, assert.fail);
     assert.equal(reason.code, 'HOLDFAST_ALREADY_RUN');
   },
+  async 'a refused run has the outcome of the earlier one'(one, other) {
+    const options = { at: Math.floor(Date.now() / 1000) * 1000 };
+    const outcomeOf = async (job) =>
+      (await other.runOnce(job, options, assert.fail)).reason.outcome;
+    await one.runOnce('good', options, async () =>
+      assert.equal(await outcomeOf('good'), undefined),
+    );
+    await assert.rejects(one.runOnce('bad', options, () => Promise.reject(new RangeError())));
+    assert.deepEqual([await outcomeOf('good'), await outcomeOf('bad')], ['ok', 'RangeError']);
+  },
+  async 'a scheduled time that looks like the present gets one warning'(_, __, servers) {
+    const logged = [];
+    const locks = servers.open({ log: (line) => logged.push(line) });
+    const second = Math.floor(Date.now() / 1000) * 1000;
+    const run = (job, options) => locks.runOnce(job, options, () => {});
+    assert.ok((await run('now', { at: new Date(second + 1) })).ran);
+    await run('now', { at: second + 2 });
+    await run('whole', { at: second });
+    await run('earlier', { at: second - 60_001 });
+    await run('periodic', { at: second + 1, per: 60_000 });
+    const warnings = logged.filter((line) => line.includes('each replica'));
+    assert.equal(warnings.length, 1);
+    assert.match(warnings[0], /"now".*scheduled time.*per/);
+  },
+  async 'a callback may return an iterator'(one) {
+    function* rows() {
+      yield 1;
+    }
+    async function* laterRows() {
+      yield 2;
+    }
+    assert.deepEqual([...(await one.using('a', { wait }, () => rows()))], [1]);
+    const { value } = await one.runOnce('j', { per: 60_000 }, async () => laterRows());
+    assert.equal((await value.next()).value, 2);
+  },
   async 'a release token hands a lock over'(one, other) {
     const [old, token] = await one.using('a', 30_000, (lock) => [lock, lock.detach()]);
     await assert.rejects(other.attach(['a', 'b'], token), code('LOST'));
@@ -176,4 +212,16 @@ test('labels stay text, and their function may throw', async (t) => {
   assert.throws(() => locks.metrics({ le: '1' }), code('INVALID_ARGUMENT'));
   await locks.close();
   assert.throws(() => locks.metrics(), code('CANCELLED'));
+});
+
+test('the metrics of several clients are joined', async (t) => {
+  const servers = await realServers(t);
+  const [a, b] = ['a', 'b'].map((name) => servers.open().metrics({ client: name }));
+  const fake = new FakeServers().open().metrics();
+  const joined = joinMetrics(a, fake, b);
+  assert.deepEqual(joined.match(/^# TYPE .*/gm), a.match(/^# TYPE .*/gm));
+  assert.ok(joined.includes('client="a"') && joined.includes('client="b"'));
+  assert.deepEqual([joinMetrics(), joinMetrics(fake, fake)], ['', '']);
+  assert.throws(() => joinMetrics(a, a), code('INVALID_ARGUMENT'));
+  assert.throws(() => joinMetrics([a, b]), code('INVALID_ARGUMENT'));
 });

@@ -1,9 +1,9 @@
-// A holder with a ttl of 1 s blocks its event loop for 3 s. Does a waiter enter before it leaves?
+// A holder blocks its event loop for several ttls. Does it keep its lock?
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Redis } from 'ioredis';
 import Redlock from 'redlock';
-import { PATIENCE, child, client, startServers } from './support.mjs';
+import { LONG, PATIENCE, child, client, startServers } from './support.mjs';
 
 const { config, nodes } = await startServers();
 
@@ -67,4 +67,76 @@ test("npm's redlock lets a second holder in", async (t) => {
   const redlock = new Redlock(servers, { retryCount: -1, retryDelay: 50, retryJitter: 10 });
   await holder.next();
   assert.ok(await entersEarly(holder, (now) => redlock.using(['redlock'], 10_000, now)));
+});
+
+// Holds a lock while other calls go on, and blocks the event loop for five ttls at random moments.
+async function blockAtRandomMoments({ config, name, seed, moments, ttl, wait, block, say }) {
+  let state = seed;
+  const randomBelow = (limit) => {
+    state = (state * 48_271) % 2_147_483_647;
+    return state % limit;
+  };
+  const losses = [];
+  const listener = (event) => event.type === 'lost' && losses.push(event.name);
+  const locks = require('holdfast').open(config, { log() {}, listener });
+  await locks.ready();
+
+  const stall = () => block(5 * ttl);
+  const stallIn = (schedule) => new Promise((resolve) => schedule(() => resolve(stall())));
+  const stalls = [
+    async () => stall(), // Before the call is sent.
+    () => stallIn(process.nextTick),
+    () => stallIn(setImmediate), // Usually between the request and its reply.
+    () => stallIn((callback) => setTimeout(callback, randomBelow(ttl / 3))),
+  ];
+  // Each is given the held lock. A new lock has a ttl that outlasts the stall, as it needs to.
+  const calls = [
+    (lock) => lock.extend(ttl),
+    () => locks.inspect(name),
+    () => locks.using(`${name}:other`, { ttl: 30_000, wait }, () => {}),
+    () => locks.tryAcquire(name, { detached: true }),
+    () => locks.using(`${name}:inner`, { ttl, wait }, stall),
+  ];
+
+  let duringCalls = 0;
+  for (let i = 0; i < moments; ++i) {
+    await locks.using(name, { ttl, wait }, async (lock) => {
+      const kind = randomBelow(calls.length);
+      let answered = false;
+      const call = calls[kind](lock).then(() => {
+        answered = true;
+      });
+      const stallsItself = kind === calls.length - 1;
+      if (!stallsItself) {
+        await stalls[randomBelow(stalls.length)]();
+        if (!answered) duringCalls += 1;
+      }
+      await call;
+      lock.check();
+    });
+  }
+  say({ losses, duringCalls });
+}
+
+const [PROCESSES, MOMENTS_EACH] = LONG ? [25, 40] : [8, 1];
+
+test(`no lock is lost in ${PROCESSES * MOMENTS_EACH} stalls at random moments`, async (t) => {
+  const seed = Number(process.env.HOLDFAST_TEST_SEED ?? 1) % 1_000_000;
+  const holders = Array.from({ length: PROCESSES }, (_, i) =>
+    child(blockAtRandomMoments, {
+      config,
+      name: `stalled:${i}`,
+      seed: 1 + seed * 1000 + i * 7919,
+      moments: MOMENTS_EACH,
+      ttl: 1200,
+      wait: PATIENCE,
+    }),
+  );
+  const reports = await Promise.all(holders.map((holder) => holder.next()));
+  const duringCalls = reports.reduce((sum, report) => sum + report.duringCalls, 0);
+  t.diagnostic(`seed ${seed}: ${duringCalls} stalls were between the start and the end of a call`);
+  assert.deepEqual(
+    reports.flatMap(({ losses }) => losses),
+    [],
+  );
 });

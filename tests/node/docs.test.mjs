@@ -29,6 +29,11 @@ const EXAMPLES = {
     `${LOCKS} const order = 1, store = { write: (...all) => see(all[1]) };`,
     'seen[0] > 0',
   ],
+  globalThis: [
+    '',
+    `globalThis.holdfast === undefined && getLocks() === getLocks() &&
+      await getLocks().using('lazy', { wait: 60_000 }, (lock) => lock.held)`,
+  ],
   runOnce: [`${LOCKS} const cleanUp = see;`, 'result.ran && !seen[0].aborted'],
   SIGTERM: ['', 'process.listenerCount("SIGINT") + process.listenerCount("SIGTERM") === 2'],
   alovaLocker: [

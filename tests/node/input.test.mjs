@@ -70,6 +70,33 @@ test('a bad configuration is refused', () => {
   assert.throws(() => holdfast.openFile('absent.yaml'), { name: 'OtherError', message: /absent/ });
 });
 
+test("functions in another library's options are ignored, with a warning", async (t) => {
+  const { port, url } = await startServer();
+  const host = '127.0.0.1';
+  for (const [options, keys] of [
+    [{ host, port, retryStrategy() {}, reconnectOnError() {} }, 'retryStrategy,reconnectOnError'],
+    [{ url, socket: { reconnectStrategy() {} } }, 'reconnectStrategy'],
+    [{ url, scripts: { add: { transformReply() {} } } }, 'scripts'],
+  ]) {
+    const locks = client(t, { ...options, newInstallation: true });
+    await locks.ready();
+    const ignored = locks.logged.flatMap((line) => line.match(/^\w+(?= in .* is ignored)/) ?? []);
+    assert.equal(ignored.join(), keys);
+  }
+});
+
+test('a function that chooses the server, the login or the certificate is refused', () => {
+  const [url] = nodes;
+  for (const [options, message] of [
+    [{ host() {}, port: 1 }, /host/],
+    [{ url, password() {} }, /open\(config, { password }\)/],
+    [{ url, credentialsProvider: { credentials() {} } }, /credentialsProvider.*{ password }/],
+    [{ url, socket: { tls: true, checkServerIdentity() {} } }, /checkServerIdentity.*servername/],
+  ]) {
+    assert.throws(() => holdfast.open(options), invalid(message));
+  }
+});
+
 test('bad options are refused by name', async (t) => {
   const locks = client(t, config);
   const times = [-1, -0.5, NaN, '5', null, 5n, 1e300];

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { test } from 'node:test';
 import { open } from 'holdfast';
-import { PATIENCE, node, programOf, startServers, until } from './support.mjs';
+import { LONG, PATIENCE, node, programOf, startServers, until, withRedis } from './support.mjs';
 
-const { config } = await startServers();
+const { config, nodes } = await startServers();
 // After a short warm-up, the compiler and the allocator still take more memory.
-const [COUNT, MOST_RSS] = process.env.HOLDFAST_TEST_LONG === '1' ? [100_000, 8] : [5000, 24];
+const [COUNT, MOST_RSS] = LONG ? [100_000, 8] : [5000, 24];
 
 // Runs in its own process, because the test runner keeps track of every promise.
 async function measureGrowth({ config, count, wait, say }) {
@@ -34,14 +34,48 @@ async function measureGrowth({ config, count, wait, say }) {
   }
 }
 
-test(`${COUNT} locks leak no descriptors and no memory`, async (t) => {
+// Takes locks in batches, and lets each batch expire.
+async function measureExpiredLocks({ config, count, wait, say }) {
+  const locks = require('holdfast').open(config, { log() {} });
+  const pause = () => new Promise((resolve) => setTimeout(resolve, 20));
+  let taken = 0;
+
+  async function takeAndAbandon() {
+    const options = { ttl: 500, autoExtend: false, wait };
+    const lock = await locks.acquire(`expires:${++taken}`, options).catch((error) => {
+      if (error.name !== 'UndecidedError') throw error; // A busy host may be too slow for the ttl.
+    });
+    return lock?.signal;
+  }
+
+  async function expireBatch(size) {
+    const signals = [];
+    while (signals.length < size) {
+      signals.push(...(await Promise.all(Array.from({ length: 50 }, takeAndAbandon))));
+    }
+    while (signals.some((signal) => signal && !signal.aborted)) await pause();
+  }
+
+  for (const total of [count / 4, count]) {
+    for (let done = 0; done < total; done += 1250) {
+      await expireBatch(1250);
+      globalThis.gc();
+    }
+    await pause(); // The finalizers run in a task of their own.
+    globalThis.gc({ type: 'major', flavor: 'last-resort' });
+    say({ ...process.memoryUsage(), descriptors: require('fs').readdirSync('/proc/self/fd') });
+  }
+}
+
+/** Runs `measure`, which reports its memory after a warm-up and at its end. */
+async function assertFlat(t, measure, mostRss) {
   // A growing young generation and the memory of the compiler's threads would look like a leak.
   const child = node([
     '--expose-gc',
     '--max-semi-space-size=2',
     '--single-threaded',
     '-e',
-    programOf(measureGrowth, { config, count: COUNT, wait: PATIENCE }),
+    programOf(measure, { config, count: COUNT, wait: PATIENCE }),
   ]);
   const before = await child.next(),
     after = await child.next();
@@ -49,8 +83,47 @@ test(`${COUNT} locks leak no descriptors and no memory`, async (t) => {
   t.diagnostic(`growth: heap ${heap >> 10} KiB, RSS ${rss >> 10} KiB`);
   assert.equal(after.descriptors.length, before.descriptors.length);
   assert.ok(heap < 1 << 20, 'the heap has grown');
-  assert.ok(rss < MOST_RSS << 20, 'the RSS has grown');
+  assert.ok(rss < mostRss << 20, 'the RSS has grown');
   assert.deepEqual(await child.ended, [0, null]);
+}
+
+test(`${COUNT} locks leak no descriptors and no memory`, (t) =>
+  assertFlat(t, measureGrowth, MOST_RSS));
+
+test(`${COUNT} locks that are left to expire leak no memory`, (t) =>
+  assertFlat(t, measureExpiredLocks, 8));
+
+test('a lost lock is freed without a release, and an unreferenced lock stays held', async () => {
+  const child = node([
+    '--expose-gc',
+    '-e',
+    programOf(
+      async ({ config, wait, say, hear }) => {
+        const locks = require('holdfast').open(config, { log() {} });
+        const acquire = async (name, options) =>
+          new WeakRef(await locks.acquire(name, { wait, ...options }));
+        const held = await acquire('unreferenced');
+        const lost = await acquire('lost', { ttl: 2000, autoExtend: false });
+        say('acquired');
+        await hear();
+        for (let rounds = 0; rounds < 3; rounds += lost.deref() ? 0 : 1) {
+          await new Promise((resolve) => setTimeout(resolve, 20));
+          globalThis.gc();
+        }
+        say(held.deref().held);
+      },
+      { config, wait: PATIENCE },
+    ),
+  ]);
+  await child.next();
+  // The keys now outlast the lock, and show whether the client deletes them.
+  const onAllServers = (use) => Promise.all(nodes.map((url) => withRedis(url, use)));
+  const persisted = await onAllServers((redis) => redis.persist('lock:lost'));
+  child.stdin.write('go\n');
+  assert.equal(await child.next(), true);
+  await child.ended;
+  const left = await onAllServers((redis) => redis.exists('lock:lost'));
+  assert.ok(persisted.every((wasThere, i) => left[i] >= wasThere));
 });
 
 test('closed clients leave no descriptors', async () => {

@@ -10,6 +10,8 @@ import { Redis } from 'ioredis';
 
 /** Longer than anything takes on a slow machine. */
 export const PATIENCE = 60_000;
+/** Whether the tests run at their full size. */
+export const LONG = process.env.HOLDFAST_TEST_LONG === '1';
 const processes = new Set();
 process.on('exit', () => processes.forEach((process) => process.kill('SIGKILL')));
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
@@ -89,6 +91,15 @@ export async function until(condition) {
   for (const end = Date.now() + PATIENCE; !(await condition()); await sleep(10)) {
     assert.ok(Date.now() < end, `never true: ${condition}`);
   }
+}
+
+/** `open(value)` resolves the promise `opened`. */
+export function gate() {
+  let open;
+  const opened = new Promise((resolve) => {
+    open = resolve;
+  });
+  return { open, opened };
 }
 
 /** Waits until a server has the queue of `name`. */

@@ -1,5 +1,5 @@
 // Uses the installed declarations. docs.test.mjs compiles this file, and does not run it.
-import { HeldError, type Client, type Lock, alovaLocker, open } from 'holdfast';
+import { HeldError, type Client, type Lock, alovaLocker, joinMetrics, open } from 'holdfast';
 import { FakeServers } from 'holdfast/testing';
 import type { AlovaStorageAdapterLocker } from 'alova';
 
@@ -18,6 +18,8 @@ export const locker: AlovaStorageAdapterLocker = alovaLocker(locks, { wait: 1 })
 export const holder: string | undefined = new HeldError().holder;
 const result = await locks.runOnce('a', { at: new Date() }, () => 'text');
 export const text: string = result.ran ? result.value : result.reason.message;
+export const outcome: string | undefined = result.ran ? undefined : result.reason.outcome;
+export const metrics: string = joinMetrics(locks.metrics({ client: 'a' }), '');
 export const double: Client = { ...({} as { [K in keyof Client]: Client[K] }) };
 export const fake: Lock | null = await new FakeServers().open().tryAcquire('a');
 export const names: readonly string[] | undefined = fake?.names;

@@ -89,7 +89,7 @@ export class ClientImpl {
     return { ran: true, value: await this.#runBlock(grant, body) };
   }
 
-  /** Locks all names together. Release the lock even if it is lost. */
+  /** Locks all names together. Release the lock when its work has ended. */
   async acquire(names: Names, ...args: Settings): Promise<Lock> {
     const request = toRequest(names, toLockOptions(args), LOCK_OPTIONS);
     const grant = await waitForGrant(this, this.#channel, request);

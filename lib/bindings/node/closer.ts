@@ -59,12 +59,16 @@ export class Closer {
   }
 
   async #closeAfterBlocks(): Promise<void> {
+    if (this.#runningBlocks().length > 0) await this.#waitForAllBlocks();
+    await this.#channel.finishClosing();
+    this.#onClosed();
+  }
+
+  async #waitForAllBlocks(): Promise<void> {
     const reminder = setTimeout(() => this.#logRunningBlocks(), LONG_WAIT_MS);
     reminder.unref?.(); // The timers of Deno and of some test frameworks lack this method.
     await Promise.all(this.#blocks.map((block) => block.over.wait()));
     clearTimeout(reminder);
-    await this.#channel.finishClosing();
-    this.#onClosed();
   }
 
   #runningBlocks(): Block[] {

@@ -1,0 +1,166 @@
+// close() while blocks are running, on fake and on real servers.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { CancelledError, HeldError, LostError, alovaLocker } from 'holdfast';
+import { FakeServers } from 'holdfast/testing';
+import { PATIENCE, client, gate, runProgram, startServers, until } from './support.mjs';
+
+const { config, nodes } = await startServers();
+const wait = PATIENCE;
+
+/** Starts a block on `name` that runs until `end()`. */
+async function startBlock(locks, name, options = {}) {
+  const entered = gate();
+  const ended = gate();
+  const result = locks.using(name, { wait, ...options }, async (lock) => {
+    entered.open(lock);
+    await ended.opened;
+    return 'done';
+  });
+  return { lock: await entered.opened, end: ended.open, result };
+}
+
+/** Calls close(). The result's `settled` says whether it has returned. */
+function startClose(locks) {
+  const closing = locks.close().then(() => {
+    closing.settled = true;
+  });
+  return Object.assign(closing, { settled: false });
+}
+
+const untilFree = (locks, name) => until(async () => !(await locks.inspect(name)).held);
+
+const CASES = {
+  async 'a block is told to stop, and keeps its lock until it ends'(locks, other) {
+    const block = await startBlock(locks, 'kept', { ttl: 1500 });
+    const outside = await locks.acquire('outside', { ttl: 30_000, wait });
+    const waiting = assert.rejects(locks.acquire('kept', { wait }), CancelledError);
+    const closing = startClose(locks);
+    for (const lock of [block.lock, outside]) {
+      assert.deepEqual([lock.signal.aborted, lock.held], [true, false]);
+      assert.throws(() => lock.check(), { name: 'LostError', message: /client was closed/ });
+    }
+    await waiting;
+    await assert.rejects(locks.acquire('later'), CancelledError);
+    await assert.rejects(outside.release(), LostError);
+    await other.using('outside', { wait: 15_000 }, () => {});
+
+    // The log's line comes after more than a ttl, so the lock has been extended.
+    await until(() => locks.logged.some((line) => /close\(\) waits .*\["kept"\]/.test(line)));
+    await block.lock.extend(20_000);
+    await assert.rejects(other.acquire('kept'), HeldError);
+    assert.equal(closing.settled, false);
+    block.end();
+    assert.equal(await block.result, 'done');
+    await closing;
+    await other.using('kept', { wait: 15_000 }, () => {});
+  },
+
+  async 'a call whose grant has arrived does not enter'(locks, other) {
+    await locks.ready();
+    const refused = assert.rejects(locks.using('granted', assert.fail), CancelledError);
+    await Promise.all([locks.close(), refused]);
+    await untilFree(other, 'granted');
+  },
+
+  async 'close() in a block waits only for other blocks'(locks, other) {
+    const block = await startBlock(locks, 'beside');
+    let closing;
+    const closer = locks.using('outer', { wait }, () =>
+      locks.using('inner', { wait }, async () => {
+        closing = startClose(locks);
+        await closing;
+        for (const name of ['outer', 'inner']) await assert.rejects(other.acquire(name), HeldError);
+      }),
+    );
+    await until(() => closing !== undefined);
+    await assert.rejects(other.acquire('beside'), HeldError);
+    assert.equal(closing.settled, false);
+    block.end();
+    await Promise.all([closer, block.result]);
+    await locks.close();
+    await untilFree(other, 'outer');
+  },
+
+  async 'blocks that call close() do not wait for each other'(locks, other) {
+    const allEntered = gate();
+    let entered = 0;
+    const closeBoth = async () => {
+      if (++entered === 3) allEntered.open();
+      await allEntered.opened;
+      await Promise.all([locks.close(), other.close()]);
+      return 'done';
+    };
+    const blocks = [locks, locks, other].map((each, i) =>
+      each.using(`closer:${i}`, { wait }, closeBoth),
+    );
+    assert.deepEqual(await Promise.all(blocks), ['done', 'done', 'done']);
+  },
+
+  async 'a block is not awaited once its lock is lost or released'(locks) {
+    const expiring = await startBlock(locks, 'expiring', { ttl: 1000, autoExtend: false });
+    const releasing = await startBlock(locks, 'releasing');
+    await Promise.all([locks.close(), releasing.lock.release()]);
+    expiring.end();
+    releasing.end();
+    await assert.rejects(expiring.result, LostError);
+    assert.equal(await releasing.result, 'done');
+  },
+
+  async "alova's request keeps its lock, and may call close() itself"(locks, other) {
+    const locker = alovaLocker(locks);
+    await locker.lock('request');
+    await locks.close();
+    await assert.rejects(other.acquire('request'), HeldError);
+    await locker.unlock('request');
+    await untilFree(other, 'request');
+  },
+};
+
+function fakeClients() {
+  const servers = new FakeServers();
+  const logged = [];
+  return [
+    Object.assign(servers.open({ log: (line) => logged.push(line) }), { logged }),
+    servers.open(),
+  ];
+}
+
+for (const [name, check] of Object.entries(CASES)) {
+  test(`fake: ${name}`, { timeout: PATIENCE }, (t) => {
+    const keepAlive = setInterval(() => {}, PATIENCE); // Fake locks do not keep Node alive.
+    t.after(() => clearInterval(keepAlive));
+    return check(...fakeClients());
+  });
+  test(`real: ${name}`, { timeout: PATIENCE }, async (t) => {
+    const clients = [client(t, config), client(t, config)];
+    await Promise.all(clients.map((each) => each.ready()));
+    await check(...clients);
+  });
+}
+
+for (const [job, body, outcome] of [
+  ['finishes', (lock) => once(lock.signal, 'abort'), 'ok'],
+  [
+    'checks',
+    (lock) => once(lock.signal, 'abort').then(() => lock.check()),
+    'the client was closed',
+  ],
+  ['sleeps', ({ signal }) => sleep(PATIENCE, null, { signal }), 'the client was closed'],
+]) {
+  test(`a job that ${job} during close() has the outcome "${outcome}"`, async (t) => {
+    const locks = client(t, config);
+    const entered = gate();
+    const run = locks.runOnce(job, { per: 3_600_000, wait }, (lock) => {
+      entered.open();
+      return body(lock);
+    });
+    await entered.opened;
+    const [{ status }] = await Promise.allSettled([run, locks.close()]);
+    assert.equal(status, outcome === 'ok' ? 'fulfilled' : 'rejected');
+    const { runs } = JSON.parse(runProgram(nodes, 'jobs', 'history', '--json', job));
+    assert.equal(runs[0].result, outcome);
+  });
+}

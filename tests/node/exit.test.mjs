@@ -1,0 +1,71 @@
+// lock.signal aborts at exit, after the program's own listeners, whatever other modules do.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { PATIENCE, child, startServers } from './support.mjs';
+
+const { config } = await startServers();
+
+/** Holds a lock, meets the `trouble`, and exits by `ending`. */
+async function holdAndExit({ config, wait, trouble, ending, say }) {
+  const originalEmit = process.emit;
+  const originalReallyExit = process.reallyExit;
+  // signal-exit does this when its last handler is removed.
+  const restore = () => {
+    process.emit = originalEmit;
+    process.reallyExit = originalReallyExit;
+  };
+  const locks = require('holdfast').open(config, { log() {} });
+  const lock = await locks.acquire(`${trouble}:${ending}`, { wait });
+  say(process.emit === originalEmit && process.reallyExit === originalReallyExit);
+  lock.signal.addEventListener('abort', () => say('aborted'));
+  if (trouble === 'a module restores process') restore();
+  process.on('exit', () => {
+    say(lock.held ? 'held' : 'not held');
+    if (trouble === 'a listener restores process') restore();
+    if (trouble === 'a listener exits') process.exit();
+    if (trouble === 'a listener throws') throw new Error('in a listener');
+  });
+  if (ending === 'exit') process.exit();
+  if (ending === 'throw') throw new Error('uncaught');
+}
+
+async function outputOf(main, input) {
+  const stdio = ['pipe', 'pipe', 'ignore'];
+  const program = child(main, { config, wait: PATIENCE, ...input }, { stdio });
+  const output = [];
+  for await (const line of program.lines) output.push(JSON.parse(line));
+  return output;
+}
+
+for (const trouble of [
+  'a module restores process',
+  'a listener restores process',
+  'a listener exits',
+  'a listener throws',
+]) {
+  for (const ending of ['idle', 'exit', 'throw']) {
+    test(`the signal aborts if ${trouble}: ${ending}`, async () => {
+      assert.deepEqual(await outputOf(holdAndExit, { trouble, ending }), [true, 'held', 'aborted']);
+    });
+  }
+}
+
+test('a handled exception aborts no signal, and closed clients leave no listener', async () => {
+  const output = await outputOf(async ({ config, wait, say }) => {
+    const listeners = () =>
+      process.listenerCount('exit') + process.listenerCount('uncaughtExceptionMonitor');
+    const before = listeners();
+    const locks = require('holdfast').open(config, { log() {} });
+    const lock = await locks.acquire('handled', { wait });
+    await new Promise((resolve) => {
+      process.once('uncaughtException', resolve);
+      setTimeout(() => {
+        throw new Error('handled');
+      });
+    });
+    say(lock.held);
+    await locks.close();
+    say(listeners() - before);
+  });
+  assert.deepEqual(output, [true, 0]);
+});

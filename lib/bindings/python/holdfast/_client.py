@@ -45,6 +45,7 @@ from ._lock import Lock
 from ._metrics import format_labels
 from ._native_session import Labeler, NativeSession
 from ._passwords import PasswordFunction
+from ._postponed import PostponedSession
 from ._request import LockRequest
 from ._session import Listener, Session
 
@@ -93,6 +94,8 @@ class Client:
     block. `metric_label` maps a lock's name to its `lock_label` in the metrics.
     """
 
+    _postponed: PostponedSession | None = None
+
     def __init__(
         self,
         config: Mapping[str, object] | str | None = None,
@@ -114,7 +117,11 @@ class Client:
         self._text = None if config is None else encode_configuration(config)
         # A forked child may have another working directory.
         self._path = None if file is None else encode("file", os.path.abspath(file))
-        self._sessions = {os.getpid(): self._open()}
+        self._sessions: dict[int, Session] = {}  # The keys are process IDs.
+        if password is None:
+            self._sessions[os.getpid()] = self._open()
+        else:
+            self._postponed = PostponedSession(self._open(), self._path)
 
     def __repr__(self) -> str:
         is_closed = any(session.closed for session in self._sessions.copy().values())
@@ -127,7 +134,8 @@ class Client:
         return f"<holdfast.Client {'closed' if is_closed else 'open'}, configured by {source}>"
 
     def __getstate__(self) -> dict[str, object]:
-        return {**vars(self), "_sessions": {}}  # The copy connects at its first use.
+        """A copy connects at its first use."""
+        return {**vars(self), "_sessions": {}, "_postponed": None}
 
     def ready(self, wait: Time = 60) -> None:
         """Waits until the servers grant locks. A wrong login raises at once."""
@@ -290,21 +298,25 @@ class Client:
 
     def _session(self) -> Session:
         """Returns the session of this process."""
-        return self._sessions.get(os.getpid()) or self._open_after_fork_or_copy()
+        return self._sessions.get(os.getpid()) or self._open_at_first_use()
 
-    def _open_after_fork_or_copy(self) -> Session:
+    def _open_at_first_use(self) -> Session:
+        """Opens the session of a forked child, a copy, or a client with a password function."""
         # This takes no mutex, because another thread could hold it during a fork.
+        postponed = self._postponed
         known = self._sessions.copy()
         for session in known.values():
             if session.closed or not session.is_inherited:
                 return session
-        session = self._sessions.setdefault(os.getpid(), self._open())
+        opened = postponed.open(self._open) if postponed else self._open()
+        session = self._sessions.setdefault(os.getpid(), opened)
+        self._postponed = None
         for parent_pid in known:
             self._sessions.pop(parent_pid, None)
         return session
 
     def _sessions_to_close(self) -> list[Session]:
-        """A new copy has no session yet, but needs one to remember that it is closed."""
+        """An unused client may have no session yet, but needs one to remember that it is closed."""
         return list(self._sessions.values()) or [self._session()]
 
 

@@ -1,9 +1,11 @@
 import os
 import uuid
 from contextlib import ExitStack
+from types import SimpleNamespace
 
 import holdfast
 import pytest
+from holdfast.testing import FakeServers
 from support import PATIENCE, Child, Server, script
 
 
@@ -33,6 +35,27 @@ def server(tmp_path_factory):
             return started
 
         yield start
+
+
+@pytest.fixture(params=["fake", "real"])
+def servers(request, server):
+    """Fake servers, and then a real one with the same controls."""
+    if request.param == "fake":
+        yield FakeServers()
+        return
+    node = server()
+    with ExitStack() as cleanup:
+
+        def client(listener=None, **more):
+            config = {"nodes": [node.url], **more}
+            return cleanup.enter_context(holdfast.Client(config, listener=listener))
+
+        yield SimpleNamespace(
+            client=client,
+            hold=lambda name, owner: client(owner=owner).lock(name).acquire(),
+            lose=lambda name: node.redis.delete("lock:" + name),
+            set_available=lambda _: node.stop(),
+        )
 
 
 @pytest.fixture

@@ -17,6 +17,8 @@ import redis
 
 ROOT = Path(__file__).resolve().parents[2]
 PATIENCE = 60  # Seconds. Only a test that fails waits this long.
+LONG = os.environ.get("HOLDFAST_TEST_LONG") == "1"
+SEED = os.environ.get("HOLDFAST_TEST_SEED") or "1"
 
 
 def until(condition):

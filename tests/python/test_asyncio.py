@@ -1,10 +1,14 @@
 import asyncio
+import gc
+import os
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 import holdfast
 import pytest
-from support import PATIENCE, descriptors, until
+from freezegun import freeze_time
+from support import LONG, PATIENCE, descriptors, until
 
 
 def test_explicit_calls(locks, name, taken):
@@ -146,3 +150,136 @@ def test_no_block_begins_with_a_lock_that_ended_behind_another_task(locks, name)
 
     errors = {type(error) for error in asyncio.run(main())}
     assert all(began_held) and errors <= {holdfast.LostError, holdfast.UndecidedError}
+
+
+def test_loops_that_close_leave_no_descriptors(locks, name):
+    async def main(number):
+        async with locks.lock(name, wait=PATIENCE):
+            if number % 10 == 0:  # This call is still waiting when the loop closes.
+                asyncio.create_task(locks.lock(name, wait=PATIENCE).acquire_async())
+                await asyncio.sleep(0)
+                for task in asyncio.all_tasks() - {asyncio.current_task()}:
+                    task.cancel()
+
+    before = descriptors()
+    gc.disable()  # The descriptors must not have to wait for the collector.
+    try:
+        for number in range(10_000 if LONG else 200):
+            asyncio.run(main(number))
+        assert len(os.listdir("/proc/self/fd")) < before + 10
+    finally:
+        gc.enable()
+
+
+@pytest.mark.parametrize("closes", [True, False])
+def test_clients_that_end_leave_no_descriptors_in_their_loop(name, closes):
+    async def main():
+        before, kept = descriptors(), []
+        for _ in range(20):
+            locks = holdfast.Client()
+            await locks.ready_async()
+            if closes:
+                await locks.close_async()
+                kept.append(locks)
+        del locks
+        # A closed client keeps only the descriptor of its own queue.
+        while descriptors() > before + len(kept):
+            await asyncio.sleep(0.02)
+
+    asyncio.run(asyncio.wait_for(main(), PATIENCE))
+
+
+def test_calls_need_no_executor_and_no_clock(locks, name):
+    async def main():
+        token = (await locks.lock(name, wait=PATIENCE).acquire_async()).detach()
+        async with await locks.attach_async(name, token):
+            assert (await locks.inspect_async(name)).held
+        await locks.close_async()
+        return set(threading.enumerate())
+
+    before = set(threading.enumerate())
+    with freeze_time("2020-01-01"):
+        assert asyncio.run(main()) <= before
+
+
+def test_a_loss_is_reported_after_the_loop_has_closed(locks, name):
+    request = locks.lock(name, ttl=1, auto_extend=False, wait=PATIENCE)
+    assert asyncio.run(request.acquire_async()).wait_lost(PATIENCE)
+
+
+def test_a_grant_to_a_stopped_loop_is_given_up(locks, other, name, queued):
+    loop = asyncio.new_event_loop()
+    with other.lock(name, wait=PATIENCE):
+        task = loop.create_task(locks.lock(name, ttl=1, wait=PATIENCE).acquire_async())
+        loop.run_until_complete(asyncio.to_thread(until, lambda: queued(name)))
+    with other.lock(name, wait=PATIENCE), pytest.raises(holdfast.UndecidedError):
+        loop.run_until_complete(task)
+    loop.close()
+
+
+def test_a_cancelled_attach_leaves_the_lock_alone(locks, other, name, taken):
+    async def main():
+        task = asyncio.create_task(locks.attach_async(name, token, ttl=30))
+        await asyncio.sleep(0)
+        until(lambda: other.inspect(name).remaining > 20)  # The loop does not learn of it.
+        task.cancel()
+        await asyncio.wait([task])
+
+    token = other.lock(name, ttl=20, wait=PATIENCE).acquire().detach()
+    asyncio.run(main())
+    locks.close()
+    assert taken(name) and other.attach(name, token).held
+
+
+def test_an_interruption_of_the_loop_loses_no_result(spawn):
+    """A profiler raises at each step of the package's callback, and then the loop runs on."""
+    spawn(
+        """
+        def interrupt(frame, event, _):
+            global left
+            if "_loop_calls" in frame.f_code.co_filename and "_deliver_event" in (
+                frame.f_code.co_name, frame.f_back.f_code.co_name
+            ):
+                left -= 1
+                if left == 0:
+                    raise KeyboardInterrupt
+
+        async def inspect():
+            return await asyncio.gather(*(locks.inspect_async(name) for _ in range(3)))
+
+        loop, lock = asyncio.new_event_loop(), locks.lock(name, wait=60).acquire()
+        left = step = 0
+        while left <= 0:
+            left = step = step + 1
+            task = loop.create_task(inspect())
+            try:
+                sys.setprofile(interrupt)
+                loop.run_until_complete(task)
+                sys.setprofile(None)
+            except KeyboardInterrupt:
+                pass
+            assert all(each.held for each in loop.run_until_complete(task))
+        assert step > 10
+    """
+    ).finish()
+
+
+def test_a_forked_child_may_use_the_loop_of_its_parent(spawn):
+    spawn(
+        """
+        async def use():
+            async with locks.lock(name, wait=60):
+                await asyncio.sleep(0.01)
+
+        loop = asyncio.new_event_loop()
+        for _ in range(3):
+            loop.run_until_complete(use())
+            if os.fork() == 0:
+                loop.run_until_complete(use())
+                asyncio.run(use())
+                locks.close()
+                loop.run_until_complete(asyncio.sleep(0))
+                os._exit(0)
+            assert os.wait()[1] == 0
+    """
+    ).finish()

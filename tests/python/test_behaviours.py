@@ -2,35 +2,16 @@
 import asyncio
 import copy
 import gc
+import pickle
+import time
+import weakref
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
-from types import SimpleNamespace
+from datetime import datetime, timezone
 
 import holdfast
 import pytest
 from freezegun import freeze_time
-from holdfast.testing import FakeServers
 from support import PATIENCE, until
-
-
-@pytest.fixture(params=["fake", "real"])
-def servers(request, server):
-    if request.param == "fake":
-        yield FakeServers()
-        return
-    node = server()
-    with ExitStack() as cleanup:
-
-        def client(listener=None, **more):
-            config = {"nodes": [node.url], **more}
-            return cleanup.enter_context(holdfast.Client(config, listener=listener))
-
-        yield SimpleNamespace(
-            client=client,
-            hold=lambda name, owner: client(owner=owner).lock(name).acquire(),
-            lose=lambda name: node.redis.delete("lock:" + name),
-            set_available=lambda _: node.stop(),
-        )
 
 
 @pytest.fixture
@@ -183,3 +164,118 @@ def test_a_background_release_refuses_no_call_and_logs_its_failure(locks, server
     until(lambda: "releasing the lock ['b']" in caplog.text)
     with pytest.raises(TypeError, match="release_in_background"):
         locks.lock("a", release_in_background="no")
+
+
+@pytest.mark.parametrize("source", ["acquire", "try_acquire", "attach"])
+def test_an_acquired_lock_works_in_a_block(locks, source):
+    def get():
+        if source == "attach":
+            return locks.attach("a", locks.lock("a").acquire().detach())
+        return getattr(locks.lock("a"), source)()
+
+    async def use(lock):
+        async with lock as entered:
+            assert entered is lock and lock.held
+
+    lock = get()
+    with lock as entered:
+        assert entered is lock and lock.held
+        with pytest.raises(holdfast.DeadlockError, match="already"), lock:
+            pass
+        with pytest.raises(holdfast.DeadlockError):
+            locks.lock("a", wait=PATIENCE).acquire()
+        assert lock.held
+    with pytest.raises(holdfast.LostError, match="was released"), lock:
+        pytest.fail("the block began without its lock")
+    asyncio.run(use(get()))
+    assert not locks.inspect("a").held
+
+
+def test_a_block_on_an_acquired_lock_reports_a_loss(locks):
+    with pytest.raises(holdfast.LostError):
+        with locks.lock("a", ttl=1, auto_extend=False).acquire() as lock:
+            assert lock.wait_lost(PATIENCE)
+
+
+def test_a_lock_belongs_to_the_thread_of_its_block(locks, caplog):
+    def work(lock):
+        with lock:
+            entered.append(lock)
+            until(lambda: len(entered) == 2)
+
+    entered = []
+    with ThreadPoolExecutor(1) as pool:
+        working = pool.submit(work, locks.lock("a").acquire())
+        until(lambda: entered)
+        with pytest.raises(holdfast.HeldError) as refused:
+            locks.lock("a").acquire()
+        entered.append(None)
+        working.result()
+    assert type(refused.value) is holdfast.HeldError and "deadlock" not in caplog.text
+
+
+def test_a_refused_run_knows_how_the_earlier_one_has_ended(locks):
+    def outcome(job):
+        with pytest.raises(holdfast.AlreadyRunError) as refused:
+            locks.run_once(job, per=3600).acquire()
+        return pickle.loads(pickle.dumps(refused.value)).outcome
+
+    with locks.run_once("good", per=3600):
+        assert outcome("good") is None
+    with pytest.raises(KeyError), locks.run_once("bad", per=3600).acquire():
+        raise KeyError
+    assert (outcome("good"), outcome("bad")) == ("ok", "KeyError")
+
+
+def test_the_present_moment_as_a_scheduled_time_is_logged_once(locks, caplog):
+    second = int(time.time())
+    with freeze_time(datetime.fromtimestamp(second, timezone.utc)):
+        locks.run_once("whole second", at=second)
+        locks.run_once("earlier", at=second - 60.5)
+        locks.run_once("with a period", at=second - 0.5, per=60)
+        assert "each replica" not in caplog.text
+        for at in second - 0.5, datetime.fromtimestamp(second - 0.25, timezone.utc):
+            with locks.run_once("now", at=at) as run:
+                assert run.held
+    assert caplog.text.count("each replica") == 1 and "'now'" in caplog.text
+
+
+def test_a_lost_lock_is_freed_but_a_held_one_stays(locks):
+    request = locks.lock("kept", ttl=1, auto_extend=False)
+    kept = request.acquire()
+    locks.lock("held").acquire()
+    dropped = weakref.ref(locks.lock("dropped", ttl=1, auto_extend=False).acquire()._claim)
+    until(lambda: dropped() is None)
+    assert kept.wait_lost(PATIENCE) and locks.inspect("held").held
+    with pytest.raises(holdfast.LostError, match="kept"):
+        request.release()
+
+
+def test_a_listener_has_each_event_when_its_call_returns(servers):
+    def listen(event):
+        time.sleep(0.001)
+        events.append(event.type)
+
+    async def use():
+        async with locks.lock("a", wait=PATIENCE):
+            assert events[-1:] == ["acquired"]
+        assert events[-1:] == ["released"]
+
+    events = []
+    locks = servers.client(listener=listen)
+    for _ in range(20):
+        with locks.lock("a", wait=PATIENCE):
+            assert events[-1:] == ["acquired"]
+        assert events[-1:] == ["released"]
+        asyncio.run(use())
+    locks.lock("a", wait=PATIENCE).acquire()
+    locks.close()
+    until(lambda: events == ["acquired", "released"] * 41)
+
+
+def test_the_metrics_of_clients_are_joined(servers):
+    texts = [servers.client().metrics(client=name) for name in ("one", "two")]
+    joined = holdfast.join_metrics(*texts, "").splitlines()
+    assert sorted(joined) == sorted({line for text in texts for line in text.splitlines()})
+    with pytest.raises(TypeError, match="join_metrics"):
+        holdfast.join_metrics(texts)

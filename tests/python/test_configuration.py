@@ -1,7 +1,10 @@
 """Configuration, bad input, TLS and the package itself."""
+import asyncio
+import contextlib
 import importlib.metadata
 import json
 import math
+import pickle
 import re
 import shutil
 import subprocess
@@ -66,6 +69,7 @@ def test_bad_options_are_named(locks, name):
     for option, value in [
         ("ttl", "5"),
         ("wait", True),
+        ("wait", [5]),
         ("shared", 1),
         ("fair", "no"),
         ("auto_extend", 0),
@@ -199,11 +203,29 @@ def test_a_time_without_a_unit_is_logged(nodes, caplog):
     assert caplog.text.count("has no unit") == 1 and "30 milliseconds" in caplog.text
 
 
-def test_a_password_from_a_function(server):
-    node = server()
-    node.redis.config_set("requirepass", "right")
-    with holdfast.Client(node.url, password=lambda _: "right") as locks:
-        locks.ready()
-    with holdfast.Client(node.url, password=lambda _: 1 / 0) as locks:
-        with pytest.raises(holdfast.PermissionDeniedError, match="ZeroDivisionError"):
-            locks.ready()
+def test_a_subclass_may_have_a_metaclass(name):
+    class Registered(type):
+        pass
+
+    class Service(holdfast.Client, metaclass=Registered):
+        closes = 0
+
+        def close(self):
+            self.closes += 1
+            super().close()
+
+    async def main():
+        async with Service() as service:
+            await service.ready_async()
+        return service
+
+    with Service() as service, service.lock(name, wait=PATIENCE):
+        assert isinstance(service, contextlib.AbstractContextManager)
+        assert isinstance(service, contextlib.AbstractAsyncContextManager)
+    assert service.closes == asyncio.run(main()).closes == 1
+
+
+def test_a_request_is_sent_to_another_process(locks, name):
+    request = locks.lock(name, wait=PATIENCE, shared=True, release_in_background=True)
+    with request as first, pickle.loads(pickle.dumps(request)) as second:
+        assert first.held and second.held

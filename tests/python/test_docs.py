@@ -1,5 +1,6 @@
 """Runs the code of README.md, docs/python.md and docs/examples/python."""
 import asyncio
+import os
 import re
 import subprocess
 import time
@@ -7,6 +8,7 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
+import celery
 import holdfast
 import pytest
 from prometheus_client import generate_latest
@@ -166,3 +168,46 @@ def test_celery(python, server, tmp_path):
             for host in "ab"
         ]
     )
+
+
+FAILING_REPORTS = """
+import celery_job
+app = celery_job.app
+
+def write_report(due):
+    if due % 10 == 1:
+        raise ConnectionError
+
+celery_job.write_report = write_report
+"""
+
+
+def test_a_celery_retry_reports_only_a_real_success(python, server, tmp_path):
+    (tmp_path / "failing.py").write_text(FAILING_REPORTS)
+    node, broker = server().url, server().url
+    worker = python(
+        *"-m celery --app failing worker --concurrency=2 --without-mingle --loglevel=info".split(),
+        cwd=tmp_path,
+        PYTHONPATH=f"{os.environ['PYTHONPATH']}:{EXAMPLES}",
+        HOLDFAST_NODES=node,
+        CELERY_BROKER_URL=broker,
+        CELERY_RESULT_BACKEND=broker,
+        REPORT_PERIOD="1",
+    )
+    app = celery.Celery(broker=broker, backend=broker, set_as_current=False)
+
+    def send(due):
+        return app.send_task("report", [due]).id
+
+    def state(task):
+        until(lambda: app.backend.get_state(task) in ("SUCCESS", "FAILURE"))
+        return app.backend.get_state(task)
+
+    start = int(time.time()) // 10 * 10 - 60
+    assert [state(send(start)) for _ in range(2)] == ["SUCCESS", "SUCCESS"]
+    assert [state(send(start + 1)) for _ in range(2)] == ["FAILURE", "FAILURE"]
+    with holdfast.Client(node) as locks:
+        with locks.run_once("report", at=start + 2, wait=PATIENCE):
+            assert state(send(start + 2)) == "FAILURE"  # The run outlasts all retries.
+        assert state(send(start + 2)) == "SUCCESS"
+    assert sum("Retry in" in line for line in worker.lines) == 10

@@ -175,9 +175,10 @@ def test_close_cancels_waits_and_releases_locks(locks, other, name, queued, take
     with other.lock(name, wait=PATIENCE), ThreadPoolExecutor(1) as pool:
         waiter = pool.submit(locks.lock(name, wait=PATIENCE).acquire)
         until(lambda: queued(name))
+        lock = locks.lock(name + "2", wait=PATIENCE).acquire()
+        locks.close()
         with pytest.raises(holdfast.LostError, match="closed"):
-            with locks.lock(name + "2", wait=PATIENCE):
-                locks.close()
+            lock.release()
         assert isinstance(waiter.exception(PATIENCE), holdfast.CancelledError)
     assert not taken(name + "2")
     with pytest.raises(holdfast.CancelledError):

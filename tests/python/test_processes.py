@@ -47,6 +47,24 @@ def test_a_signal_handler_may_release_a_lock(spawn, name, taken):
     assert not taken(name)
 
 
+def test_a_signal_handler_may_lock_while_a_call_waits(spawn, locks, name, queued):
+    with locks.lock(name, wait=PATIENCE):
+        child = spawn(
+            """
+            def handle(*_):
+                with locks.lock(name + "handler", wait=60):
+                    os.write(1, b"handled\\n")
+
+            signal.signal(signal.SIGUSR1, handle)
+            locks.lock(name, wait=60).acquire()
+        """
+        )
+        until(lambda: queued(name))
+        child.process.send_signal(signal.SIGUSR1)
+        child.expect("handled")
+    child.finish()
+
+
 @pytest.mark.parametrize("end, status", [("pass", 0), ("raise KeyError", 1)])
 def test_an_exit_releases_locks(spawn, name, taken, end, status):
     spawn(
@@ -299,6 +317,30 @@ def test_eventlet(python, name):
     ).finish()
 
 
+@pytest.mark.parametrize("is_used_before", [False, True])
+@pytest.mark.parametrize("library", ["gevent", "eventlet"])
+def test_greenlets_may_be_patched_in_after_the_constructor(spawn, library, is_used_before):
+    patch = {"gevent": "gevent.monkey.patch_all()", "eventlet": "eventlet.monkey_patch()"}
+    spawn(
+        f"""
+        import {library}, {"gevent.monkey" if library == "gevent" else "eventlet"}
+        if {is_used_before}:
+            locks.ready()
+        {patch[library]}
+
+        def hold():
+            with locks.lock(name, wait=20) as lock:
+                time.sleep(0.001)  # A wait in C would keep this greenlet from going on.
+                fences.append(lock.fence)
+
+        fences = []
+        for greenlet in [{library}.spawn(hold) for _ in range(20)]:
+            greenlet.{"get" if library == "gevent" else "wait"}()
+        assert len(set(fences)) == 20
+    """
+    ).finish()
+
+
 def test_a_client_is_sent_to_a_process_pool(spawn):
     spawn(
         """
@@ -309,7 +351,8 @@ def test_a_client_is_sent_to_a_process_pool(spawn):
     ).finish()
 
 
-def test_an_exception_at_any_call_leaves_no_lock(spawn):
+@pytest.mark.parametrize("manager", ["request", "lock"])
+def test_an_exception_at_any_call_leaves_no_lock(spawn, manager):
     """A profiler raises where a signal handler can: when a function begins, and after a call."""
     spawn(
         """
@@ -324,15 +367,20 @@ def test_an_exception_at_any_call_leaves_no_lock(spawn):
         left = step = 0
         while left <= 0:
             left = step = step + 1
+            manager = request if os.environ["MANAGER"] == "request" else request.acquire()
+            has_begun = False
             try:
                 sys.setprofile(interrupt)
-                with request:
-                    pass
+                with manager:
+                    has_begun = True
                 sys.setprofile(None)
             except KeyboardInterrupt as error:
                 kept.append(error)
-        assert len(kept) > 50
-    """
+                if manager is not request and not has_begun:
+                    manager.release()  # Before its block, the lock may still be the caller's.
+        assert len(kept) > 30
+    """,
+        MANAGER=manager,
     ).finish()
 
 

@@ -1,0 +1,241 @@
+"""close() and running blocks, on the fake and on real servers."""
+import asyncio
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, suppress
+
+import holdfast
+import pytest
+from support import PATIENCE, until
+
+
+@pytest.fixture
+def locks(servers):
+    client = servers.client()
+    client.ready()
+    return client
+
+
+@pytest.fixture
+def other(servers):
+    client = servers.client()
+    client.ready()
+    return client
+
+
+@pytest.fixture
+def pool():
+    with ThreadPoolExecutor(4) as executor:
+        yield executor
+
+
+def entered_by_stack(request):
+    stack = ExitStack()
+    stack.lock = stack.enter_context(request)
+    return stack
+
+
+BLOCKS = {
+    "request": lambda request: request,
+    "lock": lambda request: request.acquire(),
+    "stack": entered_by_stack,
+}
+
+
+@pytest.mark.parametrize("kind", BLOCKS)
+def test_a_block_is_told_to_stop_and_keeps_its_lock(locks, other, pool, caplog, kind):
+    def work():
+        with BLOCKS[kind](locks.lock("a", ttl=1)) as entered:
+            lock = getattr(entered, "lock", entered)
+            began.set()
+            assert lock.wait_lost(PATIENCE) and not lock.held
+            with pytest.raises(holdfast.LostError, match="closed"):
+                lock.check()
+            may_end.wait(PATIENCE)
+
+    began, may_end = threading.Event(), threading.Event()
+    outside = locks.lock("outside").acquire()
+    working = pool.submit(work)
+    assert began.wait(PATIENCE)
+    closing = pool.submit(locks.close)
+    until(lambda: "close() waits" in caplog.text)  # That takes longer than the ttl.
+    assert other.inspect("a").held and not closing.done()
+    assert outside.wait_lost(0) and other.lock("outside", wait=PATIENCE).acquire()
+    with pytest.raises(holdfast.CancelledError):
+        locks.lock("b").acquire()
+    may_end.set()
+    closing.result(PATIENCE)
+    assert not other.inspect("a").held and working.result(PATIENCE) is None
+    assert caplog.text.count("close() waits") == 1 and "['a']" in caplog.text
+
+
+def test_a_waiting_call_is_cancelled_while_a_block_runs(locks, other, pool):
+    with other.lock("busy"), locks.lock("a"):
+        waiter = pool.submit(locks.lock("busy", wait=PATIENCE).acquire)
+        until(waiter.running)
+        locks.close()
+        assert isinstance(waiter.exception(PATIENCE), holdfast.CancelledError)
+
+
+def test_a_close_inside_a_block_ends_with_that_block(locks, other):
+    locks.lock("outside").acquire()
+    with locks.lock("a") as lock:
+        locks.close()
+        locks.close()
+        assert not lock.held and other.inspect("a").held
+        assert other.lock("outside", wait=PATIENCE).acquire()
+    assert not other.inspect("a").held
+
+
+def test_the_client_disconnects_after_its_last_block(server):
+    node = server()
+    locks = holdfast.Client(node.url)
+    with locks.lock("a", wait=PATIENCE):
+        locks.close()
+        assert len(node.redis.client_list()) > 1
+    until(lambda: len(node.redis.client_list()) == 1)
+
+
+def test_two_blocks_that_close_do_not_wait_for_each_other(locks, pool):
+    @locks.atomize(lambda name: name)
+    def work(name):
+        both_began.wait(PATIENCE)
+        locks.close()
+        return name
+
+    both_began = threading.Barrier(2)
+    assert list(pool.map(work, "ab", timeout=PATIENCE)) == ["a", "b"]
+
+
+def test_a_block_whose_lock_is_lost_is_not_awaited(locks, pool):
+    def work():
+        with locks.lock("a", ttl=1, auto_extend=False):
+            began.set()
+            closed.wait(2 * PATIENCE)
+
+    began, closed = threading.Event(), threading.Event()
+    working = pool.submit(work)
+    assert began.wait(PATIENCE)
+    locks.close()
+    assert not working.done()
+    closed.set()
+    assert "closed" not in str(working.exception(PATIENCE))
+    assert isinstance(working.exception(), holdfast.LostError)
+
+
+@pytest.mark.parametrize("checks, outcome", [(False, "ok"), (True, "the client was closed")])
+def test_the_outcome_of_a_job_that_is_told_to_stop(locks, other, checks, outcome):
+    with suppress(holdfast.LostError), locks.run_once("job", per=3600) as run:
+        locks.close()
+        if checks:
+            run.check()
+    with pytest.raises(holdfast.AlreadyRunError) as refused:
+        other.run_once("job", per=3600).acquire()
+    assert refused.value.outcome == outcome
+
+
+def test_an_awaited_close_waits_for_other_tasks(locks, other):
+    async def work(began):
+        async with locks.lock("a") as lock:
+            began.set()
+            await lock.wait_lost_async()
+            await asyncio.sleep(0.05)
+            steps.append(other.inspect("a").held)
+
+    async def main():
+        began = asyncio.Event()
+        async with locks:
+            task = asyncio.create_task(work(began))
+            await began.wait()
+        steps.append(other.inspect("a").held)
+        await task
+
+    steps = []
+    asyncio.run(main())
+    assert steps == [True, False]
+
+
+CLOSES_IN_A_TASK = {
+    "awaited": lambda locks: locks.close_async(),
+    "by a child task": lambda locks: asyncio.create_task(locks.close_async()),
+    "by to_thread": lambda locks: asyncio.to_thread(locks.close),
+}
+
+
+@pytest.mark.parametrize("way", CLOSES_IN_A_TASK)
+def test_a_task_does_not_wait_for_its_own_block(locks, other, way):
+    async def main():
+        async with locks.lock("a"):
+            await asyncio.wait_for(CLOSES_IN_A_TASK[way](locks), PATIENCE)
+            assert other.inspect("a").held
+
+    asyncio.run(main())
+    assert not other.inspect("a").held
+
+
+def test_a_blocking_close_does_not_wait_for_the_tasks_of_its_thread(locks, other):
+    async def work(began):
+        async with locks.lock("a") as lock:
+            began.set()
+            return await lock.wait_lost_async()
+
+    async def main():
+        began = asyncio.Event()
+        task = asyncio.create_task(work(began))
+        await began.wait()
+        locks.close()
+        assert other.inspect("a").held and await task
+
+    asyncio.run(main())
+    assert not other.inspect("a").held
+
+
+def test_no_block_loses_its_lock_in_a_race_with_close(servers, pool):
+    def work(locks, name):
+        with suppress(holdfast.CancelledError):
+            while True:
+                with locks.lock(name, wait=PATIENCE) as lock:  # A loss would raise LostError.
+                    assert lock.fence > 0
+
+    for turn in range(30):
+        locks = servers.client()
+        workers = [pool.submit(work, locks, name) for name in "aabc"]
+        time.sleep(turn / 2000)
+        locks.close()
+        assert [worker.result(PATIENCE) for worker in workers] == [None] * 4
+
+
+def test_a_signal_handler_may_close_the_client(spawn, name, taken):
+    child = spawn(
+        """
+        signal.signal(signal.SIGTERM, lambda *_: locks.close())
+        with locks.lock(name, ttl=30, wait=60) as lock:
+            print("began")
+            print("told", lock.wait_lost())
+            sys.stdin.read()
+    """
+    )
+    child.expect("began")
+    child.process.terminate()
+    assert child.expect("told") == "True" and taken(name)
+    child.finish()
+    assert not taken(name)
+
+
+def test_a_close_at_exit_does_not_wait_for_a_daemon_thread(spawn, name, taken):
+    spawn(
+        """
+        import atexit
+        def work():
+            with locks.lock(name, ttl=30, wait=60):
+                began.set()
+                time.sleep(600)
+
+        began = threading.Event()
+        threading.Thread(target=work, daemon=True).start()
+        began.wait()
+        atexit.register(locks.close)
+    """
+    ).finish()
+    assert taken(name)

@@ -9,7 +9,7 @@ import os
 import time
 
 import holdfast
-from celery import Celery
+from celery import Celery, Task
 from celery.beat import BeatLazyFunc
 from celery.utils.log import get_task_logger
 
@@ -19,19 +19,30 @@ log = get_task_logger(__name__)
 locks = holdfast.Client()  # Each forked worker process opens its own connections.
 
 
-def report(due: int) -> None:
+def write_report(due: int) -> None:
+    log.warning("report %d: running", due)
+
+
+def report(task: Task, due: int) -> None:
+    """Succeeds only if the run for `due` has succeeded, on any host."""
     try:
         with locks.run_once("report", at=due, wait=60):
-            log.warning("report %d: running", due)
-    except (holdfast.AlreadyRunError, holdfast.HeldError) as error:
+            write_report(due)
+    except holdfast.HeldError as error:  # The previous run is still in progress.
+        raise task.retry(exc=error)
+    except holdfast.AlreadyRunError as error:
         log.warning("report %d: skipped: %s", due, error)
+        if error.outcome is None:  # The run is still in progress, or its worker has died.
+            raise task.retry(exc=error)
+        if error.outcome != "ok":  # The run has failed, and run_once does not repeat it.
+            raise
 
 
 def scheduled_time() -> int:
     return int(time.time()) // PERIOD * PERIOD
 
 
-app.task(name="report")(report)
+app.task(name="report", bind=True, max_retries=10, default_retry_delay=PERIOD / 10)(report)
 # Beat computes the scheduled time as it sends the task, so a delay in the broker has no effect.
 app.conf.beat_schedule = {
     "report": {"task": "report", "schedule": PERIOD, "args": [BeatLazyFunc(scheduled_time)]},

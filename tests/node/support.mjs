@@ -48,7 +48,7 @@ export async function startServer(args = () => []) {
     ]);
     for await (const line of server.lines) {
       if (!/ready to accept/i.test(line)) continue;
-      for (const handle of [server, server.stdin, server.stdout.resume()]) handle.unref();
+      for (const handle of [server, server.stdin, server.stdout.resume()]) handle.unref?.();
       return Object.assign(server, { port, url: `redis://127.0.0.1:${port}` });
     }
   }

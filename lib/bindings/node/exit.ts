@@ -3,13 +3,15 @@
 // A plain listener cannot do that, because the program may add its own at the last moment. Nor can
 // a wrapper around process.emit, because modules such as signal-exit replace that function.
 // So each of the three ways to exit has its own hook:
-// - The event loop runs out of work: microtasks still run after the listeners.
+// - The event loop runs out of work: microtasks still run after the listeners. Bun and Deno run
+//   none, so there a listener is moved to the end just before.
 // - process.exit() calls process.reallyExit() after the listeners.
 // - An uncaught exception is announced before the listeners, which can then be rearranged.
 
 type Action = () => void;
 type ReallyExit = (code?: number) => never;
 
+const runsMicrotasksAtExit = !process.versions.bun && !process.versions.deno;
 const actions = new Set<Action>();
 let exiting = false;
 
@@ -44,6 +46,16 @@ function onExit(): void {
   runActionsBeforeReallyExit();
 }
 
+/** The program may go on after `beforeExit`, and add listeners that must still come first. */
+function runActionsIfLastListener(): void {
+  if (process.listeners('exit').at(-1) === runActionsIfLastListener) runActions();
+}
+
+function onBeforeExit(): void {
+  process.off('exit', runActionsIfLastListener);
+  process.on('exit', runActionsIfLastListener);
+}
+
 /** Replaces the exit listeners by one that calls them, and then runs the actions in any case. */
 function runActionsAfterExitListeners(): void {
   const listeners = process.rawListeners('exit');
@@ -72,6 +84,7 @@ export function addExitAction(action: Action): void {
   if (actions.size === 0) {
     process.prependListener('exit', onExit);
     process.on('uncaughtExceptionMonitor', onUncaughtException);
+    if (!runsMicrotasksAtExit) process.on('beforeExit', onBeforeExit);
   }
   actions.add(action);
 }
@@ -81,5 +94,7 @@ export function removeExitAction(action: Action): void {
   if (actions.size === 0) {
     process.off('exit', onExit);
     process.off('uncaughtExceptionMonitor', onUncaughtException);
+    process.off('beforeExit', onBeforeExit);
+    process.off('exit', runActionsIfLastListener);
   }
 }

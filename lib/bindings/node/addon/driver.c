@@ -21,6 +21,7 @@ enum { kUvIdleType = 6, kUvPollType = 8 };  // UV_IDLE and UV_POLL of uv_handle_
 enum { kUvReadable = 1 };                   // UV_READABLE of uv_poll_event.
 
 static struct {
+  uint64_t (*hrtime)(void);
   size_t (*handle_size)(int type);
   void (*handle_set_data)(UvHandle* handle, void* data);
   void* (*handle_get_data)(const UvHandle* handle);
@@ -41,6 +42,7 @@ static void* FindUvFunction(const char* name) {
 }
 
 static void FindUvFunctions(void) {
+  uv.hrtime = FindUvFunction("uv_hrtime");
   uv.handle_size = FindUvFunction("uv_handle_size");
   uv.handle_set_data = FindUvFunction("uv_handle_set_data");
   uv.handle_get_data = FindUvFunction("uv_handle_get_data");
@@ -73,14 +75,22 @@ struct Driver {
   int open_handles;
 };
 
-// Does the pending I/O, and delivers at most one batch of events. A further batch waits for the
-// next iteration of the event loop, so that a steady load of calls starves no other I/O or timer.
+// The calls that one batch of results leads to are sent before the next batch is delivered. With
+// larger batches, the servers and JavaScript would take turns instead of working at the same time.
+enum { kLargestBatch = 32 };
+// After this time, further batches wait for the next iteration of the event loop, so that a steady
+// load of calls starves no other I/O or timer.
+enum { kLongestTurnNs = 500000 };
+
+// Does the pending I/O, and delivers the events.
 static void Drive(Driver* driver) {
+  const uint64_t end_of_turn = uv.hrtime() + kLongestTurnNs;
   size_t events = holdfast_queue_drive(driver->queue);
-  if (events > 0) {
-    driver->on_events(driver->data, events);
+  while (events > 0) {
+    driver->on_events(driver->data, events < kLargestBatch ? events : kLargestBatch);
     if (!driver->queue) return;                    // JavaScript has freed the client.
     events = holdfast_queue_drive(driver->queue);  // Sends the calls that JavaScript has started.
+    if (uv.hrtime() >= end_of_turn) break;
   }
   if (events > 0) {
     DriveSoon(driver);

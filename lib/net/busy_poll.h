@@ -10,18 +10,33 @@
 
 namespace holdfast::net {
 
-// Keeps the poll sets from polling on this thread for as long as it lives.
+// Keeps the poll sets from polling on this thread for as long as it lives. The thread may have an
+// event loop of its own, which can poll for them. Of nested objects, only the outermost counts.
 class NoBusyPolling {
  public:
-  NoBusyPolling() { ++depth_; }
-  ~NoBusyPolling() { --depth_; }
+  NoBusyPolling() {
+    if (outermost_ == nullptr) outermost_ = this;
+  }
+  ~NoBusyPolling() {
+    if (outermost_ == this) outermost_ = nullptr;
+  }
   NoBusyPolling(const NoBusyPolling&) = delete;
   NoBusyPolling& operator=(const NoBusyPolling&) = delete;
 
-  static bool IsActive() { return depth_ > 0; }
+  // Returns whether this thread must not poll, although that would pay `until` then.
+  static bool Prevents(core::TimePoint until) {
+    if (outermost_ == nullptr) return false;
+    outermost_->prevented_until_ = until;
+    return true;
+  }
+
+  // Returns the argument of the last Prevents(), or a time in the past.
+  core::TimePoint prevented_until() const { return prevented_until_; }
 
  private:
-  static inline thread_local int depth_ = 0;
+  static inline thread_local NoBusyPolling* outermost_ = nullptr;
+
+  core::TimePoint prevented_until_ = core::kLongAgo;
 };
 
 // The history of one kind of wait. Polling pays while such waits are short and frequent, and a

@@ -116,7 +116,10 @@ bool IoLoop::TryTurn(absl::AnyInvocable<void()> on_free) noexcept {
 // A caller that drives leaves by itself, when it has its answer.
 void IoLoop::AskDriverToLeave(absl::AnyInvocable<void()> on_free) {
   if (MustThreadStay()) return;
-  if (driver_ == Driver::kThread) asio::post(io_, [this] { thread_may_leave_ = true; });
+  const bool was_asked_before = !on_free_.empty();
+  if (driver_ == Driver::kThread && !was_asked_before) {
+    asio::post(io_, [this] { thread_may_leave_ = true; });
+  }
   on_free_.push_back(std::move(on_free));
 }
 
@@ -252,7 +255,7 @@ std::size_t IoLoop::RunOne(Clock::time_point deadline) {
 }
 
 void IoLoop::RunReadyHandlers() {
-  const net::NoBusyPolling no_polling;  // Polling for a reply would be a wait.
+  net::NoBusyPolling no_polling;  // Polling for a reply would be a wait.
   for (int count = 0; count < kMostHandlersInTurn; ++count) {
     if (io_.poll_one() == 0) return;
   }

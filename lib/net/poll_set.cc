@@ -352,8 +352,9 @@ void PollSet::ExpectReplies() {
 }
 
 bool PollSet::ShouldPoll(core::TimePoint now) const {
-  if (NoBusyPolling::IsActive()) return false;
-  return now < busy_poll_.PollUntil(oldest_request_) && reads_ % kSleepPeriod != 0;
+  const core::TimePoint until = busy_poll_.PollUntil(oldest_request_);
+  if (NoBusyPolling::Prevents(until)) return false;
+  return now < until && reads_ % kSleepPeriod != 0;
 }
 
 // While a handler is ready, Asio checks all its sockets and timers without sleeping. So a handler

@@ -25,16 +25,22 @@ void BlockingHandler(int /*signal*/) {
 class CDrivingTest : public CInterfaceTest {
  protected:
   CDrivingTest() {
-    holdfast_queue_free(queue_);
-    EXPECT_EQ(holdfast_queue_new_driving(client_, &queue_), nullptr);
-    EXPECT_THAT(Acquire({"connected"}, {{&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
-    EXPECT_THAT(Release(lock_), Is(HOLDFAST_OK));
+    OpenDriven("");
     struct sigaction action {};
     action.sa_handler = BlockingHandler;
     action.sa_flags = SA_RESTART;
     sigaction(SIGUSR1, &action, &earlier_action_);
   }
   ~CDrivingTest() override { sigaction(SIGUSR1, &earlier_action_, nullptr); }
+
+  // Replaces the client with a connected one, and the queue with one that drives it.
+  void OpenDriven(const std::string& settings) {
+    Open(nodes_, settings);
+    holdfast_queue_free(queue_);
+    EXPECT_EQ(holdfast_queue_new_driving(client_, &queue_), nullptr);
+    EXPECT_THAT(Acquire({"connected"}, {{&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
+    EXPECT_THAT(Release(lock_), Is(HOLDFAST_OK));
+  }
 
   // Does what an event loop does, until the call with `tag` has ended.
   Result DriveUntilDone(uint64_t tag) {
@@ -84,15 +90,31 @@ TEST_F(CDrivingTest, DescriptorShowsAnEventThatCameBeforeIt) {
 }
 
 TEST_F(CDrivingTest, DrivingDoesNotWaitForSilentServers) {
-  Open(nodes_, "commandTimeout: 20s\nlock: {ttl: 30s}");
-  holdfast_queue_free(queue_);
-  ASSERT_EQ(holdfast_queue_new_driving(client_, &queue_), nullptr);
-  ASSERT_THAT(Acquire({"connected"}, {{&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
+  OpenDriven("commandTimeout: 20s\nlock: {ttl: 30s}");
   for (const auto& server : nodes_) server->Stop();
   Start("a", 1, {{&O::wait_ms, 20'000}});
   for (int turn = 0; turn < 100; ++turn) EXPECT_EQ(holdfast_queue_drive(queue_), 0U);
   for (const auto& server : nodes_) server->Continue();
   EXPECT_THAT(DriveUntilDone(1), Is(HOLDFAST_OK));
+}
+
+TEST_F(CDrivingTest, ReplyIsNotExpectedForLongOrWithoutBusyPolling) {
+  for (const bool polls : {true, false}) {
+    OpenDriven(polls ? "" : "busyPoll: false");
+    for (int call = 0; call < 200; ++call) {
+      Start("a", 1, {{&O::shared, 1}, {&O::wait_ms, 20'000}});
+      holdfast_queue_drive(queue_);
+      if (!polls) {
+        EXPECT_EQ(holdfast_queue_expects_reply(queue_), 0);
+      }
+      ASSERT_THAT(DriveUntilDone(1), Is(HOLDFAST_OK));
+    }
+    for (const auto& server : nodes_) server->Stop();
+    Start("b", 2);
+    holdfast_queue_drive(queue_);
+    EXPECT_TRUE(Eventually([&] { return holdfast_queue_expects_reply(queue_) == 0; }));
+    for (const auto& server : nodes_) server->Continue();
+  }
 }
 
 TEST_F(CDrivingTest, ServesTheCallsOfAnotherClientAndOutlivesItsOwn) {

@@ -326,6 +326,10 @@ holdfast_error* holdfast_queue_next(holdfast_queue* queue, int timeout_ms, holdf
 
 size_t holdfast_queue_drive(holdfast_queue* queue) { return queue->events->Drive(); }
 
+int holdfast_queue_expects_reply(holdfast_queue* queue) {
+  return queue->events->ExpectsReply() ? 1 : 0;
+}
+
 void holdfast_queue_set_waker(holdfast_queue* queue, void (*wake)(void*), void* data) {
   queue->events->SetWaker([wake, data] { wake(data); });
 }

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "net/busy_poll.h"
+
 namespace holdfast::c {
 namespace {
 
@@ -12,6 +14,10 @@ using detail::IoLoop;
 
 // A visit delays signals for this long at most. Few round trips take longer.
 constexpr std::chrono::milliseconds kLongestVisit{5};
+
+// An event loop that polls does not yield its processor, which the server may be waiting for. So
+// after a reply has failed to come in time, polling pauses for 100 times as long as it has lasted.
+constexpr std::chrono::milliseconds kPauseAfterVainPolling{30};
 
 bool ChangeEpollSet(const net::UniqueFd& set, int operation, int descriptor) {
   epoll_event readable = {};
@@ -134,9 +140,24 @@ void DrivingQueue::TryTurn(IoLoop& loop) {
   const bool wants_loop = has_new_calls_.exchange(false);
   absl::AnyInvocable<void()> on_free;
   if (wants_loop && flag_ != nullptr) on_free = [flag = flag_] { flag->Raise(); };
+  net::NoBusyPolling no_polling;
   const bool has_driven = loop.TryTurn(std::move(on_free));
+  reply_expected_by_.reset();
+  if (no_polling.prevented_until() != core::kLongAgo) {
+    reply_expected_by_ = no_polling.prevented_until();
+  }
   // While another thread drives, each reply would wake the reader again and again, in vain.
   WatchSockets(has_driven);
+}
+
+bool DrivingQueue::ExpectsReply() {
+  if (!reply_expected_by_) return false;
+  const core::TimePoint now = net::Now();
+  if (now < polling_resumes_at_) return false;
+  if (now < *reply_expected_by_) return true;
+  reply_expected_by_.reset();
+  polling_resumes_at_ = now + kPauseAfterVainPolling;
+  return false;
 }
 
 // If this fails, the client's thread reads the replies a moment later.

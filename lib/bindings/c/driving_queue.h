@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "bindings/c/queue.h"
@@ -37,6 +38,7 @@ class DrivingQueue final : public Queue {
 
   int Descriptor() override;
   std::size_t Drive() override;
+  bool ExpectsReply() override;
   bool OnCallStarted(const detail::IoLoop& loop, detail::IoLoop::Kind kind) override;
 
   // Does the same as the other AwaitEvent() for a caller that has `blocked` signals already. They
@@ -77,6 +79,8 @@ class DrivingQueue final : public Queue {
   // Only the reader uses the remaining members.
   net::UniqueFd epoll_;
   bool watches_sockets_ = false;
+  std::optional<core::TimePoint> reply_expected_by_;
+  core::TimePoint polling_resumes_at_ = core::kLongAgo;
 };
 
 }  // namespace holdfast::c

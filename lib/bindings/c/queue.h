@@ -62,10 +62,11 @@ class Queue {
   // later, because locks keep the queue alive.
   void Close();
 
-  // These implement holdfast_queue_next, _fd, _drive and _set_waker.
+  // These implement holdfast_queue_next, _fd, _drive, _expects_reply and _set_waker.
   absl::StatusOr<Event> Next(int timeout_ms);
   virtual int Descriptor() = 0;
   virtual std::size_t Drive();
+  virtual bool ExpectsReply() { return false; }
   virtual void SetWaker(std::function<void()> /*wake*/) {}
 
   // Announces a call whose result will come to this queue. Returns whether the queue's reader will

@@ -4,6 +4,7 @@
 // - A poll handle fires when a reply has arrived.
 // - An idle handle is active while requests wait to be sent, or events to be taken. It fires before
 //   the loop sleeps, so all calls of a tick share one write. Fake timers cannot hold it back.
+//   It also keeps the loop from sleeping while a reply is so near that a wake-up would cost more.
 #include "driver.h"
 
 #include <dlfcn.h>
@@ -73,6 +74,7 @@ struct Driver {
   UvHandle* poll;
   UvHandle* idle;
   int open_handles;
+  bool must_drive;  // Requests wait to be sent, or events to be taken.
 };
 
 // The calls that one batch of results leads to are sent before the next batch is delivered. With
@@ -81,6 +83,17 @@ enum { kLargestBatch = 32 };
 // After this time, further batches wait for the next iteration of the event loop, so that a steady
 // load of calls starves no other I/O or timer.
 enum { kLongestTurnNs = 500000 };
+
+static void OnIdle(UvHandle* idle);
+
+// Lets the event loop sleep, unless there is work to do or a reply is about to arrive.
+static void UpdateIdleHandle(Driver* driver) {
+  if (driver->must_drive || holdfast_queue_expects_reply(driver->queue)) {
+    uv.idle_start(driver->idle, OnIdle);
+  } else {
+    uv.idle_stop(driver->idle);
+  }
+}
 
 // Does the pending I/O, and delivers the events.
 static void Drive(Driver* driver) {
@@ -92,14 +105,18 @@ static void Drive(Driver* driver) {
     events = holdfast_queue_drive(driver->queue);  // Sends the calls that JavaScript has started.
     if (uv.hrtime() >= end_of_turn) break;
   }
-  if (events > 0) {
-    DriveSoon(driver);
-  } else {
-    uv.idle_stop(driver->idle);
-  }
+  driver->must_drive = events > 0;
+  UpdateIdleHandle(driver);
 }
 
-static void OnIdle(UvHandle* idle) { Drive(uv.handle_get_data(idle)); }
+static void OnIdle(UvHandle* idle) {
+  Driver* driver = uv.handle_get_data(idle);
+  if (driver->must_drive) {
+    Drive(driver);
+  } else {
+    UpdateIdleHandle(driver);
+  }
+}
 
 static void OnReadable(UvHandle* poll, int status, int events) {
   (void)status;  // The queue's descriptor has no errors, and only one kind of event.
@@ -137,7 +154,9 @@ Driver* StartDriver(napi_env env, holdfast_queue* queue, EventsCallback* on_even
 }
 
 void DriveSoon(Driver* driver) {
-  if (driver) uv.idle_start(driver->idle, OnIdle);
+  if (!driver) return;
+  driver->must_drive = true;
+  UpdateIdleHandle(driver);
 }
 
 // libuv uses a handle until this callback, which comes in a later phase of the loop.

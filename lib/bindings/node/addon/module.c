@@ -31,7 +31,10 @@ static void CloseAllClients(void) {
   pthread_mutex_unlock(&all_clients_mutex);
 }
 
-__attribute__((constructor)) static void CloseAllClientsAtExit(void) { atexit(CloseAllClients); }
+__attribute__((constructor)) static void CloseAllClientsAtExit(void) {
+  atexit(CloseAllClients);
+  at_quick_exit(CloseAllClients);  // Bun exits in this way.
+}
 
 // --- The methods of NativeClient (native.ts) that do not concern a lock -------------------------
 

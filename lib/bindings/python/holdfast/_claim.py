@@ -185,16 +185,17 @@ class Claim:
         log.warning("releasing the lock %s: %s", list(self.names), error)
 
     def _can_release_in_background(self) -> bool:
-        # The block must report a loss. A closed session, also at exit, may not finish the release.
+        """A block waits after all if it must report a loss, or if the session is about to end."""
         return self.remaining_seconds() > 0 and not self.session.closed
 
     def _end_block_in_background(self, outcome: bytes) -> None:
+        """Starts the release without waiting for it. A failure is logged later."""
         call = self.session.relayed_call()
-        call.done.wakers[partial(_end_background_release, call.tag)] = None
+        call.done.call_when_set(partial(_end_background_release, call.tag))
         self._start_release(call, outcome)
         self._forget_block()
         background_releases[call.tag] = (self, call)
-        if call.done.is_set:
+        if call.done.is_set:  # It has finished before it was listed.
             _end_background_release(call.tag)
 
     def abandon_block(self, outcome: str = "interrupted") -> None:
@@ -242,6 +243,7 @@ class Claim:
     # The tables at the top of this file.
 
     def _deactivate(self, reason: Error | None = None) -> None:
+        """Removes the claim from the tables, and wakes those who wait for its end."""
         active_claims.pop(self.tag, None)
         self._unlist_as_held()
         self.ended.set(reason)
@@ -251,7 +253,8 @@ class Claim:
             held_claims.setdefault((self.caller, name), []).append(self)
 
     def _unlist_as_held(self) -> None:
-        # Each step is atomic, so other threads and signal handlers need no mutex.
+        # This takes out each list, and puts the other claims back. Each of those steps is atomic,
+        # so other threads and signal handlers need no mutex.
         for name in self.names:
             key = (self.caller, name)
             for claim in held_claims.pop(key, ()):
@@ -283,4 +286,4 @@ def _end_background_release(tag: int) -> None:
 
 
 async def _do_nothing() -> None:
-    pass
+    """`async with` awaits this if the end of its block has nothing to wait for."""

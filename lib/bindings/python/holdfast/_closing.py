@@ -60,19 +60,20 @@ def _close(session: Session, own_blocks: set[Block], patience: float) -> None:
     try:
         releases = _end_claims(session)
         _await_blocks(session, is_in_block=bool(own_blocks), patience=patience)
-    except BaseException:
+    except BaseException:  # Closing must finish even after Ctrl-C.
         start_hidden_thread(partial(_disconnect_after_blocks, session))
         raise
     if _claims_in_blocks(session):
         start_hidden_thread(partial(_disconnect_after_blocks, session))
     else:
         session.disconnect()
-    for release in releases:
+    for release in releases:  # The caller expects these locks to be free.
         if not release.done.wait(_PATIENCE_FOR_RELEASES_SECONDS):
             break
 
 
 def _is_exit_handler() -> bool:
+    """Python marks the main thread as ended before it runs the exit handlers on it."""
     thread = threading.current_thread()
     return thread is threading.main_thread() and not thread.is_alive()
 
@@ -144,6 +145,7 @@ def _await_blocks(session: Session, is_in_block: bool, patience: float) -> None:
 
 
 def _is_worth_waiting_for(claim: Claim, waiter_is_in_block: bool) -> bool:
+    """Whether the claim's block still has its lock, and can end while close() waits."""
     block = claim.block
     if block is None or not claim.is_active:
         return False

@@ -36,12 +36,17 @@ def check_after_refusal(wanted: Claim, refusal: Error) -> None:
 
 
 def _check_name(wanted: Claim, name: str, is_async: bool) -> None:
+    """Checks one of the wanted names against the caller's own locks."""
     own = _own_claims(wanted, name)
     if not _excludes(own, wanted):
         return
-    lasting = [claim for claim in own if _is_in_with_statement(claim)]
-    if not _excludes(lasting, wanted) and not _other_code_may_run(is_async):
-        lasting += [claim for claim in own if claim not in lasting and _outlasts(claim, wanted)]
+    # Only the locks that are sure to last for the whole wait make the deadlock certain.
+    nobody_can_release = not _other_code_may_run(is_async)
+    lasting = [
+        claim
+        for claim in own
+        if _is_in_with_statement(claim) or (nobody_can_release and _outlasts(claim, wanted))
+    ]
     if _excludes(lasting, wanted):
         raise DeadlockError(_describe(name))
     wanted.session.warn_once(

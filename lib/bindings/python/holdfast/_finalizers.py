@@ -25,7 +25,7 @@ def when_dropped(owner: object, function: Callable[[], object]) -> weakref.final
 
 
 def free_queue_when_dropped(queue: c_void_p) -> None:
-    address = c_void_p(queue.value)
+    address = c_void_p(queue.value)  # The finalizer needs a copy, which keeps no `queue` alive.
     when_dropped(queue, partial(library().holdfast_queue_free, address))
 
 

@@ -18,7 +18,7 @@ class Lock:
     """
 
     names: tuple[str, ...]
-    fence: int  #: The fencing token. With several names, that of the first in byte order.
+    fence: int = 0  #: The fencing token. With several names, that of the first in byte order.
     fences: dict[str, int]  #: The fencing token of each name.
     slot: int | None  #: The number of a permit, from 1. Fencing tokens rise only within a slot.
 

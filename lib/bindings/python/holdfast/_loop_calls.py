@@ -47,6 +47,7 @@ class LoopQueue:
         self._pid = os.getpid()
         self._event = Event()
         self._drive_is_scheduled = False
+        self._is_staying_awake = False
         self._descriptor = library().holdfast_queue_fd(self.handle)
         if self._descriptor < 0:
             raise OtherError("the process has no file descriptor left for an event loop's queue")
@@ -60,9 +61,19 @@ class LoopQueue:
         if len(self.unfinished) == 1:
             event_count = library().holdfast_queue_drive(self.handle)
             if event_count == 0:
+                if not self._is_staying_awake:
+                    self._stay_awake()
                 return
+        # Events are delivered only by a callback, so that each call lets other tasks run.
         self.loop.call_soon(self._drive)
         self._drive_is_scheduled = True
+
+    def _stay_awake(self) -> None:
+        """Keeps the loop from sleeping while a reply is due sooner than it could wake up."""
+        self._is_staying_awake = False
+        if self.unfinished and library().holdfast_queue_expects_reply(self.handle):
+            self.loop.call_soon(self._stay_awake)
+            self._is_staying_awake = True
 
     def stop_soon(self) -> None:
         """Makes the loop deliver the last results, and drop this queue. Any thread may call it."""
@@ -75,9 +86,11 @@ class LoopQueue:
         self.loop.remove_reader(self._descriptor)
 
     def _on_readable(self) -> None:
-        if not self._drive() and self._pid not in (os.getpid(), os.getppid()):
-            # A forked child shares the epoll instance of an inherited loop with its parent.
-            # It may remove the parent's descriptor only after the parent has gone.
+        event_count = self._drive()
+        # A forked child cannot read its parent's queue, whose descriptor may stay readable. But it
+        # shares the loop's epoll instance, so it may remove the reader only if the parent has gone.
+        owner_has_gone = event_count == 0 and self._pid not in (os.getpid(), os.getppid())
+        if owner_has_gone:
             self.loop.remove_reader(self._descriptor)
 
     def _drive(self) -> int:
@@ -91,7 +104,7 @@ class LoopQueue:
                 self._deliver_event()
             return count
         except Error:
-            raise
+            raise  # Another try would fail again.
         except BaseException:
             # After KeyboardInterrupt the loop may run again, and the descriptor may show nothing.
             self.loop.call_soon(self._drive)

@@ -201,6 +201,9 @@ class Library(Protocol):
     def holdfast_queue_drive(self, queue: Handle, /) -> Size:
         ...
 
+    def holdfast_queue_expects_reply(self, queue: Handle, /) -> Int:
+        ...
+
     def holdfast_queue_next(
         self, queue: Handle, timeout_ms: Int, event: EventOut, /
     ) -> ErrorOrNull:

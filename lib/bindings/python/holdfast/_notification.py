@@ -36,9 +36,13 @@ class Notification:
             with suppress(RuntimeError):  # The waiter is awake, or its event loop is closed.
                 wake()
 
+    def call_when_set(self, function: Callable[[], object]) -> None:
+        """`function` runs on the thread that calls `set`, unless that has happened already."""
+        self.wakers[function] = None
+
     def wait(self, timeout: float = math.inf, poll: Callable[[], None] | None = None) -> bool:
         """Returns whether it was set in time. Meanwhile calls `poll` a few times per second."""
-        gate = threading.Lock()
+        gate = threading.Lock()  # It starts locked, and `set` opens it.
         gate.acquire()
         try:
             self.wakers[gate.release] = threading.get_ident()

@@ -65,16 +65,18 @@ class Reader:
         self._thread_is_greenlet = are_greenlets()
 
     def new_call(self) -> RelayedCall:
+        """Returns a call that this reader finishes when its result arrives."""
         call = RelayedCall(self._queue, poll=self.deliver_events)
         self._unfinished[call.tag] = call
-        call.done.wakers[partial(self._unfinished.pop, call.tag, None)] = None
+        call.done.call_when_set(partial(self._unfinished.pop, call.tag, None))
         return call
 
     def deliver_events(self) -> None:
         """Empties the queue. Threads that wait call this too, because ours stops at exit."""
-        if self._thread_identity is None or self._pid != os.getpid():
+        has_started = self._thread_identity is not None
+        if not has_started or self._pid != os.getpid():
             return
-        # Before the first call, many requests for the same password may have piled up.
+        # Requests for the same password may have piled up. One call of the function answers them.
         password_requests = defaultdict(list)
         for kind, tag, error in self._take_events():
             if kind == EVENT_PASSWORD:
@@ -130,5 +132,5 @@ def _read(reference: weakref.ref[Reader], queue: c_void_p, identity: object) -> 
         reader = reference()
         if reader is None or not reader.deliver_on_thread(identity):
             return
-        del reader
+        del reader  # No strong reference may last through the wait.
         selector.select()

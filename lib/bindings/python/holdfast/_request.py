@@ -138,6 +138,7 @@ class LockRequest:
         return lock
 
     def _forget_ended_claims(self) -> None:
+        """Keeps an object that is used many times from collecting released and lost locks."""
         for claim in self._claims.copy():
             if not claim.is_active and not claim.block:
                 self._claims.pop(claim, None)
@@ -151,6 +152,7 @@ class LockRequest:
         return claims
 
     def _claim_of_ending_block(self) -> Claim:
+        """Finds the claim for __exit__, which Python does not tell which block ends."""
         claims = self._claims_in_blocks()
         if len(claims) == 1:
             return claims[0]  # Some frameworks leave a block in another thread or task.
@@ -161,6 +163,7 @@ class LockRequest:
         raise OtherError(f"another thread or task has entered this block of {_SHARED}")
 
     def _claim_to_release(self) -> Claim:
+        """Returns the caller's latest claim, or the only claim of an object that is not shared."""
         claims = [claim for claim in self._claims.copy() if not claim.is_released]
         caller = current_caller()
         for claim in reversed(claims):

@@ -33,7 +33,8 @@ def _this_thread() -> tuple[int, int]:
     return os.getpid(), threading.get_ident()
 
 
-def _others_in_this_process(threads: set[tuple[int, int]]) -> bool:
+def _has_other_thread(threads: set[tuple[int, int]]) -> bool:
+    """Whether the set has a thread of this process other than the current one."""
     others = threads - {_this_thread()}
     return any(pid == os.getpid() for pid, _ in others)
 
@@ -64,7 +65,7 @@ def start_hidden_thread(function: Callable[[], object]) -> bool:
 def program_has_other_threads() -> bool:
     """Whether a thread exists that is neither the current one nor one of this package."""
     running = {(os.getpid(), ident) for ident in sys._current_frames()}
-    if _others_in_this_process(running - _hidden):
+    if _has_other_thread(running - _hidden):
         return True
     # A thread that a C library has started has no frames between its calls into Python.
     listed = {thread for thread in threading.enumerate() if not isinstance(thread, _StandIn)}
@@ -113,7 +114,7 @@ def _delaying_forks(thread: tuple[int, int]) -> Iterator[None]:
     """Waits for a fork that has begun, and then makes later forks wait."""
     # Each side announces itself before it looks for the other, so they cannot both go ahead.
     _in_user_code.add(thread)
-    while _others_in_this_process(_forking):
+    while _has_other_thread(_forking):
         _in_user_code.discard(thread)
         time.sleep(_POLL_SECONDS)
         _in_user_code.add(thread)
@@ -127,7 +128,7 @@ def _before_fork() -> None:
     """Waits until no hidden thread runs the user's code."""
     _forking.add(_this_thread())
     for _ in range(round(_FORK_PATIENCE_SECONDS / _POLL_SECONDS)):
-        if not _others_in_this_process(_in_user_code):
+        if not _has_other_thread(_in_user_code):
             return
         time.sleep(_POLL_SECONDS)
     # The log cannot take this message, because a log handler may be what hangs.

@@ -14,6 +14,7 @@ import {
   orThrow,
   respellAdvice,
 } from './native';
+import { TagTable } from './tag-table';
 import type { ClientOptions, LockEvent } from './types';
 
 export const CLIENT_CLOSED = 'the client was closed';
@@ -45,9 +46,6 @@ interface PendingCall {
   awaitedLock: LockId | undefined;
 }
 
-/** This is no Map, whose outdated tables keep deleted entries alive and slow down collection. */
-type ByTag<T> = Record<Tag, T>;
-
 function logToStderr(message: string): void {
   console.warn('holdfast: %s', message);
 }
@@ -71,9 +69,9 @@ export class Channel implements NativeEvents {
   #native: NativeClient | undefined;
   #lastTag: Tag = 0;
   #refCount = 0;
-  readonly #pendingCalls: ByTag<PendingCall> = {};
+  readonly #pendingCalls = new TagTable<PendingCall>();
   /** By the tag of their acquire. */
-  readonly #holders: ByTag<Holder> = {};
+  readonly #holders = new TagTable<Holder>();
   readonly #options: ClientOptions;
 
   constructor(connect: Connect, options: ClientOptions) {
@@ -161,7 +159,7 @@ export class Channel implements NativeEvents {
   #resultOf(tag: Tag, awaitedLock?: LockId): CallResult {
     this.ref();
     return new Promise((resolve) => {
-      this.#pendingCalls[tag] = { resolve, awaitedLock };
+      this.#pendingCalls.add(tag, { resolve, awaitedLock });
     });
   }
 
@@ -180,15 +178,15 @@ export class Channel implements NativeEvents {
   // Held locks. While a lock is listed here, neither it nor its client is garbage-collected.
 
   addHolder(tag: Tag, holder: Holder): void {
-    this.#holders[tag] = holder;
+    this.#holders.add(tag, holder);
   }
 
   removeHolder(tag: Tag): void {
-    delete this.#holders[tag];
+    this.#holders.delete(tag);
   }
 
   holders(): Holder[] {
-    return Object.values(this.#holders);
+    return this.#holders.values();
   }
 
   // The two steps of closing. closer.ts waits for the running blocks between them.
@@ -196,7 +194,7 @@ export class Channel implements NativeEvents {
   /** Refuses new acquires, and cancels those that wait. */
   beginClosing(): void {
     this.#state = 'closing';
-    for (const { awaitedLock } of Object.values(this.#pendingCalls)) {
+    for (const { awaitedLock } of this.#pendingCalls.values()) {
       if (awaitedLock !== undefined) this.cancel(awaitedLock);
     }
   }
@@ -218,15 +216,15 @@ export class Channel implements NativeEvents {
   }
 
   onDone(tag: Tag, failure: Failure | undefined): void {
-    const call = this.#pendingCalls[tag];
+    const call = this.#pendingCalls.get(tag);
     if (!call) return; // The native client also reports its own close, with the tag 0.
-    delete this.#pendingCalls[tag];
+    this.#pendingCalls.delete(tag);
     call.resolve(failure);
     this.unref();
   }
 
   onLost(tag: Tag, failure: Failure): void {
-    this.#holders[tag]?.onLost(failure);
+    this.#holders.get(tag)?.onLost(failure);
   }
 
   onNotice(message: string): void {

@@ -4,37 +4,42 @@
 #include "client.h"
 #include "values.h"
 
-static void CallHandler(napi_env env, napi_value handlers, const char* name, size_t count,
+typedef struct Handlers {
+  napi_value object;   // The NativeEvents.
+  napi_value on_done;  // Its method onDone, which most events need. A look-up by name is slow.
+} Handlers;
+
+static void CallHandler(napi_env env, Handlers handlers, napi_value method, size_t count,
                         const napi_value* arguments) {
   napi_value ignored = NULL;
-  napi_call_function(env, handlers, GetField(env, handlers, name), count, arguments, &ignored);
+  napi_call_function(env, handlers.object, method, count, arguments, &ignored);
 }
 
 // Calls onDone(tag, failure) or onLost(tag, failure).
-static void DeliverResult(napi_env env, napi_value handlers, const char* handler,
+static void DeliverResult(napi_env env, Handlers handlers, napi_value method,
                           const holdfast_event* event) {
   const napi_value arguments[] = {
       MakeNumber(env, (double)event->tag),
       MakeFailure(env, event->error),
   };
-  CallHandler(env, handlers, handler, 2, arguments);
+  CallHandler(env, handlers, method, 2, arguments);
 }
 
 // Calls onNotice(message).
-static void DeliverNotice(napi_env env, napi_value handlers, const holdfast_event* event) {
+static void DeliverNotice(napi_env env, Handlers handlers, const holdfast_event* event) {
   napi_value message = MakeText(env, holdfast_error_message(event->error));
-  CallHandler(env, handlers, "onNotice", 1, &message);
+  CallHandler(env, handlers, GetField(env, handlers.object, "onNotice"), 1, &message);
 }
 
 // Calls onPasswordRequest(tag, server).
-static void DeliverPasswordRequest(napi_env env, napi_value handlers, const holdfast_event* event) {
+static void DeliverPasswordRequest(napi_env env, Handlers handlers, const holdfast_event* event) {
   const char* server = holdfast_error_message(event->error);
   const napi_value arguments[] = {MakeNumber(env, (double)event->tag), MakeText(env, server)};
-  CallHandler(env, handlers, "onPasswordRequest", 2, arguments);
+  CallHandler(env, handlers, GetField(env, handlers.object, "onPasswordRequest"), 2, arguments);
 }
 
 // Calls onLockEvent(type, name, milliseconds). holdfast_listen says what the event's fields mean.
-static void DeliverLockEvent(napi_env env, napi_value handlers, const char* type,
+static void DeliverLockEvent(napi_env env, Handlers handlers, const char* type,
                              const holdfast_event* event) {
   const char* name = holdfast_error_message(event->error);
   const double microseconds = (double)event->tag;
@@ -43,16 +48,16 @@ static void DeliverLockEvent(napi_env env, napi_value handlers, const char* type
       MakeText(env, name),
       MakeNumber(env, microseconds / 1000),
   };
-  CallHandler(env, handlers, "onLockEvent", 3, arguments);
+  CallHandler(env, handlers, GetField(env, handlers.object, "onLockEvent"), 3, arguments);
 }
 
-static void DeliverEvent(napi_env env, napi_value handlers, const holdfast_event* event) {
+static void DeliverEvent(napi_env env, Handlers handlers, const holdfast_event* event) {
   switch (event->type) {
     case HOLDFAST_EVENT_DONE:
-      DeliverResult(env, handlers, "onDone", event);
+      DeliverResult(env, handlers, handlers.on_done, event);
       break;
     case HOLDFAST_EVENT_LOST:
-      DeliverResult(env, handlers, "onLost", event);
+      DeliverResult(env, handlers, GetField(env, handlers.object, "onLost"), event);
       break;
     case HOLDFAST_EVENT_NOTICE:
       DeliverNotice(env, handlers, event);
@@ -85,8 +90,7 @@ static void ReportException(napi_env env) {
 }
 
 // Delivers events until the queue is empty, but at most `limit`.
-static void DeliverFromQueue(napi_env env, napi_value handlers, holdfast_queue* queue,
-                             size_t limit) {
+static void DeliverFromQueue(napi_env env, Handlers handlers, holdfast_queue* queue, size_t limit) {
   for (size_t i = 0; i < limit; ++i) {
     holdfast_event event;
     holdfast_error_free(holdfast_queue_next(queue, /*timeout_ms=*/0, &event));
@@ -98,8 +102,9 @@ static void DeliverFromQueue(napi_env env, napi_value handlers, holdfast_queue* 
 }
 
 void DeliverEvents(Client* client, size_t count) {
-  napi_value handlers = NULL;
-  napi_get_reference_value(client->env, client->event_handlers, &handlers);
+  Handlers handlers;
+  napi_get_reference_value(client->env, client->event_handlers, &handlers.object);
+  handlers.on_done = GetField(client->env, handlers.object, "onDone");
   // This queue comes first, so that the notice of a loss precedes the loss.
   DeliverFromQueue(client->env, handlers, client->waking_queue, SIZE_MAX);
   DeliverFromQueue(client->env, handlers, client->call_queue, count);

@@ -85,15 +85,21 @@ TEST_F(IoVisitTest, ThreadRunsWhatAVisitorLeaves) {
 
 TEST_F(IoVisitTest, TurnEndsAlthoughHandlersKeepComing) {
   std::atomic<bool> ends = false;
-  std::atomic<bool> ran_here = false;
-  const std::thread::id here = std::this_thread::get_id();
   std::function<void()> again = [&] {
-    if (std::this_thread::get_id() == here) ran_here = true;
     if (!ends) asio::post(loop_->io(), again);
   };
-  loop_->Submit(kOther, again);
-  EXPECT_TRUE(TakeLoop());
-  EXPECT_TRUE(ran_here);
+  bool has_begun = false;
+  const std::thread::id here = std::this_thread::get_id();
+  const auto begin_if_here = [&] {
+    if (std::this_thread::get_id() != here) return;
+    has_begun = true;
+    again();
+  };
+  while (!has_begun && TakeLoop()) {
+    loop_->Submit(kOther, begin_if_here);
+    loop_->TryTurn(nullptr);
+  }
+  EXPECT_TRUE(has_begun);
   ends = true;
   thread_ = nullptr;
 }

@@ -1,0 +1,61 @@
+"""What fake servers know of jobs: which scheduled times have run, and how those runs ended."""
+from __future__ import annotations
+
+import re
+import time
+from dataclasses import dataclass
+
+_CLOCK_TOLERANCE_MS = 1000
+_MOST_RECORDS_PER_JOB = 20
+_LONGEST_OUTCOME_BYTES = 64
+
+
+@dataclass(eq=False)
+class Run:
+    """One scheduled run of a job."""
+
+    at_ms: float
+    window_ms: float  #: Scheduled times that differ by less are the same run.
+    skips_overlap: bool
+    allows_overlap: bool
+    waits_for_servers: bool  #: Otherwise, a test of an outage need not sit out the default wait.
+    outcome: str | None = None
+
+    @property
+    def is_due(self) -> bool:
+        """This reads the program's clock, so a test may move it."""
+        return self.at_ms <= time.time() * 1000 + _CLOCK_TOLERANCE_MS
+
+    def record_end(self, outcome: bytes, was_lost: bool) -> None:
+        """Stores the outcome as servers do: shortened, and without their separators."""
+        stored = re.sub(rb"[:\x00-\x1f\x7f]", b" ", outcome[:_LONGEST_OUTCOME_BYTES])
+        self.outcome = stored.decode(errors="backslashreplace") or "ok"
+        if was_lost and self.outcome == "ok":
+            self.outcome = "lock lost"
+
+
+class RunRecords:
+    def __init__(self) -> None:
+        self._runs: dict[str, list[Run]] = {}  # Each job has its latest run first.
+
+    def add(self, job: str, run: Run) -> None:
+        runs = [run, *self._runs.get(job, [])]
+        self._runs[job] = runs[:_MOST_RECORDS_PER_JOB]
+
+    def withdraw(self, job: str, run: Run) -> None:
+        """Forgets a run that has not begun, so that another caller may run it."""
+        self._runs[job] = [other for other in self._runs.get(job, []) if other is not run]
+
+    def is_taken(self, job: str, run: Run) -> bool:
+        """Whether the job has been started for the same time, or for a later one."""
+        runs = self._runs.get(job)
+        if not runs:
+            return False
+        return run.at_ms < runs[0].at_ms + run.window_ms
+
+    def earlier_outcome(self, job: str, run: Run) -> str | None:
+        """Returns how the run for the same time has ended, if there was one."""
+        for earlier in self._runs.get(job, []):
+            if abs(earlier.at_ms - run.at_ms) < run.window_ms:
+                return earlier.outcome
+        return None

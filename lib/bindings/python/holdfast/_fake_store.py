@@ -1,0 +1,367 @@
+"""What fake servers know: who holds each name, who waits for it, and which jobs have run."""
+from __future__ import annotations
+
+import math
+import threading
+import time
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from ._errors import (
+    AlreadyRunError,
+    CancelledError,
+    Error,
+    HeldError,
+    LostError,
+    MisconfiguredError,
+    NoQuorumError,
+    UndecidedError,
+)
+from ._fake_clock import Timekeeper, real_now_ms
+from ._fake_entry import Entry
+from ._fake_jobs import Run, RunRecords
+
+_HOLDER = "fake"  # All fake clients hold their locks under this name.
+_JOB_POLL_MS = 50
+# Real fencing tokens are microseconds since 1970. These bounds apply if a test has set the clock.
+_FIRST_FENCE = 1_700_000_000_000_000
+_LATEST_CLOCK_FENCE = 2**52
+
+
+class _Outsider(NamedTuple):
+    """Another process, to which a test has given a name."""
+
+    holder: str
+    remaining_ms: float
+
+
+class _Refusal(NamedTuple):
+    error: Error
+    is_final: bool = False  #: Whether the call fails even if it may still wait.
+
+
+class FakeStore:
+    """The caller of each method holds `mutex`."""
+
+    def __init__(self) -> None:
+        self.mutex = threading.RLock()
+        self._waiters: list[Entry] = []  # They are in order of arrival.
+        self._holders: dict[str, list[Entry]] = {}  # The keys are names, as in the next two.
+        self._outsiders: dict[str, _Outsider] = {}
+        self._permits: dict[str, int] = {}
+        self._runs = RunRecords()
+        self._timekeeper = Timekeeper(self.mutex, self._handle_deadlines)
+        self._is_available = True
+        self._last_fence = _FIRST_FENCE
+
+    # What a test does.
+
+    def give_to_outsider(self, name: str, holder: str, remaining_ms: float) -> None:
+        self._outsiders[name] = _Outsider(holder, remaining_ms)
+        for entry in self._holders_of([name]):
+            self._lose(entry, "it was taken away")
+
+    def take_from_all(self, name: str) -> None:
+        # An outsider keeps the waiters out until all holders are gone.
+        self.give_to_outsider(name, "another process", remaining_ms=0)
+        self._outsiders.pop(name, None)
+        self._serve_waiters()
+
+    def set_available(self, is_available: bool) -> None:
+        self._is_available = is_available
+        self._serve_waiters()
+
+    # What a client does.
+
+    def acquire(self, entry: Entry) -> None:
+        """Finishes the entry's call, now or later."""
+        entry.ends_at_ms = real_now_ms() + entry.terms.wait_ms
+        self._waiters.append(entry)
+        self._attempt(entry)
+        if entry in self._waiters:
+            self._timekeeper.wake_at(_next_attempt_ms(entry))
+
+    def attach(self, entry: Entry, token: str) -> Error | None:
+        """Makes the entry another holder of the lock that has this release token."""
+        if not self._is_available:
+            return _outage()
+        same_lock = [held for held in self._holders_of(entry.names) if held.token == token]
+        held_names = {name for held in same_lock for name in held.names}
+        if not entry.names <= held_names:
+            return entry.error(LostError, "lost: no longer held under this token")
+        original = same_lock[0]
+        entry.terms = entry.terms._replace(
+            is_shared=original.terms.is_shared, permits=original.terms.permits, max_hold_ms=None
+        )
+        entry.token = token
+        entry.slot = original.slot
+        entry.is_attached = True
+        self._begin_hold(entry)
+        return None
+
+    def confirm(self, entry: Entry) -> bool:
+        """Begins the automatic extension. Without it, a granted lock ends after one ttl."""
+        if not entry.is_held:
+            return False
+        entry.is_confirmed = True
+        if entry.terms.max_hold_ms is not None:
+            entry.is_extended = True
+            self._end_after(entry, entry.terms.max_hold_ms)
+        return True
+
+    def extend(self, entry: Entry, ttl_ms: float) -> Error | None:
+        error = self._why_unusable(entry)
+        if error is None:
+            entry.ttl_ms = max(entry.ttl_ms, ttl_ms)
+            self._end_after(entry, max(ttl_ms, entry.ends_at_ms - real_now_ms()))
+        return error
+
+    def release(self, entry: Entry, outcome: bytes) -> Error | None:
+        """Ends the lock even if it returns an error."""
+        error = self._why_unusable(entry)
+        if entry.terms.run:
+            entry.terms.run.record_end(outcome, was_lost=not entry.is_held)
+        if entry.is_held and entry.is_attached:
+            self._release_by_token(entry)
+        self._end_hold(entry)
+        return error
+
+    def cancel(self, entry: Entry) -> None:
+        """Ends a wait, or gives up a lock that was not used."""
+        if entry in self._waiters:
+            self._refuse(entry, entry.error(CancelledError, "the wait was cancelled"))
+        elif entry.is_attached:
+            entry.is_detached = True  # Another process may take it over instead.
+        else:
+            if entry.terms.run:
+                self._runs.withdraw(entry.name, entry.terms.run)
+            self._end_hold(entry)
+
+    def detach(self, entry: Entry) -> None:
+        """Leaves the lock to expire after its ttl."""
+        entry.is_detached = True
+        entry.is_extended = False
+        self._end_after(entry, entry.valid_ms)
+
+    def inspect(self, name: str) -> Error | None:
+        """Returns a HeldError if the name is locked."""
+        if not self._is_available:
+            return _outage()
+        if name in self._outsiders:
+            return _held_error(name, *self._outsiders[name])
+        holders = self._blockers_of(name)
+        if not holders:
+            return None
+        remaining_ms = max(holder.valid_ms for holder in holders)
+        return _held_error(name, _describe(holders), remaining_ms)
+
+    # Whether a waiting call gets its lock.
+
+    def _serve_waiters(self) -> None:
+        for entry in self._waiters.copy():
+            if entry in self._waiters:  # A listener may have ended it.
+                self._attempt(entry)
+
+    def _attempt(self, entry: Entry) -> None:
+        """Grants the lock, refuses it, or lets the entry wait on."""
+        run = entry.terms.run
+        refusal = self._refusal_of_job(entry, run) if run else self._refusal_of_lock(entry)
+        if refusal is None:
+            self._grant(entry)
+        elif refusal.is_final or real_now_ms() >= entry.ends_at_ms:
+            self._refuse(entry, refusal.error)
+
+    def _refusal_of_job(self, entry: Entry, run: Run) -> _Refusal | None:
+        job = entry.name
+        if not self._is_available:
+            return _Refusal(_outage(), is_final=not run.waits_for_servers)
+        if self._runs.is_taken(job, run):
+            repeat = entry.error(AlreadyRunError, f"already run by {_HOLDER}")
+            repeat.holder = _HOLDER
+            repeat.outcome = self._runs.earlier_outcome(job, run)
+            return _Refusal(repeat, is_final=True)
+        if run.skips_overlap and any(holder.terms.run for holder in self._blockers_of(job)):
+            overlap = entry.error(HeldError, "the previous run is still in progress")
+            overlap.holder = _HOLDER
+            return _Refusal(overlap, is_final=True)
+        held = self.inspect(job)
+        if held:
+            # An outsider counts as the previous run.
+            return _Refusal(held, is_final=run.skips_overlap and job in self._outsiders)
+        if not run.is_due:
+            return _Refusal(entry.error(UndecidedError, "undecided: the job is not due yet"))
+        return None
+
+    def _refusal_of_lock(self, entry: Entry) -> _Refusal | None:
+        if not self._is_available:
+            return _Refusal(_outage())
+        wanted = entry.terms.permits
+        known = self._permits.get(entry.name, wanted)
+        if wanted and known != wanted:
+            reason = f"its number of permits is {known}, not {wanted}: ask with the same number"
+            return _Refusal(entry.error(MisconfiguredError, reason), is_final=True)
+        for name in sorted(entry.names):
+            held = self._why_no_room(entry, name)
+            if held:
+                return _Refusal(held)
+        return None
+
+    def _why_no_room(self, entry: Entry, name: str) -> Error | None:
+        holders = self._blockers_of(name)
+        if not holders or not _may_join(entry, holders):
+            return self.inspect(name)
+        if self._is_behind_writer(entry, name):
+            holder = f"{_describe(holders)} with a writer waiting"
+            return _held_error(name, holder, holders[0].valid_ms)
+        return None
+
+    def _is_behind_writer(self, entry: Entry, name: str) -> bool:
+        earlier = self._waiters[: self._waiters.index(entry)]
+        return any(waiter.terms.is_exclusive and name in waiter.names for waiter in earlier)
+
+    def _grant(self, entry: Entry) -> None:
+        self._waiters.remove(entry)
+        if entry.terms.permits:
+            self._permits[entry.name] = entry.terms.permits
+            taken = {holder.slot for holder in self._blockers_of(entry.name)}
+            entry.slot = min(set(range(1, len(taken) + 2)) - taken)
+        if entry.terms.run:
+            self._runs.add(entry.name, entry.terms.run)
+        clock_fence = min(int(time.time() * 1_000_000), _LATEST_CLOCK_FENCE)
+        self._last_fence = max(self._last_fence + 1, clock_fence)
+        entry.fence = self._last_fence
+        self._begin_hold(entry)
+        entry.announce("acquired")
+        entry.call.finish(None)
+
+    def _refuse(self, entry: Entry, error: Error) -> None:
+        self._waiters.remove(entry)
+        entry.call.finish(error)
+        if entry.terms.is_exclusive:
+            self._serve_readers()
+
+    def _serve_readers(self) -> None:
+        """Serves those who may have waited only because a writer was ahead of them."""
+        for entry in self._waiters.copy():
+            if not entry.terms.is_exclusive and entry in self._waiters:
+                self._attempt(entry)
+
+    # Held locks.
+
+    def _holders_of(self, names: Iterable[str]) -> list[Entry]:
+        entries = [entry for name in names for entry in self._holders.get(name, [])]
+        return list(dict.fromkeys(entries))
+
+    def _blockers_of(self, name: str) -> list[Entry]:
+        return [entry for entry in self._holders.get(name, []) if entry.blocks_others]
+
+    def _why_unusable(self, entry: Entry) -> Error | None:
+        """Returns why the lock cannot be extended or released, or None."""
+        if not entry.is_held:
+            return entry.error(LostError, "lost: it has expired, or was taken away")
+        return None if self._is_available else _outage()
+
+    def _begin_hold(self, entry: Entry) -> None:
+        entry.is_held = True
+        for name in entry.names:
+            self._holders.setdefault(name, []).append(entry)
+        self._end_after(entry, entry.ttl_ms)
+
+    def _end_after(self, entry: Entry, duration_ms: float) -> None:
+        entry.ends_at_ms = real_now_ms() + duration_ms
+        self._timekeeper.wake_at(entry.ends_at_ms)
+
+    def _free_names(self, entry: Entry, names: frozenset[str]) -> None:
+        for name in names & entry.names:
+            self._holders[name].remove(entry)
+            if not self._holders[name]:
+                del self._holders[name]
+        entry.names -= names
+        entry.is_held = bool(entry.names)
+
+    def _release_by_token(self, attached: Entry) -> None:
+        """Takes an attached lock's names from the other entries that have its release token."""
+        for other in self._holders_of(attached.names):
+            if other is attached or other.token != attached.token:
+                continue
+            if other.is_detached:
+                self._free_names(other, attached.names)
+            else:
+                self._lose(other, "it was released by its token")
+
+    def _end_hold(self, entry: Entry) -> None:
+        if entry.is_held:
+            self._free_names(entry, entry.names)
+            entry.announce("released")
+            self._serve_waiters()
+
+    def _lose(self, entry: Entry, reason: str) -> None:
+        if entry.is_held:
+            self._free_names(entry, entry.names)
+            entry.announce_loss(entry.error(LostError, reason))
+            self._serve_waiters()
+
+    # Time.
+
+    def _handle_deadlines(self) -> float:
+        """Ends the locks and waits whose time is over. Returns when to do that again."""
+        for entry in self._holders_of(self._holders):
+            if real_now_ms() >= entry.ends_at_ms:
+                self._expire(entry)
+        self._serve_waiters()
+        deadlines = [entry.ends_at_ms for entry in self._holders_of(self._holders)]
+        deadlines += map(_next_attempt_ms, self._waiters)
+        return min(deadlines, default=math.inf)
+
+    def _expire(self, entry: Entry) -> None:
+        if not entry.is_confirmed and not entry.is_attached:
+            self.cancel(entry)
+        elif entry.is_extended:
+            reason = "it was held for its max_hold: raise that limit if the work needs longer"
+            self._lose(entry, reason)
+        else:
+            self._lose(entry, "it was not extended in time")
+
+
+def _next_attempt_ms(waiter: Entry) -> float:
+    """A job polls, because a test may move the clock by which it becomes due."""
+    if waiter.terms.run:
+        return min(waiter.ends_at_ms, real_now_ms() + _JOB_POLL_MS)
+    return waiter.ends_at_ms
+
+
+def _may_join(entry: Entry, holders: list[Entry]) -> bool:
+    """Whether the entry can hold a name together with its present holders."""
+    present = holders[0].terms
+    if entry.terms.is_shared:
+        return present.is_shared
+    return present.permits > 0 and _count(holders) < entry.terms.permits
+
+
+def _count(holders: list[Entry]) -> int:
+    return len({holder.token for holder in holders})
+
+
+def _describe(holders: list[Entry]) -> str:
+    """Returns the `holder` of an error, such as "2 readers"."""
+    terms = holders[0].terms
+    if terms.is_shared:
+        return _plural(_count(holders), "reader")
+    if terms.permits:
+        return f"{_count(holders)} of {_plural(terms.permits, 'permit')}"
+    return _HOLDER
+
+
+def _plural(count: int, noun: str) -> str:
+    return f"1 {noun}" if count == 1 else f"{count} {noun}s"
+
+
+def _held_error(name: str, holder: str, remaining_ms: float) -> HeldError:
+    error = HeldError(f"{name}: held by {holder}")
+    error.holder = holder
+    error.remaining = remaining_ms / 1000
+    return error
+
+
+def _outage() -> NoQuorumError:
+    return NoQuorumError("the servers are unavailable")

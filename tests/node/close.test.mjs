@@ -99,6 +99,43 @@ const CASES = {
     assert.deepEqual(await Promise.all(blocks), ['done', 'done', 'done']);
   },
 
+  async "a listener of a block's signal may await close()"(locks, other) {
+    const entered = gate();
+    const result = locks.using('listening', { wait }, async ({ signal }) => {
+      entered.open();
+      await new Promise((resolve) => {
+        signal.addEventListener('abort', () => resolve(locks.close()));
+      });
+      await assert.rejects(other.acquire('listening'), HeldError);
+    });
+    await entered.opened;
+    await Promise.all([locks.close(), result]);
+  },
+
+  async 'the locks that a block has acquired last as long as the block'(locks, other) {
+    const entered = gate();
+    const closed = gate();
+    const escaped = await locks.using('earlier', { wait }, () =>
+      locks.acquire('escaped', { wait }),
+    );
+    const result = locks.using('enclosing', { wait }, async () => {
+      const released = await locks.acquire('released', { wait });
+      await locks.acquire('forgotten', { ttl: 30_000, wait });
+      entered.open();
+      await closed.opened;
+      assert.ok(released.signal.aborted);
+      await assert.rejects(other.acquire('forgotten'), HeldError);
+      await released.release();
+    });
+    await entered.opened;
+    const closing = locks.close();
+    await untilFree(other, 'escaped');
+    await assert.rejects(escaped.release(), LostError);
+    closed.open();
+    await Promise.all([closing, result]);
+    await other.using('forgotten', { wait: 15_000 }, () => {});
+  },
+
   async 'a block is not awaited once its lock is lost or released'(locks) {
     const expiring = await startBlock(locks, 'expiring', { ttl: 1000, autoExtend: false });
     const releasing = await startBlock(locks, 'releasing');

@@ -19,6 +19,7 @@ async function holdAndExit({ config, wait, trouble, ending, say }) {
   say(process.emit === originalEmit && process.reallyExit === originalReallyExit);
   lock.signal.addEventListener('abort', () => say('aborted'));
   if (trouble === 'a module restores process') restore();
+  if (trouble === 'a module removes all listeners') process.removeAllListeners('exit');
   process.on('exit', () => {
     say(lock.held ? 'held' : 'not held');
     if (trouble === 'a listener restores process') restore();
@@ -39,6 +40,7 @@ async function outputOf(main, input) {
 
 for (const trouble of [
   'a module restores process',
+  'a module removes all listeners',
   'a listener restores process',
   'a listener exits',
   'a listener throws',
@@ -50,10 +52,47 @@ for (const trouble of [
   }
 }
 
+for (const ending of ['idle', 'exit', 'throw']) {
+  test(`all signals abort although their listeners exit: ${ending}`, async () => {
+    const holdTwo = async ({ config, wait, ending, say }) => {
+      for (const name of ['first', 'second']) {
+        const locks = require('holdfast').open(config, { log() {} });
+        const { signal } = await locks.acquire(name, { wait });
+        signal.addEventListener('abort', () => {
+          say(name);
+          process.exit();
+        });
+      }
+      if (ending === 'exit') process.exit();
+      if (ending === 'throw') throw new Error('uncaught');
+    };
+    assert.deepEqual(await outputOf(holdTwo, { ending }), ['first', 'second']);
+  });
+}
+
+test('a simulated exit changes nothing for later locks', async () => {
+  const output = await outputOf(async ({ config, wait, say }) => {
+    const locks = require('holdfast').open(config, { log() {} });
+    process.emit('exit', 0);
+    const lock = await locks.acquire('simulated', { wait });
+    lock.signal.addEventListener('abort', () => say('aborted'));
+    await new Promise((resolve) => {
+      process.once('uncaughtException', resolve);
+      setTimeout(() => {
+        throw new Error('handled');
+      });
+    });
+    say(lock.held);
+  });
+  assert.deepEqual(output, [true, 'aborted']);
+});
+
 test('a handled exception aborts no signal, and closed clients leave no listener', async () => {
   const output = await outputOf(async ({ config, wait, say }) => {
     const listeners = () =>
-      process.listenerCount('exit') + process.listenerCount('uncaughtExceptionMonitor');
+      ['exit', 'uncaughtExceptionMonitor', 'removeListener'].flatMap((event) =>
+        process.listeners(event),
+      ).length;
     const before = listeners();
     const locks = require('holdfast').open(config, { log() {} });
     const lock = await locks.acquire('handled', { wait });

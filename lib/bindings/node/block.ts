@@ -44,20 +44,34 @@ export class Block {
   readonly calledClose = new Milestone();
   /** The unique name under which the block appears in stack traces. */
   readonly frameName: string;
-  /** Whether `run` was called. Otherwise, nobody can tell which code is inside the block. */
-  hasContext = false;
+  /** This block and those around it. Is set by `run`. */
+  #context?: readonly Block[];
 
   constructor(readonly lock: BlockLock) {
     blockCount += 1;
     this.frameName = `holdfast_${blockCount}_block`;
   }
 
+  /** Whether `run` was called. Otherwise, nobody can tell which code is inside the block. */
+  get hasContext(): boolean {
+    return this.#context !== undefined;
+  }
+
   /** Calls `body`. This block encloses it, and all asynchronous work that it starts. */
   run<T>(body: () => T | PromiseLike<T>): Promise<T> {
     const frame = async () => await body(); // The `await` keeps the frame in async stack traces.
     Object.defineProperty(frame, 'name', { value: this.frameName });
-    this.hasContext = true;
-    return context.run([...enclosingBlocks(), this], frame);
+    this.#context = [...enclosingBlocks(), this];
+    return context.run(this.#context, frame);
+  }
+
+  /** Calls `action` as a part of this block, whoever the caller is. */
+  enclose(action: () => void): void {
+    if (this.#context) {
+      context.run(this.#context, action);
+    } else {
+      action();
+    }
   }
 }
 

@@ -33,6 +33,8 @@ export interface AcquireCall {
 export interface Holder {
   /** The block that runs under the lock, if any. */
   readonly block: Block | undefined;
+  /** The client's running blocks inside which the lock was acquired. */
+  outerBlocks(): Block[];
   onLost(failure: Failure): void;
   /** Aborts the lock's signal, but does not release the lock. */
   tellToStop(why: string): void;

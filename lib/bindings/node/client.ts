@@ -152,7 +152,7 @@ export class ClientImpl {
 
   /**
    * Cancels all waits, and aborts the signal of each lock. A running `using` or `runOnce` keeps its
-   * lock until it ends, and is awaited unless it is the caller. Other locks are released at once.
+   * locks until it ends, and is awaited unless it is the caller. Other locks are released at once.
    */
   close(): Promise<void> {
     return this.#closer.close();

@@ -2,9 +2,10 @@
 //
 // 1. New and waiting acquires fail, and all holders are told to stop.
 // 2. Locks outside blocks are released at once.
-// 3. Each block keeps its lock until it ends. Then the native client is closed.
+// 3. Each block keeps its lock, and those that it has acquired, until it ends.
+// 4. The native client is closed.
 import { type Block, enclosingBlocks } from './block';
-import { CLIENT_CLOSED, type Channel } from './channel';
+import { CLIENT_CLOSED, type Channel, type Holder } from './channel';
 
 /** After this time, the log says what close() waits for. */
 const LONG_WAIT_MS = 2000;
@@ -19,6 +20,12 @@ async function waitForBlock(block: Block, callerIsInBlock: boolean): Promise<voi
   } else {
     await block.over.wait();
   }
+}
+
+/** Releases a lock that has no block of its own, but was acquired inside others. */
+async function releaseAfterOuterBlocks(holder: Holder): Promise<void> {
+  await Promise.all(holder.outerBlocks().map((block) => block.over.wait()));
+  await holder.releaseForClose();
 }
 
 export class Closer {
@@ -49,12 +56,15 @@ export class Closer {
 
   #begin(): void {
     const holders = this.#channel.holders();
-    const outsideBlocks = holders.filter((holder) => !holder.block);
+    const acquired = holders.filter((holder) => !holder.block);
+    const outsideBlocks = acquired.filter((holder) => holder.outerBlocks().length === 0);
+    const insideBlocks = acquired.filter((holder) => holder.outerBlocks().length > 0);
     this.#blocks = holders.flatMap((holder) => holder.block ?? []);
     // The signals' listeners find the client closed, and run before any release.
     this.#channel.beginClosing();
     for (const holder of holders) holder.tellToStop(CLIENT_CLOSED);
     this.#otherLocksReleased = Promise.all(outsideBlocks.map((holder) => holder.releaseForClose()));
+    for (const holder of insideBlocks) void releaseAfterOuterBlocks(holder);
     this.#closed = this.#closeAfterBlocks();
   }
 
@@ -80,7 +90,7 @@ export class Closer {
     if (names.length === 0) return;
     this.#channel.log(
       `close() waits for the blocks that hold ${JSON.stringify(names)}. ` +
-        'To end sooner, a block should stop when lock.signal aborts',
+        'A block should stop when lock.signal aborts, and must not wait for a close() outside it',
     );
   }
 }

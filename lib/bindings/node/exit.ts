@@ -8,6 +8,7 @@
 // - process.exit() calls process.reallyExit() after the listeners.
 // - An uncaught exception is announced before the listeners, which can then be rearranged.
 
+/** May run several times, and must do nothing twice. */
 type Action = () => void;
 type ReallyExit = (code?: number) => never;
 
@@ -15,10 +16,9 @@ const runsMicrotasksAtExit = !process.versions.bun && !process.versions.deno;
 const actions = new Set<Action>();
 let exiting = false;
 
+/** An action may call process.exit(), which starts over here, so that no action is left out. */
 function runActions(): void {
-  const due = [...actions];
-  actions.clear();
-  for (const action of due) action();
+  for (const action of actions) action();
 }
 
 /** Makes process.reallyExit run the actions first, even if a later exit listener replaces it. */
@@ -42,8 +42,16 @@ function runActionsBeforeReallyExit(): void {
 /** This is the first exit listener, so it runs even if another one throws or exits. */
 function onExit(): void {
   exiting = true;
-  void Promise.resolve().then(runActions);
+  void Promise.resolve().then(() => {
+    exiting = false; // The program goes on if it has only emitted the event.
+    runActions();
+  });
   runActionsBeforeReallyExit();
+}
+
+/** Some modules remove all exit listeners, to be rid of those of other modules. */
+function restoreOnExit(event: string | symbol, removed: unknown): void {
+  if (event === 'exit' && removed === onExit) process.on('exit', onExit);
 }
 
 /** The program may go on after `beforeExit`, and add listeners that must still come first. */
@@ -83,6 +91,7 @@ function onUncaughtException(): void {
 export function addExitAction(action: Action): void {
   if (actions.size === 0) {
     process.prependListener('exit', onExit);
+    process.on('removeListener', restoreOnExit);
     process.on('uncaughtExceptionMonitor', onUncaughtException);
     if (!runsMicrotasksAtExit) process.on('beforeExit', onBeforeExit);
   }
@@ -92,6 +101,7 @@ export function addExitAction(action: Action): void {
 export function removeExitAction(action: Action): void {
   actions.delete(action);
   if (actions.size === 0) {
+    process.off('removeListener', restoreOnExit);
     process.off('exit', onExit);
     process.off('uncaughtExceptionMonitor', onUncaughtException);
     process.off('beforeExit', onBeforeExit);

@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { Block, type BlockLock } from './block';
+import { Block, type BlockLock, enclosingBlocks } from './block';
 import { CLIENT_CLOSED, type Channel } from './channel';
 import { CancelledError, LostError, UndecidedError } from './errors';
 import type { Grant } from './grant';
@@ -45,6 +45,7 @@ export class LockImpl {
   readonly #tag: Tag;
   readonly #shared: boolean;
   readonly #releasesInBackground: boolean;
+  readonly #blocksAtAcquire = enclosingBlocks();
   #block?: Block;
   /** Is made on demand, because that is slow. */
   #controller?: AbortController;
@@ -187,6 +188,13 @@ export class LockImpl {
   // What the channel and close() need: see Holder in channel.ts.
 
   /** @internal */
+  outerBlocks(): Block[] {
+    return this.#blocksAtAcquire.filter(
+      (block) => block.lock.client === this.#client && !block.over.reached,
+    );
+  }
+
+  /** @internal */
   onLost(failure: Failure): void {
     this.#lost = true;
     this.#unregister();
@@ -217,7 +225,14 @@ export class LockImpl {
 
   #stop(reason: LostError): void {
     this.#stopReason = reason;
-    this.#controller?.abort(reason);
+    const abort = () => this.#controller?.abort(reason);
+    // A block may wait for its signal's listeners, so a close() in one must not wait for the block.
+    const owner = this.#block ?? this.outerBlocks().at(-1);
+    if (owner) {
+      owner.enclose(abort);
+    } else {
+      abort();
+    }
   }
 
   /** Makes the client forget the lock: it gets no more events, and close() does not wait for it. */
@@ -226,10 +241,11 @@ export class LockImpl {
     this.#block?.over.reach();
   }
 
-  /** close() takes a lock outside a block at once, and the others only at its very end. */
+  /** close() takes a lock outside a block at once, and leaves the others to their blocks. */
   #isEndedByClose(): boolean {
     const { state } = this.#channel;
-    return state === 'closed' || (state === 'closing' && !this.#block);
+    if (state !== 'closing') return state === 'closed';
+    return !this.#block && this.outerBlocks().length === 0;
   }
 
   #releaseOnce(outcome: string): Promise<void> {

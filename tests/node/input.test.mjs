@@ -4,6 +4,7 @@ import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { test } from 'node:test';
 import * as holdfast from 'holdfast';
+import { Redis } from 'ioredis';
 import { PATIENCE, client, freePort, startServer, startServers, until } from './support.mjs';
 
 const require = createRequire(import.meta.url);
@@ -76,6 +77,13 @@ test("functions in another library's options are ignored, with a warning", async
   for (const [options, keys] of [
     [{ host, port, retryStrategy() {}, reconnectOnError() {} }, 'retryStrategy,reconnectOnError'],
     [{ url, socket: { reconnectStrategy() {} } }, 'reconnectStrategy'],
+    [{ host, port, retry_strategy() {}, Promise }, 'retry_strategy,Promise'],
+    [{ url, socket: { onConnect() {} } }, 'onConnect'],
+    // node-redis adds a provider to the options of a client that has a password.
+    [
+      { url, username: 'default', password: 'any', credentialsProvider: { credentials() {} } },
+      'credentialsProvider',
+    ],
     [{ url, scripts: { add: { transformReply() {} } } }, 'scripts'],
   ]) {
     const locks = client(t, { ...options, newInstallation: true });
@@ -89,6 +97,11 @@ test('a function that chooses the server, the login or the certificate is refuse
   const [url] = nodes;
   for (const [options, message] of [
     [{ host() {}, port: 1 }, /host/],
+    [{ url, database() {} }, /database/],
+    [{ sentinels: [() => {}], name: 'main' }, /JSON value/],
+    [{ url, log() {} }, /open\(config, { log }\)/],
+    [new Redis(url, { lazyConnect: true }), /client of another library.*its options/],
+    [{ nodes: [new Redis(url, { lazyConnect: true })] }, /client of another library/],
     [{ url, password() {} }, /open\(config, { password }\)/],
     [{ url, credentialsProvider: { credentials() {} } }, /credentialsProvider.*{ password }/],
     [{ url, socket: { tls: true, checkServerIdentity() {} } }, /checkServerIdentity.*servername/],

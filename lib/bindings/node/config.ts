@@ -4,7 +4,7 @@ import { InvalidArgumentError } from './errors';
 import { checkText, demand } from './input';
 
 /** Functions that only tune another library's connections. Holdfast works without them. */
-const IGNORED_FUNCTIONS = new Set([
+const KNOWN_FUNCTIONS = new Set([
   'retryStrategy',
   'reconnectOnError',
   'reconnectStrategy',
@@ -22,6 +22,44 @@ const IGNORED_FUNCTIONS = new Set([
   'nodeAddressMap',
 ]);
 
+/** One of these top-level keys shows that an object was written for another library. */
+const FOREIGN_KEYS = [
+  'url',
+  'socket',
+  'rootNodes',
+  'sentinelRootNodes',
+  'host',
+  'port',
+  'path',
+  'sentinels',
+  'options',
+  'redlockOptions',
+  'connector',
+];
+
+/** A function for one of these keys is a mistake. To ignore it would choose other locks. */
+const VALUE_KEYS = new Set([
+  ...FOREIGN_KEYS,
+  'nodes',
+  'name',
+  'db',
+  'database',
+  'keyPrefix',
+  'redisOptions',
+  'defaults',
+  'nodeClientOptions',
+  'sentinelClientOptions',
+  'sentinelUsername',
+  'tls',
+  'sentinelTLS',
+  'ca',
+  'cert',
+  'key',
+  'servername',
+  'maxTtl',
+  'membership',
+]);
+
 /** Objects with code for another library's commands and replies. */
 const IGNORED_CODE = new Set(['scripts', 'modules', 'functions', 'typeMapping', 'onread']);
 
@@ -33,6 +71,7 @@ const USE_PASSWORD_OPTION =
 const REFUSED_FUNCTIONS = new Map([
   ['password', USE_PASSWORD_OPTION],
   ['credentialsProvider', USE_PASSWORD_OPTION],
+  ['log', 'it belongs in the second argument, as in open(config, { log })'],
   ['sentinelPassword', 'give the password as text'],
   ['username', 'give the name as text'],
   [
@@ -53,13 +92,34 @@ function containsFunction(value: unknown, seen = new Set<unknown>()): boolean {
   return Object.values(value).some((member) => containsFunction(member, seen));
 }
 
-function isIgnored(key: string, value: unknown): boolean {
-  if (IGNORED_FUNCTIONS.has(key)) return typeof value === 'function';
-  return IGNORED_CODE.has(key) && containsFunction(value);
+type Options = Record<string, unknown>;
+
+/** Whether `key` of `owner` is code that Holdfast can do without. */
+function isIgnored(owner: Options, key: string, isForeign: boolean): boolean {
+  const value = owner[key];
+  if (IGNORED_CODE.has(key)) return containsFunction(value);
+  // node-redis wraps a plain password in a provider, and keeps both in a client's options.
+  if (key === 'credentialsProvider' && typeof owner.password === 'string') {
+    return containsFunction(value);
+  }
+  if (typeof value !== 'function') return false;
+  if (KNOWN_FUNCTIONS.has(key)) return true;
+  const needsValue = VALUE_KEYS.has(key) || REFUSED_FUNCTIONS.has(key) || Array.isArray(owner);
+  return isForeign && !needsValue;
+}
+
+/** The clients of ioredis and node-redis have this method. */
+function isRedisClient(value: unknown): boolean {
+  return typeof (value as Options | null | undefined)?.sendCommand === 'function';
 }
 
 /** Refuses a value that JSON.stringify would drop or change in silence. */
 function checkJsonValue(key: string, value: unknown): void {
+  demand(
+    !isRedisClient(value),
+    'the configuration cannot be or contain a client of another library, because Holdfast opens ' +
+      'its own connections: pass its options or its URL',
+  );
   const advice = REFUSED_FUNCTIONS.get(key);
   if (advice && containsFunction(value)) {
     throw new InvalidArgumentError(`${key} in the configuration cannot be a function: ${advice}`);
@@ -79,11 +139,12 @@ export interface ConfigText {
 
 function objectToJson(config: object): ConfigText {
   const ignoredKeys = new Set<string>();
-  const text = JSON.stringify(config, function (this: Record<string, unknown>, key, converted) {
+  const isForeign = FOREIGN_KEYS.some((key) => key in config);
+  const text = JSON.stringify(config, function (this: Options, key, converted) {
     // A Buffer, such as a certificate, arrives here after its toJSON() has made it a list of bytes.
     const original = this[key];
     const value = Buffer.isBuffer(original) ? original.toString() : converted;
-    if (isIgnored(key, value)) {
+    if (isIgnored(this, key, isForeign)) {
       ignoredKeys.add(key);
       return undefined;
     }

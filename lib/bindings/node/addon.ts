@@ -28,6 +28,10 @@ interface Addon {
 
 const { setImmediate } = timers; // A test may replace the timers later.
 
+const FAKE_ADVICE =
+  'For development, use the server fake://, whose locks hold only within one process. ' +
+  'Unit tests can use FakeServers of holdfast/testing';
+
 function adviceForLoadFailure(): string {
   const hasNativeFolder = typeof __dirname === 'string' && existsSync(`${__dirname}/native`);
   if (hasNativeFolder) {
@@ -42,15 +46,16 @@ function adviceForLoadFailure(): string {
 export function loadAddon(): Addon {
   if (process.platform !== 'linux') {
     throw new OtherError(
-      `a real client needs Linux with glibc, not ${process.platform}: ` +
-        'use a container, or FakeServers of holdfast/testing in unit tests',
+      `a real client needs Linux with glibc, not ${process.platform}: use a container. ` +
+        FAKE_ADVICE,
     );
   }
   try {
     // eslint-disable-next-line @typescript-eslint/no-require-imports -- Addons cannot be imported.
     return require(`./native/${process.arch}/holdfast.node`);
   } catch (cause) {
-    const message = `holdfast cannot load its addon. ${adviceForLoadFailure()}. ${cause}`;
+    const advice = `${adviceForLoadFailure()}. ${FAKE_ADVICE}`;
+    const message = `holdfast cannot load its addon. ${advice}. ${cause}`;
     throw new OtherError(message, { cause });
   }
 }

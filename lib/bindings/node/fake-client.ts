@@ -1,20 +1,40 @@
 // A native client (native.ts) that keeps its locks in a FakeStore instead of on servers.
-import type { Claim, ClaimOwner, FakeStore } from './fake-store';
+import { Claim, type ClaimOwner } from './fake-claim';
+import { RealDeadline } from './fake-clock';
+import type { FakeStore } from './fake-store';
+import {
+  type Settings,
+  checkNameLength,
+  checkReleaseToken,
+  checkTtlLimits,
+  toTerms,
+} from './fake-terms';
 import type { Failure, LockId, NativeClient, NativeEvents, NativeOptions, Tag } from './native';
 
 const NOT_HELD: Failure = { errorClass: 'LostError', message: 'the lock was released before' };
 
 export class FakeClient implements NativeClient {
   readonly #store: FakeStore;
+  readonly #settings: Settings;
   readonly #events: NativeEvents;
+  readonly #keepsNodeAlive: boolean;
   /** The calls of event handlers that wait for `dispatch`. */
   readonly #queue: (() => void)[] = [];
   readonly #claims = new Map<LockId, Claim>();
   #lastId: LockId = 0n;
+  #keepAlive?: RealDeadline;
 
-  constructor(store: FakeStore, events: NativeEvents) {
+  /** With `keepsNodeAlive`, a running block keeps Node alive, as it does with a real client. */
+  constructor(
+    store: FakeStore,
+    settings: Settings,
+    events: NativeEvents,
+    { keepsNodeAlive }: { keepsNodeAlive: boolean },
+  ) {
     this.#store = store;
+    this.#settings = settings;
     this.#events = events;
+    this.#keepsNodeAlive = keepsNodeAlive;
   }
 
   startAcquire(
@@ -24,11 +44,13 @@ export class FakeClient implements NativeClient {
     _metricLabel: string | undefined,
     releaseToken: string | undefined,
   ): LockId {
-    const owner = this.#ownerFor(tag);
-    const claim =
-      releaseToken === undefined
-        ? this.#store.acquire(names, options, owner)
-        : this.#store.attach(names, options, owner, releaseToken);
+    const claim = new Claim(toTerms(names, options, this.#settings), this.#ownerFor(tag));
+    if (releaseToken === undefined) {
+      this.#store.acquire(claim);
+    } else {
+      checkReleaseToken(releaseToken);
+      this.#queueResult(tag, this.#store.attach(claim, releaseToken));
+    }
     this.#lastId += 1n;
     this.#claims.set(this.#lastId, claim);
     return this.#lastId;
@@ -37,6 +59,7 @@ export class FakeClient implements NativeClient {
   startExtend(tag: Tag, lock: LockId, ttl: number): Failure | undefined {
     const claim = this.#claims.get(lock);
     if (!claim) return NOT_HELD;
+    checkTtlLimits(ttl, this.#settings);
     this.#queueResult(tag, this.#store.extend(claim, ttl));
   }
 
@@ -47,6 +70,7 @@ export class FakeClient implements NativeClient {
   }
 
   startInspect(tag: Tag, name: string): undefined {
+    checkNameLength(name);
     this.#queueResult(tag, this.#store.inspect(name));
   }
 
@@ -58,23 +82,18 @@ export class FakeClient implements NativeClient {
 
   cancel(lock: LockId): void {
     const claim = this.#take(lock);
-    if (!claim) return;
-    // A lock that was being taken over is left for the next attempt.
-    if (claim.releaseToken) {
-      this.#store.detach(claim);
-    } else {
-      this.#store.cancel(claim);
-    }
+    if (claim) this.#store.cancel(claim);
   }
 
   detach(lock: LockId): string | Failure {
     const claim = this.#take(lock);
-    return claim ? this.#store.detach(claim) : NOT_HELD;
+    if (!claim) return NOT_HELD;
+    this.#store.detach(claim);
+    return claim.releaseToken;
   }
 
   validFor(lock: LockId): number {
-    const claim = this.#claims.get(lock);
-    return claim ? this.#store.validFor(claim) : 0;
+    return this.#claims.get(lock)?.validFor ?? 0;
   }
 
   fence(lock: LockId): number {
@@ -89,22 +108,34 @@ export class FakeClient implements NativeClient {
     for (const callHandler of this.#queue.splice(0)) callHandler();
   }
 
+  ref(): void {
+    if (!this.#keepsNodeAlive) return;
+    this.#keepAlive = new RealDeadline(Infinity, () => {});
+    this.#keepAlive.keepNodeAlive();
+  }
+
+  unref(): void {
+    this.#keepAlive?.cancel();
+  }
+
+  /** The locks that were used have been released or lost by now. A lost job keeps its record. */
   async close(): Promise<void> {
-    for (const claim of this.#claims.values()) this.#store.cancel(claim);
+    for (const claim of this.#claims.values()) {
+      if (claim.isHeld) this.#store.cancel(claim);
+    }
   }
 
   free(): void {
+    this.unref();
     this.#claims.clear();
   }
 
-  // The fake has no metrics, asks for no password, and has no handle that could keep Node alive.
+  // The fake has no metrics, and asks for no password.
   metrics(): string {
     return '';
   }
   givePassword(): void {}
   failPassword(): void {}
-  ref(): void {}
-  unref(): void {}
 
   /** Returns the claim of a lock, and forgets the lock. */
   #take(lock: LockId): Claim | undefined {

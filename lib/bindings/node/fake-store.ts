@@ -1,111 +1,79 @@
 // What fake servers know: who holds each name, who waits for it, and which jobs have run.
-import { randomBytes } from 'node:crypto';
-import { demand } from './input';
-import type { Failure, NativeEvents, NativeOptions } from './native';
-import type { LockEvent } from './types';
+import type { Claim } from './fake-claim';
+import { MovableDeadline, RealDeadline } from './fake-clock';
+import { type Run, RunRecords, isDue, recordEnd } from './fake-jobs';
+import type { Failure } from './native';
 
-const DEFAULT_TTL = 10_000;
-const DEFAULT_MAX_HOLD = 3_600_000;
-const DEFAULT_JOB_WAIT = 10_000;
-const SHORTEST_TTL = 10;
-const SHORTEST_PERIOD = 2000;
-const LONGEST_TIMER = 2 ** 31 - 1;
 /** The name under which all fake clients hold their locks. */
 const HOLDER = 'fake';
+const JOB_POLL_INTERVAL = 50;
+// Real fencing tokens are microseconds since 1970. These bounds apply if a test has set the clock.
+const FIRST_FENCE = 1_700_000_000_000_000;
+const LATEST_CLOCK_FENCE = 2 ** 52;
 
-/** The client that has made a claim. */
-export interface ClaimOwner {
-  /** The wait has ended. Without a failure, the lock is granted. */
-  onAnswer(failure?: Failure): void;
-  onLost(failure: Failure): void;
-  onLockEvent: NativeEvents['onLockEvent'];
+const OUTAGE: Failure = { errorClass: 'NoQuorumError', message: 'the servers are unavailable' };
+
+/** Who has a name, as an error reports it. */
+interface Occupant {
+  holder: string;
+  remaining: number;
 }
 
-/** One scheduled run of a job. */
-interface Run {
-  at: number;
-  /** A run that is scheduled less than this after the previous one counts as the same run. */
-  window: number;
-  /** Whether the run is refused at once while the previous one continues. */
-  skipsOverlap: boolean;
-  outcome?: string;
+interface Refusal {
+  failure: Failure;
+  /** Whether the call fails even if it may still wait. */
+  isFinal?: boolean;
 }
 
-/** A waiting call, and then its lock. */
-export interface Claim {
-  names: readonly string[];
-  /** Is undefined while the lock is detached. */
-  owner: ClaimOwner | undefined;
-  ttl: number;
-  /** How many may hold the names together. */
-  capacity: number;
-  /** For how long a real client would keep the lock, with its extensions. */
-  lifetime: number;
-  run: Run | undefined;
-  fence: number;
-  slot: number;
-  /** The start of the wait, and then of the hold. */
-  since: number;
-  /** Is 0 while the lock is not held. */
-  expiresAt: number;
-  /** Ends the wait, and then the lock. */
-  timer?: ReturnType<typeof setTimeout>;
-  /** Is set once the lock has been detached. */
-  releaseToken?: string;
+function heldFailure(name: string, occupant: Occupant): Failure {
+  return { errorClass: 'HeldError', message: `${name}: held by ${occupant.holder}`, ...occupant };
 }
 
-function failureOf(
-  errorClass: Failure['errorClass'],
-  names: readonly string[],
-  why: string,
-): Failure {
-  return { errorClass, message: `${names.join(', ')}: ${why}` };
+function countOf(holders: Claim[]): number {
+  return new Set(holders.map((holder) => holder.releaseToken)).size;
 }
 
-function lossOf(claim: Claim): Failure {
-  return failureOf('LostError', claim.names, 'lost: it expired, or was taken away');
+function plural(count: number, noun: string): string {
+  return count === 1 ? `1 ${noun}` : `${count} ${noun}s`;
 }
 
-/** Returns the run that the options ask for, or undefined if they are not those of a job. */
-function runOf({ at, per, overlap = 'skip' }: NativeOptions): Run | undefined {
-  demand(at || (per ?? Infinity) >= SHORTEST_PERIOD, "the job's period must be at least 2 s");
-  if (!(at ?? per)) return undefined;
-  const window = Math.max((per ?? 0) / 2, 1);
-  return { at: at ?? Date.now(), window, skipsOverlap: overlap === 'skip' };
+/** Returns the `holder` of an error, such as "2 readers". */
+function describe(holders: Claim[]): string {
+  const { shared, permits } = holders[0].terms;
+  if (shared) return plural(countOf(holders), 'reader');
+  if (permits > 0) return `${countOf(holders)} of ${plural(permits, 'permit')}`;
+  return HOLDER;
 }
 
-/** Tells the owner's listener of the end of a wait or a hold, and how long that took. */
-function announce(claim: Claim, type: LockEvent['type']): void {
-  const name = [...claim.names].sort().join(', ');
-  claim.owner?.onLockEvent(type, name, Date.now() - claim.since);
-  claim.since = Date.now();
+/** Whether the claim can hold a name together with its present holders. */
+function mayJoin({ terms }: Claim, holders: Claim[]): boolean {
+  const present = holders[0].terms;
+  if (terms.shared) return present.shared;
+  return present.permits > 0 && countOf(holders) < terms.permits;
 }
 
 export class FakeStore {
-  readonly #maxTtl: number;
-  readonly #holders = new Set<Claim>();
+  /** They are in order of arrival. */
   readonly #waiters = new Set<Claim>();
-  /** The names that a test has given to another process, with the name of that process. */
-  readonly #outsiders = new Map<string, string>();
-  /** By the name of the job. */
-  readonly #lastRuns = new Map<string, Run>();
+  /** The keys are names, as in the next two maps. */
+  readonly #holders = new Map<string, Claim[]>();
+  /** The other processes to which a test has given names. */
+  readonly #outsiders = new Map<string, Occupant>();
+  readonly #permits = new Map<string, number>();
+  readonly #runs = new RunRecords();
   #available = true;
-  #lastFence = 0;
-
-  constructor(maxTtl: number) {
-    this.#maxTtl = maxTtl;
-  }
+  #lastFence = FIRST_FENCE;
 
   // What a test does.
 
-  giveToOutsider(name: string, outsider: string): void {
+  giveToOutsider(name: string, outsider: Occupant): void {
     this.#outsiders.set(name, outsider);
-    for (const claim of this.#holdersOf([name])) this.#lose(claim);
+    for (const claim of this.#holdersOf(name)) this.#lose(claim, 'lost: it was taken away');
   }
 
   takeFromAll(name: string): void {
-    // The outsider keeps the waiters out until all holders are gone.
-    this.giveToOutsider(name, 'another process');
+    // An outsider keeps the waiters out until all holders are gone.
+    this.giveToOutsider(name, { holder: 'another process', remaining: 0 });
     this.#outsiders.delete(name);
     this.#serveWaiters();
   }
@@ -117,189 +85,285 @@ export class FakeStore {
 
   // What a client does.
 
-  acquire(names: readonly string[], options: NativeOptions, owner: ClaimOwner): Claim {
-    const claim = this.#newClaim(names, options, owner);
-    const wait = Math.min(options.wait ?? (claim.run ? DEFAULT_JOB_WAIT : 0), LONGEST_TIMER);
+  /** Answers the claim's owner, now or later. */
+  acquire(claim: Claim): void {
+    const { names, wait, run } = claim.terms;
+    this.#expireOverdue(names);
     this.#waiters.add(claim);
-    if (wait > 0) claim.timer = setTimeout(() => this.#attempt(claim, { isLast: true }), wait);
     this.#attempt(claim, { isLast: wait === 0 });
-    return claim;
+    if (!this.#waiters.has(claim)) return;
+    claim.deadline = new MovableDeadline(wait, () => this.#attempt(claim, { isLast: true }));
+    claim.deadline.keepNodeAlive();
+    if (run) this.#pollLater(claim);
   }
 
-  /** Gives `owner` the detached lock that has this release token, and extends it once. */
-  attach(
-    names: readonly string[],
-    options: NativeOptions,
-    owner: ClaimOwner,
-    releaseToken: string,
-  ): Claim {
-    const wish = this.#newClaim(names, options, owner);
-    const detached = [...this.#holders].find(
-      (held) => held.releaseToken === releaseToken && names.every((n) => held.names.includes(n)),
+  /** Makes the claim another holder of the lock that has this release token. */
+  attach(claim: Claim, releaseToken: string): Failure | undefined {
+    if (!this.#available) return OUTAGE;
+    const { names } = claim.terms;
+    this.#expireOverdue(names);
+    const originals = names.map((name) =>
+      this.#holdersOf(name).find((holder) => holder.releaseToken === releaseToken),
     );
-    const failure = detached ? this.extend(detached, wish.ttl) : lossOf(wish);
-    owner.onAnswer(failure);
-    if (!detached || failure) return wish;
-    return Object.assign(detached, { owner, since: wish.since, fence: 0 });
+    const [original] = originals;
+    if (!original || originals.includes(undefined)) {
+      return claim.failure('LostError', 'lost: no longer held under this token');
+    }
+    const { shared, permits } = original.terms;
+    claim.terms = { ...claim.terms, shared, permits, maxHold: undefined };
+    claim.releaseToken = releaseToken;
+    claim.slot = original.slot;
+    claim.isAttached = true;
+    this.#beginHold(claim);
   }
 
   extend(claim: Claim, ttl: number): Failure | undefined {
-    this.#checkTtl(ttl);
     const failure = this.#whyUnusable(claim);
     if (failure) return failure;
     claim.ttl = Math.max(claim.ttl, ttl);
-    this.#expireIn(claim, Math.max(ttl, claim.expiresAt - Date.now()));
+    this.#expireIn(claim, Math.max(ttl, claim.deadline?.remaining ?? 0));
   }
 
   /** Ends the lock even if it returns a failure. */
   release(claim: Claim, outcome: string): Failure | undefined {
     const failure = this.#whyUnusable(claim);
-    const lostDespiteSuccess = outcome === 'ok' && this.validFor(claim) === 0;
-    if (claim.run) claim.run.outcome = lostDespiteSuccess ? 'lock lost' : outcome;
-    this.#endHold(claim, 'released');
+    if (claim.terms.run) recordEnd(claim.terms.run, outcome, { wasLost: !claim.isHeld });
+    if (claim.isAttached) this.#releaseByToken(claim);
+    this.#endHold(claim);
     return failure;
   }
 
-  /** Ends the wait, or the lock if it was granted. */
+  /** Ends a wait, or gives up a lock that was not used. */
   cancel(claim: Claim): void {
-    this.#endWait(claim, failureOf('CancelledError', claim.names, 'the wait was cancelled'));
-    this.#endHold(claim, 'released');
-  }
-
-  /** Leaves the lock to expire after its ttl, and returns its release token. */
-  detach(claim: Claim): string {
-    claim.owner = undefined;
-    if (this.#holders.has(claim)) this.#expireIn(claim, this.validFor(claim));
-    claim.releaseToken ??= randomBytes(16).toString('hex');
-    return claim.releaseToken;
-  }
-
-  /** Returns why an exclusive lock on the name would be refused, or undefined if it is free. */
-  inspect(name: string): Failure | undefined {
-    return this.#whyRefused([name], 1);
-  }
-
-  validFor({ ttl, expiresAt }: Claim): number {
-    return Math.max(0, Math.min(ttl, expiresAt - Date.now()));
-  }
-
-  #newClaim(names: readonly string[], options: NativeOptions, owner: ClaimOwner): Claim {
-    demand(names.length > 0 && names.length <= 16 && !names.includes(''), 'give 1 to 16 names');
-    const maxHold = (options.maxHold ?? DEFAULT_MAX_HOLD) || Infinity; // 0 means no limit.
-    const ttl = options.ttl ?? Math.min(DEFAULT_TTL, this.#maxTtl, Math.max(maxHold, SHORTEST_TTL));
-    this.#checkTtl(ttl);
-    const admitsAny = options.shared || options.overlap === 'allow';
-    return {
-      names,
-      owner,
-      ttl,
-      capacity: admitsAny ? Infinity : (options.maxHolders ?? 1),
-      lifetime: options.autoExtend === false ? ttl : maxHold,
-      run: runOf(options),
-      fence: 0,
-      slot: options.maxHolders ? 1 : 0,
-      since: Date.now(),
-      expiresAt: 0,
-    };
-  }
-
-  #checkTtl(ttl: number): void {
-    demand(ttl >= SHORTEST_TTL && ttl <= this.#maxTtl, 'ttl must be 10 ms to maxTtl');
-  }
-
-  /** Grants a waiting claim, refuses it for good, or lets it wait on. */
-  #attempt(claim: Claim, { isLast }: { isLast: boolean }): void {
-    const repeat = this.#whyRepeated(claim);
-    if (repeat) return this.#endWait(claim, repeat);
-    const refusal = this.#whyRefused(claim.names, claim.capacity);
-    if (!refusal) return this.#grant(claim);
-    if (isLast || claim.run?.skipsOverlap) this.#endWait(claim, refusal);
-  }
-
-  #grant(claim: Claim): void {
-    if (claim.run) this.#lastRuns.set(claim.names[0], claim.run);
-    const takenSlots = this.#holdersOf(claim.names).map(({ slot }) => slot);
-    while (claim.slot > 0 && takenSlots.includes(claim.slot)) claim.slot += 1;
-    this.#lastFence += 1;
-    claim.fence = this.#lastFence;
-    this.#waiters.delete(claim);
-    this.#holders.add(claim);
-    this.#expireIn(claim, claim.lifetime);
-    announce(claim, 'acquired');
-    claim.owner?.onAnswer();
-  }
-
-  /** Returns an AlreadyRunError if the claim is for a run that has been started before. */
-  #whyRepeated({ names, run }: Claim): Failure | undefined {
-    const last = this.#lastRuns.get(names[0]);
-    if (!run || !last || !this.#available || run.at - last.at >= run.window) return undefined;
-    const failure = failureOf('AlreadyRunError', names, 'it has already run');
-    failure.holder = HOLDER;
-    const isSameRun = last.at - run.at < run.window;
-    if (isSameRun && last.outcome) failure.outcome = last.outcome;
-    return failure;
-  }
-
-  /** Returns why the names cannot get one more of `capacity` holders, or undefined if they can. */
-  #whyRefused(names: readonly string[], capacity: number): Failure | undefined {
-    if (!this.#available) return this.#outage();
-    const heldBy = (holder: string, remaining: number): Failure => {
-      return { ...failureOf('HeldError', names, `held by ${holder}`), holder, remaining };
-    };
-    const outsider = names.map((name) => this.#outsiders.get(name)).find(Boolean);
-    if (outsider) return heldBy(outsider, this.#maxTtl);
-    const holders = this.#holdersOf(names);
-    const hasOtherKind = holders.some((holder) => holder.capacity !== capacity);
-    if (hasOtherKind || holders.length >= capacity) {
-      return heldBy(HOLDER, this.validFor(holders[0]));
+    if (this.#waiters.has(claim)) {
+      this.#refuse(claim, claim.failure('CancelledError', 'the wait was cancelled'));
+    } else if (claim.isAttached) {
+      this.detach(claim); // Another process may take it over instead.
+    } else {
+      if (claim.terms.run) this.#runs.withdraw(claim.name, claim.terms.run);
+      this.#endHold(claim);
     }
   }
 
-  /** Returns why the lock cannot be extended or released, or undefined if it can. */
-  #whyUnusable(claim: Claim): Failure | undefined {
-    if (this.validFor(claim) === 0) return lossOf(claim);
-    return this.#available ? undefined : this.#outage();
+  /** Leaves the lock to expire after its ttl. */
+  detach(claim: Claim): void {
+    claim.owner = undefined;
+    claim.isExtended = false;
+    if (claim.isHeld) this.#expireIn(claim, claim.validFor);
   }
 
-  #outage(): Failure {
-    return failureOf('NoQuorumError', [HOLDER], 'the servers are unavailable');
+  /** Returns a HeldError if the name is locked. */
+  inspect(name: string): Failure | undefined {
+    this.#expireOverdue([name]);
+    return this.#available ? this.#whyHeld(name) : OUTAGE;
   }
 
-  #expireIn(claim: Claim, milliseconds: number): void {
-    clearTimeout(claim.timer);
-    claim.expiresAt = Date.now() + milliseconds;
-    claim.timer = setTimeout(() => this.#lose(claim), Math.min(milliseconds, LONGEST_TIMER));
-    claim.timer.unref?.();
-  }
-
-  #lose(claim: Claim): void {
-    claim.owner?.onLost(lossOf(claim));
-    this.#endHold(claim, 'lost');
-  }
-
-  /** Refuses the claim, if it still waits. */
-  #endWait(claim: Claim, failure: Failure): void {
-    if (!this.#waiters.has(claim)) return;
-    this.#waiters.delete(claim);
-    clearTimeout(claim.timer);
-    claim.owner?.onAnswer(failure);
-  }
-
-  /** Frees the claim's names for the waiters, if it holds them. */
-  #endHold(claim: Claim, ending: 'released' | 'lost'): void {
-    if (!this.#holders.has(claim)) return;
-    this.#holders.delete(claim);
-    clearTimeout(claim.timer);
-    claim.expiresAt = 0;
-    announce(claim, ending);
-    this.#serveWaiters();
-  }
+  // Whether a waiting call gets its lock.
 
   #serveWaiters(): void {
     for (const claim of this.#waiters) this.#attempt(claim, { isLast: false });
   }
 
-  #holdersOf(names: readonly string[]): Claim[] {
-    return [...this.#holders].filter((claim) => claim.names.some((name) => names.includes(name)));
+  /** A job polls, because a test may set the clock by which it becomes due. */
+  #pollLater(claim: Claim): void {
+    claim.nextPoll = new RealDeadline(JOB_POLL_INTERVAL, () => {
+      this.#pollLater(claim);
+      this.#attempt(claim, { isLast: false });
+    });
+  }
+
+  /** Grants the lock, refuses it, or lets the claim wait on. */
+  #attempt(claim: Claim, { isLast }: { isLast: boolean }): void {
+    const { run } = claim.terms;
+    const refusal = run ? this.#refusalOfJob(claim, run) : this.#refusalOfLock(claim);
+    if (!refusal) {
+      this.#grant(claim);
+    } else if (isLast || refusal.isFinal) {
+      this.#refuse(claim, refusal.failure);
+    }
+  }
+
+  #refusalOfJob(claim: Claim, run: Run): Refusal | undefined {
+    const job = claim.name;
+    const skipsOverlap = run.overlap === 'skip';
+    if (!this.#available) return { failure: OUTAGE, isFinal: !run.waitsForServers };
+    if (this.#runs.isTaken(job, run)) {
+      const repeat = claim.failure('AlreadyRunError', `already run by ${HOLDER}`);
+      const outcome = this.#runs.earlierOutcome(job, run);
+      if (outcome) repeat.outcome = outcome;
+      return { failure: { ...repeat, holder: HOLDER }, isFinal: true };
+    }
+    if (skipsOverlap && this.#blockersOf(job).some((holder) => holder.terms.run)) {
+      const overlap = claim.failure('HeldError', 'the previous run is still in progress');
+      return { failure: { ...overlap, holder: HOLDER }, isFinal: true };
+    }
+    const held = this.#whyHeld(job);
+    // An outsider counts as the previous run.
+    if (held) return { failure: held, isFinal: skipsOverlap && this.#outsiders.has(job) };
+    if (isDue(run)) return undefined;
+    return { failure: claim.failure('UndecidedError', 'undecided: the job is not due yet') };
+  }
+
+  #refusalOfLock(claim: Claim): Refusal | undefined {
+    if (!this.#available) return { failure: OUTAGE };
+    const wanted = claim.terms.permits;
+    const known = this.#permits.get(claim.name) ?? wanted;
+    if (wanted > 0 && known !== wanted) {
+      const why = `its number of permits is ${known}, not ${wanted}: ask with the same number`;
+      return { failure: claim.failure('MisconfiguredError', why), isFinal: true };
+    }
+    for (const name of claim.terms.names) {
+      const failure = this.#whyNoRoom(claim, name);
+      if (failure) return { failure };
+    }
+  }
+
+  #whyNoRoom(claim: Claim, name: string): Failure | undefined {
+    const holders = this.#blockersOf(name);
+    if (holders.length === 0 || !mayJoin(claim, holders)) return this.#whyHeld(name);
+    if (!this.#isBehindWriter(claim, name)) return undefined;
+    const holder = `${describe(holders)} with a writer waiting`;
+    return heldFailure(name, { holder, remaining: holders[0].validFor });
+  }
+
+  #whyHeld(name: string): Failure | undefined {
+    const outsider = this.#outsiders.get(name);
+    if (outsider) return heldFailure(name, outsider);
+    const holders = this.#blockersOf(name);
+    if (holders.length === 0) return undefined;
+    const remaining = Math.max(...holders.map((holder) => holder.validFor));
+    return heldFailure(name, { holder: describe(holders), remaining });
+  }
+
+  #isBehindWriter(claim: Claim, name: string): boolean {
+    for (const waiter of this.#waiters) {
+      if (waiter === claim) break;
+      if (waiter.isExclusive && waiter.terms.names.includes(name)) return true;
+    }
+    return false;
+  }
+
+  #grant(claim: Claim): void {
+    const { permits, run } = claim.terms;
+    this.#waiters.delete(claim);
+    if (permits > 0) {
+      this.#permits.set(claim.name, permits);
+      claim.slot = this.#firstFreeSlot(claim.name);
+    }
+    if (run) this.#runs.add(claim.name, run);
+    const clockFence = Math.min(Math.floor(Date.now() * 1000), LATEST_CLOCK_FENCE);
+    this.#lastFence = Math.max(this.#lastFence + 1, clockFence);
+    claim.fence = this.#lastFence;
+    this.#beginHold(claim);
+    claim.announce('acquired');
+    claim.owner?.onAnswer();
+  }
+
+  #firstFreeSlot(name: string): number {
+    const taken = new Set(this.#holdersOf(name).map(({ slot }) => slot));
+    let slot = 1;
+    while (taken.has(slot)) slot += 1;
+    return slot;
+  }
+
+  #refuse(claim: Claim, failure: Failure): void {
+    this.#waiters.delete(claim);
+    claim.stopTimers();
+    claim.owner?.onAnswer(failure);
+    if (claim.isExclusive) this.#serveReaders();
+  }
+
+  /** Serves those who may have waited only because a writer was ahead of them. */
+  #serveReaders(): void {
+    for (const claim of this.#waiters) {
+      if (!claim.isExclusive) this.#attempt(claim, { isLast: false });
+    }
+  }
+
+  // Held locks.
+
+  #holdersOf(name: string): Claim[] {
+    return this.#holders.get(name) ?? [];
+  }
+
+  #blockersOf(name: string): Claim[] {
+    return this.#holdersOf(name).filter((claim) => claim.blocksOthers);
+  }
+
+  /** Returns why the lock cannot be extended or released, or undefined if it can. */
+  #whyUnusable(claim: Claim): Failure | undefined {
+    this.#expireOverdue(claim.heldNames);
+    if (!claim.isHeld) return claim.failure('LostError', 'lost: it expired, or was taken away');
+    return this.#available ? undefined : OUTAGE;
+  }
+
+  #beginHold(claim: Claim): void {
+    const { names, ttl, maxHold } = claim.terms;
+    claim.heldNames = names;
+    for (const name of names) this.#holders.set(name, [...this.#holdersOf(name), claim]);
+    claim.isExtended = maxHold !== undefined;
+    this.#expireIn(claim, maxHold ?? ttl);
+  }
+
+  #freeNames(claim: Claim, names: readonly string[]): void {
+    for (const name of names) {
+      const others = this.#holdersOf(name).filter((holder) => holder !== claim);
+      if (others.length > 0) {
+        this.#holders.set(name, others);
+      } else {
+        this.#holders.delete(name);
+      }
+    }
+    claim.heldNames = claim.heldNames.filter((name) => !names.includes(name));
+    if (!claim.isHeld) claim.stopTimers();
+  }
+
+  /** Takes an attached lock's names from the other claims that have its release token. */
+  #releaseByToken(attached: Claim): void {
+    for (const other of attached.heldNames.flatMap((name) => this.#holdersOf(name))) {
+      if (other === attached || other.releaseToken !== attached.releaseToken) continue;
+      if (other.owner) {
+        this.#lose(other, 'lost: it was released by its token');
+      } else {
+        this.#freeNames(other, attached.heldNames);
+      }
+    }
+  }
+
+  #endHold(claim: Claim): void {
+    if (!claim.isHeld) return;
+    this.#freeNames(claim, claim.heldNames);
+    claim.announce('released');
+    this.#serveWaiters();
+  }
+
+  #lose(claim: Claim, why: string): void {
+    if (!claim.isHeld) return;
+    this.#freeNames(claim, claim.heldNames);
+    claim.owner?.onLost(claim.failure('LostError', why));
+    claim.announce('lost');
+    this.#serveWaiters();
+  }
+
+  // Time.
+
+  #expireIn(claim: Claim, duration: number): void {
+    claim.stopTimers();
+    const Deadline = claim.isExtended ? RealDeadline : MovableDeadline;
+    claim.deadline = new Deadline(duration, () => this.#expire(claim));
+  }
+
+  /** A timer is late if the event loop was blocked, or if a test has set the clock. */
+  #expireOverdue(names: readonly string[]): void {
+    for (const claim of names.flatMap((name) => this.#holdersOf(name))) {
+      if (claim.validFor === 0) this.#expire(claim);
+    }
+  }
+
+  #expire(claim: Claim): void {
+    const why = claim.isExtended
+      ? 'it was held for its maxHold: raise that limit if the work needs longer'
+      : 'it was not extended in time';
+    this.#lose(claim, why);
   }
 }

@@ -4,7 +4,9 @@ import { type Client, ClientImpl } from './client';
 import { Closer } from './closer';
 import { toConfigText } from './config';
 import { addExitAction, removeExitAction } from './exit';
+import { connectIfFake } from './fake-url';
 import { checkText } from './input';
+import type { NativeClient, Subscription } from './native';
 import type { ClientOptions } from './types';
 
 export * from './alova';
@@ -45,8 +47,14 @@ function trackUntilClosed(channel: Channel): Closer {
   });
 }
 
+function connect(source: ConfigSource, subscription: Subscription): NativeClient {
+  const isFile = source.path !== undefined;
+  const fake = isFile ? undefined : connectIfFake(source.config, subscription.events);
+  return fake ?? connectToServers(source, subscription);
+}
+
 function openClient(source: ConfigSource, options: ClientOptions): ClientImpl {
-  const channel = new Channel((subscription) => connectToServers(source, subscription), options);
+  const channel = new Channel((subscription) => connect(source, subscription), options);
   const closer = trackUntilClosed(channel);
   const client = new ClientImpl(channel, closer);
   unreferencedClients.register(client, closer);

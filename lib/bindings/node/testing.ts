@@ -4,25 +4,27 @@ import { type Client, ClientImpl } from './client';
 import { Closer } from './closer';
 import { FakeClient } from './fake-client';
 import { FakeStore } from './fake-store';
+import type { Connect } from './native';
 import type { ClientOptions } from './types';
 
 /** Lock servers in this process, for unit tests on any system. */
 export class FakeServers {
-  readonly #store: FakeStore;
+  readonly #store = new FakeStore();
 
-  constructor(readonly maxTtl = 30_000) {
-    this.#store = new FakeStore(maxTtl);
-  }
+  constructor(readonly maxTtl = 30_000) {}
 
   /** Returns a client. All clients of these servers exclude each other. */
   open(options: ClientOptions = {}): Client {
-    const channel = new Channel(({ events }) => new FakeClient(this.#store, events), options);
+    // A test may hold a lock with a block that never ends, and its process must still exit.
+    const connect: Connect = ({ events }) =>
+      new FakeClient(this.#store, { maxTtl: this.maxTtl }, events, { keepsNodeAlive: false });
+    const channel = new Channel(connect, options);
     return new ClientImpl(channel, new Closer(channel));
   }
 
   /** Makes another process hold the lock, until `lose`. Present holders lose it. */
   hold(name: string, holder = 'another process'): void {
-    this.#store.giveToOutsider(name, holder);
+    this.#store.giveToOutsider(name, { holder, remaining: this.maxTtl });
   }
 
   /** Takes the lock from all its holders. */

@@ -41,6 +41,7 @@ from ._arguments import (
 )
 from ._claim import report_loss
 from ._errors import Error, HeldError
+from ._fake_url import open_if_fake
 from ._lock import Lock
 from ._metrics import format_labels
 from ._native_session import Labeler, NativeSession
@@ -287,7 +288,8 @@ class Client:
 
     def _open(self) -> Session:
         listener, metric_label = self._hooks
-        return NativeSession(
+        fake = None if self._path else open_if_fake(self._text, listener)
+        return fake or NativeSession(
             config=self._text,
             path=self._path,
             password=self._password,

@@ -272,10 +272,13 @@ class FakeStore:
         self._timekeeper.wake_at(entry.ends_at_ms)
 
     def _free_names(self, entry: Entry, names: frozenset[str]) -> None:
-        for name in names & entry.names:
-            self._holders[name].remove(entry)
-            if not self._holders[name]:
-                del self._holders[name]
+        """This may be repeated after a signal has interrupted it."""
+        for name in names:
+            others = [holder for holder in self._holders.get(name, []) if holder is not entry]
+            if others:
+                self._holders[name] = others
+            else:
+                self._holders.pop(name, None)
         entry.names -= names
         entry.is_held = bool(entry.names)
 

@@ -1,13 +1,16 @@
 """close() and running blocks, on the fake and on real servers."""
 import asyncio
+import itertools
+import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, suppress
+from contextlib import AsyncExitStack, ExitStack, suppress
+from pathlib import Path
 
 import holdfast
 import pytest
-from support import PATIENCE, until
+from support import PATIENCE, script, until
 
 
 @pytest.fixture
@@ -239,3 +242,143 @@ def test_a_close_at_exit_does_not_wait_for_a_daemon_thread(spawn, name, taken):
     """
     ).finish()
     assert taken(name)
+
+
+def test_a_block_that_is_told_to_stop_may_extend_its_lock(locks, other):
+    with locks.lock("a", ttl=10, auto_extend=False) as lock:
+        locks.close()
+        lock.extend(20)
+        assert other.inspect("a").remaining > 10
+        asyncio.run(lock.extend_async(30))
+        assert other.inspect("a").remaining > 20 and not lock.held
+    with pytest.raises(holdfast.LostError):
+        lock.extend(30)
+
+
+def test_blocks_that_close_each_others_client_do_not_wait(servers, pool):
+    def work(own, foreign, name):
+        with own.lock(name, wait=PATIENCE, ttl=PATIENCE / 2, auto_extend=False):
+            both_began.wait(PATIENCE)
+            foreign.close()
+
+    first, second, both_began = servers.client(), servers.client(), threading.Barrier(2)
+    workers = [pool.submit(work, first, second, "a"), pool.submit(work, second, first, "b")]
+    assert [worker.result(PATIENCE) for worker in workers] == [None, None]
+
+
+def test_a_block_that_an_ended_thread_has_entered_is_not_awaited(locks, other):
+    request = locks.lock("a", ttl=PATIENCE / 2, auto_extend=False)
+    with ExitStack() as stack:
+        startup = threading.Thread(target=stack.enter_context, args=[request])
+        startup.start()
+        startup.join()
+        locks.close()
+        assert other.inspect("a").held
+    assert not other.inspect("a").held
+
+
+def test_a_block_that_an_ended_task_has_entered_is_not_awaited(locks, other):
+    async def main():
+        async with AsyncExitStack() as stack:
+            await asyncio.create_task(stack.enter_async_context(locks.lock("a")))
+            await asyncio.wait_for(locks.close_async(), PATIENCE / 2)
+            assert other.inspect("a").held
+
+    asyncio.run(main())
+    assert not other.inspect("a").held
+
+
+def test_a_listener_that_closes_does_not_wait(server):
+    def listener(event):
+        if event.type == "lost":
+            locks.close()
+            closed.set()
+
+    closed = threading.Event()
+    locks = holdfast.Client(server().url, listener=listener)
+    with locks.lock("a", wait=PATIENCE):
+        locks.lock("b", ttl=1, auto_extend=False, wait=PATIENCE).acquire()
+        assert closed.wait(PATIENCE / 2)
+
+
+PATCHES = {
+    "gevent": "import gevent.monkey; gevent.monkey.patch_all()",
+    "eventlet": "import eventlet; eventlet.monkey_patch()",
+}
+
+
+@pytest.mark.parametrize("library", PATCHES)
+@pytest.mark.parametrize("start", ["{}.spawn(work)", "threading.Thread(target=work).start()"])
+def test_close_waits_for_the_block_of_a_greenlet(python, name, library, start):
+    option, code = script(
+        f"""
+        def work():
+            with locks.lock(name, ttl=30, wait=60) as lock:
+                began.set()
+                lock.wait_lost()
+                time.sleep(0.05)
+                finished.set()
+
+        began, finished = threading.Event(), threading.Event()
+        {start.format(library)}
+        began.wait()
+        locks.close()
+        assert finished.is_set()
+    """,
+        name,
+    )
+    python(option, f"{PATCHES[library]}\n{code}").finish()
+
+
+@pytest.mark.parametrize("library", PATCHES)
+@pytest.mark.parametrize("holder", ["with lock", "if lock"])
+def test_a_signal_handler_may_close_among_greenlets(python, name, taken, library, holder):
+    """The handler runs in the greenlet that schedules the others, which cannot wait."""
+    option, code = script(
+        f"""
+        signal.signal(signal.SIGTERM, lambda *_: (locks.close(), print("closed")))
+        locks.lock(name + ":outside", ttl=30, wait=60).acquire()
+        lock = locks.lock(name, ttl=30, wait=60).acquire()
+        {holder}:
+            print("began")
+            assert lock.wait_lost()
+    """,
+        name,
+    )
+    child = python(option, f"{PATCHES[library]}\n{code}")
+    child.expect("began")
+    until(lambda: Path(f"/proc/{child.process.pid}/stat").read_text().split()[2] == "S")
+    child.process.terminate()
+    child.finish()
+    assert "closed" in child.lines and not taken(name) and not taken(name + ":outside")
+
+
+def test_an_attach_that_close_cancels_leaves_the_lock_alone(server):
+    """A profiler closes the client at each step of the attach in turn, as a signal handler may."""
+
+    def count_down(frame, event, _):
+        nonlocal steps_left
+        if event == "call" and frame.f_code.co_filename.endswith(("_claim.py", "_lock.py")):
+            steps_left -= 1
+            if steps_left == 0:
+                locks.close()
+
+    node = server()
+    with holdfast.Client(node.url) as first_worker:
+        for step in itertools.count(1):
+            name, steps_left = f"step:{step}", step
+            token = first_worker.lock(name, ttl=PATIENCE / 2, wait=PATIENCE).acquire().detach()
+            with holdfast.Client(node.url) as locks:
+                sys.setprofile(count_down)
+                try:
+                    lock = locks.attach(name, token)
+                except holdfast.CancelledError:
+                    lock = None
+                finally:
+                    sys.setprofile(None)
+                if lock:
+                    assert lock.wait_lost(0) == (steps_left <= 0)
+                else:
+                    assert node.redis.exists(f"lock:{name}")
+            if steps_left > 0:
+                break

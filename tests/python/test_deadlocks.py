@@ -1,4 +1,6 @@
 """A caller waits for a lock that it has from acquire(). Each test has a process of its own."""
+import asyncio
+
 import pytest
 
 BLOCKING = "locks.lock(name, wait=600).acquire()"
@@ -27,10 +29,18 @@ CERTAIN = {
     "a longer max_hold": in_a_thread("pass", "max_hold=3600"),
     "fake servers": "\n        import holdfast.testing as t; locks = t.FakeServers().client()"
     + in_a_thread("time.sleep(0.1)"),
+    "a handler for shutdown": in_a_thread("signal.signal(signal.SIGTERM, lambda *_: sys.exit())"),
+    "a watchdog": in_a_thread("signal.signal(signal.SIGALRM, sys.exit); signal.alarm(600)"),
+    "common libraries": in_a_thread("import celery, gevent, multiprocessing.pool, redis, ssl"),
+    "a loop's handler for shutdown": IN_A_TASK.format(
+        "loop.add_signal_handler(signal.SIGTERM, loop.stop)"
+    ),
     "one task": IN_A_TASK.format("pass"),
     "a cancelled timer": IN_A_TASK.format("loop.call_later(600, int).cancel()"),
     "a blocked loop": IN_A_TASK.format(f"loop.call_soon(first.release); {BLOCKING}"),
 }
+if hasattr(asyncio, "timeout"):
+    CERTAIN["a timeout"] = IN_A_TASK.format("await asyncio.timeout(600).__aenter__()")
 
 # Each release waits for the warning, so that it cannot come before the second acquire.
 AFTER_WARNING = """

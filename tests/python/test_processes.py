@@ -437,3 +437,21 @@ def test_a_dropped_client_awaits_an_unanswered_request_only_at_exit(spawn, serve
         child.process.wait(0.5)
     node.process.send_signal(signal.SIGCONT)
     child.finish()
+
+
+def test_a_signal_that_another_thread_receives_soon_ends_a_new_wait(spawn, locks, name):
+    with locks.lock(name, wait=PATIENCE):
+        spawn(
+            """
+            def seconds_until_interrupted():
+                start = time.monotonic()
+                try:
+                    threading.Timer(0.03, signal.raise_signal, [signal.SIGINT]).start()
+                    locks.lock(name, wait=600).acquire()
+                except KeyboardInterrupt:
+                    return time.monotonic() - start
+
+            locks.ready()
+            assert any(seconds_until_interrupted() < 0.2 for _ in range(30))  # Hosts are busy.
+        """
+        ).finish()

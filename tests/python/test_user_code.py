@@ -1,4 +1,5 @@
 """Password functions, listeners and log handlers, which run on the package's own threads."""
+import asyncio
 import time
 
 import holdfast
@@ -50,6 +51,33 @@ def test_an_unused_client_does_not_call_the_password_function(node):
 def test_a_late_first_call_needs_no_wait(node):
     with holdfast.Client(node.url, password=lambda _: "right") as locks:
         time.sleep(2)  # A call without a wait allows a connection less time than this.
+        assert locks.lock("a").acquire().held
+
+
+FIRST_CALLS = {
+    "acquire": lambda locks: locks.lock("a").acquire().held,
+    "acquire_async": lambda locks: asyncio.run(locks.lock("a").acquire_async()).held,
+    "inspect": lambda locks: not locks.inspect("a").held,
+    "inspect_async": lambda locks: not asyncio.run(locks.inspect_async("a")).held,
+}
+
+
+@pytest.mark.parametrize("call", FIRST_CALLS)
+def test_a_late_first_call_outlasts_a_failure_of_the_function(node, monkeypatch, call):
+    answers = iter([None, None])
+    with monkeypatch.context() as patch:
+        patch.setattr(time, "monotonic", lambda: -3600)  # The client was created long ago.
+        locks = holdfast.Client(node.url, password=lambda _: next(answers, "right"))
+    with locks:
+        assert FIRST_CALLS[call](locks)
+
+
+def test_a_late_first_call_outlasts_a_slow_function(node, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(time, "monotonic", lambda: -3600)
+        locks = holdfast.Client(node.url, password=lambda _: time.sleep(2) or "right")
+    with locks:
+        locks.metrics()
         assert locks.lock("a").acquire().held
 
 

@@ -10,8 +10,10 @@ from ._session import tags
 from ._threads import warn
 
 _MOST_IDLE_CALLS = 64
-# Python runs signal handlers only between calls into C.
-_SIGNAL_CHECK_MS = 250
+# Python runs signal handlers only between calls into C, and a signal that another thread receives
+# ends no such call. That is most likely at the start of a wait, because I/O blocks signals.
+_FIRST_SIGNAL_CHECK_MS = 10
+_LONGEST_SIGNAL_CHECK_MS = 250
 
 
 class DrivingCall:
@@ -38,8 +40,9 @@ class DrivingCall:
         if self._refusal:
             return self._refusal
         event = self._event
+        timeout_ms = _FIRST_SIGNAL_CHECK_MS
         while True:
-            failure = self._lib.holdfast_queue_next(self.queue, _SIGNAL_CHECK_MS, event)
+            failure = self._lib.holdfast_queue_next(self.queue, timeout_ms, event)
             if failure:
                 return take_error(failure)
             error = take_error(event.error) if event.error else None
@@ -47,6 +50,7 @@ class DrivingCall:
                 break
             if event.type == EVENT_NOTICE:
                 warn(str(error))
+            timeout_ms = min(2 * timeout_ms, _LONGEST_SIGNAL_CHECK_MS)
         if len(self._idle_calls) < _MOST_IDLE_CALLS:
             self._idle_calls.append(self)
         return error

@@ -5,6 +5,7 @@ import asyncio
 import threading
 import weakref
 from contextvars import ContextVar
+from typing import cast
 
 
 class Caller:
@@ -15,6 +16,16 @@ class Caller:
         self.loop = loop
         #: The task or thread. Its own context refers to this object, and must not keep it alive.
         self.runner = weakref.ref(runner)
+
+    @property
+    def has_ended(self) -> bool:
+        runner = self.runner()
+        if runner is self.thread:
+            # is_alive fails for threads of C libraries, and eventlet lists only real Threads.
+            is_listable = isinstance(self.thread, threading.Thread)
+            return is_listable and self.thread not in threading.enumerate()
+        task = cast("asyncio.Task[object] | None", runner)
+        return task is None or task.done() or task.get_loop().is_closed()
 
 
 _caller: ContextVar[Caller | None] = ContextVar("holdfast_caller", default=None)

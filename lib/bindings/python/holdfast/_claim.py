@@ -67,10 +67,15 @@ class Claim:
         self.session.start_acquire(call, names, self.options, token, self.number)
         self.refuse_if_closed()
 
+    def prepare_retry(self) -> None:
+        """Forgets an acquire that has failed, so that another one can start."""
+        active_claims.pop(self.tag, None)
+
     def confirm(self) -> None:
         """Accepts the granted lock. Without this, the session gives it up after one ttl."""
         self.granted_at = time.monotonic()
         self._list_as_held()
+        self.refuse_if_closed()
         if not self.session.confirm(self.number):
             self.refuse_if_closed()
             raise UndecidedError(f"the lock {list(self.names)} ended before its work began")

@@ -48,7 +48,7 @@ from ._native_session import Labeler, NativeSession
 from ._passwords import PasswordFunction
 from ._postponed import PostponedSession
 from ._request import LockRequest
-from ._session import Listener, Session
+from ._session import RETRY_SECONDS, Listener, Session
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 SomeClient = TypeVar("SomeClient", bound="Client")
@@ -151,16 +151,24 @@ class Client:
         """Tells who holds a lock. Use it only for diagnosis: that may change at any time."""
         encoded = encode_with_nulls("name", name)
         session = self._session()
-        call = session.blocking_call()
-        session.start_inspect(call, encoded)
-        return _to_inspection(call.wait())
+        while True:
+            call = session.blocking_call()
+            session.start_inspect(call, encoded)
+            error = call.wait()
+            if not (error and session.should_retry(error)):
+                return _to_inspection(error)
+            time.sleep(RETRY_SECONDS)
 
     async def inspect_async(self, name: str) -> Inspection:
         encoded = encode_with_nulls("name", name)
         session = self._session()
-        call = session.async_call()
-        session.start_inspect(call, encoded)
-        return _to_inspection(await call.wait_async())
+        while True:
+            call = session.async_call()
+            session.start_inspect(call, encoded)
+            error = await call.wait_async()
+            if not (error and session.should_retry(error)):
+                return _to_inspection(error)
+            await asyncio.sleep(RETRY_SECONDS)
 
     def metrics(self, **labels: str) -> str:
         """Returns the metrics as Prometheus text, with `labels` in each sample. Sends nothing."""

@@ -15,7 +15,7 @@ from ._blocks import Block, surrounding_blocks
 from ._claim import Claim, active_claims
 from ._notification import Notification
 from ._session import RelayedCall, Session
-from ._threads import start_hidden_thread, warn
+from ._threads import others_need_this_thread, start_hidden_thread, warn
 
 _POLL_SECONDS = 0.005
 _SECONDS_BEFORE_WARNING = 2
@@ -27,10 +27,7 @@ def close(session: Session) -> None:
     session.closed = True
     if session.is_inherited:
         return  # The locks are the parent's.
-    own_blocks = _blocks_around_caller(session, awaiting_loop=None)
-    # At exit, only daemon threads still run, and Python does not wait for those.
-    patience = _PATIENCE_AT_EXIT_SECONDS if _is_exit_handler() else math.inf
-    _close(session, own_blocks, patience)
+    _close(session, _blocks_around_caller(awaiting_loop=None), _patience())
 
 
 async def close_async(session: Session) -> None:
@@ -38,7 +35,7 @@ async def close_async(session: Session) -> None:
     session.closed = True
     if session.is_inherited:
         return
-    own_blocks = _blocks_around_caller(session, awaiting_loop=asyncio.get_running_loop())
+    own_blocks = _blocks_around_caller(awaiting_loop=asyncio.get_running_loop())
     done = Notification()
 
     def close_and_notify() -> None:
@@ -68,8 +65,17 @@ def _close(session: Session, own_blocks: set[Block], patience: float) -> None:
     else:
         session.disconnect()
     for release in releases:  # The caller expects these locks to be free.
-        if not release.done.wait(_PATIENCE_FOR_RELEASES_SECONDS):
+        if not release.done.wait(min(patience, _PATIENCE_FOR_RELEASES_SECONDS)):
             break
+
+
+def _patience() -> float:
+    """Returns for how many seconds the current thread may wait for running blocks."""
+    if others_need_this_thread():
+        return 0
+    if _is_exit_handler():  # Only daemon threads still run, and Python does not wait for those.
+        return _PATIENCE_AT_EXIT_SECONDS
+    return math.inf
 
 
 def _is_exit_handler() -> bool:
@@ -87,21 +93,21 @@ def _claims_in_blocks(session: Session) -> list[Claim]:
     return [claim for claim in _claims_of(session) if claim.block and claim.granted_at is not None]
 
 
-def _blocks_around_caller(
-    session: Session, awaiting_loop: asyncio.AbstractEventLoop | None
-) -> set[Block]:
-    """Returns the blocks that cannot end while the caller waits.
+def _blocks_around_caller(awaiting_loop: asyncio.AbstractEventLoop | None) -> set[Block]:
+    """Returns the blocks of any client that cannot end while the caller waits.
 
     Those are the blocks that it is in, and all others of its thread. But if the caller awaits, the
     other tasks of its event loop go on.
     """
     surrounding = surrounding_blocks()
     blocks = set()
-    for claim in _claims_in_blocks(session):
+    for claim in active_claims.copy().values():
         block = claim.block
+        if block is None or claim.granted_at is None:
+            continue
         is_on_this_thread = claim.caller.thread is threading.current_thread()
         goes_on = awaiting_loop is not None and claim.caller.loop is awaiting_loop
-        if block and (block in surrounding or (is_on_this_thread and not goes_on)):
+        if block in surrounding or (is_on_this_thread and not goes_on):
             blocks.add(block)
     return blocks
 
@@ -151,8 +157,8 @@ def _is_worth_waiting_for(claim: Claim, waiter_is_in_block: bool) -> bool:
         return False
     if waiter_is_in_block and block.has_called_close:
         return False  # It is the waiter's own block, or one that may be waiting for that.
-    loop = claim.caller.loop
-    return loop is None or not loop.is_closed()
+    # A generator or an ExitStack keeps the block of an ended caller. The waiter may be its owner.
+    return not claim.caller.has_ended
 
 
 def _disconnect_after_blocks(session: Session) -> None:

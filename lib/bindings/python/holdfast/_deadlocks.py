@@ -108,23 +108,19 @@ def _outlasts(held: Claim, wanted: Claim) -> bool:
 
 def _other_code_may_run(is_async: bool) -> bool:
     """Whether any of the program's code can run during the wait, and so might release a lock."""
-    if are_greenlets() or program_has_other_threads() or _has_signal_handlers():
+    if are_greenlets() or program_has_other_threads() or _a_signal_handler_releases():
         return True
     # A blocking wait also blocks the event loop of its thread.
     return is_async and _loop_has_other_work(asyncio.get_running_loop())
 
 
-def _has_signal_handlers() -> bool:
-    handlers = [signal.getsignal(number) for number in signal.valid_signals()]
-    return any(callable(handler) and not _only_interrupts(handler) for handler in handlers)
-
-
-def _only_interrupts(handler: object) -> bool:
-    """Whether this is the handler for Ctrl-C of Python itself, or of asyncio.run."""
-    if handler is signal.default_int_handler:
-        return True
-    function = getattr(handler, "func", None)  # asyncio.run installs a functools.partial.
-    return getattr(function, "__module__", None) == "asyncio.runners"
+def _a_signal_handler_releases() -> bool:
+    """Most services have handlers, which only stop them. One counts if it calls `release`."""
+    for number in signal.valid_signals():
+        code = getattr(signal.getsignal(number), "__code__", None)
+        if code and "release" in code.co_names:
+            return True
+    return False
 
 
 def _loop_has_other_work(loop: Any) -> bool:
@@ -142,4 +138,9 @@ def _loop_has_other_work(loop: Any) -> bool:
         callbacks = [handle._callback for handle in handles if handle and not handle.cancelled()]
     except AttributeError:
         return True
-    return not all(map(is_loop_queue_callback, callbacks))
+    return any(map(_may_run_programs_code, callbacks))
+
+
+def _may_run_programs_code(callback: object) -> bool:
+    only_cancels_task = getattr(callback, "__module__", None) == "asyncio.timeouts"
+    return not only_cancels_task and not is_loop_queue_callback(callback)

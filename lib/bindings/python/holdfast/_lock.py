@@ -77,7 +77,7 @@ class Lock:
 
     def extend(self, ttl: Time) -> None:
         """Makes the lock last for `ttl` from now. Never shortens it."""
-        self.check()
+        self._check_unless_closing()
         ttl_ms = milliseconds("ttl", ttl)
         session = self._claim.session
         call = session.blocking_call()
@@ -87,7 +87,7 @@ class Lock:
             raise error
 
     async def extend_async(self, ttl: Time) -> None:
-        self.check()
+        self._check_unless_closing()
         ttl_ms = milliseconds("ttl", ttl)
         session = self._claim.session
         call = session.async_call()
@@ -95,6 +95,11 @@ class Lock:
         error = await call.wait_async()
         if error:
             raise error
+
+    def _check_unless_closing(self) -> None:
+        """A block that was told to stop may still need to extend its lock until it ends."""
+        if self._claim.remaining_seconds() == 0:
+            self.check()
 
     def release(self, outcome: str = "ok") -> None:
         """Raises LostError if the lock was lost before. A second release does nothing."""

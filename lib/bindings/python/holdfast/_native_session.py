@@ -10,7 +10,7 @@ from functools import partial
 
 from ._arguments import encode
 from ._blocking_calls import DrivingCall
-from ._errors import Error
+from ._errors import Error, NoQuorumError
 from ._finalizers import free_client_when_dropped, free_queue_when_dropped, when_dropped
 from ._loop_calls import LoopCall, LoopQueues
 from ._native import (
@@ -64,8 +64,8 @@ class NativeSession(Session):
         if listener:
             self._lib.holdfast_listen(self._client, self._queue)
 
-        passwords = Passwords(self._client, password) if password else None
-        self._reader = Reader(self._queue, on_loss, listener, passwords)
+        self._passwords = Passwords(self._client, password) if password else None
+        self._reader = Reader(self._queue, on_loss, listener, self._passwords)
         self._idle_calls: list[DrivingCall] = []
         self._loop_queues = LoopQueues()
         when_dropped(self, self._idle_calls.clear)
@@ -113,6 +113,11 @@ class NativeSession(Session):
     def relayed_call(self) -> RelayedCall:
         self._reader.ensure_started()
         return self._reader.new_call()
+
+    def should_retry(self, error: Error) -> bool:
+        if self._passwords is None or self.closed or not isinstance(error, NoQuorumError):
+            return False
+        return self._passwords.are_catching_up(self.client_created_at)
 
     def deliver_events(self) -> None:
         self._reader.deliver_events()

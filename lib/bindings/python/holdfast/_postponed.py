@@ -22,6 +22,11 @@ class PostponedSession:
         self._settings = self._read_settings()
 
     def open(self, open_session: Callable[[], Session]) -> Session:
+        session = self._choose(open_session)
+        session.client_created_at = self._first_session.client_created_at
+        return session
+
+    def _choose(self, open_session: Callable[[], Session]) -> Session:
         """Returns a new session, or the first one if only that has the original configuration."""
         if self._first_session.is_inherited:
             return open_session()

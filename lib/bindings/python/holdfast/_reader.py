@@ -59,6 +59,8 @@ class Reader:
         """
         if self._thread_is_greenlet is are_greenlets() or self._pid != os.getpid():
             return
+        if self._passwords:
+            self._passwords.begin()
         identity = object()
         self._thread_identity = identity
         start_hidden_thread(partial(_read, weakref.ref(self), self._queue, identity))

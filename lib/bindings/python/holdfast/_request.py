@@ -1,6 +1,8 @@
 """The result of Client.lock(), which acquires the lock."""
 from __future__ import annotations
 
+import asyncio
+import time
 from collections.abc import Callable, Coroutine
 from typing import Any
 
@@ -11,7 +13,7 @@ from ._errors import AlreadyRunError, DeadlockError, Error, HeldError, LostError
 from ._interrupts import watchable_exit
 from ._lock import Lock
 from ._native import Options
-from ._session import Session
+from ._session import RETRY_SECONDS, Session
 
 _SHARED = "a lock object that is used several times at once: call locks.lock() for each block"
 
@@ -38,8 +40,18 @@ class LockRequest:
         return f"<holdfast.LockRequest {list(self._names)}>"
 
     def __getstate__(self) -> dict[str, object]:
-        """A copy holds no lock."""
-        return {**vars(self), "_claims": {}, "_first_callers": set()}
+        """A copy holds no lock. Pickles of version 1.0.0 have the same keys."""
+        return {
+            "_session": self._get_session,
+            "_names": self._names,
+            "_options": self._options,
+            "_token": self._token,
+        }
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        LockRequest.__init__(
+            self, state["_session"], state["_names"], state["_options"], state["_token"]
+        )
 
     def acquire(self) -> Lock:
         """Returns the lock. Call its `release` or that of this object, or use it in `with`."""
@@ -104,10 +116,14 @@ class LockRequest:
     def _acquire(self, claim: Claim) -> Lock:
         try:
             _deadlocks.check_before_wait(claim, is_async=False)
-            call = claim.session.blocking_call()
-            claim.start_acquire(call, self._token)
-            error = call.wait()
-            return self._finish_acquire(claim, error)
+            while True:
+                call = claim.session.blocking_call()
+                claim.start_acquire(call, self._token)
+                error = call.wait()
+                if not (error and claim.session.should_retry(error)):
+                    return self._finish_acquire(claim, error)
+                claim.prepare_retry()
+                time.sleep(RETRY_SECONDS)
         except BaseException:
             claim.give_up()
             raise
@@ -115,10 +131,14 @@ class LockRequest:
     async def _acquire_async(self, claim: Claim) -> Lock:
         try:
             _deadlocks.check_before_wait(claim, is_async=True)
-            call = claim.session.async_call()
-            claim.start_acquire(call, self._token)
-            error = await call.wait_async()
-            return self._finish_acquire(claim, error)
+            while True:
+                call = claim.session.async_call()
+                claim.start_acquire(call, self._token)
+                error = await call.wait_async()
+                if not (error and claim.session.should_retry(error)):
+                    return self._finish_acquire(claim, error)
+                claim.prepare_retry()
+                await asyncio.sleep(RETRY_SECONDS)
         except BaseException:
             claim.give_up()
             raise
@@ -131,7 +151,10 @@ class LockRequest:
             raise error
         claim.confirm()
         lock = Lock(claim)
-        claim.refuse_if_closed()  # Closing may have removed the fencing tokens.
+        # Closing may have removed the fencing tokens. An attached lock has none, and an attach must
+        # not fail once closing can release its lock.
+        if not claim.is_attached:
+            claim.refuse_if_closed()
         if self._claims:
             self._forget_ended_claims()
         self._claims[claim] = claim.block is not None

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import itertools
 import os
+import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from ctypes import c_uint64, c_void_p
@@ -14,6 +15,7 @@ from ._notification import Notification
 from ._threads import log, running_user_code, warn
 
 _MOST_REMEMBERED_WARNINGS = 1000
+RETRY_SECONDS = 0.05  #: The pause before a call that `Session.should_retry` asks for.
 
 #: Each call has a number, its tag, by which the events about it are found.
 tags = itertools.count(1)
@@ -89,6 +91,7 @@ class Session(ABC):
 
     def __init__(self) -> None:
         self.pid = os.getpid()
+        self.client_created_at = time.monotonic()
         self.closed = False  #: Set when closing begins. Running blocks may still use the session.
         self._warnings: set[str] = set()
 
@@ -116,6 +119,10 @@ class Session(ABC):
     @abstractmethod
     def relayed_call(self) -> RelayedCall:
         """Returns a call that finishes even if nobody waits for it."""
+
+    def should_retry(self, error: Error) -> bool:
+        """Whether a call has failed only because the session was late to ask for its passwords."""
+        return False
 
     def deliver_events(self) -> None:
         """Delivers the losses and results that the session's own thread has not delivered yet."""

@@ -44,6 +44,27 @@ def are_greenlets() -> bool:
     return not isinstance(_thread.allocate_lock, BuiltinFunctionType)
 
 
+def others_need_this_thread() -> bool:
+    """Whether the current code must not wait, because the program's calls then make no progress.
+
+    That is so on a hidden thread, and in the hub, the greenlet that schedules all others. Signal
+    handlers usually run in the hub.
+    """
+    return _this_thread() in _hidden or _is_in_hub()
+
+
+def _is_in_hub() -> bool:
+    greenlet = sys.modules.get("greenlet")
+    if greenlet is None or not are_greenlets():
+        return False
+    current = greenlet.getcurrent()
+    gevent = sys.modules.get("gevent.hub")
+    if gevent and isinstance(current, gevent.Hub):
+        return True
+    eventlet = sys.modules.get("eventlet.hubs")
+    return eventlet is not None and current is eventlet.get_hub().greenlet
+
+
 def start_hidden_thread(function: Callable[[], object]) -> bool:
     """Runs `function` on a new thread or greenlet. Returns False if none can start, as at exit."""
 

@@ -1,7 +1,9 @@
 // lock.signal aborts at exit, after the program's own listeners, whatever other modules do.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { test } from 'node:test';
-import { PATIENCE, child, startServers } from './support.mjs';
+import { Worker } from 'node:worker_threads';
+import { PATIENCE, child, programOf, startServers } from './support.mjs';
 
 const { config } = await startServers();
 
@@ -69,6 +71,21 @@ for (const ending of ['idle', 'exit', 'throw']) {
     assert.deepEqual(await outputOf(holdTwo, { ending }), ['first', 'second']);
   });
 }
+
+test('the signal aborts when a worker runs out of work', async () => {
+  const holdInWorker = async ({ config, wait }) => {
+    const { signal } = await require('holdfast')
+      .open(config, { log() {} })
+      .acquire('worker', { wait });
+    signal.addEventListener('abort', () =>
+      Atomics.store(require('worker_threads').workerData, 0, 1),
+    );
+  };
+  const aborted = new Int32Array(new SharedArrayBuffer(4));
+  const program = programOf(holdInWorker, { config, wait: PATIENCE });
+  await once(new Worker(program, { eval: true, workerData: aborted }), 'exit');
+  assert.equal(aborted[0], 1);
+});
 
 test('a simulated exit changes nothing for later locks', async () => {
   const output = await outputOf(async ({ config, wait, say }) => {

@@ -4,9 +4,10 @@
 // a wrapper around process.emit, because modules such as signal-exit replace that function.
 // So each of the three ways to exit has its own hook:
 // - The event loop runs out of work: microtasks still run after the listeners. Bun and Deno run
-//   none, so there a listener is moved to the end just before.
+//   none, so there a listener is kept at the end.
 // - process.exit() calls process.reallyExit() after the listeners.
-// - An uncaught exception is announced before the listeners, which can then be rearranged.
+// - An uncaught exception is announced before the listeners, which can then be rearranged. Deno
+//   calls none of them.
 
 /** May run several times, and must do nothing twice. */
 type Action = () => void;
@@ -54,14 +55,20 @@ function restoreOnExit(event: string | symbol, removed: unknown): void {
   if (event === 'exit' && removed === onExit) process.on('exit', onExit);
 }
 
-/** The program may go on after `beforeExit`, and add listeners that must still come first. */
+/** A listener that was added at the last moment must still come first. */
 function runActionsIfLastListener(): void {
   if (process.listeners('exit').at(-1) === runActionsIfLastListener) runActions();
 }
 
-function onBeforeExit(): void {
+function moveListenerToEnd(): void {
   process.off('exit', runActionsIfLastListener);
-  process.on('exit', runActionsIfLastListener);
+  if (actions.size > 0) process.on('exit', runActionsIfLastListener);
+}
+
+/** This event comes before the listener is added, so the move must wait. */
+function onNewListener(event: string | symbol, added: unknown): void {
+  if (event !== 'exit' || added === runActionsIfLastListener) return;
+  void Promise.resolve().then(moveListenerToEnd);
 }
 
 /** Replaces the exit listeners by one that calls them, and then runs the actions in any case. */
@@ -77,23 +84,28 @@ function runActionsAfterExitListeners(): void {
   });
 }
 
+function programHandlesExceptions(): boolean {
+  if (process.listenerCount('uncaughtException') > 0) return true;
+  return process.hasUncaughtExceptionCaptureCallback?.() ?? false;
+}
+
 function onUncaughtException(): void {
-  const programHandlesIt =
-    process.listenerCount('uncaughtException') > 0 ||
-    process.hasUncaughtExceptionCaptureCallback?.();
-  if (exiting) {
-    runActions(); // An exit listener has thrown, so no other one will run.
-  } else if (!programHandlesIt) {
+  if (!exiting && programHandlesExceptions()) return;
+  // After an exit listener has thrown, no other one runs.
+  const listenersWillRun = !exiting && !process.versions.deno;
+  if (listenersWillRun) {
     runActionsAfterExitListeners();
+  } else {
+    runActions();
   }
 }
 
 export function addExitAction(action: Action): void {
   if (actions.size === 0) {
+    if (!runsMicrotasksAtExit) process.on('newListener', onNewListener);
     process.prependListener('exit', onExit);
     process.on('removeListener', restoreOnExit);
     process.on('uncaughtExceptionMonitor', onUncaughtException);
-    if (!runsMicrotasksAtExit) process.on('beforeExit', onBeforeExit);
   }
   actions.add(action);
 }
@@ -104,7 +116,7 @@ export function removeExitAction(action: Action): void {
     process.off('removeListener', restoreOnExit);
     process.off('exit', onExit);
     process.off('uncaughtExceptionMonitor', onUncaughtException);
-    process.off('beforeExit', onBeforeExit);
+    process.off('newListener', onNewListener);
     process.off('exit', runActionsIfLastListener);
   }
 }

@@ -1,9 +1,9 @@
 // Loads the addon, which connects to real servers. A program that uses only the fake never does.
 import { existsSync, readFileSync } from 'node:fs';
-import * as timers from 'node:timers';
 import * as tls from 'node:tls';
 import { OtherError } from './errors';
 import { type Failure, type NativeClient, type Subscription, orThrow } from './native';
+import { runInNextTurn } from './next-turn';
 
 /** A configuration as text, or the path of its file. With neither, the environment applies. */
 export interface ConfigSource {
@@ -25,8 +25,6 @@ interface Addon {
   open(request: OpenRequest): NativeClient | Failure;
   joinMetrics(texts: string[]): string | Failure;
 }
-
-const { setImmediate } = timers; // A test may replace the timers later.
 
 const FAKE_ADVICE =
   'For development, use the server fake://, whose locks hold only within one process. ' +
@@ -90,7 +88,7 @@ export function connectToServers(source: ConfigSource, subscription: Subscriptio
   const wakeNow = () => subscription.events.onWake();
   // Without driving, each result is a wake-up. A runtime handles many of those in a row, so a
   // steady load of calls would starve other I/O.
-  const wakeLater = () => setImmediate(wakeNow);
+  const wakeLater = () => runInNextTurn(wakeNow);
   const client = loadAddon().open({
     ...source,
     ...subscription,

@@ -10,8 +10,9 @@
 // Arguments: are copied before a call returns. Pointers must not be NULL unless a comment says so.
 // Threads: any thread may call any function, but not at the same time as the function that frees
 //   the same object.
-// Signals: no function may be called from a signal handler. A thread blocks signals while it does
-//   the client's I/O, for about 5 ms at most, so that a slow handler delays no extension.
+// Signals: no function may be called from a signal handler. The blocking calls, and a thread that
+//   drives the client, block signals for about 5 ms at most, so that a slow handler does not hold
+//   up the client's I/O.
 // fork(2): the parent keeps its locks. In the child, calls on the parent's clients and queues fail
 //   with HOLDFAST_OTHER, and the child may free them. The child must open its own client.
 // Memory: if the client's thread cannot allocate memory, the process is terminated.
@@ -60,8 +61,8 @@ const char* holdfast_error_holder(const holdfast_error* error);
 // Returns the time that the holder's lease had left, or -1 if that is unknown.
 int64_t holdfast_error_remaining_ms(const holdfast_error* error);
 // For HOLDFAST_ALREADY_RUN, returns how the run for the same scheduled time has ended: "ok", or the
-// text of its failure (see holdfast_release). Returns "" if no end is recorded: the run goes on,
-// its process has died, the job is paused, or the time was passed over.
+// text of its failure (see holdfast_release). Returns "" if no end was recorded when the call
+// began: the run goes on, its process has died, the job is paused, or the time was passed over.
 const char* holdfast_error_outcome(const holdfast_error* error);
 void holdfast_error_free(holdfast_error* error);
 
@@ -158,8 +159,8 @@ holdfast_error* holdfast_extend(holdfast_client* client, holdfast_lock lock, int
 // another holder may have worked at the same time. After other errors, the lock expires by its ttl
 // at the latest. Blocks for up to `commandTimeout`.
 // `outcome` tells `holdfast jobs` how a job has ended: "ok", or up to 64 bytes on a failure. NULL
-// records only that the job has ended, which counts as a success. If the lock was lost, "lock lost"
-// replaces a success. Other locks ignore the outcome.
+// records only that the job has ended, which counts as a success. If the lock is known to be lost,
+// "lock lost" replaces a success. Other locks ignore the outcome.
 holdfast_error* holdfast_release(holdfast_client* client, holdfast_lock lock, const char* outcome);
 
 // The next three functions send nothing. They return 0 for a lock that is not acquired yet, or is
@@ -212,7 +213,8 @@ int holdfast_queue_fd(const holdfast_queue* queue);
 // Takes the next event. Waits for up to `timeout_ms`: 0 does not wait, and -1 has no limit. The
 // type is HOLDFAST_EVENT_NONE if the time is over, or if a signal handler has run.
 holdfast_error* holdfast_queue_next(holdfast_queue* queue, int timeout_ms, holdfast_event* event);
-// Discards present and future events. Calls and locks are not affected. Accepts NULL.
+// Discards present and future events. Your locks are not affected, but an acquire whose success is
+// discarded is given up, as by holdfast_cancel. Accepts NULL.
 void holdfast_queue_free(holdfast_queue* queue);
 
 // These functions start the calls above. Each either returns an error, or leads to exactly one
@@ -283,8 +285,9 @@ void holdfast_listen(holdfast_client* client, holdfast_queue* queue);
 // calls, which saves two thread switches for each. The client's thread takes over within 2 ms
 // whenever you do not, so locks are extended and events arrive as with any queue.
 // holdfast_queue_next drives while it waits, and an event loop calls holdfast_queue_drive.
-// Only one thread at a time may read the queue. It has no descriptor until holdfast_queue_fd is
-// called, which returns -1 if the process has none left. It takes no waker.
+// Only one thread at a time may use the queue, except to start calls. It has no descriptor until
+// holdfast_queue_fd is called, which returns -1 if the process has none left. It takes no waker.
+// A signal may fail to end a wait in holdfast_queue_next, so pass a timeout if you rely on that.
 holdfast_error* holdfast_queue_new_driving(holdfast_client* client, holdfast_queue** queue);
 
 // Sends the requests of the calls that were started, and reads the replies that have arrived. Never
@@ -316,7 +319,8 @@ void holdfast_give_password(holdfast_client* client, uint64_t tag, const char* t
 // never resume after its event loop has taken that event, so the client gives the lock up, as
 // holdfast_cancel does, if it is not confirmed within one ttl of the grant.
 // Returns 1 if the lock is held. Its HOLDFAST_EVENT_LOST then comes to `queue`, with the tag of the
-// acquire. Returns 0, and frees the lock, if it was given up or lost, or the client is closed.
+// acquire. Returns 0 if it was given up or lost, or the client is closed. It is then freed, unless
+// it was yours before.
 int holdfast_confirm(holdfast_client* client, holdfast_lock lock, holdfast_queue* queue);
 
 // Sets CA certificates in PEM form that later clients of this process trust besides the system's,

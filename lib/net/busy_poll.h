@@ -23,20 +23,17 @@ class NoBusyPolling {
   NoBusyPolling(const NoBusyPolling&) = delete;
   NoBusyPolling& operator=(const NoBusyPolling&) = delete;
 
-  // Returns whether this thread must not poll, although that would pay `until` then.
-  static bool Prevents(core::TimePoint until) {
-    if (outermost_ == nullptr) return false;
-    outermost_->prevented_until_ = until;
-    return true;
-  }
+  // Returns the object that applies to this thread, or null if the thread may poll.
+  static NoBusyPolling* Current() { return outermost_; }
 
-  // Returns the argument of the last Prevents(), or a time in the past.
-  core::TimePoint prevented_until() const { return prevented_until_; }
+  // Until when a poll set would have polled at its last chance. kLongAgo: not at all.
+  core::TimePoint skipped_until() const { return skipped_until_; }
+  void set_skipped_until(core::TimePoint until) { skipped_until_ = until; }
 
  private:
   static inline thread_local NoBusyPolling* outermost_ = nullptr;
 
-  core::TimePoint prevented_until_ = core::kLongAgo;
+  core::TimePoint skipped_until_ = core::kLongAgo;
 };
 
 // The history of one kind of wait. Polling pays while such waits are short and frequent, and a

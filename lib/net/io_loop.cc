@@ -93,14 +93,18 @@ bool IoLoop::Visit(Call& call, Kind kind, Clock::time_point deadline) noexcept {
 
 void IoLoop::EndVisit(Call& call) {
   const std::lock_guard lock(mutex_);
-  if (!call.answered_) RecordAnswer(call);
+  if (call.answered_) return;
+  RecordAnswer(call);
+  // A visitor that drives notices the end only after a handler.
+  const bool may_be_driving = !call.waits_ && driver_ == Driver::kCaller;
+  if (may_be_driving && !io_.get_executor().running_in_this_thread()) asio::post(io_, [] {});
 }
 
-bool IoLoop::TryTurn(absl::AnyInvocable<void()> on_free) noexcept {
+bool IoLoop::TryTurn(absl::AnyInvocable<void()> on_driver_left) noexcept {
   std::unique_lock lock(mutex_);
   if (refuses_visitors_) return false;
   if (driver_ != Driver::kNobody) {
-    if (on_free) AskDriverToLeave(std::move(on_free));
+    if (on_driver_left) AskDriverToLeave(std::move(on_driver_left));
     return false;
   }
   ++visitors_;
@@ -114,13 +118,13 @@ bool IoLoop::TryTurn(absl::AnyInvocable<void()> on_free) noexcept {
 }
 
 // A caller that drives leaves by itself, when it has its answer.
-void IoLoop::AskDriverToLeave(absl::AnyInvocable<void()> on_free) {
+void IoLoop::AskDriverToLeave(absl::AnyInvocable<void()> on_driver_left) {
   if (MustThreadStay()) return;
-  const bool was_asked_before = !on_free_.empty();
+  const bool was_asked_before = !on_driver_left_.empty();
   if (driver_ == Driver::kThread && !was_asked_before) {
     asio::post(io_, [this] { thread_may_leave_ = true; });
   }
-  on_free_.push_back(std::move(on_free));
+  on_driver_left_.push_back(std::move(on_driver_left));
 }
 
 void IoLoop::OnVisitorLeft() {
@@ -216,8 +220,8 @@ void IoLoop::WakeAnswered() {
   bool callers_poll = false;
   {
     const std::lock_guard lock(mutex_);
-    core::Assert(!answered_.empty(), "WakeAnswered() is posted with the first answer");
-    core::Assert(std::ssize(answered_) <= waiting_callers_,
+    core::Assert(!answered_calls_.empty(), "WakeAnswered() is posted with the first answer");
+    core::Assert(std::ssize(answered_calls_) <= waiting_callers_,
                  "each answered caller counts as waiting");
     core::Assert(waking_callers_ >= 0, "a woken caller resumes once");
     if (holds_back_) {
@@ -226,7 +230,7 @@ void IoLoop::WakeAnswered() {
     // A caller that is still missing from an earlier wake-up must not delay every later call.
     const Clock::time_point now = Clock::now();
     if (waking_callers_ == 0) held_until_ = now + kLongestHold;
-    to_wake_.swap(answered_);
+    to_wake_.swap(answered_calls_);
     const int count = static_cast<int>(to_wake_.size());
     waiting_callers_ -= count;
     waking_callers_ += count;
@@ -267,7 +271,8 @@ void IoLoop::DriveAsCaller(Call& call, Clock::time_point deadline,
   StartDriving();
   lock.unlock();
   while (!call.answered_ && !forked()) {
-    if (RunOne(deadline) == 0) break;
+    const bool has_run_handler = RunOne(deadline) > 0;
+    if (!has_run_handler && deadline != kNoDeadline) break;
   }
   if (forked()) return;  // Another thread may have held the mutex.
   lock.lock();
@@ -280,15 +285,15 @@ void IoLoop::StartDriving() {
 }
 
 void IoLoop::StopDriving() {
-  FreeLoop();
+  LeaveLoop();
   if (thread_sleeps_ || IsThreadNeeded()) wake_thread_.notify_one();
   thread_sleeps_ = false;
 }
 
-void IoLoop::FreeLoop() {
+void IoLoop::LeaveLoop() {
   driver_ = Driver::kNobody;
-  for (auto& on_free : on_free_) on_free();
-  on_free_.clear();
+  for (auto& on_driver_left : on_driver_left_) on_driver_left();
+  on_driver_left_.clear();
 }
 
 void IoLoop::Answer(Call& call) {
@@ -309,8 +314,8 @@ void IoLoop::RecordAnswer(Call& call) {
   call.answered_ = true;
   if (!call.waits_) return;
   // Posted, so that the callers of all answers of this turn are woken together.
-  if (answered_.empty()) asio::post(io_, [this] { WakeAnswered(); });
-  answered_.push_back(&call);
+  if (answered_calls_.empty()) asio::post(io_, [this] { WakeAnswered(); });
+  answered_calls_.push_back(&call);
 }
 
 void IoLoop::RequestTurn() noexcept {
@@ -386,13 +391,13 @@ void IoLoop::DriveAsThread(std::unique_lock<std::mutex>& lock, bool waits) {
     if (handlers_run == 0) break;
   }
   lock.lock();
-  if (!on_free_.empty()) {
+  if (!on_driver_left_.empty()) {
     // The requests of the visitor that wants the loop are sent now, because it may be busy.
     lock.unlock();
     RunReadyHandlers();
     lock.lock();
   }
-  FreeLoop();
+  LeaveLoop();
 }
 
 }  // namespace holdfast::detail

@@ -56,7 +56,7 @@ namespace holdfast::detail {
 //   state      made by     recorded in
 //   queued     its caller  `queued_releases_` or `queued_others_`; counts in `waiting_callers_`
 //   started    the driver  nothing here; the operation has the call
-//   answered   the driver  `answered_`
+//   answered   the driver  `answered_calls_`
 //   woken      the driver  moves from `waiting_callers_` to `waking_callers_`
 //   resumed    its caller  leaves `waking_callers_`
 //
@@ -119,14 +119,14 @@ class IoLoop {
   // End().
   bool Visit(Call& call, Kind kind, Clock::time_point deadline) noexcept;
 
-  // Ends the visit that uses `call`, or else its next one. If this is not called in a handler, a
-  // visitor that drives may notice it only at its deadline.
+  // Ends the visit that uses `call`, or else its next one. It counts as the answer to `call`.
   void EndVisit(Call& call);
 
-  // A visit that never waits: runs the handlers that are ready. Returns false if another thread
-  // drives. Then, unless `on_free` is null or the client's thread must stay, the driver soon
-  // leaves, and calls `on_free` with the loop's mutex. Does nothing after End().
-  bool TryTurn(absl::AnyInvocable<void()> on_free) noexcept;
+  // A visit that never waits: runs the handlers that are ready. Returns false after End(), and if
+  // another thread drives. Unless `on_driver_left` is null or the client's thread must stay, that
+  // thread is then asked to leave the loop. Whoever drives calls `on_driver_left` as it leaves,
+  // with the mutex.
+  bool TryTurn(absl::AnyInvocable<void()> on_driver_left) noexcept;
 
   // Makes the thread run the posted handlers, unless another thread runs the loop.
   void RequestTurn() noexcept;
@@ -154,7 +154,7 @@ class IoLoop {
                    std::unique_lock<std::mutex>& lock);
   void StartDriving();
   void StopDriving();
-  void AskDriverToLeave(absl::AnyInvocable<void()> on_free);
+  void AskDriverToLeave(absl::AnyInvocable<void()> on_driver_left);
   void OnVisitorLeft();
 
   // These are for the driver, without the mutex. RunOne() waits for a handler, and runs it. It
@@ -167,7 +167,7 @@ class IoLoop {
   void PostQueued();
   void StopHoldingBack();
   void RecordAnswer(Call& call);
-  void FreeLoop();
+  void LeaveLoop();
   bool MustThreadStay() const { return waiting_callers_ > 0 || stays_ > 0; }
   bool IsThreadNeeded() const;
 
@@ -198,13 +198,14 @@ class IoLoop {
   int visitors_ = 0;               // The visits that are under way.
   bool refuses_visitors_ = false;  // End() waits for the last visitor, or is over.
   std::condition_variable no_visitors_;
-  std::vector<absl::AnyInvocable<void()>> on_free_;  // From TryTurn(), until the driver leaves.
+  std::vector<absl::AnyInvocable<void()>>
+      on_driver_left_;  // From TryTurn(), until the driver leaves.
   // A caller is about to drive. Only the driver uses this, so it reads it without the mutex.
   bool thread_may_leave_ = false;
   std::vector<Start> queued_releases_;
   std::vector<Start> queued_others_;
   bool start_posted_ = false;             // StartQueued() is posted, and will clear this.
-  std::vector<Call*> answered_;           // WakeAnswered() is posted while there are any.
+  std::vector<Call*> answered_calls_;     // WakeAnswered() is posted while there are any.
   int waking_callers_ = 0;                // They were woken, and do not run yet.
   std::atomic<bool> holds_back_ = false;  // holds_back() reads it without the mutex.
   // Separate, because acquiring a contended lock takes long, and releasing it does not.

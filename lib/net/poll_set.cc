@@ -353,7 +353,10 @@ void PollSet::ExpectReplies() {
 
 bool PollSet::ShouldPoll(core::TimePoint now) const {
   const core::TimePoint until = busy_poll_.PollUntil(oldest_request_);
-  if (NoBusyPolling::Prevents(until)) return false;
+  if (NoBusyPolling* const no_polling = NoBusyPolling::Current()) {
+    no_polling->set_skipped_until(until);
+    return false;
+  }
   return now < until && reads_ % kSleepPeriod != 0;
 }
 

@@ -66,7 +66,8 @@ TEST_F(CInterfaceTest, RefusedJobHasTheOutcomeOfTheRunForItsTime) {
   const holdfast_lock running = lock_;
   EXPECT_THAT(run(0), AllOf(Is(HOLDFAST_ALREADY_RUN), ::testing::Field(&Result::outcome, "")));
   ASSERT_THAT(Release(running, "ConnectionError"), Is(HOLDFAST_OK));
-  EXPECT_EQ(run(0).outcome, "ConnectionError");
+  Open(nodes_, "");
+  EXPECT_EQ(run(0).outcome, "ConnectionError") << "also as the first call of a client";
 
   ASSERT_TRUE(Eventually([&] { return run(2).code == HOLDFAST_OK; }));
   ASSERT_THAT(Release(lock_), Is(HOLDFAST_OK));
@@ -195,7 +196,7 @@ TEST_F(CInterfaceTest, JobThatLostItsLockIsNoSuccess) {
   Start("job", 1, {{&O::once_per_ms, 60'000}, {&O::ttl_ms, 2'000}, {&O::auto_extend, 0}});
   ASSERT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_OK));
   EXPECT_THAT(Next(HOLDFAST_EVENT_NOTICE, 0).message, HasSubstr("lost the lock job"));
-  EXPECT_THAT(Release(lock_, "ok"), Is(HOLDFAST_LOST));
+  EXPECT_THAT(Release(lock_, ""), Is(HOLDFAST_LOST));
   const BlockingClient other = NewClient(nodes_);
   EXPECT_TRUE(Eventually(
       [&] { return other.InspectJob("job").value().job.runs.at(0).outcome == "lock lost"; }));

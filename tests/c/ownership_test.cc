@@ -61,6 +61,38 @@ TEST_F(COwnershipTest, GrantThatIsReadLateIsStillHeld) {
   EXPECT_THAT(Release(lock_), Is(HOLDFAST_OK));
 }
 
+TEST_F(COwnershipTest, GrantWhoseQueueIsFreedIsReleased) {
+  for (const bool grant_comes_first : {true, false}) {
+    ASSERT_THAT(Acquire({"a"}, {{&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
+    const holdfast_lock blocking = lock_;
+    Start("a", 1, {{&O::ttl_ms, 30'000}, {&O::wait_ms, 20'000}});
+    if (grant_comes_first) {
+      ASSERT_THAT(Release(blocking), Is(HOLDFAST_OK));
+      ASSERT_TRUE(HasEvent(kPatience.count()));
+    }
+    holdfast_queue_free(queue_);
+    ASSERT_EQ(holdfast_queue_new(&queue_), nullptr);
+    Release(blocking);
+  }
+  EXPECT_THAT(Acquire({"a"}, {{&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
+}
+
+TEST_F(COwnershipTest, CancelledGrantThatIsReadLateIsCancelled) {
+  Start("b", 1, {{&O::ttl_ms, kTtl}, {&O::wait_ms, 20'000}, {&O::needs_confirmation, 1}});
+  ASSERT_TRUE(HasEvent(kPatience.count()));
+  holdfast_cancel(client_, lock_);
+  ASSERT_THAT(Acquire({"a"}), Is(HOLDFAST_OK));
+  ASSERT_TRUE(StaysLocked()) << "the ttl is over";
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_CANCELLED));
+}
+
+TEST_F(COwnershipTest, ConfirmationRedirectsTheLossOfALockFromABlockingCall) {
+  ASSERT_THAT(Acquire({"a"}), Is(HOLDFAST_OK));
+  ASSERT_EQ(holdfast_confirm(client_, lock_, queue_), 1);
+  holdfast_close(client_);
+  EXPECT_THAT(Next(HOLDFAST_EVENT_LOST, 0), Is(HOLDFAST_LOST));
+}
+
 TEST_F(COwnershipTest, ClientWithItsOwnQueueKeepsALockThatIsNeverMentioned) {
   OpenWithQueue(ConfigOf(nodes_), /*asks_password=*/false);
   ASSERT_THAT(Acquire({"a"}, {{&O::ttl_ms, kTtl}, {&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));

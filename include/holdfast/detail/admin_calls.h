@@ -44,6 +44,10 @@ struct AdminCalls {
                       const std::optional<JobRecord::Run>& ran, const std::string& token,
                       Completion<absl::Status> done);
   static void SyncJob(const BlockingClient& client, std::string_view name);
+  // Restores the record likewise, and returns the recent runs that have ended, the latest first.
+  // A failure gives no runs.
+  static void SyncJobAndListRuns(const Client& client, const std::string& name,
+                                 Completion<std::vector<JobRecord::Run>> done);
 
   // For the scheduler, which sends requests from a loop of its own.
   static const Client& Async(const BlockingClient& client);

@@ -19,12 +19,10 @@ LockTable::Clock::time_point ConfirmationDeadline(const CallOptions& options) {
 }
 
 // Decides the status of a grant's event, at the moment when the program takes it.
-absl::Status StatusOfGrant(LockTable& locks, holdfast_lock number, std::string_view name,
-                           LockTable::Clock::time_point confirm_by) {
+absl::Status StatusOfGrant(LockTable& locks, holdfast_lock number, std::string_view name) {
   const LockTable::Taken taken = locks.TakeGrant(number);
-  if (taken == LockTable::Taken::kValid) return absl::OkStatus();
-  const bool is_late = taken == LockTable::Taken::kExpired || LockTable::Clock::now() >= confirm_by;
-  if (!is_late) return WaitCancelledError();
+  if (taken == LockTable::Taken::kInTime) return absl::OkStatus();
+  if (taken == LockTable::Taken::kCancelled) return WaitCancelledError();
   return MakeError(
       name, {.kind = Failure::Kind::kUndecided, .summary = "the program took its grant too late"});
 }
@@ -67,12 +65,13 @@ std::string AcquireCalls::LabelOf(std::string_view name) const {
 
 // Nodes that have lost the job's record would otherwise allow a second run.
 void AcquireCalls::RestoreJobRecordAndSend(const CallPtr& call) {
-  // A failure is ignored, because the acquire reports the same cause.
-  auto then_send = [this, call, executor = client_->get_executor()](const absl::Status&) {
+  // After a failure the call goes on, because the acquire reports the same cause.
+  auto then_send = [this, call, executor = client_->get_executor()](auto ended_runs) {
+    call->ended_runs = std::move(ended_runs);
     asio::post(executor, [this, call] { Send(call); });
   };
   const std::string& job = call->request.names.list().front();
-  detail::AdminCalls::SyncJob(*client_, job, std::nullopt, "", std::move(then_send));
+  detail::AdminCalls::SyncJobAndListRuns(*client_, job, std::move(then_send));
 }
 
 void AcquireCalls::Send(const CallPtr& call) {
@@ -95,11 +94,7 @@ void AcquireCalls::OnResult(const CallPtr& call, absl::StatusOr<Lock> result) {
   cancellable_.erase(call->number);
   if (call->label) labels_.erase(*call->label);
   if (!result.ok()) {
-    if (call->request.options.acquire.firing) {
-      OnJobRefused(call, result.status());
-    } else {
-      Fail(*call, result.status());
-    }
+    Fail(*call, Explained(*call, result.status()));
     return;
   }
   std::string name = result->name();
@@ -111,18 +106,12 @@ void AcquireCalls::OnResult(const CallPtr& call, absl::StatusOr<Lock> result) {
   }
 }
 
-// The refusal itself describes the job's latest run, which may be for a later time. So the outcome
-// of the run for this time comes from the job's record.
-void AcquireCalls::OnJobRefused(const CallPtr& call, const absl::Status& refusal) {
-  const Firing& run = *call->request.options.acquire.firing;
-  if (!IsAlreadyRun(refusal) || client_ == nullptr) {
-    Fail(*call, run.unknown == Unknown::kSkip ? WithQuarantineAdvice(refusal) : refusal);
-    return;
-  }
-  auto on_record = [this, call, run, refusal](const absl::StatusOr<JobInspection>& record) {
-    Fail(*call, record.ok() ? WithEarlierOutcome(refusal, run, record->job) : refusal);
-  };
-  client_->InspectJob(call->request.names.list().front(), std::move(on_record));
+absl::Status AcquireCalls::Explained(const Call& call, const absl::Status& failure) {
+  const std::optional<Firing>& run = call.request.options.acquire.firing;
+  if (!run) return failure;
+  // The refusal itself describes the job's latest run, which may be for a later time.
+  if (IsAlreadyRun(failure)) return WithEarlierOutcome(failure, *run, call.ended_runs);
+  return run->unknown == Unknown::kSkip ? WithQuarantineAdvice(failure) : failure;
 }
 
 // --- A lock that is taken over by its release token ---------------------------------------------
@@ -158,15 +147,18 @@ void AcquireCalls::OnAttachResult(const Call& call, const absl::Status& status) 
 
 void AcquireCalls::Succeed(const Call& call, std::string name, Clock::time_point confirm_by) {
   CheckConfirmationsBy(confirm_by);
-  auto on_take = [locks = locks_, number = call.number, name = std::move(name), confirm_by] {
-    return StatusOfGrant(*locks, number, name, confirm_by);
+  const holdfast_lock number = call.number;
+  Event grant;
+  grant.on_take = [locks = locks_, number, name = std::move(name)] {
+    return StatusOfGrant(*locks, number, name);
   };
-  call.request.caller.Finish(absl::OkStatus(), std::move(on_take));
+  grant.on_discard = [locks = locks_, number] { locks->DiscardGrant(number); };
+  call.request.receiver.Finish(std::move(grant));
 }
 
 void AcquireCalls::Fail(const Call& call, absl::Status status) {
   locks_->Abandon(call.number);
-  call.request.caller.Finish(std::move(status));
+  call.request.receiver.Finish(std::move(status));
 }
 
 // A confirmation does not stop the timer, which would cost a system call for each lock.

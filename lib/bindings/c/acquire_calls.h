@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <vector>
 
 #include "bindings/c/lock_table.h"
 #include "bindings/c/options.h"
@@ -26,7 +27,7 @@ struct AcquireRequest {
   std::optional<std::string> token = {};  // If set, the lock is taken over by this release token.
   std::string label = {};
   CallOptions options;
-  Caller caller;
+  Receiver receiver;
 };
 
 // All members must be used in handlers of the client's event loop, and the object must outlive
@@ -39,7 +40,7 @@ class AcquireCalls {
   void Open(const Client& client, asio::io_context& io);
   void Close();
 
-  // Starts the call for the entry `number` of the lock table. Its caller gets exactly one result.
+  // Starts the call for the entry `number` of the lock table. Its receiver gets exactly one result.
   void Start(holdfast_lock number, AcquireRequest request);
   // Ends the call's wait, if it still waits. Its entry must have been abandoned.
   void Cancel(holdfast_lock number);
@@ -56,13 +57,14 @@ class AcquireCalls {
     AcquireRequest request;
     asio::cancellation_signal cancel = {};
     std::optional<Labels::iterator> label = {};
+    std::vector<JobRecord::Run> ended_runs = {};  // Those of its job, when the call began.
   };
   using CallPtr = std::shared_ptr<Call>;
 
   void RestoreJobRecordAndSend(const CallPtr& call);
   void Send(const CallPtr& call);
   void OnResult(const CallPtr& call, absl::StatusOr<Lock> result);
-  void OnJobRefused(const CallPtr& call, const absl::Status& refusal);
+  static absl::Status Explained(const Call& call, const absl::Status& failure);
   void Attach(const CallPtr& call);
   void OnAttachResult(const Call& call, const absl::Status& status);
 

@@ -59,8 +59,8 @@ template <class Number, class Read>
 Number ReadLock(holdfast_client* client, holdfast_lock number, const Read& read) noexcept {
   Number result = 0;
   if (client->native.forked()) return result;
-  client->native.locks().Use(number,
-                             [&](const LockTable::OwnedLock& owned) { result = read(owned.lock); });
+  const auto use = [&](const Lock& lock, const absl::Status& /*loss*/) { result = read(lock); };
+  client->native.locks().Use(number, use);
   return result;
 }
 
@@ -76,7 +76,7 @@ absl::StatusOr<Config> ReadConfig(const char* text, const char* path) {
   return ConfigFromEnvironment();
 }
 
-// The checks of TLS name members of C++, which the caller knows as keys of the configuration.
+// The checks of TLS name members of C++, which the program knows as keys of the configuration.
 absl::Status WithKeyNames(const absl::Status& status) {
   const std::map<absl::string_view, absl::string_view> keys = {
       {" ca_file ", " caFile "}, {" certificate_file ", " certFile "}, {" key_file ", " keyFile "}};
@@ -121,20 +121,21 @@ Names NamesOf(const AcquireArguments& arguments) {
   return {std::move(names)};
 }
 
-absl::Status StartAcquire(NativeClient& client, const AcquireArguments& arguments, Caller caller,
-                          holdfast_lock* lock) {
-  ASSIGN_OR_RETURN(CallOptions options, ToCallOptions(arguments.options, client.defaults()));
+absl::Status StartAcquire(NativeClient& client, const AcquireArguments& arguments,
+                          Receiver receiver, holdfast_lock* lock) {
+  ASSIGN_OR_RETURN(const CallOptions options, ToCallOptions(arguments.options, client.defaults()));
   AcquireRequest request = {
-      .names = NamesOf(arguments), .options = std::move(options), .caller = std::move(caller)};
+      .names = NamesOf(arguments), .options = options, .receiver = std::move(receiver)};
   if (arguments.token != nullptr) request.token = arguments.token;
   if (arguments.label != nullptr) request.label = arguments.label;
   ASSIGN_OR_RETURN(*lock, client.Acquire(std::move(request)));
   return absl::OkStatus();
 }
 
-absl::Status StartExtend(NativeClient& client, holdfast_lock lock, int64_t ttl_ms, Caller caller) {
+absl::Status StartExtend(NativeClient& client, holdfast_lock lock, int64_t ttl_ms,
+                         Receiver receiver) {
   ASSIGN_OR_RETURN(const std::chrono::milliseconds ttl, ToTtl(ttl_ms));
-  return client.Extend(lock, ttl, std::move(caller));
+  return client.Extend(lock, ttl, std::move(receiver));
 }
 
 // Waits for the result of the only call in `queue`, and prints the notices that come with it.
@@ -157,14 +158,14 @@ absl::Status AwaitResult(const NativeClient& client, DrivingQueue& queue,
   return net::ForkedError();
 }
 
-// Makes a blocking function of `start(client, caller)`.
+// Makes a blocking function of `start(client, receiver)`.
 template <class Start>
 holdfast_error* CallAndWait(holdfast_client* client, const Start& start) noexcept {
   // The whole call takes mutexes that the event loop needs, so no slow handler may interrupt it.
   const net::ScopedSignalMask blocked(net::BackgroundSignalMask());
   return CallClient(client, [&](NativeClient& native) {
     const std::shared_ptr<DrivingQueue> queue = native.NewDrivingQueue();
-    RETURN_IF_ERROR(start(native, Caller(queue, /*tag=*/0)));
+    RETURN_IF_ERROR(start(native, Receiver(queue, /*tag=*/0)));
     absl::Status result = AwaitResult(native, *queue, blocked);
     queue->Close();
     return result;
@@ -229,22 +230,22 @@ holdfast_error* holdfast_acquire(holdfast_client* client, const char* const* nam
   const c::AcquireArguments arguments = {
       .names = names, .lengths = lengths, .count = count, .options = options};
   holdfast_error* const error =
-      c::CallAndWait(client, [&](c::NativeClient& native, c::Caller caller) {
-        return c::StartAcquire(native, arguments, std::move(caller), lock);
+      c::CallAndWait(client, [&](c::NativeClient& native, c::Receiver receiver) {
+        return c::StartAcquire(native, arguments, std::move(receiver), lock);
       });
   if (error != nullptr) *lock = 0;
   return error;
 }
 
 holdfast_error* holdfast_extend(holdfast_client* client, holdfast_lock lock, int64_t ttl_ms) {
-  return c::CallAndWait(client, [&](c::NativeClient& native, c::Caller caller) {
-    return c::StartExtend(native, lock, ttl_ms, std::move(caller));
+  return c::CallAndWait(client, [&](c::NativeClient& native, c::Receiver receiver) {
+    return c::StartExtend(native, lock, ttl_ms, std::move(receiver));
   });
 }
 
 holdfast_error* holdfast_release(holdfast_client* client, holdfast_lock lock, const char* outcome) {
-  return c::CallAndWait(client, [&](c::NativeClient& native, c::Caller caller) {
-    return native.Release(lock, outcome, std::move(caller));
+  return c::CallAndWait(client, [&](c::NativeClient& native, c::Receiver receiver) {
+    return native.Release(lock, outcome, std::move(receiver));
   });
 }
 
@@ -359,28 +360,28 @@ holdfast_error* holdfast_start_acquire_with(holdfast_client* client, const char*
                                          .label = label,
                                          .options = options};
   return c::CallClient(client, [&](c::NativeClient& native) {
-    return c::StartAcquire(native, arguments, c::Caller(queue->events, tag), lock);
+    return c::StartAcquire(native, arguments, c::Receiver(queue->events, tag), lock);
   });
 }
 
 holdfast_error* holdfast_start_extend(holdfast_client* client, holdfast_lock lock, int64_t ttl_ms,
                                       holdfast_queue* queue, uint64_t tag) {
   return c::CallClient(client, [&](c::NativeClient& native) {
-    return c::StartExtend(native, lock, ttl_ms, c::Caller(queue->events, tag));
+    return c::StartExtend(native, lock, ttl_ms, c::Receiver(queue->events, tag));
   });
 }
 
 holdfast_error* holdfast_start_release(holdfast_client* client, holdfast_lock lock,
                                        const char* outcome, holdfast_queue* queue, uint64_t tag) {
   return c::CallClient(client, [&](c::NativeClient& native) {
-    return native.Release(lock, outcome, c::Caller(queue->events, tag));
+    return native.Release(lock, outcome, c::Receiver(queue->events, tag));
   });
 }
 
 holdfast_error* holdfast_start_inspect(holdfast_client* client, const char* name, size_t length,
                                        holdfast_queue* queue, uint64_t tag) {
   return c::CallClient(client, [&](c::NativeClient& native) {
-    return native.Inspect(std::string(name, length), c::Caller(queue->events, tag));
+    return native.Inspect(std::string(name, length), c::Receiver(queue->events, tag));
   });
 }
 

@@ -63,10 +63,7 @@ bool DrivingQueue::AwaitEvent(Clock::time_point deadline) {
 }
 
 bool DrivingQueue::AwaitEvent(Clock::time_point deadline, const net::ScopedSignalMask& blocked) {
-  if (Visit(deadline)) return true;
-  // A signal that came during the visit is handled just before the sleep, and would not end it.
-  if (blocked.DelaysHandler()) deadline = Clock::now();
-  return Sleep(deadline, blocked.before());
+  return Visit(deadline) || Sleep(deadline, blocked);
 }
 
 // Returns false if there is no need to wait, because the queue has an event.
@@ -91,14 +88,16 @@ bool DrivingQueue::Visit(Clock::time_point deadline) {
   return true;
 }
 
-// The client's thread drives meanwhile. A closed client must not stay in memory for a sleeper, so
-// the loop is looked up twice.
-bool DrivingQueue::Sleep(Clock::time_point deadline, const sigset_t& signal_mask) {
+// The client's thread drives meanwhile. The sleeper holds no reference to the loop, so that closing
+// the client frees it.
+bool DrivingQueue::Sleep(Clock::time_point deadline, const net::ScopedSignalMask& blocked) {
   if (!BeginWait(Reader::kSleeping)) return true;
   if (const std::shared_ptr<IoLoop> loop = client_.loop.lock()) loop->Stay();
+  // A signal that came during the visit is handled just before the sleep, and would not end it.
+  if (blocked.DelaysHandler()) deadline = Clock::now();
   bool was_woken = false;
   {
-    const net::ScopedSignalMask unblocked(signal_mask);
+    const net::ScopedSignalMask unblocked(blocked.before());
     was_woken = wake_up_.AwaitUntil(deadline) == net::Wakeup::Result::kWoken;
   }
   if (forked()) return false;  // A signal handler has forked.
@@ -138,13 +137,13 @@ std::size_t DrivingQueue::Drive() {
 void DrivingQueue::TryTurn(IoLoop& loop) {
   // A reader without new calls has no reason to take the loop from the client's thread.
   const bool wants_loop = has_new_calls_.exchange(false);
-  absl::AnyInvocable<void()> on_free;
-  if (wants_loop && flag_ != nullptr) on_free = [flag = flag_] { flag->Raise(); };
+  absl::AnyInvocable<void()> on_driver_left;
+  if (wants_loop && flag_ != nullptr) on_driver_left = [flag = flag_] { flag->Raise(); };
   net::NoBusyPolling no_polling;
-  const bool has_driven = loop.TryTurn(std::move(on_free));
+  const bool has_driven = loop.TryTurn(std::move(on_driver_left));
   reply_expected_by_.reset();
-  if (no_polling.prevented_until() != core::kLongAgo) {
-    reply_expected_by_ = no_polling.prevented_until();
+  if (no_polling.skipped_until() != core::kLongAgo) {
+    reply_expected_by_ = no_polling.skipped_until();
   }
   // While another thread drives, each reply would wake the reader again and again, in vain.
   WatchSockets(has_driven);

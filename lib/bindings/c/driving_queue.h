@@ -41,8 +41,8 @@ class DrivingQueue final : public Queue {
   bool ExpectsReply() override;
   bool OnCallStarted(const detail::IoLoop& loop, detail::IoLoop::Kind kind) override;
 
-  // Does the same as the other AwaitEvent() for a caller that has `blocked` signals already. They
-  // are unblocked only while the thread sleeps.
+  // Implements Queue::AwaitEvent() for a thread that has `blocked` signals. They are unblocked only
+  // while it sleeps.
   bool AwaitEvent(Clock::time_point deadline, const net::ScopedSignalMask& blocked);
 
  private:
@@ -61,7 +61,7 @@ class DrivingQueue final : public Queue {
   bool BeginWait(Reader how);
   void SetReader(Reader where);
   bool Visit(Clock::time_point deadline);
-  bool Sleep(Clock::time_point deadline, const sigset_t& signal_mask);
+  bool Sleep(Clock::time_point deadline, const net::ScopedSignalMask& blocked);
   void TryTurn(detail::IoLoop& loop);
   void WatchSockets(bool watches);
 

@@ -41,9 +41,9 @@ holdfast_code CodeOf(const absl::Status& status) {
   return HOLDFAST_OTHER;
 }
 
-// Returns the latest of the job's runs that counts as the same run as `wanted`, or null.
-const JobRecord::Run* FindSameRun(const JobRecord& job, const Firing& wanted) {
-  for (const JobRecord::Run& run : job.runs) {
+// Returns the first of `runs` that counts as the same run as `wanted`, or null.
+const JobRecord::Run* FindSameRun(const std::vector<JobRecord::Run>& runs, const Firing& wanted) {
+  for (const JobRecord::Run& run : runs) {
     const auto distance = std::chrono::abs(run.planned - wanted.instant);
     if (distance.count() == 0 || distance < wanted.apart) return &run;
   }
@@ -99,9 +99,10 @@ absl::Status WithQuarantineAdvice(const absl::Status& status) {
                             "run, which risks a repeat");
 }
 
-absl::Status WithEarlierOutcome(absl::Status status, const Firing& run, const JobRecord& job) {
-  const JobRecord::Run* const earlier = FindSameRun(job, run);
-  if (earlier == nullptr || !earlier->ended) return status;
+absl::Status WithEarlierOutcome(absl::Status status, const Firing& run,
+                                const std::vector<JobRecord::Run>& ended_runs) {
+  const JobRecord::Run* const earlier = FindSameRun(ended_runs, run);
+  if (earlier == nullptr) return status;
   // A run that has ended without an outcome counts as a success.
   const std::string outcome = earlier->outcome.empty() ? "ok" : earlier->outcome;
   status.SetPayload(kOutcomePayload, absl::Cord(outcome));

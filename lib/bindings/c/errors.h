@@ -4,6 +4,7 @@
 
 #include <exception>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "holdfast/admin.h"
@@ -24,10 +25,12 @@ absl::Status StatusOf(const Inspection& inspection);
 
 // Adds the way out to the failure of a job that has waited for servers in quarantine.
 absl::Status WithQuarantineAdvice(const absl::Status& status);
-// Adds to the refusal of `run` how the earlier run for its time has ended, if `job` knows that.
-absl::Status WithEarlierOutcome(absl::Status status, const Firing& run, const JobRecord& job);
+// Adds to the refusal of `run` how the earlier run for its time has ended, if it is in
+// `ended_runs`.
+absl::Status WithEarlierOutcome(absl::Status status, const Firing& run,
+                                const std::vector<JobRecord::Run>& ended_runs);
 
-// Returns null for a success. Needs no memory if there is none.
+// These return null for a success, and a static error if the memory is exhausted.
 holdfast_error* ToError(const absl::Status& status) noexcept;
 holdfast_error* ToError(const std::exception& exception) noexcept;
 

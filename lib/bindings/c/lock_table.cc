@@ -36,9 +36,9 @@ LockTable::Entry* LockTable::Find(holdfast_lock number) {
   return found == entries_.end() ? nullptr : &found->second;
 }
 
-LockTable::Entry* LockTable::FindOwned(holdfast_lock number) {
+LockTable::Entry* LockTable::FindProgramLock(holdfast_lock number) {
   Entry* const entry = Find(number);
-  return entry != nullptr && entry->is_owned() ? entry : nullptr;
+  return entry != nullptr && entry->belongs_to_program() ? entry : nullptr;
 }
 
 // --- From the grant to the program --------------------------------------------------------------
@@ -54,8 +54,8 @@ bool LockTable::BeginAttach(holdfast_lock number, Lock lock,
   core::Assert(entry->state == State::kWaiting, "a lock is attached once");
   entry->state = State::kAttaching;
   entry->is_attached = true;
-  entry->owned = OwnedLock{.lock = std::move(lock)};
-  extend(entry->owned->lock);
+  entry->lock = std::move(lock);
+  extend(*entry->lock);
   return true;
 }
 
@@ -67,7 +67,7 @@ bool LockTable::Grant(holdfast_lock number, Lock lock, Clock::time_point confirm
     return false;
   }
   core::Assert(entry->state == State::kWaiting, "a lock is granted once");
-  entry->owned = OwnedLock{.lock = std::move(lock)};
+  entry->lock = std::move(lock);
   MarkGranted(*entry, confirm_by);
   return true;
 }
@@ -90,45 +90,56 @@ void LockTable::MarkGranted(Entry& entry, Clock::time_point confirm_by) {
 LockTable::Taken LockTable::TakeGrant(holdfast_lock number) {
   const std::lock_guard guard(mutex_);
   Entry* const entry = Find(number);
-  if (entry == nullptr) return Taken::kAbandoned;
-  if (entry->state != State::kGranted)
-    return Taken::kValid;  // It was confirmed ahead of the event.
-  if (!IsValid(entry->owned->lock)) {
+  if (entry == nullptr) {
+    const bool was_overdue = overdue_grants_.erase(number) > 0;
+    return was_overdue ? Taken::kTooLate : Taken::kCancelled;
+  }
+  entry->is_grant_taken = true;
+  if (entry->belongs_to_program()) return Taken::kInTime;  // It was confirmed ahead of its event.
+  if (!IsValid(*entry->lock)) {
     AbandonEntry(number);
-    return Taken::kExpired;
+    return Taken::kTooLate;
   }
   if (!entry->call.needs_confirmation) MarkHeld(number, *entry);
-  return Taken::kValid;
+  return Taken::kInTime;
+}
+
+void LockTable::DiscardGrant(holdfast_lock number) {
+  const std::lock_guard guard(mutex_);
+  overdue_grants_.erase(number);
+  const Entry* const entry = Find(number);
+  if (entry != nullptr && entry->state == State::kGranted) AbandonEntry(number);
 }
 
 bool LockTable::Confirm(holdfast_lock number, std::shared_ptr<Queue> loss_queue) {
   const std::lock_guard guard(mutex_);
   Entry* const entry = Find(number);
-  if (entry == nullptr || !entry->owned) return false;
-  const bool is_valid = IsValid(entry->owned->lock);
-  if (entry->state != State::kGranted) return entry->is_owned() && is_valid;
-  if (!is_valid) {
-    AbandonEntry(number);
-    return false;
+  if (entry == nullptr || entry->is_waiting()) return false;
+  const bool is_valid = IsValid(*entry->lock);
+  if (entry->state == State::kGranted) {
+    if (!is_valid) {
+      AbandonEntry(number);
+      return false;
+    }
+    MarkHeld(number, *entry);
   }
   entry->call.queue = std::move(loss_queue);
-  MarkHeld(number, *entry);
-  return true;
+  return is_valid;
 }
 
 void LockTable::MarkHeld(holdfast_lock number, Entry& entry) {
   entry.state = State::kHeld;
   entry.confirm_by = Clock::time_point::max();
-  held_.emplace(entry.owned->lock.name(), number);
+  held_.emplace(entry.lock->name(), number);
 }
 
 // --- The locks of the program -------------------------------------------------------------------
 
-bool LockTable::Use(holdfast_lock number, absl::FunctionRef<void(OwnedLock&)> use) {
+bool LockTable::Use(holdfast_lock number, UseLock use) {
   const std::lock_guard guard(mutex_);
-  Entry* const entry = FindOwned(number);
+  Entry* const entry = FindProgramLock(number);
   if (entry == nullptr) return false;
-  use(*entry->owned);
+  use(*entry->lock, entry->loss);
   return true;
 }
 
@@ -140,33 +151,34 @@ void LockTable::ReportLosses(std::string_view name, std::string_view why) {
     const holdfast_lock number = next->second;
     ++next;  // MarkLost() erases the present element.
     Entry& entry = entries_.at(number);
-    if (IsValid(entry.owned->lock)) continue;
+    if (IsValid(*entry.lock)) continue;
     NoticeQueueOf(entry).PushNotice(absl::StrCat("lost the lock ", LossOf(name, why).message()));
     MarkLost(number, entry, why);
   }
 }
 
 void LockTable::MarkLost(holdfast_lock number, Entry& entry, std::string_view why) {
-  const std::string& name = entry.owned->lock.name();
+  const std::string& name = entry.lock->name();
   held_.erase({name, number});
   entry.state = State::kLost;
-  entry.owned->loss = LossOf(name, why);
+  entry.loss = LossOf(name, why);
   entry.call.queue->Push(
-      {.type = HOLDFAST_EVENT_LOST, .tag = entry.call.tag, .status = entry.owned->loss});
+      {.type = HOLDFAST_EVENT_LOST, .tag = entry.call.tag, .status = entry.loss});
 }
 
 // --- Removing entries ---------------------------------------------------------------------------
 
 LockTable::Entry LockTable::Extract(holdfast_lock number) {
   Entry entry = std::move(entries_.extract(number).mapped());
-  if (entry.state == State::kHeld) held_.erase({entry.owned->lock.name(), number});
+  if (entry.state == State::kHeld) held_.erase({entry.lock->name(), number});
   return entry;
 }
 
-std::optional<LockTable::OwnedLock> LockTable::Remove(holdfast_lock number) {
+std::optional<LockTable::RemovedLock> LockTable::Remove(holdfast_lock number) {
   const std::lock_guard guard(mutex_);
-  if (FindOwned(number) == nullptr) return std::nullopt;
-  return Extract(number).owned;
+  if (FindProgramLock(number) == nullptr) return std::nullopt;
+  Entry entry = Extract(number);
+  return RemovedLock{.lock = *std::move(entry.lock), .loss = std::move(entry.loss)};
 }
 
 bool LockTable::Abandon(holdfast_lock number) {
@@ -178,8 +190,8 @@ bool LockTable::Abandon(holdfast_lock number) {
 
 void LockTable::AbandonEntry(holdfast_lock number) {
   Entry entry = Extract(number);
-  if (!entry.owned) return;
-  Lock& lock = entry.owned->lock;
+  if (!entry.lock) return;
+  Lock& lock = *entry.lock;
   if (entry.is_attached) {
     lock.Detach();  // Another process may have the same token, and work under the lock.
   } else {
@@ -200,7 +212,10 @@ LockTable::Clock::time_point LockTable::AbandonUnconfirmed() {
       earliest = std::min(earliest, entry.confirm_by);
     }
   }
-  for (const holdfast_lock number : overdue) AbandonEntry(number);
+  for (const holdfast_lock number : overdue) {
+    if (!entries_.at(number).is_grant_taken) overdue_grants_.insert(number);
+    AbandonEntry(number);
+  }
   return earliest;
 }
 
@@ -209,12 +224,12 @@ void LockTable::Clear() {
   while (!entries_.empty()) {
     const holdfast_lock number = entries_.begin()->first;
     Entry& entry = entries_.begin()->second;
-    if (!entry.is_owned()) {
+    if (!entry.belongs_to_program()) {
       AbandonEntry(number);
       continue;
     }
     if (entry.state == State::kHeld) MarkLost(number, entry, kClientClosed);
-    entry.owned->lock.SetOutcome(kClientClosed);
+    entry.lock->SetOutcome(kClientClosed);
     entries_.erase(number);  // The destructor of the lock releases it.
   }
 }

@@ -31,9 +31,12 @@ namespace holdfast::c {
 //   kGranted               kHeld       TakeGrant(), or Confirm() if it needs confirmation
 //   kHeld                  kLost       ReportLosses(), Clear()
 //   kHeld, kLost           (removed)   Remove()
-//   any                    (removed)   Abandon(), Clear(); AbandonUnconfirmed() from kGranted
+//   any                    (removed)   Abandon(), Clear()
+//   kGranted               (removed)   DiscardGrant(), AbandonUnconfirmed()
 //
 // A lock is the program's in kHeld and kLost. Before that, the program has done no work under it.
+// To *abandon* such a lock is to release it, so that another caller may run its job. But a lock
+// that was taken over by its release token is left on the servers.
 //
 // Any thread may call the members. They may start operations of a Lock while they hold the mutex,
 // because these only queue work for the event loop.
@@ -47,10 +50,11 @@ class LockTable {
     bool needs_confirmation = false;
   };
 
-  // A lock of the program.
-  struct OwnedLock {
+  // `loss` is the first report of a lock's loss, which has the precise reason, or else OK.
+  using UseLock = absl::FunctionRef<void(Lock& lock, const absl::Status& loss)>;
+  struct RemovedLock {
     Lock lock;
-    absl::Status loss = {};  // The first report of its loss, which has the precise reason.
+    absl::Status loss;
   };
 
   // `client_queue` is that of holdfast_open_with, or null.
@@ -60,7 +64,8 @@ class LockTable {
   holdfast_lock Add(NewCall call);
   bool Contains(holdfast_lock number);
 
-  // The next three functions return false if the call was abandoned, and then abandon its lock.
+  // The next three functions return false if the call was abandoned. Its lock is then abandoned
+  // too.
 
   // Keeps the lock of a release token, and calls `extend` with it, which proves the token.
   bool BeginAttach(holdfast_lock number, Lock lock, absl::FunctionRef<void(Lock&)> extend);
@@ -68,16 +73,18 @@ class LockTable {
   bool Grant(holdfast_lock number, Lock lock, Clock::time_point confirm_by);
   bool GrantAttached(holdfast_lock number, Clock::time_point confirm_by);
 
-  // The program takes the event of the grant. An expired lock is abandoned.
-  enum class Taken { kValid, kExpired, kAbandoned };
+  // The program takes the event of the grant. If that is too late, the lock is abandoned.
+  enum class Taken { kInTime, kTooLate, kCancelled };
   Taken TakeGrant(holdfast_lock number);
+  // The program has freed the queue with that event, so the lock can never become its own.
+  void DiscardGrant(holdfast_lock number);
   // See holdfast_confirm.
   bool Confirm(holdfast_lock number, std::shared_ptr<Queue> loss_queue);
 
   // Calls `use` with a lock of the program. Returns false if it has none with this number.
-  bool Use(holdfast_lock number, absl::FunctionRef<void(OwnedLock&)> use);
+  bool Use(holdfast_lock number, UseLock use);
   // Removes a lock of the program, and returns it.
-  std::optional<OwnedLock> Remove(holdfast_lock number);
+  std::optional<RemovedLock> Remove(holdfast_lock number);
 
   // Removes an entry whose lock, if it has one, was not used. Returns false if there is none.
   bool Abandon(holdfast_lock number);
@@ -96,18 +103,20 @@ class LockTable {
 
   struct Entry {
     bool is_waiting() const { return state == State::kWaiting || state == State::kAttaching; }
-    bool is_owned() const { return state == State::kHeld || state == State::kLost; }
+    bool belongs_to_program() const { return state == State::kHeld || state == State::kLost; }
 
     State state = State::kWaiting;
-    NewCall call;                    // From kHeld on, its queue is the one for the loss.
-    std::optional<OwnedLock> owned;  // Set in all states but kWaiting.
+    NewCall call;              // From kHeld on, its queue is the one for the loss.
+    std::optional<Lock> lock;  // Set in all states but kWaiting.
+    absl::Status loss;         // Set in kLost.
     bool is_attached = false;
+    bool is_grant_taken = false;
     Clock::time_point confirm_by = Clock::time_point::max();
   };
 
   // These need the mutex.
   Entry* Find(holdfast_lock number);
-  Entry* FindOwned(holdfast_lock number);
+  Entry* FindProgramLock(holdfast_lock number);
   static void MarkGranted(Entry& entry, Clock::time_point confirm_by);
   void MarkHeld(holdfast_lock number, Entry& entry);
   void MarkLost(holdfast_lock number, Entry& entry, std::string_view why);
@@ -122,6 +131,8 @@ class LockTable {
   std::unordered_map<holdfast_lock, Entry> entries_;
   // The entries in kHeld, with the names of their locks. Readers and permits may share a name.
   std::set<std::pair<std::string_view, holdfast_lock>> held_;
+  // The grants that were abandoned for want of a confirmation, until their events are taken.
+  std::set<holdfast_lock> overdue_grants_;
   std::deque<std::string> notices_;  // They wait for an entry whose queue is open.
 };
 

@@ -13,15 +13,16 @@ namespace holdfast::c {
 namespace {
 
 // Returns the handler of an operation on a lock. An earlier `loss` has the more precise reason.
-auto FinishUnlessLost(Caller caller, absl::Status loss) {
-  return [caller = std::move(caller), loss = std::move(loss)](const absl::Status& status) {
-    caller.Finish(loss.ok() ? status : loss);
+auto FinishUnlessLost(Receiver receiver, absl::Status loss) {
+  return [receiver = std::move(receiver), loss = std::move(loss)](const absl::Status& status) {
+    receiver.Finish(loss.ok() ? status : loss);
   };
 }
 
 // A job that has lost its lock is no success, whatever its program says.
 void SetJobOutcome(Lock& lock, const char* outcome) {
-  const bool claims_success = outcome == nullptr || std::string_view(outcome) == "ok";
+  const bool claims_success =
+      outcome == nullptr || *outcome == '\0' || std::string_view(outcome) == "ok";
   if (claims_success && lock.valid_for().count() == 0) {
     lock.SetOutcome("lock lost");
   } else if (outcome != nullptr) {
@@ -71,7 +72,7 @@ ClientOptions NativeClient::WithOwnHooks(ClientOptions options, bool asks_passwo
 }
 
 void NativeClient::Close() {
-  // A second caller waits here for the first.
+  // A second thread waits here for the first.
   std::call_once(closed_, [this] { ReleaseAllAndStop(); });
   if (client_queue_ != nullptr) client_queue_->Push({.type = HOLDFAST_EVENT_DONE, .tag = 0});
 }
@@ -100,10 +101,10 @@ absl::StatusOr<holdfast_lock> NativeClient::Acquire(AcquireRequest request) {
   const std::lock_guard guard(mutex_);
   if (!is_open()) return ClosedError();
   const holdfast_lock number =
-      locks_->Add({.queue = request.caller.queue(),
-                   .tag = request.caller.tag(),
+      locks_->Add({.queue = request.receiver.queue(),
+                   .tag = request.receiver.tag(),
                    .needs_confirmation = request.options.needs_confirmation});
-  request.caller.Begin(loop(), Kind::kOther);
+  request.receiver.Begin(loop(), Kind::kOther);
   loop().Submit(Kind::kOther, [this, number, request = std::move(request)]() mutable {
     acquire_calls_.Start(number, std::move(request));
   });
@@ -111,38 +112,38 @@ absl::StatusOr<holdfast_lock> NativeClient::Acquire(AcquireRequest request) {
 }
 
 absl::Status NativeClient::Extend(holdfast_lock number, std::chrono::milliseconds ttl,
-                                  Caller caller) {
+                                  Receiver receiver) {
   const std::lock_guard guard(mutex_);
-  const bool is_owned = locks_->Use(number, [&](LockTable::OwnedLock& owned) {
-    caller.Begin(loop(), Kind::kOther);
-    owned.lock.Extend(ttl, FinishUnlessLost(std::move(caller), owned.loss));
+  const bool exists = locks_->Use(number, [&](Lock& lock, const absl::Status& loss) {
+    receiver.Begin(loop(), Kind::kOther);
+    lock.Extend(ttl, FinishUnlessLost(std::move(receiver), loss));
   });
-  return is_owned ? absl::OkStatus() : NotHeldError(number);
+  return exists ? absl::OkStatus() : NotHeldError(number);
 }
 
-absl::Status NativeClient::Release(holdfast_lock number, const char* outcome, Caller caller) {
+absl::Status NativeClient::Release(holdfast_lock number, const char* outcome, Receiver receiver) {
   const std::lock_guard guard(mutex_);
-  std::optional<LockTable::OwnedLock> owned = locks_->Remove(number);
-  if (!owned) {
+  std::optional<LockTable::RemovedLock> removed = locks_->Remove(number);
+  if (!removed) {
     CancelLocked(number);  // The call may still wait for its lock.
     return NotHeldError(number);
   }
-  SetJobOutcome(owned->lock, outcome);
-  caller.Begin(loop(), Kind::kRelease);
-  auto done = FinishUnlessLost(std::move(caller), std::move(owned->loss));
-  auto release = [lock = std::move(owned->lock), done = std::move(done)]() mutable {
+  SetJobOutcome(removed->lock, outcome);
+  receiver.Begin(loop(), Kind::kRelease);
+  auto done = FinishUnlessLost(std::move(receiver), std::move(removed->loss));
+  auto release = [lock = std::move(removed->lock), done = std::move(done)]() mutable {
     lock.Release(std::move(done));
   };
   loop().Submit(Kind::kRelease, std::move(release));
   return absl::OkStatus();
 }
 
-absl::Status NativeClient::Inspect(std::string name, Caller caller) {
+absl::Status NativeClient::Inspect(std::string name, Receiver receiver) {
   const std::lock_guard guard(mutex_);
   if (!is_open()) return ClosedError();
-  caller.Begin(loop(), Kind::kOther);
-  auto done = [caller = std::move(caller)](const absl::StatusOr<Inspection>& result) {
-    caller.Finish(result.ok() ? StatusOf(*result) : result.status());
+  receiver.Begin(loop(), Kind::kOther);
+  auto done = [receiver = std::move(receiver)](const absl::StatusOr<Inspection>& result) {
+    receiver.Finish(result.ok() ? StatusOf(*result) : result.status());
   };
   loop().Submit(Kind::kOther, [this, name = std::move(name), done = std::move(done)] {
     client_->Inspect(name, done);
@@ -164,9 +165,9 @@ void NativeClient::CancelLocked(holdfast_lock number) {
 
 absl::StatusOr<std::string> NativeClient::Detach(holdfast_lock number) {
   const std::lock_guard guard(mutex_);
-  std::optional<LockTable::OwnedLock> owned = locks_->Remove(number);
-  if (!owned) return NotHeldError(number);
-  return owned->lock.Detach();
+  std::optional<LockTable::RemovedLock> removed = locks_->Remove(number);
+  if (!removed) return NotHeldError(number);
+  return removed->lock.Detach();
 }
 
 absl::StatusOr<Stats> NativeClient::GetStats() {

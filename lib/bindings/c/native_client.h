@@ -42,11 +42,11 @@ class NativeClient {
   PasswordRequests& passwords() { return *passwords_; }
   std::shared_ptr<DrivingQueue> NewDrivingQueue() const;
 
-  // Unless these return an error, their caller gets exactly one result.
+  // Unless these return an error, their receiver gets exactly one result.
   absl::StatusOr<holdfast_lock> Acquire(AcquireRequest request);
-  absl::Status Extend(holdfast_lock number, std::chrono::milliseconds ttl, Caller caller);
-  absl::Status Release(holdfast_lock number, const char* outcome, Caller caller);
-  absl::Status Inspect(std::string name, Caller caller);
+  absl::Status Extend(holdfast_lock number, std::chrono::milliseconds ttl, Receiver receiver);
+  absl::Status Release(holdfast_lock number, const char* outcome, Receiver receiver);
+  absl::Status Inspect(std::string name, Receiver receiver);
 
   void Cancel(holdfast_lock number);
   absl::StatusOr<std::string> Detach(holdfast_lock number);

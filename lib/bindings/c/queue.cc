@@ -32,8 +32,12 @@ void EventFlag::Lower() {
 }
 
 bool Queue::Push(Event event) {
-  const std::lock_guard guard(mutex_);
-  if (is_closed_) return false;
+  std::unique_lock guard(mutex_);
+  if (is_closed_) {
+    guard.unlock();
+    if (event.on_discard) event.on_discard();
+    return false;
+  }
   events_.push_back(std::move(event));
   OnPushed();
   return true;
@@ -58,10 +62,15 @@ void Queue::Close() {
     CloseDescriptors();  // Another thread of the parent may have held the mutex.
     return;
   }
-  const std::lock_guard guard(mutex_);
+  std::unique_lock guard(mutex_);
   is_closed_ = true;
-  events_ = {};
+  core::Ring<Event> discarded = std::exchange(events_, {});
   CloseDescriptors();
+  guard.unlock();
+  while (!discarded.empty()) {
+    const Event event = discarded.pop_front();
+    if (event.on_discard) event.on_discard();
+  }
 }
 
 absl::StatusOr<Event> Queue::Next(int timeout_ms) {
@@ -102,19 +111,18 @@ void PlainQueue::OnPushed() {
   }
 }
 
-void Caller::Begin(detail::IoLoop& loop, detail::IoLoop::Kind kind) {
+void Receiver::Begin(detail::IoLoop& loop, detail::IoLoop::Kind kind) {
   const bool reader_drives = queue_->OnCallStarted(loop, kind);
   if (reader_drives) return;
   loop.Stay();
   staying_loop_ = &loop;
 }
 
-void Caller::Finish(absl::Status status, std::function<absl::Status()> on_take) const {
+void Receiver::Finish(Event event) const {
   if (staying_loop_ != nullptr) staying_loop_->EndStay();
-  queue_->Push({.type = HOLDFAST_EVENT_DONE,
-                .tag = tag_,
-                .status = std::move(status),
-                .on_take = std::move(on_take)});
+  event.type = HOLDFAST_EVENT_DONE;
+  event.tag = tag_;
+  queue_->Push(std::move(event));
 }
 
 }  // namespace holdfast::c

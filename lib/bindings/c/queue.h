@@ -25,6 +25,8 @@ struct Event {
   absl::Status status = {};
   // If set, decides the status when the program takes the event.
   std::function<absl::Status()> on_take = {};
+  // If set, it is called instead if the program will never take the event.
+  std::function<void()> on_discard = {};
 };
 
 // An eventfd that is readable while the flag is raised. Any thread may call the members.
@@ -116,17 +118,19 @@ class PlainQueue final : public Queue {
 };
 
 // Where the result of a call goes.
-class Caller {
+class Receiver {
  public:
-  Caller(std::shared_ptr<Queue> queue, std::uint64_t tag) : queue_(std::move(queue)), tag_(tag) {}
+  Receiver(std::shared_ptr<Queue> queue, std::uint64_t tag) : queue_(std::move(queue)), tag_(tag) {}
 
   const std::shared_ptr<Queue>& queue() const { return queue_; }
   std::uint64_t tag() const { return tag_; }
 
   // Makes sure that some thread runs `loop` until Finish(): the queue's reader, or the client's.
   void Begin(detail::IoLoop& loop, detail::IoLoop::Kind kind);
-  // Pushes HOLDFAST_EVENT_DONE. Must be called once after Begin(), in a handler of the loop.
-  void Finish(absl::Status status, std::function<absl::Status()> on_take = {}) const;
+  // These push HOLDFAST_EVENT_DONE, with the call's tag. One of them must be called once after
+  // Begin(), in a handler of the loop.
+  void Finish(absl::Status status) const { Finish(Event{.status = std::move(status)}); }
+  void Finish(Event event) const;
 
  private:
   std::shared_ptr<Queue> queue_;

@@ -189,6 +189,25 @@ void AdminCalls::SyncJob(const Client& client, const std::string& name,
   });
 }
 
+void AdminCalls::SyncJobAndListRuns(const Client& client, const std::string& name,
+                                    Completion<std::vector<JobRecord::Run>> done) {
+  if (!core::CheckName(name).ok() || !client.state().CheckWritable().ok()) {
+    done(std::vector<JobRecord::Run>());
+    return;
+  }
+  const auto operation = std::make_shared<admin::JobOperation>(client.state());
+  const auto state = std::make_shared<core::JobState>();
+  auto list_runs = [operation, state, done = std::move(done)](auto&&) mutable {
+    std::vector<JobRecord::Run> runs;
+    for (const auto& [time, started] : state->runs()) {
+      if (started.run.ended) runs.insert(runs.begin(), started.run);
+    }
+    done(std::move(runs));
+  };
+  core::SyncJob(operation->SenderFor(name), operation->LockKeyOf(name), *state, std::nullopt,
+                std::move(list_runs));
+}
+
 void AdminCalls::ChangeJob(ClientState& client, const std::string& name, JobChange change,
                            const std::string& by, Done<bool> done) {
   absl::Status status = core::CheckName(name);

@@ -83,8 +83,8 @@ std::string TakeScheme(std::string_view& rest, const Scheme*& scheme) {
   if (scheme == nullptr) {
     if (HasSentinelScheme(rest)) return core::kSentinelUrlProblem;
     if (rest.starts_with("fake://")) {
-      return "fake:// works only in the Node and Python packages, as the only server in their "
-             "argument or in HOLDFAST_NODES. `holdfast nodes up` starts real local servers";
+      return "fake:// works only in the Node and Python packages, as the only server in a URL, "
+             "object or JSON text, or in HOLDFAST_NODES. `holdfast nodes up` starts real servers";
     }
     return "it must start with redis://, rediss:// (through TLS), unix:// or redis+unix://, or "
            "with valkey:// or valkeys://";

@@ -382,3 +382,17 @@ def test_an_attach_that_close_cancels_leaves_the_lock_alone(server):
                     assert node.redis.exists(f"lock:{name}")
             if steps_left > 0:
                 break
+
+
+def test_a_block_keeps_the_locks_that_it_has_acquired(locks, other):
+    with locks.lock("outer"):
+        inner = locks.lock("inner").acquire()
+        forgotten = locks.lock("forgotten").acquire()
+        locks.close()
+        assert inner.wait_lost(0) and not inner.held
+        assert other.inspect("inner").held and other.inspect("forgotten").held
+        inner.release()
+        assert not other.inspect("inner").held
+    until(lambda: not other.inspect("forgotten").held)
+    with pytest.raises(holdfast.LostError, match="closed"):
+        forgotten.release()

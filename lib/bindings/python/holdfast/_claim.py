@@ -2,7 +2,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Coroutine
+from collections.abc import Collection, Coroutine
 from contextlib import suppress
 from ctypes import c_uint64
 from functools import partial
@@ -42,6 +42,7 @@ class Claim:
         self.tag = 0  #: The tag of the acquire.
         self.granted_at: float | None = None  #: A time of time.monotonic.
         self.block: Block | None = None  #: Set while a `with` block owns the lock.
+        self.outer_blocks: Collection[Block] = ()  #: The blocks in which acquire() was called.
         self.is_attached = False  #: It was taken over by its release token, and is not extended.
         self.is_released = False
         self.must_stop = False  #: The client is closing, and keeps the lock until the block ends.
@@ -231,6 +232,7 @@ class Claim:
 
     def take_away(self) -> RelayedCall:
         """Tells the holder that the client was closed, and starts the release."""
+        self.must_stop = False
         self._deactivate(self.loss_error(CLIENT_CLOSED))
         call = self.session.relayed_call()
         self.session.start_release(call, self.number, CLIENT_CLOSED.encode())

@@ -1,7 +1,8 @@
 """Closes a client without taking a lock from a running block.
 
 Closing cancels the waiting calls, and releases the locks that are in no block. Each block is told
-to stop, and the session disconnects after the last of them has ended.
+to stop, but keeps its lock and those that it has acquired. The session disconnects after the last
+block has ended.
 """
 from __future__ import annotations
 
@@ -63,6 +64,7 @@ def _close(session: Session, own_blocks: set[Block], patience: float) -> None:
     if _claims_in_blocks(session):
         start_hidden_thread(partial(_disconnect_after_blocks, session))
     else:
+        releases += _end_claims(session)  # The blocks may have left locks behind.
         session.disconnect()
     for release in releases:  # The caller expects these locks to be free.
         if not release.done.wait(min(patience, _PATIENCE_FOR_RELEASES_SECONDS)):
@@ -121,9 +123,10 @@ def _end_claims(session: Session) -> list[RelayedCall]:
             session.cancel(claim.number)
         else:
             granted.append(claim)
+    running_blocks = {claim.block for claim in granted if claim.block}
     releases = []
     for claim in granted:
-        if claim.block:
+        if claim.block or running_blocks.intersection(claim.outer_blocks):
             claim.ask_block_to_stop()
         elif not claim.is_released:
             releases.append(claim.take_away())
@@ -167,4 +170,5 @@ def _disconnect_after_blocks(session: Session) -> None:
     for claim in _claims_in_blocks(session):
         while claim.is_active:
             time.sleep(_POLL_SECONDS)
+    _end_claims(session)  # The blocks may have left locks behind.
     session.disconnect()

@@ -7,6 +7,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from . import _deadlocks
+from ._blocks import surrounding_blocks
 from ._callers import Caller, current_caller
 from ._claim import Claim
 from ._errors import AlreadyRunError, DeadlockError, Error, HeldError, LostError, OtherError
@@ -55,10 +56,10 @@ class LockRequest:
 
     def acquire(self) -> Lock:
         """Returns the lock. Call its `release` or that of this object, or use it in `with`."""
-        return self._acquire(self._new_claim())
+        return self._acquire(self._new_claim_without_block())
 
     async def acquire_async(self) -> Lock:
-        return await self._acquire_async(self._new_claim())
+        return await self._acquire_async(self._new_claim_without_block())
 
     def try_acquire(self) -> Lock | None:
         """Returns None if the lock is held, or the job has run. Other failures still raise."""
@@ -101,6 +102,11 @@ class LockRequest:
         claim.refuse_if_closed()
         if len(self._first_callers) < 2:
             self._first_callers.add(claim.caller)
+        return claim
+
+    def _new_claim_without_block(self) -> Claim:
+        claim = self._new_claim()
+        claim.outer_blocks = surrounding_blocks()
         return claim
 
     def _new_claim_for_block(self) -> Claim:

@@ -296,9 +296,10 @@ holdfast_error* holdfast_queue_new_driving(holdfast_client* client, holdfast_que
 // them. Other queues only count their events.
 size_t holdfast_queue_drive(holdfast_queue* queue);
 
-// Returns 1 while a reply is expected so soon that waking your thread would take about as long. An
-// event loop may then skip its sleep, and ask again in its next iteration. That lasts for 0.3 ms at
-// most after holdfast_queue_drive, and is always 0 with `busyPoll: false`.
+// Returns 1, after a sched_yield(2), while a reply is expected so soon that waking your thread
+// would take about as long. An event loop may then skip its sleep, and ask again in its next
+// iteration. That lasts for 0.3 ms at most after holdfast_queue_drive, and never with `busyPoll:
+// false`.
 int holdfast_queue_expects_reply(holdfast_queue* queue);
 
 // --- For packages of other languages ------------------------------------------------------------

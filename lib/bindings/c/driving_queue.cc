@@ -1,5 +1,6 @@
 #include "bindings/c/driving_queue.h"
 
+#include <sched.h>
 #include <sys/epoll.h>
 
 #include <algorithm>
@@ -15,9 +16,14 @@ using detail::IoLoop;
 // A visit delays signals for this long at most. Few round trips take longer.
 constexpr std::chrono::milliseconds kLongestVisit{5};
 
-// An event loop that polls does not yield its processor, which the server may be waiting for. So
-// after a reply has failed to come in time, polling pauses for 100 times as long as it has lasted.
-constexpr std::chrono::milliseconds kPauseAfterVainPolling{30};
+// After polling has wasted time, it pauses for this many times as long, but not for ever. So it
+// costs an event loop 1 % of its time at most.
+constexpr int kPausePerWaste = 100;
+constexpr core::nanoseconds kLongestPause = std::chrono::seconds(10);
+// About how long an event loop polls for a reply that does not come.
+constexpr core::nanoseconds kVainPolling = std::chrono::microseconds(300);
+// A yield that takes this long has given a whole time slice to another program.
+constexpr core::nanoseconds kLongYield = std::chrono::microseconds(700);
 
 bool ChangeEpollSet(const net::UniqueFd& set, int operation, int descriptor) {
   epoll_event readable = {};
@@ -153,10 +159,20 @@ bool DrivingQueue::ExpectsReply() {
   if (!reply_expected_by_) return false;
   const core::TimePoint now = net::Now();
   if (now < polling_resumes_at_) return false;
-  if (now < *reply_expected_by_) return true;
-  reply_expected_by_.reset();
-  polling_resumes_at_ = now + kPauseAfterVainPolling;
+  if (now >= *reply_expected_by_) {
+    PausePolling(kVainPolling);
+    return false;
+  }
+  sched_yield();  // A server on this host may need this processor to reply.
+  const core::nanoseconds yielded = net::Now() - now;
+  if (yielded < kLongYield) return true;
+  PausePolling(yielded);
   return false;
+}
+
+void DrivingQueue::PausePolling(core::nanoseconds wasted) {
+  reply_expected_by_.reset();
+  polling_resumes_at_ = net::Now() + std::min(kPausePerWaste * wasted, kLongestPause);
 }
 
 // If this fails, the client's thread reads the replies a moment later.

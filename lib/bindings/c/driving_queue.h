@@ -63,6 +63,7 @@ class DrivingQueue final : public Queue {
   bool Visit(Clock::time_point deadline);
   bool Sleep(Clock::time_point deadline, const net::ScopedSignalMask& blocked);
   void TryTurn(detail::IoLoop& loop);
+  void PausePolling(core::nanoseconds wasted);
   void WatchSockets(bool watches);
 
   const ClientLoop client_;

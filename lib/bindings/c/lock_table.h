@@ -110,7 +110,7 @@ class LockTable {
     std::optional<Lock> lock;  // Set in all states but kWaiting.
     absl::Status loss;         // Set in kLost.
     bool is_attached = false;
-    bool is_grant_taken = false;
+    bool is_grant_taken = false;  // The program has taken the event, but may not have confirmed.
     Clock::time_point confirm_by = Clock::time_point::max();
   };
 

@@ -48,6 +48,7 @@ absl::Status NativeClient::Open(Config config, bool asks_password) {
                                            WithOwnHooks(std::move(config.locks), asks_password)));
   thread_ = std::move(thread);
 
+  // The loop is running already, and only its handlers may use these objects.
   const auto open_in_loop = [this](auto done) {
     acquire_calls_.Open(*client_, thread_->io());
     done(detail::AdminCalls::StateOf(*client_).NewSocketsDescriptor());

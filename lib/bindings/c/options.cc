@@ -102,6 +102,7 @@ absl::Status ReadJobFields(const holdfast_options& given, AcquireOptions& option
   if (is_job) {
     ASSIGN_OR_RETURN(options.firing, ToScheduledRun(given));
     options.wait = RunOnceOptions{}.wait;
+    // The caller has not chosen the default wait, so a wrong TLS setup should fail at once.
     options.ends_at_refused_certificate = !IsSet(given.wait_ms);
     return absl::OkStatus();
   }

@@ -85,6 +85,7 @@ absl::StatusOr<Event> Queue::Next(int timeout_ms) {
   return event;
 }
 
+// A queue that does no I/O only counts its events.
 std::size_t Queue::Drive() {
   if (forked()) return 0;
   const std::lock_guard guard(mutex_);

@@ -125,26 +125,26 @@ export class Channel implements NativeEvents {
     this.throwUnlessOpen();
     const tag = this.#newTag();
     const lockId = orThrow(this.native.startAcquire(tag, names, options, label, releaseToken));
-    return { lockId, tag, result: this.#resultOf(tag, lockId) };
+    return { lockId, tag, result: this.#registerCall(tag, lockId) };
   }
 
   extend(lockId: LockId, ttl: number): CallResult {
     const tag = this.#newTag();
     orThrow(this.native.startExtend(tag, lockId, ttl));
-    return this.#resultOf(tag);
+    return this.#registerCall(tag);
   }
 
   release(lockId: LockId, outcome: string): CallResult {
     const tag = this.#newTag();
     orThrow(this.native.startRelease(tag, lockId, outcome));
-    return this.#resultOf(tag);
+    return this.#registerCall(tag);
   }
 
   inspect(name: string): CallResult {
     this.throwUnlessOpen();
     const tag = this.#newTag();
     orThrow(this.native.startInspect(tag, name));
-    return this.#resultOf(tag);
+    return this.#registerCall(tag);
   }
 
   /** Gives up a wait, or a lock that was not used. */
@@ -158,7 +158,7 @@ export class Channel implements NativeEvents {
   }
 
   /** Returns the promise that `onDone` resolves. Node stays alive until then. */
-  #resultOf(tag: Tag, awaitedLock?: LockId): CallResult {
+  #registerCall(tag: Tag, awaitedLock?: LockId): CallResult {
     this.ref();
     return new Promise((resolve) => {
       this.#pendingCalls.add(tag, { resolve, awaitedLock });

@@ -90,17 +90,19 @@ static void FreeWakingQueue(Client* client) {
   napi_release_threadsafe_function(client->waker, napi_tsfn_release);
 }
 
-// Runs for free(), or when the client's thread ends. A terminated worker releases its locks here.
+// Runs for free(), or when the JavaScript thread ends. A terminated worker releases its locks here.
 static void DestroyClient(void* data) {
   Client* client = data;
-  if (client->driver) {
+  if (client->driver) {  // Without one, `call_queue` is the waking queue.
     StopDriver(client->driver);
     holdfast_queue_free(client->call_queue);
     napi_async_destroy(client->env, client->async_context);
   }
   FreeWakingQueue(client);
   napi_delete_reference(client->env, client->event_handlers);
-  if (client->closing) return;  // The thread pool still uses the rest.
+  // If the JavaScript thread ends during close(), the thread pool still uses the rest. It is
+  // leaked.
+  if (client->closing) return;
   RemoveFromAllClients(client);
   holdfast_free(client->library);
   free(client);
@@ -115,7 +117,7 @@ static napi_value Free(napi_env env, napi_callback_info call) {
 
 // --- Opening a client ---------------------------------------------------------------------------
 
-// Runs on any thread, and makes the client's own thread call the JavaScript function `wake`.
+// Runs on any thread, and makes the JavaScript thread call the function `wake`.
 static void Wake(void* waker) { napi_call_threadsafe_function(waker, NULL, napi_tsfn_nonblocking); }
 
 // Creates the queue whose events call the JavaScript function `wake`.

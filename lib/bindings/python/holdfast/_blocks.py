@@ -13,7 +13,8 @@ class Block:
 
     def __init__(self, watch: object | None) -> None:
         self.is_running = True
-        self.watch = watch  #: Ends the block if its `with` statement is interrupted.
+        #: Lets _interrupts.py end the block of an interrupted `with`. An ExitStack has none.
+        self.watch = watch
         self.has_called_close = False
         self._outer = _first_running(_innermost.get())
         _innermost.set(self)

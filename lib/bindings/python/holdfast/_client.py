@@ -8,6 +8,8 @@
     DrivingCall.wait        does the I/O until the result has come       (_blocking_calls.py)
     Claim.confirm           accepts the grant, and the block gets a Lock (_lock.py)
     LockRequest.__exit__    lets Claim.end_block release it in the same way
+
+If a signal's exception keeps Python from calling __exit__, _interrupts.py ends the block instead.
 """
 from __future__ import annotations
 

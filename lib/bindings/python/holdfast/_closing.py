@@ -160,7 +160,8 @@ def _is_worth_waiting_for(claim: Claim, waiter_is_in_block: bool) -> bool:
         return False
     if waiter_is_in_block and block.has_called_close:
         return False  # It is the waiter's own block, or one that may be waiting for that.
-    # A generator or an ExitStack keeps the block of an ended caller. The waiter may be its owner.
+    # If the thread or task that entered the block has ended, only a generator or an ExitStack keeps
+    # the block open. The code that calls close() may own that object, so waiting could hang.
     return not claim.caller.has_ended
 
 

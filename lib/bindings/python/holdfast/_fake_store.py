@@ -317,8 +317,9 @@ class FakeStore:
         return min(deadlines, default=math.inf)
 
     def _expire(self, entry: Entry) -> None:
-        if not entry.is_confirmed and not entry.is_attached:
-            self.cancel(entry)
+        was_never_used = not entry.is_confirmed and not entry.is_attached
+        if was_never_used:
+            self.cancel(entry)  # That is no loss, and its job may run elsewhere.
         elif entry.is_extended:
             reason = "it was held for its max_hold: raise that limit if the work needs longer"
             self._lose(entry, reason)

@@ -48,17 +48,17 @@ def watch_statement(manager: object, on_end: Callable[[], None]) -> object | Non
     last_exit = _last_exits.pop(get_ident(), None)
     if last_exit is None:
         return None
-    exit_function, method = last_exit
-    if exit_function() is None or getattr(method(), "__self__", None) is not manager:
+    exit_ref, method_ref = last_exit
+    if exit_ref() is None or getattr(method_ref(), "__self__", None) is not manager:
         return None
-    return weakref.ref(exit_function(), partial(_on_exit_function_dropped, method, on_end))
+    return weakref.ref(exit_ref(), partial(_on_exit_function_dropped, method_ref, on_end))
 
 
 def _on_exit_function_dropped(
-    method: weakref.ref[Any], on_end: Callable[[], None], _exit_function: object
+    method_ref: weakref.ref[Any], on_end: Callable[[], None], _exit_function: object
 ) -> None:
     # Usually the function dies before the method that it wraps. If both die together, the garbage
     # collector is about to close a generator. That calls __exit__, after cleanup code that still
     # needs the lock.
-    if method() is not None:
+    if method_ref() is not None:
         on_end()

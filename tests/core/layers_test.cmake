@@ -86,6 +86,7 @@ foreach(entry IN LISTS folders)
 endforeach()
 
 file(GLOB_RECURSE files RELATIVE ${LIB} ${LIB}/*.h ${LIB}/*.cc)
+list(FILTER files EXCLUDE REGEX "^bindings/node/")  # Its build sees only the public headers.
 if(NOT files)
   message(FATAL_ERROR "no sources in '${LIB}'")
 endif()

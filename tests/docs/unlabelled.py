@@ -157,7 +157,7 @@ def compare_job_problem(world: World, block: Block) -> None:
 KINDS: dict[str, Callable[[World, Block], None]] = {
     r"ACL SETUSER ": run_acl,
     r"EVALSHA ": compare_command,
-    r"(Engine|SchedulerIo) ": find_classes,
+    r"(Engine|NativeClient|SchedulerIo) ": find_classes,
     r"lib\n": find_folders,
     r"holdfast: nightly-report: ": compare_log,
     r"JOB +LAST RUN ": compare_job_table,

@@ -50,7 +50,8 @@ bool Queue::PushNotice(const std::string& line) {
 Event Queue::Take() {
   std::unique_lock guard(mutex_);
   if (events_.empty()) return {};
-  Event event = events_.pop_front();
+  Event event = std::move(events_.front());
+  events_.pop_front();
   if (events_.empty()) OnEmptied();
   guard.unlock();  // The client pushes events while it holds the mutex that `on_take` needs.
   if (event.on_take) event.status = event.on_take();
@@ -64,11 +65,10 @@ void Queue::Close() {
   }
   std::unique_lock guard(mutex_);
   is_closed_ = true;
-  core::Ring<Event> discarded = std::exchange(events_, {});
+  const std::list<Event> discarded = std::exchange(events_, {});
   CloseDescriptors();
   guard.unlock();
-  while (!discarded.empty()) {
-    const Event event = discarded.pop_front();
+  for (const Event& event : discarded) {
     if (event.on_discard) event.on_discard();
   }
 }

@@ -5,13 +5,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <memory>
 #include <mutex>
 #include <string>
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "base/ring.h"
 #include "holdfast/c.h"
 #include "net/clock.h"
 #include "net/io_loop.h"
@@ -95,7 +95,7 @@ class Queue {
  private:
   const int fork_generation_ = net::ForkGeneration();
   std::mutex mutex_;
-  core::Ring<Event> events_;
+  std::list<Event> events_;  // Each blocking call makes a queue, and an empty list costs nothing.
   bool is_closed_ = false;
 };
 

@@ -42,10 +42,14 @@ commit
 all='a.cc a.h b.cc d.cc e.cc'
 for file in .clang-tidy scripts/tidy.py; do
   record
-  echo >>"$file"
+  echo 'changed = 1' >>"$file"
   expect "after a change of $file" "$all"
   commit
 done
+record
+echo '# A comment.' >>scripts/tidy.py
+expect 'after a new comment in scripts/tidy.py' ''
+commit
 for text in 0123456789012345678901234567890123456789 HEAD ''; do
   echo "$text" >.ci/linted
   expect "with the record '$text'" "$all"

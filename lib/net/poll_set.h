@@ -99,9 +99,10 @@ class CallQueue {
 
   // Discards all calls, including those that are pushed while discarding.
   void Drop() noexcept {
-    while (taken_ != nullptr || latest_.load() != nullptr) {
-      if (taken_ == nullptr) Take();
+    Take();
+    while (taken_ != nullptr) {
       Next().Drop();
+      if (taken_ == nullptr) Take();
     }
   }
 

@@ -172,6 +172,7 @@ TEST_F(CDrivingTest, SignalHandlerInABlockingCallDoesNotStopTheLoop) {
   });
   std::mt19937 random(1);
   for (int moment = 0; moment < 100; ++moment) {
+    // The pause stands for no condition: it chooses the moment of the signal.
     std::this_thread::sleep_for(std::chrono::microseconds(random() % 5'000));
     handler_blocks = true;
     pthread_kill(caller.native_handle(), SIGUSR1);

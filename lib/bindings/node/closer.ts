@@ -1,6 +1,6 @@
 // Closes a client without taking a lock from under a running block.
 //
-// 1. New and waiting acquires fail, and all holders are told to stop.
+// 1. New and waiting acquires fail, and all holders are asked to stop.
 // 2. Locks outside blocks are released at once.
 // 3. Each block keeps its lock, and those that it has acquired, until it ends.
 // 4. The native client is closed.

@@ -268,7 +268,7 @@ class Client:
     def close(self) -> None:
         """Cancels all waits, and releases the locks that are in no `with` block.
 
-        Running blocks are told to stop, but keep their locks. This waits until they have ended,
+        Running blocks are asked to stop, but keep their locks. This waits until they have ended,
         except those that cannot end meanwhile, such as the caller's own.
         """
         for session in self._sessions_to_close():

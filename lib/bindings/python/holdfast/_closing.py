@@ -1,6 +1,6 @@
 """Closes a client without taking a lock from a running block.
 
-Closing cancels the waiting calls, and releases the locks that are in no block. Each block is told
+Closing cancels the waiting calls, and releases the locks that are in no block. Each block is asked
 to stop, but keeps its lock and those that it has acquired. The session disconnects after the last
 block has ended.
 """

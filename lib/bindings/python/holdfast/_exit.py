@@ -4,7 +4,7 @@ The program's exit handlers and finalizers may still need their locks, and daemo
 until the process is gone. So the order is:
 
 1. All exit handlers run.
-2. The holders are told, and daemon threads that watch a lock get a moment to end.
+2. The holders are notified, and daemon threads that watch a lock get a moment to end.
 3. Python flushes open files and runs finalizers.
 4. The locks are released, except those of daemon threads, which are left to expire.
 """

@@ -51,7 +51,7 @@ class Entry:
         if not self.is_held:
             return 0
         left_ms = self.ends_at_ms - real_now_ms()
-        return max(min(left_ms, self.ttl_ms), 1)  # It stays held until its holder is told.
+        return max(min(left_ms, self.ttl_ms), 1)  # It stays held until its holder is notified.
 
     def error(self, error_class: type[SomeError], reason: str) -> SomeError:
         return error_class(f"{self.name}: {reason}")

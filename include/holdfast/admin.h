@@ -26,6 +26,7 @@
 
 #include "absl/status/status.h"
 #include "holdfast/errors.h"
+#include "holdfast/options.h"
 #include "holdfast/verdict.h"
 
 namespace holdfast {
@@ -114,6 +115,11 @@ struct JobRecord {
     std::uint64_t fence = 0;
     bool overlaps = false;    // The run holds no lock (Overlap::kAllow), so it may be in progress.
     bool may_repeat = false;  // See Lock::may_repeat.
+    Trigger trigger = Trigger::kSchedule;
+    // With kRepeat, the scheduled time that the run repeats. It may be missing until the run's end.
+    std::optional<Time> repeat_of = {};
+    // The end of the stderr of a failed run, if its job has `keepOutput`. It may have any bytes.
+    std::string output = {};
   };
 
   // Consecutive scheduled times for which no run is recorded, all for the same reason.
@@ -143,6 +149,24 @@ struct JobRecord {
     std::string origin = {};
     // All schedulers that had this schedule are gone. Never set for those of earlier releases.
     std::optional<Time> unattended_since = {};
+    // Set instead if the nodes have no room for the heartbeat of the job's scheduler, which may
+    // therefore be alive.
+    std::optional<Time> unmonitored_since = {};
+    // How long a run may last with all its retries, by its `timeout` or `max_run`. 0: no limit.
+    std::chrono::milliseconds time_limit{0};
+    // No scheduled time up to this one starts any more, as after a resume, even if its delay puts
+    // it in the future.
+    Time closed_up_to{};
+  };
+
+  // A live scheduler has the job enabled, but does not run it, because another scheduler has since
+  // registered a different schedule, or has disabled the job.
+  struct Standby {
+    std::string host = {};
+    std::string file = {};
+    Time since{};
+    // A scheduler of version 1.0.0 says only how many of its jobs stand by, and not which.
+    bool is_certain = true;
   };
 
   // A user's crontab has a job of this name, which belongs to a system file or to another user.
@@ -173,6 +197,7 @@ struct JobRecord {
   std::optional<Time> last_failure = {};  // When the last failed run ended.
   std::optional<Time> last_unknown = {};  // The last scheduled time whose outcome is unknown.
   std::optional<Conflict> conflict = {};
+  std::optional<Standby> standby = {};
 };
 
 // A scheduler, as its last heartbeat describes it.
@@ -185,6 +210,7 @@ struct SchedulerRecord {
   std::size_t standing_by = 0;  // The jobs among these for which another schedule is in force.
   JobRecord::Time seen{};       // By the clocks of the nodes.
   bool alive = false;           // False after 15 s without a heartbeat.
+  std::string group = {};       // See SchedulerOptions::group.
 };
 
 struct JobList {
@@ -192,6 +218,7 @@ struct JobList {
   std::vector<NodeVote> missing = {};
   // Those seen in the last hour that have not stopped, sorted by host. Earlier releases are absent.
   std::vector<SchedulerRecord> schedulers = {};
+  bool has_unlisted_schedulers = false;  // The nodes have no room for all heartbeats.
 };
 
 struct JobInspection {

@@ -46,7 +46,8 @@ std::vector<JobOutcome> JobOutcomes(const JobRecord& job);
 
 // Returns the outcome by which `job` is judged: the latest that is neither kRunning nor kSkipped.
 // Outcomes from before a retirement, and gaps in the current pause, do not count. Nor does a run
-// without an end in its first second, in which it may not have reported that it `overlaps`.
+// without an end in its first second, in which it may not have reported that it `overlaps`, or a
+// successful repeat of a time before the outcome that it would hide.
 std::optional<JobOutcome> DecisiveOutcome(const JobRecord& job);
 
 // Returns when the next `count` runs of `job.schedule` start, including the delay of `spread`, as
@@ -61,7 +62,8 @@ bool IsRetiredJob(const JobRecord& job);
 
 struct JobCheckOptions {
   // How long a scheduled time may be due without an outcome before the job is overdue. A run is not
-  // stuck before it has lasted half of this time.
+  // stuck before it has lasted half of this time. A scheduler may stand by for this time, and for
+  // at least 30 s.
   std::chrono::milliseconds overdue_after{60'000};
   // The jobs that a scheduler must have registered, such as the enabled jobs of a jobs file.
   std::set<std::string> scheduled = {};
@@ -83,8 +85,10 @@ struct JobProblem {
     kNotFound,      // A job of `JobCheckOptions::known` is unknown.
     kNoJobs,        // The nodes know no job at all. `job` is empty.
     kUnattended,    // See JobRecord::Schedule::unattended_since. Never for a paused job.
-    kStuck,         // Three later times have become due during the run in progress.
+    kStuck,         // The run in progress has held up three later ones, and is past any timeout.
     kConflict,      // See JobRecord::conflict.
+    kStandby,       // JobRecord::standby has lasted too long. Never for a paused job.
+    kUnmonitored,   // See JobRecord::Schedule::unmonitored_since. Never for a paused job.
   };
 
   Kind kind = Kind::kFailed;
@@ -94,7 +98,7 @@ struct JobProblem {
 };
 
 // "failed", "missed", "unknown", "overdue", "blocked", "unreadable", "unregistered", "not_found",
-// "no_jobs", "unattended", "stuck" or "conflict".
+// "no_jobs", "unattended", "stuck", "conflict", "standby" or "unmonitored".
 const char* JobProblemName(JobProblem::Kind kind);
 
 // Returns the problems of one job. A healthy job has none.

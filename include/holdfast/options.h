@@ -271,6 +271,13 @@ enum class Unknown : std::uint8_t {
   kRun,   // One caller runs the job after the quarantine, so the run may be repeated.
 };
 
+// What has started a run of a job.
+enum class Trigger : std::uint8_t {
+  kSchedule,  // A scheduler, which gives all machines the same planned time.
+  kTimer,     // A machine's own timer, such as cron, or an operator. The time is that of the start.
+  kRepeat,    // An operator who repeats an earlier run. It never replaces a scheduled run.
+};
+
 // A planned run of a job that many machines start but only one machine may run. The nodes remember
 // the instants for which each job has run (docs/internals/jobs.md). To run a function this way, see
 // holdfast/sync/run_once.h.
@@ -306,6 +313,9 @@ struct Firing {
 
   // If a quarantine prevents a quorum, a non-zero `AcquireOptions::wait` counts from its end.
   bool waits_for_quarantine = false;
+
+  // Set this to kTimer if `instant` is read from the clock. The job's history keeps it.
+  Trigger trigger = Trigger::kSchedule;
 };
 
 // Options of a single acquisition. The struct owns no memory, to avoid a bug of gcc 12

@@ -33,8 +33,9 @@ struct JobSpec {
   Missed missed = Missed::kLatest;   // Which missed runs to catch up.
   // Whether to run the job if the nodes have lost data, and cannot tell whether it has already run.
   Unknown lost_votes_policy = Unknown::kSkip;
-  std::string origin = {};  // Where the job is defined, such as a file and a line.
-  std::string user = {};    // The user whose crontab has the job. Empty for a system file (J19).
+  std::string origin = {};     // Where the job is defined, such as a file and a line.
+  std::string user = {};       // The user whose crontab has the job. Empty for a system file (J19).
+  milliseconds time_limit{0};  // How long a run may last with all its retries. 0 means no limit.
 };
 
 // Returns the first scheduled time that has neither been run nor given up. Also advances

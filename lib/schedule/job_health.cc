@@ -222,9 +222,9 @@ bool IsRetiredJob(const JobRecord& job) {
 
 const char* JobProblemName(JobProblem::Kind kind) {
   // The names are in the order of JobProblem::Kind.
-  constexpr std::array kNames = {"failed",  "missed",     "unknown",      "overdue",
-                                 "blocked", "unreadable", "unregistered", "not_found",
-                                 "no_jobs", "unattended", "stuck",        "conflict"};
+  constexpr std::array kNames = {
+      "failed",    "missed",  "unknown",    "overdue", "blocked",  "unreadable", "unregistered",
+      "not_found", "no_jobs", "unattended", "stuck",   "conflict", "standby",    "unmonitored"};
   return kNames.at(static_cast<std::size_t>(kind));
 }
 

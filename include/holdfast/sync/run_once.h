@@ -51,6 +51,7 @@ static_assert(std::is_trivially_destructible_v<RunOnceOptions>);
 namespace detail {
 
 inline AcquireOptions ToAcquire(const RunOnceOptions& options) {
+  const Trigger trigger = options.apart.count() > 0 ? Trigger::kTimer : Trigger::kSchedule;
   return {.ttl = options.ttl,
           .wait = options.wait,
           .auto_extend = true,
@@ -60,7 +61,8 @@ inline AcquireOptions ToAcquire(const RunOnceOptions& options) {
                            .overlap = options.overlap,
                            .catch_up_to = options.catch_up_to,
                            .unknown = options.unknown,
-                           .waits_for_quarantine = options.unknown == Unknown::kRun}};
+                           .waits_for_quarantine = options.unknown == Unknown::kRun,
+                           .trigger = trigger}};
 }
 
 }  // namespace detail

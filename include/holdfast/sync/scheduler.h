@@ -116,10 +116,14 @@ struct SchedulerOptions {
   // How many functions may run at the same time on this host. Further runs wait, unless another
   // host takes them. 0: no limit.
   std::size_t max_running = 0;
-  // A name for this set of jobs, such as that of the service. It acts as the path of a jobs file: a
-  // job that the schedulers of this source no longer have retires itself, and catches up nothing
-  // when it returns. So add all jobs before Run(). Empty: jobs never retire themselves.
+  // Where the jobs are defined. It acts as the path of a jobs file: a job retires itself after
+  // Remove(), or if the next scheduler of this source on this host lacks it but has another job in
+  // common. A retired job catches up nothing when it returns. So add all jobs before Run().
   std::string source = {};
+  // A name for all schedulers that should have the same jobs, such as that of the service, of up to
+  // 64 bytes. With it, a job also retires if its successors run on other hosts. Without `source`
+  // and `group`, jobs never retire themselves.
+  std::string group = {};
 };
 
 // The events of a job since the scheduler was created.

@@ -93,7 +93,8 @@ absl::StatusOr<Firing> ToScheduledRun(const holdfast_options& given) {
                 .apart = period / 2,
                 .overlap = overlap,
                 .unknown = unknown,
-                .waits_for_quarantine = unknown == Unknown::kRun && !IsSet(given.wait_ms)};
+                .waits_for_quarantine = unknown == Unknown::kRun && !IsSet(given.wait_ms),
+                .trigger = IsSet(given.once_at_ms) ? Trigger::kSchedule : Trigger::kTimer};
 }
 
 // Makes `options` those of a job, if `given` has a scheduled time or a period.

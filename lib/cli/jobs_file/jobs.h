@@ -40,6 +40,9 @@ struct JobsFile {
   std::vector<std::string> warnings = {};           // Each begins with the file and the line.
   std::map<std::string, absl::Status> errors = {};  // By path: a folder's files that are unusable.
   FileStamps stamps = {};                           // From before the reading.
+  std::string group = {};                           // The top-level key `group`.
+  // Whether a file that may have jobs was skipped with a warning. Then no job retires (J17).
+  bool has_skipped_files = false;
 };
 
 // kAuto tells YAML or JSON from a crontab by the content, and a system crontab by its path.

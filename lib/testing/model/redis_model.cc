@@ -108,6 +108,7 @@ const RedisModel::Command* RedisModel::FindCommand(std::string_view name) {
                                           {"INFO", -1, &RedisModel::Info},
                                           {"FLUSHALL", -1, &RedisModel::FlushAll},
                                           {"GETRANGE", 4, &RedisModel::GetRange},
+                                          {"SETRANGE", 4, &RedisModel::SetRange},
                                           {"UNLINK", -2, &RedisModel::Del},
                                           {"MSET", -3, &RedisModel::MSet},
                                           {"INCRBY", 3, &RedisModel::IncrBy},
@@ -284,6 +285,20 @@ void RedisModel::GetRange(const Call& call) {
   const auto* text = std::get_if<std::string>(&entry->value);
   if (text == nullptr) return call.AnswerError(kWrongType);
   call.AnswerString(text->substr(0, *last + 1));
+}
+
+void RedisModel::SetRange(const Call& call) {
+  const auto offset = StrictInteger(call.argv[2]);
+  if (!offset) return call.AnswerError(kNoInteger);
+  if (*offset < 0) return call.AnswerError("ERR offset is out of range");
+  Entry* entry = Find(call.argv[1], call.now_ms());
+  if (entry == nullptr) NotModelled("SETRANGE that creates a key");
+  auto* text = std::get_if<std::string>(&entry->value);
+  if (text == nullptr) return call.AnswerError(kWrongType);
+  const std::string_view part = call.argv[3];
+  if (*offset > std::ssize(*text) - std::ssize(part)) NotModelled("SETRANGE beyond the end");
+  text->replace(static_cast<std::size_t>(*offset), part.size(), part);
+  call.AnswerInteger(std::ssize(*text));
 }
 
 void RedisModel::MGet(const Call& call) {

@@ -134,6 +134,7 @@ class RedisModel {
   void PTtl(const Call& call);
   void Scan(const Call& call);
   void Set(const Call& call);
+  void SetRange(const Call& call);
   void PubSub(const Call& call);
   void Publish(const Call& call);
   void Time(const Call& call);

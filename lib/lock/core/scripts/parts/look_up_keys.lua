@@ -40,12 +40,14 @@ local function add_lookups(lookups, table_name, keys, kind_of)
   end
 end
 
--- Looks up the shadows of some keys. `keys` has three optional lists: `locks`, `limits` and `job_keys`.
+-- Looks up the shadows of some keys. `keys` has three optional lists: `locks`, `limits` and `job_keys`. It may also
+-- have a function is_close_enough(shadow, value, expiry_ms), which says whether a shadow that differs may stay (E12).
 -- Returns a list with a lookup for each key. The list is empty if the guard has no shadows. A lookup has these members:
 --   key
 --   kind                 'lock', 'limit' or 'job'
 --   shadow_table, field  the table and the bucket of the key's shadow
 --   shadow               see find_shadow()
+--   is_close_enough      that of `keys`, if the key has a shadow
 --   lost                 only if the key was evicted: {left_ms, text} for a string, or {left_ms, hash} with fields and
 --                        values in turn
 local function look_up_keys(keys)
@@ -71,6 +73,9 @@ local function look_up_keys(keys)
 
   local missing = {}
   for _, lookup in ipairs(lookups) do
+    if keys.is_close_enough and lookup.shadow then
+      lookup.is_close_enough = keys.is_close_enough
+    end
     if lookup.shadow and redis.call('PTTL', lookup.key) == PTTL_NO_KEY then
       missing[#missing + 1] = lookup
     end

@@ -69,6 +69,9 @@ local function update_shadow(lookup, now_ms)
     return
   end
   local expiry_ms = now_ms + lookup.left_ms
+  if lookup.is_close_enough and lookup.is_close_enough(old, lookup.new_value, expiry_ms) then
+    return
+  end
   local has_same_value = old and old.type == lookup.new_type and old.value == lookup.new_value
   if has_same_value and old.expiry_ms >= expiry_ms - MAX_EARLY_MS and old.expiry_ms <= expiry_ms + MAX_LATE_MS then
     return

@@ -408,7 +408,7 @@ void Director::Disable(int node, JobTime till) {
       server.down_till = till;
       return world.Say("scene", "server ", node, " is down");
     case 1:
-      return world.Refuse(node, {till, "OOM", {"SET", "HSET"}});
+      return world.Refuse(node, {till, "OOM", {"SET", "SETRANGE", "HSET"}});
     case 2:
       server.skew -= 1h;
       world.At(till, [&server] { server.skew += 1h; });

@@ -133,7 +133,9 @@ Refusal Director::AnyRefusal(JobTime till) {
   constexpr std::array kErrors = {"NOPERM", "NOREPLICAS", "OOM", "MISCONF", "READONLY"};
   constexpr std::array kCommands = {"EVAL", "GET", "GET", "SET", "DEL", "HMGET", "TIME", "PTTL"};
   if (Chance(40)) return {till, kErrors[Below(5)], {}, 2 + Below(20)};
-  if (Chance(40)) return {till, kErrors[1 + Below(4)], {"SET", "DEL", "HSET", "PEXPIRE"}};
+  if (Chance(40)) {
+    return {till, kErrors[1 + Below(4)], {"SET", "SETRANGE", "DEL", "HSET", "PEXPIRE"}};
+  }
   return {till, "NOPERM", {kCommands[Below(8)]}, Chance(50) ? 100 : 40};
 }
 

@@ -125,9 +125,8 @@ TEST_F(JobAlertsTest, ASuccessHidesNoFailureAndTheHistoryNoHole) {
   const Json job = History("j");
   EXPECT_EQ(job["last_failure"], job["runs"][1]["ended"]);
   EXPECT_EQ(job["last_unknown"], job["outcomes"][1]["last"]);
-  const Finished end = Run({"jobs", "history", "j", "--file", File("jobs: [")});
+  const Finished end = Run({"jobs", "history", "j"});
   EXPECT_THAT(end.out, ContainsRegex(" ok .*no longer in the history.* unknown: "));
-  EXPECT_THAT(end.err, HasSubstr("the jobs file is ignored"));
   nodes_[0].Kill();
   EXPECT_THAT(Run({"jobs", "--prometheus"}).out, HasSubstr(nodes_[0].address() + "\"} 0\n"));
 }

@@ -16,7 +16,6 @@
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "base/status.h"
 #include "cli/common/connect.h"
 #include "cli/common/exit_codes.h"
@@ -24,10 +23,10 @@
 #include "cli/common/report.h"
 #include "cli/common/usage.h"
 #include "cli/jobs_file/files.h"
+#include "cli/schedule/repeated_time.h"
 #include "cli/schedule/run_words.h"
 #include "lock/core/limits.h"
 #include "nlohmann/json.hpp"
-#include "schedule/scheduler_io.h"
 
 namespace holdfast::cli {
 namespace {
@@ -61,10 +60,12 @@ struct JobEdit {
 std::optional<std::string> UnknownJobText(const JobsCommand& command, const AdminClient& admin,
                                           bool uses_file) {
   const auto found = admin.client.InspectJob(command.name);
-  if (!found.ok() || IsKnownJob(found->job) || found->job.blocked_until) return std::nullopt;
+  const bool may_be_known = !found.ok() || IsKnownJob(found->job) || found->job.blocked_until;
+  if (may_be_known && !command.names_file) return std::nullopt;
   // A broken file must not keep anybody from pausing a job.
   const auto read = uses_file ? ReadOptionalJobs(command) : JobsByName();
   if (!read.ok()) PrintStderr(absl::StrCat("warning: ", read.status().message()));
+  if (may_be_known) return std::nullopt;
   const JobsByName file = read.value_or(JobsByName());
   if (file.contains(command.name)) return std::nullopt;
   return WithSuggestion(absl::StrCat("no job ", command.name, " is scheduled or has run"),
@@ -174,18 +175,31 @@ void WarnAboutJobsFile(const JobsFile& file) {
 }
 
 // J18: a repeat is recorded for `now`, so it would serve or overtake a pending time.
-absl::Status CheckNoRunIsPending(const JobsCommand& command, JobRecord::Time now) {
-  ASSIGN_OR_RETURN(const auto admin, AdminClient::Open(command.common, AdminClient::Access::kRead));
-  const auto found = admin.client.InspectJob(command.name);
-  if (!found.ok()) return WithoutNodes(found.status());
-  const auto& schedule = found->job.schedule;
-  if (!schedule || !schedule->due || found->job.paused_since) return absl::OkStatus();
+absl::Status CheckNoRunIsPending(const JobRecord& job, JobRecord::Time now) {
+  const auto& schedule = job.schedule;
+  if (!schedule || !schedule->due || job.paused_since) return absl::OkStatus();
   const JobRecord::Time pending = *schedule->due - schedule->delay;
   if (pending > now) return absl::OkStatus();
   const std::string text = absl::StrCat(
-      Printable(command.name), ": the run of ", InUtc(pending),
+      Printable(job.name), ": the run of ", InUtc(pending),
       " is pending, and a repeat would displace it. Try again once a scheduler has run it");
   return WithExitCode(absl::FailedPreconditionError(text), kExitNotObtained);
+}
+
+absl::StatusOr<JobRecord> ReadJobRecord(const JobsCommand& command) {
+  ASSIGN_OR_RETURN(const auto admin, AdminClient::Open(command.common, AdminClient::Access::kRead));
+  const auto found = admin.client.InspectJob(command.name);
+  if (!found.ok()) return WithoutNodes(found.status());
+  return found->job;
+}
+
+// The repeat takes the place of this process.
+absl::Status RepeatRun(const JobsCommand& command, const Job& job) {
+  ASSIGN_OR_RETURN(const JobRecord::Time given, ReadRepeatedTime(*command.repeated, job));
+  const JobRecord::Time now = TimeOfTimerRun();
+  ASSIGN_OR_RETURN(const JobRecord record, ReadJobRecord(command));
+  RETURN_IF_ERROR(CheckNoRunIsPending(record, now));
+  return ExecJobNow(job, now, command.common, FindRepeatedRun(given, job, record));
 }
 
 // Returns the defaults for a job that is run by hand. Its `holdfast run` checks the TTL, and prints
@@ -216,11 +230,8 @@ CommandResult RunNow(const JobsCommand& command) {
   for (const Job& job : jobs->jobs) {
     names.push_back(job.name);
     if (job.name != command.name) continue;
-    const JobRecord::Time now = detail::UnixNow();
-    if (command.repeated) {
-      RETURN_IF_ERROR(CheckNoRunIsPending(command, now));
-    }
-    return ExecJobNow(job, now, command.common, command.repeated);
+    if (command.repeated) return RepeatRun(command, job);
+    return ExecJobNow(job, TimeOfTimerRun(), command.common, std::nullopt);
   }
   const std::string text = absl::StrCat(command.file, " has no job ", command.name);
   return WithExitCode(absl::NotFoundError(Printable(WithSuggestion(text, command.name, names))),
@@ -246,6 +257,7 @@ constexpr std::array<JobsSubcommand, 6> kJobsSubcommands = {{
 void AddJobsFile(CLI::App& app, JobsCommand& command) {
   app.add_option("--file", command.file, "The jobs file that holdfast schedule uses")
       ->type_name("FILE")
+      ->each([&command](const std::string&) { command.names_file = true; })
       ->capture_default_str();
   AddJobsFormat(app, command.format);
 }
@@ -267,12 +279,8 @@ void AddJobsMonitoring(CLI::App& jobs, JobsCommand& command) {
 }
 
 void AddRepeatedTime(CLI::App& run, JobsCommand& command) {
-  const auto take = [&command](const std::string& text) {
-    command.repeated = ParseInstant("--for", text);
-    if (*command.repeated <= absl::Now()) return;
-    throw CLI::ValidationError("--for",
-                               "'" + text + "' is in the future, so no run can be repeated");
-  };
+  // The text is parsed later, because it may be in the job's zone.
+  const auto take = [&command](const std::string& text) { command.repeated = text; };
   run.add_option_function<std::string>(
          "--for", take, "Repeat the run of this time, which the command gets in HOLDFAST_INSTANT")
       ->type_name("DATETIME");
@@ -302,14 +310,16 @@ CommandResult RunJobsSubcommand(const JobsCommand& command, const JobsSubcommand
 
 bool LacksUsualJobsFile(const JobsCommand& command) {
   std::error_code error;
-  return command.file == kUsualJobsFile && !std::filesystem::exists(command.file, error);
+  return !command.names_file && !std::filesystem::exists(command.file, error);
 }
 
 absl::StatusOr<JobsByName> ReadOptionalJobs(const JobsCommand& command) {
   JobsByName jobs;
   if (LacksUsualJobsFile(command)) return jobs;
   ASSIGN_OR_RETURN(auto read, ReadJobs(command.file, command.format, {.max_ttl = kAnyJobTtl}));
-  if (command.check) {
+  // Monitoring must not pass over a folder's broken file, because nobody reads its warnings.
+  const bool needs_all_files = command.prometheus || read.jobs.empty();
+  if (command.check || (needs_all_files && !read.errors.empty())) {
     RETURN_IF_ERROR(FirstError(read));
   }
   WarnAboutJobsFile(read);
@@ -321,10 +331,7 @@ CommandResult WithJobs(const JobsCommand& command, const std::vector<std::string
                        int (*use)(const JobsCommand&, const JobsReading&)) {
   auto file = ReadOptionalJobs(command);
   if (!file.ok()) {
-    // Only a check that names the file needs it. The servers have everything else.
-    if (command.check && command.file != kUsualJobsFile) {
-      return WithExitCode(file.status(), kExitConfig);
-    }
+    if (command.names_file) return WithExitCode(file.status(), kExitConfig);
     PrintStderr(absl::StrCat("warning: the jobs file is ignored: ", file.status().message()));
     file = JobsByName();
   }
@@ -340,7 +347,7 @@ CommandResult WithJobs(const JobsCommand& command, const std::vector<std::string
     if (is_wanted && job.enabled) options.scheduled.insert(name);
   }
   return use(command, {std::move(admin), *std::move(file), std::move(list->jobs),
-                       std::move(options), std::move(list->schedulers)});
+                       std::move(options), std::move(list->schedulers), list->has_unlisted_schedulers});
 }
 
 std::vector<std::string> KnownJobNames(const AdminClient& admin, const JobsByName& file) {

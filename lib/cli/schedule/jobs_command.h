@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "absl/time/time.h"
 #include "cli/common/admin_client.h"
 #include "cli/common/app.h"
 #include "cli/jobs_file/jobs.h"
@@ -20,10 +19,11 @@ namespace holdfast::cli {
 struct JobsCommand {
   CommonOptions common;
   std::string file = kUsualJobsFile;
+  bool names_file = false;  // --file is given, so the file is not optional.
   JobsFormat format = JobsFormat::kAuto;
   std::string name;                    // Of a subcommand.
   std::vector<std::string> names;      // Of --check and --prometheus. Empty: all jobs.
-  std::optional<absl::Time> repeated;  // Of `run --for`.
+  std::optional<std::string> repeated;  // Of `run --for`.
   bool schedulers = false;
   bool check = false;
   bool prometheus = false;
@@ -32,7 +32,7 @@ struct JobsCommand {
 
 using JobsByName = std::map<std::string, Job>;
 
-// Returns whether no other file was named, and the default file does not exist.
+// Returns whether no file was named, and the default file does not exist.
 bool LacksUsualJobsFile(const JobsCommand& command);
 
 // Returns the jobs of --file, and prints its warnings. The default file may be missing.
@@ -45,6 +45,7 @@ struct JobsReading {
   std::vector<JobRecord> records = {};
   JobCheckOptions options = {};  // For these records.
   std::vector<SchedulerRecord> schedulers = {};
+  bool has_unlisted_schedulers = false;
 };
 
 // Reads the jobs in `names`, or all jobs if it is empty, and passes them to `use`. Reports errors

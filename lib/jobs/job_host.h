@@ -5,7 +5,10 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
 #include "jobs/job_rules.h"
 #include "jobs/job_state.h"
 #include "lock/core/query.h"
@@ -43,6 +46,8 @@ class JobRunner {
   virtual void OnLogLine(const std::string& job, const std::string& text) = 0;
 };
 
+using JobNamesDone = absl::AnyInvocable<void(absl::StatusOr<std::vector<std::string>>)>;
+
 // Gives a scheduler its clock and its access to the nodes. No function of this class may call the
 // scheduler before it returns. SchedulerCore asserts that.
 class JobHost {
@@ -59,6 +64,9 @@ class JobHost {
   virtual int GroupOf(const std::string& job) = 0;
   // Runs a script on the nodes of a group, and later passes their answers to `done`.
   virtual void Send(int group, Query query, QueryDone done) = 0;
+  // Searches all groups for jobs, and later passes their names to `done`. A scheduler that stops
+  // does not wait for that, so `done` must not be called once the scheduler is destroyed.
+  virtual void ListJobs(JobNamesDone done) = 0;
   // Makes the client repeat its check for lost data (admit.lua) on the nodes that were wiped while
   // they were connected. Such a node does not vote until it has been checked.
   virtual void ReadmitNodes() = 0;

@@ -194,6 +194,17 @@ std::optional<JobTime> JobNodes::BlockedUntil(const JobState& state) const {
                                                                    : std::nullopt;
 }
 
+bool JobNodes::HasUnscheduledRunAt(JobTime time, const JobState& state) const {
+  const auto recorded = state.runs().find(time);
+  if (recorded != state.runs().end()) return recorded->second.run.trigger != Trigger::kSchedule;
+  for (const JobNode& node : nodes_) {
+    for (const RunEntry& line : node.run_entries.lines()) {
+      if (line.scheduled_time == time && line.trigger != Trigger::kSchedule) return true;
+    }
+  }
+  return HasTimeOfTimerRun(time);
+}
+
 std::optional<StartedRun> JobNodes::RunHoldingLock(const JobState& state) const {
   const auto holds_lock = [this](const std::string& nonce) {
     return !nonce.empty() &&

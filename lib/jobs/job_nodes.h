@@ -121,6 +121,8 @@ class JobNodes {
   // A wrong clock can record a run in the future, which blocks the job (J11). If that has happened,
   // returns the time up to which the job counts as run.
   std::optional<JobTime> BlockedUntil(const JobState& state) const;
+  // Whether a timer or an operator, rather than a scheduler, has started a run for `time` (J18).
+  bool HasUnscheduledRunAt(JobTime time, const JobState& state) const;
   // Returns the run that holds the job's lock on a quorum.
   std::optional<StartedRun> RunHoldingLock(const JobState& state) const;
   // Returns why some nodes do not vote, for a message.

@@ -39,22 +39,34 @@ std::string StillRunningText(const JobRecord::Run& run) {
                       JobTimeText(run.began));
 }
 
+// Returns what to do about a run that is due during `previous`. An operator's repeat does the work
+// of another scheduled time, so the due run waits for it rather than being skipped (J18).
+Overlap OverlapPolicyFor(const JobSpec& spec, const JobRecord::Run& previous) {
+  return previous.trigger == Trigger::kRepeat ? Overlap::kQueue : spec.overlap;
+}
+
 // Returns the time by which a run must start. Only a job that never catches up has such a limit.
 JobTime StartDeadline(const JobSpec& spec, const JobState& state, JobTime due_at,
-                      bool is_previous_running) {
+                      const JobRecord::Run* running) {
   if (spec.missed != Missed::kNone) return JobTime::max();
-  if (spec.overlap != Overlap::kQueue) return due_at + kTooLateAfter;
   // A run that waits for the previous run is not late before that run has ended.
-  if (is_previous_running) return JobTime::max();
-  const auto ended = state.runs().empty() ? std::nullopt : state.runs().rbegin()->second.run.ended;
-  return std::max(due_at, ended.value_or(due_at)) + kTooLateAfter;
+  if (running != nullptr && OverlapPolicyFor(spec, *running) == Overlap::kQueue) {
+    return JobTime::max();
+  }
+  JobTime late_from = due_at;
+  if (!state.runs().empty()) {
+    const JobRecord::Run& last_run = state.runs().rbegin()->second.run;
+    const bool has_waited = OverlapPolicyFor(spec, last_run) == Overlap::kQueue;
+    if (has_waited) late_from = std::max(due_at, last_run.ended.value_or(due_at));
+  }
+  return late_from + kTooLateAfter;
 }
 
 // Whether the job record has a run that cron or a systemd timer started just after the scheduled
 // `time`. Such a run counts as the run for that time (J18).
 bool HasTimerRunFor(const JobState& state, const NextJobTime& next_time_after, JobTime time) {
   const auto run = state.runs().upper_bound(time);
-  return run != state.runs().end() && TimerRunCountsFor(run->first, time) &&
+  return run != state.runs().end() && TimerRunCountsFor(run->second.run, time) &&
          run->first < next_time_after(time);
 }
 
@@ -86,13 +98,15 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
   const bool is_previous_running = running && running->run.planned < situation_.time;
   // The due run is skipped only if the previous run was already in progress at its due time. If the
   // previous run began later, the job is catching up, and the due run is next in line (J4).
-  if (spec.overlap == Overlap::kSkip && is_previous_running && running->run.began <= due_at) {
+  if (is_previous_running && OverlapPolicyFor(spec, running->run) == Overlap::kSkip &&
+      running->run.began <= due_at) {
     JobVerdict skip = GiveUp(due_up_to, GapReason::kOverlap);
     skip.why = StillRunningText(running->run);
     return skip;
   }
   if (auto verdict = SkipIfCatchUpIsTooSlow(spec, now)) return *verdict;
-  const JobTime start_by = StartDeadline(spec, situation_.state, due_at, is_previous_running);
+  const JobRecord::Run* const previous_run = is_previous_running ? &running->run : nullptr;
+  const JobTime start_by = StartDeadline(spec, situation_.state, due_at, previous_run);
   if (auto verdict = GiveUpIfLate(spec, now, start_by)) return *verdict;
   const JobTime refused_up_to =
       situation_.nodes.LatestTimeBlockedByRefusals(spec.lost_votes_policy);
@@ -139,7 +153,7 @@ std::optional<JobVerdict> JobRules::SkipIfCatchUpIsTooSlow(const JobSpec& spec, 
   }
   const JobRecord::Run& last_run = situation_.state.runs().rbegin()->second.run;
   const JobTime ended = std::min(last_run.ended.value_or(JobTime()), now);
-  if (ended < due_at) return std::nullopt;
+  if (ended < due_at || last_run.trigger == Trigger::kRepeat) return std::nullopt;
   const milliseconds interval = situation_.next_time_after(last_run.planned) - last_run.planned;
   if (ended - last_run.began < interval) return std::nullopt;
   return GiveUp(ended - spec.delay, GapReason::kOverlap);
@@ -238,7 +252,7 @@ JobVerdict JobRules::GiveUp(JobTime end, GapReason reason) const {
 
 bool JobRules::HasVoteForTimerRun(JobTime time) const {
   const auto serves_time = [&](const RunEntry& line) {
-    return line.is_run_record() && TimerRunCountsFor(line.scheduled_time, time) &&
+    return line.is_run_record() && TimerRunCountsFor(line.AsRun().run, time) &&
            line.scheduled_time < situation_.next_time_after(time);
   };
   const auto has_such_run = [&](const JobNode& node) {

@@ -19,8 +19,6 @@ namespace holdfast::core {
 // A job's schedule, as a function that returns the first scheduled time after its argument. After
 // the last scheduled time, it returns kJobNever.
 using NextJobTime = std::function<JobTime(JobTime)>;
-// A time so far in the future that it stands for "never".
-inline constexpr JobTime kJobNever{milliseconds(std::int64_t{1} << 60)};
 
 // The definition of a job, as one scheduler has it.
 struct JobSpec {
@@ -36,6 +34,11 @@ struct JobSpec {
   std::string origin = {};     // Where the job is defined, such as a file and a line.
   std::string user = {};       // The user whose crontab has the job. Empty for a system file (J19).
   milliseconds time_limit{0};  // How long a run may last with all its retries. 0 means no limit.
+
+  // Returns the first moment after `time` at which a run is due, including the delay.
+  JobTime NextDueAfter(JobTime time) const {
+    return next_time_after ? next_time_after(time - delay) + delay : kJobNever;
+  }
 };
 
 // Returns the first scheduled time that has neither been run nor given up. Also advances

@@ -4,12 +4,10 @@
 #include <array>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "absl/time/time.h"
 #include "base/text.h"
-#include "lock/core/scripts/scripts.h"
 
 namespace holdfast::core {
 namespace {
@@ -31,7 +29,7 @@ constexpr std::array<GapReasonInfo, 9> kGapReasonInfos = {{
      "up)"},
     {"unreported", GapKind::kUnknown, "a host claimed the run, and has not reported its start"},
     {"overtaken", GapKind::kMissed, "the job had already run for a later time"},
-    {"changed", GapKind::kMissed, "the schedule was changed before a host started it"},
+    {"changed", GapKind::kMissed, "the schedule was changed or removed before a host started it"},
     {"late", GapKind::kMissed, "no host started it in time"},
     {"superseded", GapKind::kMissed, "no host started it before a later run was due"},
     {"unstartable", GapKind::kMissed, "its command could not be started"},
@@ -43,14 +41,6 @@ const GapReasonInfo& InfoOfGapReason(GapReason reason) {
   return kGapReasonInfos[static_cast<std::size_t>(reason)];
 }
 
-// Parses a stored number. An invalid or huge one counts as zero, so that sums cannot overflow.
-std::int64_t ParseStoredNumber(std::string_view text) {
-  const std::int64_t number = ParseNumber<std::int64_t>(text).value_or(0);
-  return IsValidFenceCounter(number) ? number : 0;
-}
-
-std::int64_t UnixMs(JobTime time) { return time.time_since_epoch().count(); }
-
 // Shortens a user's text, and replaces `separators` in it with blanks. The text must not add lines
 // or fields to the job record, or make it longer than job.lua reads.
 void SanitizeField(std::string& text, std::string_view separators = "\n") {
@@ -58,42 +48,6 @@ void SanitizeField(std::string& text, std::string_view separators = "\n") {
   if (text.size() > kLongestField) text.resize(kLongestField);
   std::replace_if(
       text.begin(), text.end(), [&](char c) { return separators.find(c) != separators.npos; }, ' ');
-}
-
-// The most characters that are stored of the place where a job is defined, "<file>:<line>".
-constexpr std::size_t kMaxOriginLength = 300;
-
-// Returns the file from "<file>:<line>", the place where a job is defined.
-std::string_view FileOfOrigin(std::string_view origin) {
-  return origin.substr(0, origin.rfind(':'));
-}
-
-// The tab-separated fields of a scheduler's heartbeat, in their stored order.
-enum HeartbeatField {
-  kHeartbeatWrittenAt,    // When the heartbeat was written.
-  kHeartbeatSchedulerId,  // The scheduler's ID.
-  kHeartbeatHost,
-  kHeartbeatPid,
-  kHeartbeatVersion,       // The scheduler's Holdfast version.
-  kHeartbeatJobsFile,      // The path of its jobs file.
-  kHeartbeatJobCount,      // How many jobs it has.
-  kHeartbeatStandbyCount,  // How many of these it does not run, because another definition applies.
-  kHeartbeatLoadedAt,      // When it last started or reloaded its jobs.
-  kHeartbeatJobNameSample,  // The hashes of a few of its jobs' names.
-  kHeartbeatStopped,        // "1" if it has shut down.
-  kHeartbeatNameConflicts,  // The jobs that are ignored because their name is taken. May be absent.
-};
-
-// Parses a heartbeat's list of the jobs that are ignored because their name is taken: "<hash of
-// name>=<user>:<hash of name>=<user>". A user's name has no colon.
-std::map<std::uint64_t, std::string> ParseNameConflicts(const std::string& text) {
-  std::map<std::uint64_t, std::string> conflicts;
-  for (const absl::string_view entry : absl::StrSplit(text, ':')) {
-    const std::pair<std::string, std::string> parts =
-        absl::StrSplit(entry, absl::MaxSplits('=', 1));
-    if (const auto hash = ParseNumber<std::uint64_t>(parts.first)) conflicts[*hash] = parts.second;
-  }
-  return conflicts;
 }
 
 // Orders two copies of one run. A merge keeps the higher one, and so prefers a copy with an end.
@@ -151,15 +105,6 @@ StartedRun ReadRunLine(JobRecordLineReader& line) {
 
 }  // namespace
 
-JobTime ParseJobTime(std::string_view text) {
-  return JobTime(milliseconds(ParseStoredNumber(text)));
-}
-
-std::string JobTimeText(JobTime time) {
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixMillis(UnixMs(time)),
-                          absl::UTCTimeZone());
-}
-
 std::string_view GapReasonWord(GapReason reason) { return InfoOfGapReason(reason).word; }
 
 std::optional<GapReason> ParseGapReasonWord(std::string_view word) {
@@ -174,57 +119,9 @@ JobRecord::Gap JobGap::AsPublicGap() const {
   return {first, last, info.kind, info.text, reason == GapReason::kFailedStart};
 }
 
-std::optional<SchedulerHeartbeat> SchedulerHeartbeat::Parse(std::string_view line) {
-  const std::vector<std::string> fields = absl::StrSplit(ToAbsl(line), '\t');
-  if (fields.size() < kHeartbeatNameConflicts) return std::nullopt;
-  const std::string conflicts =
-      fields.size() > kHeartbeatNameConflicts ? fields[kHeartbeatNameConflicts] : "";
-  const auto count_in = [&](HeartbeatField field) {
-    return static_cast<std::size_t>(ParseStoredNumber(fields[field]));
-  };
-  return SchedulerHeartbeat{.id = fields[kHeartbeatSchedulerId],
-                            .scheduler = {.host = fields[kHeartbeatHost],
-                                          .pid = ParseStoredNumber(fields[kHeartbeatPid]),
-                                          .version = fields[kHeartbeatVersion],
-                                          .file = fields[kHeartbeatJobsFile],
-                                          .jobs = count_in(kHeartbeatJobCount),
-                                          .standing_by = count_in(kHeartbeatStandbyCount),
-                                          .seen = ParseJobTime(fields[kHeartbeatWrittenAt])},
-                            .loaded_at = ParseJobTime(fields[kHeartbeatLoadedAt]),
-                            .job_name_sample = fields[kHeartbeatJobNameSample],
-                            .stopped = fields[kHeartbeatStopped] == "1",
-                            .conflicts = ParseNameConflicts(conflicts)};
-}
-
-std::string SchedulerHeartbeat::Text() const {
-  return absl::StrCat(UnixMs(scheduler.seen), "\t", id, "\t", scheduler.host, "\t", scheduler.pid,
-                      "\t", scheduler.version, "\t", scheduler.file, "\t", scheduler.jobs, "\t",
-                      scheduler.standing_by, "\t", UnixMs(loaded_at), "\t", job_name_sample, "\t",
-                      stopped ? 1 : 0, conflicts.empty() ? "" : "\t",
-                      absl::StrJoin(conflicts, ":", absl::PairFormatter("=")));
-}
-
-std::string ResponsibleScheduler::User() const {
-  if (!recorded_user.empty()) return recorded_user;
-  // Holdfast 1.0.0 stores no user, and removes a stored one. But a crontab in the spool folder is
-  // named after its user.
-  const std::string_view file = FileOfOrigin(origin);
-  if (file.find(kSpoolFolder) == file.npos) return "";
-  return std::string(file.substr(file.rfind('/') + 1));
-}
-
-bool ResponsibleScheduler::HasSameOwner(const std::string& user,
-                                        std::string_view job_origin) const {
-  if (User() == user) return true;
-  // Without a stored user, the same file implies the same owner. User() cannot derive the user from
-  // a path that is a link to a crontab, or from a file that is not named after its user.
-  const std::string origin_as_stored = Printable(job_origin, kMaxOriginLength);
-  return recorded_user.empty() && FileOfOrigin(origin) == FileOfOrigin(origin_as_stored);
-}
-
-bool TimerRunCountsFor(JobTime timer_run_at, JobTime scheduled_time) {
-  return IsTimerOrManualRun(timer_run_at) && scheduled_time < timer_run_at &&
-         timer_run_at < scheduled_time + std::chrono::minutes(1);
+bool TimerRunCountsFor(const JobRecord::Run& run, JobTime scheduled_time) {
+  return run.trigger == Trigger::kTimer && scheduled_time < run.planned &&
+         run.planned < scheduled_time + std::chrono::minutes(1);
 }
 
 JobState JobState::Parse(std::string_view text) {
@@ -273,11 +170,31 @@ void JobState::ParseLine(std::string_view text) {
     }
   } else if (line.Matches("owner:", /*field_count=*/1)) {
     responsible_scheduler_.recorded_user = line.NextText();
-  } else if (line.Matches("run:", /*field_count=*/8)) {
+  } else if (line.Matches("dropped:", /*field_count=*/1)) {
+    NoteDroppedAt(line.NextTime());
+  } else if (line.Matches("limit:", /*field_count=*/2)) {
+    time_limit_.loaded_at = line.NextTime();
+    time_limit_.limit = milliseconds(line.NextNumber());
+  } else {
+    ParseHistoryLine(text);
+  }
+}
+
+void JobState::ParseHistoryLine(std::string_view text) {
+  JobRecordLineReader line(text);
+  if (line.Matches("run:", /*field_count=*/8)) {
     MergeFact(ReadRunLine(line));
   } else if (line.Matches("repeat:", /*field_count=*/1)) {
-    const auto run = runs_.find(line.NextTime());
-    if (run != runs_.end()) run->second.run.may_repeat = true;
+    MergeRunDetails({.planned = line.NextTime(), .may_repeat = true});
+  } else if (line.Matches("timer:", /*field_count=*/1)) {
+    MergeRunDetails({.planned = line.NextTime(), .trigger = Trigger::kTimer});
+  } else if (line.Matches("for:", /*field_count=*/2)) {
+    JobRecord::Run details = {.planned = line.NextTime(), .trigger = Trigger::kRepeat};
+    if (const JobTime time = line.NextTime(); time != JobTime()) details.repeat_of = time;
+    MergeRunDetails(details);
+  } else if (line.Matches("output:", /*field_count=*/2)) {
+    JobRecord::Run details = {.planned = line.NextTime()};
+    if (absl::Base64Unescape(line.NextText(), &details.output)) MergeRunDetails(details);
   } else if (line.Matches("gap:", /*field_count=*/4)) {
     JobGap gap;
     gap.exclusive_start = line.NextTime();
@@ -317,13 +234,32 @@ std::string JobState::Text() const {
                     "\n");
     const std::string& user = responsible_scheduler_.recorded_user;
     if (!user.empty()) absl::StrAppend(&text, "owner:", user, "\n");
+    const JobTime dropped_at = responsible_scheduler_.dropped_at;
+    if (dropped_at != JobTime()) absl::StrAppend(&text, "dropped:", UnixMs(dropped_at), "\n");
   }
+  if (time_limit_.loaded_at != JobTime()) {
+    absl::StrAppend(&text, "limit:", UnixMs(time_limit_.loaded_at), ":", time_limit_.limit.count(),
+                    "\n");
+  }
+  return text + HistoryText();
+}
+
+std::string JobState::HistoryText() const {
+  std::string text;
   for (const auto& [planned, started] : runs_) {
     const JobRecord::Run& run = started.run;
     absl::StrAppend(&text, "run:", UnixMs(planned), ":", started.nonce, ":", run.fence, ":",
                     UnixMs(run.began), ":", UnixMs(run.ended.value_or(JobTime())), ":",
                     run.overlaps ? 1 : 0, ":", run.outcome, ":", run.owner, "\n");
     if (run.may_repeat) absl::StrAppend(&text, "repeat:", UnixMs(planned), "\n");
+    if (run.trigger == Trigger::kTimer) absl::StrAppend(&text, "timer:", UnixMs(planned), "\n");
+    if (run.trigger == Trigger::kRepeat) {
+      absl::StrAppend(&text, "for:", UnixMs(planned), ":",
+                      UnixMs(run.repeat_of.value_or(JobTime())), "\n");
+    }
+    if (!run.output.empty()) {
+      absl::StrAppend(&text, "output:", UnixMs(planned), ":", absl::Base64Escape(run.output), "\n");
+    }
   }
   for (const JobGap& gap : gaps_) {
     absl::StrAppend(&text, "gap:", UnixMs(gap.exclusive_start), ":", UnixMs(gap.first), ":",
@@ -337,6 +273,7 @@ void JobState::Merge(JobState other) {
   other.MergeFact(reset_);
   MergeFact(other.schedule_, other.settled_up_to_);
   MergeFact(other.pause_);
+  MergeFact(other.time_limit_);
   last_success_ = std::max(last_success_, other.last_success_);
   last_trimmed_failure_at_ = std::max(last_trimmed_failure_at_, other.last_trimmed_failure_at_);
   // History that this merge trims must not raise `latest_trimmed_unknown_run_`: an outdated copy
@@ -358,6 +295,9 @@ void JobState::SetResponsibleScheduler(const SchedulerHeartbeat& heartbeat, std:
   SanitizeField(user);
   responsible_scheduler_ = {responsible_scheduler_.number + 1, schedule_.since,
                             Printable(origin, kMaxOriginLength), heartbeat, std::move(user)};
+  // The record does not need these. Version 1.0.0 would remove them, and cause needless writes.
+  responsible_scheduler_.heartbeat.job_set_hash.clear();
+  responsible_scheduler_.heartbeat.predecessor_id.clear();
 }
 
 void JobState::MergeFact(StartedRun started) {
@@ -366,14 +306,34 @@ void JobState::MergeFact(StartedRun started) {
   SanitizeField(run.outcome, "\n:");
   SanitizeField(run.owner);
   if (run.ended && run.outcome == "ok") last_success_ = std::max(last_success_, *run.ended);
-  const auto [position, is_new] = runs_.try_emplace(run.planned, started);
-  StartedRun& stored = position->second;
-  // If either copy warns that the job may have run twice for this time, the warning stays (J13).
-  run.may_repeat |= stored.run.may_repeat;
-  stored.run.may_repeat = run.may_repeat;
-  if (!is_new && RankOfRun(started) > RankOfRun(stored)) stored = started;
+  if (run.trigger == Trigger::kSchedule && HasTimeOfTimerRun(run.planned)) {
+    run.trigger = Trigger::kTimer;
+  }
+  StartedRun& stored = runs_.try_emplace(run.planned, started).first->second;
+  if (RankOfRun(started) > RankOfRun(stored)) std::swap(stored, started);
+  // Older Holdfast versions remove the details, so the copy that loses may be the only one with
+  // them.
+  MergeRunDetails(started.run);
   std::erase_if(gaps_, [this](const JobGap& gap) { return IsGapFilledByRun(gap); });
   if (runs_.size() > kMostRunsOrGaps) TrimOldestRun();
+}
+
+void JobState::MergeRunDetails(const JobRecord::Run& details) {
+  const auto found = runs_.find(details.planned);
+  if (found == runs_.end()) return;
+  JobRecord::Run& run = found->second.run;
+  run.may_repeat |= details.may_repeat;
+  run.trigger = std::max(run.trigger, details.trigger);
+  run.repeat_of = std::max(run.repeat_of, details.repeat_of);
+  run.output = std::max(run.output, details.output);
+  if (run.output.empty()) return;
+  if (run.output.size() > kLongestOutput) run.output.erase(0, run.output.size() - kLongestOutput);
+  int output_count = 0;
+  for (auto latest = runs_.rbegin(); latest != runs_.rend(); ++latest) {
+    std::string& output = latest->second.run.output;
+    if (!output.empty()) ++output_count;
+    if (output_count > kMostOutputs) output.clear();
+  }
 }
 
 void JobState::TrimOldestRun() {
@@ -393,7 +353,7 @@ bool JobState::IsGapFilledByRun(const JobGap& gap) const {
   // host: this version writes kUnreported for that, and older versions write kOvertaken.
   const bool was_claimed =
       gap.reason == GapReason::kUnreported || gap.reason == GapReason::kOvertaken;
-  return run->first == gap.first || (was_claimed && TimerRunCountsFor(run->first, gap.first));
+  return run->first == gap.first || (was_claimed && TimerRunCountsFor(run->second.run, gap.first));
 }
 
 void JobState::MergeFact(const JobGap& gap) {
@@ -451,6 +411,10 @@ void JobState::MergeFact(JobPause pause) {
   if (pause.rank() > pause_.rank()) pause_ = std::move(pause);
 }
 
+void JobState::MergeFact(const JobTimeLimit& time_limit) {
+  if (time_limit.rank() > time_limit_.rank()) time_limit_ = time_limit;
+}
+
 void JobState::MergeFact(const JobSchedule& schedule, JobTime settled) {
   if (schedule.rank() < schedule_.rank()) return;
   const bool is_same_schedule = schedule.rank() == schedule_.rank();
@@ -464,8 +428,9 @@ void JobState::MergeFact(const JobSchedule& schedule, JobTime settled) {
 void JobState::MergeFact(const JobReset& reset) {
   if (reset.rank() <= reset_.rank()) return;
   reset_ = reset;
-  for (JobTime* const time : {&settled_up_to_, &schedule_.since, &pause_.at, &last_success_,
-                              &last_trimmed_failure_at_, &latest_trimmed_unknown_run_}) {
+  for (JobTime* const time :
+       {&settled_up_to_, &schedule_.since, &pause_.at, &last_success_, &last_trimmed_failure_at_,
+        &latest_trimmed_unknown_run_, &time_limit_.loaded_at}) {
     *time = std::min(*time, reset.at);
   }
   runs_.erase(runs_.upper_bound(reset.at), runs_.end());

@@ -16,18 +16,11 @@
 #include <tuple>
 #include <vector>
 
-#include "base/time.h"
 #include "holdfast/admin.h"
+#include "jobs/job_time.h"
+#include "jobs/scheduler_heartbeat.h"
 
 namespace holdfast::core {
-
-// Unix time, in milliseconds. Zero stands for a time that is not set.
-using JobTime = JobRecord::Time;
-
-// Parses Unix milliseconds. Returns zero if `text` is invalid.
-JobTime ParseJobTime(std::string_view text);
-// Formats a time as in "2027-03-28T02:30:00Z".
-std::string JobTimeText(JobTime time);
 
 // Why a scheduled time has no recorded run. If copies of a job record give different reasons for
 // the same times, the one that comes later in this list wins.
@@ -35,7 +28,7 @@ enum class GapReason : std::uint8_t {
   kForgotten,        // The nodes may have lost the records of that time.
   kUnreported,       // A host has claimed the run, but has not reported its start.
   kOvertaken,        // The job had already run for a later time.
-  kScheduleChanged,  // The schedule was changed before a host started the run.
+  kScheduleChanged,  // The schedule was changed or removed before a host started the run.
   kTooLate,          // No host started the run in time.
   kSuperseded,       // No host started the run before a later one was due.
   kFailedStart,      // The job's command could not be started.
@@ -97,6 +90,15 @@ struct JobPause {
   auto rank() const { return std::tie(version, paused, at, by); }
 };
 
+// How long a run may last, according to the scheduler that has loaded the job last.
+struct JobTimeLimit {
+  JobTime loaded_at{};
+  milliseconds limit{0};  // 0 means no limit.
+
+  // A merge keeps the copy with the higher rank.
+  auto rank() const { return std::tie(loaded_at, limit); }
+};
+
 // An operator's last reset of a job. A reset removes the runs and other history that a wrong clock
 // has dated in the future.
 struct JobReset {
@@ -107,67 +109,18 @@ struct JobReset {
   auto rank() const { return std::tie(number, at); }
 };
 
-// What a scheduler regularly writes to the nodes about itself, to show that it is alive (J14).
-struct SchedulerHeartbeat {
-  static std::optional<SchedulerHeartbeat> Parse(std::string_view line);
-  std::string Text() const;
-
-  std::string id = {};             // Identifies the scheduler that has written the heartbeat.
-  SchedulerRecord scheduler = {};  // Its host, PID, jobs file and time of last contact.
-  // When the scheduler last started or reloaded its jobs, or zero. The scheduler publishes a new
-  // time here only after it has stored that time in the record of each of its jobs.
-  JobTime loaded_at{};
-  std::string job_name_sample = {};  // Hashes of some of its jobs' names, separated by blanks.
-  bool stopped = false;              // Whether the scheduler has shut down cleanly.
-  // The jobs that are ignored because another user or a system file has a job of the same name.
-  // Maps the hash of the name to the user whose job is ignored (J19).
-  std::map<std::uint64_t, std::string> conflicts = {};
-};
-
-// The folder of the users' crontabs. A file whose path contains this text is such a crontab.
-inline constexpr std::string_view kSpoolFolder = "/spool/cron/";
-
-// The job record names one of the schedulers that have the job's schedule. That scheduler's
-// heartbeat shows that the job can still run. If it goes away, another one takes over (J15).
-struct ResponsibleScheduler {
-  std::int64_t number = 0;  // Grows with each takeover. 0 if there has been no such scheduler.
-  // When the schedule that this scheduler looks after took effect. It identifies that schedule.
-  JobTime schedule_since{};
-  std::string origin = {};  // Where its definition of the job is, such as a file and a line.
-  SchedulerHeartbeat heartbeat = {};  // Its heartbeat at the time when it became responsible.
-  // The user whose crontab has the job (J19). Empty for a system file, and if an older Holdfast
-  // version has written the job record.
-  std::string recorded_user = {};
-
-  // Returns the user who owns the job, or "" for a system file.
-  std::string User() const;
-  // Whether another job, which `user` has defined at `job_origin`, has the same owner as this
-  // scheduler's job. An owner is a user with a crontab, or the system.
-  bool HasSameOwner(const std::string& user, std::string_view job_origin) const;
-
-  // A merge keeps the copy with the higher rank.
-  auto rank() const {
-    return std::tie(number, heartbeat.id, heartbeat.loaded_at, schedule_since, recorded_user);
-  }
-};
-
-// Whether a run for `time` was started by hand, by cron or by a systemd timer, rather than by a
-// Holdfast scheduler. Scheduled times are whole seconds, while such a run takes its time from the
-// clock.
-inline bool IsTimerOrManualRun(JobTime time) {
-  return time.time_since_epoch().count() % 1'000 != 0;
-}
-
-// Whether a run that cron or a systemd timer started at `timer_run_at` counts as the run for
-// `scheduled_time`, because it followed within a minute (J18). The caller checks that no other
-// scheduled time lies between the two.
-bool TimerRunCountsFor(JobTime timer_run_at, JobTime scheduled_time);
+// Whether `run` counts as the run for `scheduled_time`, because a timer or an operator started it
+// within a minute after that (J18). The caller checks that no other scheduled time lies between.
+bool TimerRunCountsFor(const JobRecord::Run& run, JobTime scheduled_time);
 
 // One copy of a job record, which holds the job's schedule, pause state and history.
 class JobState {
  public:
   // The history keeps at most this many runs, and as many ranges of times without a run.
   static constexpr std::size_t kMostRunsOrGaps = 20;
+  // Only the latest few runs keep their output, so that the record stays within what job.lua reads.
+  static constexpr int kMostOutputs = 5;
+  static constexpr std::size_t kLongestOutput = 1'024;
 
   // Parses a stored job record. Ignores lines that it does not understand.
   static JobState Parse(std::string_view text);
@@ -184,10 +137,13 @@ class JobState {
   void MergeFact(JobPause pause);
   void MergeFact(const JobSchedule& schedule, JobTime settled);
   void MergeFact(const JobReset& reset);
+  void MergeFact(const JobTimeLimit& time_limit);
   // Names the scheduler with this heartbeat as the one that looks after the current schedule.
   // `origin` is the file and line of its job, and `user` is the owner of that crontab, if any.
   void SetResponsibleScheduler(const SchedulerHeartbeat& heartbeat, std::string_view origin,
                                std::string user = "");
+  // Notes that the job was deleted after its responsible scheduler last had it, at `time` (J17).
+  void NoteDroppedAt(JobTime time) { responsible_scheduler_.dropped_at = time; }
   // Notes that a scheduler started or reloaded at `time`, and that this job was among its jobs.
   void NoteLoadedAt(JobTime time) { last_loaded_at_ = std::max(last_loaded_at_, time); }
   // Notes that each scheduled time up to `time` is settled: it has a run, or a reason for none.
@@ -199,6 +155,7 @@ class JobState {
   const JobPause& pause() const { return pause_; }  // The last pause or resume.
   // An operator's last command to remove history that a wrong clock has dated in the future.
   const JobReset& last_reset() const { return reset_; }
+  milliseconds time_limit() const { return time_limit_.limit; }
   // When the last successful run ended, or zero.
   JobTime last_success() const { return last_success_; }
   // The end of the latest failed run that was trimmed from the history, or zero.
@@ -211,6 +168,11 @@ class JobState {
                    responsible_scheduler_.schedule_since == schedule_.since
                ? &responsible_scheduler_
                : nullptr;
+  }
+  // Whether an operator has removed the schedule. A scheduler that disables a job removes it too,
+  // but stays responsible.
+  bool is_retired_by_operator() const {
+    return schedule_.zone_and_expression.empty() && responsible_scheduler() == nullptr;
   }
   // When a scheduler last started or reloaded with this job among its jobs (J17).
   JobTime last_loaded_at() const { return last_loaded_at_; }
@@ -230,6 +192,12 @@ class JobState {
  private:
   // Parses one line of a stored job record, such as a run or a pause, into this object.
   void ParseLine(std::string_view text);
+  // Parses a line that describes a run or a gap.
+  void ParseHistoryLine(std::string_view text);
+  // Returns the lines that describe the runs and gaps.
+  std::string HistoryText() const;
+  // Adds what `details` says beyond the line "run:" to the run with the same scheduled time.
+  void MergeRunDetails(const JobRecord::Run& details);
   // Removes the oldest run, but remembers its time if it has failed or has an unknown outcome.
   void TrimOldestRun();
   // Tidies the ranges of times without a run: joins adjacent ones, removes those that a run or
@@ -245,7 +213,8 @@ class JobState {
   JobTime settled_up_to_{};  // Each scheduled time up to this one has a recorded outcome.
   JobPause pause_;           // The last pause or resume.
   JobReset reset_;           // The last reset by an operator.
-  JobTime last_success_{};   // When the last successful run ended.
+  JobTimeLimit time_limit_;
+  JobTime last_success_{};  // When the last successful run ended.
   // `runs_` and `gaps_` keep only recent history. Of what they have discarded, this is when the
   // latest failed run ended.
   JobTime last_trimmed_failure_at_{};

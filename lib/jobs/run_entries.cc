@@ -31,6 +31,22 @@ enum RunEntryField {
   kEntryFieldCount,
 };
 
+// The trigger of a run is stored as zeros before the time at which it began, because older Holdfast
+// versions accept no further field, but read such a number correctly (J18). fire.lua writes them.
+constexpr std::string_view kTimerFlag = "0";
+constexpr std::string_view kRepeatFlag = "00";
+
+Trigger ParseTriggerFlag(std::string_view began) {
+  if (began.starts_with(kRepeatFlag)) return Trigger::kRepeat;
+  const bool is_flagged = began.starts_with(kTimerFlag) && began != "0";
+  return is_flagged ? Trigger::kTimer : Trigger::kSchedule;
+}
+
+std::string_view TriggerFlag(Trigger trigger) {
+  if (trigger == Trigger::kRepeat) return kRepeatFlag;
+  return trigger == Trigger::kTimer ? kTimerFlag : "";
+}
+
 }  // namespace
 
 std::optional<GapReason> RunEntry::gap_reason() const {
@@ -46,6 +62,8 @@ StartedRun RunEntry::AsRun() const {
   // fire.lua writes a zero before the fencing token if the job may already have run for this time,
   // because the node has lost data (J13).
   run.may_repeat = fence_or_pause_version.size() > 1 && fence_or_pause_version.front() == '0';
+  const bool lacks_flag = trigger == Trigger::kSchedule && HasTimeOfTimerRun(scheduled_time);
+  run.trigger = lacks_flag ? Trigger::kTimer : trigger;
   return {std::move(run), nonce};
 }
 
@@ -57,7 +75,8 @@ RunEntries RunEntries::Parse(std::string_view text) {
     if (fields.size() != kEntryFieldCount) continue;
     list.lines_.push_back({ParseJobTime(fields[kEntryScheduledTime]), fields[kEntryNonce],
                            fields[kEntryFence], ParseJobTime(fields[kEntryBegan]),
-                           fields[kEntryEnded], fields[kEntryResult], fields[kEntryOwner]});
+                           fields[kEntryEnded], fields[kEntryResult], fields[kEntryOwner],
+                           ParseTriggerFlag(fields[kEntryBegan])});
   }
   return list;
 }
@@ -68,8 +87,8 @@ std::string RunEntries::Text() const {
     const RunEntry& line = lines_[i];
     absl::StrAppend(&text, i == 0 ? "" : "\n", line.scheduled_time.time_since_epoch().count(), ":",
                     line.nonce, ":", line.fence_or_pause_version, ":",
-                    line.began.time_since_epoch().count(), ":", line.ended, ":", line.result, ":",
-                    line.owner);
+                    ToAbsl(TriggerFlag(line.trigger)), UnixMs(line.began), ":", line.ended, ":",
+                    line.result, ":", line.owner);
   }
   return text;
 }

@@ -32,6 +32,7 @@ struct RunEntry {
   // How the run ended. In an entry that blocks runs: the reason, such as "paused".
   std::string result = {};
   std::string owner = {};  // Who has started the run, or has paused or resumed the job.
+  Trigger trigger = Trigger::kSchedule;  // As stored. AsRun() also allows for older versions.
 
   // Whether this entry records that the node has granted a run. The run need not have started.
   bool is_run_record() const { return !nonce.empty(); }

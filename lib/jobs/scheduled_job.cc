@@ -29,27 +29,19 @@ constexpr milliseconds kAttemptStalledAfter{60'000};
 constexpr milliseconds kLongestRetryPause{30'000};
 // A due run that has waited for less than this is not worth a line in the log.
 constexpr milliseconds kShortestLoggedWait{1'000};
-// The bounds of the time after which a log line is repeated.
-constexpr milliseconds kShortestLogRepeatInterval{10'000};
-constexpr milliseconds kLongestLogRepeatInterval = std::chrono::hours(1);
 // A run that starts later than this after its due time is reported as catching up on a missed run.
 constexpr milliseconds kCountsAsCatchUpAfter{60'000};
 // How long a newly added job waits for the schedulers' heartbeats, and how often it checks.
 constexpr milliseconds kLongestWaitForHeartbeats{3'000};
 constexpr milliseconds kHeartbeatsPollInterval{100};
+// If a deleted job returns within this time, it may have been missing by accident (J17).
+constexpr milliseconds kLongestBriefAbsence = std::chrono::hours(1);
 
 // Formats a stored schedule, "<zone> <times>", for the log.
 std::string ScheduleText(const std::string& times) {
   const std::size_t blank = times.find(' ');
   if (blank == times.npos) return "none, the job is disabled or retired";
   return absl::StrCat("\"", times.substr(blank + 1), "\" in ", times.substr(0, blank));
-}
-
-// Whether a job of `user` takes a name away from a job of `other`. A system file, whose user is "",
-// outranks all crontabs, and root's crontab outranks those of other users (J19).
-bool Outranks(const std::string& user, const std::string& other) {
-  if (other.empty()) return false;
-  return user.empty() || (user == "root" && other != "root");
 }
 
 }  // namespace
@@ -61,8 +53,10 @@ void ScheduledJob::Define(JobSpec spec, JobTime defined_at, std::vector<JobSpec>
   } else {
     Assert(spec.name == spec_.name, "a job keeps its name");
   }
+  if (spec.zone_and_expression != spec_.zone_and_expression) owes_times_of_standby_ = false;
+  if (owes_times_of_standby_) no_catch_up_before_ = defined_at;
   spec_ = std::move(spec);
-  same_name_jobs_ = std::move(rivals);
+  ownership_.SetRivals(std::move(rivals));
   schedule_effective_from_ = defined_at;
   was_retired_ = false;
   pending_run_.retry_at = {};
@@ -86,31 +80,30 @@ ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
   if (!has_checked_for_removal_) {
     first_synced_at_ = std::min(first_synced_at_, now);
     if (MustWaitForHeartbeats(now)) return {.sync_at = now + kHeartbeatsPollInterval};
-    PreventCatchUpAfterRemoval();
+    NotePreviousScheduler();
+    PreventCatchUpAfterRemoval(agreed_now);
     has_checked_for_removal_ = true;
   }
 
-  SwitchToOwnersDefinition();
+  ownership_.SwitchToOwnersDefinition(spec_, state_);
   if (MustYieldName(nodes)) return YieldNameToOwner();
   // This job was retired or disabled, and another user or a system file has since taken its name.
   // It does not take the name back before the next reload (J19).
-  if (was_retired_ && IsNameStoredForOtherOwner()) return StandByForOtherOwner();
+  if (was_retired_ && IsStoredForOtherOwner(spec_, state_)) return StandByForOtherOwner();
   // If the job is still disabled or retired, StandByForNewerSchedule() sets this flag again.
   was_retired_ = false;
-  if (OutranksOwner()) {
-    DisplaceOwner();
+  if (OutranksOwner(spec_, state_)) {
+    reporter_.Log(spec_, ownership_.Displace(state_));
   } else {
     TakeNameIfAbandoned(agreed_now);
   }
-  is_name_taken_ = false;
-  scheduler_holding_name_.reset();
+  ownership_.StopYielding();
 
   const bool was_standing_by = std::exchange(is_standing_by_, false);
-  if (was_standing_by && !IsOwnScheduleStored() && IsStoredScheduleAbandoned(nodes)) {
-    Log("the schedulers of the stored schedule are gone, so this host replaces it",
-        LogRepeat::kNever);
-    // This scheduler's schedule then counts as the newer one, and is registered (J16).
-    schedule_effective_from_ = agreed_now;
+  if (IsOwnScheduleStored()) {
+    owes_times_of_standby_ = false;
+  } else if (was_standing_by && IsStoredScheduleAbandoned(nodes)) {
+    EndStandby(agreed_now);
   }
   NextStep next = RegisterOrHandleDueRun(nodes, agreed_now);
   const bool has_changed_record = RecordReloadAndResponsibility(nodes);
@@ -120,10 +113,11 @@ ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
 }
 
 void ScheduledJob::AdjustToClockSetBack(JobTime now) {
-  for (JobTime* const time : {&schedule_effective_from_, &no_catch_up_before_,
-                              &pending_run_.waiting_since, &last_logged_at_}) {
+  for (JobTime* const time :
+       {&schedule_effective_from_, &no_catch_up_before_, &pending_run_.waiting_since}) {
     *time = std::min(*time, now);
   }
+  reporter_.AdjustToClockSetBack(now);
   if (pending_run_.retry_at > now + kLongestRetryPause) pending_run_.retry_at = now;
 }
 
@@ -138,13 +132,28 @@ bool ScheduledJob::MustWaitForHeartbeats(JobTime now) const {
          now < first_synced_at_ + kLongestWaitForHeartbeats;
 }
 
-// If the job was certainly missing from its jobs file, its stored schedule is cleared, so that it
-// starts afresh like a new job. If only another host, whose file may be outdated, lacked the job,
-// the runs in between are recorded as missed (J17).
-void ScheduledJob::PreventCatchUpAfterRemoval() {
+void ScheduledJob::NotePreviousScheduler() {
+  if (state_.responsible_scheduler() == nullptr) return;
+  const SchedulerHeartbeat& previous = state_.responsible_scheduler()->heartbeat;
+  const SchedulerHeartbeat& self = schedulers_.self;
+  if (previous.id == self.id) return;
+  if (HasSameHostAndFile(previous.scheduler, self.scheduler)) predecessor_id_ = previous.id;
+  // With equal schedules, neither stands by, and each run goes to only one of the two commands.
+  const bool has_groups = !previous.scheduler.group.empty() && !self.scheduler.group.empty();
+  if (has_groups && !HasSameGroup(previous.scheduler, self.scheduler) &&
+      schedulers_.heartbeats.StillHasJob(*state_.responsible_scheduler())) {
+    reporter_.Log(spec_, absl::StrCat("warning: the group ", previous.scheduler.group,
+                                      " has a job of this name too, and only one of them runs at "
+                                      "each time. If they are different jobs, rename one"));
+  }
+}
+
+// After a long absence, the stored schedule is cleared, so that the job starts afresh like a new
+// one. After a brief absence, the runs in between are recorded as missed (J17).
+void ScheduledJob::PreventCatchUpAfterRemoval(JobTime now) {
   const std::optional<SchedulerAbsence> absence = schedulers_.heartbeats.AbsenceOf(state_);
   const bool was_dropped = absence && absence->is_dropped;
-  if (was_dropped && absence->is_drop_certain) {
+  if (was_dropped && now - absence->since > kLongestBriefAbsence) {
     RetireStoredSchedule();
     return;
   }
@@ -157,61 +166,21 @@ void ScheduledJob::PreventCatchUpAfterRemoval() {
   if (was_dropped || was_restored_by_reload) no_catch_up_before_ = schedule_effective_from_;
 }
 
-bool ScheduledJob::IsNameStoredForOtherOwner() const {
-  const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
-  return responsible != nullptr && !responsible->HasSameOwner(spec_.user, spec_.origin);
-}
-
-bool ScheduledJob::OutranksOwner() const {
-  return IsNameStoredForOtherOwner() &&
-         Outranks(spec_.user, state_.responsible_scheduler()->User());
-}
-
-void ScheduledJob::SwitchToOwnersDefinition() {
-  if (!IsNameStoredForOtherOwner() || OutranksOwner()) return;
-  const auto owners_spec =
-      std::ranges::find(same_name_jobs_, state_.responsible_scheduler()->User(), &JobSpec::user);
-  if (owners_spec != same_name_jobs_.end()) std::swap(spec_, *owners_spec);
-}
-
 bool ScheduledJob::MustYieldName(const JobNodes& nodes) {
-  if (spec_.user.empty() || OutranksOwner()) return false;
-  const bool is_switched_off = state_.schedule().zone_and_expression.empty();
-  if (state_.responsible_scheduler() == nullptr) {
-    if (is_switched_off) return IsTooEarlyToReuseName(nodes);
-    // Holdfast 0.1.0 does not store whose job this is. A stored schedule that differs from this
-    // job's is taken to be somebody else's, and keeps the name until its schedulers are gone.
-    return !IsOwnScheduleStored() && !IsStoredScheduleAbandoned(nodes);
+  if (spec_.user.empty() || OutranksOwner(spec_, state_)) return false;
+  if (state_.responsible_scheduler() != nullptr) {
+    return IsStoredForOtherOwner(spec_, state_) && ownership_.OwnerKeepsName(state_);
   }
-  if (!IsNameStoredForOtherOwner()) return false;
-  const SchedulerAbsence absence =
-      schedulers_.heartbeats.AbsenceOf(state_).value_or(SchedulerAbsence());
-  const bool is_dropped = absence.is_dropped && absence.is_drop_certain;
-  return !is_dropped && !(is_switched_off && absence.is_unattended);
-}
-
-bool ScheduledJob::IsTooEarlyToReuseName(const JobNodes& nodes) const {
-  if (!scheduler_holding_name_ || !schedulers_.heartbeats.StillHasJob(*scheduler_holding_name_)) {
-    return false;
+  if (state_.is_retired_by_operator()) {
+    return ownership_.IsTooEarlyToReuseName(state_, nodes.QuorumClock());
   }
-  const auto job_count =
-      static_cast<std::int64_t>(scheduler_holding_name_->heartbeat.scheduler.jobs);
-  return nodes.QuorumClock() <
-         state_.schedule().since + kTakeoverTime + job_count * kPeriodicSyncTimePerJob;
+  // Holdfast 0.1.0 does not store whose job this is. A stored schedule that differs from this
+  // job's is taken to be somebody else's, and keeps the name until its schedulers are gone.
+  return !IsOwnScheduleStored() && !IsStoredScheduleAbandoned(nodes);
 }
 
 ScheduledJob::NextStep ScheduledJob::YieldNameToOwner() {
-  is_name_taken_ = true;
-  if (state_.responsible_scheduler() != nullptr) {
-    scheduler_holding_name_ = *state_.responsible_scheduler();
-  }
-  const bool has_origin = scheduler_holding_name_ && !scheduler_holding_name_->origin.empty();
-  Log(absl::StrCat("conflict: the job at ", spec_.origin, " is ignored, because its name ",
-                   "belongs to ",
-                   has_origin ? scheduler_holding_name_->origin : "another scheduler's job",
-                   ". Give it its own # holdfast: name=, or if the job has moved here, run: ",
-                   "holdfast jobs retire ", spec_.name),
-      LogRepeat::kNever);
+  reporter_.Log(spec_, ownership_.Yield(spec_, state_));
   return StandByForOtherOwner();
 }
 
@@ -219,25 +188,19 @@ ScheduledJob::NextStep ScheduledJob::YieldNameToOwner() {
 // reload time there as usual, that job would seem to be still in its file after a removal (J17).
 ScheduledJob::NextStep ScheduledJob::StandByForOtherOwner() {
   is_standing_by_ = true;
+  owes_times_of_standby_ = false;
   last_handled_reload_at_ = schedulers_.self.loaded_at;
-  outcomes_reported_up_to_ = state_.settled_up_to();
+  reporter_.SkipOutcomesUpTo(state_.settled_up_to());
   gap_to_give_up_.reset();
   return kNothingToDo;
-}
-
-void ScheduledJob::DisplaceOwner() {
-  Assert(state_.responsible_scheduler() != nullptr, "only a known owner is displaced");
-  const ResponsibleScheduler& owner = *state_.responsible_scheduler();
-  const bool is_older_version = owner.recorded_user.empty();
-  if (is_older_version) displaced_scheduler_ = owner;
-  Log(absl::StrCat("the job displaces that of the same name at ", owner.origin), LogRepeat::kNever);
 }
 
 void ScheduledJob::TakeNameIfAbandoned(JobTime now) {
   if (spec_.user.empty()) return;
   const bool has_no_owner = state_.responsible_scheduler() == nullptr;
   const bool was_name_abandoned =
-      IsNameStoredForOtherOwner() || (is_name_taken_ && has_no_owner && !IsOwnScheduleStored());
+      IsStoredForOtherOwner(spec_, state_) ||
+      (ownership_.is_yielding() && has_no_owner && !IsOwnScheduleStored());
   if (!was_name_abandoned) return;
   // Clear the previous job's schedule, so that this job does not catch up on runs that the previous
   // job has missed.
@@ -249,15 +212,6 @@ void ScheduledJob::RetireStoredSchedule() {
   const JobSchedule empty_schedule = {.number = state_.schedule().number + 1,
                                       .since = schedule_effective_from_ - milliseconds(1)};
   state_.MergeFact(empty_schedule, state_.settled_up_to());
-}
-
-std::string ScheduledJob::ConflictingUser() const {
-  if (is_name_taken_) return spec_.user;
-  if (!same_name_jobs_.empty()) return same_name_jobs_.front().user;
-  if (displaced_scheduler_ && schedulers_.heartbeats.StillHasJob(*displaced_scheduler_)) {
-    return displaced_scheduler_->User();
-  }
-  return "";
 }
 
 bool ScheduledJob::RecordReloadAndResponsibility(const JobNodes& nodes) {
@@ -273,7 +227,12 @@ bool ScheduledJob::RecordReloadAndResponsibility(const JobNodes& nodes) {
     self.scheduler.seen = nodes.QuorumClock();
     state_.SetResponsibleScheduler(self, spec_.origin, spec_.user);
   }
-  const bool has_changed = becomes_responsible || state_.last_loaded_at() < loaded_at;
+  const milliseconds stored_limit = state_.time_limit();
+  const bool has_limit = spec_.time_limit.count() > 0 || stored_limit.count() > 0;
+  if (has_limit && IsOwnScheduleStored())
+    state_.MergeFact(JobTimeLimit{loaded_at, spec_.time_limit});
+  const bool has_changed = becomes_responsible || state_.last_loaded_at() < loaded_at ||
+                           state_.time_limit() != stored_limit;
   state_.NoteLoadedAt(loaded_at);
   const auto shows_load = [&](const JobNode& node) {
     return node.state.last_loaded_at() >= loaded_at;
@@ -288,10 +247,17 @@ bool ScheduledJob::RecordReloadAndResponsibility(const JobNodes& nodes) {
 bool ScheduledJob::MustBecomeResponsible() const {
   if (!IsOwnScheduleStored()) return false;
   const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
-  if (responsible == nullptr || IsNameStoredForOtherOwner()) return true;
-  if (responsible->heartbeat.loaded_at < schedulers_.self.loaded_at) return true;
-  const bool is_another_scheduler = responsible->heartbeat.id != schedulers_.self.id;
-  return is_another_scheduler && schedulers_.heartbeats.AbsenceOf(state_).has_value();
+  if (responsible == nullptr || IsStoredForOtherOwner(spec_, state_)) return true;
+  const bool is_wrongly_retired = responsible->dropped_at != JobTime();
+  if (is_wrongly_retired) return true;
+  const SchedulerHeartbeat& self = schedulers_.self;
+  const bool has_loaded_later = responsible->heartbeat.loaded_at < self.loaded_at;
+  if (responsible->heartbeat.id == self.id) return has_loaded_later;
+  const std::optional<SchedulerAbsence> absence = schedulers_.heartbeats.AbsenceOf(state_);
+  // A scheduler without a heartbeat could not show that it is alive, so it replaces only one that
+  // is known to be gone (J14).
+  if (schedulers_.heartbeats.IsUnlisted(self.id)) return absence && !absence->is_unlisted;
+  return has_loaded_later || absence.has_value();
 }
 
 bool ScheduledJob::IsStoredScheduleAbandoned(const JobNodes& nodes) {
@@ -299,7 +265,13 @@ bool ScheduledJob::IsStoredScheduleAbandoned(const JobNodes& nodes) {
   if (state_.schedule().zone_and_expression.empty()) return false;
   // After an outage, the other schedulers need time to show that they are alive.
   if (host_.Now() < schedulers_.heartbeats_succeed_since + kTakeoverTime) return false;
-  if (state_.responsible_scheduler() != nullptr) {
+  const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
+  // To disable an unattended job would end its alert, although it may be another service's job.
+  const bool is_own_service =
+      responsible != nullptr &&
+      HasSameGroup(responsible->heartbeat.scheduler, schedulers_.self.scheduler);
+  if (!spec_.next_time_after && !is_own_service) return false;
+  if (responsible != nullptr) {
     return schedulers_.heartbeats.AbsenceOf(state_).value_or(SchedulerAbsence()).is_unattended;
   }
   // Holdfast 0.1.0 writes no heartbeats, so only an overdue run shows that its schedulers are gone.
@@ -311,12 +283,21 @@ bool ScheduledJob::IsStoredScheduleAbandoned(const JobNodes& nodes) {
   return pending_time + state_.schedule().delay + kTakeoverTime < nodes.QuorumClock();
 }
 
+void ScheduledJob::EndStandby(JobTime now) {
+  reporter_.Log(spec_, "the schedulers of the stored schedule are gone, so this host replaces it");
+  // This scheduler's schedule then counts as the newer one, and is registered (J16).
+  schedule_effective_from_ = now;
+  // Runs that were due while no other scheduler was left are caught up, as after any outage.
+  const std::optional<SchedulerAbsence> absence = schedulers_.heartbeats.AbsenceOf(state_);
+  no_catch_up_before_ = absence ? absence->since : now;
+}
+
 ScheduledJob::NextStep ScheduledJob::RegisterOrHandleDueRun(const JobNodes& nodes, JobTime now) {
   Assert(nodes.has_quorum(), "a decision rests on the answers of a quorum");
   const std::optional<JobGap> synced_gap = std::exchange(gap_to_give_up_, std::nullopt);
   const JobSchedule& stored = state_.schedule();
-  if (!outcomes_reported_up_to_ && stored.number > 0) {
-    outcomes_reported_up_to_ = state_.settled_up_to();
+  if (!reporter_.reports_outcomes() && stored.number > 0) {
+    reporter_.SkipOutcomesUpTo(state_.settled_up_to());
   }
   const std::optional<JobTime> blocked_until = nodes.BlockedUntil(state_);
   if (blocked_until && spec_.next_time_after) return WaitWhileBlocked(nodes, *blocked_until);
@@ -329,7 +310,7 @@ ScheduledJob::NextStep ScheduledJob::RegisterOrHandleDueRun(const JobNodes& node
   const JobTime time = AdvanceToPendingTime(state_, spec_.next_time_after);
   const JobTime due_at = time + spec_.delay;
   if (due_at > host_.Now()) {
-    last_log_hash_ = 0;
+    reporter_.ForgetLastLine();
     behind_schedule_since_ = kJobNever;
     return {.sync_at = due_at};
   }
@@ -349,11 +330,13 @@ ScheduledJob::NextStep ScheduledJob::RegisterOrHandleDueRun(const JobNodes& node
 
 ScheduledJob::NextStep ScheduledJob::WaitWhileBlocked(const JobNodes& nodes,
                                                       JobTime blocked_until) {
-  Log(absl::StrCat("blocked: the job counts as run up to ", JobTimeText(blocked_until),
+  reporter_.LogWithBackoff(
+      spec_,
+      absl::StrCat("blocked: the job counts as run up to ", JobTimeText(blocked_until),
                    ", which is in the future, so a clock is or was wrong. If the clocks are ",
-                   "right now, reset the job (holdfast jobs reset)"),
-      LogRepeat::kWithBackoff);
-  const JobTime log_again_at = std::max(NextDueAfter(host_.Now()), NextLogRepeatAt());
+                   "right now, reset the job (holdfast jobs reset)"));
+  const JobTime log_again_at =
+      std::max(spec_.NextDueAfter(host_.Now()), reporter_.NextRepeatAt(spec_));
   const JobTime unblocked_at = host_.Now() + (blocked_until - nodes.QuorumClock());
   return {.sync_at = std::min(log_again_at, unblocked_at)};
 }
@@ -364,7 +347,7 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
   const JobSchedule stored = state_.schedule();
   // The schedule that was deployed last applies (J7). The exception is a job from a system file or
   // root's crontab, which always replaces a less privileged user's job of the same name (J19).
-  const bool displaces_owner = OutranksOwner();
+  const bool displaces_owner = OutranksOwner(spec_, state_);
   const bool is_stored_newer = stored.number > 0 && stored.since >= schedule_effective_from_;
   if (is_stored_newer && !displaces_owner) return StandByForNewerSchedule();
   // While nodes are in quarantine after a restart, other schedulers may still be restoring the job
@@ -384,6 +367,8 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
     return ApplyVerdict(old_rules.GiveUp(schedule_effective_from_, GapReasonForScheduleChange()));
   }
   if (stored.number == 0) settled = StartOfFirstSchedule(nodes);
+  if (owes_times_of_standby_) settled = std::min(settled, state_.settled_up_to());
+  owes_times_of_standby_ = false;
   if (displaces_owner) {
     // This job is taking its name from a less privileged user's job. That may happen long after
     // the load, since an older Holdfast version lets the user's job take the name back. So the runs
@@ -397,13 +382,14 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
   state_.MergeFact(JobSchedule{stored.number + 1, schedule_effective_from_, spec_.delay,
                                spec_.zone_and_expression},
                    settled);
-  outcomes_reported_up_to_ = settled;
-  Log(absl::StrCat(stored.number == 0 ? "registered the schedule: " : "changed the schedule to: ",
+  reporter_.SkipOutcomesUpTo(settled);
+  reporter_.Log(
+      spec_,
+      absl::StrCat(stored.number == 0 ? "registered the schedule: " : "changed the schedule to: ",
                    ScheduleText(spec_.zone_and_expression),
                    spec_.next_time_after
                        ? ", from " + JobTimeText(spec_.next_time_after(settled)) + " on"
-                       : ""),
-      LogRepeat::kNever);
+                       : ""));
   return kSyncAtOnce;
 }
 
@@ -411,11 +397,12 @@ ScheduledJob::NextStep ScheduledJob::StandByForNewerSchedule() {
   const JobSchedule& stored = state_.schedule();
   is_standing_by_ = true;
   was_retired_ = stored.zone_and_expression.empty();
-  outcomes_reported_up_to_ = state_.settled_up_to();
-  Log(absl::StrCat("standing by: another schedule was registered at ", JobTimeText(stored.since),
-                   " (", ScheduleText(stored.zone_and_expression),
-                   "). If the schedule of this host should apply, reload or restart it"),
-      LogRepeat::kNever);
+  owes_times_of_standby_ = spec_.next_time_after && !state_.is_retired_by_operator();
+  reporter_.SkipOutcomesUpTo(state_.settled_up_to());
+  reporter_.Log(
+      spec_, absl::StrCat("standing by: another schedule was registered at ",
+                          JobTimeText(stored.since), " (", ScheduleText(stored.zone_and_expression),
+                          "). If the schedule of this host should apply, reload or restart it"));
   return kNothingToDo;
 }
 
@@ -423,7 +410,7 @@ JobTime ScheduledJob::StartOfFirstSchedule(const JobNodes& nodes) const {
   // The job may not be new, because older Holdfast versions ran jobs without storing a schedule. If
   // its last run came from a scheduler, the job continues from that run, and catches up.
   const JobTime last_run = std::max(state_.LatestDecidedTime(), nodes.LatestTimeTakenOrBlocked());
-  if (last_run != JobTime() && !IsTimerOrManualRun(last_run)) {
+  if (last_run != JobTime() && !nodes.HasUnscheduledRunAt(last_run, state_)) {
     return std::min(last_run, schedule_effective_from_);
   }
   // A new job begins after the times that newly started nodes refuse, so that it misses no run.
@@ -479,19 +466,20 @@ ScheduledJob::NextStep ScheduledJob::PostponeRun(const std::string& why, const c
   if (!why.empty()) pending_run_.wait_reason = why;
   // Once a wait has been logged, a new reason for it is not logged at once, because on a lossy
   // network the reason changes with each sync.
-  const bool was_wait_logged = last_logged_at_ >= pending_run_.waiting_since + kShortestLoggedWait;
-  const bool may_log = !was_wait_logged || now >= last_logged_at_ + kShortestLogRepeatInterval;
+  const JobTime logged_at = reporter_.last_logged_at();
+  const bool was_wait_logged = logged_at >= pending_run_.waiting_since + kShortestLoggedWait;
+  const bool may_log = !was_wait_logged || now >= logged_at + JobReporter::kShortestRepeatInterval;
   if (!why.empty() && waited >= kShortestLoggedWait && may_log) {
     const std::string lead =
         absl::StrCat("the run of ", JobTimeText(pending_run_.time), " is waiting: ");
     const std::string topic = category == nullptr ? "" : lead + category;
-    Log(lead + why, LogRepeat::kWithBackoff, topic);
+    reporter_.LogWithBackoff(spec_, lead + why, topic);
   }
   const milliseconds poll_interval =
       std::clamp(waited / 4, kShortestPollInterval, kLongestPollInterval);
   // Read the nodes and decide again no later than when the next run is due, because that run may
   // replace the waiting one.
-  return {.sync_at = std::min(now + poll_interval, NextDueAfter(now))};
+  return {.sync_at = std::min(now + poll_interval, spec_.NextDueAfter(now))};
 }
 
 void ScheduledJob::SetPendingTime(JobTime time) {
@@ -503,12 +491,11 @@ void ScheduledJob::SetPendingTime(JobTime time) {
 ScheduledJob::NextStep ScheduledJob::AwaitRoomForAttempt(bool is_at_max_running) {
   if (is_at_max_running) {
     pending_run_.wait_reason = "this host is running its maximum number of jobs";
-    Log(absl::StrCat("the run of ", JobTimeText(pending_run_.time),
-                     " is waiting: ", pending_run_.wait_reason),
-        LogRepeat::kNever);
+    reporter_.Log(spec_, absl::StrCat("the run of ", JobTimeText(pending_run_.time),
+                                      " is waiting: ", pending_run_.wait_reason));
   }
   const JobTime too_late_at = std::min(pending_run_.start_by, kJobNever) + seconds(1);
-  return {.sync_at = std::min(NextDueAfter(host_.Now()), too_late_at)};
+  return {.sync_at = std::min(spec_.NextDueAfter(host_.Now()), too_late_at)};
 }
 
 void ScheduledJob::BeginAttempt(std::uint64_t id) {
@@ -516,7 +503,7 @@ void ScheduledJob::BeginAttempt(std::uint64_t id) {
   Assert(spec_.next_time_after != nullptr, "a disabled job is not attempted");
   const JobTime now = host_.Now();
   const JobTime due_at = pending_run_.time + spec_.delay;
-  const milliseconds until_next_run = NextDueAfter(due_at) - now;
+  const milliseconds until_next_run = spec_.NextDueAfter(due_at) - now;
   const milliseconds waited = now - pending_run_.waiting_since;
   const milliseconds lock_wait =
       std::clamp(std::max(until_next_run, waited), kShortestLockWait, kLongestLockWait);
@@ -544,7 +531,7 @@ void ScheduledJob::OnRunStartedOrEnded(std::uint64_t id, const StartedRun& run) 
     return;
   }
   own_runs_[id] = run;
-  times_run_here_.push_back(run.run.planned);
+  reporter_.NoteOwnRun(run.run.planned);
 }
 
 void ScheduledJob::OnAttemptOver(std::uint64_t id, const std::string& error, bool failed_start) {
@@ -565,51 +552,7 @@ void ScheduledJob::OnAttemptOver(std::uint64_t id, const std::string& error, boo
 }
 
 void ScheduledJob::ReportOutcomes() {
-  if (!outcomes_reported_up_to_) return;
-  const JobTime after = *outcomes_reported_up_to_;
-  const JobTime up_to = state_.settled_up_to();
-  outcomes_reported_up_to_ = up_to;
-  if (after >= up_to) return;
-  for (const auto& [planned, run] : state_.runs()) {
-    const bool is_own = std::count(times_run_here_.begin(), times_run_here_.end(), planned) > 0;
-    if (after < planned && planned <= up_to && !is_own) {
-      runner_.OnRunElsewhere(spec_.name, run.run);
-    }
-  }
-  std::erase_if(times_run_here_, [&](JobTime planned) { return planned <= up_to; });
-  for (JobGap gap : state_.gaps()) {
-    if (gap.last <= after || gap.first > up_to) continue;
-    // If the gap has grown since it was reported, only its new part is reported.
-    if (gap.first <= after) {
-      gap.first = spec_.next_time_after ? spec_.next_time_after(after) : gap.last;
-    }
-    gap.first = std::min(gap.first, gap.last);
-    const bool has_waited_for_it = gap.first <= pending_run_.time && pending_run_.time <= gap.last;
-    runner_.OnGap(spec_.name, gap, has_waited_for_it ? pending_run_.wait_reason : "");
-  }
-}
-
-void ScheduledJob::Log(const std::string& text, LogRepeat repeat, const std::string& topic) {
-  const JobTime now = host_.Now();
-  const std::size_t hash = std::hash<std::string>()(topic.empty() ? text : topic);
-  if (hash == last_log_hash_) {
-    if (repeat == LogRepeat::kNever || now < NextLogRepeatAt()) return;
-    log_repeat_interval_ = std::min(2 * log_repeat_interval_, kLongestLogRepeatInterval);
-  } else {
-    last_log_hash_ = hash;
-    log_repeat_interval_ = kShortestLogRepeatInterval;
-  }
-  last_logged_at_ = now;
-  runner_.OnLogLine(spec_.name, text);
-}
-
-JobTime ScheduledJob::NextLogRepeatAt() const {
-  return std::max(NextDueAfter(last_logged_at_), last_logged_at_ + log_repeat_interval_);
-}
-
-JobTime ScheduledJob::NextDueAfter(JobTime time) const {
-  return spec_.next_time_after ? spec_.next_time_after(time - spec_.delay) + spec_.delay
-                               : kJobNever;
+  reporter_.ReportOutcomes(spec_, state_, pending_run_.time, pending_run_.wait_reason);
 }
 
 }  // namespace holdfast::core

@@ -16,20 +16,11 @@
 #include "jobs/heartbeats.h"
 #include "jobs/job_host.h"
 #include "jobs/job_nodes.h"
+#include "jobs/job_ownership.h"
+#include "jobs/job_reporter.h"
 #include "jobs/job_rules.h"
 
 namespace holdfast::core {
-
-// What a scheduler knows about itself and the other schedulers.
-struct KnownSchedulers {
-  // This scheduler's own details. Here, `loaded_at` changes as soon as the jobs are reloaded. The
-  // heartbeats that are sent to the nodes show the new time only later.
-  SchedulerHeartbeat self = {};
-  Heartbeats heartbeats = {};  // The latest heartbeats of all schedulers, as read from the nodes.
-  // Since when each of this scheduler's heartbeats has reached a quorum. kJobNever if the latest
-  // heartbeat has failed.
-  JobTime heartbeats_succeed_since = kJobNever;
-};
 
 // One job of one scheduler. Decides when the job is registered, is run, or gives up a run.
 class ScheduledJob {
@@ -43,7 +34,11 @@ class ScheduledJob {
   };
 
   ScheduledJob(JobHost& host, JobRunner& runner, const KnownSchedulers& schedulers)
-      : host_(host), runner_(runner), schedulers_(schedulers) {}
+      : host_(host),
+        runner_(runner),
+        schedulers_(schedulers),
+        ownership_(schedulers.heartbeats),
+        reporter_(host, runner) {}
 
   // Sets or replaces the job's definition, whose name must not change. `defined_at` is when the
   // scheduler got it. `rivals` are the jobs of the same name in the crontabs of other users.
@@ -52,6 +47,7 @@ class ScheduledJob {
   void OnRemoved() {
     has_checked_for_removal_ = false;
     was_added_by_reload_ = true;
+    owes_times_of_standby_ = false;
   }
   const JobSpec& spec() const { return spec_; }
   // Whether this scheduler does not run the job, because the nodes store a newer schedule for it,
@@ -59,7 +55,14 @@ class ScheduledJob {
   bool is_standing_by() const { return is_standing_by_; }
   // Returns a user whose job of this name is ignored because the name belongs to somebody else, or
   // "" (J19).
-  std::string ConflictingUser() const;
+  std::string ConflictingUser() const { return ownership_.ConflictingUser(spec_); }
+  // Whether this scheduler stands by although it has the job enabled, and no operator has paused or
+  // retired the job. The health check reports that if it lasts (J7).
+  bool is_kept_from_running() const {
+    return is_standing_by_ && owes_times_of_standby_ && !state_.pause().paused;
+  }
+  // The ID of the scheduler that had the job before, on the same host and path, or "" (J17).
+  const std::string& predecessor_id() const { return predecessor_id_; }
   // Whether a quorum's job records have the time of this scheduler's last start or reload.
   bool is_last_reload_recorded() const {
     return last_handled_reload_at_ == schedulers_.self.loaded_at;
@@ -119,34 +122,19 @@ class ScheduledJob {
   // loaded. They show whether the job was missing from the jobs file for a while, in which case the
   // runs from that period are not caught up.
   bool MustWaitForHeartbeats(JobTime now) const;
+  // Notes which scheduler had the job before this one, and warns if it belongs to another group.
+  void NotePreviousScheduler();
   // If the job was removed from its file and has been added again, keeps it from catching up on the
   // runs in between (J17).
-  void PreventCatchUpAfterRemoval();
+  void PreventCatchUpAfterRemoval(JobTime now);
 
-  // Whether the nodes store a different owner under this job's name. An owner is a user with a
-  // crontab, or the system.
-  bool IsNameStoredForOtherOwner() const;
-  // Whether this job may take over its name from the user whose job has it. A job from a system
-  // file wins against any crontab, and one from root's crontab wins against other users (J19).
-  bool OutranksOwner() const;
-  // If this scheduler has jobs of this name from several unprivileged users, switches to the job of
-  // the user who owns the stored schedule. So that user keeps the name, also after a restart (J19).
-  void SwitchToOwnersDefinition();
   // Whether this job comes from a user's crontab, and is ignored because a system file or
   // another user may still have a job of its name (J19).
   bool MustYieldName(const JobNodes& nodes);
-  // Whether it is too early to reuse the name of a job that an operator has just retired (switched
-  // off). That job's scheduler is alive and may not have noticed yet, so it would take the name
-  // back.
-  bool IsTooEarlyToReuseName(const JobNodes& nodes) const;
   // Ignores this job, because its name belongs to another user or a system file. Logs the conflict.
   NextStep YieldNameToOwner();
   // Neither runs the job nor changes its record, which belongs to another user or a system file.
   NextStep StandByForOtherOwner();
-  // Begins to take over the job's name from another user's job, because system files and root's
-  // crontab have priority (J19). The job record changes later, in RegisterSchedule() and
-  // RecordReloadAndResponsibility().
-  void DisplaceOwner();
   // Begins to take the name for a user's job, if its previous owner has given the name up (J19).
   void TakeNameIfAbandoned(JobTime now);
   // Clears the stored schedule. The newer of two schedules wins, so the empty one is dated 1 ms
@@ -161,6 +149,8 @@ class ScheduledJob {
   bool MustBecomeResponsible() const;
   // Whether all schedulers that had the stored schedule are gone, so that it may be replaced (J16).
   bool IsStoredScheduleAbandoned(const JobNodes& nodes);
+  // Prepares to replace an abandoned schedule with this scheduler's (J16).
+  void EndStandby(JobTime now);
 
   // Stores this scheduler's schedule if the nodes have a different one. Otherwise decides whether
   // to start, put off or give up the oldest outstanding run. A quorum must have answered. `now` is
@@ -190,22 +180,11 @@ class ScheduledJob {
   // Makes `time` the scheduled time that the job works on. A new time resets `pending_run_`.
   void SetPendingTime(JobTime time);
   bool IsCurrentAttempt(std::uint64_t id) const;
-  // Returns the first moment after `time` at which a run is due, including the job's delay.
-  JobTime NextDueAfter(JobTime time) const;
-
   // Reports what is new in the job record: the runs of other hosts, and the times without a run.
   void ReportOutcomes();
-  // Whether a log line is written again if it equals the previous one: never, or ever more rarely.
-  enum class LogRepeat { kNever, kWithBackoff };
-  // Writes a line to the log, unless it equals the previous line. With LogRepeat::kWithBackoff, an
-  // equal line is written again when later runs are due, ever more rarely. Lines with the same
-  // nonempty `topic` count as equal, whatever their text.
-  void Log(const std::string& text, LogRepeat repeat, const std::string& topic = "");
-  // Returns the earliest time at which the last log line may be written again.
-  JobTime NextLogRepeatAt() const;
 
   JobHost& host_;                      // Provides the clock, and parses stored schedules.
-  JobRunner& runner_;                  // Runs the job, and writes the log.
+  JobRunner& runner_;                  // Runs the job.
   const KnownSchedulers& schedulers_;  // This scheduler, and the heartbeats of all schedulers.
 
   // The job's definition, as this scheduler has it.
@@ -217,7 +196,7 @@ class ScheduledJob {
   bool has_checked_for_removal_ = false;
   JobTime first_synced_at_ = kJobNever;  // When the job was first read from a quorum.
   // Runs that were due before this time are not caught up, because the job was missing from its
-  // file at the time (J17).
+  // file at the time (J17), or had another schedule (J16).
   JobTime no_catch_up_before_{};
   // The time of the scheduler's latest start or reload that this job has dealt with. Normally that
   // means that a quorum has stored it in the job record. Nothing is stored for a job that was never
@@ -229,18 +208,12 @@ class ScheduledJob {
   // Whether an operator has retired the job, or another host has disabled it, since this scheduler
   // last loaded it.
   bool was_retired_ = false;
+  // Whether the times that this scheduler's schedule has had during its standby need an outcome,
+  // once that schedule is registered (J16).
+  bool owes_times_of_standby_ = false;
+  std::string predecessor_id_;
 
-  // The jobs of the same name that this scheduler has from other users' crontabs. Of all jobs with
-  // one name, only one runs (J19).
-  std::vector<JobSpec> same_name_jobs_;
-  // The scheduler that lost this job's name to this one, if it runs an older Holdfast version. Such
-  // versions do not report name conflicts, so this scheduler reports the conflict instead.
-  std::optional<ResponsibleScheduler> displaced_scheduler_;
-  // Whether this job is ignored, because its name belongs to another user or a system file.
-  bool is_name_taken_ = false;
-  // If another job has this job's name: the scheduler that was last known to run that other job.
-  std::optional<ResponsibleScheduler> scheduler_holding_name_;
-
+  JobOwnership ownership_;
   JobState state_;  // This scheduler's copy of the job record.
   // The range of scheduled times whose runs are being given up. The nodes are to refuse them.
   std::optional<JobGap> gap_to_give_up_;
@@ -252,14 +225,7 @@ class ScheduledJob {
   // This scheduler's runs of the job that are in progress, by the ID of their attempt.
   std::map<std::uint64_t, StartedRun> own_runs_;
 
-  // The scheduled times that this scheduler has run, so that it does not report them as run
-  // elsewhere. ReportOutcomes() removes those up to `outcomes_reported_up_to_`.
-  std::vector<JobTime> times_run_here_;
-  // The outcomes of all runs up to this scheduled time have been reported.
-  std::optional<JobTime> outcomes_reported_up_to_;
-  std::size_t last_log_hash_ = 0;  // Identifies the last log line, so that it is not repeated.
-  JobTime last_logged_at_{};
-  milliseconds log_repeat_interval_{0};  // The least time until the last log line is written again.
+  JobReporter reporter_;
 };
 
 }  // namespace holdfast::core

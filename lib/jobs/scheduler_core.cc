@@ -20,16 +20,14 @@ constexpr milliseconds kLongestPeriodicWorkInterval{10'000};
 // While nodes fail, BeginPeriodicSyncBatch() and the heartbeat are repeated at this shorter
 // interval.
 constexpr milliseconds kIntervalWhileNodesFail{1'000};
-// All schedulers' heartbeats share one key, so the next three constants limit the size of each.
+// All schedulers' heartbeats share one key, so the next four constants limit the size of each.
 constexpr std::size_t kLongestFileName = 300;
-// Further conflicts about job names are reported once the first ones are resolved.
-constexpr std::size_t kMostReportedConflicts = 20;
+constexpr std::size_t kLongestGroupName = 64;
+// Further name conflicts, and further jobs on standby, are reported once the first are resolved.
+constexpr std::size_t kMostReportedJobs = 20;
 constexpr std::size_t kLongestUserName = 32;
 // If a job's record could not be written to all nodes that answered, that is retried this soon.
 constexpr milliseconds kIncompleteSyncRetryDelay{200};
-// The least time between two log lines about an outage. On a lossy network, the quorum comes and
-// goes with each sync.
-constexpr milliseconds kOutageLogInterval{10'000};
 
 // Locks may be spread over several groups of nodes. The heartbeats are stored on the first group.
 constexpr int kHeartbeatGroup = 0;
@@ -51,11 +49,30 @@ class SchedulerCore::ReentryCheck {
   bool& is_in_call_;
 };
 
+SchedulerCore::SchedulerCore(JobHost& host, JobRunner& runner, SchedulerCoreOptions options)
+    : host_(host),
+      runner_(runner),
+      options_(std::move(options)),
+      retirer_(host, runner, schedulers_, [this](const std::string& name) { return HasJob(name); }),
+      node_watch_(host, runner) {}
+
+bool SchedulerCore::HasJob(const std::string& name) const {
+  const auto found = entries_.find(name);
+  return found != entries_.end() && !found->second.is_removed;
+}
+
 void SchedulerCore::StartHeartbeat(std::string id, SchedulerRecord self) {
   const ReentryCheck check(*this);
   self.host = Printable(self.host);
   self.file = Printable(self.file, kLongestFileName);
+  self.group = schedulers_.self.scheduler.group;
   schedulers_.self = {std::move(id), std::move(self)};
+  have_jobs_changed_ = true;
+}
+
+void SchedulerCore::SetGroup(std::string_view group) {
+  const ReentryCheck check(*this);
+  schedulers_.self.scheduler.group = Printable(group, kLongestGroupName);
   have_jobs_changed_ = true;
 }
 
@@ -87,6 +104,7 @@ void SchedulerCore::Remove(const std::string& name) {
   JobEntry& entry = found->second;
   entry.is_removed = true;
   entry.job.OnRemoved();
+  retirer_.OnJobRemoved(name);
   have_jobs_changed_ = true;
   EraseIfRemovedAndIdle(entry);
 }
@@ -101,7 +119,7 @@ void SchedulerCore::OnReconnected(std::string key_prefix, milliseconds max_ttl) 
   Assert(!is_syncing(), "the nodes do not change during a sync");
   options_.key_prefix = std::move(key_prefix);
   options_.max_ttl = max_ttl;
-  unhealthy_groups_.clear();
+  node_watch_.OnReconnected();
   last_heartbeat_at_ = {};
   SyncAllSoon();
 }
@@ -139,7 +157,7 @@ JobTime SchedulerCore::Advance() {
   const JobTime now = host_.Now();
   const milliseconds work_interval =
       std::min(options_.max_ttl / 3,
-               unhealthy_groups_.empty() ? kLongestPeriodicWorkInterval : kIntervalWhileNodesFail);
+               node_watch_.is_healthy() ? kLongestPeriodicWorkInterval : kIntervalWhileNodesFail);
   if (have_jobs_changed_) {
     have_jobs_changed_ = false;
     NoteStartOrReload();
@@ -154,6 +172,7 @@ JobTime SchedulerCore::Advance() {
   SyncJobsWithQueuedRun();
   SyncDueJobs();
   ContinuePeriodicSync();
+  if (!is_stopped_) retirer_.Advance(options_.key_prefix);
   const bool may_start_sync = !sync_timers_.empty() && syncs_in_progress_ < kMostSyncsInProgress;
   const JobTime next_sync_at = may_start_sync ? sync_timers_.begin()->first : kJobNever;
   return std::min({next_heartbeat_at, last_periodic_work_at_ + work_interval, next_sync_at});
@@ -206,6 +225,7 @@ void SchedulerCore::NoteStartOrReload() {
   SchedulerHeartbeat& self = schedulers_.self;
   self.scheduler.jobs = names.size();
   self.job_name_sample = SampleOfJobNames(names);
+  self.job_set_hash = HashOfJobSet(names);
   self.loaded_at = std::max(host_.Now(), self.loaded_at + milliseconds(1));
 }
 
@@ -240,8 +260,12 @@ void SchedulerCore::SendHeartbeat() {
   Assert(!is_sending_heartbeat_, "one heartbeat is in progress at most");
   SchedulerHeartbeat heartbeat = schedulers_.self;
   heartbeat.loaded_at = announced_loaded_at_;
+  heartbeat.scheduler.standing_by = CountStandingBy();
   for (const auto& [name, entry] : entries_) {
-    if (entry.job.is_standing_by()) ++heartbeat.scheduler.standing_by;
+    if (entry.job.is_kept_from_running() && heartbeat.jobs_on_standby.size() < kMostReportedJobs) {
+      heartbeat.jobs_on_standby.insert(HashOfJobName(name));
+    }
+    if (heartbeat.predecessor_id.empty()) heartbeat.predecessor_id = entry.job.predecessor_id();
   }
   reported_name_conflicts_ = JobNameConflicts();
   heartbeat.conflicts = reported_name_conflicts_;
@@ -256,7 +280,16 @@ void SchedulerCore::OnHeartbeatAnswered(const QueryResult& result) {
   Assert(is_sending_heartbeat_, "a heartbeat is answered once");
   is_sending_heartbeat_ = false;
   --syncs_in_progress_;
+  const bool was_unlisted = schedulers_.heartbeats.IsUnlisted(schedulers_.self.id);
   schedulers_.heartbeats = Heartbeats(result);
+  if (!was_unlisted && schedulers_.heartbeats.IsUnlisted(schedulers_.self.id)) {
+    runner_.OnLogLine(
+        "",
+        "warning: the servers have no room for the heartbeat of this scheduler. Its "
+        "jobs run, but the health check cannot tell whether it is alive. Use shorter paths, or "
+        "another key prefix for some services");
+  }
+  if (!is_stopped_) retirer_.OnHeartbeatsRead();
   if (schedulers_.heartbeats.has_quorum()) {
     schedulers_.heartbeats_succeed_since =
         std::min(schedulers_.heartbeats_succeed_since, host_.Now());
@@ -274,7 +307,7 @@ std::map<std::uint64_t, std::string> SchedulerCore::JobNameConflicts() const {
     const std::string user = entry.job.ConflictingUser();
     if (entry.is_removed || user.empty()) continue;
     conflicts[HashOfJobName(name)] = Printable(user, kLongestUserName);
-    if (conflicts.size() == kMostReportedConflicts) break;
+    if (conflicts.size() == kMostReportedJobs) break;
   }
   return conflicts;
 }
@@ -312,7 +345,7 @@ void SchedulerCore::StartSync(JobEntry& entry, bool reserves_attempt) {
             entry.is_syncing = false;
             --syncs_in_progress_;
             if (reserves_attempt) --reserved_attempt_count_;
-            TrackNodeRestartsAndHealth(group, result.nodes);
+            OnNodesAnswered(group, result.nodes);
             OnSynced(entry, result);
           });
 }
@@ -350,73 +383,20 @@ void SchedulerCore::OnSynced(JobEntry& entry, const JobSyncResult& result) {
   SetSyncTime(entry, entry.needs_another_sync ? now : std::max(next.sync_at, now));
 }
 
-void SchedulerCore::TrackNodeRestartsAndHealth(int group, const JobNodes& nodes) {
-  std::vector<std::string>& incarnations = node_incarnations_[group];
-  const bool is_first_sync = incarnations.empty();
-  incarnations.resize(std::max(incarnations.size(), nodes.all().size()));
-  int open_count = 0;
-  for (std::size_t i = 0; i < nodes.all().size(); ++i) {
-    const JobNode& node = nodes.all()[i];
-    if (node.is_open) ++open_count;
-    if (node.needs_data_loss_check) needs_readmission_ = true;
-    const bool has_changed = incarnations[i] != node.incarnation;
-    incarnations[i] = node.incarnation;
-    // A node that has restarted or returned needs the records of all jobs before the next node
-    // restarts, so all jobs are synced at once (J1).
-    if (has_changed && !node.incarnation.empty() && !is_first_sync) {
-      periodic_syncs_left_ = entries_.size();
-    }
-  }
-  // A node that could vote when it was read counts as healthy, even if a write has failed since.
-  // Otherwise a node that refuses writes would seem to come and go.
-  if (open_count < nodes.quorum()) {
-    unhealthy_groups_[group] = NodeHealth::kNoQuorum;
-  } else if (open_count < std::ssize(nodes.all())) {
-    unhealthy_groups_[group] = NodeHealth::kSomeNodesFail;
-  } else {
-    unhealthy_groups_.erase(group);
-  }
-  LogHealthChange(group, nodes);
+void SchedulerCore::OnNodesAnswered(int group, const JobNodes& nodes) {
+  if (std::ranges::any_of(nodes.all(), &JobNode::needs_data_loss_check)) needs_readmission_ = true;
+  // A node that has restarted or returned needs the records of all jobs before the next node
+  // restarts, so all jobs are synced at once (J1).
+  if (node_watch_.DetectRestart(group, nodes)) periodic_syncs_left_ = entries_.size();
+  node_watch_.UpdateHealth(group, nodes);
 }
 
-void SchedulerCore::LogHealthChange(int group, const JobNodes& nodes) {
-  NodeHealth health = NodeHealth::kAllNodesVote;
-  for (const auto& [unhealthy_group, its_health] : unhealthy_groups_) {
-    health = std::max(health, its_health);
+std::size_t SchedulerCore::CountStandingBy() const {
+  std::size_t count = 0;
+  for (const auto& [name, entry] : entries_) {
+    if (!entry.is_removed && entry.job.is_standing_by()) ++count;
   }
-  if (health < logged_health_) {
-    LogRecovery(health, nodes);
-    return;
-  }
-  // Log lines about failing nodes are rate-limited. But a loss of the quorum is logged at once if
-  // the last such line only said that some nodes fail.
-  const bool was_logged_recently =
-      std::chrono::abs(host_.Now() - failure_logged_at_) < kOutageLogInterval;
-  const bool may_log = !was_logged_recently || health > last_logged_failure_level_;
-  if (health == logged_health_ || !may_log || !unhealthy_groups_.contains(group)) return;
-  logged_health_ = health;
-  last_logged_failure_level_ = health;
-  failure_logged_at_ = host_.Now();
-  const std::string first_use_wait = nodes.FirstUseWaitText();
-  if (!first_use_wait.empty()) {
-    runner_.OnLogLine("", "jobs are waiting: " + first_use_wait);
-    return;
-  }
-  const char* const lead =
-      health == NodeHealth::kNoQuorum ? "no job can start: " : "jobs go on, but ";
-  runner_.OnLogLine("", lead + nodes.WhyNodesDoNotVote());
-}
-
-void SchedulerCore::LogRecovery(NodeHealth health, const JobNodes& nodes) {
-  const bool had_quorum = logged_health_ != NodeHealth::kNoQuorum;
-  logged_health_ = health;
-  if (nodes.all().size() == 1) {
-    runner_.OnLogLine("", "the server grants locks, so jobs start again");
-  } else if (had_quorum) {
-    runner_.OnLogLine("", "all servers can vote again");
-  } else {
-    runner_.OnLogLine("", "enough servers can vote, so jobs start again");
-  }
+  return count;
 }
 
 bool SchedulerCore::IsAtMaxRunning(std::size_t reserved) const {

@@ -17,7 +17,9 @@
 #include <vector>
 
 #include "jobs/job_host.h"
+#include "jobs/job_retirer.h"
 #include "jobs/job_sync.h"
+#include "jobs/node_watch.h"
 #include "jobs/scheduled_job.h"
 
 namespace holdfast::core {
@@ -36,12 +38,14 @@ struct SchedulerCoreOptions {
 // a destructor cannot throw.
 class SchedulerCore {
  public:
-  SchedulerCore(JobHost& host, JobRunner& runner, SchedulerCoreOptions options)
-      : host_(host), runner_(runner), options_(std::move(options)) {}
+  SchedulerCore(JobHost& host, JobRunner& runner, SchedulerCoreOptions options);
 
   // Starts the heartbeat. Put() the first jobs before the next Advance(), or other schedulers
   // conclude that they were removed from this scheduler's file.
   void StartHeartbeat(std::string id, SchedulerRecord self);
+  // Names the schedulers that should have the same jobs, or "" (J17). It counts as a reload, so
+  // Put() all jobs before the next Advance().
+  void SetGroup(std::string_view group);
   // Sets whether some job definitions could not be read. While that is so, the heartbeat does not
   // announce a reload, so nobody concludes that the missing jobs were removed (J17).
   void SetHasUnreadableJobs(bool is_incomplete);
@@ -58,10 +62,13 @@ class SchedulerCore {
   // Starts no further runs. The ends of the runs in progress are still recorded.
   void Stop();
   // After Stop() and Advance(): whether nothing is in progress or left to record.
-  bool is_idle() const { return attempts_.empty() && syncs_in_progress_ == 0; }
+  bool is_idle() const { return attempts_.empty() && !is_syncing(); }
+
+  // Returns for how many jobs this scheduler stands by.
+  std::size_t CountStandingBy() const;
 
   // Whether a job's SyncJob() or a heartbeat is waiting for the nodes' answers.
-  bool is_syncing() const { return syncs_in_progress_ > 0; }
+  bool is_syncing() const { return syncs_in_progress_ > 0 || retirer_.is_waiting(); }
   // Call this when the host has connected again, perhaps to other nodes. All jobs are then synced
   // with these nodes. is_syncing() must be false.
   void OnReconnected(std::string key_prefix, milliseconds max_ttl);
@@ -100,8 +107,6 @@ class SchedulerCore {
     // Whether the job's due run is queued until fewer attempts are in progress.
     bool has_queued_run = false;
   };
-  // How many nodes can vote: all, a quorum, or fewer. A later value is worse.
-  enum class NodeHealth { kAllNodesVote, kSomeNodesFail, kNoQuorum };
   // An attempt to acquire a job's lock and run the job. It lasts until that run has ended.
   struct Attempt {
     JobEntry* entry = nullptr;  // The job.
@@ -109,6 +114,7 @@ class SchedulerCore {
   };
   class ReentryCheck;  // Asserts that no callback calls back into the scheduler.
 
+  bool HasJob(const std::string& name) const;
   // Sets when the job's record is next merged with the nodes' copies. kJobNever cancels that.
   void SetSyncTime(JobEntry& entry, JobTime time);
   // Makes a merge of the job's record with the nodes' copies due at once. One that is in progress
@@ -149,14 +155,8 @@ class SchedulerCore {
   // the name to the user whose job is ignored.
   std::map<std::uint64_t, std::string> JobNameConflicts() const;
 
-  // Records which nodes of `group` have restarted and which can vote, going by their latest
-  // answers.
-  void TrackNodeRestartsAndHealth(int group, const JobNodes& nodes);
-  // Logs a change in how many nodes can vote, in the group that is worst off. `nodes` are the
-  // answers of `group` to the sync that has just ended.
-  void LogHealthChange(int group, const JobNodes& nodes);
-  // Logs that more nodes can vote than the log last said.
-  void LogRecovery(NodeHealth health, const JobNodes& nodes);
+  // Reacts to nodes of `group` that have restarted or lost their data, going by a sync's answers.
+  void OnNodesAnswered(int group, const JobNodes& nodes);
 
   // Whether the attempts in progress, plus `reserved` future ones, have reached `max_running`.
   bool IsAtMaxRunning(std::size_t reserved = 0) const;
@@ -209,15 +209,8 @@ class SchedulerCore {
   std::size_t periodic_syncs_left_ = 0;
   JobTime last_periodic_work_at_{};  // When BeginPeriodicSyncBatch() last ran.
 
-  // The last JobNode::incarnation of each node, which changes when the node restarts. Jobs may be
-  // sharded over several groups of nodes, and the key is the group's number.
-  std::map<int, std::vector<std::string>> node_incarnations_;
-  std::map<int, NodeHealth> unhealthy_groups_;  // The groups in which some node does not vote.
-  NodeHealth logged_health_ = NodeHealth::kAllNodesVote;  // What the log last said about the nodes.
-  // The severity of the last failure that was logged. Unlike `logged_health_`, it stays after a
-  // recovery, so that a recurring failure is not logged each time.
-  NodeHealth last_logged_failure_level_ = NodeHealth::kAllNodesVote;
-  JobTime failure_logged_at_{};  // When that line was written.
+  JobRetirer retirer_;
+  NodeWatch node_watch_;
   // Whether some node has lost its data, and will not vote until JobHost::ReadmitNodes() is called.
   bool needs_readmission_ = false;
 

@@ -283,6 +283,7 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
         if (const auto self = weak.lock()) self->OnJobChanged(job);
       });
     });
+    scheduler_->SetGroup(jobs().options().group);
     scheduler_->StartHeartbeat(jobs().options().source);
     net::AwaitStop(setup_.strand, {stop_.token()}, [self = shared_from_this()] { self->Stop(); });
     net::AwaitStop(

@@ -24,6 +24,9 @@ constexpr std::chrono::seconds kTimeToReportOverlap{1};
 // A run counts as stuck once it has kept this many later runs from starting.
 constexpr int kDelayedRunsUntilStuck = 3;
 
+// However short `overdue_after` is, a scheduler may stand by for this long, as it does in a deploy.
+constexpr std::chrono::milliseconds kShortestReportedStandby{30'000};
+
 OutcomeKind KindOfRun(const JobRecord::Run& run, bool holds_lock) {
   if (!run.ended) return holds_lock || run.overlaps ? OutcomeKind::kRunning : OutcomeKind::kUnknown;
   return run.outcome.empty() || run.outcome == "ok" ? OutcomeKind::kSucceeded
@@ -117,28 +120,61 @@ std::optional<JobProblem> ProblemOfSchedule(const JobRecord& job,
 }
 
 std::optional<JobProblem> ProblemOfSchedulers(const JobRecord& job) {
-  if (!job.schedule || !job.schedule->unattended_since || job.paused_since) return std::nullopt;
-  return JobProblem{ProblemKind::kUnattended, job.name,
-                    absl::StrCat("no scheduler has had the job since ",
-                                 core::JobTimeText(*job.schedule->unattended_since),
-                                 ". Start one, or retire the job (holdfast jobs retire)")};
+  if (!job.schedule || job.paused_since) return std::nullopt;
+  if (job.schedule->unmonitored_since) {
+    return JobProblem{ProblemKind::kUnmonitored, job.name,
+                      "the heartbeats of the schedulers have reached their limit of 60,000 bytes, "
+                      "so it is unknown whether one still has the job. Use shorter paths, or "
+                      "another key prefix for some services"};
+  }
+  if (!job.schedule->unattended_since) return std::nullopt;
+  return JobProblem{
+      ProblemKind::kUnattended, job.name,
+      absl::StrCat("no scheduler has had the job since ",
+                   core::JobTimeText(*job.schedule->unattended_since),
+                   ". Start one, or retire the job (holdfast jobs retire). For deleted "
+                   "jobs to retire by themselves, give their schedulers a `group`")};
+}
+
+std::optional<JobProblem> ProblemOfStandby(const JobRecord& job,
+                                           std::chrono::milliseconds overdue_after) {
+  if (!job.standby || job.paused_since) return std::nullopt;
+  const JobRecord::Standby& standby = *job.standby;
+  if (job.read_at - standby.since <= std::max(overdue_after, kShortestReportedStandby)) {
+    return std::nullopt;
+  }
+  const std::string file = standby.file.empty() ? "" : " (" + standby.file + ")";
+  const char* const state = standby.is_certain
+                                ? " has the job enabled but does not run it"
+                                : " is of version 1.0.0 and stands by, probably for this job";
+  const char* const cause = job.schedule ? "registered a different schedule" : "disabled the job";
+  return JobProblem{
+      ProblemKind::kStandby, job.name,
+      absl::StrCat("the scheduler on ", standby.host, file, state, ": another one ", cause, " at ",
+                   core::JobTimeText(standby.since),
+                   ". If they are different jobs, rename one. Otherwise give all schedulers the "
+                   "same definition, and reload them")};
 }
 
 std::optional<JobProblem> ProblemOfLongRun(const JobRecord& job,
                                            std::chrono::milliseconds min_duration) {
   if (!job.schedule || !job.running || job.runs.empty() || job.paused_since) return std::nullopt;
   const JobRecord::Run& run = job.runs.front();
+  const std::chrono::milliseconds time_limit = job.schedule->time_limit;
+  if (job.read_at - run.began <= time_limit) return std::nullopt;
   const auto delay = job.schedule->delay;
   const int delayed_runs = detail::CountJobTimes(job, std::max(run.planned, run.began - delay),
                                                  job.read_at - delay, kDelayedRunsUntilStuck);
   if (delayed_runs < kDelayedRunsUntilStuck || job.read_at - run.began < min_duration) {
     return std::nullopt;
   }
-  return JobProblem{ProblemKind::kStuck, job.name,
-                    absl::StrCat("the run of ", core::JobTimeText(run.planned), " by ", run.owner,
-                                 " has kept later runs from starting for ",
-                                 core::FormatDuration(job.read_at - run.began),
-                                 ". End it, and give the job a timeout or a longer interval")};
+  return JobProblem{
+      ProblemKind::kStuck, job.name,
+      absl::StrCat(
+          "the run of ", core::JobTimeText(run.planned), " by ", run.owner,
+          " has kept later runs from starting for ", core::FormatDuration(job.read_at - run.began),
+          time_limit.count() > 0 ? ", despite its timeout. End it"
+                                 : ". End it, and give the job a timeout or a longer interval")};
 }
 
 std::optional<JobProblem> ProblemOfOwners(const JobRecord& job) {
@@ -186,10 +222,27 @@ std::vector<JobOutcome> JobOutcomes(const JobRecord& job) {
 }
 
 std::optional<JobOutcome> DecisiveOutcome(const JobRecord& job) {
+  // A successful repeat makes up only for the times up to the one that it repeats.
+  std::optional<JobOutcome> repeat;
+  std::optional<JobRecord::Time> repeated_up_to;
   for (JobOutcome& outcome : JobOutcomes(job)) {
-    if (IsDecisive(job, outcome)) return std::move(outcome);
+    if (!IsDecisive(job, outcome)) continue;
+    const bool has_succeeded = outcome.kind == OutcomeKind::kSucceeded;
+    const bool is_repeat = outcome.run && outcome.run->trigger == Trigger::kRepeat;
+    if (is_repeat && has_succeeded) {
+      repeated_up_to = std::max(repeated_up_to, outcome.run->repeat_of);
+      if (!repeat) repeat = std::move(outcome);
+      continue;
+    }
+    const JobRecord::Time time =
+        is_repeat ? outcome.run->repeat_of.value_or(outcome.last) : outcome.last;
+    // The history shows whole seconds, and an operator copies the time from there.
+    const JobRecord::Time shown_time = std::chrono::floor<std::chrono::seconds>(time);
+    const bool is_made_up_for = repeat && (has_succeeded || shown_time <= repeated_up_to);
+    if (!is_made_up_for) return std::move(outcome);
+    if (!is_repeat) break;
   }
-  return std::nullopt;
+  return repeat;
 }
 
 std::vector<JobRecord::Time> NextJobStarts(const JobRecord& job, std::size_t count) {
@@ -202,8 +255,11 @@ std::vector<JobRecord::Time> NextJobStarts(const JobRecord& job, std::size_t cou
   // puts them in the future.
   const JobRecord::Time from =
       std::max(job.read_at, schedule.due.value_or(job.read_at) - std::chrono::seconds(1));
-  auto time = std::chrono::floor<std::chrono::seconds>(
-      std::max(from - schedule.delay, job.blocked_until.value_or(JobRecord::Time())));
+  const JobRecord::Time refused_up_to =
+      std::max({schedule.closed_up_to, job.blocked_until.value_or(JobRecord::Time()),
+                job.forgotten_up_to.value_or(JobRecord::Time())});
+  auto time =
+      std::chrono::floor<std::chrono::seconds>(std::max(from - schedule.delay, refused_up_to));
   while (starts.size() < count) {
     time = times->After(time);
     if (time == std::chrono::sys_seconds::max()) break;
@@ -235,6 +291,7 @@ std::vector<JobProblem> CheckJob(const JobRecord& job, const JobCheckOptions& op
   };
   add(ProblemOfMissingJob(job, options));
   add(ProblemOfOwners(job));
+  add(ProblemOfStandby(job, options.overdue_after));
   if (IsRetiredJob(job)) return problems;
   add(ProblemOfOutcome(job));
   add(ProblemOfSchedule(job, options.overdue_after));

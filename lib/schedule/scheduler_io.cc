@@ -14,8 +14,18 @@
 #include "net/system.h"
 
 namespace holdfast::detail {
+namespace {
 
 using std::chrono::seconds;
+
+absl::StatusOr<std::vector<std::string>> NamesOf(const absl::StatusOr<JobList>& list) {
+  if (!list.ok()) return list.status();
+  std::vector<std::string> names;
+  for (const JobRecord& job : list->jobs) names.push_back(job.name);
+  return names;
+}
+
+}  // namespace
 
 seconds DelayOf(std::string_view job, seconds spread) {
   if (spread.count() <= 0) return seconds(0);
@@ -35,13 +45,20 @@ core::JobSpec SpecOf(const std::string& name, const std::optional<CronTimes>& ti
           .overlap = options.overlap,
           .missed = options.missed,
           .lost_votes_policy = options.unknown,
-          .origin = origin};
+          .origin = origin,
+          .time_limit = options.max_run};
 }
 
 SchedulerIo::SchedulerIo(const asio::any_io_executor& strand, Client client,
                          core::JobRunner& runner, std::size_t max_running)
     : strand_(strand), scheduler_(*this, runner, {.max_running = max_running}), timer_(strand) {
+  address_->scheduler = this;
   UseClient(std::move(client));
+}
+
+SchedulerIo::~SchedulerIo() {
+  const std::lock_guard lock(address_->mutex);
+  address_->scheduler = nullptr;
 }
 
 void SchedulerIo::UseClient(Client client) {
@@ -122,8 +139,9 @@ void SchedulerIo::Advance() {
   if (!client_) return;
   const core::JobTime advance_at = scheduler_.Advance();
   timer_.expires_after(advance_at - std::chrono::system_clock::now());
-  timer_.async_wait([this, alive = std::weak_ptr(alive_)](const asio::error_code& error) {
-    if (!error && !alive.expired()) Wake();
+  timer_.async_wait([address = address_](const asio::error_code& error) {
+    // This handler may already be queued when the scheduler is destroyed.
+    if (!error && address->scheduler != nullptr) address->scheduler->Wake();
   });
 }
 
@@ -151,6 +169,22 @@ void SchedulerIo::Send(int group, core::Query query, core::QueryDone done) {
                              core::Engine& engine, core::TimePoint now) mutable {
     engine.Run(std::move(query), std::move(post_result), now);
   });
+}
+
+// A scan of a large cache may take minutes, so the scheduler may be gone before it ends.
+void SchedulerIo::ListJobs(core::JobNamesDone done) {
+  auto on_listed = [address = address_,
+                    done = std::move(done)](absl::StatusOr<JobList> list) mutable {
+    const std::lock_guard lock(address->mutex);
+    if (address->scheduler == nullptr) return;
+    asio::post(address->scheduler->strand_,
+               [address, done = std::move(done), names = NamesOf(list)]() mutable {
+                 if (address->scheduler == nullptr) return;
+                 done(std::move(names));
+                 address->scheduler->Wake();
+               });
+  };
+  AdminCalls::ListJobs(state(), std::move(on_listed));
 }
 
 // The probe asks each node for a lock. A node that has lost its data refuses, and that makes the

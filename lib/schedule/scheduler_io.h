@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -46,9 +47,12 @@ class SchedulerIo final : private core::JobHost {
   SchedulerIo(asio::io_context& io, Client client, core::JobRunner& runner, std::size_t max_running)
       : SchedulerIo(io.get_executor(), std::move(client), runner, max_running) {}
 
+  ~SchedulerIo() override;
+
   // SchedulerCore describes the functions that have the same names there. `file` is where the jobs
   // are defined.
   void StartHeartbeat(const std::string& file);
+  void SetGroup(std::string_view group) { scheduler_.SetGroup(group); }
   void SetHasUnreadableJobs(bool is_incomplete) { scheduler_.SetHasUnreadableJobs(is_incomplete); }
   void Put(core::JobSpec spec, core::JobTime defined_at, std::vector<core::JobSpec> rivals = {});
   void Remove(const std::string& name);
@@ -60,6 +64,7 @@ class SchedulerIo final : private core::JobHost {
   bool is_idle() const {
     return connecting_clients_ == 0 && !is_advance_posted_ && scheduler_.is_idle();
   }
+  std::size_t CountStandingBy() const { return scheduler_.CountStandingBy(); }
 
   bool MayStartRun(std::uint64_t attempt) { return scheduler_.MayStartRun(attempt); }
   void OnRunStartedOrEnded(std::uint64_t attempt, const core::StartedRun& run);
@@ -69,10 +74,17 @@ class SchedulerIo final : private core::JobHost {
   void Wake();
 
  private:
+  // Lets callbacks that may come after the scheduler's end find it, also on the client's thread.
+  struct Address {
+    std::mutex mutex;
+    SchedulerIo* scheduler = nullptr;  // Null once it is destroyed.
+  };
+
   core::JobTime Now() override { return UnixNow(); }
   core::NextJobTime ParseStoredSchedule(const std::string& times) override;
   int GroupOf(const std::string& job) override;
   void Send(int group, core::Query query, core::QueryDone done) override;
+  void ListJobs(core::JobNamesDone done) override;
   void ReadmitNodes() override;
 
   void Advance();
@@ -84,9 +96,8 @@ class SchedulerIo final : private core::JobHost {
   std::optional<Client> next_client_;  // Replaces `client_` once no sync is in progress.
   core::SchedulerCore scheduler_;
   asio::steady_timer timer_;
-  // The timer's handler may already be queued when this object is destroyed. It detects that with a
-  // weak pointer to this member.
-  const std::shared_ptr<const bool> alive_ = std::make_shared<const bool>(true);
+  // It is changed only on the strand, so handlers on the strand read it without the mutex.
+  const std::shared_ptr<Address> address_ = std::make_shared<Address>();
   std::function<void()> on_idle_;
   int connecting_clients_ = 0;  // How many clients are still trying to connect to their nodes.
   int last_client_number_ = 0;  // Numbers the calls of UseClient(), so that the last one wins.

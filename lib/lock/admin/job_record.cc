@@ -62,6 +62,9 @@ JobRecord::Schedule ScheduleOf(core::JobState state) {
   if (state.responsible_scheduler() != nullptr) {
     schedule.origin = state.responsible_scheduler()->origin;
   }
+  schedule.time_limit = state.time_limit();
+  const core::JobTime resumed_at = state.pause().paused ? core::JobTime() : state.pause().at;
+  schedule.closed_up_to = std::max(state.LatestDecidedTime(), resumed_at);
   return schedule;
 }
 
@@ -69,14 +72,17 @@ JobRecord::Schedule ScheduleOf(core::JobState state) {
 // schedulers have dropped from their files is reported as retired instead (J17).
 void AddSchedule(const core::JobState& state, const core::Heartbeats& heartbeats, JobRecord& job) {
   core::SchedulerAbsence absence = heartbeats.AbsenceOf(state).value_or(core::SchedulerAbsence());
-  if ((absence.is_unattended || absence.is_dropped) && !job.runs.empty()) {
-    const JobRecord::Run& last_run = job.runs.front();
-    if (last_run.began < absence.since + kMaxSchedulerSilence) {
-      absence.since = std::max(absence.since, last_run.began);
-    } else if (!core::IsTimerOrManualRun(last_run.planned)) {
-      // The job has run for a scheduled time well after its scheduler went away. So another
-      // scheduler has the job, one that writes no heartbeats (J15).
-      absence = {};
+  if (absence.is_unattended || absence.is_dropped) {
+    const core::JobTime certainly_gone_at = absence.since + kMaxSchedulerSilence;
+    for (const JobRecord::Run& run : job.runs) {
+      if (run.began < certainly_gone_at) {
+        absence.since = std::max(absence.since, run.began);
+      } else if (run.trigger == Trigger::kSchedule) {
+        // The job has run for a scheduled time well after its scheduler went away. So another
+        // scheduler has the job, one that writes no heartbeats (J15).
+        absence = {};
+        break;
+      }
     }
   }
   if (absence.is_dropped) {
@@ -89,6 +95,7 @@ void AddSchedule(const core::JobState& state, const core::Heartbeats& heartbeats
   const auto since_data_loss = job.read_at - job.forgotten_up_to.value_or(core::JobTime());
   if (std::chrono::abs(since_data_loss) < kMaxSchedulerSilence) return;
   if (absence.is_unattended) job.schedule->unattended_since = absence.since;
+  if (absence.is_unmonitored) job.schedule->unmonitored_since = absence.since;
 }
 
 // Fills in when the job last failed, and the last scheduled time whose outcome is unknown.
@@ -142,6 +149,9 @@ JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
   if (state.last_success() != core::JobTime()) job.last_success = state.last_success();
   AddLastFailureAndUnknown(state, job);
   job.conflict = heartbeats.NameConflictOf(name);
+  job.standby = heartbeats.StandbyOf(name, state);
+  // A guess about a scheduler of 1.0.0 would only repeat the conflict.
+  if (job.conflict && job.standby && !job.standby->is_certain) job.standby.reset();
   if (!state.schedule().zone_and_expression.empty()) {
     AddSchedule(state, heartbeats, job);
   } else if (state.schedule().number > 0) {

@@ -79,7 +79,7 @@ TEST_F(HeartbeatsTest, AfterACrashOnlyTheSponsorsHostDropsAJob) {
   EXPECT_FALSE(After(Loaded("b", {"1", "2"})).is_dropped);
   SchedulerHeartbeat restarted = Loaded("a", {"unrelated"});
   restarted.id = "restarted";
-  EXPECT_TRUE(After(restarted).is_drop_certain);
+  EXPECT_TRUE(After(restarted).is_dropped);
 }
 
 TEST_F(HeartbeatsTest, AnEmptyFileDropsAJobButNotLongAfterTheSponsorsEnd) {

@@ -71,6 +71,15 @@ void Host::Send(int, Query query, QueryDone done) {
               });
 }
 
+void Host::ListJobs(JobNamesDone done) {
+  world_.After(process, world_.Between(1ms, 500ms), [this, done = std::move(done)]() mutable {
+    std::vector<std::string> names;
+    for (const Ledger& job : stage_.jobs) names.push_back(job.spec.name);
+    done(std::move(names));
+    WakeIn(0ms);
+  });
+}
+
 void Host::Bound(const char* what, std::size_t count, int at_once, milliseconds spacing) {
   const auto most = static_cast<std::size_t>(at_once + (world_.now() - started_) / spacing);
   if (count > most * stage_.jobs.size()) world_.Fail(process.name + " has too many " + what);

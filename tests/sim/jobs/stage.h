@@ -37,6 +37,7 @@ class Host : JobHost, JobRunner {
   NextJobTime ParseStoredSchedule(const std::string& times) override;
   int GroupOf(const std::string& job) override { return job.back() % 2; }
   void Send(int group, Query query, QueryDone done) override;
+  void ListJobs(JobNamesDone done) override;
   void ReadmitNodes() override { process.sessions.clear(); }
 
   void StartAttempt(const JobAttempt& attempt) override;

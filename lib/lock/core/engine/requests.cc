@@ -35,6 +35,8 @@ constexpr std::string_view kOthersPoll = "polled";
 // Special arguments of fire.lua, which records the start of a job's run.
 constexpr std::string_view kOnlyCheck = "";        // Look for an earlier run, but record nothing.
 constexpr std::string_view kRunIfUnknown = "run";  // Run even if the node may have forgotten a run.
+constexpr std::string_view kTimerRun = "timer";    // The record is to say Trigger::kTimer.
+constexpr std::string_view kRepeatRun = "repeat";  // The record is to say Trigger::kRepeat.
 
 constexpr int kSlotOfExclusiveLock = -1;  // Sent in place of a permit's slot number.
 
@@ -301,6 +303,8 @@ void WriteCheckOrRecordRun(RoundsInCall rounds, const Recipient& to, ScriptCall&
   call.Argument(to.owner);
   call.Argument(catch_up_to_ms);
   for (const std::string& nonce : lease.job->earlier_nonces) call.Argument(nonce);
+  if (run.trigger == Trigger::kTimer) call.Argument(kTimerRun);
+  if (run.trigger == Trigger::kRepeat) call.Argument(kRepeatRun);
   if (run.unknown == Unknown::kRun) call.Argument(kRunIfUnknown);
 }
 

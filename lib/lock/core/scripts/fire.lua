@@ -14,13 +14,15 @@
 --       catch_up_to     the latest scheduled time, if the caller catches up on missed runs, and else '0'. A job that
 --                       has never run has missed nothing, so all times up to this one are then blocked instead of run.
 --       any number of nonces: the caller's earlier attempts that did not start the job. Their records are dropped.
+--       optionally 'timer' or 'repeat', if no scheduler has started the run (J18)
 --       optionally 'run', to accept a time whose run record this node may have lost (J13)
 --
 -- The entries are lines, the latest first:
 --   scheduled_time:nonce:fence:began:ended:outcome:owner
 -- A line with a nonce is a run record. ended.lua fills in `ended` and `outcome`. A leading zero in the fence says that
--- the run may be a repeat. Older versions ignore that zero. A line without a nonce is a cutoff: it blocks all scheduled
--- times up to its own, and its outcome says why.
+-- the job may already have run for this time. One leading zero in `began` stands for 'timer', and two for 'repeat'.
+-- Older versions ignore these zeros. A line without a nonce is a cutoff: it blocks all scheduled times up to its own,
+-- and its outcome says why.
 --
 -- Returns the first of these answers that applies. A check never gets GONE, SHUT, EARLY or FORGOT.
 --   'GONE'                    This attempt does not hold the lock.
@@ -113,8 +115,16 @@ end
 -- Step 2: collect the nonces of the caller's earlier attempts, and read the job's entries without those attempts' run
 -- records, which withdraw.lua may not have removed yet. The option 'run' in ARGV is harmlessly collected too.
 local is_withdrawn = {}
+local trigger_flag = ''
 for i = FIRST_EARLIER_NONCE, #ARGV do
-  is_withdrawn[ARGV[i]] = true
+  local argument = ARGV[i]
+  if argument == 'timer' then
+    trigger_flag = '0'
+  elseif argument == 'repeat' then
+    trigger_flag = '00'
+  else
+    is_withdrawn[argument] = true
+  end
 end
 local entries = {}
 for line in string.gmatch(text_of(entries_key), '[^\n]+') do
@@ -175,7 +185,7 @@ else
   if may_be_repeat then
     fence = '0' .. fence
   end
-  new_entry = string.format('%.0f:%s:%s:%.0f:::%s', scheduled_time, nonce, fence, now, owner)
+  new_entry = string.format('%.0f:%s:%s:%s%.0f:::%s', scheduled_time, nonce, fence, trigger_flag, now, owner)
   answer = success_answer
 end
 local MAX_ENTRIES = 20

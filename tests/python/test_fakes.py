@@ -44,10 +44,10 @@ def test_a_job_is_due_by_the_clock_of_the_test():
         assert locks.run_once("j", per=DAY).try_acquire()
 
 
-@pytest.mark.parametrize("ending", ["cancelled", "blocked"])
-def test_a_job_whose_grant_was_not_used_may_run_again(servers, ending):
+@pytest.mark.parametrize("ending, ttl", [("cancelled", 30), ("blocked", 1)])
+def test_a_job_whose_grant_was_not_used_may_run_again(servers, ending, ttl):
     async def main():
-        job = locks.run_once("j", at=at, ttl=1, wait=PATIENCE)
+        job = locks.run_once("j", at=at, ttl=ttl, wait=PATIENCE)
         waiting = asyncio.create_task(job.acquire_async())
         await asyncio.sleep(0)
         blocker.release()
@@ -62,6 +62,9 @@ def test_a_job_whose_grant_was_not_used_may_run_again(servers, ending):
     locks, other, at = servers.client(), servers.client(), int(time.time())
     blocker = other.lock("j", wait=PATIENCE).acquire()
     asyncio.run(main())
+    # The run is withdrawn in the background, together with its lock.
+    until(lambda: not other.inspect("j").held)
+    assert time.time() < at + 30, "a cancelled grant has lasted for its ttl"
     assert other.run_once("j", at=at, overlap="queue", wait=PATIENCE).acquire().held
 
 

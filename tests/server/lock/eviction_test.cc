@@ -243,7 +243,9 @@ TEST_F(EvictionTest, OtherProgramsLocksGetNoShadow) {
   const std::string old_value = std::string(32, 'a') + ":7:version 1.0.0";
   for (const std::string& value : {old_value, std::string("e71c, by chance")}) {
     server().Command({"SET", "lock:a", value, "PX", "30000"});
-    EXPECT_TRUE(IsHeldByOther(bob_.Acquire("a", {.wait = 10ms}).status()));
+    // On a busy host, so short a wait can end before the server has answered.
+    EXPECT_TRUE(
+        Eventually([&] { return IsHeldByOther(bob_.Acquire("a", {.wait = 10ms}).status()); }));
     server().Command({"DEL", "lock:a"});
     EXPECT_THAT(alice_.Acquire("a"), IsOk());
   }

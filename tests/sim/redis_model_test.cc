@@ -94,6 +94,19 @@ TEST(RedisModelTest, ListsAHashAsRedisDoes) {
   twins.Compare();
 }
 
+TEST(RedisModelTest, OverwritesPartOfAStringAsRedisDoes) {
+  Twins twins;
+  twins.Reset();
+  twins.Command({"SET", "k", "abcdef", "PX", "100000"});
+  twins.Command({"HSET", "l", "f", "1"});
+  for (const char* offset : {"0", "3", "4", "-1", "x"}) {
+    twins.Command({"SETRANGE", "k", offset, "XY"});
+    twins.Command({"SETRANGE", "l", offset, "XY"});
+    twins.Command({"GET", "k"});
+  }
+  twins.Compare();
+}
+
 TEST(AreAlikeTest, OnlyTimesMayDiffer) {
   const auto alike = [](std::string_view a, std::string_view b) {
     Reply x;

@@ -225,7 +225,10 @@ bool ScheduledJob::RecordReloadAndResponsibility(const JobNodes& nodes) {
   if (becomes_responsible) {
     SchedulerHeartbeat self = schedulers_.self;
     self.scheduler.seen = nodes.QuorumClock();
-    state_.SetResponsibleScheduler(self, spec_.origin, spec_.user);
+    const bool is_system_file_in_spool =
+        spec_.user.empty() && spec_.origin.find(kSpoolFolder) != std::string::npos;
+    state_.SetResponsibleScheduler(
+        self, spec_.origin, is_system_file_in_spool ? std::string(kSystemOwner) : spec_.user);
   }
   const milliseconds stored_limit = state_.time_limit();
   const bool has_limit = spec_.time_limit.count() > 0 || stored_limit.count() > 0;

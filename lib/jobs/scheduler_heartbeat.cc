@@ -109,6 +109,7 @@ std::string SchedulerHeartbeat::Text() const {
 }
 
 std::string ResponsibleScheduler::User() const {
+  if (recorded_user == kSystemOwner) return "";
   if (!recorded_user.empty()) return recorded_user;
   // Holdfast 1.0.0 stores no user, and removes a stored one. But a crontab in the spool folder is
   // named after its user.

@@ -45,6 +45,8 @@ struct SchedulerHeartbeat {
 
 // The folder of the users' crontabs. A file whose path contains this text is such a crontab.
 inline constexpr std::string_view kSpoolFolder = "/spool/cron/";
+// Stored as the user of a system file in that folder, whose path would otherwise name one (J19).
+inline constexpr std::string_view kSystemOwner = "/";
 
 // The job record names one of the schedulers that have the job's schedule. That scheduler's
 // heartbeat shows that the job can still run. If it goes away, another one takes over (J15).

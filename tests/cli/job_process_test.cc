@@ -133,6 +133,13 @@ TEST_F(JobProcessTest, NewInstallationAppliesOnlyWhenTheSchedulerStarts) {
   EXPECT_TRUE(Logs(host, "grants locks in"));
 }
 
+TEST_F(JobProcessTest, OnlyTheSchedulerWarnsAboutTheServers) {
+  server_.Command({"CONFIG", "SET", "maxmemory", "1gb", "maxmemory-policy", "allkeys-lru"});
+  Process& host = Schedule("mkdir once 2>&- || echo again");
+  ASSERT_TRUE(Logs(host, "again\n"));
+  EXPECT_EQ(Count(Stop(host).out, "warning: "), 1) << host.out();
+}
+
 TEST_F(JobProcessTest, ThePrefixIsOnEachLineOfBothStreams) {
   WriteJob("printf a; sleep 0.05; echo b; echo; echo c >&2; head -c 70000 /dev/zero | tr '\\0' x");
   Process& host = StartHost({"--prefix-output"}, "exec \"$@\"");

@@ -54,6 +54,33 @@ TEST_F(OncePerTest, ALongRunIsNotStartedTwice) {
   EXPECT_EQ(next.out, "");
 }
 
+TEST_F(OncePerTest, CallersReportAHolderThatHasLastedThreePeriods) {
+  const Words hang = {"--owner", "web-1", "--", "sh", "-c", "echo up; exec sleep 60"};
+  const auto start = [&](Words words) {
+    words.insert(words.end(), hang.begin(), hang.end());
+    return Start(words);
+  };
+  const auto call = [this](Words words) {
+    words.insert(words.begin(), {"run", "--once-per", "2s"});
+    words.insert(words.end(), {"--", "echo", "ran"});
+    const Finished end = Run(words);
+    EXPECT_EQ(end.exit_status, 0) << end;
+    EXPECT_EQ(end.out, "");
+    return end.err;
+  };
+  const auto plain = start({"run", "plain"});
+  const auto job = start({"run", "--once-per", "2s", "job"});
+  ASSERT_TRUE(plain->WaitForOutput("up"));
+  ASSERT_TRUE(job->WaitForOutput("up"));
+  for (const char* const name : {"job", "plain"}) {
+    EXPECT_TRUE(Eventually([&] { return absl::StrContains(call({name}), "web-1 has been"); },
+                           std::chrono::seconds(30)));
+  }
+  EXPECT_THAT(call({"--json", "job"}), HasSubstr("job is skipped")) << "each caller says so";
+  EXPECT_EQ(call({"-q", "job"}), "");
+  EXPECT_EQ(call({"--max-hold", "1h", "job"}), "");
+}
+
 // These are for other schedulers, so the time of the test does not matter.
 TEST_F(OncePerTest, ARunThatIsDueBesideALongOneRunsIfThatIsAllowed) {
   const auto run = [](const std::string& overlap, int seconds_ago, const std::string& command) {

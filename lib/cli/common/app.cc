@@ -11,6 +11,7 @@
 #include "base/time.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/help.h"
+#include "cli/common/instants.h"
 
 namespace holdfast::cli {
 namespace {
@@ -117,11 +118,9 @@ int NotTakenCode(const absl::Status& status, const WaitOptions& options) {
 }
 
 absl::Time ParseInstant(const char* option, const std::string& text) {
-  absl::Time time;
-  const bool is_time = absl::ParseTime(absl::RFC3339_full, text, &time, nullptr);
-  if (is_time && time > absl::UnixEpoch()) return time;
-  throw CLI::ValidationError(
-      option, absl::StrCat("'", text, "' is no time with its zone, as 2027-03-28T02:30:00Z"));
+  const absl::StatusOr<absl::Time> time = ReadInstant(text);
+  if (!time.ok()) throw CLI::ValidationError(option, std::string(time.status().message()));
+  return *time;
 }
 
 }  // namespace holdfast::cli

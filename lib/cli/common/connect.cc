@@ -52,7 +52,21 @@ std::vector<std::string> DefaultFiles() {
   return files;
 }
 
-// Returns the flags and the variables. A default file counts as the value of HOLDFAST_CONFIG.
+// A file with an error counts, so that the error is reported.
+bool MayNameServers(const std::string& path) {
+  const auto file = config::LoadConfigFile(path, ConfigFormat::kAuto, config::Overrides::All());
+  return !file.ok() || file->names_servers() || file->has_default_server;
+}
+
+// Whether HOLDFAST_CONFIG is the scheduler's own relative path, which a job has inherited, but
+// which leads nowhere from the job's directory.
+bool IsRelativeToScheduler(const std::string& path, const std::string& of_scheduler) {
+  const std::string file = path.substr(0, path.rfind('#'));
+  return of_scheduler.ends_with("/" + path) && access(file.c_str(), F_OK) != 0;
+}
+
+// Returns the flags and the variables. A default file, or else that of the scheduler which has
+// started this process, counts as the value of HOLDFAST_CONFIG.
 config::Sources SourcesOf(const CommonOptions& options) {
   config::Sources sources = options.flags;
   sources.AddProcessVariables();
@@ -62,11 +76,32 @@ config::Sources SourcesOf(const CommonOptions& options) {
   if (sources.Has(variable) && sources.Text(variable) != path) {
     sources.Set(setting::kConfigFormat.variable, {});
   }
+  const std::string of_scheduler = config::GetVariable(kSchedulerConfigVariable);
+  if (IsRelativeToScheduler(sources.Text(variable), of_scheduler)) {
+    sources.Set(variable, {of_scheduler});
+  }
   // A default file for some nodes must not change how others are reached.
   if (!path.empty() || sources.NameServers()) return sources;
   const std::vector<std::string> files = DefaultFiles();
-  if (!files.empty()) sources.Set(variable, {files.front()});
+  if (!of_scheduler.empty() && std::ranges::none_of(files, MayNameServers)) {
+    sources.Set(variable, {of_scheduler});
+  } else if (!files.empty()) {
+    sources.Set(variable, {files.front()});
+  }
   return sources;
+}
+
+// Says where the file's path comes from, if that is the scheduler. Another user's job may well be
+// unable to read it.
+absl::Status ExplainSchedulersFile(const absl::Status& status, const config::Sources& sources) {
+  const std::string of_scheduler = config::GetVariable(kSchedulerConfigVariable);
+  const bool is_inherited = !of_scheduler.empty() && sources.Text(setting::kConfig) == of_scheduler;
+  if (!is_inherited || config::IsFlagError(status)) return status;
+  return core::Reworded(
+      status, status.code(),
+      absl::StrCat(status.message(),
+                   ". This is the scheduler's configuration, which applies because the job names "
+                   "no servers: give the job its own with --config or HOLDFAST_CONFIG"));
 }
 
 // Returns the file whose section `program` applies. That of a default file applies to any servers.
@@ -83,8 +118,10 @@ Config FileOfProgramSection(const CommonOptions& options, const config::Sources&
 }
 
 JobDefaults JobDefaultsOf(const Config& file, const ClientOptions& client) {
-  return {
-      .max_ttl = client.max_ttl, .unknown = file.program_unknown, .missed = file.program_missed};
+  return {.max_ttl = client.max_ttl,
+          .ttl = std::min(file.program.ttl, client.max_ttl),
+          .unknown = file.program_unknown,
+          .missed = file.program_missed};
 }
 
 // A file that names no server must not move the locks to localhost if a default file names servers.
@@ -169,6 +206,18 @@ std::string SkippedDefaultFile(const CommonOptions& options) {
   return files.empty() || !SourcesOf(options).Text(setting::kConfig).empty() ? "" : files.front();
 }
 
+std::string FileThatNamesServers(const CommonOptions& options) {
+  const config::Sources sources = SourcesOf(options);
+  const std::string path = sources.Text(setting::kConfig);
+  if (path.empty()) return "";
+  const auto merged = config::MergeSources(sources, /*uses_cache=*/false);
+  if (!merged.ok()) return "";
+  const ClientOptions& client = merged->config.locks;
+  const auto file =
+      config::LoadConfigFile(path, ConfigFormat::kAuto, config::Overrides::All(client.max_ttl));
+  return file.ok() && HaveSameServers(file->config.locks, client) ? net::AbsolutePath(path) : "";
+}
+
 std::string WhoAsks(const CommonOptions& options) {
   if (options.flags.Has(setting::kOwner.flag)) return options.flags.Text(setting::kOwner);
   const std::string user = LabelFor("");
@@ -178,7 +227,7 @@ std::string WhoAsks(const CommonOptions& options) {
 absl::StatusOr<Settings> ReadSettings(const CommonOptions& options) {
   const config::Sources sources = SourcesOf(options);
   auto merged = config::MergeSources(sources, /*uses_cache=*/false);
-  if (!merged.ok()) return WithExitCodeOfSource(merged.status());
+  if (!merged.ok()) return WithExitCodeOfSource(ExplainSchedulersFile(merged.status(), sources));
   for (const std::string& notice : merged->config.notices) Warn(options, notice);
   ClientOptions& client = merged->config.locks;
   if (options.private_servers) client.credentials = nullptr;

@@ -33,6 +33,14 @@ JobDefaults ConfiguredJobDefaults(const CommonOptions& options);
 // Returns the default file if flags or variables name the servers in its place, or else "".
 std::string SkippedDefaultFile(const CommonOptions& options);
 
+// A job gets FileThatNamesServers() in this variable. The program reads that file if it finds no
+// other servers.
+inline constexpr char kSchedulerConfigVariable[] = "HOLDFAST_SCHEDULER_CONFIG";
+
+// Returns the absolute path of the configuration file, or "" if the path alone would not lead to
+// the same servers, as when flags or variables name them.
+std::string FileThatNamesServers(const CommonOptions& options);
+
 // Returns who uses the program, for others to see: the --owner, or "alice@host".
 std::string WhoAsks(const CommonOptions& options);
 

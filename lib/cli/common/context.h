@@ -46,6 +46,9 @@ class Events final : public Observer {
   // Omits the warnings about servers, unless PrintAll() is called, too.
   void HideWarnings() { warns_ = false; }
 
+  // A scheduler warns about the servers once, so its runs need not. Warnings about locks remain.
+  void LeaveServerWarningsToScheduler() { warns_of_servers_ = false; }
+
   // Closing the client disconnects all nodes, which must not read like an outage.
   void OnClosing() { is_closing_ = true; }
 
@@ -81,7 +84,7 @@ class Events final : public Observer {
     if (on_extension_) on_extension_(why);
   }
   void OnRepairEnded(const LockEvent& lock, std::string_view why) override {
-    OnNodeWarning(Printable(std::string(lock.name)), why);
+    PrintWarning(Printable(std::string(lock.name)), why);
   }
   void OnLost(const LockEvent& lock, std::string_view why) override {
     PrintEvent(lock.name, "lost: " + std::string(why));
@@ -107,11 +110,14 @@ class Events final : public Observer {
     RecordStanding(node, {"refused", false});
   }
   void OnNodeWarning(std::string_view node, std::string_view what) override {
-    if (!warns_ && !prints_all_) return;
-    PrintStderr("warning: " + std::string(node) + ": " + Printable(std::string(what)));
+    if (warns_of_servers_) PrintWarning(node, what);
   }
 
  private:
+  void PrintWarning(std::string_view subject, std::string_view what) const {
+    if (!warns_ && !prints_all_) return;
+    PrintStderr("warning: " + std::string(subject) + ": " + Printable(std::string(what)));
+  }
   void PrintEvent(std::string_view subject, const std::string& what) const {
     if (prints_all_) {
       PrintStderr(absl::StrCat(Printable(std::string(subject)), ": ", Printable(what)));
@@ -123,6 +129,7 @@ class Events final : public Observer {
 
   bool prints_all_ = false;
   bool warns_ = true;
+  bool warns_of_servers_ = true;
   bool is_closing_ = false;
   bool has_explained_wait_ = false;
   absl::Status refusal_;

@@ -145,6 +145,9 @@ std::string EnvironmentHelp(const CLI::App& /*program*/) {
       Entry("HOLDFAST_FENCES", "The fencing tokens of all names, one per line") +
       Entry("HOLDFAST_INSTANT", "With --once-at and in scheduled jobs: the scheduled time in UTC") +
       Entry("HOLDFAST_MODE", "exclusive, shared or permit") +
+      Entry("HOLDFAST_SCHEDULER_CONFIG",
+            "In scheduled jobs: the path of the scheduler's configuration file, which holdfast "
+            "reads if it finds no other servers") +
       Entry("HOLDFAST_SLOT",
             "With --max-holders N: the number of the permit (its slot), from 1 to N") +
       Entry("HOLDFAST_MAX_HOLDERS", "With --max-holders N: the number of permits, N");

@@ -25,8 +25,10 @@ struct FieldWriter {
   }
   void operator()(const char* key, std::int64_t number) { (*this)(key, absl::StrCat(number)); }
   void operator()(const char* key, std::chrono::milliseconds time) { (*this)(key, time.count()); }
-  void operator()(const char* key, const std::optional<std::chrono::milliseconds>& time) {
-    if (time) (*this)(key, *time);
+  void operator()(const char* key, JobRecord::Time time) { (*this)(key, time.time_since_epoch()); }
+  template <class Value>
+  void operator()(const char* key, const std::optional<Value>& value) {
+    if (value) (*this)(key, *value);
   }
   void operator()(const char* key, const std::pair<std::string, std::string>& variable) {
     (*this)(key, variable.first + "=" + variable.second);
@@ -48,7 +50,11 @@ struct FieldReader {
   static void Take(const std::string& text, std::chrono::milliseconds& field) {
     field = std::chrono::milliseconds(std::stoll(text));
   }
-  static void Take(const std::string& text, std::optional<std::chrono::milliseconds>& field) {
+  static void Take(const std::string& text, JobRecord::Time& field) {
+    field = core::ParseJobTime(text);
+  }
+  template <class Value>
+  static void Take(const std::string& text, std::optional<Value>& field) {
     Take(text, field.emplace());
   }
   static void Take(const std::string& text, Texts& field) {
@@ -80,6 +86,7 @@ void VisitFields(Order& order, Options& options, Visitor& visit) {
   visit("grace", order.settings.grace);
   visit("on_failure", order.settings.on_failure);
   visit("signal_command_only", order.settings.signal_command_only);
+  visit("keep_output", order.settings.keep_output);
   visit("origin", order.origin);
   visit("retries", order.retries);
   visit("retry_delay", order.retry_delay);
@@ -89,10 +96,16 @@ void VisitFields(Order& order, Options& options, Visitor& visit) {
   visit("prefix_output", order.prefix_output);
   visit("late", order.late);
   visit("failed_before", order.failed_before);
-  visit("repeated", order.repeated);
+  visit("repeat_of", order.repeat_of);
 }
 
 }  // namespace
+
+JobRecord::Time TimeOfTimerRun() {
+  const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
+  const bool is_whole_second = now == std::chrono::floor<std::chrono::seconds>(now);
+  return is_whole_second ? now + std::chrono::milliseconds(1) : now;
+}
 
 std::string OrderVariable(const JobOrder& order, const CommonOptions& options) {
   FieldWriter writer;
@@ -132,7 +145,8 @@ bool SendJobMessage(int socket, const JobMessage& message) {
 }
 
 std::optional<JobMessage> ReceiveJobMessage(int socket) {
-  std::array<char, 4096> packet;  // A longer reason is cut off.
+  // This has room for a run with its output. A longer reason is cut off.
+  std::array<char, 8192> packet;
   ssize_t size = 0;
   // If the peer has left a message unread, ECONNRESET comes before the messages that it has sent.
   do {

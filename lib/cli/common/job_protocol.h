@@ -14,6 +14,9 @@
 
 namespace holdfast::cli {
 
+// Without --grace, a command gets at most this long between SIGTERM and SIGKILL.
+inline constexpr std::chrono::milliseconds kLongestDefaultGrace{2'000};
+
 // How the command of a job runs: the part of a jobs file that goes beyond the job's times and lock.
 struct JobSettings {
   // Added to the environment in this order, so that a later value replaces an earlier one.
@@ -28,6 +31,7 @@ struct JobSettings {
   std::optional<std::chrono::milliseconds> grace = {};  // As `run --grace`.
   std::vector<std::string> on_failure = {};             // A command, or nothing.
   bool signal_command_only = false;                     // As `run --signal-command-only`.
+  bool keep_output = false;  // The history gets the end of the stderr of a failed run.
 };
 
 // What `holdfast schedule` and `holdfast jobs run` pass to the `holdfast run` that they start.
@@ -44,8 +48,12 @@ struct JobOrder {
   bool late = false;  // The run catches up on a missed time.
   // This host has already reported that it cannot start the command for this scheduled time.
   bool failed_before = false;
-  std::string repeated = {};  // HOLDFAST_INSTANT of `jobs run --for`.
+  std::optional<JobRecord::Time> repeat_of = {};  // The time of `jobs run --for`.
 };
+
+// Returns the present time, for a run that no scheduler starts. It is never a whole second, which
+// schedulers of version 1.0.0 would take for a scheduled time (J18).
+JobRecord::Time TimeOfTimerRun();
 
 // Returns "NAME=value" for the environment of the child. It carries the order and the flags of the
 // settings, because every user can read arguments, and these may contain passwords.

@@ -1,6 +1,5 @@
 #include "cli/run/descendants.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -8,25 +7,19 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <cstddef>
-#include <cstdio>
-#include <cstdlib>
-#include <map>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "asio/error_code.hpp"
 #include "cli/common/process.h"
 #include "cli/common/report.h"
+#include "cli/run/process_tree.h"
 #include "net/passwords.h"
 #include "net/system.h"
 
@@ -34,72 +27,6 @@ namespace holdfast::cli {
 namespace {
 
 constexpr std::size_t kNamedAtMost = 3;
-
-// Returns an empty text if the process has exited.
-std::string ReadProcFile(const std::string& path) {
-  const net::UniqueFd file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  std::string text;
-  std::array<char, 4096> buffer;
-  for (ssize_t size = 0; (size = read(file.get(), buffer.data(), buffer.size())) > 0;) {
-    text.append(buffer.data(), static_cast<std::size_t>(size));
-  }
-  return text;
-}
-
-std::vector<pid_t> IdsIn(const std::string& folder) {
-  std::vector<pid_t> ids;
-  const std::unique_ptr<DIR, int (*)(DIR*)> entries(opendir(folder.c_str()), closedir);
-  while (const dirent* entry = entries ? readdir(entries.get()) : nullptr) {
-    if (const pid_t id = std::atoi(entry->d_name); id > 0) ids.push_back(id);
-  }
-  return ids;
-}
-
-struct Stat {
-  std::string program;
-  char state = 0;
-  pid_t parent = 0;
-  pid_t group = 0;
-};
-
-// Reads a line such as "12 (sudo) S 11 12 …". The name may contain parentheses.
-Stat ReadStat(pid_t pid) {
-  const std::string text = ReadProcFile(absl::StrCat("/proc/", pid, "/stat"));
-  const std::size_t open = text.find('('), close = text.rfind(')');
-  Stat stat;
-  if (open == std::string::npos || close == std::string::npos) return stat;
-  stat.program = text.substr(open + 1, close - open - 1);
-  std::sscanf(&text[close], ") %c %d %d", &stat.state, &stat.parent, &stat.group);
-  return stat;
-}
-
-// Finds children by the kernel's lists. Without CONFIG_PROC_CHILDREN it has to read the parent of
-// every process of the host.
-class ProcessTree {
- public:
-  ProcessTree() {
-    if (access("/proc/thread-self/children", R_OK) == 0) return;
-    scanned_.emplace();
-    for (const pid_t pid : IdsIn("/proc")) (*scanned_)[ReadStat(pid).parent].push_back(pid);
-  }
-
-  std::vector<pid_t> ChildrenOf(pid_t parent) {
-    if (parent == 0) return {};
-    if (scanned_) return std::exchange((*scanned_)[parent], {});
-    std::vector<pid_t> children;
-    const std::string threads = absl::StrCat("/proc/", parent, "/task/");
-    for (const pid_t thread : IdsIn(threads)) {
-      const std::string list = ReadProcFile(absl::StrCat(threads, thread, "/children"));
-      for (const absl::string_view word : absl::StrSplit(list, ' ')) {
-        if (pid_t child = 0; absl::SimpleAtoi(word, &child)) children.push_back(child);
-      }
-    }
-    return children;
-  }
-
- private:
-  std::optional<std::map<pid_t, std::vector<pid_t>>> scanned_;
-};
 
 bool HasChildren() {
   siginfo_t child{};
@@ -118,10 +45,8 @@ void DropPasswordCommands(std::vector<pid_t>& children) {
 
 }  // namespace
 
-Descendants::Descendants() {
+Descendants::Descendants() : self_(SelfInProc()) {
   prctl(PR_SET_CHILD_SUBREAPER, 1);
-  std::array<char, 16> link{};
-  if (readlink("/proc/self", link.data(), link.size() - 1) > 0) self_ = std::atoi(link.data());
   foreign_proc_ = self_ != 0 && self_ != getpid();
   if (HasChildren()) left_out_ = ProcessTree().ChildrenOf(self_);
   DropPasswordCommands(left_out_);  // They end soon, and other processes may get their pids.
@@ -163,7 +88,7 @@ std::vector<Descendant> Descendants::List() const {
   std::vector<Descendant> found;
   std::set<pid_t> supervisors;
   ForEach([&](pid_t pid) {
-    Stat stat = ReadStat(pid);
+    ProcessStat stat = ReadStat(pid);
     const int error = Send(pid, 0);
     const bool zombie = stat.state == 'Z' || stat.state == 'X' || error == ESRCH;
     const bool supervised = supervisors.contains(stat.parent);

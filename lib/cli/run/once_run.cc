@@ -15,18 +15,19 @@
 #include "cli/common/context.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/job_protocol.h"
+#include "cli/common/lock_text.h"
 #include "cli/common/obtain.h"
 #include "cli/common/process.h"
 #include "cli/common/report.h"
 #include "cli/run/child.h"
 #include "cli/run/held_run.h"
 #include "cli/run/job_launch.h"
+#include "cli/run/own_job.h"
 #include "cli/run/run_command.h"
 #include "cli/run/supervisor.h"
 #include "cli/run/watchdog.h"
 #include "holdfast/detail/admin_calls.h"
 #include "holdfast/errors.h"
-#include "holdfast/job_health.h"
 #include "net/clock.h"
 
 namespace holdfast::cli {
@@ -75,6 +76,45 @@ ExitStatus ReportOnceRefusal(const RunCommand& run, const Obtained& obtained) {
         NotTakenCode(status, run.wait));
   }
   return {ReportNotObtained(obtained, run.names, run.wait, run.common.json), obtained.signal};
+}
+
+// The holder of a job's lock.
+struct LongRun {
+  std::string owner;
+  JobRecord::Time since;
+};
+
+// Returns nullopt if the lock is free by now, or the servers do not say since when it is held.
+std::optional<LongRun> FindLongRun(CommandContext& context, const JobRecord& job) {
+  if (job.running) return LongRun{job.runs.front().owner, job.runs.front().began};
+  // A plain lock of the same name holds up the job, too.
+  const auto lock = context.Await<absl::StatusOr<Inspection>>(
+      [&](auto done) { context.client().Inspect(job.name, done); });
+  if (!lock.ok() || !lock->verdict.since) return std::nullopt;
+  return LongRun{lock->verdict.holder,
+                 std::chrono::floor<std::chrono::milliseconds>(*lock->verdict.since)};
+}
+
+// The servers do not know when a --once-per job is due, so only its callers can tell that a hung
+// run holds it up. A run within its time limit is not hung.
+void WarnOfLongRun(CommandContext& context, const RunCommand& run) {
+  constexpr int kPeriodsUntilHung = 3;
+  if (run.wait.is_silent()) return;
+  const auto found = context.Await<absl::StatusOr<JobInspection>>(
+      [&](auto done) { context.client().InspectJob(run.names.front(), done); });
+  if (!found.ok()) return;
+  const JobRecord& job = found->job;
+  const std::optional<LongRun> holder = FindLongRun(context, job);
+  if (!holder) return;
+  auto patience = std::max(kPeriodsUntilHung * *run.once_per, run.max_hold);
+  if (job.schedule) patience = std::max(patience, job.schedule->time_limit);
+  const std::chrono::milliseconds lasted = job.read_at - holder->since;
+  if (lasted < patience) return;
+  PrintStderr(absl::StrCat(
+      "warning: ", Printable(job.name), " is skipped, because ",
+      Printable(HolderText(holder->owner)), " has been running it since ",
+      core::FormatUtc(holder->since), " (", core::FormatDuration(lasted),
+      "). If that process hangs, end it. --max-hold TIME limits a run, and allows it that long"));
 }
 
 constexpr std::chrono::seconds kHookLimit{60};
@@ -126,62 +166,7 @@ std::chrono::milliseconds TimeSince(core::TimePoint time) {
   return std::chrono::floor<std::chrono::milliseconds>(net::Now() - time);
 }
 
-// Has "TIME NAME" of the scheduled run that a process belongs to, even under further locks.
-constexpr char kRunVariable[] = "HOLDFAST_RUN";
-
-// Returns the job if its run of `planned` is in progress. Only the servers can tell: `run` may use
-// others or another key prefix, or have outlived its job.
-absl::StatusOr<std::optional<JobRecord>> JobInProgress(const RunCommand& run,
-                                                       const std::string& name,
-                                                       const std::string& planned) {
-  ASSIGN_OR_RETURN(const BlockingClient client, OpenBlockingClient(run.common));
-  ASSIGN_OR_RETURN(const JobInspection found, client.InspectJob(name));
-  const bool in_progress = std::ranges::any_of(found.job.runs, [&](const JobRecord::Run& each) {
-    return !each.ended && InUtc(each.planned) == planned;
-  });
-  return in_progress ? std::optional(found.job) : std::nullopt;
-}
-
-absl::Status RefuseEndlessWait(const RunCommand& run, const std::string& name,
-                               const std::string& planned) {
-  if (run.once_at || run.wait.once || run.wait.wait) return absl::OkStatus();
-  const auto job = JobInProgress(run, name, planned).value_or(std::nullopt);
-  if (!job || !job->running || job->runs.front().overlaps) return absl::OkStatus();
-  const std::string text = core::Printable(name) +
-                           ": this command is part of the job that holds the lock, so it would "
-                           "wait forever. Remove holdfast run from the job, or rename the job";
-  return WithExitCode(absl::FailedPreconditionError(text), kExitConfig);
-}
-
 }  // namespace
-
-absl::Status JoinScheduledRun(RunCommand& run) {
-  const std::string outer = config::GetVariable(kRunVariable);
-  const std::size_t blank = outer.find(' ');
-  const std::string planned = outer.substr(0, blank), name = outer.substr(blank + 1);
-  if (blank == outer.npos || std::ranges::count(run.names, name) == 0) return absl::OkStatus();
-  if (!run.once_per) return RefuseEndlessWait(run, name, planned);
-  ASSIGN_OR_RETURN(const auto job, JobInProgress(run, name, planned));
-  if (!job || run.names.size() > 1) return absl::OkStatus();
-  const std::vector<JobRecord::Time> next = NextJobStarts(*job, 2);
-  if (next.size() == 2 && next[1] - next[0] < *run.once_per / 2) {
-    PrintStderr(absl::StrCat(
-        "warning: ", core::Printable(name), " runs more often than once per ",
-        core::FormatDuration(*run.once_per),
-        ", because --once-per has no effect within the job's own run; change its schedule"));
-  }
-  if (run.max_hold.count() > 0) {
-    PrintStderr("warning: --max-hold has no effect within the job's own run; set its maxHold");
-  }
-  if (run.signal_command_only) {
-    PrintStderr(
-        "warning: --signal-command-only has no effect within the job's own run; remove it, and set "
-        "the job's signalCommandOnly");
-  }
-  unsetenv(kRunVariable);  // A further call by the command is a repeat, as under cron.
-  execvp(run.command.front().c_str(), PointersTo(run.command).data());
-  return CannotExecute(run.command.front(), errno);
-}
 
 OnceRun::OnceRun(CommandContext& context, const RunCommand& run, JobLog* log)
     : context_(context),
@@ -191,12 +176,14 @@ OnceRun::OnceRun(CommandContext& context, const RunCommand& run, JobLog* log)
       options_(OptionsFor(run)) {
   started_.run.planned = options_.firing->instant;
   started_.run.overlaps = run.overlap == Overlap::kAllow;
+  started_.run.trigger = options_.firing->trigger;
+  started_.run.repeat_of = order_.repeat_of;
 }
 
 ExitStatus OnceRun::Run(const absl::Status& opened) {
   if (!opened.ok()) return FailStart(opened);
   absl::StatusOr<ChildPlan> plan =
-      run_.order ? PlanFor(run_.command, order_.settings) : ChildPlan{.command = run_.command};
+      run_.order ? PlanOfJob(run_.command) : ChildPlan{.command = run_.command};
   // Other hosts leave when they see that this one runs the job.
   const absl::Status startable =
       plan.ok() ? CheckStart(*plan, order_.settings.is_shell_line) : plan.status();
@@ -216,6 +203,16 @@ ExitStatus OnceRun::Run(const absl::Status& opened) {
   return RunHolding(hold, *std::move(plan));
 }
 
+absl::StatusOr<ChildPlan> OnceRun::PlanOfJob(const std::vector<std::string>& command) const {
+  ASSIGN_OR_RETURN(ChildPlan plan, PlanFor(command, order_.settings));
+  const std::string file = FileThatNamesServers(run_.common);
+  // A value that this process has inherited may stand for other servers.
+  if (!file.empty() || plan.Variable(kSchedulerConfigVariable)) {
+    plan.environment.emplace_back(kSchedulerConfigVariable, file);
+  }
+  return plan;
+}
+
 ExitStatus OnceRun::FailStart(const absl::Status& status) {
   const std::string reason(status.message());
   if (!is_scheduled()) {
@@ -232,8 +229,9 @@ ExitStatus OnceRun::FailStart(const absl::Status& status) {
 
 // The scheduler logs why a run has to wait.
 ExitStatus OnceRun::NotObtained(const Obtained& obtained) {
-  if (!is_scheduled()) return ReportOnceRefusal(run_, obtained);
   const absl::Status& status = obtained.lock.status();
+  if (run_.once_per && IsHeldByOther(status)) WarnOfLongRun(context_, run_);
+  if (!is_scheduled()) return ReportOnceRefusal(run_, obtained);
   SendJobMessage(order_.channel, {JobMessage::Kind::kNotStarted,
                                   IsAlreadyRun(status) ? "" : std::string(status.message())});
   return kExitNotObtained;
@@ -261,7 +259,7 @@ ExitStatus OnceRun::RunHolding(HeldRun& hold, ChildPlan plan) {
   if (run_.order) {
     plan.environment.emplace_back(kRunVariable, InUtc(started_.run.planned) + " " + name());
   }
-  RunResult result = {.status = PrefixOutput(plan)};
+  RunResult result = {.status = RelayOutput(plan)};
   plan.default_signals = DefaultSignals(context_, run_);
   if (result.status.ok()) result = RunTries(hold, plan);
   hold.Release(result);
@@ -314,6 +312,10 @@ RunResult OnceRun::Try(HeldRun& hold, const ChildPlan& plan) {
                                      .timeout = order_.settings.timeout,
                                      .on_started = on_started});
   took_ = TimeSince(began_);
+  // A try that has not started leaves the result and the output of the one before.
+  if (relay_ && !result.outcome.empty()) {
+    started_.run.output = result.outcome == kOutcomeOk ? "" : relay_->TakeTail();
+  }
   return result;
 }
 
@@ -324,7 +326,7 @@ void OnceRun::LogStart() {
   if (tries_ > 0) {
     text = absl::StrCat("started again (try ", tries_ + 1, " of ", order_.retries + 1, ")");
   }
-  if (!order_.repeated.empty()) text += ", to repeat that of " + order_.repeated;
+  if (order_.repeat_of) text += ", to repeat that of " + InUtc(*order_.repeat_of);
   // The rest of a command may have passwords, and no masking finds them all.
   const std::string command = absl::StrCat(
       ProgramNameOf(run_.command, order_.settings.is_shell_line), " at ", order_.origin);
@@ -368,8 +370,9 @@ bool OnceRun::AwaitRetry(const HeldRun& hold, RunResult& result) {
 }
 
 void OnceRun::Record() {
-  if (is_scheduled() && SendJobMessage(order_.channel, JobMessage::Of(started_))) return;
-  Sync(started_.run);
+  const bool reported = is_scheduled() && SendJobMessage(order_.channel, JobMessage::Of(started_));
+  // The release has stored the result, but the output would die with a scheduler that is killed.
+  if (!reported || !started_.run.output.empty()) Sync(started_.run);
 }
 
 // A failure is ignored: the acquire or the release reports the same cause.
@@ -381,10 +384,13 @@ void OnceRun::Sync(const std::optional<JobRecord::Run>& ended) {
   context_.Await(sync).IgnoreError();
 }
 
-absl::Status OnceRun::PrefixOutput(ChildPlan& plan) {
-  if (!order_.prefix_output) return absl::OkStatus();
+absl::Status OnceRun::RelayOutput(ChildPlan& plan) {
+  if (!order_.prefix_output && !order_.settings.keep_output) return absl::OkStatus();
   if (!relay_) {
-    ASSIGN_OR_RETURN(PrefixRelay relay, PrefixRelay::Start(Printable(name()) + " | "));
+    const OutputRelay::Options options = {
+        .prefix = order_.prefix_output ? Printable(name()) + " | " : "",
+        .keeps_tail = order_.settings.keep_output};
+    ASSIGN_OR_RETURN(OutputRelay relay, OutputRelay::Start(options));
     relay_.emplace(std::move(relay));
   }
   relay_->Attach(plan);
@@ -422,8 +428,8 @@ void OnceRun::LogEnd(const RunResult& result) {
 void OnceRun::OnFailure(const std::string& outcome, const std::string& reason) {
   if (order_.settings.on_failure.empty()) return;
   context_.signals().Catch({SIGINT, SIGTERM, SIGHUP});
-  absl::StatusOr<ChildPlan> plan = PlanFor(order_.settings.on_failure, order_.settings);
-  absl::Status status = plan.ok() ? PrefixOutput(*plan) : plan.status();
+  absl::StatusOr<ChildPlan> plan = PlanOfJob(order_.settings.on_failure);
+  absl::Status status = plan.ok() ? RelayOutput(*plan) : plan.status();
   if (status.ok()) {
     // The missing directory may be the failure to report.
     if (!CheckDirectory(*plan).ok()) plan->dir = "/";

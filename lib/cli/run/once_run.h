@@ -6,21 +6,17 @@
 #include <chrono>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "cli/common/context.h"
 #include "cli/common/job_log.h"
 #include "cli/common/obtain.h"
 #include "cli/run/held_run.h"
-#include "cli/run/prefix_relay.h"
+#include "cli/run/output_relay.h"
 #include "cli/run/run_command.h"
 #include "jobs/job_state.h"
 
 namespace holdfast::cli {
-
-// A scheduled job may be a line from cron that asks for the job's own run, which would be refused
-// as a repeat. Then this replaces the process with the command. It fails if `run` would wait
-// forever for the lock of its own job. Otherwise it returns OK.
-absl::Status JoinScheduledRun(RunCommand& run);
 
 class OnceRun {
  public:
@@ -31,9 +27,10 @@ class OnceRun {
   ExitStatus Run(const absl::Status& opened);
 
  private:
-  bool is_scheduled() const { return order_.channel >= 0; }
+  bool is_scheduled() const { return run_.is_scheduled(); }
   const std::string& name() const { return run_.names.front(); }
 
+  absl::StatusOr<ChildPlan> PlanOfJob(const std::vector<std::string>& command) const;
   ExitStatus FailStart(const absl::Status& status);
   ExitStatus NotObtained(const Obtained& obtained);
   std::optional<std::string> AskScheduler(const HeldRun& hold);
@@ -45,7 +42,7 @@ class OnceRun {
   void Record();
   void Sync(const std::optional<JobRecord::Run>& ended);
 
-  absl::Status PrefixOutput(ChildPlan& plan);
+  absl::Status RelayOutput(ChildPlan& plan);
   void FlushOutput(RunResult& result);
   std::string FailureText(const RunResult& result) const;
   void LogEnd(const RunResult& result);
@@ -57,7 +54,7 @@ class OnceRun {
   JobLog* const log_;
   const AcquireOptions options_;
   core::StartedRun started_;
-  std::optional<PrefixRelay> relay_;
+  std::optional<OutputRelay> relay_;
   int tries_ = 0;  // Those that have started.
   core::TimePoint began_, try_began_;
   std::chrono::milliseconds took_{0};  // From the first start to the end of the last try.

@@ -30,6 +30,7 @@
 #include "cli/run/held_run.h"
 #include "cli/run/loss.h"
 #include "cli/run/once_run.h"
+#include "cli/run/own_job.h"
 #include "cli/run/run_command.h"
 #include "cli/run/supervisor.h"
 #include "holdfast/options.h"
@@ -104,7 +105,8 @@ absl::Status OpenAndCheck(CommandContext& context, RunCommand& run, bool is_firs
   absl::Status status = context.Open(run.common, is_first_start);
   run.acquire = context.lock_defaults();
   if (!run.unknown) run.unknown = context.job_defaults().unknown;
-  if (!context.has_configured_ttl()) {
+  // For a job of a file, the configured TTL is a default too, which its maxHold lowers.
+  if (!context.has_configured_ttl() || run.order) {
     run.acquire.ttl = detail::DefaultTtlWithin(run.acquire.ttl, run.max_hold);
   }
   run.wait.SetTimes(run.acquire);
@@ -161,10 +163,11 @@ ExitStatus RunUnderLock(RunCommand& run, const std::string& name) {
   }
   CommandContext context;
   if (run.wait.verbose) context.events().PrintAll();
+  if (run.is_scheduled()) context.events().LeaveServerWarningsToScheduler();
   const Orphans orphans(context.io());
   if (run.is_once()) {
     run.common.process = getpid();
-    const absl::Status opened = OpenAndCheck(context, run, !run.order || run.order->channel < 0);
+    const absl::Status opened = OpenAndCheck(context, run, !run.is_scheduled());
     return OnceRun(context, run, log ? &*log : nullptr).Run(opened);
   }
   for (bool is_first_start = true;; is_first_start = false) {

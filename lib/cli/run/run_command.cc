@@ -12,10 +12,14 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr milliseconds kLongestDefaultGrace{2'000};
-
 // How long hosts stand by in case that the one that runs a job fails before it starts the command.
 constexpr milliseconds kStandBy{10'000};
+
+Trigger TriggerOf(const RunCommand& run) {
+  if (run.once_per) return Trigger::kTimer;
+  if (!run.order || run.is_scheduled()) return Trigger::kSchedule;
+  return run.order->repeat_of ? Trigger::kRepeat : Trigger::kTimer;
+}
 
 // With --once-per, hosts may start the command up to half a period apart, by their own clocks, and
 // one of them runs it. For that time the others stand by.
@@ -23,13 +27,13 @@ void SetFiring(const RunCommand& run, AcquireOptions& options) {
   const auto in_ms = [](absl::Time time) {
     return std::chrono::floor<milliseconds>(absl::ToChronoTime(time));
   };
-  Firing firing = {.overlap = run.overlap, .unknown = run.unknown.value_or(Unknown::kSkip)};
+  Firing firing = {.overlap = run.overlap,
+                   .unknown = run.unknown.value_or(Unknown::kSkip),
+                   .trigger = TriggerOf(run)};
   if (run.once_at) {
     firing.instant = in_ms(*run.once_at);
   } else {
-    firing.instant = std::chrono::floor<milliseconds>(std::chrono::system_clock::now());
-    // J18: a whole second would pass for a scheduled time.
-    if (!core::IsTimerOrManualRun(firing.instant)) firing.instant += milliseconds(1);
+    firing.instant = TimeOfTimerRun();
     firing.apart = *run.once_per / 2;
   }
   if (run.catch_up_to) firing.catch_up_to = in_ms(*run.catch_up_to);
@@ -70,8 +74,9 @@ Obtained AcquireForRun(CommandContext& context, const RunCommand& run,
 }
 
 std::string InstantText(const RunCommand& run) {
-  if (run.order && !run.order->repeated.empty()) return run.order->repeated;
-  return absl::FormatTime(absl::RFC3339_sec, *run.once_at, absl::UTCTimeZone());
+  const bool is_repeat = run.order && run.order->repeat_of;
+  const absl::Time time = is_repeat ? absl::FromChrono(*run.order->repeat_of) : *run.once_at;
+  return absl::FormatTime(absl::RFC3339_sec, time, absl::UTCTimeZone());
 }
 
 void DescribeLock(const RunCommand& run, const Lock& lock, ChildPlan& plan) {

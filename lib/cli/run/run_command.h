@@ -20,6 +20,7 @@ namespace holdfast::cli {
 
 struct RunCommand {
   bool is_once() const { return once_per || once_at; }
+  bool is_scheduled() const { return order && order->channel >= 0; }
 
   CommonOptions common;
   WaitOptions wait;

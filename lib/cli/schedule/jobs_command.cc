@@ -346,8 +346,9 @@ CommandResult WithJobs(const JobsCommand& command, const std::vector<std::string
     const bool is_wanted = names.empty() || options.known.contains(name);
     if (is_wanted && job.enabled) options.scheduled.insert(name);
   }
-  return use(command, {std::move(admin), *std::move(file), std::move(list->jobs),
-                       std::move(options), std::move(list->schedulers), list->has_unlisted_schedulers});
+  return use(command,
+             {std::move(admin), *std::move(file), std::move(list->jobs), std::move(options),
+              std::move(list->schedulers), list->has_unlisted_schedulers});
 }
 
 std::vector<std::string> KnownJobNames(const AdminClient& admin, const JobsByName& file) {

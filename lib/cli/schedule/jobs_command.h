@@ -21,8 +21,8 @@ struct JobsCommand {
   std::string file = kUsualJobsFile;
   bool names_file = false;  // --file is given, so the file is not optional.
   JobsFormat format = JobsFormat::kAuto;
-  std::string name;                    // Of a subcommand.
-  std::vector<std::string> names;      // Of --check and --prometheus. Empty: all jobs.
+  std::string name;                     // Of a subcommand.
+  std::vector<std::string> names;       // Of --check and --prometheus. Empty: all jobs.
   std::optional<std::string> repeated;  // Of `run --for`.
   bool schedulers = false;
   bool check = false;

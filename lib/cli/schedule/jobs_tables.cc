@@ -8,6 +8,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "base/time.h"
 #include "cli/common/exit_codes.h"
@@ -61,6 +64,11 @@ JobJson TimeOrNull(const std::optional<JobRecord::Time>& time) {
   return time ? JobJson(InUtc(*time)) : JobJson();
 }
 
+const char* TriggerWord(Trigger trigger) {
+  if (trigger == Trigger::kSchedule) return "schedule";
+  return trigger == Trigger::kTimer ? "timer" : "repeat";
+}
+
 JobJson PastRunAsJson(const JobRecord::Run& run, JobOutcome::Kind kind) {
   return {{"planned", InUtc(run.planned)},
           {"began", InUtc(run.began)},
@@ -68,7 +76,10 @@ JobJson PastRunAsJson(const JobRecord::Run& run, JobOutcome::Kind kind) {
           {"result", RunResultText(run, kind)},
           {"owner", run.owner},
           {"fence", run.fence},
-          {"may_repeat", run.may_repeat}};
+          {"may_repeat", run.may_repeat},
+          {"trigger", TriggerWord(run.trigger)},
+          {"repeat_of", TimeOrNull(run.repeat_of)},
+          {"output", run.output.empty() ? JobJson() : JobJson(run.output)}};
 }
 
 // A failed start counts as a run, for scripts that only look at the result of the last run.
@@ -94,13 +105,23 @@ JobJson JobOutcomeAsJson(const JobOutcome& outcome) {
 }
 
 JobJson StoredScheduleAsJson(const JobRecord::Schedule& schedule) {
+  const bool has_limit = schedule.time_limit.count() > 0;
   return {{"times", schedule.times},
           {"zone", schedule.zone},
           {"delay_ms", std::chrono::milliseconds(schedule.delay).count()},
           {"since", InUtc(schedule.since)},
           {"due", TimeOrNull(schedule.due)},
           {"origin", schedule.origin},
-          {"unattended_since", TimeOrNull(schedule.unattended_since)}};
+          {"unattended_since", TimeOrNull(schedule.unattended_since)},
+          {"unmonitored_since", TimeOrNull(schedule.unmonitored_since)},
+          {"time_limit_ms", has_limit ? JobJson(schedule.time_limit.count()) : JobJson()}};
+}
+
+JobJson StandbyAsJson(const JobRecord::Standby& standby) {
+  return {{"host", standby.host},
+          {"file", standby.file},
+          {"since", InUtc(standby.since)},
+          {"certain", standby.is_certain}};
 }
 
 JobView::JobView(const JobRecord& job, const JobsReading& reading)
@@ -141,7 +162,8 @@ JobJson JobViewAsJson(const JobView& view) {
                   {"last_unknown", TimeOrNull(job.last_unknown)},
                   {"paused_since", TimeOrNull(job.paused_since)},
                   {"retired_since", TimeOrNull(job.retired_since)},
-                  {"blocked_until", TimeOrNull(job.blocked_until)}};
+                  {"blocked_until", TimeOrNull(job.blocked_until)},
+                  {"standby", job.standby ? StandbyAsJson(*job.standby) : JobJson()}};
   for (const JobRecord::Time time : view.next) json["next"].push_back(InUtc(time));
   for (const JobOutcome& outcome : view.outcomes) {
     json["outcomes"].push_back(JobOutcomeAsJson(outcome));
@@ -183,6 +205,9 @@ std::string RunningText(const JobRecord& job, const JobRecord::Run& run) {
   if (skipped > 0) {
     absl::StrAppend(&text, skipped > kMostCountedSkips ? ", at least " : ", ", skipped, " skipped");
   }
+  if (job.schedule && job.schedule->time_limit.count() > 0) {
+    absl::StrAppend(&text, ", limit ", core::FormatDuration(job.schedule->time_limit));
+  }
   return text;
 }
 
@@ -197,6 +222,9 @@ std::string OutcomeResultText(const JobRecord& job, const JobOutcome& outcome) {
     std::string text = RunResultText(*run, outcome.kind);
     if (outcome.kind == JobOutcome::Kind::kRunning) {
       text = run->overlaps ? "runs, or end unknown" : RunningText(job, *run);
+    }
+    if (run->trigger == Trigger::kRepeat) {
+      text += run->repeat_of ? " (repeat of " + ClockText(*run->repeat_of) + ")" : " (repeat)";
     }
     return text + (run->may_repeat ? " (may be a repeat)" : "");
   }
@@ -234,10 +262,27 @@ JobObstacle ObstacleOf(const JobView& view) {
   return {};
 }
 
+// Returns what makes the next start doubtful, without ruling it out.
+JobObstacle DoubtOf(const JobView& view) {
+  const JobRecord& job = view.record;
+  if (job.standby && !job.paused_since) {
+    return {absl::StrCat(Printable(job.standby->host),
+                         job.standby->is_certain ? " stands by" : " may stand by"),
+            "a scheduler stands by if another one has since changed or disabled its job: give all "
+            "the same file, or rename one of the jobs, and reload"};
+  }
+  if (job.schedule && job.schedule->unmonitored_since) return {"unmonitored"};
+  return {};
+}
+
 std::string NextText(const JobView& view) {
   const JobRecord& job = view.record;
   if (view.next.empty() || !job.schedule) return "-";
-  const JobRecord::Time next = job.schedule->due.value_or(view.next.front());
+  // A run that is due already starts before the upcoming ones, unless a resume has ruled it out.
+  const std::optional<JobRecord::Time>& due = job.schedule->due;
+  const bool is_due =
+      due && *due <= job.read_at && *due - job.schedule->delay > job.schedule->closed_up_to;
+  const JobRecord::Time next = is_due ? *due : view.next.front();
   return absl::StrCat(ClockText(next),
                       next <= job.read_at ? " (due" : " (in " + RoughText(next - job.read_at),
                       job.running ? ", if this run has ended)" : ")");
@@ -260,11 +305,14 @@ std::vector<std::string> LastRunCells(const JobView& view) {
           last->run ? last->run->owner : "-", result, TookText(*last)};
 }
 
-std::vector<std::string> JobRow(const JobView& view, const std::string& obstacle) {
+std::vector<std::string> JobRow(const JobView& view, const std::string& obstacle,
+                                const std::string& doubt) {
   const auto schedule = view.schedule.value_or(JobRecord::Schedule{"-", "-"});
   std::vector<std::string> row = LastRunCells(view);
-  row.insert(row.end(), {obstacle.empty() ? NextText(view) : obstacle, schedule.times,
-                         schedule.zone, schedule.origin.empty() ? "-" : schedule.origin});
+  std::string next = obstacle.empty() ? NextText(view) : obstacle;
+  if (!doubt.empty()) next += "; " + doubt;
+  row.insert(row.end(), {next, schedule.times, schedule.zone,
+                         schedule.origin.empty() ? "-" : schedule.origin});
   return row;
 }
 
@@ -273,6 +321,9 @@ std::string SchedulersText(const JobsReading& reading, bool json) {
       reading.records.empty() ? detail::UnixNow() : reading.records.front().read_at;
   std::string lines;
   Rows rows = {{"SCHEDULER", "VERSION", "FILE", "JOBS", "SEEN", "STATE"}};
+  const bool has_groups = std::ranges::any_of(
+      reading.schedulers, [](const SchedulerRecord& each) { return !each.group.empty(); });
+  if (has_groups) rows.front().emplace_back("GROUP");
   for (const SchedulerRecord& each : reading.schedulers) {
     lines += JsonLine({{"host", each.host},
                        {"pid", each.pid},
@@ -281,7 +332,8 @@ std::string SchedulersText(const JobsReading& reading, bool json) {
                        {"jobs", each.jobs},
                        {"standing_by", each.standing_by},
                        {"seen", InUtc(each.seen)},
-                       {"alive", each.alive}});
+                       {"alive", each.alive},
+                       {"group", each.group.empty() ? JobJson() : JobJson(each.group)}});
     const std::string state =
         each.standing_by == 0
             ? "active"
@@ -289,11 +341,18 @@ std::string SchedulersText(const JobsReading& reading, bool json) {
     rows.push_back({absl::StrCat(each.host, ":", each.pid), each.version,
                     each.file.empty() ? "-" : each.file, absl::StrCat(each.jobs),
                     RoughText(now - each.seen) + " ago", each.alive ? state : "gone"});
+    if (has_groups) rows.back().push_back(each.group.empty() ? "-" : each.group);
   }
   return json ? lines : Table(std::move(rows), "");
 }
 
+constexpr char kUnlistedSchedulersWarning[] =
+    "warning: some schedulers are not listed, because the servers keep 60,000 bytes of heartbeats "
+    "for each key prefix. Their jobs still run, but the check cannot tell whether these schedulers "
+    "are alive. Use shorter paths for the jobs files, or another key prefix for some services";
+
 int PrintJobTable(const JobsCommand& command, const JobsReading& reading) {
+  if (reading.has_unlisted_schedulers) PrintStderr(kUnlistedSchedulersWarning);
   if (command.schedulers) {
     return Print(SchedulersText(reading, command.common.json)) ? kExitOk : kExitSystem;
   }
@@ -308,9 +367,12 @@ int PrintJobTable(const JobsCommand& command, const JobsReading& reading) {
       lines += JsonLine(JobViewAsJson(view));
       return;
     }
-    JobObstacle obstacle = ObstacleOf(view);
-    rows.push_back(JobRow(view, obstacle.text));
-    if (!obstacle.way_out.empty()) ways_out.insert(std::move(obstacle.way_out));
+    const JobObstacle obstacle = ObstacleOf(view);
+    const JobObstacle doubt = DoubtOf(view);
+    rows.push_back(JobRow(view, obstacle.text, doubt.text));
+    for (const std::string& way_out : {obstacle.way_out, doubt.way_out}) {
+      if (!way_out.empty()) ways_out.insert(way_out);
+    }
   });
   if (command.common.json) return Print(lines) ? kExitOk : kExitSystem;
   if (rows.size() == 1) {
@@ -340,7 +402,7 @@ bool HasHole(const JobRecord& job, const JobOutcome& older, const JobOutcome& ne
            older.last < job.runs.back().planned;
   }
   // J18: a run from a host's own timer stands for a time shortly before it.
-  const bool is_timed = core::IsTimerOrManualRun(newer.first);
+  const bool is_timed = newer.run && newer.run->trigger == Trigger::kTimer;
   return detail::CountJobTimes(job, older.last, newer.first - milliseconds(1), 2) >
          (is_timed ? 1 : 0);
 }
@@ -361,6 +423,22 @@ Rows HistoryRows(const JobView& view) {
     newer = &outcome;
   }
   return rows;
+}
+
+// Returns the kept output of failed runs, the latest first. Each line gets a margin, so that the
+// output cannot pass for a row of the table or for a heading.
+std::string KeptOutputText(const JobRecord& job) {
+  std::string text;
+  for (const JobRecord::Run& run : job.runs) {
+    if (run.output.empty()) continue;
+    absl::StrAppend(&text, "\nstderr of the run of ", ClockText(run.planned), ":\n");
+    for (absl::string_view line : absl::StrSplit(absl::StripSuffix(run.output, "\n"), '\n')) {
+      line = absl::StripSuffix(line, "\r");
+      const std::string without_tabs = absl::StrReplaceAll(line, {{"\t", "    "}});
+      absl::StrAppend(&text, "  | ", Printable(without_tabs), "\n");
+    }
+  }
+  return text;
 }
 
 void ExplainJobState(const JobView& view, const JobsReading& reading) {
@@ -385,7 +463,9 @@ int PrintJobHistory(const JobsCommand& command, const JobsReading& reading) {
   const JobView view(reading.records.front(), reading);
   if (command.common.json) return PrintJson(JobViewAsJson(view)) ? kExitOk : kExitSystem;
   Rows rows = HistoryRows(view);
-  if (rows.size() > 1 && !Print(Table(std::move(rows), ""))) return kExitSystem;
+  if (rows.size() > 1 && !Print(Table(std::move(rows), "") + KeptOutputText(view.record))) {
+    return kExitSystem;
+  }
   ExplainJobState(view, reading);
   return kExitOk;
 }

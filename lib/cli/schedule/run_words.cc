@@ -83,13 +83,9 @@ absl::StatusOr<pid_t> SpawnJob(const Job& job, const core::JobAttempt& attempt, 
 }
 
 absl::Status ExecJobNow(const Job& job, JobRecord::Time now, const CommonOptions& common,
-                        std::optional<absl::Time> repeated) {
+                        std::optional<JobRecord::Time> repeat_of) {
   std::vector<std::string> words = WordsFor(job, now, {}, job.options.overlap);
-  JobOrder order;
-  if (repeated) {
-    order.repeated = absl::FormatTime(absl::RFC3339_sec, *repeated, absl::UTCTimeZone());
-  }
-  std::vector<std::string> environment = EnvironmentFor(job, std::move(order), common);
+  std::vector<std::string> environment = EnvironmentFor(job, {.repeat_of = repeat_of}, common);
   execve(kThisProgram, PointersTo(words).data(), PointersTo(environment).data());
   return SystemError(HasProc() ? "cannot start the job" : "jobs run needs /proc to be mounted");
 }

@@ -5,7 +5,6 @@
 #include <sys/types.h>
 
 #include "absl/status/statusor.h"
-#include "absl/time/time.h"
 #include "cli/common/app.h"
 #include "cli/common/job_log.h"
 #include "cli/common/job_protocol.h"
@@ -23,9 +22,9 @@ absl::StatusOr<pid_t> SpawnJob(const Job& job, const core::JobAttempt& attempt, 
                                const CommonOptions& common);
 
 // Replaces this process by a run of the job for the present time. Returns only if that fails.
-// If `repeated` is set, the command gets that time in HOLDFAST_INSTANT.
+// If `repeat_of` is set, the command gets that time in HOLDFAST_INSTANT.
 absl::Status ExecJobNow(const Job& job, JobRecord::Time now, const CommonOptions& common,
-                        std::optional<absl::Time> repeated);
+                        std::optional<JobRecord::Time> repeat_of);
 
 }  // namespace holdfast::cli
 

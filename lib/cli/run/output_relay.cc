@@ -1,8 +1,9 @@
-#include "cli/run/prefix_relay.h"
+#include "cli/run/output_relay.h"
 
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -20,14 +21,17 @@ namespace holdfast::cli {
 namespace {
 
 // The descriptors of the relay, in the order that KeepOnly() is given.
-enum RelayFile { kRelayControl = kFirstKept, kOutPipe, kErrPipe, kRealOut, kRealErr };
+enum RelayFile { kRelayControl = kFirstKept, kOutPipe, kErrPipe, kRealOut, kRealErr, kTailFile };
 
 // A longer line is split, so that the memory is bounded.
 constexpr std::size_t kLongestRelayedLine = std::size_t{64} * 1024;
 
-class LineCopier {
+class StreamCopier {
  public:
-  LineCopier(const std::string& prefix, int from, int to) : prefix_(prefix), from_(from), to_(to) {}
+  StreamCopier(const std::string& prefix, int from, int to)
+      : prefix_(prefix), from_(from), to_(to) {}
+
+  void KeepTailIn(int file) { tail_.emplace(file, from_); }
 
   // Returns -1 after the end of the input.
   int from() const { return from_; }
@@ -36,21 +40,35 @@ class LineCopier {
   void Copy(ssize_t most = 1) {
     std::array<char, kLongestRelayedLine> buffer;
     for (ssize_t size = 0; most > 0 && from_ >= 0; most -= size) {
-      size = read(from_, buffer.data(), buffer.size());
+      size = tail_ ? tail_->ReadAndNote(buffer) : read(from_, buffer.data(), buffer.size());
       if (size < 0) return;
       rest_.append(buffer.data(), size);
-      if (size == 0) from_ = -1;
-      WriteLines(size == 0);
+      Write(/*unfinished_too=*/size == 0);
+      if (size == 0) Close();
     }
   }
 
   // Bounded by the size of the pipe, because a background process may never stop writing.
   void Flush() {
     Copy(fcntl(from_, F_GETPIPE_SZ));
-    WriteLines(true);
+    Write(/*unfinished_too=*/true);
   }
 
  private:
+  // The reader of this stream must see its end, even if the other stream stays open.
+  void Close() {
+    from_ = -1;
+    close(to_);
+  }
+
+  void Write(bool unfinished_too) {
+    if (prefix_.empty()) {
+      WriteAll(to_, std::exchange(rest_, {}));
+    } else {
+      WriteLines(unfinished_too);
+    }
+  }
+
   // Pipes keep a write of up to PIPE_BUF bytes apart from the output of other jobs.
   void WriteLines(bool unfinished_too) {
     std::string batch;
@@ -77,12 +95,15 @@ class LineCopier {
   int from_;
   const int to_;
   std::string rest_;
+  std::optional<OutputTail> tail_;
 };
 
 // All signals are blocked. The relay ends when the last writer has closed the pipes.
-[[noreturn]] void BeRelay(const std::string& prefix) {
+[[noreturn]] void BeRelay(const OutputRelay::Options& options) {
   prctl(PR_SET_NAME, "job-output");
-  LineCopier out(prefix, kOutPipe, kRealOut), err(prefix, kErrPipe, kRealErr);
+  StreamCopier out(options.prefix, kOutPipe, kRealOut);
+  StreamCopier err(options.prefix, kErrPipe, kRealErr);
+  if (options.keeps_tail) err.KeepTailIn(kTailFile);
   for (const int pipe : {kOutPipe, kErrPipe}) fcntl(pipe, F_SETFL, O_NONBLOCK);
   for (int control = kRelayControl; out.from() >= 0 || err.from() >= 0;) {
     pollfd ready[] = {{out.from(), POLLIN, 0}, {err.from(), POLLIN, 0}, {control, POLLIN, 0}};
@@ -101,31 +122,37 @@ class LineCopier {
 
 }  // namespace
 
-absl::StatusOr<PrefixRelay> PrefixRelay::Start(const std::string& prefix) {
+absl::StatusOr<OutputRelay> OutputRelay::Start(const Options& options) {
   int control[2] = {-1, -1}, out[2] = {-1, -1}, err[2] = {-1, -1};
   const bool made = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, control) == 0 &&
                     pipe2(out, O_CLOEXEC) == 0 && pipe2(err, O_CLOEXEC) == 0;
   const net::UniqueFd its_control(control[0]), its_out(out[0]), its_err(err[0]);
-  PrefixRelay relay;
+  OutputRelay relay;
   relay.control_.Reset(control[1]);
   relay.out_.Reset(out[1]);
   relay.err_.Reset(err[1]);
-  const pid_t pid = made ? ForkWithSignalsBlocked() : -1;
-  if (pid < 0) return SystemError("cannot start the process for --prefix-output");
+  if (options.prefix.empty()) relay.out_.Reset();
+  relay.tail_file_.Reset(memfd_create("output", MFD_CLOEXEC));
+  const int tail_file = relay.tail_file_.get();
+  if (options.keeps_tail) relay.tail_.emplace(tail_file, relay.err_.get());
+  const pid_t pid = made && tail_file >= 0 ? ForkWithSignalsBlocked() : -1;
+  if (pid < 0) return SystemError("cannot start the process that passes on the job's output");
   if (pid > 0) return relay;
-  if (!KeepOnly({control[0], out[0], err[0], STDOUT_FILENO, STDERR_FILENO})) _exit(1);
-  BeRelay(prefix);
+  if (!KeepOnly({control[0], out[0], err[0], STDOUT_FILENO, STDERR_FILENO, tail_file})) _exit(1);
+  BeRelay(options);
 }
 
-void PrefixRelay::Attach(ChildPlan& plan) const {
+void OutputRelay::Attach(ChildPlan& plan) const {
   plan.out = out_.get();
   plan.err = err_.get();
   if (!plan.identity) return;
   // Otherwise another user cannot open /dev/stdout and /dev/stderr.
-  for (const int pipe : {plan.out, plan.err}) fchmod(pipe, 0622);
+  for (const int pipe : {plan.out, plan.err}) {
+    if (pipe >= 0) fchmod(pipe, 0622);
+  }
 }
 
-int PrefixRelay::Flush() const {
+int OutputRelay::Flush() const {
   char byte = 0;
   while (recv(control_.get(), &byte, 1, MSG_DONTWAIT) > 0) {
   }

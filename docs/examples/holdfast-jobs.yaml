@@ -1,6 +1,9 @@
 # A jobs file for `holdfast schedule`. docs/jobs-reference.md lists the keys.
 
-# Top-level keys are defaults for all jobs.
+# With a group, a deleted job retires even if deploys change the host names. Give each service its own.
+# group: shop
+
+# The other top-level keys are defaults for all jobs.
 zone: Europe/Berlin
 timeout: 1h
 # $NAME is not expanded in values, and TZ or CRON_TZ here does not change the zone. Both cause a warning.

@@ -120,7 +120,7 @@ TEST_F(CommandOnlyTest, ALineThatGetsNoExecIsReported) {
     WriteJobs("job: {cron: '@yearly', signalCommandOnly: true, command: " + command + "}");
     return Run({"schedule", "--check", "jobs.yaml"}).err;
   };
-  for (const std::string command : {"[work]", "work", "$HOME/work", "'prepare; exec work'"}) {
+  for (const std::string command : {"[ls]", "ls", "$BIN/work", "'prepare; exec work'"}) {
     EXPECT_EQ(warnings_about(command), "") << command;
   }
   for (const std::string command : {"$WORK", "'prepare; work'", "'work | logger'"}) {

@@ -51,6 +51,10 @@ class CrontabTest : public ::testing::Test {
     const Json file = Json::parse(end.out);
     jobs_ = file["jobs"];
     warnings_ = file["warnings"].get<Words>();
+    // The samples have the programs and users of other hosts.
+    std::erase_if(warnings_, [](const std::string& warning) {
+      return absl::StrContains(warning, "this host cannot start");
+    });
   }
 
   void Load(const std::string& sample, const std::string& format = "auto") {

@@ -81,6 +81,14 @@ class JobOwnersTest : public SchedulerProgramTest {
     return Run({"schedule", "--check", path}).err;
   }
 
+  // Returns the user of the first job, or "" for the scheduler's.
+  std::string UserOf(const std::string& path, const std::string& format = "auto") const {
+    const Finished end = Run({"schedule", "--check", "--json", "--format", format, path});
+    EXPECT_EQ(end.exit_status, 0) << end;
+    const Json user = Json::parse(end.out).at("jobs").at(0).at("user");
+    return user.is_null() ? "" : user.get<std::string>();
+  }
+
   uid_t nobody_ = 0;
 };
 
@@ -129,6 +137,53 @@ TEST_F(JobOwnersTest, RootsCrontabDisplacesAUserOfTheSameFolder) {
   host.Signal(SIGHUP);
   EXPECT_TRUE(Logs(host, "ran as root"));
   EXPECT_TRUE(Eventually([&] { return CheckFindsConflict(); }));
+}
+
+TEST_F(JobOwnersTest, UnderSpoolOnlyRootsFileKeepsTheSchedulersUser) {
+  const std::string text = "jobs: {job: {every: 1h, command: 'true'}}\n";
+  const std::string yaml = folder_.Write("spool/cron/jobs.yaml", text);
+  const std::string crontab = folder_.Write("spool/cron/billing", "@daily true\n");
+  EXPECT_EQ(UserOf(yaml), "");
+  EXPECT_EQ(UserOf(crontab, "crontab"), "");
+  EXPECT_EQ(UserOf(crontab), "billing");
+  EXPECT_EQ(UserOf(folder_.Write("spool/cron/nobody", text)), "nobody");
+  ASSERT_EQ(chown(yaml.c_str(), nobody_, 0), 0);
+  ASSERT_EQ(chown(crontab.c_str(), 54321, 0), 0);
+  EXPECT_EQ(UserOf(yaml), "nobody");
+  EXPECT_EQ(UserOf(yaml, "yaml"), "nobody");
+  EXPECT_EQ(UserOf(crontab, "crontab"), "54321");
+  folder_.Write("spool/cron/jobs.yaml", "group: shop\n" + text);
+  EXPECT_THAT(WarningsAbout(yaml), HasSubstr("group: a user's file"));
+}
+
+TEST_F(JobOwnersTest, AYamlFileUnderSpoolIsASystemFile) {
+  folder_.Write("spool/cron/jobs.yaml", "jobs: {backup: {every: 1s, command: echo ran as $USER}}");
+  ASSERT_TRUE(Logs(StartOn("spool/cron/jobs.yaml"), "ran as "));
+  WriteCrontab("root");
+  EXPECT_TRUE(Logs(StartOn(kSpool), "conflict: "));
+  EXPECT_TRUE(Eventually([&] {
+    return absl::StrContains(Run({"jobs", "--check"}).out, "conflict: the crontab of root");
+  }));
+}
+
+TEST_F(JobOwnersTest, ACrontabOfAnUnknownUserDoesNotRun) {
+  for (const std::string name : {"no-such-user", "0", "+00"}) {
+    WriteCrontab(name);
+    const Finished end = Run({"jobs", "run", "backup", "--file", absl::StrCat(kSpool, "/", name)});
+    EXPECT_EQ(end.out, "") << end;
+    EXPECT_THAT(end.err, HasSubstr("there is no user '" + name + "'"));
+    EXPECT_THAT(WarningsAbout(kSpool), HasSubstr("as by cron: there is no user '" + name + "'"));
+  }
+}
+
+TEST_F(JobOwnersTest, TwoUsersMayHaveTheSameUnnamedCommand) {
+  for (const std::string user : {"nobody", "root"}) {
+    folder_.Write(absl::StrCat(kSpool, "/", user), "@every 1s echo ran as $USER\n");
+  }
+  Process& host = StartOn(kSpool);
+  EXPECT_TRUE(Logs(host, "ran as nobody"));
+  EXPECT_TRUE(Logs(host, "ran as root"));
+  EXPECT_THAT(WarningsAbout(kSpool), HasSubstr("/nobody:1: the job is called "));
 }
 
 TEST_F(JobOwnersTest, RootIsWarnedOfEachFolderAndLinkOnTheWay) {

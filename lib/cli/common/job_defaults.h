@@ -11,6 +11,7 @@ namespace holdfast::cli {
 struct JobDefaults {
   std::chrono::milliseconds max_ttl = ClientOptions().max_ttl;  // The bound on a job's TTL.
   // A flag or a jobs file overrides these.
+  std::chrono::milliseconds ttl = AcquireOptions().ttl;
   Unknown unknown = Unknown::kSkip;
   Missed missed = Missed::kLatest;
 };

@@ -302,6 +302,20 @@ int ReportError(const absl::Status& status, bool json) {
   return ReportError(status, ExitCodeOf(status), json);
 }
 
+int ReportFileErrors(const std::map<std::string, absl::Status>& errors, int exit_code, bool json) {
+  Json files = Json::array();
+  for (const auto& [path, error] : errors) {
+    const std::string message = HideSecrets(std::string(error.message()), Secrecy::kMistake);
+    files.push_back({{"file", path}, {"message", message}});
+    if (!json) PrintStderr(Printable(message));
+  }
+  if (!json) return exit_code;
+  Json report = ErrorAsJson(errors.begin()->second, files.front()["message"], exit_code);
+  report["error"]["files"] = std::move(files);
+  PrintJson(report);
+  return exit_code;
+}
+
 std::string HintFor(NodeCause cause) {
   for (const auto& [known, text] : kHints) {
     if (known == cause) return text;

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -76,6 +77,10 @@ absl::Status About(const std::string& name, const absl::Status& status);
 // code, which is that of `status` by default.
 int ReportError(const absl::Status& status, int exit_code, bool json);
 int ReportError(const absl::Status& status, bool json);
+
+// As ReportError(), for the errors of one or more files, by path. In JSON, the first is the error,
+// and its key `files` lists all.
+int ReportFileErrors(const std::map<std::string, absl::Status>& errors, int exit_code, bool json);
 
 // Returns advice for a node, or an empty text if there is none beyond its reason.
 std::string HintFor(NodeCause cause);

@@ -62,27 +62,30 @@ bool IsProgramName(std::string_view name) {
 // What the hash of a name covers, each in addition to those before it.
 enum class NameBasis : std::uint8_t { kCommand, kTimes, kVariables };
 
-std::string NameOf(const Job& job, NameBasis basis) {
+// Returns the job's program, and a hash of the texts.
+std::string HashedName(const Job& job, const std::vector<std::string>& texts) {
   std::uint64_t hash = 0xCBF2'9CE4'8422'2325;  // FNV-1a
-  const auto add = [&hash](const std::string& text) {
+  for (const std::string& text : texts) {
     for (const char c : text + '\0') {
       hash = (hash ^ static_cast<unsigned char>(c)) * 0x0000'0100'0000'01B3;
-    }
-  };
-  add(job.settings.user);
-  add(job.command.back());
-  add(job.settings.input);
-  if (basis >= NameBasis::kTimes) {
-    add(absl::AsciiStrToLower(job.when));
-    add(job.zone);
-  }
-  if (basis >= NameBasis::kVariables) {
-    for (const auto& [name, value] : std::map(job.settings.env.begin(), job.settings.env.end())) {
-      add(absl::StrCat(name, "=", value));
     }
   }
   const auto folded = static_cast<std::uint32_t>(hash ^ hash >> 32);
   return absl::StrCat(ProgramOf(job.command.back()), "-", absl::Hex(folded, absl::kZeroPad8));
+}
+
+std::string NameOf(const Job& job, NameBasis basis) {
+  std::vector<std::string> texts = {job.settings.user, job.command.back(), job.settings.input};
+  if (basis >= NameBasis::kTimes) {
+    texts.push_back(absl::AsciiStrToLower(job.when));
+    texts.push_back(job.zone);
+  }
+  if (basis >= NameBasis::kVariables) {
+    for (const auto& [name, value] : std::map(job.settings.env.begin(), job.settings.env.end())) {
+      texts.push_back(absl::StrCat(name, "=", value));
+    }
+  }
+  return HashedName(job, texts);
 }
 
 std::string ProgramOf(std::string_view line) {
@@ -126,8 +129,10 @@ constexpr char kCronShell[] = "/bin/sh";
 
 // Returns the keys of a comment.
 config::Table CommentKeys(JobEntry& entry, milliseconds max_ttl) {
-  return config::Join({{{"env", config::Refuse("a variable has a line of its own, as in LANG=C")}},
-                       SettingKeys(entry, max_ttl, BareNumbers::kRefused)});
+  return config::Join(
+      {{{"env", config::Refuse("a variable has a line of its own, as in LANG=C")},
+        {"group", config::Refuse("a crontab cannot set it; pass --group to holdfast schedule")}},
+       SettingKeys(entry, max_ttl, BareNumbers::kRefused)});
 }
 
 // Reads a crontab line by line, up to the first error.
@@ -397,6 +402,10 @@ class CrontabReader {
 };
 
 }  // namespace
+
+std::string NameWithFile(const Job& job) {
+  return HashedName(job, {job.name, job.file.substr(job.file.rfind('/') + 1)});
+}
 
 JobsFile ReadCrontab(const std::string& text, JobsFormat format, const JobDefaults& configured,
                      ConfigReader& reader) {

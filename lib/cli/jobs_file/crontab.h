@@ -14,6 +14,9 @@ namespace holdfast::cli {
 JobsFile ReadCrontab(const std::string& text, JobsFormat format, const JobDefaults& configured,
                      config::ConfigReader& reader);
 
+// Returns a generated name that also covers the name of the job's file, but not its folder.
+std::string NameWithFile(const Job& job);
+
 }  // namespace holdfast::cli
 
 #endif  // HOLDFAST_CLI_JOBS_FILE_CRONTAB_H_

@@ -4,6 +4,7 @@
 #include <pwd.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <deque>
@@ -71,6 +72,37 @@ bool IsLinkOfOtherUser(const std::filesystem::path& path) {
   return info.st_uid != 0 && info.st_uid != geteuid();
 }
 
+// Returns a symbolic link of another user that this entry of a folder is or leads through, or "".
+// The path of the folder itself is left to WritersWarning().
+std::string LinkOfOtherUser(const std::string& path) {
+  if (IsLinkOfOtherUser(path)) return path;
+  std::error_code ignored;
+  const std::filesystem::path entry = std::filesystem::absolute(path, ignored);
+  const std::vector<std::filesystem::path> steps =
+      StepsTo(TargetOf(entry.parent_path()) / entry.filename());
+  const auto link = std::ranges::find_if(steps, IsLinkOfOtherUser);
+  return link == steps.end() ? "" : link->string();
+}
+
+// Whether crontab(1), an editor or a package manager gives this name to a copy or a note.
+bool IsNameOfLeftover(const std::string& name) {
+  constexpr std::string_view kEndings[] = {"~",     ".bak",    ".new",     ".old",
+                                           ".orig", ".rpmnew", ".rpmorig", ".rpmsave",
+                                           ".save", ".swp",    ".tmp"};
+  const auto ends_name = [&name](std::string_view ending) { return name.ends_with(ending); };
+  return name.starts_with("tmp.") || name.starts_with('#') || name == "cron.update" ||
+         absl::StrContains(name, ".dpkg-") || std::ranges::any_of(kEndings, ends_name);
+}
+
+// chmod and chown follow a link, whose target may need its mode and owner for another purpose.
+std::string Remedy(const std::string& path, const char* for_no_link) {
+  std::error_code ignored;
+  const std::filesystem::path name = path.substr(0, path.find_last_not_of('/') + 1);
+  if (!std::filesystem::is_symlink(name, ignored)) return for_no_link;
+  return absl::StrCat("it is a link to ", TargetOf(path).string(),
+                      ", so link to something that only root can change");
+}
+
 // Kubernetes mounts a ConfigMap read-only, in a folder with the mode 777.
 bool IsMountedReadOnly(const std::filesystem::path& path) {
   return access(path.c_str(), W_OK) != 0 && errno == EROFS;
@@ -96,9 +128,10 @@ std::string HowOthersWrite(const std::string& path) {
   }
   struct stat info {};
   if (stat(path.c_str(), &info) != 0 || IsMountedReadOnly(path)) return "";
-  if (ModeLetsOthersWrite(info.st_mode)) return "run chmod go-w on it";
-  if (!SpoolUser(path).empty()) return "";  // Its jobs run as its owner.
-  if (info.st_uid != 0) return "it belongs to another user; chown it to root";
+  if (ModeLetsOthersWrite(info.st_mode)) return Remedy(path, "run chmod go-w on it");
+  const bool may_be_of_user = info.st_uid != 0 || S_ISDIR(info.st_mode);
+  if (may_be_of_user && !SpoolUser(path).empty()) return "";  // The jobs run as their owner.
+  if (info.st_uid != 0) return "it belongs to another user; " + Remedy(path, "chown it to root");
   const auto folder = std::ranges::find_if(steps, IsFolderThatOthersWrite);
   if (folder == steps.end()) return "";
   return absl::StrCat("move it out of ", folder->string(), ", or let only root write that folder");
@@ -186,35 +219,73 @@ absl::StatusOr<FileStamps> StampsAt(const std::string& path) {
   return stamps;
 }
 
-std::string SpoolUser(const std::string& path) {
+std::string SpoolName(const std::string& path) {
   for (const std::filesystem::path& each : {FullPath(path), TargetOf(path)}) {
-    if (!absl::StrContains(each.string(), core::ToAbsl(core::kSpoolFolder))) continue;
-    // Root may install the crontab of any user. Others cannot choose one by the file's name.
-    struct stat info {};
-    if (stat(path.c_str(), &info) != 0 || info.st_uid == 0) return each.filename();
-    const passwd* const owner = getpwuid(info.st_uid);
-    return owner != nullptr ? owner->pw_name : absl::StrCat(info.st_uid);
+    if (absl::StrContains(each.string(), core::ToAbsl(core::kSpoolFolder))) return each.filename();
   }
   return "";
 }
 
-std::string WhyIgnored(const std::string& path) {
-  const std::string name = FullPath(path).filename();
-  if (const std::string user = SpoolUser(path); !user.empty()) {
-    return user == name && getpwnam(name.c_str()) != nullptr ? "" : "it must have its owner's name";
-  }
-  const auto is_allowed = [](char c) { return absl::ascii_isalnum(c) || c == '_' || c == '-'; };
-  return std::ranges::all_of(name, is_allowed) ? ""
-                                               : "its name may have only letters, digits, _ and -";
+std::string SpoolUser(const std::string& path) {
+  std::string name = SpoolName(path);
+  // Root may install the crontab of any user. Others cannot choose one by the file's name.
+  struct stat info {};
+  if (name.empty() || stat(path.c_str(), &info) != 0 || info.st_uid == 0) return name;
+  const passwd* const owner = getpwuid(info.st_uid);
+  return owner != nullptr ? owner->pw_name : absl::StrCat(info.st_uid);
 }
 
-std::string LinkOfOtherUser(const std::string& path) {
-  if (IsLinkOfOtherUser(path)) return path;
-  const std::filesystem::path entry = path;
-  const std::vector<std::filesystem::path> steps =
-      StepsTo(TargetOf(entry.parent_path()) / entry.filename());
-  const auto link = std::ranges::find_if(steps, IsLinkOfOtherUser);
-  return link == steps.end() ? "" : link->string();
+bool HasAccount(const std::string& user) { return getpwnam(user.c_str()) != nullptr; }
+
+bool BelongsToRoot(const std::string& path) {
+  struct stat info {};
+  return stat(path.c_str(), &info) == 0 && info.st_uid == 0 && LinkOfOtherUser(path).empty();
+}
+
+std::optional<IgnoredEntry> WhyIgnored(const std::string& path) {
+  const std::string name = FullPath(path).filename();
+  const std::string user = SpoolUser(path);
+  const auto is_allowed = [](char c) { return absl::ascii_isalnum(c) || c == '_' || c == '-'; };
+  if (user.empty() && !std::ranges::all_of(name, is_allowed)) {
+    return IgnoredEntry{"ignored, as by cron: its name may have only letters, digits, _ and -"};
+  }
+  const bool lacks_account = !user.empty() && !HasAccount(name);
+  const bool may_have_jobs = !lacks_account || !IsNameOfLeftover(name);
+  if (const std::string link = LinkOfOtherUser(path); !link.empty()) {
+    return IgnoredEntry{
+        absl::StrCat("ignored, because ", link == path ? "this link" : "the link " + link,
+                     " belongs to another user, who can point it at any file; use chown -h root"),
+        may_have_jobs};
+  }
+  if (user.empty() || IsMasked(path)) return std::nullopt;
+  if (lacks_account) {
+    return IgnoredEntry{absl::StrCat("ignored, as by cron: there is no user '", name, "'"),
+                        may_have_jobs};
+  }
+  if (user == name) return std::nullopt;
+  return IgnoredEntry{"ignored, as by cron: it must have its owner's name", may_have_jobs};
+}
+
+bool IsMasked(const std::string& path) {
+  struct stat info {};
+  struct stat null {};
+  if (stat(path.c_str(), &info) != 0 || stat("/dev/null", &null) != 0) return false;
+  return S_ISCHR(info.st_mode) && info.st_rdev == null.st_rdev;
+}
+
+absl::Status CheckFolderEntry(const std::string& path) {
+  struct stat info {};
+  if (stat(path.c_str(), &info) != 0) return absl::ErrnoToStatus(errno, path);
+  if (!S_ISREG(info.st_mode)) return config::ConfigError(path, "not a regular file");
+  if (ModeLetsOthersWrite(info.st_mode)) {
+    return config::ConfigError(
+        path, "others can write the file; " + Remedy(path, "run chmod go-w on it"));
+  }
+  if (info.st_uid == 0 || info.st_uid == geteuid() || !SpoolUser(path).empty()) {
+    return absl::OkStatus();
+  }
+  return config::ConfigError(
+      path, "the file belongs to another user; " + Remedy(path, "chown it to root"));
 }
 
 std::string WritersWarning(const std::string& path) {

@@ -3,6 +3,7 @@
 #define HOLDFAST_CLI_JOBS_FILE_FILES_H_
 
 #include <cstddef>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -17,15 +18,31 @@ bool IsFolder(const std::string& path);
 // Returns the stamp of a file, or those of a folder's files that are not hidden.
 absl::StatusOr<FileStamps> StampsAt(const std::string& path);
 
+// Returns the file's name in a spool folder, or "" if it is not in one.
+std::string SpoolName(const std::string& path);
+
 // Returns the user whose crontab this is, or "" if it is not in a spool folder.
 std::string SpoolUser(const std::string& path);
 
-// Returns why cron does not read this file of a folder, or "".
-std::string WhyIgnored(const std::string& path);
+bool HasAccount(const std::string& user);
 
-// Returns a symbolic link of another user that this entry of a folder is or leads through, or "".
-// The path of the folder itself is left to WritersWarning().
-std::string LinkOfOtherUser(const std::string& path);
+// Whether the file is root's, and no link of another user leads to it.
+bool BelongsToRoot(const std::string& path);
+
+struct IgnoredEntry {
+  std::string text;
+  bool may_have_jobs = false;  // False if its name shows that it is not meant to be read.
+};
+
+// Returns why this entry of a folder is not read, if so.
+std::optional<IgnoredEntry> WhyIgnored(const std::string& path);
+
+// Whether the entry is switched off by a link to /dev/null.
+bool IsMasked(const std::string& path);
+
+// Rejects an entry of a folder that is no regular file, or that other users can write, as cron
+// does: they could run commands as root.
+absl::Status CheckFolderEntry(const std::string& path);
 
 // Returns a warning if this process is root, and another user can change what it reads from this
 // file or folder. Otherwise the result is "".

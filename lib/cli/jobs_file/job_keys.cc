@@ -23,12 +23,9 @@ using std::chrono::seconds;
 
 constexpr milliseconds kShortestJobTtl{10}, kOneDay{86'400'000}, kOneYear = 365 * kOneDay;
 constexpr int kMostRetries = 100;
-constexpr std::size_t kMostJobs = 100'000;
 // A job's settings reach its process in one variable, and Linux bounds a variable by 128 KiB.
 constexpr std::size_t kMostSettingsSize = 16 << 10;
 constexpr std::size_t kMostCommandSize = (128 << 10) - 1;  // As for any argument of a program.
-// Each job has a copy of the variables that it inherits.
-constexpr std::size_t kMostTotalSize = 64 << 20;
 
 constexpr char kCutAtHash[] =
     "YAML drops the rest of the line from ' #' as a comment; put the text in quotes to show where "
@@ -220,6 +217,15 @@ milliseconds TtlOfJob(const ConfigValue& map, const JobOptions& options) {
   return detail::DefaultTtlWithin(AcquireOptions().ttl, options.max_run);
 }
 
+// This is no error, because the configuration can change, and can differ between hosts.
+void WarnOfConfiguredTtl(const ConfigValue& map, const JobEntry& entry, ConfigReader& reader) {
+  const auto& grace = entry.settings.grace;
+  if (entry.options.ttl.count() > 0 || !grace || *grace * 2 < entry.configured_ttl) return;
+  reader.Notice(map, absl::StrCat("every run will fail, because grace is not under half of the "
+                                  "configuration's ttl (",
+                                  WithUnit(entry.configured_ttl), "); give the job a longer ttl"));
+}
+
 void CheckJobEntry(const ConfigValue& map, const JobEntry& entry, ConfigReader& reader) {
   if (const absl::Status name = core::CheckName(map.key); !name.ok()) {
     reader.Report(map, config::MessageOf(name));
@@ -241,6 +247,7 @@ void CheckJobEntry(const ConfigValue& map, const JobEntry& entry, ConfigReader& 
                            "), so that the command is dead before the lock expires; raise the ttl"),
               reader);
   }
+  WarnOfConfiguredTtl(map, entry, reader);
 }
 
 std::vector<std::string> WordsOf(JobCommand command, const std::string& shell) {
@@ -315,6 +322,7 @@ JobEntry InitialEntry(const JobDefaults& configured) {
   JobEntry entry;
   entry.options.unknown = configured.unknown;
   entry.options.missed = configured.missed;
+  entry.configured_ttl = configured.ttl;
   return entry;
 }
 
@@ -343,6 +351,7 @@ config::Table SettingKeys(JobEntry& entry, milliseconds max_ttl, BareNumbers bar
                                        {{"term", "term"}, {"kill", "kill"}, {"ignore", "ignore"}})},
       {"grace", ToDuration(settings.grace, {zero, kOneDay})},
       {"signalCommandOnly", &settings.signal_command_only},
+      {"keepOutput", &settings.keep_output},
       {"enabled", &entry.enabled},
       {"onFailure", ToCommand(entry.on_failure)},
   };
@@ -375,7 +384,8 @@ void AddJob(const ConfigValue& map, JobEntry entry, ConfigReader& reader, std::v
                   .settings = std::move(entry.settings),
                   .enabled = entry.enabled && !times->never,
                   .line = map.line});
-  total_size += CheckJobTexts(map, jobs.back(), reader);
+  jobs.back().text_size = CheckJobTexts(map, jobs.back(), reader);
+  total_size += jobs.back().text_size;
   if (jobs.size() > kMostJobs || total_size > kMostTotalSize) {
     reader.Report(map,
                   "a file has at most 100,000 jobs, with 64 MiB of commands and variables "

@@ -13,6 +13,9 @@
 
 namespace holdfast::cli {
 
+inline constexpr std::size_t kMostJobs = 100'000;
+// Of all jobs of a file or folder. Each job has a copy of the variables that it inherits.
+inline constexpr std::size_t kMostTotalSize = 64 << 20;
 inline constexpr std::size_t kMostVariables = 1'000;
 inline constexpr char kTooManyVariables[] = "a job has at most 1,000 variables";
 
@@ -36,6 +39,7 @@ struct JobEntry {
   JobCommand command = {};
   JobCommand on_failure = {};
   JobOptions options = {.ttl = std::chrono::milliseconds(0)};
+  std::chrono::milliseconds configured_ttl = JobDefaults().ttl;  // Applies if `options` has none.
   JobSettings settings = {};
   bool enabled = true;
 

@@ -1,15 +1,14 @@
 #include "cli/jobs_file/jobs.h"
 
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cstdlib>
-#include <set>
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
@@ -19,6 +18,7 @@
 #include "cli/jobs_file/crontab.h"
 #include "cli/jobs_file/crontab_line.h"
 #include "cli/jobs_file/files.h"
+#include "cli/jobs_file/folder.h"
 #include "cli/jobs_file/job_keys.h"
 #include "config/reader.h"
 #include "config/tree.h"
@@ -30,6 +30,8 @@ using config::ConfigReader;
 using config::ConfigValue;
 
 constexpr std::size_t kMostWarnings = 100;
+constexpr std::size_t kLongestGroupName = 64;
+constexpr char kGroupRule[] = "must be 1 to 64 bytes of printable text, such as the service's name";
 
 constexpr std::array<std::pair<std::string_view, JobsFormat>, 4> kJobsFormats = {
     {{"auto", JobsFormat::kAuto},
@@ -68,6 +70,14 @@ bool IsCrontab(const std::string& text) {
     is_first = false;
   }
   return false;
+}
+
+bool IsBlank(const std::string& text) {
+  const auto is_blank = [](absl::string_view line) {
+    return WithoutBlanks(core::ToStd(line)).empty();
+  };
+  const std::vector<absl::string_view> lines = absl::StrSplit(text, absl::ByAnyChar("\r\n"));
+  return std::ranges::all_of(lines, is_blank);
 }
 
 bool HasOnlyComments(const std::string& text) {
@@ -109,13 +119,27 @@ bool WarnOfTz(const ConfigValue& job, const JobEntry& entry, ConfigReader& reade
   return true;
 }
 
+bool IsGroupName(const std::string& name) {
+  return !WithoutBlanks(name).empty() && name.size() <= kLongestGroupName &&
+         core::Visible(name) == name;
+}
+
 JobsFile ReadYamlJobs(const ConfigValue& tree, const JobDefaults& configured,
                       ConfigReader& reader) {
   JobsFile file;
   JobEntry defaults = InitialEntry(configured);
   JobEntry entry;
+  const config::Reading no_group = config::Refuse(
+      "stands only at the top level, where it names the file's schedulers; a job has the Unix "
+      "groups of its user");
   const config::Table keys =
-      config::Join({OwnKeys(entry), SettingKeys(entry, configured.max_ttl, BareNumbers::kWarned)});
+      config::Join({OwnKeys(entry),
+                    SettingKeys(entry, configured.max_ttl, BareNumbers::kWarned),
+                    {{"group", no_group}}});
+  const auto to_group = [&file](const ConfigValue& value, ConfigReader& of) {
+    if (value.kind != ConfigValue::kText || !IsGroupName(value.text)) of.Report(value, kGroupRule);
+    file.group = value.text;
+  };
   const auto to_jobs = [&](const ConfigValue& jobs, ConfigReader& of) {
     if (jobs.kind != ConfigValue::kMap && jobs.kind != ConfigValue::kNull) {
       return of.Report(jobs, "must be a map of jobs by their names");
@@ -137,7 +161,7 @@ JobsFile ReadYamlJobs(const ConfigValue& tree, const JobDefaults& configured,
   // The defaults come first in the table, so they are known when the jobs are read.
   reader.Read(&tree, "a schedule",
               config::Join({SettingKeys(defaults, configured.max_ttl, BareNumbers::kRefused),
-                            {{"jobs", to_jobs}}}));
+                            {{"group", to_group}, {"jobs", to_jobs}}}));
   if (reader.status().ok() && tree.Find("jobs") == nullptr) {
     reader.Report({}, "there are no jobs: they stand under jobs:");
   }
@@ -145,17 +169,9 @@ JobsFile ReadYamlJobs(const ConfigValue& tree, const JobDefaults& configured,
   return file;
 }
 
-std::vector<std::string> FirstWarnings(std::vector<std::string> warnings, const std::string& path) {
-  if (warnings.size() <= kMostWarnings) return warnings;
-  const std::size_t more = warnings.size() - kMostWarnings;
-  warnings.resize(kMostWarnings);
-  warnings.push_back(absl::StrCat(path, ": ", more, " more warnings are not shown"));
-  return warnings;
-}
-
 // Runs after the jobs have their names, which therefore do not depend on the file's place.
-void PlaceJobs(const std::string& path, std::vector<Job>& jobs, ConfigReader& reader) {
-  const std::string owner = SpoolUser(path);
+void PlaceJobs(const std::string& path, const std::string& owner, std::vector<Job>& jobs,
+               ConfigReader& reader) {
   for (Job& job : jobs) {
     job.file = path;
     job.spool_user = owner;
@@ -189,130 +205,129 @@ void WarnOfSignalledShells(JobsFile& file) {
   }
 }
 
-absl::StatusOr<JobsFile> ReadJobsFile(const std::string& path, JobsFormat format,
+// Returns the user as whom the jobs of a file run and who owns their names (J19), or "" for a
+// system file. Under spool/cron, a YAML file or one that is named with --format is a system file,
+// unless a user may have written it and would gain root's privileges.
+std::string OwnerOfJobs(const std::string& path, JobsFormat named_format, bool is_yaml) {
+  const bool has_named_format = named_format != JobsFormat::kAuto;
+  std::string user = SpoolUser(path);
+  if (user.empty() || (!has_named_format && !is_yaml)) return user;
+  if (geteuid() == 0 && !BelongsToRoot(path)) return user;
+  // Some versions of crontab(1) install any text of a user as a file of root.
+  return !has_named_format && HasAccount(SpoolName(path)) ? user : "";
+}
+
+// Warns if the jobs of a spool file run as another user than the file's name suggests.
+void WarnOfSurprisingUser(const std::string& path, const std::string& owner, JobsFile& file) {
+  const std::string name = SpoolName(path);
+  if (name.empty() || name == owner) return;
+  if (!owner.empty() && geteuid() == 0) {
+    file.warnings.push_back(
+        absl::StrCat(path, ": its jobs run as ", owner,
+                     ", because it is under spool/cron and belongs to that user"));
+  } else if (owner.empty() && geteuid() == 0 && name != "root" && HasAccount(name)) {
+    file.warnings.push_back(absl::StrCat(
+        path, ": with --format, its jobs run as root; to run them as ", name, ", omit --format"));
+  }
+}
+
+// A group lets a file retire the jobs of others, so only the administrator may name one.
+void CheckMayNameGroup(const ConfigValue& tree, const std::string& owner, bool in_folder,
+                       ConfigReader& reader) {
+  const ConfigValue* const group = tree.Find("group");
+  const bool is_of_user = !owner.empty() && owner != "root";
+  if (group == nullptr || !(in_folder || is_of_user)) return;
+  reader.Report(*group, "a user's file or a file in a folder cannot set it; pass --group");
+}
+
+absl::StatusOr<JobsFile> ReadJobsFile(const std::string& path, JobsFormat named_format,
                                       const JobDefaults& configured, bool in_folder) {
   ASSIGN_OR_RETURN(const std::string text, ReadJobsText(path));
+  // A failed template or an unfinished copy must not pass for the deletion of all jobs.
+  if (!in_folder && IsBlank(text)) {
+    return config::ConfigError(path, "the file is empty; if it should have no jobs, add a comment");
+  }
   if (HasOnlyComments(text)) return JobsFile();
+  JobsFormat format = named_format;
   if (format == JobsFormat::kAuto) {
     format = in_folder || IsCrontab(text) ? CrontabFormatAt(path, in_folder) : JobsFormat::kYaml;
   }
+  const bool is_yaml = format == JobsFormat::kYaml;
+  const std::string owner = in_folder ? SpoolUser(path) : OwnerOfJobs(path, named_format, is_yaml);
+  // A run takes a name without an account for a user ID.
+  if (uid_t number = 0; absl::SimpleAtoi(owner, &number) && number == 0) {
+    return config::ConfigError(
+        path, absl::StrCat("there is no user '", owner, "'; name the crontab after its user"));
+  }
   ConfigReader reader(path, false);
   JobsFile file;
-  if (format == JobsFormat::kYaml) {
+  if (is_yaml) {
     ASSIGN_OR_RETURN(const auto tree, config::ParseConfigTree(text, path, kMostJobsFileMib));
     file = ReadYamlJobs(tree, configured, reader);
+    CheckMayNameGroup(tree, owner, in_folder, reader);
   } else {
     file = ReadCrontab(text, format, configured, reader);
   }
-  PlaceJobs(path, file.jobs, reader);
+  PlaceJobs(path, owner, file.jobs, reader);
   if (!reader.status().ok()) return reader.status();
   file.warnings = reader.notices();
   WarnOfSignalledShells(file);
+  WarnOfSurprisingUser(path, owner, file);
   return file;
 }
 
-// Rejects a file that other users can write, as cron does: they could run commands as root.
-absl::Status CheckWriters(const std::string& path) {
-  struct stat info {};
-  if (stat(path.c_str(), &info) != 0) return absl::ErrnoToStatus(errno, path);
-  if ((info.st_mode & (S_IWGRP | S_IWOTH)) != 0) {
-    return config::ConfigError(path, "others can write the file; run chmod go-w on it");
+// Returns the files that have a job of this name, or of any name, which an earlier job has too.
+FileErrors NamesOfTwoOwners(const std::vector<Job>& jobs, const std::string& name) {
+  FileErrors errors;
+  std::map<std::string_view, const Job*> by_name;
+  for (const Job& job : jobs) {
+    if (!name.empty() && job.name != name) continue;
+    const auto [first, is_new] = by_name.emplace(job.name, &job);
+    if (is_new) continue;
+    errors.emplace(job.file, NameIsTaken(job, *first->second, "only one of these jobs runs"));
   }
-  if (info.st_uid == 0 || info.st_uid == geteuid() || !SpoolUser(path).empty()) {
-    return absl::OkStatus();
-  }
-  return config::ConfigError(path, "the file belongs to another user; chown it to root");
-}
-
-absl::Status NameIsTaken(const Job& job, const Job& owner, const char* effect) {
-  return config::ConfigError(job.file,
-                             absl::StrCat(job.has_generated_name ? "the command" : "name:",
-                                          " is given twice (also in ", owner.file, ":", owner.line,
-                                          "), so ", effect, "; give it its own # holdfast: name="),
-                             job.line);
-}
-
-// A name must not depend on other files, so a collision is an error. The name stays with the file
-// that had it, or else goes to the first. The other file keeps its previous jobs, if it had any.
-// The jobs of different users all stay, because only the servers know who owns a name (J19).
-void RefuseTakenNames(JobsFile& folder, const std::vector<Job>& previous) {
-  using UserAndName = std::pair<std::string, std::string>;
-  const auto key_of = [](const Job& job) { return UserAndName(job.spool_user, job.name); };
-  std::map<std::string, std::set<std::string>> had;  // The previous names, by file.
-  for (const Job& job : previous) had[job.file].insert(job.name);
-  std::map<UserAndName, const Job*> owners;
-  for (const Job& job : folder.jobs) {
-    const Job*& owner = owners[key_of(job)];
-    if (owner == nullptr || had[job.file].contains(job.name)) owner = &job;
-  }
-  for (const Job& job : folder.jobs) {
-    const Job& owner = *owners[key_of(job)];
-    if (&owner == &job) continue;
-    folder.errors[job.file].Update(NameIsTaken(job, owner, "this job does not run"));
-  }
-  std::vector<Job> jobs;
-  std::set<UserAndName> names;
-  for (const Job& job : folder.jobs) {
-    const bool keeps_previous = folder.errors.contains(job.file) && !had[job.file].empty();
-    if (keeps_previous || owners[key_of(job)] != &job) continue;
-    names.insert(key_of(job));
-    jobs.push_back(job);
-  }
-  for (const Job& job : previous) {
-    if (folder.errors.contains(job.file) && !names.contains(key_of(job))) jobs.push_back(job);
-  }
-  folder.jobs = std::move(jobs);
-}
-
-absl::StatusOr<JobsFile> ReadJobsFolder(const FileStamps& files, JobsFormat format,
-                                        const JobDefaults& configured,
-                                        const std::vector<Job>& previous) {
-  JobsFile folder;
-  for (const auto& entry : files) {
-    const std::string& path = entry.first;
-    if (const std::string link = LinkOfOtherUser(path); !link.empty()) {
-      folder.warnings.push_back(absl::StrCat(
-          path, ": ignored, because ", link == path ? "this link" : "the link " + link,
-          " belongs to another user, who can point it at any file; use chown -h root"));
-      continue;
-    }
-    if (const std::string why = WhyIgnored(path); !why.empty()) {
-      folder.warnings.push_back(absl::StrCat(path, ": ignored, as by cron: ", why));
-      continue;
-    }
-    const absl::Status trusted = CheckWriters(path);
-    auto file = trusted.ok() ? ReadJobsFile(path, format, configured, /*in_folder=*/true) : trusted;
-    if (file.ok()) {
-      if (folder.jobs.empty()) folder.zone = file->zone;
-      std::ranges::move(file->jobs, std::back_inserter(folder.jobs));
-      std::ranges::move(file->warnings, std::back_inserter(folder.warnings));
-    } else {
-      folder.errors[path] = file.status();
-      std::ranges::copy_if(previous, std::back_inserter(folder.jobs),
-                           [&](const Job& job) { return job.file == path; });
-    }
-  }
-  if (previous.empty() && folder.jobs.empty() && !folder.errors.empty()) {
-    return folder.errors.begin()->second;
-  }
-  RefuseTakenNames(folder, previous);
-  return folder;
+  return errors;
 }
 
 }  // namespace
 
 absl::Status CheckOneOwner(const std::vector<Job>& jobs, const std::string& name) {
-  std::map<std::string_view, const Job*> by_name;
-  for (const Job& job : jobs) {
-    if (!name.empty() && job.name != name) continue;
-    const auto [first, is_new] = by_name.emplace(job.name, &job);
-    if (!is_new) return NameIsTaken(job, *first->second, "only one of these jobs runs");
-  }
-  return absl::OkStatus();
+  const FileErrors errors = NamesOfTwoOwners(jobs, name);
+  return errors.empty() ? absl::OkStatus() : errors.begin()->second;
+}
+
+FileErrors AllErrors(const JobsFile& file) {
+  FileErrors errors = file.errors;
+  errors.merge(NamesOfTwoOwners(file.jobs, ""));
+  return errors;
 }
 
 absl::Status FirstError(const JobsFile& file) {
   return file.errors.empty() ? CheckOneOwner(file.jobs) : file.errors.begin()->second;
+}
+
+void AddWarnings(const std::string& path, std::vector<std::string> more, JobsFile& file) {
+  if (file.hidden_warnings > 0) file.warnings.pop_back();  // It has the previous count.
+  std::ranges::move(more, std::back_inserter(file.warnings));
+  if (file.warnings.size() > kMostWarnings) {
+    file.hidden_warnings += file.warnings.size() - kMostWarnings;
+    file.warnings.resize(kMostWarnings);
+  }
+  if (file.hidden_warnings == 0) return;
+  file.warnings.push_back(
+      absl::StrCat(path, ": ", file.hidden_warnings, " more warnings are not shown"));
+}
+
+void AddJobsGroup(CLI::App& app, std::string& group) {
+  const auto take = [&group](const std::string& name) {
+    if (!IsGroupName(name)) throw CLI::ValidationError("--group", kGroupRule);
+    group = name;
+  };
+  app.add_option_function<std::string>(
+         "--group", take,
+         "A name for all schedulers that have these jobs, so that a deleted job retires even if "
+         "deploys change the host names")
+      ->type_name("NAME");
 }
 
 void AddJobsFormat(CLI::App& app, JobsFormat& format) {
@@ -331,13 +346,25 @@ void AddJobsFormat(CLI::App& app, JobsFormat& format) {
 }
 
 absl::StatusOr<JobsFile> ReadJobs(const std::string& path, JobsFormat format,
-                                  const JobDefaults& configured, const std::vector<Job>& previous) {
+                                  const JobDefaults& configured, const std::vector<Job>& previous,
+                                  const std::string& group) {
   ASSIGN_OR_RETURN(FileStamps stamps, StampsAt(path));
-  ASSIGN_OR_RETURN(JobsFile file, stamps.contains(path)
-                                      ? ReadJobsFile(path, format, configured, /*in_folder=*/false)
-                                      : ReadJobsFolder(stamps, format, configured, previous));
-  if (file.jobs.empty()) file.warnings.push_back(path + ": there are no jobs");
-  file.warnings = FirstWarnings(std::move(file.warnings), path);
+  JobsFile file;
+  if (stamps.contains(path)) {
+    ASSIGN_OR_RETURN(file, ReadJobsFile(path, format, configured, /*in_folder=*/false));
+  } else {
+    file = ReadJobsFolder(stamps, previous, [&](const std::string& entry) {
+      return ReadJobsFile(entry, format, configured, /*in_folder=*/true);
+    });
+  }
+  if (file.group.empty()) file.group = group;
+  if (!group.empty() && group != file.group) {
+    return config::ConfigError(path, absl::StrCat("the group is '", file.group, "' here, but '",
+                                                  group, "' by --group; remove one of them"));
+  }
+  std::vector<std::string> warnings;
+  if (file.jobs.empty() && file.errors.empty()) warnings.push_back(path + ": there are no jobs");
+  AddWarnings(path, std::move(warnings), file);
   file.stamps = std::move(stamps);
   return file;
 }

@@ -24,6 +24,7 @@
 #include "cli/jobs_file/files.h"
 #include "cli/jobs_file/jobs.h"
 #include "cli/schedule/daemon.h"
+#include "cli/schedule/host_check.h"
 #include "holdfast/options.h"
 #include "schedule/scheduler_io.h"
 
@@ -113,7 +114,8 @@ nlohmann::ordered_json PreviewAsJson(const Job& job, sys_seconds now) {
           {"on_lost", settings.on_lost.empty() ? "term" : settings.on_lost},
           {"grace_ms", settings.grace ? Json(settings.grace->count()) : Json()},
           {"on_failure", settings.on_failure.empty() ? Json() : Json(settings.on_failure)},
-          {"signal_command_only", settings.signal_command_only}};
+          {"signal_command_only", settings.signal_command_only},
+          {"keep_output", settings.keep_output}};
 }
 
 // Prints job by job, because a tree of all jobs would take several times their memory.
@@ -128,7 +130,8 @@ bool PrintJobsAsJson(const JobsFile& file, sys_seconds now) {
   for (const Job& job : file.jobs) {
     if (!Print(std::exchange(before, ",") + dump(PreviewAsJson(job, now)))) return false;
   }
-  return Print("],\"warnings\":" + dump(file.warnings) + "}\n");
+  const std::string group = file.group.empty() ? "null" : dump(file.group);
+  return Print(absl::StrCat("],\"warnings\":", dump(file.warnings), ",\"group\":", group, "}\n"));
 }
 
 // Shows where a word begins and ends.
@@ -170,6 +173,7 @@ std::vector<std::string> ChangedSettings(const Job& job) {
   add("onLost", settings.on_lost);
   if (settings.grace) add_time("grace", *settings.grace, milliseconds(-1));
   if (settings.signal_command_only) add("signalCommandOnly", "true");
+  if (settings.keep_output) add("keepOutput", "true");
   return words;
 }
 
@@ -216,7 +220,9 @@ bool PrintJobs(const std::vector<Job>& jobs, sys_seconds now) {
 // Returns false if stdout cannot be written.
 bool PrintJobsFile(const JobsFile& file, bool json) {
   const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
-  return json ? PrintJobsAsJson(file, now) : PrintJobs(file.jobs, now);
+  if (json) return PrintJobsAsJson(file, now);
+  if (!PrintJobs(file.jobs, now)) return false;
+  return file.group.empty() || Print(absl::StrCat("\ngroup: ", Printable(file.group), "\n"));
 }
 
 struct ScheduleCommand : RunnerOptions {
@@ -241,15 +247,16 @@ int NameJobsInFile(const JobsFile& file, bool json) {
 
 int CheckJobsFile(const ScheduleCommand& command) {
   const bool json = command.common.json;
-  const absl::StatusOr<JobsFile> jobs =
-      ReadJobs(command.file, command.format, ConfiguredJobDefaults(command.common));
-  if (!jobs.ok()) return ReportError(jobs.status(), kExitConfig, json);
+  absl::StatusOr<JobsFile> jobs = ReadJobs(
+      command.file, command.format, ConfiguredJobDefaults(command.common), {}, command.group);
+  if (!jobs.ok()) return ReportFileErrors({{command.file, jobs.status()}}, kExitConfig, json);
+  if (command.check) AddWarnings(command.file, WarningsAboutHost(jobs->jobs), *jobs);
   for (const std::string& warning : jobs->warnings) PrintStderr("warning: " + warning);
   if (const std::string warning = WritersWarning(command.file); !warning.empty()) {
     PrintStderr("warning: " + warning);
   }
-  if (const absl::Status error = FirstError(*jobs); !error.ok()) {
-    return ReportError(error, kExitConfig, json);
+  if (const FileErrors errors = AllErrors(*jobs); !errors.empty()) {
+    return ReportFileErrors(errors, kExitConfig, json);
   }
   if (command.write_names) return NameJobsInFile(*jobs, json);
   return PrintJobsFile(*jobs, json) ? kExitOk : kExitSystem;
@@ -266,13 +273,21 @@ int Schedule(const ScheduleCommand& command) {
   if (!settings.ok()) return ReportError(settings.status(), json);
   SchedulerDaemon::CatchSignals(context);
   const core::JobTime start = detail::UnixNow();
-  absl::StatusOr<JobsFile> jobs = ReadJobs(command.file, command.format, settings->jobs);
+  absl::StatusOr<JobsFile> jobs =
+      ReadJobs(command.file, command.format, settings->jobs, {}, command.group);
   if (!jobs.ok()) return ReportError(jobs.status(), kExitConfig, json);
+  if (jobs->jobs.empty() && !jobs->errors.empty()) {
+    return ReportFileErrors(jobs->errors, kExitConfig, json);
+  }
+  auto listening = command.listen ? ListenOn(*command.listen) : ListeningSocket();
+  if (!listening.ok()) return ReportError(listening.status(), json);
   if (settings->client.new_installation) DeclareNewInstallation(command.common, settings->client);
   const absl::Status opened =
       context.Open(command.common, *std::move(settings), /*is_first_start=*/false);
   if (!opened.ok()) return ReportError(opened, json);
-  SchedulerDaemon(context, log, command).Run(*std::move(jobs), start);
+  SchedulerDaemon daemon(context, log, command);
+  if (command.listen) daemon.Listen(*std::move(listening), *jobs);
+  daemon.Run(*std::move(jobs), start);
   return kExitOk;
 }
 
@@ -284,6 +299,17 @@ void AddRunnerOptions(CLI::App& app, RunnerOptions& options) {
   AddDuration(
       app, "--stop-timeout", options.stop_timeout,
       "How long running jobs may continue after the scheduler receives SIGTERM (default: 25s)");
+  const auto take_address = [&options](const std::string& text) {
+    absl::StatusOr<ListenAddress> address = ParseListenAddress(text);
+    if (!address.ok()) {
+      throw CLI::ValidationError("--listen", std::string(address.status().message()));
+    }
+    options.listen = *std::move(address);
+  };
+  app.add_option_function<std::string>(
+         "--listen", take_address,
+         "Serve /metrics and /healthz over HTTP on HOST:PORT, or on :PORT for all interfaces")
+      ->type_name("ADDRESS");
   app.add_flag("--prefix-output", options.prefix_output,
                "Put the job's name before each line of its output");
   app.add_flag("--verbose", options.verbose, "Also log the runs of other hosts");
@@ -305,6 +331,7 @@ Command AddSchedule(CLI::App& app) {
                 "edits, and exit")
       ->excludes("--check");
   AddJobsFormat(*sub, command->format);
+  AddJobsGroup(*sub, command->group);
   AddRunnerOptions(*sub, *command);
   AddCommonOptions(*sub, command->common);
   command->common.takes_locks = true;

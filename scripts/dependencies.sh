@@ -239,16 +239,16 @@ valkey_program() {
   echo "$dir/usr/bin/valkey-server"
 }
 
-# promtool_program: prints its path. It is unpacked and not installed, because its package may bring a service.
+# promtool_program: prints its path. It and prometheus are unpacked and not installed, because that brings a service.
 promtool_program() {
-  local dir=$root/build/promtool package=promtool
-  ! command -v promtool || return 0
-  if [[ ! -x $dir/usr/bin/promtool ]]; then
-    has_apt || die 'promtool is missing: install Prometheus'
-    [[ -n $(apt-cache show promtool 2>/dev/null) ]] || package=prometheus
-    say 'Unpacking promtool into build/promtool'
-    unpack_packages "$dir" "$(dpkg --print-architecture)" download "$package" >&2 ||
-      die "could not get the package $package: install promtool"
+  local dir=$root/build/promtool packages=(prometheus)
+  ! { command -v prometheus >/dev/null && command -v promtool; } || return 0
+  if [[ ! -x $dir/usr/bin/promtool || ! -x $dir/usr/bin/prometheus ]]; then
+    has_apt || die 'prometheus or promtool is missing: install Prometheus'
+    [[ -z $(apt-cache show promtool 2>/dev/null) ]] || packages+=(promtool)
+    say 'Unpacking Prometheus into build/promtool'
+    unpack_packages "$dir" "$(dpkg --print-architecture)" download "${packages[@]}" >&2 ||
+      die "could not get ${packages[*]}: install Prometheus"
   fi
   echo "$dir/usr/bin/promtool"
 }

@@ -150,6 +150,16 @@ def job_metrics_page() -> str:
     )
     for name, text in re.findall(r'\{"(jobs?_\w+)",\s+"(.*)\."\}', source):
         page += table_row([f"holdfast_{name}"], text)
+    page += (
+        "\n`holdfast schedule --listen` also serves these, about that scheduler alone. The "
+        "counters have the label `job_name`, and\n`result` is `ran`, `failed`, `lost`, "
+        "`elsewhere`, `skipped` or `not_run`.\n\n| metric | value |\n|---|---|\n"
+    )
+    listener = (ROOT / "lib/cli/schedule/listener.cc").read_text()
+    for name, text in re.findall(r'Gauge\("(\w+)",\s+"(.*)\."', listener):
+        page += table_row([f"holdfast_{name}"], text)
+    for name, text in re.findall(r'prefix \+ "(\w+)", "counter", "(.*)\."', source):
+        page += table_row([f"holdfast_scheduler{name}"], text)
     return page
 
 

@@ -1,4 +1,4 @@
-# Prometheus alert rules for the metrics of `holdfast jobs --prometheus`. See docs/jobs.md#alerts.
+# Prometheus alert rules for `holdfast jobs --prometheus` and `schedule --listen`. See docs/jobs.md#alerts.
 # Several hosts may export the same metrics, so the rules aggregate them by job. If you run several
 # Holdfast installations, add the label that identifies the installation to each `by` and `on` clause.
 groups:
@@ -41,6 +41,21 @@ groups:
         annotations:
           summary: "All schedulers of {{ $labels.job_name }} are gone."
 
+      - alert: HoldfastJobUnmonitored
+        expr: max by (job_name) (holdfast_job_unmonitored) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The servers have no room for the heartbeat of the scheduler of {{ $labels.job_name }}."
+
+      # Old schedulers stand by during a rolling deploy, so `for` must be longer than your deploys.
+      - alert: HoldfastJobStandby
+        expr: max by (job_name) (holdfast_job_standby) == 1
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "A scheduler keeps standing by for {{ $labels.job_name }}. Run holdfast jobs --check."
+
       - alert: HoldfastJobStuck
         expr: max by (job_name) (holdfast_job_stuck) == 1
         labels: {severity: critical}
@@ -66,6 +81,7 @@ groups:
           unless on (job_name) holdfast_job_last_outcome{outcome!="ok"} == 1
           unless on (job_name) holdfast_job_overdue + holdfast_job_blocked > 0
           unless on (job_name) holdfast_job_unattended + holdfast_job_stuck > 0
+          unless on (job_name) holdfast_job_unmonitored + holdfast_job_standby > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -94,12 +110,21 @@ groups:
         annotations:
           summary: "The servers know none of the watched jobs. They may have lost their data."
 
-      # Without current metrics, none of the rules above can be trusted. This assumes an export every minute.
+      # Only `schedule --listen` has these metrics.
+      - alert: HoldfastSchedulerMisconfigured
+        expr: holdfast_scheduler_last_reload_successful == 0 or holdfast_scheduler_configuration_valid == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The jobs file or the configuration of {{ $labels.instance }} has an error. See its log."
+
+      # Without current metrics, none of the rules above can be trusted. This assumes an export or a
+      # scrape every minute.
       - alert: HoldfastJobMetricsStale
         expr: min(timestamp(holdfast_jobs_read_timestamp_seconds) - holdfast_jobs_read_timestamp_seconds) > 90
         labels: {severity: critical}
         annotations:
-          summary: "holdfast jobs --prometheus has not succeeded for 90 seconds."
+          summary: "The jobs have not been read from the servers for 90 seconds."
 
       - alert: HoldfastJobMetricsAbsent
         expr: absent(holdfast_jobs_read_timestamp_seconds)

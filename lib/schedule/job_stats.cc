@@ -56,6 +56,8 @@ enum class JobGauge : std::uint8_t {
   kOverdue,
   kBlocked,
   kUnattended,
+  kUnmonitored,
+  kStandby,
   kStuck,
   kPaused,
   kRunning,
@@ -70,7 +72,7 @@ enum class JobGauge : std::uint8_t {
 };
 
 // The name and the help text of each gauge, in the order of JobGauge.
-constexpr std::array<std::pair<const char*, const char*>, 18> kJobGauges = {{
+constexpr std::array<std::pair<const char*, const char*>, 20> kJobGauges = {{
     {"jobs_read_timestamp_seconds", "When these metrics were read from the servers."},
     {"jobs_watched",
      "How many of the requested jobs the servers know, without retired and disabled ones."},
@@ -79,6 +81,8 @@ constexpr std::array<std::pair<const char*, const char*>, 18> kJobGauges = {{
     {"job_overdue", "1 if no host has started a run that is due."},
     {"job_blocked", "1 if the job counts as run up to a time in the future."},
     {"job_unattended", "1 if all schedulers of the job are gone."},
+    {"job_unmonitored", "1 if the servers have no room for the heartbeat of the job's scheduler."},
+    {"job_standby", "1 if a scheduler has the job enabled, but keeps standing by."},
     {"job_stuck", "1 if a run keeps several later runs from starting."},
     {"job_paused", "1 if the job is paused."},
     {"job_running", "1 if the latest run holds the lock of the job."},
@@ -123,7 +127,12 @@ class JobSamples {
     AddDuration(gauge, labels, value.time_since_epoch());
   }
 
-  std::string Take() {
+  std::string Take(JobGauge gauge) {
+    core::MetricWriter& writer = gauges_[static_cast<std::size_t>(gauge)];
+    return std::exchange(writer, core::MetricWriter("")).Take();
+  }
+  // Returns all gauges that have not been taken.
+  std::string TakeRest() {
     std::string text;
     for (core::MetricWriter& gauge : gauges_) text += gauge.Take();
     return text;
@@ -142,6 +151,8 @@ void AddJobStates(const JobRecord& job, const std::vector<JobProblem>& problems,
   samples.AddFlag(JobGauge::kOverdue, labels, has(JobProblem::Kind::kOverdue));
   samples.AddFlag(JobGauge::kBlocked, labels, has(JobProblem::Kind::kBlocked));
   samples.AddFlag(JobGauge::kUnattended, labels, has(JobProblem::Kind::kUnattended));
+  samples.AddFlag(JobGauge::kUnmonitored, labels, has(JobProblem::Kind::kUnmonitored));
+  samples.AddFlag(JobGauge::kStandby, labels, has(JobProblem::Kind::kStandby));
   samples.AddFlag(JobGauge::kStuck, labels, has(JobProblem::Kind::kStuck));
   samples.AddFlag(JobGauge::kPaused, labels, job.paused_since.has_value());
   samples.AddFlag(JobGauge::kRunning, labels, job.running);
@@ -223,14 +234,24 @@ std::string PrometheusText(const std::vector<JobStats>& stats, std::string_view 
   // If the caller's labels have job_name too, the repeated label would make Prometheus refuse the
   // whole page.
   const bool has_job_name = ("," + std::string(labels)).find(",job_name=") != std::string::npos;
-  if (!has_job_name) {
-    text += JobCountersText(stats, labels, "scheduler", detail::JobNameLabel);
-  }
+  if (!has_job_name) text += detail::SchedulerCountersText(stats, labels);
   return text;
+}
+
+std::string detail::SchedulerCountersText(const std::vector<JobStats>& stats,
+                                          std::string_view labels) {
+  return JobCountersText(stats, labels, "scheduler", JobNameLabel);
 }
 
 std::string JobMetricsText(const std::vector<JobRecord>& jobs, const JobCheckOptions& options,
                            std::string_view labels) {
+  const detail::JobGaugeTexts texts = detail::JobGaugeTextsOf(jobs, options, labels);
+  return texts.read_at + detail::ServerGaugesText(options.servers, labels) + texts.jobs;
+}
+
+detail::JobGaugeTexts detail::JobGaugeTextsOf(const std::vector<JobRecord>& jobs,
+                                              const JobCheckOptions& options,
+                                              std::string_view labels) {
   JobSamples samples(labels);
   std::size_t watched_count = 0;
   JobRecord::Time read_at{};
@@ -249,16 +270,24 @@ std::string JobMetricsText(const std::vector<JobRecord>& jobs, const JobCheckOpt
   }
   samples.AddTime(JobGauge::kReadAt, "", read_at);
   samples.AddNumber(JobGauge::kWatched, "", watched_count);
+  samples.Take(JobGauge::kServer);  // ServerGaugesText() has this one.
+  std::string read_at_text = samples.Take(JobGauge::kReadAt);
+  return {.read_at = std::move(read_at_text), .jobs = samples.TakeRest()};
+}
+
+std::string detail::ServerGaugesText(const std::vector<NodeStatus>& servers,
+                                     std::string_view labels) {
+  JobSamples samples(labels);
   // Several groups may have the same server. It counts as up only if it is ready in all of them.
   std::map<std::string, bool> is_up_by_server;
-  for (const NodeStatus& server : options.servers) {
+  for (const NodeStatus& server : servers) {
     is_up_by_server.try_emplace(server.node, true);
     if (!server.ready) is_up_by_server[server.node] = false;
   }
   for (const auto& [name, is_up] : is_up_by_server) {
     samples.AddFlag(JobGauge::kServer, core::MetricLabel("lock_node", name), is_up);
   }
-  return samples.Take();
+  return samples.Take(JobGauge::kServer);
 }
 
 }  // namespace holdfast

@@ -1,8 +1,13 @@
-// Helpers for the statistics of jobs: counting a job's events, and naming a job in Prometheus
+// Helpers for the statistics of jobs: counting a job's events, and the parts of their Prometheus
 // metrics.
 #ifndef HOLDFAST_SCHEDULE_JOB_STATS_H_
 #define HOLDFAST_SCHEDULE_JOB_STATS_H_
 
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "holdfast/job_health.h"
 #include "holdfast/scheduler.h"
 
 namespace holdfast::detail {
@@ -11,6 +16,19 @@ void CountEvent(const JobEvent& event, JobStats& stats);
 
 // Returns the Prometheus label job_name="NAME". Invisible characters in the name become \xNN.
 std::string JobNameLabel(std::string_view name);
+
+// Returns PrometheusText(stats) without the deprecated series.
+std::string SchedulerCountersText(const std::vector<JobStats>& stats, std::string_view labels = {});
+
+// The parts of JobMetricsText(), for a caller that knows about the servers when it cannot read the
+// jobs.
+struct JobGaugeTexts {
+  std::string read_at;
+  std::string jobs;
+};
+JobGaugeTexts JobGaugeTextsOf(const std::vector<JobRecord>& jobs, const JobCheckOptions& options,
+                              std::string_view labels = {});
+std::string ServerGaugesText(const std::vector<NodeStatus>& servers, std::string_view labels = {});
 
 }  // namespace holdfast::detail
 

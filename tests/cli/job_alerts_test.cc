@@ -109,7 +109,10 @@ TEST_F(JobAlertsTest, ShowsEachOutcomeWithItsReason) {
                                   {"result", "cannot start"},
                                   {"owner", ""},
                                   {"fence", 0},
-                                  {"may_repeat", false}}));
+                                  {"may_repeat", false},
+                                  {"trigger", "schedule"},
+                                  {"repeat_of", nullptr},
+                                  {"output", nullptr}}));
   EXPECT_THAT(Run({"jobs"}).out,
               HasSubstr("missed: its command could not be started, then skipped: the job was"));
   EXPECT_THAT(Run({"jobs", "history", "j"}).out,
@@ -261,13 +264,12 @@ TEST_F(JobAlertsTest, AHostileNameStaysOnItsLine) {
 
 TEST_F(JobAlertsTest, TheRulesAndThePageHaveOnlyMetricsThatExist) {
   Store("j", Hourly(0) + RunLine(0, "ok") + GapLine(-1, -1, "late") + "trimmed:1:2\n");
-  const manual::Set metrics =
-      manual::Matches(Run({"jobs", "--prometheus"}).out, "\n(holdfast_[a-z_]+)");
-  const manual::Set used = manual::Matches(manual::Read(kRules), "(holdfast_[a-z_]+)");
+  const std::string name = "(holdfast_job[a-z_]+)";
+  const manual::Set metrics = manual::Matches(Run({"jobs", "--prometheus"}).out, "\n" + name);
+  const manual::Set used = manual::Matches(manual::Read(kRules), name);
   EXPECT_FALSE(used.empty());
   EXPECT_THAT(metrics, IsSupersetOf(used));
-  EXPECT_EQ(manual::Matches(manual::Read("docs/reference/job-metrics.md"), "(holdfast_[a-z_]+)"),
-            metrics);
+  EXPECT_EQ(manual::Matches(manual::Read("docs/reference/job-metrics.md"), name), metrics);
 }
 
 TEST_F(JobAlertsTest, PromtoolAcceptsTheMetricsAndTheRules) {

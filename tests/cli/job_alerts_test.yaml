@@ -120,9 +120,50 @@ tests:
         alertname: HoldfastJobMetricsStale
         exp_alerts:
           - exp_labels: {severity: critical}
-            exp_annotations: {summary: "holdfast jobs --prometheus has not succeeded for 90 seconds."}
+            exp_annotations: {summary: "The jobs have not been read from the servers for 90 seconds."}
       - eval_time: 1h
         alertname: HoldfastJobMetricsAbsent
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations: {summary: "Prometheus has no metrics of Holdfast jobs."}
+  # Two scraped schedulers, of which b is cut off from the servers. "deployed" stands by only during a deploy.
+  - interval: 5m
+    input_series:
+      - {series: 'holdfast_jobs_read_timestamp_seconds{instance="a"}', values: 0+300x9}
+      - {series: 'holdfast_jobs_read_timestamp_seconds{instance="b"}', values: 0x9}
+      - {series: 'holdfast_job_healthy{job_name="cleanup", instance="a"}', values: 0x9}
+      - {series: 'holdfast_job_healthy{job_name="cleanup", instance="b"}', values: 0x9}
+      - {series: 'holdfast_job_standby{job_name="cleanup", instance="a"}', values: 1x9}
+      - {series: 'holdfast_job_standby{job_name="cleanup", instance="b"}', values: 1x9}
+      - {series: 'holdfast_job_unmonitored{job_name="cleanup", instance="a"}', values: 0x9}
+      - {series: 'holdfast_job_unmonitored{job_name="cleanup", instance="b"}', values: 0x9}
+      - {series: 'holdfast_job_healthy{job_name="deployed", instance="a"}', values: 1 0 0 0 1x5}
+      - {series: 'holdfast_job_standby{job_name="deployed", instance="a"}', values: 0 1 1 1 0x5}
+      - {series: 'holdfast_job_unmonitored{job_name="deployed", instance="a"}', values: 0x9}
+      - {series: 'holdfast_job_healthy{job_name="crowded", instance="a"}', values: 0x9}
+      - {series: 'holdfast_job_standby{job_name="crowded", instance="a"}', values: 0x9}
+      - {series: 'holdfast_job_unmonitored{job_name="crowded", instance="a"}', values: 1x9}
+      - {series: 'holdfast_scheduler_last_reload_successful{instance="a"}', values: 1x9}
+      - {series: 'holdfast_scheduler_configuration_valid{instance="a"}', values: 1x9}
+      - {series: 'holdfast_scheduler_last_reload_successful{instance="b"}', values: 0x9}
+      - {series: 'holdfast_scheduler_configuration_valid{instance="b"}', values: 0x9}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: HoldfastJobStandby
+        exp_alerts:
+          - exp_labels: {severity: critical, job_name: cleanup}
+            exp_annotations: {summary: "A scheduler keeps standing by for cleanup. Run holdfast jobs --check."}
+      - eval_time: 15m
+        alertname: HoldfastJobUnmonitored
+        exp_alerts:
+          - exp_labels: {severity: warning, job_name: crowded}
+            exp_annotations: {summary: "The servers have no room for the heartbeat of the scheduler of crowded."}
+      - eval_time: 15m
+        alertname: HoldfastSchedulerMisconfigured
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: b}
+            exp_annotations: {summary: "The jobs file or the configuration of b has an error. See its log."}
+      - eval_time: 15m
+        alertname: HoldfastJobUnhealthy
+      - eval_time: 15m
+        alertname: HoldfastJobMetricsStale

@@ -9,8 +9,9 @@ import signal
 import subprocess
 import time
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from dataclasses import dataclass
+from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 
@@ -171,7 +172,16 @@ def take_over(trial: Trial, command: Command) -> None:
     trial.await_success(standby)
 
 
-def schedule(trial: Trial, command: Command) -> None:
+def probe(trial: Trial, container: Any) -> None:
+    ports = {port["name"]: port["containerPort"] for port in container["ports"]}
+    for kind in ("readinessProbe", "livenessProbe"):
+        request = container[kind]["httpGet"]
+        with closing(HTTPConnection("127.0.0.1", ports[request["port"]], PATIENCE_S)) as connection:
+            connection.request("GET", request["path"])
+            trial.expect(f"the {kind} succeeds", connection.getresponse().status == 200)
+
+
+def schedule(trial: Trial, command: Command, container: Any) -> None:
     file = command.argv[-1]
     jobs = yaml.safe_load(Path(file).read_text())["jobs"]
     trial.finish_dummies()
@@ -186,6 +196,7 @@ def schedule(trial: Trial, command: Command) -> None:
         "the scheduler registers each job",
         lambda: all(f"{job}: registered the schedule" in trial.output() for job in jobs),
     )
+    probe(trial, container)
     scheduler.terminate()
     trial.await_success(scheduler)
 
@@ -220,10 +231,12 @@ def commands_of(world: World, pod: Any) -> Iterator[Command]:
 
 def run_pod(trial: Trial, pod: Any, is_cron_job: bool = False) -> None:
     commands = list(commands_of(trial.world, pod))
-    trial.expect("one container has a command", len(commands) == 1)
+    while len(commands) > 1:  # Init containers come first.
+        trial.await_success(trial.start(commands.pop(0)))
+    trial.expect("a container has a command", len(commands) == 1)
     argv = commands[0].argv
     if argv[1] == "schedule":
-        schedule(trial, commands[0])
+        schedule(trial, commands[0], pod["containers"][0])
     elif argv[1] == "elect":
         take_over(trial, commands[0])
     elif is_cron_job:

@@ -5,12 +5,15 @@
 # - A stopping pod gives its jobs --stop-timeout to finish. Keep terminationGracePeriodSeconds about 30 s longer.
 # - If a pod dies, its run is not repeated. The other replica takes the future runs.
 # - If both were down, the first to return starts the most recent missed run.
+# - A jobs file with an error fails the init container, so the rollout stops and the old pods go on.
+# - The probes check only the process: an outage of Redis restarts no pod. For alerts, see ../job-alerts.yaml.
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: jobs
 data:
   jobs.yaml: |
+    group: shop  # Unique to this service. It lets a deleted job retire although the pods' names change.
     zone: Europe/Berlin
     jobs:
       nightly-report: {cron: "30 2 * * *", command: [./report], retries: 2}
@@ -27,12 +30,31 @@ spec:
   template:
     metadata:
       labels: {app: scheduler}
+      # The Prometheus Operator ignores these. Give it a PodMonitor for the port `metrics` instead.
+      annotations: {prometheus.io/scrape: "true", prometheus.io/port: "9750"}
     spec:
       terminationGracePeriodSeconds: 330
+      initContainers:
+        - name: check
+          image: registry.example.com/shop:1.0
+          command: [holdfast, schedule, --check, /etc/jobs/jobs.yaml]  # Logs the jobs' commands.
+          envFrom:
+            - secretRef: {name: holdfast}
+          volumeMounts:
+            - {name: jobs, mountPath: /etc/jobs}
       containers:
         - name: scheduler
           image: registry.example.com/shop:1.0
-          command: [holdfast, schedule, --stop-timeout, 5m, --prefix-output, /etc/jobs/jobs.yaml]
+          command: [holdfast, schedule, --listen, ":9750", --stop-timeout, 5m, --prefix-output, /etc/jobs/jobs.yaml]
+          ports:
+            - {name: metrics, containerPort: 9750}
+          readinessProbe:
+            httpGet: {path: /healthz, port: metrics}
+            timeoutSeconds: 5
+          livenessProbe:  # A restart also ends the running jobs, so it waits for a minute of failures.
+            httpGet: {path: /healthz, port: metrics}
+            timeoutSeconds: 5
+            failureThreshold: 6
           envFrom:
             - secretRef: {name: holdfast}
           volumeMounts:

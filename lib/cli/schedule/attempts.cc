@@ -11,18 +11,28 @@
 #include "asio/post.hpp"
 #include "base/status.h"
 #include "cli/common/process.h"
+#include "cli/run/supervisor.h"
 #include "cli/schedule/run_words.h"
 #include "net/system.h"
 
 namespace holdfast::cli {
+namespace {
+
+JobEvent::Kind EventKindOfOutcome(const std::string& outcome) {
+  if (outcome == kOutcomeOk) return JobEvent::Kind::kRan;
+  return outcome == kOutcomeLost ? JobEvent::Kind::kLost : JobEvent::Kind::kFailed;
+}
+
+}  // namespace
 
 JobAttempts::JobAttempts(asio::io_context& io, detail::SchedulerIo& scheduler, JobLog& log,
-                         CommonOptions common, bool prefix_output)
+                         CommonOptions common, bool prefix_output, RunEnded on_run_ended)
     : io_(io),
       scheduler_(scheduler),
       log_(log),
       common_(std::move(common)),
       prefix_output_(prefix_output),
+      on_run_ended_(std::move(on_run_ended)),
       open_files_(LimitOpenFiles(RLIM_INFINITY)) {
   common_.flags.Set(setting::kNewInstallation.flag, {});  // The scheduler applies it at its start.
 }
@@ -93,6 +103,9 @@ void JobAttempts::OnMessage(JobProcess& process, const JobMessage& message) {
     // The process may still run onFailure, which must not hold up the next attempt.
     End(process, process.withdrawn ? "" : message.text, message.kind == Kind::kFailedStart);
   } else if (const auto run = message.run()) {
+    if (run->run.ended && !process.ended) {
+      on_run_ended_(process.attempt, EventKindOfOutcome(run->run.outcome));
+    }
     process.ended = run->run.ended.has_value();
     scheduler_.OnRunStartedOrEnded(process.attempt.id, *run);
   }
@@ -121,6 +134,7 @@ void JobAttempts::OnExit(JobProcess& process, int status) {
           : absl::StrCat("its holdfast process exited with ", WEXITSTATUS(status));
   log_.WriteOfRun("died", process.attempt.job, process.attempt.planned,
                   (process.allowed ? "has no result: " : "has not started: ") + error);
+  if (process.allowed) on_run_ended_(process.attempt, JobEvent::Kind::kFailed);
   End(process, error, false);
 }
 
@@ -144,6 +158,13 @@ void JobAttempts::Terminate() const {
 std::size_t JobAttempts::running() const {
   return std::count_if(processes_.begin(), processes_.end(),
                        [](const auto& each) { return !each.second.withdrawn; });
+}
+
+std::size_t JobAttempts::CountRunsInProgress() const {
+  return std::ranges::count_if(processes_, [](const auto& each) {
+    const JobProcess& process = each.second;
+    return process.allowed && !process.ended && !process.over;
+  });
 }
 
 }  // namespace holdfast::cli

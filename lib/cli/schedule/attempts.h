@@ -5,6 +5,7 @@
 #include <sys/types.h>
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <string>
 
@@ -22,8 +23,11 @@ namespace holdfast::cli {
 // killed. This class passes the reports of these processes on to the scheduler.
 class JobAttempts {
  public:
+  // Is called when a run on this host has ended, with kRan, kFailed or kLost.
+  using RunEnded = std::function<void(const core::JobAttempt&, JobEvent::Kind)>;
+
   JobAttempts(asio::io_context& io, detail::SchedulerIo& scheduler, JobLog& log,
-              CommonOptions common, bool prefix_output);
+              CommonOptions common, bool prefix_output, RunEnded on_run_ended);
 
   // Calls the scheduler only later.
   void Start(const Job& job, const core::JobAttempt& attempt);
@@ -39,7 +43,9 @@ class JobAttempts {
   void Terminate() const;
 
   bool empty() const { return processes_.empty(); }
+  // Counts the processes that the scheduler has to wait for, and those whose run is in progress.
   std::size_t running() const;
+  std::size_t CountRunsInProgress() const;
 
  private:
   struct JobProcess {
@@ -64,6 +70,7 @@ class JobAttempts {
   JobLog& log_;
   CommonOptions common_;
   const bool prefix_output_;
+  const RunEnded on_run_ended_;
   const int open_files_;  // The original limit. It is raised, because each run takes a socket.
   std::map<pid_t, JobProcess> processes_;
   // For each job, the last scheduled time whose command could not be started.

@@ -89,10 +89,20 @@ bool HasPrecedence(const Job& a, const Job& b) {
   return rank(a) < rank(b);
 }
 
+// Returns how long a run may last if each attempt reaches its timeout, or 0 if there is no limit.
+std::chrono::milliseconds TimeLimitOf(const Job& job) {
+  const JobOptions& options = job.options;
+  if (job.settings.timeout.count() == 0) return options.max_run;
+  const auto attempt = job.settings.timeout + job.settings.grace.value_or(kLongestDefaultGrace);
+  const auto all_attempts = attempt + options.retries * (options.retry_delay + attempt);
+  return options.max_run.count() > 0 ? std::min(all_attempts, options.max_run) : all_attempts;
+}
+
 core::JobSpec SpecOfJob(const Job& job) {
   const auto times = job.enabled ? std::optional(job.times) : std::nullopt;
   core::JobSpec spec = detail::SpecOf(job.name, times, job.options, OriginOf(job));
   spec.user = job.spool_user;
+  spec.time_limit = TimeLimitOf(job);
   return spec;
 }
 
@@ -101,11 +111,20 @@ const char* GapEvent(JobRecord::Gap::Kind kind) {
   return kind == JobRecord::Gap::Kind::kMissed ? "missed" : "unknown";
 }
 
+// Counts a gap as the library's Scheduler does.
+JobEvent::Kind EventKindOfGap(core::GapReason reason) {
+  if (reason == core::GapReason::kPaused) return JobEvent::Kind::kElsewhere;
+  return reason == core::GapReason::kOverlap ? JobEvent::Kind::kSkipped : JobEvent::Kind::kNotRun;
+}
+
 }  // namespace
 
-SettingsWatch::SettingsWatch(CommandContext& context, detail::SchedulerIo& scheduler,
-                             CommonOptions common)
-    : context_(context), scheduler_(scheduler), common_(std::move(common)), timer_(context.io()) {
+SettingsWatch::SettingsWatch(CommandContext& context, CommonOptions common,
+                             Reconnected on_reconnected)
+    : context_(context),
+      common_(std::move(common)),
+      on_reconnected_(std::move(on_reconnected)),
+      timer_(context.io()) {
   common_.has_warned = true;
   CheckLater();
 }
@@ -127,7 +146,7 @@ absl::Status SettingsWatch::Apply(bool always) {
   if (changed) {
     PrintStderr("the configuration of the servers has changed, so the scheduler reconnects");
   }
-  scheduler_.UseClient(context_.client());
+  on_reconnected_(changed);
   return absl::OkStatus();
 }
 
@@ -156,18 +175,27 @@ SchedulerDaemon::SchedulerDaemon(CommandContext& context, JobLog& log, const Run
       log_(log),
       options_(options),
       scheduler_(context.io(), context.client(), *this, options.max_running),
-      attempts_(context.io(), scheduler_, log, options.common, options.prefix_output),
-      settings_(context, scheduler_, options.common),
+      attempts_(context.io(), scheduler_, log, options.common, options.prefix_output,
+                [this](const core::JobAttempt& attempt, JobEvent::Kind kind) {
+                  CountEvent(attempt.job, kind, attempt.late);
+                }),
+      settings_(context, options.common, [this](bool has_changed) { OnReconnected(has_changed); }),
       stop_timer_(context.io()),
-      folder_timer_(context.io()) {}
+      folder_timer_(context.io()),
+      report_timer_(context.io()) {}
+
+void SchedulerDaemon::Listen(ListeningSocket listening, const JobsFile& file) {
+  listener_.emplace(std::move(listening), log_, context_.options(), file.jobs);
+  has_reloaded_well_ = file.errors.empty();
+  ReportStateRegularly();
+}
 
 void SchedulerDaemon::Run(JobsFile file, core::JobTime start) {
   Announce("ready", "", file);
   const std::vector<int> early_signals = Connect();
   stamps_ = file.stamps;
   if (IsFolder(options_.file)) WatchFolder(stamps_);
-  scheduler_.SetHasUnreadableJobs(!file.errors.empty());
-  Load(std::move(file.jobs), start);
+  Load(std::move(file), start);
   scheduler_.StartHeartbeat(net::AbsolutePath(options_.file));
   attempts_.Reap();
   for (const int signal : early_signals) OnSignal(signal);
@@ -176,6 +204,8 @@ void SchedulerDaemon::Run(JobsFile file, core::JobTime start) {
   context_.signals().OnSignal(nullptr);
   stop_timer_.cancel();
   folder_timer_.cancel();
+  listener_.reset();
+  report_timer_.cancel();
   context_.io().poll();  // Handlers that are already queued refer to this object.
 }
 
@@ -220,7 +250,10 @@ void SchedulerDaemon::Announce(const char* event, const std::string& lead, const
           options_.file, options_.format == JobsFormat::kAuto ? "" : " (with the same --format)"));
 }
 
-void SchedulerDaemon::Load(std::vector<Job> jobs, core::JobTime start) {
+void SchedulerDaemon::Load(JobsFile file, core::JobTime start) {
+  scheduler_.SetGroup(file.group);
+  scheduler_.SetHasUnreadableJobs(!file.errors.empty() || file.has_skipped_files);
+  std::vector<Job> jobs = std::move(file.jobs);
   std::sort(jobs.begin(), jobs.end(), HasPrecedence);
   for (const Job& old : jobs_) {
     if (!JobsNamed(jobs, old.name).empty()) continue;
@@ -247,7 +280,8 @@ void SchedulerDaemon::Reload() {
   settings_.Check(/*always=*/true);
   const core::JobTime start = detail::UnixNow();
   absl::StatusOr<JobsFile> file =
-      ReadJobs(options_.file, options_.format, context_.job_defaults(), jobs_);
+      ReadJobs(options_.file, options_.format, context_.job_defaults(), jobs_, options_.group);
+  has_reloaded_well_ = file.ok() && file->errors.empty();
   if (!file.ok()) {
     return log_.Write("reload_failed", "",
                       absl::StrCat("cannot reload, so the previous jobs stay in force: ",
@@ -256,8 +290,8 @@ void SchedulerDaemon::Reload() {
   stamps_ = file->stamps;
   attempts_.Withdraw();  // They have the old commands. The scheduler starts them again.
   Announce("reloaded", "reloaded; ", *file);
-  scheduler_.SetHasUnreadableJobs(!file->errors.empty());
-  Load(std::move(file->jobs), start);
+  if (listener_) listener_->SetJobs(file->jobs);
+  Load(*std::move(file), start);
 }
 
 // Packages put files into cron's folders and send no signal. A change counts once it has been
@@ -274,6 +308,28 @@ void SchedulerDaemon::WatchFolder(FileStamps seen) {
     }
     WatchFolder(std::move(now));
   });
+}
+
+void SchedulerDaemon::OnReconnected(bool has_changed) {
+  scheduler_.UseClient(context_.client());
+  if (listener_) listener_->UseServers(context_.options(), has_changed);
+}
+
+// The reports also show that this loop is responsive, so they go on during a stop.
+void SchedulerDaemon::ReportStateRegularly() {
+  if (!listener_) return;
+  listener_->ReportState({.standby_jobs = scheduler_.CountStandingBy(),
+                          .running_jobs = attempts_.CountRunsInProgress(),
+                          .has_reloaded_well = has_reloaded_well_,
+                          .has_valid_configuration = settings_.is_valid()});
+  report_timer_.expires_after(SchedulerListener::kReportInterval);
+  report_timer_.async_wait([this](const asio::error_code& error) {
+    if (!error) ReportStateRegularly();
+  });
+}
+
+void SchedulerDaemon::CountEvent(const std::string& job, JobEvent::Kind kind, bool is_late) {
+  if (listener_) listener_->CountEvent(job, kind, is_late);
 }
 
 void SchedulerDaemon::OnSignal(int signal) {
@@ -322,6 +378,7 @@ void SchedulerDaemon::StartAttempt(const core::JobAttempt& attempt) {
 }
 
 void SchedulerDaemon::OnRunElsewhere(const std::string& job, const JobRecord::Run& run) {
+  CountEvent(job, JobEvent::Kind::kElsewhere);
   if (!options_.verbose) return;
   log_.WriteOfRun("elsewhere", job, run.planned, "was started by " + run.owner,
                   {{"owner", run.owner}});
@@ -329,6 +386,7 @@ void SchedulerDaemon::OnRunElsewhere(const std::string& job, const JobRecord::Ru
 
 void SchedulerDaemon::OnGap(const std::string& job, const core::JobGap& gap,
                             const std::string& detail) {
+  CountEvent(job, EventKindOfGap(gap.reason));
   const JobRecord::Gap words = gap.AsPublicGap();
   const char* const event = GapEvent(words.kind);
   const bool is_one = words.first == words.last;

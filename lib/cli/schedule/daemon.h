@@ -4,6 +4,8 @@
 
 #include <chrono>
 #include <cstddef>
+#include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,6 +15,8 @@
 #include "cli/common/job_log.h"
 #include "cli/jobs_file/jobs.h"
 #include "cli/schedule/attempts.h"
+#include "cli/schedule/listen_address.h"
+#include "cli/schedule/listener.h"
 #include "holdfast/options.h"
 #include "schedule/scheduler_io.h"
 
@@ -22,34 +26,40 @@ namespace holdfast::cli {
 // configuration again.
 class SettingsWatch {
  public:
-  SettingsWatch(CommandContext& context, detail::SchedulerIo& scheduler, CommonOptions common);
+  // Is called when the context has a new client. `has_changed`: its servers or keys may differ.
+  using Reconnected = std::function<void(bool has_changed)>;
+
+  SettingsWatch(CommandContext& context, CommonOptions common, Reconnected on_reconnected);
 
   // Reads the configuration now, and again every few seconds. Reconnects if it has changed, or with
   // `always`, which also loads renewed certificates.
   void Check(bool always);
   void Stop();
 
+  bool is_valid() const { return error_.empty(); }
+
  private:
   absl::Status Apply(bool always);
   void CheckLater();
 
   CommandContext& context_;
-  detail::SchedulerIo& scheduler_;
   CommonOptions common_;
+  const Reconnected on_reconnected_;
   asio::steady_timer timer_;
   std::string error_;  // The last one that was logged.
   bool stopped_ = false;
 };
 
-// The scheduler of the program: keeps the jobs of a file on a SchedulerIo, and logs what happens.
 struct RunnerOptions {
   CommonOptions common;
   std::string file;
   JobsFormat format = JobsFormat::kAuto;
+  std::string group;  // Of --group. JobsFile::group is the one in force.
   std::chrono::milliseconds stop_timeout{25'000};  // Kubernetes kills after 30 s.
   std::size_t max_running = 0;                     // 0: no limit.
   bool prefix_output = false;
   bool verbose = false;
+  std::optional<ListenAddress> listen;
 };
 
 class SchedulerDaemon final : private core::JobRunner {
@@ -60,6 +70,9 @@ class SchedulerDaemon final : private core::JobRunner {
   // The context must be open.
   SchedulerDaemon(CommandContext& context, JobLog& log, const RunnerOptions& options);
 
+  // Serves /metrics and /healthz from now on. Call this before Run(), with the same file.
+  void Listen(ListeningSocket listening, const JobsFile& file);
+
   // Runs jobs until a signal ends that, and until the running jobs have ended. `start` is when the
   // file was read.
   void Run(JobsFile file, core::JobTime start);
@@ -67,9 +80,12 @@ class SchedulerDaemon final : private core::JobRunner {
  private:
   std::vector<int> Connect();
   void Announce(const char* event, const std::string& lead, const JobsFile& file);
-  void Load(std::vector<Job> jobs, core::JobTime start);
+  void Load(JobsFile file, core::JobTime start);
   void Reload();
   void WatchFolder(FileStamps seen);
+  void OnReconnected(bool has_changed);
+  void ReportStateRegularly();
+  void CountEvent(const std::string& job, JobEvent::Kind kind, bool is_late = false);
   void OnSignal(int signal);
   void Stop();
 
@@ -86,8 +102,11 @@ class SchedulerDaemon final : private core::JobRunner {
   SettingsWatch settings_;
   asio::steady_timer stop_timer_;
   asio::steady_timer folder_timer_;
-  FileStamps stamps_;      // Of the last reading.
-  std::vector<Job> jobs_;  // Sorted by name.
+  asio::steady_timer report_timer_;
+  std::optional<SchedulerListener> listener_;
+  FileStamps stamps_;              // Of the last reading.
+  std::vector<Job> jobs_;          // Sorted by name.
+  bool has_reloaded_well_ = true;  // The last start or reload could read all files.
   bool stopping_ = false;
 };
 

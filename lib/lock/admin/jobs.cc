@@ -1,4 +1,6 @@
 // Client::ListJobs, InspectJob, SyncJobs, and the calls that change a job's record.
+#include "lock/admin/jobs.h"
+
 #include <set>
 #include <utility>
 
@@ -27,6 +29,46 @@ class JobOperation : public Operation {
       self->Send(group, std::move(query), std::move(done));
     };
   }
+
+  // Scans the nodes for the names of all jobs, and then calls `done`.
+  void ScanNames(absl::AnyInvocable<void(std::set<std::string>)> done) {
+    if (!can_scan()) {
+      done(std::move(scanned_names_));
+      return;
+    }
+    ScanNext(Scanned::kJobs, "*", [this, done = std::move(done)](const NamePage& page) mutable {
+      scanned_names_.insert(page.names.begin(), page.names.end());
+      ScanNames(std::move(done));
+    });
+  }
+
+ private:
+  std::set<std::string> scanned_names_;
+};
+
+// Syncs one job, as often as the caller needs, and keeps the merged record.
+class JobSyncer final : public JobOperation {
+ public:
+  static absl::StatusOr<std::shared_ptr<JobSyncer>> Create(const Client& client,
+                                                           const std::string& name) {
+    detail::ClientState& state = detail::AdminCalls::StateOf(client);
+    RETURN_IF_ERROR(core::CheckName(name));
+    RETURN_IF_ERROR(state.CheckWritable());
+    return std::make_shared<JobSyncer>(state, name);
+  }
+
+  JobSyncer(detail::ClientState& client, std::string name)
+      : JobOperation(client), name_(std::move(name)) {}
+
+  core::JobState& record() { return record_; }
+
+  void Sync(core::JobSyncDone done) {
+    core::SyncJob(SenderFor(name_), LockKeyOf(name_), record_, std::nullopt, std::move(done));
+  }
+
+ private:
+  const std::string name_;
+  core::JobState record_;
 };
 
 // Reads the records of several jobs. With `syncs`, it first syncs each job: it merges the nodes'
@@ -38,14 +80,7 @@ class JobReader final : public JobOperation {
 
   // Scans the nodes for the names of all jobs, and then reads these jobs.
   void ReadAll() {
-    if (!can_scan()) {
-      Read(names_);
-      return;
-    }
-    ScanNext(Scanned::kJobs, "*", [this](const NamePage& page) {
-      names_.insert(page.names.begin(), page.names.end());
-      ReadAll();
-    });
+    ScanNames([this](const std::set<std::string>& names) { Read(names); });
   }
 
   // Reads the schedulers' heartbeats, which the first group of nodes stores, and then the jobs with
@@ -80,7 +115,8 @@ class JobReader final : public JobOperation {
       done_(std::move(status));
       return;
     }
-    done_(JobList{std::move(jobs_), MissingNodes(), heartbeats_.Schedulers()});
+    done_(
+        JobList{std::move(jobs_), MissingNodes(), heartbeats_.Schedulers(), heartbeats_.is_full()});
   }
 
   void ReadOne(JobRecord& job) {
@@ -94,7 +130,6 @@ class JobReader final : public JobOperation {
 
   const bool syncs_first_;
   detail::AdminCalls::Done<JobList> done_;
-  std::set<std::string> names_;
   core::Heartbeats heartbeats_;
   std::vector<JobRecord> jobs_;
   // How many of `jobs_` have been requested, and how many of these have been read.
@@ -116,7 +151,41 @@ absl::Status UnconfirmedChangeError(const std::string& name, const JobOperation&
        .votes = operation.MissingNodes()});
 }
 
+void ReadNamedJobs(detail::ClientState& client, std::set<std::string> names,
+                   detail::AdminCalls::Done<JobList> done) {
+  if (absl::Status status = client.CheckOpen(); !status.ok()) {
+    done(std::move(status));
+    return;
+  }
+  const auto reader = std::make_shared<JobReader>(client, /*syncs=*/false, std::move(done));
+  reader->Post(/*group=*/0, [&job_reader = *reader, names = std::move(names)](auto&&...) {
+    job_reader.Read(names);
+  });
+}
+
 }  // namespace
+
+void ListJobNames(const Client& client, detail::AdminCalls::Done<std::set<std::string>> done) {
+  detail::ClientState& state = detail::AdminCalls::StateOf(client);
+  if (absl::Status status = state.CheckOpen(); !status.ok()) {
+    done(std::move(status));
+    return;
+  }
+  const auto operation = std::make_shared<JobOperation>(state);
+  operation->ScanNames([operation, done = std::move(done)](std::set<std::string> names) mutable {
+    if (absl::Status status = operation->CheckQuorumAnswered("jobs"); !status.ok()) {
+      done(std::move(status));
+      return;
+    }
+    done(std::move(names));
+  });
+}
+
+void ReadJobs(const Client& client, std::set<std::string> names,
+              detail::AdminCalls::Done<JobList> done) {
+  ReadNamedJobs(detail::AdminCalls::StateOf(client), std::move(names), std::move(done));
+}
+
 }  // namespace holdfast::admin
 
 namespace holdfast::detail {
@@ -141,71 +210,60 @@ void AdminCalls::SyncJobs(ClientState& client, Done<JobList> done) {
 
 void AdminCalls::InspectJob(ClientState& client, const std::string& name,
                             Done<JobInspection> done) {
-  absl::Status status = core::CheckName(name);
-  if (status.ok()) status = client.CheckOpen();
-  if (!status.ok()) {
+  if (absl::Status status = core::CheckName(name); !status.ok()) {
     done(std::move(status));
     return;
   }
-  const auto reader = std::make_shared<admin::JobReader>(
-      client, /*syncs=*/false, [done = std::move(done)](absl::StatusOr<JobList> list) mutable {
+  admin::ReadNamedJobs(
+      client, {name}, [done = std::move(done)](absl::StatusOr<JobList> list) mutable {
         if (!list.ok()) {
           done(list.status());
           return;
         }
         done(JobInspection{std::move(list->jobs.front()), std::move(list->missing)});
       });
-  reader->Post(/*group=*/0, [&job_reader = *reader, name](auto&&...) { job_reader.Read({name}); });
 }
 
 void AdminCalls::SyncJob(const Client& client, const std::string& name,
                          const std::optional<JobRecord::Run>& ran, const std::string& token,
                          Completion<absl::Status> done) {
-  absl::Status status = core::CheckName(name);
-  if (status.ok()) status = client.state().CheckWritable();
-  if (!status.ok()) {
-    done(std::move(status));
+  const auto created = admin::JobSyncer::Create(client, name);
+  if (!created.ok()) {
+    done(created.status());
     return;
   }
-  const auto operation = std::make_shared<admin::JobOperation>(client.state());
-  const auto state = std::make_shared<core::JobState>();
-  const auto sync = [operation, name, state](core::JobSyncDone next) {
-    core::SyncJob(operation->SenderFor(name), operation->LockKeyOf(name), *state, std::nullopt,
-                  std::move(next));
-  };
-  core::JobSyncDone finish = [operation, name, state, done = std::move(done)](auto&&) mutable {
-    done(operation->CheckQuorumAnswered(name));
+  const std::shared_ptr<admin::JobSyncer>& syncer = *created;
+  core::JobSyncDone finish = [syncer, name, done = std::move(done)](auto&&) mutable {
+    done(syncer->CheckQuorumAnswered(name));
   };
   if (!ran) {
-    sync(std::move(finish));
+    syncer->Sync(std::move(finish));
     return;
   }
   // The run is added only after a first sync, and is written by a second one. A copy of the record
   // that has not seen the job's last reset would lose the run in the merge (J11).
-  sync([sync, state, run = core::StartedRun{*ran, token},
-        finish = std::move(finish)](auto&&) mutable {
-    state->MergeFact(run);
-    sync(std::move(finish));
-  });
+  syncer->Sync(
+      [syncer, run = core::StartedRun{*ran, token}, finish = std::move(finish)](auto&&) mutable {
+        syncer->record().MergeFact(run);
+        syncer->Sync(std::move(finish));
+      });
 }
 
 void AdminCalls::SyncJobAndListRuns(const Client& client, const std::string& name,
                                     Completion<std::vector<JobRecord::Run>> done) {
-  if (!core::CheckName(name).ok() || !client.state().CheckWritable().ok()) {
+  const auto created = admin::JobSyncer::Create(client, name);
+  if (!created.ok()) {
     done(std::vector<JobRecord::Run>());
     return;
   }
-  const auto operation = std::make_shared<admin::JobOperation>(client.state());
-  const auto state = std::make_shared<core::JobState>();
-  auto list_runs = [operation, state, done = std::move(done)](auto&&) mutable {
+  const std::shared_ptr<admin::JobSyncer>& syncer = *created;
+  syncer->Sync([syncer, done = std::move(done)](auto&&) mutable {
     std::vector<JobRecord::Run> runs;
-    for (const auto& [time, started] : state->runs()) {
+    for (const auto& [time, started] : syncer->record().runs()) {
       if (started.run.ended) runs.insert(runs.begin(), started.run);
     }
     done(std::move(runs));
-  };
-  core::SyncJob(operation->SenderFor(name), operation->LockKeyOf(name), *state, std::nullopt,
-                std::move(list_runs));
+  });
 }
 
 void AdminCalls::ChangeJob(ClientState& client, const std::string& name, JobChange change,

@@ -91,6 +91,10 @@ Query HeartbeatQuery(const std::string& key_prefix, const SchedulerHeartbeat* ow
   return query;
 }
 
+std::uint32_t HashOfScheduledJob(const std::string& name, const std::string& zone_and_expression) {
+  return static_cast<std::uint32_t>(HashOfJobName(absl::StrCat(name, "\n", zone_and_expression)));
+}
+
 std::string SampleOfJobNames(const std::vector<std::string_view>& names) {
   std::set<std::string> lowest;
   for (const std::string_view name : names) {
@@ -178,11 +182,13 @@ std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) con
   // If the scheduler still had the job after a reload, it would have stored that reload in the job
   // record. So a reload that only its `latest` heartbeat shows has removed the job.
   const bool has_job = latest.loaded_at <= responsible.loaded_at;
-  if (has_job && IsAlive(latest)) return std::nullopt;
+  const JobTime stored_drop = state.responsible_scheduler()->dropped_at;
+  // Only a heartbeat can contradict a stored retirement.
+  const bool may_be_alive = has_heartbeat || stored_drop == JobTime();
+  if (has_job && may_be_alive && IsAlive(latest)) return std::nullopt;
 
   SchedulerAbsence absence = {.since = has_job ? last_seen_at
                                                : std::min(last_seen_at, latest.loaded_at)};
-  const JobTime stored_drop = state.responsible_scheduler()->dropped_at;
   if (stored_drop != JobTime()) absence.since = stored_drop;
   absence.is_unlisted = stored_drop == JobTime() && IsUnlisted(responsible.id);
   const bool is_takeover_overdue = absence.since + TakeoverTimeOf(responsible) <= read_at_;
@@ -236,6 +242,16 @@ std::optional<JobRecord::Standby> Heartbeats::StandbyOf(std::string_view job,
   return standby;
 }
 
+bool Heartbeats::HasStandbyWith(const std::string& job,
+                                const std::string& zone_and_expression) const {
+  const std::uint32_t hash = HashOfScheduledJob(job, zone_and_expression);
+  return std::ranges::any_of(heartbeats_, [&](const auto& id_and_heartbeat) {
+    const SchedulerHeartbeat& heartbeat = id_and_heartbeat.second;
+    const bool is_recent = read_at_ < heartbeat.scheduler.seen + kTakeoverTime;
+    return is_recent && heartbeat.schedules_on_standby.contains(hash);
+  });
+}
+
 bool Heartbeats::ShowsLoadOf(const SchedulerHeartbeat& self) const {
   const auto found = heartbeats_.find(self.id);
   return found != heartbeats_.end() && found->second.loaded_at == self.loaded_at;
@@ -283,6 +299,9 @@ JobTime Heartbeats::LatestLoadWithoutJob(const SchedulerHeartbeat& responsible,
     // Skip a scheduler that ended while the job's own scheduler was still running the job. Its
     // file, such as that of an aborted canary, does not prove that the job was removed.
     if (other.scheduler.seen < absence.since) continue;
+    // After its last heartbeat, a scheduler that has crashed may have run until the next was due.
+    const bool may_have_crashed = !responsible.stopped && id != responsible.id;
+    if (may_have_crashed && other.scheduler.seen < absence.since + kHeartbeatInterval) continue;
     if (IsSuccessor(other, responsible, absence.since)) {
       dropped_at = std::max(dropped_at, other.loaded_at);
     }

@@ -35,6 +35,8 @@ Query HeartbeatQuery(const std::string& key_prefix, const SchedulerHeartbeat* ow
 
 // Returns a hash of a job's name that is the same on all machines, and in all versions.
 std::uint64_t HashOfJobName(std::string_view name);
+// Returns a short hash of a job's name and its schedule, for a heartbeat.
+std::uint32_t HashOfScheduledJob(const std::string& name, const std::string& zone_and_expression);
 // Returns the lowest few hashes of `names`, for a heartbeat. If two schedulers have mostly the same
 // jobs, their samples overlap.
 std::string SampleOfJobNames(const std::vector<std::string_view>& names);
@@ -86,6 +88,8 @@ class Heartbeats {
   std::optional<JobRecord::Conflict> NameConflictOf(std::string_view job) const;
   // Returns a live scheduler that has the job enabled, but stands by for another definition (J7).
   std::optional<JobRecord::Standby> StandbyOf(std::string_view job, const JobState& state) const;
+  // Whether a scheduler stands by with this schedule of the job, or did until it ended just now.
+  bool HasStandbyWith(const std::string& job, const std::string& zone_and_expression) const;
 
   // Whether the heartbeats show the last load of `self`, and so prove which jobs it lacks.
   bool ShowsLoadOf(const SchedulerHeartbeat& self) const;

@@ -15,6 +15,11 @@ constexpr int kMostJobsInProgress = 8;
 constexpr milliseconds kShortestListingPause{10'000};
 constexpr milliseconds kLongestListingPause = std::chrono::hours(1);
 
+bool IsStoredAsDropped(const JobState& state) {
+  const ResponsibleScheduler* const responsible = state.responsible_scheduler();
+  return responsible != nullptr && responsible->dropped_at != JobTime();
+}
+
 }  // namespace
 
 void JobRetirer::OnHeartbeatsRead() {
@@ -81,8 +86,7 @@ void JobRetirer::OnJobRead(const std::string& name, const std::string& lock_key,
   nodes.MergeInto(state);
   const std::optional<SchedulerAbsence> absence = schedulers_.heartbeats.AbsenceOf(state);
   if (!absence) return;
-  const bool is_stored = state.responsible_scheduler()->dropped_at != JobTime();
-  if (is_stored) return;
+  if (nodes.QuorumAgrees([](const JobNode& node) { return IsStoredAsDropped(node.state); })) return;
   if (absence->is_dropped) {
     state.NoteDroppedAt(absence->since);
     StoreRetirement(name, lock_key, std::move(state));
@@ -103,10 +107,9 @@ void JobRetirer::StoreRetirement(const std::string& name, const std::string& loc
   SyncJob(send, lock_key, *kept_state, std::nullopt,
           [this, name, kept_state](const JobSyncResult& result) {
             --jobs_in_progress_;
-            const ResponsibleScheduler* const responsible = kept_state->responsible_scheduler();
             if (!result.is_complete) {
               candidates_.insert(name);
-            } else if (responsible != nullptr && responsible->dropped_at != JobTime()) {
+            } else if (IsStoredAsDropped(*kept_state)) {
               runner_.OnLogLine(name, "retired, because it was deleted from its file");
             }
           });

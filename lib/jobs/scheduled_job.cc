@@ -54,7 +54,7 @@ void ScheduledJob::Define(JobSpec spec, JobTime defined_at, std::vector<JobSpec>
     Assert(spec.name == spec_.name, "a job keeps its name");
   }
   if (spec.zone_and_expression != spec_.zone_and_expression) owes_times_of_standby_ = false;
-  if (owes_times_of_standby_) no_catch_up_before_ = defined_at;
+  if (owes_times_of_standby_) standby_ended_at_ = defined_at;
   spec_ = std::move(spec);
   ownership_.SetRivals(std::move(rivals));
   schedule_effective_from_ = defined_at;
@@ -232,8 +232,11 @@ bool ScheduledJob::RecordReloadAndResponsibility(const JobNodes& nodes) {
   }
   const milliseconds stored_limit = state_.time_limit();
   const bool has_limit = spec_.time_limit.count() > 0 || stored_limit.count() > 0;
-  if (has_limit && IsOwnScheduleStored())
-    state_.MergeFact(JobTimeLimit{loaded_at, spec_.time_limit});
+  if (has_limit && IsOwnScheduleStored()) {
+    // A takeover counts as a load, or the limit of an aborted canary would stay.
+    const JobTime takeover_at = becomes_responsible ? nodes.QuorumClock() : JobTime();
+    state_.MergeFact(JobTimeLimit{std::max(loaded_at, takeover_at), spec_.time_limit});
+  }
   const bool has_changed = becomes_responsible || state_.last_loaded_at() < loaded_at ||
                            state_.time_limit() != stored_limit;
   state_.NoteLoadedAt(loaded_at);
@@ -292,7 +295,7 @@ void ScheduledJob::EndStandby(JobTime now) {
   schedule_effective_from_ = now;
   // Runs that were due while no other scheduler was left are caught up, as after any outage.
   const std::optional<SchedulerAbsence> absence = schedulers_.heartbeats.AbsenceOf(state_);
-  no_catch_up_before_ = absence ? absence->since : now;
+  standby_ended_at_ = absence ? absence->since : now;
 }
 
 ScheduledJob::NextStep ScheduledJob::RegisterOrHandleDueRun(const JobNodes& nodes, JobTime now) {
@@ -364,6 +367,12 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
   const NextJobTime old_times =
       has_same_times ? nullptr : host_.ParseStoredSchedule(stored.zone_and_expression);
   const JobTime old_pending_time = old_times ? AdvanceToPendingTime(state_, old_times) : kJobNever;
+  if (!has_same_times && !displaces_owner) InheritTimesOfStandby();
+  if (owes_times_of_standby_ && !has_same_times) {
+    const std::optional<JobVerdict> verdict =
+        GiveUpTimesOfStandby(nodes, old_pending_time, synced_gap);
+    if (verdict) return ApplyVerdict(*verdict);
+  }
   if (old_pending_time <= schedule_effective_from_) {
     SetPendingTime(old_pending_time);
     const JobRules old_rules({state_, nodes, old_times, old_pending_time, synced_gap});
@@ -394,6 +403,29 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
                        ? ", from " + JobTimeText(spec_.next_time_after(settled)) + " on"
                        : ""));
   return kSyncAtOnce;
+}
+
+// A rollback often starts new schedulers, rather than reloading those that have stood by.
+void ScheduledJob::InheritTimesOfStandby() {
+  if (owes_times_of_standby_ || state_.is_retired_by_operator()) return;
+  if (!schedulers_.heartbeats.HasStandbyWith(spec_.name, spec_.zone_and_expression)) return;
+  owes_times_of_standby_ = true;
+  standby_ended_at_ = schedule_effective_from_;
+}
+
+// This precedes the registration, after which other schedulers would catch up on these times.
+std::optional<JobVerdict> ScheduledJob::GiveUpTimesOfStandby(
+    const JobNodes& nodes, JobTime old_pending_time, const std::optional<JobGap>& synced_gap) {
+  // The times of both schedules are given up in order. No time before a given-up one can run.
+  const JobTime before = old_pending_time <= schedule_effective_from_
+                             ? old_pending_time
+                             : std::min(standby_ended_at_, schedule_effective_from_) - spec_.delay;
+  JobState advanced = state_;
+  const JobTime time = AdvanceToPendingTime(advanced, spec_.next_time_after);
+  if (time >= before) return std::nullopt;
+  SetPendingTime(time);
+  const JobRules rules({advanced, nodes, spec_.next_time_after, time, synced_gap});
+  return rules.GiveUp(before - milliseconds(1), GapReasonForScheduleChange());
 }
 
 ScheduledJob::NextStep ScheduledJob::StandByForNewerSchedule() {

@@ -162,6 +162,12 @@ class ScheduledJob {
   // Replaces the stored schedule with this scheduler's, unless the stored one is newer. The due
   // runs of the old schedule are given up first, which may take several calls (J6).
   NextStep RegisterSchedule(const JobNodes& nodes);
+  // Takes on the times of another scheduler that has stood by with this one's schedule (J16).
+  void InheritTimesOfStandby();
+  // Returns how to give up the next times that this scheduler's schedule has had during its
+  // standby, if any are left. `old_pending_time` is that of the stored schedule (J16).
+  std::optional<JobVerdict> GiveUpTimesOfStandby(const JobNodes& nodes, JobTime old_pending_time,
+                                                 const std::optional<JobGap>& synced_gap);
   // Leaves the job to the schedulers that have the stored schedule, which is newer than this
   // scheduler's (J7).
   NextStep StandByForNewerSchedule();
@@ -196,7 +202,7 @@ class ScheduledJob {
   bool has_checked_for_removal_ = false;
   JobTime first_synced_at_ = kJobNever;  // When the job was first read from a quorum.
   // Runs that were due before this time are not caught up, because the job was missing from its
-  // file at the time (J17), or had another schedule (J16).
+  // file at the time (J17).
   JobTime no_catch_up_before_{};
   // The time of the scheduler's latest start or reload that this job has dealt with. Normally that
   // means that a quorum has stored it in the job record. Nothing is stored for a job that was never
@@ -211,6 +217,7 @@ class ScheduledJob {
   // Whether the times that this scheduler's schedule has had during its standby need an outcome,
   // once that schedule is registered (J16).
   bool owes_times_of_standby_ = false;
+  JobTime standby_ended_at_{};  // Of these times, those that were due later are caught up.
   std::string predecessor_id_;
 
   JobOwnership ownership_;

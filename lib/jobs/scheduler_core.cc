@@ -264,6 +264,8 @@ void SchedulerCore::SendHeartbeat() {
   for (const auto& [name, entry] : entries_) {
     if (entry.job.is_kept_from_running() && heartbeat.jobs_on_standby.size() < kMostReportedJobs) {
       heartbeat.jobs_on_standby.insert(HashOfJobName(name));
+      const std::string& schedule = entry.job.spec().zone_and_expression;
+      heartbeat.schedules_on_standby.insert(HashOfScheduledJob(name, schedule));
     }
     if (heartbeat.predecessor_id.empty()) heartbeat.predecessor_id = entry.job.predecessor_id();
   }

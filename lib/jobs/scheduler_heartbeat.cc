@@ -35,6 +35,7 @@ enum HeartbeatField {
   kHeartbeatJobSetHash,
   kHeartbeatPredecessorId,
   kHeartbeatJobsOnStandby,
+  kHeartbeatSchedulesOnStandby,
   kHeartbeatFieldCount,
 };
 
@@ -68,22 +69,24 @@ std::optional<SchedulerHeartbeat> SchedulerHeartbeat::Parse(std::string_view lin
   const auto count_in = [&](HeartbeatField field) {
     return static_cast<std::size_t>(ParseStoredNumber(fields[field]));
   };
-  return SchedulerHeartbeat{.id = fields[kHeartbeatSchedulerId],
-                            .scheduler = {.host = fields[kHeartbeatHost],
-                                          .pid = ParseStoredNumber(fields[kHeartbeatPid]),
-                                          .version = fields[kHeartbeatVersion],
-                                          .file = fields[kHeartbeatJobsFile],
-                                          .jobs = count_in(kHeartbeatJobCount),
-                                          .standing_by = count_in(kHeartbeatStandbyCount),
-                                          .seen = ParseJobTime(fields[kHeartbeatWrittenAt]),
-                                          .group = fields[kHeartbeatGroupName]},
-                            .loaded_at = ParseJobTime(fields[kHeartbeatLoadedAt]),
-                            .job_name_sample = fields[kHeartbeatJobNameSample],
-                            .stopped = fields[kHeartbeatStopped] == "1",
-                            .conflicts = ParseNameConflicts(fields[kHeartbeatNameConflicts]),
-                            .job_set_hash = fields[kHeartbeatJobSetHash],
-                            .predecessor_id = fields[kHeartbeatPredecessorId],
-                            .jobs_on_standby = ParseHashes(fields[kHeartbeatJobsOnStandby])};
+  return SchedulerHeartbeat{
+      .id = fields[kHeartbeatSchedulerId],
+      .scheduler = {.host = fields[kHeartbeatHost],
+                    .pid = ParseStoredNumber(fields[kHeartbeatPid]),
+                    .version = fields[kHeartbeatVersion],
+                    .file = fields[kHeartbeatJobsFile],
+                    .jobs = count_in(kHeartbeatJobCount),
+                    .standing_by = count_in(kHeartbeatStandbyCount),
+                    .seen = ParseJobTime(fields[kHeartbeatWrittenAt]),
+                    .group = fields[kHeartbeatGroupName]},
+      .loaded_at = ParseJobTime(fields[kHeartbeatLoadedAt]),
+      .job_name_sample = fields[kHeartbeatJobNameSample],
+      .stopped = fields[kHeartbeatStopped] == "1",
+      .conflicts = ParseNameConflicts(fields[kHeartbeatNameConflicts]),
+      .job_set_hash = fields[kHeartbeatJobSetHash],
+      .predecessor_id = fields[kHeartbeatPredecessorId],
+      .jobs_on_standby = ParseHashes(fields[kHeartbeatJobsOnStandby]),
+      .schedules_on_standby = ParseHashes(fields[kHeartbeatSchedulesOnStandby])};
 }
 
 std::string SchedulerHeartbeat::Text() const {
@@ -104,6 +107,7 @@ std::string SchedulerHeartbeat::Text() const {
   fields[kHeartbeatJobSetHash] = job_set_hash;
   fields[kHeartbeatPredecessorId] = predecessor_id;
   fields[kHeartbeatJobsOnStandby] = absl::StrJoin(jobs_on_standby, ":");
+  fields[kHeartbeatSchedulesOnStandby] = absl::StrJoin(schedules_on_standby, ":");
   while (fields.back().empty()) fields.pop_back();
   return absl::StrJoin(fields, "\t");
 }

@@ -41,6 +41,8 @@ struct SchedulerHeartbeat {
   std::string predecessor_id = {};
   // The hashes of the names of the enabled jobs for which it stands by (J7).
   std::set<std::uint64_t> jobs_on_standby = {};
+  // For each of these jobs, the result of HashOfScheduledJob() (J16).
+  std::set<std::uint64_t> schedules_on_standby = {};
 };
 
 // The folder of the users' crontabs. A file whose path contains this text is such a crontab.

@@ -1,4 +1,5 @@
 """Starts servers with little memory: one, three, a cluster or a Sentinel group."""
+import shutil
 import socket
 import subprocess
 from contextlib import ExitStack
@@ -86,6 +87,9 @@ class Server:
         command = [program, str(folder / "redis.conf")]
         if is_sentinel:
             command.append("--sentinel")
+        self._command = command
+        self._folder = folder
+        self._cleanup = cleanup
 
         # Another process may take a free port before the server does.
         for _ in range(5):
@@ -100,14 +104,29 @@ class Server:
                 *settings,
             ]
             (folder / "redis.conf").write_text("\n".join(lines) + "\n")
-            self._process = subprocess.Popen(command, cwd=folder, stdin=subprocess.DEVNULL)
-            cleanup.callback(self._process.wait)
-            cleanup.callback(self._process.kill)
-            wait_for("a server", lambda: self._has_exited() or self._connect(), interval_s=0.05)
-            if not self._has_exited():
-                cleanup.callback(self.connection.close)
+            if self._launch():
                 return
         raise Stuck(f"{program} does not start")
+
+    def kill(self) -> None:
+        self._process.kill()
+        self._process.wait()
+
+    def restart(self, keeps_data: bool) -> None:
+        """Starts the server again after kill(), on the same port."""
+        if not keeps_data:
+            shutil.rmtree(self._folder / "appendonlydir")
+        wait_for("the server's port", self._launch)
+
+    def _launch(self) -> bool:
+        self._process = subprocess.Popen(self._command, cwd=self._folder, stdin=subprocess.DEVNULL)
+        self._cleanup.callback(self._process.wait)
+        self._cleanup.callback(self._process.kill)
+        wait_for("a server", lambda: self._has_exited() or self._connect(), interval_s=0.05)
+        if self._has_exited():
+            return False
+        self._cleanup.callback(self.connection.close)
+        return True
 
     def _has_exited(self) -> bool:
         return self._process.poll() is not None
@@ -116,7 +135,7 @@ class Server:
         try:
             self.connection = Connection(self.socket_path)
             self.connection.call("PING")
-        except OSError:
+        except (OSError, Refused):  # A server refuses PING while it loads its data.
             return False
         return True
 

@@ -1,0 +1,177 @@
+"""Judges the schedulers of several services by what an operator can see from outside."""
+import math
+from collections import Counter, defaultdict
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from datetime import datetime, timezone
+from itertools import pairwise
+from typing import NamedTuple
+
+DOUBLED_RUN = "a time ran twice"
+NO_OUTCOME = "a due time has no outcome"
+FALSE_OUTCOME = "an outcome is not true"
+SILENT_STOP = "a job has stopped, and the check does not say so"
+FALSE_ALERT = "the check reports a healthy job"
+
+DISABLED = 0  # The interval of a job with `enabled: false`.
+OVERDUE_AFTER_S = 30
+# A job is unattended after 40 s. A heartbeat takes 5 s more, and a scheduler's next sync 10 s.
+LONGEST_SILENCE_S = 55
+# By then, a takeover is over, and a run has cleared the times that were missed.
+SETTLING_S = 75
+# A run that still waits when its job is deleted gets no outcome.
+LONGEST_WAIT_S = 20
+
+
+class Run(NamedTuple):
+    """A line that a job's command has written."""
+
+    job: str
+    interval: int
+    time: int
+
+
+class Outcome(NamedTuple):
+    """An entry of a job's history."""
+
+    job: str
+    first: int
+    last: int
+    kind: str
+
+
+@dataclass
+class Moment:
+    """What was deployed at one time, and what `holdfast jobs` said then."""
+
+    time: float
+    # For each job, the intervals that live schedulers and current releases give it.
+    intervals: dict[str, set[int]]
+    # The jobs for which an alert is right, such as those of a service without schedulers.
+    troubled: set[str] = field(default_factory=set)
+    are_servers_calm: bool = True
+    problems: dict[str, str] = field(default_factory=dict)
+    has_failed_for_all: bool = False  # As it does without a quorum.
+    # For each job, the interval that the servers have, and since when.
+    stored: dict[str, tuple[int, str]] = field(default_factory=dict)
+
+
+def time_text(time: float) -> str:
+    return f"{datetime.fromtimestamp(time, timezone.utc):%H:%M:%S}"
+
+
+def multiples(interval: int, after: float, up_to: float) -> Iterator[int]:
+    first = (math.floor(after) // interval + 1) * interval
+    return iter(range(first, math.floor(up_to) + 1, interval))
+
+
+class Judge:
+    def __init__(self, moments: list[Moment], runs: list[Run], outcomes: set[Outcome]) -> None:
+        self.findings: list[tuple[str, str]] = []
+        self.figures: Counter[str] = Counter()
+        self._moments = moments
+        self._runs = runs
+        self._outcomes = outcomes
+        self._check_runs()
+        self._check_due_times()
+        self._check_stops()
+        self._check_alerts()
+
+    def _report(self, kind: str, job: str, time: float, detail: str = "") -> None:
+        self.findings.append((kind, f"{job} at {time_text(time)} {detail}".strip()))
+
+    def _kinds_of(self, job: str, time: int) -> set[str]:
+        return {
+            outcome.kind
+            for outcome in self._outcomes
+            if outcome.job == job and outcome.first <= time <= outcome.last
+        }
+
+    def _check_runs(self) -> None:
+        counts = Counter((run.job, run.time) for run in self._runs)
+        self.figures["runs"] = len(self._runs)
+        for (job, time), count in counts.items():
+            if count > 1:
+                self._report(DOUBLED_RUN, job, time)
+            kinds = self._kinds_of(job, time)
+            if not kinds:
+                self._report(NO_OUTCOME, job, time, "(it ran)")
+            if kinds & {"missed", "skipped"}:
+                self._report(FALSE_OUTCOME, job, time, "(it ran)")
+        for outcome in sorted(self._outcomes):
+            if outcome.kind == "ran" and (outcome.job, outcome.first) not in counts:
+                self._report(FALSE_OUTCOME, outcome.job, outcome.first, "(it did not run)")
+
+    def _due_times(self) -> set[tuple[str, int]]:
+        """A time is due if the servers have its schedule, or all who have the job agree on it."""
+        due = set()
+        registered: set[str] = set()
+        for before, after in pairwise(self._moments):
+            registered |= set(before.stored)
+            for job in registered & set(before.intervals):
+                intervals = set()
+                if job in before.stored and before.stored[job] == after.stored.get(job):
+                    intervals.add(before.stored[job][0])
+                wanted = before.intervals[job]
+                if len(wanted) == 1 and wanted == after.intervals.get(job):
+                    intervals |= wanted
+                for interval in intervals - {DISABLED}:
+                    due |= {(job, time) for time in multiples(interval, before.time, after.time)}
+        return due
+
+    def _is_about_to_go(self, job: str, time: int) -> bool:
+        if time + LONGEST_WAIT_S > self._moments[-1].time:
+            return True
+        soon = [moment for moment in self._moments if 0 <= moment.time - time <= LONGEST_WAIT_S]
+        return any(job not in moment.intervals for moment in soon)
+
+    def _check_due_times(self) -> None:
+        for job, time in sorted(self._due_times()):
+            kinds = self._kinds_of(job, time)
+            if not kinds and self._is_about_to_go(job, time):
+                continue
+            best = [kind for kind in ("ran", "skipped", "missed", "unknown") if kind in kinds]
+            self.figures["due times"] += 1
+            if best:
+                self.figures[f"due times: {best[0]}"] += 1
+            else:
+                self._report(NO_OUTCOME, job, time)
+
+    def _check_stops(self) -> None:
+        """Jobs of one name count as one job only if their schedules are equal."""
+        run_times = defaultdict(list)
+        for run in self._runs:
+            run_times[run.job, run.interval].append(run.time)
+        enabled_since: dict[tuple[str, int], float] = {}
+        for moment in self._moments:
+            enabled_since = {
+                (job, interval): enabled_since.get((job, interval), moment.time)
+                for job, intervals in moment.intervals.items()
+                for interval in intervals - {DISABLED}
+            }
+            for (job, interval), since in enabled_since.items():
+                earlier_runs = [time for time in run_times[job, interval] if time <= moment.time]
+                stopped_for = moment.time - max([since, *earlier_runs])
+                # A job that was just taken back needs no alert, although its next time is to come.
+                resumes_by = moment.time + interval
+                is_back = any(moment.time < time <= resumes_by for time in run_times[job, interval])
+                if stopped_for <= LONGEST_SILENCE_S or is_back:
+                    continue
+                self.figures["checks of a stopped job"] += 1
+                if job not in moment.problems and not moment.has_failed_for_all:
+                    detail = f"(every {interval} s, no run for {stopped_for:.0f} s)"
+                    self._report(SILENT_STOP, job, moment.time, detail)
+
+    def _check_alerts(self) -> None:
+        """A deploy that leaves a job as it is must cause no alert either."""
+        jobs = {job for moment in self._moments for job in moment.intervals}
+        for job in sorted(jobs):
+            troubled_at = -math.inf
+            for moment in self._moments:
+                if job in moment.troubled or len(moment.intervals.get(job, ())) > 1:
+                    troubled_at = moment.time
+                if moment.time < troubled_at + SETTLING_S or not moment.are_servers_calm:
+                    continue
+                self.figures["checks of a calm job"] += 1
+                if job in moment.problems:
+                    self._report(FALSE_ALERT, job, moment.time, f"({moment.problems[job]})")

@@ -14,6 +14,13 @@ JobRecord::Run Ended(int planned, const std::string& outcome) {
   return {At(planned), At(planned), At(planned) + std::chrono::milliseconds(1'050), outcome, "a:1"};
 }
 
+JobRecord::Run Repeat(int began, int repeated, const std::string& outcome) {
+  JobRecord::Run run = Ended(began, outcome);
+  run.trigger = Trigger::kRepeat;
+  run.repeat_of = At(repeated);
+  return run;
+}
+
 JobRecord::Run Open(int planned) { return {At(planned), At(planned)}; }
 
 JobRecord::Gap Gap(int first, int last, GapKind kind) { return {At(first), At(last), kind, "why"}; }
@@ -119,6 +126,71 @@ TEST(JobHealth, AHungRunAndLostSchedulersAreProblemsUnlessPaused) {
   EXPECT_EQ(Found({job}), "");
 }
 
+TEST(JobHealth, ARunWithinItsTimeLimitIsNotStuck) {
+  JobRecord job = Job({Open(420)}, {Gap(480, 600, GapKind::kSkipped)});
+  job.running = true;
+  job.schedule->time_limit = seconds(190);
+  EXPECT_EQ(Found({job}), "");
+  job.schedule->time_limit = seconds(189);
+  EXPECT_EQ(Found({job}), "stuck");
+  EXPECT_THAT(CheckJobs({job}).at(0).text, HasSubstr("despite its timeout"));
+}
+
+TEST(JobHealth, AStandbyIsAProblemOnceItOutlastsADeploy) {
+  JobRecord job = Job({});
+  job.standby = JobRecord::Standby{.host = "web-1", .file = "/etc/jobs.yaml", .since = At(580)};
+  EXPECT_EQ(Found({job}, {.overdue_after = seconds(1)}), "");
+  job.standby->since = At(560);
+  EXPECT_EQ(Found({job}, {.overdue_after = seconds(1)}), "standby");
+  EXPECT_EQ(Found({job}), "");
+  job.standby->since = At(500);
+  EXPECT_THAT(CheckJobs({job}).at(0).text,
+              AllOf(HasSubstr("web-1 (/etc/jobs.yaml)"), HasSubstr("a different schedule")));
+  job.paused_since = At(600);
+  EXPECT_EQ(Found({job}), "");
+}
+
+TEST(JobHealth, AStandbyIsAProblemAlthoughAnotherSchedulerHasDisabledTheJob) {
+  JobRecord job = Job({Ended(60, "ok")});
+  job.schedule.reset();
+  job.retired_since = At(100);
+  job.standby = JobRecord::Standby{.host = "web-1", .since = At(100), .is_certain = false};
+  EXPECT_EQ(Found({job}), "standby");
+  EXPECT_THAT(CheckJobs({job}).at(0).text,
+              AllOf(HasSubstr("web-1 is of version 1.0.0"), HasSubstr("disabled the job")));
+}
+
+TEST(JobHealth, TheLimitOfTheHeartbeatsIsReportedAsSuch) {
+  JobRecord job = Job({});
+  job.schedule->unmonitored_since = At(500);
+  EXPECT_EQ(Found({job}), "unmonitored");
+  job.paused_since = At(600);
+  EXPECT_EQ(Found({job}), "");
+}
+
+TEST(JobHealth, ARepeatClearsNoLaterFailure) {
+  const JobRecord::Run failed = Ended(540, "exit 1");
+  EXPECT_EQ(Found({Job({Repeat(570, 480, "ok"), failed})}), "failed");
+  EXPECT_EQ(Found({Job({Repeat(570, 540, "ok"), failed})}), "");
+  EXPECT_EQ(Found({Job({Repeat(580, 480, "ok"), Repeat(570, 540, "ok"), failed})}), "");
+  EXPECT_EQ(Found({Job({Repeat(570, 480, "ok")}, {Gap(420, 540, GapKind::kMissed)})}), "missed");
+  JobRecord::Run of_unknown_time = Repeat(570, 540, "ok");
+  of_unknown_time.repeat_of.reset();
+  EXPECT_EQ(Found({Job({of_unknown_time, failed})}), "failed");
+  JobRecord::Run of_timer = failed;
+  of_timer.planned += std::chrono::milliseconds(300);
+  EXPECT_EQ(Found({Job({Repeat(570, 540, "ok"), of_timer})}), "") << "the history shows seconds";
+}
+
+TEST(JobHealth, AFailedRepeatCountsUntilItsTimeIsRepeatedWell) {
+  const JobRecord::Run failed = Repeat(560, 480, "exit 1");
+  EXPECT_EQ(Found({Job({failed, Ended(540, "ok")})}), "failed");
+  EXPECT_EQ(Found({Job({Repeat(570, 420, "ok"), failed, Ended(540, "ok")})}), "failed");
+  EXPECT_EQ(Found({Job({Repeat(570, 480, "ok"), failed, Ended(540, "ok")})}), "");
+  EXPECT_EQ(Found({Job({Repeat(570, 480, "ok"), failed, Ended(540, "exit 1")})}), "failed");
+  EXPECT_EQ(DecisiveOutcome(Job({Repeat(570, 480, "ok"), Ended(540, "ok")})).value().last, At(570));
+}
+
 TEST(JobHealth, AbsenceIsNoSuccess) {
   const JobRecord misspelt = {.name = "k", .paused_since = At(0)};
   EXPECT_EQ(Found({}), "no_jobs");
@@ -140,6 +212,16 @@ TEST(JobHealth, TheNextStartIncludesATimeThatWaitsForItsDelay) {
   EXPECT_THAT(NextJobStarts(job, 1), ElementsAre(At(6'085)));
   job.schedule->zone = "Nowhere/Land";
   EXPECT_THAT(NextJobStarts(job, 1), IsEmpty());
+}
+
+TEST(JobHealth, TheNextStartIsNoTimeThatAResumeOrAManualRunHasClosed) {
+  JobRecord job = Job({});
+  job.schedule->delay = seconds(25);
+  job.schedule->due = At(625);
+  job.schedule->closed_up_to = At(599);
+  EXPECT_THAT(NextJobStarts(job, 1), ElementsAre(At(625)));
+  job.schedule->closed_up_to = At(605);
+  EXPECT_THAT(NextJobStarts(job, 2), ElementsAre(At(685), At(745)));
 }
 
 TEST(JobMetrics, HaveTheStateOfEachJob) {

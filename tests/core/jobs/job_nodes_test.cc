@@ -83,6 +83,15 @@ TEST(JobNodesTest, NodeWithOnlyAPauseLineRefusesAndRemembersNothing) {
   EXPECT_GT(nodes.StartOfQuorumVoteHistory(), At(25'000));
 }
 
+TEST(JobNodesTest, ARunIsUnscheduledByItsFlagOrElseByItsMilliseconds) {
+  const JobNodes nodes(Answers({{"20000:ab:1:020000:::me\n10000:cd:1:10000:::me"}}));
+  EXPECT_TRUE(nodes.HasUnscheduledRunAt(At(20'000), {}));
+  EXPECT_FALSE(nodes.HasUnscheduledRunAt(At(10'000), {}));
+  EXPECT_TRUE(nodes.HasUnscheduledRunAt(At(5'001), {}));
+  const JobState state = JobState::Parse("run:10000:cd:1:10000:0:0::me\ntimer:10000");
+  EXPECT_TRUE(nodes.HasUnscheduledRunAt(At(10'000), state));
+}
+
 TEST(JobNodesTest, MissingPauseLineIsAResumeWhoseLineWasTrimmed) {
   const std::string paused = "pause:5000:1:5000:me\n";
   EXPECT_FALSE(Merged({{"20000:ab:1:20000:::old", paused}}).pause().paused);

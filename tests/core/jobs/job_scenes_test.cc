@@ -33,5 +33,18 @@ TEST(JobScenesTest, ASystemFileKeepsItsJobAgainstAUser) {
   }
 }
 
+TEST(JobScenesTest, JobsRetireOnlyOnCertainEvidenceAndNeverStopInSilence) {
+  LuaRunner lua;
+  for (const auto scene : {&Director::Successor, &Director::Stranger, &Director::Comeback,
+                           &Director::FullHeartbeats, &Director::Takeover, &Director::Standby,
+                           &Director::DisabledElsewhere, &Director::OldStandby, &Director::Rerun}) {
+    for (std::uint64_t seed = 0; seed < 4; ++seed) {
+      Director director(seed, lua, nullptr);
+      std::invoke(scene, director);
+      EXPECT_EQ(director.world.finding(), "") << seed;
+    }
+  }
+}
+
 }  // namespace
 }  // namespace holdfast::core::job_sim

@@ -19,10 +19,19 @@ JobState DrawState(Random& random) {
   if (random.Chance(50)) {
     state.MergeFact(JobPause{1 + random.Below(2), random.Chance(50), time(), "me"});
   }
+  if (random.Chance(50)) state.MergeFact(JobTimeLimit{time(), seconds(random.Below(3))});
+  if (random.Chance(70)) {
+    const SchedulerRecord scheduler = {.group = random.Chance(50) ? "billing" : ""};
+    state.SetResponsibleScheduler({.id = "a", .scheduler = scheduler}, "file:1");
+    if (random.Chance(50)) state.NoteDroppedAt(time());
+  }
   for (int i = random.Below(25); i > 0; --i) {
     const auto ended = random.Chance(50) ? std::optional(time()) : std::nullopt;
-    state.MergeFact(
-        StartedRun{{time(), time(), ended, ended ? "ok" : "", "a:1", 7, i % 2 == 0}, "ab"});
+    JobRecord::Run run = {time(), time(), ended, ended ? "ok" : "", "a:1", 7, i % 2 == 0};
+    run.trigger = static_cast<Trigger>(random.Below(3));
+    if (run.trigger == Trigger::kRepeat && random.Chance(70)) run.repeat_of = time();
+    if (random.Chance(40)) run.output = std::string(1 + random.Below(2'000), 'a' + random.Below(3));
+    state.MergeFact(StartedRun{run, "ab"});
     const JobTime first = time();
     state.MergeFact(JobGap{first - milliseconds(10), first,
                            first + milliseconds(10 * random.Below(3)),
@@ -86,13 +95,14 @@ TEST(JobStateTest, OutcomesAreOnlyRefined) {
   state.MergeFact(JobGap{At(10), At(20), At(20), GapReason::kUnreported});
   state.MergeFact(StartedRun{{At(20), At(21), At(22), "ok", "me"}, "ab"});
   state.MergeFact(StartedRun{{At(20), At(21), std::nullopt, "", "me"}, "ab"});
-  EXPECT_EQ(state.Text(), "success:22\nrun:20:ab:0:21:22:0:ok:me\ngap:0:10:10:paused\n");
+  EXPECT_EQ(state.Text(), "success:22\nrun:20:ab:0:21:22:0:ok:me\ntimer:20\ngap:0:10:10:paused\n");
 }
 
 TEST(JobStateTest, GapsAreNotJoinedAcrossARun) {
   JobState state = JobState::Parse("gap:0:10:10:late\ngap:10:20:20:late\nrun:25:ab:0:25:0:0::me\n");
   state.MergeFact(JobGap{At(20), At(30), At(30), GapReason::kTooLate});
-  EXPECT_EQ(state.Text(), "run:25:ab:0:25:0:0::me\ngap:0:10:20:late\ngap:20:30:30:late\n");
+  EXPECT_EQ(state.Text(),
+            "run:25:ab:0:25:0:0::me\ntimer:25\ngap:0:10:20:late\ngap:20:30:30:late\n");
 }
 
 TEST(JobStateTest, GapsStayApartWhenTheRunBetweenThemIsTrimmed) {
@@ -134,21 +144,113 @@ TEST(JobStateTest, TextOfUsersAddsNoLinesOrFields) {
   JobState state;
   state.MergeFact(JobPause{1, true, At(5), "me\nreset:9:9"});
   state.MergeFact(StartedRun{{At(1), At(2), At(3), "a:b\n", "host:1\npause:9:0:0:"}, "ab"});
-  EXPECT_EQ(state.Text(), "pause:1:1:5:me reset:9:9\nrun:1:ab:0:2:3:0:a b :host:1 pause:9:0:0:\n");
+  EXPECT_EQ(state.Text(),
+            "pause:1:1:5:me reset:9:9\nrun:1:ab:0:2:3:0:a b :host:1 pause:9:0:0:\ntimer:1\n");
 }
 
 TEST(JobStateTest, SizeIsBounded) {
   const std::string long_text(5'000, 'x');
+  const std::string nonce(32, 'a');
+  const JobTime start = At(1'800'000'000'000);
   JobState state;
-  for (std::int64_t t = 1'800'000'000'000, i = 0; i < 30; ++i, t += 30) {
-    state.MergeFact(StartedRun{{At(t), At(t), At(t), long_text, long_text}, long_text});
-    state.MergeFact(JobGap{At(t), At(t + 10), At(t + 20), GapReason::kFailedStart});
+  state.MergeFact(JobReset{1, start});
+  state.MergeFact(JobSchedule{1, start, 24h, "UTC " + std::string(300, '*')}, start);
+  const SchedulerRecord scheduler = {.host = std::string(64, 'h'),
+                                     .file = std::string(300, 'f'),
+                                     .seen = start,
+                                     .group = std::string(64, 'g')};
+  state.SetResponsibleScheduler({nonce, scheduler, start, std::string(36, '0')}, long_text, nonce);
+  state.NoteDroppedAt(start);
+  state.NoteLoadedAt(start);
+  state.MergeFact(JobTimeLimit{start, 24h});
+  state.MergeFact(JobPause{UnixMs(start), true, start, long_text});
+  for (JobTime time = start; time < start + 900ms; time += 30ms) {
+    const JobRecord::Run run = {.planned = time,
+                                .began = time,
+                                .ended = time,
+                                .outcome = long_text,
+                                .owner = long_text,
+                                .fence = kFenceCounterBound - 1,
+                                .may_repeat = true,
+                                .trigger = Trigger::kRepeat,
+                                .repeat_of = time,
+                                .output = long_text};
+    state.MergeFact(StartedRun{run, nonce});
+    state.MergeFact(JobGap{time, time + 10ms, time + 20ms, GapReason::kFailedStart});
   }
-  state.MergeFact(JobPause{1, true, At(1), long_text});
   EXPECT_EQ(state.runs().size(), JobState::kMostRunsOrGaps);
   EXPECT_EQ(state.gaps().size(), JobState::kMostRunsOrGaps);
-  EXPECT_EQ(state.gaps().back().last, At(1'800'000'000'890)) << "the latest are kept";
-  EXPECT_LT(state.Text().size(), 20'000U) << "job.lua reads 24,000 bytes";
+  EXPECT_EQ(state.gaps().back().last, start + 890ms) << "the latest are kept";
+  EXPECT_LT(state.Text().size(), 24'000U) << "job.lua reads no more";
+}
+
+TEST(JobStateTest, DetailsOfRunsSurviveAReleaseThatRemovesTheirLines) {
+  const std::string text =
+      "run:1000:ab:0:1000:1001:0:exit 1:me\ntimer:1000\noutput:1000:YQoAYg==\n"
+      "run:2000:cd:0:2000:0:0::me\nfor:2000:1000\n"
+      "run:3000:ef:0:3000:0:0::me\nfor:3000:0\n";
+  const JobState state = JobState::Parse(text);
+  EXPECT_EQ(state.Text(), text);
+  EXPECT_EQ(state.runs().at(At(1'000)).run.output, "a\n\0b"s);
+  EXPECT_EQ(state.runs().at(At(3'000)).run.repeat_of, std::nullopt);
+  const JobState stripped = JobState::Parse("run:2000:cd:0:2000:2001:0:ok:me\n");
+  for (auto [merged, other] : {std::pair(state, stripped), std::pair(stripped, state)}) {
+    merged.Merge(other);
+    EXPECT_THAT(merged.Text(), HasSubstr("run:2000:cd:0:2000:2001:0:ok:me\nfor:2000:1000\n"));
+  }
+}
+
+TEST(JobStateTest, DamagedDetailsAreIgnored) {
+  const std::string run = "run:1000:ab:0:1000:0:0::me\n";
+  const std::string damaged =
+      "output:1000:?\noutput:1000\ntimer:2000\nfor:1000\nlimit:5\ndropped:5";
+  EXPECT_EQ(JobState::Parse(run + damaged).Text(), run);
+}
+
+TEST(JobStateTest, OnlyTheLatestRunsKeepTheEndOfTheirOutput) {
+  JobState state;
+  const std::string end(JobState::kLongestOutput, 'e');
+  for (const int second : {7, 1, 2, 3, 4, 5, 6}) {
+    state.MergeFact(StartedRun{{.planned = At(1'000 * second), .output = "start" + end}, "ab"});
+  }
+  for (const auto& [planned, started] : state.runs()) {
+    EXPECT_EQ(started.run.output, planned > At(2'000) ? end : "") << UnixMs(planned);
+  }
+}
+
+TEST(JobStateTest, ATakeoverCancelsARetirementInAnyOrder) {
+  JobState attended = JobState::Parse("schedule:1:5:5:0:UTC x");
+  attended.SetResponsibleScheduler({.id = "b"}, "file:1");
+  JobState dropped = attended;
+  dropped.NoteDroppedAt(At(9));
+  EXPECT_THAT(dropped.Text(), HasSubstr("schedule:1:5:5:0:UTC x\n"));
+  attended.Merge(JobState::Parse(dropped.Text()));
+  EXPECT_EQ(attended.responsible_scheduler()->dropped_at, At(9));
+  attended.SetResponsibleScheduler({.id = "a"}, "file:1");
+  for (auto [merged, other] : {std::pair(attended, dropped), std::pair(dropped, attended)}) {
+    merged.Merge(other);
+    EXPECT_THAT(merged.Text(), Not(HasSubstr("dropped:")));
+  }
+}
+
+TEST(JobStateTest, TheTimeLimitOfTheLatestLoadApplies) {
+  JobState state = JobState::Parse("limit:20:0");
+  state.Merge(JobState::Parse("limit:10:5000"));
+  EXPECT_EQ(state.time_limit(), 0s);
+  state.Merge(JobState::Parse("limit:30:7000"));
+  state.MergeFact(JobReset{1, At(25)});
+  EXPECT_EQ(state.Text(), "reset:1:25\nlimit:25:7000\n");
+}
+
+TEST(MarkListTest, ZerosBeforeTheStartSayWhatHasStartedARun) {
+  const std::string text =
+      "5000:ab:1:005000:::me\n4000:ab:1:04000:::me\n3001:ab:1:3001:::me\n2000:ab:1:0:::me";
+  const RunEntries list = RunEntries::Parse(text);
+  EXPECT_EQ(list.Text(), text);
+  std::vector<Trigger> triggers;
+  for (const RunEntry& line : list.lines()) triggers.push_back(line.AsRun().run.trigger);
+  EXPECT_THAT(triggers,
+              ElementsAre(Trigger::kRepeat, Trigger::kTimer, Trigger::kTimer, Trigger::kSchedule));
 }
 
 TEST(MarkListTest, BarsAreInOrderAndNeverTheOldestLine) {
@@ -181,6 +283,12 @@ TEST(JobOwnerTest, TheOwnerSurvivesAReleaseThatRemovesItsLine) {
   EXPECT_FALSE(stripped.responsible_scheduler()->HasSameOwner("bob", "/var/spool/cron/bob:1"));
   stripped.Merge(state);
   EXPECT_EQ(stripped.Text(), text);
+}
+
+TEST(JobOwnerTest, ASystemFileInTheSpoolFolderHasNoUser) {
+  JobState state = JobState::Parse("schedule:1:5:5:0:UTC x");
+  state.SetResponsibleScheduler({.id = "a"}, "/var/spool/cron/jobs:1", std::string(kSystemOwner));
+  EXPECT_EQ(JobState::Parse(state.Text()).responsible_scheduler()->User(), "");
 }
 
 }  // namespace

@@ -367,17 +367,14 @@ TEST_F(SchedulerCoreTest, ReloadThatRestoresAJobTriggersNoRun) {
   EXPECT_EQ(stage_.job().runs(), 1U);
 }
 
-TEST_F(SchedulerCoreTest, JobThatOnlyAnotherHostHasDroppedShowsItsMissedTimes) {
-  AddJob();
+TEST_F(SchedulerCoreTest, JobThatOnlyAnotherHostLacksIsCaughtUp) {
+  AddJob(Missed::kAll).Owe(Owed::kRun, world_.now());
   Register();
-  Host& stale = stage_.hosts.emplace_back(stage_, stage_.NewProcess("host"));
-  stale.Tell([this](SchedulerCore& board) {
-    board.StartHeartbeat("stale", {.host = "stale", .file = stage_.file});
-  });
+  stage_.StartHost({.host = "stale"}, {});
   Until(T(2) + 4s);
   stage_.StartHost();
   Until(T(2) + 6s);
-  EXPECT_EQ(Gaps(), "10-20 changed");
+  EXPECT_EQ(stage_.job().runs(), 2U);
 }
 
 TEST_F(SchedulerCoreTest, DisabledJobStaysOffWhenItsHostStops) {
@@ -534,6 +531,7 @@ class SchedulerMisuseTest : public ::testing::Test, public JobHost, public JobRu
       unanswered_.push_back(std::move(done));
     }
   }
+  void ListJobs(JobNamesDone) override {}
   void ReadmitNodes() override {}
 
   void StartAttempt(const JobAttempt&) override {}

@@ -71,6 +71,8 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
         nonce_,     Digits(plan_.planned), Digits(plan_.apart),      fence,
         retention_, process_.name,         Digits(plan_.catch_up_to)};
     arguments.insert(arguments.end(), over_.begin(), over_.end());
+    if (plan_.trigger == Trigger::kTimer) arguments.emplace_back("timer");
+    if (plan_.trigger == Trigger::kRepeat) arguments.emplace_back("repeat");
     if (job_.spec.lost_votes_policy == Unknown::kRun) arguments.emplace_back("run");
     Ask(process_.released ? kReleasedFire : kFireScript, kRunRecordsPrefix, std::move(arguments),
         next);
@@ -109,8 +111,10 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
     run_ = {{.planned = plan_.planned, .began = clock(), .owner = process_.name}, nonce_};
     run_.run.overlaps = overlaps;
     run_.run.may_repeat = may_repeat_;
+    run_.run.trigger = plan_.trigger;
     ends_ =
         world_.now() + world_.Between(20ms, world_.random.Chance(mishaps_.long_runs) ? 12s : 300ms);
+    if (plan_.lasts > 0ms) ends_ = world_.now() + plan_.lasts;
     if (mishaps_.on_start) mishaps_.on_start(process_, voter);
     plan_.on_run(run_);
     if (overlaps) Release(nullptr);

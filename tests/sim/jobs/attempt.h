@@ -26,6 +26,8 @@ struct AttemptPlan {
   JobTime catch_up_to{};
   // If not zero, the attempt keeps its marks for this long, and then withdraws them.
   milliseconds hesitates{0};
+  Trigger trigger = Trigger::kSchedule;
+  milliseconds lasts{0};  // How long the run takes. Zero leaves that to chance.
   std::function<bool()> may_start = [] { return true; };
   std::function<void(const StartedRun&)> on_run = [](const StartedRun&) {};
   std::function<void(bool failed_start)> on_over = [](bool) {};

@@ -129,6 +129,7 @@ void Director::Rolling() {
 
 // J6, J7: the schedule changes, after an outage or while hosts with the old schedule stay.
 void Director::Deploys() {
+  if (Chance(50)) return Services();
   constexpr std::array kTimes = {"UTC all", "UTC even", "UTC odd"};
   period = 5s;
   Ledger& ledger = Set(AnyMissed());
@@ -152,6 +153,10 @@ void Director::Deploys() {
 
 // J14 to J16: the schedule of two canaries stays in force until both are gone.
 void Director::Canary() {
+  if (Chance(40)) return Takeover();
+  if (Chance(40)) return Standby();
+  if (Chance(30)) return DisabledElsewhere();
+  if (Chance(20)) return OldStandby();
   world.max_ttl = 30s;
   Set(AnyMissed());
   StartHosts(2);
@@ -170,33 +175,6 @@ void Director::Canary() {
   }
   Deploy("UTC all");
   Finish();
-}
-
-// J17: a job that was dropped owes nothing when it returns. After an outage, it catches up.
-void Director::Dropped() {
-  if (Chance(35)) return Owners();
-  Ledger& ledger = Set(Missed::kAll);
-  Host& host = StartHost();
-  Until(T(1) + 2s);
-  const bool reloads = Chance(30), is_canary = !reloads && Chance(50);
-  Host& without = reloads ? host : hosts.emplace_back(*this, NewProcess("host"));
-  without.Tell([](SchedulerCore& board) { board.Remove("job0"); });
-  Wait(1s, 2s);
-  if (is_canary) without.Stop();
-  Wait(1s, 2s);
-  if (!reloads) host.Stop();
-  Until(T(3) + 4s);
-  if (is_canary) {
-    ledger.Owe(Owed::kRun, T(1));
-  } else {
-    ledger.deployed = world.now();
-  }
-  Host& back = is_canary ? StartHost() : without;
-  back.Load();
-  Finish();
-  if (!is_canary && world.Record("job0").EndOfRunOrGapCovering(T(3)) != JobTime()) {
-    world.Fail("a time gets an outcome although the job was dropped");
-  }
 }
 
 // J19: a user's crontab has the name of a system file's job, and is loaded before or after it.
@@ -227,22 +205,49 @@ void Director::Owners() {
 
 // J6, J18: a host's own timer starts the job before its registration, and during an outage.
 void Director::CronHost() {
+  if (Chance(50)) return Rerun();
   Ledger& ledger = Set(AnyMissed());
-  Call(ledger, {kEpoch + 300ms, 1s});
+  // Older versions write no flag, and only their milliseconds give them away.
+  const Trigger trigger = Chance(60) ? Trigger::kTimer : Trigger::kSchedule;
+  const milliseconds offset = trigger == Trigger::kTimer ? 1s : 300ms;
+  Call(ledger, {.planned = kEpoch + offset, .wait = 1s, .trigger = trigger});
   Until(T(1) + 3s);
   StartHosts(2);
   Wait(1s, 2s);
   if (ledger.HasRun(T(1))) world.Fail("a first registration triggers a run");
   StopHosts();
   const JobTime served = T(2 + Below(3));
-  Until(served + 300ms);
-  Call(ledger, {world.now(), 1s});
+  Until(served + offset);
+  Call(ledger, {.planned = world.now(), .wait = 1s, .trigger = trigger});
   Wait(500ms, 15s);
   StartHosts(2);
   Finish();
   if (world.Record("job0").EndOfRunOrGapCovering(served) != JobTime()) {
     world.Fail("a time that a cron host has served gets another outcome");
   }
+}
+
+// J18: an operator's repeat lasts until the next run is long due. It may also overtake a time that
+// is pending, because the schedulers have stalled.
+void Director::Rerun() {
+  const Missed missed = AnyMissed();
+  if (missed == Missed::kNone) period = 90s;
+  Ledger& ledger = SetQuiet(missed);
+  if (ledger.spec.overlap == Overlap::kAllow) ledger.spec.overlap = Overlap::kSkip;
+  ledger.Owe(Owed::kOutcome, world.now());
+  StartHosts(2);
+  Until(T(1) - 1s);
+  if (Chance(50)) StallAll(4s);
+  Until(T(1) + 2300ms);
+  const JobTime ends_at = T(2) + (missed == Missed::kNone ? 65s : 5s);
+  ledger.repeat_ends_at = ends_at;
+  Call(ledger, {.planned = world.now(),
+                .wait = 1s,
+                .trigger = Trigger::kRepeat,
+                .lasts = ends_at - world.now()});
+  Until(ends_at + 4s);
+  if (!ledger.HasRun(T(2))) world.Fail("a repeat displaces the next run");
+  Finish();
 }
 
 // J8, J9: operators and schedulers of both versions.

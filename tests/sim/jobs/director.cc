@@ -100,6 +100,21 @@ Ledger& Director::Set(Missed missed, int least_servers, bool as_new) {
   return first;
 }
 
+Ledger& Director::SetQuiet(Missed missed, int job_count) {
+  world.max_ttl = 30s;
+  Ledger& first = Set(missed);
+  while (std::ssize(jobs) < job_count) AddJob(Overlap::kSkip, missed);
+  return first;
+}
+
+void Director::StopOrKill(Host& host) {
+  if (Chance(50)) {
+    host.Stop();
+  } else {
+    Kill(host.process);
+  }
+}
+
 void Director::StartHosts(int most) {
   for (int count = 1 + Below(most); count > 0; --count) {
     StartHost();
@@ -171,6 +186,13 @@ void Director::CheckRunsSince(JobTime time) {
   for (const Ledger& ledger : jobs) {
     if (!ledger.HasRunSince(time)) world.Fail(ledger.spec.name + " does not run again");
   }
+}
+
+void Director::FinishWithFirstJob() {
+  const JobTime calm_from = world.now();
+  Until(calm_from + 2 * period + 2s);
+  if (!job().HasRunSince(calm_from)) world.Fail("the job does not run again");
+  for (Ledger& ledger : jobs) ledger.CheckEnd();
 }
 
 // Whatever the faults, no process asks more than an attempt that is repeated all the time.

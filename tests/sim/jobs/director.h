@@ -36,9 +36,25 @@ class Director : public Stage {
   void Crowd();
   void Brink();
   void Canary();
-  void Dropped();
   void Owners();
   void CronHost();
+  void Rerun();
+
+  // Schedulers that keep standing by (standby_scenes.cc).
+  void Takeover();
+  void Standby();
+  void DisabledElsewhere();
+  void OldStandby();
+
+  // Jobs that are deleted, or only seem so (retirement_scenes.cc).
+  void Dropped();
+  void Successor();
+  void Stranger();
+  void Comeback();
+  void FullHeartbeats();
+
+  // Deploys at random (services_scene.cc).
+  void Services();
 
   // Lets the servers of some seeds evict keys. Call it before the scene.
   void AllowEvictions();
@@ -67,6 +83,9 @@ class Director : public Stage {
 
   // Adds the servers and the first job, and lets a second pass.
   Ledger& Set(Missed missed, int least_servers = 1, bool as_new = true);
+  // Likewise with `job_count` jobs, for long scenes in which the schedulers do little.
+  Ledger& SetQuiet(Missed missed, int job_count = 1);
+  void StopOrKill(Host& host);
   void StartHosts(int most);
   void StopHosts();
   void KillAll();
@@ -80,6 +99,10 @@ class Director : public Stage {
   void Finish(milliseconds rest = 3s);
 
   void CheckRunsSince(JobTime time);
+  // Ends a scene whose hosts do not all have the same jobs. The first job must run again.
+  void FinishWithFirstJob();
+  // A deleted job returns, after a brief or a long absence.
+  void RestoreDeletedJob(Host& successor, JobsFile file, JobTime deleted_at);
 
   void Disable(int node, JobTime till);
   void WildFault();

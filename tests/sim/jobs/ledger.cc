@@ -14,7 +14,8 @@ bool IsUnknown(const JobGap& gap) {
 
 NextJobTime TimesOf(const std::string& times, milliseconds period) {
   if (!times.starts_with("UTC ")) return nullptr;
-  const milliseconds step = times == "UTC all" ? period : 2 * period;
+  milliseconds step = times == "UTC all" ? period : 2 * period;
+  if (times == "UTC rare") step = 1'000 * period;
   const milliseconds offset = times == "UTC odd" ? period : 0ms;
   return [step, offset](JobTime time) {
     return JobTime(((time.time_since_epoch() + step - offset) / step) * step + offset);

@@ -7,7 +7,8 @@
 
 namespace holdfast::core::job_sim {
 
-// The schedules are "UTC all", "UTC even" and "UTC odd": these multiples of the period.
+// The schedules are "UTC all", "UTC even" and "UTC odd": these multiples of the period. "UTC rare"
+// has no time within a scene.
 NextJobTime TimesOf(const std::string& times, milliseconds period);
 
 // What a scheduled time must get. Each level includes the levels before it.
@@ -51,6 +52,7 @@ class Ledger {
   JobTime deployed{};       // From this time on, only the times of `spec` may run.
   std::optional<bool> paused = false;  // nullopt if the order of the commands is not promised.
   JobTime paused_from = kJobNever;
+  JobTime repeat_ends_at{};  // A run that waits for an operator's repeat is not late until then.
 
  private:
   struct Claim {

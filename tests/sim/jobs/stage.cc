@@ -1,24 +1,51 @@
 #include "sim/jobs/stage.h"
 
+#include "absl/strings/str_join.h"
 #include "lock/core/key_set.h"
 #include "sim/jobs/released.h"
 
 namespace holdfast::core::job_sim {
 
-Host::Host(Stage& stage, Process& its_process)
+Host::Host(Stage& stage, Process& its_process) : Host(stage, its_process, {.file = stage.file}) {}
+
+Host::Host(Stage& stage, Process& its_process, Site its_site)
     : process(its_process),
+      site(std::move(its_site)),
       stage_(stage),
       world_(stage.world),
       scheduler_(*this, *this, {"", world_.max_ttl, stage.max_running}),
       started_(world_.now()),
       pid_(std::ssize(stage.processes)) {
-  scheduler_.StartHeartbeat(process.name, {.host = "host", .pid = pid_, .file = stage.file});
+  scheduler_.StartHeartbeat(process.name, {.host = site.host, .pid = pid_, .file = site.file});
 }
 
 void Host::Load() {
   times_ = stage_.job().spec.zone_and_expression;
   world_.Say(process.name, "loads ", times_);
   for (const Ledger& job : stage_.jobs) scheduler_.Put(job.spec, Now());
+  WakeIn(0ms);
+}
+
+void Host::LoadFile(JobsFile file) {
+  world_.Say(process.name, "loads ", site.host, ":", site.file, " in the group '", file.group,
+             file.has_skipped_files ? "', with skipped files: " : "': ",
+             absl::StrJoin(file.times, ", ", absl::PairFormatter("=")));
+  scheduler_.SetGroup(file.group);
+  scheduler_.SetHasUnreadableJobs(file.has_skipped_files);
+  for (Ledger& job : stage_.jobs) {
+    job.deploys = true;
+    job.is_removed = true;
+    const auto times = file.times.find(job.spec.name);
+    if (times == file.times.end()) {
+      scheduler_.Remove(job.spec.name);
+      continue;
+    }
+    JobSpec spec = job.spec;
+    spec.zone_and_expression = times->second;
+    spec.next_time_after = TimesOf(times->second, stage_.period);
+    scheduler_.Put(std::move(spec), Now());
+  }
+  loads.push_back({world_.now(), std::move(file)});
   WakeIn(0ms);
 }
 
@@ -63,6 +90,8 @@ void Host::Send(int, Query query, QueryDone done) {
   if (query.arguments.empty()) {
     ++calm_syncs;
     Bound("syncs", ++syncs_, 150, 200ms);
+  } else if (query.script == &kJobScript) {
+    ++record_writes;
   }
   world_.Send(process, std::move(query),
               [this, done = std::move(done)](QueryResult result) mutable {
@@ -72,10 +101,16 @@ void Host::Send(int, Query query, QueryDone done) {
 }
 
 void Host::ListJobs(JobNamesDone done) {
+  world_.Say(process.name, "lists the jobs");
+  ++listings;
   world_.After(process, world_.Between(1ms, 500ms), [this, done = std::move(done)]() mutable {
     std::vector<std::string> names;
     for (const Ledger& job : stage_.jobs) names.push_back(job.spec.name);
-    done(std::move(names));
+    if (stage_.listing_fails) {
+      done(absl::PermissionDeniedError("SCAN is refused"));
+    } else {
+      done(std::move(names));
+    }
     WakeIn(0ms);
   });
 }
@@ -96,7 +131,7 @@ void Host::StartAttempt(const JobAttempt& attempt) {
   plan.may_start = [this, id, &job, due = attempt.planned + job.spec.delay] {
     if (!scheduler_.MayStartRun(id)) return false;
     if (job.spec.missed == Missed::kNone && job.spec.overlap != Overlap::kQueue &&
-        Now() > due + 60s) {
+        Now() > std::max(due, job.repeat_ends_at) + 60s) {
       world_.Fail("a job with `missed: none` starts more than a minute late");
     }
     return true;
@@ -187,6 +222,33 @@ Host& Stage::StartHost() {
   return host;
 }
 
+Host& Stage::StartHost(Site site, JobsFile jobs_file) {
+  Host& host = hosts.emplace_back(*this, NewProcess("host"), std::move(site));
+  host.LoadFile(std::move(jobs_file));
+  return host;
+}
+
+Process& Stage::StartHeartbeats(SchedulerHeartbeat heartbeat) {
+  Process& process = NewProcess("other");
+  heartbeat.id = process.name;
+  RepeatHeartbeat(process, HeartbeatQuery("", &heartbeat));
+  return process;
+}
+
+void Stage::RepeatHeartbeat(Process& process, Query heartbeat) {
+  world.Send(process, heartbeat, [](const QueryResult&) {});
+  world.After(process, kHeartbeatInterval,
+              [this, &process, heartbeat] { RepeatHeartbeat(process, heartbeat); });
+}
+
+Process& Stage::FillHeartbeats(std::size_t room) {
+  constexpr std::size_t kRoomForLines = 59'000;  // As in heartbeat.lua.
+  constexpr std::size_t kRoomForOtherFields = 50;
+  world.Say("scene", "the heartbeats have room for ", room, " bytes");
+  const std::string long_path(kRoomForLines - kRoomForOtherFields - room, 'x');
+  return StartHeartbeats({.scheduler = {.file = long_path}});
+}
+
 Host& Stage::StartSpoolHost(const std::string& user, const std::string& times) {
   job().deploys = true;
   const std::string usual_file = std::exchange(file, "spool of " + user);
@@ -202,6 +264,17 @@ std::string Stage::ConflictingUser() {
              [heartbeats](const QueryResult& result) { *heartbeats = Heartbeats(result); });
   world.RunUntil(world.now() + 500ms);
   return heartbeats->NameConflictOf(job().spec.name).value_or(JobRecord::Conflict()).user;
+}
+
+Health Stage::HealthOf(const std::string& name) const {
+  const Heartbeats heartbeats = world.AllHeartbeats();
+  const JobState record = world.Record(name);
+  const SchedulerAbsence absence = heartbeats.AbsenceOf(record).value_or(SchedulerAbsence());
+  const bool is_watched = !absence.is_dropped && !record.schedule().zone_and_expression.empty();
+  return {.is_retired = absence.is_dropped,
+          .is_unattended = is_watched && absence.is_unattended,
+          .is_unmonitored = is_watched && absence.is_unmonitored,
+          .standby = heartbeats.StandbyOf(name, record)};
 }
 
 Process& Stage::StartReleasedHost() {

@@ -9,13 +9,42 @@ namespace holdfast::core::job_sim {
 
 class Stage;
 
+// Where a scheduler runs.
+struct Site {
+  std::string host = "host";
+  std::string file = "jobs";
+};
+
+// What a scheduler reads at its start or reload.
+struct JobsFile {
+  std::map<std::string, std::string> times = {};  // By the job's name. "" disables the job.
+  std::string group = {};
+  bool has_skipped_files = false;
+};
+
+// What the health check concludes from the heartbeats and a job's record.
+struct Health {
+  bool is_retired = false;
+  bool is_unattended = false;
+  bool is_unmonitored = false;
+  std::optional<JobRecord::Standby> standby = {};
+};
+
 // A scheduler process with the real SchedulerCore.
 class Host : JobHost, JobRunner {
  public:
+  struct PastLoad {
+    JobTime at;
+    JobsFile file;
+  };
+
   Host(Stage& stage, Process& its_process);
+  Host(Stage& stage, Process& its_process, Site its_site);
 
   // Takes the jobs as they are deployed now.
   void Load();
+  // Takes these jobs, and removes those that only the previous file had.
+  void LoadFile(JobsFile file);
   // Takes a job from the crontab of `user` that has the name of the first job. Empty `times`
   // disable it.
   void LoadCrontab(const std::string& user, const std::string& times);
@@ -27,7 +56,11 @@ class Host : JobHost, JobRunner {
   void CheckEnd(JobTime calm_from);
 
   Process& process;
-  std::size_t calm_syncs = 0;  // Since the end of the faults.
+  const Site site;
+  std::vector<PastLoad> loads;  // The calls of LoadFile().
+  std::size_t calm_syncs = 0;   // Since the end of the faults.
+  int record_writes = 0;        // One for each server.
+  int listings = 0;
   std::vector<std::string> notices;
   std::vector<JobAttempt> started_attempts;
   std::vector<std::pair<JobGap, std::string>> gaps;  // With their details.
@@ -76,6 +109,11 @@ class Stage {
 
   Process& NewProcess(const std::string& role, bool released = false);
   Host& StartHost();
+  Host& StartHost(Site site, JobsFile jobs_file);
+  // Writes this heartbeat regularly, until the process is killed.
+  Process& StartHeartbeats(SchedulerHeartbeat heartbeat);
+  // Starts a heartbeat that leaves at most `room` bytes for all others.
+  Process& FillHeartbeats(std::size_t room);
   // Runs the first job, as a scheduler of the last release with `missed: latest` does.
   Process& StartReleasedHost();
   void Kill(Process& process);
@@ -87,6 +125,7 @@ class Stage {
   Host& StartSpoolHost(const std::string& user, const std::string& times);
   // Returns the user whom the health check names in a conflict about the first job, or "".
   std::string ConflictingUser();
+  Health HealthOf(const std::string& name) const;
 
   World world;
   milliseconds period = 10s;
@@ -94,6 +133,7 @@ class Stage {
   std::size_t max_running = 0;
   std::string file = "jobs";  // Of the hosts that start from now on.
   Mishaps mishaps;
+  bool listing_fails = false;
   std::deque<Ledger> jobs;
   std::deque<Process> processes;
   std::deque<Host> hosts;
@@ -101,6 +141,7 @@ class Stage {
 
  private:
   void RunReleased(Process& process, NextJobTime after, JobTime time, JobTime catch_up_to);
+  void RepeatHeartbeat(Process& process, Query heartbeat);
 };
 
 }  // namespace holdfast::core::job_sim

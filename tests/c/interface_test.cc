@@ -1,5 +1,6 @@
 // The functions of the C interface.
 #include <regex>
+#include <thread>
 
 #include "c/fixture.h"
 #include "support/process.h"
@@ -54,6 +55,20 @@ TEST_F(CInterfaceTest, JobRunsOnceUnlessItIsCancelled) {
   EXPECT_THAT(Release(lock_, "exit 3"), Is(HOLDFAST_OK));
   EXPECT_THAT(Acquire({"job"}, hourly), Is(HOLDFAST_ALREADY_RUN));
   EXPECT_EQ(NewClient(nodes_).InspectJob("job").value().job.runs.at(0).outcome, "exit 3");
+}
+
+// A timer that fires on the second has the milliseconds of a scheduled time.
+TEST_F(CInterfaceTest, JobWithOnlyAPeriodIsATimersRunEvenAtAWholeSecond) {
+  const auto second = std::chrono::ceil<std::chrono::seconds>(std::chrono::system_clock::now());
+  const int64_t second_ms = std::chrono::milliseconds(second.time_since_epoch()).count();
+  std::this_thread::sleep_until(second);
+  ASSERT_THAT(Acquire({"timer"}, {{&O::once_per_ms, 60'000}}), Is(HOLDFAST_OK));
+  ASSERT_THAT(Release(lock_), Is(HOLDFAST_OK));
+  ASSERT_THAT(Acquire({"scheduled"}, {{&O::once_at_ms, second_ms}}), Is(HOLDFAST_OK));
+  ASSERT_THAT(Release(lock_), Is(HOLDFAST_OK));
+  const BlockingClient reader = NewClient(nodes_);
+  EXPECT_EQ(reader.InspectJob("timer").value().job.runs.at(0).trigger, Trigger::kTimer);
+  EXPECT_EQ(reader.InspectJob("scheduled").value().job.runs.at(0).trigger, Trigger::kSchedule);
 }
 
 TEST_F(CInterfaceTest, RefusedJobHasTheOutcomeOfTheRunForItsTime) {

@@ -57,7 +57,9 @@ TEST_F(DeployTest, AReloadChangesTheJobsAndLeavesARunningOneAlone) {
 }
 
 TEST_F(DeployTest, JobsShowsTheSchedulerAndARestartRetiresWhatItDrops) {
-  Process& host = Schedule(kAwaitGo);
+  const std::string common_job = "other: {cron: 0 0 29 2 *, command: date}";
+  WriteJobs(absl::StrCat("job: {every: 1s, command: [sh, -c, '", kAwaitGo, "']}, ", common_job));
+  Process& host = StartHost();
   ASSERT_TRUE(Logs(host, "started (command: sh at "));
   ASSERT_TRUE(Eventually([&] { return Count(Run({"jobs"}).out, " skipped") > 0; }));
   EXPECT_THAT(Run({"jobs"}).out,
@@ -66,7 +68,7 @@ TEST_F(DeployTest, JobsShowsTheSchedulerAndARestartRetiresWhatItDrops) {
   Go();
   Stop(host);
   EXPECT_EQ(Run({"jobs", "--schedulers", "--json"}).out, "");
-  WriteJobs("other: {cron: 0 0 29 2 *, command: date}");
+  WriteJobs(common_job);
   StartHost();
   EXPECT_TRUE(Eventually([&] { return Count(Run({"jobs", "--check"}).out, "1 retired") == 1; }));
 }

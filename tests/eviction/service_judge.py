@@ -14,9 +14,8 @@ SILENT_STOP = "a job has stopped, and the check does not say so"
 FALSE_ALERT = "the check reports a healthy job"
 
 DISABLED = 0  # The interval of a job with `enabled: false`.
-OVERDUE_AFTER_S = 30
-# A job is unattended after 40 s. A heartbeat takes 5 s more, and a scheduler's next sync 10 s.
-LONGEST_SILENCE_S = 55
+OVERDUE_AFTER_S = 45  # A deleted job may take 40 s to retire, and must not be overdue before.
+LONGEST_SILENCE_S = OVERDUE_AFTER_S + 15  # The last run may precede the fault by an interval.
 # By then, a takeover is over, and a run has cleared the times that were missed.
 SETTLING_S = 75
 # A run that still waits when its job is deleted gets no outcome.
@@ -45,10 +44,11 @@ class Moment:
     """What was deployed at one time, and what `holdfast jobs` said then."""
 
     time: float
-    # For each job, the intervals that live schedulers and current releases give it.
+    # For each job, the intervals that live schedulers give it, or else its current release.
     intervals: dict[str, set[int]]
     # The jobs for which an alert is right, such as those of a service without schedulers.
     troubled: set[str] = field(default_factory=set)
+    jobs_of_old_scheduler: set[str] = field(default_factory=set)
     are_servers_calm: bool = True
     problems: dict[str, str] = field(default_factory=dict)
     has_failed_for_all: bool = False  # As it does without a quorum.
@@ -113,11 +113,25 @@ class Judge:
                 if job in before.stored and before.stored[job] == after.stored.get(job):
                     intervals.add(before.stored[job][0])
                 wanted = before.intervals[job]
-                if len(wanted) == 1 and wanted == after.intervals.get(job):
+                is_agreed = len(wanted) == 1 and wanted == after.intervals.get(job)
+                if is_agreed and self._standby_owes_times(job, before):
                     intervals |= wanted
                 for interval in intervals - {DISABLED}:
                     due |= {(job, time) for time in multiples(interval, before.time, after.time)}
         return due
+
+    def _standby_owes_times(self, job: str, start: Moment) -> bool:
+        """It owes none if version 1.0.0 may end it, or if yet another schedule comes first."""
+        if job in start.jobs_of_old_scheduler:
+            return False
+        for moment in self._moments:
+            if moment.time < start.time:
+                continue
+            if job in moment.stored and {moment.stored[job][0]} == start.intervals[job]:
+                return True
+            if len(moment.intervals.get(job, ())) > 1:
+                return False
+        return True
 
     def _is_about_to_go(self, job: str, time: int) -> bool:
         if time + LONGEST_WAIT_S > self._moments[-1].time:
@@ -143,19 +157,25 @@ class Judge:
         for run in self._runs:
             run_times[run.job, run.interval].append(run.time)
         enabled_since: dict[tuple[str, int], float] = {}
-        for moment in self._moments:
+        changed_at: dict[str, float] = defaultdict(lambda: -math.inf)
+        for before, moment in pairwise(self._moments):
             enabled_since = {
                 (job, interval): enabled_since.get((job, interval), moment.time)
                 for job, intervals in moment.intervals.items()
                 for interval in intervals - {DISABLED}
             }
             for (job, interval), since in enabled_since.items():
+                # The check times a standby from the last change of the stored schedule.
+                has_read_both = before.stored and moment.stored
+                if has_read_both and before.stored.get(job) != moment.stored.get(job):
+                    changed_at[job] = moment.time
                 earlier_runs = [time for time in run_times[job, interval] if time <= moment.time]
                 stopped_for = moment.time - max([since, *earlier_runs])
                 # A job that was just taken back needs no alert, although its next time is to come.
                 resumes_by = moment.time + interval
                 is_back = any(moment.time < time <= resumes_by for time in run_times[job, interval])
-                if stopped_for <= LONGEST_SILENCE_S or is_back:
+                is_standby_new = moment.time <= changed_at[job] + OVERDUE_AFTER_S
+                if stopped_for <= LONGEST_SILENCE_S or is_back or is_standby_new:
                     continue
                 self.figures["checks of a stopped job"] += 1
                 if job not in moment.problems and not moment.has_failed_for_all:

@@ -35,7 +35,7 @@ OTHER_INTERVAL_S = 7
 SHARED_INTERVAL_S = 10
 PODS_PER_SERVICE = 2
 LOOK_INTERVAL_S = 3
-LASTING_FAULT_S = 70  # The check must notice a fault of this length.
+LASTING_FAULT_S = 75  # The check must notice a fault of this length.
 SERVER_RECOVERY_S = 30
 MOST_PRINTED_FINDINGS = 15
 
@@ -205,7 +205,7 @@ class Service:
         self.troubled: set[str] = set()
         self.all_pods: list[Pod] = []
         self._pods = [self._start(self.release) for _ in range(PODS_PER_SERVICE)]
-        self._old_pods: list[Pod] = []
+        self.old_pods: list[Pod] = []
 
     def _start(self, jobs: Jobs | None, joins_group: bool = True) -> Pod:
         command = [self._site.program, "schedule", "--json", JOBS_PATH]
@@ -218,20 +218,20 @@ class Service:
     def add_old_scheduler(self, program: str) -> None:
         """This one keeps its host, and is reloaded in each deploy."""
         command = [program, "schedule", "--json", JOBS_PATH]
-        self._old_pods.append(Pod(self._site, f"{self._name}-old", self.release, command))
-        self.all_pods += self._old_pods
+        self.old_pods.append(Pod(self._site, f"{self._name}-old", self.release, command))
+        self.all_pods += self.old_pods
 
     def _replace_pods(self) -> Steps:
         replaced, self._pods = self._pods, []
         reloads_old_first = self._chance.random() < 0.5
-        for pod in self._old_pods if reloads_old_first else []:
+        for pod in self.old_pods if reloads_old_first else []:
             pod.reload(self.release)
         for _ in range(PODS_PER_SERVICE):
             self._pods.append(self._start(self.release))
             yield self._chance.uniform(0, 4)
             if replaced:
                 replaced.pop().stop()
-        for pod in [] if reloads_old_first else self._old_pods:
+        for pod in [] if reloads_old_first else self.old_pods:
             pod.reload(self.release)
 
     def _with_other_interval(self) -> Jobs:
@@ -290,7 +290,7 @@ class Service:
     def outage_beside_a_service_without_jobs(self) -> Steps:
         stranger = self._start({}, joins_group=False)
         yield self._chance.uniform(0, 6)
-        unattended = set() if self._old_pods else {self._main_job, self._extra_job, "cleanup"}
+        unattended = set() if self.old_pods else {self._main_job, self._extra_job, "cleanup"}
         unattended = (unattended & set(self.release)) - self.troubled
         self.troubled |= unattended
         number = self._chance.choice([signal.SIGTERM, signal.SIGKILL])
@@ -324,12 +324,16 @@ class Service:
 
 def look(site: Site, services: list[Service]) -> Moment:
     intervals = defaultdict(set)
+    for pod in [pod for service in services for pod in service.all_pods if pod.is_alive()]:
+        for job, interval in pod.jobs.items():
+            intervals[job].add(interval)
+    # A job without schedulers should still run. Another job of its name hides its absence.
     for service in services:
-        live_jobs = [pod.jobs for pod in service.all_pods if pod.is_alive()]
-        for jobs in [service.release, *live_jobs]:
-            for job, interval in jobs.items():
-                intervals[job].add(interval)
+        for job, interval in service.release.items():
+            intervals.setdefault(job, {interval})
     moment = Moment(time.time(), dict(intervals))
+    old_pods = [pod for service in services for pod in service.old_pods]
+    moment.jobs_of_old_scheduler = {job for pod in old_pods for job in pod.jobs}
     moment.troubled = {job for service in services for job in service.troubled}
     moment.are_servers_calm = moment.time > site.restarted_at + SERVER_RECOVERY_S
     site.read_problems(moment)

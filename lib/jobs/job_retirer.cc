@@ -60,10 +60,9 @@ void JobRetirer::Advance(const std::string& key_prefix) {
   while (!to_examine_.empty() && jobs_in_progress_ < kMostJobsInProgress) {
     const std::string name = std::move(to_examine_.back());
     to_examine_.pop_back();
-    // A job leaves the candidates while it is examined, so that only one examination is in
-    // progress.
-    const bool is_candidate = candidates_.erase(name) > 0;
-    if (is_candidate && !has_job_(name)) Examine(name, key_prefix + name);
+    // A job leaves the candidates while it is examined, so that the next heartbeats skip it.
+    candidates_.erase(name);
+    if (!has_job_(name)) Examine(name, key_prefix + name);
   }
 }
 

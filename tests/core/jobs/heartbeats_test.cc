@@ -104,6 +104,9 @@ TEST_F(HeartbeatsTest, GroupsDecideIfBothSchedulersHaveOne) {
   SchedulerHeartbeat other = Restarted({"1", "2"});
   other.scheduler.group = "search";
   EXPECT_FALSE(After(other).is_dropped);
+  other = Restarted({"1", "2"});
+  EXPECT_TRUE(After(other).is_dropped) << "without a group, host and path decide";
+  After(Restarted({}));
   SchedulerHeartbeat member = Loaded("b", {});
   member.scheduler.group = "billing";
   EXPECT_TRUE(After(member).is_dropped);

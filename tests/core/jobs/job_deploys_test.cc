@@ -182,6 +182,76 @@ TEST_F(JobDeploysTest, AThousandDeletedJobsRetireWithinSeconds) {
   }
 }
 
+TEST_F(JobDeploysTest, ASlowListingAndASlowServerRepeatNoWork) {
+  AddJobs(100);
+  StartPod(JobsFrom(0)).Stop();
+  stage_.extra_listing_time = 12s;
+  world_.servers[0].down_till = world_.now() + 1min;
+  const Host& successor = StartPod(JobsFrom(100));
+  Wait(30s);
+  EXPECT_EQ(successor.listings, 1);
+  EXPECT_EQ(CountNotices(successor, "retired"), 100);
+  EXPECT_EQ(successor.record_writes, 200);
+}
+
+TEST_F(JobDeploysTest, AStoppingSchedulerEndsARetirementThatAnOperatorOvertakes) {
+  Host& host = StartPod(JobsFrom(0));
+  host.calm_syncs = 0;
+  host.LoadFile({{}, "billing"});
+  // Each of the two jobs is read, and then synced.
+  while (host.calm_syncs < 3) Wait(1ms);
+  for (int node = 0; node < world_.size(); ++node) StoreRecord(node, "schedule:9:1:1:0:\n");
+  host.Stop();
+  Wait(1s);
+  EXPECT_FALSE(host.process.alive);
+  EXPECT_EQ(CountServersWithRetirement("job1"), 3);
+  EXPECT_EQ(CountNotices(host, "retired"), 1);
+  EXPECT_TRUE(world_.Record("job0").is_retired_by_operator());
+}
+
+TEST_F(JobDeploysTest, AnUnmonitoredJobIsNeitherRetiredNorExaminedForEver) {
+  stage_.FillHeartbeats(330);
+  Host& old_pod = StartPod(JobsFrom(1));
+  stage_.StartHost({.file = std::string(300, 'p')}, {{{"job0", "UTC rare"}}});
+  Wait(20s);
+  old_pod.Stop();
+  Host& successor = StartPod(JobsFrom(2));
+  Wait(1min);
+  successor.calm_syncs = 0;
+  Wait(20s);
+  EXPECT_EQ(CountServersWithRetirement("job1"), 3);
+  EXPECT_TRUE(stage_.HealthOf("job0").is_unmonitored);
+  EXPECT_EQ(successor.calm_syncs, 0U);
+}
+
+TEST_F(JobDeploysTest, AGroupDisablesAJobAgainAfterAnAbortedCanary) {
+  StartPod({{{"job0", ""}}, "billing"});
+  StartPod(JobsFrom(0)).Stop();
+  Wait(1min);
+  EXPECT_EQ(world_.Record("job0").schedule().zone_and_expression, "");
+}
+
+TEST_F(JobDeploysTest, ASystemFileInTheSpoolFolderKeepsItsJobs) {
+  stage_.job().spec.origin = "/var/spool/cron/jobs.yaml:1";
+  StartPod(JobsFrom(0));
+  EXPECT_EQ(world_.Record("job0").responsible_scheduler()->User(), "");
+}
+
+TEST_F(JobDeploysTest, ASchedulerOnStandbyStoresNoTimeLimit) {
+  Host& host = StartPod(JobsFrom(0));
+  stage_.job().spec.time_limit = 1h;
+  world_.Stall(host.process, 5s);
+  host.LoadFile(JobsFrom(0));
+  Wait(1s);
+  stage_.job().spec.time_limit = 0h;
+  StartPod({{{"job0", "UTC odd"}}});
+  Wait(20s);
+  EXPECT_EQ(world_.Record("job0").time_limit(), 0h);
+  StartPod(JobsFrom(0));
+  Wait(30s);
+  EXPECT_EQ(world_.Record("job0").time_limit(), 0h) << "the latest load has none";
+}
+
 TEST_F(JobDeploysTest, AJobOfTwoGroupsIsWorthAWarning) {
   StartPod(JobsFrom(0));
   EXPECT_EQ(CountNotices(StartPod(JobsFrom(0)), "warning"), 0);

@@ -120,7 +120,7 @@ void Director::Stranger() {
   Until(T(1) + 2s);
   if (doubt == kNeighbor) {
     StartHost(site, file);
-    Wait(7s, 7s);
+    Wait(16s, 16s);  // After an eviction, the last heartbeat may seem 12.5 s old (E12).
     Kill(host.process);
   } else if (doubt == kAbortedCanary) {
     Host& canary = StartHost(site, file);

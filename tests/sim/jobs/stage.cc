@@ -103,7 +103,8 @@ void Host::Send(int, Query query, QueryDone done) {
 void Host::ListJobs(JobNamesDone done) {
   world_.Say(process.name, "lists the jobs");
   ++listings;
-  world_.After(process, world_.Between(1ms, 500ms), [this, done = std::move(done)]() mutable {
+  const milliseconds duration = world_.Between(1ms, 500ms) + stage_.extra_listing_time;
+  world_.After(process, duration, [this, done = std::move(done)]() mutable {
     std::vector<std::string> names;
     for (const Ledger& job : stage_.jobs) names.push_back(job.spec.name);
     if (stage_.listing_fails) {

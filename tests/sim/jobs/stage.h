@@ -134,6 +134,7 @@ class Stage {
   std::string file = "jobs";  // Of the hosts that start from now on.
   Mishaps mishaps;
   bool listing_fails = false;
+  milliseconds extra_listing_time{0};
   std::deque<Ledger> jobs;
   std::deque<Process> processes;
   std::deque<Host> hosts;

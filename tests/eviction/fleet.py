@@ -21,6 +21,7 @@ from pathlib import Path
 import waiting
 from deployments import Server, urls
 from evict import find_program
+from trial import UNAVAILABLE
 from waiting import PATIENCE_S, pause, wait_for
 
 HEARTBEATS_KEY = "holdfast:client:schedulers:lock:"
@@ -123,6 +124,11 @@ def test_writes(program: str, count: int, policy: str) -> bool:
     return len(appended) * LEAST_SAVING <= bytes_of_rewrites and not writes_jobs
 
 
+def is_alert(line: str, job: str) -> bool:
+    """Whether this line of `jobs --check` blames the job, rather than the heartbeats' limit."""
+    return line.startswith(f"{job}:") and not line.startswith(f"{job}: unmonitored:")
+
+
 class Watcher:
     """Runs `jobs --check`, and collects its lines."""
 
@@ -144,13 +150,14 @@ class Watcher:
             pause(CHECK_INTERVAL_S)
 
     def report(self, phase: str) -> bool:
-        """Prints the lines since the last report. Returns whether no living job has alerted."""
+        """Prints the lines since the last report. Returns whether all checks were right."""
         print(f"  {phase}:")
         for line, times in self._lines.most_common():
             print(f"    {times} times: {line}", flush=True)
-        has_false_alert = any(line.startswith("jobN:") for line in self._lines)
+        has_false_alert = any(is_alert(line, "jobN") for line in self._lines)
+        has_failed_to_read = f"exit status {UNAVAILABLE}" in self._lines
         self._lines.clear()
-        return not has_false_alert
+        return not has_false_alert and not has_failed_to_read
 
 
 def test_alerts(program: str, count: int, job_count: int, path_length: int) -> bool:
@@ -181,7 +188,7 @@ def test_alerts(program: str, count: int, job_count: int, path_length: int) -> b
         killed_at = time.monotonic()
         wait_for(
             "an alert for the dead job",
-            lambda: any(line.startswith("victim:") for line in watcher.check()),
+            lambda: any(is_alert(line, "victim") for line in watcher.check()),
             CHECK_INTERVAL_S,
         )
         results.append(watcher.report(f"in {time.monotonic() - killed_at:.0f} s after a crash"))

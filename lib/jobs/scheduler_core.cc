@@ -20,9 +20,8 @@ constexpr milliseconds kLongestPeriodicWorkInterval{10'000};
 // While nodes fail, BeginPeriodicSyncBatch() and the heartbeat are repeated at this shorter
 // interval.
 constexpr milliseconds kIntervalWhileNodesFail{1'000};
-// All schedulers' heartbeats share one key, so the next four constants limit the size of each.
+// All schedulers' heartbeats share one key, so the next constants limit the size of each.
 constexpr std::size_t kLongestFileName = 300;
-constexpr std::size_t kLongestGroupName = 64;
 // Further name conflicts, and further jobs on standby, are reported once the first are resolved.
 constexpr std::size_t kMostReportedJobs = 20;
 constexpr std::size_t kLongestUserName = 32;
@@ -72,7 +71,8 @@ void SchedulerCore::StartHeartbeat(std::string id, SchedulerRecord self) {
 
 void SchedulerCore::SetGroup(std::string_view group) {
   const ReentryCheck check(*this);
-  schedulers_.self.scheduler.group = Printable(group, kLongestGroupName);
+  Assert(group.empty() || IsGroupName(group), "the group's name has been checked");
+  schedulers_.self.scheduler.group = group;
   have_jobs_changed_ = true;
 }
 

@@ -62,6 +62,12 @@ std::set<std::uint64_t> ParseHashes(const std::string& text) {
 
 }  // namespace
 
+bool IsGroupName(std::string_view name) {
+  constexpr std::size_t kLongestGroupName = 64;
+  const bool is_blank = name.find_first_not_of(' ') == std::string_view::npos;
+  return !is_blank && name.size() <= kLongestGroupName && Visible(name) == name;
+}
+
 std::optional<SchedulerHeartbeat> SchedulerHeartbeat::Parse(std::string_view line) {
   std::vector<std::string> fields = absl::StrSplit(ToAbsl(line), '\t');
   if (fields.size() <= kHeartbeatStopped) return std::nullopt;

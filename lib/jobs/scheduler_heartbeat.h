@@ -20,6 +20,11 @@ namespace holdfast::core {
 // The most characters that are stored of the place where a job is defined, "<file>:<line>".
 inline constexpr std::size_t kMaxOriginLength = 300;
 
+inline constexpr char kGroupNameRule[] =
+    "must be 1 to 64 bytes of printable text, such as the service's name";
+// Whether `name` can name a group of schedulers (J17).
+bool IsGroupName(std::string_view name);
+
 // What a scheduler regularly writes to the nodes about itself, to show that it is alive (J14).
 struct SchedulerHeartbeat {
   static std::optional<SchedulerHeartbeat> Parse(std::string_view line);

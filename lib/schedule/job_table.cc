@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "base/text.h"
+#include "jobs/scheduler_heartbeat.h"
 #include "lock/core/failure.h"
 #include "lock/core/limits.h"
 #include "schedule/job_stats.h"
@@ -27,6 +28,14 @@ absl::Status CheckJobToAdd(const std::string& job, const JobOptions& options) {
 }
 
 }  // namespace
+
+absl::StatusOr<SoleRun::Ticket> JobTable::BeginRun() {
+  const std::string& group = options().group;
+  if (!group.empty() && !core::IsGroupName(group)) {
+    return core::InvalidArgument(absl::StrCat("SchedulerOptions::group ", core::kGroupNameRule));
+  }
+  return run_.Begin("the scheduler");
+}
 
 absl::Status JobTable::Add(const std::string& job, CronTimes times, AsyncCall<JobRun> call,
                            const JobOptions& options) {

@@ -42,7 +42,7 @@ class JobTable {
 
   const SchedulerOptions& options() const { return options_; }
   // Fails if the scheduler is running already. It counts as running while the ticket lives.
-  absl::StatusOr<SoleRun::Ticket> BeginRun() { return run_.Begin("the scheduler"); }
+  absl::StatusOr<SoleRun::Ticket> BeginRun();
 
   // Calls `watcher` for each job now, and for each job that is added or removed later. The watcher
   // must not call the table. A null watcher ends the calls.

@@ -18,7 +18,7 @@ namespace {
 
 using std::chrono::seconds;
 
-absl::StatusOr<std::vector<std::string>> NamesOf(const absl::StatusOr<JobList>& list) {
+absl::StatusOr<std::vector<std::string>> JobNamesOf(const absl::StatusOr<JobList>& list) {
   if (!list.ok()) return list.status();
   std::vector<std::string> names;
   for (const JobRecord& job : list->jobs) names.push_back(job.name);
@@ -178,7 +178,7 @@ void SchedulerIo::ListJobs(core::JobNamesDone done) {
     const std::lock_guard lock(address->mutex);
     if (address->scheduler == nullptr) return;
     asio::post(address->scheduler->strand_,
-               [address, done = std::move(done), names = NamesOf(list)]() mutable {
+               [address, done = std::move(done), names = JobNamesOf(list)]() mutable {
                  if (address->scheduler == nullptr) return;
                  done(std::move(names));
                  address->scheduler->Wake();

@@ -33,8 +33,8 @@ set(folders
   "cli/doctor: base net redis/core lock/core config cli/common"
   "cli/locks: base net redis/core lock/core cli/common"
   "cli/run: base net jobs cli/common"
-  "cli/jobs_file: base net lock/core config cli/common"
-  "cli/schedule: base net lock/core jobs schedule config cli/common cli/run cli/jobs_file"
+  "cli/jobs_file: base net lock/core jobs config cli/common"
+  "cli/schedule: base metrics net lock/core jobs lock/admin schedule config cli/common cli/run cli/jobs_file"
   "cli/nodes: base net lock/core cli/common"
   "cli/bench: base metrics net lock/core cli/common cli/nodes"
   "cli: base cli/common")

@@ -22,6 +22,7 @@
 #include "cli/jobs_file/job_keys.h"
 #include "config/reader.h"
 #include "config/tree.h"
+#include "jobs/scheduler_heartbeat.h"
 
 namespace holdfast::cli {
 namespace {
@@ -30,8 +31,6 @@ using config::ConfigReader;
 using config::ConfigValue;
 
 constexpr std::size_t kMostWarnings = 100;
-constexpr std::size_t kLongestGroupName = 64;
-constexpr char kGroupRule[] = "must be 1 to 64 bytes of printable text, such as the service's name";
 
 constexpr std::array<std::pair<std::string_view, JobsFormat>, 4> kJobsFormats = {
     {{"auto", JobsFormat::kAuto},
@@ -119,11 +118,6 @@ bool WarnOfTz(const ConfigValue& job, const JobEntry& entry, ConfigReader& reade
   return true;
 }
 
-bool IsGroupName(const std::string& name) {
-  return !WithoutBlanks(name).empty() && name.size() <= kLongestGroupName &&
-         core::Visible(name) == name;
-}
-
 JobsFile ReadYamlJobs(const ConfigValue& tree, const JobDefaults& configured,
                       ConfigReader& reader) {
   JobsFile file;
@@ -137,7 +131,9 @@ JobsFile ReadYamlJobs(const ConfigValue& tree, const JobDefaults& configured,
                     SettingKeys(entry, configured.max_ttl, BareNumbers::kWarned),
                     {{"group", no_group}}});
   const auto to_group = [&file](const ConfigValue& value, ConfigReader& of) {
-    if (value.kind != ConfigValue::kText || !IsGroupName(value.text)) of.Report(value, kGroupRule);
+    if (value.kind != ConfigValue::kText || !core::IsGroupName(value.text)) {
+      of.Report(value, core::kGroupNameRule);
+    }
     file.group = value.text;
   };
   const auto to_jobs = [&](const ConfigValue& jobs, ConfigReader& of) {
@@ -320,7 +316,9 @@ void AddWarnings(const std::string& path, std::vector<std::string> more, JobsFil
 
 void AddJobsGroup(CLI::App& app, std::string& group) {
   const auto take = [&group](const std::string& name) {
-    if (!IsGroupName(name)) throw CLI::ValidationError("--group", kGroupRule);
+    if (!core::IsGroupName(name)) {
+      throw CLI::ValidationError("--group", core::kGroupNameRule);
+    }
     group = name;
   };
   app.add_option_function<std::string>(

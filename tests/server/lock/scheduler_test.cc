@@ -139,5 +139,14 @@ TEST_F(SchedulerTest, MistakesAreRefusedWhenTheJobIsAdded) {
   EXPECT_EQ(code("a", {.retry_delay = -1s}), absl::StatusCode::kInvalidArgument);
 }
 
+TEST_F(SchedulerTest, ABadGroupNameIsRefusedAtTheStart) {
+  for (const std::string& group : {std::string(65, 'g'), std::string("a\tb"), std::string(" ")}) {
+    Scheduler scheduler(client_, {.group = group});
+    const absl::Status started = scheduler.Start();
+    EXPECT_EQ(started.code(), absl::StatusCode::kInvalidArgument) << group;
+    EXPECT_THAT(started.message(), HasSubstr("SchedulerOptions::group must be"));
+  }
+}
+
 }  // namespace
 }  // namespace holdfast::testing::scheduler_test

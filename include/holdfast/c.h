@@ -139,10 +139,16 @@ typedef struct holdfast_options {
 
   // 1: the lock is yours only once you call holdfast_confirm. Default: 0.
   int64_t needs_confirmation;
+
+  // The lock stays taken for this long after its grant, with or without a living holder: 10 ms to
+  // 30 days. For exclusive locks. See holdfast_finish. Default: 0, the lock is not kept.
+  int64_t keep_for_ms;
+  // Who holds the lock and why, in up to 256 bytes. Default: NULL, the client's `owner`.
+  const char* owner;
 } holdfast_options;
 
 #define HOLDFAST_OPTIONS_INIT \
-  { sizeof(holdfast_options), -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1 }
+  { sizeof(holdfast_options), -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, NULL }
 
 // Locks `count` names together, all or none: 1 to 16 names of 1 to 1,024 bytes. `lengths` is NULL
 // if the names end with a null byte. `options` may be NULL. Blocks for up to `wait_ms`, and writes
@@ -162,6 +168,18 @@ holdfast_error* holdfast_extend(holdfast_client* client, holdfast_lock lock, int
 // records only that the job has ended, which counts as a success. If the lock is known to be lost,
 // "lock lost" replaces a success. Other locks ignore the outcome.
 holdfast_error* holdfast_release(holdfast_client* client, holdfast_lock lock, const char* outcome);
+
+// Ends the work under the lock. This is holdfast_release, except for a lock that you have acquired
+// with `keep_for_ms`: that one stays until its kept time, and no longer, unless the time is over
+// already. holdfast_close ends such locks in the same way.
+holdfast_error* holdfast_finish(holdfast_client* client, holdfast_lock lock, const char* outcome);
+
+// Removes the present holders of a name by force, as `holdfast break` does. First make sure that
+// they are gone: a living holder works on until it notices the loss. Sets `*removed` to 0 if nobody
+// held the name, and else to 1. Blocks for a few round trips, or for about 3 s if only the keys of
+// failed attempts are left.
+holdfast_error* holdfast_break(holdfast_client* client, const char* name, size_t length,
+                               int* removed);
 
 // The next three functions send nothing. They return 0 for a lock that is not acquired yet, or is
 // released.
@@ -231,6 +249,11 @@ holdfast_error* holdfast_start_extend(holdfast_client* client, holdfast_lock loc
                                       holdfast_queue* queue, uint64_t tag);
 holdfast_error* holdfast_start_release(holdfast_client* client, holdfast_lock lock,
                                        const char* outcome, holdfast_queue* queue, uint64_t tag);
+holdfast_error* holdfast_start_finish(holdfast_client* client, holdfast_lock lock,
+                                      const char* outcome, holdfast_queue* queue, uint64_t tag);
+// The event reports success if holders were removed, and HOLDFAST_LOST if there were none.
+holdfast_error* holdfast_start_break(holdfast_client* client, const char* name, size_t length,
+                                     holdfast_queue* queue, uint64_t tag);
 
 // Gives up an acquire whose lock you have not used, and frees the lock. If the lock was granted
 // meanwhile, it is released in the background, and another caller may run its job. The event of the
@@ -248,13 +271,15 @@ holdfast_error* holdfast_start_inspect(holdfast_client* client, const char* name
 enum { HOLDFAST_TOKEN_SIZE = 64 };
 
 // Frees the lock without releasing it, and writes its release token, which is a secret, with a null
-// byte. The lock is no longer extended, and lasts for the rest of its ttl. Sends nothing.
+// byte. The lock is no longer extended, and lasts for the rest of its ttl or its kept time.
 holdfast_error* holdfast_detach(holdfast_client* client, holdfast_lock lock,
                                 char token[HOLDFAST_TOKEN_SIZE]);
 // As holdfast_start_acquire, but unless `token` is NULL, takes over the lock with this release
-// token and extends it once, by `ttl_ms`. The other options do not apply, and the fencing token is
-// 0. HOLDFAST_LOST: the lock has ended, or the token is not its own. Until the lock is yours, the
-// client never releases it, because another process may take it over instead.
+// token and extends it by `ttl_ms`. Only one worker at a time gets it, and others fail with
+// HOLDFAST_HELD. `wait_ms`, `auto_extend`, `max_hold_ms` and `owner` apply, but the defaults are no
+// wait and no automatic extension. The fencing token is 0. HOLDFAST_LOST: the lock has ended, or
+// the token is not its own. The client releases the lock only while it is yours and not lost,
+// because another worker may take it over otherwise.
 // Unless `label` is NULL, it is the lock's `lock_label` in the metrics. Always give a name the same
 // label. Beyond 100 labels or 128 bytes, the label is "other".
 holdfast_error* holdfast_start_acquire_with(holdfast_client* client, const char* const* names,

@@ -46,8 +46,8 @@ class ClientHandle;
 //   failure is a completion like any other. Handlers run on their associated executor, or else on
 //   the client's, but never inside the call that started them.
 // Time: operations end within the command timeout, unless their comments say otherwise.
-// Cancellation: only Acquire can be cancelled, by the handler's cancellation slot, with any type of
-//   cancellation. A cancelled coroutine throws at its next co_await, by Asio's rules: leave the
+// Cancellation: only Acquire and TakeOver can be cancelled, by the handler's cancellation slot,
+// with any type. A cancelled coroutine throws at its next co_await, by Asio's rules: leave the
 //   release of its lock to the destructor, or reset the coroutine's cancellation state first.
 // Threads: any member may be called from any thread, and the executor may have many threads.
 //   Arguments are copied before a call returns.
@@ -87,9 +87,25 @@ class Client {
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Lock>)) CompletionToken>
   auto Acquire(Names names, AcquireOptions options, CompletionToken&& completion_token) const;
 
-  // Returns a Lock for a lock that some process acquired and then detached. Use it to extend or
-  // release that lock. `token` is the result of Lock::Detach(), and `names` are all names of the
-  // lock.
+  // Continues with a lock that some process acquired and then detached. `token` is the result of
+  // Lock::Detach(), and `names` are all names of the lock. If several workers have the token, only
+  // one at a time gets the lock: until it releases or detaches it, or for one ttl after its crash.
+  // Signature: void(absl::StatusOr<Lock>). The lock is valid for `options.ttl`. Its fence is 0, so
+  //   pass the original fence along with the token. Finish and the destructor release the lock,
+  //   even a kept one. If it was lost, they and Release leave it to the next worker.
+  // Options: those for waiting and automatic extension, and `owner`, which refused workers see.
+  // Errors: those of Acquire. IsHeldByOther: another worker has the lock. IsLost: the lock has
+  //   ended, or the token is not its own. A failed or cancelled call leaves the lock as it is.
+  // Time: as Acquire, plus the command timeout. A call waits for 0.5 s before it is refused,
+  // because
+  //   the previous worker may just have detached the lock.
+  // Limits: the lock is not repaired on nodes that lack it, as with Attach.
+  template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Lock>)) CompletionToken>
+  auto TakeOver(Names names, std::string_view token, AcquireOptions options,
+                CompletionToken&& completion_token) const;
+
+  // Returns a Lock with which you can extend or release a lock by its token, even while another
+  // process uses it. To work under the lock, call TakeOver instead.
   // Sends nothing. `valid_for()` is 0 until an extension has succeeded, but Release works at once.
   // The result owns the lock: its destructor releases the lock, unless Detach() was called.
   // Limits: an attached lock is not repaired on nodes that lack it, so a rolling restart of servers
@@ -286,7 +302,8 @@ class Client {
   // Makes the nodes accept this client's configuration (`nodes`, `tolerate_forgetful`, `max_ttl`,
   // `membership`) instead of another one. Stop the clients of the old configuration first, because
   // their locks can no longer be extended. A node with another configuration does not vote again
-  // until all locks under that configuration have expired.
+  // until all locks under that configuration have expired. That does not cover `keep_for`: a kept
+  // lock may be left without a quorum of the new nodes.
   // Signature: void(absl::StatusOr<std::vector<NodeStatus>>), the state of the nodes afterwards.
   //   Nodes that could not be reached keep the old configuration.
   // Time: up to the command timeout. On a single cluster with several `groups`, or with `seats`
@@ -342,9 +359,22 @@ class Client {
   detail::ClientState& state() const;
   const asio::any_io_executor& executor() const;
   std::uint64_t NextCallId() const;
+  // Returns the ID by which `handler` can cancel its call, or 0 if it cannot.
+  template <class Handler>
+  std::uint64_t CallIdFor(Handler& handler) const {
+    std::uint64_t call_id = 0;
+    detail::OnCancel(handler, [&] {
+      call_id = NextCallId();
+      return [weak = std::weak_ptr(handle_), call_id] { Cancel(weak, call_id); };
+    });
+    return call_id;
+  }
   static void Cancel(const std::weak_ptr<detail::ClientHandle>& client, std::uint64_t call_id);
   void StartAcquire(std::uint64_t call_id, Names&& names, const AcquireOptions& given,
                     detail::Completion<absl::StatusOr<Lock>> done) const;
+  void StartTakeOver(std::uint64_t call_id, Names&& names, std::string_view token,
+                     const AcquireOptions& requested,
+                     detail::Completion<absl::StatusOr<Lock>> done) const;
   void StartResize(std::string name, int max_holders, detail::Completion<absl::Status> done) const;
   void StartNodes(detail::Completion<absl::StatusOr<std::vector<NodeStatus>>> done) const;
   void StartProbe(detail::Completion<absl::StatusOr<std::vector<NodeVote>>> done) const;
@@ -360,16 +390,26 @@ auto Client::Acquire(Names names, AcquireOptions options,
   // The state is passed as arguments, so that only tokens that start later copy it.
   return asio::async_initiate<CompletionToken, void(absl::StatusOr<Lock>)>(
       [](auto handler, const Client& client, Names wanted, const AcquireOptions& how) {
-        std::uint64_t call_id = 0;  // 0: the call cannot be cancelled.
-        detail::OnCancel(handler, [&] {
-          call_id = client.NextCallId();
-          return [weak = std::weak_ptr(client.handle_), call_id] { Cancel(weak, call_id); };
-        });
+        const std::uint64_t call_id = client.CallIdFor(handler);
         client.StartAcquire(call_id, std::move(wanted), how,
                             detail::MakeCompletion<absl::StatusOr<Lock>, detail::Hop::kPostTimed>(
                                 std::move(handler), client.executor()));
       },
       completion_token, *this, std::move(names), options);
+}
+
+template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Lock>)) CompletionToken>
+auto Client::TakeOver(Names names, std::string_view token, AcquireOptions options,
+                      CompletionToken&& completion_token) const {
+  return asio::async_initiate<CompletionToken, void(absl::StatusOr<Lock>)>(
+      [](auto handler, const Client& client, Names wanted, const std::string& secret,
+         const AcquireOptions& how) {
+        const std::uint64_t call_id = client.CallIdFor(handler);
+        client.StartTakeOver(call_id, std::move(wanted), secret, how,
+                             detail::MakeCompletion<absl::StatusOr<Lock>, detail::Hop::kPostTimed>(
+                                 std::move(handler), client.executor()));
+      },
+      completion_token, *this, std::move(names), std::string(token), options);
 }
 
 template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>

@@ -79,7 +79,7 @@ asio::awaitable<CoHeldResult<decltype(State::function), Args...>> RunHeld(
   if (!lock.ok()) co_return lock.status();
   asio::cancellation_state cancellation = co_await asio::this_coro::cancellation_state;
   if (cancellation.cancelled() != asio::cancellation_type::none) {
-    lock->NotRun();  // For CoRunOnce.
+    lock->NotRun();
     co_return absl::CancelledError("cancelled before the function was called");
   }
   const Held held(*lock);
@@ -100,9 +100,9 @@ asio::awaitable<CoHeldResult<decltype(State::function), Args...>> RunHeld(
   absl::Status released;
   if (state->release_in_background && lock->valid_for().count() > 0) {
     // Unlike the destructor, this reports a failure to the observer.
-    lock->Release(asio::detached);
+    lock->Finish(asio::detached);
   } else {
-    released = co_await lock->Release(asio::use_awaitable);
+    released = co_await lock->Finish(asio::use_awaitable);
   }
   co_await asio::this_coro::throw_if_cancelled(throws);
   if (error != nullptr) std::rethrow_exception(error);

@@ -24,6 +24,7 @@ class BlockingLock;
 namespace detail {
 class ClientHandle;
 class LockState;
+enum class LockEnd : std::uint8_t { kRelease, kFinish };  // The functions of Lock with these names.
 }  // namespace detail
 
 // A lease on one or several names, as `Client::Acquire` returns it.
@@ -40,9 +41,9 @@ class LockState;
 //   stay open until all Clients and Locks are destroyed, or until `Client::Close`. Views that
 //   members return are valid as long as the Lock, or the Lock that it was moved into. A moved-from
 //   Lock may only be destroyed or assigned to.
-// Destruction: starts a release in the background, and never blocks or throws. Call Release to get
-//   the result.
-// Cancellation: Extend, Downgrade and Release cannot be cancelled.
+// Destruction: starts Finish in the background, which releases a lock that is not kept. It never
+//   blocks or throws. Call Release or Finish to get the result.
+// Cancellation: Extend, Downgrade, Release and Finish cannot be cancelled.
 // Exceptions: only std::bad_alloc.
 class Lock {
  public:
@@ -81,6 +82,8 @@ class Lock {
   bool may_repeat() const;
   // Returns whether the holder is a reader, by `AcquireOptions::shared` or after Downgrade.
   bool shared() const;
+  // Returns whether the lock was acquired with `AcquireOptions::keep_for`, by any process.
+  bool kept() const;
 
   // Returns the token, the secret of this lease: 32 hexadecimal digits, which are new for each
   // attempt. Anybody who knows the token can extend and release the lock (`Client::Attach`), so do
@@ -138,8 +141,8 @@ class Lock {
   // Errors:
   //   - The errors of Extend. Unless the lock is lost, it is now held as a shared lock, and the
   //     next Downgrade or extension tells the remaining nodes.
-  //   - kFailedPrecondition without a payload: the lock is a permit, the lock of a job, or an
-  //     attached lock that was not extended yet. Nothing has changed.
+  //   - kFailedPrecondition without a payload: the lock is a permit, kept, the lock of a job, or
+  //     an attached lock that was not extended yet. Nothing has changed.
   // Time: up to the command timeout.
   // Limits: a reader cannot upgrade, because two readers that both waited to become the writer
   //   would deadlock.
@@ -160,9 +163,17 @@ class Lock {
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Release(CompletionToken&& completion_token);
 
-  // Records that the job of `AcquireOptions::firing` did not start, so that another client may run
-  // the job for this instant once the lock is released. Call NotRun before you release or destroy
-  // the Lock.
+  // Ends the work under the lock. This is Release, except for a lock that was acquired here with
+  // `AcquireOptions::keep_for`: that one stays until its kept time, and no longer, unless the time
+  // is over already. To hand a lock to another process, call Detach instead.
+  // Signature, errors and time: as for Release. After an error, a kept lock may stay for its ttl.
+  template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
+  auto Finish(CompletionToken&& completion_token);
+
+  // Records that no work was started under the lock. Call it before you finish or destroy the Lock.
+  //   - Another client may run the job of `AcquireOptions::firing` for this instant.
+  //   - Finish and the destructor release a kept lock at once.
+  //   - They leave a lock from `Client::TakeOver` to the next worker, as Detach does.
   void NotRun() noexcept;
 
   // Records how the job of `AcquireOptions::firing` ended, for `holdfast jobs`: "ok", "exit 3".
@@ -171,8 +182,8 @@ class Lock {
   void SetOutcome(std::string_view how);
 
   // Gives the lock up without releasing it, and returns its token. The lock lasts for the rest of
-  // its ttl, and any process with the token may extend or release it (`Client::Attach`). After this
-  // call, Extend and Release fail with IsLost.
+  // its ttl or its kept time, whichever is longer. Any process with the token may continue with it
+  // (`Client::TakeOver`). After this call, Extend and Release fail with IsLost.
   std::string Detach();
 
  private:
@@ -197,7 +208,9 @@ class Lock {
   static void StartExtend(Parts lock, std::chrono::milliseconds ttl,
                           detail::Completion<absl::Status> done);
   static void StartDowngrade(Parts lock, detail::Completion<absl::Status> done);
-  static void StartRelease(Parts lock, detail::Completion<absl::Status> done);
+  template <class CompletionToken>
+  auto End(detail::LockEnd end, CompletionToken&& completion_token);
+  static void StartEnd(Parts lock, detail::LockEnd end, detail::Completion<absl::Status> done);
   static void ReleaseInBackground(const Parts& lock) noexcept;
   static void StartWaitLost(const Parts& lock, const std::stop_token& cancelled,
                             detail::Completion<absl::Status> done);
@@ -232,15 +245,25 @@ auto Lock::Downgrade(CompletionToken&& completion_token) {
       });
 }
 
-template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
-auto Lock::Release(CompletionToken&& completion_token) {
+template <class CompletionToken>
+auto Lock::End(detail::LockEnd end, CompletionToken&& completion_token) {
   return asio::async_initiate<CompletionToken, void(absl::Status)>(
-      [](auto handler, Parts lock) {
+      [end](auto handler, Parts lock) {
         auto done = detail::MakeCompletion<absl::Status, detail::Hop::kPostTimed>(
             std::move(handler), ExecutorOf(lock));
-        StartRelease(std::move(lock), std::move(done));
+        StartEnd(std::move(lock), end, std::move(done));
       },
       completion_token, parts_);
+}
+
+template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
+auto Lock::Release(CompletionToken&& completion_token) {
+  return End(detail::LockEnd::kRelease, std::forward<CompletionToken>(completion_token));
+}
+
+template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
+auto Lock::Finish(CompletionToken&& completion_token) {
+  return End(detail::LockEnd::kFinish, std::forward<CompletionToken>(completion_token));
 }
 
 }  // namespace holdfast

@@ -67,6 +67,10 @@ class Observer {
   // The holder released the lock. `status` is the result of Release; a release by a destructor is
   // reported as OK when it starts. With `release_in_background`, it is the real result.
   virtual void OnReleased(const LockEvent&, const absl::Status& /*status*/) {}
+  // `node` has not confirmed the release of a lock with `keep_for`, so its key may stay for the
+  // rest of that time. This client tries again for an hour. After that, or if the client ends
+  // earlier, release the lock again by its token, or break it. The call comes before OnReleased.
+  virtual void OnKeyLeftBehind(const LockEvent&, std::string_view /*node*/) {}
 
   // The node votes. `node` is the same as in NodeStatus.
   virtual void OnNodeUp(std::string_view /*node*/) {}

@@ -242,6 +242,9 @@ struct ClientOptions {
 // The longest `AcquireOptions::wait`, a year. In practice it means no limit.
 inline constexpr std::chrono::milliseconds kWaitForever = std::chrono::hours(24 * 365);
 
+// The limit of `AcquireOptions::keep_for`.
+inline constexpr std::chrono::milliseconds kMaxKeepFor = std::chrono::hours(30 * 24);
+
 // The largest `AcquireOptions::max_holders`.
 inline constexpr int kMaxPermits = 1'000;
 
@@ -393,6 +396,18 @@ struct AcquireOptions {
   // With this option it ends at once, as an endless wait does, unless the client has reached the
   // server before. Use it for a long default wait that your user has not chosen.
   bool ends_at_refused_certificate = false;
+
+  // If not 0, the lock stays taken for this long after its grant, with or without a living holder:
+  // 10 ms to kMaxKeepFor. The call succeeds only once a quorum has confirmed that.
+  // `Lock::Release` ends the lock at once. `Lock::Finish` and the destructor let it expire at the
+  // end of this time, or release it if the time is over.
+  // Limits: exclusive locks only, without `firing`. `Lock::valid_for` and automatic extension still
+  //   count by `ttl`, because a server that loses its data forgets the lock (docs/guarantees.md).
+  std::chrono::milliseconds keep_for{0};
+
+  // If not empty, others see this text as the holder, instead of `ClientOptions::owner`, whose
+  // limits apply. It costs a round trip. The text is copied when the operation starts.
+  std::string_view owner = {};
 };
 static_assert(std::is_trivially_destructible_v<AcquireOptions>);
 

@@ -71,6 +71,10 @@ struct LockVerdict {
 
   // Set by Inspect and ListLocks: the largest `NodeView::queue_length`.
   int queue_length = 0;
+
+  // kHeld, with `AcquireOptions::keep_for`: when the lock expires, by this host's clock. While a
+  // holder extends the lock beyond its kept time, this is the end of that extension.
+  std::optional<std::chrono::sys_time<std::chrono::milliseconds>> kept_until = {};
 };
 
 }  // namespace holdfast

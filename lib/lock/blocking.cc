@@ -43,8 +43,8 @@ void AwaitPendingReleases() {
 }  // namespace
 
 absl::Status detail::Finish(BlockingLock& lock, bool in_background) noexcept try {
-  // A lost lock needs no background release, because its Release() returns at once (rule 7).
-  if (!in_background || is_process_exiting || lock.valid_for().count() == 0) return lock.Release();
+  // A lost lock needs no background release, because its Finish() returns at once (rule 7).
+  if (!in_background || is_process_exiting || lock.valid_for().count() == 0) return lock.Finish();
   lock.TrackRelease();
   return absl::OkStatus();
 } catch (const std::exception&) {
@@ -89,6 +89,7 @@ std::span<const std::uint64_t> BlockingLock::fences() const { return lock_->fenc
 int BlockingLock::slot() const { return lock_->slot(); }
 bool BlockingLock::may_repeat() const { return lock_->may_repeat(); }
 bool BlockingLock::shared() const { return lock_->shared(); }
+bool BlockingLock::kept() const { return lock_->kept(); }
 std::string_view BlockingLock::token() const { return lock_->token(); }
 std::chrono::nanoseconds BlockingLock::valid_for() const { return lock_->valid_for(); }
 std::stop_token BlockingLock::lost() const { return lock_->lost(); }
@@ -116,6 +117,11 @@ absl::Status BlockingLock::Release() {
                                       detail::IoLoop::Kind::kRelease);
 }
 
+absl::Status BlockingLock::Finish() {
+  return thread_->Await<absl::Status>([this](auto handler) { lock_->Finish(std::move(handler)); },
+                                      detail::IoLoop::Kind::kRelease);
+}
+
 absl::StatusOr<BlockingClient> BlockingClient::Create(ClientOptions options) {
   ASSIGN_OR_RETURN(auto thread, detail::IoThread::Start(options.busy_poll));
   ASSIGN_OR_RETURN(auto client, Client::Create(thread->io().get_executor(), std::move(options)));
@@ -126,8 +132,9 @@ absl::StatusOr<BlockingClient> BlockingClient::Create(ClientOptions options) {
   return BlockingClient(std::move(thread), std::make_shared<const Client>(std::move(client)));
 }
 
-absl::StatusOr<BlockingLock> BlockingClient::Acquire(const Names& names, AcquireOptions options,
-                                                     std::stop_token cancel) const {
+template <class Start>
+absl::StatusOr<BlockingLock> BlockingClient::AwaitLock(const std::stop_token& cancel,
+                                                       Start start) const {
   // The cancellation signal is allocated only if `cancel` can be stopped, which is rare.
   const auto signal =
       cancel.stop_possible() ? std::make_shared<asio::cancellation_signal>() : nullptr;
@@ -140,16 +147,29 @@ absl::StatusOr<BlockingLock> BlockingClient::Acquire(const Names& names, Acquire
   std::optional<std::stop_callback<decltype(emit)>> on_cancel;
   auto lock = thread_->Await<absl::StatusOr<Lock>>([&](auto handler) {
     if (signal == nullptr) {
-      client_->Acquire(names, options, std::move(handler));
+      start(std::move(handler));
       return;
     }
-    client_->Acquire(names, options, asio::bind_cancellation_slot(signal->slot(), handler));
+    start(asio::bind_cancellation_slot(signal->slot(), handler));
     on_cancel.emplace(cancel, emit);
   });
   if (!lock.ok()) return lock.status();
   Recheck(lock);  // Turns the lock into an error if it has expired before this thread woke up.
   if (!lock.ok()) return lock.status();
   return BlockingLock(thread_, *std::move(lock));
+}
+
+absl::StatusOr<BlockingLock> BlockingClient::Acquire(const Names& names, AcquireOptions options,
+                                                     std::stop_token cancel) const {
+  return AwaitLock(cancel,
+                   [&](auto handler) { client_->Acquire(names, options, std::move(handler)); });
+}
+
+absl::StatusOr<BlockingLock> BlockingClient::TakeOver(const Names& names, std::string_view token,
+                                                      AcquireOptions options,
+                                                      const std::stop_token& cancel) const {
+  return AwaitLock(
+      cancel, [&](auto handler) { client_->TakeOver(names, token, options, std::move(handler)); });
 }
 
 absl::StatusOr<BlockingLock> BlockingClient::Attach(const Names& names,

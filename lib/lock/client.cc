@@ -168,6 +168,27 @@ void Client::StartAcquire(std::uint64_t call_id, Names&& names, const AcquireOpt
   detail::LockState::Acquire(std::move(lock), call_id, options);
 }
 
+void Client::StartTakeOver(std::uint64_t call_id, Names&& names, std::string_view token,
+                           const AcquireOptions& requested,
+                           detail::Completion<absl::StatusOr<Lock>> done) const {
+  AcquireOptions options = requested;
+  options.ttl = detail::TtlWithin(requested.ttl, requested.max_hold);
+  const ClientOptions& client = state().options();
+  absl::Status status = core::CheckNames(names.list());
+  status.Update(core::CheckToken(token));
+  status.Update(core::CheckTakeOver(options, client.max_ttl, client.setting_style));
+  status.Update(state().CheckWritable());
+  const absl::StatusOr<int> group = status.ok() ? state().GroupOf(names.list()) : status;
+  if (!group.ok()) {
+    done(group.status());
+    return;
+  }
+  auto lock =
+      std::make_shared<detail::LockState>(state(), *group, std::move(names), std::move(done));
+  lock->SetToken(token, *core::ShareOfToken(token));
+  detail::LockState::TakeOver(std::move(lock), call_id, options);
+}
+
 void Client::StartResize(std::string name, int max_holders,
                          detail::Completion<absl::Status> done) const {
   absl::Status status = core::CheckName(name);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "holdfast/script.h"
 #include "lock/connector.h"
 #include "lock/core/failure.h"
 #include "lock/core/limits.h"
@@ -12,6 +13,16 @@
 
 namespace holdfast {
 namespace detail {
+namespace {
+
+// Returns the name of the lock that a worker holds while it uses the lock with this token (T1).
+// Others can list that name, so it has a hash in place of the secret.
+std::string TakeoverLockName(std::string_view token) {
+  const Script hashed("takeover:" + std::string(token.substr(0, core::kNonceDigits)));
+  return "holdfast:takeover:" + hashed.sha1();
+}
+
+}  // namespace
 
 LockState::LockState(ClientState& client, int group, Names&& names,
                      Completion<absl::StatusOr<Lock>>&& done)
@@ -44,6 +55,7 @@ absl::Status LockState::BecomeReader() {
   };
   if (slot_ != 0) return refuse("a permit cannot be downgraded: only an exclusive lock can");
   if (is_job_lock_) return refuse("the lock of a job cannot be downgraded");
+  if (core::IsTokenOfKeptLock(token())) return refuse("a lock with keep_for cannot be downgraded");
   if (!is_confirmed_) return refuse("extend an attached lock before you downgrade it");
   is_reader_or_permit_ = true;
   return absl::OkStatus();
@@ -61,16 +73,25 @@ void LockState::BindToLease(const std::shared_ptr<LockState>& lock, core::Engine
 }
 
 void LockState::Acquire(std::shared_ptr<LockState> lock, std::uint64_t call_id,
-                        const AcquireOptions& options) noexcept {
+                        const AcquireOptions& options) {
   LockState& state = *lock;
   state.is_job_lock_ = options.firing.has_value();
-  state.queued_call_ = AcquireCall{std::move(lock), call_id, options};
+  if (!options.owner.empty()) state.owner_ = std::make_unique<const std::string>(options.owner);
+  AcquireCall& call =
+      state.queued_call_.emplace<AcquireCall>(AcquireCall{std::move(lock), call_id, options});
+  if (state.owner_ != nullptr) call.options.owner = *state.owner_;
   state.client_.Run(state);
 }
 
-void LockState::Release(Lock::Parts lock, Completion<absl::Status>&& done) noexcept {
+void LockState::TakeOver(std::shared_ptr<LockState> lock, std::uint64_t call_id,
+                         const AcquireOptions& options) {
+  lock->is_taken_over_ = true;
+  Acquire(std::move(lock), call_id, options);
+}
+
+void LockState::Release(Lock::Parts lock, LockEnd end, Completion<absl::Status>&& done) noexcept {
   LockState& state = *lock.state;
-  state.queued_call_ = ReleaseCall{std::move(lock), std::move(done)};
+  state.queued_call_ = ReleaseCall{std::move(lock), end, std::move(done)};
   state.client_.Run(state);
 }
 
@@ -97,18 +118,38 @@ void LockState::Run(AcquireCall& call) {
     lock.OnAcquired(std::move(self), engine, id);
   };
   client_.group(group_).Enter([&](core::Engine& engine, core::TimePoint now) {
-    engine.Acquire(call.call_id, names(), call.options, std::move(done), now);
+    if (is_taken_over_) {
+      core::TakeoverRequest request = {.names = names(),
+                                       .token = std::string(token()),
+                                       .takeover_lock_name = TakeoverLockName(token()),
+                                       .options = call.options};
+      engine.TakeOver(call.call_id, std::move(request), std::move(done), now);
+    } else {
+      engine.Acquire(call.call_id, names(), call.options, std::move(done), now);
+    }
   });
 }
 
 void LockState::Run(ReleaseCall& call) {
   const Lock::Parts keep_alive = std::move(call.lock);
   client_.group(group_).Enter([&](core::Engine& engine, core::TimePoint now) {
-    if (was_job_not_run_) engine.WithdrawRunAtRelease(id_);
-    if (outcome_ != nullptr) engine.SetHowEnded(id_, std::move(*outcome_));
-    engine.Release(id_, std::move(call.done), now);
+    EndInEngine(engine, call.end, std::move(call.done), now);
     OnLost();
   });
+}
+
+void LockState::EndInEngine(core::Engine& engine, LockEnd end, Completion<absl::Status> done,
+                            core::TimePoint now) {
+  if (is_unused_) engine.WithdrawRunAtRelease(id_);
+  if (outcome_ != nullptr) engine.SetHowEnded(id_, std::move(*outcome_));
+  if (end == LockEnd::kFinish && !is_unused_) {
+    engine.Finish(id_, std::move(done), now);
+  } else if (end == LockEnd::kFinish && is_taken_over_) {
+    engine.Forget(id_, now);
+    if (done) done(absl::OkStatus());
+  } else {
+    engine.Release(id_, std::move(done), now);
+  }
 }
 
 void LockState::Run(DetachCall& call) {
@@ -136,8 +177,9 @@ void LockState::OnAcquired(std::shared_ptr<LockState>&& self, core::Engine& engi
   std::shared_ptr<ClientHandle> client = client_.handle();
   if (client == nullptr) {
     // The last Client was destroyed during the acquisition, so the lock is given back unused.
-    engine.WithdrawRunAtRelease(*id);
-    engine.Release(*id, nullptr, net::Now());
+    id_ = *id;
+    NotRun();
+    EndInEngine(engine, LockEnd::kFinish, nullptr, net::Now());
     auto done = std::exchange(on_acquired_, nullptr);
     done(absl::CancelledError("the client was closed"));
     return;
@@ -189,7 +231,7 @@ void Lock::ReleaseInBackground(const Parts& lock) noexcept {
   if (!lock.state->client().CheckProcess().ok()) return;
   const bool is_first_to_give_up = lock.state->GiveUp();
   if (!is_first_to_give_up) return;
-  detail::LockState::Release(lock, std::move(lock.state->on_released()));
+  detail::LockState::Release(lock, detail::LockEnd::kFinish, std::move(lock.state->on_released()));
 }
 
 const std::string& Lock::name() const { return parts_.state->name(); }
@@ -199,6 +241,7 @@ std::span<const std::uint64_t> Lock::fences() const { return parts_.state->fence
 int Lock::slot() const { return parts_.state->slot(); }
 bool Lock::may_repeat() const { return parts_.state->may_repeat(); }
 bool Lock::shared() const { return parts_.state->shared(); }
+bool Lock::kept() const { return core::IsTokenOfKeptLock(token()); }
 std::string_view Lock::token() const { return parts_.state->token(); }
 
 // A forked child would never be notified of a loss. So there, valid_for() and lost() report the
@@ -276,7 +319,7 @@ void Lock::StartDowngrade(Parts lock, detail::Completion<absl::Status> done) {
       });
 }
 
-void Lock::StartRelease(Parts lock, detail::Completion<absl::Status> done) {
+void Lock::StartEnd(Parts lock, detail::LockEnd end, detail::Completion<absl::Status> done) {
   detail::LockState& state = *lock.state;
   absl::Status status = state.client().CheckProcess();
   if (!status.ok()) {
@@ -288,7 +331,7 @@ void Lock::StartRelease(Parts lock, detail::Completion<absl::Status> done) {
     done(LostFailure(state.name(), "it was released or detached before"));
     return;
   }
-  detail::LockState::Release(std::move(lock), std::move(done));
+  detail::LockState::Release(std::move(lock), end, std::move(done));
 }
 
 // The wait keeps the LockState alive, but does not keep the client from shutting down.

@@ -69,21 +69,23 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   // Starts to acquire the lock. The result goes to the `done` that the constructor was given. The
   // call does not keep the client alive: it is cancelled when the client shuts down.
   static void Acquire(std::shared_ptr<LockState> lock, std::uint64_t call_id,
-                      const AcquireOptions& options) noexcept;
+                      const AcquireOptions& options);
+  // As Acquire(), but takes over the lock whose token has been set.
+  static void TakeOver(std::shared_ptr<LockState> lock, std::uint64_t call_id,
+                       const AcquireOptions& options);
 
   // Records that the holder gives up the lock. Returns true only for the first caller, which must
   // then call Release() or Detach().
   bool GiveUp() { return term_.GiveUp(); }
   bool ended() const { return term_.is_given_up(); }
   // Queues the release on the strand. `done` may be null.
-  static void Release(Lock::Parts lock, Completion<absl::Status>&& done) noexcept;
+  static void Release(Lock::Parts lock, LockEnd end, Completion<absl::Status>&& done) noexcept;
   static void Detach(Lock::Parts lock) noexcept;
   // The callback for the result of the release that ~Lock() starts. It is null unless somebody
   // waits for that release.
   Completion<absl::Status>& on_released() { return on_released_; }
 
-  // Records that the job under this lock did not start, so that another client may run it.
-  void NotRun() { was_job_not_run_ = true; }
+  void NotRun() { is_unused_ = true; }  // See Lock::NotRun().
   // Records how the job under this lock ended. The release stores that on the nodes.
   void SetOutcome(std::string how) { outcome_ = std::make_unique<std::string>(std::move(how)); }
 
@@ -109,6 +111,7 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   };
   struct ReleaseCall {
     Lock::Parts lock;
+    LockEnd end;
     Completion<absl::Status> done;
   };
   struct DetachCall {
@@ -120,6 +123,9 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   void Run(ReleaseCall& call);
   void Run(DetachCall& call);
   void Drop() noexcept override;
+  // Ends the lock in the engine, as Lock::Release() or Lock::Finish() does.
+  void EndInEngine(core::Engine& engine, LockEnd end, Completion<absl::Status> done,
+                   core::TimePoint now);
   void OnAcquired(std::shared_ptr<LockState>&& self, core::Engine& engine,
                   const absl::StatusOr<core::LeaseId>& id);
 
@@ -137,10 +143,12 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   // Whether a quorum has confirmed the lock. False for an attached lock until its first extension.
   std::atomic<bool> is_confirmed_ = false;
   bool is_job_lock_ = false;
+  bool is_taken_over_ = false;
+  std::unique_ptr<const std::string> owner_;  // The text of AcquireOptions::owner, or null.
   int slot_ = 0;
   bool may_repeat_ = false;
   absl::InlinedVector<std::uint64_t, 1> fences_;
-  std::atomic<bool> was_job_not_run_ = false;
+  std::atomic<bool> is_unused_ = false;
   std::unique_ptr<std::string> outcome_;  // Null unless SetOutcome() was called.
   LeaseTerm term_;
   Completion<absl::StatusOr<Lock>> on_acquired_;  // Null once the acquisition has ended.

@@ -112,7 +112,8 @@ AcquireOptions ToAcquire(const Limits& limits) {
           .auto_extend = true,
           .max_hold = limits.max_hold,
           .shared = limits.shared,
-          .max_holders = limits.max_holders};
+          .max_holders = limits.max_holders,
+          .keep_for = limits.keep_for};
 }
 
 }  // namespace holdfast::detail

@@ -46,6 +46,8 @@ struct AtomizeLimits {
   // release's result goes to `Observer::OnReleased` and `Stats::release_failed`.
   // See docs/guarantees.md, Background release.
   bool release_in_background = false;
+  // As in AcquireOptions. With `wait = 0ms`, the function runs at most once in this time.
+  std::chrono::milliseconds keep_for{0};
 };
 static_assert(std::is_trivially_destructible_v<AtomizeLimits>);
 
@@ -65,6 +67,7 @@ struct AtomizeOptions {
   bool shared = false;
   int max_holders = 0;
   bool release_in_background = false;
+  std::chrono::milliseconds keep_for{0};
 };
 
 // The result of Atomize. Copies are cheap and share the function.

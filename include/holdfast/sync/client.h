@@ -38,13 +38,13 @@ class Lock;
 
 namespace detail {
 class IoThread;
-// Returns the result of Release. With `in_background`, a lock that is still valid is left to its
+// Returns the result of Finish. With `in_background`, a lock that is still valid is left to its
 // destructor instead, which must follow. So is any lock if there is no memory to wait.
 absl::Status Finish(BlockingLock& lock, bool in_background) noexcept;
 }  // namespace detail
 
 // `Lock` for threads that block. holdfast/lock.h describes the members. The differences are:
-//   - Extend, Downgrade and Release block, for up to the client's command timeout.
+//   - Extend, Downgrade, Release and Finish block, for up to the client's command timeout.
 //   - In a callback of the client, such as one of `lost()`, these calls fail at once with
 //     kFailedPrecondition, and do nothing.
 //   - If no BlockingClient is left, the destructor of the last lock waits (see BlockingClient).
@@ -61,6 +61,7 @@ class BlockingLock {
   int slot() const;
   bool may_repeat() const;
   bool shared() const;
+  bool kept() const;
   std::string_view token() const;
   std::chrono::nanoseconds valid_for() const;
   std::stop_token lost() const;
@@ -68,6 +69,7 @@ class BlockingLock {
   absl::Status Extend(std::chrono::milliseconds ttl);
   absl::Status Downgrade();
   absl::Status Release();
+  absl::Status Finish();
   void NotRun() noexcept;
   void SetOutcome(std::string_view how);
   std::string Detach();
@@ -116,6 +118,10 @@ class BlockingClient {
   //   been acquired by then. Example: `client.Acquire("a", {}, stop)`.
   absl::StatusOr<BlockingLock> Acquire(const Names& names, AcquireOptions options = {},
                                        std::stop_token cancel = {}) const;
+  // As `Client::TakeOver`, and cancelled like Acquire.
+  absl::StatusOr<BlockingLock> TakeOver(const Names& names, std::string_view token,
+                                        AcquireOptions options = {},
+                                        const std::stop_token& cancel = {}) const;
 
   // These functions are described in `Client`.
   absl::StatusOr<BlockingLock> Attach(const Names& names, std::string_view token) const;
@@ -146,6 +152,10 @@ class BlockingClient {
 
   BlockingClient(std::shared_ptr<detail::IoThread> thread, std::shared_ptr<const Client> client)
       : thread_(std::move(thread)), client_(std::move(client)) {}
+
+  // Calls `start(handler)`, and waits for the lock that the handler gets.
+  template <class Start>
+  absl::StatusOr<BlockingLock> AwaitLock(const std::stop_token& cancel, Start start) const;
 
   std::shared_ptr<detail::IoThread> thread_;  // Declared first, so that it outlives client_.
   std::shared_ptr<const Client> client_;

@@ -7,6 +7,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "absl/hash/hash.h"
+#include "lock/core/limits.h"
 #include "lock/core/share.h"
 
 namespace holdfast::admin {
@@ -223,6 +224,10 @@ LockVerdict DecideHolder(std::string name, std::span<const LockKey> keys, int qu
     if (claim[0]->kind == LockKey::Kind::kForeign) lock.state = LockVerdict::State::kForeign;
     if (claim[0]->is_shared()) DecideShared(claim, {keys, quorum}, lock);
     lock.remaining = NthLargest(claim, quorum, &LockKey::ttl)->ttl;
+    if (core::IsTokenOfKeptLock(claim[0]->holder.nonce) && lock.remaining != kNoExpiry) {
+      const auto now = std::chrono::system_clock::now();
+      lock.kept_until = std::chrono::floor<std::chrono::milliseconds>(now) + *lock.remaining;
+    }
   }
   if (lock.state == LockVerdict::State::kUnknown) DecideUnheld(keys, quorum, lock);
   if (lock.remaining == kNoExpiry) lock.remaining.reset();

@@ -19,7 +19,7 @@ namespace {
 
 bool IsControl(char c) { return static_cast<unsigned char>(c) < ' ' || c == '\x7f'; }
 
-absl::Status CheckText(const std::string& what, const std::string& text, std::size_t limit) {
+absl::Status CheckText(const std::string& what, std::string_view text, std::size_t limit) {
   if (text.size() > limit) {
     return InvalidArgument(what + " of " + std::to_string(text.size()) + " bytes; at most " +
                            std::to_string(limit) + " are allowed");
@@ -51,6 +51,17 @@ absl::Status CheckSharedLockOptions(const AcquireOptions& options) {
         "shared admits any number of readers, and max_holders a limited number: choose one");
   }
   return options.shared ? absl::OkStatus() : CheckPermits(options.max_holders);
+}
+
+absl::Status CheckKeepFor(const AcquireOptions& options, SettingStyle style) {
+  const std::string name = kKeepForSetting.ForStyle(style);
+  if (options.firing) {
+    return InvalidArgument(name + " is not for jobs, whose run records already prevent a repeat");
+  }
+  if (options.shared || options.max_holders != 0) {
+    return InvalidArgument(name + " is for exclusive locks, not for readers or permits");
+  }
+  return CheckRange(name, options.keep_for, kMinTtl, kMaxKeepFor);
 }
 
 // Checks the options for a single Redis Cluster. `seats` is the number of hash slots that vote on a
@@ -168,11 +179,13 @@ absl::Status CheckToken(std::string_view token) {
 absl::Status CheckTtl(milliseconds ttl, milliseconds max_ttl, SettingStyle style) {
   const absl::Status status = CheckRange("ttl", ttl, kMinTtl, max_ttl);
   if (status.ok() || ttl < kMinTtl) return status;
-  return InvalidArgument(std::string(status.message()) + ": set a shorter " +
-                         (style == SettingStyle::kFlags ? "--ttl" : "ttl") +
-                         ", even for a long job, since " + kAutoExtendSetting.ForStyle(style) +
-                         " keeps the lock until it is released; else give all clients a larger " +
-                         kMaxTtlSetting.ForStyle(style));
+  return InvalidArgument(
+      std::string(status.message()) + ": set a shorter " +
+      (style == SettingStyle::kFlags ? "--ttl" : "ttl") + ", even for a long job, since " +
+      kAutoExtendSetting.ForStyle(style) +
+      " keeps the lock until it is released; for a lock that outlives its process, add " +
+      kKeepForSetting.ForStyle(style) + "; else give all clients a larger " +
+      kMaxTtlSetting.ForStyle(style));
 }
 
 absl::Status CheckPermits(int max_holders) {
@@ -203,7 +216,26 @@ absl::Status CheckAcquire(const AcquireOptions& options, milliseconds max_ttl, S
   if (options.firing) {
     RETURN_IF_ERROR(CheckScheduledRun(*options.firing));
   }
+  if (options.keep_for.count() != 0) {
+    RETURN_IF_ERROR(CheckKeepFor(options, style));
+  }
+  if (!options.owner.empty()) {
+    RETURN_IF_ERROR(CheckText("owner", options.owner, kMaxOwnerBytes));
+  }
   return CheckMaxHold(options);
+}
+
+absl::Status CheckTakeOver(const AcquireOptions& options, milliseconds max_ttl,
+                           SettingStyle style) {
+  if (options.keep_for.count() != 0) {
+    return InvalidArgument(
+        kKeepForSetting.ForStyle(style) +
+        " is for a new lock: a lock that is taken over has its kept time already");
+  }
+  if (options.shared || options.max_holders != 0 || options.firing) {
+    return InvalidArgument("the token says what kind of lock it is, so give no mode and no job");
+  }
+  return CheckAcquire(options, max_ttl, style);
 }
 
 absl::Status ApplyUrlQuerySettings(ClientOptions& options) {

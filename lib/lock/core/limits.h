@@ -24,6 +24,11 @@ inline constexpr std::size_t kMaxOutcomeBytes = 64;  // Limits the text on how a
 inline constexpr std::size_t kNonceDigits = 32;      // The length of an attempt's random ID.
 inline constexpr milliseconds kMinTtl = detail::kShortestTtl;
 
+// The nonce of a lock with `keep_for` begins with these digits, so that anybody who sees the lock
+// or its release token knows that it is kept (K2). The scripts know them too.
+inline constexpr std::string_view kKeptNonceMark = "e71c4e97";
+inline bool IsTokenOfKeptLock(std::string_view token) { return token.starts_with(kKeptNonceMark); }
+
 // Returns the outcome of a job as nodes can store it: truncated, and with spaces instead of colons
 // and control characters.
 std::string StorableOutcome(std::string_view how);
@@ -38,6 +43,8 @@ absl::Status CheckPermits(int max_holders);
 absl::Status CheckMaxHold(const AcquireOptions& options);
 absl::Status CheckAcquire(const AcquireOptions& options, milliseconds max_ttl,
                           SettingStyle style = SettingStyle::kMembers);
+// Checks the options with which a lock is taken over by its release token.
+absl::Status CheckTakeOver(const AcquireOptions& options, milliseconds max_ttl, SettingStyle style);
 // Checks all options except the URLs, which are checked when they are parsed.
 absl::Status CheckClient(const ClientOptions& options);
 

@@ -42,6 +42,17 @@ bool LacksAnswers(Failure::Kind kind) {
   return kind == Failure::Kind::kNoQuorum || kind == Failure::Kind::kUndecided;
 }
 
+// Returns what a call must do next, whose granted lock a quorum must change in `round`. `summary`
+// describes a failure.
+NextAction DecideChangeOfNewLock(const Round& round, const char* summary) {
+  const Verdict verdict = round.votes.verdict();
+  if (verdict == Verdict::kUndecided) return {};
+  if (verdict == Verdict::kWon) return {NextAction::Step::kProceed};
+  // The caller has never had the lock, so it has not lost it.
+  const Failure::Kind kind = FailureKindOf(round.votes);
+  return NextAction::Fail(kind == Failure::Kind::kLost ? Failure::Kind::kUndecided : kind, summary);
+}
+
 // Stores the failure and the votes of an attempt in `call`. If the call gives up, its error is
 // built from them.
 void SaveFailure(Acquisition& call, Round& round, const NextAction& failure) {
@@ -70,11 +81,13 @@ Acquirer::Acquirer(Engine& engine, Context& context, EventReporter& report, Node
       queue_(queue) {}
 
 void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names,
-                       const AcquireOptions& options, AcquireDone done, TimePoint now) {
+                       const AcquireOptions& options, AcquireDone done, TimePoint now,
+                       LockPurpose purpose) {
   const AcquisitionNumber number = pool_.Take();
   Acquisition& call = pool_[number];
   call.number = number;
   static_cast<AcquireProgress&>(call) = {};
+  call.purpose = purpose;
   call.call_id = call_id;
   call.done = std::move(done);
   call.names = names;
@@ -111,7 +124,7 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
     return;  // Throttle has set the call's timer.
   }
   ++call.attempts;
-  ++context_.counters.attempts;
+  if (IsReported(call)) ++context_.counters.attempts;
   // If the attempt may be sent on a new connection, its nonce needs fresh random bytes. Processes
   // that were restored from one VM snapshot would all have the same buffered ones (rule 11).
   if (!nodes_.startup_gate().is_open() || nodes_.reconnecting().any()) {
@@ -120,7 +133,8 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   // A call waits in the queue of one name at a time.
   const auto names = will_queue ? call.names.subspan(call.waiting.name_index, 1) : call.names;
   const RequestKind kind = will_queue ? RequestKind::kWait : RequestKind::kAcquire;
-  Lease& lease = leases_.New(names, options.ttl);
+  Lease& lease = leases_.New(names, options.ttl, /*has_keep_for=*/options.keep_for.count() > 0);
+  lease.takeover.is_takeover_lock = call.purpose == LockPurpose::kTakeover;
   Round& round = rounds_.New(kind, lease, call.deadline);
   round.proposed_fence = nodes_.ProposeFenceForAttempt(now);
   SetStage(call, will_queue ? Stage::kQueued : Stage::kAskingWithoutQueue, &round);
@@ -176,7 +190,15 @@ NextAction Acquirer::DecideStage(Acquisition& call, TimePoint now) {
     return queue_.Decide(call, now);
   }
   if (call.stage == Stage::kFinalisingFence) return DecideFenceRound(round);
+  if (call.stage == Stage::kSettingOwner) {
+    return DecideChangeOfNewLock(round, "too few servers stored its owner");
+  }
   if (call.stage == Stage::kRecordingRun) return RunRecords::DecideRunRecord(round);
+  if (call.stage == Stage::kKeeping) {
+    return DecideChangeOfNewLock(round,
+                                 "too few servers confirmed that they keep it, so it is released; "
+                                 "if they miss that too, and it stays taken, break it");
+  }
   // A node has refused the attempt while this client's own release of the name was still under way
   // there. A new attempt reaches the node after that release, so it can start at once (rule 16).
   if (round.lease().on_nodes.has_overtaken_release && now < call.deadline) {
@@ -244,8 +266,8 @@ void Acquirer::CarryOutStep(Acquisition& call, const NextAction& next, TimePoint
   }
 }
 
-// Most calls are complete once a quorum has granted the lock. The others still pass through
-// kFinalisingFence, kRecordingRun, or both in this order.
+// Most calls are complete once a quorum has granted the lock. The others still pass through some of
+// the later stages, in the order of Stage.
 void Acquirer::ProceedAfterStage(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   if (call.stage == Stage::kAskingWithoutQueue || call.stage == Stage::kQueued) {
@@ -259,10 +281,25 @@ void Acquirer::ProceedAfterStage(Acquisition& call, TimePoint now) {
       ++context_.counters.final_in_one_round_trip;
     }
   }
-  const bool must_record_run = call.stage != Stage::kRecordingRun && call.options->firing;
-  if (must_record_run) {
-    Round& record = run_records_.NewRunRecordRound(call, NextRoundDeadline(round));
+  StartRemainingStage(call, now);
+}
+
+void Acquirer::StartRemainingStage(Acquisition& call, TimePoint now) {
+  const AcquireOptions& options = *call.options;
+  const Round& last = *call.round;
+  Lease& lease = last.lease();
+  if (call.stage < Stage::kSettingOwner && !options.owner.empty()) {
+    // The grant names the client's owner, because a handover knows no other.
+    lease.owner = options.owner;
+    Round& round = rounds_.New(RequestKind::kSetOwner, lease, NextRoundDeadline(last));
+    StartStage(call, Stage::kSettingOwner, round, now);
+  } else if (call.stage < Stage::kRecordingRun && options.firing) {
+    Round& record = run_records_.NewRunRecordRound(call, NextRoundDeadline(last));
     StartStage(call, Stage::kRecordingRun, record, now);
+  } else if (call.stage < Stage::kKeeping && options.keep_for.count() > 0) {
+    Round& round = rounds_.New(RequestKind::kKeep, lease, NextRoundDeadline(last));
+    round.ttl = options.keep_for;
+    StartStage(call, Stage::kKeeping, round, now);
   } else {
     CompleteWithLock(call, now);
   }
@@ -305,6 +342,7 @@ void Acquirer::CompleteWithLock(Acquisition& call, TimePoint now) {
   const LeaseId id = leases_.MarkAcquired(lease);
   lease.queue.may_pause_queue = options.gives_way;
   lease.queue.wanted_since = call.started_at;
+  if (options.keep_for.count() > 0) lease.kept_until = now + options.keep_for;
   const bool keeps_lock = !options.firing || options.firing->overlap != Overlap::kAllow;
   if (options.auto_extend && keeps_lock) extensions_.StartAutoExtend(lease, options.max_hold, now);
   rounds_.End(*call.round);
@@ -367,6 +405,7 @@ void Acquirer::RepeatAttempt(Acquisition& call, TimePoint start_at, TimePoint no
 void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoint now) {
   Round& round = *call.round;
   const bool has_waited_in_queue = call.stage == Stage::kQueued && !LacksAnswers(failure.kind);
+  const bool may_stay_kept = call.stage == Stage::kKeeping;
   // If the client's Pub/Sub subscriptions became ready during this attempt, the call can queue at
   // once. WakeWaiters() has skipped it, because its attempt was under way.
   const bool can_queue_now = call.stage == Stage::kAskingWithoutQueue &&
@@ -382,7 +421,8 @@ void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoi
 
   // If the end of the wait cut this attempt short, the previous attempt has the more useful error.
   const bool is_time_over = now >= call.deadline;
-  const bool is_informative = !is_time_over || has_waited_in_queue || failure.is_final;
+  const bool is_informative =
+      !is_time_over || has_waited_in_queue || may_stay_kept || failure.is_final;
   if (is_informative || call.attempts == 1) SaveFailure(call, round, failure);
 
   const bool may_retry = !is_time_over && !failure.is_final;
@@ -392,7 +432,7 @@ void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoi
   }
   if (can_queue_now) context_.SetTimer(Timer::kAcquisition, call.number, now);
   if (event_reporter_.has_observer()) {
-    event_reporter_.OnAttemptFailed(call.names, LastFailureOf(call));
+    event_reporter_.OnAttemptFailed(call, LastFailureOf(call));
   }
 }
 

@@ -32,7 +32,8 @@ class Acquirer {
 
   // These implement the functions of the same names in engine.h.
   void Acquire(std::uint64_t call_id, std::span<const std::string> names,
-               const AcquireOptions& options, AcquireDone done, TimePoint now);
+               const AcquireOptions& options, AcquireDone done, TimePoint now,
+               LockPurpose purpose = LockPurpose::kCaller);
   void Cancel(std::uint64_t call_id, TimePoint now);
   void CancelAll(TimePoint now);  // Also cancels the calls that are made later.
   // Fails all calls with `status`, after an exception has left the engine unusable.
@@ -66,6 +67,9 @@ class Acquirer {
   void CarryOutStep(Acquisition& call, const NextAction& next, TimePoint now);
   // After a stage has succeeded, starts the next one or gives the lock to the caller.
   void ProceedAfterStage(Acquisition& call, TimePoint now);
+  // Starts the first of the stages after the fencing token that the call still needs, or gives the
+  // lock to the caller.
+  void StartRemainingStage(Acquisition& call, TimePoint now);
   // Returns a round that raises the counters of the nodes in `grants` to the fencing token.
   Round& NewFenceRound(const Round& grants);
   // Returns the deadline of the round that follows `last` in the same attempt.

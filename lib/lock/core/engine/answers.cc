@@ -199,6 +199,13 @@ Answer ParseExtend(const Round&, ReplyView reply) {
   return ParseRefusal(reply);
 }
 
+Answer ParseChangeOfNewLock(const Round&, ReplyView reply) {
+  const std::string_view word = reply.text();
+  if (word == "EXTENDED" || word == "OK") return answer::PlainVote{Vote::kGranted};
+  if (word == "ABSENT" || word == "FOREIGN") return answer::PlainVote{Vote::kAbsent};
+  return ParseRefusal(reply);
+}
+
 Answer ParseRelease(const Round&, ReplyView reply) {
   const std::int64_t code = reply.integer();
   if (code == kDeleted) return answer::Confirmation{.had_lock = true};
@@ -208,6 +215,8 @@ Answer ParseRelease(const Round&, ReplyView reply) {
   const std::string_view text = reply.text();
   if (text == "ABSENT" || text == "FOREIGN") return answer::Confirmation{.had_lock = false};
   if (text == "REVOKED") return answer::Confirmation{.had_lock = false, .is_revoked = true};
+  if (text == "LATE")
+    return answer::PlainVote{Vote::kLate, "it got the request after its deadline"};
   const bool is_notification = text.find(':') == kNonceDigits;
   if (is_notification) return answer::Confirmation{.had_lock = true, .notification = text};
   return kUnparsableReply;

@@ -92,6 +92,8 @@ using Answer = std::variant<answer::PlainVote, answer::MayNotVote, answer::Late,
 Answer ParseAcquire(const Round& round, ReplyView reply);
 // For a request that raises the node's fencing counters to the holder's fencing token.
 Answer ParseFinalise(const Round& round, ReplyView reply);
+// For a request that keeps a newly granted lock, or sets its owner. It adds no validity.
+Answer ParseChangeOfNewLock(const Round& round, ReplyView reply);
 // For a request that checks or records whether a job's scheduled run has been started.
 Answer ParseRun(const Round& round, ReplyView reply);
 // For a request that changes a semaphore's number of permits.

@@ -129,7 +129,48 @@ void Engine::Decide(Round& round, TimePoint now) {
 }
 
 void Engine::DecidePendingRounds(TimePoint now) {
-  while (Round* const round = rounds_.NextToDecide()) Decide(*round, now);
+  while (true) {
+    while (Round* const round = rounds_.NextToDecide()) Decide(*round, now);
+    if (!takeovers_.has_pending()) return;
+    takeovers_.Advance(now);
+  }
+}
+
+void Engine::Cancel(std::uint64_t call_id, TimePoint now) {
+  takeovers_.Cancel(call_id);
+  acquirer_.Cancel(call_id, now);
+}
+
+void Engine::Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint now) {
+  if (takeovers_.Has(id)) {
+    takeovers_.Extend(id, ttl, std::move(done), now);
+  } else {
+    extensions_.Extend(id, ttl, std::move(done), now);
+  }
+}
+
+void Engine::Release(LeaseId id, StatusDone done, TimePoint now) {
+  if (takeovers_.Has(id)) {
+    takeovers_.Release(id, std::move(done), now);
+  } else {
+    releases_.Release(id, std::move(done), now);
+  }
+}
+
+void Engine::Finish(LeaseId id, StatusDone done, TimePoint now) {
+  if (takeovers_.Has(id)) {
+    takeovers_.Release(id, std::move(done), now);
+  } else {
+    releases_.Finish(id, std::move(done), now);
+  }
+}
+
+void Engine::Forget(LeaseId id, TimePoint now) {
+  if (takeovers_.Has(id)) {
+    takeovers_.Forget(id, now);
+  } else {
+    releases_.Forget(id, now);
+  }
 }
 
 // Prefetches in two steps, because a round must be in the CPU cache before its pointers to the
@@ -251,7 +292,7 @@ void Engine::CancelAll(TimePoint now) {
 }
 
 bool Engine::is_in_use() const {
-  if (leases_.has_caller_with_lease()) return true;
+  if (leases_.has_caller_with_lease() || takeovers_.has_pending()) return true;
   bool has_active_round = false;
   rounds_.ForEachActive([&](const Round&) { has_active_round = true; });
   return has_active_round;
@@ -272,6 +313,7 @@ void Engine::Abandon() {
   rounds_.ForEachActive([&](Round& round) {
     if (round.done) round.done(closed);
   });
+  takeovers_.Abandon(closed);
   queries_.Abandon();
   nodes_.Abandon();
 }

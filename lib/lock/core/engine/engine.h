@@ -18,6 +18,7 @@
 #include "lock/core/engine/acquirer.h"
 #include "lock/core/engine/queries.h"
 #include "lock/core/engine/repairs.h"
+#include "lock/core/engine/takeovers.h"
 
 namespace holdfast::core {
 
@@ -75,7 +76,7 @@ class Engine {
 
   // Whether there are requests to send or rounds to decide, so SendPending() should follow soon.
   // Requests that collect until then can share a script call.
-  bool has_pending() const { return rounds_.has_pending(); }
+  bool has_pending() const { return rounds_.has_pending() || takeovers_.has_pending(); }
   void SendPending(TimePoint now);
 
   // Returns the node whose replies are expected to complete the quorums of the open requests, or
@@ -93,14 +94,18 @@ class Engine {
                const AcquireOptions& options, AcquireDone done, TimePoint now) {
     acquirer_.Acquire(call_id, names, options, std::move(done), now);
   }
-  void Cancel(std::uint64_t call_id, TimePoint now) { acquirer_.Cancel(call_id, now); }
-  // Takes over a lock by its release token. Sends nothing: the first extension verifies the lock.
+  // As Acquire(), but for a lock that is known by its release token. Only one caller at a time gets
+  // it. A call that fails leaves the lock as it is.
+  void TakeOver(std::uint64_t call_id, TakeoverRequest request, AcquireDone done, TimePoint now) {
+    takeovers_.TakeOver(call_id, std::move(request), std::move(done), now);
+  }
+  void Cancel(std::uint64_t call_id, TimePoint now);
+  // Refers to a lock by its release token, whoever else does. Sends nothing: the first extension
+  // verifies the lock.
   LeaseId Attach(std::span<const std::string> names, std::string_view token, TimePoint now) {
     return leases_.Attach(names, token, now);
   }
-  void Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint now) {
-    extensions_.Extend(id, ttl, std::move(done), now);
-  }
+  void Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint now);
   // Turns an exclusive lock into a read lock. It must not be the lock of a job. A lock that was
   // taken over by Attach() must have been extended before.
   void Downgrade(LeaseId id, StatusDone done, TimePoint now) {
@@ -111,16 +116,16 @@ class Engine {
     queries_.Resize(name, max_holders, std::move(done), now);
   }
   // Invalidates `id` and releases the lock, in the background if `done` is null.
-  void Release(LeaseId id, StatusDone done, TimePoint now) {
-    releases_.Release(id, std::move(done), now);
-  }
+  void Release(LeaseId id, StatusDone done, TimePoint now);
+  // As Release(), but a lock that this client has acquired with `keep_for` stays until that time.
+  void Finish(LeaseId id, StatusDone done, TimePoint now);
   // Notes that the lease's job did not start. Release() then also deletes the record of its run, so
   // that another client may run the job.
   void WithdrawRunAtRelease(LeaseId id) { run_records_.WithdrawRunAtRelease(id); }
   // Call this before Release() if the lease's job has run, so that the nodes record its outcome.
   void SetHowEnded(LeaseId id, std::string how) { run_records_.SetHowEnded(id, std::move(how)); }
   // Invalidates `id` without releasing the lock, whose keys are left to expire.
-  void Forget(LeaseId id, TimePoint now) { releases_.Forget(id, now); }
+  void Forget(LeaseId id, TimePoint now);
 
   // The release token of an exclusive lock. For a read lock or a permit, append TokenSuffix().
   std::string_view token(LeaseId id) const { return leases_.at(id.slot).nonce(); }
@@ -204,7 +209,8 @@ class Engine {
   // Lets the part that is responsible for `round`, such as Acquirer, act on its votes if the round
   // is still active. Then unpins the round, which may free it.
   void Decide(Round& round, TimePoint now);
-  // Calls Decide() for each round that Rounds::DecideLater() has listed.
+  // Calls Decide() for each round that Rounds::DecideLater() has listed, and advances the
+  // takeovers.
   void DecidePendingRounds(TimePoint now);
   // Handles a timer that has fired. `number` identifies its node, round, lease or acquisition.
   void DispatchTimer(Timer timer, std::uint32_t number, TimePoint now);
@@ -229,6 +235,7 @@ class Engine {
   Acquirer acquirer_{*this, context_, event_reporter_, nodes_, rounds_, leases_, extensions_,
                      releases_, run_records_, permits_, queue_};
   // clang-format on
+  Takeovers takeovers_{*this, leases_, extensions_, releases_, acquirer_};
 };
 
 }  // namespace holdfast::core

@@ -42,14 +42,15 @@ void Extensions::Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint
     return;
   }
   if (lease->is_unconfirmed()) leases_.SetLossMargin(*lease, ttl);
-  Round& round = NewRound(*lease, ttl, context_.Deadline(now));
+  Round& round = NewRound(*lease, ttl, context_.Deadline(now), now);
   round.done = std::move(done);
   rounds_.Start(round, now);
 }
 
-Round& Extensions::NewRound(Lease& lease, milliseconds ttl, TimePoint deadline) {
+Round& Extensions::NewRound(Lease& lease, milliseconds ttl, TimePoint deadline, TimePoint now) {
   Round& round = rounds_.New(RequestKind::kExtend, lease, deadline);
   round.ttl = ttl;
+  round.kept_time_left = lease.KeptTimeLeft(now);  // A node may have missed the request to keep it.
   round.notified_before = lease.queue.late_grants.arrived_from;
   ++lease.extension.pending_count;
   lease.extension.latest_round = &round;
@@ -103,7 +104,7 @@ void Extensions::OnAutoExtendTimer(Lease& lease, TimePoint now) {
     const bool is_last = ttl < lease.ttl();
     if (is_last && until <= lease.valid_until()) return;
   }
-  Round& round = NewRound(lease, ttl, context_.Deadline(now));
+  Round& round = NewRound(lease, ttl, context_.Deadline(now), now);
   round.is_automatic = true;
   rounds_.Start(round, now);
 }
@@ -144,7 +145,7 @@ void Extensions::Decide(Round& round, TimePoint now) {
       rounds_.NeedsReconnect(round, now) && !IsDowngrade(round) && now < round.deadline;
   const bool may_succeed_later = has_missed_nodes || awaits_reconnect;
   if (may_succeed_later && round.done && FailureKindOf(round.votes) != Failure::Kind::kLost) {
-    Round& again = NewRound(lease, round.ttl, round.deadline);
+    Round& again = NewRound(lease, round.ttl, round.deadline, now);
     again.done = std::move(round.done);
     --lease.extension.pending_count;
     rounds_.End(round);

@@ -40,7 +40,7 @@ class Extensions {
   void Cancel(Lease& lease, TimePoint now);
 
  private:
-  Round& NewRound(Lease& lease, milliseconds ttl, TimePoint deadline);
+  Round& NewRound(Lease& lease, milliseconds ttl, TimePoint deadline, TimePoint now);
   // Ends an extension and reports its result. After an automatic one, schedules the next.
   void Complete(Round& round, absl::Status status, TimePoint now);
 

@@ -16,8 +16,11 @@ namespace {
 // the holder removes that protection when it releases the lock (E7).
 constexpr std::string_view kNonceMark = "e71c";
 
-// Writes the mark, and then 14 random bytes as hexadecimal digits.
-void GenerateNonce(Randomness& randomness, std::array<char, kNonceDigits>& nonce) {
+static_assert(kKeptNonceMark.starts_with(kNonceMark));
+
+// Writes `mark`, and then random hexadecimal digits.
+void GenerateNonce(Randomness& randomness, std::string_view mark,
+                   std::array<char, kNonceDigits>& nonce) {
   constexpr char kDigits[] = "0123456789abcdef";
   std::array<std::uint8_t, (kNonceDigits - kNonceMark.size()) / 2> random;
   randomness.Fill(std::as_writable_bytes(std::span(random)));
@@ -27,11 +30,14 @@ void GenerateNonce(Randomness& randomness, std::array<char, kNonceDigits>& nonce
     nonce[next + 1] = kDigits[byte & 0x0F];
     next += 2;
   }
+  // The random digits must not spell the mark of a kept lock by chance.
+  if (IsTokenOfKeptLock({nonce.data(), nonce.size()})) nonce[kNonceMark.size()] = '0';
+  mark.copy(nonce.data(), mark.size());
 }
 
 }  // namespace
 
-Lease& Leases::New(std::span<const std::string> names, milliseconds ttl) {
+Lease& Leases::New(std::span<const std::string> names, milliseconds ttl, bool has_keep_for) {
   const LeaseNumber number = pool_.Take();
   Lease& lease = pool_[number];
   lease.number = number;
@@ -43,10 +49,13 @@ Lease& Leases::New(std::span<const std::string> names, milliseconds ttl) {
   lease.queue = {};
   lease.share = {};
   lease.job = nullptr;
+  lease.takeover = {};
+  lease.kept_until = kLongAgo;
+  lease.owner.clear();
   lease.state_ = {.ttl = ttl, .loss_margin = LossMargin(ttl)};
   ++lease.generation_;
   lease.validity_.Reset(context_.node_count());
-  GenerateNonce(context_.randomness, lease.nonce_);
+  GenerateNonce(context_.randomness, has_keep_for ? kKeptNonceMark : kNonceMark, lease.nonce_);
   return lease;
 }
 
@@ -57,7 +66,7 @@ Lease& Leases::NewFromToken(std::span<const std::string> names, std::string_view
   lease.share = ShareOfToken(token).value_or(Share());
   lease.state_.is_unconfirmed = true;
   lease.on_nodes.may_have_keys = context_.all_nodes();
-  lease.on_nodes.keys_expire_by = now + lease.ttl();
+  lease.on_nodes.keys_expire_by = now + (lease.has_keep_for() ? kMaxKeepFor : lease.ttl());
   return lease;
 }
 
@@ -71,6 +80,7 @@ LeaseId Leases::Attach(std::span<const std::string> names, std::string_view toke
   nodes_.OnEvidenceOfEarlierLocks();  // The token shows that the nodes have granted a lock before.
   Lease& lease = NewFromToken(names, token, now);
   lease.state_.is_attached_by_token = true;
+  lease.state_.tombstone_ttl = 2 * context_.options.admission.max_ttl;
   lease.releaser_id_ = context_.Random();
   lease.queue.may_pause_queue = true;
   EventReporter::OnAttached(lease, now);
@@ -82,8 +92,15 @@ LeaseId Leases::GiveToCaller(Lease& lease) {
   lease.state_.phase = Lease::Phase::kHeld;
   lease.state_.has_caller = true;
   ++caller_lease_count_;
-  ++context_.counters.held;
-  return {lease.number, lease.generation_};
+  if (IsReported(lease)) ++context_.counters.held;
+  return IdOf(lease);
+}
+
+void Leases::Pair(Lease& attached, Lease& takeover_lock, TimePoint now) {
+  attached.takeover.partner = &takeover_lock;
+  takeover_lock.takeover.partner = &attached;
+  attached.state_.ttl = takeover_lock.ttl();
+  UpdateValidity(attached, now);
 }
 
 void Leases::MarkRunningWithoutLock(Lease& lease, TimePoint until) {
@@ -93,7 +110,7 @@ void Leases::MarkRunningWithoutLock(Lease& lease, TimePoint until) {
 }
 
 void Leases::End(Lease& lease) {
-  if (lease.is_held()) --context_.counters.held;
+  if (lease.is_held() && IsReported(lease)) --context_.counters.held;
   lease.state_.phase = Lease::Phase::kEnded;
   lease.state_.observer = nullptr;
   context_.ClearTimer(Timer::kLeaseLoss, lease.number);
@@ -176,7 +193,9 @@ void Leases::RecordExtensionVote(Round& round, int node, bool has_lock, TimePoin
 
 void Leases::UpdateValidity(Lease& lease, TimePoint now) {
   if (!lease.is_held() || lease.runs_without_lock()) return;
-  const TimePoint until = lease.validity_.ValidUntil(context_.quorum());
+  TimePoint until = lease.validity_.ValidUntil(context_.quorum());
+  const SlotPtr<Lease> partner = lease.takeover.partner;
+  if (partner && !lease.takeover.is_takeover_lock) until = std::min(until, partner->valid_until());
   // A lease that was created from a release token has no validity until a quorum has confirmed it
   // in time.
   if (lease.is_unconfirmed() && (until == kLongAgo || now >= until - lease.state_.loss_margin)) {
@@ -190,6 +209,11 @@ void Leases::UpdateValidity(Lease& lease, TimePoint now) {
   lease.state_.is_unconfirmed = false;
   lease.state_.valid_until = until;
   OnValidityChanged(lease);
+  if (partner && lease.takeover.is_takeover_lock) {
+    // As in rule 6, a confirmation cannot save the attached lock after the end of its validity.
+    if (now >= partner->valid_until()) Expire(*partner);
+    UpdateValidity(*partner, now);
+  }
 }
 
 TimePoint Leases::LossReportTime(const Lease& lease) const {
@@ -256,11 +280,12 @@ void Leases::MarkLost(Lease& lease, TimePoint lost_at, const char* why) {
   if (!lease.is_held()) return;
   lease.state_.phase = Lease::Phase::kLost;
   context_.ClearTimer(Timer::kAutoExtend, lease.number);
-  --context_.counters.held;
+  if (IsReported(lease)) --context_.counters.held;
   LeaseObserver* const observer = std::exchange(lease.state_.observer, nullptr);
   if (observer != nullptr) observer->OnLost();  // This call may destroy the observer.
   EventReporter::RecordHoldTime(lease, lost_at);
   event_reporter_.OnLost(lease, why);
+  if (lease.takeover.partner) MarkLost(*lease.takeover.partner, lost_at, why);
 }
 
 void Leases::Abandon() {

@@ -55,13 +55,16 @@ class Leases {
       : context_(context), event_reporter_(report), nodes_(nodes) {}
 
   // Returns the record of a new attempt, with a new nonce. The caller must send a request for it.
-  Lease& New(std::span<const std::string> names, milliseconds ttl);
+  Lease& New(std::span<const std::string> names, milliseconds ttl, bool has_keep_for = false);
   // Returns a lease for a lock that is known only by its release token. It may be on any node.
   Lease& NewFromToken(std::span<const std::string> names, std::string_view token, TimePoint now);
   // Makes the lease of a successful attempt a held lock, and returns its ID for the caller.
   LeaseId MarkAcquired(Lease& lease);
   // Takes over a lock that was acquired elsewhere, given its release token, and returns its ID.
   LeaseId Attach(std::span<const std::string> names, std::string_view token, TimePoint now);
+  // From now on, the held lease `attached` has the ttl of `takeover_lock`, and is valid only while
+  // that is (T3).
+  void Pair(Lease& attached, Lease& takeover_lock, TimePoint now);
   // Notes that the job keeps running without its lock. The lease stays valid until `until`.
   void MarkRunningWithoutLock(Lease& lease, TimePoint until);
   // Notes that the lease is released, forgotten or failed, and stops its timers.
@@ -74,6 +77,7 @@ class Leases {
 
   // Returns the lease, or null if its caller has released or forgotten it.
   Lease* FindById(LeaseId id) const;
+  static LeaseId IdOf(const Lease& lease) { return {lease.number, lease.generation_}; }
   Lease& at(LeaseNumber number) const { return pool_[number]; }
   template <class Function>
   void ForEach(const Function& function) const {

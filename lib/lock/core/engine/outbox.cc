@@ -13,7 +13,7 @@ void Outbox::Add(Round& round, NodeSet nodes, bool with_text) {
         .nodes = nodes,
         .encoder = &ScriptEncoderOf(round),
         .name_count = round.lease().keys.size(),
-        .ttl = sends_ttl ? round.ttl : milliseconds(0),
+        .ttl = sends_ttl ? round.ttl_on_nodes() : milliseconds(0),
         .deadline_ms = sends_ttl ? FloorMs(round.deadline) : 0}});
 }
 

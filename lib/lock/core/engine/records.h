@@ -10,6 +10,7 @@
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_RECORDS_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_RECORDS_H_
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <memory>
@@ -38,6 +39,7 @@
 namespace holdfast::core {
 
 class Engine;
+class Lease;
 class Round;
 struct Acquisition;
 enum class RequestKind : std::uint8_t;  // See requests.h.
@@ -156,6 +158,21 @@ struct LateGrants {
   NodeSet arrived_from = {};  // Nodes whose grant has arrived after the quorum was complete.
 };
 
+// Whom a lock serves.
+enum class LockPurpose : std::uint8_t {
+  kCaller,
+  kTakeover,  // It only keeps other workers from a lock that is taken over. It causes no events.
+};
+
+// How a lease takes part in a takeover (takeovers.h).
+struct LeaseInTakeover {
+  bool is_takeover_lock = false;  // See LockPurpose::kTakeover.
+  // The takeover lock of an attached lock, and the other way round. Each is lost with the other.
+  SlotPtr<Lease> partner;
+  // For an attached lock: after this time, the nodes must not execute its release (T4).
+  TimePoint release_by = kNever;
+};
+
 // How a lease takes part in the queue of its lock. Written mostly by WaitQueue. The release reads
 // it to remove the queue entries, and to hand the lock over to the next waiter.
 struct LeaseInQueue {
@@ -234,6 +251,14 @@ class Lease {
   std::string_view nonce() const { return {nonce_.data(), nonce_.size()}; }
   // Whether the release must remove run records from the nodes, because the job does not run.
   bool must_withdraw_run() const { return job != nullptr && job->must_withdraw_record; }
+  // For how long a release by token must keep the original holder from restoring the keys (R9).
+  milliseconds tombstone_ttl() const { return state_.tombstone_ttl; }
+  // Whether the lock was requested with `keep_for`, by this client or another.
+  bool has_keep_for() const { return IsTokenOfKeptLock(nonce()); }
+  // Returns the rest of the kept time. 0 if it is over, or if only the release token is known.
+  milliseconds KeptTimeLeft(TimePoint now) const {
+    return now < kept_until ? std::chrono::ceil<milliseconds>(kept_until - now) : milliseconds(0);
+  }
   // Returns the nodes that are certain to keep the keys beyond `time`.
   NodeSet ConfirmedBeyond(TimePoint time) const { return validity_.ConfirmedBeyond(time); }
 
@@ -250,6 +275,9 @@ class Lease {
   // Whether this is a read lock or a semaphore's permit, and which permit. Written by Permits.
   Share share;
   std::unique_ptr<LeaseJob> job;  // Null unless the lock is for a scheduled run.
+  LeaseInTakeover takeover;
+  TimePoint kept_until = kLongAgo;  // The end of `keep_for`. Written by Acquirer.
+  std::string owner;  // Replaces the client's owner unless it is empty. Written by Acquirer.
 
  private:
   friend class Leases;
@@ -263,6 +291,7 @@ class Lease {
     bool uses_queue = false;  // Whether it has asked to queue, or its release has found waiters.
     TimePoint valid_until = kLongAgo;
     milliseconds ttl{0};
+    milliseconds tombstone_ttl{0};
     nanoseconds loss_margin{0};  // The lock is reported as lost this long before `valid_until`.
     LeaseObserver* observer = nullptr;
     // The holder runs a timer of its own, which reports the loss even if the engine is late. This
@@ -279,6 +308,9 @@ class Lease {
 
 // The parameters of one request to the nodes. Its creator sets them before Rounds::Start().
 struct RoundRequest {
+  // For how long the nodes are asked to store the keys. Validity counts only by `ttl` (K3).
+  milliseconds ttl_on_nodes() const { return std::max(ttl, kept_time_left); }
+
   // Whether this is an extension that a timer has started, not a caller.
   bool is_automatic = false;
   bool is_probe = false;  // Whether the request is a step of the node test, Engine::Probe().
@@ -289,6 +321,7 @@ struct RoundRequest {
   // when the extension was sent (LateGrants).
   NodeSet notified_before;
   milliseconds ttl{0};
+  milliseconds kept_time_left{0};  // For the extension or repair of a kept lock.
   // The lowest fencing token that the nodes may grant, so that they usually all grant the same. 0
   // without fencing.
   std::int64_t proposed_fence = 0;
@@ -501,10 +534,13 @@ struct AcquireProgress {
     kQueued,              // Nodes that refuse put the attempt in their queue, and may grant later.
     kRequeuing,           // Will renew its queue entry, once fewer such requests are unanswered.
     kFinalisingFence,     // A quorum has granted, and must still store the same fencing token.
+    kSettingOwner,        // The call has its own owner, which a quorum must store.
     kRecordingRun,        // The lock of a job is granted, and a quorum must write the run record.
+    kKeeping,             // The call has `keep_for`, and a quorum must extend the lock that far.
   };
 
   Stage stage = Stage::kBetweenAttempts;
+  LockPurpose purpose = LockPurpose::kCaller;
   // Nodes whose broken connection has already earned the call an extra attempt (rule 13).
   NodeSet extra_attempt_nodes;
   int attempts = 0;           // The number of attempts that count towards max_attempts.

@@ -6,6 +6,16 @@
 #include "base/assert.h"
 
 namespace holdfast::core {
+namespace {
+
+// Whether the round releases a lock whose keys would not expire within a ttl.
+bool ReleasesKeptLock(const Round& round) {
+  const Lease& lease = round.lease();
+  if (round.kind() != RequestKind::kRelease || !lease.has_keep_for()) return false;
+  return lease.is_attached_by_token() || round.sent_at() < lease.kept_until;
+}
+
+}  // namespace
 
 void Releases::Release(LeaseId id, StatusDone done, TimePoint now) {
   Lease* const open = leases_.FindById(id);
@@ -55,18 +65,48 @@ void Releases::Release(LeaseId id, StatusDone done, TimePoint now) {
   if (done) done(std::move(status));
 }
 
+void Releases::Finish(LeaseId id, StatusDone done, TimePoint now) {
+  Lease* const open = leases_.FindById(id);
+  if (open == nullptr || now >= open->kept_until) {
+    Release(id, std::move(done), now);
+    return;
+  }
+  Lease& lease = *open;
+  leases_.CheckExpiry(lease, now);
+  const bool is_lost = !lease.is_held();
+  if (!is_lost) EventReporter::RecordHoldTime(lease, now);
+  absl::Status status = is_lost ? leases_.LostStatus(lease) : absl::OkStatus();
+  EndWithoutRelease(lease, now);
+  extensions_.Cancel(lease, now);
+
+  Round& round = rounds_.New(RequestKind::kFinish, lease, context_.Deadline(now));
+  if (!is_lost && done) {
+    round.done = std::exchange(done, nullptr);
+    rounds_.Start(round, now);
+  } else {
+    if (!is_lost) event_reporter_.OnReleased(lease, status);
+    rounds_.StartInBackground(round, context_.all_nodes(), now);
+  }
+  leases_.InvalidateId(lease);
+  if (done) done(std::move(status));
+}
+
 void Releases::Forget(LeaseId id, TimePoint now) {
   Lease* const lease = leases_.FindById(id);
   if (lease == nullptr) return;
-  if (lease->uses_queue()) leases_.OnDetached(*lease);
+  EndWithoutRelease(*lease, now);
+  leases_.InvalidateId(*lease);
+}
+
+void Releases::EndWithoutRelease(Lease& lease, TimePoint now) {
+  if (lease.uses_queue()) leases_.OnDetached(lease);
   // Another process may take the lock over with its release token, but would not know the lock's
   // queue entries. If a node handed the lock to such an entry, nobody would release it there.
-  if (lease->queue.queued_on.any()) {
-    Round& drop = rounds_.New(RequestKind::kDequeue, *lease, context_.Deadline(now));
-    rounds_.StartInBackground(drop, lease->queue.queued_on, now);
+  if (lease.queue.queued_on.any()) {
+    Round& drop = rounds_.New(RequestKind::kDequeue, lease, context_.Deadline(now));
+    rounds_.StartInBackground(drop, lease.queue.queued_on, now);
   }
-  leases_.End(*lease);
-  leases_.InvalidateId(*lease);
+  leases_.End(lease);
 }
 
 // A failed attempt is released on all nodes that were sent it, even if they refused or did not
@@ -137,7 +177,8 @@ void Releases::OnConfirmation(Round& round, int node, answer::Confirmation confi
 
 // A release succeeds as soon as a quorum has deleted the lock. It reports a loss if so many nodes
 // lacked the lock that it had no quorum. Otherwise it succeeds once all connected nodes have
-// answered, if those that deleted the lock and those that lacked it together form a quorum.
+// answered, if those that deleted the lock and those that lacked it together form a quorum. The
+// release of a kept lock waits for all nodes.
 void Releases::Decide(Round& round, TimePoint now) {
   if (round.kind() == RequestKind::kEndRun) {
     CompleteIfOutcomeStored(round);
@@ -149,10 +190,25 @@ void Releases::Decide(Round& round, TimePoint now) {
   const bool needs_more_answers =
       tally.count(Vote::kPending) > 0 && (!is_free || round.awaits_confirmation());
   if (needs_more_answers && !was_lost && tally.verdict() != Verdict::kWon) return;
+  // Nobody can take over a lock that has no quorum, so its release may now arrive at any time (T4).
+  if (is_free || was_lost) round.lease().takeover.release_by = kNever;
+  if (ReleasesKeptLock(round)) {
+    if (tally.count(Vote::kPending) > 0) return;
+    ReportKeysLeftBehind(round);
+  }
   absl::Status status = is_free && !was_lost ? absl::OkStatus() : leases_.FailureOf(round);
-  if (status.ok()) event_reporter_.RecordReleaseTime(now - round.sent_at());
+  if (status.ok() && IsReported(round.lease()))
+    event_reporter_.RecordReleaseTime(now - round.sent_at());
   event_reporter_.OnReleased(round.lease(), status);
   rounds_.Complete(round, std::move(status));
+}
+
+void Releases::ReportKeysLeftBehind(const Round& release) {
+  const Tally& tally = release.votes;
+  const NodeSet confirmed = tally.nodes_with(Vote::kGranted) | tally.nodes_with(Vote::kAbsent);
+  for (const int node : context_.all_nodes() - confirmed) {
+    event_reporter_.OnKeyLeftBehind(release.lease(), context_.options.admission.nodes[node]);
+  }
 }
 
 void Releases::CompleteIfOutcomeStored(Round& round) {

@@ -24,6 +24,8 @@ class Releases {
 
   // Invalidates `id` and releases the lock, in the background if `done` is null.
   void Release(LeaseId id, StatusDone done, TimePoint now);
+  // As Release(), but a lock whose kept time is not over is left to expire at that time (K4).
+  void Finish(LeaseId id, StatusDone done, TimePoint now);
   // Gives up the lock without releasing it, so its keys are left to expire.
   void Forget(LeaseId id, TimePoint now);
 
@@ -37,6 +39,10 @@ class Releases {
   void Decide(Round& round, TimePoint now);
 
  private:
+  // Ends a lease whose keys stay on the nodes, and removes its queue entries.
+  void EndWithoutRelease(Lease& lease, TimePoint now);
+  // Reports each node that has not confirmed the release of a kept lock (K5).
+  void ReportKeysLeftBehind(const Round& release);
   // Writes the outcome of a job's run into its run records, in the background if `done` is null.
   void RecordOutcome(Lease& lease, StatusDone done, TimePoint now);
   // Calls back once a quorum has stored the outcome of a job's run, or no answer is pending.

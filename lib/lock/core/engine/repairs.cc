@@ -87,6 +87,7 @@ void Repairs::Start(const Round& extension, NodeSet lacking, TimePoint now) {
   const TimePoint deadline = now + (lease.valid_until() - now) / 2;
   Round& repair = rounds_.New(RequestKind::kRepair, lease, deadline);
   repair.ttl = ttl;
+  repair.kept_time_left = lease.KeptTimeLeft(now);
   rounds_.StartInBackground(repair, nodes, now);
 }
 
@@ -111,6 +112,7 @@ std::uint64_t Repairs::CountLocksWithoutSpareNode() const {
   std::uint64_t count = 0;
   leases_.ForEach([&](const Lease& lease) {
     if (!lease.is_held() || lease.is_unconfirmed() || lease.runs_without_lock()) return;
+    if (!IsReported(lease)) return;
     // A node that has missed the last two extensions does not count as having the lock.
     const NodeSet with_lock = lease.ConfirmedBeyond(lease.valid_until() - lease.ttl() / 2);
     if ((with_lock & nodes_.admission().voters()).count() <= context_.quorum()) ++count;

@@ -47,6 +47,10 @@ std::uint64_t& FailureCounterOf(Failure::Kind kind, Stats& stats) {
 }  // namespace
 
 void EventReporter::OnAcquired(Lease& lease, const Acquisition& acquisition, TimePoint now) {
+  if (!IsReported(lease)) {
+    lease.times = {.held_since = now};
+    return;
+  }
   const nanoseconds took = now - acquisition.started_at;
   ++counters_.acquired;
   acquire_times_.Record(took);
@@ -77,6 +81,7 @@ void EventReporter::RecordHoldTime(Lease& lease, TimePoint end) {
 
 void EventReporter::OnAcquireFailed(const Acquisition& call, Failure::Kind kind,
                                     const absl::Status& status, TimePoint now) {
+  if (!IsReported(call)) return;
   const nanoseconds waited = now - call.started_at;
   RecordDuration(waited, labels_->Of(call.names.front()).wait);
   ++FailureCounterOf(kind, counters_);
@@ -87,6 +92,7 @@ void EventReporter::OnAcquireFailed(const Acquisition& call, Failure::Kind kind,
 }
 
 void EventReporter::OnExtended(const Round& round, const absl::Status& status, TimePoint now) {
+  if (!IsReported(round.lease())) return;
   if (status.ok()) {
     ++counters_.extended;
     if (round.is_automatic) ++counters_.auto_extended;
@@ -105,6 +111,7 @@ void EventReporter::OnExtended(const Round& round, const absl::Status& status, T
 }
 
 void EventReporter::OnReleased(const Lease& lease, const absl::Status& status) {
+  if (!IsReported(lease)) return;
   if (status.ok()) {
     ++counters_.released;
   } else {
@@ -115,8 +122,14 @@ void EventReporter::OnReleased(const Lease& lease, const absl::Status& status) {
   observer_->OnReleased(EventOf(name, lease), status);
 }
 
-void EventReporter::OnRepairsAbandoned(const Lease& lease, std::string_view node) {
+void EventReporter::OnKeyLeftBehind(const Lease& lease, std::string_view node) {
   if (observer_ == nullptr) return;
+  const std::string name = lease.keys.Text();
+  observer_->OnKeyLeftBehind(EventOf(name, lease), node);
+}
+
+void EventReporter::OnRepairsAbandoned(const Lease& lease, std::string_view node) {
+  if (observer_ == nullptr || !IsReported(lease)) return;
   const std::string name = lease.keys.Text();
   observer_->OnRepairEnded(EventOf(name, lease), "its key was deleted or evicted on " +
                                                      std::string(node) +
@@ -126,6 +139,7 @@ void EventReporter::OnRepairsAbandoned(const Lease& lease, std::string_view node
 }
 
 void EventReporter::OnLost(const Lease& lease, const char* why) {
+  if (!IsReported(lease)) return;
   ++counters_.lost;
   if (observer_ == nullptr) return;
   const std::string name = lease.keys.Text();

@@ -37,6 +37,10 @@ class StatsSum {
   Histogram queue_wait_times_;
 };
 
+// Whether events and statistics include this lock, or this call.
+inline bool IsReported(const Lease& lease) { return !lease.takeover.is_takeover_lock; }
+inline bool IsReported(const Acquisition& call) { return call.purpose == LockPurpose::kCaller; }
+
 // Counts the events of one engine, and passes them to the observer. Without an observer, it builds
 // no strings.
 class EventReporter {
@@ -59,11 +63,14 @@ class EventReporter {
   // Reports that an Acquire call has failed for good.
   void OnAcquireFailed(const Acquisition& call, Failure::Kind kind, const absl::Status& status,
                        TimePoint now);
-  void OnAttemptFailed(std::span<const std::string> names, const absl::Status& status) {
-    if (observer_ != nullptr) observer_->OnAttemptFailed({.name = Joined(names)}, status);
+  void OnAttemptFailed(const Acquisition& call, const absl::Status& status) {
+    if (observer_ == nullptr || !IsReported(call)) return;
+    observer_->OnAttemptFailed({.name = Joined(call.names)}, status);
   }
   void OnExtended(const Round& round, const absl::Status& status, TimePoint now);
   void OnReleased(const Lease& lease, const absl::Status& status);
+  // Reports that `node` has not confirmed the release of a kept lock.
+  void OnKeyLeftBehind(const Lease& lease, std::string_view node);
   void RecordReleaseTime(nanoseconds took) { release_times_.Record(took); }
   // Reports that the lock's missing keys will not be restored any more, because somebody has
   // deleted its key on `node`.

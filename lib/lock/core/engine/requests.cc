@@ -49,9 +49,17 @@ std::int64_t CounterRetentionMsOf(const Round& round) {
 // Returns the hash tag that puts all keys into one hash slot, or "" if the node does not need it.
 std::string_view HashTagOf(const Recipient& to) { return to.needs_one_slot ? kOneSlotTag : ""; }
 
-// Returns the round's deadline in Unix milliseconds by the node's clock, rounded up.
+// Returns `time` in Unix milliseconds by the node's clock, rounded up.
+std::int64_t TimeOnNode(TimePoint time, const Recipient& to) {
+  return FloorMs(time) + 1 + to.clock_offset_ms;
+}
+
 std::int64_t DeadlineOnNode(const Round& round, const Recipient& to) {
-  return FloorMs(round.deadline) + 1 + to.clock_offset_ms;
+  return TimeOnNode(round.deadline, to);
+}
+
+std::string_view OwnerOf(const Lease& lease, const Recipient& to) {
+  return lease.owner.empty() ? to.owner : lease.owner;
 }
 
 // Returns the pass, the token that lets a script grant the lock to the next waiter, or kNoHandover
@@ -135,11 +143,17 @@ void DeclareRecentWaitersKey(const Recipient& to, ScriptCall& call) {
 void WriteFencesOrTombstone(const Lease& lease, ScriptCall& call) {
   for (const std::int64_t fence : lease.fences) {
     if (lease.is_attached_by_token()) {
-      call.Argument(absl::StrCat("-", 2 * lease.ttl().count(), ".", lease.releaser_id()));
+      call.Argument(absl::StrCat("-", lease.tombstone_ttl().count(), ".", lease.releaser_id()));
     } else {
       call.Argument(fence);
     }
   }
+}
+
+// Adds the last argument of a release that has a deadline (parts/release_deadline.lua).
+void WriteReleaseDeadline(const Lease& lease, const Recipient& to, ScriptCall& call) {
+  const TimePoint deadline = lease.takeover.release_by;
+  if (deadline != kNever) call.Argument(absl::StrCat("before:", TimeOnNode(deadline, to)));
 }
 
 // For acquire.lua and acquire_all.lua.
@@ -176,9 +190,27 @@ void WriteExtend(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   const Round& first = *rounds.front();
   WriteKeys(rounds, to, call, /*with_counters=*/false);
   call.Argument(first.lease().nonce());
-  call.Argument(first.ttl.count());
+  call.Argument(first.ttl_on_nodes().count());
   WriteNodeArguments(first, to, call);
   for (const Round* round : rounds.subspan(1)) call.Argument(round->lease().nonce());
+}
+
+// For set_owner.lua.
+void WriteSetOwner(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
+  const Lease& lease = rounds.front()->lease();
+  WriteKeys(rounds, to, call, /*with_counters=*/false);
+  call.Argument(lease.nonce());
+  call.Argument(lease.owner);
+}
+
+// For finish.lua, which lets a kept lock expire at its kept time.
+void WriteFinish(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
+  const Round& round = *rounds.front();
+  const milliseconds left = std::max(round.lease().KeptTimeLeft(to.now), milliseconds(1));
+  WriteKeys(rounds, to, call);
+  call.Argument(round.lease().nonce());
+  call.Argument(left.count());
+  call.Argument(DeadlineOnNode(round, to));
 }
 
 // Writes the keys and the first two arguments of finalise.lua, release.lua and leave.lua.
@@ -219,6 +251,7 @@ void WriteRelease(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
       WriteFencesOrTombstone(lease, call);
     }
   }
+  WriteReleaseDeadline(rounds.front()->lease(), to, call);
   DeclareRecentWaitersKey(to, call);
   if (std::ranges::none_of(rounds, UsesTombstone)) return;
   for (const Round* round : rounds) DeclareTombstone(round->lease(), to, call);
@@ -258,6 +291,7 @@ void WriteLeaveQueue(RoundsInCall rounds, const Recipient& to, ScriptCall& call)
     call.Argument(QueuePauseArgument(round));
   }
   WriteFencesOrTombstone(lease, call);
+  WriteReleaseDeadline(lease, to, call);
 }
 
 // For present.lua, which shows the node that this waiting client is still alive.
@@ -300,7 +334,7 @@ void WriteCheckOrRecordRun(RoundsInCall rounds, const Recipient& to, ScriptCall&
     call.Argument(kOnlyCheck);
   }
   call.Argument(kRunRecordRetention.count());
-  call.Argument(to.owner);
+  call.Argument(OwnerOf(lease, to));
   call.Argument(catch_up_to_ms);
   for (const std::string& nonce : lease.job->earlier_nonces) call.Argument(nonce);
   if (run.trigger == Trigger::kTimer) call.Argument(kTimerRun);
@@ -354,12 +388,12 @@ void WriteSharedLockArguments(RoundsInCall rounds, const Recipient& to, ScriptCa
   const bool is_attempt = TraitsOf(first).effect == RequestTraits::kCreates;
   const auto names_per_lease = static_cast<std::int64_t>(first.lease().keys.size());
   WriteKeys(rounds, to, call);
-  call.Argument(first.ttl.count());
+  call.Argument(first.ttl_on_nodes().count());
   call.Argument(DeadlineOnNode(first, to));
   call.Argument(HandoverPassOf(first.lease(), to));
   call.Argument(to.config_id);
   call.Argument(kCounterRetention.count());
-  call.Argument(to.owner);
+  call.Argument(OwnerOf(first.lease(), to));
   call.Argument(names_per_lease);
   for (const Round* round : rounds) {
     const Lease& lease = round->lease();
@@ -380,6 +414,11 @@ void WriteSharedLockArguments(RoundsInCall rounds, const Recipient& to, ScriptCa
       WriteFencesOrTombstone(lease, call);
     }
   }
+}
+
+void WriteSharedLockRelease(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
+  WriteSharedLockArguments(rounds, to, call);
+  WriteReleaseDeadline(rounds.front()->lease(), to, call);
 }
 
 // For repair.lua, which restores the keys of a held lock on a node that lacks them.
@@ -416,6 +455,8 @@ constexpr ScriptEncoder kAcquireOrQueueEncoder = {.script = &kWaitScript,
 // Raises the nodes' fencing counters to the holder's fencing token.
 constexpr ScriptEncoder kFinaliseFenceEncoder = {.script = &kFinaliseScript,
                                                  .write = WriteFinaliseFence};
+constexpr ScriptEncoder kSetOwnerEncoder = {.script = &kSetOwnerScript, .write = WriteSetOwner};
+constexpr ScriptEncoder kFinishEncoder = {.script = &kFinishScript, .write = WriteFinish};
 constexpr ScriptEncoder kLeaveQueueEncoder = {.script = &kLeaveScript, .write = WriteLeaveQueue};
 constexpr ScriptEncoder kWaiterPresenceEncoder = {.script = &kPresentScript,
                                                   .write = WriteWaiterPresence};
@@ -431,7 +472,7 @@ constexpr ScriptEncoder kSharedLockAcquireEncoder = {.script = &kShareAcquireScr
 constexpr ScriptEncoder kSharedLockExtendEncoder = {.script = &kShareExtendScript,
                                                     .write = WriteSharedLockArguments};
 constexpr ScriptEncoder kSharedLockReleaseEncoder = {.script = &kShareReleaseScript,
-                                                     .write = WriteSharedLockArguments};
+                                                     .write = WriteSharedLockRelease};
 constexpr ScriptEncoder kRepairEncoder = {.script = &kRepairScript, .write = WriteRepair};
 constexpr ScriptEncoder kSemaphoreResizeEncoder = {.script = &kShareResizeScript,
                                                    .write = WriteSharedLockArguments};
@@ -470,6 +511,25 @@ constexpr RequestTraits kRequestTraits[] = {
         .decider = RequestTraits::kAcquirer,
         .recipients = RequestTraits::kVoters,
         .resend = RequestTraits::kWhileActive,
+    },
+    {
+        .kind = RequestKind::kSetOwner,
+        .encoder = kSetOwnerEncoder,
+        .shared_encoder = kSetOwnerEncoder,
+        .parse = ParseChangeOfNewLock,
+        .decider = RequestTraits::kAcquirer,
+        .recipients = RequestTraits::kVoters,
+        .resend = RequestTraits::kAlways,
+    },
+    {
+        .kind = RequestKind::kKeep,
+        .encoder = kExtendEncoder,
+        .shared_encoder = kExtendEncoder,
+        .parse = ParseChangeOfNewLock,
+        .decider = RequestTraits::kAcquirer,
+        .recipients = RequestTraits::kVoters,
+        .resend = RequestTraits::kWhileHeld,
+        .effect = RequestTraits::kExtends,
     },
     {
         .kind = RequestKind::kCheckRun,
@@ -559,6 +619,15 @@ constexpr RequestTraits kRequestTraits[] = {
         .is_joinable = true,
     },
     {
+        .kind = RequestKind::kFinish,
+        .encoder = kFinishEncoder,
+        .shared_encoder = kFinishEncoder,
+        .parse = ParseRelease,
+        .decider = RequestTraits::kReleases,
+        .recipients = RequestTraits::kConnected,
+        .resend = RequestTraits::kUntilConfirmed,
+    },
+    {
         .kind = RequestKind::kDequeue,
         .encoder = kLeaveQueueEncoder,
         .shared_encoder = kLeaveQueueEncoder,
@@ -603,12 +672,15 @@ const ScriptEncoder& ScriptEncoderOf(const Round& round) {
 
 bool MayBeJoined(const Round& round) {
   const Lease& lease = round.lease();
-  // Two kinds of requests need a script call of their own. One is the extension of a lock that was
-  // taken over and is not confirmed yet, because its recipients may change before it is sent. The
-  // other is the release of a lease that uses a queue, because leave.lua takes only one request.
+  // These requests need a script call of their own:
+  //   - the extension of a lock that was taken over and is not confirmed yet, because its
+  //     recipients may change before it is sent;
+  //   - an extension or repair with its own owner, because a call has only one owner;
+  //   - the release of a lease that uses a queue, because leave.lua takes only one request;
+  //   - a release with a deadline, because a call has only one deadline.
   const bool needs_own_call = TraitsOf(round).effect == RequestTraits::kExtends
-                                  ? lease.is_unconfirmed()
-                                  : lease.uses_queue();
+                                  ? lease.is_unconfirmed() || !lease.owner.empty()
+                                  : lease.uses_queue() || lease.takeover.release_by != kNever;
   return TraitsOf(round).is_joinable && !needs_own_call && !lease.must_withdraw_run() &&
          lease.keys.Encoded(0).size() <= kLongestJoinedKeys;
 }

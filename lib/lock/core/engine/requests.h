@@ -20,6 +20,8 @@ enum class RequestKind : std::uint8_t {
   kAcquire,
   kWait,             // As kAcquire, but nodes that refuse put the attempt into the lock's queue.
   kFinalise,         // Raises the nodes' fencing counters to the holder's fencing token.
+  kSetOwner,         // Replaces the client's owner in the keys by that of one call.
+  kKeep,             // Extends a new lock by its `keep_for`.
   kCheckRun,         // Checks whether somebody has started a job's scheduled run.
   kRecordRun,        // Records the start of a run, so that nobody else starts it.
   kEndRun,           // Adds the outcome of a run to its record.
@@ -29,6 +31,7 @@ enum class RequestKind : std::uint8_t {
   kExtend,
   kRepair,  // Puts the keys of a held lock on nodes that lack them.
   kRelease,
+  kFinish,   // Lets a kept lock expire at its kept time, instead of releasing it.
   kDequeue,  // Removes the queue entries of a lock that the caller gives up without a release.
   kResize,   // Sets the number of permits of a semaphore.
   kQuery,    // Runs any script, for Engine::Run().

@@ -31,6 +31,10 @@ constexpr milliseconds kReconnectWait{1'000};
 // the outcome to the record, or to remove the record.
 constexpr milliseconds kRunRecordRepeatTime = std::chrono::hours(1);
 
+// A kept lock may last for weeks. Its release is repeated only for this long, so that a server that
+// never returns does not fill the client's memory.
+constexpr milliseconds kKeptLockRepeatTime = std::chrono::hours(1);
+
 bool IsRelease(const Round& round) { return round.kind() == RequestKind::kRelease; }
 
 // Whether the round records how a run of a job has ended.
@@ -44,7 +48,12 @@ bool CreatesKeys(const Round& round) {
 // Returns when the client stops repeating a request that some node has not confirmed.
 TimePoint RepeatUntil(const Round& round) {
   if (RecordsJobOutcome(round)) return round.sent_at() + kRunRecordRepeatTime;
+  if (round.kind() == RequestKind::kFinish) return round.deadline;
   const Lease& lease = round.lease();
+  if (lease.takeover.release_by != kNever) return lease.takeover.release_by;
+  if (lease.has_keep_for()) {
+    return std::min(lease.on_nodes.keys_expire_by, round.sent_at() + kKeptLockRepeatTime);
+  }
   if (lease.must_withdraw_run()) return lease.on_nodes.keys_expire_by + kRunRecordRepeatTime;
   return lease.on_nodes.keys_expire_by;
 }
@@ -115,11 +124,11 @@ void Rounds::Start(Round& round, TimePoint now) {
 bool Rounds::NeedsReconnect(const Round& round, TimePoint now) const {
   // An automatic extension is retried anyway. Sent late, it could keep the lock beyond max_hold.
   if (nodes_.reconnecting().none() || round.is_automatic) return false;
-  // kRelease and kEndRun are resent after a reconnect anyway, and kWait is repeated while it waits
-  // in the queue. kFinalise and kRecordRun continue an attempt, which is repeated as a whole.
-  constexpr RequestKind kNeverDelayed[] = {RequestKind::kRelease, RequestKind::kEndRun,
-                                           RequestKind::kWait, RequestKind::kFinalise,
-                                           RequestKind::kRecordRun};
+  // kRelease, kFinish and kEndRun are resent after a reconnect anyway, and kWait is repeated while
+  // it waits in the queue. The others continue an attempt, which is repeated as a whole.
+  constexpr RequestKind kNeverDelayed[] = {
+      RequestKind::kRelease,  RequestKind::kFinish,   RequestKind::kEndRun,    RequestKind::kWait,
+      RequestKind::kFinalise, RequestKind::kSetOwner, RequestKind::kRecordRun, RequestKind::kKeep};
   if (std::ranges::count(kNeverDelayed, round.kind()) > 0) return false;
   const NodeSet recipients = RecipientsOf(round, now);
   return recipients.count() < context_.quorum() &&
@@ -238,7 +247,8 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
   if (!traits.sends_ttl()) return;
   if (traits.effect == RequestTraits::kExtends) on_nodes.was_extension_sent = true;
   on_nodes.may_have_keys |= nodes;
-  on_nodes.keys_expire_by = std::max(on_nodes.keys_expire_by, round.deadline + round.ttl);
+  on_nodes.keys_expire_by =
+      std::max(on_nodes.keys_expire_by, round.deadline + round.ttl_on_nodes());
   if (!CreatesKeys(round)) return;
   on_nodes.may_create_keys_until =
       std::max(on_nodes.may_create_keys_until, round.deadline + kDeadlineTolerance);

@@ -234,7 +234,7 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
     }
     SchedulePoll(call, now);
     if (event_reporter_.has_observer()) {
-      event_reporter_.OnAttemptFailed(call.names, leases_.FailureOf(round));
+      event_reporter_.OnAttemptFailed(call, leases_.FailureOf(round));
     }
   } else if (queued >= votes.quorum() && IsOldestLocalWaiter(call)) {
     // Some nodes have not answered, and perhaps never will. Schedule the poll without them.

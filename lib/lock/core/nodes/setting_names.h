@@ -28,6 +28,8 @@ inline constexpr SettingName kNodesSetting = {"`nodes`", "`nodes` or HOLDFAST_NO
 inline constexpr SettingName kClusterSetting = {"`clusters`", "`cluster` or HOLDFAST_CLUSTER",
                                                 "--cluster or HOLDFAST_CLUSTER"};
 inline constexpr SettingName kMaxTtlSetting = {"`max_ttl`", "`maxTtl`", "--max-ttl"};
+inline constexpr SettingName kKeepForSetting = {"`keep_for`", "`keep_for` (in Node: `keepFor`)",
+                                                "--keep-for"};
 inline constexpr SettingName kAutoExtendSetting = {"`auto_extend`", "automatic extension",
                                                    "`holdfast run`"};
 inline constexpr SettingName kNewInstallationSetting = {

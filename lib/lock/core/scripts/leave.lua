@@ -17,6 +17,7 @@
 --                         holder_waited  1 if the holder is known to have wanted the lock before period_us, else 0
 --                         :if-polled     pause only if this server knows of clients that poll
 --       for each lock, except with KEEP_LOCKS: its fence, NO_FENCE, or a negative number (parts/revoke.lua)
+--       optionally a deadline (parts/release_deadline.lua)
 --
 -- Returns one of the answers below. If the next holder belongs to the same client, its notification (parts/notify.lua)
 -- may take the place of RELEASED.
@@ -26,10 +27,17 @@ local ABSENT = 'ABSENT'    -- Not all locks were ours, and the first such key is
                            -- The mode KEEP_LOCKS always gets this answer, and reads no lock.
 local FOREIGN = 'FOREIGN'  -- Not all locks were ours, and the first such key has another holder.
 local REVOKED = 'REVOKED'  -- Replaces ABSENT or FOREIGN if a third party, such as `holdfast break`, ended the lease.
+local LATE = 'LATE'        -- The deadline has passed. Nothing has changed.
 
 -- Values of the argument `mode`.
 local HAND_OVER = '0'      -- The locks are released, and go to the next waiters.
 local KEEP_LOCKS = 'keep'  -- Only the caller's queue entries are removed.
+
+-- include release_deadline
+--   brings: is_past_deadline
+if is_past_deadline then
+  return LATE
+end
 
 local CLIENT_LENGTH = 16
 local FIRST_FENCE_INDEX = 7  -- In ARGV.

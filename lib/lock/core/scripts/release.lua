@@ -9,6 +9,7 @@
 --       how long counters are kept, in ms
 --       the first lease's fences, one for each lock
 --       for each further lease: its nonce, its fences
+--       optionally a deadline (parts/release_deadline.lua)
 -- In place of a fence, or fencing token, a caller may send one of these:
 --   NO_FENCE           It has none.
 --   POLLS              Its attempt was refused, and it will retry without joining the queue.
@@ -24,6 +25,7 @@ local HAND_OVER_SOME = -3  -- Like HAND_OVER, but not all locks were ours.
 local ABSENT = 'ABSENT'    -- Not all locks were ours, and the first such key is missing.
 local FOREIGN = 'FOREIGN'  -- Not all locks were ours, and the first such key has another holder.
 local REVOKED = 'REVOKED'  -- Replaces ABSENT or FOREIGN if a third party, such as `holdfast break`, ended the lease.
+local LATE = 'LATE'        -- The deadline has passed. Nothing has changed.
 
 local KEYS, ARGV = KEYS, ARGV  -- Locals are faster than globals.
 
@@ -37,6 +39,12 @@ if #ARGV == 3 and #KEYS == 4 then
     redis.call('DEL', lock_key)
     return RELEASED
   end
+end
+
+-- include release_deadline
+--   brings: is_past_deadline
+if is_past_deadline then
+  return LATE
 end
 
 local NO_FENCE = '0'   -- The caller has no fencing token, so no counter is raised.

@@ -4,12 +4,20 @@
 -- KEYS and ARGV are those of parts/share_call.lua.
 --   time    is when a quorum last confirmed the lease's `limit`, the semaphore's size (parts/store_limit.lua).
 --   fences  may also be NO_FENCE, or negative numbers if a third party releases the lease (parts/revoke.lua).
+-- A deadline may follow (parts/release_deadline.lua).
 --
 -- Returns one of the answers below, or an array of them for several leases.
 
 local RELEASED = -1        -- The lease held all its locks, and they are released.
 local ABSENT = 'ABSENT'    -- It did not hold one of them, or had expired. The others are released.
 local REVOKED = 'REVOKED'  -- Replaces ABSENT if a third party, such as `holdfast break`, ended the lease.
+local LATE = 'LATE'        -- The deadline has passed. Nothing has changed.
+
+-- include release_deadline
+--   brings: is_past_deadline
+if is_past_deadline then
+  return LATE
+end
 
 -- include node
 --   brings: NONCE_LENGTH, PTTL_NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text,

@@ -75,6 +75,11 @@ local function lost_content(lookup, now_ms)
   if were_released_by_old_version(nonces) then
     return nil
   end
+  -- The token could neither attach nor release a blocker, which would stay for the whole kept time (K6).
+  local KEPT_NONCE_MARK = NONCE_MARK .. '4e97'
+  if lost.text and string.sub(lost.text, 1, #KEPT_NONCE_MARK) == KEPT_NONCE_MARK then
+    return lost
+  end
   if is_eviction_ruled_out == nil then
     is_eviction_ruled_out = rules_out_eviction(now_ms)
   end

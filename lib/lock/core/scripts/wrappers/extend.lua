@@ -1,6 +1,6 @@
 -- Protects the locks of a script whose KEYS are the guard and any number of locks.
 --
--- Wraps: extend
+-- Wraps: extend, set_owner
 
 local function run_script(redis)
   -- include the script

@@ -321,10 +321,9 @@ void AddJobsGroup(CLI::App& app, std::string& group) {
     }
     group = name;
   };
-  app.add_option_function<std::string>(
-         "--group", take,
-         "A name for all schedulers that have these jobs, so that a deleted job retires even if "
-         "deploys change the host names")
+  app.add_option_function<std::string>("--group", take,
+                                       "A name for all schedulers of these jobs, so that a deleted "
+                                       "job retires even if host names change")
       ->type_name("NAME");
 }
 

@@ -293,7 +293,7 @@ int Schedule(const ScheduleCommand& command) {
 
 void AddRunnerOptions(CLI::App& app, RunnerOptions& options) {
   app.add_option("--max-running", options.max_running,
-                 "Run at most this many jobs at a time on this host (default: no limit)")
+                 "Most jobs at a time on this host (default: no limit)")
       ->type_name("N")
       ->check(CLI::Range(1, 100'000).description(""));
   AddDuration(
@@ -306,9 +306,8 @@ void AddRunnerOptions(CLI::App& app, RunnerOptions& options) {
     }
     options.listen = *std::move(address);
   };
-  app.add_option_function<std::string>(
-         "--listen", take_address,
-         "Serve /metrics and /healthz over HTTP on HOST:PORT, or on :PORT for all interfaces")
+  app.add_option_function<std::string>("--listen", take_address,
+                                       "Serve /metrics and /healthz on [HOST]:PORT")
       ->type_name("ADDRESS");
   app.add_flag("--prefix-output", options.prefix_output,
                "Put the job's name before each line of its output");
@@ -337,7 +336,7 @@ Command AddSchedule(CLI::App& app) {
   command->common.takes_locks = true;
   sub->footer(
       "Each scheduled run takes place on only one host. The log goes to stderr. SIGHUP reloads the "
-      "file. On SIGTERM, the scheduler starts no more jobs and waits for the running jobs.\n"
+      "file. On SIGTERM, it starts no more jobs and waits for running ones.\n"
       "Example: holdfast schedule jobs.yaml, with this file:\n"
       "  zone: Europe/Berlin\n"
       "  jobs:\n"

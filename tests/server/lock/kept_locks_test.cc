@@ -1,0 +1,218 @@
+// Locks with `keep_for` on real servers (docs/internals/kept.md, K1 to K6).
+#include "server/suite.h"
+
+namespace holdfast::testing::kept_locks_test {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::ElementsAre;
+using ::testing::Gt;
+using ::testing::HasSubstr;
+using ::testing::Le;
+
+constexpr AcquireOptions kKeptForAnHour = {.ttl = 30s, .keep_for = 1h};
+
+milliseconds TimeLeft(RedisServer& server, const std::string& name = "a") {
+  return milliseconds(std::stoll(server.Command({"PTTL", "lock:" + name})));
+}
+
+bool KeepsForAnHour(RedisServer& server, const std::string& name = "a") {
+  return Eventually([&] { return TimeLeft(server, name) > 55min; });
+}
+
+class KeysLeftBehind final : public Observer {
+ public:
+  void OnKeyLeftBehind(const LockEvent&, std::string_view node) override {
+    const std::lock_guard guard(mutex_);
+    nodes_.emplace_back(node);
+  }
+  std::vector<std::string> nodes() {
+    const std::lock_guard guard(mutex_);
+    return nodes_;
+  }
+
+ private:
+  std::mutex mutex_;
+  std::vector<std::string> nodes_;
+};
+
+class KeptLocksTest : public ::testing::Test {
+ protected:
+  bool IsGoneEverywhere() {
+    return Eventually([&] { return nodes_.CountWith("lock:a") == 0; });
+  }
+
+  Nodes nodes_{3};
+  BlockingClient alice_ = NewClient(nodes_, "alice");
+  BlockingClient bob_ = NewClient(nodes_, "bob");
+};
+
+TEST_F(KeptLocksTest, ALockOfSeveralNamesOutlivesItsClientButIsCertainOnlyForItsTtl) {
+  {
+    const BlockingClient client = NewClient(nodes_, "carol");
+    const BlockingLock lock = client.Acquire({"a", "b"}, kKeptForAnHour).value();
+    EXPECT_TRUE(lock.kept());
+    EXPECT_THAT(lock.valid_for(), AllOf(Gt(0s), Le(30s)));
+  }
+  for (const auto& node : nodes_) {
+    EXPECT_TRUE(KeepsForAnHour(*node, "a"));
+    EXPECT_TRUE(KeepsForAnHour(*node, "b"));
+  }
+  EXPECT_THAT(bob_.Acquire("b"), FailsAs(IsHeldByOther));
+  const LockVerdict verdict = bob_.Inspect("a").value().verdict;
+  EXPECT_EQ(verdict.holder, "carol");
+  ASSERT_TRUE(verdict.kept_until);
+  EXPECT_THAT(*verdict.kept_until - std::chrono::system_clock::now(), AllOf(Gt(55min), Le(61min)));
+}
+
+TEST_F(KeptLocksTest, AnOrdinaryLockIsNotKept) {
+  BlockingLock lock = alice_.Acquire("a", {.ttl = 30s}).value();
+  EXPECT_FALSE(lock.kept());
+  EXPECT_FALSE(bob_.Inspect("a").value().verdict.kept_until);
+  EXPECT_THAT(lock.Finish(), IsOk());
+  EXPECT_TRUE(IsGoneEverywhere());
+}
+
+TEST_F(KeptLocksTest, ReleaseBreakAndAnUnusedGrantEndItAtOnce) {
+  EXPECT_THAT(alice_.Acquire("a", kKeptForAnHour).value().Release(), IsOk());
+  EXPECT_EQ(nodes_.CountWith("lock:a"), 0) << "the release has waited for all nodes";
+
+  alice_.Acquire("a", kKeptForAnHour).value().Detach();
+  EXPECT_TRUE(bob_.Break(bob_.PrepareBreak("a").value()).value().removed);
+  EXPECT_TRUE(IsGoneEverywhere());
+
+  alice_.Acquire("a", kKeptForAnHour).value().NotRun();
+  EXPECT_TRUE(IsGoneEverywhere());
+}
+
+TEST_F(KeptLocksTest, FinishShortensTheLockToItsKeptTime) {
+  BlockingLock lock = alice_.Acquire("a", {.ttl = 30s, .keep_for = 15s}).value();
+  ASSERT_THAT(lock.Finish(), IsOk());
+  for (const auto& node : nodes_) {
+    EXPECT_TRUE(Eventually([&] { return TimeLeft(*node) <= 15s; }, 10s));
+  }
+  EXPECT_THAT(bob_.Acquire("a"), FailsAs(IsHeldByOther));
+}
+
+TEST_F(KeptLocksTest, AfterTheKeptTimeFinishReleases) {
+  BlockingLock lock = alice_.Acquire("a", {.ttl = 30s, .keep_for = 10ms}).value();
+  const auto kept_until = std::chrono::steady_clock::now() + 11ms;
+  ASSERT_TRUE(Eventually([&] { return std::chrono::steady_clock::now() > kept_until; }));
+  EXPECT_THAT(bob_.Acquire("a"), FailsAs(IsHeldByOther));
+  ASSERT_THAT(lock.Finish(), IsOk());
+  EXPECT_LE(nodes_.CountWith("lock:a"), 1);
+}
+
+TEST_F(KeptLocksTest, ALostLockStaysKeptUntilItIsReleased) {
+  const AcquireOptions brief = {.ttl = 1s, .wait = kPatience, .keep_for = 1h};
+  BlockingLock finished = alice_.Acquire("b", brief).value();
+  BlockingLock released = alice_.Acquire("a", brief).value();
+  ASSERT_TRUE(Eventually([&] { return released.lost().stop_requested(); }));
+  EXPECT_THAT(finished.Finish(), FailsAs(IsLost));
+  EXPECT_THAT(released.Release(), FailsAs(IsLost));
+  EXPECT_TRUE(IsGoneEverywhere());
+  EXPECT_THAT(bob_.Acquire("b"), FailsAs(IsHeldByOther));
+}
+
+TEST_F(KeptLocksTest, AWaiterKeepsTheLockThatIsHandedToIt) {
+  const std::string token = alice_.Acquire("a", kKeptForAnHour).value().Detach();
+  std::thread waiter([&] {
+    EXPECT_THAT(bob_.Acquire("a", {.ttl = 30s, .wait = kPatience, .keep_for = 2h}), IsOk());
+  });
+  EXPECT_TRUE(Eventually([&] { return alice_.Inspect("a").value().verdict.queue_length == 1; }));
+  EXPECT_THAT(alice_.Attach("a", token).value().Release(), IsOk());
+  waiter.join();
+  const LockVerdict verdict = alice_.Inspect("a").value().verdict;
+  EXPECT_EQ(verdict.holder, "bob");
+  EXPECT_GT(verdict.remaining, 115min);
+}
+
+TEST_F(KeptLocksTest, ARepairCarriesTheKeptTime) {
+  nodes_[2].Command({"SET", "lock:a", "another program"});
+  BlockingLock lock = alice_.Acquire("a", kKeptForAnHour).value();
+  ASSERT_THAT(alice_.Inspect("a"), IsOk());  // The third node has answered the earlier requests.
+  nodes_[2].Command({"DEL", "lock:a"});
+  EXPECT_TRUE(Eventually([&] { return lock.Extend(30s).ok() && TimeLeft(nodes_[2]) > 55min; }));
+  EXPECT_LE(lock.valid_for(), 30s);
+}
+
+TEST_F(KeptLocksTest, AnAttemptThatCannotBeKeptIsReleasedAndNamesTheServers) {
+  nodes_[0].Command({"ACL", "SETUSER", "default", "-pexpire"});
+  nodes_[1].Command({"ACL", "SETUSER", "default", "-pexpire"});
+  const absl::Status failed = alice_.Acquire("a", kKeptForAnHour).status();
+  EXPECT_THAT(failed.message(), HasSubstr("too few servers confirmed that they keep it"));
+  EXPECT_THAT(failed.message(), HasSubstr(nodes_[0].address() + " denied"));
+  EXPECT_THAT(failed.message(), HasSubstr(nodes_[1].address() + " denied"));
+  EXPECT_TRUE(IsGoneEverywhere());
+}
+
+TEST_F(KeptLocksTest, AReleaseReportsTheServerThatItMissesAndCanBeRepeated) {
+  const std::string token = alice_.Acquire("a", kKeptForAnHour).value().Detach();
+  ASSERT_TRUE(KeepsForAnHour(nodes_[2]));
+  nodes_[2].Kill();
+  const auto left_behind = std::make_shared<KeysLeftBehind>();
+  {
+    const BlockingClient client = NewClient({.nodes = nodes_.urls(), .observer = left_behind});
+    AwaitNodes(client, 2);
+    EXPECT_THAT(client.Attach("a", token).value().Release(), IsOk());
+  }
+  EXPECT_THAT(left_behind->nodes(), ElementsAre(nodes_[2].address()));
+
+  nodes_[2].Restart();
+  ASSERT_EQ(nodes_.CountWith("lock:a"), 1);
+  EXPECT_THAT(NewClient(nodes_).Attach("a", token).value().Release(), FailsAs(IsLost));
+  EXPECT_EQ(nodes_.CountWith("lock:a"), 0);
+}
+
+TEST_F(KeptLocksTest, AnAtomizedFunctionRunsOnceInItsKeptTime) {
+  int calls = 0;
+  const auto remind =
+      Atomize(alice_, {.channel = "a", .wait = 0s, .keep_for = 1h}, [&] { ++calls; });
+  EXPECT_THAT(remind(), IsOk());
+  EXPECT_THAT(remind(), FailsAs(IsHeldByOther));
+  EXPECT_EQ(calls, 1);
+}
+
+TEST_F(KeptLocksTest, OnlyExclusiveLocksAreKeptAndForThirtyDaysAtMost) {
+  EXPECT_THAT(alice_.Acquire("a", {.keep_for = kMaxKeepFor + 1ms}), IsRefusedFor("keep_for"));
+  EXPECT_THAT(alice_.Acquire("a", {.shared = true, .keep_for = 1h}), IsRefusedFor("exclusive"));
+  EXPECT_THAT(alice_.Acquire("a", {.ttl = 1h}), IsRefusedFor("keep_for"));
+  BlockingLock lock = alice_.Acquire("a", {.keep_for = kMaxKeepFor}).value();
+  EXPECT_THAT(lock.Downgrade(), StatusIs(absl::StatusCode::kFailedPrecondition));
+}
+
+TEST(KeptLocksOnACacheTest, AMissingKeyReturnsWithItsOwnValue) {
+  Nodes nodes(1, ServerSetup{.more = {"--maxmemory-policy", "volatile-lru"}});
+  const BlockingClient client = NewClient(nodes);
+  const std::string token = client.Acquire("a", kKeptForAnHour).value().Detach();
+  const std::string value = nodes[0].Command({"GET", "lock:a"});
+  nodes[0].Command({"DEL", "lock:a"});
+  EXPECT_THAT(client.Acquire("a"), FailsAs(IsHeldByOther));
+  EXPECT_EQ(nodes[0].Command({"GET", "lock:a"}), value);
+  EXPECT_TRUE(KeepsForAnHour(nodes[0]));
+
+  nodes[0].Command({"DEL", "lock:a"});
+  EXPECT_THAT(client.TakeOver("a", token).value().Release(), IsOk());
+  EXPECT_THAT(client.Acquire("a"), IsOk());
+}
+
+// The soak sets HOLDFAST_TEST_NAMES.
+TEST(ThrottleTest, ThrottledNamesLeaveOnlyTheirKeysAndCounters) {
+  const char* const wanted = std::getenv("HOLDFAST_TEST_NAMES");
+  const int name_count = wanted == nullptr ? 200 : std::stoi(wanted);
+  Nodes nodes(1, Durability::kNone);
+  const BlockingClient client = NewClient({.nodes = nodes.urls(), .new_installation = true});
+  AwaitNodes(client, 1);
+  for (int user = 0; user < name_count; ++user) {
+    const std::string name = "mail:" + std::to_string(user);
+    ASSERT_THAT(client.Acquire(name, kKeptForAnHour).value().Finish(), IsOk());
+    ASSERT_THAT(client.Acquire(name, kKeptForAnHour), FailsAs(IsHeldByOther));
+  }
+  const int expiring_keys = 2 * name_count;
+  EXPECT_THAT(nodes[0].Command({"INFO", "keyspace"}),
+              HasSubstr(absl::StrCat("keys=", expiring_keys + 1, ",expires=", expiring_keys, ",")))
+      << "the one key without an expiry is the guard";
+}
+
+}  // namespace
+}  // namespace holdfast::testing::kept_locks_test

@@ -1,0 +1,170 @@
+// Client::TakeOver on real servers (docs/internals/kept.md, T1 to T5).
+#include "server/suite.h"
+
+namespace holdfast::testing::takeover_test {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::Gt;
+using ::testing::HasSubstr;
+using ::testing::Le;
+using ::testing::Not;
+
+constexpr AcquireOptions kLong = {.ttl = 30s};
+
+class TakeoverTest : public ::testing::Test {
+ protected:
+  RedisServer& server() { return nodes_[0]; }
+  bool LockExists() { return server().Command({"EXISTS", "lock:a"}) == "1"; }
+  // Returns the key of the takeover lock, or "" if there is none.
+  std::string TakeoverKey() {
+    const std::string lines = server().Command({"KEYS", "lock:holdfast:takeover:*"});
+    return lines.substr(0, lines.find('\n'));
+  }
+  bool HasWaitingWorker() { return !server().Command({"KEYS", "holdfast:wait:*"}).empty(); }
+
+  Nodes nodes_{1};
+  BlockingClient alice_ = NewClient(nodes_, "alice");
+  BlockingClient bob_ = NewClient(nodes_, "bob");
+  const std::string token_ = NewClient(nodes_).Acquire("a", {.keep_for = 1h}).value().Detach();
+};
+
+TEST_F(TakeoverTest, ASecondWorkerIsRefusedAndLeavesTheLockAlone) {
+  BlockingLock lock = alice_.TakeOver("a", token_, kLong).value();
+  EXPECT_THAT(lock.valid_for(), AllOf(Gt(0s), Le(30s)));
+  EXPECT_THAT(TakeoverKey(), AllOf(Not(""), Not(HasSubstr(token_.substr(8)))));
+
+  const absl::Status refused = bob_.TakeOver("a", token_).status();
+  ASSERT_THAT(refused, FailsAs(IsHeldByOther));
+  EXPECT_EQ(GetFailure(refused)->holder, "alice");
+  EXPECT_THAT(refused.message(), HasSubstr("a: another worker has attached it"));
+
+  EXPECT_THAT(lock.Extend(30s), IsOk());
+  EXPECT_THAT(lock.Finish(), IsOk());
+  EXPECT_EQ(server().Command({"KEYS", "lock:*"}), "");
+  EXPECT_THAT(bob_.TakeOver("a", token_), FailsAs(IsLost));
+  EXPECT_TRUE(Eventually([&] { return TakeoverKey().empty(); }));
+}
+
+TEST_F(TakeoverTest, TheTakeoverLockIsNotCounted) {
+  BlockingLock lock = alice_.TakeOver("a", token_, kLong).value();
+  EXPECT_EQ(alice_.GetStats().value().held, 1U);
+  ASSERT_THAT(lock.Release(), IsOk());
+  const Stats stats = alice_.GetStats().value();
+  EXPECT_EQ(stats.attempts, 0U);
+  EXPECT_EQ(stats.acquired, 0U);
+  EXPECT_EQ(stats.extended, 1U);
+  EXPECT_EQ(stats.released, 1U);
+  EXPECT_EQ(stats.held, 0U);
+}
+
+TEST_F(TakeoverTest, ATakeoverRightAfterADetachSucceeds) {
+  for (int turn = 0; turn < 50; ++turn) {
+    const BlockingClient& worker = turn % 4 < 2 ? alice_ : bob_;
+    absl::StatusOr<BlockingLock> lock = worker.TakeOver("a", token_, kLong);
+    ASSERT_THAT(lock, IsOk()) << "in turn " << turn;
+    EXPECT_EQ(lock->Detach(), token_);
+  }
+}
+
+TEST_F(TakeoverTest, AWaitingWorkerLearnsThatTheTaskIsDone) {
+  BlockingLock lock = alice_.TakeOver("a", token_, kLong).value();
+  std::thread second(
+      [&] { EXPECT_THAT(bob_.TakeOver("a", token_, {.wait = kPatience}), FailsAs(IsLost)); });
+  EXPECT_TRUE(Eventually([&] { return HasWaitingWorker(); }));
+  EXPECT_THAT(lock.Release(), IsOk());
+  second.join();
+}
+
+TEST_F(TakeoverTest, ACancelledOrUnusedTakeoverLeavesTheLockAlone) {
+  std::optional<BlockingLock> lock = alice_.TakeOver("a", token_, kLong).value();
+  std::stop_source cancel;
+  std::thread second([&] {
+    EXPECT_THAT(bob_.TakeOver("a", token_, {.wait = kPatience}, cancel.get_token()),
+                StatusIs(absl::StatusCode::kCancelled));
+  });
+  EXPECT_TRUE(Eventually([&] { return HasWaitingWorker(); }));
+  cancel.request_stop();
+  second.join();
+
+  lock->NotRun();
+  lock.reset();
+  EXPECT_TRUE(Eventually([&] { return TakeoverKey().empty(); }));
+  EXPECT_TRUE(LockExists());
+}
+
+TEST_F(TakeoverTest, AWorkerThatHasLostTheLockDoesNotReleaseItUnderTheNext) {
+  BlockingLock stalled = alice_.TakeOver("a", token_, {.ttl = 1s}).value();
+  BlockingLock next = bob_.TakeOver("a", token_, {.ttl = 30s, .wait = kPatience}).value();
+  EXPECT_EQ(stalled.valid_for(), 0s);
+  EXPECT_THAT(stalled.Release(), FailsAs(IsLost));
+  ASSERT_THAT(alice_.Inspect("a"), IsOk());  // The server has executed all that Alice has sent.
+  EXPECT_THAT(next.Extend(30s), IsOk());
+}
+
+TEST_F(TakeoverTest, TheLossOfEitherLockIsALoss) {
+  BlockingLock lock = alice_.TakeOver("a", token_, kLong).value();
+  ASSERT_EQ(server().Command({"DEL", TakeoverKey()}), "1");
+  const absl::Status extended = lock.Extend(30s);
+  EXPECT_THAT(extended, FailsAs(IsLost));
+  EXPECT_THAT(extended.message(), Not(HasSubstr("takeover")));
+  EXPECT_TRUE(lock.lost().stop_requested());
+
+  BlockingLock next = bob_.TakeOver("a", token_, kLong).value();
+  EXPECT_THAT(alice_.Attach("a", token_).value().Release(), IsOk());
+  EXPECT_THAT(next.Extend(30s), FailsAs(IsLost));
+}
+
+TEST_F(TakeoverTest, AutomaticExtensionKeepsBothLocksUntilMaxHold) {
+  const std::string token = bob_.Acquire("b", {.ttl = 2s}).value().Detach();
+  const auto start = std::chrono::steady_clock::now();
+  const BlockingLock lock =
+      alice_.TakeOver("b", token, {.ttl = 2s, .auto_extend = true, .max_hold = 3500ms}).value();
+  ASSERT_TRUE(Eventually([&] { return lock.lost().stop_requested(); }));
+  EXPECT_GT(std::chrono::steady_clock::now() - start, 3s);
+}
+
+TEST_F(TakeoverTest, ReadersAndPermitsCanBeTakenOver) {
+  for (const AcquireOptions& mode :
+       {AcquireOptions{.ttl = 30s, .shared = true}, AcquireOptions{.ttl = 30s, .max_holders = 2}}) {
+    const std::string token = bob_.Acquire("b", mode).value().Detach();
+    BlockingLock lock = alice_.TakeOver("b", token, kLong).value();
+    EXPECT_THAT(bob_.TakeOver("b", token), FailsAs(IsHeldByOther));
+    EXPECT_THAT(lock.Release(), IsOk());
+    EXPECT_EQ(server().Command({"EXISTS", "lock:b"}), "0");
+  }
+}
+
+TEST_F(TakeoverTest, AReleaseHandsTheLockToItsWaiter) {
+  BlockingLock lock = alice_.TakeOver("a", token_, kLong).value();
+  std::thread waiter([&] { EXPECT_THAT(bob_.Acquire("a", {.wait = kPatience}), IsOk()); });
+  EXPECT_TRUE(Eventually([&] { return HasWaitingWorker(); }));
+  EXPECT_THAT(lock.Release(), IsOk());
+  waiter.join();
+}
+
+TEST_F(TakeoverTest, OptionsOfANewLockAreRefused) {
+  EXPECT_THAT(alice_.TakeOver("a", token_, {.keep_for = 1h}), IsRefusedFor("keep_for"));
+  EXPECT_THAT(alice_.TakeOver("a", token_, {.shared = true}), IsRefusedFor("no mode"));
+  EXPECT_THAT(alice_.TakeOver("a", "secret"), IsRefusedFor("token"));
+}
+
+TEST(LateReleaseTest, ItDoesNotDeleteTheLockUnderTheNextWorker) {
+  Nodes nodes(1);
+  Proxy proxy(nodes[0].port());
+  const BlockingClient bob = NewClient(nodes, "bob");
+  const BlockingClient alice = NewClient({.nodes = {"redis://" + proxy.address()}});
+  AwaitNodes(alice, 1);
+  const std::string token = bob.Acquire("a", {.keep_for = 1h}).value().Detach();
+
+  BlockingLock first = alice.TakeOver("a", token, {.ttl = 2s}).value();
+  proxy.Refuse();
+  proxy.ResetAt(token, Fate::kHeldBack);
+  EXPECT_THAT(first.Release(), Not(IsOk()));
+  BlockingLock next = bob.TakeOver("a", token, {.ttl = 30s, .wait = kPatience}).value();
+  proxy.DeliverHeldBack();
+  EXPECT_THAT(next.Extend(30s), IsOk());
+}
+
+}  // namespace
+}  // namespace holdfast::testing::takeover_test

@@ -143,14 +143,21 @@ typedef struct holdfast_options {
   // The lock stays taken for this long after its grant, with or without a living holder: 10 ms to
   // 30 days. For exclusive locks. See holdfast_finish. Default: 0, the lock is not kept.
   int64_t keep_for_ms;
-  // Who holds the lock and why, in up to 256 bytes. Default: NULL, the client's `owner`.
-  const char* owner;
+  __extension__ union {
+    // Lets HOLDFAST_OPTIONS_INIT leave `owner` unset in a way that version 1.0.0 accepts, too.
+    int64_t unset_owner;
+    // Who holds the lock and why, in up to 256 bytes. Default, also for NULL: the client's `owner`.
+    // Do not read it unless you have set it.
+    const char* owner;
+  };
 } holdfast_options;
 
+// clang-format off
 #define HOLDFAST_OPTIONS_INIT \
-  { sizeof(holdfast_options), -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, NULL }
+  { sizeof(holdfast_options), -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, {-1} }
+// clang-format on
 
-// Locks `count` names together, all or none: 1 to 16 names of 1 to 1,024 bytes. `lengths` is NULL
+// Locks `count` names together, all or none: 1 to 256 names of 1 to 1,024 bytes. `lengths` is NULL
 // if the names end with a null byte. `options` may be NULL. Blocks for up to `wait_ms`, and writes
 // notices (see HOLDFAST_EVENT_NOTICE) to stderr. To cancel a wait, use holdfast_start_acquire.
 holdfast_error* holdfast_acquire(holdfast_client* client, const char* const* names,
@@ -175,9 +182,9 @@ holdfast_error* holdfast_release(holdfast_client* client, holdfast_lock lock, co
 holdfast_error* holdfast_finish(holdfast_client* client, holdfast_lock lock, const char* outcome);
 
 // Removes the present holders of a name by force, as `holdfast break` does. First make sure that
-// they are gone: a living holder works on until it notices the loss. Sets `*removed` to 0 if nobody
-// held the name, and else to 1. Blocks for a few round trips, or for about 3 s if only the keys of
-// failed attempts are left.
+// they are gone: a living holder works on until it notices the loss. Sets `*removed` to 1, or to 0
+// if there was nothing to remove. Blocks for a few round trips, or for about 3 s if only the keys
+// of failed attempts or releases are left.
 holdfast_error* holdfast_break(holdfast_client* client, const char* name, size_t length,
                                int* removed);
 
@@ -251,7 +258,7 @@ holdfast_error* holdfast_start_release(holdfast_client* client, holdfast_lock lo
                                        const char* outcome, holdfast_queue* queue, uint64_t tag);
 holdfast_error* holdfast_start_finish(holdfast_client* client, holdfast_lock lock,
                                       const char* outcome, holdfast_queue* queue, uint64_t tag);
-// The event reports success if holders were removed, and HOLDFAST_LOST if there were none.
+// The event reports success if something was removed, and HOLDFAST_LOST if there was nothing.
 holdfast_error* holdfast_start_break(holdfast_client* client, const char* name, size_t length,
                                      holdfast_queue* queue, uint64_t tag);
 
@@ -277,9 +284,10 @@ holdfast_error* holdfast_detach(holdfast_client* client, holdfast_lock lock,
 // As holdfast_start_acquire, but unless `token` is NULL, takes over the lock with this release
 // token and extends it by `ttl_ms`. Only one worker at a time gets it, and others fail with
 // HOLDFAST_HELD. `wait_ms`, `auto_extend`, `max_hold_ms` and `owner` apply, but the defaults are no
-// wait and no automatic extension. The fencing token is 0. HOLDFAST_LOST: the lock has ended, or
-// the token is not its own. The client releases the lock only while it is yours and not lost,
-// because another worker may take it over otherwise.
+// wait and no automatic extension. `keep_for_ms` is refused, and modes and jobs are ignored. The
+// fencing token is 0. HOLDFAST_LOST: the lock has ended, or the token is not its own. The client
+// releases the lock only while it is yours and not lost, because another worker may take it over
+// otherwise.
 // Unless `label` is NULL, it is the lock's `lock_label` in the metrics. Always give a name the same
 // label. Beyond 100 labels or 128 bytes, the label is "other".
 holdfast_error* holdfast_start_acquire_with(holdfast_client* client, const char* const* names,

@@ -4,7 +4,6 @@
 #include <asio/post.hpp>
 #include <utility>
 
-#include "absl/strings/str_join.h"
 #include "bindings/c/errors.h"
 #include "holdfast/detail/admin_calls.h"
 #include "holdfast/errors.h"
@@ -42,9 +41,7 @@ void AcquireCalls::Close() {
 void AcquireCalls::Start(holdfast_lock number, AcquireRequest request) {
   const CallPtr call(new Call{.number = number, .request = std::move(request)});
   const bool is_job = call->request.options.acquire.firing.has_value();
-  if (call->request.token) {
-    Attach(call);
-  } else if (is_job && call->request.names.list().size() == 1) {
+  if (is_job && call->request.names.list().size() == 1) {
     RestoreJobRecordAndSend(call);
   } else {
     Send(call);
@@ -61,7 +58,7 @@ std::string AcquireCalls::LabelOf(std::string_view name) const {
   return found == labels_.end() ? "" : found->second;
 }
 
-// --- A new lock ---------------------------------------------------------------------------------
+// --- Requests -----------------------------------------------------------------------------------
 
 // Nodes that have lost the job's record would otherwise allow a second run.
 void AcquireCalls::RestoreJobRecordAndSend(const CallPtr& call) {
@@ -86,8 +83,14 @@ void AcquireCalls::Send(const CallPtr& call) {
   }
   cancellable_.emplace(call->number, call.get());
   auto on_result = [this, call](absl::StatusOr<Lock> result) { OnResult(call, std::move(result)); };
-  client_->Acquire(request.names, request.options.acquire,
-                   asio::bind_cancellation_slot(call->cancel.slot(), std::move(on_result)));
+  auto handler = asio::bind_cancellation_slot(call->cancel.slot(), std::move(on_result));
+  AcquireOptions options = request.options.acquire;
+  options.owner = request.options.owner;
+  if (request.token) {
+    client_->TakeOver(request.names, *request.token, options, std::move(handler));
+  } else {
+    client_->Acquire(request.names, options, std::move(handler));
+  }
 }
 
 void AcquireCalls::OnResult(const CallPtr& call, absl::StatusOr<Lock> result) {
@@ -112,35 +115,6 @@ absl::Status AcquireCalls::Explained(const Call& call, const absl::Status& failu
   // The refusal itself describes the job's latest run, which may be for a later time.
   if (IsAlreadyRun(failure)) return WithEarlierOutcome(failure, *run, call.ended_runs);
   return run->unknown == Unknown::kSkip ? WithQuarantineAdvice(failure) : failure;
-}
-
-// --- A lock that is taken over by its release token ---------------------------------------------
-
-void AcquireCalls::Attach(const CallPtr& call) {
-  absl::StatusOr<Lock> lock = client_->Attach(call->request.names, *call->request.token);
-  if (!lock.ok()) {
-    Fail(*call, lock.status());
-    return;
-  }
-  // The extension proves the token, and tells for how long the lock is valid.
-  const auto extend = [&](Lock& attached) {
-    attached.Extend(call->request.options.acquire.ttl,
-                    [this, call](const absl::Status& status) { OnAttachResult(*call, status); });
-  };
-  if (!locks_->BeginAttach(call->number, *std::move(lock), extend)) {
-    Fail(*call, WaitCancelledError());
-  }
-}
-
-void AcquireCalls::OnAttachResult(const Call& call, const absl::Status& status) {
-  const Clock::time_point confirm_by = ConfirmationDeadline(call.request.options);
-  if (status.ok() && locks_->GrantAttached(call.number, confirm_by)) {
-    Succeed(call, absl::StrJoin(call.request.names.list(), ", "), confirm_by);
-    return;
-  }
-  // The extension of an abandoned lock fails as if the lock were lost.
-  const bool was_abandoned = !locks_->Contains(call.number);
-  Fail(call, was_abandoned ? WaitCancelledError() : status);
 }
 
 // --- Results ------------------------------------------------------------------------------------

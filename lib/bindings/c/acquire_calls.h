@@ -65,8 +65,6 @@ class AcquireCalls {
   void Send(const CallPtr& call);
   void OnResult(const CallPtr& call, absl::StatusOr<Lock> result);
   static absl::Status Explained(const Call& call, const absl::Status& failure);
-  void Attach(const CallPtr& call);
-  void OnAttachResult(const Call& call, const absl::Status& status);
 
   void Succeed(const Call& call, std::string name, Clock::time_point confirm_by);
   void Fail(const Call& call, absl::Status status);
@@ -75,7 +73,7 @@ class AcquireCalls {
   const std::shared_ptr<LockTable> locks_;
   const Client* client_ = nullptr;  // Null while closed.
   std::optional<asio::steady_timer> confirmation_timer_;
-  std::unordered_map<holdfast_lock, Call*> cancellable_;  // The calls in Client::Acquire.
+  std::unordered_map<holdfast_lock, Call*> cancellable_;  // The calls that the client has.
   Labels labels_;
 };
 

@@ -123,7 +123,8 @@ Names NamesOf(const AcquireArguments& arguments) {
 
 absl::Status StartAcquire(NativeClient& client, const AcquireArguments& arguments,
                           Receiver receiver, holdfast_lock* lock) {
-  ASSIGN_OR_RETURN(const CallOptions options, ToCallOptions(arguments.options, client.defaults()));
+  const auto convert = arguments.token == nullptr ? ToCallOptions : ToTakeoverOptions;
+  ASSIGN_OR_RETURN(const CallOptions options, convert(arguments.options, client.defaults()));
   AcquireRequest request = {
       .names = NamesOf(arguments), .options = options, .receiver = std::move(receiver)};
   if (arguments.token != nullptr) request.token = arguments.token;
@@ -176,6 +177,7 @@ holdfast_error* CallAndWait(holdfast_client* client, const Start& start) noexcep
 }  // namespace holdfast::c
 
 namespace c = holdfast::c;
+using holdfast::detail::LockEnd;
 
 const char* holdfast_version() { return HOLDFAST_VERSION; }
 
@@ -245,8 +247,27 @@ holdfast_error* holdfast_extend(holdfast_client* client, holdfast_lock lock, int
 
 holdfast_error* holdfast_release(holdfast_client* client, holdfast_lock lock, const char* outcome) {
   return c::CallAndWait(client, [&](c::NativeClient& native, c::Receiver receiver) {
-    return native.Release(lock, outcome, std::move(receiver));
+    return native.End(lock, LockEnd::kRelease, outcome, std::move(receiver));
   });
+}
+
+holdfast_error* holdfast_finish(holdfast_client* client, holdfast_lock lock, const char* outcome) {
+  return c::CallAndWait(client, [&](c::NativeClient& native, c::Receiver receiver) {
+    return native.End(lock, LockEnd::kFinish, outcome, std::move(receiver));
+  });
+}
+
+holdfast_error* holdfast_break(holdfast_client* client, const char* name, size_t length,
+                               int* removed) {
+  holdfast_error* const error =
+      c::CallAndWait(client, [&](c::NativeClient& native, c::Receiver receiver) {
+        return native.Break(std::string(name, length), std::move(receiver));
+      });
+  *removed = error == nullptr ? 1 : 0;
+  const bool found_nothing = holdfast_error_code(error) == HOLDFAST_LOST;
+  if (!found_nothing) return error;
+  holdfast_error_free(error);
+  return nullptr;
 }
 
 // --- Calls that send nothing --------------------------------------------------------------------
@@ -374,7 +395,21 @@ holdfast_error* holdfast_start_extend(holdfast_client* client, holdfast_lock loc
 holdfast_error* holdfast_start_release(holdfast_client* client, holdfast_lock lock,
                                        const char* outcome, holdfast_queue* queue, uint64_t tag) {
   return c::CallClient(client, [&](c::NativeClient& native) {
-    return native.Release(lock, outcome, c::Receiver(queue->events, tag));
+    return native.End(lock, LockEnd::kRelease, outcome, c::Receiver(queue->events, tag));
+  });
+}
+
+holdfast_error* holdfast_start_finish(holdfast_client* client, holdfast_lock lock,
+                                      const char* outcome, holdfast_queue* queue, uint64_t tag) {
+  return c::CallClient(client, [&](c::NativeClient& native) {
+    return native.End(lock, LockEnd::kFinish, outcome, c::Receiver(queue->events, tag));
+  });
+}
+
+holdfast_error* holdfast_start_break(holdfast_client* client, const char* name, size_t length,
+                                     holdfast_queue* queue, uint64_t tag) {
+  return c::CallClient(client, [&](c::NativeClient& native) {
+    return native.Break(std::string(name, length), c::Receiver(queue->events, tag));
   });
 }
 

@@ -85,6 +85,10 @@ absl::Status StatusOf(const Inspection& inspection) {
   return MakeError(lock.name, {.kind = Failure::Kind::kNoQuorum, .summary = why});
 }
 
+absl::Status StatusOf(const BreakResult& result) {
+  return result.removed ? absl::OkStatus() : LossOf(result.lock.name, "there was nothing to break");
+}
+
 // A job's default wait usually ends during the quarantine, before the servers can refuse the run
 // with their own advice.
 absl::Status WithQuarantineAdvice(const absl::Status& status) {

@@ -22,6 +22,8 @@ absl::Status WaitCancelledError();
 
 // Returns the result of holdfast_start_inspect.
 absl::Status StatusOf(const Inspection& inspection);
+// Returns the result of holdfast_start_break.
+absl::Status StatusOf(const BreakResult& result);
 
 // Adds the way out to the failure of a job that has waited for servers in quarantine.
 absl::Status WithQuarantineAdvice(const absl::Status& status);

@@ -43,47 +43,18 @@ LockTable::Entry* LockTable::FindProgramLock(holdfast_lock number) {
 
 // --- From the grant to the program --------------------------------------------------------------
 
-bool LockTable::BeginAttach(holdfast_lock number, Lock lock,
-                            absl::FunctionRef<void(Lock&)> extend) {
-  const std::lock_guard guard(mutex_);
-  Entry* const entry = Find(number);
-  if (entry == nullptr) {
-    lock.Detach();
-    return false;
-  }
-  core::Assert(entry->state == State::kWaiting, "a lock is attached once");
-  entry->state = State::kAttaching;
-  entry->is_attached = true;
-  entry->lock = std::move(lock);
-  extend(*entry->lock);
-  return true;
-}
-
 bool LockTable::Grant(holdfast_lock number, Lock lock, Clock::time_point confirm_by) {
   const std::lock_guard guard(mutex_);
   Entry* const entry = Find(number);
   if (entry == nullptr) {
-    lock.NotRun();  // Its destructor releases it.
+    lock.NotRun();  // Its destructor then abandons it.
     return false;
   }
   core::Assert(entry->state == State::kWaiting, "a lock is granted once");
   entry->lock = std::move(lock);
-  MarkGranted(*entry, confirm_by);
+  entry->state = State::kGranted;
+  if (entry->call.needs_confirmation) entry->confirm_by = confirm_by;
   return true;
-}
-
-bool LockTable::GrantAttached(holdfast_lock number, Clock::time_point confirm_by) {
-  const std::lock_guard guard(mutex_);
-  Entry* const entry = Find(number);
-  if (entry == nullptr) return false;
-  core::Assert(entry->state == State::kAttaching, "an attached lock is granted once");
-  MarkGranted(*entry, confirm_by);
-  return true;
-}
-
-void LockTable::MarkGranted(Entry& entry, Clock::time_point confirm_by) {
-  entry.state = State::kGranted;
-  if (entry.call.needs_confirmation) entry.confirm_by = confirm_by;
 }
 
 // A program that was blocked or stopped takes its grant late, and must not enter with a lost lock.
@@ -152,7 +123,7 @@ void LockTable::ReportLosses(std::string_view name, std::string_view why) {
     ++next;  // MarkLost() erases the present element.
     Entry& entry = entries_.at(number);
     if (IsValid(*entry.lock)) continue;
-    NoticeQueueOf(entry).PushNotice(absl::StrCat("lost the lock ", LossOf(name, why).message()));
+    NoticeQueueOf(entry)->PushNotice(absl::StrCat("lost the lock ", LossOf(name, why).message()));
     MarkLost(number, entry, why);
   }
 }
@@ -190,13 +161,7 @@ bool LockTable::Abandon(holdfast_lock number) {
 
 void LockTable::AbandonEntry(holdfast_lock number) {
   Entry entry = Extract(number);
-  if (!entry.lock) return;
-  Lock& lock = *entry.lock;
-  if (entry.is_attached) {
-    lock.Detach();  // Another process may have the same token, and work under the lock.
-  } else {
-    lock.NotRun();  // Its destructor releases it.
-  }
+  if (entry.lock) entry.lock->NotRun();  // Its destructor then abandons it.
 }
 
 // Otherwise a hung program, or a closed event loop, would keep a lock that it cannot release.
@@ -230,7 +195,8 @@ void LockTable::Clear() {
     }
     if (entry.state == State::kHeld) MarkLost(number, entry, kClientClosed);
     entry.lock->SetOutcome(kClientClosed);
-    entries_.erase(number);  // The destructor of the lock releases it.
+    if (entry.lock->kept()) ended_by_close_.push_back({entry.lock->name(), NoticeQueueOf(entry)});
+    entries_.erase(number);  // The destructor of the lock finishes it.
   }
 }
 
@@ -249,15 +215,39 @@ void LockTable::AddNotice(std::string line) {
   if (notices_.size() > kMostNotices) notices_.pop_front();
 }
 
-Queue& LockTable::NoticeQueueOf(const Entry& entry) const {
-  if (entry.is_waiting() || client_queue_ == nullptr) return *entry.call.queue;
-  return *client_queue_;
+std::shared_ptr<const LockTable::Ending> LockTable::ExpectEndNotices(Ending ending) {
+  auto shared = std::make_shared<const Ending>(std::move(ending));
+  const std::lock_guard guard(mutex_);
+  // Calls end within a few seconds, so no ended call stays behind the oldest one for long.
+  while (!endings_.empty() && endings_.front().expired()) endings_.pop_front();
+  endings_.push_back(shared);
+  return shared;
+}
+
+void LockTable::AddEndNotice(std::string_view name, std::string line) {
+  const auto deliver = [&](const Ending& ending) {
+    return ending.name == name && ending.queue->PushNotice(line);
+  };
+  std::unique_lock guard(mutex_);
+  for (const std::weak_ptr<const Ending>& weak : endings_) {
+    const std::shared_ptr<const Ending> ending = weak.lock();
+    if (ending != nullptr && deliver(*ending)) return;
+  }
+  if (std::ranges::any_of(ended_by_close_, deliver)) return;
+  if (client_queue_ != nullptr && client_queue_->PushNotice(line)) return;
+  guard.unlock();
+  AddNotice(std::move(line));
+}
+
+const std::shared_ptr<Queue>& LockTable::NoticeQueueOf(const Entry& entry) const {
+  if (entry.is_waiting() || client_queue_ == nullptr) return entry.call.queue;
+  return client_queue_;
 }
 
 // Returns false if the entry's queue is closed.
 bool LockTable::DeliverNotices(const Entry& entry) {
   while (!notices_.empty()) {
-    if (!NoticeQueueOf(entry).PushNotice(notices_.front())) return false;
+    if (!NoticeQueueOf(entry)->PushNotice(notices_.front())) return false;
     notices_.pop_front();
   }
   return true;

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <list>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -13,6 +14,7 @@
 #include <string_view>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -26,8 +28,7 @@ namespace holdfast::c {
 //
 //   from                   to          by
 //   (new)                  kWaiting    Add()
-//   kWaiting               kAttaching  BeginAttach()
-//   kWaiting, kAttaching   kGranted    Grant(), GrantAttached()
+//   kWaiting               kGranted    Grant()
 //   kGranted               kHeld       TakeGrant(), or Confirm() if it needs confirmation
 //   kHeld                  kLost       ReportLosses(), Clear()
 //   kHeld, kLost           (removed)   Remove()
@@ -64,14 +65,9 @@ class LockTable {
   holdfast_lock Add(NewCall call);
   bool Contains(holdfast_lock number);
 
-  // The next three functions return false if the call was abandoned. Its lock is then abandoned
-  // too.
-
-  // Keeps the lock of a release token, and calls `extend` with it, which proves the token.
-  bool BeginAttach(holdfast_lock number, Lock lock, absl::FunctionRef<void(Lock&)> extend);
-  // `confirm_by` applies only if the lock needs confirmation.
+  // Returns false if the call was abandoned. Its lock is then abandoned too. `confirm_by` applies
+  // only if the lock needs confirmation.
   bool Grant(holdfast_lock number, Lock lock, Clock::time_point confirm_by);
-  bool GrantAttached(holdfast_lock number, Clock::time_point confirm_by);
 
   // The program takes the event of the grant. If that is too late, the lock is abandoned.
   enum class Taken { kInTime, kTooLate, kCancelled };
@@ -90,7 +86,7 @@ class LockTable {
   bool Abandon(holdfast_lock number);
   // Abandons the grants whose `confirm_by` has passed. Returns the earliest one that has not.
   Clock::time_point AbandonUnconfirmed();
-  // Reports the program's locks as lost, releases them, and abandons the other entries.
+  // Reports the program's locks as lost, finishes them, and abandons the other entries.
   void Clear();
 
   // Tells the holders of the locks called `name` that are no longer valid.
@@ -98,18 +94,26 @@ class LockTable {
   // Passes a line for the log to the queue of some entry, or keeps it for the next one.
   void AddNotice(std::string line);
 
+  // A call that ends the lock `name` has no entry, but its queue should get the notices about that
+  // end. It does, for as long as the call keeps the result of ExpectEndNotices().
+  struct Ending {
+    std::string name;
+    std::shared_ptr<Queue> queue;
+  };
+  [[nodiscard]] std::shared_ptr<const Ending> ExpectEndNotices(Ending ending);
+  void AddEndNotice(std::string_view name, std::string line);
+
  private:
-  enum class State { kWaiting, kAttaching, kGranted, kHeld, kLost };
+  enum class State { kWaiting, kGranted, kHeld, kLost };
 
   struct Entry {
-    bool is_waiting() const { return state == State::kWaiting || state == State::kAttaching; }
+    bool is_waiting() const { return state == State::kWaiting; }
     bool belongs_to_program() const { return state == State::kHeld || state == State::kLost; }
 
     State state = State::kWaiting;
-    NewCall call;              // From kHeld on, its queue is the one for the loss.
-    std::optional<Lock> lock;  // Set in all states but kWaiting.
-    absl::Status loss;         // Set in kLost.
-    bool is_attached = false;
+    NewCall call;                 // From kHeld on, its queue is the one for the loss.
+    std::optional<Lock> lock;     // Set in all states but kWaiting.
+    absl::Status loss;            // Set in kLost.
     bool is_grant_taken = false;  // The program has taken the event, but may not have confirmed.
     Clock::time_point confirm_by = Clock::time_point::max();
   };
@@ -117,12 +121,11 @@ class LockTable {
   // These need the mutex.
   Entry* Find(holdfast_lock number);
   Entry* FindProgramLock(holdfast_lock number);
-  static void MarkGranted(Entry& entry, Clock::time_point confirm_by);
   void MarkHeld(holdfast_lock number, Entry& entry);
   void MarkLost(holdfast_lock number, Entry& entry, std::string_view why);
   Entry Extract(holdfast_lock number);
   void AbandonEntry(holdfast_lock number);
-  Queue& NoticeQueueOf(const Entry& entry) const;
+  const std::shared_ptr<Queue>& NoticeQueueOf(const Entry& entry) const;
   bool DeliverNotices(const Entry& entry);
 
   const std::shared_ptr<Queue> client_queue_;
@@ -134,6 +137,8 @@ class LockTable {
   // The grants that were abandoned for want of a confirmation, until their events are taken.
   std::set<holdfast_lock> overdue_grants_;
   std::deque<std::string> notices_;  // They wait for an entry whose queue is open.
+  std::list<std::weak_ptr<const Ending>> endings_;
+  std::vector<Ending> ended_by_close_;
 };
 
 }  // namespace holdfast::c

@@ -122,7 +122,8 @@ absl::Status NativeClient::Extend(holdfast_lock number, std::chrono::millisecond
   return exists ? absl::OkStatus() : NotHeldError(number);
 }
 
-absl::Status NativeClient::Release(holdfast_lock number, const char* outcome, Receiver receiver) {
+absl::Status NativeClient::End(holdfast_lock number, detail::LockEnd end, const char* outcome,
+                               Receiver receiver) {
   const std::lock_guard guard(mutex_);
   std::optional<LockTable::RemovedLock> removed = locks_->Remove(number);
   if (!removed) {
@@ -131,11 +132,43 @@ absl::Status NativeClient::Release(holdfast_lock number, const char* outcome, Re
   }
   SetJobOutcome(removed->lock, outcome);
   receiver.Begin(loop(), Kind::kRelease);
-  auto done = FinishUnlessLost(std::move(receiver), std::move(removed->loss));
-  auto release = [lock = std::move(removed->lock), done = std::move(done)]() mutable {
-    lock.Release(std::move(done));
+  std::shared_ptr<const LockTable::Ending> ending;
+  if (removed->lock.kept()) {
+    ending = locks_->ExpectEndNotices({.name = removed->lock.name(), .queue = receiver.queue()});
+  }
+  auto finish = FinishUnlessLost(std::move(receiver), std::move(removed->loss));
+  auto done = [ending, finish = std::move(finish)](const absl::Status& status) { finish(status); };
+  auto end_lock = [lock = std::move(removed->lock), end, done = std::move(done)]() mutable {
+    if (end == detail::LockEnd::kFinish) {
+      lock.Finish(std::move(done));
+    } else {
+      lock.Release(std::move(done));
+    }
   };
-  loop().Submit(Kind::kRelease, std::move(release));
+  loop().Submit(Kind::kRelease, std::move(end_lock));
+  return absl::OkStatus();
+}
+
+absl::Status NativeClient::Break(std::string name, Receiver receiver) {
+  const std::lock_guard guard(mutex_);
+  if (!is_open()) return ClosedError();
+  receiver.Begin(loop(), Kind::kOther);
+  auto ending = locks_->ExpectEndNotices({.name = name, .queue = receiver.queue()});
+  auto done = [ending, receiver = std::move(receiver)](const absl::StatusOr<BreakResult>& result) {
+    receiver.Finish(result.ok() ? StatusOf(*result) : result.status());
+  };
+  auto remove = [this, done = std::move(done)](const absl::StatusOr<BreakPlan>& plan) {
+    if (!client_) {
+      done(ClosedError());
+    } else if (!plan.ok()) {
+      done(plan.status());
+    } else {
+      client_->Break(*plan, done);
+    }
+  };
+  loop().Submit(Kind::kOther, [this, name = std::move(name), remove = std::move(remove)] {
+    client_->PrepareBreak(name, remove);
+  });
   return absl::OkStatus();
 }
 

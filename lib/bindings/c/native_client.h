@@ -45,7 +45,9 @@ class NativeClient {
   // Unless these return an error, their receiver gets exactly one result.
   absl::StatusOr<holdfast_lock> Acquire(AcquireRequest request);
   absl::Status Extend(holdfast_lock number, std::chrono::milliseconds ttl, Receiver receiver);
-  absl::Status Release(holdfast_lock number, const char* outcome, Receiver receiver);
+  absl::Status End(holdfast_lock number, detail::LockEnd end, const char* outcome,
+                   Receiver receiver);
+  absl::Status Break(std::string name, Receiver receiver);
   absl::Status Inspect(std::string name, Receiver receiver);
 
   void Cancel(holdfast_lock number);

@@ -24,6 +24,8 @@ constexpr std::int64_t kFieldSize = sizeof(std::int64_t);
 constexpr std::int64_t kFirstSize = offsetof(holdfast_options, unknown);
 constexpr std::int64_t kOwnSize = sizeof(holdfast_options);
 constexpr std::int64_t kLargestSize = 16 * kOwnSize;
+// Up to this size, which is that of version 1.0.0, only the ttl applied to a takeover.
+constexpr std::int64_t kSizeWithoutTakeoverOptions = offsetof(holdfast_options, keep_for_ms);
 
 static_assert(HOLDFAST_WAIT_FOREVER == kWaitForever.count());
 static_assert(HOLDFAST_OVERLAP_SKIP == static_cast<int>(Overlap::kSkip) &&
@@ -126,6 +128,7 @@ absl::Status ReadLockFields(const holdfast_options& given, AcquireOptions& optio
   RETURN_IF_ERROR(ReadFlag("auto_extend", given.auto_extend, options.auto_extend));
   RETURN_IF_ERROR(ReadFlag("fair", given.fair, options.fair));
   RETURN_IF_ERROR(ReadFlag("shared", given.shared, options.shared));
+  RETURN_IF_ERROR(ReadField("keep_for_ms", given.keep_for_ms, options.keep_for));
   return ReadField("max_holders", given.max_holders, options.max_holders, INT32_MAX);
 }
 
@@ -146,18 +149,55 @@ absl::Status ReadMaxHold(const holdfast_options& given, const LockDefaults& defa
   return core::CheckMaxHold(options);
 }
 
+std::string OwnerOf(const holdfast_options& given) {
+  const bool is_set = given.owner != nullptr && IsSet(reinterpret_cast<std::intptr_t>(given.owner));
+  return is_set ? given.owner : "";
+}
+
+absl::StatusOr<CallOptions> Convert(const holdfast_options& given, const LockDefaults& defaults) {
+  CallOptions options = {.acquire = defaults.options, .owner = OwnerOf(given)};
+  RETURN_IF_ERROR(ReadJobFields(given, options.acquire));
+  RETURN_IF_ERROR(ReadLockFields(given, options.acquire));
+  RETURN_IF_ERROR(ReadMaxHold(given, defaults, options.acquire));
+  RETURN_IF_ERROR(
+      ReadFlag("needs_confirmation", given.needs_confirmation, options.needs_confirmation));
+  return options;
+}
+
+// Drops the other fields, because a program may pass the options with which it acquired the lock.
+holdfast_options FieldsForTakeover(const holdfast_options& given) {
+  holdfast_options fields = HOLDFAST_OPTIONS_INIT;
+  fields.ttl_ms = given.ttl_ms;
+  fields.needs_confirmation = given.needs_confirmation;
+  fields.auto_extend = 0;
+  if (given.size <= kSizeWithoutTakeoverOptions) return fields;
+
+  fields.wait_ms = given.wait_ms;
+  fields.keep_for_ms = given.keep_for_ms;  // The client refuses it, and says why.
+  fields.owner = given.owner;
+  if (IsSet(given.auto_extend)) {
+    fields.auto_extend = given.auto_extend;
+    fields.max_hold_ms = given.max_hold_ms;
+  }
+  return fields;
+}
+
 }  // namespace
 
 absl::StatusOr<CallOptions> ToCallOptions(const holdfast_options* given,
                                           const LockDefaults& defaults) {
   ASSIGN_OR_RETURN(const holdfast_options fields, CopyFromAnyVersion(given));
-  CallOptions options = {.acquire = defaults.options};
-  RETURN_IF_ERROR(ReadJobFields(fields, options.acquire));
-  RETURN_IF_ERROR(ReadLockFields(fields, options.acquire));
-  RETURN_IF_ERROR(ReadMaxHold(fields, defaults, options.acquire));
-  RETURN_IF_ERROR(
-      ReadFlag("needs_confirmation", fields.needs_confirmation, options.needs_confirmation));
-  return options;
+  return Convert(fields, defaults);
+}
+
+absl::StatusOr<CallOptions> ToTakeoverOptions(const holdfast_options* given,
+                                              const LockDefaults& defaults) {
+  ASSIGN_OR_RETURN(const holdfast_options fields, CopyFromAnyVersion(given));
+  // The configured way to wait is for new locks.
+  const LockDefaults without_wait = {
+      .options = {.ttl = defaults.options.ttl, .max_hold = defaults.options.max_hold},
+      .sets_ttl = defaults.sets_ttl};
+  return Convert(FieldsForTakeover(fields), without_wait);
 }
 
 absl::StatusOr<milliseconds> ToTtl(std::int64_t ttl_ms) {

@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <string>
 
 #include "absl/status/statusor.h"
 #include "holdfast/c.h"
@@ -18,13 +19,17 @@ struct LockDefaults {
 };
 
 struct CallOptions {
-  AcquireOptions acquire;
+  AcquireOptions acquire;  // Without `owner`, which would point into an object that moves.
+  std::string owner = {};
   bool needs_confirmation = false;
 };
 
 // `given` may be null, or have the size that it has in another version of holdfast/c.h.
 absl::StatusOr<CallOptions> ToCallOptions(const holdfast_options* given,
                                           const LockDefaults& defaults);
+// The same for a lock that is taken over by its release token.
+absl::StatusOr<CallOptions> ToTakeoverOptions(const holdfast_options* given,
+                                              const LockDefaults& defaults);
 
 // Converts the `ttl_ms` of an extension.
 absl::StatusOr<std::chrono::milliseconds> ToTtl(std::int64_t ttl_ms);

@@ -51,6 +51,15 @@ void Reporter::OnReleased(const LockEvent& lock, const absl::Status& status) {
   TellListener(type, lock.name, lock.held);
 }
 
+void Reporter::OnKeyLeftBehind(const LockEvent& lock, std::string_view node) {
+  locks_->AddEndNotice(
+      lock.name,
+      absl::StrCat(core::Printable(lock.name), ": ", ToAbsl(node),
+                   " has not confirmed the release, so its key may stay there for the rest of the "
+                   "kept time. This client tries again for an hour while it is open. Otherwise, "
+                   "once the server is back, run `holdfast break` while nobody holds the lock"));
+}
+
 void Reporter::OnNodeUp(std::string_view node) {
   const bool was_unusable = unusable_nodes_.erase(std::string(node)) > 0;
   if (was_unusable) locks_->AddNotice(absl::StrCat(ToAbsl(node), " grants locks again"));

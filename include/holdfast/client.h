@@ -82,7 +82,7 @@ class Client {
   // Waiting: see AcquireOptions::fair. The client also waits while too few nodes can be reached.
   // Failure: a failed or cancelled attempt is released on all nodes that were asked. A node that
   //   cannot be reached keeps its part of the lock until the ttl is over, at the latest.
-  // Limits: 1 to 16 names, each of 1 byte to 1 KiB, with any bytes. On a cluster with several
+  // Limits: 1 to 256 names, each of 1 byte to 1 KiB, with any bytes. On a cluster with several
   //   `ClientOptions::groups`, all names must be of one group.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Lock>)) CompletionToken>
   auto Acquire(Names names, AcquireOptions options, CompletionToken&& completion_token) const;

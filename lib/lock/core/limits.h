@@ -16,7 +16,7 @@
 namespace holdfast::core {
 
 inline constexpr std::size_t kMaxNameBytes = 1024;
-inline constexpr std::size_t kMaxNames = 16;  // How many locks one call may acquire together.
+inline constexpr std::size_t kMaxNames = 256;  // How many locks one call may acquire together.
 inline constexpr std::size_t kMaxMembershipBytes = 512;  // Limits ClientOptions::membership.
 inline constexpr std::size_t kMaxOwnerBytes = 256;
 inline constexpr std::size_t kMaxLabelBytes = 100;

@@ -282,8 +282,9 @@ uint64_t holdfast_fence(holdfast_client* client, holdfast_lock lock, const char*
                         size_t length) {
   return c::ReadLock<uint64_t>(client, lock, [&](const holdfast::Lock& held) -> uint64_t {
     if (name == nullptr) return held.fence();
-    const auto found = std::ranges::find(held.names(), std::string_view(name, length));
-    if (found == held.names().end()) return 0;
+    const std::string_view wanted(name, length);
+    const auto found = std::lower_bound(held.names().begin(), held.names().end(), wanted);
+    if (found == held.names().end() || *found != wanted) return 0;
     return held.fences()[found - held.names().begin()];
   });
 }

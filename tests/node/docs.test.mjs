@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { node, startServers } from './support.mjs';
 
-const { config, nodes } = await startServers();
+const { config, nodes, servers } = await startServers();
 const READER = `
   const urls = ${JSON.stringify(nodes)}, seen = [], see = (value) => void seen.push(value);
   const logger = { info: see, warn() {} };`;
@@ -33,6 +33,17 @@ const EXAMPLES = {
     '',
     `globalThis.holdfast === undefined && getLocks() === getLocks() &&
       await getLocks().using('lazy', { wait: 60_000 }, (lock) => lock.held)`,
+  ],
+  bullmq: [
+    `const connection = { host: '127.0.0.1', port: ${servers[0].port} };
+    let buildReport;
+    const built = new Promise((resolve) => { buildReport = resolve; });`,
+    `await locks.ready().then(() => enqueue(7)) && await built === 7`,
+  ],
+  sendReminders: [
+    `${LOCKS} const sendReminders = see, setInterval = see;`,
+    `await locks.ready().then(seen[0]).then(remind).then(() => seen.length === 2) &&
+      (await locks.inspect('reminders')).remaining > 300_000`,
   ],
   runOnce: [`${LOCKS} const cleanUp = see;`, 'result.ran && !seen[0].aborted'],
   SIGTERM: ['', 'process.listenerCount("SIGINT") + process.listenerCount("SIGTERM") === 2'],

@@ -45,6 +45,27 @@ test('fake timers end waits, and locks that are not extended', timerTest, async 
   assert.ok((await patient).fence > lock.fence && lock.signal.aborted);
 });
 
+for (const days of [3, 30]) {
+  test(`fake timers end a lock that is kept for ${days} days`, timerTest, async (t) => {
+    const [one, other] = withFakeTimers(t);
+    await one.using('a', { keepFor: days * DAY }, () => {});
+    const patient = other.acquire('a', { wait: Infinity });
+    t.mock.timers.tick(days * DAY - 1);
+    assert.equal((await other.inspect('a')).remaining, 1);
+    t.mock.timers.tick(1);
+    assert.ok((await patient).held);
+  });
+}
+
+test('a holder keeps its lock beyond the kept time, and then releases it', timerTest, async (t) => {
+  const [one, other] = withFakeTimers(t);
+  await one.using('a', { keepFor: DAY }, async () => {
+    t.mock.timers.tick(2 * DAY);
+    assert.equal(await other.tryAcquire('a'), null);
+  });
+  assert.ok(await other.tryAcquire('a'));
+});
+
 test('fake timers that stand still hang no call', timerTest, async (t) => {
   const [one, other] = withFakeTimers(t);
   await one.acquire('a');

@@ -42,14 +42,19 @@ const stateOf = ({ fence, slot, held, validFor }) => ({
 });
 
 /** Returns what a label stands for: the lock, how to end it, and its fields for conditions. */
-const handleOf = (lock) => ({ lock, end: () => lock.release(), ...stateOf(lock) });
+const handleOf = (lock) => ({
+  lock,
+  release: () => lock.release(),
+  endBlock: () => lock[Symbol.asyncDispose](),
+  ...stateOf(lock),
+});
 
 /** Resolves when the job's block has begun. That block lasts until `end(error)`. */
 function startJob(locks, names, options) {
   return new Promise((resolve, reject) => {
     const ending = gate();
     const finished = locks.runOnce(names, options, async (lock) => {
-      resolve({ ...handleOf(lock), end });
+      resolve({ ...handleOf(lock), release: end, endBlock: end });
       const error = await Promise.race([ending.opened, locks.scenarioEnded]);
       if (error) throw error;
     });
@@ -84,13 +89,15 @@ class Scenario {
       return handleOf(await locks.attach(toNames(names), token, options));
     },
     inspect: (locks, [name]) => locks.inspect(toNames(name)[0]),
+    break: async (locks, [name]) => ({ removed: await locks.breakLock(toNames(name)[0]) }),
     close: (locks) => locks.close(),
     async events({ events }, [count]) {
       await until(() => events.length >= count);
       return { list: events.join('; ') };
     },
-    release: (handle) => handle.end(),
-    fail: (handle) => handle.end(new Failure()),
+    release: (handle) => handle.release(),
+    finish: (handle) => handle.endBlock(),
+    fail: (handle) => handle.endBlock(new Failure()),
     extend: ({ lock }, [ttl]) => lock.extend(Number(ttl)),
     detach(handle) {
       handle.token = handle.lock.detach();

@@ -23,7 +23,12 @@ export const metrics: string = joinMetrics(locks.metrics({ client: 'a' }), '');
 export const double: Client = { ...({} as { [K in keyof Client]: Client[K] }) };
 export const fake: Lock | null = await new FakeServers().open().tryAcquire('a');
 export const names: readonly string[] | undefined = fake?.names;
+const kept = await locks.acquire('a', { keepFor: 60_000, owner: 'ann' });
+await using attached = await locks.attach('a', kept.detach(), { wait: 1, autoExtend: true });
+export const removed: boolean = await locks.breakLock(attached.names[0]);
 
+// @ts-expect-error Only a new lock gets a kept time.
+await locks.attach('a', 'token', { keepFor: 60_000 });
 // @ts-expect-error The option is misspelt.
 await locks.acquire('a', { wiat: 1 });
 // @ts-expect-error A job needs a time or a period.

@@ -5,11 +5,17 @@ import { checkNames, checkOptions, demand } from './input';
 import type { Lock } from './lock';
 import type { LockOptions, Names } from './types';
 
-export type LockerOptions = Pick<
-  LockOptions,
-  'ttl' | 'wait' | 'maxHold' | 'fair' | 'releaseInBackground'
->;
+export type LockerOptions = Pick<LockOptions, (typeof LOCKER_OPTIONS)[number]>;
 
+const LOCKER_OPTIONS = [
+  'ttl',
+  'wait',
+  'maxHold',
+  'fair',
+  'releaseInBackground',
+  'keepFor',
+  'owner',
+] as const;
 const DEFAULT_TIMEOUT_OF_ATOMIZE = 5000;
 
 /** Returns the same text for the same names, in any order. */
@@ -32,9 +38,14 @@ async function acquireForRequest(
   }
 }
 
+/** Ends a lock under which no request has run, so that it does not stay for `keepFor`. */
+function giveBack(lock: Lock, { keepFor }: LockerOptions): PromiseLike<void> {
+  return keepFor ? lock.release() : lock[Symbol.asyncDispose]();
+}
+
 /** Returns a `locker` for the `l2Cache` of an alova instance, which `atomize` uses. */
 export function alovaLocker(client: Client, options: LockerOptions = {}) {
-  checkOptions(options, ['ttl', 'wait', 'maxHold', 'fair', 'releaseInBackground']);
+  checkOptions(options, LOCKER_OPTIONS);
   const { wait = DEFAULT_TIMEOUT_OF_ATOMIZE } = options;
   demand(wait < Infinity, 'wait must be finite: atomize checks its timeout only between tries');
   const locksInUse = new Map<string, Lock>();
@@ -46,7 +57,7 @@ export function alovaLocker(client: Client, options: LockerOptions = {}) {
       const key = keyOf(names);
       if (locksInUse.has(key)) {
         // An earlier caller has lost the lock, but still works. Its unlock would release this one.
-        await lock[Symbol.asyncDispose]();
+        await giveBack(lock, options);
         throw new HeldError(`${key} is still in use in this process`);
       }
       lock.beginBlock?.();

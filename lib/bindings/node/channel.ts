@@ -38,8 +38,8 @@ export interface Holder {
   onLost(failure: Failure): void;
   /** Aborts the lock's signal, but does not release the lock. */
   tellToStop(why: string): void;
-  /** Releases the lock behind its owner's back. Never rejects. */
-  releaseForClose(): Promise<void>;
+  /** Finishes the lock behind its owner's back. Never rejects. */
+  finishForClose(): Promise<void>;
 }
 
 interface PendingCall {
@@ -137,6 +137,20 @@ export class Channel implements NativeEvents {
   release(lockId: LockId, outcome: string): CallResult {
     const tag = this.#newTag();
     orThrow(this.native.startRelease(tag, lockId, outcome));
+    return this.#registerCall(tag);
+  }
+
+  /** As `release`, but a kept lock stays until its kept time. */
+  finish(lockId: LockId, outcome: string): CallResult {
+    const tag = this.#newTag();
+    orThrow(this.native.startFinish(tag, lockId, outcome));
+    return this.#registerCall(tag);
+  }
+
+  breakLock(name: string): CallResult {
+    this.throwUnlessOpen();
+    const tag = this.#newTag();
+    orThrow(this.native.startBreak(tag, name));
     return this.#registerCall(tag);
   }
 

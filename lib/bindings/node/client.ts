@@ -2,7 +2,7 @@
 // 1. toRequest checks its arguments.
 // 2. waitForGrant starts the acquire, and waits for the servers.
 // 3. LockImpl.confirm accepts the grant, right before the caller's code gets the lock.
-// `using` and `runOnce` then run their callback in #runBlock, which releases the lock.
+// `using` and `runOnce` then run their callback in #runBlock, which finishes the lock.
 import { randomUUID } from 'node:crypto';
 import type { Channel } from './channel';
 import type { Closer } from './closer';
@@ -12,13 +12,14 @@ import { type OptionName, checkBody, checkNames, checkOptions, checkText, demand
 import { type Lock, LockImpl } from './lock';
 import { formatLabels } from './metrics';
 import { orThrow, toError } from './native';
-import type { Inspection, JobOptions, LockOptions, Names, RunResult } from './types';
+import type { AttachOptions, Inspection, JobOptions, LockOptions, Names, RunResult } from './types';
 
 export type Body<T> = (lock: Lock) => T | PromiseLike<T>;
 /** The options of a lock. As in node-redlock, a ttl may stand before them. */
 type Settings = [options?: LockOptions] | [ttl: number, options?: Omit<LockOptions, 'ttl'>];
 
-const COMMON_OPTIONS: OptionName[] = ['ttl', 'wait', 'autoExtend', 'maxHold', 'signal', 'detached'];
+const ATTACH_OPTIONS: OptionName[] = ['ttl', 'wait', 'autoExtend', 'maxHold', 'owner', 'signal'];
+const COMMON_OPTIONS: OptionName[] = [...ATTACH_OPTIONS, 'detached'];
 const JOB_OPTIONS: OptionName[] = [...COMMON_OPTIONS, 'at', 'per', 'overlap', 'unknown'];
 const LOCK_OPTIONS: OptionName[] = [
   ...COMMON_OPTIONS,
@@ -26,7 +27,9 @@ const LOCK_OPTIONS: OptionName[] = [
   'shared',
   'maxHolders',
   'releaseInBackground',
+  'keepFor',
 ];
+const READY_OPTIONS = LOCK_OPTIONS.filter((name) => name !== 'keepFor');
 const LOCK_OPTIONS_AFTER_TTL = LOCK_OPTIONS.filter((name) => name !== 'ttl');
 
 /** How many job names a client remembers, so that it warns only once of each. */
@@ -106,10 +109,18 @@ export class ClientImpl {
     }
   }
 
-  /** Takes over a lock by the result of its `detach()`, and extends it once, by `ttl`. */
-  async attach(names: Names, token: string, options: Pick<LockOptions, 'ttl'> = {}): Promise<Lock> {
+  /**
+   * Takes over a lock by the result of its `detach()`, and extends it by `ttl`. Its `fence` is 0.
+   * Rejects with a HeldError while another worker has it, and with a LostError if it has ended.
+   * The end of `await using`, close() and an exit release it even if it is kept, unless it is lost.
+   */
+  async attach(names: Names, token: string, options: AttachOptions = {}): Promise<Lock> {
     const releaseToken = checkText(token, 'the release token');
-    const request = { ...toRequest(names, options, ['ttl']), releaseToken };
+    const request = toRequest(names, options, ATTACH_OPTIONS);
+    request.releaseToken = releaseToken;
+    request.options.wait ??= 0;
+    request.options.autoExtend ??= false;
+    request.checksDeadlock = false; // The call waits only for other workers, never for a block.
     const grant = await waitForGrant(this, this.#channel, request);
     return LockImpl.confirm(this, this.#channel, grant);
   }
@@ -120,7 +131,8 @@ export class ClientImpl {
     ...options
   }: Pick<LockOptions, 'wait' | 'signal'> = {}): Promise<void> {
     // This avoids `using`, whose AsyncLocalStorage slows down all promises before Node 24.
-    const request = toRequest(`holdfast-ready:${randomUUID()}`, { ...options, wait }, LOCK_OPTIONS);
+    const name = `holdfast-ready:${randomUUID()}`;
+    const request = toRequest(name, { ...options, wait }, READY_OPTIONS);
     const grant = await waitForGrant(this, this.#channel, request);
     await LockImpl.confirm(this, this.#channel, grant).endAfterSuccess();
   }
@@ -132,6 +144,18 @@ export class ClientImpl {
     if (!failure) return { held: false };
     if (failure.errorClass !== 'HeldError') throw toError(failure);
     return { held: true, holder: failure.holder, remaining: failure.remaining };
+  }
+
+  /**
+   * Removes the holders of a name by force, and returns whether there were any. First make sure
+   * that they are gone: a living holder works on until it notices the loss.
+   */
+  async breakLock(name: string): Promise<boolean> {
+    checkNames([name]);
+    const failure = await this.#channel.breakLock(name);
+    if (!failure) return true;
+    if (failure.errorClass !== 'LostError') throw toError(failure);
+    return false;
   }
 
   /** Returns the metrics as text for Prometheus, with `labels` in each sample. Sends nothing. */
@@ -153,6 +177,7 @@ export class ClientImpl {
   /**
    * Cancels all waits, and aborts the signal of each lock. A running `using` or `runOnce` keeps its
    * locks until it ends, and is awaited unless it is the caller. Other locks are released at once.
+   * A lock that was acquired with `keepFor` stays until its kept time.
    */
   close(): Promise<void> {
     return this.#closer.close();
@@ -167,7 +192,7 @@ export class ClientImpl {
     this.#channel.log(message);
   }
 
-  /** Accepts the grant, runs `body` under the lock, and releases the lock. */
+  /** Accepts the grant, runs `body` under the lock, and finishes the lock. */
   async #runBlock<T>(grant: Grant, body: Body<T>): Promise<T> {
     const lock = LockImpl.confirm(this, this.#channel, grant);
     const block = lock.beginBlock();

@@ -4,6 +4,8 @@
 // 2. Locks outside blocks are released at once.
 // 3. Each block keeps its lock, and those that it has acquired, until it ends.
 // 4. The native client is closed.
+//
+// These releases only finish a lock with `keepFor`, which stays until its kept time.
 import { type Block, enclosingBlocks } from './block';
 import { CLIENT_CLOSED, type Channel, type Holder } from './channel';
 
@@ -25,7 +27,7 @@ async function waitForBlock(block: Block, callerIsInBlock: boolean): Promise<voi
 /** Releases a lock that has no block of its own, but was acquired inside others. */
 async function releaseAfterOuterBlocks(holder: Holder): Promise<void> {
   await Promise.all(holder.outerBlocks().map((block) => block.over.wait()));
-  await holder.releaseForClose();
+  await holder.finishForClose();
 }
 
 export class Closer {
@@ -63,7 +65,7 @@ export class Closer {
     // The signals' listeners find the client closed, and run before any release.
     this.#channel.beginClosing();
     for (const holder of holders) holder.tellToStop(CLIENT_CLOSED);
-    this.#otherLocksReleased = Promise.all(outsideBlocks.map((holder) => holder.releaseForClose()));
+    this.#otherLocksReleased = Promise.all(outsideBlocks.map((holder) => holder.finishForClose()));
     for (const holder of insideBlocks) void releaseAfterOuterBlocks(holder);
     this.#closed = this.#closeAfterBlocks();
   }

@@ -15,13 +15,16 @@ export interface ClaimOwner {
 
 /** A waiting call, and then its lock. */
 export class Claim {
-  /** Is undefined once the lock is detached. */
+  /** Is undefined once the lock is detached, and for the claim that stands for a kept time. */
   owner: ClaimOwner | undefined;
   /** A detached lock gives up single names when they are released by its token. */
   heldNames: readonly string[] = [];
   /** An attached lock shares it with the detached one. */
   releaseToken = randomBytes(16).toString('hex');
+  /** Whether the call is `attach`. */
   isAttached = false;
+  /** The `holder` that others see. An attached lock has that of the detached one. */
+  holder: string;
   /** Whether the lock is extended automatically. */
   isExtended = false;
   ttl: number;
@@ -36,9 +39,10 @@ export class Claim {
 
   constructor(
     public terms: Terms,
-    owner: ClaimOwner,
+    owner?: ClaimOwner,
   ) {
     this.owner = owner;
+    this.holder = terms.holder;
     this.ttl = terms.ttl;
   }
 

@@ -45,12 +45,12 @@ export class FakeClient implements NativeClient {
     releaseToken: string | undefined,
   ): LockId {
     const claim = new Claim(toTerms(names, options, this.#settings), this.#ownerFor(tag));
-    if (releaseToken === undefined) {
-      this.#store.acquire(claim);
-    } else {
+    if (releaseToken !== undefined) {
       checkReleaseToken(releaseToken);
-      this.#queueResult(tag, this.#store.attach(claim, releaseToken));
+      claim.releaseToken = releaseToken;
+      claim.isAttached = true;
     }
+    this.#store.acquire(claim);
     this.#lastId += 1n;
     this.#claims.set(this.#lastId, claim);
     return this.#lastId;
@@ -67,6 +67,17 @@ export class FakeClient implements NativeClient {
     const claim = this.#take(lock);
     if (!claim) return NOT_HELD;
     this.#queueResult(tag, this.#store.release(claim, outcome));
+  }
+
+  startFinish(tag: Tag, lock: LockId, outcome: string): Failure | undefined {
+    const claim = this.#take(lock);
+    if (!claim) return NOT_HELD;
+    this.#queueResult(tag, this.#store.finish(claim, outcome));
+  }
+
+  startBreak(tag: Tag, name: string): undefined {
+    checkNameLength(name);
+    this.#queueResult(tag, this.#store.breakLock(name));
   }
 
   startInspect(tag: Tag, name: string): undefined {

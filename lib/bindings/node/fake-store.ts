@@ -1,11 +1,12 @@
 // What fake servers know: who holds each name, who waits for it, and which jobs have run.
-import type { Claim } from './fake-claim';
+// One lock may consist of several claims with the same release token: that of its first holder,
+// one that lasts for its kept time, and those of the workers that have attached it.
+import { Claim } from './fake-claim';
 import { MovableDeadline, RealDeadline } from './fake-clock';
 import { type Run, RunRecords, isDue, recordEnd } from './fake-jobs';
+import { DEFAULT_HOLDER } from './fake-terms';
 import type { Failure } from './native';
 
-/** The name under which all fake clients hold their locks. */
-const HOLDER = 'fake';
 const JOB_POLL_INTERVAL = 50;
 // Real fencing tokens are microseconds since 1970. These bounds apply if a test has set the clock.
 const FIRST_FENCE = 1_700_000_000_000_000;
@@ -42,7 +43,7 @@ function describe(holders: Claim[]): string {
   const { shared, permits } = holders[0].terms;
   if (shared) return plural(countOf(holders), 'reader');
   if (permits > 0) return `${countOf(holders)} of ${plural(permits, 'permit')}`;
-  return HOLDER;
+  return holders[0].holder;
 }
 
 /** Whether the claim can hold a name together with its present holders. */
@@ -60,6 +61,8 @@ export class FakeStore {
   /** The other processes to which a test has given names. */
   readonly #outsiders = new Map<string, Occupant>();
   readonly #permits = new Map<string, number>();
+  /** By release token: the one claim that has attached that lock now. */
+  readonly #workers = new Map<string, Claim>();
   readonly #runs = new RunRecords();
   #available = true;
   #lastFence = FIRST_FENCE;
@@ -68,7 +71,7 @@ export class FakeStore {
 
   giveToOutsider(name: string, outsider: Occupant): void {
     this.#outsiders.set(name, outsider);
-    for (const claim of this.#holdersOf(name)) this.#lose(claim, 'lost: it was taken away');
+    for (const claim of this.#holdersOf(name)) this.#takeAway(claim, [name], 'it was taken away');
   }
 
   takeFromAll(name: string): void {
@@ -97,26 +100,6 @@ export class FakeStore {
     if (run) this.#pollLater(claim);
   }
 
-  /** Makes the claim another holder of the lock that has this release token. */
-  attach(claim: Claim, releaseToken: string): Failure | undefined {
-    if (!this.#available) return OUTAGE;
-    const { names } = claim.terms;
-    this.#expireOverdue(names);
-    const originals = names.map((name) =>
-      this.#holdersOf(name).find((holder) => holder.releaseToken === releaseToken),
-    );
-    const [original] = originals;
-    if (!original || originals.includes(undefined)) {
-      return claim.failure('LostError', 'lost: no longer held under this token');
-    }
-    const { shared, permits } = original.terms;
-    claim.terms = { ...claim.terms, shared, permits, maxHold: undefined };
-    claim.releaseToken = releaseToken;
-    claim.slot = original.slot;
-    claim.isAttached = true;
-    this.#beginHold(claim);
-  }
-
   extend(claim: Claim, ttl: number): Failure | undefined {
     const failure = this.#whyUnusable(claim);
     if (failure) return failure;
@@ -128,7 +111,14 @@ export class FakeStore {
   release(claim: Claim, outcome: string): Failure | undefined {
     const failure = this.#whyUnusable(claim);
     if (claim.terms.run) recordEnd(claim.terms.run, outcome, { wasLost: !claim.isHeld });
-    if (claim.isAttached) this.#releaseByToken(claim);
+    this.#endLock(claim);
+    return failure;
+  }
+
+  /** As `release`, but leaves the claim that stands for the lock's kept time. */
+  finish(claim: Claim, outcome: string): Failure | undefined {
+    if (claim.terms.keepFor === 0) return this.release(claim, outcome);
+    const failure = this.#whyUnusable(claim);
     this.#endHold(claim);
     return failure;
   }
@@ -141,15 +131,24 @@ export class FakeStore {
       this.detach(claim); // Another process may take it over instead.
     } else {
       if (claim.terms.run) this.#runs.withdraw(claim.name, claim.terms.run);
-      this.#endHold(claim);
+      this.#endLock(claim);
     }
   }
 
-  /** Leaves the lock to expire after its ttl. */
+  /** Leaves the lock to expire after its ttl or its kept time. */
   detach(claim: Claim): void {
     claim.owner = undefined;
     claim.isExtended = false;
     if (claim.isHeld) this.#expireIn(claim, claim.validFor);
+    if (this.#dismissWorker(claim)) this.#serveWaiters();
+  }
+
+  /** Returns a LostError if nobody held the name. */
+  breakLock(name: string): Failure | undefined {
+    if (!this.#available) return OUTAGE;
+    this.#expireOverdue([name]);
+    if (!this.#whyHeld(name)) return { errorClass: 'LostError', message: `${name}: not held` };
+    this.takeFromAll(name);
   }
 
   /** Returns a HeldError if the name is locked. */
@@ -174,13 +173,35 @@ export class FakeStore {
 
   /** Grants the lock, refuses it, or lets the claim wait on. */
   #attempt(claim: Claim, { isLast }: { isLast: boolean }): void {
-    const { run } = claim.terms;
-    const refusal = run ? this.#refusalOfJob(claim, run) : this.#refusalOfLock(claim);
-    if (!refusal) {
+    const refusal = this.#refusalOf(claim);
+    if (refusal) {
+      if (isLast || refusal.isFinal) this.#refuse(claim, refusal.failure);
+    } else if (claim.isAttached) {
+      this.#admitWorker(claim);
+    } else {
       this.#grant(claim);
-    } else if (isLast || refusal.isFinal) {
-      this.#refuse(claim, refusal.failure);
     }
+  }
+
+  #refusalOf(claim: Claim): Refusal | undefined {
+    if (claim.isAttached) return this.#refusalOfWorker(claim);
+    const { run } = claim.terms;
+    return run ? this.#refusalOfJob(claim, run) : this.#refusalOfLock(claim);
+  }
+
+  #refusalOfWorker(claim: Claim): Refusal | undefined {
+    if (!this.#available) return { failure: OUTAGE };
+    const worker = this.#workers.get(claim.releaseToken);
+    if (worker) {
+      const { holder } = worker.terms;
+      const why = `another worker has attached it with the same token: held by ${holder}`;
+      return {
+        failure: { ...claim.failure('HeldError', why), holder, remaining: worker.validFor },
+      };
+    }
+    if (claim.terms.names.every((name) => this.#partsOf(claim, name).length > 0)) return undefined;
+    const failure = claim.failure('LostError', 'lost: no longer held under this token');
+    return { failure, isFinal: true };
   }
 
   #refusalOfJob(claim: Claim, run: Run): Refusal | undefined {
@@ -188,14 +209,15 @@ export class FakeStore {
     const skipsOverlap = run.overlap === 'skip';
     if (!this.#available) return { failure: OUTAGE, isFinal: !run.waitsForServers };
     if (this.#runs.isTaken(job, run)) {
-      const repeat = claim.failure('AlreadyRunError', `already run by ${HOLDER}`);
+      const repeat = claim.failure('AlreadyRunError', `already run by ${DEFAULT_HOLDER}`);
       const outcome = this.#runs.earlierOutcome(job, run);
       if (outcome) repeat.outcome = outcome;
-      return { failure: { ...repeat, holder: HOLDER }, isFinal: true };
+      return { failure: { ...repeat, holder: DEFAULT_HOLDER }, isFinal: true };
     }
-    if (skipsOverlap && this.#blockersOf(job).some((holder) => holder.terms.run)) {
+    const previous = this.#blockersOf(job).find((holder) => holder.terms.run);
+    if (skipsOverlap && previous) {
       const overlap = claim.failure('HeldError', 'the previous run is still in progress');
-      return { failure: { ...overlap, holder: HOLDER }, isFinal: true };
+      return { failure: { ...overlap, holder: previous.holder }, isFinal: true };
     }
     const held = this.#whyHeld(job);
     // An outsider counts as the previous run.
@@ -238,13 +260,14 @@ export class FakeStore {
   #isBehindWriter(claim: Claim, name: string): boolean {
     for (const waiter of this.#waiters) {
       if (waiter === claim) break;
+      if (waiter.isAttached) continue; // It waits for another worker, not for the name.
       if (waiter.isExclusive && waiter.terms.names.includes(name)) return true;
     }
     return false;
   }
 
   #grant(claim: Claim): void {
-    const { permits, run } = claim.terms;
+    const { permits, run, keepFor } = claim.terms;
     this.#waiters.delete(claim);
     if (permits > 0) {
       this.#permits.set(claim.name, permits);
@@ -255,8 +278,35 @@ export class FakeStore {
     this.#lastFence = Math.max(this.#lastFence + 1, clockFence);
     claim.fence = this.#lastFence;
     this.#beginHold(claim);
+    if (keepFor > 0) this.#keep(claim);
     claim.announce('acquired');
     claim.owner?.onAnswer();
+  }
+
+  /** Adds a claim without an owner, which holds the lock's names until its kept time. */
+  #keep({ terms, releaseToken }: Claim): void {
+    const keptTime = new Claim({ ...terms, ttl: terms.keepFor, maxHold: undefined });
+    keptTime.releaseToken = releaseToken;
+    this.#beginHold(keptTime);
+  }
+
+  /** Makes the claim another holder of the lock that has its release token. */
+  #admitWorker(claim: Claim): void {
+    const [original] = this.#partsOf(claim, claim.terms.names[0]);
+    const { shared, permits } = original.terms;
+    claim.terms = { ...claim.terms, shared, permits };
+    claim.slot = original.slot;
+    claim.holder = original.holder;
+    this.#waiters.delete(claim);
+    this.#workers.set(claim.releaseToken, claim);
+    this.#beginHold(claim);
+    claim.owner?.onAnswer();
+  }
+
+  /** Lets the next worker attach the lock. Returns false unless the claim was its worker. */
+  #dismissWorker(claim: Claim): boolean {
+    const isWorker = this.#workers.get(claim.releaseToken) === claim;
+    return isWorker && this.#workers.delete(claim.releaseToken);
   }
 
   #firstFreeSlot(name: string): number {
@@ -284,6 +334,13 @@ export class FakeStore {
 
   #holdersOf(name: string): Claim[] {
     return this.#holders.get(name) ?? [];
+  }
+
+  /** Returns the other claims that hold `name` under the same release token. */
+  #partsOf(claim: Claim, name: string): Claim[] {
+    return this.#holdersOf(name).filter(
+      (other) => other !== claim && other.releaseToken === claim.releaseToken,
+    );
   }
 
   #blockersOf(name: string): Claim[] {
@@ -315,18 +372,30 @@ export class FakeStore {
       }
     }
     claim.heldNames = claim.heldNames.filter((name) => !names.includes(name));
-    if (!claim.isHeld) claim.stopTimers();
+    if (claim.isHeld) return;
+    claim.stopTimers();
+    this.#dismissWorker(claim);
   }
 
-  /** Takes an attached lock's names from the other claims that have its release token. */
-  #releaseByToken(attached: Claim): void {
-    for (const other of attached.heldNames.flatMap((name) => this.#holdersOf(name))) {
-      if (other === attached || other.releaseToken !== attached.releaseToken) continue;
-      if (other.owner) {
-        this.#lose(other, 'lost: it was released by its token');
-      } else {
-        this.#freeNames(other, attached.heldNames);
-      }
+  /** A holder loses its whole lock. Without a holder, the lock's other names stay. */
+  #takeAway(claim: Claim, names: readonly string[], why: string): void {
+    if (claim.owner) {
+      this.#lose(claim, `lost: ${why}`);
+    } else {
+      this.#freeNames(claim, names);
+    }
+  }
+
+  /** Ends the claim, and takes its names from all others that have its release token. */
+  #endLock(claim: Claim): void {
+    if (claim.isAttached && !claim.isHeld) return; // The next worker may have the lock by now.
+    const { names } = claim.terms;
+    const parts = new Set(names.flatMap((name) => this.#partsOf(claim, name)));
+    for (const part of parts) this.#takeAway(part, names, 'it was released by its token');
+    if (claim.isHeld) {
+      this.#endHold(claim);
+    } else if (parts.size > 0) {
+      this.#serveWaiters();
     }
   }
 

@@ -5,14 +5,18 @@ import type { NativeOptions } from './native';
 
 export const DAY = 86_400_000;
 export const SHORTEST_TTL = 10;
+/** The name under which fake clients hold their locks, unless a call has an `owner`. */
+export const DEFAULT_HOLDER = 'fake';
 const YEAR = 365 * DAY;
 const DEFAULT_TTL = 10_000;
 const DEFAULT_MAX_HOLD = 3_600_000;
 const DEFAULT_JOB_WAIT = 10_000;
 const SHORTEST_PERIOD = 2000;
-const MOST_NAMES = 16;
+const MOST_NAMES = 256;
 const MOST_PERMITS = 1000;
 const LONGEST_NAME_BYTES = 1024;
+const LONGEST_OWNER_BYTES = 256;
+const LONGEST_KEEP_FOR = 30 * DAY;
 const RELEASE_TOKEN = /^[0-9a-f]{32}(-(\d{1,3}|1000))?$/;
 
 /** What a fake client takes from a configuration: `maxTtl`, and the section `lock`. */
@@ -35,6 +39,10 @@ export interface Terms {
   /** The number of permits of a semaphore, and otherwise 0. */
   permits: number;
   run: Run | undefined;
+  /** Is 0 if the lock is not kept. */
+  keepFor: number;
+  /** The option `owner`, or its default. */
+  holder: string;
 }
 
 export function checkRange(what: string, time: number, least: number, most: number): void {
@@ -48,7 +56,7 @@ export function checkTtlLimits(ttl: number, { maxTtl }: Settings): void {
   demand(
     ttl <= maxTtl,
     `ttl of ${ttl} ms is not within ${SHORTEST_TTL} ms to ${maxTtl} ms: ` +
-      'set a shorter ttl, or a larger maxTtl',
+      'set a shorter ttl, or a larger maxTtl. For a lock that outlives its process, add keepFor',
   );
   checkRange('ttl', ttl, SHORTEST_TTL, maxTtl);
 }
@@ -121,6 +129,25 @@ function permitsOf({ maxHolders, shared }: NativeOptions, names: readonly string
   return maxHolders;
 }
 
+function keepForOf({ keepFor = 0, shared, maxHolders }: NativeOptions): number {
+  if (keepFor === 0) return 0;
+  demand(!shared && !maxHolders, 'keepFor is for exclusive locks, not for readers or permits');
+  checkRange('keepFor', keepFor, SHORTEST_TTL, LONGEST_KEEP_FOR);
+  return keepFor;
+}
+
+function holderOf({ owner }: NativeOptions): string {
+  if (!owner) return DEFAULT_HOLDER;
+  const bytes = Buffer.byteLength(owner);
+  demand(
+    bytes <= LONGEST_OWNER_BYTES,
+    `owner of ${bytes} bytes; at most ${LONGEST_OWNER_BYTES} are allowed`,
+  );
+  const hasControl = [...owner].some((character) => character < ' ' || character === '\x7f');
+  demand(!hasControl, `owner ${JSON.stringify(owner)} has a control character`);
+  return owner;
+}
+
 /** Returns undefined if the options are not those of a job. */
 function runOf(options: NativeOptions, names: readonly string[]): Run | undefined {
   if (options.at === undefined && options.per === undefined) return undefined;
@@ -157,5 +184,7 @@ export function toTerms(
     shared: options.shared ?? false,
     permits: permitsOf(options, names),
     run,
+    keepFor: keepForOf(options),
+    holder: holderOf(options),
   };
 }

@@ -34,7 +34,7 @@ const DURATION_PART = /(\d+(?:\.\d+)?)(ms|[smhdw])/g;
  * Bundlers and development servers load this module several times, so the store is kept on
  * globalThis. A version of the package whose FakeStore has other methods needs another key.
  */
-const STORE_KEY = Symbol.for('holdfast.FakeStore.1');
+const STORE_KEY = Symbol.for('holdfast.FakeStore.2');
 const globals = globalThis as { [STORE_KEY]?: FakeStore };
 
 function isMap(value: unknown): value is Config {

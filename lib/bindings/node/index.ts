@@ -34,7 +34,7 @@ function warnOfManyClients(channel: Channel): void {
 
 /** Counts the client as open, and tells its holders of an exit, until it is closed. */
 function trackUntilClosed(channel: Channel): Closer {
-  // The addon releases the locks afterwards.
+  // The addon finishes the locks afterwards.
   const announceExit = () => {
     for (const holder of channel.holders()) holder.tellToStop('the program exits');
   };

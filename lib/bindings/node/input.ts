@@ -73,6 +73,14 @@ const COUNT = typeOf(
   'a whole number from 1 to 1,000',
   (value) => Number.isInteger(value) && Number(value) >= 1 && Number(value) < 2 ** 31,
 );
+const KEPT_TIME: OptionType = {
+  description: 'a number of milliseconds, from 10 to 30 days',
+  parse: parseMilliseconds,
+};
+const TEXT = typeOf(
+  'text without \\0',
+  (value) => typeof value === 'string' && !value.includes('\0'),
+);
 const FLAG = typeOf('true or false', (value) => typeof value === 'boolean');
 const FUNCTION = typeOf('a function', (value) => typeof value === 'function');
 
@@ -91,6 +99,8 @@ const NATIVE_OPTION_TYPES: Record<keyof NativeOptions, OptionType> = {
     (value) => value === 'skip' || value === 'queue' || value === 'allow',
   ),
   unknown: typeOf("'skip' or 'run'", (value) => value === 'skip' || value === 'run'),
+  keepFor: KEPT_TIME,
+  owner: TEXT,
 };
 const OPTION_TYPES = {
   ...NATIVE_OPTION_TYPES,

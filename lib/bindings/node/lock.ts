@@ -9,9 +9,12 @@ import { type Failure, type LockId, type Tag, orThrow, toError } from './native'
 /** The outcome of a job that has succeeded. */
 const OK = 'ok';
 
+/** Both release the lock, but 'finish' leaves one with `keepFor` until its kept time. */
+type Ending = 'release' | 'finish';
+
 /**
  * Programs often let a lock expire instead of releasing it, but the native client keeps a lost lock
- * for its release. Once nothing refers to the lock, `detach` frees it there, and sends nothing.
+ * for its release. Once nothing refers to the lock, `detach` frees it there, and keeps its keys.
  */
 const lostLocks = new FinalizationRegistry<{ channel: Channel; id: LockId }>(({ channel, id }) => {
   if (channel.state !== 'closed') channel.native.detach(id);
@@ -45,6 +48,7 @@ export class LockImpl {
   readonly #tag: Tag;
   readonly #shared: boolean;
   readonly #releasesInBackground: boolean;
+  readonly #isKept: boolean;
   readonly #blocksAtAcquire = enclosingBlocks();
   #block?: Block;
   /** Is made on demand, because that is slow. */
@@ -54,6 +58,7 @@ export class LockImpl {
   #lost = false;
   /** Is set as soon as the release starts, or the lock is detached. */
   #released?: Promise<void>;
+  #ending?: Ending;
 
   /** @internal Accepts a grant. Call this only when the caller's code is sure to get the lock. */
   static confirm(client: object, channel: Channel, grant: Grant): LockImpl {
@@ -73,6 +78,7 @@ export class LockImpl {
     this.#tag = call.tag;
     this.#shared = request.options.shared ?? false;
     this.#releasesInBackground = request.releasesInBackground;
+    this.#isKept = Boolean(request.options.keepFor);
 
     const { native } = channel;
     this.names = request.names;
@@ -127,12 +133,19 @@ export class LockImpl {
     return this;
   }
 
-  /** Rejects with a LostError if the lock was lost. Later calls return the first result. */
+  /**
+   * Ends the lock at once, even a kept one. Rejects with a LostError if the lock was lost. Later
+   * calls return the first result.
+   */
   release(): Promise<void> {
-    return this.#releaseOnce(OK);
+    if (this.#isLeftToExpire()) return Promise.reject(this.#whyNotHeld());
+    return this.#endOnce('release', OK);
   }
 
-  /** Releases the lock. Only a loss is an error; other failures go to the log. */
+  /**
+   * Releases the lock, or leaves one that was acquired with `keepFor` until its kept time. Only a
+   * loss is an error; other failures go to the log.
+   */
   [Symbol.asyncDispose](): Promise<void> {
     return this.endAfterSuccess();
   }
@@ -167,22 +180,22 @@ export class LockImpl {
     throw tooLateError(this.#channel, this.names);
   }
 
-  /** @internal Releases the lock after its work has succeeded. Rejects only if it was lost. */
+  /** @internal Finishes the lock after its work has succeeded. Rejects only if it was lost. */
   async endAfterSuccess(): Promise<void> {
-    if (this.#mayReleaseInBackground()) return this.#releaseInBackground(OK);
+    if (this.#mayReleaseInBackground()) return this.#finishInBackground(OK);
     try {
-      await this.#releaseOnce(OK);
+      await this.#endOnce('finish', OK);
     } catch (error) {
       if (error instanceof LostError) throw error;
       this.#logFailedRelease(error);
     }
   }
 
-  /** @internal Releases the lock after its work has thrown. Never rejects, so that error wins. */
+  /** @internal Finishes the lock after its work has thrown. Never rejects, so that error wins. */
   async endAfterFailure(thrown: unknown): Promise<void> {
     const outcome = this.#outcomeOf(thrown);
-    if (this.#mayReleaseInBackground()) return this.#releaseInBackground(outcome);
-    await this.#releaseOnce(outcome).catch((error) => this.#logFailedRelease(error));
+    if (this.#mayReleaseInBackground()) return this.#finishInBackground(outcome);
+    await this.#endOnce('finish', outcome).catch((error) => this.#logFailedRelease(error));
   }
 
   // What the channel and close() need: see Holder in channel.ts.
@@ -209,10 +222,10 @@ export class LockImpl {
   }
 
   /** @internal */
-  async releaseForClose(): Promise<void> {
+  async finishForClose(): Promise<void> {
     this.#unregister();
     try {
-      await this.#channel.release(this.#id, CLIENT_CLOSED);
+      await this.#channel.finish(this.#id, CLIENT_CLOSED);
     } catch {
       // The lock's owner has already started a release, or has detached the lock.
     }
@@ -248,15 +261,22 @@ export class LockImpl {
     return !this.#block && this.outerBlocks().length === 0;
   }
 
-  #releaseOnce(outcome: string): Promise<void> {
-    this.#released ??= this.#sendRelease(outcome);
+  /** The native client has forgotten such a lock, so nothing here can release it any more. */
+  #isLeftToExpire(): boolean {
+    return this.#isKept && this.#ending === 'finish';
+  }
+
+  #endOnce(ending: Ending, outcome: string): Promise<void> {
+    if (this.#released) return this.#released;
+    this.#ending = ending;
+    this.#released = this.#sendEnding(ending, outcome);
     return this.#released;
   }
 
-  async #sendRelease(outcome: string): Promise<void> {
+  async #sendEnding(ending: Ending, outcome: string): Promise<void> {
     if (this.#isEndedByClose()) throw this.#whyNotHeld();
     try {
-      const failure = await this.#channel.release(this.#id, outcome);
+      const failure = await this.#channel[ending](this.#id, outcome);
       if (failure) throw toError(failure);
     } finally {
       this.#unregister();
@@ -268,8 +288,8 @@ export class LockImpl {
     return this.#releasesInBackground && this.held;
   }
 
-  #releaseInBackground(outcome: string): void {
-    this.#releaseOnce(outcome).catch((error) => this.#logFailedRelease(error));
+  #finishInBackground(outcome: string): void {
+    this.#endOnce('finish', outcome).catch((error) => this.#logFailedRelease(error));
     this.#block?.over.reach();
   }
 
@@ -288,8 +308,14 @@ export class LockImpl {
   }
 
   #whyNotHeld(): LostError {
-    const ending = this.#released ? 'released' : 'lost';
+    if (this.#stopReason) return this.#stopReason;
     const names = JSON.stringify(this.names);
-    return this.#stopReason ?? new LostError(`the lock ${names} was ${ending}`);
+    if (this.#isLeftToExpire()) {
+      return new LostError(
+        `the block of the lock ${names} has ended, which leaves it until its kept time. ` +
+          'To end it earlier, release it inside the block, or call breakLock',
+      );
+    }
+    return new LostError(`the lock ${names} was ${this.#released ? 'released' : 'lost'}`);
   }
 }

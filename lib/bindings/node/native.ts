@@ -32,6 +32,8 @@ export interface NativeOptions {
   per?: number;
   overlap?: 'skip' | 'queue' | 'allow';
   unknown?: 'skip' | 'run';
+  keepFor?: number;
+  owner?: string;
 }
 
 /** Each `start` method either returns a failure, or leads to exactly one `onDone` with its tag. */
@@ -47,8 +49,12 @@ export interface NativeClient {
   startExtend(tag: Tag, lock: LockId, ttl: number): Failure | undefined;
   /** Also frees the lock. `outcome` is recorded if the lock is a job's. */
   startRelease(tag: Tag, lock: LockId, outcome: string): Failure | undefined;
+  /** As `startRelease`, but a lock that was acquired with `keepFor` stays until its kept time. */
+  startFinish(tag: Tag, lock: LockId, outcome: string): Failure | undefined;
   /** The call succeeds if the name is free, and otherwise fails with a HeldError. */
   startInspect(tag: Tag, name: string): Failure | undefined;
+  /** The call succeeds if it has removed holders, and fails with a LostError if there were none. */
+  startBreak(tag: Tag, name: string): Failure | undefined;
 
   /** Accepts a granted lock. Returns false, and frees the lock, if it has ended meanwhile. */
   confirm(lock: LockId): boolean;
@@ -70,7 +76,7 @@ export interface NativeClient {
   unref(): void;
   /** Passes the waiting events to their handlers. */
   dispatch(): void;
-  /** Cancels all calls and releases all locks. The last events then wait for `dispatch`. */
+  /** Cancels all calls and finishes all locks. The last events then wait for `dispatch`. */
   close(): Promise<void>;
   /** No method may be called afterwards. */
   free(): void;

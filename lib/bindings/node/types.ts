@@ -43,6 +43,8 @@ export interface CommonOptions {
   maxHold?: number | undefined;
   /** Cancels the wait, which rejects with `signal.reason`. Has no effect on a held lock. */
   signal?: AbortSignal | undefined;
+  /** Who holds the lock and why, in up to 256 bytes, as others see it. Default: the client's. */
+  owner?: string | undefined;
   /** Turns off the deadlock check, for a task that the enclosing block does not await. */
   detached?: boolean;
 }
@@ -56,6 +58,20 @@ export type LockOptions = CommonOptions & {
   maxHolders?: number;
   /** A block ends without waiting for its release. A loss that only the servers know is logged. */
   releaseInBackground?: boolean | undefined;
+  /**
+   * An exclusive lock stays taken for this long after its grant, up to 30 days, even if its block
+   * or process ends. Only `release()` and `breakLock` end it earlier.
+   */
+  keepFor?: number | undefined;
+};
+
+export type AttachOptions = Pick<CommonOptions, 'ttl' | 'maxHold' | 'signal'> & {
+  /** How long to wait while another worker has the lock; may be Infinity. Default: 500 ms. */
+  wait?: number | undefined;
+  /** Whether the client extends the lock. Default: false. */
+  autoExtend?: boolean | undefined;
+  /** The `holder` that refused workers see. The lock keeps its own owner. */
+  owner?: string | undefined;
 };
 
 /** `at` is the scheduled time, the same on all hosts: a Date, or milliseconds since 1970. */

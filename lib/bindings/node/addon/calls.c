@@ -54,12 +54,16 @@ static void SetOption(napi_env env, holdfast_options* options, Word name, napi_v
   if (Equals(name, "per")) options->once_per_ms = ReadInteger(env, value);
   if (Equals(name, "overlap")) options->overlap = ReadOverlap(env, value);
   if (Equals(name, "unknown")) options->unknown = ReadUnknown(env, value);
+  if (Equals(name, "keepFor")) options->keep_for_ms = ReadInteger(env, value);
+  if (Equals(name, "owner")) options->owner = ReadText(env, value, NULL);
 }
 
 // Reads NativeOptions. Most calls set few options, so this visits only the keys that are present.
+// The caller frees `owner`.
 static holdfast_options ReadOptions(napi_env env, napi_value object) {
   holdfast_options options = HOLDFAST_OPTIONS_INIT;
   options.needs_confirmation = 1;
+  options.owner = NULL;  // Its initial value is no pointer that can be freed.
   napi_value keys = NULL;
   uint32_t count = 0;
   napi_get_all_property_names(env, object, napi_key_own_only,
@@ -93,6 +97,7 @@ static napi_value StartAcquire(napi_env env, napi_callback_info call) {
                                                       &options, client->call_queue, tag, &lock);
   DriveSoon(client->driver);
   FreeTextList(names);
+  free((void*)options.owner);
   free(metric_label);
   free(release_token);
   return error ? TakeFailure(env, error) : MakeLock(env, lock);
@@ -111,32 +116,54 @@ static napi_value StartExtend(napi_env env, napi_callback_info call) {
   return TakeFailure(env, error);
 }
 
-static napi_value StartRelease(napi_env env, napi_callback_info call) {
+// Is holdfast_start_release or holdfast_start_finish.
+typedef holdfast_error* EndFunction(holdfast_client* client, holdfast_lock lock,
+                                    const char* outcome, holdfast_queue* queue, uint64_t tag);
+
+static napi_value StartEnd(napi_env env, napi_callback_info call, EndFunction* start) {
   napi_value arguments[3];
   const Client* client = ReadArguments(env, call, 3, arguments);
   const int64_t tag = ReadInteger(env, arguments[0]);
   const holdfast_lock lock = ReadLock(env, arguments[1]);
   char* outcome = ReadText(env, arguments[2], NULL);
 
-  holdfast_error* error =
-      holdfast_start_release(client->library, lock, outcome, client->call_queue, tag);
+  holdfast_error* error = start(client->library, lock, outcome, client->call_queue, tag);
   DriveSoon(client->driver);
   free(outcome);
   return TakeFailure(env, error);
 }
 
-static napi_value StartInspect(napi_env env, napi_callback_info call) {
+static napi_value StartRelease(napi_env env, napi_callback_info call) {
+  return StartEnd(env, call, holdfast_start_release);
+}
+
+static napi_value StartFinish(napi_env env, napi_callback_info call) {
+  return StartEnd(env, call, holdfast_start_finish);
+}
+
+// Is holdfast_start_inspect or holdfast_start_break.
+typedef holdfast_error* NameFunction(holdfast_client* client, const char* name, size_t length,
+                                     holdfast_queue* queue, uint64_t tag);
+
+static napi_value StartOnName(napi_env env, napi_callback_info call, NameFunction* start) {
   napi_value arguments[2];
   const Client* client = ReadArguments(env, call, 2, arguments);
   const int64_t tag = ReadInteger(env, arguments[0]);
   size_t length = 0;
   char* name = ReadText(env, arguments[1], &length);
 
-  holdfast_error* error =
-      holdfast_start_inspect(client->library, name, length, client->call_queue, tag);
+  holdfast_error* error = start(client->library, name, length, client->call_queue, tag);
   DriveSoon(client->driver);
   free(name);
   return TakeFailure(env, error);
+}
+
+static napi_value StartInspect(napi_env env, napi_callback_info call) {
+  return StartOnName(env, call, holdfast_start_inspect);
+}
+
+static napi_value StartBreak(napi_env env, napi_callback_info call) {
+  return StartOnName(env, call, holdfast_start_break);
 }
 
 // --- Calls that return their result at once -----------------------------------------------------
@@ -162,6 +189,7 @@ static napi_value Detach(napi_env env, napi_callback_info call) {
   const Client* client = ReadArguments(env, call, 1, &lock);
   char release_token[HOLDFAST_TOKEN_SIZE];
   holdfast_error* error = holdfast_detach(client->library, ReadLock(env, lock), release_token);
+  DriveSoon(client->driver);  // An attached lock must admit the next worker.
   return error ? TakeFailure(env, error) : MakeText(env, release_token);
 }
 
@@ -226,7 +254,9 @@ void AddCallMethods(Client* client, napi_value object) {
   AddMethod(env, object, "startAcquire", StartAcquire, client);
   AddMethod(env, object, "startExtend", StartExtend, client);
   AddMethod(env, object, "startRelease", StartRelease, client);
+  AddMethod(env, object, "startFinish", StartFinish, client);
   AddMethod(env, object, "startInspect", StartInspect, client);
+  AddMethod(env, object, "startBreak", StartBreak, client);
   AddMethod(env, object, "confirm", Confirm, client);
   AddMethod(env, object, "cancel", Cancel, client);
   AddMethod(env, object, "detach", Detach, client);

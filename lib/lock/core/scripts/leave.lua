@@ -169,19 +169,21 @@ local function release_lock(fence)
   return ABSENT
 end
 
-local answer = RELEASED
+local answer, deleted_count = RELEASED, 0
 for i = 1, lock_count do
   select_lock(i)
-  local fence = ARGV[FIRST_FENCE_INDEX + i - 1]
-  local outcome = release_lock(fence)
-  local tombstone_error = leave_tombstone(nonce, fence, outcome == RELEASED)
-  if tombstone_error then
-    answer = tombstone_error
+  local outcome = release_lock(ARGV[FIRST_FENCE_INDEX + i - 1])
+  if outcome == RELEASED then
+    deleted_count = deleted_count + 1
   elseif answer == RELEASED then
     answer = outcome
   end
 end
 
+local tombstone_error = leave_tombstone(nonce, first_fence, deleted_count, lock_count)
+if tombstone_error then
+  return tombstone_error
+end
 if answer == ABSENT or answer == FOREIGN then
   -- include was_revoked
   --   brings: was_revoked()

@@ -150,10 +150,12 @@ end
 -- Step 2: collect the locks of all leases that need no handover, and delete them with one DEL.
 local has_tombstone_keys = #KEYS > 2 * lock_count + 2
 local keys_to_delete, will_be_deleted, stale_counters = {}, {}, {}
+local deleted_counts = {}  -- By lease. One that needs a handover has none.
 for lease = 1, lease_count do
   if not answers[lease] then
     local first, last = (lease - 1) * locks_per_lease + 1, lease * locks_per_lease
     local nonce, answer = nonces[lease], RELEASED
+    local deleted_before = #keys_to_delete
     for i = first, last do
       local lock_key, fence = lock_keys[i], fences[i]
       local value = not will_be_deleted[lock_key] and values[i]  -- An earlier lease of this call may have released it.
@@ -176,10 +178,11 @@ for lease = 1, lease_count do
         end
       end
       if not has_this_fence and fence ~= NO_FENCE and fence ~= POLLS then
-        stale_counters[#stale_counters + 1] = {key = KEYS[2 * i + 1], fence = fence, lease = lease, had_lock = is_ours}
+        stale_counters[#stale_counters + 1] = {key = KEYS[2 * i + 1], fence = fence}
       end
     end
     answers[lease] = answer
+    deleted_counts[lease] = #keys_to_delete - deleted_before
   end
 end
 if #keys_to_delete > 0 then
@@ -214,11 +217,14 @@ if #stale_counters > 0 then
     end
   end
 
-  for _, stale in ipairs(stale_counters) do
-    local failure = leave_tombstone(nonces[stale.lease], stale.fence, stale.had_lock)
+  for lease = 1, lease_count do
+    local deleted_count, last_fence = deleted_counts[lease], fences[lease * locks_per_lease]
+    local failure = deleted_count and leave_tombstone(nonces[lease], last_fence, deleted_count, locks_per_lease)
     if failure then
-      answers[stale.lease] = failure
+      answers[lease] = failure
     end
+  end
+  for _, stale in ipairs(stale_counters) do
     pcall(raise_counter, stale.key, tonumber(stale.fence))
   end
 end

@@ -129,7 +129,7 @@ end
 
 -- Returns the answer for one lease.
 local function release(lease)
-  local answer = RELEASED
+  local deleted_count = 0
   for i = 1, locks_per_lease do
     select_lock(lease.locks_before + i)
     local fence = lease.fences[i]
@@ -138,11 +138,8 @@ local function release(lease)
     if lease.entry and not had_lock then
       leave_queue(lease.entry)
     end
-    local tombstone_error = leave_tombstone(lease.nonce, fence, had_lock)
-    if tombstone_error then
-      answer = tombstone_error
-    elseif not had_lock then
-      answer = ABSENT
+    if had_lock then
+      deleted_count = deleted_count + 1
     end
     if not had_lock and fence ~= NO_FENCE then
       -- include repair_pause
@@ -171,14 +168,19 @@ local function release(lease)
     end
   end
 
-  if answer == ABSENT then
-    -- include was_revoked
-    --   brings: was_revoked()
-    if was_revoked(lease.nonce, lease.fences[1], locks_per_lease) then
-      return REVOKED
-    end
+  local tombstone_error = leave_tombstone(lease.nonce, lease.fences[1], deleted_count, locks_per_lease)
+  if tombstone_error then
+    return tombstone_error
   end
-  return answer
+  if deleted_count == locks_per_lease then
+    return RELEASED
+  end
+  -- include was_revoked
+  --   brings: was_revoked()
+  if was_revoked(lease.nonce, lease.fences[1], locks_per_lease) then
+    return REVOKED
+  end
+  return ABSENT
 end
 
 -- include each_lease

@@ -10,9 +10,10 @@
 
 -- Writes a tombstone, a key that keeps the holder from restoring the lock, if a third party releases the lease. Such a
 -- caller sends a negative number as `fence`. For any other `fence`, does nothing.
--- Returns the error of a failed write, so that the client tries again. The error is ignored if this server `had_lock`:
--- the holder will notice that its key was deleted, and stop restoring the lock (R4).
-local function leave_tombstone(lease_nonce, fence, had_lock)
+-- Call it once for a lease, after this server has deleted `deleted_count` of its `key_count` locks.
+-- Returns the error of a failed write, so that the client tries again. The error is ignored if this server had all the
+-- locks: the holder will notice that its keys were deleted, and stop restoring them (R4).
+local function leave_tombstone(lease_nonce, fence, deleted_count, key_count)
   local is_by_token = string.sub(fence, 1, 1) == '-'
   if not is_by_token then
     return nil
@@ -24,15 +25,16 @@ local function leave_tombstone(lease_nonce, fence, had_lock)
   if type(releaser_ids) ~= 'string' then
     releaser_ids = ''
   end
+  local had_lock = deleted_count > 0
   if had_lock then
     if releaser_ids ~= '' then
       releaser_ids = releaser_ids .. ' '
     end
-    releaser_ids = releaser_ids .. releaser_id
+    releaser_ids = releaser_ids .. releaser_id .. string.rep(' ' .. releaser_id, deleted_count - 1)
   end
 
   local reply = redis.pcall('SET', tombstone_key, releaser_ids, 'PX', lifetime_ms)
-  if reply.err and not had_lock then
+  if reply.err and deleted_count < key_count then
     return reply
   end
 end

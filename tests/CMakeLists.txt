@@ -93,7 +93,12 @@ if(NOT HOLDFAST_SANITIZE AND NOT HOLDFAST_QUICK_TESTS)
     --policies volatile-lru allkeys-lru --holds 12)
   add_test(NAME eviction_judge COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/eviction/ledger_test.py)
   add_test(NAME services_judge COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/eviction/service_judge_test.py)
-  set_tests_properties(eviction eviction_judge services_judge PROPERTIES LABELS chaos TIMEOUT ${test_timeout} COST 20)
+  add_test(NAME kept_survival COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/eviction/kept.py $<TARGET_FILE:holdfast_program>
+    survival --max-ttl 4 --release)
+  add_test(NAME kept_throttle COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/eviction/kept.py $<TARGET_FILE:holdfast_program>
+    throttle --keep-for 2 --runs 4)
+  set_tests_properties(eviction eviction_judge services_judge kept_survival kept_throttle
+    PROPERTIES LABELS chaos TIMEOUT ${test_timeout} COST 20)
   if(NOT CMAKE_CROSSCOMPILING)
     holdfast_tests(examples holdfast holdfast_test_support)
     add_subdirectory(examples)

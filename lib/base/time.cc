@@ -61,7 +61,9 @@ std::string FormatDuration(milliseconds duration) {
   const std::int64_t tenths = ms / 100;
   if (minutes < 1) return absl::StrCat(static_cast<double>(tenths) / 10, " s");
   if (minutes < 60) return absl::StrCat(minutes, " min ", seconds % 60, " s");
-  return absl::StrCat(minutes / 60, " h ", minutes % 60, " min");
+  const std::int64_t hours = minutes / 60;
+  if (hours < 48) return absl::StrCat(hours, " h ", minutes % 60, " min");
+  return absl::StrCat(hours / 24, " d ", hours % 24, " h");
 }
 
 std::string FormatUtc(std::chrono::sys_time<milliseconds> time) {

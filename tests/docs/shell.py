@@ -18,6 +18,13 @@ CHECKS = Checks(
         ),
         "LOCKED=deploy exec holdfast run": "! holdfast inspect -q deploy",
         "holdfast acquire -nq --keep $$ deploy": "! holdfast inspect -q deploy",
+        "holdfast run -w 10m --token env:FREEZE deploy": (
+            "[ \"$(cat log)\" = 'deploy under deploy, which 1 has' ]; holdfast inspect -q deploy"
+        ),
+        "holdfast run -n -E 0 --keep-for 10m report": (
+            "holdfast run -n -E 0 --keep-for 10m report -- ./report.sh; "
+            "[ \"$(cat log)\" = 'report under report, which 1 has' ]"
+        ),
         "redis-cli HSET holdfast:guard new": (
             "holdfast run -n --nodes redis://localhost report -- true"
         ),

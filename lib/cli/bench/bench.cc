@@ -189,7 +189,9 @@ absl::Status CheckFlags(const BenchCommand& command) {
   if (std::filesystem::equivalent(command.page, command.before, ignored)) {
     return absl::InvalidArgumentError("--report would overwrite the file of --compare");
   }
-  return CheckSharing(command.plan.sharing, 1);
+  WaitOptions flags;
+  flags.sharing = command.plan.sharing;
+  return CheckLockFlags(flags, 1);
 }
 
 absl::Status CheckStdout() {

@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "CLI/App.hpp"
@@ -12,6 +13,7 @@
 #include "cli/common/exit_codes.h"
 #include "cli/common/help.h"
 #include "cli/common/instants.h"
+#include "lock/core/limits.h"
 
 namespace holdfast::cli {
 namespace {
@@ -95,7 +97,16 @@ void AddSharing(CLI::App& app, Sharing& sharing) {
   AddPermits(app, "--max-holders", sharing.max_holders, "Acquire one of N permits of a semaphore");
 }
 
-absl::Status CheckSharing(const Sharing& sharing, std::size_t names) {
+absl::Status CheckLockFlags(const WaitOptions& options, std::size_t names) {
+  const Sharing& sharing = options.sharing;
+  if (options.keep_for && !sharing.is_exclusive()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("--keep-for is only for exclusive locks: leave out either it or ",
+                     sharing.shared ? "--shared" : "--max-holders"));
+  }
+  if (options.keep_for && (*options.keep_for < core::kMinTtl || *options.keep_for > kMaxKeepFor)) {
+    return absl::InvalidArgumentError("--keep-for: must be from 10ms to 30d");
+  }
   if (sharing.max_holders == 0) return absl::OkStatus();
   if (sharing.shared) {
     return absl::InvalidArgumentError(
@@ -104,6 +115,18 @@ absl::Status CheckSharing(const Sharing& sharing, std::size_t names) {
   if (names <= 1) return absl::OkStatus();
   return absl::InvalidArgumentError(
       absl::StrCat("--max-holders: a permit has one name, but ", names, " are given"));
+}
+
+absl::StatusOr<std::string> ReadToken(const std::string& word) {
+  constexpr std::string_view kVariableMark = "env:";
+  if (!word.starts_with(kVariableMark)) return word;
+  const std::string variable = word.substr(kVariableMark.size());
+  std::string token = config::GetVariable(variable.c_str());
+  if (!token.empty()) return token;
+  // The message omits the name, because `env:$TOKEN` has the secret there.
+  return absl::InvalidArgumentError(
+      "the token is missing: the variable behind env: is empty or not exported. Give its name "
+      "without a $");
 }
 
 std::chrono::milliseconds ParseDuration(const std::string& name, const std::string& value) {

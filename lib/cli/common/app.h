@@ -13,6 +13,7 @@
 
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "cli/common/exit_codes.h"
 #include "config/sources.h"
@@ -82,6 +83,7 @@ struct CommonOptions {
 struct WaitOptions {
   std::optional<std::chrono::milliseconds> ttl;
   std::optional<std::chrono::milliseconds> wait;
+  std::optional<std::chrono::milliseconds> keep_for;
   bool once = false;
   int not_obtained_code = kExitNotObtained;
   bool quiet = false;
@@ -92,6 +94,7 @@ struct WaitOptions {
   void SetTimes(AcquireOptions& acquire) const {
     acquire.ttl = ttl.value_or(acquire.ttl);
     acquire.wait = once ? std::chrono::milliseconds(0) : wait.value_or(acquire.wait);
+    acquire.keep_for = keep_for.value_or(acquire.keep_for);
   }
   // Whether to omit the message that the lock is held. If a held lock counts as success, the
   // message is only noise, which cron would mail.
@@ -117,7 +120,11 @@ CLI::Option* AddPermits(CLI::App& app, const std::string& name, int& permits,
 void AddSharing(CLI::App& app, Sharing& sharing);
 
 // Refuses flags that contradict each other, or this number of names.
-absl::Status CheckSharing(const Sharing& sharing, std::size_t names);
+absl::Status CheckLockFlags(const WaitOptions& options, std::size_t names);
+
+// Returns the release token that a word of the command line gives. `env:NAME` stands for the value
+// of that variable, which ps does not show.
+absl::StatusOr<std::string> ReadToken(const std::string& word);
 
 // Returns the value of the option `name`. Throws an error of the parser if it is no time.
 std::chrono::milliseconds ParseDuration(const std::string& name, const std::string& value);

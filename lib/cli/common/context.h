@@ -92,6 +92,9 @@ class Events final : public Observer {
   void OnReleased(const LockEvent& lock, const absl::Status& status) override {
     PrintEvent(lock.name, status.ok() ? "released" : "not released: " + Brief(status));
   }
+  void OnKeyLeftBehind(const LockEvent& lock, std::string_view node) override {
+    PrintWarning(Printable(std::string(lock.name)), KeyLeftBehindText(node));
+  }
   void OnNodeUp(std::string_view node) override {
     PrintEvent(node, "grants locks");
     RecordStanding(node, {"voting", true});

@@ -141,7 +141,7 @@ std::string EnvironmentHelp(const CLI::App& /*program*/) {
       Entry("HOLDFAST_FENCE",
             "The fencing token, to send with each write. It is greater than that of every earlier "
             "holder. With several names, it belongs to the first name. With a semaphore, compare "
-            "it only within one slot. Readers are not ordered") +
+            "it only within one slot. Readers are not ordered. It is unset with --token") +
       Entry("HOLDFAST_FENCES", "The fencing tokens of all names, one per line") +
       Entry("HOLDFAST_INSTANT", "With --once-at and in scheduled jobs: the scheduled time in UTC") +
       Entry("HOLDFAST_MODE", "exclusive, shared or permit") +

@@ -60,7 +60,8 @@ std::string StateSummary(const LockVerdict& lock, int quorum) {
         "held by ",
         lock.state == State::kHeld ? HolderText(lock.holder) : "a key of another program", " on ",
         OfNodes(LargestClaim(lock).nodes, lock), ", ",
-        lock.remaining ? core::FormatDuration(*lock.remaining) + " left" : "which never expires");
+        lock.remaining ? core::FormatDuration(*lock.remaining) + " left" : "which never expires",
+        KeptClause(lock));
   }
   if (lock.state == State::kUnknown) return NoteOf(lock);
   if (lock.state == State::kFree) {
@@ -90,10 +91,6 @@ std::string ShownOwner(const LockVerdict::Lease& holder) {
 std::string FormatTime(const std::tm& time, const char* format) {
   char text[32];
   return {text, std::strftime(text, sizeof text, format, &time)};
-}
-
-std::time_t SecondsOf(const LockVerdict& lock) {
-  return std::chrono::duration_cast<std::chrono::seconds>(lock.since->time_since_epoch()).count();
 }
 
 }  // namespace
@@ -209,6 +206,7 @@ void AddHoldersToJson(const LockVerdict& lock, nlohmann::ordered_json& json) {
   json["mode"] = nullptr;
   if (lock.state == LockVerdict::State::kHeld) json["mode"] = sharing.mode();
   json["without_spare"] = lock.without_spare;
+  if (lock.kept_until) json["kept_until"] = JsonTimeText(*lock.kept_until);
   json["holders"] = lock.holders;
   json["max_holders"] = lock.max_holders;
   auto& leases = json["leases"] = nlohmann::ordered_json::array();
@@ -235,6 +233,7 @@ std::vector<std::string> LockHeadings() {
 std::vector<std::string> LockRow(const LockVerdict& lock) {
   const std::string holder = lock.holder.empty() ? "(no name)" : Printable(lock.holder);
   std::string note = lock.holders > 0 ? OwnersText(lock) : NoteOf(lock);
+  if (lock.kept_until) note = "kept until " + LocalTimeText(*lock.kept_until);
   if (lock.without_spare) note = absl::StrCat("no node to spare", note.empty() ? "" : "; ", note);
   return {Printable(lock.name),
           lock.state == LockVerdict::State::kHeld ? holder : "-",
@@ -245,12 +244,26 @@ std::vector<std::string> LockRow(const LockVerdict& lock) {
           note};
 }
 
+std::string LocalTimeText(std::chrono::system_clock::time_point time) {
+  const std::time_t seconds = std::chrono::system_clock::to_time_t(time);
+  std::tm local{};
+  localtime_r(&seconds, &local);
+  return FormatTime(local, local.tm_gmtoff == 0 && LacksLocalZone() ? "%F %T UTC" : "%F %T");
+}
+
+std::string JsonTimeText(std::chrono::system_clock::time_point time) {
+  const std::time_t seconds = std::chrono::system_clock::to_time_t(time);
+  std::tm utc{};
+  gmtime_r(&seconds, &utc);
+  return FormatTime(utc, "%Y-%m-%dT%H:%M:%SZ");
+}
+
+std::string KeptClause(const LockVerdict& lock) {
+  return lock.kept_until ? ", kept until " + LocalTimeText(*lock.kept_until) : "";
+}
+
 std::string SinceText(const LockVerdict& lock) {
-  if (!lock.since) return "-";
-  const std::time_t seconds = SecondsOf(lock);
-  std::tm time{};
-  localtime_r(&seconds, &time);
-  return FormatTime(time, time.tm_gmtoff == 0 && LacksLocalZone() ? "%F %T UTC" : "%F %T");
+  return lock.since ? LocalTimeText(*lock.since) : "-";
 }
 
 std::string LeftText(const LockVerdict& lock) {
@@ -266,11 +279,7 @@ nlohmann::ordered_json LockAsJson(const LockVerdict& lock) {
   if (lock.remaining) json["remaining_ms"] = lock.remaining->count();
   if (lock.fence != 0) json["fence"] = lock.fence;
   AddHoldersToJson(lock, json);
-  if (!lock.since) return json;
-  const std::time_t seconds = SecondsOf(lock);
-  std::tm time{};
-  gmtime_r(&seconds, &time);
-  json["since"] = FormatTime(time, "%Y-%m-%dT%H:%M:%SZ");
+  if (lock.since) json["since"] = JsonTimeText(*lock.since);
   return json;
 }
 

@@ -46,7 +46,7 @@ std::string OwnersText(const LockVerdict& lock);
 // Returns a line for each holder. Empty if there is none.
 std::string HoldersTable(const LockVerdict& lock, const std::string& indent);
 
-// Adds `mode`, `holders`, `max_holders` and `leases`.
+// Adds `mode`, `holders`, `max_holders` and `leases`, and `kept_until` if the lock is kept.
 void AddHoldersToJson(const LockVerdict& lock, nlohmann::ordered_json& json);
 
 // Adds PATTERN, which selects locks by their names.
@@ -58,7 +58,14 @@ std::vector<std::string> LockRow(const LockVerdict& lock);
 
 nlohmann::ordered_json LockAsJson(const LockVerdict& lock);
 
-// Returns the local time as "2026-12-24 03:00:12", or "-" if it is not known.
+// Return "2026-12-24 03:00:12" in the local zone, and "2026-12-24T02:00:12Z".
+std::string LocalTimeText(std::chrono::system_clock::time_point time);
+std::string JsonTimeText(std::chrono::system_clock::time_point time);
+
+// Returns ", kept until 2026-12-24 03:00:12", or "" if the lock is not kept.
+std::string KeptClause(const LockVerdict& lock);
+
+// Returns the local time of the grant, or "-" if it is not known.
 std::string SinceText(const LockVerdict& lock);
 
 // Returns "8.2 s" or "never ends".

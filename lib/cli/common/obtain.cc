@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdlib>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,6 +41,9 @@ namespace {
 
 constexpr std::chrono::seconds kPatience{1};
 constexpr std::chrono::seconds kExplainAgain{5};
+constexpr char kHowToBoundWait[] = " (-w TIME bounds the wait)";
+constexpr char kMayWaitForItself[] =
+    "\n    this command was started under the same lock, so it may be waiting for itself";
 
 std::string Joined(const Names& names) { return absl::StrJoin(names.list(), ", "); }
 
@@ -93,7 +97,7 @@ std::string WaitingNotes(const std::string& name, const LockVerdict& verdict, bo
     text += "\n    a writer waits for them, and new readers wait behind it";
   }
   if (verdict.state == LockVerdict::State::kHeld && RunsUnder(name)) {
-    text += "\n    this command was started under the same lock, so it may be waiting for itself";
+    text += kMayWaitForItself;
   }
   return text;
 }
@@ -136,18 +140,25 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   void Start(const AcquireOptions& options, Verbosity verbosity) {
     verbosity_ = verbosity;
     if (options.wait == kWaitForever && verbosity != Verbosity::kStandby) {
-      way_out_ = " (-w TIME bounds the wait)";
+      way_out_ = kHowToBoundWait;
     }
     is_reader_ = options.shared;
     if (options.firing && options.firing->unknown == Unknown::kSkip) {
       half_period_ = options.firing->apart;
     }
-    client_->Acquire(names_, options,
-                     asio::bind_cancellation_slot(
-                         cancel_.slot(), [self = shared_from_this()](absl::StatusOr<Lock> lock) {
-                           self->Finish(std::move(lock));
-                         }));
-    if (verbosity != Verbosity::kNothing) ExplainAfter(kPatience);
+    if (options.keep_for.count() == 0) {
+      Acquire(options);
+      return;
+    }
+    // A node that connects late would lack the key for the whole kept time.
+    client_->Nodes([self = shared_from_this(), options](const auto& /*nodes*/) {
+      if (self->signal_ != 0) return self->Finish(absl::CancelledError("interrupted"));
+      self->Acquire(options);
+    });
+  }
+
+  void StartTakeOver(const std::string& token, const AcquireOptions& options) {
+    client_->TakeOver(names_, token, options, ResultHandler());
   }
 
   void Interrupt(int signal) {
@@ -161,6 +172,20 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   absl::StatusOr<Lock> TakeResult() { return *std::move(result_); }
 
  private:
+  using Handler = std::function<void(absl::StatusOr<Lock>)>;
+
+  asio::cancellation_slot_binder<Handler, asio::cancellation_slot> ResultHandler() {
+    Handler finish = [self = shared_from_this()](absl::StatusOr<Lock> lock) {
+      self->Finish(std::move(lock));
+    };
+    return asio::bind_cancellation_slot(cancel_.slot(), std::move(finish));
+  }
+
+  void Acquire(const AcquireOptions& options) {
+    client_->Acquire(names_, options, ResultHandler());
+    if (verbosity_ != Verbosity::kNothing) ExplainAfter(kPatience);
+  }
+
   void ExplainAfter(std::chrono::seconds pause) {
     patience_.expires_after(pause);
     patience_.async_wait([self = shared_from_this()](const asio::error_code& error) {
@@ -225,23 +250,59 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   bool is_reader_ = false;
 };
 
-}  // namespace
-
-Obtained AcquireInteractive(CommandContext& context, const Names& names,
-                            const AcquireOptions& options, Verbosity verbosity) {
+// Waits for the result of the attempt that `start` begins, or for a signal.
+Obtained AwaitAttempt(CommandContext& context, const Names& names,
+                      const std::function<void(Attempt&)>& start) {
   context.signals().Catch({SIGINT, SIGTERM, SIGHUP});
   const auto attempt = std::make_shared<Attempt>(context, names);
   context.signals().OnSignal([attempt](int signal) { attempt->Interrupt(signal); });
-  attempt->Start(options, verbosity);
+  start(*attempt);
   context.RunUntil([&] { return attempt->done(); });
   context.signals().OnSignal(nullptr);
   Obtained obtained{attempt->TakeResult(), attempt->signal()};
   if (obtained.signal == 0 || !obtained.lock.ok()) return obtained;
   // The lock was granted just when the signal arrived.
   obtained.lock->NotRun();
-  context.Await([&](auto done) { obtained.lock->Release(done); }).IgnoreError();
+  context.Await([&](auto done) { obtained.lock->Finish(done); }).IgnoreError();
   obtained.lock = absl::CancelledError("interrupted");
   return obtained;
+}
+
+}  // namespace
+
+Obtained AcquireInteractive(CommandContext& context, const Names& names,
+                            const AcquireOptions& options, Verbosity verbosity) {
+  return AwaitAttempt(context, names, [&](Attempt& attempt) { attempt.Start(options, verbosity); });
+}
+
+// A takeover causes no events while it waits. So a short call comes first, whose error explains the
+// wait.
+Obtained TakeOverInteractive(CommandContext& context, const Names& names, const std::string& token,
+                             const AcquireOptions& options, Verbosity verbosity) {
+  using std::chrono::milliseconds;
+  const auto take_over_within = [&](milliseconds wait) {
+    AcquireOptions bounded = options;
+    bounded.wait = wait;
+    return AwaitAttempt(context, names,
+                        [&](Attempt& attempt) { attempt.StartTakeOver(token, bounded); });
+  };
+  if (verbosity == Verbosity::kNothing || options.wait <= kPatience) {
+    return take_over_within(options.wait);
+  }
+  const auto start = std::chrono::steady_clock::now();
+  Obtained first = take_over_within(kPatience);
+  const absl::Status refusal = first.lock.status();
+  const int code = ExitCodeOf(refusal);
+  const bool may_pass = code == kExitNotObtained || code == kExitNoQuorum;
+  if (first.signal != 0 || !may_pass) return first;
+
+  const bool is_endless = options.wait == kWaitForever;
+  const bool is_nested = IsHeldByOther(refusal) && RunsUnder(names.list().front());
+  PrintStderr(absl::StrCat("waiting for ", Printable(Joined(names)), ": ", Brief(refusal),
+                           is_endless ? kHowToBoundWait : "", is_nested ? kMayWaitForItself : ""));
+  if (is_endless) return take_over_within(kWaitForever);
+  const auto waited = std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - start);
+  return take_over_within(std::max(options.wait - waited, milliseconds(0)));
 }
 
 absl::Status CheckTtl(std::chrono::milliseconds ttl, std::chrono::milliseconds max_ttl,

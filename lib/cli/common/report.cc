@@ -316,6 +316,12 @@ int ReportFileErrors(const std::map<std::string, absl::Status>& errors, int exit
   return exit_code;
 }
 
+std::string KeyLeftBehindText(std::string_view node) {
+  return absl::StrCat(std::string(node),
+                      " has not confirmed the release, and may have a key for the rest of the kept "
+                      "time. When it is back, release the lock again, or break it if it is free");
+}
+
 std::string HintFor(NodeCause cause) {
   for (const auto& [known, text] : kHints) {
     if (known == cause) return text;

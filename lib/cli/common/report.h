@@ -82,6 +82,9 @@ int ReportError(const absl::Status& status, bool json);
 // and its key `files` lists all.
 int ReportFileErrors(const std::map<std::string, absl::Status>& errors, int exit_code, bool json);
 
+// Says that `node` has missed the release of a kept lock, and what to do.
+std::string KeyLeftBehindText(std::string_view node);
+
 // Returns advice for a node, or an empty text if there is none beyond its reason.
 std::string HintFor(NodeCause cause);
 

@@ -39,7 +39,26 @@ std::string OwnerAtRisk(const LockVerdict& lock) {
   if (lock.state != LockVerdict::State::kHeld) return NoteOf(lock);
   const auto lease = std::find_if(lock.leases.begin(), lock.leases.end(),
                                   [](const auto& each) { return each.without_spare; });
-  return "held by " + HolderText(lease == lock.leases.end() ? lock.holder : lease->owner);
+  return "held by " + HolderText(lease == lock.leases.end() ? lock.holder : lease->owner) +
+         KeptClause(lock);
+}
+
+std::string AdviceForLocks(const std::vector<LockVerdict>& locks) {
+  const auto is_kept = [](const LockVerdict& lock) { return lock.kept_until.has_value(); };
+  const bool has_kept = std::ranges::any_of(locks, is_kept);
+  std::string text;
+  if (has_kept) {
+    text =
+        "\n    Nobody repairs a kept lock after its holder has exited. Release or break it, and "
+        "acquire"
+        "\n    it again. Or restart only servers that lack it (holdfast inspect NAME shows them), "
+        "or"
+        "\n    that keep their data.";
+  }
+  if (std::ranges::all_of(locks, is_kept)) return text;
+  return absl::StrCat(text, "\n    Wait until ", has_kept ? "the other" : "these",
+                      " locks are repaired or released. Locks that are extended by token,"
+                      "\n    and holders of older Holdfast versions, are not repaired.");
 }
 
 std::string RestartAdvice(const RestartCheck& check, bool with_nodes) {
@@ -65,9 +84,7 @@ std::string RestartAdvice(const RestartCheck& check, bool with_nodes) {
   for (const LockVerdict& lock : check.locks) {
     absl::StrAppend(&text, "\n    ", Printable(lock.name), ": ", OwnerAtRisk(lock));
   }
-  return text +
-         "\n    Wait until these locks are repaired or released. Locks that are extended by token,"
-         "\n    and holders of older Holdfast versions, are not repaired.";
+  return text + AdviceForLocks(check.locks);
 }
 
 // kExitNotObtained means that waiting may help.

@@ -21,6 +21,7 @@
 #include "cli/common/context.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/job_log.h"
+#include "cli/common/lock_text.h"
 #include "cli/common/report.h"
 #include "holdfast/nodes.h"
 #include "holdfast/sync/init.h"
@@ -103,12 +104,56 @@ int ExitCodeOfAll(const std::vector<Outcome>& outcomes) {
   return missing.empty() ? kExitOk : ExitCodeOf(missing, 1);
 }
 
+// Whether the lock outlasts the wait after a reconfiguration. If it has lost its quorum by the new
+// configuration, only the lifetime of its keys shows that it was kept.
+bool IsOrWasKept(const LockVerdict& lock, std::chrono::milliseconds max_ttl) {
+  if (lock.kept_until) return true;
+  const auto is_exclusive = [](const LockVerdict::Claim& claim) {
+    return claim.kind == LockVerdict::Claim::Kind::kExclusive;
+  };
+  const bool is_held = lock.state == LockVerdict::State::kHeld;
+  return !is_held && lock.remaining > max_ttl && std::ranges::any_of(lock.claims, is_exclusive);
+}
+
+void WarnOfKeptLocks(CommandContext& context) {
+  constexpr std::chrono::seconds kLongestListing{10};
+  constexpr std::size_t kMostNamed = 5;
+  const LockCursor cursor("*", kLongestListing);
+  std::size_t count = 0;
+  std::string lines;
+  for (bool is_listed = false; !is_listed;) {
+    const auto page = context.Await<absl::StatusOr<LockPage>>(
+        [&](auto done) { context.client().ListLocks(cursor, done); });
+    if (!page.ok()) {
+      PrintStderr("warning: a new configuration can end kept locks, which could not be listed: " +
+                  Brief(page.status()));
+      break;
+    }
+    for (const LockVerdict& lock : page->locks) {
+      if (!IsOrWasKept(lock, context.max_ttl())) continue;
+      ++count;
+      if (count > kMostNamed) continue;
+      absl::StrAppend(&lines, "\n    ", Printable(lock.name), ": ",
+                      lock.kept_until ? "held by " + HolderText(lock.holder) : NoteOf(lock),
+                      KeptClause(lock));
+    }
+    is_listed = page->done;
+  }
+  if (count == 0) return;
+  if (count > kMostNamed) absl::StrAppend(&lines, "\n    ... and ", count - kMostNamed, " more");
+  PrintStderr(absl::StrCat(
+      "warning: a new configuration can end kept locks, because new servers lack them. Check these "
+      "with holdfast list, and acquire them again before you start the clients:",
+      lines));
+}
+
 CommandResult Reconfigure(const CommonOptions& options) {
   CommandContext context;
   RETURN_IF_ERROR(context.Open(options));
   ASSIGN_OR_RETURN(const auto outcomes, Install(context));
   const bool printed =
       options.json ? PrintJson(OutcomesAsJson(outcomes)) : Print(OutcomesAsText(outcomes));
+  if (CountTaken(outcomes) > 0) WarnOfKeptLocks(context);
   return printed ? ExitCodeOfAll(outcomes) : kExitSystem;
 }
 
@@ -224,7 +269,8 @@ Command AddReconfigure(CLI::App& app) {
       "with the new values, and then start the clients with the new values.\n"
       "The command does not ask for confirmation. Afterwards, existing locks cannot be extended, "
       "and the servers grant no lock until those locks have expired. This takes the old or the new "
-      "--max-ttl, whichever is longer.\n"
+      "--max-ttl, whichever is longer. A lock with --keep-for ends early if too few of the new "
+      "servers have it.\n"
       "Example:\n"
       "  holdfast reconfigure --nodes redis://a,redis://b,redis://new");
   return {sub, [options] { return Reconfigure(*options); }};

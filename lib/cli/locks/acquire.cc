@@ -6,6 +6,7 @@
 #include <chrono>
 #include <fstream>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -23,6 +24,7 @@
 #include "cli/common/connect.h"
 #include "cli/common/context.h"
 #include "cli/common/exit_codes.h"
+#include "cli/common/lock_text.h"
 #include "cli/common/obtain.h"
 #include "cli/common/report.h"
 #include "cli/locks/keeper.h"
@@ -32,6 +34,8 @@
 
 namespace holdfast::cli {
 namespace {
+
+using WallTime = std::chrono::system_clock::time_point;
 
 struct AcquireCommand {
   CommonOptions common;
@@ -72,27 +76,64 @@ std::string CommandOf(pid_t process) {
   return command;
 }
 
-bool PrintLock(const Lock& lock, const AcquireCommand& command) {
+// Says how long the lock lasts.
+std::string DurationText(const Lock& lock, pid_t keep, WallTime kept_until) {
+  if (keep == 0 && lock.kept()) return "kept until " + LocalTimeText(kept_until);
+  if (keep == 0) return "valid for " + core::FormatDuration(lock.valid_for());
+  return absl::StrCat("kept until process ", keep, " ends",
+                      lock.kept() ? ", and at least until " + LocalTimeText(kept_until) : "");
+}
+
+bool PrintLock(const Lock& lock, const AcquireCommand& command, WallTime granted_at) {
   const auto valid = std::chrono::floor<std::chrono::milliseconds>(lock.valid_for());
+  WallTime kept_until = granted_at + command.acquire.keep_for;
+  if (command.keep == 0) {
+    // AwaitLastRelease() may have extended the lock beyond its kept time.
+    kept_until = std::max(kept_until, std::chrono::system_clock::now() + valid);
+  }
   if (command.common.json) {
-    return PrintJson({{"names", lock.names()},
-                      {"token", lock.token()},
-                      {"fence", lock.fence()},
-                      {"fences", lock.fences()},
-                      {"mode", command.wait.sharing.mode()},
-                      {"slot", lock.slot()},
-                      {"max_holders", command.acquire.max_holders},
-                      {"ttl_ms", command.acquire.ttl.count()},
-                      {"valid_ms", valid.count()}});
+    nlohmann::ordered_json json = {{"names", lock.names()},
+                                   {"token", lock.token()},
+                                   {"fence", lock.fence()},
+                                   {"fences", lock.fences()},
+                                   {"mode", command.wait.sharing.mode()},
+                                   {"slot", lock.slot()},
+                                   {"max_holders", command.acquire.max_holders},
+                                   {"ttl_ms", command.acquire.ttl.count()},
+                                   {"valid_ms", valid.count()}};
+    if (lock.kept()) json["kept_until"] = JsonTimeText(kept_until);
+    return PrintJson(json);
   }
   if (!Print(std::string(lock.token()) + "\n")) return false;
   if (command.wait.quiet) return true;
   PrintStderr(absl::StrCat("acquired ", Printable(lock.name()),
                            RoleText(lock, command.acquire.max_holders), ", ", FencesText(lock),
-                           command.keep == 0
-                               ? ", valid for " + core::FormatDuration(valid)
-                               : absl::StrCat(", kept until process ", command.keep, " ends")));
+                           ", ", DurationText(lock, command.keep, kept_until)));
   return true;
+}
+
+// Waits for the nodes that were slower than the quorum, because nobody repairs a kept lock after
+// this program has ended. They answer the inspection after the requests for the lock.
+void CheckSpareNode(CommandContext& context, const std::string& name,
+                    const AcquireCommand& command) {
+  const auto result = std::make_shared<std::optional<absl::StatusOr<Inspection>>>();
+  context.client().Inspect(name, [result](auto inspection) { *result = std::move(inspection); });
+  // The caller must get most of a short kept time.
+  const auto deadline = std::chrono::steady_clock::now() + command.acquire.keep_for / 4;
+  context.io().restart();
+  while (!result->has_value()) {
+    if (context.io().run_one_until(deadline) == 0) return;
+  }
+  const absl::StatusOr<Inspection>& inspection = **result;
+  if (!inspection.ok() || !inspection->verdict.without_spare || command.wait.is_silent()) return;
+  std::vector<std::string> lacking;
+  for (const NodeView& view : inspection->nodes) {
+    if (view.state != NodeView::State::kHeld) lacking.push_back(view.node);
+  }
+  PrintStderr(absl::StrCat("warning: ", Printable(name), " has no node to spare",
+                           lacking.empty() ? "" : " without ", absl::StrJoin(lacking, ", "),
+                           ", and ends early if another server loses its data. Nobody repairs it: "
+                           "when all servers grant locks, release it and acquire it again"));
 }
 
 // After an unanswered request, closing waits for a last release (rule 4). That would use up the ttl
@@ -137,6 +178,19 @@ absl::Status OpenToKeep(CommandContext& context, const CommonOptions& common) {
   return context.Open(common, std::move(settings), /*is_first_start=*/false);
 }
 
+// Returns what to do instead of a --ttl that is too long.
+std::string AdviceForLongTtl(const WaitOptions& flags) {
+  if (flags.keep_for) return "leave it out, --keep-for says how long the lock lasts";
+  return absl::StrCat("--keep $$ keeps the lock until the script ends",
+                      flags.sharing.is_exclusive() ? ", and --keep-for TIME for a fixed time" : "");
+}
+
+// Returns the error for a value of --keep that is meant for --keep-for, or "".
+std::string RefuseTime(const std::string& value) {
+  const bool is_time = !core::ParseNumber<int>(value) && core::ParseDuration(value).ok();
+  return is_time ? "takes the number of a process. For a time, use --keep-for " + value : "";
+}
+
 // `keeper` is null without --keep.
 ExitStatus AcquireHere(AcquireCommand& command, Keeper* keeper) {
   CommandContext context;
@@ -154,14 +208,21 @@ ExitStatus AcquireHere(AcquireCommand& command, Keeper* keeper) {
     command.acquire.max_hold = {};
   }
   if (opened.ok() && command.wait.ttl) {
-    opened = CheckTtl(command.acquire.ttl, context.max_ttl(),
-                      "--keep $$ keeps the lock until the script ends");
+    opened = CheckTtl(command.acquire.ttl, context.max_ttl(), AdviceForLongTtl(command.wait));
   }
   if (!opened.ok()) return ReportError(opened, command.common.json);
+  if (keeper == nullptr && command.wait.keep_for) {
+    // A lock whose token is handed on is never shortened (K4), so a longer ttl would outlast it.
+    command.acquire.ttl = std::min(command.acquire.ttl, command.acquire.keep_for);
+  }
   Obtained obtained =
       AcquireInteractive(context, command.names, command.acquire,
                          command.wait.is_silent() ? Verbosity::kNothing : Verbosity::kAll);
-  if (keeper == nullptr) AwaitLastRelease(context, command.acquire.ttl, obtained);
+  const WallTime granted_at = std::chrono::system_clock::now();
+  if (keeper == nullptr && obtained.lock.ok()) {
+    obtained.lock->NotRun();  // A failure from here on must release even a kept lock.
+    AwaitLastRelease(context, command.acquire.ttl, obtained);
+  }
   if (!obtained.lock.ok()) {
     const int code = ReportNotObtained(obtained, command.names, command.wait, command.common.json);
     // A shell's loop ends only if SIGINT ends the program. For other signals the exit code is
@@ -171,7 +232,8 @@ ExitStatus AcquireHere(AcquireCommand& command, Keeper* keeper) {
   HoldSignalsBack();
   if (keeper != nullptr) keeper->Listen(obtained.lock->token());
   // Without the token nobody can release the lock, so the destructor of `obtained` does.
-  if (!PrintLock(*obtained.lock, command)) {
+  if (!PrintLock(*obtained.lock, command, granted_at)) {
+    obtained.lock->NotRun();
     PrintStderr("nobody has the token: the lock is given back");
     return kExitSystem;
   }
@@ -179,6 +241,7 @@ ExitStatus AcquireHere(AcquireCommand& command, Keeper* keeper) {
     keeper->Keep(context, *obtained.lock);
   } else {
     obtained.lock->Detach();
+    if (command.wait.keep_for) CheckSpareNode(context, command.names.front(), command);
     context.SkipLastRelease();
   }
   return kExitOk;
@@ -186,7 +249,7 @@ ExitStatus AcquireHere(AcquireCommand& command, Keeper* keeper) {
 
 ExitStatus Acquire(AcquireCommand& command) {
   WarnOfCommand(command);
-  const absl::Status checked = CheckSharing(command.wait.sharing, command.names.size());
+  const absl::Status checked = CheckLockFlags(command.wait, command.names.size());
   if (!checked.ok()) return ReportError(checked, command.common.json);
   // If nobody reads the token, the program must survive to release the lock.
   signal(SIGPIPE, SIG_IGN);
@@ -210,10 +273,14 @@ Command AddAcquire(CLI::App& app, const std::vector<std::string>& behind_mark) {
   AddSharing(*sub, command->wait.sharing);
   AddDuration(*sub, "--ttl", command->wait.ttl,
               "How long the lock lasts unless it is extended (default: 10s)");
+  AddDuration(*sub, "--keep-for", command->wait.keep_for,
+              "Keep the lock for this long (up to 30d), without any process. With --keep: for at "
+              "least this long");
   sub->add_option("--keep", command->keep,
                   "Extend the lock until process PID exits, and then release it. If the lock is "
                   "lost, send SIGTERM to that process")
       ->type_name("PID")
+      ->check(RefuseTime, "", "")
       ->check(CLI::Range(1, 1 << 22).description(""));  // The kernel has no higher numbers.
   AddCommonOptions(*sub, command->common);
   command->common.takes_locks = true;
@@ -221,7 +288,8 @@ Command AddAcquire(CLI::App& app, const std::vector<std::string>& behind_mark) {
       "Examples:\n"
       "  TOKEN=$(holdfast acquire -w 30s order:42) || exit\n"
       "  holdfast release order:42 \"$TOKEN\"\n"
-      "  holdfast acquire --keep $$ deploy >/dev/null || exit  # until the script exits");
+      "  holdfast acquire --keep $$ deploy >/dev/null || exit  # until the script exits\n"
+      "  TOKEN=$(holdfast acquire --keep-for 2h deploy) || exit  # even after it exits");
   return {sub, [command] { return Acquire(*command); }};
 }
 

@@ -35,7 +35,7 @@ std::string StateText(const LockVerdict& lock) {
     text = "held by " + HolderText(lock.holder);
     if (lock.since) absl::StrAppend(&text, " since ", SinceText(lock));
   }
-  return absl::StrCat(text, ", ", LeftText(lock), lock.remaining ? " left" : "");
+  return absl::StrCat(text, ", ", LeftText(lock), lock.remaining ? " left" : "", KeptClause(lock));
 }
 
 bool Confirm(int holders) {
@@ -60,19 +60,21 @@ int Report(const BreakCommand& command, bool removed, const std::string& text, i
                                                                                       : kExitSystem;
 }
 
-std::string UnreachedText(const std::vector<NodeVote>& missing) {
+std::string UnreachedText(const std::vector<NodeVote>& missing, bool was_kept) {
   std::string nodes;
   for (const NodeVote& node : missing) {
     if (node.vote == Vote::kQuarantined || node.vote == Vote::kRefused) continue;
     absl::StrAppend(&nodes, nodes.empty() ? "" : ", ", node.node);
   }
   if (nodes.empty()) return "";
-  return absl::StrCat("; not reached: ", nodes, ", where a key may remain until it expires");
+  return absl::StrCat(
+      "; not reached: ", nodes, ", where a key may remain until it expires",
+      was_kept ? ". Run break again when all servers are back, if the lock is free" : "");
 }
 
-int ReportRemoved(const BreakCommand& command, const BreakResult& result) {
+int ReportRemoved(const BreakCommand& command, const BreakResult& result, bool was_kept) {
   const LockVerdict& now = result.lock;
-  const std::string unreached = UnreachedText(result.missing);
+  const std::string unreached = UnreachedText(result.missing, was_kept);
   if (now.claims.empty() || now.state == LockVerdict::State::kFree) {
     const std::string what = result.removed ? "removed" : "nothing was removed";
     return Report(command, result.removed, what + ", it is free" + unreached, kExitOk);
@@ -114,7 +116,7 @@ CommandResult Break(const BreakCommand& command) {
   }
   const auto result = admin.client.Break(*plan);
   if (!result.ok()) return About(command.name, result.status());
-  return ReportRemoved(command, *result);
+  return ReportRemoved(command, *result, lock.kept_until.has_value());
 }
 
 }  // namespace
@@ -130,7 +132,8 @@ Command AddBreak(CLI::App& app) {
       "Shows the holder, asks for confirmation, and removes the lock from all nodes, including all "
       "readers or permit holders. First make sure that the holder (HOST:PID) is no longer running: "
       "a running holder continues its work until it detects the loss. Locks expire automatically, "
-      "so you need break only for a long TTL, or for a key that another program has written.\n"
+      "so you need break only for a kept lock, a long TTL, or for a key that another program has "
+      "written.\n"
       "Example:\n"
       "  holdfast break nightly-report");
   return {sub, [command] { return Break(*command); }};

@@ -198,6 +198,9 @@ void Keeper::Keep(CommandContext& context, Lock& lock) {
   context.RunUntil([&] { return watch->end() != End::kNone; });
   context.events().OnExtension(nullptr);
   if (watch->end() == End::kDismissed) lock.Detach();
+  if (watch->end() == End::kProcessEnded) {
+    context.Await([&](auto done) { lock.Finish(done); }).IgnoreError();  // Nobody reads an error.
+  }
   if (watch->end() != End::kLost) return;
   // A stderr of our own would have kept others from seeing the end of the process's output.
   const net::UniqueFd err(open(absl::StrCat("/proc/", number_, "/fd/2").c_str(),

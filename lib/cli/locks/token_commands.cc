@@ -2,20 +2,26 @@
 #include <chrono>
 #include <memory>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "base/time.h"
 #include "cli/common/app.h"
 #include "cli/common/connect.h"
 #include "cli/common/exit_codes.h"
+#include "cli/common/obtain.h"
 #include "cli/common/report.h"
 #include "cli/locks/keeper.h"
 #include "holdfast/blocking.h"
+#include "holdfast/errors.h"
 #include "holdfast/names.h"
+#include "holdfast/observer.h"
 #include "holdfast/options.h"
 #include "nlohmann/json.hpp"
 
@@ -50,25 +56,57 @@ int PrintExtended(const BlockingLock& lock, const TokenCommand& command) {
   return kExitOk;
 }
 
-int PrintReleased(const BlockingLock& lock, bool json) {
-  if (json) {
-    return PrintJson({{"names", lock.names()}, {"released", true}}) ? kExitOk : kExitSystem;
+// Collects the nodes that miss the release of a kept lock. Read them after the release has ended.
+struct KeysLeftBehind final : Observer {
+  void OnKeyLeftBehind(const LockEvent& lock, std::string_view node) override {
+    PrintStderr(absl::StrCat("warning: ", Printable(std::string(lock.name)), ": ",
+                             KeyLeftBehindText(node)));
+    nodes.emplace_back(node);
+  }
+
+  std::vector<std::string> nodes;
+};
+
+int PrintReleased(const BlockingLock& lock, const KeysLeftBehind& left, bool as_json) {
+  if (as_json) {
+    nlohmann::ordered_json json = {{"names", lock.names()}, {"released", true}};
+    if (lock.kept()) json["keys_left_on"] = left.nodes;
+    return PrintJson(json) ? kExitOk : kExitSystem;
   }
   PrintStderr(absl::StrCat("released ", Printable(lock.name())));
   return kExitOk;
 }
 
-absl::StatusOr<BlockingLock> Attach(const TokenCommand& command) {
+// Adds to the error of a release which keys it has removed, although their lock had ended. It stays
+// an error, because the keys may as well be the rest of a lock that was lost.
+absl::Status WithRemovedKeys(const absl::Status& status) {
+  if (!IsLost(status)) return status;
+  const Failure failure = GetFailure(status).value_or(Failure());
+  std::vector<std::string> nodes;
+  for (const NodeVote& vote : failure.votes) {
+    if (vote.vote == Vote::kGranted) nodes.push_back(vote.node);
+  }
+  if (nodes.empty()) return status;
+  return core::Reworded(status, status.code(),
+                        absl::StrCat(status.message(), "; removed the key that was left on ",
+                                     absl::StrJoin(nodes, ", ")));
+}
+
+absl::StatusOr<std::string> TokenOf(const TokenCommand& command) {
   if (command.names_and_token.size() < 2) {
     return absl::InvalidArgumentError(
         "the token is missing: give all names of the lock, and then its token");
   }
-  ASSIGN_OR_RETURN(auto client, OpenBlockingClient(command.common));
-  return client.Attach(NamesOf(command), command.names_and_token.back());
+  return ReadToken(command.names_and_token.back());
 }
 
 CommandResult Extend(const TokenCommand& command) {
-  ASSIGN_OR_RETURN(auto lock, Attach(command));
+  ASSIGN_OR_RETURN(const auto token, TokenOf(command));
+  ASSIGN_OR_RETURN(auto made, MakeClientOptions(command.common));
+  RETURN_IF_ERROR(CheckTtl(command.ttl, made.max_ttl,
+                           "for a lock that lasts longer, acquire it with --keep-for TIME"));
+  ASSIGN_OR_RETURN(const auto client, OpenBlockingClient(command.common, std::move(made)));
+  ASSIGN_OR_RETURN(auto lock, client.Attach(NamesOf(command), token));
   const absl::Status extended = lock.Extend(command.ttl);
   if (!extended.ok()) {
     lock.Detach();
@@ -80,11 +118,19 @@ CommandResult Extend(const TokenCommand& command) {
 }
 
 CommandResult Release(const TokenCommand& command) {
-  ASSIGN_OR_RETURN(auto lock, Attach(command));
+  ASSIGN_OR_RETURN(const auto token, TokenOf(command));
+  ASSIGN_OR_RETURN(auto made, MakeClientOptions(command.common));
+  const auto left = std::make_shared<KeysLeftBehind>();
+  made.observer = left;
+  ASSIGN_OR_RETURN(const auto client, OpenBlockingClient(command.common, std::move(made)));
+  ASSIGN_OR_RETURN(auto lock, client.Attach(NamesOf(command), token));
+  // A node that connects late would have its key for the whole kept time.
+  if (lock.kept()) client.Nodes().IgnoreError();
   DismissKeeper(lock.token());
   const absl::Status released = lock.Release();
-  if (!released.ok()) return About(lock.name(), released);
-  return PrintReleased(lock, command.common.json);
+  if (released.ok()) return PrintReleased(lock, *left, command.common.json);
+  const absl::Status error = About(lock.name(), released);
+  return lock.kept() ? WithRemovedKeys(error) : error;
 }
 
 CLI::App* AddTokenCommand(CLI::App& app, TokenCommand& command, const std::string& name,
@@ -94,7 +140,7 @@ CLI::App* AddTokenCommand(CLI::App& app, TokenCommand& command, const std::strin
   // One list, because the parser cannot know where the names end.
   sub->add_option("NAME", command.names_and_token,
                   "All names of the lock, followed by its release TOKEN. acquire prints the token, "
-                  "and run sets it in HOLDFAST_TOKEN")
+                  "and run sets it in HOLDFAST_TOKEN. env:VAR reads it from a variable")
       ->required();
   sub->footer(absl::StrCat("Example:\n  TOKEN=$(holdfast acquire order:42) || exit\n  holdfast ",
                            name, " order:42 \"$TOKEN\""));

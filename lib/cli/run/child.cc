@@ -45,6 +45,9 @@ std::vector<std::string> MakeEnvironment(const ChildPlan& plan) {
   for (char** entry = environ; *entry != nullptr; ++entry) {
     if (!plan.identity || IsForAllUsers(*entry)) entries.emplace_back(*entry);
   }
+  for (const std::string& name : plan.unset) {
+    std::erase_if(entries, [&name](const std::string& entry) { return Sets(entry, name); });
+  }
   for (const auto& [name, value] : plan.environment) {
     std::erase_if(entries, [&name = name](const std::string& e) { return Sets(e, name); });
     entries.push_back(absl::StrCat(name, "=", value));

@@ -30,6 +30,7 @@ struct ChildPlan {
   std::vector<std::string> command = {};  // The program and its arguments.
   // Added to the program's own, of which another user gets only PATH, TZ and the locale.
   std::vector<std::pair<std::string, std::string>> environment = {};
+  std::vector<std::string> unset = {};    // The command does not inherit these variables.
   std::vector<int> default_signals = {};  // Signals that the child must reset to their defaults.
   // Each of the rest is inherited if it is not set.
   std::optional<Identity> identity = {};

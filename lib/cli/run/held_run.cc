@@ -61,11 +61,13 @@ void HeldRun::Release(RunResult& result) {
     result.interrupted = true;
     result.is_final = true;
   });
-  const absl::Status released = context_.Await([&](auto done) { lock_.Release(done); });
+  const absl::Status released = context_.Await([&](auto done) { lock_.Finish(done); });
   context_.signals().OnSignal(nullptr);
   // A loss was already printed. This failure does not change the exit status of the command.
   if (lost || released.ok()) return;
-  PrintStderr(absl::StrCat("warning: could not release ", name, ": ", Brief(released)));
+  const bool stays = lock_.kept() && !result.outcome.empty();
+  PrintStderr(absl::StrCat("warning: could not ", stays ? "set the end of " : "release ", name,
+                           ": ", Brief(released)));
 }
 
 }  // namespace holdfast::cli

@@ -35,9 +35,13 @@ class HeldRun {
   // Returns whether the lock is held, and the --max-hold leaves time for a start after `pause`.
   bool AllowsStartAfter(std::chrono::milliseconds pause) const;
 
-  // Records the outcome, or that the job has not run, and releases the lock. A signal that arrives
-  // meanwhile is noted in `result`.
+  // Records the outcome, or that the job has not run, and releases the lock. A kept lock stays
+  // for its kept time if the command has started. A signal that arrives meanwhile is noted in
+  // `result`.
   void Release(RunResult& result);
+
+  // Leaves the lock to the next process that has its token.
+  void Detach() { lock_.Detach(); }
 
  private:
   CommandContext& context_;

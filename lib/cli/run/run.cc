@@ -16,6 +16,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/status.h"
 #include "cli/common/app.h"
 #include "cli/common/context.h"
 #include "cli/common/exit_codes.h"
@@ -57,6 +58,17 @@ void TakeNamesFromCommand(RunCommand& run) {
   run.command.erase(run.command.begin(), mark + 1);
 }
 
+// Refuses the flags that describe a new lock, and reads a token that is given by a variable.
+absl::Status PrepareTakeOver(RunCommand& run) {
+  if (run.wait.keep_for || run.is_once() || !run.wait.sharing.is_exclusive()) {
+    return absl::InvalidArgumentError(
+        "--token continues with a lock as it was acquired: leave out --keep-for, --shared, "
+        "--max-holders, --once-per and --once-at");
+  }
+  ASSIGN_OR_RETURN(run.token, ReadToken(*run.token));
+  return absl::OkStatus();
+}
+
 absl::Status CheckRun(const RunCommand& run, const std::string& name) {
   const std::string usage =
       absl::StrCat("the command goes behind --, as in: holdfast ", name, " NAME -- CMD ARGS");
@@ -78,7 +90,20 @@ absl::Status CheckRun(const RunCommand& run, const std::string& name) {
         run.once_per ? "--once-per" : "--once-at", " runs the command on one host, and ",
         sharing.shared ? "--shared" : "--max-holders", " on several: choose one"));
   }
-  return CheckSharing(sharing, run.names.size());
+  if (run.is_once() && run.wait.keep_for) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        run.once_per ? "--once-per" : "--once-at",
+        " is for timers that fire together, and -n --keep-for for calls at any time: choose one"));
+  }
+  return CheckLockFlags(run.wait, run.names.size());
+}
+
+// Returns what to do instead of a --ttl that is too long.
+std::string AdviceForLongTtl(const RunCommand& run) {
+  std::string advice = "leave it out, run keeps the lock as long as the command runs";
+  const bool may_keep = !run.is_leader && !run.is_once() && !run.token;
+  if (may_keep && run.wait.sharing.is_exclusive()) advice += ", and with --keep-for TIME longer";
+  return advice;
 }
 
 absl::Status CheckTimes(const RunCommand& run) {
@@ -111,8 +136,7 @@ absl::Status OpenAndCheck(CommandContext& context, RunCommand& run, bool is_firs
   }
   run.wait.SetTimes(run.acquire);
   if (status.ok() && run.wait.ttl) {
-    status = CheckTtl(run.acquire.ttl, context.max_ttl(),
-                      "leave it out, run keeps the lock as long as the command runs");
+    status = CheckTtl(run.acquire.ttl, context.max_ttl(), AdviceForLongTtl(run));
   }
   if (status.ok()) status = CheckTimes(run);
   return status;
@@ -132,7 +156,11 @@ RunResult HoldOnce(CommandContext& context, const RunCommand& run) {
   RunResult result =
       hold.Run(plan, {.leftovers = run.is_leader ? Leftovers::kStop : Leftovers::kKeep,
                       .signal_command_only = run.signal_command_only});
-  hold.Release(result);
+  if (run.token) {
+    hold.Detach();
+  } else {
+    hold.Release(result);
+  }
   if (!result.status.ok()) ReportError(result.status, result.ending.exit_code, run.common.json);
   return result;
 }
@@ -151,7 +179,7 @@ void TakeOrder(RunCommand& run) {
 ExitStatus RunUnderLock(RunCommand& run, const std::string& name) {
   TakeNamesFromCommand(run);
   absl::Status checked = CheckRun(run, name);
-  if (checked.ok()) checked = JoinScheduledRun(run);
+  if (checked.ok()) checked = run.token ? PrepareTakeOver(run) : JoinScheduledRun(run);
   if (!checked.ok()) return ReportError(checked, run.common.json);
   // A closed pipe must not end the program before it has released the lock.
   run.default_sigpipe = signal(SIGPIPE, SIG_IGN) == SIG_DFL;
@@ -182,11 +210,9 @@ ExitStatus RunUnderLock(RunCommand& run, const std::string& name) {
 void AddStopOptions(CLI::App& app, RunCommand& run) {
   app.add_option_function<std::string>(
          "--on-lost", [&run](const std::string& text) { run.on_lost = ParseOnLost(text); },
-         "If the lock is lost: term (SIGTERM, then SIGKILL; the default), kill (SIGKILL) or ignore")
+         "If the lock is lost: term (default), kill or ignore")
       ->type_name("ACTION:term|kill|ignore");
-  AddDuration(
-      app, "--grace", run.grace,
-      "Time between SIGTERM and SIGKILL (default: 2s, or a quarter of the TTL if that is shorter)");
+  AddDuration(app, "--grace", run.grace, "Time from SIGTERM to SIGKILL (default: min(2s, TTL/4))");
   app.add_flag("--signal-command-only", run.signal_command_only,
                "Forward signals to the command alone, and keep the lock until all its processes "
                "have ended");
@@ -249,6 +275,12 @@ Command AddRun(CLI::App& app, const std::vector<std::string>& behind_mark) {
   AddSharing(*sub, run->wait.sharing);
   AddDuration(*sub, "--ttl", run->wait.ttl, "TTL of the lock, which run extends (default: 10s)");
   AddDuration(*sub, "--max-hold", run->max_hold, "Treat the lock as lost after this time");
+  AddDuration(*sub, "--keep-for", run->wait.keep_for,
+              "Keep the lock for TIME, even if the command ends first");
+  sub->add_option_function<std::string>(
+         "--token", [&token = run->token](const std::string& text) { token = text; },
+         "Run under the lock with this release token, and leave it taken. env:VAR reads a variable")
+      ->type_name("TOKEN");
   AddOnceOptions(*sub, *run);
   AddStopOptions(*sub, *run);
   AddCommonOptions(*sub, run->common);
@@ -259,7 +291,6 @@ Command AddRun(CLI::App& app, const std::vector<std::string>& behind_mark) {
       "Variables for the command, such as HOLDFAST_FENCE: holdfast help environment\n"
       "Examples:\n"
       "  holdfast run -w 30s nightly-report -- ./report.sh --all\n"
-      "  holdfast run --max-holders 4 encoder -- ./encode.sh\n"
       "  holdfast run -- -name-with-a-dash -- ./job.sh");
   return {sub, [run, sub] {
             const Arguments unexpected = sub->remaining();

@@ -45,6 +45,19 @@ void SetFiring(const RunCommand& run, AcquireOptions& options) {
   options.firing = firing;
 }
 
+// A token reveals neither the fence nor the number of permits. Those of an outer `run` belong to
+// another lock, so the command must not inherit them.
+void DescribeTakenOverLock(const Lock& lock, ChildPlan& plan) {
+  plan.unset = {"HOLDFAST_FENCE", "HOLDFAST_FENCES"};
+  if (lock.slot() == 0) {
+    plan.environment.emplace_back("HOLDFAST_MODE", Sharing{.shared = lock.shared()}.mode());
+    return;
+  }
+  plan.environment.emplace_back("HOLDFAST_MODE", "permit");
+  plan.environment.emplace_back("HOLDFAST_SLOT", absl::StrCat(lock.slot()));
+  plan.unset.emplace_back("HOLDFAST_MAX_HOLDERS");
+}
+
 }  // namespace
 
 LossPolicy PolicyFor(const RunCommand& run) {
@@ -70,6 +83,7 @@ Obtained AcquireForRun(CommandContext& context, const RunCommand& run,
                        const AcquireOptions& options, Verbosity verbosity) {
   context.signals().Catch({SIGQUIT, SIGUSR1, SIGUSR2});
   if (run.is_leader && verbosity == Verbosity::kAll) verbosity = Verbosity::kStandby;
+  if (run.token) return TakeOverInteractive(context, run.names, *run.token, options, verbosity);
   return AcquireInteractive(context, run.names, options, verbosity);
 }
 
@@ -82,8 +96,12 @@ std::string InstantText(const RunCommand& run) {
 void DescribeLock(const RunCommand& run, const Lock& lock, ChildPlan& plan) {
   auto& variables = plan.environment;
   variables.emplace_back("HOLDFAST_NAME", absl::StrJoin(lock.names(), "\n"));
-  variables.emplace_back("HOLDFAST_MODE", run.wait.sharing.mode());
   variables.emplace_back("HOLDFAST_TOKEN", lock.token());
+  if (run.token) {
+    DescribeTakenOverLock(lock, plan);
+    return;
+  }
+  variables.emplace_back("HOLDFAST_MODE", run.wait.sharing.mode());
   variables.emplace_back("HOLDFAST_FENCE", absl::StrCat(lock.fence()));
   variables.emplace_back("HOLDFAST_FENCES", absl::StrJoin(lock.fences(), "\n"));
   // Under another kind of lock these stay as they are: an outer `run` still holds that permit.

@@ -39,7 +39,8 @@ struct RunCommand {
   std::optional<absl::Time> once_at;
   std::optional<absl::Time> catch_up_to;
   Overlap overlap = Overlap::kSkip;
-  std::optional<Unknown> unknown;  // Without the flag, it comes from the configuration.
+  std::optional<Unknown> unknown;    // Without the flag, it comes from the configuration.
+  std::optional<std::string> token;  // The lock with this release token is taken over.
   std::vector<std::string> names;
   std::string unexpected;            // What is wrong with a word that is no option.
   std::vector<std::string> command;  // The words behind `--`.
@@ -48,7 +49,8 @@ struct RunCommand {
 LossPolicy PolicyFor(const RunCommand& run);
 AcquireOptions OptionsFor(const RunCommand& run);
 
-// As AcquireInteractive(), and catches the other signals that are passed on to the command.
+// Acquires the lock or takes it over, and catches the other signals that are passed on to the
+// command.
 Obtained AcquireForRun(CommandContext& context, const RunCommand& run,
                        const AcquireOptions& options, Verbosity verbosity);
 

@@ -3,8 +3,9 @@
 // The check has three steps:
 //  1. It probes the nodes with a test lock. A quorum must remain without any one server.
 //  2. It lists all locks, and looks for holders at risk: those that have so few keys that one
-//     server's stop could take their quorum. It repeats the listing for a while, because such
-//     holders soon release their locks, or add keys on further nodes.
+//     server's stop could take their quorum. It repeats the listing for a while, because
+//     living holders release their locks, or add keys on further nodes. A kept lock without a
+//     holder stays at risk until it ends.
 //  3. It probes the nodes again, to make sure that none has stopped in the meantime.
 #include <algorithm>
 #include <asio/steady_timer.hpp>
@@ -209,7 +210,11 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
     if (holders.empty()) return;
     at_risk_[name_hash] = std::move(holders);
     ++check_.locks_without_spare;
-    if (check_.locks_without_spare <= kMaxReportedLocks) check_.locks.push_back(std::move(lock));
+    // Kept locks are reported first, because they need the operator.
+    std::vector<LockVerdict>& reported = check_.locks;
+    const auto position = lock.kept_until ? reported.begin() : reported.end();
+    reported.insert(position, std::move(lock));
+    if (reported.size() > kMaxReportedLocks) reported.pop_back();
   }
 
   void OnListed() {

@@ -21,8 +21,8 @@ LONG = os.environ.get("HOLDFAST_TEST_LONG") == "1"
 SEED = os.environ.get("HOLDFAST_TEST_SEED") or "1"
 
 
-def until(condition):
-    deadline = time.monotonic() + PATIENCE
+def until(condition, patience=PATIENCE):
+    deadline = time.monotonic() + patience
     while not (result := condition()):
         assert time.monotonic() < deadline, "the condition did not come true in time"
         time.sleep(0.02)

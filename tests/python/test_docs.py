@@ -75,6 +75,13 @@ def check_job(page):
     assert not page.store
 
 
+def check_throttle(page):
+    page.alert_at_most_hourly("disk")
+    assert page.store.pop("alert") == "disk"
+    page.alert_at_most_hourly("disk")
+    assert not page.store
+
+
 def check_metrics(page):
     with page.locks:
         page.locks.lock("metrics:1", wait=PATIENCE).acquire().release()
@@ -92,6 +99,7 @@ CHECKS = {
     "def lead": check_leader,
     "def restock": check_atomize,
     "def nightly_report": check_job,
+    "def alert_at_most_hourly": check_throttle,
     "LockCollector": check_metrics,
 }
 

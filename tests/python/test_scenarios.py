@@ -12,7 +12,7 @@ import pytest
 from holdfast.testing import FakeServers
 from support import PATIENCE, ROOT, until
 
-TIMES = {"ttl", "wait", "max_hold", "at", "per"}
+TIMES = {"ttl", "wait", "max_hold", "at", "per", "keep_for"}
 OPERATORS = {"=": operator.eq, "<": operator.lt, ">": operator.gt}
 
 
@@ -99,6 +99,9 @@ class Verbs:
         held, holder, remaining = await locks.inspect_async(to_names(name)[0])
         return {"held": held, "holder": holder, "remaining": to_ms(remaining)}
 
+    async def break_lock(self, locks, name):
+        return {"removed": await locks.break_lock_async(to_names(name)[0])}
+
     async def close(self, locks):
         await locks.close_async()
 
@@ -108,6 +111,10 @@ class Verbs:
 
     async def release(self, handle):
         await handle["lock"].release_async()
+
+    async def finish(self, handle):
+        async with handle["lock"]:
+            pass
 
     async def fail(self, handle):
         with suppress(Failure):
@@ -139,7 +146,7 @@ class Scenario:
 
     async def call(self, step):
         """Returns the fields of the step's value or error, and its `result`."""
-        verb = getattr(self.verbs, step.verb)
+        verb = getattr(self.verbs, "break_lock" if step.verb == "break" else step.verb)
         try:
             fields = await verb(self.subjects[step.subject], *step.arguments, **step.options)
         except holdfast.Error as error:

@@ -134,6 +134,8 @@ def _new_options(
     shared: bool | None = None,
     max_holders: int | None = None,
     release_in_background: bool = False,
+    keep_for: Time | None = None,
+    owner: str | None = None,
 ) -> Options:
     options = Options(
         size=ctypes.sizeof(Options),
@@ -149,6 +151,8 @@ def _new_options(
         overlap=DEFAULT,
         unknown=DEFAULT,
         needs_confirmation=1,
+        keep_for_ms=milliseconds("keep_for", keep_for),
+        owner=None if owner is None else encode("owner", owner),
     )
     options.release_in_background = _flag("release_in_background", release_in_background) == 1
     return options
@@ -167,9 +171,22 @@ def lock_options(
     shared: bool | None = None,
     max_holders: int | None = None,
     release_in_background: bool = False,
+    keep_for: Time | None = None,
+    owner: str | None = None,
 ) -> Options:
     """Returns the options of a lock. Other locks may share the result, so do not change it."""
-    given = (ttl, wait, max_hold, auto_extend, fair, shared, max_holders, release_in_background)
+    given = (
+        ttl,
+        wait,
+        max_hold,
+        auto_extend,
+        fair,
+        shared,
+        max_holders,
+        release_in_background,
+        keep_for,
+        owner,
+    )
     try:
         return _cached_options(*given)
     except TypeError:
@@ -186,10 +203,11 @@ def job_options(
     ttl: Time | None,
     wait: Time | None,
     max_hold: Time | None,
+    owner: str | None,
 ) -> Options:
     if at is None and per is None:
         raise TypeError("run_once needs `at`, the scheduled time, or `per`, the job's period")
-    options = _new_options(ttl=ttl, wait=wait, max_hold=max_hold)
+    options = _new_options(ttl=ttl, wait=wait, max_hold=max_hold, owner=owner)
     if at is not None:
         options.once_at_ms = milliseconds("at", timestamp(at))
     options.once_per_ms = milliseconds("per", per)

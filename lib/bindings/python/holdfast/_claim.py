@@ -2,7 +2,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Collection, Coroutine
+from collections.abc import Callable, Collection, Coroutine
 from contextlib import suppress
 from ctypes import c_uint64
 from functools import partial
@@ -20,6 +20,9 @@ from ._session import AsyncCall, Call, RelayedCall, Session
 from ._threads import log, warn
 
 CLIENT_CLOSED = "the client was closed"
+
+#: A session's `start_release` or `start_finish`.
+StartEnd = Callable[[Call, c_uint64, bytes], None]
 
 #: The claims that are being acquired or are held, by the tag of their acquire. So a lock that the
 #: program has dropped stays held, and keeps its session alive.
@@ -43,8 +46,10 @@ class Claim:
         self.granted_at: float | None = None  #: A time of time.monotonic.
         self.block: Block | None = None  #: Set while a `with` block owns the lock.
         self.outer_blocks: Collection[Block] = ()  #: The blocks in which acquire() was called.
-        self.is_attached = False  #: It was taken over by its release token, and is not extended.
+        self.is_attached = False  #: It was taken over by its release token.
+        self.is_received = False  #: The acquire can no longer fail, so the caller gets the lock.
         self.is_released = False
+        self._chosen_end: StartEnd | None = None
         self.must_stop = False  #: The client is closing, and keeps the lock until the block ends.
         #: Set when the work must end. It has an error, unless the program has released the lock.
         self.ended = Notification()
@@ -95,6 +100,7 @@ class Claim:
     # Releasing.
 
     def release(self, outcome: str) -> None:
+        self._refuse_if_left_kept()
         call = self.session.blocking_call()
         is_first = self._start_release(call, encode("outcome", outcome))
         error = call.wait()
@@ -102,17 +108,35 @@ class Claim:
             raise self._best_reason(error)
 
     async def release_async(self, outcome: str) -> None:
+        self._refuse_if_left_kept()
         call = self.session.async_call()
         is_first = self._start_release(call, encode("outcome", outcome))
         error = await call.wait_async()
         if error and is_first:
             raise self._best_reason(error)
 
+    def _refuse_if_left_kept(self) -> None:
+        if self.options.is_kept and self._chosen_end == self.session.start_finish:
+            raise self.loss_error(
+                "its block has ended, so it stays until its kept time: call release() inside the "
+                "block, or break_lock()"
+            )
+
     def _start_release(self, call: Call, outcome: bytes) -> bool:
-        """Returns False for a repeat, which completes a release that a signal has interrupted."""
+        return self._start_end(self.session.start_release, call, outcome)
+
+    def _start_finish(self, call: Call, outcome: bytes) -> bool:
+        """Starts the release at the end of a block, which leaves a kept lock until its time."""
+        return self._start_end(self.session.start_finish, call, outcome)
+
+    def _start_end(self, start: StartEnd, call: Call, outcome: bytes) -> bool:
+        """Returns False for a repeat, which completes an end that a signal has interrupted."""
         is_first = not self.is_released
+        if is_first:
+            self._chosen_end = start
         self.is_released = True
-        self.session.start_release(call, self.number, outcome)
+        # The end of a block must not keep a lock whose release() was interrupted.
+        (self._chosen_end or start)(call, self.number, outcome)
         self._deactivate()
         return is_first
 
@@ -151,7 +175,7 @@ class Claim:
             self._end_block_in_background(outcome)
             return
         call = self.session.blocking_call()
-        is_first = self._start_release(call, outcome)
+        is_first = self._start_finish(call, outcome)
         self._forget_block()
         error = call.wait()
         if error and is_first:
@@ -164,7 +188,7 @@ class Claim:
             self._end_block_in_background(outcome)
             return _do_nothing()
         call = self.session.async_call()
-        is_first = self._start_release(call, outcome)
+        is_first = self._start_finish(call, outcome)
         self._forget_block()
         if not is_first:
             return _do_nothing()
@@ -198,7 +222,7 @@ class Claim:
         """Starts the release without waiting for it. A failure is logged later."""
         call = self.session.relayed_call()
         call.done.call_when_set(partial(_end_background_release, call.tag))
-        self._start_release(call, outcome)
+        self._start_finish(call, outcome)
         self._forget_block()
         background_releases[call.tag] = (self, call)
         if call.done.is_set:  # It has finished before it was listed.
@@ -209,7 +233,7 @@ class Claim:
         if self.granted_at is None:
             self.give_up()
             return
-        self._start_release(self.session.relayed_call(), outcome.encode())
+        self._start_finish(self.session.relayed_call(), outcome.encode())
         self._forget_block()
 
     def _forget_block(self) -> None:
@@ -234,8 +258,10 @@ class Claim:
         """Tells the holder that the client was closed, and starts the release."""
         self.must_stop = False
         self._deactivate(self.loss_error(CLIENT_CLOSED))
+        if self.options.is_kept and not self.is_received:
+            self.session.cancel(self.number)  # Its acquire is about to fail, so it must not stay.
         call = self.session.relayed_call()
-        self.session.start_release(call, self.number, CLIENT_CLOSED.encode())
+        self.session.start_finish(call, self.number, CLIENT_CLOSED.encode())
         return call
 
     def notice_fork(self) -> None:

@@ -42,7 +42,7 @@ from ._arguments import (
     timestamp,
 )
 from ._claim import report_loss
-from ._errors import Error, HeldError
+from ._errors import Error, HeldError, LostError
 from ._fake_url import open_if_fake
 from ._lock import Lock
 from ._metrics import format_labels
@@ -50,7 +50,7 @@ from ._native_session import Labeler, NativeSession
 from ._passwords import PasswordFunction
 from ._postponed import PostponedSession
 from ._request import LockRequest
-from ._session import RETRY_SECONDS, Listener, Session
+from ._session import RETRY_SECONDS, Call, Listener, Session
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 SomeClient = TypeVar("SomeClient", bound="Client")
@@ -151,41 +151,81 @@ class Client:
 
     def inspect(self, name: str) -> Inspection:
         """Tells who holds a lock. Use it only for diagnosis: that may change at any time."""
-        encoded = encode_with_nulls("name", name)
         session = self._session()
-        while True:
-            call = session.blocking_call()
-            session.start_inspect(call, encoded)
-            error = call.wait()
-            if not (error and session.should_retry(error)):
-                return _to_inspection(error)
-            time.sleep(RETRY_SECONDS)
+        return _to_inspection(_call_for_name(session, session.start_inspect, name))
 
     async def inspect_async(self, name: str) -> Inspection:
-        encoded = encode_with_nulls("name", name)
         session = self._session()
-        while True:
-            call = session.async_call()
-            session.start_inspect(call, encoded)
-            error = await call.wait_async()
-            if not (error and session.should_retry(error)):
-                return _to_inspection(error)
-            await asyncio.sleep(RETRY_SECONDS)
+        return _to_inspection(await _call_for_name_async(session, session.start_inspect, name))
+
+    def break_lock(self, name: str) -> bool:
+        """Removes the holders of a name by force. Returns False if there was nothing to remove.
+
+        First make sure that they are gone: a living holder works on until it notices the loss.
+        """
+        session = self._session()
+        return _has_removed(_call_for_name(session, session.start_break, name))
+
+    async def break_lock_async(self, name: str) -> bool:
+        session = self._session()
+        return _has_removed(await _call_for_name_async(session, session.start_break, name))
 
     def metrics(self, **labels: str) -> str:
         """Returns the metrics as Prometheus text, with `labels` in each sample. Sends nothing."""
         return self._session().metrics(format_labels(labels))
 
-    def attach(self, name: Names, token: str, *, ttl: Time | None = None) -> Lock:
-        """Takes over a lock by the result of its `detach()`, and extends it once, by `ttl`."""
-        return self._attach_request(name, token, ttl).acquire()
+    def attach(
+        self,
+        name: Names,
+        token: str,
+        *,
+        ttl: Time | None = None,
+        wait: Time | None = None,
+        max_hold: Time | None = None,
+        auto_extend: bool = False,
+        owner: str | None = None,
+    ) -> Lock:
+        """Takes over a lock by the result of its `detach()`, and extends it by `ttl`.
 
-    async def attach_async(self, name: Names, token: str, *, ttl: Time | None = None) -> Lock:
-        return await self._attach_request(name, token, ttl).acquire_async()
+        One worker at a time gets it. Others raise HeldError after `wait`, and see its `owner`.
+        LostError means that the lock has ended. The end of a `with` block on the result releases
+        the lock, even a kept one. Call its `detach()` to leave it to the next worker instead.
+        """
+        return self._attach_request(name, token, ttl, wait, max_hold, auto_extend, owner).acquire()
 
-    def _attach_request(self, name: Names, token: str, ttl: Time | None) -> LockRequest:
+    async def attach_async(
+        self,
+        name: Names,
+        token: str,
+        *,
+        ttl: Time | None = None,
+        wait: Time | None = None,
+        max_hold: Time | None = None,
+        auto_extend: bool = False,
+        owner: str | None = None,
+    ) -> Lock:
+        """For a block, write `async with await locks.attach_async(name, token) as lock`."""
+        request = self._attach_request(name, token, ttl, wait, max_hold, auto_extend, owner)
+        return await request.acquire_async()
+
+    def _attach_request(
+        self,
+        name: Names,
+        token: str,
+        ttl: Time | None,
+        wait: Time | None,
+        max_hold: Time | None,
+        auto_extend: bool | None,
+        owner: str | None,
+    ) -> LockRequest:
         names = encode_names(name)
-        options = lock_options(ttl=ttl, wait=0)
+        options = lock_options(
+            ttl=ttl,
+            wait=0 if wait is None else wait,
+            max_hold=max_hold,
+            auto_extend=False if auto_extend is None else auto_extend,
+            owner=owner,
+        )
         return LockRequest(self._session, names, options, encode("token", token))
 
     def lock(
@@ -200,11 +240,27 @@ class Client:
         shared: bool | None = None,
         max_holders: int | None = None,
         release_in_background: bool = False,
+        keep_for: Time | None = None,
+        owner: str | None = None,
     ) -> LockRequest:
-        """Describes a lock on one name or several. By default, acquiring it does not wait."""
+        """Describes a lock on one name or several. By default, acquiring it does not wait.
+
+        With `keep_for`, the lock stays taken for that long after its grant, even after its block or
+        its process has ended. Only `release()` and `break_lock()` end it sooner.
+        Others see `owner` as the lock's holder.
+        """
         names = encode_names(name)
         options = lock_options(
-            ttl, wait, max_hold, auto_extend, fair, shared, max_holders, release_in_background
+            ttl,
+            wait,
+            max_hold,
+            auto_extend,
+            fair,
+            shared,
+            max_holders,
+            release_in_background,
+            keep_for,
+            owner,
         )
         return LockRequest(self._session, names, options)
 
@@ -219,6 +275,7 @@ class Client:
         wait: Time | None = None,
         max_hold: Time | None = None,
         unknown: Literal["skip", "run"] | None = None,
+        owner: str | None = None,
     ) -> LockRequest:
         """Describes a job's lock: one caller for each time enters, others get AlreadyRunError.
 
@@ -227,7 +284,14 @@ class Client:
         """
         names = encode_names(name)
         options = job_options(
-            at=at, per=per, overlap=overlap, unknown=unknown, ttl=ttl, wait=wait, max_hold=max_hold
+            at=at,
+            per=per,
+            overlap=overlap,
+            unknown=unknown,
+            ttl=ttl,
+            wait=wait,
+            max_hold=max_hold,
+            owner=owner,
         )
         if at is not None and per is None and _looks_like_now(timestamp(at)):
             self._session().warn_once(
@@ -247,6 +311,8 @@ class Client:
         shared: bool | None = None,
         max_holders: int | None = None,
         release_in_background: bool = False,
+        keep_for: Time | None = None,
+        owner: str | None = None,
     ) -> Callable[[Function], Function]:
         """Runs each call of a function under a lock. A callable `name` gets its arguments."""
         options = lock_options(
@@ -257,6 +323,8 @@ class Client:
             shared=shared,
             max_holders=max_holders,
             release_in_background=release_in_background,
+            keep_for=keep_for,
+            owner=owner,
         )
 
         def request(*args: Any, **kwargs: Any) -> LockRequest:
@@ -338,6 +406,42 @@ def _is_plain_function(value: object) -> bool:
 
 def _unused_name() -> str:
     return f"holdfast-ready:{os.urandom(16).hex()}"
+
+
+def _call_for_name(
+    session: Session, start: Callable[[Call, bytes], None], name: str
+) -> Error | None:
+    """Returns the result of one of the session's operations on a name."""
+    encoded = encode_with_nulls("name", name)
+    while True:
+        call = session.blocking_call()
+        start(call, encoded)
+        error = call.wait()
+        if not (error and session.should_retry(error)):
+            return error
+        time.sleep(RETRY_SECONDS)
+
+
+async def _call_for_name_async(
+    session: Session, start: Callable[[Call, bytes], None], name: str
+) -> Error | None:
+    encoded = encode_with_nulls("name", name)
+    while True:
+        call = session.async_call()
+        start(call, encoded)
+        error = await call.wait_async()
+        if not (error and session.should_retry(error)):
+            return error
+        await asyncio.sleep(RETRY_SECONDS)
+
+
+def _has_removed(error: Error | None) -> bool:
+    """Converts the result of a session's `start_break`, which reports a free name as an error."""
+    if error is None:
+        return True
+    if isinstance(error, LostError):
+        return False
+    raise error
 
 
 def _to_inspection(error: Error | None) -> Inspection:

@@ -95,7 +95,7 @@ def _is_in_with_statement(claim: Claim) -> bool:
 
 def _outlasts(held: Claim, wanted: Claim) -> bool:
     """Whether the lock lasts for the whole wait, unless it is released. Some are left to expire."""
-    if held.options.auto_extend == 0 or held.is_attached:
+    if held.options.auto_extend == 0:
         seconds_left = held.remaining_seconds()
     elif held.options.max_hold_ms > 0 and held.granted_at is not None:
         seconds_left = held.granted_at + held.options.max_hold_ms / 1000 - time.monotonic()

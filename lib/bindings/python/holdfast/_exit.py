@@ -6,7 +6,8 @@ until the process is gone. So the order is:
 1. All exit handlers run.
 2. The holders are notified, and daemon threads that watch a lock get a moment to end.
 3. Python flushes open files and runs finalizers.
-4. The locks are released, except those of daemon threads, which are left to expire.
+4. The locks are released, except those of daemon threads, which are left to expire. A lock with
+   `keep_for` stays until its kept time.
 """
 from __future__ import annotations
 
@@ -82,7 +83,7 @@ def _deferred_releases(
     ending = [claim for claim in claims if claim.caller.thread not in daemons]
     if len(ending) == len(claims):
         return [session.deferred_disconnect()]
-    return [session.deferred_release(claim.number, b"SystemExit") for claim in ending]
+    return [session.deferred_finish(claim.number, b"SystemExit") for claim in ending]
 
 
 def _tell_holders(claims: list[Claim], daemons: set[threading.Thread]) -> None:

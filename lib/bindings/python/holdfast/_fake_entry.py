@@ -24,12 +24,14 @@ class Entry:
         self.call = call
         self.names = terms.names  #: A detached lock loses the names that are released by its token.
         self.token = os.urandom(16).hex()  #: An attached lock shares it with the detached one.
+        self.owner = terms.owner  #: An attached lock has that of the detached one.
         self.is_held = False
         self.is_confirmed = False
         self.is_attached = False
         self.is_detached = False
         self.is_extended = False  #: Whether it is extended automatically.
         self.ends_at_ms = math.inf  #: When the wait or the lock ends, in real time.
+        self.kept_until_ms = -math.inf  #: It is set only for a lock that is acquired with keep_for.
         self.ttl_ms = terms.ttl_ms
         self.fence = 0
         self.slot = 0
@@ -52,6 +54,16 @@ class Entry:
             return 0
         left_ms = self.ends_at_ms - real_now_ms()
         return max(min(left_ms, self.ttl_ms), 1)  # It stays held until its holder is notified.
+
+    @property
+    def kept_ms(self) -> float:
+        """The rest of the kept time, or 0."""
+        return max(self.kept_until_ms - real_now_ms(), 0)
+
+    @property
+    def remaining_ms(self) -> float:
+        """For how long others are refused, unless the lock is extended or released."""
+        return max(self.valid_ms, self.kept_ms)
 
     def error(self, error_class: type[SomeError], reason: str) -> SomeError:
         return error_class(f"{self.name}: {reason}")

@@ -19,6 +19,7 @@ class Run:
     skips_overlap: bool
     allows_overlap: bool
     waits_for_servers: bool  #: Otherwise, a test of an outage need not sit out the default wait.
+    owner: str = ""  #: It is set when the run starts.
     outcome: str | None = None
 
     @property
@@ -52,6 +53,9 @@ class RunRecords:
         if not runs:
             return False
         return run.at_ms < runs[0].at_ms + run.window_ms
+
+    def latest_owner(self, job: str) -> str:
+        return self._runs[job][0].owner
 
     def earlier_outcome(self, job: str, run: Run) -> str | None:
         """Returns how the run for the same time has ended, if there was one."""

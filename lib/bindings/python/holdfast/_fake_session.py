@@ -1,6 +1,7 @@
 """A session that keeps its locks in a FakeStore instead of on servers."""
 from __future__ import annotations
 
+from collections.abc import Callable
 from ctypes import c_uint64, c_void_p
 
 from ._claim import CLIENT_CLOSED
@@ -43,7 +44,7 @@ class FakeSession(Session):
             if release_token is None:
                 self._store.acquire(entry)
             else:
-                call.finish(self._store.attach(entry, release_token))
+                self._store.attach(entry, release_token)
 
     def confirm(self, lock: c_uint64) -> bool:
         with self._store.mutex:
@@ -70,12 +71,24 @@ class FakeSession(Session):
             call.finish(self._store.extend(entry, ttl_ms))
 
     def start_release(self, call: Call, lock: c_uint64, outcome: bytes) -> None:
+        self._end(self._store.release, call, lock, outcome)
+
+    def start_finish(self, call: Call, lock: c_uint64, outcome: bytes) -> None:
+        self._end(self._store.finish, call, lock, outcome)
+
+    def _end(
+        self,
+        end: Callable[[Entry, bytes], Error | None],
+        call: Call,
+        lock: c_uint64,
+        outcome: bytes,
+    ) -> None:
         entry = self._find(lock)
         if entry is None:
             call.finish(self._why_unknown())
             return
         with self._store.mutex:
-            error = self._store.release(entry, outcome)
+            error = end(entry, outcome)
             # The lock stays known until now, so that an interrupted release can be repeated.
             self._take(lock)
             call.finish(error)
@@ -89,6 +102,14 @@ class FakeSession(Session):
         return entry.token
 
     def start_inspect(self, call: Call, name: bytes) -> None:
+        self._call_for_name(self._store.inspect, call, name)
+
+    def start_break(self, call: Call, name: bytes) -> None:
+        self._call_for_name(self._store.break_lock, call, name)
+
+    def _call_for_name(
+        self, operation: Callable[[str], Error | None], call: Call, name: bytes
+    ) -> None:
         if self._is_disconnected:
             call.finish(CancelledError(CLIENT_CLOSED))
             return
@@ -98,7 +119,7 @@ class FakeSession(Session):
             call.finish(invalid)
             return
         with self._store.mutex:
-            call.finish(self._store.inspect(decoded))
+            call.finish(operation(decoded))
 
     def valid_ms(self, lock: c_uint64) -> int:
         entry = self._find(lock)
@@ -127,7 +148,7 @@ class FakeSession(Session):
                     self._store.cancel(entry)
             for entry in entries:
                 if entry.is_confirmed and entry.is_held:
-                    self._store.release(entry, CLIENT_CLOSED.encode())
+                    self._store.finish(entry, CLIENT_CLOSED.encode())
 
     def _find(self, lock: c_uint64) -> Entry | None:
         """A forked child finds no lock, because they all are the parent's."""

@@ -1,6 +1,7 @@
 """What fake servers know: who holds each name, who waits for it, and which jobs have run."""
 from __future__ import annotations
 
+import copy
 import math
 import threading
 import time
@@ -21,7 +22,6 @@ from ._fake_clock import Timekeeper, real_now_ms
 from ._fake_entry import Entry
 from ._fake_jobs import Run, RunRecords
 
-_HOLDER = "fake"  # All fake clients hold their locks under this name.
 _JOB_POLL_MS = 50
 # Real fencing tokens are microseconds since 1970. These bounds apply if a test has set the clock.
 _FIRST_FENCE = 1_700_000_000_000_000
@@ -59,7 +59,11 @@ class FakeStore:
     def give_to_outsider(self, name: str, holder: str, remaining_ms: float) -> None:
         self._outsiders[name] = _Outsider(holder, remaining_ms)
         for entry in self._holders_of([name]):
-            self._lose(entry, "it was taken away")
+            if not entry.is_detached:
+                self._lose(entry, "it was taken away")
+        # A lock without a holder keeps its other names.
+        for entry in self._holders_of([name]):
+            self._free_names(entry, frozenset([name]))
 
     def take_from_all(self, name: str) -> None:
         # An outsider keeps the waiters out until all holders are gone.
@@ -81,23 +85,11 @@ class FakeStore:
         if entry in self._waiters:
             self._timekeeper.wake_at(_next_attempt_ms(entry))
 
-    def attach(self, entry: Entry, token: str) -> Error | None:
-        """Makes the entry another holder of the lock that has this release token."""
-        if not self._is_available:
-            return _outage()
-        same_lock = [held for held in self._holders_of(entry.names) if held.token == token]
-        held_names = {name for held in same_lock for name in held.names}
-        if not entry.names <= held_names:
-            return entry.error(LostError, "lost: no longer held under this token")
-        original = same_lock[0]
-        entry.terms = entry.terms._replace(
-            is_shared=original.terms.is_shared, permits=original.terms.permits, max_hold_ms=None
-        )
+    def attach(self, entry: Entry, token: str) -> None:
+        """As `acquire`, but makes the entry another holder of the lock that has this token."""
         entry.token = token
-        entry.slot = original.slot
         entry.is_attached = True
-        self._begin_hold(entry)
-        return None
+        self.acquire(entry)
 
     def confirm(self, entry: Entry) -> bool:
         """Begins the automatic extension. Without it, a granted lock ends after one ttl."""
@@ -121,8 +113,19 @@ class FakeStore:
         error = self._why_unusable(entry)
         if entry.terms.run:
             entry.terms.run.record_end(outcome, was_lost=not entry.is_held)
-        if entry.is_held and entry.is_attached:
-            self._release_by_token(entry)
+        # A lost lock may still be kept. If it was attached, it is left to the next worker.
+        if entry.is_held or not entry.is_attached:
+            self._free_detached_twins(entry)
+        self._end_hold(entry)
+        self._serve_waiters()
+        return error
+
+    def finish(self, entry: Entry, outcome: bytes) -> Error | None:
+        """As `release`, but leaves a kept lock until its kept time."""
+        if not entry.kept_ms:
+            return self.release(entry, outcome)
+        error = self._why_unusable(entry)
+        self._leave_if_kept(entry)
         self._end_hold(entry)
         return error
 
@@ -131,17 +134,27 @@ class FakeStore:
         if entry in self._waiters:
             self._refuse(entry, entry.error(CancelledError, "the wait was cancelled"))
         elif entry.is_attached:
-            entry.is_detached = True  # Another process may take it over instead.
+            self.detach(entry)  # Another worker may take it over instead.
         else:
             if entry.terms.run:
                 self._runs.withdraw(entry.name, entry.terms.run)
             self._end_hold(entry)
 
     def detach(self, entry: Entry) -> None:
-        """Leaves the lock to expire after its ttl."""
+        """Leaves the lock to expire after its ttl or its kept time, and to the next worker."""
         entry.is_detached = True
         entry.is_extended = False
-        self._end_after(entry, entry.valid_ms)
+        self._end_after(entry, entry.remaining_ms)
+        self._serve_waiters()
+
+    def break_lock(self, name: str) -> Error | None:
+        """Returns a LostError if the name has no holder."""
+        if not self._is_available:
+            return _outage()
+        if name not in self._outsiders and not self._blockers_of(name):
+            return LostError(f"{name}: there was nothing to break")
+        self.take_from_all(name)
+        return None
 
     def inspect(self, name: str) -> Error | None:
         """Returns a HeldError if the name is locked."""
@@ -152,7 +165,7 @@ class FakeStore:
         holders = self._blockers_of(name)
         if not holders:
             return None
-        remaining_ms = max(holder.valid_ms for holder in holders)
+        remaining_ms = max(holder.remaining_ms for holder in holders)
         return _held_error(name, _describe(holders), remaining_ms)
 
     # Whether a waiting call gets its lock.
@@ -165,8 +178,15 @@ class FakeStore:
     def _attempt(self, entry: Entry) -> None:
         """Grants the lock, refuses it, or lets the entry wait on."""
         run = entry.terms.run
-        refusal = self._refusal_of_job(entry, run) if run else self._refusal_of_lock(entry)
-        if refusal is None:
+        if run:
+            refusal = self._refusal_of_job(entry, run)
+        elif entry.is_attached:
+            refusal = self._refusal_of_takeover(entry)
+        else:
+            refusal = self._refusal_of_lock(entry)
+        if refusal is None and entry.is_attached:
+            self._grant_takeover(entry)
+        elif refusal is None:
             self._grant(entry)
         elif refusal.is_final or real_now_ms() >= entry.ends_at_ms:
             self._refuse(entry, refusal.error)
@@ -176,13 +196,14 @@ class FakeStore:
         if not self._is_available:
             return _Refusal(_outage(), is_final=not run.waits_for_servers)
         if self._runs.is_taken(job, run):
-            repeat = entry.error(AlreadyRunError, f"already run by {_HOLDER}")
-            repeat.holder = _HOLDER
+            owner = self._runs.latest_owner(job)
+            repeat = entry.error(AlreadyRunError, f"already run by {owner}")
+            repeat.holder = owner
             repeat.outcome = self._runs.earlier_outcome(job, run)
             return _Refusal(repeat, is_final=True)
         if run.skips_overlap and any(holder.terms.run for holder in self._blockers_of(job)):
             overlap = entry.error(HeldError, "the previous run is still in progress")
-            overlap.holder = _HOLDER
+            overlap.holder = _describe(self._blockers_of(job))
             return _Refusal(overlap, is_final=True)
         held = self.inspect(job)
         if held:
@@ -206,6 +227,18 @@ class FakeStore:
                 return _Refusal(held)
         return None
 
+    def _refusal_of_takeover(self, entry: Entry) -> _Refusal | None:
+        if not self._is_available:
+            return _Refusal(_outage())
+        for held in self._holders_of(self._holders):
+            if held.token == entry.token and not held.is_detached:
+                return _Refusal(_held_error(entry.name, held.terms.owner, held.valid_ms))
+        held_names = {name for twin in self._twins_of(entry) for name in twin.names}
+        if not entry.names <= held_names:
+            loss = entry.error(LostError, "lost: no longer held under this token")
+            return _Refusal(loss, is_final=True)
+        return None
+
     def _why_no_room(self, entry: Entry, name: str) -> Error | None:
         holders = self._blockers_of(name)
         if not holders or not _may_join(entry, holders):
@@ -217,7 +250,8 @@ class FakeStore:
 
     def _is_behind_writer(self, entry: Entry, name: str) -> bool:
         earlier = self._waiters[: self._waiters.index(entry)]
-        return any(waiter.terms.is_exclusive and name in waiter.names for waiter in earlier)
+        writers = [waiter for waiter in earlier if waiter.terms.is_exclusive]
+        return any(name in writer.names and not writer.is_attached for writer in writers)
 
     def _grant(self, entry: Entry) -> None:
         self._waiters.remove(entry)
@@ -226,12 +260,26 @@ class FakeStore:
             taken = {holder.slot for holder in self._blockers_of(entry.name)}
             entry.slot = min(set(range(1, len(taken) + 2)) - taken)
         if entry.terms.run:
+            entry.terms.run.owner = entry.owner
             self._runs.add(entry.name, entry.terms.run)
+        if entry.terms.keep_for_ms:
+            entry.kept_until_ms = real_now_ms() + entry.terms.keep_for_ms
         clock_fence = min(int(time.time() * 1_000_000), _LATEST_CLOCK_FENCE)
         self._last_fence = max(self._last_fence + 1, clock_fence)
         entry.fence = self._last_fence
         self._begin_hold(entry)
         entry.announce("acquired")
+        entry.call.finish(None)
+
+    def _grant_takeover(self, entry: Entry) -> None:
+        self._waiters.remove(entry)
+        original = self._twins_of(entry)[0]
+        entry.terms = entry.terms._replace(
+            is_shared=original.terms.is_shared, permits=original.terms.permits
+        )
+        entry.slot = original.slot
+        entry.owner = original.owner
+        self._begin_hold(entry)
         entry.call.finish(None)
 
     def _refuse(self, entry: Entry, error: Error) -> None:
@@ -254,6 +302,11 @@ class FakeStore:
 
     def _blockers_of(self, name: str) -> list[Entry]:
         return [entry for entry in self._holders.get(name, []) if entry.blocks_others]
+
+    def _twins_of(self, entry: Entry) -> list[Entry]:
+        """Returns the detached entries that hold some of the entry's names under its token."""
+        holders = self._holders_of(entry.terms.names)
+        return [held for held in holders if held.token == entry.token and held.is_detached]
 
     def _why_unusable(self, entry: Entry) -> Error | None:
         """Returns why the lock cannot be extended or released, or None."""
@@ -282,15 +335,18 @@ class FakeStore:
         entry.names -= names
         entry.is_held = bool(entry.names)
 
-    def _release_by_token(self, attached: Entry) -> None:
-        """Takes an attached lock's names from the other entries that have its release token."""
-        for other in self._holders_of(attached.names):
-            if other is attached or other.token != attached.token:
-                continue
-            if other.is_detached:
-                self._free_names(other, attached.names)
-            else:
-                self._lose(other, "it was released by its token")
+    def _free_detached_twins(self, entry: Entry) -> None:
+        for twin in self._twins_of(entry):
+            self._free_names(twin, entry.terms.names)
+
+    def _leave_if_kept(self, entry: Entry) -> None:
+        """Lets a detached twin hold the names of an ending lock until its kept time."""
+        if not (entry.is_held and entry.kept_ms):
+            return
+        twin = copy.copy(entry)
+        twin.is_detached = True
+        self._begin_hold(twin)
+        self._end_after(twin, entry.kept_ms)
 
     def _end_hold(self, entry: Entry) -> None:
         if entry.is_held:
@@ -300,6 +356,7 @@ class FakeStore:
 
     def _lose(self, entry: Entry, reason: str) -> None:
         if entry.is_held:
+            self._leave_if_kept(entry)
             self._free_names(entry, entry.names)
             entry.announce_loss(entry.error(LostError, reason))
             self._serve_waiters()
@@ -353,7 +410,7 @@ def _describe(holders: list[Entry]) -> str:
         return _plural(_count(holders), "reader")
     if terms.permits:
         return f"{_count(holders)} of {_plural(terms.permits, 'permit')}"
-    return _HOLDER
+    return holders[0].owner
 
 
 def _plural(count: int, noun: str) -> str:

@@ -16,7 +16,10 @@ _DEFAULT_TTL_MS = 10_000
 _DEFAULT_MAX_HOLD_MS = 3_600_000
 _DEFAULT_JOB_WAIT_MS = 10_000
 _SHORTEST_PERIOD_MS = 2000
-_MOST_NAMES = 16
+_MOST_NAMES = 256
+_LONGEST_KEEP_MS = 30 * DAY_MS
+_LONGEST_OWNER_BYTES = 256
+_DEFAULT_OWNER = "fake"
 _LONGEST_NAME_BYTES = 1024
 _RELEASE_TOKEN = re.compile(rb"[0-9a-f]{32}(-(\d{1,3}|1000))?")
 
@@ -40,6 +43,8 @@ class Terms(NamedTuple):
     is_shared: bool = False
     permits: int = 0  #: The number of permits of a semaphore.
     run: Run | None = None
+    keep_for_ms: float = 0
+    owner: str = _DEFAULT_OWNER
 
     @property
     def is_exclusive(self) -> bool:
@@ -57,6 +62,8 @@ def to_terms(names: list[bytes], options: Options, settings: Settings) -> Terms:
         is_shared=options.shared == 1,
         permits=0 if options.max_holders == DEFAULT else options.max_holders,
         run=_scheduled_run(options) if options.is_job else None,
+        keep_for_ms=_keep_for_ms(options),
+        owner=_decode_owner(options.owner) if options.owner else _DEFAULT_OWNER,
     )
     if terms.permits and terms.is_shared:
         raise InvalidArgumentError(
@@ -68,6 +75,8 @@ def to_terms(names: list[bytes], options: Options, settings: Settings) -> Terms:
         )
     if terms.run and len(terms.names) > 1:
         raise InvalidArgumentError("a job has one name, and its lock, too")
+    if terms.keep_for_ms and not terms.is_exclusive:
+        raise InvalidArgumentError("keep_for is for exclusive locks, not for readers or permits")
     return terms
 
 
@@ -88,7 +97,12 @@ def decode_release_token(token: bytes) -> str:
 
 
 def check_ttl(ttl_ms: float, settings: Settings) -> None:
-    advice = ": set a shorter ttl, or a larger maxTtl" if ttl_ms > settings.max_ttl_ms else ""
+    advice = ""
+    if ttl_ms > settings.max_ttl_ms:
+        advice = (
+            ": set a shorter ttl; for a lock that outlives its process, add keep_for; "
+            "else set a larger maxTtl"
+        )
     check_range("ttl", ttl_ms, SHORTEST_TTL_MS, settings.max_ttl_ms, advice)
 
 
@@ -103,6 +117,23 @@ def _decode_names(names: list[bytes]) -> frozenset[str]:
     if not 1 <= len(names) <= _MOST_NAMES:
         raise InvalidArgumentError(f"{len(names)} names for one lock; give 1 to {_MOST_NAMES}")
     return frozenset(map(decode_name, names))
+
+
+def _decode_owner(owner: bytes) -> str:
+    if len(owner) > _LONGEST_OWNER_BYTES:
+        raise InvalidArgumentError(
+            f"owner of {len(owner)} bytes; at most {_LONGEST_OWNER_BYTES} are allowed"
+        )
+    if re.search(rb"[\x00-\x1f\x7f]", owner):
+        raise InvalidArgumentError("owner has a control character")
+    return owner.decode(errors="backslashreplace")
+
+
+def _keep_for_ms(options: Options) -> float:
+    if not options.is_kept:
+        return 0
+    check_range("keep_for", options.keep_for_ms, SHORTEST_TTL_MS, _LONGEST_KEEP_MS)
+    return float(options.keep_for_ms)
 
 
 def _ttl_ms(options: Options, settings: Settings) -> float:

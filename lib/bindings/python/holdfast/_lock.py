@@ -14,7 +14,8 @@ from ._native import DEFAULT, WAIT_FOREVER
 class Lock:
     """A lock that was acquired. Any thread or task may use it.
 
-    As a context manager, it is released at the end of the `with` or `async with` block.
+    As a context manager, it is released at the end of the `with` or `async with` block. If it
+    was acquired with `keep_for`, it stays until that time is over.
     """
 
     names: tuple[str, ...]
@@ -102,7 +103,7 @@ class Lock:
             self.check()
 
     def release(self, outcome: str = "ok") -> None:
-        """Raises LostError if the lock was lost before. A second release does nothing."""
+        """Ends even a kept lock. Raises LostError if it was lost. A second release does nothing."""
         self._claim.release(outcome)
 
     async def release_async(self, outcome: str = "ok") -> None:

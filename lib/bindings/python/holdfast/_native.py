@@ -5,7 +5,7 @@ import inspect
 import os
 import sys
 from ctypes import POINTER, c_char, c_char_p, c_int, c_int64, c_size_t, c_uint64, c_void_p
-from functools import cache
+from functools import cache, partial
 from typing import Annotated, Any, Optional, Protocol, cast, get_args
 
 from ._errors import BY_CODE, AlreadyRunError, Error, OtherError
@@ -41,8 +41,19 @@ class Options(ctypes.Structure):
         ("overlap", c_int64),
         ("unknown", c_int64),
         ("needs_confirmation", c_int64),
+        ("keep_for_ms", c_int64),
+        ("owner", c_char_p),
     ]
     release_in_background = False  # Only this package has that option.
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """ctypes does not pickle a structure that has a pointer."""
+        fields = {field[0]: getattr(self, field[0]) for field in self._fields_}
+        return partial(Options, **fields, **vars(self)), ()
+
+    @property
+    def is_kept(self) -> bool:
+        return bool(self.keep_for_ms > 0)
 
     @property
     def is_job(self) -> bool:
@@ -161,7 +172,17 @@ class Library(Protocol):
     ) -> ErrorOrNull:
         ...
 
-    def holdfast_release(self, client: Handle, lock: LockNumber, outcome: Text, /) -> ErrorOrNull:
+    def holdfast_start_finish(
+        self, client: Handle, lock: LockNumber, outcome: Text, queue: Handle, tag: Uint64, /
+    ) -> ErrorOrNull:
+        ...
+
+    def holdfast_finish(self, client: Handle, lock: LockNumber, outcome: Text, /) -> ErrorOrNull:
+        ...
+
+    def holdfast_start_break(
+        self, client: Handle, name: Text, length: Size, queue: Handle, tag: Uint64, /
+    ) -> ErrorOrNull:
         ...
 
     def holdfast_detach(self, client: Handle, lock: LockNumber, token: BufferOut, /) -> ErrorOrNull:

@@ -153,6 +153,11 @@ class NativeSession(Session):
         if refusal:
             call.finish(take_error(refusal))
 
+    def start_finish(self, call: Call, lock: c_uint64, outcome: bytes) -> None:
+        refusal = self._lib.holdfast_start_finish(self._client, lock, outcome, call.queue, call.tag)
+        if refusal:
+            call.finish(take_error(refusal))
+
     def detach(self, lock: c_uint64) -> str:
         token = ctypes.create_string_buffer(TOKEN_SIZE)
         check(self._lib.holdfast_detach(self._client, lock, token))
@@ -160,6 +165,13 @@ class NativeSession(Session):
 
     def start_inspect(self, call: Call, name: bytes) -> None:
         refusal = self._lib.holdfast_start_inspect(
+            self._client, name, len(name), call.queue, call.tag
+        )
+        if refusal:
+            call.finish(take_error(refusal))
+
+    def start_break(self, call: Call, name: bytes) -> None:
+        refusal = self._lib.holdfast_start_break(
             self._client, name, len(name), call.queue, call.tag
         )
         if refusal:
@@ -191,8 +203,8 @@ class NativeSession(Session):
         """Keeps the native client and its locks, even if this object becomes garbage."""
         self._finalizer.detach()
 
-    def deferred_release(self, lock: c_uint64, outcome: bytes) -> Callable[[], object]:
-        return partial(blocking_library().holdfast_release, self._client, lock, outcome)
+    def deferred_finish(self, lock: c_uint64, outcome: bytes) -> Callable[[], object]:
+        return partial(blocking_library().holdfast_finish, self._client, lock, outcome)
 
     def deferred_disconnect(self) -> Callable[[], object]:
         return partial(blocking_library().holdfast_close, self._client)

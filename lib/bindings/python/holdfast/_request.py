@@ -161,6 +161,7 @@ class LockRequest:
         # not fail once closing can release its lock.
         if not claim.is_attached:
             claim.refuse_if_closed()
+        claim.is_received = True
         if self._claims:
             self._forget_ended_claims()
         self._claims[claim] = claim.block is not None

@@ -150,12 +150,20 @@ class Session(ABC):
         """Releases and forgets the lock. The call fails with LostError if it was not held."""
 
     @abstractmethod
+    def start_finish(self, call: Call, lock: c_uint64, outcome: bytes) -> None:
+        """As `start_release`, but a lock that was acquired with `keep_for` stays for that time."""
+
+    @abstractmethod
     def detach(self, lock: c_uint64) -> str:
         """Forgets the lock without releasing it, and returns its release token."""
 
     @abstractmethod
     def start_inspect(self, call: Call, name: bytes) -> None:
         """The call fails with HeldError if the name is locked."""
+
+    @abstractmethod
+    def start_break(self, call: Call, name: bytes) -> None:
+        """Removes the name's holders. The call fails with LostError if there were none."""
 
     @abstractmethod
     def valid_ms(self, lock: c_uint64) -> int:

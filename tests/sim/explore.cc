@@ -121,6 +121,15 @@ void Print(const Goal& goal, const Explored& explored) {
            seen.faults[Fault::kFailOver], explored.bad_seed ? 1 : 0);
     return;
   }
+  if (goal.family == &kKeptLocks) {
+    printf("locks: %" PRIu64 " acquired, %" PRIu64 " kept, %" PRIu64 " finished, %" PRIu64
+           " lost; takeovers: %" PRIu64 " made, %" PRIu64 " refused\n",
+           seen.acquired, seen.kept_for, seen.finished, seen.lost, seen.taken_over,
+           seen.not_taken_over);
+    PrintFaults(seen.faults);
+    printf("%d findings\n", explored.bad_seed ? 1 : 0);
+    return;
+  }
   if (goal.family == &kSchedulers) {
     printf("jobs: %" PRIu64 " runs\n%d findings\n", seen.jobs, explored.bad_seed ? 1 : 0);
     return;

@@ -17,7 +17,8 @@ struct Family {
 inline constexpr Family kSchedulers = {"jobs", "job_", job_sim::kScenes, &SimulateSchedulers};
 inline constexpr Family kSentinelGroups = {"sentinel", "sentinel_", sentinel_sim::kScenes,
                                            &sentinel_sim::Play};
-inline constexpr const Family* kFamilies[] = {&kSchedulers, &kSentinelGroups};
+inline constexpr Family kKeptLocks = {"kept", "kept_", 1, &SimulateKeptLocks};
+inline constexpr const Family* kFamilies[] = {&kSchedulers, &kSentinelGroups, &kKeptLocks};
 
 // Null stands for the ordinary runs, which have no family.
 inline auto SimulatorOf(const Family* family) {

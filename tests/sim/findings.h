@@ -20,13 +20,15 @@ enum class Checker {
   kTurns,         // Without faults, waiting callers are served in order and without delay.
   kRepairs,       // A lock outlasts rolling restarts, but neither a break nor its release.
   kShadows,       // Shadows match their keys, and an evicted lock is still held.
+  kKept,          // A kept lock lasts until its kept time, and not much longer.
   kAssertions,    // The invariants of the engine hold, if its assertions are on.
 };
 
 constexpr std::string_view NameOf(Checker checker) {
-  constexpr std::string_view kNames[] = {
-      "exclusion", "tokens",  "store",   "history", "liveness", "nothing left", "held on quorum",
-      "protocol",  "firings", "permits", "turns",   "repairs",  "shadows",      "assertions"};
+  constexpr std::string_view kNames[] = {"exclusion", "tokens",       "store",          "history",
+                                         "liveness",  "nothing left", "held on quorum", "protocol",
+                                         "firings",   "permits",      "turns",          "repairs",
+                                         "shadows",   "kept",         "assertions"};
   return kNames[static_cast<int>(checker)];
 }
 

@@ -117,9 +117,13 @@ struct Happenings {
   std::uint64_t turns = 0;      // Turns whose order and timing were checked.
   std::uint64_t repaired = 0;
   std::uint64_t repairs_refused = 0;
-  std::uint64_t rolled = 0;  // Nodes replaced in rolling restarts.
-  std::uint64_t broken = 0;  // Breaks that reached all nodes.
-  std::uint64_t proofs = 0;  // That all nodes are unused.
+  std::uint64_t rolled = 0;    // Nodes replaced in rolling restarts.
+  std::uint64_t broken = 0;    // Breaks that reached all nodes.
+  std::uint64_t proofs = 0;    // That all nodes are unused.
+  std::uint64_t kept_for = 0;  // Acquisitions with keep_for.
+  std::uint64_t finished = 0;
+  std::uint64_t taken_over = 0;
+  std::uint64_t not_taken_over = 0;
   nanoseconds held{0};
   FaultCounts faults = {};
 

@@ -17,7 +17,8 @@ class KeyWatch {
   void OnRequest(const Request& request) {
     if (request.releases()) released_.insert(request.nonce());
     const std::string_view place = request.place_left();
-    if (!IsAcquire(request.script) && !request.extends() && place.empty()) return;
+    const bool sets_expiry = IsAcquire(request.script) || request.extends() || request.finishes();
+    if (!sets_expiry && place.empty()) return;
     // A caller may get its turn until it has left the queue.
     const milliseconds ttl = place.empty() ? request.ttl() : milliseconds(NumberAt(place, 2));
     TimePoint& gone_by = gone_by_[request.nonce()];
@@ -37,6 +38,9 @@ class KeyWatch {
 
   // The keys of `nonce` need not be undone; they expire.
   void LetExpire(std::string_view nonce) { left_.emplace(nonce); }
+
+  // The same for all nonces of the lock `name`.
+  void LetNameExpire(const std::string& name) { left_names_.insert(name); }
 
   // Applies LetExpire to every nonce seen so far.
   void LetAllExpire() {
@@ -59,7 +63,8 @@ class KeyWatch {
       for (const ModelNode::Lock& lock : node->locks()) {
         const auto gone_by = gone_by_.find(lock.nonce);
         if (gone_by == gone_by_.end() || !MustBeGone(*node, lock)) continue;
-        if (!left_.contains(lock.nonce)) {
+        const auto is_its_name = [&](const std::string& name) { return lock.key.ends_with(name); };
+        if (!left_.contains(lock.nonce) && std::ranges::none_of(left_names_, is_its_name)) {
           stage_.findings.Add(Checker::kNothingLeft,
                               std::string(client) + " left " + std::string(lock.key) + " behind");
         }
@@ -84,6 +89,7 @@ class KeyWatch {
   std::map<std::string, TimePoint, std::less<>> gone_by_;  // By nonce.
   std::set<std::string, std::less<>> released_;
   std::set<std::string, std::less<>> left_;
+  std::set<std::string> left_names_;
   std::map<std::string, std::set<int>, std::less<>> denied_;  // Nodes, by nonce.
 };
 

@@ -71,6 +71,8 @@ class ModelClient final : public Transport,
   void AtSuspension(std::function<void()> notice) { at_suspension_.push_back(std::move(notice)); }
 
   TimePoint woke() const { return woke_; }
+  // How often the engine has reported that a release has missed a node (K5).
+  int keys_left_behind() const { return keys_left_behind_; }
 
   // An observer knows a lock by its first name and its fence.
   using Held = std::pair<std::string, std::int64_t>;
@@ -106,6 +108,7 @@ class ModelClient final : public Transport,
   }
   void OnExtended(const LockEvent& lock, nanoseconds valid_for, bool automatic) override;
   void OnExtendFailed(const LockEvent& lock, const absl::Status& why, bool automatic) override;
+  void OnKeyLeftBehind(const LockEvent&, std::string_view) override { ++keys_left_behind_; }
   void Connect();
   // Whether the node's server also has another name.
   bool IsDoubled(int node) const;
@@ -161,6 +164,7 @@ class ModelClient final : public Transport,
   std::optional<int> doubled_;  // The node that is an alias of the next node.
   int deciding_ = 0;            // Unanswered requests of attempts.
   int discards_ = 0;
+  int keys_left_behind_ = 0;
   bool asked_ = false;        // The last call has sent a request.
   bool asking_ = false;       // AskSoon() was called.
   bool others_ = false;       // Unsent requests may belong to a call that has ended.

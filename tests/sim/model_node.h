@@ -239,6 +239,7 @@ class ModelNode {
   void CheckGrant(const Request& request, ReplyView reply, LuaNode& server);
   void CheckInTime(const Request& request) const;
   void CheckTtl(const Request& request);
+  void CheckKeptTime(const Request& request) const;
   bool IsClosed();
   void CheckOpening(const Request& request);
   int LocksOf(const Request& request, LuaNode& server) const;

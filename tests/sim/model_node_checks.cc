@@ -144,6 +144,14 @@ void ModelNode::Check(const Request& request, ReplyView reply, bool connected, L
     if (!reply.text().starts_with("NOSCRIPT") && !refused_) Fail(reply.text(), request);
     return;
   }
+  if (request.releases() && reply.text() == "LATE") {
+    if (!request.has_release_deadline()) Fail("late without a deadline", request);
+    return;
+  }
+  if (request.finishes() && reply.integer() == -1) {
+    CheckInTime(request);
+    CheckKeptTime(request);
+  }
   if (IsShareCall(request.script)) CheckHolders(request, reply, server);
   // The client is to release the lock by handing it over.
   const bool kept = reply.integer() == -2 || reply.integer() == -3;
@@ -164,7 +172,11 @@ void ModelNode::Check(const Request& request, ReplyView reply, bool connected, L
   if (request.script == &kAdmitScript && request.arguments.at(7) == "1") OnReconfigured(reply);
   if (reply.text() == "EXTENDED") {
     CheckInTime(request);
-    if (&server == &node_) CheckTtl(request);
+    if (IsTokenOfKeptLock(request.nonce())) {
+      CheckKeptTime(request);
+    } else if (&server == &node_) {
+      CheckTtl(request);
+    }
   }
   if (!IsAcquire(request.script)) return;
   if (!IsPlainAcquire(request.script)) asked_for_[request.nonce()] = request.ttl();
@@ -229,6 +241,16 @@ void ModelNode::CheckTtl(const Request& request) {
   const auto longest = ParseNumber<std::int64_t>(from.substr(0, from.find(' ')));
   if (request.ttl().count() > longest.value_or(0)) {
     Fail("for longer than a quarantine lasts", request);
+  }
+}
+
+// K3, K4: whatever expiry the holder of a kept lock sets, it is not before the kept time.
+void ModelNode::CheckKeptTime(const Request& request) const {
+  const auto found = stage_.leases.find(request.nonce());
+  if (found == stage_.leases.end() || stage_.taken_over.contains(request.nonce())) return;
+  const Stage::Lease& lease = found->second;
+  if (request.sent > lease.kept_since && request.sent + request.ttl() < lease.kept_until) {
+    Fail("for less than the kept time", request);
   }
 }
 

@@ -56,7 +56,7 @@ struct Request {
   const std::string& nonce() const {
     return arguments.at(IsShareCall(script) ? kCommonShareArguments : 0);
   }
-  // The ttl of an acquire or extend request.
+  // The ttl of an acquire, extend or finish request.
   milliseconds ttl() const {
     return milliseconds(NumberAt(arguments.at(IsShareCall(script) ? 0 : 1), 0));
   }
@@ -71,7 +71,12 @@ struct Request {
     return NumberAt(arguments.at(kCommonShareArguments + 6 + name), 0);
   }
   // Whether a release is by token. It has a negative number in place of its fences.
-  bool revokes() const { return releases() && arguments.back().starts_with('-'); }
+  bool revokes() const {
+    return releases() && (arguments.back().starts_with('-') || has_release_deadline());
+  }
+  // Whether the request releases a lock that a worker has taken over (T4).
+  bool has_release_deadline() const { return arguments.back().starts_with("before:"); }
+  bool finishes() const { return script == &kFinishScript; }
   // The place in a queue that the request gives up, or "".
   std::string_view place_left() const {
     if (script == &kShareReleaseScript) return arguments.at(kCommonShareArguments + 4);

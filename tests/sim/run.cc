@@ -1,6 +1,7 @@
 #include "run.h"
 
 #include "base/assert.h"
+#include "keeping_user.h"
 #include "lock/core/nodes/fingerprint.h"
 #include "lock/core/nodes/seats.h"
 #include "model_user.h"
@@ -14,7 +15,8 @@ namespace {
 
 class Schedule {
  public:
-  Schedule(const Plan& plan, LuaRunner& lua, Happenings& happenings, std::FILE* trace);
+  Schedule(const Plan& plan, bool keeps_locks, LuaRunner& lua, Happenings& happenings,
+           std::FILE* trace);
 
   Outcome Run();
 
@@ -45,6 +47,7 @@ class Schedule {
   milliseconds max_ttl_ = shape_.max_ttl;
   ModelClients clients_;
   std::vector<std::unique_ptr<ModelUser>> users_;
+  std::vector<std::unique_ptr<KeepingUser>> keeping_users_;
   std::optional<Trouble> trouble_;
   std::optional<WaitingLine> line_;
   std::optional<RepairScene> repairs_;
@@ -52,10 +55,11 @@ class Schedule {
   std::optional<PermitProbe> permit_probe_;
 };
 
-Schedule::Schedule(const Plan& plan, LuaRunner& lua, Happenings& happenings, std::FILE* trace)
+Schedule::Schedule(const Plan& plan, bool keeps_locks, LuaRunner& lua, Happenings& happenings,
+                   std::FILE* trace)
     : world_(plan.seed),
       plan_(plan),
-      shape_(DrawShape(plan.seed, world_.random())),
+      shape_(keeps_locks ? DrawKeptShape(world_.random()) : DrawShape(plan.seed, world_.random())),
       stage_{.world = world_,
              .shape = shape_,
              .happenings = happenings,
@@ -280,9 +284,13 @@ void Schedule::Reconfigure() {
 }
 
 void Schedule::AddUsers(ModelClient& client) {
-  if (shape_.scripted()) return;
+  if (shape_.scripted() && !shape_.keeps_locks) return;
   for (int i = 1 + random_.Below(shape_.users); i > 0; --i) {
-    users_.push_back(std::make_unique<ModelUser>(client));
+    if (shape_.keeps_locks) {
+      keeping_users_.push_back(std::make_unique<KeepingUser>(client));
+    } else {
+      users_.push_back(std::make_unique<ModelUser>(client));
+    }
   }
 }
 
@@ -302,7 +310,12 @@ std::int64_t Schedule::WallClock() {
 }  // namespace
 
 Outcome Simulate(const Plan& plan, LuaRunner& lua, Happenings& happenings, std::FILE* trace) {
-  return Schedule(plan, lua, happenings, trace).Run();
+  return Schedule(plan, /*keeps_locks=*/false, lua, happenings, trace).Run();
+}
+
+Outcome SimulateKeptLocks(const Plan& plan, LuaRunner& lua, Happenings& happenings,
+                          std::FILE* trace) {
+  return Schedule(plan, /*keeps_locks=*/true, lua, happenings, trace).Run();
 }
 
 }  // namespace holdfast::core

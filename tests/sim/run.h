@@ -27,6 +27,10 @@ inline Shape ShapeOf(std::uint64_t seed) {
 Outcome Simulate(const Plan& plan, LuaRunner& lua, Happenings& happenings,
                  std::FILE* trace = nullptr);
 
+// As Simulate, for a run about kept locks and takeovers.
+Outcome SimulateKeptLocks(const Plan& plan, LuaRunner& lua, Happenings& happenings,
+                          std::FILE* trace = nullptr);
+
 // As Simulate, for a scene of schedulers (jobs/scenes.h). Only the seed of the plan counts.
 inline Outcome SimulateSchedulers(const Plan& plan, LuaRunner& lua, Happenings& happenings,
                                   std::FILE* trace = nullptr) {

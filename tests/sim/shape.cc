@@ -167,4 +167,25 @@ Shape DrawShape(std::uint64_t seed, Random& random) {
   return shape;
 }
 
+Shape DrawKeptShape(Random& random) {
+  Shape shape = {.keeps_locks = true};
+  shape.is_faultless = random.Chance(15);
+  shape.seats = random.Chance(15);
+  if (shape.seats) shape.node_timeout = milliseconds(100 + random.Below(1'400));
+  shape.nodes = random.Chance(60) ? 3 : 1 + random.Below(5);
+  shape.quorum = QuorumSize(shape.nodes, 0);
+  shape.max_ttl = milliseconds(500 + random.Below(300));
+  shape.installed = true;
+  if (!shape.seats && random.Chance(50)) shape.durable_percent = random.Below(101);
+  shape.clients = 2 + random.Below(3);
+  shape.users = random.Chance(75) ? 1 : 2;
+  shape.queues = random.Chance(50);
+  shape.trouble = milliseconds(500 + random.Below(random.Chance(70) ? 1'000 : 3'000));
+  if (random.Chance(10)) shape.refusals = random.Next();
+  if (random.Chance(20)) shape.evictions = Evictions::Draw(random);
+  // After a change of policy, a release without its wrapper leaves a shadow for the kept time.
+  shape.evictions.policy_changes = false;
+  return shape;
+}
+
 }  // namespace holdfast::core

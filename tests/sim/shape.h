@@ -58,11 +58,14 @@ struct Shape {
   // The seed of the commands that nodes refuse amid the other faults; 0: they refuse none.
   std::uint64_t refusals = 0;
   Evictions evictions = {};
+  bool keeps_locks = false;   // The callers keep locks, and take them over (keeping_user.h).
+  bool is_faultless = false;  // Nothing goes wrong, so that times can be checked closely.
 
   bool evicts() const { return evictions.policy != Policy::kNoEviction; }
   // Whether the scene has its own callers, a quick network, and no random faults.
   bool scripted() const {
-    return scene == Scene::kWaitingLine || scene == Scene::kRepairs || scene == Scene::kRefusals;
+    return is_faultless || scene == Scene::kWaitingLine || scene == Scene::kRepairs ||
+           scene == Scene::kRefusals;
   }
   // Tickets, instants of jobs and short deadlines need the nodes' clocks to run at one rate. So do
   // timely repairs of long leases: drift makes an extension late, and the next try comes 500 ms
@@ -84,6 +87,8 @@ struct Shape {
 
 // `random`: the first stream of `seed`.
 Shape DrawShape(std::uint64_t seed, Random& random);
+// The same for a run about kept locks and takeovers.
+Shape DrawKeptShape(Random& random);
 
 // One run. Shrinking removes parts of the plan for as long as a finding remains.
 struct Plan {

@@ -26,6 +26,17 @@ struct Stage {
     std::int64_t fence = 0;            // The fence of the first name.
     TimePoint valid_until = kLongAgo;  // The latest end of its validity.
     TimePoint broken = kNever;         // When a break had reached all nodes.
+    // For a kept lock: its kept time, and until when the nodes have it despite delays and drift.
+    TimePoint kept_since = kNever;
+    TimePoint kept_until = kLongAgo;
+    TimePoint surely_kept_until = kLongAgo;
+    bool is_released = false;  // Whether somebody has asked for the release of a kept lock.
+  };
+
+  // A lock that its holder has detached, so that workers can take it over.
+  struct Task {
+    std::vector<std::string> names = {};
+    std::string token = {};  // Empty if there is no such lock.
   };
 
   // A run of a job whose lock has been released.
@@ -67,6 +78,8 @@ struct Stage {
   bool has_blocked = false;  // A blocker has replaced a lock (E6, E8).
   // If set, this is called just before a client asks to open a node.
   std::function<void(ModelClient&, int node)> at_opening = {};
+  Task task = {};
+  std::uint64_t last_call_id = 0;
   bool quick_network = false;
   Mistake mistake = Mistake::kNone;
   Digest* digest = nullptr;

@@ -17,7 +17,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "asio/bind_cancellation_slot.hpp"
 #include "asio/cancellation_signal.hpp"
 #include "asio/error_code.hpp"
@@ -44,8 +43,6 @@ constexpr std::chrono::seconds kExplainAgain{5};
 constexpr char kHowToBoundWait[] = " (-w TIME bounds the wait)";
 constexpr char kMayWaitForItself[] =
     "\n    this command was started under the same lock, so it may be waiting for itself";
-
-std::string Joined(const Names& names) { return absl::StrJoin(names.list(), ", "); }
 
 bool LooksNew(const Inspection& inspection) {
   return std::ranges::count(inspection.nodes, NodeCause::kFirstWait, &NodeView::cause) > 0;
@@ -298,7 +295,7 @@ Obtained TakeOverInteractive(CommandContext& context, const Names& names, const 
 
   const bool is_endless = options.wait == kWaitForever;
   const bool is_nested = IsHeldByOther(refusal) && RunsUnder(names.list().front());
-  PrintStderr(absl::StrCat("waiting for ", Printable(Joined(names)), ": ", Brief(refusal),
+  PrintStderr(absl::StrCat("waiting for ", Printable(NamesText(names.list())), ": ", Brief(refusal),
                            is_endless ? kHowToBoundWait : "", is_nested ? kMayWaitForItself : ""));
   if (is_endless) return take_over_within(kWaitForever);
   const auto waited = std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - start);
@@ -330,11 +327,11 @@ int ReportNotObtained(const Obtained& obtained, const Names& names, const WaitOp
     const absl::Status& status = obtained.lock.status();
     const bool is_held = ExitCodeOf(status) == kExitNotObtained;
     if (is_held && options.is_silent() && !json) return options.not_obtained_code;
-    return ReportError(AboutRefusal(Joined(names), status, options.sharing.max_holders),
+    return ReportError(AboutRefusal(NamesText(names.list()), status, options.sharing.max_holders),
                        NotTakenCode(status, options), json);
   }
   return ReportError(
-      absl::CancelledError(absl::StrCat("interrupted while waiting for ", Joined(names))),
+      absl::CancelledError(absl::StrCat("interrupted while waiting for ", NamesText(names.list()))),
       kExitSignal + obtained.signal, json);
 }
 

@@ -169,6 +169,11 @@ constexpr std::pair<NodeCause, const char*> kHints[] = {
 
 }  // namespace
 
+std::string NamesText(std::span<const std::string> names) {
+  if (names.size() <= kMostListedNames) return core::Joined(names);
+  return absl::StrCat(names.front(), " and ", names.size() - 1, " more");
+}
+
 std::string Printable(const std::string& text) {
   return core::Visible(HideSecrets(text, Secrecy::kMessage));
 }

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,6 +19,12 @@ namespace holdfast::cli {
 // Returns `text` without passwords, and with \xNN for invisible characters and invalid UTF-8. Names
 // and holders come from other users, and must not control the terminal or hide text.
 std::string Printable(const std::string& text);
+
+// A message lists the names or fences of a lock only if it has at most this many.
+inline constexpr std::size_t kMostListedNames = 16;
+// Returns the names of one lock for a message: "a, b", or "a and 255 more". It is not Printable
+// yet.
+std::string NamesText(std::span<const std::string> names);
 
 // Prints "holdfast: text" on stderr, each line as Printable() returns it.
 void PrintStderr(const std::string& text);

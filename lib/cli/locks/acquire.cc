@@ -60,6 +60,7 @@ void WarnOfCommand(const AcquireCommand& command) {
 }
 
 std::string FencesText(const Lock& lock) {
+  if (lock.fences().size() > kMostListedNames) return absl::StrCat("first fence ", lock.fence());
   return absl::StrCat(lock.fences().size() == 1 ? "fence " : "fences ",
                       absl::StrJoin(lock.fences(), ", "));
 }
@@ -106,7 +107,7 @@ bool PrintLock(const Lock& lock, const AcquireCommand& command, WallTime granted
   }
   if (!Print(std::string(lock.token()) + "\n")) return false;
   if (command.wait.quiet) return true;
-  PrintStderr(absl::StrCat("acquired ", Printable(lock.name()),
+  PrintStderr(absl::StrCat("acquired ", Printable(NamesText(lock.names())),
                            RoleText(lock, command.acquire.max_holders), ", ", FencesText(lock),
                            ", ", DurationText(lock, command.keep, kept_until)));
   return true;

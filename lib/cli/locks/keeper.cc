@@ -206,8 +206,8 @@ void Keeper::Keep(CommandContext& context, Lock& lock) {
   const net::UniqueFd err(open(absl::StrCat("/proc/", number_, "/fd/2").c_str(),
                                O_WRONLY | O_APPEND | O_NOCTTY | O_NONBLOCK));
   if (err) dup2(err.get(), STDERR_FILENO);
-  PrintStderr(absl::StrCat("lost ", Printable(lock.name()), ", and ends process ", number_, ": ",
-                           extended.ok() ? "the lease ran out" : Brief(extended)));
+  PrintStderr(absl::StrCat("lost ", Printable(NamesText(lock.names())), ", and ends process ",
+                           number_, ": ", extended.ok() ? "the lease ran out" : Brief(extended)));
   PidfdSignal(process_.get(), SIGTERM);
 }
 

@@ -51,7 +51,7 @@ int PrintExtended(const BlockingLock& lock, const TokenCommand& command) {
                : kExitSystem;
   }
   // "At least", because an extension never shortens the lease.
-  PrintStderr(absl::StrCat("extended ", Printable(lock.name()), ", valid for at least ",
+  PrintStderr(absl::StrCat("extended ", Printable(NamesText(lock.names())), ", valid for at least ",
                            core::FormatDuration(valid)));
   return kExitOk;
 }
@@ -73,7 +73,7 @@ int PrintReleased(const BlockingLock& lock, const KeysLeftBehind& left, bool as_
     if (lock.kept()) json["keys_left_on"] = left.nodes;
     return PrintJson(json) ? kExitOk : kExitSystem;
   }
-  PrintStderr(absl::StrCat("released ", Printable(lock.name())));
+  PrintStderr(absl::StrCat("released ", Printable(NamesText(lock.names()))));
   return kExitOk;
 }
 
@@ -110,7 +110,7 @@ CommandResult Extend(const TokenCommand& command) {
   const absl::Status extended = lock.Extend(command.ttl);
   if (!extended.ok()) {
     lock.Detach();
-    return About(lock.name(), extended);
+    return About(NamesText(lock.names()), extended);
   }
   const int code = PrintExtended(lock, command);
   lock.Detach();
@@ -129,7 +129,7 @@ CommandResult Release(const TokenCommand& command) {
   DismissKeeper(lock.token());
   const absl::Status released = lock.Release();
   if (released.ok()) return PrintReleased(lock, *left, command.common.json);
-  const absl::Status error = About(lock.name(), released);
+  const absl::Status error = About(NamesText(lock.names()), released);
   return lock.kept() ? WithRemovedKeys(error) : error;
 }
 

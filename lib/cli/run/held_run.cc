@@ -49,7 +49,7 @@ bool HeldRun::AllowsStartAfter(std::chrono::milliseconds pause) const {
 }
 
 void HeldRun::Release(RunResult& result) {
-  const std::string name = Printable(lock_.name());
+  const std::string name = Printable(NamesText(lock_.names()));
   const bool lost = result.lost || lock_.lost().stop_requested();
   if (result.outcome.empty()) {
     lock_.NotRun();

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cli/common/report.h"
 
 namespace holdfast::cli {
 namespace {
@@ -45,10 +46,24 @@ void SetFiring(const RunCommand& run, AcquireOptions& options) {
   options.firing = firing;
 }
 
+// Linux starts no command that has a variable of more than 128 KiB.
+void DescribeNames(const Lock& lock, ChildPlan& plan) {
+  constexpr std::size_t kLongestValue = (128 << 10) - sizeof "HOLDFAST_NAME=";
+  std::string names = absl::StrJoin(lock.names(), "\n");
+  if (names.size() <= kLongestValue) {
+    plan.environment.emplace_back("HOLDFAST_NAME", std::move(names));
+    return;
+  }
+  plan.unset.emplace_back("HOLDFAST_NAME");
+  PrintStderr(
+      "warning: HOLDFAST_NAME is not set, because the names exceed the 128 KiB of a variable; if "
+      "the command needs it, use shorter names");
+}
+
 // A token reveals neither the fence nor the number of permits. Those of an outer `run` belong to
 // another lock, so the command must not inherit them.
 void DescribeTakenOverLock(const Lock& lock, ChildPlan& plan) {
-  plan.unset = {"HOLDFAST_FENCE", "HOLDFAST_FENCES"};
+  plan.unset.insert(plan.unset.end(), {"HOLDFAST_FENCE", "HOLDFAST_FENCES"});
   if (lock.slot() == 0) {
     plan.environment.emplace_back("HOLDFAST_MODE", Sharing{.shared = lock.shared()}.mode());
     return;
@@ -95,7 +110,7 @@ std::string InstantText(const RunCommand& run) {
 
 void DescribeLock(const RunCommand& run, const Lock& lock, ChildPlan& plan) {
   auto& variables = plan.environment;
-  variables.emplace_back("HOLDFAST_NAME", absl::StrJoin(lock.names(), "\n"));
+  DescribeNames(lock, plan);
   variables.emplace_back("HOLDFAST_TOKEN", lock.token());
   if (run.token) {
     DescribeTakenOverLock(lock, plan);

@@ -221,7 +221,7 @@ void Supervisor::SayWhatRemains() {
     why = rest.empty() ? "its processes cannot be found; is /proc mounted?"
                        : "SIGKILL has not yet ended " + ProcessesText(rest);
   }
-  PrintStderr(absl::StrCat(Printable(lock_.name()),
+  PrintStderr(absl::StrCat(Printable(NamesText(lock_.names())),
                            ": the lock is kept until all of the command has ended: ", why));
 }
 
@@ -233,7 +233,7 @@ void Supervisor::SayWhatIsAwaited() {
       rest, [](const Descendant& each) { return each.zombie || each.program == kWatchdogName; });
   if (rest.empty() || stopping_ || timed_out_) return;
   PrintStderr(absl::StrCat(
-      Printable(lock_.name()), ": the command has ended, and the lock is kept for its ",
+      Printable(NamesText(lock_.names())), ": the command has ended, and the lock is kept for its ",
       ProcessesText(rest),
       ". With --signal-command-only, no signal is forwarded there; use kill if need be"));
 }
@@ -375,7 +375,7 @@ void Supervisor::OnDeadline(bool kills) {
   if (stopping_ || (!HasWorkEnded() && RecordTimeout())) return;
   if (HasWorkEnded()) {
     if (kills) {
-      PrintStderr(absl::StrCat(Printable(lock_.name()),
+      PrintStderr(absl::StrCat(Printable(NamesText(lock_.names())),
                                ": killing the processes that the command left ",
                                "behind; to give them more time, raise --grace and --ttl"));
     }

@@ -21,6 +21,18 @@ TEST(InMemoryNodes, HoldsANameAsSomebodyElse) {
   EXPECT_THAT(client.Acquire("a", {.ttl = 8s}), IsOk());
 }
 
+TEST(InMemoryNodes, GrantTheLargestLock) {
+  const InMemoryNodes nodes;
+  const BlockingClient client = NewClient(nodes.options());
+  std::vector<std::string> names;
+  for (int i = 0; i < 256; ++i) names.push_back(std::to_string(i).append(1'020, '.'));
+  const AcquireOptions patient = {.ttl = 30s, .wait = kPatience};
+  const std::string token = client.Acquire(names, patient).value().Detach();
+  EXPECT_THAT(client.Acquire(names.back()), FailsAs(IsHeldByOther));
+  EXPECT_THAT(client.TakeOver(names, token, patient).value().Release(), IsOk());
+  EXPECT_THAT(client.Acquire(names, {.ttl = 30s, .wait = kPatience, .shared = true}), IsOk());
+}
+
 TEST(InMemoryNodes, TellsAllHoldersOfALockThatIsTakenAway) {
   const InMemoryNodes nodes;
   const BlockingClient client = NewClient(nodes.options());

@@ -208,20 +208,17 @@ class ManyNamesTest : public ::testing::TestWithParam<const char*> {
   }
 };
 
+// The dearest operations take 25 commands and 1,000 bytes for each name. The bounds leave room for
+// the further attempts of a busy host, but not for 8 bytes for each pair of 256 names.
 TEST_P(ManyNamesTest, TheCostGrowsLinearly) {
   constexpr std::size_t kNameSize = 16;
-  constexpr std::int64_t kFew = 16;
-  // A busy host may cause a few more attempts. A quadratic cost would need a slack of 16.
-  constexpr std::int64_t kSlack = 3;
-  const Costs few = CostsOf(kFew, kNameSize);
-  for (const std::int64_t count : {std::int64_t{64}, std::int64_t{core::kMaxNames}}) {
-    const std::int64_t factor = kSlack * count / kFew;
+  constexpr std::int64_t kMostCommandsForEachName = 80;
+  constexpr std::int64_t kMostBytesForEachName = 2'000;
+  for (const int count : {16, 64, static_cast<int>(core::kMaxNames)}) {
     for (const auto& [operation, cost] : CostsOf(count, kNameSize)) {
       SCOPED_TRACE(absl::StrCat(operation, " of ", count, " names"));
-      // An extension writes nothing if it comes in the same millisecond as the grant.
-      const std::int64_t few_bytes = std::max(few.at(operation).written_bytes, 200 * kFew);
-      EXPECT_LE(cost.commands, factor * few.at(operation).commands);
-      EXPECT_LE(cost.written_bytes, factor * few_bytes);
+      EXPECT_LE(cost.commands, kMostCommandsForEachName * count);
+      EXPECT_LE(cost.written_bytes, kMostBytesForEachName * count);
     }
   }
 }

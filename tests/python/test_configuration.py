@@ -85,7 +85,7 @@ def test_bad_names(locks):
     for name in None, 7, b"a", b"", [7], {"a"}:
         with pytest.raises(TypeError, match="name"):
             locks.lock(name)
-    for name in "", [], "a" * 1025, [str(number) for number in range(17)]:
+    for name in "", [], "a" * 1025, [str(number) for number in range(257)]:
         with pytest.raises(INVALID, match="name"):
             locks.lock(name).acquire()
 

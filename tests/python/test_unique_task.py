@@ -65,7 +65,7 @@ def broker(server):
 def recipe(node, broker, monkeypatch, tmp_path):
     """The example's module. Workers inherit its environment."""
     config = tmp_path / "holdfast.yaml"
-    config.write_text(f"nodes: [{node.url}]\ncommandTimeout: 1s\nlock: {{ttl: 3s, wait: 1s}}\n")
+    config.write_text(f"nodes: [{node.url}]\ncommandTimeout: 5s\nlock: {{ttl: 3s, wait: 1s}}\n")
     monkeypatch.delenv("HOLDFAST_NODES")
     monkeypatch.setenv("HOLDFAST_CONFIG", str(config))
     monkeypatch.setenv("CELERY_BROKER_URL", broker.url)

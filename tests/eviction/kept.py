@@ -16,6 +16,7 @@ import sys
 import tempfile
 import time
 from collections import Counter
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from dataclasses import dataclass
@@ -37,7 +38,7 @@ KILLED = "kill -9 of the holder"
 DURABLE = "restart of a durable server"
 FORGETFUL = "restart of one of three, without persistence"
 EVICTING = "a cache that evicts"
-SETTINGS = {
+SETTINGS: dict[str, list[str]] = {
     KILLED: [],
     DURABLE: ["appendonly yes", "appendfsync always"],
     FORGETFUL: [],
@@ -126,7 +127,8 @@ def survive(arguments: argparse.Namespace, fault: str) -> str:
     """Returns a report, or raises Stuck."""
     with ExitStack() as cleanup:
         site = Site(arguments, 3 if fault == FORGETFUL else 1, SETTINGS[fault], cleanup)
-        rivals = {"this version": partial(site.try_program, site.program)}
+        rivals: dict[str, Callable[[], int]] = {}
+        rivals["this version"] = partial(site.try_program, site.program)
         old_program = os.environ.get("HOLDFAST_TEST_OLD_PROGRAM")
         if fault != EVICTING:
             rivals["redis-py"] = site.try_redis_py
@@ -159,7 +161,9 @@ def survive(arguments: argparse.Namespace, fault: str) -> str:
             if set(statuses.values()) == {HELD}:
                 last_refusal_at = began_at
             if arguments.release and last_refusal_at > release_at:
-                site.call("release", NAME, token)
+                wait_for(
+                    "the release", lambda: site.call("release", NAME, token).returncode != NO_QUORUM
+                )
                 break
             pause(min(arguments.max_ttl / 6, (kept_until - began_at) / 4))
         if last_refusal_at <= release_at:
@@ -169,10 +173,11 @@ def survive(arguments: argparse.Namespace, fault: str) -> str:
             neighbor.leave()
         for name, attempt in rivals.items():
             wait_for(f"the free lock, by {name}", lambda: attempt() == 0)
-        return (
-            f"refused {dict(refusals)}, last after {last_refusal_at - asked_at:.1f} s; "
-            f"all had it by {time.monotonic() - asked_at:.1f} s"
-        )
+        freed_at = time.monotonic()
+    return (
+        f"refused {dict(refusals)}, last after {last_refusal_at - asked_at:.1f} s; "
+        f"all had it by {freed_at - asked_at:.1f} s"
+    )
 
 
 def run_survival(arguments: argparse.Namespace) -> bool:
@@ -240,7 +245,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("program", type=os.path.abspath)
+    parser.add_argument("program", help="the holdfast program")
     parser.add_argument("experiment", choices=["survival", "throttle"])
     installed = shutil.which("redis-server") or "valkey-server"
     parser.add_argument("--server", default=os.environ.get("HOLDFAST_TEST_SERVER") or installed)

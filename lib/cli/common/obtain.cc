@@ -44,6 +44,15 @@ constexpr char kHowToBoundWait[] = " (-w TIME bounds the wait)";
 constexpr char kMayWaitForItself[] =
     "\n    this command was started under the same lock, so it may be waiting for itself";
 
+// Returns `options` with what is left of a wait that began at `start`.
+AcquireOptions WithRestOfWait(AcquireOptions options, std::chrono::steady_clock::time_point start) {
+  using std::chrono::milliseconds;
+  if (options.wait == kWaitForever) return options;
+  const auto waited = std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - start);
+  options.wait = std::max(options.wait - waited, milliseconds(0));
+  return options;
+}
+
 bool LooksNew(const Inspection& inspection) {
   return std::ranges::count(inspection.nodes, NodeCause::kFirstWait, &NodeView::cause) > 0;
 }
@@ -148,9 +157,13 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
       return;
     }
     // A node that connects late would lack the key for the whole kept time.
-    client_->Nodes([self = shared_from_this(), options](const auto& /*nodes*/) {
-      if (self->signal_ != 0) return self->Finish(absl::CancelledError("interrupted"));
-      self->Acquire(options);
+    client_->Nodes([self = shared_from_this(), options,
+                    start = std::chrono::steady_clock::now()](const auto& /*nodes*/) {
+      if (self->signal_ != 0) {
+        self->Finish(absl::CancelledError("interrupted"));
+      } else {
+        self->Acquire(WithRestOfWait(options, start));
+      }
     });
   }
 
@@ -297,9 +310,7 @@ Obtained TakeOverInteractive(CommandContext& context, const Names& names, const 
   const bool is_nested = IsHeldByOther(refusal) && RunsUnder(names.list().front());
   PrintStderr(absl::StrCat("waiting for ", Printable(NamesText(names.list())), ": ", Brief(refusal),
                            is_endless ? kHowToBoundWait : "", is_nested ? kMayWaitForItself : ""));
-  if (is_endless) return take_over_within(kWaitForever);
-  const auto waited = std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - start);
-  return take_over_within(std::max(options.wait - waited, milliseconds(0)));
+  return take_over_within(WithRestOfWait(options, start).wait);
 }
 
 absl::Status CheckTtl(std::chrono::milliseconds ttl, std::chrono::milliseconds max_ttl,

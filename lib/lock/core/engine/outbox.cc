@@ -64,7 +64,9 @@ const ScriptCall& Outbox::CallFor(const Recipient& to) {
   const ScriptEncoder& encoder = *call_join_criteria_.encoder;
   const Round& first = *rounds_.front();
   const bool has_same_keys = !has_seats_ && in_one_slot_ == to.needs_one_slot;
-  if (encoder.is_same_for_all_nodes && !call_.empty() && has_same_keys) {
+  // Each node gets the deadline of a release by its own clock (T4).
+  const bool has_release_deadline = first.lease().takeover.release_by != kNever;
+  if (encoder.is_same_for_all_nodes && !call_.empty() && has_same_keys && !has_release_deadline) {
     call_.SetWrapped(to.needs_wrappers);
     WriteNodeArguments(first, to, call_);
     return call_;

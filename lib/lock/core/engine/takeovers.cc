@@ -114,9 +114,13 @@ void Takeovers::OnProofResult(CallHandle call, TimePoint now) {
   Lease& takeover_lock = leases_.at(call->takeover_lock.slot);
   leases_.CheckExpiry(takeover_lock, now);
   absl::Status status = call->result;
+  // Nodes may have confirmed different repetitions of the proof. Together they make the lease valid
+  // before the proof ends, so it can also expire by then.
+  const bool is_proven = status.ok() || !attached.is_unconfirmed();
+  const bool are_both_held = takeover_lock.is_held() && attached.is_held();
   if (call->is_cancelled) {
     status = leases_.ErrorOf(attached, Failure::Kind::kCancelled, "cancelled");
-  } else if (status.ok() && !(takeover_lock.is_held() && attached.is_held())) {
+  } else if (is_proven && !are_both_held) {
     // This is no loss: the token may still be good, and a worker that is told otherwise drops it.
     status = leases_.ErrorOf(attached, Failure::Kind::kUndecided,
                              "its validity ran out while it was attached");

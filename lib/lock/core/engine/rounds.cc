@@ -326,7 +326,8 @@ Rounds::UnpinResult Rounds::Unpin(Round& round, TimePoint now) {
   const NodeSet outstanding = round.confirmations_.outstanding;
   TimePoint repeat_until = RepeatUntil(round);
   // If a node refuses to remove a queue entry, keep asking until its queue has expired (Q4).
-  if (outstanding.any() && now >= repeat_until &&
+  const bool removes_entries = round.kind() != RequestKind::kFinish;
+  if (outstanding.any() && now >= repeat_until && removes_entries &&
       MayHaveQueueEntry(lease, outstanding & round.confirmations_.refused)) {
     repeat_until += kQueueLifetime;
     round.state_.is_overdue = true;

@@ -61,6 +61,7 @@ void KeepingUser::After(nanoseconds pause, void (KeepingUser::*act)()) {
 AcquireOptions KeepingUser::DrawOptions() {
   AcquireOptions options = {.ttl = client_.max_ttl()};
   if (random_.Chance(50)) options.ttl = milliseconds(100 + random_.Below(400));
+  if (stage_.shape.has_busy_workers) options.ttl = milliseconds(60 + random_.Below(150));
   if (random_.Chance(50)) options.wait = milliseconds(1 + random_.Below(1'000));
   options.retry_delay = milliseconds(50 + random_.Below(100));
   options.retry_jitter = milliseconds(random_.Below(20));
@@ -90,7 +91,8 @@ void KeepingUser::Begin() {
   if (stage_.shape.evicts()) CheckNoLongBlocker(stage_);
   options_ = DrawOptions();
   asked_at_ = world_.now();
-  is_worker_ = !stage_.task.token.empty() && random_.Chance(65);
+  is_worker_ =
+      !stage_.task.token.empty() && random_.Chance(stage_.shape.has_busy_workers ? 95 : 65);
   if (is_worker_) {
     TakeOver();
   } else {
@@ -104,6 +106,7 @@ void KeepingUser::Acquire() {
   if (random_.Chance(80)) {
     options_.keep_for = milliseconds(50 + random_.Below(random_.Chance(60) ? 3'000 : 300));
   }
+  if (stage_.shape.has_busy_workers) options_.keep_for = milliseconds(3'000);
   Say("wants " + Joined(names_) + ", kept for " + FormatDuration(options_.keep_for));
   const auto call = client_.BeginCall(kNoCallLimit);
   const auto done = [this, call](Engine&, const absl::StatusOr<LeaseId>& id) {
@@ -193,7 +196,8 @@ void KeepingUser::Hold(LeaseId id) {
 // --- Holding it, and giving it up -------------------------------------------------------------
 
 void KeepingUser::NextStep() {
-  if (!world_.healed() && random_.Chance(is_lost() ? 30 : 55)) {
+  const bool hands_on_at_once = stage_.shape.has_busy_workers && !is_worker_;
+  if (!hands_on_at_once && !world_.healed() && random_.Chance(is_lost() ? 30 : 55)) {
     if (random_.Chance(40)) Extend();
     After(UpTo(random_.Chance(70) ? 80 : 500), &KeepingUser::NextStep);
     return;
@@ -204,7 +208,7 @@ void KeepingUser::NextStep() {
     client_.keys().LetNameExpire(takeover_lock_name());
   }
   const int choice = random_.Below(100);
-  if (choice < 50) {
+  if (hands_on_at_once || choice < 50) {
     Detach();
   } else if (choice < 75 && !is_worker_) {
     Finish();
@@ -226,6 +230,12 @@ void KeepingUser::Extend() {
 void KeepingUser::Detach() {
   Say("detaches");
   engine().Forget(id_, client_.now());
+  // K4: the lock stays at least as long as it was valid.
+  if (!is_lost()) {
+    world_.At(valid_until_ - nanoseconds(1), [&stage = stage_, names = names_, nonce = token_] {
+      if (!stage.leases[nonce].is_released) stage.CheckHeldOnQuorum(names.front(), nonce);
+    });
+  }
   if (!is_worker_) {
     stage_.taken_over.insert(token_);
     stage_.task = {.names = names_, .token = token_};
@@ -268,6 +278,7 @@ void KeepingUser::Release() {
   const bool must_report = !was_lost && world_.now() < lease.kept_until;
   const auto call = client_.BeginCall(kNoCallLimit);
   const auto done = [this, call, was_lost, must_report, had_lock = ReliableNodesWithLock(),
+                     takeover_nonce = TakeoverNonce(),
                      reports = client_.keys_left_behind()](const absl::Status& status) {
     client_.EndCall(call);
     Say("has released: " + status.ToString());
@@ -275,6 +286,12 @@ void KeepingUser::Release() {
     if (status.ok()) ++stage_.happenings.released;
     const bool is_unsure = !status.ok() || client_.now() >= lost_at_;
     if (is_unsure) client_.keys().LetNameExpire(takeover_lock_name());
+    if (is_worker_ && !status.ok() && !IsLost(status)) {
+      world_.After(1s, [this, takeover_nonce] {
+        Expect(!client_.keys().was_released(takeover_nonce),
+               "a worker admits the next one, although its release may still arrive");
+      });
+    }
     const auto missed = std::ranges::count_if(
         ReliableNodesWithLock(), [&](ModelNode* node) { return had_lock.contains(node); });
     Expect(!must_report || missed <= client_.keys_left_behind() - reports,
@@ -282,16 +299,16 @@ void KeepingUser::Release() {
     After(UpTo(100), &KeepingUser::Begin);
   };
   engine().Release(id_, done, client_.now());
-  if (random_.Chance(is_worker_ ? 40 : 15)) CutOffSoon();
+  if (random_.Chance(is_worker_ ? 70 : 15)) CutOffSoon();
 }
 
 void KeepingUser::CutOffSoon() {
   if (stage_.shape.is_faultless || world_.healed()) return;
   world_.After(nanoseconds(1), [this] {
     for (int node = 0; node < stage_.shape.nodes; ++node) {
-      if (random_.Chance(25)) continue;
+      if (random_.Chance(15)) continue;
       ++stage_.happenings.faults[Fault::kBlockedConnection];
-      client_.link(node).HoldUp(UpTo(1'200));
+      client_.link(node).HoldUp(UpTo(800));
       client_.link(node).Block(UpTo(1'200));
     }
   });
@@ -307,8 +324,23 @@ std::set<ModelNode*> KeepingUser::ReliableNodesWithLock() const {
   return found;
 }
 
+std::string KeepingUser::TakeoverNonce() const {
+  std::map<std::string, int> node_counts;
+  for (const auto& node : stage_.nodes) {
+    for (const ModelNode::Lock& lock : node->locks()) {
+      if (lock.key.ends_with(takeover_lock_name())) ++node_counts[std::string(lock.nonce)];
+    }
+  }
+  for (const auto& [nonce, count] : node_counts) {
+    if (count >= stage_.shape.quorum) return nonce;
+  }
+  return "";
+}
+
 void KeepingUser::CheckHeld() {
   for (const std::string& name : names_) stage_.CheckHeldOnQuorum(name, token_);
+  if (!is_worker_ || stage_.AnyNodeForgot() || stage_.has_blocked) return;
+  Expect(!TakeoverNonce().empty(), "a worker is certain without a takeover lock");
 }
 
 // Each user is a holder of its own, so two workers with one token are two holders.

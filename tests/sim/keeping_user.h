@@ -38,6 +38,8 @@ class KeepingUser final : public LeaseObserver {
   std::string takeover_lock_name() const { return "takeover:" + token_; }
   // Returns the nodes that have the lock, and have never lost data.
   std::set<ModelNode*> ReliableNodesWithLock() const;
+  // Returns the nonce with which a quorum has the takeover lock, or "".
+  std::string TakeoverNonce() const;
   void CheckHeld();
   void EndBelief();
 

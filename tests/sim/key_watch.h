@@ -36,6 +36,8 @@ class KeyWatch {
     return found == denied_.end() ? 0 : static_cast<int>(found->second.size());
   }
 
+  bool was_released(std::string_view nonce) const { return released_.contains(nonce); }
+
   // The keys of `nonce` need not be undone; they expire.
   void LetExpire(std::string_view nonce) { left_.emplace(nonce); }
 

@@ -42,7 +42,7 @@ TEST(RunTest, TheDigestChangesOnlyWithTheRun) {
 }
 
 // A seed that exposes a known bug. Changing the simulator changes each seed's run, so remove seeds
-// that no longer expose their bugs. Each bug also has a core test.
+// that no longer expose their bugs. Most bugs also have a core test.
 struct Regression {
   std::uint64_t seed;
   const char* bug;
@@ -64,6 +64,20 @@ TEST(RunTest, BugsThatWereFoundAreGone) {
     LuaRunner lua;
     Happenings happenings;
     EXPECT_TRUE(Simulate({.seed = seed}, lua, happenings, nullptr).good()) << seed << ": " << bug;
+  }
+}
+
+constexpr Regression kKeptRegressions[] = {
+    {90, "all nodes got the deadline of a release by the first node's clock"},
+    {16777455, "a worker was told of a loss because its repeated proof took too long"},
+    {33554493, "a finish that a node had refused was repeated long after its deadline"},
+};
+
+TEST(RunTest, BugsOfKeptLocksAreGone) {
+  for (const auto& [seed, bug] : kKeptRegressions) {
+    LuaRunner lua;
+    Happenings happenings;
+    EXPECT_TRUE(SimulateKeptLocks({.seed = seed}, lua, happenings).good()) << seed << ": " << bug;
   }
 }
 

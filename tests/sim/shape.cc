@@ -183,6 +183,8 @@ Shape DrawKeptShape(Random& random) {
   shape.trouble = milliseconds(500 + random.Below(random.Chance(70) ? 1'000 : 3'000));
   if (random.Chance(10)) shape.refusals = random.Next();
   if (random.Chance(20)) shape.evictions = Evictions::Draw(random);
+  shape.evictions.resets_statistics = shape.evicts() && random.Chance(50);
+  shape.has_busy_workers = random.Chance(40);
   // After a change of policy, a release without its wrapper leaves a shadow for the kept time.
   shape.evictions.policy_changes = false;
   return shape;

@@ -58,7 +58,9 @@ struct Shape {
   // The seed of the commands that nodes refuse amid the other faults; 0: they refuse none.
   std::uint64_t refusals = 0;
   Evictions evictions = {};
-  bool keeps_locks = false;   // The callers keep locks, and take them over (keeping_user.h).
+  bool keeps_locks = false;  // The callers keep locks, and take them over (keeping_user.h).
+  // Locks are kept for long and handed on at once, and many workers with short ttls compete.
+  bool has_busy_workers = false;
   bool is_faultless = false;  // Nothing goes wrong, so that times can be checked closely.
 
   bool evicts() const { return evictions.policy != Policy::kNoEviction; }

@@ -39,6 +39,9 @@ class EventLog : public Observer {
   void OnReleased(const LockEvent& lock, const absl::Status& status) override {
     Add("released", lock, Summary(status));
   }
+  void OnKeyLeftBehind(const LockEvent& lock, std::string_view node) override {
+    Add("key left behind", lock, node);
+  }
   void OnNodeUp(std::string_view node) override { Add("up", node, ""); }
   void OnNodeDown(std::string_view node, std::string_view why) override { Add("down", node, why); }
   void OnNodeQuarantined(std::string_view node, std::string_view,

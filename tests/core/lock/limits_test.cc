@@ -272,5 +272,45 @@ TEST(LimitsTest, ACallIsForAReaderAPermitOrAJob) {
   EXPECT_THAT(CheckAcquire({.firing = Firing(), .max_holders = 2}, 30s), IsRefusedFor("a job"));
 }
 
+TEST(LimitsTest, OnlyAnExclusiveLockIsKeptAndForAtMostThirtyDays) {
+  const auto check = [](milliseconds keep_for, AcquireOptions options = {}) {
+    options.keep_for = keep_for;
+    return CheckAcquire(options, 30s);
+  };
+  EXPECT_THAT(check(kMinTtl), IsOk());
+  EXPECT_THAT(check(30 * 24h), IsOk());
+  for (const milliseconds wrong : {-1ms, kMinTtl - 1ms, 30 * 24h + 1ms}) {
+    EXPECT_THAT(check(wrong), IsRefusedFor("keep_for"));
+  }
+  const Firing run = {.instant = Firing::Time(24h)};
+  EXPECT_THAT(check(1h, {.firing = run}), IsRefusedFor("not for jobs"));
+  EXPECT_THAT(check(1h, {.shared = true}), IsRefusedFor("for exclusive locks"));
+  EXPECT_THAT(check(1h, {.max_holders = 2}), IsRefusedFor("for exclusive locks"));
+}
+
+TEST(LimitsTest, ALongTtlAdvisesKeepFor) {
+  EXPECT_THAT(CheckTtl(1h, 30s, SettingStyle::kMembers), IsRefusedFor("keep_for"));
+  EXPECT_THAT(CheckTtl(1h, 30s, SettingStyle::kFlags), IsRefusedFor("--keep-for"));
+}
+
+TEST(LimitsTest, OwnerOfACallIsOneShortLine) {
+  const std::string longest(kMaxOwnerBytes, 'a');
+  EXPECT_THAT(CheckAcquire({.owner = longest}, 30s), IsOk());
+  EXPECT_THAT(CheckAcquire({.owner = longest + "a"}, 30s), IsRefusedFor("owner"));
+  EXPECT_THAT(CheckAcquire({.owner = "a\nb"}, 30s), IsRefusedFor("owner"));
+}
+
+TEST(LimitsTest, ATakeoverChoosesNeitherModeNorKeptTime) {
+  const auto check = [](const AcquireOptions& options) {
+    return CheckTakeOver(options, 30s, SettingStyle::kMembers);
+  };
+  EXPECT_THAT(check({.wait = 1s}), IsOk());
+  EXPECT_THAT(check({.ttl = 31s}), IsRefusedFor("ttl"));
+  EXPECT_THAT(check({.keep_for = 1h}), IsRefusedFor("is for a new lock"));
+  EXPECT_THAT(check({.shared = true}), IsRefusedFor("no mode"));
+  EXPECT_THAT(check({.max_holders = 2}), IsRefusedFor("no mode"));
+  EXPECT_THAT(check({.firing = Firing()}), IsRefusedFor("no job"));
+}
+
 }  // namespace
 }  // namespace holdfast::core::limits_test

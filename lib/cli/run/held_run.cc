@@ -65,9 +65,10 @@ void HeldRun::Release(RunResult& result) {
   context_.signals().OnSignal(nullptr);
   // A loss was already printed. This failure does not change the exit status of the command.
   if (lost || released.ok()) return;
-  const bool stays = lock_.kept() && !result.outcome.empty();
-  PrintStderr(absl::StrCat("warning: could not ", stays ? "set the end of " : "release ", name,
-                           ": ", Brief(released)));
+  const bool stays = lock_.kept() && !result.outcome.empty() && !IsLost(released);
+  const std::string what =
+      stays ? name + " stays kept, and may last for one TTL longer" : "could not release " + name;
+  PrintStderr(absl::StrCat("warning: ", what, ": ", Brief(released)));
 }
 
 }  // namespace holdfast::cli

@@ -149,6 +149,36 @@ TEST_F(TakeoverTest, OptionsOfANewLockAreRefused) {
   EXPECT_THAT(alice_.TakeOver("a", "secret"), IsRefusedFor("token"));
 }
 
+TEST(UndecidedTakeoverTest, ItWaitsForTheServerThatDecides) {
+  Nodes nodes(3);
+  const BlockingClient client = NewClient(nodes);
+  const std::string token = client.Acquire("a", {.keep_for = 1h}).value().Detach();
+  ASSERT_THAT(client.Inspect("a"), IsOk());  // All nodes have executed the earlier requests.
+  nodes[0].Command({"DEL", "lock:a"});
+  nodes[1].Kill();
+  AwaitNodes(client, 2);
+  EXPECT_THAT(client.TakeOver("a", token), FailsAs(IsUndecided));
+
+  const auto await_proofs = [&](std::uint64_t count) {
+    const std::uint64_t before = client.GetStats().value().extend_failed;
+    EXPECT_TRUE(
+        Eventually([&] { return client.GetStats().value().extend_failed >= before + count; }));
+  };
+  std::stop_source cancel;
+  std::thread cancelled([&] {
+    EXPECT_THAT(client.TakeOver("a", token, {.wait = kWaitForever}, cancel.get_token()),
+                StatusIs(absl::StatusCode::kCancelled));
+  });
+  await_proofs(2);
+  cancel.request_stop();
+  cancelled.join();
+
+  std::thread patient([&] { EXPECT_THAT(client.TakeOver("a", token, {.wait = 2min}), IsOk()); });
+  await_proofs(2);
+  nodes[1].Restart();
+  patient.join();
+}
+
 TEST(LateReleaseTest, ItDoesNotDeleteTheLockUnderTheNextWorker) {
   Nodes nodes(1);
   Proxy proxy(nodes[0].port());

@@ -257,6 +257,9 @@ void Engine::DispatchTimer(Timer timer, std::uint32_t number, TimePoint now) {
     case Timer::kAcquisition:
       acquirer_.OnTimer(AcquisitionNumber{number}, now);
       break;
+    case Timer::kTakeoverRetry:
+      takeovers_.OnRetryTimer(now);
+      break;
     case Timer::kResendToNode:
       rounds_.OnRetryTimer(static_cast<int>(number), now);
       break;
@@ -285,8 +288,13 @@ void Engine::AddTo(StatsSum& sum, TimePoint now) const {
   event_reporter_.AddTo(sum, std::move(stats));
 }
 
-void Engine::CancelAll(TimePoint now) {
+void Engine::CancelAcquisitions(TimePoint now) {
+  takeovers_.CancelAll();
   acquirer_.CancelAll(now);
+}
+
+void Engine::CancelAll(TimePoint now) {
+  CancelAcquisitions(now);
   nodes_.CancelAll(now);
   rounds_.RetryDelayedStarts(now);
 }

@@ -173,8 +173,8 @@ class Engine {
   // Adds this engine's statistics to those of a client's other engines.
   void AddTo(StatsSum& sum, TimePoint now) const;
 
-  // Cancels all Acquire calls that are under way, and all that are made later.
-  void CancelAcquisitions(TimePoint now) { acquirer_.CancelAll(now); }
+  // Cancels all Acquire and TakeOver calls that are under way, and all that are made later.
+  void CancelAcquisitions(TimePoint now);
   // Cancels all acquisitions, and stops waiting for the first connections. All other operations end
   // when they are answered, or when their connections close.
   void CancelAll(TimePoint now);
@@ -235,7 +235,7 @@ class Engine {
   Acquirer acquirer_{*this, context_, event_reporter_, nodes_, rounds_, leases_, extensions_,
                      releases_, run_records_, permits_, queue_};
   // clang-format on
-  Takeovers takeovers_{*this, leases_, extensions_, releases_, acquirer_};
+  Takeovers takeovers_{*this, context_, leases_, extensions_, releases_, acquirer_};
 };
 
 }  // namespace holdfast::core

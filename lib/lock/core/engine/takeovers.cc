@@ -1,5 +1,6 @@
 #include "lock/core/engine/takeovers.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -59,6 +60,9 @@ void Takeovers::Advance(TimePoint now) {
     case Call::Stage::kProving:
       OnProofResult(call, now);
       break;
+    case Call::Stage::kPausing:
+      OnPauseEnded(call, now);
+      break;
     case Call::Stage::kReleasing:
       OnReleaseResult(call, now);
       break;
@@ -73,6 +77,7 @@ void Takeovers::TakeOver(std::uint64_t call_id, TakeoverRequest request, Acquire
   call->call_id = call_id;
   call->request = std::move(request);
   call->on_taken_over = std::move(done);
+  call->deadline = now + call->request.options.wait;
   call->takeover_lock_options = call->request.options;
   call->takeover_lock_options.gives_way = false;
   // The automatic extension of both locks begins together, once the token is proven.
@@ -128,7 +133,7 @@ void Takeovers::OnProofResult(CallHandle call, TimePoint now) {
   if (!status.ok()) {
     releases_.Forget(call->attached, now);
     releases_.Release(call->takeover_lock, nullptr, now);
-    Finish(call, std::move(status));
+    if (!ScheduleRetry(call, status, now)) Finish(call, std::move(status));
     return;
   }
 
@@ -141,6 +146,52 @@ void Takeovers::OnProofResult(CallHandle call, TimePoint now) {
   Finish(call, call->attached);
 }
 
+bool Takeovers::ScheduleRetry(CallHandle call, const absl::Status& failure, TimePoint now) {
+  const AcquireOptions& options = call->request.options;
+  const bool may_pass = IsUndecided(failure) || IsNoQuorum(failure);
+  // The next attempt gets at least as much time as the pause before it.
+  const bool has_time = now + 2 * options.retry_delay < call->deadline;
+  if (!may_pass || !has_time || options.max_attempts > 0) return false;
+  call->stage = Call::Stage::kPausing;
+  call->retry_at = now + options.retry_delay;
+  SetRetryTimer();
+  return true;
+}
+
+void Takeovers::SetRetryTimer() {
+  TimePoint earliest = kNever;
+  for (const Call& call : calls_) earliest = std::min(earliest, call.retry_at);
+  if (earliest == kNever) {
+    context_.ClearTimer(Timer::kTakeoverRetry, 0);
+  } else {
+    context_.SetTimer(Timer::kTakeoverRetry, 0, earliest);
+  }
+}
+
+void Takeovers::OnRetryTimer(TimePoint now) {
+  for (auto call = calls_.begin(); call != calls_.end(); ++call) {
+    if (call->retry_at <= now) EndPause(call);
+  }
+  SetRetryTimer();
+}
+
+void Takeovers::EndPause(CallHandle call) {
+  call->retry_at = kNever;
+  with_result_.push_back(call);
+}
+
+void Takeovers::OnPauseEnded(CallHandle call, TimePoint now) {
+  if (call->is_cancelled) {
+    const Failure cancelled = {.kind = Failure::Kind::kCancelled, .summary = "cancelled"};
+    Finish(call, MakeFailure(Joined(call->request.names), cancelled));
+    return;
+  }
+  call->stage = Call::Stage::kAcquiring;
+  const auto time_left = std::chrono::floor<milliseconds>(call->deadline - now);
+  call->takeover_lock_options.wait = std::max(time_left, milliseconds(0));
+  AcquireTakeoverLock(call, now);
+}
+
 void Takeovers::Finish(CallHandle call, absl::StatusOr<LeaseId> result) {
   AcquireDone done = std::move(call->on_taken_over);
   calls_.erase(call);
@@ -148,9 +199,20 @@ void Takeovers::Finish(CallHandle call, absl::StatusOr<LeaseId> result) {
 }
 
 void Takeovers::Cancel(std::uint64_t call_id) {
-  for (Call& call : calls_) {
-    if (call.call_id == call_id) call.is_cancelled = true;
+  for (auto call = calls_.begin(); call != calls_.end(); ++call) {
+    if (call->call_id == call_id) Cancel(call);
   }
+  SetRetryTimer();
+}
+
+void Takeovers::CancelAll() {
+  for (auto call = calls_.begin(); call != calls_.end(); ++call) Cancel(call);
+  SetRetryTimer();
+}
+
+void Takeovers::Cancel(CallHandle call) {
+  call->is_cancelled = true;
+  if (call->retry_at != kNever) EndPause(call);
 }
 
 // --- A lock that has been taken over (T3, T4) ---------------------------------------------------

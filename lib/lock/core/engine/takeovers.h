@@ -34,9 +34,10 @@ struct TakeoverRequest {
 class Takeovers {
  public:
   // `engine` is only passed on to each AcquireDone.
-  Takeovers(Engine& engine, Leases& leases, Extensions& extensions, Releases& releases,
-            Acquirer& acquirer)
+  Takeovers(Engine& engine, Context& context, Leases& leases, Extensions& extensions,
+            Releases& releases, Acquirer& acquirer)
       : engine_(engine),
+        context_(context),
         leases_(leases),
         extensions_(extensions),
         releases_(releases),
@@ -55,6 +56,9 @@ class Takeovers {
   void Forget(LeaseId id, TimePoint now);
   // Makes the call fail at its next step. Acquirer cancels its wait for the takeover lock.
   void Cancel(std::uint64_t call_id);
+  void CancelAll();
+  // Starts the attempts that are due.
+  void OnRetryTimer(TimePoint now);
   // Fails all calls with `status`, after an exception has left the engine unusable.
   void Abandon(const absl::Status& status);
 
@@ -68,6 +72,7 @@ class Takeovers {
     enum class Stage : std::uint8_t {
       kAcquiring,  // The call waits for the takeover lock.
       kProving,    // The call extends the attached lock, which proves the token.
+      kPausing,    // Too few nodes have answered the proof. The call tries again at `retry_at`.
       kReleasing,  // The call releases the attached lock. The takeover lock follows.
     };
 
@@ -79,6 +84,8 @@ class Takeovers {
     // For TakeOver().
     std::uint64_t call_id = 0;
     bool is_cancelled = false;
+    TimePoint deadline = {};      // The end of the caller's wait.
+    TimePoint retry_at = kNever;  // kNever unless the call waits for the timer.
     TakeoverRequest request = {};
     AcquireOptions takeover_lock_options = {};
     AcquireDone on_taken_over = nullptr;
@@ -92,6 +99,12 @@ class Takeovers {
   void AcquireTakeoverLock(CallHandle call, TimePoint now);
   void OnTakeoverLockResult(CallHandle call, TimePoint now);
   void OnProofResult(CallHandle call, TimePoint now);
+  // Plans another attempt after a failed proof, if that may help. Returns whether it did.
+  bool ScheduleRetry(CallHandle call, const absl::Status& failure, TimePoint now);
+  void SetRetryTimer();
+  void EndPause(CallHandle call);
+  void OnPauseEnded(CallHandle call, TimePoint now);
+  void Cancel(CallHandle call);
   void OnReleaseResult(CallHandle call, TimePoint now);
   // Removes a call of TakeOver(), and passes `result` to its callback.
   void Finish(CallHandle call, absl::StatusOr<LeaseId> result);
@@ -99,6 +112,7 @@ class Takeovers {
   LeaseId Unpair(Lease& attached);
 
   Engine& engine_;
+  Context& context_;
   Leases& leases_;
   Extensions& extensions_;
   Releases& releases_;

@@ -39,17 +39,18 @@ struct EngineOptions {
 
 // The kinds of timers. Engine::OnTimer() passes each kind to the part of the engine that sets it.
 enum class Timer {
-  kStartupGate,      // A new client stops waiting for its first connections.
-  kAdmission,        // A node is due for a check of its right to vote.
-  kRound,            // A request to several nodes times out, or is due to be repeated.
-  kLeaseLoss,        // A held lock that was not extended in time counts as lost.
-  kAutoExtend,       // A held lock is due for its automatic extension.
-  kQueuePresence,    // The client confirms to the nodes that it still waits in their queues.
-  kAcquisition,      // An acquire call makes its next attempt, or reaches its deadline.
-  kResendToNode,     // A request that a node has answered with an error is sent again.
-  kReconnectTimeout  // Calls stop waiting for a node to reconnect.
+  kStartupGate,       // A new client stops waiting for its first connections.
+  kAdmission,         // A node is due for a check of its right to vote.
+  kRound,             // A request to several nodes times out, or is due to be repeated.
+  kLeaseLoss,         // A held lock that was not extended in time counts as lost.
+  kAutoExtend,        // A held lock is due for its automatic extension.
+  kQueuePresence,     // The client confirms to the nodes that it still waits in their queues.
+  kAcquisition,       // An acquire call makes its next attempt, or reaches its deadline.
+  kResendToNode,      // A request that a node has answered with an error is sent again.
+  kReconnectTimeout,  // Calls stop waiting for a node to reconnect.
+  kTakeoverRetry      // Some calls of Engine::TakeOver() are due for their next attempt.
 };
-inline constexpr std::uint32_t kTimerKindCount = 9;
+inline constexpr std::uint32_t kTimerKindCount = 10;
 
 // The state that all parts of one lock engine share: options, timers, statistics and randomness.
 struct Context {

@@ -39,6 +39,13 @@ class TakeoverTest : public testing::Test {
     for (int node = 0; node < 3; ++node) h_.Busy(node);
     h_.AnswerAll("ABSENT");
   }
+  // Lets the proof end undecided, and confirms the release of the takeover lock.
+  void LeaveProofUndecided() {
+    h_.Absent(0);
+    h_.Error(1, "ERR busy");
+    h_.Extended(2);
+    h_.AnswerAll(EngineHarness::kDeleted);
+  }
   absl::Status status() const { return result_ ? result_->status() : absl::UnknownError("none"); }
 
   // The unanswered requests of node 0, as "SCRIPT KEY".
@@ -138,6 +145,38 @@ TEST_F(TakeoverTest, LockThatExpiresDuringARepeatedProofIsNoLoss) {
   ASSERT_FALSE(result_);
   h_.Advance(1s);
   EXPECT_TRUE(IsUndecided(status())) << status();
+}
+
+TEST_F(TakeoverTest, UndecidedProofIsRepeatedWithinTheWait) {
+  StartProof({.ttl = 10s, .wait = 1s, .retry_delay = 400ms});
+  LeaveProofUndecided();
+  ASSERT_FALSE(result_);
+  EXPECT_THAT(Asked(), ElementsAre());
+  h_.Advance(400ms);
+  EXPECT_THAT(Asked(), ElementsAre("acquire lock:takeover"));
+  h_.AnswerAll(":2");
+  LeaveProofUndecided();
+  EXPECT_TRUE(IsUndecided(status())) << "too little time is left for a third attempt: " << status();
+}
+
+TEST_F(TakeoverTest, CallWithLimitedAttemptsRepeatsNoProof) {
+  StartProof({.ttl = 10s, .wait = 1min, .max_attempts = 1});
+  LeaveProofUndecided();
+  EXPECT_TRUE(IsUndecided(status())) << status();
+}
+
+TEST_F(TakeoverTest, CancelAndCloseEndThePauseBeforeARetry) {
+  StartProof({.ttl = 10s, .wait = 1min});
+  LeaveProofUndecided();
+  h_.engine()->Cancel(kCallId, h_.now());
+  EXPECT_TRUE(absl::IsCancelled(status())) << status();
+
+  result_.reset();
+  StartProof({.ttl = 10s, .wait = 1min});
+  LeaveProofUndecided();
+  h_.engine()->CancelAcquisitions(h_.now());
+  EXPECT_TRUE(absl::IsCancelled(status())) << status();
+  EXPECT_FALSE(h_.engine()->is_in_use());
 }
 
 TEST_F(TakeoverTest, CancelEndsTheWaitForTheTakeoverLock) {

@@ -241,14 +241,14 @@ valkey_program() {
 
 # promtool_program: prints its path. It and prometheus are unpacked and not installed, because that brings a service.
 promtool_program() {
-  local dir=$root/build/promtool wanted=(prometheus)
+  local dir=$root/build/promtool prometheus_packages=(prometheus)
   ! { command -v prometheus >/dev/null && command -v promtool; } || return 0
   if [[ ! -x $dir/usr/bin/promtool || ! -x $dir/usr/bin/prometheus ]]; then
     has_apt || die 'prometheus or promtool is missing: install Prometheus'
-    [[ -z $(apt-cache show promtool 2>/dev/null) ]] || wanted+=(promtool)
+    [[ -z $(apt-cache show promtool 2>/dev/null) ]] || prometheus_packages+=(promtool)
     say 'Unpacking Prometheus into build/promtool'
-    unpack_packages "$dir" "$(dpkg --print-architecture)" download "${wanted[@]}" >&2 ||
-      die "could not get ${wanted[*]}: install Prometheus"
+    unpack_packages "$dir" "$(dpkg --print-architecture)" download "${prometheus_packages[@]}" >&2 ||
+      die "could not get ${prometheus_packages[*]}: install Prometheus"
   fi
   echo "$dir/usr/bin/promtool"
 }

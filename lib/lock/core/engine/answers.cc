@@ -215,8 +215,9 @@ Answer ParseRelease(const Round&, ReplyView reply) {
   const std::string_view text = reply.text();
   if (text == "ABSENT" || text == "FOREIGN") return answer::Confirmation{.had_lock = false};
   if (text == "REVOKED") return answer::Confirmation{.had_lock = false, .is_revoked = true};
-  if (text == "LATE")
+  if (text == "LATE") {
     return answer::PlainVote{Vote::kLate, "it got the request after its deadline"};
+  }
   const bool is_notification = text.find(':') == kNonceDigits;
   if (is_notification) return answer::Confirmation{.had_lock = true, .notification = text};
   return kUnparsableReply;

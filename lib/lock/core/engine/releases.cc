@@ -197,8 +197,9 @@ void Releases::Decide(Round& round, TimePoint now) {
     ReportKeysLeftBehind(round);
   }
   absl::Status status = is_free && !was_lost ? absl::OkStatus() : leases_.FailureOf(round);
-  if (status.ok() && IsReported(round.lease()))
+  if (status.ok() && IsReported(round.lease())) {
     event_reporter_.RecordReleaseTime(now - round.sent_at());
+  }
   event_reporter_.OnReleased(round.lease(), status);
   rounds_.Complete(round, std::move(status));
 }

@@ -36,7 +36,7 @@ CHECKS = Checks(
         "holdfast::LockCursor cursor(": "EXPECT(client->ListLocks(cursor).value().done);",
         "nodes.StopQuorum()": "EXPECT(holdfast::IsNoQuorum(during.status())); EXPECT(after.ok());",
         "lock->Detach()": (
-            "EXPECT(attached->fence() == 0); EXPECT(released.ok());"
+            "EXPECT(taken->fence() == 0); EXPECT(released.ok());"
             'EXPECT(client->Acquire("order:42", {.wait = 5s}).value().fence() > fence);'
         ),
         "holdfast::RunOnce(": "EXPECT(done.ok());",

@@ -69,8 +69,11 @@ double Sum(std::string_view text, double& step) {
     double step;
   };
   // Fractional seconds are shown in tenths.
-  constexpr Unit kUnits[] = {
-      {" ms", 1, 1}, {" min", 60'000, 60'000}, {" s", 1'000, 1'000}, {" h", 3'600'000, 3'600'000}};
+  constexpr Unit kUnits[] = {{" ms", 1, 1},
+                             {" min", 60'000, 60'000},
+                             {" s", 1'000, 1'000},
+                             {" h", 3'600'000, 3'600'000},
+                             {" d", 86'400'000, 86'400'000}};
   double sum = 0;
   const bool mixed = text.find(' ') != text.rfind(' ');
   while (!text.empty()) {

@@ -99,7 +99,7 @@ absl::Status CheckRun(const RunCommand& run, const std::string& name) {
 }
 
 // Returns what to do instead of a --ttl that is too long.
-std::string AdviceForLongTtl(const RunCommand& run) {
+std::string AdviceForLongRunTtl(const RunCommand& run) {
   std::string advice = "leave it out, run keeps the lock as long as the command runs";
   const bool may_keep = !run.is_leader && !run.is_once() && !run.token;
   if (may_keep && run.wait.sharing.is_exclusive()) advice += ", and with --keep-for TIME longer";
@@ -136,7 +136,7 @@ absl::Status OpenAndCheck(CommandContext& context, RunCommand& run, bool is_firs
   }
   run.wait.SetTimes(run.acquire);
   if (status.ok() && run.wait.ttl) {
-    status = CheckTtl(run.acquire.ttl, context.max_ttl(), AdviceForLongTtl(run));
+    status = CheckTtl(run.acquire.ttl, context.max_ttl(), AdviceForLongRunTtl(run));
   }
   if (status.ok()) status = CheckTimes(run);
   return status;

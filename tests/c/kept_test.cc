@@ -182,8 +182,10 @@ TEST_F(CKeptTest, ABreakEndsWhenTheClientClosesDuringItsWait) {
   ASSERT_TRUE(Eventually([&] { return ScriptCalls(nodes_[2]) >= calls + 2; }));
   holdfast_close(client_);
   ASSERT_TRUE(HasEvent(0));
+  // If the close cuts off only the third node's answer, the break finds no key, and removes
+  // nothing.
   EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1),
-              ::testing::AnyOf(Is(HOLDFAST_CANCELLED), Is(HOLDFAST_OK)));
+              ::testing::AnyOf(Is(HOLDFAST_CANCELLED), Is(HOLDFAST_OK), Is(HOLDFAST_LOST)));
 }
 
 TEST_F(CKeptTest, ABlockingReleasePrintsTheServerThatItMisses) {

@@ -111,4 +111,6 @@ absl::StatusOr<absl::Time> ReadInstant(const std::string& text,
   return time;
 }
 
+bool IsClockText(const std::string& text) { return ParseClockReading(text).has_value(); }
+
 }  // namespace holdfast::cli

@@ -20,6 +20,9 @@ namespace holdfast::cli {
 absl::StatusOr<absl::Time> ReadInstant(const std::string& text,
                                        std::optional<absl::TimeZone> job_zone = std::nullopt);
 
+// Whether `text` is written as in the tables, so that a job's zone may give it a meaning.
+bool IsClockText(const std::string& text);
+
 }  // namespace holdfast::cli
 
 #endif  // HOLDFAST_CLI_COMMON_INSTANTS_H_

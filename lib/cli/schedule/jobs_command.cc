@@ -280,7 +280,11 @@ void AddJobsMonitoring(CLI::App& jobs, JobsCommand& command) {
 
 void AddRepeatedTime(CLI::App& run, JobsCommand& command) {
   // The text is parsed later, because it may be in the job's zone.
-  const auto take = [&command](const std::string& text) { command.repeated = text; };
+  const auto take = [&command](const std::string& text) {
+    const absl::Status checked = CheckRepeatedTime(text);
+    if (!checked.ok()) throw CLI::ValidationError(std::string(checked.message()));
+    command.repeated = text;
+  };
   run.add_option_function<std::string>(
          "--for", take, "Repeat the run of this time, which the command gets in HOLDFAST_INSTANT")
       ->type_name("DATETIME");

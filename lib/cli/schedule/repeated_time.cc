@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "base/status.h"
 #include "cli/common/instants.h"
 #include "cli/common/job_log.h"
 #include "cli/common/report.h"
@@ -49,19 +50,26 @@ void WarnOfUnscheduledTime(JobRecord::Time time, const Job& job) {
   PrintStderr(text + ". The command gets the time that you gave");
 }
 
+absl::Status CheckIsPast(const std::string& text, const absl::StatusOr<absl::Time>& time) {
+  if (!time.ok()) {
+    return absl::InvalidArgumentError(absl::StrCat("--for: ", time.status().message()));
+  }
+  if (*time <= absl::Now()) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("--for: '", text, "' is in the future, so no run can be repeated"));
+}
+
 }  // namespace
+
+absl::Status CheckRepeatedTime(const std::string& text) {
+  return IsClockText(text) ? absl::OkStatus() : CheckIsPast(text, ReadInstant(text));
+}
 
 absl::StatusOr<JobRecord::Time> ReadRepeatedTime(const std::string& text, const Job& job) {
   absl::TimeZone zone;
   absl::LoadTimeZone(job.zone, &zone);  // The file's parser has checked the name.
   const absl::StatusOr<absl::Time> time = ReadInstant(text, zone);
-  if (!time.ok()) {
-    return absl::InvalidArgumentError(absl::StrCat("--for: ", time.status().message()));
-  }
-  if (*time > absl::Now()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("--for: '", text, "' is in the future, so no run can be repeated"));
-  }
+  RETURN_IF_ERROR(CheckIsPast(text, time));
   return std::chrono::floor<std::chrono::milliseconds>(absl::ToChronoTime(*time));
 }
 

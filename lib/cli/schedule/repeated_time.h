@@ -10,6 +10,9 @@
 
 namespace holdfast::cli {
 
+// Refuses a value of --for that is wrong whatever the job's zone.
+absl::Status CheckRepeatedTime(const std::string& text);
+
 // Parses the value of --for. Errors: kInvalidArgument, also for a time in the future.
 absl::StatusOr<JobRecord::Time> ReadRepeatedTime(const std::string& text, const Job& job);
 

@@ -146,8 +146,8 @@ typedef struct holdfast_options {
   __extension__ union {
     // Lets HOLDFAST_OPTIONS_INIT leave `owner` unset in a way that version 1.0.0 accepts, too.
     int64_t unset_owner;
-    // Who holds the lock and why, in up to 256 bytes. Default, also for NULL: the client's `owner`.
-    // Do not read it unless you have set it.
+    // Others see this text, of up to 256 bytes, as the holder. If it is unset or NULL, they see the
+    // client's `owner`. Do not read it unless you have set it.
     const char* owner;
   };
 } holdfast_options;

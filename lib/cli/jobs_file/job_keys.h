@@ -14,7 +14,8 @@
 namespace holdfast::cli {
 
 inline constexpr std::size_t kMostJobs = 100'000;
-// Of all jobs of a file or folder. Each job has a copy of the variables that it inherits.
+// This limits the bytes of all jobs in a file or folder. An inherited variable counts once for each
+// job, because each job has a copy.
 inline constexpr std::size_t kMostTotalSize = 64 << 20;
 inline constexpr std::size_t kMostVariables = 1'000;
 inline constexpr char kTooManyVariables[] = "a job has at most 1,000 variables";

@@ -126,7 +126,7 @@ void Takeovers::OnProofResult(CallHandle call, TimePoint now) {
   if (call->is_cancelled) {
     status = leases_.ErrorOf(attached, Failure::Kind::kCancelled, "cancelled");
   } else if (is_proven && !are_both_held) {
-    // This is no loss: the token may still be good, and a worker that is told otherwise drops it.
+    // The lock may still exist. A report of its loss would make the worker drop its task.
     status = leases_.ErrorOf(attached, Failure::Kind::kUndecided,
                              "its validity ran out while it was attached");
   }

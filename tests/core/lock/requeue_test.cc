@@ -166,6 +166,19 @@ TEST_F(RequeueTest, AClientThatWaitsForManyNamesPollsMoreRarely) {
   EXPECT_EQ(h_.engine()->GetStats().attempts, attempts + 1) << "one call moves up";
 }
 
+TEST_F(RequeueTest, APollDoesNotOvertakeACallThatHasYetToJoinItsQueue) {
+  Queue();
+  for (int i = 0; i < Throttle::kMaxUnansweredRequests; ++i) h_.Acquire(kWaiter, {"b"});
+  h_.Acquire(kWaiter, {"last"});
+  Tell(0, "out");
+  ASSERT_EQ(h_.sent().size(), 3U * Throttle::kMaxUnansweredRequests) << "both calls are put off";
+  h_.history().clear();
+  for (int node = 0; node < 2; ++node) Refuse(node);
+  h_.Advance(0ms);
+  ASSERT_FALSE(h_.history().empty());
+  EXPECT_THAT(h_.history().front().keys, ::testing::Contains("lock:last"));
+}
+
 TEST_F(RequeueTest, ACallIsPutOffForAtMostHalfOfAShortWait) {
   for (int i = 0; i < Throttle::kMaxUnansweredRequests; ++i) h_.Acquire(kWaiter);
   h_.history().clear();

@@ -130,6 +130,10 @@ class Player {
     asio::post(io_, [] { std::this_thread::sleep_for(300ms); });
   }
   bool HasAll() const { return open_ == 0; }
+  bool AreAllQueued() {
+    std::this_thread::sleep_for(50ms);  // To count them takes the client's thread a millisecond.
+    return stats().queued == locks_.size();
+  }
   Stats stats() { return client_.GetStats(asio::use_future).get().value(); }
 
  private:
@@ -155,8 +159,7 @@ TEST(HandOverTest, ABurstTakesFewAttemptsAlthoughTheWaiterStalls) {
   for (int turn = 0; turn < kTurns; ++turn) {
     Player& next = players[1 - turn % 2];
     next.AcquireAll();
-    // On a busy host, the gauge may never count all calls at the same moment.
-    ASSERT_TRUE(Eventually([&] { return std::cmp_greater(next.stats().queued, names * 9 / 10); }))
+    ASSERT_TRUE(Eventually([&] { return next.AreAllQueued(); }))
         << next.stats().queued << " of " << next.stats().waiting << " waiting calls are queued";
     next.Stall();
     players[turn % 2].ReleaseAll();

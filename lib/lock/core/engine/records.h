@@ -559,7 +559,8 @@ struct AcquireProgress {
 struct Acquisition : AcquireProgress {
   bool used = false;  // Set by Pool while the record is taken.
   ThrottleState throttle_state = ThrottleState::kIdle;
-  AcquisitionNumber number = {};  // The index of this record in its pool.
+  AcquisitionNumber number = {};      // The index of this record in its pool.
+  std::uint64_t deferral_number = 0;  // Orders the calls that Throttle has deferred.
   AcquireDone done;
   WaitProgress waiting;
   SharingProgress sharing_progress;     // For semaphores, and for writers that wait for readers.

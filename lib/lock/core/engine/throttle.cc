@@ -1,6 +1,7 @@
 #include "lock/core/engine/throttle.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace holdfast::core {
 namespace {
@@ -15,8 +16,11 @@ bool Throttle::TryStartRequest(Acquisition& call, TimePoint now) {
   if (call.throttle_state == ThrottleState::kCounted) return true;
   const TimePoint urgent_at = call.deadline - std::min(call.options->wait / 2, kUnthrottledTime);
   if (unanswered_count_ >= kMaxUnansweredRequests && now < urgent_at) {
-    call.throttle_state = ThrottleState::kDeferred;
-    deferred_[{call.started_at, call.number}] = &call;
+    if (call.throttle_state == ThrottleState::kIdle) {
+      call.throttle_state = ThrottleState::kDeferred;
+      call.deferral_number = ++deferral_count_;
+      deferred_[call.deferral_number] = &call;
+    }
     context_.SetTimer(Timer::kAcquisition, call.number, urgent_at);
     return false;
   }
@@ -28,7 +32,7 @@ bool Throttle::TryStartRequest(Acquisition& call, TimePoint now) {
 
 void Throttle::StopCounting(Acquisition& call) {
   const ThrottleState old_state = std::exchange(call.throttle_state, ThrottleState::kIdle);
-  if (old_state == ThrottleState::kDeferred) deferred_.erase({call.started_at, call.number});
+  if (old_state == ThrottleState::kDeferred) deferred_.erase(call.deferral_number);
   if (old_state != ThrottleState::kCounted) return;
   --unanswered_count_;
   if (unanswered_count_ >= kMaxUnansweredRequests || deferred_.empty()) return;

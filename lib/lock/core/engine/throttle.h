@@ -6,8 +6,8 @@
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_THROTTLE_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_THROTTLE_H_
 
+#include <cstdint>
 #include <map>
-#include <utility>
 
 #include "lock/core/engine/records.h"
 #include "lock/core/nodes/context.h"
@@ -22,10 +22,10 @@ class Throttle {
 
   explicit Throttle(Context& context) : context_(context) {}
 
-  // Returns whether the call may send an attempt now. If not, its timer fires when it may. The
-  // oldest call goes first, and a call near its deadline is never deferred.
+  // Returns whether the call may send an attempt now. If not, its timer fires when it may. Calls
+  // proceed in the order in which they were deferred. A call near its deadline is never deferred.
   bool TryStartRequest(Acquisition& call, TimePoint now);
-  // Stops counting the call towards the limit, and lets the oldest deferred call proceed if there
+  // Stops counting the call towards the limit, and lets the first deferred call proceed if there
   // is room. Called when a quorum has answered the call's attempt, or when the call needs no answer
   // any more.
   void StopCounting(Acquisition& call);
@@ -33,8 +33,10 @@ class Throttle {
  private:
   Context& context_;
   int unanswered_count_ = 0;  // The number of calls that count towards the limit.
-  // The deferred calls, ordered by when they started.
-  std::map<std::pair<TimePoint, AcquisitionNumber>, Acquisition*> deferred_;
+  // The deferred calls, by deferral_number. If they were ordered by age, the polls of the older
+  // calls could keep slow nodes busy for ever, and the newer calls would never join their queues.
+  std::map<std::uint64_t, Acquisition*> deferred_;
+  std::uint64_t deferral_count_ = 0;  // How often a call has been deferred.
 };
 
 }  // namespace holdfast::core

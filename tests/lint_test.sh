@@ -36,6 +36,9 @@ expect 'after two commits' 'a.h b.cc'
 git mv lib/c.cc lib/d.cc
 touch lib/e.cc
 expect 'with a renamed and a new file' 'a.h b.cc d.cc e.cc'
+[[ $(scripts/lint --list --sample 3 | grep -cE '^lib/(a\.h|[bde]\.cc)$') == 3 ]] ||
+  { echo 'a sample of 3 does not prefer the files that are due'; exit 1; }
+[[ $(scripts/lint --list --sample 9 | grep -c ^lib/) == 5 ]] || { echo 'a sample of 9 is not each file once'; exit 1; }
 if scripts/lint --list --record; then echo 'uncommitted changes can be recorded'; exit 1; fi
 commit
 

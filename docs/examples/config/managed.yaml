@@ -1,5 +1,6 @@
 # Locks and jobs on a managed service: a master with a replica behind one address, which may also be your cache.
 # Save this file as /etc/holdfast.yaml on every host, or pass it with --config. Then run `holdfast doctor`.
+# The libraries do not read that path by default, so also set HOLDFAST_CONFIG=/etc/holdfast.yaml for them.
 
 # The service's primary endpoint. With TLS and a password: rediss://:PASSWORD@HOST:PORT
 nodes: [redis://primary.example:6379]

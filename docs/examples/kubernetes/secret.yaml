@@ -3,8 +3,8 @@
 # Pods read variables only at startup. To rotate the password without a restart, mount it as a file and set
 # HOLDFAST_PASSWORD_FILE.
 #
-# Your image must contain both holdfast and your program, which runs as its child process (see docs/install.md).
-# It needs glibc, so Alpine does not work.
+# Your image must contain both holdfast and your program, which runs as its child process.
+# The static holdfast program works in any Linux image, including Alpine (docs/install.md).
 apiVersion: v1
 kind: Secret
 metadata:

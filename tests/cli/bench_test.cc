@@ -94,9 +94,9 @@ TEST_F(BenchTest, ComparesAndReports) {
   std::ofstream(before) << Bench({"--json"}).out;
   const Finished end = Bench({"--compare", before, "--report", page_});
   EXPECT_EQ(end.exit_status, 0) << end;
-  EXPECT_THAT(end.out, AllOf(HasSubstr("1 client: "), HasSubstr("SINCE THEN"),
+  EXPECT_THAT(end.out, AllOf(HasSubstr("1 client: "), HasSubstr("Change since the earlier result:"),
                              HasSubstr("No two clients held a lock at once")));
-  EXPECT_THAT(Page(), AllOf(HasSubstr("<h2>3 clients, the same lock: time to get a lock</h2>"),
+  EXPECT_THAT(Page(), AllOf(HasSubstr("<h2>3 clients, the same lock: time to acquire a lock</h2>"),
                             HasSubstr(nodes_[2].address()), HasSubstr("</html>")));
 }
 
@@ -115,10 +115,11 @@ TEST_F(BenchTest, ThePageHasDateDurationAxesAndOnlyQuantilesWithEnoughSamples) {
   EXPECT_THAT(end.err, HasSubstr("p99 of 1 client is uncertain: it needs 1000 locks"));
   EXPECT_EQ(Page().find(">median: ") != std::string::npos, has_median);
   const std::string day = result["started"].get<std::string>().substr(0, 10);
-  EXPECT_THAT(Page(), AllOf(ContainsRegex("Measured on " + day + " at [0-9:]+ UTC, for [0-9]"),
-                            HasSubstr(">slowest: "), Not(ContainsRegex(">p9|\\(p9")),
-                            HasSubstr("The p95 needs 200."), HasSubstr(">time to acquire (ms"),
-                            HasSubstr(">locks per second<"), HasSubstr("of the run (s)<")));
+  EXPECT_THAT(Page(),
+              AllOf(ContainsRegex("Measured on " + day + " at [0-9:]+ UTC, for [0-9]"),
+                    HasSubstr(">slowest: "), Not(ContainsRegex(">p9|\\(p9")),
+                    HasSubstr("The p95 needs 200 cycles."), HasSubstr(">time to acquire (ms"),
+                    HasSubstr(">cycles per second<"), HasSubstr("of the run (s)<")));
 }
 
 TEST_F(BenchTest, AFewLocksGiveNoMedianInTheTextOrTheComparison) {
@@ -128,9 +129,9 @@ TEST_F(BenchTest, AFewLocksGiveNoMedianInTheTextOrTheComparison) {
   const Finished end =
       Run({"bench", "--duration", "1s", "--clients", "1", "--rate", "10", "--compare", before});
   ASSERT_EQ(end.exit_status, 0) << end;
-  EXPECT_THAT(end.out, AllOf(Not(HasSubstr("median")), HasSubstr("fewer than 10 samples"),
-                             HasSubstr(" UTC, for "), ContainsRegex("[0-9]( +-){4} +[0-9]"),
-                             ContainsRegex("%( +-){4} +[-+0-9]+ %")));
+  EXPECT_THAT(end.out,
+              AllOf(Not(HasSubstr("median")), HasSubstr("too few samples"), HasSubstr(" UTC, for "),
+                    ContainsRegex("[0-9]( +-){4} +[0-9]"), ContainsRegex("%( +-){4} +[-+0-9]+ %")));
 }
 
 TEST_F(BenchTest, BoundsDecideTheExitStatus) {

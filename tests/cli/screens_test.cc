@@ -127,27 +127,29 @@ TEST_F(ScreensTest, Bench) {
     if (std::regex_search(screen, std::regex("median.*\n.*median.*\n.*median"))) break;
   }
   EXPECT_EQ(Masked(screen, kFigures), R"(
-# client: # locks taken and released a second. Taking one takes TIME in the median.
-# clients, each its own lock: # locks taken and released a second. Taking one takes TIME in the median. (Pauses are not counted; --full leaves them out.)
-# clients, the same lock: # locks taken and released a second. It changes hands in TIME (median), and nobody waited longer than TIME.
+# client: # acquire/release cycles per second. Acquiring takes TIME (median).
+# clients, each its own lock: # acquire/release cycles per second. Acquiring takes TIME (median). (The rate excludes pauses; --full runs without them.)
+# clients, the same lock: # acquire/release cycles per second. The lock reaches the next holder in TIME (median), and nobody waited longer than TIME.
 
-  TIME TO GET A LOCK  LOCKS  A SECOND  # %  # %  # %  # %  SLOWEST
+Cycles, and the time to acquire a lock:
+  WORKLOAD  CYCLES  PER SECOND  P#  P#  P#  P#  MAX
   # client  #  #  TIME  TIME  TIME  TIME  TIME
   # clients, each its own lock  #  #  TIME  TIME  TIME  TIME  TIME
   # clients, the same lock  #  #  TIME  TIME  TIME  TIME  TIME
-  -: fewer than # samples lie beyond this quantile; use a longer --duration
+  -: too few samples for this percentile; use a longer --duration
 
-# clients, the same lock: fairness # (# is fair); # % went to the client that had just let it go.
-No two clients held a lock at once, and each fence was above the last one, in # locks.
+# clients, the same lock: fairness # (# is fair); # % of the locks went to the previous holder.
+No two clients held a lock at once, and fencing tokens always increased (# locks checked).
 
   NODE  SERVER  PERSISTENCE  PING  VOTE  GRANTED
   NODE  SERVER  fsync always  TIME  TIME  # of #
   NODE  SERVER  fsync always  TIME  TIME  # of #
   NODE  SERVER  fsync always  TIME  TIME  # of #
-  quorum: #, processors here: #
+  quorum: #, CPUs on this host: #
 Measured on #-#-# at #:#:# UTC, for TIME.
 )");
-  ExpectColumns(screen, "TIME TO GET A LOCK");
+  EXPECT_THAT(screen, ContainsRegex("P50 +P95 +P99 +P99\\.9 +MAX\n"));
+  ExpectColumns(screen, "WORKLOAD");
 }
 
 }  // namespace

@@ -103,7 +103,7 @@ def programs_beside_queue(bench: Bench, figures: Figures) -> None:
         at_most=MOST_PERIODS,
     )
     figures.show(
-        f"the queue beside them: {found['acquisitions', '/s']:.0f} acquisitions a second, "
+        f"the queue beside them: {found['acquisitions', '/s']:.0f} acquisitions per second, "
         f"longest wait {found['longest wait', 'ms']:.0f} ms"
     )
 

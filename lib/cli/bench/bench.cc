@@ -98,7 +98,7 @@ absl::StatusOr<std::vector<EarlierRun>> ReadEarlierRuns(const std::string& file)
   auto runs = ParseEarlierRuns(*text);
   if (runs.ok()) return runs;
   return absl::InvalidArgumentError(absl::StrCat(
-      "--compare: ", file, " is no result of holdfast bench --json: ", runs.status().message()));
+      "--compare: ", file, " is not a result of holdfast bench --json: ", runs.status().message()));
 }
 
 absl::Status PageFile::Open(const std::string& file) {
@@ -214,7 +214,8 @@ bool KeepsBounds(const BenchCommand& command, const BenchResult& result) {
         run.result.acquire.Quantile(quantile.share);
     if (time <= limit) continue;
     kept = false;
-    PrintStderr(absl::StrCat(what, " is ", time.count(), " ms, and may be ", limit.count(), " ms"));
+    PrintStderr(
+        absl::StrCat(what, " is ", time.count(), " ms, above the limit of ", limit.count(), " ms"));
   }
   return kept;
 }

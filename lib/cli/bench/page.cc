@@ -101,7 +101,7 @@ std::string RateChart(const BenchRun& run) {
   };
   std::string svg =
       absl::StrCat("<g transform=\"translate(70 ", (kPlotTop + kBottom) / 2, ") rotate(-90)\">",
-                   SvgText(0, 0, "middle", "locks per second"), "</g>\n");
+                   SvgText(0, 0, "middle", "cycles per second"), "</g>\n");
   for (std::uint64_t count = 0; count <= top; count += step) {
     svg += SvgGridLine(kPlotLeft, y_of(count), kPlotRight, y_of(count));
     svg += SvgText(kPlotLeft - 12, y_of(count), "end", Grouped(static_cast<double>(count)));
@@ -148,13 +148,13 @@ std::string EscapedHtml(const std::string& text) {
 // Says what the charts of a run rest on, and which quantiles they omit.
 std::string SamplesNote(const BenchRun& run) {
   const auto took = std::chrono::round<std::chrono::milliseconds>(run.result.took);
-  std::string html =
-      absl::StrCat("<p class=\"note\">Locks: ", Grouped(static_cast<double>(run.result.acquired)),
-                   " in ", core::FormatDuration(took), ".");
+  std::string html = absl::StrCat("<p class=\"note\">Acquire/release cycles: ",
+                                  Grouped(static_cast<double>(run.result.acquired)), " in ",
+                                  core::FormatDuration(took), ".");
   for (const BenchQuantile& quantile : kBenchQuantiles) {
     if (run.result.acquire.count() >= quantile.least_samples) continue;
     absl::StrAppend(&html, " The ", quantile.label, " needs ",
-                    Grouped(static_cast<double>(quantile.least_samples)), ".");
+                    Grouped(static_cast<double>(quantile.least_samples)), " cycles.");
   }
   return html + "</p>\n";
 }
@@ -178,15 +178,17 @@ std::string TilesOf(const BenchRun& run) {
            QuantileTile(times, kBenchP99, "to acquire an uncontended lock");
   }
   if (run.name == "own_locks") {
-    return Tile(Grouped(run.result.per_second),
-                absl::StrCat("locks per second for ", run.plan.clients, " clients"));
+    return Tile(
+        Grouped(run.result.per_second),
+        absl::StrCat("acquire/release cycles per second for ", run.plan.clients, " clients"));
   }
   // Nobody has to wait in these runs.
   if (run.name == "readers" || run.plan.sharing.max_holders >= run.plan.clients) {
-    return Tile(Grouped(run.result.per_second), "locks per second where all share the same one");
+    return Tile(Grouped(run.result.per_second),
+                "acquire/release cycles per second on one shared lock");
   }
   return QuantileTile(run.result.hand_over, kBenchMedian,
-                      "from one holder to the next, where all want the same lock") +
+                      "from one holder of a contended lock to the next") +
          Tile(InMs(times.max()), "the longest wait for that lock");
 }
 
@@ -195,9 +197,10 @@ std::string PageSummary(const BenchResult& result) {
   std::string html = absl::StrCat(
       "<p class=\"note\">", WhenText(result), "</p>\n<p>One client acquires and releases ",
       Grouped(first.result.per_second), " uncontended locks per second.");
-  html += result.is_sound() ? " " + CheckedText(result) + ".</p>\n"
-                            : "</p>\n<p class=\"bad\">Two clients held a lock at once, or a fence "
-                              "was not above the last one. This must not be.</p>\n";
+  html += result.is_sound()
+              ? " " + CheckedText(result) + ".</p>\n"
+              : "</p>\n<p class=\"bad\">Two clients held a lock at once, or a fencing "
+                "token did not increase. This is a safety violation.</p>\n";
   html += "<div class=\"figures\">\n";
   for (const BenchRun& run : result.runs) html += TilesOf(run);
   return html + "</div>\n";
@@ -205,17 +208,21 @@ std::string PageSummary(const BenchResult& result) {
 
 std::string NodesTable(const BenchResult& result) {
   std::string html =
-      "<h2>Measured on</h2>\n<table><tr><th>node</th><th>server</th><th>persistence</th>"
-      "<th>round trip of a PING</th><th>of a vote</th><th>votes granted</th></tr>\n";
+      "<h2>Measured on</h2>\n<table><tr><th>address</th><th>server</th><th>persistence</th>"
+      "<th>PING (median)</th><th>lock request (median)</th><th>requests granted</th></tr>\n";
   for (const NodeFacts& node : result.nodes) {
     absl::StrAppend(&html, "<tr><td>", EscapedHtml(node.node), "</td><td>",
                     EscapedHtml(node.server), "</td><td>", EscapedHtml(node.persistence),
                     "</td><td>", InMs(node.ping), "</td><td>", VoteText(node), "</td><td>",
                     node.votes, " of ", kVotes, "</td></tr>\n");
   }
-  return absl::StrCat(html, "</table>\n<p class=\"note\">", result.quorum, " of ",
-                      result.nodes.size(), " nodes grant a lock. The clients had ", result.cores,
-                      result.cores == 1 ? " processor" : " processors", ". holdfast ",
+  std::string quorum;
+  if (result.nodes.size() > 1) {
+    quorum =
+        absl::StrCat("A lock needs ", result.quorum, " of ", result.nodes.size(), " servers. ");
+  }
+  return absl::StrCat(html, "</table>\n<p class=\"note\">", quorum, "The clients had ",
+                      result.cores, result.cores == 1 ? " CPU" : " CPUs", ". holdfast ",
                       HOLDFAST_VERSION, "</p>\n");
 }
 
@@ -224,11 +231,11 @@ std::string NodesTable(const BenchResult& result) {
 std::string AsPage(const BenchResult& result) {
   std::string html = kHead + PageSummary(result);
   for (const BenchRun& run : result.runs) {
-    absl::StrAppend(&html, "<h2>", EscapedHtml(run.title), ": time to get a lock</h2>\n",
+    absl::StrAppend(&html, "<h2>", EscapedHtml(run.title), ": time to acquire a lock</h2>\n",
                     SamplesNote(run), QuantileChart(run.result.acquire), RateChart(run));
   }
   html +=
-      "<p class=\"note\">A quantile is shown only if at least 10 samples lie beyond it. A longer "
+      "<p class=\"note\">A percentile is shown only if at least 10 samples lie above it. A longer "
       "--duration gives more samples.</p>\n";
   return absl::StrCat(html, NodesTable(result), "</body></html>\n");
 }

@@ -152,12 +152,12 @@ std::string SoundnessText(const BenchResult& result) {
     stale += run.result.stale_fences;
   }
   if (result.is_sound()) {
-    return absl::StrCat(CheckedText(result), ", in ", Grouped(static_cast<double>(acquired)),
-                        " locks.\n");
+    return absl::StrCat(CheckedText(result), " (", Grouped(static_cast<double>(acquired)),
+                        " locks checked).\n");
   }
-  return absl::StrCat("THIS MUST NOT BE: of ", acquired, " locks, ", overlaps,
+  return absl::StrCat("SAFETY VIOLATION: of ", acquired, " locks, ", overlaps,
                       " were granted while another client held them, and ", stale,
-                      " had a fence that was not above the last one.\n");
+                      " had a fencing token that did not increase.\n");
 }
 
 std::string NodesText(const BenchResult& result) {
@@ -225,14 +225,14 @@ bool BenchResult::is_sound() const {
 std::string CheckedText(const BenchResult& result) {
   const LoadPlan& plan = result.runs.back().plan;
   if (plan.with_writer) {
-    return "The writer was always alone, and fences rose between it and the readers";
+    return "The writer was always alone, and fencing tokens increased between it and the readers";
   }
   if (plan.sharing.shared) return "There was no writer, and so no exclusion to check";
   if (plan.sharing.max_holders > 0) {
     return absl::StrCat("No two clients held the same slot (of ", plan.sharing.max_holders,
-                        ") at once, and the fences of each slot rose");
+                        ") at once, and the fencing tokens of each slot always increased");
   }
-  return "No two clients held a lock at once, and each fence was above the last one";
+  return "No two clients held a lock at once, and fencing tokens always increased";
 }
 
 std::string Grouped(double number) {
@@ -270,19 +270,19 @@ std::vector<std::string> Answers(const BenchResult& result) {
   for (const BenchRun& run : result.runs) {
     const LoadResult& times = run.result;
     std::string text = absl::StrCat(run.title, ": ", Grouped(times.per_second),
-                                    " locks taken and released a second.");
+                                    " acquire/release cycles per second.");
     const bool contended =
         run.name == "same_lock" && run.plan.sharing.max_holders < run.plan.clients;
     if (contended && times.hand_over.count() >= kBenchMedian.least_samples) {
-      absl::StrAppend(&text, " It changes hands in ", InMs(times.hand_over.Quantile(0.5)),
+      absl::StrAppend(&text, " The lock reaches the next holder in ",
+                      InMs(times.hand_over.Quantile(0.5)),
                       " (median), and nobody waited longer than ", InMs(times.acquire.max()), ".");
     } else if (contended) {
       absl::StrAppend(&text, " Nobody waited longer than ", InMs(times.acquire.max()), ".");
     } else if (times.acquire.count() >= kBenchMedian.least_samples) {
-      absl::StrAppend(&text, " Taking one takes ", InMs(times.acquire.Quantile(0.5)),
-                      " in the median.");
+      absl::StrAppend(&text, " Acquiring takes ", InMs(times.acquire.Quantile(0.5)), " (median).");
     }
-    if (run.plan.in_bursts) text += " (Pauses are not counted; --full leaves them out.)";
+    if (run.plan.in_bursts) text += " (The rate excludes pauses; --full runs without them.)";
     answers.push_back(std::move(text));
   }
   return answers;
@@ -291,8 +291,8 @@ std::vector<std::string> Answers(const BenchResult& result) {
 std::string BenchAsText(const BenchResult& result) {
   std::string text;
   for (const std::string& answer : Answers(result)) absl::StrAppend(&text, answer, "\n");
-  Rows rows = {
-      {"TIME TO GET A LOCK", "LOCKS", "A SECOND", "50 %", "95 %", "99 %", "99.9 %", "SLOWEST"}};
+  text += "\nCycles, and the time to acquire a lock:\n";
+  Rows rows = {{"WORKLOAD", "CYCLES", "PER SECOND", "P50", "P95", "P99", "P99.9", "MAX"}};
   bool omits = false;
   for (const BenchRun& run : result.runs) {
     std::vector<std::string>& row = rows.emplace_back();
@@ -304,21 +304,21 @@ std::string BenchAsText(const BenchResult& result) {
       omits |= !enough;
     }
   }
-  absl::StrAppend(&text, "\n", Table(rows, "  "));
+  text += Table(rows, "  ");
   if (omits) {
-    text += "  -: fewer than 10 samples lie beyond this quantile; use a longer --duration\n";
+    text += "  -: too few samples for this percentile; use a longer --duration\n";
   }
   for (const BenchRun& run : result.runs) {
     if (run.name != "same_lock") continue;
     const auto again = run.result.acquired == 0 ? 0 : 100 * run.result.again / run.result.acquired;
     absl::StrAppend(&text, "\n", run.title, ": fairness ",
                     std::round(run.result.fairness * 100) / 100, " (1 is fair); ", again,
-                    " % went to the client that had just let it go.\n");
+                    " % of the locks went to the previous holder.\n");
   }
   for (const BenchRun& run : result.runs) text += ErrorsText(run);
   absl::StrAppend(&text, SoundnessText(result), "\n", NodesText(result),
                   result.nodes.size() == 1 ? "  " : absl::StrCat("  quorum: ", result.quorum, ", "),
-                  "processors here: ", result.cores, "\n", WhenText(result), "\n");
+                  "CPUs on this host: ", result.cores, "\n", WhenText(result), "\n");
   return text;
 }
 
@@ -364,7 +364,7 @@ absl::StatusOr<std::vector<EarlierRun>> ParseEarlierRuns(const std::string& text
 }
 
 std::string Changes(const std::vector<EarlierRun>& before, const BenchResult& result) {
-  Rows rows = {{"SINCE THEN", "LOCKS/S", "50 %", "95 %", "99 %", "99.9 %", "SLOWEST"}};
+  Rows rows = {{"WORKLOAD", "PER SECOND", "P50", "P95", "P99", "P99.9", "MAX"}};
   for (const BenchRun& run : result.runs) {
     for (const EarlierRun& old : before) {
       if (old.name != run.name) continue;
@@ -379,7 +379,7 @@ std::string Changes(const std::vector<EarlierRun>& before, const BenchResult& re
     }
   }
   if (rows.size() == 1) return "The earlier result has none of these runs.\n";
-  return Table(rows, "  ");
+  return "Change since the earlier result:\n" + Table(rows, "  ");
 }
 
 }  // namespace holdfast::cli

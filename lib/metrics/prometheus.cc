@@ -1,4 +1,5 @@
-// Writes Stats in the text format of Prometheus.
+// Writes Stats in the text format of Prometheus. scripts/reference.py reads the names, the labels
+// and the help texts from this file.
 #include "metrics/prometheus.h"
 
 #include <algorithm>
@@ -40,69 +41,80 @@ void WriteSummary(MetricWriter& writer, std::string_view name, std::string_view 
 }
 
 void WriteAcquisitions(MetricWriter& writer, const Stats& stats) {
-  writer.Counter("attempts_total", "Rounds to the nodes to take a lock.", stats.attempts);
-  writer.Counter("acquired_total", "Calls that got the lock.", stats.acquired);
-  writer.Metric("refused_total", "counter", "Calls that did not get the lock.");
+  writer.Counter("attempts_total", "Attempts to acquire a lock. One call may make several.",
+                 stats.attempts);
+  writer.Counter("acquired_total", "Calls that acquired the lock.", stats.acquired);
+  writer.Metric("refused_total", "counter", "Calls that failed to acquire the lock.");
   writer.Sample("", "reason=\"held\"", stats.refused_held);
   writer.Sample("", "reason=\"undecided\"", stats.refused_undecided);
   writer.Sample("", "reason=\"no_quorum\"", stats.refused_no_quorum);
   writer.Sample("", "reason=\"already_run\"", stats.already_run);
   writer.Sample("", "reason=\"other\"",
                 stats.refused_other - std::min(stats.already_run, stats.refused_other));
-  writer.Counter("cancelled_total", "Calls for a lock that their caller gave up.", stats.cancelled);
+  writer.Counter("cancelled_total", "Calls to acquire a lock that were cancelled.",
+                 stats.cancelled);
 }
 
 void WriteTokens(MetricWriter& writer, const Stats& stats) {
   writer.Counter("final_in_one_round_trip_total",
-                 "Attempts whose fence a quorum agreed on at once.", stats.final_in_one_round_trip);
-  writer.Counter("finalised_total", "Attempts whose fence took a second round trip.",
+                 "Attempts that got their fencing token in one round trip.",
+                 stats.final_in_one_round_trip);
+  writer.Counter("finalised_total",
+                 "Attempts that needed a second round trip for their fencing token.",
                  stats.finalised);
-  writer.Counter("finalise_failed_total", "Attempts that failed in that second round trip.",
+  writer.Counter("finalise_failed_total",
+                 "Attempts that failed in the second round trip for their fencing token.",
                  stats.finalise_failed);
 }
 
 void WriteLeases(MetricWriter& writer, const Stats& stats) {
-  writer.Counter("extended_total", "Extensions that a quorum confirmed.", stats.extended);
-  writer.Counter("extend_failed_total", "Extensions that failed.", stats.extend_failed);
-  writer.Counter("auto_extended_total", "Extensions that nobody had to call for.",
+  writer.Counter("extended_total", "Successful extensions of locks.", stats.extended);
+  writer.Counter("extend_failed_total", "Failed extensions of locks.", stats.extend_failed);
+  writer.Counter("auto_extended_total", "Successful extensions that the client made automatically.",
                  stats.auto_extended);
-  writer.Counter("lost_total", "Locks that ended before their holder gave them up.", stats.lost);
-  writer.Counter("released_total", "Releases, but for those that failed.", stats.released);
-  writer.Counter("release_failed_total", "Releases that failed.", stats.release_failed);
+  writer.Counter("lost_total", "Locks that were lost before their holder released them.",
+                 stats.lost);
+  writer.Counter("released_total", "Locks that were released.", stats.released);
+  writer.Counter("release_failed_total", "Releases that the servers did not confirm.",
+                 stats.release_failed);
 }
 
 void WriteNodes(MetricWriter& writer, const Stats& stats) {
-  writer.Counter("node_ups_total", "Times that a node became ready.", stats.node_ups);
+  writer.Counter("node_ups_total", "Times that a server began to grant locks.", stats.node_ups);
   writer.Counter("node_downs_total",
-                 "Times that a node went down, or could not be reached at first.",
+                 "Times that a server lost its connection, or was unreachable at the start.",
                  stats.node_downs);
-  writer.Counter("node_quarantines_total", "Times that a node was not allowed to grant yet.",
+  writer.Counter("node_quarantines_total",
+                 "Times that a server was connected, but not yet allowed to grant locks.",
                  stats.node_quarantines);
 }
 
 void WriteQueues(MetricWriter& writer, const Stats& stats) {
-  writer.Gauge("queued", "Calls that have a place in a queue.", stats.queued);
-  writer.Gauge("queue_position", "The largest position of such a call.", stats.queue_position);
-  writer.Gauge("queue_length", "Waiters in the longest queue with such a call.",
+  writer.Gauge("queued", "Calls of this client that are waiting in a lock's queue.", stats.queued);
+  writer.Gauge("queue_position",
+               "The highest queue position among this client's calls. Position 1 is next.",
+               stats.queue_position);
+  writer.Gauge("queue_length", "The length of the longest queue in which this client waits.",
                stats.queue_length);
-  WriteSummary(writer, "queue_wait_seconds", "From the call to the lock, for calls that queued.",
-               stats.queue_wait);
+  WriteSummary(writer, "queue_wait_seconds",
+               "The duration of successful calls that waited in a queue.", stats.queue_wait);
 }
 
 void WriteRepairs(MetricWriter& writer, const Stats& stats) {
-  writer.Counter("repaired_total", "Times that a held lock was put on a node that lacked it.",
+  writer.Counter("repaired_total", "Times that a held lock was copied to a server that lacked it.",
                  stats.repaired);
-  writer.Counter("repair_refused_total", "Times that such a node refused the lock.",
+  writer.Counter("repair_refused_total", "Times that a server refused the copy of a held lock.",
                  stats.repair_refused);
-  writer.Gauge("held_without_spare", "Held locks that would be lost if one more node stopped.",
+  writer.Gauge("held_without_spare", "Held locks that would be lost if one more server stopped.",
                stats.held_without_spare);
 }
 
 void WriteQuorum(MetricWriter& writer, const Stats& stats) {
-  writer.Gauge("nodes", "Nodes that can vote on a lock.", stats.nodes);
-  writer.Gauge("nodes_voting", "Nodes that vote now, in the group that has the fewest.",
+  writer.Gauge("nodes", "Servers that take part in granting a lock.", stats.nodes);
+  writer.Gauge("nodes_voting",
+               "Servers that grant locks now. On a cluster, the minimum over all groups.",
                stats.nodes_voting);
-  writer.Gauge("quorum", "Votes that a lock needs.", stats.quorum);
+  writer.Gauge("quorum", "How many servers must grant a lock.", stats.quorum);
 }
 
 // The labels `node` and `name` are avoided, because scrapers and callers often set them.
@@ -115,12 +127,12 @@ void WriteEachNode(MetricWriter& writer, const std::vector<NodeStats>& nodes) {
     writer.Metric(name, "gauge", help);
     for (const NodeStats& node : nodes) writer.Sample("", label(node), node.*value ? "1" : "0");
   };
-  flag("node_connected", "1 if the client is connected to the node.", &NodeStats::connected);
-  flag("node_voting", "1 if the node votes.", &NodeStats::voting);
-  flag("node_warning", "1 if the node has a setting that can lose locks.", &NodeStats::warning);
-  writer.Metric("node_votes_in_seconds", "gauge", "The rest of the node's quarantine.");
+  flag("node_connected", "1 if the client is connected to the server.", &NodeStats::connected);
+  flag("node_voting", "1 if the server grants locks now.", &NodeStats::voting);
+  flag("node_warning", "1 if the server has a setting that can lose locks.", &NodeStats::warning);
+  writer.Metric("node_votes_in_seconds", "gauge", "The time until the server's quarantine ends.");
   for (const NodeStats& node : nodes) writer.Sample("", label(node), Seconds(node.votes_in));
-  writer.Metric("node_events_total", "counter", "Changes of the node's state, by the new state.");
+  writer.Metric("node_events_total", "counter", "Changes of the server's state, by the new state.");
   for (const NodeStats& node : nodes) {
     writer.Sample("", label(node) + R"(,node_event="up")", node.ups);
     writer.Sample("", label(node) + R"(,node_event="down")", node.downs);
@@ -146,11 +158,15 @@ void WriteEachLabel(MetricWriter& writer, const std::vector<LabelStats>& all) {
   const auto label = [](const LabelStats& locks) {
     return locks.label.empty() ? "" : core::MetricLabel("lock_label", locks.label);
   };
-  writer.Metric("wait_seconds", "histogram", "From the call to the lock, or to the failure.");
+  writer.Metric(
+      "wait_seconds", "histogram",
+      "The duration of all calls to acquire a lock, including failed and cancelled ones.");
   for (const LabelStats& locks : all) WriteBuckets(writer, label(locks), locks.wait);
-  writer.Metric("hold_seconds", "histogram", "From the grant to the release, or to the loss.");
+  writer.Metric("hold_seconds", "histogram",
+                "How long locks were held, recorded at their release or loss.");
   for (const LabelStats& locks : all) WriteBuckets(writer, label(locks), locks.hold);
-  writer.Metric("near_max_hold_total", "counter", "Locks held for over 80 % of their max_hold.");
+  writer.Metric("near_max_hold_total", "counter",
+                "Locks that have passed 80 % of their max_hold, including those still held.");
   for (const LabelStats& locks : all) writer.Sample("", label(locks), locks.near_max_hold);
 }
 
@@ -165,7 +181,7 @@ std::string core::MetricLabel(std::string_view name, std::string_view value) {
 std::string detail::LeaderPrometheusText(const LeaderStats& stats, std::string_view labels) {
   MetricWriter writer(labels);
   const std::string name = core::MetricLabel("lock_name", stats.name);
-  writer.Metric("leader_leading", "gauge", "1 if this candidate leads.");
+  writer.Metric("leader_leading", "gauge", "1 if this candidate is the leader.");
   writer.Sample("", name, stats.leading ? "1" : "0");
   writer.Metric("leader_terms_total", "counter", "Times that this candidate became the leader.");
   writer.Sample("", name, stats.terms);
@@ -178,12 +194,13 @@ std::string PrometheusText(const Stats& stats, std::string_view labels) {
   WriteTokens(writer, stats);
   WriteLeases(writer, stats);
   WriteNodes(writer, stats);
-  writer.Gauge("held", "Locks held now.", stats.held);
-  writer.Gauge("waiting", "Calls that are about to get a lock.", stats.waiting);
-  WriteSummary(writer, "acquire_seconds", "From the call to the lock, waiting included.",
+  writer.Gauge("held", "Locks that this client holds now.", stats.held);
+  writer.Gauge("waiting", "Calls to acquire a lock that are in progress.", stats.waiting);
+  WriteSummary(writer, "acquire_seconds",
+               "The duration of successful calls to acquire a lock, including the wait.",
                stats.acquire);
-  WriteSummary(writer, "extend_seconds", "From the call to the extension.", stats.extend);
-  WriteSummary(writer, "release_seconds", "From the call to the release.", stats.release);
+  WriteSummary(writer, "extend_seconds", "The duration of successful extensions.", stats.extend);
+  WriteSummary(writer, "release_seconds", "The duration of successful releases.", stats.release);
   WriteQueues(writer, stats);
   WriteRepairs(writer, stats);
   WriteQuorum(writer, stats);

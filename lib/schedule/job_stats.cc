@@ -36,7 +36,7 @@ std::string JobCountersText(const std::vector<JobStats>& stats, std::string_view
                             const std::string& prefix, std::string (*label_of)(std::string_view)) {
   core::MetricWriter runs(labels);
   core::MetricWriter late(labels);
-  runs.Metric(prefix + "_runs_total", "counter", "Scheduled runs of jobs, by their outcome here.");
+  runs.Metric(prefix + "_runs_total", "counter", "Scheduled runs, by their result on this host.");
   late.Metric(prefix + "_late_total", "counter", "Runs that caught up on a missed time.");
   for (const JobStats& job : stats) {
     for (const JobCounter& counter : kJobCounters) {
@@ -86,7 +86,8 @@ constexpr std::array<std::pair<const char*, const char*>, 20> kJobGauges = {{
     {"job_stuck", "1 if a run keeps several later runs from starting."},
     {"job_paused", "1 if the job is paused."},
     {"job_running", "1 if the latest run holds the lock of the job."},
-    {"job_last_outcome", "1 for the last outcome, without skips and runs in progress."},
+    {"job_last_outcome",
+     "1 if the label outcome is the job's last outcome, ignoring skips and runs in progress."},
     {"job_last_success_timestamp_seconds", "When the last successful run ended."},
     {"job_last_missed_timestamp_seconds", "The last scheduled time that was missed."},
     {"job_last_failure_timestamp_seconds", "When the last failed run ended."},

@@ -7,6 +7,51 @@ namespace {
 
 constexpr char kRules[] = "docs/examples/lock-alerts.yaml";
 
+constexpr char kReference[] = "docs/reference/client-metrics.md";
+
+struct MetricShape {
+  std::string type;
+  manual::Set labels;
+
+  bool operator==(const MetricShape&) const = default;
+};
+
+void PrintTo(const MetricShape& shape, std::ostream* out) {
+  *out << shape.type << " " << ::testing::PrintToString(shape.labels);
+}
+
+using ShapesByName = std::map<std::string, MetricShape>;
+
+// Reads a text in the format of Prometheus.
+ShapesByName ShapesInText(const std::string& text) {
+  const std::regex type_line("# TYPE (\\w+) (\\w+)");
+  ShapesByName shapes;
+  std::string name;
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines, line);) {
+    std::smatch match;
+    if (std::regex_match(line, match, type_line)) {
+      name = match[1];
+      shapes[name].type = match[2];
+    } else if (!line.starts_with('#')) {
+      shapes[name].labels.merge(manual::Matches(line, "[{,](\\w+)=\""));
+    }
+  }
+  return shapes;
+}
+
+ShapesByName ShapesInReference() {
+  const std::regex row(R"(\| `(holdfast_\w+)` \| (\w+) \|([^|]*)\| [^|]+\. \|)");
+  ShapesByName shapes;
+  std::istringstream lines(manual::Read(kReference));
+  for (std::string line; std::getline(lines, line);) {
+    std::smatch match;
+    if (!std::regex_match(line, match, row)) continue;
+    shapes[match[1]] = {match[2], manual::Matches(match[3], "`(\\w+)`")};
+  }
+  return shapes;
+}
+
 class LockAlertsTest : public ProgramTest {
  protected:
   LockAlertsTest() { AwaitNodes(client_, 3); }
@@ -70,6 +115,22 @@ TEST_F(LockAlertsTest, TheRulesAndThePageHaveOnlyMetricsThatExist) {
     EXPECT_TRUE(used.contains("holdfast_nodes_voting")) << file;
     EXPECT_THAT(metrics, IsSupersetOf(used)) << file;
   }
+}
+
+TEST_F(LockAlertsTest, TheReferenceHasEveryMetricWithItsTypeAndLabels) {
+  Stats stats = client_.GetStats().value();
+  stats.per_label.push_back({.label = "order"});
+  const ShapesByName exported =
+      ShapesInText(PrometheusText(stats) + PrometheusText(LeaderStats{.name = "leader"}) +
+                   PrometheusText(std::vector<JobStats>{{.job = "report"}}));
+  EXPECT_EQ(ShapesInReference(), exported);
+
+  manual::Set labels;
+  for (const auto& [name, shape] : exported)
+    labels.insert(shape.labels.begin(), shape.labels.end());
+  const std::string reference = manual::Read(kReference);
+  EXPECT_EQ(manual::Matches(reference.substr(reference.find("## Labels")), "\n\\| `(\\w+)`"),
+            labels);
 }
 
 TEST_F(LockAlertsTest, PromtoolAcceptsAJoinedPageAndTheRules) {

@@ -101,15 +101,17 @@ class SchedulerListener::Pages {
   // scripts/reference.py reads the names and the texts.
   std::string SchedulerText() const {
     core::MetricWriter gauges("");
-    gauges.Gauge("scheduler_jobs", "The jobs in its file, including disabled ones.", stats_.size());
-    gauges.Gauge("scheduler_standby_jobs", "The jobs among these for which it stands by.",
+    gauges.Gauge("scheduler_jobs", "The jobs in the scheduler's file, including disabled ones.",
+                 stats_.size());
+    gauges.Gauge("scheduler_standby_jobs", "The jobs for which the scheduler is on standby.",
                  state_.standby_jobs);
-    gauges.Gauge("scheduler_running_jobs", "Its runs in progress.", state_.running_jobs);
+    gauges.Gauge("scheduler_running_jobs", "The runs in progress on this scheduler.",
+                 state_.running_jobs);
     gauges.Gauge("scheduler_last_reload_successful",
                  "1 if the last start or reload could read all jobs files.",
                  state_.has_reloaded_well ? 1 : 0);
     gauges.Gauge("scheduler_configuration_valid",
-                 "1 if its configuration is valid. Otherwise it starts no runs.",
+                 "1 if the scheduler's configuration is valid. Otherwise it starts no runs.",
                  state_.has_valid_configuration ? 1 : 0);
     std::vector<JobStats> stats;
     stats.reserve(stats_.size());

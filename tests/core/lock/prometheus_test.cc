@@ -54,65 +54,65 @@ Stats SomeStats() {
 }
 
 constexpr char kText[] =
-    R"(# HELP holdfast_attempts_total Rounds to the nodes to take a lock.
+    R"(# HELP holdfast_attempts_total Attempts to acquire a lock. One call may make several.
 # TYPE holdfast_attempts_total counter
 holdfast_attempts_total 1
-# HELP holdfast_acquired_total Calls that got the lock.
+# HELP holdfast_acquired_total Calls that acquired the lock.
 # TYPE holdfast_acquired_total counter
 holdfast_acquired_total 2
-# HELP holdfast_refused_total Calls that did not get the lock.
+# HELP holdfast_refused_total Calls that failed to acquire the lock.
 # TYPE holdfast_refused_total counter
 holdfast_refused_total{reason="held"} 3
 holdfast_refused_total{reason="undecided"} 4
 holdfast_refused_total{reason="no_quorum"} 5
 holdfast_refused_total{reason="already_run"} 2
 holdfast_refused_total{reason="other"} 4
-# HELP holdfast_cancelled_total Calls for a lock that their caller gave up.
+# HELP holdfast_cancelled_total Calls to acquire a lock that were cancelled.
 # TYPE holdfast_cancelled_total counter
 holdfast_cancelled_total 7
-# HELP holdfast_final_in_one_round_trip_total Attempts whose fence a quorum agreed on at once.
+# HELP holdfast_final_in_one_round_trip_total Attempts that got their fencing token in one round trip.
 # TYPE holdfast_final_in_one_round_trip_total counter
 holdfast_final_in_one_round_trip_total 8
-# HELP holdfast_finalised_total Attempts whose fence took a second round trip.
+# HELP holdfast_finalised_total Attempts that needed a second round trip for their fencing token.
 # TYPE holdfast_finalised_total counter
 holdfast_finalised_total 9
-# HELP holdfast_finalise_failed_total Attempts that failed in that second round trip.
+# HELP holdfast_finalise_failed_total Attempts that failed in the second round trip for their fencing token.
 # TYPE holdfast_finalise_failed_total counter
 holdfast_finalise_failed_total 10
-# HELP holdfast_extended_total Extensions that a quorum confirmed.
+# HELP holdfast_extended_total Successful extensions of locks.
 # TYPE holdfast_extended_total counter
 holdfast_extended_total 11
-# HELP holdfast_extend_failed_total Extensions that failed.
+# HELP holdfast_extend_failed_total Failed extensions of locks.
 # TYPE holdfast_extend_failed_total counter
 holdfast_extend_failed_total 12
-# HELP holdfast_auto_extended_total Extensions that nobody had to call for.
+# HELP holdfast_auto_extended_total Successful extensions that the client made automatically.
 # TYPE holdfast_auto_extended_total counter
 holdfast_auto_extended_total 13
-# HELP holdfast_lost_total Locks that ended before their holder gave them up.
+# HELP holdfast_lost_total Locks that were lost before their holder released them.
 # TYPE holdfast_lost_total counter
 holdfast_lost_total 14
-# HELP holdfast_released_total Releases, but for those that failed.
+# HELP holdfast_released_total Locks that were released.
 # TYPE holdfast_released_total counter
 holdfast_released_total 15
-# HELP holdfast_release_failed_total Releases that failed.
+# HELP holdfast_release_failed_total Releases that the servers did not confirm.
 # TYPE holdfast_release_failed_total counter
 holdfast_release_failed_total 16
-# HELP holdfast_node_ups_total Times that a node became ready.
+# HELP holdfast_node_ups_total Times that a server began to grant locks.
 # TYPE holdfast_node_ups_total counter
 holdfast_node_ups_total 17
-# HELP holdfast_node_downs_total Times that a node went down, or could not be reached at first.
+# HELP holdfast_node_downs_total Times that a server lost its connection, or was unreachable at the start.
 # TYPE holdfast_node_downs_total counter
 holdfast_node_downs_total 18
-# HELP holdfast_node_quarantines_total Times that a node was not allowed to grant yet.
+# HELP holdfast_node_quarantines_total Times that a server was connected, but not yet allowed to grant locks.
 # TYPE holdfast_node_quarantines_total counter
 holdfast_node_quarantines_total 19
-# HELP holdfast_held Locks held now.
+# HELP holdfast_held Locks that this client holds now.
 # TYPE holdfast_held gauge
 holdfast_held 20
-# HELP holdfast_waiting Calls that are about to get a lock.
+# HELP holdfast_waiting Calls to acquire a lock that are in progress.
 # TYPE holdfast_waiting gauge
 holdfast_waiting 18446744073709551615
-# HELP holdfast_acquire_seconds From the call to the lock, waiting included.
+# HELP holdfast_acquire_seconds The duration of successful calls to acquire a lock, including the wait.
 # TYPE holdfast_acquire_seconds summary
 holdfast_acquire_seconds{quantile="0.5"} 0.0015
 holdfast_acquire_seconds{quantile="0.9"} 0.02
@@ -121,7 +121,7 @@ holdfast_acquire_seconds{quantile="0.999"} 4
 holdfast_acquire_seconds{quantile="1"} 5400
 holdfast_acquire_seconds_sum 5450.25
 holdfast_acquire_seconds_count 22
-# HELP holdfast_extend_seconds From the call to the extension.
+# HELP holdfast_extend_seconds The duration of successful extensions.
 # TYPE holdfast_extend_seconds summary
 holdfast_extend_seconds{quantile="0.5"} 0.000000001
 holdfast_extend_seconds{quantile="0.9"} 0.000000001
@@ -130,7 +130,7 @@ holdfast_extend_seconds{quantile="0.999"} 0.000000001
 holdfast_extend_seconds{quantile="1"} 0.000000001
 holdfast_extend_seconds_sum 0.000000001
 holdfast_extend_seconds_count 1
-# HELP holdfast_release_seconds From the call to the release.
+# HELP holdfast_release_seconds The duration of successful releases.
 # TYPE holdfast_release_seconds summary
 holdfast_release_seconds{quantile="0.5"} NaN
 holdfast_release_seconds{quantile="0.9"} NaN
@@ -139,16 +139,16 @@ holdfast_release_seconds{quantile="0.999"} NaN
 holdfast_release_seconds{quantile="1"} NaN
 holdfast_release_seconds_sum 0
 holdfast_release_seconds_count 0
-# HELP holdfast_queued Calls that have a place in a queue.
+# HELP holdfast_queued Calls of this client that are waiting in a lock's queue.
 # TYPE holdfast_queued gauge
 holdfast_queued 23
-# HELP holdfast_queue_position The largest position of such a call.
+# HELP holdfast_queue_position The highest queue position among this client's calls. Position 1 is next.
 # TYPE holdfast_queue_position gauge
 holdfast_queue_position 24
-# HELP holdfast_queue_length Waiters in the longest queue with such a call.
+# HELP holdfast_queue_length The length of the longest queue in which this client waits.
 # TYPE holdfast_queue_length gauge
 holdfast_queue_length 25
-# HELP holdfast_queue_wait_seconds From the call to the lock, for calls that queued.
+# HELP holdfast_queue_wait_seconds The duration of successful calls that waited in a queue.
 # TYPE holdfast_queue_wait_seconds summary
 holdfast_queue_wait_seconds{quantile="0.5"} 1
 holdfast_queue_wait_seconds{quantile="0.9"} 2
@@ -157,22 +157,22 @@ holdfast_queue_wait_seconds{quantile="0.999"} 4
 holdfast_queue_wait_seconds{quantile="1"} 5
 holdfast_queue_wait_seconds_sum 6
 holdfast_queue_wait_seconds_count 2
-# HELP holdfast_repaired_total Times that a held lock was put on a node that lacked it.
+# HELP holdfast_repaired_total Times that a held lock was copied to a server that lacked it.
 # TYPE holdfast_repaired_total counter
 holdfast_repaired_total 26
-# HELP holdfast_repair_refused_total Times that such a node refused the lock.
+# HELP holdfast_repair_refused_total Times that a server refused the copy of a held lock.
 # TYPE holdfast_repair_refused_total counter
 holdfast_repair_refused_total 27
-# HELP holdfast_held_without_spare Held locks that would be lost if one more node stopped.
+# HELP holdfast_held_without_spare Held locks that would be lost if one more server stopped.
 # TYPE holdfast_held_without_spare gauge
 holdfast_held_without_spare 28
-# HELP holdfast_nodes Nodes that can vote on a lock.
+# HELP holdfast_nodes Servers that take part in granting a lock.
 # TYPE holdfast_nodes gauge
 holdfast_nodes 31
-# HELP holdfast_nodes_voting Nodes that vote now, in the group that has the fewest.
+# HELP holdfast_nodes_voting Servers that grant locks now. On a cluster, the minimum over all groups.
 # TYPE holdfast_nodes_voting gauge
 holdfast_nodes_voting 30
-# HELP holdfast_quorum Votes that a lock needs.
+# HELP holdfast_quorum How many servers must grant a lock.
 # TYPE holdfast_quorum gauge
 holdfast_quorum 29
 )";

@@ -147,7 +147,11 @@ def job_metrics_page() -> str:
     source = (ROOT / "lib/schedule/job_stats.cc").read_text()
     page = (
         f"{NOTICE}# Job metrics\n\n`holdfast jobs --prometheus` prints these gauges for "
-        "[alerts](../jobs.md#alerts). The gauges of each job have the\nlabel `job_name`.\n\n"
+        "[alerts](../jobs.md#alerts). It exits with 0 even if jobs have\nproblems. Without a "
+        "quorum of servers, it prints no metrics and exits with 69.\n\n"
+        "The gauges of each job have the label `job_name`, in which passwords are not masked. The "
+        "label `outcome` is `ok`,\n`failed`, `missed` or `unknown`. A timestamp is absent until "
+        "its event has happened. A paused job has no next run.\n\n"
         "| gauge | value |\n|---|---|\n"
     )
     for name, text in re.findall(r'\{"(jobs?_\w+)",\s+"(.*)\."\}', source):
@@ -155,8 +159,9 @@ def job_metrics_page() -> str:
     page += (
         "\n`holdfast schedule --listen` also serves the following metrics about that one "
         "scheduler. The counters have the label\n`job_name`. The label `result` is `ran`, "
-        "`failed`, `lost`, `elsewhere`, `skipped` or `not_run`.\n\n"
-        "| metric | value |\n|---|---|\n"
+        "`failed`, `lost`, `elsewhere`, `skipped` or `not_run`. If the scheduler\ncannot read the "
+        "servers, it serves the old values of the gauges above for 2 minutes, and then omits them."
+        "\n\n| metric | value |\n|---|---|\n"
     )
     listener = (ROOT / "lib/cli/schedule/listener.cc").read_text()
     for name, text in re.findall(r'Gauge\("(\w+)",\s+"(.*)\."', listener):

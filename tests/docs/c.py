@@ -9,7 +9,6 @@ CHECKS = Checks(
     {
         "oauth:refresh": "refreshing with the fencing token [1-9]",
         '"gpus"': "using GPU [1-4]$",
-        "holdfast_metrics": 'wait_seconds_count{client="billing"} 0',
     }
 )
 

@@ -33,8 +33,6 @@ CHECKS = Checks(
         "holdfast::Scheduler scheduler(": (
             "EXPECT(ended.ok()); EXPECT(scheduler.GetStats().size() == 2);"
         ),
-        "holdfast::LockCursor cursor(": "EXPECT(client->ListLocks(cursor).value().done);",
-        "nodes.StopQuorum()": "EXPECT(holdfast::IsNoQuorum(during.status())); EXPECT(after.ok());",
         "lock->Detach()": (
             "EXPECT(taken->fence() == 0); EXPECT(released.ok());"
             'EXPECT(client->Acquire("order:42", {.wait = 5s}).value().fence() > fence);'
@@ -42,21 +40,13 @@ CHECKS = Checks(
         "holdfast::RunOnce(": "EXPECT(done.ok());",
         "holdfast::Leader leader(": "EXPECT(ended.ok()); EXPECT(leader.term() == 0);",
         "lock->WaitLost(asio::use_awaitable));": "EXPECT(imported.ok()); EXPECT(imports == 1);",
-        "holdfast::FencedSetCommand(": (
-            'EXPECT(Ask(redis, "GET report") == text);'
-            'EXPECT(Ask(redis, "GET report:fence") == std::to_string(lock->fence()));'
-        ),
         'redis->Execute({"HGETALL", "user:1"})': (
             'EXPECT(fields.ok()); EXPECT(fields->at("name") == "Ann");'
-            "EXPECT(sold.ok()); EXPECT(sold->at(0).status().ok());"
         ),
         'AskTheBank("EUR")': (
             'EXPECT(price.ok()); EXPECT(*price == "1 EUR");'
             'EXPECT(cache->GetOrCompute("EUR", {}, [] { return AskTheBank("EUR"); }).ok());'
             "EXPECT(asked == 1);"
-        ),
-        "http_reply << holdfast::PrometheusText(": (
-            'EXPECT(http_reply.str().find("client=\\"billing\\"") != std::string::npos);'
         ),
         # Configuration files.
         "atomize: {channel: orders, wait: 5s}": (

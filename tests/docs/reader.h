@@ -16,7 +16,6 @@
 #include <iostream>
 #include <map>
 #include <optional>
-#include <sstream>
 #include <stop_token>
 #include <string>
 #include <utility>
@@ -54,10 +53,6 @@ inline Lazy<holdfast::BlockingClient> client([] {
 inline Lazy<holdfast::BlockingLock> lock([] { return client->Acquire("report", {.wait = 5s}); });
 inline holdfast::ClientOptions options;
 
-inline redisContext* const redis = redisConnect("d", 6379);
-inline std::ostringstream http_reply;
-inline const std::string text = "all is well";
-inline const std::string id = "42";
 inline const int order = 42;
 inline constexpr std::array open_orders = {41, 42, 43};
 

@@ -49,6 +49,7 @@ class Moment:
     # The jobs for which an alert is right, such as those of a service without schedulers.
     troubled: set[str] = field(default_factory=set)
     jobs_of_old_scheduler: set[str] = field(default_factory=set)
+    jobs_without_scheduler: set[str] = field(default_factory=set)
     are_servers_calm: bool = True
     problems: dict[str, str] = field(default_factory=dict)
     has_failed_for_all: bool = False  # As it does without a quorum.
@@ -120,9 +121,26 @@ class Judge:
                     due |= {(job, time) for time in multiples(interval, before.time, after.time)}
         return due
 
+    def _has_standby_gone(self, job: str, start: Moment) -> bool:
+        """Whether all schedulers were gone during this period in which another schedule was stored.
+
+        Those that come after such an outage register their schedule from their own start on (J6).
+        """
+        earlier = [moment for moment in reversed(self._moments) if moment.time < start.time]
+        later = [moment for moment in self._moments if moment.time > start.time]
+        for moments in ([start, *earlier], [start, *later]):
+            for moment in moments:
+                if job not in moment.stored:
+                    continue
+                if {moment.stored[job][0]} == start.intervals[job]:
+                    break
+                if job in moment.jobs_without_scheduler:
+                    return True
+        return False
+
     def _standby_owes_times(self, job: str, start: Moment) -> bool:
-        """It owes none if version 1.0.0 may end it, or if yet another schedule comes first."""
-        if job in start.jobs_of_old_scheduler:
+        """It owes none if version 1.0.0 may end it, or if it or its schedule goes first."""
+        if job in start.jobs_of_old_scheduler or self._has_standby_gone(job, start):
             return False
         for moment in self._moments:
             if moment.time < start.time:

@@ -42,6 +42,21 @@ class JudgeTest(unittest.TestCase):
         self.outcomes.add(Outcome("job", 50, 60, "missed"))
         self.assertEqual(self.violations(), set())
 
+    def test_a_standby_owes_its_times_unless_it_goes_before_its_schedule_is_stored(self) -> None:
+        self.remove_runs(50, 60)
+        for moment in self.moments[3:6]:
+            moment.stored["job"] = (1000, "")
+        self.assertEqual(self.violations(), {NO_OUTCOME})
+        self.moments[4].jobs_without_scheduler.add("job")
+        self.assertEqual(self.violations(), set())
+
+    def test_an_outage_does_not_excuse_the_times_of_the_stored_schedule(self) -> None:
+        self.remove_runs(50, 60)
+        self.moments[4].jobs_without_scheduler.add("job")
+        del self.moments[4].stored["job"]
+        self.moments[5].jobs_without_scheduler.add("job")
+        self.assertEqual(self.violations(), {NO_OUTCOME})
+
     def test_a_time_that_ran_is_not_missed(self) -> None:
         self.outcomes.add(Outcome("job", 40, 60, "missed"))
         self.assertEqual(self.violations(), {FALSE_OUTCOME})

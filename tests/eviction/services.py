@@ -327,11 +327,13 @@ def look(site: Site, services: list[Service]) -> Moment:
     for pod in [pod for service in services for pod in service.all_pods if pod.is_alive()]:
         for job, interval in pod.jobs.items():
             intervals[job].add(interval)
+    jobs_with_scheduler = set(intervals)
     # A job without schedulers should still run. Another job of its name hides its absence.
     for service in services:
         for job, interval in service.release.items():
             intervals.setdefault(job, {interval})
     moment = Moment(time.time(), dict(intervals))
+    moment.jobs_without_scheduler = set(intervals) - jobs_with_scheduler
     old_pods = [pod for service in services for pod in service.old_pods]
     moment.jobs_of_old_scheduler = {job for pod in old_pods for job in pod.jobs}
     moment.troubled = {job for service in services for job in service.troubled}

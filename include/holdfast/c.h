@@ -283,11 +283,11 @@ holdfast_error* holdfast_detach(holdfast_client* client, holdfast_lock lock,
                                 char token[HOLDFAST_TOKEN_SIZE]);
 // As holdfast_start_acquire, but unless `token` is NULL, takes over the lock with this release
 // token and extends it by `ttl_ms`. Only one worker at a time gets it, and others fail with
-// HOLDFAST_HELD. `wait_ms`, `auto_extend`, `max_hold_ms` and `owner` apply, but the defaults are no
-// wait and no automatic extension. `keep_for_ms` is refused, and modes and jobs are ignored. The
-// fencing token is 0. HOLDFAST_LOST: the lock has ended, or the token is not its own. The client
-// releases the lock only while it is yours and not lost, because another worker may take it over
-// otherwise.
+// HOLDFAST_HELD. `wait_ms`, `auto_extend`, `max_hold_ms` and `owner` apply, but the defaults are a
+// wait of half a second and no automatic extension. `keep_for_ms` is refused, and modes and jobs
+// are ignored. The fencing token is 0. HOLDFAST_LOST: the lock has ended, or the token is not its
+// own. The client releases the lock only while it is yours and not lost, because another worker may
+// take it over otherwise.
 // Unless `label` is NULL, it is the lock's `lock_label` in the metrics. Always give a name the same
 // label. Beyond 100 labels or 128 bytes, the label is "other".
 holdfast_error* holdfast_start_acquire_with(holdfast_client* client, const char* const* names,

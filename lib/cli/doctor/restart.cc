@@ -125,7 +125,7 @@ void SyncJobsBeforeRestart(const BlockingClient& client, RestartCheck& check) {
     PrintStderr(
         "warning: the pauses and histories of jobs were not copied to all servers, so a restart "
         "may lose them: " +
-        why + ". Run this check as a user with the ACL permissions of a scheduler, and +scan");
+        why + ". Run this check as a user who may take locks and run SCAN (+scan)");
   };
   const absl::StatusOr<JobList> synced = client.SyncJobs();
   const absl::Status& error = synced.status();

@@ -173,6 +173,7 @@ cmake_for() {
   machine=$(machine_of "$1")
   # Without -B, the compiler prefers its own C library to that of the sysroot.
   cmake -G Ninja -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR="$machine" -DCMAKE_SYSROOT="$2" \
-    -DCMAKE_CXX_COMPILER="$machine-linux-gnu-g++" -DCMAKE_CXX_FLAGS="-B'$2/usr/lib/$machine-linux-gnu'" \
+    -DCMAKE_CXX_COMPILER="$machine-linux-gnu-g++" \
+    -DCMAKE_CXX_FLAGS="-B'$2/usr/lib/$machine-linux-gnu' '-ffile-prefix-map=$root/='" \
     -DCMAKE_FIND_ROOT_PATH_MODE_{INCLUDE,LIBRARY,PACKAGE}=ONLY -DCMAKE_FIND_ROOT_PATH_MODE_PROGRAM=NEVER "${@:3}"
 }

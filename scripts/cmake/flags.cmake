@@ -4,6 +4,8 @@ if(PROJECT_IS_TOP_LEVEL)
   target_compile_options(holdfast_flags INTERFACE -Wall -Wextra -Wpedantic
     $<$<BOOL:${HOLDFAST_DEVELOPER}>:-Werror>)
 endif()
+# Assertions name their source files, but a package must not depend on where it was built.
+target_compile_options(holdfast_flags INTERFACE "$<$<CONFIG:Release>:-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=>")
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # gcc 12 sees mismatched allocations in coroutine frames and overlaps in `"x" + string`, where
   # there are none, warns of fences that TSan does not follow, and takes the sources of a unit for

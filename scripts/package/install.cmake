@@ -1,4 +1,4 @@
-# What `cmake --install` installs, and the Debian packages that `cpack` makes of it.
+# What `cmake --install` installs. Each component becomes a Debian package.
 if(HOLDFAST_BUILD_TESTS OR HOLDFAST_BUILD_BENCH)
   set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY ON)  # They need not be built for packages.
 endif()
@@ -48,7 +48,8 @@ endif()
 
 if(TARGET holdfast_c)
   # A CMake package of its own, because its users need neither a C++ compiler nor Abseil.
-  install(TARGETS holdfast_c EXPORT holdfast_c LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev OPTIONAL)
+  install(TARGETS holdfast_c EXPORT holdfast_c
+    LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT runtime NAMELINK_COMPONENT dev OPTIONAL)
   install(EXPORT holdfast_c NAMESPACE holdfast:: FILE holdfast-cConfig.cmake DESTINATION ${cmake_dir}-c COMPONENT dev)
   install(FILES ${PROJECT_BINARY_DIR}/holdfastConfigVersion.cmake RENAME holdfast-cConfigVersion.cmake
     DESTINATION ${cmake_dir}-c COMPONENT dev)
@@ -56,14 +57,20 @@ if(TARGET holdfast_c)
   install(FILES ${PROJECT_BINARY_DIR}/holdfast-c.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT dev)
 endif()
 
-install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libholdfast-dev RENAME copyright
-  COMPONENT dev)
-set(notices ${PROJECT_BINARY_DIR}/bindings/native/THIRD-PARTY-NOTICES)  # For the static libraries of a release.
-install(FILES ${notices} DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libholdfast-dev COMPONENT dev OPTIONAL)
+# install_licenses(COMPONENT FOLDER): only a release has the notices, for its static libraries.
+function(install_licenses component folder)
+  install(FILES LICENSE RENAME copyright DESTINATION ${folder} COMPONENT ${component})
+  install(FILES ${PROJECT_BINARY_DIR}/bindings/native/THIRD-PARTY-NOTICES DESTINATION ${folder}
+    COMPONENT ${component} OPTIONAL)
+endfunction()
+
+install_licenses(dev ${CMAKE_INSTALL_DATADIR}/doc/libholdfast-dev)
+if(TARGET holdfast_c)
+  install_licenses(runtime ${CMAKE_INSTALL_DATADIR}/doc/libholdfast-c1)
+endif()
 
 if(TARGET holdfast_program)
-  install(FILES ${notices} DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT program OPTIONAL)
-  install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} RENAME copyright COMPONENT program)
+  install_licenses(program ${CMAKE_INSTALL_DOCDIR})
   # Libraries outside the system's folders, as in a conda environment, are still found after the installation.
   set_target_properties(holdfast_program PROPERTIES INSTALL_RPATH_USE_LINK_PATH ON)
   install(TARGETS holdfast_program RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT program)
@@ -85,26 +92,4 @@ if(TARGET holdfast_program)
   install(FILES ${PROJECT_BINARY_DIR}/manual/examples DESTINATION ${CMAKE_INSTALL_DOCDIR}/docs COMPONENT program)
 endif()
 
-set(CPACK_GENERATOR DEB)
-set(CPACK_PACKAGE_CONTACT "The Holdfast authors <holdfast@localhost>")
-set(CPACK_DEB_COMPONENT_INSTALL ON)
-set(CPACK_COMPONENTS_ALL dev)
-if(TARGET holdfast_program)
-  list(APPEND CPACK_COMPONENTS_ALL program)
-endif()
-set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
-set(CPACK_DEBIAN_DEV_PACKAGE_NAME libholdfast-dev)
-set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
-set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS
-  "libasio-dev, libhiredis-dev, libabsl-dev, libssl-dev, libyaml-cpp-dev")
-set(CPACK_DEBIAN_DEV_PACKAGE_RECOMMENDS "liblua5.1-0-dev")  # For holdfast::testing.
-set(CPACK_DEBIAN_DEV_PACKAGE_SUGGESTS "holdfast")  # For the manual.
-set(CPACK_COMPONENT_DEV_DESCRIPTION "The C++ and C libraries.")
-set(CPACK_DEBIAN_PROGRAM_PACKAGE_NAME holdfast)
-set(CPACK_DEBIAN_PROGRAM_PACKAGE_SECTION utils)
-set(CPACK_DEBIAN_PROGRAM_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_PROGRAM_PACKAGE_RECOMMENDS "tzdata")  # For `holdfast schedule`.
-set(CPACK_DEBIAN_PROGRAM_PACKAGE_SUGGESTS "redis-server")
-set(CPACK_COMPONENT_PROGRAM_DESCRIPTION "The program for shell scripts: runs a command while it holds a lock.")
-set(CPACK_STRIP_FILES ON)
-include(CPack)
+include(${CMAKE_CURRENT_LIST_DIR}/debian/packages.cmake)

@@ -218,13 +218,45 @@ unpack_packages() (
   cd / && mv "$new/root" "$dir" && rm -rf "$new"
 )
 
-# unpack_sources DIR SOURCE-PACKAGE...: into DIR/SOURCE-PACKAGE, with the distribution's patches.
-unpack_sources() (
-  need dpkg-dev
+# download_source DIR SOURCE-PACKAGE APT-OPTION...
+download_source() (
   mkdir -p "$1" && cd "$1" || exit
-  quietly private_apt "$1/apt" "$(dpkg --print-architecture)" source --download-only "${@:2}"
-  for package in "${@:2}"; do quietly dpkg-source --extract "$package"_*.dsc "$package"; done
+  private_apt "$1/apt" "$(dpkg --print-architecture)" source --download-only "${@:2}"
 )
+
+# unpack_upstream_source DIR SOURCE-PACKAGE: into DIR/SOURCE-PACKAGE, without the distribution's patches.
+unpack_upstream_source() {
+  quietly download_source "$1" "$2" --tar-only
+  mkdir "$1/$2"
+  tar -xf "$1/$2"_*.orig.tar.?z --strip-components=1 -C "$1/$2"
+}
+
+# unpack_sources DIR SOURCE-PACKAGE...: into DIR/SOURCE-PACKAGE, with the distribution's patches.
+unpack_sources() {
+  local package
+  need dpkg-dev
+  for package in "${@:2}"; do
+    if download_source "$1" "$package"; then
+      quietly dpkg-source --extract "$1/$package"_*.dsc "$1/$package"
+    else
+      # Some mirrors have only a part of a security update. The newest upstream version is safer than an older package.
+      say "Warning: the mirror lacks Debian's patches for $package. Using the same version without them."
+      unpack_upstream_source "$1" "$package"
+    fi
+  done
+}
+
+# zig_program: the path of the installed zig 0.15, or else of one from conda-forge in build/.
+zig_program() {
+  local dir=$root/build/zig
+  [[ $(zig version 2>/dev/null) != 0.15.* ]] || { command -v zig; return; }
+  if [[ ! -x $dir/bin/zig ]]; then
+    has_program micromamba || die 'the files for musl need zig 0.15: install it, or micromamba, or pass --no-musl'
+    say 'Installing zig into build/zig'
+    quietly micromamba create --yes --prefix "$dir" --override-channels --channel conda-forge 'zig=0.15'
+  fi
+  echo "$dir/bin/zig"
+}
 
 # valkey_program: the path of the installed Valkey, or else of one that is unpacked into build/.
 valkey_program() {

@@ -1,6 +1,7 @@
 // Credentials providers for files and commands.
 #include "net/passwords.h"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <spawn.h>
@@ -76,6 +77,33 @@ std::vector<char*> EnvironmentWith(std::string& mark) {
   return entries;
 }
 
+#ifdef __GLIBC__
+void CloseInheritedFiles(posix_spawn_file_actions_t& files) {
+  posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
+}
+#else
+// Returns 0 without /proc.
+int HighestOpenDescriptor() {
+  DIR* const folder = opendir("/proc/self/fd");
+  if (folder == nullptr) return 0;
+  int highest = 0;
+  while (const dirent* entry = readdir(folder)) {
+    highest = std::max(highest, core::ParseNumber<int>(entry->d_name).value_or(0));
+  }
+  closedir(folder);
+  return highest;
+}
+
+// musl cannot close a range, but it ignores descriptors that are not open.
+void CloseInheritedFiles(posix_spawn_file_actions_t& files) {
+  constexpr int kMargin = 1024;  // For the files that other threads open meanwhile.
+  const int last = HighestOpenDescriptor() + kMargin;
+  for (int descriptor = STDERR_FILENO + 1; descriptor <= last; ++descriptor) {
+    posix_spawn_file_actions_addclose(&files, descriptor);
+  }
+}
+#endif
+
 // The command gets a session of its own, so that it neither reads the terminal nor gets its
 // signals, and can be killed with its children.
 absl::StatusOr<pid_t> SpawnPasswordCommand(const std::string& command, const std::string& directory,
@@ -85,7 +113,7 @@ absl::StatusOr<pid_t> SpawnPasswordCommand(const std::string& command, const std
   posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
   posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO);
   posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-  posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
+  CloseInheritedFiles(files);
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
   sigset_t signals;

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes OUTPUT/holdfast-VERSION.tgz from lib/bindings/node, with an addon for the architecture of each BUILD.
+# Makes OUTPUT/holdfast-VERSION.tgz from lib/bindings/node, with an addon for the platform of each BUILD.
 # It takes the libraries from BUILD/bindings/native, and puts its tools into the folder `node` of the first BUILD.
 set -euo pipefail
 usage='usage: scripts/package/npm.sh OUTPUT BUILD...'
@@ -23,9 +23,18 @@ for source in "$root"/lib/bindings/node/addon/*.c; do
   sources+=(-x c "$source")
 done
 
+# folder_for TARGET-TRIPLET: the name by which addon.ts finds the addon, such as x64 or arm64-musl.
+folder_for() {
+  local folder=${1%%-*}
+  folder=${folder/x86_64/x64}
+  folder=${folder/aarch64/arm64}
+  [[ $1 != *musl* ]] || folder+=-musl
+  echo "$folder"
+}
+
 for build; do
   read -ra compiler < <(sed -nE 's/^CMAKE_CXX_COMPILER(_ARG1)?:[A-Z]*=//p' "$build/CMakeCache.txt" | paste -s)
-  native=$package/native/$("${compiler[@]}" -dumpmachine | sed 's/-.*//; s/x86_64/x64/; s/aarch64/arm64/')
+  native=$package/native/$(folder_for "$("${compiler[@]}" -dumpmachine)")
   cp -R "$build/bindings/native" "$native"
   library=$native/$(patchelf --print-soname "$native/libholdfast_c.so.1")
   mv "$native/libholdfast_c.so.1" "$library"

@@ -44,7 +44,7 @@ test('other systems get a clear error', (t) => {
   assert.throws(() => require('./foreign').open(config), /external in your bundler/);
   t.after(() => Object.defineProperty(process, 'platform', { value: 'linux' }));
   Object.defineProperty(process, 'platform', { value: 'darwin' });
-  assert.throws(() => require('./foreign').open(config), /needs Linux with glibc.*darwin/);
+  assert.throws(() => require('./foreign').open(config), /needs Linux, not darwin/);
 });
 
 test('the configuration sets the defaults', async (t) => {

@@ -22,7 +22,8 @@ function(add_c_library target)
   target_include_directories(${target} INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
     $<INSTALL_INTERFACE:include>)
   # One thread of the library lives as long as the process, so the library must never be unloaded.
-  target_link_options(${target} PRIVATE LINKER:--version-script=${exports},-z,nodelete,--as-needed)
+  # The options have -Wl, because zig does not accept what CMake makes of LINKER:.
+  target_link_options(${target} PRIVATE -Wl,--version-script=${exports},-z,nodelete,--as-needed)
   target_link_libraries(${target} PRIVATE holdfast_flags $<TARGET_LINKER_FILE:holdfast> ${ARGN} ${dependencies})
   add_dependencies(${target} holdfast)
 endfunction()
@@ -46,5 +47,5 @@ add_c_library(holdfast_c_bundled ${openssl})
 # Unlike RUNPATH, RPATH also applies to the libraries that the dependencies need.
 set_target_properties(holdfast_c_bundled PROPERTIES EXCLUDE_FROM_ALL ON BUILD_RPATH "$ORIGIN" NO_SONAME ON SUFFIX .so.1)
 # Its own soname lets it share a process with the host's libholdfast_c, and with other versions of the packages.
-target_link_options(holdfast_c_bundled PRIVATE LINKER:-soname=libholdfast_c-${PROJECT_VERSION}.so
-  LINKER:--disable-new-dtags,--strip-all,--no-undefined)
+target_link_options(holdfast_c_bundled PRIVATE -Wl,-soname,libholdfast_c-${PROJECT_VERSION}.so
+  -Wl,--disable-new-dtags,--strip-all,--no-undefined)

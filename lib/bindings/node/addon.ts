@@ -33,7 +33,7 @@ const FAKE_ADVICE =
 function adviceForLoadFailure(): string {
   const hasNativeFolder = typeof __dirname === 'string' && existsSync(`${__dirname}/native`);
   if (hasNativeFolder) {
-    return `It needs Linux with glibc 2.34+ (not Alpine), and a package built for ${process.arch}`;
+    return `It needs Linux with glibc 2.34+ or musl 1.2+, and a package built for ${process.arch}`;
   }
   return (
     'Its folder "native" is missing: mark holdfast as external in your bundler, ' +
@@ -44,18 +44,26 @@ function adviceForLoadFailure(): string {
 export function loadAddon(): Addon {
   if (process.platform !== 'linux') {
     throw new OtherError(
-      `a real client needs Linux with glibc, not ${process.platform}: use a container. ` +
-        FAKE_ADVICE,
+      `a real client needs Linux, not ${process.platform}: use a container. ${FAKE_ADVICE}`,
     );
   }
-  try {
-    // eslint-disable-next-line @typescript-eslint/no-require-imports -- Addons cannot be imported.
-    return require(`./native/${process.arch}/holdfast.node`);
-  } catch (cause) {
-    const advice = `${adviceForLoadFailure()}. ${FAKE_ADVICE}`;
-    const message = `holdfast cannot load its addon. ${advice}. ${cause}`;
-    throw new OtherError(message, { cause });
+  // The dynamic linker knows best which C library this process has. The addon for musl goes first,
+  // because glibc always refuses it, whereas Alpine with gcompat may accept the one for glibc.
+  const failures: unknown[] = [];
+  for (const folder of [`${process.arch}-musl`, process.arch]) {
+    try {
+      // eslint-disable-next-line @typescript-eslint/no-require-imports -- Addons cannot be imported.
+      return require(`./native/${folder}/holdfast.node`);
+    } catch (failure) {
+      failures.push(failure);
+    }
   }
+  const [onMusl, onGlibc] = failures;
+  throw new OtherError(
+    `holdfast cannot load its addon. ${adviceForLoadFailure()}. ${FAKE_ADVICE}. ` +
+      `For glibc: ${onGlibc}\nFor musl: ${onMusl}`,
+    { cause: onGlibc },
+  );
 }
 
 function builtInAuthorities(): readonly string[] {

@@ -22,9 +22,8 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 MANUAL = ROOT / "docs/python.md"
-VERSION = re.findall(r'HOLDFAST_VERSION "(.+)"', (ROOT / "include/holdfast/version.h").read_text())[
-    0
-]
+VERSION_HEADER = (ROOT / "include/holdfast/version.h").read_text()
+VERSION = re.findall(r'HOLDFAST_VERSION "(.+)"', VERSION_HEADER)[0]
 NAME = f"holdfast_lock-{VERSION}"
 METADATA = f"""Metadata-Version: 2.1
 Name: holdfast-lock
@@ -43,11 +42,13 @@ Description-Content-Type: text/markdown
 def platform_tag(libraries: list[Path]) -> str:
     """Names the oldest systems that have every symbol version that the libraries need."""
     elf = subprocess.check_output(
-        ["readelf", "--file-header", "--version-info", *libraries],
+        ["readelf", "--file-header", "--dynamic", "--version-info", *libraries],
         text=True,
         env={**os.environ, "LC_ALL": "C"},
     )
     machine = "aarch64" if "AArch64" in elf else platform.machine()
+    if "Shared library: [libc.so]" in elf:  # That of glibc is libc.so.6.
+        return f"musllinux_1_2_{machine}"
     glibc, libstdcxx = (
         max(map(int, re.findall(rf"Name: {prefix}(\d+)", elf)), default=0)
         for prefix in (r"GLIBC_2\.", r"GLIBCXX_3\.4\.")

@@ -4,12 +4,11 @@
 
 #include <holdfast/c.h>
 #include <node_api.h>
-#include <sys/queue.h>
 
 #include "driver.h"
 
 typedef struct Client {
-  LIST_ENTRY(Client) link;  // In the list of all clients of the process.
+  struct Client* next;  // In the list of all clients of the process.
   napi_env env;
   holdfast_client* library;  // The client of the C library.
   napi_ref event_handlers;   // The NativeEvents of native.ts.

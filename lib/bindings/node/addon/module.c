@@ -10,24 +10,28 @@
 // locks instead. It runs after all JavaScript, so the program's exit listeners still have theirs.
 
 static pthread_mutex_t all_clients_mutex = PTHREAD_MUTEX_INITIALIZER;
-static LIST_HEAD(, Client) all_clients;  // Of all threads.
+static Client* all_clients;  // The first in a list of the clients of all threads.
 
 static void AddToAllClients(Client* client) {
   pthread_mutex_lock(&all_clients_mutex);
-  LIST_INSERT_HEAD(&all_clients, client, link);
+  client->next = all_clients;
+  all_clients = client;
   pthread_mutex_unlock(&all_clients_mutex);
 }
 
 static void RemoveFromAllClients(Client* client) {
   pthread_mutex_lock(&all_clients_mutex);
-  LIST_REMOVE(client, link);
+  Client** link = &all_clients;
+  while (*link != client) link = &(*link)->next;
+  *link = client->next;
   pthread_mutex_unlock(&all_clients_mutex);
 }
 
 static void CloseAllClients(void) {
-  Client* client = NULL;
   pthread_mutex_lock(&all_clients_mutex);
-  LIST_FOREACH(client, &all_clients, link) { holdfast_close(client->library); }
+  for (const Client* client = all_clients; client != NULL; client = client->next) {
+    holdfast_close(client->library);
+  }
   pthread_mutex_unlock(&all_clients_mutex);
 }
 

@@ -265,9 +265,9 @@ def _load(loader: type[ctypes.CDLL]) -> Library:
 
 def _unavailable(cause: str) -> OtherError:
     return OtherError(
-        f"{cause}. A real client needs Linux with glibc 2.34+ (not Alpine), and "
-        "the manylinux wheel. For development, use the server fake://, whose locks hold only "
-        "within one process. Unit tests can use holdfast.testing"
+        f"{cause}. A real client needs Linux with glibc 2.34+ and the manylinux wheel, or with "
+        "musl 1.2+ and the musllinux wheel. For development, use the server fake://, whose locks "
+        "hold only within one process. Unit tests can use holdfast.testing"
     )
 
 

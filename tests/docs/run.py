@@ -24,6 +24,7 @@ import manifests
 import mentions
 import messages
 import packagers
+import ratios
 import shell
 import sql
 import unlabelled
@@ -187,6 +188,7 @@ def run_blocks(blocks: list[Block], spans: list[Block], world: World, only: list
         c.CHECKS.expect_used()
         links.check(ROOT)
         messages.check(ROOT)
+        ratios.check(ROOT)
     return all(passed)
 
 

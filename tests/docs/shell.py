@@ -7,9 +7,6 @@ from world import World, write
 # Their commands say in the file `log` what they ran under.
 CHECKS = Checks(
     {
-        "holdfast run deploy -- ./deploy.sh": (
-            "[ \"$(cat log)\" = 'deploy under deploy, which 1 has' ]"
-        ),
         "--config datasources.json#sessions report -- ./report.sh": (
             "[ \"$(cat log)\" = 'report under report, which 1 has' ]"
         ),

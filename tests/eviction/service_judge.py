@@ -56,6 +56,12 @@ class Moment:
     # For each job, the interval that the servers have, and since when.
     stored: dict[str, tuple[int, str]] = field(default_factory=dict)
 
+    def awaits_takeover(self, job: str) -> bool:
+        """Whether the servers have a schedule that none of the job's schedulers has."""
+        if job not in self.stored or job not in self.intervals:
+            return False
+        return self.stored[job][0] not in self.intervals[job]
+
 
 def time_text(time: float) -> str:
     return f"{datetime.fromtimestamp(time, timezone.utc):%H:%M:%S}"
@@ -207,6 +213,9 @@ class Judge:
             troubled_at = -math.inf
             for moment in self._moments:
                 if job in moment.troubled or len(moment.intervals.get(job, ())) > 1:
+                    troubled_at = moment.time
+                # An outage of the servers postpones a takeover (J16).
+                if moment.awaits_takeover(job) and not moment.are_servers_calm:
                     troubled_at = moment.time
                 if moment.time < troubled_at + SETTLING_S or not moment.are_servers_calm:
                     continue

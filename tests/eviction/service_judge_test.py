@@ -79,6 +79,13 @@ class JudgeTest(unittest.TestCase):
         self.moments[8].troubled.add("job")
         self.assertEqual(self.violations(), set())
 
+    def test_an_outage_of_the_servers_excuses_an_alert_only_before_a_takeover(self) -> None:
+        self.moments[10].problems["job"] = "unattended"
+        self.moments[8].are_servers_calm = False
+        self.assertEqual(self.violations(), {FALSE_ALERT})
+        self.moments[8].stored["job"] = (1000, "")
+        self.assertEqual(self.violations(), set())
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -168,15 +168,19 @@ TEST_F(RequeueTest, AClientThatWaitsForManyNamesPollsMoreRarely) {
 
 TEST_F(RequeueTest, APollDoesNotOvertakeACallThatHasYetToJoinItsQueue) {
   Queue();
-  for (int i = 0; i < Throttle::kMaxUnansweredRequests; ++i) h_.Acquire(kWaiter, {"b"});
+  Tell(0, "in40");
+  for (int i = 0; i < Throttle::kMaxUnansweredRequests; ++i) {
+    h_.Acquire(kWaiter, {std::to_string(i)});
+  }
   h_.Acquire(kWaiter, {"last"});
-  Tell(0, "out");
-  ASSERT_EQ(h_.sent().size(), 3U * Throttle::kMaxUnansweredRequests) << "both calls are put off";
-  h_.history().clear();
-  for (int node = 0; node < 2; ++node) Refuse(node);
-  h_.Advance(0ms);
-  ASSERT_FALSE(h_.history().empty());
-  EXPECT_THAT(h_.history().front().keys, ::testing::Contains("lock:last"));
+  h_.Advance(45ms);  // The poll for "a" is due.
+  for (const char* key : {"lock:last", "lock:a"}) {
+    h_.history().clear();
+    for (int node = 0; node < 3; ++node) Refuse(node);
+    h_.Advance(0ms);
+    ASSERT_FALSE(h_.history().empty());
+    EXPECT_THAT(h_.history().front().keys, ::testing::Contains(key));
+  }
 }
 
 TEST_F(RequeueTest, ACallIsPutOffForAtMostHalfOfAShortWait) {

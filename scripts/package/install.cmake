@@ -40,7 +40,12 @@ if(TARGET holdfast_testing)
     ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev OPTIONAL)
   install(EXPORT holdfast_testing NAMESPACE holdfast:: FILE holdfastTesting.cmake DESTINATION ${cmake_dir}
     COMPONENT dev)
-  string(REPLACE "${CMAKE_SYSROOT}/" / pc_lua "${HOLDFAST_LUA_LIBRARY}")
+  cmake_path(GET HOLDFAST_LUA_LIBRARY PARENT_PATH lua_folder)
+  if(lua_folder IN_LIST CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES)
+    string(REGEX REPLACE "^lib(.*)\\.(so|a)$" "-l\\1" pc_lua ${lua_file})
+  else()
+    set(pc_lua ${HOLDFAST_LUA_LIBRARY})
+  endif()
   configure_file(${CMAKE_CURRENT_LIST_DIR}/holdfast-testing.pc.in ${PROJECT_BINARY_DIR}/holdfast-testing.pc @ONLY)
   install(FILES ${PROJECT_BINARY_DIR}/holdfast-testing.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig
     COMPONENT dev)

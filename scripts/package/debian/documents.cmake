@@ -1,5 +1,5 @@
-# Runs within `cpack`, before the files are packed. It adds the changelog that Debian's policy asks of each package, and
-# compresses that and the man page.
+# Runs within `cpack`, before the files are packed. It adds what only Debian packages have: changelogs, a compressed
+# man page, and a note for lintian.
 
 function(compress file)
   execute_process(COMMAND gzip --best --no-name ${file} COMMAND_ERROR_IS_FATAL ANY)
@@ -24,3 +24,6 @@ file(GLOB pages ${CPACK_TEMPORARY_DIRECTORY}/*/usr/share/man/man1/*.1)
 foreach(page IN LISTS pages)
   compress(${page})
 endforeach()
+
+file(INSTALL ${CMAKE_CURRENT_LIST_DIR}/lintian-overrides RENAME libholdfast-dev
+  DESTINATION ${CPACK_TEMPORARY_DIRECTORY}/dev/usr/share/lintian/overrides)

@@ -120,9 +120,9 @@ class Program:
         self._folder = world.scratch / "app"
         write(self._folder / "app.cc", source_of(list(filter(is_fragment, blocks))))
         write(self._folder / "reader.h", (Path(__file__).parent / "reader.h").read_text())
-        world.run(
-            ["cmake", "--install", world.build, "--prefix", world.installed, "--component", "dev"]
-        )
+        install = ["cmake", "--install", str(world.build), "--prefix", str(world.installed)]
+        for component in ("dev", "runtime"):
+            world.run([*install, "--component", component])
         self.command = next(
             block
             for block in blocks

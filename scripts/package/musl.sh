@@ -13,14 +13,15 @@ sysroot=$2/$1-root
 output=$2/$1-musl
 prefix=$2/$1-musl-root
 
-# Build systems expect each tool to be one program. With -g0, zig leaves out the paths of its own sources.
+# Build systems expect each tool to be one program. Without -dynamic, zig would compile all of musl for their probes.
+# With -g0, it leaves out the paths of its own sources.
 make_tools() {
   local zig tool
   zig=$(zig_program)
   mkdir -p "$prefix"/{bin,include,lib}
   for tool in cc c++ ar ranlib; do
     local options=()
-    [[ $tool != c* ]] || options=(-target "$target" -g0 "-ffile-prefix-map=$root=.")
+    [[ $tool != c* ]] || options=(-target "$target" -dynamic -g0 "-ffile-prefix-map=$root=.")
     {
       echo '#!/usr/bin/env bash'
       printf '%q ' exec env "ZIG_GLOBAL_CACHE_DIR=$prefix/cache" "ZIG_LOCAL_CACHE_DIR=$prefix/cache" \

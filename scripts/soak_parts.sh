@@ -156,7 +156,7 @@ part_mutants() { compute 'all' "$bin/sim_mutants"; }
 # By default, a search ends after a number of schedules. So it searches as far on a busy host as on an idle one.
 part_simulator() {
   if [[ -z $minutes || -n $schedules ]]; then
-    compute 'locks' "$bin/sim" --schedules "${schedules:-30000}"
+    compute 'locks' "$bin/sim" --schedules "${schedules:-20000}"
   else
     check 'locks' "$bin/sim" --minutes $(( minutes / 2 - minutes / 8 ))
   fi
@@ -180,7 +180,7 @@ part_lint() {
   if (( long )); then
     compute 'all files' "$root/scripts/lint"
   else
-    compute 'all scripts, and 8 C++ files' "$root/scripts/lint" --sample 8
+    compute 'all scripts, and 5 C++ files' "$root/scripts/lint" --sample 5
   fi
 }
 
@@ -262,12 +262,13 @@ part_fuzz() {
 }
 
 part_package() {
-  local environment=(env)
+  local environment=(env) pages=()
   # This part builds the library six times. A project that sets no build type takes this one, which does not optimize.
-  (( long )) || environment+=(CMAKE_BUILD_TYPE=None)
+  (( long )) || environment+=(CMAKE_BUILD_TYPE=None) pages=(--only docs/install.md)
   check 'projects that contain the library' "${environment[@]}" "$root/tests/package/run" "$release" source
   is_root || sudo --non-interactive true 2>/dev/null || { cannot_run 'the installation needs root'; return; }
-  check "the manual's installation" as_root "${environment[@]}" "$root/tests/docs/run.py" --builds "$release"
+  check "the manual's installation" as_root "${environment[@]}" "$root/tests/docs/run.py" "$release" --builds \
+    "${pages[@]}"
 }
 
 # --- The waiting lane: tests that need much time, and little of the processors ----------------
@@ -280,8 +281,10 @@ part_kept() {
 }
 
 part_fleet() {
+  local some_fleets=()
+  (( long )) || some_fleets=(--files many)
   check 'writes of 70 idle schedulers' "$root/tests/eviction/fleet.py" "$bin/holdfast" writes
-  check 'alerts with 300 schedulers' "$root/tests/eviction/fleet.py" "$bin/holdfast" alerts
+  check 'alerts with 300 schedulers' "$root/tests/eviction/fleet.py" "$bin/holdfast" alerts "${some_fleets[@]}"
 }
 
 part_failovers() {

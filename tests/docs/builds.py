@@ -10,7 +10,8 @@ PATIENCE_S = 3600
 CHECKS = Checks(
     {
         "apt install ./build/packages/*.deb": (
-            "dpkg -s holdfast libholdfast-c1 libholdfast-dev >/dev/null; /usr/bin/holdfast --version\n"
+            "dpkg -s holdfast libholdfast-c1 libholdfast-dev >/dev/null\n"
+            "/usr/bin/holdfast --version\n"
             # Not the installed files, because container images make dpkg omit /usr/share/doc.
             "dpkg-deb -x build/packages/holdfast_*.deb build/unpacked\n"
             "tests/package/manual build/unpacked/usr/share/doc/holdfast"

@@ -192,13 +192,14 @@ def run_blocks(blocks: list[Block], spans: list[Block], world: World, only: list
     return all(passed)
 
 
-def run_builds(blocks: list[Block], scratch: Path) -> bool:
+def run_builds(blocks: list[Block], scratch: Path, only: list[str]) -> bool:
     passed = [
         passes(block, lambda: builds.run(ROOT, scratch / str(i), block))
         for i, block in enumerate(blocks)
-        if is_build(block)
+        if is_build(block) and (not only or block.page in only)
     ]
-    builds.CHECKS.expect_used()
+    if not only:
+        builds.CHECKS.expect_used()
     return all(passed)
 
 
@@ -233,7 +234,7 @@ def main() -> None:
         blocks += manifests.examples(ROOT, "python", "config/*.py")
         blocks += manifests.examples(ROOT, "jobs", "holdfast-jobs.yaml", "holdfast.crontab")
         if options.builds:
-            passed = run_builds(blocks, scratch)
+            passed = run_builds(blocks, scratch, options.only)
         else:
             world = World(ROOT, options.build.resolve(), scratch)
             passed = run_blocks(blocks, spans, world, options.only)

@@ -184,20 +184,19 @@ part_lint() {
   fi
 }
 
-# compile_alone N: every Nth source. The seed decides which.
-compile_alone() {
-  local dir
-  dir=$(build_dir dev)
+# check_syntax_alone N: of every Nth source in lib. The seed decides which.
+check_syntax_alone() {
   configure dev all
-  ninja -C "$dir" -t targets all | sed -n 's/\(\.cc\.o\): CXX_COMPILER.*/\1/p' | sort |
-    sed -n "$(( HOLDFAST_TEST_SEED % $1 + 1 ))~$1p" | xargs ninja -C "$dir" -j "$CMAKE_BUILD_PARALLEL_LEVEL" -k 0
+  jq --raw-output --arg lib "$root/lib/" '.[] | select(.file | startswith($lib)) | .command + " -fsyntax-only"' \
+    "$(build_dir dev)/compile_commands.json" | sed -n "$(( HOLDFAST_TEST_SEED % $1 + 1 ))~$1p" |
+    xargs --delimiter '\n' --max-args 1 --max-procs "$CMAKE_BUILD_PARALLEL_LEVEL" sh -c
 }
 
 part_sources() {
   if (( long )); then
     compute 'each compiled alone' "$root/scripts/build" dev
   else
-    compute 'one in ten compiled alone' compile_alone 10
+    compute 'a quarter of lib, each alone' check_syntax_alone 4
   fi
 }
 

@@ -48,8 +48,9 @@ build_with_cmake() {
 }
 
 build_abseil() {
-  # Since version 1.2.4, musl declares off64_t only with this macro.
-  build_with_cmake abseil -DCMAKE_CXX_FLAGS=-D_LARGEFILE64_SOURCE
+  # Since version 1.2.4, musl declares off64_t only with this macro. For a processor that Abseil knows, it would compile
+  # its random numbers, which Holdfast does not use, with an option that zig refuses.
+  build_with_cmake abseil -DCMAKE_CXX_FLAGS=-D_LARGEFILE64_SOURCE -DCMAKE_SYSTEM_PROCESSOR=generic
   # Debian links gcc's libatomic, which zig neither has nor needs.
   sed -i -E 's/-Wl,--(push|pop)-state[^;"]*|-latomic//g' "$prefix/lib/cmake/absl/abslTargets.cmake"
 }

@@ -52,7 +52,7 @@ export function loadAddon(): Addon {
   const failures: unknown[] = [];
   for (const folder of [`${process.arch}-musl`, process.arch]) {
     try {
-      // eslint-disable-next-line @typescript-eslint/no-require-imports -- Addons cannot be imported.
+      // eslint-disable-next-line @typescript-eslint/no-require-imports -- No import for addons.
       return require(`./native/${folder}/holdfast.node`);
     } catch (failure) {
       failures.push(failure);

@@ -25,5 +25,5 @@ foreach(page IN LISTS pages)
   compress(${page})
 endforeach()
 
-file(INSTALL ${CMAKE_CURRENT_LIST_DIR}/lintian-overrides RENAME libholdfast-dev
-  DESTINATION ${CPACK_TEMPORARY_DIRECTORY}/dev/usr/share/lintian/overrides)
+configure_file(${CMAKE_CURRENT_LIST_DIR}/lintian-overrides
+  ${CPACK_TEMPORARY_DIRECTORY}/dev/usr/share/lintian/overrides/libholdfast-dev COPYONLY NO_SOURCE_PERMISSIONS)

@@ -201,12 +201,13 @@ part_sources() {
 }
 
 # take_lock COMMAND...: this program takes a lock on three private servers, and is refused a second one of that name.
+# The second call waits too, because an emulated program connects slowly on a busy host.
 take_lock() (
   dir=$(mktemp -d) program=("$@")
   trap '"${program[@]}" nodes down --dir "$dir"; rm -rf "$dir"' EXIT
   nodes=$("$@" nodes up -N 3 --dir "$dir") && eval "$nodes" || exit
   # shellcheck disable=SC2016  # Expanded by the command.
-  "$@" run -w 60s soak -- sh -c 'echo "held with the fence $HOLDFAST_FENCE"; "$@" run -n -E 99 soak -- true
+  "$@" run -w 60s soak -- sh -c 'echo "held with the fence $HOLDFAST_FENCE"; "$@" run -w 20s -E 99 soak -- true
     [ $? = 99 ]' sh "$@"
 )
 

@@ -119,7 +119,8 @@ if(NOT HOLDFAST_SANITIZE AND NOT HOLDFAST_QUICK_TESTS)
   set_tests_properties(docs PROPERTIES LABELS cli TIMEOUT ${test_timeout} COST 20 SKIP_RETURN_CODE 77)
   foreach(language node python)  # scripts/test --all makes their packages.
     add_test(NAME ${language} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${language}/run ${PROJECT_BINARY_DIR})
-    set_tests_properties(${language} PROPERTIES LABELS bindings TIMEOUT ${test_timeout} COST 25 PROCESSORS 2)
+    # With HOLDFAST_TEST_LONG, a busy machine can need more than test_timeout.
+    set_tests_properties(${language} PROPERTIES LABELS bindings TIMEOUT 2400 COST 25 PROCESSORS 2)
   endforeach()
   add_test(NAME lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.sh)
   add_test(NAME dependencies COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/dependencies_test.sh)

@@ -43,6 +43,8 @@ class ManagedService {
  private:
   static ServerSetup SetupWith(Words settings) {
     settings.insert(settings.end(), {"--maxmemory", "8mb", "--maxmemory-policy", "volatile-lru"});
+    // Valkey's default of 10 MB would fill the memory, and cannot be evicted.
+    settings.insert(settings.end(), {"--repl-backlog-size", "1mb"});
     return {.durability = Durability::kNone, .more = std::move(settings)};
   }
   static std::string Info(RedisServer& server, const std::string& field) {

@@ -126,8 +126,9 @@ TEST_F(LockAlertsTest, TheReferenceHasEveryMetricWithItsTypeAndLabels) {
   EXPECT_EQ(ShapesInReference(), exported);
 
   manual::Set labels;
-  for (const auto& [name, shape] : exported)
+  for (const auto& [name, shape] : exported) {
     labels.insert(shape.labels.begin(), shape.labels.end());
+  }
   const std::string reference = manual::Read(kReference);
   EXPECT_EQ(manual::Matches(reference.substr(reference.find("## Labels")), "\n\\| `(\\w+)`"),
             labels);

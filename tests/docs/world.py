@@ -22,12 +22,13 @@ HOSTS = {
     "b": "127.0.1.2",
     "c": "127.0.1.3",
     "d": "127.0.1.4",
-    "redis.example": "127.0.1.1",
+    "redis.example": "127.0.1.4",
     "primary.example": "127.0.1.4",
     "cache.example": "127.0.1.5",
 }
 LOCKS = (("a", 6379), ("b", 6379), ("c", 6379), ("c", 6380))
 DATA = (("localhost", 6379), ("d", 6379))
+SINGLE = ("redis.example", 6379)  # The server d, as the only lock server of the README.
 CLUSTER = (("a", 7000), ("b", 7000), ("c", 7000))
 GROUP = (("a", 6400), ("b", 6400), ("c", 6400))  # The first is the master.
 SENTINELS = (("a", 26379), ("b", 26379), ("c", 26379))
@@ -36,8 +37,8 @@ TLS_HOST, TLS_PLAIN_PORT = "cache.example", 6380
 
 # The commands of the pages. They say what they run under, and whether a server has that lock.
 COMMAND = """#!/bin/sh
-# A majority has it, which may be the others.
-for host in a b; do
+# A majority of a, b and c has it, or the single server d.
+for host in a b d; do
   count=$(redis-cli -h "$host" EXISTS "lock:$HOLDFAST_NAME")
   [ "$count" = 0 ] || break
 done
@@ -142,7 +143,8 @@ class World:
     def grow_old(self) -> None:
         """Servers refuse the jobs of the minute in which they started. These started long ago."""
         self.run(["holdfast", "doctor"])
-        for server in LOCKS:
+        self.run(["holdfast", "doctor", "--nodes", f"redis://{SINGLE[0]}"])
+        for server in (*LOCKS, SINGLE):
             ask(server, "HSET holdfast:guard till 1")
 
     @contextmanager

@@ -89,6 +89,12 @@ def ask(server: tuple[str, int], commands: str) -> str:
     return reply.decode()
 
 
+def declare_new(server: tuple[str, int]) -> None:
+    """Spares the server its first quarantine."""
+    run_id = re.findall(r"run_id:(\w+)", ask(server, "INFO server"))[0]
+    ask(server, f"HSET holdfast:guard new {run_id}")
+
+
 class World:
     """Made in new namespaces, with which all of it ends. `scratch` is an empty folder there."""
 
@@ -135,14 +141,14 @@ class World:
             ask(server, "FLUSHALL")
             ask(server, "CONFIG RESETSTAT")  # Clients see there that it was flushed.
         for server in LOCKS:
-            run_id = re.findall(r"run_id:(\w+)", ask(server, "INFO server"))[0]
-            ask(server, f"HSET holdfast:guard new {run_id}")
+            declare_new(server)
         shutil.rmtree(self.folder)
         self._fill_folder()
 
     def grow_old(self) -> None:
         """Servers refuse the jobs of the minute in which they started. These started long ago."""
         self.run(["holdfast", "doctor"])
+        declare_new(SINGLE)
         self.run(["holdfast", "doctor", "--nodes", f"redis://{SINGLE[0]}"])
         for server in (*LOCKS, SINGLE):
             ask(server, "HSET holdfast:guard till 1")

@@ -236,13 +236,8 @@ unpack_sources() {
   local package
   need dpkg-dev
   for package in "${@:2}"; do
-    if download_source "$1" "$package"; then
-      quietly dpkg-source --extract "$1/$package"_*.dsc "$1/$package"
-    else
-      # Some mirrors have only a part of a security update. The newest upstream version is safer than an older package.
-      say "Warning: the mirror lacks Debian's patches for $package. Using the same version without them."
-      unpack_upstream_source "$1" "$package"
-    fi
+    quietly download_source "$1" "$package"
+    quietly dpkg-source --extract "$1/$package"_*.dsc "$1/$package"
   done
 }
 

@@ -8,6 +8,7 @@ cat <<'END'
 Holdfast's binaries contain Abseil and OpenSSL (Apache-2.0), Asio (BSL-1.0), hiredis (BSD-3-Clause) and yaml-cpp (MIT).
 They may contain libstdc++ (GPL-3.0 with the GCC Runtime Library Exception), zlib (Zlib) and Zstandard (BSD-3-Clause).
 Those for musl contain LLVM's libc++ and libunwind (Apache-2.0 with LLVM exceptions), and zig's compiler-rt (MIT).
+Their OpenSSL has the upstream version of Debian's package, but may lack Debian's patches.
 The program also contains CLI11 (BSD-3-Clause) and nlohmann-json (MIT).
 Only the static program contains glibc (LGPL-2.1). To link it with another glibc, run `scripts/build static` in
 Holdfast's source tree.

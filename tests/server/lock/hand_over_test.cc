@@ -132,7 +132,8 @@ class Player {
   bool HasAll() const { return open_ == 0; }
   // The gauge leaves out a call whose votes have been split so far, which can last on a busy host.
   bool AreMostQueued() {
-    std::this_thread::sleep_for(50ms);  // To count them takes the client's thread a millisecond.
+    // This only spaces the polls of Eventually: each count costs the client's thread a millisecond.
+    std::this_thread::sleep_for(50ms);
     return stats().queued > locks_.size() * 9 / 10;
   }
   Stats stats() { return client_.GetStats(asio::use_future).get().value(); }

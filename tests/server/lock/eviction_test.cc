@@ -350,7 +350,8 @@ TEST(ClusterEvictionTest, ShadowsMoveWithTheirSlot) {
   const BlockingClient alice = NewLockClient(LockOptions(cluster, "alice"));
   const BlockingClient bob = NewLockClient(LockOptions(cluster, "bob"));
   BlockingLock lock = alice.Acquire("a", kOneOfTwo).value();
-  ASSERT_TRUE(Eventually([&] { return SeatsWith(cluster, "a") == 3; }));
+  // An extension repairs the permit on a seat that loaded the script too late for the acquisition.
+  ASSERT_TRUE(Eventually([&] { return lock.Extend(30s).ok() && SeatsWith(cluster, "a") == 3; }));
   for (int master = 0; master < 3; ++master) {
     cluster[master].Command({"CONFIG", "SET", "maxmemory", "1"});
   }

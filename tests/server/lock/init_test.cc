@@ -120,8 +120,10 @@ TEST_F(InitTest, ARestoredServerHasNoProof) {
 TEST_F(InitTest, AScriptCacheThatWasEmptiedByASettingProvesNothing) {
   Use();
   server_.Command({"DEL", "holdfast:guard", "lock:a"});
-  const bool emptied = server_.Command({"CONFIG", "SET", "lua-enable-insecure-api", "yes"}) == "OK";
-  ExpectNoProof(emptied ? "CONFIG SET" : "a client has used it");
+  // Only Valkey has this setting. It may refuse the change, which still counts in its statistics.
+  server_.Command({"CONFIG", "SET", "lua-enable-insecure-api", "yes"});
+  const bool is_valkey = server_.Command({"INFO"}).find("valkey_version:") != std::string::npos;
+  ExpectNoProof(is_valkey ? "CONFIG SET" : "a client has used it");
 }
 
 TEST_F(InitTest, NothingSkipsAForcedQuarantine) {

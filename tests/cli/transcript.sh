@@ -2,6 +2,7 @@
 # Runs one case of a transcript, for transcript_test.cc: transcript.sh FILE LINE FOLDER [PORT...]
 #
 #   == Name (3 servers)  starts a case, in an empty folder. The steps above the first case run before each case.
+#                        The servers are durable, unless the line ends with `, no AOF)`.
 #   $ COMMAND            starts a step. All steps of a case share one bash. Lines with "> " continue the command.
 #   | WORDS => TEXT      is a row of a table. The step runs for each row, with WORDS in "$@". "=> TEXT" is optional.
 #   [64]                 is the exit status. The default is 0.

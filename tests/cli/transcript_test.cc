@@ -6,8 +6,8 @@ namespace {
 
 class Transcript : public ::testing::Test {
  public:
-  Transcript(std::string file, int line, int servers)
-      : file_(std::move(file)), line_(line), nodes_(servers) {}
+  Transcript(std::string file, int line, int servers, Durability durability)
+      : file_(std::move(file)), line_(line), nodes_(servers, durability) {}
 
   void TestBody() override {
     Words env = {"PROGRAM=" HOLDFAST_PROGRAM, "SERVER=" + ServerProgram(),
@@ -36,9 +36,10 @@ void RegisterCases(const std::filesystem::path& path) {
     if (!line.starts_with("== ")) continue;
     const std::size_t end = line.find(" (");
     const int servers = end == line.npos ? 0 : std::stoi(line.substr(end + 2));
+    const auto durability = line.ends_with(", no AOF)") ? Durability::kNone : Durability::kAlways;
     ::testing::RegisterTest(suite.c_str(), line.substr(3, end - 3).c_str(), nullptr, nullptr,
                             path.c_str(), number,
-                            [=] { return new Transcript(path, number, servers); });
+                            [=] { return new Transcript(path, number, servers, durability); });
   }
 }
 

@@ -25,7 +25,8 @@ METRICS = (
 # The bounds of METRICS by nodes and load, without busy polling; see Bounds in bench/README.md.
 MOST = {
     (1, Load("async", 1)): (26_500, 10, 2.1, 2.02, 10.1, 550, 25),
-    (3, Load("async", 1)): (40_500, 22, 6.1, 6.05, 30.2, 1_650, 75),
+    # Three replies need one to three turns of the event loop, depending on the host's timing.
+    (3, Load("async", 1)): (43_000, 24, 6.1, 6.05, 30.2, 1_650, 75),
     (1, Load("async", 64)): (11_000, 0.25, 0.08, 0.05, 2.25, 250, 25),
     (1, Load("blocking", 1)): (37_000, 18, 3, 2.02, 10.1, 550, 25),
     (1, Load("blocking", 16)): (16_000, 6, 2.5, 0.4, 3.7, 300, 27),

@@ -4,7 +4,7 @@ import random
 import time
 
 from driver.figures import Figures, progress
-from driver.measures.contention import HOLD_US, Contention, contend, holds_of, summary
+from driver.measures.contention import HOLD_US, Contention, contend, summary
 from driver.measures.waiting import CONTENDERS, KEY, NODES, Scene
 from driver.options import Bench
 from driver.servers import Servers, ask
@@ -17,27 +17,25 @@ MOST_PERIODS = 1.11  # The longest wait of a polling client.
 WINDOW_S = 10  # Long enough to contain a pause.
 
 
-def longest_waits(results: list[Contention], windows: int) -> list[float]:
-    """Returns the longest wait in each window, in ms."""
-    holds = holds_of(results)
-    longest = [0.0] * windows
-    for hold in holds:
-        window = min(int((hold.acquired - holds[0].acquired) * 1e-9 / WINDOW_S), windows - 1)
-        longest[window] = max(longest[window], (hold.acquired - hold.asked) * 1e-6)
-    return longest
+def count_pauses(servers: Servers) -> int:
+    """Counts the keys that pauses have left on the servers in the last 10 s."""
+    headers = [ask(port, "KEYS", "holdfast:way:[0-9]*") for port in servers.ports]
+    return sum(int(header.removeprefix("*")) for header in headers)
 
 
 def without_pollers(bench: Bench, figures: Figures) -> None:
     results: dict[str, list[Contention]] = {}
-    windows = {"always pausing": 1 if bench.short else 2, "default": 2}
+    pauses: dict[str, int] = {}
+    seconds = WINDOW_S if bench.short else 2 * WINDOW_S
     for name, kind in (("always pausing", "pausing"), ("default", "contender")):
         if bench.check and name != "default":
             continue
-        progress(f"{CONTENDERS} processes want one lock for {windows[name] * WINDOW_S} s: {name}")
+        progress(f"{CONTENDERS} processes want one lock for {seconds} s: {name}")
         with Servers(bench.cores, NODES) as servers, Workers(bench) as workers:
             contenders = [workers.ours(kind, servers.urls) for _ in range(CONTENDERS)]
-            results[name] = contend(contenders, windows[name] * WINDOW_S, HOLD_US)
-    found = {name: summary(results[name], None, windows[name] * WINDOW_S) for name in results}
+            results[name] = contend(contenders, seconds, HOLD_US)
+            pauses[name] = count_pauses(servers)
+    found = {name: summary(results[name], None, seconds) for name in results}
     for key in (
         ("longest wait", "ms"),
         ("wait p99", "ms"),
@@ -51,14 +49,8 @@ def without_pollers(bench: Bench, figures: Figures) -> None:
             {name: [one[key]] for name, one in found.items() if key in one},
             "always pausing",
         )
-    median = found["default"]["wait p50", "ms"]
-    # A pause would be in both windows, and a stall of the machine is mostly in one. The pause is
-    # no yardstick, because it has the same length on a slow machine, where all waits are longer.
-    figures.bound(
-        f"{CONTENDERS} contenders: longest wait in the better half of 20 s / median wait",
-        min(longest_waits(results["default"], windows["default"])) / median,
-        at_most=5,
-    )
+    # Waits are no proof, because a stall of the machine looks like a pause.
+    figures.bound(f"{CONTENDERS} contenders: pauses without a poller", pauses["default"], at_most=0)
 
 
 def poll_once(servers: Servers) -> bool:
@@ -88,6 +80,8 @@ def with_a_poller(bench: Bench, figures: Figures) -> None:
             while not poll_once(servers) and time.monotonic() - start < 2 * PERIOD_S:
                 time.sleep(random.uniform(0.1, 0.3))
             waits.append(time.monotonic() - start)
+        pauses = count_pauses(servers)
+    figures.bound("a queue that always pauses: pauses counted", pauses, at_least=1)
     figures.add(
         "pause",
         {"contenders": CONTENDERS},

@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "holdfast/admin.h"
 #include "holdfast/c.h"
+#include "holdfast/nodes.h"
 #include "holdfast/options.h"
 
 namespace holdfast::c {

@@ -184,11 +184,11 @@ part_lint() {
   fi
 }
 
-# check_syntax_alone N: of every Nth source in lib. The seed decides which.
+# The usual builds compile several sources as one unit, which hides a missing include.
 check_syntax_alone() {
   configure dev all
   jq --raw-output --arg lib "$root/lib/" '.[] | select(.file | startswith($lib)) | .command + " -fsyntax-only"' \
-    "$(build_dir dev)/compile_commands.json" | sed -n "$(( HOLDFAST_TEST_SEED % $1 + 1 ))~$1p" |
+    "$(build_dir dev)/compile_commands.json" |
     xargs --delimiter '\n' --max-args 1 --max-procs "$CMAKE_BUILD_PARALLEL_LEVEL" sh -c
 }
 
@@ -196,7 +196,7 @@ part_sources() {
   if (( long )); then
     compute 'each compiled alone' "$root/scripts/build" dev
   else
-    compute 'a quarter of lib, each alone' check_syntax_alone 4
+    compute 'those of lib, each alone' check_syntax_alone
   fi
 }
 

@@ -278,6 +278,7 @@ part_services() { check 'ten minutes of deploys' "$root/tests/eviction/services.
 part_kept() {
   check 'a lock for ten minutes' "$root/tests/eviction/kept.py" "$bin/holdfast" survival
   check 'a throttle on five hosts' "$root/tests/eviction/kept.py" "$bin/holdfast" throttle --keep-for 1
+  check '1,000 locks with a distant server' "$root/tests/eviction/kept_calls.py" "$bin/holdfast" spread
 }
 
 part_fleet() {

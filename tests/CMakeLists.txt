@@ -97,7 +97,12 @@ if(NOT HOLDFAST_SANITIZE AND NOT HOLDFAST_QUICK_TESTS)
     survival --max-ttl 4 --release)
   add_test(NAME kept_throttle COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/eviction/kept.py $<TARGET_FILE:holdfast_program>
     throttle --keep-for 2 --runs 4)
-  set_tests_properties(eviction eviction_judge services_judge kept_survival kept_throttle
+  # A busy host may miss a server, but must then report that.
+  add_test(NAME kept_spread COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/eviction/kept_calls.py $<TARGET_FILE:holdfast_program>
+    spread --locks 30 --share 0)
+  add_test(NAME kept_failures COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/eviction/kept_calls.py
+    $<TARGET_FILE:holdfast_program> failures)
+  set_tests_properties(eviction eviction_judge services_judge kept_survival kept_throttle kept_spread kept_failures
     PROPERTIES LABELS chaos TIMEOUT ${test_timeout} COST 20)
   if(NOT CMAKE_CROSSCOMPILING)
     holdfast_tests(examples holdfast holdfast_test_support)

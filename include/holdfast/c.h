@@ -141,7 +141,9 @@ typedef struct holdfast_options {
   int64_t needs_confirmation;
 
   // The lock stays taken for this long after its grant, with or without a living holder: 10 ms to
-  // 30 days. For exclusive locks. See holdfast_finish. Default: 0, the lock is not kept.
+  // 30 days. For exclusive locks. See holdfast_finish. A notice warns if the lock has no server to
+  // spare. Even a failed call may leave the lock taken for this long, which its error or a notice
+  // then says. Default: 0, the lock is not kept.
   int64_t keep_for_ms;
   __extension__ union {
     // Lets HOLDFAST_OPTIONS_INIT leave `owner` unset in a way that version 1.0.0 accepts, too.
@@ -169,8 +171,8 @@ holdfast_error* holdfast_acquire(holdfast_client* client, const char* const* nam
 holdfast_error* holdfast_extend(holdfast_client* client, holdfast_lock lock, int64_t ttl_ms);
 
 // Releases the lock, and frees it whatever the result. HOLDFAST_LOST: the lock was lost before, so
-// another holder may have worked at the same time. After other errors, the lock expires by its ttl
-// at the latest. Blocks for up to `commandTimeout`.
+// another holder may have worked at the same time. After other errors, the lock expires by its ttl,
+// or at the end of its kept time. Blocks for up to `commandTimeout`.
 // `outcome` tells `holdfast jobs` how a job has ended: "ok", or up to 64 bytes on a failure. NULL
 // records only that the job has ended, which counts as a success. If the lock is known to be lost,
 // "lock lost" replaces a success. Other locks ignore the outcome.
@@ -287,7 +289,8 @@ holdfast_error* holdfast_detach(holdfast_client* client, holdfast_lock lock,
 // wait of half a second and no automatic extension. `keep_for_ms` is refused, and modes and jobs
 // are ignored. The fencing token is 0. HOLDFAST_LOST: the lock has ended, or the token is not its
 // own. The client releases the lock only while it is yours and not lost, because another worker may
-// take it over otherwise.
+// take it over otherwise. If the ACL denies the keys that keep workers apart, a lock that is not
+// kept is taken over without them, and a notice warns of that.
 // Unless `label` is NULL, it is the lock's `lock_label` in the metrics. Always give a name the same
 // label. Beyond 100 labels or 128 bytes, the label is "other".
 holdfast_error* holdfast_start_acquire_with(holdfast_client* client, const char* const* names,

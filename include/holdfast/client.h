@@ -56,7 +56,7 @@ class ClientHandle;
 //   cancelled and the connections are closed. Releases that are under way get 200 ms before that,
 //   or up to 1 s if a lock would stay taken otherwise. An unanswered acquire request gets longer:
 //   see Close(). If the context is stopped or destroyed earlier, locks are not released, and expire
-//   with their ttl.
+//   with their ttl, or at the end of their `keep_for`.
 // fork(2): in the child, operations of the parent's client fail with kFailedPrecondition. The child
 //   must create its own client. So that the child inherits no lock, fork() waits for Holdfast's
 //   calls of OpenSSL (5 s at most, after which the child cannot use TLS) and DNS look-ups (1 s).
@@ -81,7 +81,8 @@ class Client {
   // Time: at most `options.wait`, or the command timeout if `wait` is 0.
   // Waiting: see AcquireOptions::fair. The client also waits while too few nodes can be reached.
   // Failure: a failed or cancelled attempt is released on all nodes that were asked. A node that
-  //   cannot be reached keeps its part of the lock until the ttl is over, at the latest.
+  //   cannot be reached keeps its part of the lock until the ttl is over. With `keep_for`, it may
+  //   keep it for that whole time: see Failure::may_stay_taken and Observer::OnKeyLeftBehind.
   // Limits: 1 to 256 names, each of 1 byte to 1 KiB, with any bytes. On a cluster with several
   //   `ClientOptions::groups`, all names must be of one group.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Lock>)) CompletionToken>
@@ -97,8 +98,7 @@ class Client {
   // Errors: those of Acquire. IsHeldByOther: another worker has the lock. IsLost: the lock has
   //   ended, or the token is not its own. A failed or cancelled call leaves the lock as it is.
   // Time: as Acquire, plus the command timeout. A call waits for 0.5 s before it is refused,
-  // because
-  //   the previous worker may just have detached the lock.
+  //   because the previous worker may just have detached the lock.
   // Limits: the lock is not repaired on nodes that lack it, as with Attach.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Lock>)) CompletionToken>
   auto TakeOver(Names names, std::string_view token, AcquireOptions options,

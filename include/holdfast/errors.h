@@ -133,6 +133,13 @@ struct Failure {
   bool paused = false;
   // Set if too many nodes may have forgotten whether a job has run. They refuse runs up to then.
   std::optional<std::chrono::sys_time<std::chrono::milliseconds>> refused_up_to = {};
+
+  // kHeld, if the holder has `AcquireOptions::keep_for`: when its lock expires, by this host's
+  // clock. While a holder extends the lock beyond its kept time, this is the end of that extension.
+  std::optional<std::chrono::sys_time<std::chrono::milliseconds>> kept_until = {};
+  // The call had `keep_for`, and the nodes may keep the lock although the call has failed. The
+  // client is releasing it. If that fails too, the name is blocked until somebody breaks the lock.
+  bool may_stay_taken = false;
 };
 
 // Returns the payload of `status`, or nullopt if there is none. A status has a payload whenever a

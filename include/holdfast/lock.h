@@ -157,7 +157,7 @@ class Lock {
   //     the call ends without waiting for a node. If a connection breaks during the call, only a
   //     break or a release by token is detected, not a deleted or evicted key.
   //   - IsNoQuorum: too few nodes could be reached. The nodes that were not reached release the
-  //     lock when they are connected again, or keep it until its ttl is over.
+  //     lock when they are connected again, or keep it until its ttl or its kept time is over.
   //   - IsMisconfigured, kPermissionDenied: too many nodes refuse this client.
   // Time: up to the command timeout, of which up to 1 s is for restoring broken connections.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>

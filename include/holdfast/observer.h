@@ -69,8 +69,13 @@ class Observer {
   virtual void OnReleased(const LockEvent&, const absl::Status& /*status*/) {}
   // `node` has not confirmed the release of a lock with `keep_for`, so its key may stay for the
   // rest of that time. This client tries again for an hour. After that, or if the client ends
-  // earlier, release the lock again by its token, or break it. The call comes before OnReleased.
+  // earlier, release the lock again by its token, or break it. The call comes before OnReleased,
+  // except for a release in the background. It also comes for the attempt of a failed call.
   virtual void OnKeyLeftBehind(const LockEvent&, std::string_view /*node*/) {}
+  // A call with `keep_for` has succeeded, but so few nodes keep the lock that it ends if one more
+  // server loses its data. `why` names the nodes that lack it. The call follows OnAcquired, and
+  // never comes if even a lock on all nodes would have none to spare, as with a single server.
+  virtual void OnKeptWithoutSpare(const LockEvent&, std::string_view /*why*/) {}
 
   // The node votes. `node` is the same as in NodeStatus.
   virtual void OnNodeUp(std::string_view /*node*/) {}

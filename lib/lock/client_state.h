@@ -156,6 +156,11 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   // Like CheckOpen(), but also returns an error if the client is `read_only`.
   absl::Status CheckWritable() const;
 
+  // From now on, TakeOver succeeds for a lock that is not kept even if the ACL denies its takeover
+  // lock. The C interface needs that, because its version 1.0.0 attached without such a lock (T6).
+  void TolerateDeniedTakeovers() { tolerates_denied_takeovers_ = true; }
+  bool tolerates_denied_takeovers() const { return tolerates_denied_takeovers_; }
+
   // These accessors and NextCallId() are thread-safe.
   const asio::any_io_executor& executor() const { return executor_; }
   const ClientOptions& options() const { return options_; }
@@ -212,6 +217,7 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   std::atomic<int> pending_steps_ = 0;
   std::atomic<bool> was_close_called_ = false;
   bool skips_last_release_ = false;
+  bool tolerates_denied_takeovers_ = false;
   Phase phase_ = Phase::kOpen;
 };
 

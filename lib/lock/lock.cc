@@ -122,7 +122,8 @@ void LockState::Run(AcquireCall& call) {
       core::TakeoverRequest request = {.names = names(),
                                        .token = std::string(token()),
                                        .takeover_lock_name = TakeoverLockName(token()),
-                                       .options = call.options};
+                                       .options = call.options,
+                                       .tolerates_denial = client_.tolerates_denied_takeovers()};
       engine.TakeOver(call.call_id, std::move(request), std::move(done), now);
     } else {
       engine.Acquire(call.call_id, names(), call.options, std::move(done), now);
@@ -360,6 +361,7 @@ void Recheck(absl::StatusOr<Lock>& result) {
   Failure failure;
   failure.kind = Failure::Kind::kUndecided;
   failure.summary = "its validity ran out before it could be handed over";
+  failure.may_stay_taken = result->kept() && !result->parts_.state->is_taken_over();
   result->NotRun();
   result = core::MakeFailure(result->name(), failure);
 }

@@ -57,6 +57,7 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
                                 : std::string_view(token_.data(), core::kNonceDigits);
   }
   int slot() const { return slot_; }
+  bool is_taken_over() const { return is_taken_over_; }
   bool may_repeat() const { return may_repeat_; }
   bool shared() const { return is_reader_or_permit_ && slot_ == 0; }
   // Records that this exclusive lock becomes a read lock, or returns why it cannot be downgraded.

@@ -197,6 +197,32 @@ TEST_F(CKeptTest, ABlockingReleasePrintsTheServerThatItMisses) {
   EXPECT_THAT(released, Is(HOLDFAST_OK));
 }
 
+TEST_F(CKeptTest, ABlockingAcquirePrintsThatTheLockHasNoServerToSpare) {
+  nodes_[2].Kill();
+  ::testing::internal::CaptureStderr();
+  Keep();
+  EXPECT_THAT(
+      ::testing::internal::GetCapturedStderr(),
+      HasSubstr("a: kept with no node to spare, because it is missing on " + nodes_[2].address()));
+}
+
+TEST_F(CKeptTest, AnAclThatDeniesTakeoverLocksStopsOnlyTheAttachOfAKeptLock) {
+  const std::string plain = other_.Acquire("a", {.ttl = 30s}).value().Detach();
+  const std::string kept = other_.Acquire("b", {.keep_for = 1h}).value().Detach();
+  for (const auto& node : nodes_) {
+    node->Command({"ACL", "SETUSER", "default", "resetkeys", "~lock:?", "~holdfast:*"});
+  }
+  const auto attach = [&](const char* name, const std::string& token) {
+    return Result(holdfast_start_acquire_with(client_, &name, nullptr, 1, token.c_str(), nullptr,
+                                              nullptr, queue_, 1, &lock_));
+  };
+  ASSERT_THAT(attach("a", plain), Is(HOLDFAST_OK));
+  EXPECT_THAT(NoticesUntilDone(), HasSubstr("the ACL denies the keys lock:holdfast:takeover:*"));
+  EXPECT_THAT(Release(lock_), Is(HOLDFAST_OK));
+  ASSERT_THAT(attach("b", kept), Is(HOLDFAST_OK));
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_PERMISSION_DENIED));
+}
+
 TEST_F(CKeptTest, ABreakReportsTheServerThatItMissesInItsOwnQueue) {
   Keep();
   nodes_[2].Kill();

@@ -1,6 +1,7 @@
 #include "keeping_user.h"
 
 #include "holdfast/errors.h"
+#include "keeping_scene.h"
 
 namespace holdfast::core {
 namespace {
@@ -47,6 +48,10 @@ void CheckNoLongBlocker(Stage& stage) {
 KeepingUser::KeepingUser(ModelClient& client)
     : client_(client), stage_(client.stage()), world_(stage_.world), random_(world_.NewStream()) {
   client.AtDeath([this] { EndBelief(); });
+  // Requests do not say which of several users has made them.
+  if (stage_.shape.users == 1) {
+    client.AtExtension([this](const std::string& nonce) { extended_nonces_.insert(nonce); });
+  }
   After(UpTo(50), &KeepingUser::Begin);
 }
 
@@ -108,6 +113,8 @@ void KeepingUser::Acquire() {
   }
   if (stage_.shape.has_busy_workers) options_.keep_for = milliseconds(3'000);
   Say("wants " + Joined(names_) + ", kept for " + FormatDuration(options_.keep_for));
+  extended_nonces_.clear();
+  earlier_spare_reports_ = client_.kept_without_spare();
   const auto call = client_.BeginCall(kNoCallLimit);
   const auto done = [this, call](Engine&, const absl::StatusOr<LeaseId>& id) {
     client_.EndCall(call);
@@ -117,6 +124,7 @@ void KeepingUser::Acquire() {
     }
     Say("does not get it: " + id.status().ToString());
     ++stage_.happenings.refused;
+    if (!GetFailure(id.status()).value_or(Failure()).may_stay_taken) CheckNotLeftTaken();
     After(UpTo(150), &KeepingUser::Begin);
   };
   engine().Acquire(NewCallId(), names_, options_, done, client_.now());
@@ -132,6 +140,7 @@ void KeepingUser::OnAcquired(LeaseId id) {
   Expect(IsTokenOfKeptLock(token_) == is_kept, "a token does not show whether its lock is kept");
   if (!is_kept) return;
   ++stage_.happenings.kept_for;
+  CheckSpareNode();
   lease.kept_since = world_.now();
   lease.kept_until = world_.now() + options_.keep_for;
   // The nodes count from the request, which follows the start of the validity, by their own clocks.
@@ -141,6 +150,30 @@ void KeepingUser::OnAcquired(LeaseId id) {
   world_.At(lease.surely_kept_until, [&stage = stage_, names = names_, nonce = token_] {
     CheckStillKept(stage, names, nonce);
   });
+}
+
+// K7: a kept lock has a node to spare, or is reported.
+void KeepingUser::CheckSpareNode() {
+  const Shape& shape = stage_.shape;
+  const bool was_reported = client_.kept_without_spare() > earlier_spare_reports_;
+  const nanoseconds rest =
+      CertainUntil(asked_at_, options_.keep_for, /*drift_factor=*/0.02) - world_.now();
+  if (was_reported || shape.nodes == shape.quorum || shape.seats || rest <= 0ms) return;
+  Expect(CountKeeping(stage_, names_.front(), token_, rest) > shape.quorum,
+         "a kept lock has no node to spare, and is not reported");
+}
+
+// K8: a call that has failed without a warning blocks the name for a ttl at most.
+void KeepingUser::CheckNotLeftTaken() {
+  const auto is_left = [this](const ModelNode::Lock& lock) {
+    return extended_nonces_.contains(std::string(lock.nonce)) &&
+           milliseconds(lock.rest_ms) > options_.ttl;
+  };
+  const auto is_free = [&](const auto& node) {
+    return node->forgot() || std::ranges::none_of(node->locks(), is_left);
+  };
+  Expect(std::ranges::count_if(stage_.nodes, is_free) >= stage_.shape.quorum,
+         "a failed call leaves a kept lock in silence");
 }
 
 // The queue delivers its latest task to any number of workers, even after the task has been done.

@@ -22,6 +22,8 @@ class KeepingUser final : public LeaseObserver {
   void Begin();
   void Acquire();
   void OnAcquired(LeaseId id);
+  void CheckSpareNode();
+  void CheckNotLeftTaken();
   void TakeOver();
   void OnNotTakenOver(const absl::Status& status);
   void Hold(LeaseId id);
@@ -59,6 +61,8 @@ class KeepingUser final : public LeaseObserver {
   AcquireOptions options_;
   std::string token_;
   LeaseId id_;
+  std::set<std::string> extended_nonces_;  // Those of the latest Acquire call.
+  int earlier_spare_reports_ = 0;
   bool is_worker_ = false;
   bool was_cancelled_ = false;
   bool was_told_of_loss_ = false;

@@ -302,6 +302,7 @@ bool ModelClient::Send(int node, std::span<const Tag> tags, const ScriptCall& ca
   stage_.happenings.joined += requests.size() - 1;
   if (&call.script() == &kOpenScript) HoldUpTheOpening(node);
   if (&call.script() == &kRepairScript && at_repair_) at_repair_(node);
+  if (&call.script() == &kExtendScript && at_extension_) at_extension_(requests.front().nonce());
   if (!Decides(call.script())) return true;
   // A job's check may be answered while its attempt still waits for a reconnect.
   asked_ = asked_ || (IsAskedByTheCall() && &call.script() != &kFireScript);

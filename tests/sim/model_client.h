@@ -53,6 +53,10 @@ class ModelClient final : public Transport,
 
   // Calls `notice` whenever a repair has been sent to a node.
   void AtRepair(std::function<void(int node)> notice) { at_repair_ = std::move(notice); }
+  // Calls `notice` whenever the extension of an exclusive lock has been sent to a node.
+  void AtExtension(std::function<void(const std::string& nonce)> notice) {
+    at_extension_ = std::move(notice);
+  }
 
   void StepWallClock(milliseconds by) { wall_offset_us_ += by.count() * 1000; }
 
@@ -73,6 +77,8 @@ class ModelClient final : public Transport,
   TimePoint woke() const { return woke_; }
   // How often the engine has reported that a release has missed a node (K5).
   int keys_left_behind() const { return keys_left_behind_; }
+  // How often it has reported a kept lock without a node to spare (K7).
+  int kept_without_spare() const { return kept_without_spare_; }
 
   // An observer knows a lock by its first name and its fence.
   using Held = std::pair<std::string, std::int64_t>;
@@ -109,6 +115,7 @@ class ModelClient final : public Transport,
   void OnExtended(const LockEvent& lock, nanoseconds valid_for, bool automatic) override;
   void OnExtendFailed(const LockEvent& lock, const absl::Status& why, bool automatic) override;
   void OnKeyLeftBehind(const LockEvent&, std::string_view) override { ++keys_left_behind_; }
+  void OnKeptWithoutSpare(const LockEvent&, std::string_view) override { ++kept_without_spare_; }
   void Connect();
   // Whether the node's server also has another name.
   bool IsDoubled(int node) const;
@@ -152,6 +159,7 @@ class ModelClient final : public Transport,
   bool dead_ = false;
   std::vector<std::function<void()>> at_death_;
   std::function<void(int)> at_repair_;
+  std::function<void(const std::string&)> at_extension_;
   nanoseconds behind_{0};
   std::vector<std::function<void()>> at_suspension_;
   TimePoint asleep_until_;
@@ -165,6 +173,7 @@ class ModelClient final : public Transport,
   int deciding_ = 0;            // Unanswered requests of attempts.
   int discards_ = 0;
   int keys_left_behind_ = 0;
+  int kept_without_spare_ = 0;
   bool asked_ = false;        // The last call has sent a request.
   bool asking_ = false;       // AskSoon() was called.
   bool others_ = false;       // Unsent requests may belong to a call that has ended.

@@ -50,6 +50,8 @@ class ModelLink {
   void LeaveOut() { left_out_ = true; }
   bool left_out() const { return left_out_; }
 
+  void SlowDownHandshakes(nanoseconds by) { handshake_delay_ = by; }
+
   // Sends one request, or several joined requests.
   bool Send(const std::vector<Request>& requests, bool urgent) {
     const bool release = requests.front().script == &kReleaseScript;
@@ -214,7 +216,7 @@ class ModelLink {
       const unsigned life = node.Entry();
       const HandshakeResult greeting = node.Greet(sent, life);
       // This delay includes the round trip that loads the scripts, if there is one.
-      world_.After(Between(0, 10),
+      world_.After(Between(0, 10) + handshake_delay_,
                    [this, &node, greeting, life] { EndHandshake(node, greeting, life); });
     });
   }
@@ -321,6 +323,7 @@ class ModelLink {
   Host& host_;
   ModelNode* node_;
   int index_;
+  nanoseconds handshake_delay_{0};
   TimePoint blocked_until_;
   ConnectionPtr connection_;
   bool left_out_ = false;

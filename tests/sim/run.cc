@@ -1,6 +1,7 @@
 #include "run.h"
 
 #include "base/assert.h"
+#include "keeping_scene.h"
 #include "keeping_user.h"
 #include "lock/core/nodes/fingerprint.h"
 #include "lock/core/nodes/seats.h"
@@ -48,6 +49,7 @@ class Schedule {
   ModelClients clients_;
   std::vector<std::unique_ptr<ModelUser>> users_;
   std::vector<std::unique_ptr<KeepingUser>> keeping_users_;
+  std::optional<KeepingScene> keeping_scene_;
   std::optional<Trouble> trouble_;
   std::optional<WaitingLine> line_;
   std::optional<RepairScene> repairs_;
@@ -59,7 +61,8 @@ Schedule::Schedule(const Plan& plan, bool keeps_locks, LuaRunner& lua, Happening
                    std::FILE* trace)
     : world_(plan.seed),
       plan_(plan),
-      shape_(keeps_locks ? DrawKeptShape(world_.random()) : DrawShape(plan.seed, world_.random())),
+      shape_(keeps_locks ? DrawKeptShape(plan.seed, world_.random())
+                         : DrawShape(plan.seed, world_.random())),
       stage_{.world = world_,
              .shape = shape_,
              .happenings = happenings,
@@ -285,6 +288,10 @@ void Schedule::Reconfigure() {
 
 void Schedule::AddUsers(ModelClient& client) {
   if (shape_.scripted() && !shape_.keeps_locks) return;
+  if (shape_.obstacle != Obstacle::kNone) {
+    keeping_scene_.emplace(client);
+    return;
+  }
   for (int i = 1 + random_.Below(shape_.users); i > 0; --i) {
     if (shape_.keeps_locks) {
       keeping_users_.push_back(std::make_unique<KeepingUser>(client));

@@ -85,6 +85,19 @@ enum class Line {
 };
 inline constexpr int kLines = 6;
 
+// What the only call meets in a run of keeping_scene.h.
+enum class Obstacle {
+  kNone,                // The run has the usual callers of kept locks instead.
+  kSlowConnect,         // One node connects later than a quorum.
+  kRivalsAttempt,       // One node has a rival's key for a moment.
+  kLeftoverKey,         // One node has a key that stays.
+  kSilentNode,          // One node answers too late.
+  kRefusedExtension,    // One node grants the lock, but has it only for the ttl.
+  kCutConnections,      // All connections fail once the nodes keep the lock.
+  kDeniedTakeoverLock,  // The ACL allows the lock, but not its takeover lock.
+};
+inline constexpr int kObstacles = 8;
+
 Scene DrawScene(Random& random);
 
 // Adjusts `shape` so that the scene can occur.

@@ -149,6 +149,18 @@ void DrawEvictions(std::uint64_t seed, Shape& shape) {
   shape.evictions.resets_statistics = false;
 }
 
+Shape DrawObstacle(Random& random) {
+  Shape shape = {.keeps_locks = true, .is_faultless = true};
+  shape.obstacle = static_cast<Obstacle>(1 + random.Below(kObstacles - 1));
+  shape.nodes = 3;
+  shape.quorum = QuorumSize(shape.nodes, 0);
+  shape.max_ttl = milliseconds(500);
+  shape.installed = true;
+  shape.clients = 1;
+  shape.trouble = milliseconds(1'500);
+  return shape;
+}
+
 }  // namespace
 
 Shape DrawShape(std::uint64_t seed, Random& random) {
@@ -167,7 +179,8 @@ Shape DrawShape(std::uint64_t seed, Random& random) {
   return shape;
 }
 
-Shape DrawKeptShape(Random& random) {
+Shape DrawKeptShape(std::uint64_t seed, Random& random) {
+  if (Random chooser(~seed * 53); chooser.Chance(8)) return DrawObstacle(chooser);
   Shape shape = {.keeps_locks = true};
   shape.is_faultless = random.Chance(15);
   shape.seats = random.Chance(15);

@@ -62,6 +62,7 @@ struct Shape {
   // Locks are kept for long and handed on at once, and many workers with short ttls compete.
   bool has_busy_workers = false;
   bool is_faultless = false;  // Nothing goes wrong, so that times can be checked closely.
+  Obstacle obstacle = Obstacle::kNone;
 
   bool evicts() const { return evictions.policy != Policy::kNoEviction; }
   // Whether the scene has its own callers, a quick network, and no random faults.
@@ -90,7 +91,7 @@ struct Shape {
 // `random`: the first stream of `seed`.
 Shape DrawShape(std::uint64_t seed, Random& random);
 // The same for a run about kept locks and takeovers.
-Shape DrawKeptShape(Random& random);
+Shape DrawKeptShape(std::uint64_t seed, Random& random);
 
 // One run. Shrinking removes parts of the plan for as long as a finding remains.
 struct Plan {

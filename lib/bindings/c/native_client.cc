@@ -51,7 +51,9 @@ absl::Status NativeClient::Open(Config config, bool asks_password) {
   // The loop is running already, and only its handlers may use these objects.
   const auto open_in_loop = [this](auto done) {
     acquire_calls_.Open(*client_, thread_->io());
-    done(detail::AdminCalls::StateOf(*client_).NewSocketsDescriptor());
+    detail::ClientState& state = detail::AdminCalls::StateOf(*client_);
+    state.TolerateDeniedTakeovers();
+    done(state.NewSocketsDescriptor());
   };
   ASSIGN_OR_RETURN(auto sockets, thread_->Await<absl::StatusOr<net::UniqueFd>>(open_in_loop));
   sockets_ = std::make_shared<const net::UniqueFd>(std::move(sockets));

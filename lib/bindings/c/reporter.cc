@@ -60,6 +60,10 @@ void Reporter::OnKeyLeftBehind(const LockEvent& lock, std::string_view node) {
                    "once the server is back, run `holdfast break` while nobody holds the lock"));
 }
 
+void Reporter::OnKeptWithoutSpare(const LockEvent& lock, std::string_view why) {
+  locks_->AddNotice(absl::StrCat(core::Printable(lock.name), ": ", ToAbsl(why)));
+}
+
 void Reporter::OnNodeUp(std::string_view node) {
   const bool was_unusable = unusable_nodes_.erase(std::string(node)) > 0;
   if (was_unusable) locks_->AddNotice(absl::StrCat(ToAbsl(node), " grants locks again"));

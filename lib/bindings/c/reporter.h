@@ -31,6 +31,7 @@ class Reporter final : public Observer {
   void OnLost(const LockEvent& lock, std::string_view why) override;
   void OnReleased(const LockEvent& lock, const absl::Status& status) override;
   void OnKeyLeftBehind(const LockEvent& lock, std::string_view node) override;
+  void OnKeptWithoutSpare(const LockEvent& lock, std::string_view why) override;
   void OnNodeUp(std::string_view node) override;
   void OnNodeDown(std::string_view node, std::string_view why) override;
   void OnNodeRefused(std::string_view node, std::string_view why) override;

@@ -95,6 +95,9 @@ class Events final : public Observer {
   void OnKeyLeftBehind(const LockEvent& lock, std::string_view node) override {
     PrintWarning(Printable(std::string(lock.name)), KeyLeftBehindText(node));
   }
+  void OnKeptWithoutSpare(const LockEvent& lock, std::string_view why) override {
+    PrintWarning(Printable(std::string(lock.name)), why);
+  }
   void OnNodeUp(std::string_view node) override {
     PrintEvent(node, "grants locks");
     RecordStanding(node, {"voting", true});

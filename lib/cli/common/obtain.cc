@@ -152,19 +152,8 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
     if (options.firing && options.firing->unknown == Unknown::kSkip) {
       half_period_ = options.firing->apart;
     }
-    if (options.keep_for.count() == 0) {
-      Acquire(options);
-      return;
-    }
-    // A node that connects late would lack the key for the whole kept time.
-    client_->Nodes([self = shared_from_this(), options,
-                    start = std::chrono::steady_clock::now()](const auto& /*nodes*/) {
-      if (self->signal_ != 0) {
-        self->Finish(absl::CancelledError("interrupted"));
-      } else {
-        self->Acquire(WithRestOfWait(options, start));
-      }
-    });
+    client_->Acquire(names_, options, ResultHandler());
+    if (verbosity != Verbosity::kNothing) ExplainAfter(kPatience);
   }
 
   void StartTakeOver(const std::string& token, const AcquireOptions& options) {
@@ -189,11 +178,6 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
       self->Finish(std::move(lock));
     };
     return asio::bind_cancellation_slot(cancel_.slot(), std::move(finish));
-  }
-
-  void Acquire(const AcquireOptions& options) {
-    client_->Acquire(names_, options, ResultHandler());
-    if (verbosity_ != Verbosity::kNothing) ExplainAfter(kPatience);
   }
 
   void ExplainAfter(std::chrono::seconds pause) {
@@ -272,13 +256,19 @@ Obtained AwaitAttempt(CommandContext& context, const Names& names,
   Obtained obtained{attempt->TakeResult(), attempt->signal()};
   if (obtained.signal == 0 || !obtained.lock.ok()) return obtained;
   // The lock was granted just when the signal arrived.
-  obtained.lock->NotRun();
-  context.Await([&](auto done) { obtained.lock->Finish(done); }).IgnoreError();
-  obtained.lock = absl::CancelledError("interrupted");
+  obtained.lock = GiveBack(context, *obtained.lock);
   return obtained;
 }
 
 }  // namespace
+
+absl::Status GiveBack(CommandContext& context, Lock& lock) {
+  lock.NotRun();
+  const absl::Status released = context.Await([&](auto done) { lock.Finish(done); });
+  return MakeError(lock.name(), {.kind = Failure::Kind::kCancelled,
+                                 .summary = "the lock is given back",
+                                 .may_stay_taken = lock.kept() && !released.ok()});
+}
 
 Obtained AcquireInteractive(CommandContext& context, const Names& names,
                             const AcquireOptions& options, Verbosity verbosity) {
@@ -334,16 +324,18 @@ std::string MissingText(const Inspection& inspection, const std::string& way_out
 
 int ReportNotObtained(const Obtained& obtained, const Names& names, const WaitOptions& options,
                       bool json) {
+  const absl::Status& status = obtained.lock.status();
+  const bool may_stay_taken = GetFailure(status).value_or(Failure()).may_stay_taken;
   if (obtained.signal == 0) {
-    const absl::Status& status = obtained.lock.status();
-    const bool is_held = ExitCodeOf(status) == kExitNotObtained;
+    const bool is_held = ExitCodeOf(status) == kExitNotObtained && !may_stay_taken;
     if (is_held && options.is_silent() && !json) return options.not_obtained_code;
     return ReportError(AboutRefusal(NamesText(names.list()), status, options.sharing.max_holders),
                        NotTakenCode(status, options), json);
   }
-  return ReportError(
-      absl::CancelledError(absl::StrCat("interrupted while waiting for ", NamesText(names.list()))),
-      kExitSignal + obtained.signal, json);
+  const std::string message =
+      absl::StrCat("interrupted while waiting for ", NamesText(names.list()),
+                   may_stay_taken ? core::kMayStayTakenText : "");
+  return ReportError(absl::CancelledError(message), kExitSignal + obtained.signal, json);
 }
 
 }  // namespace holdfast::cli

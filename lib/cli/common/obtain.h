@@ -21,14 +21,16 @@ struct Obtained {
 enum class Verbosity { kNothing, kUnusual, kAll, kStandby };
 
 // After a second of waiting, prints on stderr who holds the lock, or which nodes are missing.
-// SIGINT, SIGTERM and SIGHUP cancel the wait, and leave nothing on the nodes.
-// With `keep_for`, it first waits for the connections to all nodes.
+// SIGINT, SIGTERM and SIGHUP cancel the wait.
 Obtained AcquireInteractive(CommandContext& context, const Names& names,
                             const AcquireOptions& options, Verbosity verbosity);
 
 // As AcquireInteractive(), for the lock with this release token. See Client::TakeOver.
 Obtained TakeOverInteractive(CommandContext& context, const Names& names, const std::string& token,
                              const AcquireOptions& options, Verbosity verbosity);
+
+// Ends a lock under which no work was started, and returns the error for its call.
+absl::Status GiveBack(CommandContext& context, Lock& lock);
 
 // Prints the failure and returns its exit code.
 int ReportNotObtained(const Obtained& obtained, const Names& names, const WaitOptions& options,

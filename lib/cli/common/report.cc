@@ -19,6 +19,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "cli/common/exit_codes.h"
+#include "cli/common/lock_text.h"
 #include "cli/common/process.h"
 #include "cli/common/secrets.h"
 #include "holdfast/errors.h"
@@ -87,6 +88,8 @@ Json ErrorAsJson(const absl::Status& status, const std::string& message, int exi
                 {"votes", VotesAsJson(failure)}};
   if (!failure.holder.empty()) error["holder"] = failure.holder;
   if (failure.remaining) error["remaining_ms"] = failure.remaining->count();
+  if (failure.kept_until) error["kept_until"] = JsonTimeText(*failure.kept_until);
+  if (failure.may_stay_taken) error["may_stay_taken"] = true;
   return {{"error", error}};
 }
 
@@ -278,7 +281,9 @@ std::string Brief(const absl::Status& status) {
   if (failure->remaining) {
     absl::StrAppend(&summary, ", ", core::FormatDuration(*failure->remaining), " left");
   }
-  return summary + core::QueuePositionText(*failure);
+  if (failure->kept_until) summary += ", kept until " + LocalTimeText(*failure->kept_until);
+  summary += core::QueuePositionText(*failure);
+  return failure->may_stay_taken ? summary + core::kMayStayTakenText : summary;
 }
 
 absl::Status About(const std::string& name, const absl::Status& status) {

@@ -6,7 +6,6 @@
 #include <chrono>
 #include <fstream>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -113,30 +112,6 @@ bool PrintLock(const Lock& lock, const AcquireCommand& command, WallTime granted
   return true;
 }
 
-// Waits for the nodes that were slower than the quorum, because nobody repairs a kept lock after
-// this program has ended. They answer the inspection after the requests for the lock.
-void CheckSpareNode(CommandContext& context, const std::string& name,
-                    const AcquireCommand& command) {
-  const auto result = std::make_shared<std::optional<absl::StatusOr<Inspection>>>();
-  context.client().Inspect(name, [result](auto inspection) { *result = std::move(inspection); });
-  // The caller must get most of a short kept time.
-  const auto deadline = std::chrono::steady_clock::now() + command.acquire.keep_for / 4;
-  context.io().restart();
-  while (!result->has_value()) {
-    if (context.io().run_one_until(deadline) == 0) return;
-  }
-  const absl::StatusOr<Inspection>& inspection = **result;
-  if (!inspection.ok() || !inspection->verdict.without_spare || command.wait.is_silent()) return;
-  std::vector<std::string> lacking;
-  for (const NodeView& view : inspection->nodes) {
-    if (view.state != NodeView::State::kHeld) lacking.push_back(view.node);
-  }
-  PrintStderr(absl::StrCat("warning: ", Printable(name), " has no node to spare",
-                           lacking.empty() ? "" : " without ", absl::StrJoin(lacking, ", "),
-                           ", and ends early if another server loses its data. Nobody repairs it: "
-                           "when all servers grant locks, release it and acquire it again"));
-}
-
 // After an unanswered request, closing waits for a last release (rule 4). That would use up the ttl
 // between the token's output and the program's exit. So the program waits first, and extends the
 // lock meanwhile.
@@ -160,7 +135,7 @@ void AwaitLastRelease(CommandContext& context, std::chrono::milliseconds ttl, Ob
     Recheck(obtained.lock);
   }
   context.signals().OnSignal(nullptr);
-  if (obtained.signal != 0) obtained.lock = absl::CancelledError("interrupted");
+  if (obtained.signal != 0 && obtained.lock.ok()) obtained.lock = GiveBack(context, *obtained.lock);
 }
 
 // From now on the caller has the lock, so the program must not end by a signal, as if it had
@@ -232,17 +207,15 @@ ExitStatus AcquireHere(AcquireCommand& command, Keeper* keeper) {
   }
   HoldSignalsBack();
   if (keeper != nullptr) keeper->Listen(obtained.lock->token());
-  // Without the token nobody can release the lock, so the destructor of `obtained` does.
+  // Without the token, nobody could release the lock.
   if (!PrintLock(*obtained.lock, command, granted_at)) {
-    obtained.lock->NotRun();
-    PrintStderr("nobody has the token: the lock is given back");
+    PrintStderr("nobody has the token: " + Brief(GiveBack(context, *obtained.lock)));
     return kExitSystem;
   }
   if (keeper != nullptr) {
     keeper->Keep(context, *obtained.lock);
   } else {
     obtained.lock->Detach();
-    if (command.wait.keep_for) CheckSpareNode(context, command.names.front(), command);
     context.SkipLastRelease();
   }
   return kExitOk;

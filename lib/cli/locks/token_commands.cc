@@ -124,8 +124,6 @@ CommandResult Release(const TokenCommand& command) {
   made.observer = left;
   ASSIGN_OR_RETURN(const auto client, OpenBlockingClient(command.common, std::move(made)));
   ASSIGN_OR_RETURN(auto lock, client.Attach(NamesOf(command), token));
-  // A node that connects late would have its key for the whole kept time.
-  if (lock.kept()) client.Nodes().IgnoreError();
   DismissKeeper(lock.token());
   const absl::Status released = lock.Release();
   if (released.ok()) return PrintReleased(lock, *left, command.common.json);

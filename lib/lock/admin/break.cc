@@ -274,12 +274,11 @@ class Breaker final : public Operation {
     pending_removals_ = tokens.size() + 1;
     Post(group_, [this, tokens](core::Engine& engine, core::TimePoint now) {
       for (const auto& [token, nodes] : tokens) {
-        const core::LeaseId lease = engine.Attach(std::span(&plan_.name, 1), token, now);
         auto on_released = [this, self = shared_from_this()](absl::Status status) {
           if (!status.ok() && !IsLost(status)) error_ = std::move(status);
           OnRemovalAnswered();
         };
-        engine.Release(lease, std::move(on_released), now);
+        engine.Break(plan_.name, token, std::move(on_released), now);
       }
     });
     std::vector<std::string> arguments = {kAfterAllNonces};

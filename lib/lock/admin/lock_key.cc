@@ -109,7 +109,7 @@ std::vector<LockKey> ReadKeys(const core::QueryResult& result, std::size_t index
       key.kind = LockKey::Kind::kMayHaveLostKey;
     }
     key.node = node;
-    key.nodes_on_server = NodesOfServer(node, node_count, server_of);
+    key.nodes_on_server = core::NodesOfServer(node, node_count, server_of);
   }
   return keys;
 }

@@ -75,19 +75,6 @@ struct LockKey {
 // Returns each node's key of one lock. If the script has read several locks, `index` selects one.
 std::vector<LockKey> ReadKeys(const core::QueryResult& result, std::size_t index = 0);
 
-// Returns the nodes that run on the same server as `node`, including itself. In a cluster, the
-// nodes are hash slots, and one master may own several. `server_of(i)` must return the
-// NodeStatus::server of node i, which is empty if it is unknown.
-template <class ServerOf>
-core::NodeSet NodesOfServer(int node, int node_count, const ServerOf& server_of) {
-  core::NodeSet on_same_server = core::NodeSet().set(node);
-  if (server_of(node).empty()) return on_same_server;
-  for (int other = 0; other < node_count; ++other) {
-    if (server_of(other) == server_of(node)) on_same_server.set(other);
-  }
-  return on_same_server;
-}
-
 // Returns an integer reply as a count. The value is clamped, so that it is never negative, and the
 // sum of two counts fits into an int.
 int ToCount(const Reply& number);

@@ -22,17 +22,9 @@ using KeyList = absl::InlinedVector<const LockKey*, kUsualMaxNodes>;
 
 // All nodes of a lock, and how many of them a holder needs.
 struct LockVoters {
-  // Whether `nodes` still contains a quorum after any one server has stopped.
-  bool SurvivesAnyServer(core::NodeSet nodes) const {
-    return std::all_of(keys.begin(), keys.end(), [&](const LockKey& key) {
-      return (nodes - key.nodes_on_server).count() >= quorum;
-    });
-  }
-  // Whether a holder that has keys only on `nodes` could lose its lock when one server stops,
-  // although it would be safe with keys on all nodes.
   bool LacksSpareNode(core::NodeSet nodes) const {
-    return !SurvivesAnyServer(nodes) &&
-           SurvivesAnyServer(core::NodeSet::First(static_cast<int>(keys.size())));
+    const auto nodes_on_server = [this](int node) { return keys[node].nodes_on_server; };
+    return core::LacksSpareNode(nodes, static_cast<int>(keys.size()), quorum, nodes_on_server);
   }
 
   std::span<const LockKey> keys;

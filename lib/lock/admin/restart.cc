@@ -162,7 +162,8 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
         if (assume_all_vote || nodes[first + node].ready) voters.set(node);
       }
       for (int node = 0; node < group_size; ++node) {
-        if ((voters - NodesOfServer(node, group_size, server_of)).count() < quorum) return false;
+        if ((voters - core::NodesOfServer(node, group_size, server_of)).count() < quorum)
+          return false;
       }
     }
     return true;

@@ -6,6 +6,7 @@
 
 #include "absl/strings/cord.h"
 #include "base/text.h"
+#include "base/time.h"
 
 namespace holdfast {
 namespace {
@@ -85,6 +86,8 @@ std::string Encode(const Failure& failure) {
   writer.Add(failure.max_holders);
   writer.Add(failure.paused ? 1 : 0);
   writer.Add(failure.refused_up_to ? failure.refused_up_to->time_since_epoch().count() : -1);
+  writer.Add(failure.kept_until ? failure.kept_until->time_since_epoch().count() : -1);
+  writer.Add(failure.may_stay_taken ? 1 : 0);
   for (const NodeVote& vote : failure.votes) {
     writer.Add(vote.node);
     writer.Add(static_cast<int>(vote.vote));
@@ -110,6 +113,9 @@ std::optional<Failure> Decode(std::string_view bytes) {
   failure.paused = reader.Number() != 0;
   const std::chrono::milliseconds refused_up_to(reader.Number());
   if (refused_up_to.count() >= 0) failure.refused_up_to.emplace(refused_up_to);
+  const std::chrono::milliseconds kept_until(reader.Number());
+  if (kept_until.count() >= 0) failure.kept_until.emplace(kept_until);
+  failure.may_stay_taken = reader.Number() != 0;
   while (reader.ok() && !reader.done()) {
     NodeVote& vote = failure.votes.emplace_back();
     vote.node = reader.ReadField();
@@ -265,8 +271,10 @@ std::string QueuePositionText(const Failure& failure) {
 }
 
 absl::Status MakeFailure(std::string_view name, const Failure& failure) {
-  const std::string message =
-      Printable(name) + ": " + failure.summary + QueuePositionText(failure) + VotesText(failure);
+  std::string message = Printable(name) + ": " + failure.summary;
+  if (failure.kept_until) message += ", kept until " + FormatUtc(*failure.kept_until);
+  message += QueuePositionText(failure) + VotesText(failure);
+  if (failure.may_stay_taken) message += kMayStayTakenText;
   absl::Status status(CodeOf(failure.kind), message);
   status.SetPayload(kPayloadUrl, absl::Cord(Encode(failure)));
   return status;

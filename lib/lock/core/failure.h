@@ -11,13 +11,19 @@
 
 namespace holdfast::core {
 
+// Ends the message of a failure that has `may_stay_taken`.
+inline constexpr char kMayStayTakenText[] =
+    ". The servers have not confirmed the release of this call's lock, so it may stay taken for "
+    "its whole kept time: if `holdfast inspect` still shows this caller, use `holdfast break`";
+
 // Returns the caller's position in the queue, to be appended to the summary: ", number 3 of 5 in
 // the queue". Empty if the caller was not queued.
 std::string QueuePositionText(const Failure& failure);
 
 // Returns an error whose code follows from the kind of `failure`; for kOther it is
 // kPermissionDenied. The message is "<name>: <summary><position> (<node> <vote>: <reason>; ...)".
-// It omits pending votes, and has no unprintable characters.
+// It also describes `kept_until` and `may_stay_taken`. It omits pending votes, and has no
+// unprintable characters.
 absl::Status MakeFailure(std::string_view name, const Failure& failure);
 
 // A server that Holdfast has never used may not vote at first: it is in quarantine. Returns the

@@ -42,6 +42,9 @@ class EventLog : public Observer {
   void OnKeyLeftBehind(const LockEvent& lock, std::string_view node) override {
     Add("key left behind", lock, node);
   }
+  void OnKeptWithoutSpare(const LockEvent& lock, std::string_view why) override {
+    Add("no spare", lock, why);
+  }
   void OnNodeUp(std::string_view node) override { Add("up", node, ""); }
   void OnNodeDown(std::string_view node, std::string_view why) override { Add("down", node, why); }
   void OnNodeQuarantined(std::string_view node, std::string_view,

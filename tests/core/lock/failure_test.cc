@@ -28,6 +28,8 @@ Failure Example() {
   failure.votes[2].cause = NodeCause::kTooFewReplicas;
   failure.paused = true;
   failure.refused_up_to.emplace(std::chrono::seconds(8));
+  failure.kept_until.emplace(std::chrono::seconds(9));
+  failure.may_stay_taken = true;
   return failure;
 }
 
@@ -42,6 +44,8 @@ void ExpectSame(const Failure& a, const Failure& b) {
   EXPECT_EQ(a.max_holders, b.max_holders);
   EXPECT_EQ(a.paused, b.paused);
   EXPECT_EQ(a.refused_up_to, b.refused_up_to);
+  EXPECT_EQ(a.kept_until, b.kept_until);
+  EXPECT_EQ(a.may_stay_taken, b.may_stay_taken);
   ASSERT_EQ(a.votes.size(), b.votes.size());
   for (std::size_t i = 0; i < a.votes.size(); ++i) {
     EXPECT_EQ(a.votes[i].node, b.votes[i].node);
@@ -153,10 +157,11 @@ TEST(FailureTest, CutPayloadIsNoneOrEndsBetweenTwoVotes) {
 }
 
 TEST(FailureTest, NumbersThatAreNoKindAndNoVoteAreNone) {
-  EXPECT_TRUE(Decoded("1:10:0:2:-11:01:01:01:01:02:-11:n1:11:00:2:-1"));
-  EXPECT_EQ(Decoded("1:80:0:2:-11:01:01:01:01:02:-1"), std::nullopt) << "kind 8";
-  EXPECT_EQ(Decoded("2:-10:0:2:-11:01:01:01:01:02:-1"), std::nullopt) << "kind -1";
-  EXPECT_EQ(Decoded("1:10:0:2:-11:01:01:01:01:02:-11:n2:111:00:2:-1"), std::nullopt) << "vote 11";
+  EXPECT_TRUE(Decoded("1:10:0:2:-11:01:01:01:01:02:-12:-11:01:n1:11:00:2:-1"));
+  EXPECT_EQ(Decoded("1:80:0:2:-11:01:01:01:01:02:-12:-11:0"), std::nullopt) << "kind 8";
+  EXPECT_EQ(Decoded("2:-10:0:2:-11:01:01:01:01:02:-12:-11:0"), std::nullopt) << "kind -1";
+  EXPECT_EQ(Decoded("1:10:0:2:-11:01:01:01:01:02:-12:-11:01:n2:111:00:2:-1"), std::nullopt)
+      << "vote 11";
 }
 
 TEST(FailureTest, RandomlyDamagedPayloadsDoNoHarm) {

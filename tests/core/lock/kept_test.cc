@@ -54,6 +54,7 @@ TEST_F(KeptTest, ALockWithoutTheOptionsMakesNoFurtherRequest) {
 
 TEST_F(KeptTest, CallSucceedsOnceAQuorumKeepsTheLockAndIsCertainOnlyForTheTtl) {
   const TimePoint sent = h_.now();
+  h_.Down(2);
   h_.Acquire(kKept);
   EXPECT_TRUE(IsTokenOfKeptLock(h_.At(0).nonce()));
   EXPECT_EQ(SentTtl(), "10000");
@@ -92,7 +93,7 @@ TEST_F(KeptTest, ErrorOfALaterAttemptSaysThatTheLockMayStay) {
   h_.AnswerAll(":1");
   h_.Advance(100ms);
   ASSERT_TRUE(h_.done());
-  EXPECT_THAT(std::string(h_.status().message()), HasSubstr("break it"));
+  EXPECT_THAT(std::string(h_.status().message()), HasSubstr("may stay taken"));
   EXPECT_THAT(std::string(h_.status().message()), HasSubstr("silent"));
 }
 
@@ -105,14 +106,9 @@ TEST_F(KeptTest, CallThatIsCancelledWhileItKeepsTheLockReleasesIt) {
 }
 
 TEST_F(KeptTest, ExtensionAndRepairCarryTheKeptTimeButCountForTheTtl) {
-  h_.Acquire(kKept);
-  h_.Grant(0);
-  h_.Grant(1);
-  h_.Busy(2);
-  h_.Extended(0);
-  h_.Extended(1);
-  h_.Absent(2);
-  h_.engine()->Observe(h_.id(), &h_);
+  h_.Down(2);
+  Keep();
+  h_.Up(2);
   h_.Advance(1s);
   h_.Extend(h_.id(), 10s);
   EXPECT_EQ(SentTtl(), "3599000");

@@ -1,4 +1,4 @@
-// Locks with `keep_for` on real servers (docs/internals/kept.md, K1 to K6).
+// Locks with `keep_for` on real servers (docs/internals/kept.md, K1 to K8).
 #include "server/suite.h"
 
 namespace holdfast::testing::kept_locks_test {
@@ -130,10 +130,51 @@ TEST_F(KeptLocksTest, AWaiterKeepsTheLockThatIsHandedToIt) {
 TEST_F(KeptLocksTest, ARepairCarriesTheKeptTime) {
   nodes_[2].Command({"SET", "lock:a", "another program"});
   BlockingLock lock = alice_.Acquire("a", kKeptForAnHour).value();
-  ASSERT_THAT(alice_.Inspect("a"), IsOk());  // The third node has answered the earlier requests.
   nodes_[2].Command({"DEL", "lock:a"});
   EXPECT_TRUE(Eventually([&] { return lock.Extend(30s).ok() && TimeLeft(nodes_[2]) > 55min; }));
   EXPECT_LE(lock.valid_for(), 30s);
+}
+
+TEST_F(KeptLocksTest, TheCallRepairsAServerOnWhichARivalWasFirst) {
+  nodes_[2].Command({"SET", "lock:a", "a rival's attempt"});
+  auto lock = std::async(std::launch::async, [&] { return alice_.Acquire("a", kKeptForAnHour); });
+  ASSERT_TRUE(KeepsForAnHour(nodes_[0]));
+  nodes_[2].Command({"DEL", "lock:a"});
+  const std::string token = lock.get().value().Detach();
+  EXPECT_GT(TimeLeft(nodes_[2]), 55min);
+  EXPECT_THAT(nodes_[2].Command({"GET", "lock:a"}), HasSubstr(token));
+}
+
+TEST_F(KeptLocksTest, EachKindOfCallerLearnsUntilWhenTheLockIsKept) {
+  const auto now = std::chrono::system_clock::now();
+  const BlockingLock kept = alice_.Acquire("a", kKeptForAnHour).value();
+  const BlockingLock plain = alice_.Acquire("b", {.ttl = 30s}).value();
+  const auto kept_until = [&](const Names& names, const AcquireOptions& options) {
+    return GetFailure(bob_.Acquire(names, options).status()).value().kept_until;
+  };
+  for (const AcquireOptions& options : std::vector<AcquireOptions>{
+           {}, {.wait = 1s}, {.shared = true}, {.wait = 1s, .max_holders = 2}}) {
+    EXPECT_THAT(kept_until("a", options), ::testing::Optional(Gt(now + 59min)));
+    EXPECT_EQ(kept_until("b", options), std::nullopt);
+  }
+  EXPECT_NE(kept_until({"a", "c"}, {}), std::nullopt);
+}
+
+TEST_F(KeptLocksTest, ErrorsTellAWrongNameAReleaseAndABreakApart) {
+  const auto text_of = [](const absl::Status& status) { return status.ToString(); };
+  const auto expect_loss = [&](const std::string& name, const std::string& token, const char* why) {
+    const auto says_why = AllOf(FailsAs(IsLost), ::testing::ResultOf(text_of, HasSubstr(why)));
+    EXPECT_THAT(bob_.TakeOver(name, token, {}).status(), says_why);
+    EXPECT_THAT(bob_.Attach(name, token).value().Release(), says_why);
+  };
+  const std::string released = alice_.Acquire("a", kKeptForAnHour).value().Detach();
+  expect_loss("b", released, "the name or the token is wrong");
+  ASSERT_THAT(bob_.Attach("a", released).value().Release(), IsOk());
+  expect_loss("a", released, "it was already released");
+
+  const std::string broken = alice_.Acquire("a", kKeptForAnHour).value().Detach();
+  ASSERT_THAT(bob_.Break(bob_.PrepareBreak("a").value()), IsOk());
+  expect_loss("a", broken, "somebody has broken it");
 }
 
 TEST_F(KeptLocksTest, AnAttemptThatCannotBeKeptIsReleasedAndNamesTheServers) {

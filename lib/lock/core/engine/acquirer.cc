@@ -42,15 +42,12 @@ bool LacksAnswers(Failure::Kind kind) {
   return kind == Failure::Kind::kNoQuorum || kind == Failure::Kind::kUndecided;
 }
 
-// Returns what a call must do next, whose granted lock a quorum must change in `round`. `summary`
-// describes a failure.
-NextAction DecideChangeOfNewLock(const Round& round, const char* summary) {
+// Returns what a call must do next, given the nodes' answers to storing its owner.
+NextAction DecideOwnerRound(const Round& round) {
   const Verdict verdict = round.votes.verdict();
   if (verdict == Verdict::kUndecided) return {};
   if (verdict == Verdict::kWon) return {NextAction::Step::kProceed};
-  // The caller has never had the lock, so it has not lost it.
-  const Failure::Kind kind = FailureKindOf(round.votes);
-  return NextAction::Fail(kind == Failure::Kind::kLost ? Failure::Kind::kUndecided : kind, summary);
+  return NextAction::FailChangeOfNewLock(round.votes, "too few servers stored its owner");
 }
 
 // Stores the failure and the votes of an attempt in `call`. If the call gives up, its error is
@@ -97,6 +94,7 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
   call.waiting = {.name_index = names.size() == 1 ? 0 : -1};
   call.sharing_progress = {};
   call.run_check_progress.recorded_nonces.clear();
+  call.keeping.unreleased.clear();
   if (call_id != 0) cancellable_[call_id] = &call;
   if (is_closed_) {
     AbortCall(call, CancelledFailure(), now);
@@ -127,13 +125,15 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   if (IsReported(call)) ++context_.counters.attempts;
   // If the attempt may be sent on a new connection, its nonce needs fresh random bytes. Processes
   // that were restored from one VM snapshot would all have the same buffered ones (rule 11).
-  if (!nodes_.startup_gate().is_open() || nodes_.reconnecting().any()) {
+  const bool has_keep_for = options.keep_for.count() > 0;
+  const bool awaits_all_nodes = has_keep_for && nodes_.startup_gate().is_starting_up(now);
+  if (!nodes_.startup_gate().is_open() || awaits_all_nodes || nodes_.reconnecting().any()) {
     context_.randomness.Discard();
   }
   // A call waits in the queue of one name at a time.
   const auto names = will_queue ? call.names.subspan(call.waiting.name_index, 1) : call.names;
   const RequestKind kind = will_queue ? RequestKind::kWait : RequestKind::kAcquire;
-  Lease& lease = leases_.New(names, options.ttl, /*has_keep_for=*/options.keep_for.count() > 0);
+  Lease& lease = leases_.New(names, options.ttl, has_keep_for);
   lease.takeover.is_takeover_lock = call.purpose == LockPurpose::kTakeover;
   Round& round = rounds_.New(kind, lease, call.deadline);
   round.proposed_fence = nodes_.ProposeFenceForAttempt(now);
@@ -142,6 +142,7 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   if (will_queue) queue_.Enqueue(call, now);
   if (WantsSharedLock(options)) lease.queue.ticket = queue_.TicketOf(call, now);
   if (options.firing) run_records_.StartRunCheck(call, now);
+  if (awaits_all_nodes) Rounds::AwaitFirstConnects(round, call.deadline, now);
   rounds_.Start(round, now);
 }
 
@@ -150,6 +151,7 @@ void Acquirer::RecordLockBusy(Round& round, int node, const answer::LockBusy& bu
   view.ttl = busy.ttl;
   view.holder = busy.holder;
   view.counter = static_cast<std::uint64_t>(busy.counter);
+  if (busy.is_kept && busy.ttl) round.votes.AddKeptKey(node, nodes_.WallTime() + *busy.ttl);
   // If the caller wants several names, the reason is the name that is held.
   const KeySet& keys = round.lease().keys;
   view.reason = keys.size() > 1 && busy.name_index >= 0 ? keys.name(busy.name_index) : "";
@@ -190,15 +192,9 @@ NextAction Acquirer::DecideStage(Acquisition& call, TimePoint now) {
     return queue_.Decide(call, now);
   }
   if (call.stage == Stage::kFinalisingFence) return DecideFenceRound(round);
-  if (call.stage == Stage::kSettingOwner) {
-    return DecideChangeOfNewLock(round, "too few servers stored its owner");
-  }
+  if (call.stage == Stage::kSettingOwner) return DecideOwnerRound(round);
   if (call.stage == Stage::kRecordingRun) return RunRecords::DecideRunRecord(round);
-  if (call.stage == Stage::kKeeping) {
-    return DecideChangeOfNewLock(round,
-                                 "too few servers confirmed that they keep it, so it is released; "
-                                 "if they miss that too, and it stays taken, break it");
-  }
+  if (call.stage == Stage::kKeeping) return kept_locks_.Decide(call, now);
   // A node has refused the attempt while this client's own release of the name was still under way
   // there. A new attempt reaches the node after that release, so it can start at once (rule 16).
   if (round.lease().on_nodes.has_overtaken_release && now < call.deadline) {
@@ -256,6 +252,9 @@ void Acquirer::CarryOutStep(Acquisition& call, const NextAction& next, TimePoint
     case NextAction::Step::kRepeat:
       RepeatAttempt(call, next.start_at, now);
       break;
+    case NextAction::Step::kKeepAgain:
+      StartStage(call, Stage::kKeeping, kept_locks_.NewFurtherRound(call, now), now);
+      break;
     case NextAction::Step::kFail:
       if (AllowExtraAttempt(call, next, now)) {
         RepeatAttempt(call, now, now);
@@ -297,8 +296,7 @@ void Acquirer::StartRemainingStage(Acquisition& call, TimePoint now) {
     Round& record = run_records_.NewRunRecordRound(call, NextRoundDeadline(last));
     StartStage(call, Stage::kRecordingRun, record, now);
   } else if (call.stage < Stage::kKeeping && options.keep_for.count() > 0) {
-    Round& round = rounds_.New(RequestKind::kKeep, lease, NextRoundDeadline(last));
-    round.ttl = options.keep_for;
+    Round& round = kept_locks_.NewFirstRound(call, NextRoundDeadline(last), now);
     StartStage(call, Stage::kKeeping, round, now);
   } else {
     CompleteWithLock(call, now);
@@ -342,11 +340,11 @@ void Acquirer::CompleteWithLock(Acquisition& call, TimePoint now) {
   const LeaseId id = leases_.MarkAcquired(lease);
   lease.queue.may_pause_queue = options.gives_way;
   lease.queue.wanted_since = call.started_at;
-  if (options.keep_for.count() > 0) lease.kept_until = now + options.keep_for;
   const bool keeps_lock = !options.firing || options.firing->overlap != Overlap::kAllow;
   if (options.auto_extend && keeps_lock) extensions_.StartAutoExtend(lease, options.max_hold, now);
   rounds_.End(*call.round);
   event_reporter_.OnAcquired(lease, call, now);
+  if (options.keep_for.count() > 0) kept_locks_.OnAcquired(call, lease, now);
   permits_.UnblockReaders(call, now);
   if (options.firing) run_records_.OnAcquired(lease, options.max_hold, now);
   FinishCall(call, id);
@@ -382,6 +380,7 @@ void Acquirer::WakeWaiters(TimePoint now) {
 }
 
 void Acquirer::UndoAttempt(Acquisition& call, TimePoint now) {
+  if (call.stage == Stage::kKeeping) KeptLocks::OnAttemptUndone(call);
   releases_.UndoAttempt(*call.round, now);
   throttle_.StopCounting(call);
   SetStage(call, Stage::kBetweenAttempts, nullptr);
@@ -405,7 +404,7 @@ void Acquirer::RepeatAttempt(Acquisition& call, TimePoint start_at, TimePoint no
 void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoint now) {
   Round& round = *call.round;
   const bool has_waited_in_queue = call.stage == Stage::kQueued && !LacksAnswers(failure.kind);
-  const bool may_stay_kept = call.stage == Stage::kKeeping;
+  const bool was_keeping = call.stage == Stage::kKeeping;
   // If the client's Pub/Sub subscriptions became ready during this attempt, the call can queue at
   // once. WakeWaiters() has skipped it, because its attempt was under way.
   const bool can_queue_now = call.stage == Stage::kAskingWithoutQueue &&
@@ -422,28 +421,28 @@ void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoi
   // If the end of the wait cut this attempt short, the previous attempt has the more useful error.
   const bool is_time_over = now >= call.deadline;
   const bool is_informative =
-      !is_time_over || has_waited_in_queue || may_stay_kept || failure.is_final;
+      !is_time_over || has_waited_in_queue || was_keeping || failure.is_final;
   if (is_informative || call.attempts == 1) SaveFailure(call, round, failure);
 
   const bool may_retry = !is_time_over && !failure.is_final;
   if (!may_retry || !ScheduleRetry(call, now)) {
-    FailCall(call, call.failure_kind, LastFailureOf(call, failure.is_final), now);
+    FailCall(call, LastFailureOf(call, failure.is_final), now);
     return;
   }
   if (can_queue_now) context_.SetTimer(Timer::kAcquisition, call.number, now);
   if (event_reporter_.has_observer()) {
-    event_reporter_.OnAttemptFailed(call, LastFailureOf(call));
+    event_reporter_.OnAttemptFailed(call, MakeFailure(Joined(call.names), LastFailureOf(call)));
   }
 }
 
-absl::Status Acquirer::LastFailureOf(const Acquisition& call, bool has_forgotten_runs) const {
+Failure Acquirer::LastFailureOf(const Acquisition& call, bool has_forgotten_runs) const {
   const std::vector<std::string>& nodes = context_.options.admission.nodes;
-  if (call.summary == nullptr) return MakeFailure(Joined(call.names), FailureOf(call.votes, nodes));
+  if (call.summary == nullptr) return FailureOf(call.votes, nodes);
   Failure failure = {.kind = call.failure_kind,
                      .summary = call.summary,
                      .votes = VotesWithReasons(call.votes, nodes)};
   if (has_forgotten_runs) failure.refused_up_to = call.votes.refused_up_to;
-  return MakeFailure(Joined(call.names), failure);
+  return failure;
 }
 
 void Acquirer::ExtendWaitForQuarantine(Acquisition& call, TimePoint now) const {
@@ -512,11 +511,13 @@ void Acquirer::CancelAll(TimePoint now) {
 void Acquirer::AbortCall(Acquisition& call, const Failure& failure, TimePoint now) {
   context_.ClearTimer(Timer::kAcquisition, call.number);
   if (call.stage != Stage::kBetweenAttempts) UndoAttempt(call, now);
-  FailCall(call, failure.kind, MakeFailure(Joined(call.names), failure), now);
+  FailCall(call, failure, now);
 }
 
-void Acquirer::FailCall(Acquisition& call, Failure::Kind kind, absl::Status status, TimePoint now) {
-  event_reporter_.OnAcquireFailed(call, kind, status, now);
+void Acquirer::FailCall(Acquisition& call, Failure failure, TimePoint now) {
+  failure.may_stay_taken = kept_locks_.MayStayTaken(call);
+  absl::Status status = MakeFailure(Joined(call.names), failure);
+  event_reporter_.OnAcquireFailed(call, failure.kind, status, now);
   FinishCall(call, std::move(status));
 }
 

@@ -16,6 +16,7 @@
 #include <string>
 
 #include "absl/container/flat_hash_map.h"
+#include "lock/core/engine/kept_locks.h"
 #include "lock/core/engine/run_records.h"
 #include "lock/core/engine/throttle.h"
 #include "lock/core/engine/wait_queue.h"
@@ -88,9 +89,9 @@ class Acquirer {
   void RepeatAttempt(Acquisition& call, TimePoint at, TimePoint now);
   // Releases the failed attempt, and either schedules the next one or fails the call.
   void FailAttempt(Acquisition& call, const NextAction& failure, TimePoint now);
-  // Returns the error of the call's latest failed attempt. `has_forgotten_runs`: the attempt failed
-  // because nodes may have lost the job's run records.
-  absl::Status LastFailureOf(const Acquisition& call, bool has_forgotten_runs = false) const;
+  // Returns why the call's latest attempt has failed. `has_forgotten_runs`: it failed because nodes
+  // may have lost the job's run records.
+  Failure LastFailureOf(const Acquisition& call, bool has_forgotten_runs = false) const;
   // If the call wants a job's lock, postpones its deadline by the nodes' remaining quarantine: the
   // time after a data loss in which they must not vote. The call itself may have revealed the loss,
   // and a quarantine outlasts the wait of most calls (J13).
@@ -102,7 +103,7 @@ class Acquirer {
   // Releases the current attempt, if there is one, and fails the call.
   void AbortCall(Acquisition& call, const Failure& failure, TimePoint now);
   // Reports the failure of a call that has no attempt under way, and finishes the call.
-  void FailCall(Acquisition& call, Failure::Kind kind, absl::Status status, TimePoint now);
+  void FailCall(Acquisition& call, Failure failure, TimePoint now);
   // Frees the call's record, and passes `result` to its callback.
   void FinishCall(Acquisition& call, absl::StatusOr<LeaseId> result);
 
@@ -118,6 +119,7 @@ class Acquirer {
   Permits& permits_;
   WaitQueue& queue_;
   Throttle throttle_{context_};  // Limits the unanswered requests for queue entries.
+  KeptLocks kept_locks_{context_, event_reporter_, nodes_, rounds_};
   Pool<Acquisition, AcquisitionNumber> pool_;
   absl::flat_hash_map<std::uint64_t, Acquisition*> cancellable_;  // By call id.
   bool is_closed_ = false;                                        // Whether new calls fail at once.

@@ -50,6 +50,7 @@ enum BusyField : std::uint8_t {
   kBusyHolderCount,  // The number of readers or permit holders; negative for other locks.
   kBusyPermitLimit,
   kBusyNodeTimeUs,
+  kBusyIsKept,
 };
 
 // Reads an integer reply as a count, clamped to a range that fits an int.
@@ -102,7 +103,16 @@ answer::LockBusy ParseBusy(std::size_t name_count, ReplyView reply) {
       .queue_length = ParseCount(reply.at(kBusyQueueLength)),
       .holders = is_shared ? std::optional(ParseCount(reply.at(kBusyHolderCount))) : std::nullopt,
       .limit = ParseCount(reply.at(kBusyPermitLimit)),
-      .node_us = is_time_valid ? node_us : 0};
+      .node_us = is_time_valid ? node_us : 0,
+      .is_kept = reply.at(kBusyIsKept).integer() == 1};
+}
+
+// Returns why the node lacks the lock, or nullopt if `word` does not say that it does.
+std::optional<Revocation> ParseAbsence(std::string_view word) {
+  if (word == "ABSENT" || word == "FOREIGN") return Revocation::kNone;
+  if (word == "REVOKED") return Revocation::kReleased;
+  if (word == "BROKEN") return Revocation::kBroken;
+  return std::nullopt;
 }
 
 // Parses the field of a run record that says how the run ended. Some records stand for no run, and
@@ -194,14 +204,15 @@ Answer ParseQuery(const Round& /*round*/, ReplyView reply) {
 Answer ParseExtend(const Round&, ReplyView reply) {
   const std::string_view word = reply.text();
   if (word == "EXTENDED") return answer::Extended{.has_lock = true};
-  if (word == "ABSENT" || word == "FOREIGN") return answer::Extended{.has_lock = false};
-  if (word == "REVOKED") return answer::Extended{.has_lock = false, .is_revoked = true};
+  if (const std::optional<Revocation> revocation = ParseAbsence(word)) {
+    return answer::Extended{.has_lock = false, .revocation = *revocation};
+  }
   return ParseRefusal(reply);
 }
 
-Answer ParseChangeOfNewLock(const Round&, ReplyView reply) {
+Answer ParseSetOwner(const Round&, ReplyView reply) {
   const std::string_view word = reply.text();
-  if (word == "EXTENDED" || word == "OK") return answer::PlainVote{Vote::kGranted};
+  if (word == "OK") return answer::PlainVote{Vote::kGranted};
   if (word == "ABSENT" || word == "FOREIGN") return answer::PlainVote{Vote::kAbsent};
   return ParseRefusal(reply);
 }
@@ -213,8 +224,9 @@ Answer ParseRelease(const Round&, ReplyView reply) {
     return answer::Confirmation{.had_lock = code == kOthersWait, .needs_handover = true};
   }
   const std::string_view text = reply.text();
-  if (text == "ABSENT" || text == "FOREIGN") return answer::Confirmation{.had_lock = false};
-  if (text == "REVOKED") return answer::Confirmation{.had_lock = false, .is_revoked = true};
+  if (const std::optional<Revocation> revocation = ParseAbsence(text)) {
+    return answer::Confirmation{.had_lock = false, .revocation = *revocation};
+  }
   if (text == "LATE") {
     return answer::PlainVote{Vote::kLate, "it got the request after its deadline"};
   }

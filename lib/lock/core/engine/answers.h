@@ -46,12 +46,12 @@ struct LockBusy {
   std::optional<int> holders;  // The number of readers or permits, if the lock has such holders.
   int limit;                   // The semaphore's number of permits; 0 for readers.
   std::int64_t node_us;        // The node's Unix time; 0 if unknown.
+  bool is_kept;                // Whether the holder has requested the lock with `keep_for`.
 };
 // The answer to an extension, or to a repair, which restores a held lock's missing keys.
 struct Extended {
   bool has_lock;  // Whether the node has the lock for this holder.
-  // Somebody has released the lock by its token, as `holdfast break` does.
-  bool is_revoked = false;
+  Revocation revocation = Revocation::kNone;
 };
 // The node has executed a release, removed a queue entry, or stored a job's outcome. These requests
 // are repeated until each node confirms them. Only a release sets the members.
@@ -61,7 +61,7 @@ struct Confirmation {
   bool needs_handover = false;
   // If the node has handed the lock to a waiter of this client: the notification of that grant.
   std::string_view notification = {};
-  bool is_revoked = false;  // Somebody else has released the lock by its token.
+  Revocation revocation = Revocation::kNone;  // Only that by somebody else.
 };
 // The node knows of an earlier run of the job, or cannot rule one out.
 struct EarlierRun {
@@ -92,8 +92,7 @@ using Answer = std::variant<answer::PlainVote, answer::MayNotVote, answer::Late,
 Answer ParseAcquire(const Round& round, ReplyView reply);
 // For a request that raises the node's fencing counters to the holder's fencing token.
 Answer ParseFinalise(const Round& round, ReplyView reply);
-// For a request that keeps a newly granted lock, or sets its owner. It adds no validity.
-Answer ParseChangeOfNewLock(const Round& round, ReplyView reply);
+Answer ParseSetOwner(const Round& round, ReplyView reply);
 // For a request that checks or records whether a job's scheduled run has been started.
 Answer ParseRun(const Round& round, ReplyView reply);
 // For a request that changes a semaphore's number of permits.

@@ -59,6 +59,7 @@ void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
   Round& round = rounds_.OnReply(node, tag, now);
   if (reply.is_error()) {
     rounds_.OnError(round, node, reply.text(), now);
+    Repairs::OnError(round, node);
     queue_.OnError(round, node, reply.text());
   } else {
     rounds_.OnExecuted(node);
@@ -155,6 +156,13 @@ void Engine::Release(LeaseId id, StatusDone done, TimePoint now) {
   } else {
     releases_.Release(id, std::move(done), now);
   }
+}
+
+void Engine::Break(const std::string& name, std::string_view token, StatusDone done,
+                   TimePoint now) {
+  const LeaseId id = leases_.Attach(std::span(&name, 1), token, now);
+  Leases::MarkAsBreak(leases_.at(id.slot));
+  releases_.Release(id, std::move(done), now);
 }
 
 void Engine::Finish(LeaseId id, StatusDone done, TimePoint now) {

@@ -117,6 +117,8 @@ class Engine {
   }
   // Invalidates `id` and releases the lock, in the background if `done` is null.
   void Release(LeaseId id, StatusDone done, TimePoint now);
+  // Releases a lock by its token, and lets its holder find out that it was broken.
+  void Break(const std::string& name, std::string_view token, StatusDone done, TimePoint now);
   // As Release(), but a lock that this client has acquired with `keep_for` stays until that time.
   void Finish(LeaseId id, StatusDone done, TimePoint now);
   // Notes that the lease's job did not start. Release() then also deletes the record of its run, so
@@ -235,7 +237,8 @@ class Engine {
   Acquirer acquirer_{*this, context_, event_reporter_, nodes_, rounds_, leases_, extensions_,
                      releases_, run_records_, permits_, queue_};
   // clang-format on
-  Takeovers takeovers_{*this, context_, leases_, extensions_, releases_, acquirer_};
+  Takeovers takeovers_{*this,       context_,  event_reporter_, leases_,
+                       extensions_, releases_, acquirer_};
 };
 
 }  // namespace holdfast::core

@@ -35,6 +35,14 @@ void GenerateNonce(Randomness& randomness, std::string_view mark,
   mark.copy(nonce.data(), mark.size());
 }
 
+// Continues the summary of an error, if the nodes of `round` lack its lock.
+const char* CauseOfLoss(const Round& round) {
+  if (round.votes.revocation == Revocation::kBroken) return ", because somebody has broken it";
+  if (round.votes.revocation == Revocation::kReleased) return ", because it was already released";
+  if (!round.lease().is_unconfirmed()) return "";
+  return ": the name or the token is wrong, or the lock has ended";
+}
+
 }  // namespace
 
 Lease& Leases::New(std::span<const std::string> names, milliseconds ttl, bool has_keep_for) {
@@ -99,7 +107,6 @@ LeaseId Leases::GiveToCaller(Lease& lease) {
 void Leases::Pair(Lease& attached, Lease& takeover_lock, TimePoint now) {
   attached.takeover.partner = &takeover_lock;
   takeover_lock.takeover.partner = &attached;
-  attached.state_.ttl = takeover_lock.ttl();
   UpdateValidity(attached, now);
 }
 
@@ -317,8 +324,9 @@ Lease* Leases::FindAnyWaiting() const {
 }
 
 absl::Status Leases::FailureOf(const Round& round) const {
-  return MakeFailure(round.lease().keys.Text(),
-                     core::FailureOf(round.votes, context_.options.admission.nodes));
+  Failure failure = core::FailureOf(round.votes, context_.options.admission.nodes);
+  if (failure.kind == Failure::Kind::kLost) failure.summary += CauseOfLoss(round);
+  return MakeFailure(round.lease().keys.Text(), failure);
 }
 
 absl::Status Leases::ErrorOf(const Lease& lease, Failure::Kind kind, const char* summary,

@@ -62,8 +62,11 @@ class Leases {
   LeaseId MarkAcquired(Lease& lease);
   // Takes over a lock that was acquired elsewhere, given its release token, and returns its ID.
   LeaseId Attach(std::span<const std::string> names, std::string_view token, TimePoint now);
-  // From now on, the held lease `attached` has the ttl of `takeover_lock`, and is valid only while
-  // that is (T3).
+  // Makes the release of an attached lease leave the tombstone of a break.
+  static void MarkAsBreak(Lease& lease) { lease.releaser_id_ = kReleaserIdOfBreak; }
+  // Sets the ttl with which an attached lease is extended automatically.
+  static void SetTtl(Lease& attached, milliseconds ttl) { attached.state_.ttl = ttl; }
+  // From now on, the held lease `attached` is valid only while `takeover_lock` is (T3).
   void Pair(Lease& attached, Lease& takeover_lock, TimePoint now);
   // Notes that the job keeps running without its lock. The lease stays valid until `until`.
   void MarkRunningWithoutLock(Lease& lease, TimePoint until);
@@ -136,6 +139,8 @@ class Leases {
   static absl::Status InvalidIdStatus();
 
  private:
+  static constexpr std::uint64_t kReleaserIdOfBreak = 0;  // parts/revocation.lua knows it too.
+
   // Marks the lease as held, and returns the ID by which the caller refers to it.
   LeaseId GiveToCaller(Lease& lease);
   // Records that the node has the lease's keys for the round's ttl, counted from the request.

@@ -94,6 +94,21 @@ std::string SummaryOf(Failure::Kind kind, const Tally& tally) {
   }
 }
 
+// Adds to a refusal until when the lock is kept, if it is kept keys that block the caller.
+void DescribeKeptLock(const Votes& votes, Failure& failure) {
+  const NodeSet refusing = votes.nodes_with(Vote::kHeld);
+  const NodeSet kept = refusing & votes.with_kept_key;
+  if (votes.PreventsQuorum(kept.count())) {
+    failure.kept_until = votes.kept_until;
+  } else if (kept == refusing) {
+    // These keys block the caller only because other nodes are unavailable.
+    failure.kept_until = votes.kept_until;
+    failure.summary = absl::StrCat("perhaps ", failure.summary,
+                                   " (or a release has missed a key, which `holdfast doctor` shows "
+                                   "when all servers are back)");
+  }
+}
+
 }  // namespace
 
 std::optional<milliseconds> TimeUntilFree(const Votes& votes) {
@@ -117,6 +132,8 @@ void Votes::Reset(int nodes, int quorum) {
   holders = 0;
   max_holders = 0;
   limit_mismatch.reset();
+  with_kept_key.reset();
+  revocation = Revocation::kNone;
 }
 
 Failure::Kind FailureKindOf(const Tally& tally) {
@@ -167,6 +184,7 @@ Failure FailureOf(const Votes& votes, std::span<const std::string> nodes) {
   failure.queue_length = votes.queue_length;
   failure.summary =
       "held by " + (failure.holder.empty() ? "a key of another program" : Visible(failure.holder));
+  DescribeKeptLock(votes, failure);
   return failure;
 }
 

@@ -96,6 +96,9 @@ struct LeaseOnNodes {
   TimePoint may_create_keys_until = kLongAgo;
   // By this time, the keys have expired on all nodes, so a release need not be repeated.
   TimePoint keys_expire_by = kLongAgo;
+  // For a failed attempt that has asked the nodes to keep its lock: those that have yet to confirm
+  // its release. Otherwise null. The call shares it, because it may outlive the lease (K8).
+  std::shared_ptr<NodeSet> unreleased = nullptr;
 };
 
 // The extensions of a lease that are under way or planned. Written by Extensions.
@@ -131,6 +134,7 @@ struct RepairState {
   // The node on which somebody has deleted a key, or -1. A deletion ends all repairs (R4).
   int removed_on_node = -1;
   bool was_removal_reported = false;  // Whether the observer was notified of that deletion.
+  NodeSet failed_on;                  // Nodes that have answered a repair with an error.
 };
 
 // For each node: the ID of the Pub/Sub connection on which it announces a grant to the attempt, or
@@ -231,6 +235,8 @@ class Lease {
 
   Phase phase() const { return state_.phase; }
   bool is_held() const { return state_.phase == Phase::kHeld; }
+  // Whether the lock is held, or its attempt is still under way.
+  bool is_wanted() const { return is_held() || state_.phase == Phase::kAcquiring; }
   // Whether only the release token is known, and no quorum has confirmed an extension yet. The
   // validity of such a lease is unknown.
   bool is_unconfirmed() const { return state_.is_unconfirmed; }
@@ -276,7 +282,7 @@ class Lease {
   Share share;
   std::unique_ptr<LeaseJob> job;  // Null unless the lock is for a scheduled run.
   LeaseInTakeover takeover;
-  TimePoint kept_until = kLongAgo;  // The end of `keep_for`. Written by Acquirer.
+  TimePoint kept_until = kLongAgo;  // The end of `keep_for`. Written by KeptLocks.
   std::string owner;  // Replaces the client's owner unless it is empty. Written by Acquirer.
 
  private:
@@ -332,6 +338,8 @@ struct RoundRequest {
   // Whether to assume that some clients poll for the lock, so that its queue must pause for them.
   // Polling clients normally set a flag on the nodes, but older versions of Holdfast do not (Q3).
   bool expects_pollers = false;
+  // Until then, the request waits for the nodes that are connecting for the first time.
+  TimePoint awaits_first_connects_until = kLongAgo;
   TimePoint deadline;
   SlotPtr<Acquisition> acquisition;  // The Acquire call that waits for the round, if any.
 };
@@ -519,6 +527,16 @@ struct RunCheckProgress {
   std::vector<std::string> recorded_nonces;
 };
 
+// How far an Acquire call with `keep_for` has come in keeping its lock. Written by KeptLocks.
+struct KeepingProgress {
+  // Nodes that have confirmed the kept time. Others may have the keys, but only for the ttl.
+  NodeSet kept_on;
+  TimePoint waits_until;  // When the call stops waiting for the nodes beyond its quorum.
+  milliseconds pause{0};  // From the latest extension to the next.
+  // LeaseOnNodes::unreleased of the call's failed attempts.
+  std::vector<std::shared_ptr<const NodeSet>> unreleased;
+};
+
 // Where a call stands with Throttle, which limits the unanswered requests for queue entries.
 enum class ThrottleState : std::uint8_t {
   kIdle,      // The call has no such request to send or to wait for.
@@ -536,7 +554,7 @@ struct AcquireProgress {
     kFinalisingFence,     // A quorum has granted, and must still store the same fencing token.
     kSettingOwner,        // The call has its own owner, which a quorum must store.
     kRecordingRun,        // The lock of a job is granted, and a quorum must write the run record.
-    kKeeping,             // The call has `keep_for`, and a quorum must extend the lock that far.
+    kKeeping,             // The call has `keep_for`, and the nodes must extend the lock that far.
   };
 
   Stage stage = Stage::kBetweenAttempts;
@@ -565,11 +583,12 @@ struct Acquisition : AcquireProgress {
   WaitProgress waiting;
   SharingProgress sharing_progress;     // For semaphores, and for writers that wait for readers.
   RunCheckProgress run_check_progress;  // For a job: the check whether its run was already started.
-  Votes votes;                          // The votes of the latest attempt that failed.
+  KeepingProgress keeping;
+  Votes votes;  // The votes of the latest attempt that failed.
 };
 
-// What an Acquire call must do next. WaitQueue, Permits and RunRecords may not call Acquirer, so
-// they return this value to it.
+// What an Acquire call must do next. The other parts may not call Acquirer, so they return this
+// value to it.
 struct NextAction {
   enum class Step : std::uint8_t {
     kWait,             // Wait for further answers, or for a timer that is already set.
@@ -577,11 +596,17 @@ struct NextAction {
     kRequeue,          // Replace the attempt by a new one that keeps its position in the queue.
     kRequestAllNames,  // One of several wanted locks is free: request all of them together.
     kRepeat,           // Undo the attempt without counting it, and start another one at `start_at`.
+    kKeepAgain,        // Repeat the extension that keeps the lock, because some nodes lack it.
     kFail,             // The attempt has failed. Another one may follow, unless `is_final` is set.
     kRefuseJob,        // A quorum says that the job must not run.
   };
   static NextAction Fail(Failure::Kind kind, const char* summary = nullptr) {
     return {.step = Step::kFail, .kind = kind, .summary = summary};
+  }
+  // For a granted lock that too few nodes have changed. Its caller never had it, and so lost none.
+  static NextAction FailChangeOfNewLock(const Votes& votes, const char* summary) {
+    const Failure::Kind kind = FailureKindOf(votes);
+    return Fail(kind == Failure::Kind::kLost ? Failure::Kind::kUndecided : kind, summary);
   }
 
   Step step = Step::kWait;

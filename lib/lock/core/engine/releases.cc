@@ -130,10 +130,15 @@ void Releases::Start(Lease& lease, StatusDone done, TimePoint now) {
     PlanHandOver(round, now);
   }
   // Without a caller, the release need not wait for nodes that are still connecting: nodes with the
-  // lock get it at once, or when they are connected again.
-  if (!done) {
+  // lock get it at once, or when they are connected again. But the nodes that miss the release of a
+  // kept lock are reported even then (K5).
+  const bool is_kept_by_this_client = now < lease.kept_until;
+  if (!done && !is_kept_by_this_client) {
     rounds_.StartInBackground(round, context_.all_nodes(), now);
     return;
+  }
+  if (lease.has_keep_for() && lease.is_attached_by_token()) {
+    Rounds::AwaitFirstConnects(round, std::min(round.deadline, lease.takeover.release_by), now);
   }
   round.done = std::move(done);
   rounds_.Start(round, now);
@@ -172,6 +177,7 @@ void Releases::OnConfirmation(Round& round, int node, answer::Confirmation confi
     leases_.SetUsesQueue(round.lease());
     PlanHandOver(round, now);
   }
+  round.votes.AddRevocation(confirmation.revocation);
   rounds_.OnConfirmation(round, node, confirmation, now);
 }
 
@@ -195,6 +201,10 @@ void Releases::Decide(Round& round, TimePoint now) {
   if (ReleasesKeptLock(round)) {
     if (tally.count(Vote::kPending) > 0) return;
     ReportKeysLeftBehind(round);
+  }
+  if (!round.done) {
+    rounds_.End(round);
+    return;
   }
   absl::Status status = is_free && !was_lost ? absl::OkStatus() : leases_.FailureOf(round);
   if (status.ok() && IsReported(round.lease())) {

@@ -14,9 +14,10 @@ constexpr std::chrono::microseconds kEarlyExtensionSpacing{200};
 
 // A repair restores the keys of a held lock on a node that lacks them. Only the client that
 // acquired the lock may do that. A client that has only the lock's release token lacks the fencing
-// tokens, and could undo a release by the original holder (R1).
+// tokens, and could undo a release by the original holder (R1). A lock with `keep_for` is extended,
+// and so repaired, before its call ends (K7).
 bool MayBeRepaired(const Lease& lease) {
-  return lease.is_held() && !lease.is_attached_by_token() && lease.repair.removed_on_node < 0;
+  return lease.is_wanted() && !lease.is_attached_by_token() && lease.repair.removed_on_node < 0;
 }
 
 // Whether the node is known to have had the key before it executed `round`. A grant from the node's
@@ -36,9 +37,9 @@ void Repairs::OnExtensionAnswer(Round& round, int node, answer::Extended answer,
   // key that it has confirmed, somebody has deleted the key, and repairs must not undo that (R4).
   const bool was_removed =
       !answer.has_lock && nodes_.admission().voters().test(node) && HadKeyBefore(round, node, now);
-  if ((was_removed || answer.is_revoked) && MayBeRepaired(lease)) {
-    lease.repair.removed_on_node = node;
-  }
+  const bool is_revoked = answer.revocation != Revocation::kNone;
+  if ((was_removed || is_revoked) && MayBeRepaired(lease)) lease.repair.removed_on_node = node;
+  round.votes.AddRevocation(answer.revocation);
   const bool is_repair = round.kind() == RequestKind::kRepair;
   // Two extensions in flight may each find the key missing, and each cause a repair.
   const bool is_second_repair = is_repair && lease.ConfirmedBeyond(now).test(node);
@@ -84,11 +85,19 @@ void Repairs::Start(const Round& extension, NodeSet lacking, TimePoint now) {
   if (nodes.none() || ttl < kMinTtl || now > extension.deadline || !MayBeRepaired(lease)) return;
   // A key may be restored only while the lock is valid. The deadline allows half of the remaining
   // validity, and the other half covers the error in the measured offset of a node's clock (R3).
-  const TimePoint deadline = now + (lease.valid_until() - now) / 2;
+  const TimePoint valid_until =
+      lease.is_held() ? lease.valid_until() : leases_.LossReportTime(lease);
+  if (now >= valid_until) return;
+  const TimePoint deadline = now + (valid_until - now) / 2;
   Round& repair = rounds_.New(RequestKind::kRepair, lease, deadline);
   repair.ttl = ttl;
   repair.kept_time_left = lease.KeptTimeLeft(now);
   rounds_.StartInBackground(repair, nodes, now);
+}
+
+void Repairs::OnError(const Round& round, int node) {
+  const bool is_resent = round.votes.vote(node) == Vote::kPending;
+  if (round.kind() == RequestKind::kRepair && !is_resent) round.lease().repair.failed_on.set(node);
 }
 
 // When a node begins to vote, the locks that it lacks are extended early, which repairs them. In a
@@ -101,7 +110,7 @@ void Repairs::OnVotersChanged(TimePoint now) {
   TimePoint extend_at = now;
   leases_.ForEach([&](Lease& lease) {
     const bool needs_repair =
-        MayBeRepaired(lease) && (new_voters - lease.ConfirmedBeyond(now)).any();
+        lease.is_held() && MayBeRepaired(lease) && (new_voters - lease.ConfirmedBeyond(now)).any();
     if (!needs_repair) return;
     extensions_.ExtendNoLaterThan(lease, extend_at);
     extend_at += kEarlyExtensionSpacing;

@@ -27,6 +27,8 @@ class Repairs {
   // Counts a node's answer to an extension, or to a repair, which restores missing keys. Starts a
   // repair if a node lacks the keys.
   void OnExtensionAnswer(Round& round, int node, answer::Extended answer, TimePoint now);
+  // Notes a repair that has failed on the node. Call it after Rounds::OnError().
+  static void OnError(const Round& round, int node);
   // Must be called whenever the set of voting nodes can have changed.
   void OnVotersChanged(TimePoint now);
   // Returns how many held locks would be lost if one more node stopped.

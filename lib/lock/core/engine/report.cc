@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
+#include <utility>
 #include <vector>
 
 #include "base/text.h"
@@ -126,6 +127,24 @@ void EventReporter::OnKeyLeftBehind(const Lease& lease, std::string_view node) {
   if (observer_ == nullptr) return;
   const std::string name = lease.keys.Text();
   observer_->OnKeyLeftBehind(EventOf(name, lease), node);
+}
+
+void EventReporter::OnKeptWithoutSpare(const Lease& lease, std::span<const std::string> lacking) {
+  if (observer_ == nullptr) return;
+  const std::string name = lease.keys.Text();
+  observer_->OnKeptWithoutSpare(
+      EventOf(name, lease),
+      "kept with no node to spare, because it is missing on " + Joined(lacking) +
+          ". It ends early if another server loses its data, so restart no server without "
+          "persistence until it has ended");
+}
+
+void EventReporter::OnTakeoverLockDenied(std::string_view node, std::string_view key_pattern) {
+  if (observer_ == nullptr || std::exchange(has_reported_denied_takeover_lock_, true)) return;
+  observer_->OnNodeWarning(
+      node, "the ACL denies the keys " + std::string(key_pattern) +
+                ", so two workers with the same release token can attach a lock at the same time. "
+                "Allow these keys to prevent that");
 }
 
 void EventReporter::OnRepairsAbandoned(const Lease& lease, std::string_view node) {

@@ -71,6 +71,10 @@ class EventReporter {
   void OnReleased(const Lease& lease, const absl::Status& status);
   // Reports that `node` has not confirmed the release of a kept lock.
   void OnKeyLeftBehind(const Lease& lease, std::string_view node);
+  // Reports that the loss of one more server would end a kept lock, which `lacking` do not keep.
+  void OnKeptWithoutSpare(const Lease& lease, std::span<const std::string> lacking);
+  // Reports, only once, that a lock was attached although `node` denies its takeover lock.
+  void OnTakeoverLockDenied(std::string_view node, std::string_view key_pattern);
   void RecordReleaseTime(nanoseconds took) { release_times_.Record(took); }
   // Reports that the lock's missing keys will not be restored any more, because somebody has
   // deleted its key on `node`.
@@ -92,6 +96,7 @@ class EventReporter {
   Histogram extend_times_;
   Histogram release_times_;
   Histogram queue_wait_times_;
+  bool has_reported_denied_takeover_lock_ = false;
 };
 
 }  // namespace holdfast::core

@@ -365,9 +365,10 @@ std::int64_t TimeArgumentOf(const Round& round, const Recipient& to) {
   if (TraitsOf(round).effect == RequestTraits::kCreates) return lease.queue.ticket;
   // If a node cannot restore the keys (a repair), it pauses the lock's queue for this many ms; 0
   // selects the default. Without automatic extension, the next repair is expected after about a
-  // third of the ttl, so half the ttl covers it (R6).
+  // third of the ttl, so half the ttl covers it (R6). An attempt that keeps its lock is quicker.
   if (round.kind() == RequestKind::kRepair) {
-    return lease.extension.is_automatic() ? 0 : round.ttl.count() / 2;
+    const bool is_keeping = lease.phase() == Lease::Phase::kAcquiring;
+    return lease.extension.is_automatic() || is_keeping ? 0 : round.ttl.count() / 2;
   }
   // Other requests send the time at which a quorum accepted the number of permits, or 0. A node
   // keeps the number with the later time (S6).
@@ -516,7 +517,7 @@ constexpr RequestTraits kRequestTraits[] = {
         .kind = RequestKind::kSetOwner,
         .encoder = kSetOwnerEncoder,
         .shared_encoder = kSetOwnerEncoder,
-        .parse = ParseChangeOfNewLock,
+        .parse = ParseSetOwner,
         .decider = RequestTraits::kAcquirer,
         .recipients = RequestTraits::kVoters,
         .resend = RequestTraits::kAlways,
@@ -525,7 +526,7 @@ constexpr RequestTraits kRequestTraits[] = {
         .kind = RequestKind::kKeep,
         .encoder = kExtendEncoder,
         .shared_encoder = kExtendEncoder,
-        .parse = ParseChangeOfNewLock,
+        .parse = ParseExtend,
         .decider = RequestTraits::kAcquirer,
         .recipients = RequestTraits::kVoters,
         .resend = RequestTraits::kWhileHeld,

@@ -27,6 +27,9 @@ constexpr milliseconds kSeparateResendInterval{1'000};
 // How long the caller of a release waits for nodes whose connections broke.
 constexpr milliseconds kReconnectWait{1'000};
 
+// How long a request about a kept lock waits for the first connections beyond a quorum (K7).
+constexpr milliseconds kFirstConnectsWait{1'000};
+
 // The record of a job's run outlives the job's lock. For this long, the client keeps trying to add
 // the outcome to the record, or to remove the record.
 constexpr milliseconds kRunRecordRepeatTime = std::chrono::hours(1);
@@ -114,11 +117,19 @@ Round& Rounds::New(RequestKind kind, Lease& lease, TimePoint deadline) {
 }
 
 void Rounds::Start(Round& round, TimePoint now) {
-  if (nodes_.startup_gate().is_open() && !NeedsReconnect(round, now)) {
+  const StartupGate& gate = nodes_.startup_gate();
+  if (now < round.awaits_first_connects_until && gate.is_starting_up(now)) {
+    AwaitConnections(round, round.awaits_first_connects_until);
+  } else if (gate.is_open() && !NeedsReconnect(round, now)) {
     LaunchRequest(round, now);
   } else {
-    AwaitConnections(round);
+    AwaitConnections(round, round.deadline);
   }
+}
+
+void Rounds::AwaitFirstConnects(Round& round, TimePoint limit, TimePoint now) {
+  const nanoseconds wait = std::min<nanoseconds>(kFirstConnectsWait, (limit - now) / 2);
+  round.awaits_first_connects_until = now + wait;
 }
 
 bool Rounds::NeedsReconnect(const Round& round, TimePoint now) const {
@@ -137,7 +148,7 @@ bool Rounds::NeedsReconnect(const Round& round, TimePoint now) const {
 
 void Rounds::StartAfterFirstConnects(Round& round, TimePoint now) {
   if (nodes_.startup_gate().is_starting_up(now)) {
-    AwaitConnections(round);
+    AwaitConnections(round, round.deadline);
   } else {
     Start(round, now);
   }
@@ -149,10 +160,10 @@ void Rounds::StartInBackground(Round& round, NodeSet nodes, TimePoint now) {
   LaunchRequest(round, now);
 }
 
-void Rounds::AwaitConnections(Round& round) {
+void Rounds::AwaitConnections(Round& round, TimePoint limit) {
   round.state_.connection_wait_index = static_cast<int>(awaiting_connections_.size());
   awaiting_connections_.push_back(&round);
-  context_.SetTimer(Timer::kRound, round.tag, round.deadline);
+  context_.SetTimer(Timer::kRound, round.tag, limit);
 }
 
 void Rounds::StopAwaitingConnections(Round& round) {
@@ -380,6 +391,12 @@ Round& Rounds::OnNoReply(int node, Tag tag, TimePoint now) {
 
 Round* Rounds::OnTimer(Tag tag, TimePoint now) {
   Round& round = pool_[tag];
+  if (round.state_.connection_wait_index >= 0 && round.awaits_first_connects_until != kLongAgo) {
+    round.awaits_first_connects_until = kLongAgo;
+    StopAwaitingConnections(round);
+    Start(round, now);
+    return nullptr;
+  }
   // A round that still waits for connections starts now, with the nodes that are connected.
   if (round.state_.connection_wait_index >= 0) {
     LaunchRequest(round, now);
@@ -494,7 +511,7 @@ bool Rounds::MayResend(const Round& round, int node, TimePoint now) const {
   if (resend == RequestTraits::kAlways) return true;
   if (resend == RequestTraits::kUntilConfirmed) return round.confirmations_.outstanding.test(node);
   const bool serves_held_lock =
-      resend == RequestTraits::kWhileHeld && round.lease().is_held() && now <= round.deadline;
+      resend == RequestTraits::kWhileHeld && round.lease().is_wanted() && now <= round.deadline;
   return (round.is_active() || serves_held_lock) && RecipientsOf(round, now).test(node);
 }
 
@@ -538,7 +555,8 @@ void Rounds::OnConfirmation(Round& round, int node, answer::Confirmation confirm
   // If a repeated release finds the lock gone, an earlier one whose answer was lost may have
   // deleted it. That counts as success, unless the node reports a release by somebody else, or had
   // lacked the key before (rule 17).
-  const bool is_loss_proven = confirmation.is_revoked || confirmations.lacked_key.test(node);
+  const bool is_revoked = confirmation.revocation != Revocation::kNone;
+  const bool is_loss_proven = is_revoked || confirmations.lacked_key.test(node);
   const bool may_have_deleted = confirmations.lost_answer.test(node) && !is_loss_proven;
   const bool was_held = confirmations.had_lock.test(node) || may_have_deleted;
   round.votes.Cast(node, was_held ? Vote::kGranted : Vote::kAbsent);
@@ -556,6 +574,7 @@ void Rounds::OnConfirmation(Round& round, int node, answer::Confirmation confirm
   const bool is_final =
       !on_nodes.may_create_keys_late.test(node) || confirmations.was_sent_final_release.test(node);
   if (is_final) confirmations.outstanding.reset(node);
+  if (is_final && on_nodes.unreleased != nullptr) on_nodes.unreleased->reset(node);
   confirmations.confirmed.set(node);
 }
 

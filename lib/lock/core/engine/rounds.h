@@ -43,6 +43,9 @@ class Rounds {
   // Sends the round's request. It first waits until a new client has made its first connections,
   // and for any reconnect that the quorum needs.
   void Start(Round& round, TimePoint now);
+  // Makes Start() wait briefly for the first connections of all nodes, not only for a quorum. The
+  // wait takes at most half of the time until `limit`.
+  static void AwaitFirstConnects(Round& round, TimePoint limit, TimePoint now);
   // Whether the round can reach a quorum only after a reconnect that is under way (rule 13).
   bool NeedsReconnect(const Round& round, TimePoint now) const;
   // Like Start(), but waits until the first connection to every node has succeeded or failed.
@@ -125,8 +128,8 @@ class Rounds {
   TimePoint final_release_due_at() const;
 
  private:
-  // Holds the round back until nodes have connected, at most until its deadline.
-  void AwaitConnections(Round& round);
+  // Holds the round back until nodes have connected, at most until `limit`.
+  void AwaitConnections(Round& round, TimePoint limit);
   // Takes the round off the list of those that wait for connections.
   void StopAwaitingConnections(Round& round);
   // Sets the round's deadline, and puts its request into the outbox for the nodes that can take it.

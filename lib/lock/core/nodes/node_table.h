@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <bitset>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -275,6 +276,10 @@ class NodeTable {
   // Converts `time` to Unix microseconds by the median of the nodes' clocks, on which all clients
   // agree. Returns 0 before the first connection.
   std::int64_t ToNodeMicros(TimePoint time) const;
+  // Returns the time by this machine's wall clock, for messages.
+  std::chrono::sys_time<milliseconds> WallTime() const {
+    return std::chrono::sys_time<milliseconds>(milliseconds(wall_clock_.UnixMicros() / 1'000));
+  }
   // Replaces the estimate of the node's clock. The node has reported the time `node_ms`, in answer
   // to a request sent at `sent_at`.
   void ResetClockOffset(int node, std::int64_t node_ms, TimePoint sent_at);

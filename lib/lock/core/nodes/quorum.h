@@ -90,6 +90,33 @@ class NodeSet {
   std::uint16_t bits_ = 0;
 };
 
+// Returns the nodes that run on the same server as `node`, including itself. In a cluster, the
+// nodes are hash slots, and one master may own several. `server_of(i)` must return the
+// NodeStatus::server of node i, which is empty if it is unknown.
+template <class ServerOf>
+NodeSet NodesOfServer(int node, int node_count, const ServerOf& server_of) {
+  NodeSet on_same_server = NodeSet().set(node);
+  if (server_of(node).empty()) return on_same_server;
+  for (int other = 0; other < node_count; ++other) {
+    if (server_of(other) == server_of(node)) on_same_server.set(other);
+  }
+  return on_same_server;
+}
+
+// Whether a lock that is only on `nodes` could lose its quorum when one server stops, although it
+// would be safe on all nodes. `nodes_on_server(i)` must return NodesOfServer() for node i.
+template <class NodesOnServer>
+bool LacksSpareNode(NodeSet nodes, int node_count, int quorum,
+                    const NodesOnServer& nodes_on_server) {
+  const auto survives_any_server = [&](NodeSet with_lock) {
+    for (int node = 0; node < node_count; ++node) {
+      if ((with_lock - nodes_on_server(node)).count() < quorum) return false;
+    }
+    return true;
+  };
+  return !survives_any_server(nodes) && survives_any_server(NodeSet::First(node_count));
+}
+
 // The outcome of a request: won if a quorum has granted it, lost if that has become impossible.
 enum class Verdict { kUndecided, kWon, kLost };
 

@@ -10,6 +10,7 @@
 --       the nonce of each further lease
 --
 -- Returns one of the answers below, or an array of them for several leases.
+-- In place of ABSENT or FOREIGN, a kept lock that a third party has ended gets an answer of parts/revocation.lua.
 
 local EXTENDED = 'EXTENDED'  -- All locks last for at least ttl_ms.
 local ABSENT = 'ABSENT'      -- Not all locks are ours, and the first such key is missing. Nothing has changed.
@@ -56,6 +57,14 @@ else
         -- `value` is also false for a key that is no string, so TYPE must tell whether the key exists.
         local exists = value or redis.call('TYPE', lock_keys[i]).ok ~= 'none'
         answer = exists and FOREIGN or ABSENT
+        -- include kept_nonce
+        --   brings: is_kept_nonce()
+        if is_kept_nonce(nonce) then
+          local NO_FENCE = '0'
+          -- include revocation
+          --   brings: revocation()
+          answer = revocation(nonce, NO_FENCE, locks_per_lease) or answer
+        end
         break
       end
     end

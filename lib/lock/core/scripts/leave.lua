@@ -21,12 +21,12 @@
 --
 -- Returns one of the answers below. If the next holder belongs to the same client, its notification (parts/notify.lua)
 -- may take the place of RELEASED.
+-- In place of ABSENT or FOREIGN, a lease that a third party has ended gets an answer of parts/revocation.lua.
 
 local RELEASED = -1        -- All locks were ours, and are released.
 local ABSENT = 'ABSENT'    -- Not all locks were ours, and the first such key is missing.
                            -- The mode KEEP_LOCKS always gets this answer, and reads no lock.
 local FOREIGN = 'FOREIGN'  -- Not all locks were ours, and the first such key has another holder.
-local REVOKED = 'REVOKED'  -- Replaces ABSENT or FOREIGN if a third party, such as `holdfast break`, ended the lease.
 local LATE = 'LATE'        -- The deadline has passed. Nothing has changed.
 
 -- Values of the argument `mode`.
@@ -185,10 +185,8 @@ if tombstone_error then
   return tombstone_error
 end
 if answer == ABSENT or answer == FOREIGN then
-  -- include was_revoked
-  --   brings: was_revoked()
-  if was_revoked(nonce, first_fence, lock_count) then
-    return REVOKED
-  end
+  -- include revocation
+  --   brings: revocation()
+  return revocation(nonce, first_fence, lock_count) or answer
 end
 return answer

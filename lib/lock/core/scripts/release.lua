@@ -17,6 +17,7 @@
 --                      keeps the holder from writing the lock back to this server (parts/revoke.lua).
 --
 -- Returns one of the answers below, or an array of them for several leases.
+-- In place of ABSENT or FOREIGN, a lease that a third party has ended gets an answer of parts/revocation.lua.
 
 -- The numeric answers are negative, so that they cannot be confused with a fencing token, which is positive.
 local RELEASED = -1        -- All locks were ours, and are deleted.
@@ -24,7 +25,6 @@ local HAND_OVER = -2       -- Others wait. Nothing is deleted: the caller must n
 local HAND_OVER_SOME = -3  -- Like HAND_OVER, but not all locks were ours.
 local ABSENT = 'ABSENT'    -- Not all locks were ours, and the first such key is missing.
 local FOREIGN = 'FOREIGN'  -- Not all locks were ours, and the first such key has another holder.
-local REVOKED = 'REVOKED'  -- Replaces ABSENT or FOREIGN if a third party, such as `holdfast break`, ended the lease.
 local LATE = 'LATE'        -- The deadline has passed. Nothing has changed.
 
 local KEYS, ARGV = KEYS, ARGV  -- Locals are faster than globals.
@@ -170,11 +170,9 @@ for lease = 1, lease_count do
         local exists = value or (not will_be_deleted[lock_key] and redis.call('TYPE', lock_key).ok ~= 'none')
         answer = exists and FOREIGN or ABSENT
         if has_tombstone_keys then
-          -- include was_revoked
-          --   brings: was_revoked()
-          if was_revoked(nonce, fence, locks_per_lease) then
-            answer = REVOKED
-          end
+          -- include revocation
+          --   brings: revocation()
+          answer = revocation(nonce, fence, locks_per_lease) or answer
         end
       end
       if not has_this_fence and fence ~= NO_FENCE and fence ~= POLLS then

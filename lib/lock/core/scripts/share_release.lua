@@ -7,10 +7,10 @@
 -- A deadline may follow (parts/release_deadline.lua).
 --
 -- Returns one of the answers below, or an array of them for several leases.
+-- In place of ABSENT, a lease that a third party has ended gets an answer of parts/revocation.lua.
 
 local RELEASED = -1        -- The lease held all its locks, and they are released.
 local ABSENT = 'ABSENT'    -- It did not hold one of them, or had expired. The others are released.
-local REVOKED = 'REVOKED'  -- Replaces ABSENT if a third party, such as `holdfast break`, ended the lease.
 local LATE = 'LATE'        -- The deadline has passed. Nothing has changed.
 
 -- include release_deadline
@@ -175,12 +175,9 @@ local function release(lease)
   if deleted_count == locks_per_lease then
     return RELEASED
   end
-  -- include was_revoked
-  --   brings: was_revoked()
-  if was_revoked(lease.nonce, lease.fences[1], locks_per_lease) then
-    return REVOKED
-  end
-  return ABSENT
+  -- include revocation
+  --   brings: revocation()
+  return revocation(lease.nonce, lease.fences[1], locks_per_lease) or ABSENT
 end
 
 -- include each_lease

@@ -3,8 +3,8 @@
 
 local NOT_SHARED = -1  -- Stands for `count` and `limit` of a lock that has neither readers nor permits.
 
--- Returns {owner, fence, count, limit} for a BUSY answer (parts/refusal.lua). `value` is GET's reply for the lock's
--- key: a string, an error for a key of another type, or nil or false for a missing key.
+-- Returns {owner, fence, count, limit, kept} for a BUSY answer (parts/refusal.lua). `value` is GET's reply for the
+-- lock's key: a string, an error for a key of another type, or nil or false for a missing key.
 local function describe_holder(value)
   local COUNTER_BOUND = 2 ^ 53  -- Lua's numbers are exact below it.
   local MAX_OWNER_LENGTH = 256
@@ -17,6 +17,9 @@ local function describe_holder(value)
     if fence and fence < COUNTER_BOUND then
       holder.owner = string.sub(owner, 1, MAX_OWNER_LENGTH)
       holder.fence = fence
+      -- include kept_nonce
+      --   brings: is_kept_nonce()
+      holder.kept = is_kept_nonce(nonce) and 1 or nil
     end
   else
     local summary = redis.pcall('HGET', lock_key, 'holders')  -- It begins with "count:limit:" (parts/holders.lua).

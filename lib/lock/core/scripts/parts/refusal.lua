@@ -1,5 +1,5 @@
 -- Queues and answers a caller that does not get the lock at once. The answer is
---   {'BUSY', left_ms, owner, fence, lock_position, queue_position, queue_length, holder_count, limit, now_us}
+--   {'BUSY', left_ms, owner, fence, lock_position, queue_position, queue_length, holder_count, limit, now_us, kept}
 --
 --   left_ms              when it is worth asking again, usually when the lock expires. -1 if it never does.
 --   owner, fence         of an exclusive holder. '' and 0 in all other cases, as for the key of another program.
@@ -9,6 +9,7 @@
 --   holder_count, limit  of readers (limit 0) or permits, else -1. holder_count is 0 for a lock that is free, but
 --                        not for this caller.
 --   now_us               this server's time
+--   kept                 1 if the holder has requested the lock with `keep_for`. Otherwise the field is missing.
 --
 -- Takes:   guard_key, now_us, hash_tag, queue_key, is_pause(), is_listening(), extend_queue_ttl()
 -- Defines: enqueue(), busy_answer()
@@ -57,7 +58,7 @@ local function measure_queue(entry, rank)
 end
 
 -- Returns the BUSY answer. If the caller has a queue `entry`, first drops the entries of dead clients just ahead of it.
--- `holder` is a table {owner, fence, count, limit}, as describe_holder() returns it.
+-- `holder` is a table {owner, fence, count, limit, kept}, as describe_holder() returns it.
 local function busy_answer(lock_position, left_ms, holder, entry)
   local queue_position, queue_length = 0, 0
   local rank = entry and redis.call('ZRANK', queue_key, entry)
@@ -67,6 +68,6 @@ local function busy_answer(lock_position, left_ms, holder, entry)
   end
   return {
     'BUSY', left_ms, holder.owner, holder.fence, lock_position, queue_position, queue_length,
-    holder.count, holder.limit, now_us,
+    holder.count, holder.limit, now_us, holder.kept,
   }
 end

@@ -55,6 +55,7 @@ end
 --   {'BUSY', left_ms, owner, fence, position}
 --   {'BUSY', left_ms, '', 0, position, 0, 0, holders, limit} for readers or permits. The zeros stand for a position
 --       in the queue and its length, which only wait.lua reports.
+--   {'BUSY', ...} with all fields of parts/refusal.lua, for a kept lock
 --   an error
 -- left_ms is -1 for a key that never expires. The key of another program has the owner '' and the fence 0.
 local function why_not_set(lock_key, position, lease_nonce, set_error)
@@ -70,7 +71,7 @@ local function why_not_set(lock_key, position, lease_nonce, set_error)
     return set_error
   end
 
-  local holder_owner, holder_fence = '', 0
+  local holder_owner, holder_fence, is_kept = '', 0, false
   if is_string then
     local holder_nonce, fence_text, owner_text = string.match(value, '^(%x+):(%d+):(.*)$')
     local fence = holder_nonce and #holder_nonce == NONCE_LENGTH and fence_text + 0
@@ -80,6 +81,9 @@ local function why_not_set(lock_key, position, lease_nonce, set_error)
       end
       holder_owner = string.sub(owner_text, 1, MAX_OWNER_LENGTH)
       holder_fence = fence
+      -- include kept_nonce
+      --   brings: is_kept_nonce()
+      is_kept = is_kept_nonce(holder_nonce)
     end
   end
 
@@ -92,6 +96,10 @@ local function why_not_set(lock_key, position, lease_nonce, set_error)
   if type(summary) == 'string' then
     local holder_count, limit = string.match(summary, '^(%d+):(%d+):')
     return {'BUSY', left_ms, '', 0, position, 0, 0, tonumber(holder_count), tonumber(limit)}
+  end
+  if is_kept then
+    local NOT_SHARED, NO_TIME, KEPT = -1, 0, 1
+    return {'BUSY', left_ms, holder_owner, holder_fence, position, 0, 0, NOT_SHARED, NOT_SHARED, NO_TIME, KEPT}
   end
   return {'BUSY', left_ms, holder_owner, holder_fence, position}
 end

@@ -17,6 +17,7 @@ import redis
 
 ROOT = Path(__file__).resolve().parents[2]
 PATIENCE = 60  # Seconds. Only a test that fails waits this long.
+HOUR = 3600
 LONG = os.environ.get("HOLDFAST_TEST_LONG") == "1"
 SEED = os.environ.get("HOLDFAST_TEST_SEED") or "1"
 
@@ -27,6 +28,17 @@ def until(condition, patience=PATIENCE):
         assert time.monotonic() < deadline, "the condition did not come true in time"
         time.sleep(0.02)
     return result
+
+
+def connect(servers, **options):
+    locks = servers.client(**options)
+    locks.ready()
+    return locks
+
+
+def is_kept(locks, name):
+    """Whether a lock that was kept for an hour still is."""
+    return (locks.inspect(name).remaining or 0) > HOUR / 2
 
 
 def descriptors():

@@ -9,19 +9,7 @@ from datetime import timedelta
 
 import holdfast
 import pytest
-from support import PATIENCE, until
-
-HOUR = 3600
-
-
-def connect(servers, **options):
-    locks = servers.client(**options)
-    locks.ready()
-    return locks
-
-
-def is_kept(locks, name):
-    return (locks.inspect(name).remaining or 0) > HOUR / 2
+from support import HOUR, PATIENCE, connect, is_kept, until
 
 
 @pytest.mark.parametrize("in_background", [False, True])

@@ -18,6 +18,7 @@ from ._native import Options
 from ._notification import Notification
 from ._session import AsyncCall, Call, RelayedCall, Session
 from ._threads import log, warn
+from ._tokens import is_of_kept_lock
 
 CLIENT_CLOSED = "the client was closed"
 
@@ -36,17 +37,19 @@ background_releases: dict[int, tuple[Claim, RelayedCall]] = {}
 class Claim:
     """One caller's claim to a lock. The program sees it through a `Lock`, once it is granted."""
 
-    def __init__(self, session: Session, names: dict[str, bytes], options: Options) -> None:
+    def __init__(
+        self, session: Session, names: dict[str, bytes], options: Options, token: bytes | None
+    ) -> None:
         self.session = session
         self.names = names
         self.options = options
+        self.token = token  #: The release token by which the lock is attached.
         self.caller = current_caller()
         self.number = c_uint64()  #: The session's number for the lock.
         self.tag = 0  #: The tag of the acquire.
         self.granted_at: float | None = None  #: A time of time.monotonic.
         self.block: Block | None = None  #: Set while a `with` block owns the lock.
         self.outer_blocks: Collection[Block] = ()  #: The blocks in which acquire() was called.
-        self.is_attached = False  #: It was taken over by its release token.
         self.is_received = False  #: The acquire can no longer fail, so the caller gets the lock.
         self.is_released = False
         self._chosen_end: StartEnd | None = None
@@ -58,6 +61,10 @@ class Claim:
     def is_active(self) -> bool:
         return self.tag in active_claims
 
+    @property
+    def is_attached(self) -> bool:
+        return self.token is not None
+
     def remaining_seconds(self) -> float:
         """Returns how long the lock is certain to be held."""
         return self.session.valid_ms(self.number) / 1000
@@ -65,12 +72,25 @@ class Claim:
     # Acquiring. Another thread may close the client at any time. It sets `closed`, and then looks
     # at the active claims. So each step changes the claim first, and tests `closed` last.
 
-    def start_acquire(self, call: Call, token: bytes | None) -> None:
+    def replace_earlier_attach(self) -> None:
+        """Detaches the caller's own lock with the same token, which would refuse this claim.
+
+        A kept lock is a queue's task, whose second delivery may reach the same thread.
+        """
+        if self.token is None or is_of_kept_lock(self.token):
+            return
+        for name in self.names:
+            for earlier in held_claims.get((self.caller, name), []).copy():
+                is_in_use = earlier.block or earlier.session.is_inherited
+                if earlier.token == self.token and not is_in_use:
+                    with suppress(Error):  # It has ended meanwhile.
+                        earlier.detach(earlier.loss_error("it was attached again"))
+
+    def start_acquire(self, call: Call) -> None:
         self.tag = call.tag
-        self.is_attached = token is not None
         active_claims[self.tag] = self
         names = list(self.names.values())
-        self.session.start_acquire(call, names, self.options, token, self.number)
+        self.session.start_acquire(call, names, self.options, self.token, self.number)
         self.refuse_if_closed()
 
     def prepare_retry(self) -> None:
@@ -147,10 +167,11 @@ class Claim:
             return error  # That request to stop was no loss.
         return self.ended.error or error
 
-    def detach(self) -> str:
+    def detach(self, reason: Error | None = None) -> str:
+        """With a `reason`, the holder sees a loss."""
         token = self.session.detach(self.number)
         self.is_released = True
-        self._deactivate()
+        self._deactivate(reason)
         return token
 
     # Blocks.

@@ -17,6 +17,7 @@ from ._errors import DeadlockError, Error, HeldError
 from ._loop_calls import is_loop_queue_callback
 from ._native import DEFAULT, OVERLAP, Options
 from ._threads import are_greenlets, program_has_other_threads
+from ._tokens import is_of_exclusive_lock
 
 
 def check_before_wait(wanted: Claim, is_async: bool) -> None:
@@ -67,8 +68,16 @@ def _own_claims(wanted: Claim, name: str) -> list[Claim]:
         for claim in held_claims.get((wanted.caller, name), ())
         if claim.session is wanted.session
         and claim.remaining_seconds() > 0
-        and claim.options.overlap != OVERLAP["allow"]
+        and _may_be_in_the_way(claim, wanted)
     ]
+
+
+def _may_be_in_the_way(held: Claim, wanted: Claim) -> bool:
+    if wanted.is_attached:
+        return held.token == wanted.token  # It waits only for the worker that has the same token.
+    if held.token and not is_of_exclusive_lock(held.token):
+        return _capacity(wanted.options) == 1  # The number of its permits is unknown.
+    return bool(held.options.overlap != OVERLAP["allow"])
 
 
 def _excludes(holders: list[Claim], wanted: Claim) -> bool:

@@ -12,6 +12,7 @@ from ._fake_clock import real_now_ms
 from ._fake_terms import Terms
 from ._session import Call, Listener, LockEvent, tell_listener
 from ._threads import warn
+from ._tokens import KEPT_PREFIX, SLOT_SEPARATOR
 
 SomeError = TypeVar("SomeError", bound=Error)
 
@@ -23,7 +24,7 @@ class Entry:
         self.terms = terms
         self.call = call
         self.names = terms.names  #: A detached lock loses the names that are released by its token.
-        self.token = os.urandom(16).hex()  #: An attached lock shares it with the detached one.
+        self.token = ""  #: The grant sets it. An attached lock shares it with the detached one.
         self.owner = terms.owner  #: An attached lock has that of the detached one.
         self.is_held = False
         self.is_confirmed = False
@@ -64,6 +65,11 @@ class Entry:
     def remaining_ms(self) -> float:
         """For how long others are refused, unless the lock is extended or released."""
         return max(self.valid_ms, self.kept_ms)
+
+    def create_token(self) -> None:
+        prefix = KEPT_PREFIX if self.terms.keep_for_ms else ""
+        suffix = "" if self.terms.is_exclusive else f"{SLOT_SEPARATOR}{self.slot}"
+        self.token = prefix + os.urandom(16).hex()[len(prefix) :] + suffix
 
     def error(self, error_class: type[SomeError], reason: str) -> SomeError:
         return error_class(f"{self.name}: {reason}")

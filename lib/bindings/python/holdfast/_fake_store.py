@@ -267,6 +267,7 @@ class FakeStore:
         clock_fence = min(int(time.time() * 1_000_000), _LATEST_CLOCK_FENCE)
         self._last_fence = max(self._last_fence + 1, clock_fence)
         entry.fence = self._last_fence
+        entry.create_token()
         self._begin_hold(entry)
         entry.announce("acquired")
         entry.call.finish(None)

@@ -34,8 +34,9 @@ class Lock:
             self.fences = {
                 name: session.fence(claim.number, encoded) for name, encoded in claim.names.items()
             }
-        is_permit = claim.options.max_holders != DEFAULT
-        self.slot = session.slot(claim.number) if is_permit else None
+        may_be_permit = claim.is_attached or claim.options.max_holders != DEFAULT
+        slot = session.slot(claim.number) if may_be_permit else 0
+        self.slot = slot or None
 
     def __repr__(self) -> str:
         return f"<holdfast.Lock {list(self.names)} fence={self.fence} held={self.held}>"

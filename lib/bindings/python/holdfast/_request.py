@@ -98,7 +98,7 @@ class LockRequest:
         return self._claim_of_ending_block().end_block_async(exception)
 
     def _new_claim(self) -> Claim:
-        claim = Claim(self._get_session(), self._names, self._options)
+        claim = Claim(self._get_session(), self._names, self._options, self._token)
         claim.refuse_if_closed()
         if len(self._first_callers) < 2:
             self._first_callers.add(claim.caller)
@@ -107,6 +107,7 @@ class LockRequest:
     def _new_claim_without_block(self) -> Claim:
         claim = self._new_claim()
         claim.outer_blocks = surrounding_blocks()
+        claim.replace_earlier_attach()
         return claim
 
     def _new_claim_for_block(self) -> Claim:
@@ -124,7 +125,7 @@ class LockRequest:
             _deadlocks.check_before_wait(claim, is_async=False)
             while True:
                 call = claim.session.blocking_call()
-                claim.start_acquire(call, self._token)
+                claim.start_acquire(call)
                 error = call.wait()
                 if not (error and claim.session.should_retry(error)):
                     return self._finish_acquire(claim, error)
@@ -139,7 +140,7 @@ class LockRequest:
             _deadlocks.check_before_wait(claim, is_async=True)
             while True:
                 call = claim.session.async_call()
-                claim.start_acquire(call, self._token)
+                claim.start_acquire(call)
                 error = await call.wait_async()
                 if not (error and claim.session.should_retry(error)):
                     return self._finish_acquire(claim, error)

@@ -152,11 +152,14 @@ typedef struct holdfast_options {
     // client's `owner`. Do not read it unless you have set it.
     const char* owner;
   };
+  // Only for a lock that is taken over by its release token. 1: holdfast_finish and holdfast_close
+  // detach it, for the next worker. Call holdfast_release once the work has succeeded. Default: 0.
+  int64_t detach_on_failure;
 } holdfast_options;
 
 // clang-format off
 #define HOLDFAST_OPTIONS_INIT \
-  { sizeof(holdfast_options), -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, {-1} }
+  { sizeof(holdfast_options), -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, {-1}, -1 }
 // clang-format on
 
 // Locks `count` names together, all or none: 1 to 256 names of 1 to 1,024 bytes. `lengths` is NULL

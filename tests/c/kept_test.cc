@@ -239,6 +239,22 @@ TEST_F(CTakeoverTest, ACloseReleasesTheLockAndReportsTheServerThatItMisses) {
   EXPECT_EQ(nodes_.CountWith("lock:a"), 0);
 }
 
+TEST_F(CTakeoverTest, WithDetachOnFailureOnlyAReleaseEndsTheLock) {
+  const Settings detaching = {{&O::wait_ms, kPatience.count()}, {&O::detach_on_failure, 1}};
+  EXPECT_THAT(Acquire({"b"}, detaching), Says(HOLDFAST_INVALID_ARGUMENT, "detach_on_failure"));
+  ASSERT_THAT(Attach(OptionsOf(detaching)), Is(HOLDFAST_OK));
+  EXPECT_THAT(Result(holdfast_finish(client_, lock_, nullptr)), Is(HOLDFAST_OK));
+  ASSERT_THAT(Attach(OptionsOf(detaching)), Is(HOLDFAST_OK));
+  holdfast_close(client_);
+  ASSERT_THAT(Next(HOLDFAST_EVENT_LOST, 1), Is(HOLDFAST_LOST));
+  EXPECT_GT(Verdict().remaining, 55min);
+
+  Open(nodes_, "");
+  ASSERT_THAT(Attach(OptionsOf(detaching)), Is(HOLDFAST_OK));
+  EXPECT_THAT(Release(lock_), Is(HOLDFAST_OK));
+  EXPECT_TRUE(BecomesFree());
+}
+
 TEST_F(CTakeoverTest, ASecondWorkerIsRefusedWhateverTheConfiguredWait) {
   Open(nodes_, "lock: {wait: 1h}");
   O options = OptionsOf({{&O::ttl_ms, 30'000}});

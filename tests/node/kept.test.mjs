@@ -32,6 +32,14 @@ async function tokenOfKeptLock(locks, names) {
   return lock.detach();
 }
 
+// A test waits for less than the ttl, so it notices a worker that has not detached.
+const detaching = { detachOnFailure: true, autoExtend: true, ttl: 30_000, wait: 20_000 };
+
+async function assertLeftToNextWorker(locks, name, token) {
+  await locks.attach(name, token, detaching, () => assertKept(locks, name));
+  await untilFree(locks, name);
+}
+
 const BEHAVIOURS = {
   async 'the end of a block leaves a kept lock, even after an exception'(one, other) {
     await one.using('returns', { keepFor }, () => {});
@@ -126,6 +134,56 @@ const BEHAVIOURS = {
     await other.close();
     await one.using(['a', 'b'], { wait }, () => {});
   },
+  async 'the end of a callback releases an attached lock'(one) {
+    const returned = await one.attach('a', await tokenOfKeptLock(one, 'a'), {}, () => 7);
+    assert.equal(returned, 7);
+    const token = await tokenOfKeptLock(one, 'b');
+    await assert.rejects(one.attach('b', token, {}, 'no function'), code('INVALID_ARGUMENT'));
+    await assert.rejects(one.attach('b', token, {}, () => assert.fail('oops')), /oops/);
+    await one.using(['a', 'b'], () => {});
+  },
+  async 'with detachOnFailure, each failed callback detaches'(one, other) {
+    const token = await tokenOfKeptLock(one, 'a');
+    const fail = (locks) => locks.attach('a', token, detaching, () => assert.fail('oops'));
+    await Promise.all([one, other, one].map((locks) => assert.rejects(fail(locks), /oops/)));
+    await one.attach('a', token, detaching, (lock) => lock.detach());
+    await assertLeftToNextWorker(other, 'a', token);
+    assert.doesNotMatch(one.logged.join(), /release/);
+  },
+  async 'with detachOnFailure, await using detaches unless the lock was released'(one) {
+    const token = await tokenOfKeptLock(one, 'a');
+    const first = await one.attach('a', token, detaching);
+    await first[Symbol.asyncDispose]();
+    await first[Symbol.asyncDispose]();
+    await assert.rejects(first.release(), { ...code('LOST'), message: /Attach it again/ });
+    const second = await one.attach('a', token, detaching);
+    await second.release();
+    await second[Symbol.asyncDispose]();
+    await untilFree(one, 'a');
+  },
+  async 'with detachOnFailure, close awaits callbacks, and only a success releases'(one, other) {
+    const tokens = {};
+    for (const name of ['stops', 'completes']) tokens[name] = await tokenOfKeptLock(other, name);
+    let inside = 0;
+    const work = (name) =>
+      one.attach(name, tokens[name], detaching, async (lock) => {
+        inside += 1;
+        await once(lock.signal, 'abort');
+        if (name === 'stops') lock.check();
+      });
+    const ends = [assert.rejects(work('stops'), code('LOST')), work('completes')];
+    await until(() => inside === 2);
+    await Promise.all([one.close(), ...ends]);
+    await untilFree(other, 'completes');
+    await assertLeftToNextWorker(other, 'stops', tokens.stops);
+  },
+  async 'with detachOnFailure, a callback that has lost its lock rejects'(one, other) {
+    const token = await tokenOfKeptLock(one, 'a');
+    const brief = { ...detaching, autoExtend: false, ttl: 1500 };
+    const work = one.attach('a', token, brief, (lock) => until(() => !lock.held));
+    await assert.rejects(work, code('LOST'));
+    await assertLeftToNextWorker(other, 'a', token);
+  },
   async 'a worker that has lost the lock is told, and leaves it to the next'(one, other) {
     const token = await tokenOfKeptLock(one, 'a');
     const options = { ttl: 2000, autoExtend: true, maxHold: 2000 };
@@ -158,6 +216,7 @@ const BEHAVIOURS = {
     for (const options of [
       { keepFor: '1h' },
       { keepFor: Infinity },
+      { detachOnFailure: true },
       { owner: 7 },
       { owner: 'a\0b' },
       { owner: 'a\nb' },
@@ -166,7 +225,7 @@ const BEHAVIOURS = {
       await assert.rejects(one.acquire('a', options), invalid);
     }
     const token = await tokenOfKeptLock(one, 'a');
-    for (const options of [{ keepFor }, { shared: true }, { maxHold: 60_000 }]) {
+    for (const options of [{ keepFor }, { shared: true }, { maxHold: 60_000 }, { detachOnFailure: 1 }]) {
       await assert.rejects(one.attach('a', token, options), invalid);
     }
     await assert.rejects(one.ready({ keepFor }), invalid);
@@ -230,5 +289,46 @@ for (const ending of ['idle', 'exit', 'throw', 'thread']) {
     assert.ok(remaining < 15_000);
     await assertKept(locks, `${ending}:kept`);
     await untilFree(locks, `${ending}:attached`);
+  });
+}
+
+test('with detachOnFailure, a callback that cannot release rejects', async () => {
+  const servers = new FakeServers();
+  const locks = servers.open();
+  const token = await tokenOfKeptLock(locks, 'a');
+  const work = locks.attach('a', token, detaching, () => servers.setAvailable(false));
+  await assert.rejects(work, code('NO_QUORUM'));
+});
+
+/** Attaches a lock with `detaching`, and ends by `ending` before it has released it. */
+async function attachAndEnd({ config, name, token, detaching, ending }) {
+  const locks = require('holdfast').open(config, { log() {} });
+  if (ending === 'idle') return locks.attach(name, token, detaching);
+  process.once('SIGTERM', () => process.exit(143));
+  await locks.attach(name, token, detaching, () => {
+    if (ending === 'exit') process.exit();
+    if (ending === 'signal') process.kill(process.pid, 'SIGTERM');
+    if (ending === 'throw') setImmediate(() => require('assert').fail('uncaught'));
+    if (ending === 'terminated thread') require('worker_threads').parentPort.postMessage('inside');
+    return new Promise(() => {});
+  });
+}
+
+for (const ending of ['idle', 'exit', 'signal', 'throw', 'terminated thread']) {
+  test(`with detachOnFailure, an exit detaches: ${ending}`, async (t) => {
+    const locks = client(t, config);
+    const name = `${ending}:detached`;
+    const token = await tokenOfKeptLock(locks, name);
+    const input = { config, name, token, detaching, ending };
+    if (ending === 'terminated thread') {
+      const thread = new Worker(programOf(attachAndEnd, input), { eval: true });
+      await once(thread, 'message');
+      await thread.terminate();
+    } else {
+      const program = child(attachAndEnd, input, { stdio: ['pipe', 'pipe', 'ignore'] });
+      const [status] = await program.ended;
+      assert.equal(status, { signal: 143, throw: 1 }[ending] ?? 0);
+    }
+    await assertLeftToNextWorker(locks, name, token);
   });
 }

@@ -100,6 +100,8 @@ void AcquireCalls::OnResult(const CallPtr& call, absl::StatusOr<Lock> result) {
     Fail(*call, Explained(*call, result.status()));
     return;
   }
+  // Finish and the destructor then leave the lock to the next worker, however the program ends.
+  if (call->request.options.detaches_on_failure) result->NotRun();
   std::string name = result->name();
   const Clock::time_point confirm_by = ConfirmationDeadline(call->request.options);
   if (locks_->Grant(call->number, *std::move(result), confirm_by)) {

@@ -161,6 +161,8 @@ absl::StatusOr<CallOptions> Convert(const holdfast_options& given, const LockDef
   RETURN_IF_ERROR(ReadMaxHold(given, defaults, options.acquire));
   RETURN_IF_ERROR(
       ReadFlag("needs_confirmation", given.needs_confirmation, options.needs_confirmation));
+  RETURN_IF_ERROR(
+      ReadFlag("detach_on_failure", given.detach_on_failure, options.detaches_on_failure));
   return options;
 }
 
@@ -175,6 +177,7 @@ holdfast_options FieldsForTakeover(const holdfast_options& given) {
   fields.wait_ms = given.wait_ms;
   fields.keep_for_ms = given.keep_for_ms;  // The client refuses it, and says why.
   fields.owner = given.owner;
+  fields.detach_on_failure = given.detach_on_failure;
   if (IsSet(given.auto_extend)) {
     fields.auto_extend = given.auto_extend;
     fields.max_hold_ms = given.max_hold_ms;
@@ -187,6 +190,10 @@ holdfast_options FieldsForTakeover(const holdfast_options& given) {
 absl::StatusOr<CallOptions> ToCallOptions(const holdfast_options* given,
                                           const LockDefaults& defaults) {
   ASSIGN_OR_RETURN(const holdfast_options fields, CopyFromAnyVersion(given));
+  if (fields.detach_on_failure > 0) {
+    return absl::InvalidArgumentError(
+        "detach_on_failure is for a lock that is taken over by its release token");
+  }
   return Convert(fields, defaults);
 }
 

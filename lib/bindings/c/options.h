@@ -22,6 +22,7 @@ struct CallOptions {
   AcquireOptions acquire;  // Without `owner`, which would point into an object that moves.
   std::string owner = {};
   bool needs_confirmation = false;
+  bool detaches_on_failure = false;
 };
 
 // `given` may be null, or have the size that it has in another version of holdfast/c.h.

@@ -1,4 +1,4 @@
-// A block is the code that runs under a lock: the callback of `using` or `runOnce`.
+// A block is the code that runs under a lock: the callback of `using`, `runOnce` or `attach`.
 // This file tells the deadlock check and close() which blocks enclose their caller.
 import { AsyncLocalStorage } from 'node:async_hooks';
 

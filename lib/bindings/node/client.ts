@@ -2,7 +2,7 @@
 // 1. toRequest checks its arguments.
 // 2. waitForGrant starts the acquire, and waits for the servers.
 // 3. LockImpl.confirm accepts the grant, right before the caller's code gets the lock.
-// `using` and `runOnce` then run their callback in #runBlock, which finishes the lock.
+// A call with a callback then runs it in #runBlock, which ends the lock.
 import { randomUUID } from 'node:crypto';
 import type { Channel } from './channel';
 import type { Closer } from './closer';
@@ -18,8 +18,9 @@ export type Body<T> = (lock: Lock) => T | PromiseLike<T>;
 /** The options of a lock. As in node-redlock, a ttl may stand before them. */
 type Settings = [options?: LockOptions] | [ttl: number, options?: Omit<LockOptions, 'ttl'>];
 
-const ATTACH_OPTIONS: OptionName[] = ['ttl', 'wait', 'autoExtend', 'maxHold', 'owner', 'signal'];
-const COMMON_OPTIONS: OptionName[] = [...ATTACH_OPTIONS, 'detached'];
+const BASIC_OPTIONS: OptionName[] = ['ttl', 'wait', 'autoExtend', 'maxHold', 'owner', 'signal'];
+const ATTACH_OPTIONS: OptionName[] = [...BASIC_OPTIONS, 'detachOnFailure'];
+const COMMON_OPTIONS: OptionName[] = [...BASIC_OPTIONS, 'detached'];
 const JOB_OPTIONS: OptionName[] = [...COMMON_OPTIONS, 'at', 'per', 'overlap', 'unknown'];
 const LOCK_OPTIONS: OptionName[] = [
   ...COMMON_OPTIONS,
@@ -109,19 +110,25 @@ export class ClientImpl {
     }
   }
 
+  /** Takes over a lock, and runs `body` under it, as `using` does. */
+  attach<T>(names: Names, token: string, options: AttachOptions, body: Body<T>): Promise<T>;
   /**
    * Takes over a lock by the result of its `detach()`, and extends it by `ttl`. Its `fence` is 0.
    * Rejects with a HeldError while another worker has it, and with a LostError if it has ended.
-   * The end of `await using`, close() and an exit release it even if it is kept, unless it is lost.
+   * The end of `await using`, close() and an exit release it even if it is kept, unless it is lost
+   * or has `detachOnFailure`.
    */
-  async attach(names: Names, token: string, options: AttachOptions = {}): Promise<Lock> {
+  attach(names: Names, token: string, options?: AttachOptions): Promise<Lock>;
+  async attach<T>(names: Names, token: string, options: AttachOptions = {}, body?: Body<T>): Promise<T | Lock> {
+    if (body !== undefined) checkBody(body);
     const releaseToken = checkText(token, 'the release token');
     const request = toRequest(names, options, ATTACH_OPTIONS);
     request.releaseToken = releaseToken;
     request.options.wait ??= 0;
     request.options.autoExtend ??= false;
-    request.checksDeadlock = false; // The call waits only for other workers, never for a block.
+    request.checksDeadlock = false; // It waits for a worker, not for the holder of the name.
     const grant = await waitForGrant(this, this.#channel, request);
+    if (body) return await this.#runBlock(grant, body);
     return LockImpl.confirm(this, this.#channel, grant);
   }
 
@@ -192,7 +199,7 @@ export class ClientImpl {
     this.#channel.log(message);
   }
 
-  /** Accepts the grant, runs `body` under the lock, and finishes the lock. */
+  /** Accepts the grant, runs `body` under the lock, and ends the lock. */
   async #runBlock<T>(grant: Grant, body: Body<T>): Promise<T> {
     const lock = LockImpl.confirm(this, this.#channel, grant);
     const block = lock.beginBlock();

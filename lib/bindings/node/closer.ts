@@ -5,7 +5,8 @@
 // 3. Each block keeps its lock, and those that it has acquired, until it ends.
 // 4. The native client is closed.
 //
-// These releases only finish a lock with `keepFor`, which stays until its kept time.
+// These releases only finish a lock with `keepFor`, which stays until its kept time, and they
+// detach one with `detachOnFailure`.
 import { type Block, enclosingBlocks } from './block';
 import { CLIENT_CLOSED, type Channel, type Holder } from './channel';
 

@@ -115,8 +115,12 @@ export class FakeStore {
     return failure;
   }
 
-  /** As `release`, but leaves the claim that stands for the lock's kept time. */
+  /** As `release`, but leaves the claim that stands for the lock's kept time, or detaches. */
   finish(claim: Claim, outcome: string): Failure | undefined {
+    if (claim.terms.detachesOnFailure && claim.validFor > 0) {
+      this.detach(claim);
+      return undefined;
+    }
     if (claim.terms.keepFor === 0) return this.release(claim, outcome);
     const failure = this.#whyUnusable(claim);
     this.#endHold(claim);

@@ -41,6 +41,7 @@ export interface Terms {
   run: Run | undefined;
   /** Is 0 if the lock is not kept. */
   keepFor: number;
+  detachesOnFailure: boolean;
   /** The option `owner`, or its default. */
   holder: string;
 }
@@ -185,6 +186,7 @@ export function toTerms(
     permits: permitsOf(options, names),
     run,
     keepFor: keepForOf(options),
+    detachesOnFailure: options.detachOnFailure ?? false,
     holder: holderOf(options),
   };
 }

@@ -101,6 +101,7 @@ const NATIVE_OPTION_TYPES: Record<keyof NativeOptions, OptionType> = {
   unknown: typeOf("'skip' or 'run'", (value) => value === 'skip' || value === 'run'),
   keepFor: KEPT_TIME,
   owner: TEXT,
+  detachOnFailure: FLAG,
 };
 const OPTION_TYPES = {
   ...NATIVE_OPTION_TYPES,

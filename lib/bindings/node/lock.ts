@@ -9,7 +9,7 @@ import { type Failure, type LockId, type Tag, orThrow, toError } from './native'
 /** The outcome of a job that has succeeded. */
 const OK = 'ok';
 
-/** Both release the lock, but 'finish' leaves one with `keepFor` until its kept time. */
+/** Both release the lock, but 'finish' spares one with `keepFor` or `detachOnFailure`. */
 type Ending = 'release' | 'finish';
 
 /**
@@ -49,6 +49,7 @@ export class LockImpl {
   readonly #shared: boolean;
   readonly #releasesInBackground: boolean;
   readonly #isKept: boolean;
+  readonly #detachesOnFailure: boolean;
   readonly #blocksAtAcquire = enclosingBlocks();
   #block?: Block;
   /** Is made on demand, because that is slow. */
@@ -79,6 +80,7 @@ export class LockImpl {
     this.#shared = request.options.shared ?? false;
     this.#releasesInBackground = request.releasesInBackground;
     this.#isKept = Boolean(request.options.keepFor);
+    this.#detachesOnFailure = request.options.detachOnFailure ?? false;
 
     const { native } = channel;
     this.names = request.names;
@@ -143,11 +145,17 @@ export class LockImpl {
   }
 
   /**
-   * Releases the lock, or leaves one that was acquired with `keepFor` until its kept time. Only a
-   * loss is an error; other failures go to the log.
+   * Releases the lock, but leaves one that was acquired with `keepFor` until its kept time, and
+   * detaches one with `detachOnFailure`. Only a loss is an error; other failures go to the log.
    */
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.endAfterSuccess();
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (this.#mayReleaseInBackground()) return this.#finishInBackground(OK);
+    try {
+      await this.#endOnce('finish', OK);
+    } catch (error) {
+      if (error instanceof LostError) throw error;
+      this.#logFailedRelease(error);
+    }
   }
 
   /** Stops extending the lock without releasing it, and returns the release token for `attach`. */
@@ -180,15 +188,11 @@ export class LockImpl {
     throw tooLateError(this.#channel, this.names);
   }
 
-  /** @internal Finishes the lock after its work has succeeded. Rejects only if it was lost. */
-  async endAfterSuccess(): Promise<void> {
-    if (this.#mayReleaseInBackground()) return this.#finishInBackground(OK);
-    try {
-      await this.#endOnce('finish', OK);
-    } catch (error) {
-      if (error instanceof LostError) throw error;
-      this.#logFailedRelease(error);
-    }
+  /** @internal Ends the lock after its work has succeeded. */
+  endAfterSuccess(): Promise<void> {
+    // With this option, the caller takes a block without an error for a released lock.
+    if (this.#detachesOnFailure) return this.#endOnce('release', OK);
+    return this[Symbol.asyncDispose]();
   }
 
   /** @internal Finishes the lock after its work has thrown. Never rejects, so that error wins. */
@@ -263,7 +267,7 @@ export class LockImpl {
 
   /** The native client has forgotten such a lock, so nothing here can release it any more. */
   #isLeftToExpire(): boolean {
-    return this.#isKept && this.#ending === 'finish';
+    return (this.#isKept || this.#detachesOnFailure) && this.#ending === 'finish';
   }
 
   #endOnce(ending: Ending, outcome: string): Promise<void> {
@@ -310,6 +314,9 @@ export class LockImpl {
   #whyNotHeld(): LostError {
     if (this.#stopReason) return this.#stopReason;
     const names = JSON.stringify(this.names);
+    if (this.#isLeftToExpire() && this.#detachesOnFailure) {
+      return new LostError(`the end of its block has detached the lock ${names}. Attach it again`);
+    }
     if (this.#isLeftToExpire()) {
       return new LostError(
         `the block of the lock ${names} has ended, which leaves it until its kept time. ` +

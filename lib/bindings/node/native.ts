@@ -34,6 +34,7 @@ export interface NativeOptions {
   unknown?: 'skip' | 'run';
   keepFor?: number;
   owner?: string;
+  detachOnFailure?: boolean;
 }
 
 /** Each `start` method either returns a failure, or leads to exactly one `onDone` with its tag. */
@@ -49,7 +50,7 @@ export interface NativeClient {
   startExtend(tag: Tag, lock: LockId, ttl: number): Failure | undefined;
   /** Also frees the lock. `outcome` is recorded if the lock is a job's. */
   startRelease(tag: Tag, lock: LockId, outcome: string): Failure | undefined;
-  /** As `startRelease`, but a lock that was acquired with `keepFor` stays until its kept time. */
+  /** As `startRelease`, but a lock with `keepFor` or `detachOnFailure` stays. */
   startFinish(tag: Tag, lock: LockId, outcome: string): Failure | undefined;
   /** The call succeeds if the name is free, and otherwise fails with a HeldError. */
   startInspect(tag: Tag, name: string): Failure | undefined;

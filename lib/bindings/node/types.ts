@@ -72,6 +72,11 @@ export type AttachOptions = Pick<CommonOptions, 'ttl' | 'maxHold' | 'signal'> & 
   autoExtend?: boolean | undefined;
   /** The `holder` that refused workers see. The lock keeps its own owner. */
   owner?: string | undefined;
+  /**
+   * A callback that throws, close() and an exit detach the lock instead of releasing it. So does
+   * the end of `await using`, which cannot see a failure: call `release()` there after a success.
+   */
+  detachOnFailure?: boolean | undefined;
 };
 
 /** `at` is the scheduled time, the same on all hosts: a Date, or milliseconds since 1970. */

@@ -11,7 +11,7 @@
 // --- The options of an acquire ------------------------------------------------------------------
 
 typedef struct Word {
-  char text[16];
+  char text[32];
 } Word;
 
 // Reads a short text, such as the name of an option, without allocating memory.
@@ -56,6 +56,7 @@ static void SetOption(napi_env env, holdfast_options* options, Word name, napi_v
   if (Equals(name, "unknown")) options->unknown = ReadUnknown(env, value);
   if (Equals(name, "keepFor")) options->keep_for_ms = ReadInteger(env, value);
   if (Equals(name, "owner")) options->owner = ReadText(env, value, NULL);
+  if (Equals(name, "detachOnFailure")) options->detach_on_failure = ReadFlag(env, value);
 }
 
 // Reads NativeOptions. Most calls set few options, so this visits only the keys that are present.

@@ -136,6 +136,7 @@ def _new_options(
     release_in_background: bool = False,
     keep_for: Time | None = None,
     owner: str | None = None,
+    detach_on_failure: bool | None = None,
 ) -> Options:
     options = Options(
         size=ctypes.sizeof(Options),
@@ -153,6 +154,7 @@ def _new_options(
         needs_confirmation=1,
         keep_for_ms=milliseconds("keep_for", keep_for),
         owner=None if owner is None else encode("owner", owner),
+        detach_on_failure=_flag("detach_on_failure", detach_on_failure),
     )
     options.release_in_background = _flag("release_in_background", release_in_background) == 1
     return options
@@ -173,6 +175,7 @@ def lock_options(
     release_in_background: bool = False,
     keep_for: Time | None = None,
     owner: str | None = None,
+    detach_on_failure: bool | None = None,
 ) -> Options:
     """Returns the options of a lock. Other locks may share the result, so do not change it."""
     given = (
@@ -186,6 +189,7 @@ def lock_options(
         release_in_background,
         keep_for,
         owner,
+        detach_on_failure,
     )
     try:
         return _cached_options(*given)

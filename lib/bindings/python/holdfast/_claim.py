@@ -120,7 +120,7 @@ class Claim:
     # Releasing.
 
     def release(self, outcome: str) -> None:
-        self._refuse_if_left_kept()
+        self._refuse_if_left_by_block()
         call = self.session.blocking_call()
         is_first = self._start_release(call, encode("outcome", outcome))
         error = call.wait()
@@ -128,15 +128,19 @@ class Claim:
             raise self._best_reason(error)
 
     async def release_async(self, outcome: str) -> None:
-        self._refuse_if_left_kept()
+        self._refuse_if_left_by_block()
         call = self.session.async_call()
         is_first = self._start_release(call, encode("outcome", outcome))
         error = await call.wait_async()
         if error and is_first:
             raise self._best_reason(error)
 
-    def _refuse_if_left_kept(self) -> None:
-        if self.options.is_kept and self._chosen_end == self.session.start_finish:
+    def _refuse_if_left_by_block(self) -> None:
+        if self._chosen_end != self.session.start_finish:
+            return
+        if self.options.detaches_on_failure:
+            raise self.loss_error("its block has failed, which detached it: attach it again")
+        if self.options.is_kept:
             raise self.loss_error(
                 "its block has ended, so it stays until its kept time: call release() inside the "
                 "block, or break_lock()"
@@ -146,8 +150,13 @@ class Claim:
         return self._start_end(self.session.start_release, call, outcome)
 
     def _start_finish(self, call: Call, outcome: bytes) -> bool:
-        """Starts the release at the end of a block, which leaves a kept lock until its time."""
+        """Starts a release that spares a lock with `keep_for` or `detach_on_failure`."""
         return self._start_end(self.session.start_finish, call, outcome)
+
+    def _start_end_of_block(self, call: Call, outcome: bytes, has_succeeded: bool) -> bool:
+        if has_succeeded and self.options.detaches_on_failure:
+            return self._start_release(call, outcome)
+        return self._start_finish(call, outcome)
 
     def _start_end(self, start: StartEnd, call: Call, outcome: bytes) -> bool:
         """Returns False for a repeat, which completes an end that a signal has interrupted."""
@@ -196,7 +205,7 @@ class Claim:
             self._end_block_in_background(outcome)
             return
         call = self.session.blocking_call()
-        is_first = self._start_finish(call, outcome)
+        is_first = self._start_end_of_block(call, outcome, has_succeeded=exception is None)
         self._forget_block()
         error = call.wait()
         if error and is_first:
@@ -209,7 +218,7 @@ class Claim:
             self._end_block_in_background(outcome)
             return _do_nothing()
         call = self.session.async_call()
-        is_first = self._start_finish(call, outcome)
+        is_first = self._start_end_of_block(call, outcome, has_succeeded=exception is None)
         self._forget_block()
         if not is_first:
             return _do_nothing()
@@ -231,7 +240,9 @@ class Claim:
     def _report_failed_release(self, error: Error, exception: type[BaseException] | None) -> None:
         """Raises a loss, unless the block has its own exception. Other failures are only logged."""
         error = self._best_reason(error)
-        if isinstance(error, LostError) and exception is None:
+        # With `detach_on_failure`, the caller takes a block without an error for a released lock.
+        must_be_raised = isinstance(error, LostError) or self.options.detaches_on_failure
+        if must_be_raised and exception is None:
             raise error
         log.warning("releasing the lock %s: %s", list(self.names), error)
 

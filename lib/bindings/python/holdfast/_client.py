@@ -184,14 +184,17 @@ class Client:
         max_hold: Time | None = None,
         auto_extend: bool = False,
         owner: str | None = None,
+        detach_on_failure: bool = False,
     ) -> Lock:
         """Takes over a lock by the result of its `detach()`, and extends it by `ttl`.
 
         One worker at a time gets it. Others raise HeldError after `wait`, and see its `owner`.
         LostError means that the lock has ended. The end of a `with` block on the result releases
-        the lock, even a kept one. Call its `detach()` to leave it to the next worker instead.
+        the lock, even a kept one. With `detach_on_failure`, a block that raises, `close()` and an
+        exit leave it to the next worker instead.
         """
-        return self._attach_request(name, token, ttl, wait, max_hold, auto_extend, owner).acquire()
+        request = self._attach_request(name, token, ttl, wait, max_hold, auto_extend, owner, detach_on_failure)
+        return request.acquire()
 
     async def attach_async(
         self,
@@ -203,9 +206,10 @@ class Client:
         max_hold: Time | None = None,
         auto_extend: bool = False,
         owner: str | None = None,
+        detach_on_failure: bool = False,
     ) -> Lock:
         """For a block, write `async with await locks.attach_async(name, token) as lock`."""
-        request = self._attach_request(name, token, ttl, wait, max_hold, auto_extend, owner)
+        request = self._attach_request(name, token, ttl, wait, max_hold, auto_extend, owner, detach_on_failure)
         return await request.acquire_async()
 
     def _attach_request(
@@ -217,6 +221,7 @@ class Client:
         max_hold: Time | None,
         auto_extend: bool | None,
         owner: str | None,
+        detach_on_failure: bool,
     ) -> LockRequest:
         names = encode_names(name)
         options = lock_options(
@@ -225,6 +230,7 @@ class Client:
             max_hold=max_hold,
             auto_extend=False if auto_extend is None else auto_extend,
             owner=owner,
+            detach_on_failure=detach_on_failure,
         )
         return LockRequest(self._session, names, options, encode("token", token))
 

@@ -7,7 +7,7 @@ until the process is gone. So the order is:
 2. The holders are notified, and daemon threads that watch a lock get a moment to end.
 3. Python flushes open files and runs finalizers.
 4. The locks are released, except those of daemon threads, which are left to expire. A lock with
-   `keep_for` stays until its kept time.
+   `keep_for` stays until its kept time, and one with `detach_on_failure` is detached.
 """
 from __future__ import annotations
 

@@ -121,7 +121,10 @@ class FakeStore:
         return error
 
     def finish(self, entry: Entry, outcome: bytes) -> Error | None:
-        """As `release`, but leaves a kept lock until its kept time."""
+        """As `release`, but leaves a kept lock until its kept time, or detaches the lock."""
+        if entry.terms.detaches_on_failure and entry.is_held:
+            self.detach(entry)
+            return None
         if not entry.kept_ms:
             return self.release(entry, outcome)
         error = self._why_unusable(entry)

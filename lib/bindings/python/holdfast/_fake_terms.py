@@ -45,6 +45,7 @@ class Terms(NamedTuple):
     run: Run | None = None
     keep_for_ms: float = 0
     owner: str = _DEFAULT_OWNER
+    detaches_on_failure: bool = False
 
     @property
     def is_exclusive(self) -> bool:
@@ -64,6 +65,7 @@ def to_terms(names: list[bytes], options: Options, settings: Settings) -> Terms:
         run=_scheduled_run(options) if options.is_job else None,
         keep_for_ms=_keep_for_ms(options),
         owner=_decode_owner(options.owner) if options.owner else _DEFAULT_OWNER,
+        detaches_on_failure=options.detaches_on_failure,
     )
     if terms.permits and terms.is_shared:
         raise InvalidArgumentError(

@@ -43,6 +43,7 @@ class Options(ctypes.Structure):
         ("needs_confirmation", c_int64),
         ("keep_for_ms", c_int64),
         ("owner", c_char_p),
+        ("detach_on_failure", c_int64),
     ]
     release_in_background = False  # Only this package has that option.
 
@@ -54,6 +55,10 @@ class Options(ctypes.Structure):
     @property
     def is_kept(self) -> bool:
         return bool(self.keep_for_ms > 0)
+
+    @property
+    def detaches_on_failure(self) -> bool:
+        return bool(self.detach_on_failure == 1)
 
     @property
     def is_job(self) -> bool:

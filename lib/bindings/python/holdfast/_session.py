@@ -151,7 +151,7 @@ class Session(ABC):
 
     @abstractmethod
     def start_finish(self, call: Call, lock: c_uint64, outcome: bytes) -> None:
-        """As `start_release`, but a lock that was acquired with `keep_for` stays for that time."""
+        """As `start_release`, but a lock with `keep_for` or `detach_on_failure` stays."""
 
     @abstractmethod
     def detach(self, lock: c_uint64) -> str:

@@ -139,7 +139,10 @@ const BEHAVIOURS = {
     assert.equal(returned, 7);
     const token = await tokenOfKeptLock(one, 'b');
     await assert.rejects(one.attach('b', token, {}, 'no function'), code('INVALID_ARGUMENT'));
-    await assert.rejects(one.attach('b', token, {}, () => assert.fail('oops')), /oops/);
+    await assert.rejects(
+      one.attach('b', token, {}, () => assert.fail('oops')),
+      /oops/,
+    );
     await one.using(['a', 'b'], () => {});
   },
   async 'with detachOnFailure, each failed callback detaches'(one, other) {
@@ -225,7 +228,12 @@ const BEHAVIOURS = {
       await assert.rejects(one.acquire('a', options), invalid);
     }
     const token = await tokenOfKeptLock(one, 'a');
-    for (const options of [{ keepFor }, { shared: true }, { maxHold: 60_000 }, { detachOnFailure: 1 }]) {
+    for (const options of [
+      { keepFor },
+      { shared: true },
+      { maxHold: 60_000 },
+      { detachOnFailure: 1 },
+    ]) {
       await assert.rejects(one.attach('a', token, options), invalid);
     }
     await assert.rejects(one.ready({ keepFor }), invalid);

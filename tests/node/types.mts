@@ -26,7 +26,12 @@ export const names: readonly string[] | undefined = fake?.names;
 const kept = await locks.acquire('a', { keepFor: 60_000, owner: 'ann' });
 await using attached = await locks.attach('a', kept.detach(), { wait: 1, autoExtend: true });
 export const removed: boolean = await locks.breakLock(attached.names[0]);
-export const slot: number = await locks.attach('a', 't', { detachOnFailure: true }, (lock) => lock.slot);
+export const slot: number = await locks.attach(
+  'a',
+  't',
+  { detachOnFailure: true },
+  (lock) => lock.slot,
+);
 // A test double may lack the form with a callback.
 export const attach: Client['attach'] = async (_names: string | readonly string[]) => attached;
 

@@ -119,7 +119,12 @@ export class ClientImpl {
    * or has `detachOnFailure`.
    */
   attach(names: Names, token: string, options?: AttachOptions): Promise<Lock>;
-  async attach<T>(names: Names, token: string, options: AttachOptions = {}, body?: Body<T>): Promise<T | Lock> {
+  async attach<T>(
+    names: Names,
+    token: string,
+    options: AttachOptions = {},
+    body?: Body<T>,
+  ): Promise<T | Lock> {
     if (body !== undefined) checkBody(body);
     const releaseToken = checkText(token, 'the release token');
     const request = toRequest(names, options, ATTACH_OPTIONS);

@@ -193,7 +193,9 @@ class Client:
         the lock, even a kept one. With `detach_on_failure`, a block that raises, `close()` and an
         exit leave it to the next worker instead.
         """
-        request = self._attach_request(name, token, ttl, wait, max_hold, auto_extend, owner, detach_on_failure)
+        request = self._attach_request(
+            name, token, ttl, wait, max_hold, auto_extend, owner, detach_on_failure
+        )
         return request.acquire()
 
     async def attach_async(
@@ -209,7 +211,9 @@ class Client:
         detach_on_failure: bool = False,
     ) -> Lock:
         """For a block, write `async with await locks.attach_async(name, token) as lock`."""
-        request = self._attach_request(name, token, ttl, wait, max_hold, auto_extend, owner, detach_on_failure)
+        request = self._attach_request(
+            name, token, ttl, wait, max_hold, auto_extend, owner, detach_on_failure
+        )
         return await request.acquire_async()
 
     def _attach_request(

@@ -3,32 +3,73 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { Queue } from 'bullmq';
-import { PATIENCE, client, node, startServer, until, withRedis } from './support.mjs';
+import { LONG, PATIENCE, client, node, startServer, until, withRedis } from './support.mjs';
 
 const [, recipe] = readFileSync('node.md', 'utf8').match(/^```js\n(.*'bullmq'[^]*?)^```/m);
 
-// Each line of the program's input is an expression, whose value it prints. A report lasts until
-// the test calls its `resolve` or `reject`. The one change makes BullMQ find stalled jobs sooner.
+/** The options make BullMQ find stalled jobs sooner. */
+const recipeWith = (options) =>
+  recipe.replace('}, { connection });', `}, { connection, ${options} });`);
+
+// Each line of a program's input is an expression, whose value it prints.
+const EVALUATE_INPUT = `for await (const line of createInterface({ input: process.stdin })) {
+  console.log(JSON.stringify((await eval(line)) ?? null));
+}`;
+const FAIL_FOR_GOOD =
+  'import("bullmq").then((all) => reports[0].reject(new all.UnrecoverableError()))';
+const FATES = ['throws', 'always throws', 'is killed', 'is always killed', 'exits', 'is slow'];
+
+// A report lasts until the test calls its `resolve` or `reject`.
 writeFileSync(
   'reports.mjs',
   `import { createInterface } from 'node:readline';
   const connection = JSON.parse(process.argv[2]), logger = console, reports = [], deliveries = [];
   const buildReport = (id, fence, signal) =>
     new Promise((resolve, reject) => reports.push({ id, fence, signal, resolve, reject }));
-  ${recipe.replace('}, { connection });', '}, { connection, stalledInterval: 200 });')}
+  ${recipeWith('stalledInterval: 200')}
   worker.on('active', (job) => deliveries.push(job.id));
   worker.on('error', () => {});
-  for await (const line of createInterface({ input: process.stdin })) {
-    console.log(JSON.stringify((await eval(line)) ?? null));
-  }`,
+  ${EVALUATE_INPUT}`,
 );
 
-async function setUp(t) {
+// Its reports end by themselves, each as its number says. A report listens on a socket of its own
+// name, which fails for a second worker, and ends with a killed process.
+writeFileSync(
+  'troubled.mjs',
+  `import { once } from 'node:events';
+  import { createServer } from 'node:net';
+  import { createInterface } from 'node:readline';
+  import { setTimeout as sleep } from 'node:timers/promises';
+  import { Redis } from 'ioredis';
+  const connection = JSON.parse(process.argv[2]), logger = console, records = new Redis(connection);
+  async function buildReport(id, fence, signal) {
+    const inside = createServer().listen('\\0report-' + connection.port + '-' + id);
+    await once(inside, 'listening').catch(() => records.rpush('overlaps', id));
+    try {
+      const attempt = await records.hincrby('attempts', id, 1), fate = ${JSON.stringify(FATES)}[id % 50];
+      if (fate === 'always throws' || (fate === 'throws' && attempt === 1)) throw new Error(fate);
+      if (fate === 'is always killed' || (fate === 'is killed' && attempt === 1)) process.kill(process.pid, 'SIGKILL');
+      if (fate === 'exits' && attempt === 1) process.exit(143);
+      await sleep(fate === 'is slow' ? 5000 : 20, undefined, { signal });
+      await records.sadd('successes', id);
+    } finally {
+      inside.close();
+    }
+  }
+  ${recipeWith('stalledInterval: 500, lockDuration: 3000')}
+  worker.on('error', () => {});
+  ${EVALUATE_INPUT}`,
+);
+
+async function setUp(t, file = 'reports.mjs') {
   const server = await startServer();
   const connection = { host: '127.0.0.1', port: server.port };
   const config = { nodes: [server.url], newInstallation: true, commandTimeout: '5s' };
   const configFile = `reports-${server.port}.yaml`;
-  writeFileSync(configFile, JSON.stringify({ ...config, lock: { ttl: '4s' } }));
+  writeFileSync(
+    configFile,
+    JSON.stringify({ ...config, lock: { ttl: '4s', autoExtend: true, maxHold: '4s' } }),
+  );
   const locks = client(t, config);
   const queue = new Queue('reports', { connection });
   const programs = [];
@@ -41,7 +82,7 @@ async function setUp(t) {
 
   async function start() {
     const env = { ...process.env, HOLDFAST_CONFIG: configFile };
-    const program = node(['reports.mjs', JSON.stringify(connection)], { env });
+    const program = node([file, JSON.stringify(connection)], { env });
     programs.push(program);
     program.run = (expression) => {
       program.stdin.write(`${expression}\n`);
@@ -57,6 +98,8 @@ async function setUp(t) {
   return {
     first,
     start,
+    locks,
+    queue,
     redis,
     job: () => queue.getJob('1'),
     /** Ends BullMQ's own lock on the job, as a blocked or dead worker would after 30 s. */
@@ -117,9 +160,7 @@ taskTest('the last failure unlocks a task', async ({ first, untilJobIs }) => {
 });
 
 taskTest('an unrecoverable error unlocks a task', async ({ first, untilJobIs }) => {
-  await first.run(
-    'import("bullmq").then((all) => reports[0].reject(new all.UnrecoverableError()))',
-  );
+  await first.run(FAIL_FOR_GOOD);
   await untilJobIs('failed');
 });
 
@@ -139,6 +180,56 @@ taskTest('the second delivery runs a task when the first has failed', async (wor
   await second.until('reports.length === 1');
   await second.run('reports[0].resolve()');
   await world.untilJobIs('completed');
+});
+
+taskTest('a task keeps its lock beyond the default maxHold', async (world) => {
+  const yardstick = await world.locks.acquire('yardstick', { ttl: 4000, maxHold: 8000 });
+  const second = await deliverAgain(world);
+  await until(() => !yardstick.held);
+  assert.equal(await world.first.run('reports[0].signal.aborted'), false);
+  await world.first.run('reports[0].resolve()');
+  await world.untilJobIs('failed');
+  assert.equal(await second.run('reports.length'), 0);
+});
+
+taskTest('another worker runs a task that close() has stopped', async (world) => {
+  await world.first.run('worker.pause(true)');
+  await world.first.run('void (reports[0].signal.onabort = reports[0].reject)');
+  await world.first.run('locks.close()');
+  const second = await world.start();
+  await second.until('reports.length === 1');
+  await second.run('reports[0].resolve()');
+  await world.untilJobIs('completed');
+});
+
+taskTest('deleted jobs are unlocked, but not under their worker', async ({ first }) => {
+  assert.equal(await first.run('enqueue(8)'), true);
+  await first.run('queue.getJobs().then((jobs) => void (globalThis.jobs = jobs))');
+  await first.run('queue.drain().then(() => queue.obliterate({ force: true }))');
+  await first.run('jobs.forEach((job) => unlock(job.data))');
+  await first.until('locks.inspect("report:8").then(({ held }) => !held)');
+  assert.equal(await first.run('enqueue(7)'), false);
+  await first.run('reports[0].reject(new Error("oops"))');
+});
+
+taskTest('a task that BullMQ gives up stays locked while a worker is inside', async (world) => {
+  const second = await deliverAgain(world);
+  second.kill('SIGKILL');
+  await second.ended;
+  const third = await world.start();
+  await world.stall();
+  await world.untilJobIs('failed');
+  assert.equal(await third.run('enqueue(7)'), false);
+  assert.equal(await world.first.run('reports[0].signal.aborted'), false);
+  await world.first.run('reports[0].reject(new Error("oops"))');
+});
+
+taskTest('a new worker unlocks a failed task that a dead worker has left', async (world) => {
+  await world.first.run('void worker.removeAllListeners("failed")');
+  await world.first.run(FAIL_FOR_GOOD);
+  await world.untilJobIs('failed');
+  assert.equal(await world.first.run('enqueue(7)'), false);
+  await world.start();
 });
 
 for (const ending of ['process.kill(process.pid, "SIGKILL")', 'process.exit(143)']) {
@@ -161,4 +252,35 @@ taskTest('a task that BullMQ gives up after two killed workers is unlocked', asy
   await world.start();
   await world.stall();
   await world.untilJobIs('failed');
+});
+
+test('many tasks have one worker at a time, and end', { skip: !LONG }, async (t) => {
+  const { first, start, redis, queue } = await setUp(t, 'troubled.mjs');
+  const ids = Array.from({ length: 500 }, (_, id) => id);
+  await queue.pause();
+  for (const id of ids) assert.equal(await first.run(`enqueue(${id})`), true);
+  const workers = [first, await start(), await start(), await start()];
+  await queue.resume();
+
+  const locksLeft = () => redis((connection) => connection.keys('lock:*'));
+  let deaths = 0;
+  // Each death is progress, so that only a standstill is too long for `until`.
+  while ((await locksLeft()).length > 0) {
+    const dead = () => workers.findIndex((one) => one.exitCode !== null || one.signalCode !== null);
+    await until(async () => dead() >= 0 || (await locksLeft()).length === 0);
+    if (dead() < 0) break;
+    deaths += 1;
+    assert.ok(deaths < ids.length, 'a task kills its workers without end');
+    workers[dead()] = await start();
+  }
+  const attempts = await redis((connection) => connection.hvals('attempts'));
+  const successes = await redis((connection) => connection.smembers('successes'));
+  t.diagnostic(`${ids.length} tasks, ${deaths} dead workers, ${successes.length} successes`);
+  assert.deepEqual(await redis((connection) => connection.lrange('overlaps', 0, -1)), []);
+  assert.ok(Math.max(...attempts) <= 4, `${attempts}`); // A job may stall once.
+  const mustSucceed = ids.filter((id) => !FATES[id % 50]?.includes('always'));
+  assert.deepEqual(
+    successes.map(Number).sort((a, b) => a - b),
+    mustSucceed,
+  );
 });

@@ -1,5 +1,6 @@
 """Runs the recipe docs/examples/python/celery_unique_task.py in real Celery workers."""
 import importlib
+import json
 import os
 import random
 import signal
@@ -21,34 +22,46 @@ import redis
 
 app = recipe.app
 app.conf.worker_lost_wait = 1
-app.conf.broker_transport_options = {"visibility_timeout": 3}
-recipe.import_task.default_retry_delay = 0.3
+app.conf.broker_transport_options = {"visibility_timeout": int(os.getenv("REDELIVER_AFTER", 3600))}
+recipe.unlock_task.time_limit = recipe.unlock_task.soft_time_limit = 60  # For a busy machine.
+recipe.RETRY_SECONDS = 0.3
 records = redis.Redis.from_url(os.environ["CELERY_BROKER_URL"], decode_responses=True)
 
-def import_account(account, fence):
+def import_account(account, fence, lock):
     with open(f"inside-{account}", "w") as inside:
         try:
             fcntl.flock(inside, fcntl.LOCK_EX | fcntl.LOCK_NB)  # It ends with a killed process.
         except BlockingIOError:
             records.rpush("overlaps", account)
+        fate = records.hget("fates", account)
+        if fate == "ignores SIGTERM":
+            signal.signal(signal.SIGTERM, signal.SIG_IGN)
         attempt = records.hincrby("attempts", account)
         records.sadd(f"fences:{account}", fence)
-        fate = records.hget("fates", account)
         time.sleep(0.05)
         if fate == "always raises" or (fate == "raises" and attempt == 1):
             raise ConnectionError
-        if fate == "is killed" and attempt == 1:
+        if fate == "is always killed" or (fate == "is killed" and attempt == 1):
             os.kill(os.getpid(), signal.SIGKILL)
         if fate == "exits" and attempt == 1:
             os.kill(os.getpid(), signal.SIGTERM)
             time.sleep(60)
+        if fate == "is revoked":
+            app.control.revoke(recipe.import_task.request.id, terminate=True)
+            time.sleep(1)
+            raise ConnectionError
         if fate == "is slow" and attempt == 1:
-            time.sleep(4)  # This exceeds the ttl.
+            time.sleep(4)  # This exceeds the ttl, and the default max_hold.
+        while fate in ("hangs", "ignores SIGTERM") and not records.sismember("may end", account):
+            time.sleep(0.05)
+        lock.check()
         records.hincrby("successes", account)
 
 recipe.import_account = import_account
 """
-FATES = ["raises", "always raises", "is killed", "exits", "is slow"]
+REPEATED_FAILURES = ["always raises", "is always killed"]
+DROPS = ["is revoked", "hangs"] if LONG else ["is revoked"]
+FATES = ["raises", "is killed", "exits", "is slow", *REPEATED_FAILURES, *DROPS]
 
 
 @pytest.fixture
@@ -65,7 +78,8 @@ def broker(server):
 def recipe(node, broker, monkeypatch, tmp_path):
     """The example's module. Workers inherit its environment."""
     config = tmp_path / "holdfast.yaml"
-    config.write_text(f"nodes: [{node.url}]\ncommandTimeout: 5s\nlock: {{ttl: 3s, wait: 1s}}\n")
+    defaults = "{ttl: 3s, wait: 1s, autoExtend: true, maxHold: 3s}"
+    config.write_text(f"nodes: [{node.url}]\ncommandTimeout: 5s\nlock: {defaults}\n")
     monkeypatch.delenv("HOLDFAST_NODES")
     monkeypatch.setenv("HOLDFAST_CONFIG", str(config))
     monkeypatch.setenv("CELERY_BROKER_URL", broker.url)
@@ -81,8 +95,9 @@ def recipe(node, broker, monkeypatch, tmp_path):
 def start_worker(recipe, python, tmp_path):
     (tmp_path / "recording.py").write_text(WORKER)
     command = "-m celery --app recording worker --concurrency=3 --prefetch-multiplier=1"
-    return lambda host: python(
+    return lambda host, *options: python(
         *command.split(),
+        *options,
         *f"--hostname={host} --without-mingle --without-gossip --loglevel=info".split(),
         cwd=tmp_path,
         PYTHONPATH=f"{os.environ['PYTHONPATH']}:{EXAMPLES}",
@@ -91,6 +106,17 @@ def start_worker(recipe, python, tmp_path):
 
 def counts(broker, key):
     return {int(account): int(count) for account, count in broker.redis.hgetall(key).items()}
+
+
+def enqueue(recipe, broker, account, fate):
+    """Returns the ID of the task. No worker may run yet."""
+    broker.redis.hset("fates", account, fate)
+    assert recipe.enqueue_import(account)
+    return json.loads(broker.redis.lindex("celery", 0))["headers"]["id"]
+
+
+def until_unlocked(recipe, account):
+    until(lambda: not recipe.locks.inspect(f"import:{account}").held)
 
 
 def test_a_failed_enqueueing_leaves_no_lock(recipe, monkeypatch):
@@ -104,7 +130,57 @@ def test_a_failed_enqueueing_leaves_no_lock(recipe, monkeypatch):
     assert not recipe.enqueue_import(7)
 
 
-def test_each_task_has_one_worker_at_a_time_and_ends(recipe, start_worker, node, broker):
+@pytest.mark.parametrize("pool", ["prefork", "gevent"])
+def test_a_hard_time_limit_unlocks_a_task(recipe, start_worker, broker, pool):
+    enqueue(recipe, broker, 1, "hangs")
+    enqueue(recipe, broker, 2, "ignores SIGTERM" if pool == "prefork" else "hangs")
+    start_worker("a", f"--pool={pool}", "--time-limit=2")
+    until_unlocked(recipe, 1)
+    until_unlocked(recipe, 2)
+    assert broker.redis.lrange("overlaps", 0, -1) == []
+    assert counts(broker, "successes") == {}
+
+
+def test_a_task_that_passes_each_soft_time_limit_ends(recipe, start_worker, broker):
+    enqueue(recipe, broker, 1, "hangs")
+    start_worker("a", "--soft-time-limit=1")
+    until_unlocked(recipe, 1)
+    assert counts(broker, "attempts")[1] <= recipe.MOST_ATTEMPTS
+
+
+def test_a_revoked_task_is_unlocked_once_no_worker_is_inside(recipe, start_worker, broker):
+    terminated = enqueue(recipe, broker, 1, "hangs")
+    killed = enqueue(recipe, broker, 2, "hangs")
+    surviving = enqueue(recipe, broker, 3, "ignores SIGTERM")
+    queued = enqueue(recipe, broker, 4, "hangs")
+    worker = start_worker("a")
+    until(lambda: counts(broker, "attempts").keys() == {1, 2, 3})  # No process is left for 4.
+    control = recipe.app.control
+    until(lambda: control.revoke(queued, reply=True, limit=1))
+    control.revoke(surviving, terminate=True)
+    control.revoke(terminated, terminate=True)
+    control.revoke(killed, terminate=True, signal="SIGKILL")
+    for account in (1, 2, 4):
+        until_unlocked(recipe, account)
+
+    until(lambda: any("retry" in line and "import:3: another" in line for line in worker.lines))
+    assert not recipe.enqueue_import(3)
+    broker.redis.sadd("may end", 3)
+    until_unlocked(recipe, 3)
+    assert counts(broker, "attempts") == {1: 1, 2: 1, 3: 1}
+
+
+def test_a_purged_task_stays_locked_until_it_is_broken(recipe):
+    assert recipe.enqueue_import(7)
+    assert recipe.app.control.purge() == 1
+    assert not recipe.enqueue_import(7)
+    assert recipe.locks.break_lock("import:7")
+    assert recipe.enqueue_import(7)
+
+
+def test_each_task_has_one_worker_at_a_time_and_ends(
+    recipe, start_worker, node, broker, monkeypatch
+):
     chance = random.Random(SEED)
     accounts = range(1200 if LONG else 12)
     troubled = chance.sample(accounts, 100 if LONG else len(FATES))
@@ -121,27 +197,33 @@ def test_each_task_has_one_worker_at_a_time_and_ends(recipe, start_worker, node,
     def locks_left():
         return len(node.redis.keys("lock:*"))
 
-    workers = [start_worker("a"), start_worker("b")]
+    if LONG:
+        monkeypatch.setenv("REDELIVER_AFTER", "3")
+    options = ["--time-limit=15"] if LONG else []
+    workers = [start_worker("a", *options), start_worker("b", *options)]
     if LONG:  # Whole workers die too, with the tasks that they have reserved.
         for threshold in range(len(accounts) - 100, 200, -200):
             until(lambda: locks_left() < threshold, patience=600)
             os.killpg(workers[-1].process.pid, signal.SIGKILL)
-            workers.append(start_worker(f"after-{threshold}"))
+            workers.append(start_worker(f"after-{threshold}", *options))
     with suppress(AssertionError):  # The assertions below say more.
         # Celery looks for the tasks of dead workers only every 100 s.
         until(lambda: locks_left() == 0, patience=600 if LONG else 120)
 
     attempts, successes = counts(broker, "attempts"), counts(broker, "successes")
-    hopeless = {account for account, fate in fates.items() if fate == "always raises"}
+    hopeless = {account for account, fate in fates.items() if fate in REPEATED_FAILURES}
+    dropped = {account for account, fate in fates.items() if fate in DROPS}
     print(
         f"{len(accounts)} tasks, {sum(attempts.values())} attempts, {Counter(fates.values())}, "
         f"{len(workers) - 2} workers killed, {sum(successes.values())} successes, "
         f"{broker.redis.llen('overlaps')} overlaps, {locks_left()} locks left"
     )
     assert broker.redis.lrange("overlaps", 0, -1) == []
-    assert set(successes) == set(accounts) - hopeless
+    assert set(successes) == set(accounts) - hopeless - dropped
     assert node.redis.keys("lock:*") == []
     assert all(attempts[account] >= recipe.MOST_ATTEMPTS for account in hopeless)
+    if not LONG:  # A delivery that dies with its whole worker is not counted.
+        assert max(attempts.values()) <= 2 * recipe.MOST_ATTEMPTS
     for account in accounts:
         [fence] = broker.redis.smembers(f"fences:{account}")
         assert int(fence) > 0

@@ -1,15 +1,25 @@
 """A Celery task that is locked from its enqueueing to its end, so that each account has only one.
 
     export HOLDFAST_NODES=redis://a,redis://b,redis://c CELERY_BROKER_URL=redis://broker
-    celery --app celery_unique_task worker
+    celery --app celery_unique_task worker --time-limit 7200
     python -c 'import celery_unique_task as tasks; print(tasks.enqueue_import(7))'
+
+Set a time limit, because a task that hangs keeps its lock for as long as its worker lives.
+
+Celery does not report a task that is purged, that the broker loses or refuses, or whose sender is
+killed before it has sent it. Its lock stays for KEEP_FOR. Whoever purges the queue, or repairs the
+broker or the sender, must run `holdfast break import:7` for each such account.
 """
+import math
 from contextlib import suppress
 from datetime import timedelta
+from typing import Any
 
 import holdfast
-from celery import Celery, Task
+from celery import Celery, Task, signals
+from celery.exceptions import WorkerLostError
 from celery.utils.log import get_task_logger
+from celery.worker.request import Request
 
 # This must cover the time in the queue, redeliveries and retries. A later delivery is dropped.
 KEEP_FOR = timedelta(days=1)
@@ -21,14 +31,18 @@ log = get_task_logger(__name__)
 locks = holdfast.Client()
 
 
-def import_account(account: int, fence: int) -> None:
-    """Your work goes here. It runs again if its worker dies, or loses the lock."""
+def import_account(account: int, fence: int, lock: holdfast.Lock) -> None:
+    """Your work goes here. Call `lock.check()` between its steps. It may run more than once."""
     log.warning("importing account %d with the fencing token %d", account, fence)
+
+
+def lock_name(account: int) -> str:
+    return f"import:{account}"
 
 
 def enqueue_import(account: int) -> bool:
     """Returns False if the account's import is already queued or running."""
-    name = f"import:{account}"
+    name = lock_name(account)
     lock = locks.lock(name, keep_for=KEEP_FOR).try_acquire()
     if lock is None:
         return False
@@ -44,38 +58,65 @@ def enqueue_import(account: int) -> bool:
     return True
 
 
-def run_import(task: Task, account: int, token: str, fence: int, attempt: int = 1) -> None:
-    name = f"import:{account}"
+class ImportRequest(Request):
+    def on_timeout(self, soft: bool, timeout: float) -> None:
+        """Celery's gevent pool reports a hard time limit only here."""
+        super().on_timeout(soft, timeout)
+        if not soft:
+            unlock_later(*self.args)
+
+
+# Only `attempt` limits the retries, because waiting for the lock is no failure.
+@app.task(name="import_account", bind=True, acks_late=True, max_retries=None, Request=ImportRequest)
+def import_task(task: Task, account: int, token: str, fence: int, attempt: int = 1) -> None:
+    name = lock_name(account)
     try:
-        lock = locks.attach(name, token, auto_extend=True)
+        lock = locks.attach(
+            name, token, auto_extend=True, max_hold=math.inf, detach_on_failure=True
+        )
     except holdfast.LostError:
         log.warning("%s: dropped, because it has ended, or its lock has expired", name)
         return
     except holdfast.Error as error:  # Another worker has it, or the servers are unavailable.
-        raise task.retry(exc=error, argsrepr=name)
-
-    # A `with` block would release the lock at a retry or a shutdown, and the task would be dropped.
+        raise task.retry(exc=error, countdown=RETRY_SECONDS, argsrepr=name)
     try:
-        try:
-            import_account(account, fence)
-        except Exception as error:
-            if attempt < MOST_ATTEMPTS:
-                raise task.retry(exc=error, argsrepr=name, kwargs={"attempt": attempt + 1})
-            lock.release()
+        with lock:
+            import_account(account, fence, lock)
+    except Exception as error:
+        if attempt >= MOST_ATTEMPTS:
             raise
-        lock.release()
-    except holdfast.Error as error:  # The release has failed, so the lock may still be kept.
-        raise task.retry(exc=error, argsrepr=name)
-    finally:
+        kwargs = {"attempt": attempt + 1}
+        raise task.retry(exc=error, countdown=RETRY_SECONDS, argsrepr=name, kwargs=kwargs)
+
+
+@signals.task_failure.connect(sender=import_task)
+def on_failure(task_id: str, exception: BaseException, args: Any, kwargs: Any, **_: Any) -> None:
+    # With `reject_on_worker_lost` instead, a task that kills its process would repeat without end.
+    attempt = kwargs.get("attempt", 1)
+    if isinstance(exception, WorkerLostError) and attempt < MOST_ATTEMPTS:
+        name = lock_name(args[0])
+        import_task.apply_async(args, {"attempt": attempt + 1}, task_id=task_id, argsrepr=name)
+    else:
+        unlock_later(*args)
+
+
+@signals.task_revoked.connect(sender=import_task)
+def on_revoked(request: Any, **_: Any) -> None:
+    unlock_later(*request.args)
+
+
+def unlock_later(account: int, token: str, _fence: int) -> None:
+    """Celery reports a dropped task in its main process, which must not wait for the lock."""
+    name = lock_name(account)
+    unlock_task.apply_async((name, token), argsrepr=name)
+
+
+@app.task(
+    name="unlock_import", bind=True, acks_late=True, reject_on_worker_lost=True, max_retries=None
+)
+def unlock_task(task: Task, name: str, token: str) -> None:
+    try:
         with suppress(holdfast.LostError):
-            lock.detach()  # This leaves a lock that was not released to the next delivery.
-
-
-import_task = app.task(
-    name="import_account",
-    bind=True,
-    acks_late=True,  # With the next option, the task of a killed worker is delivered again.
-    reject_on_worker_lost=True,
-    max_retries=None,  # Only `attempt` counts, because waiting for the lock is no failure.
-    default_retry_delay=RETRY_SECONDS,
-)(run_import)
+            locks.attach(name, token).release()
+    except holdfast.Error as error:  # A worker is still inside, or the servers are unavailable.
+        raise task.retry(exc=error, countdown=RETRY_SECONDS, argsrepr=name)

@@ -46,9 +46,12 @@ writeFileSync(
     const inside = createServer().listen('\\0report-' + connection.port + '-' + id);
     await once(inside, 'listening').catch(() => records.rpush('overlaps', id));
     try {
-      const attempt = await records.hincrby('attempts', id, 1), fate = ${JSON.stringify(FATES)}[id % 50];
+      const attempt = await records.hincrby('attempts', id, 1);
+      const fate = ${JSON.stringify(FATES)}[id % 50];
       if (fate === 'always throws' || (fate === 'throws' && attempt === 1)) throw new Error(fate);
-      if (fate === 'is always killed' || (fate === 'is killed' && attempt === 1)) process.kill(process.pid, 'SIGKILL');
+      if (fate === 'is always killed' || (fate === 'is killed' && attempt === 1)) {
+        process.kill(process.pid, 'SIGKILL');
+      }
       if (fate === 'exits' && attempt === 1) process.exit(143);
       await sleep(fate === 'is slow' ? 5000 : 20, undefined, { signal });
       await records.sadd('successes', id);

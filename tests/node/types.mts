@@ -33,7 +33,7 @@ export const slot: number = await locks.attach(
   (lock) => lock.slot,
 );
 // A test double may lack the form with a callback.
-export const attach: Client['attach'] = async (_names: string | readonly string[]) => attached;
+export const attach: Client['attach'] = async () => attached;
 
 // @ts-expect-error Only an attached lock is detached on a failure.
 await locks.acquire('a', { detachOnFailure: true });

@@ -14,6 +14,7 @@ import {
   startServer,
   startServers,
   until,
+  withRedis,
 } from './support.mjs';
 
 const wait = PATIENCE;
@@ -271,6 +272,13 @@ for (const [title, behaviour] of Object.entries(BEHAVIOURS)) {
 }
 
 const { config } = await startServers();
+
+test('a lock without a spare server is logged', async (t) => {
+  await withRedis(config.nodes[0], (redis) => redis.set('lock:no spare', 'a key that stays'));
+  const locks = client(t, config);
+  await locks.acquire('no spare', { keepFor, wait });
+  assert.match(locks.logged.join('\n'), /no spare: kept with no node to spare/);
+});
 
 /** Holds a kept lock, a briefly kept one and an attached one, and ends by `ending`. */
 async function holdAndEnd({ config, wait, keepFor, ending }) {

@@ -192,3 +192,18 @@ def test_a_pickled_request_has_its_options(locks, other, name):
     with pickle.loads(pickle.dumps(request)):
         pass
     assert other.inspect(name).holder == "Zoë" and is_kept(other, name)
+
+
+def test_a_lock_without_a_spare_server_is_logged(nodes, name, caplog):
+    nodes[0].redis.set(f"lock:{name}", "a key that stays", ex=HOUR)
+    with holdfast.Client() as locks:
+        locks.lock(name, keep_for=HOUR, wait=PATIENCE).acquire().release()
+    assert f"{name}: kept with no node to spare" in caplog.text
+
+
+def test_a_failed_call_says_that_its_lock_may_stay(server):
+    node = server()
+    node.redis.execute_command("ACL", "SETUSER", "default", "-pexpire", "-del")
+    with holdfast.Client({"nodes": [node.url]}) as locks:
+        with pytest.raises(holdfast.PermissionDeniedError, match="may stay taken"):
+            locks.lock("a", keep_for=HOUR, wait=PATIENCE).acquire()

@@ -76,8 +76,9 @@ local function lost_content(lookup, now_ms)
     return nil
   end
   -- The token could neither attach nor release a blocker, which would stay for the whole kept time (K6).
-  local KEPT_NONCE_MARK = NONCE_MARK .. '4e97'
-  if lost.text and string.sub(lost.text, 1, #KEPT_NONCE_MARK) == KEPT_NONCE_MARK then
+  -- include kept_nonce
+  --   brings: is_kept_nonce()
+  if lost.text and is_kept_nonce(lost.text) then
     return lost
   end
   if is_eviction_ruled_out == nil then

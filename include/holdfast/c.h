@@ -82,6 +82,7 @@ holdfast_error* holdfast_open_file(const char* path, holdfast_client** client);
 // HOLDFAST_EVENT_LOST for each lock that was held. Later acquires fail with HOLDFAST_CANCELLED.
 // Time: a round trip, or about a second if servers do not answer. After an unanswered acquire
 // request, up to `commandTimeout` plus 0.7 s.
+// If a cancelled call may leave a kept lock behind, the notice about that goes to stderr.
 void holdfast_close(holdfast_client* client);
 // Closes the client if it is open, and frees it. Accepts NULL.
 void holdfast_free(holdfast_client* client);

@@ -134,8 +134,9 @@ struct Failure {
   // Set if too many nodes may have forgotten whether a job has run. They refuse runs up to then.
   std::optional<std::chrono::sys_time<std::chrono::milliseconds>> refused_up_to = {};
 
-  // kHeld, if the holder has `AcquireOptions::keep_for`: when its lock expires, by this host's
-  // clock. While a holder extends the lock beyond its kept time, this is the end of that extension.
+  // kHeld, if the holder has `AcquireOptions::keep_for`: when `remaining` ends, by this host's
+  // clock. During the holder's own call, and once it extends the lock beyond its kept time, that is
+  // only the end of its ttl.
   std::optional<std::chrono::sys_time<std::chrono::milliseconds>> kept_until = {};
   // The call had `keep_for`, and the nodes may keep the lock although the call has failed. The
   // client is releasing it. If that fails too, the name is blocked until somebody breaks the lock.

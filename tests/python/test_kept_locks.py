@@ -3,6 +3,8 @@ import asyncio
 import gc
 import itertools
 import pickle
+import re
+import signal
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
@@ -207,3 +209,21 @@ def test_a_failed_call_says_that_its_lock_may_stay(server):
     with holdfast.Client({"nodes": [node.url]}) as locks:
         with pytest.raises(holdfast.PermissionDeniedError, match="may stay taken"):
             locks.lock("a", keep_for=HOUR, wait=PATIENCE).acquire()
+
+
+def test_an_interrupted_call_says_at_exit_that_its_lock_may_stay(server, spawn, name):
+    nodes = [server() for _ in range(3)]
+    nodes[0].redis.set(f"lock:{name}", "a key that makes the call last for a second")
+    child = spawn(
+        """
+        locks.lock(name, keep_for=3600, wait=600).acquire()
+        print("too late")
+        """,
+        HOLDFAST_NODES=",".join(node.url for node in nodes),
+    )
+    until(lambda: nodes[1].redis.ttl(f"lock:{name}") > 60)
+    nodes[1].process.send_signal(signal.SIGSTOP)
+    child.process.send_signal(signal.SIGINT)
+    child.process.wait(PATIENCE)
+    child.finish(child.process.returncode)
+    assert re.search("too late|has not confirmed the release", "\n".join(child.lines))

@@ -8,7 +8,7 @@ namespace {
 constexpr std::uint64_t kSceneCallId = 1;
 constexpr milliseconds kSceneKeepFor{2'000};
 constexpr milliseconds kAllConnected{200};
-constexpr milliseconds kFewRoundTrips{30};
+constexpr milliseconds kFewRoundTrips{40};
 // A call waits for half of its command timeout at most.
 constexpr milliseconds kLongestKeepingCall = ModelLink::kCommandTimeout / 2 + kFewRoundTrips;
 
@@ -57,6 +57,9 @@ void KeepingScene::SetObstacle() {
       break;
     case Obstacle::kLeftoverKey:
       node.SetLock(names_.front(), rival, 400ms);
+      break;
+    case Obstacle::kSlowNode:
+      client_.link(odd_node_).StallRequests(70ms);
       break;
     case Obstacle::kSilentNode:
       client_.link(odd_node_).StallRequests(150ms);
@@ -113,7 +116,8 @@ void KeepingScene::OnAcquired(LeaseId id) {
     return;
   }
 
-  const bool passes = obstacle_ == Obstacle::kSlowConnect || obstacle_ == Obstacle::kRivalsAttempt;
+  const bool passes = obstacle_ == Obstacle::kSlowConnect ||
+                      obstacle_ == Obstacle::kRivalsAttempt || obstacle_ == Obstacle::kSlowNode;
   if (passes) {
     const int keeping = CountKeeping(stage_, names_.front(), token_, kSceneKeepFor / 2);
     Expect(keeping == stage_.shape.nodes, "a healthy node lacks a kept lock");

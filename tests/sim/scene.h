@@ -91,12 +91,13 @@ enum class Obstacle {
   kSlowConnect,         // One node connects later than a quorum.
   kRivalsAttempt,       // One node has a rival's key for a moment.
   kLeftoverKey,         // One node has a key that stays.
+  kSlowNode,            // One node answers late, but in time.
   kSilentNode,          // One node answers too late.
   kRefusedExtension,    // One node grants the lock, but has it only for the ttl.
   kCutConnections,      // All connections fail once the nodes keep the lock.
   kDeniedTakeoverLock,  // The ACL allows the lock, but not its takeover lock.
 };
-inline constexpr int kObstacles = 8;
+inline constexpr int kObstacles = 9;
 
 Scene DrawScene(Random& random);
 

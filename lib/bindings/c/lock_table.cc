@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdio>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -186,6 +187,7 @@ LockTable::Clock::time_point LockTable::AbandonUnconfirmed() {
 
 void LockTable::Clear() {
   const std::lock_guard guard(mutex_);
+  is_closed_ = true;
   while (!entries_.empty()) {
     const holdfast_lock number = entries_.begin()->first;
     Entry& entry = entries_.begin()->second;
@@ -234,6 +236,11 @@ void LockTable::AddEndNotice(std::string_view name, std::string line) {
     if (ending != nullptr && deliver(*ending)) return;
   }
   if (std::ranges::any_of(ended_by_close_, deliver)) return;
+  if (is_closed_) {
+    // The lock is that of an abandoned call. Its program is probably exiting, and reads no queue.
+    std::fprintf(stderr, "holdfast: %s\n", line.c_str());
+    return;
+  }
   if (client_queue_ != nullptr && client_queue_->PushNotice(line)) return;
   guard.unlock();
   AddNotice(std::move(line));

@@ -139,6 +139,7 @@ class LockTable {
   std::deque<std::string> notices_;  // They wait for an entry whose queue is open.
   std::list<std::weak_ptr<const Ending>> endings_;
   std::vector<Ending> ended_by_close_;
+  bool is_closed_ = false;
 };
 
 }  // namespace holdfast::c

@@ -265,9 +265,10 @@ Obtained AwaitAttempt(CommandContext& context, const Names& names,
 absl::Status GiveBack(CommandContext& context, Lock& lock) {
   lock.NotRun();
   const absl::Status released = context.Await([&](auto done) { lock.Finish(done); });
-  return MakeError(lock.name(), {.kind = Failure::Kind::kCancelled,
-                                 .summary = "the lock is given back",
-                                 .may_stay_taken = lock.kept() && !released.ok()});
+  return MakeError(lock.name(),
+                   {.kind = Failure::Kind::kCancelled,
+                    .summary = "the lock is given back",
+                    .may_stay_taken = lock.kept() && !released.ok() && !IsLost(released)});
 }
 
 Obtained AcquireInteractive(CommandContext& context, const Names& names,

@@ -327,9 +327,10 @@ int ReportFileErrors(const std::map<std::string, absl::Status>& errors, int exit
 }
 
 std::string KeyLeftBehindText(std::string_view node) {
-  return absl::StrCat(std::string(node),
-                      " has not confirmed the release, and may have a key for the rest of the kept "
-                      "time. When it is back, release the lock again, or break it if it is free");
+  return absl::StrCat(
+      std::string(node),
+      " has not confirmed the release, and may have a key for the rest of the kept "
+      "time. When it is back, break the lock if it is free, or release the lock again");
 }
 
 std::string HintFor(NodeCause cause) {

@@ -51,11 +51,23 @@ TEST_F(KeptLocksTest, CallWaitsForTheSlowestNode) {
   h_.Acquire(kKept);
   h_.AnswerAll(":1");
   ExtendOnTwo();
-  h_.Advance(60ms);
+  h_.Advance(15ms);
   EXPECT_FALSE(h_.done());
   h_.Extended(2);
   EXPECT_TRUE(h_.acquired());
   EXPECT_THAT(h_.sent(), IsEmpty());
+  EXPECT_THAT(log_.Take(), WarnsOfNothing());
+}
+
+TEST_F(KeptLocksTest, LongWaitForANodeCostsNoKeptTime) {
+  h_.Acquire(kKept);
+  h_.AnswerAll(":1");
+  ExtendOnTwo();
+  h_.Advance(800ms);
+  h_.Extended(2);
+  ASSERT_EQ(h_.Waiting(0), "extend");
+  ExtendOnTwo();
+  EXPECT_TRUE(h_.acquired());
   EXPECT_THAT(log_.Take(), WarnsOfNothing());
 }
 
@@ -162,10 +174,21 @@ TEST_F(KeptLocksTest, DeletedKeyIsNotRestored) {
 TEST_F(KeptLocksTest, FurtherExtensionThatFailsLeavesTheLockKept) {
   GrantOnTwo();
   h_.Absent(2);
-  h_.Down(1);
-  h_.Down(2);
+  h_.Absent(2);
+  h_.Absent(2);
+  h_.Error(1, "BUSY Redis is busy running a script");
   EXPECT_TRUE(h_.acquired());
-  EXPECT_THAT(log_.Take(), WarnsOf("n1, n2"));
+  EXPECT_THAT(log_.Take(), WarnsOf("n2"));
+}
+
+TEST_F(KeptLocksTest, NodeThatMayHaveRestartedMeanwhileDoesNotCount) {
+  GrantOnTwo();
+  h_.Absent(2);
+  h_.Down(1);
+  h_.Absent(2);
+  h_.Absent(2);
+  ASSERT_TRUE(h_.done());
+  EXPECT_FALSE(h_.acquired());
 }
 
 TEST_F(KeptLocksTest, LockThatIsBrokenMeanwhileFailsTheCall) {
@@ -219,6 +242,16 @@ TEST_F(FirstConnectsTest, WaitTakesHalfOfTheCallersTimeAtMost) {
   EXPECT_TRUE(h_.acquired());
 }
 
+TEST_F(FirstConnectsTest, FurtherAttemptsDoNotWaitAgain) {
+  h_.Acquire(kPolling);
+  h_.Advance(1s);
+  h_.Busy(0);
+  h_.AnswerAll("ABSENT");
+  const std::size_t requests = h_.history().size();
+  h_.Advance(290ms);
+  EXPECT_GT(h_.history().size(), requests);
+}
+
 TEST_F(FirstConnectsTest, ReleaseByTokenWaitsForThemToo) {
   h_.Release(h_.Attach(std::string(kKeptNonceMark) + std::string(24, 'a')));
   EXPECT_THAT(h_.sent(), IsEmpty());
@@ -262,7 +295,7 @@ TEST_F(KeptLocksTest, AttemptThatWasNeverKeptCausesNoWarning) {
 TEST_F(KeptLocksTest, RefusalSaysUntilWhenTheLockIsKept) {
   h_.SetUnixMicros(1'700'000'000'000'000);
   h_.Acquire();
-  RefuseAsKept(0, ":3600005");
+  RefuseAsKept(0, ":20000");
   RefuseAsKept(1);
   EXPECT_EQ(failure().kept_until, std::chrono::sys_time<milliseconds>(1'700'003'600s));
   EXPECT_THAT(std::string(h_.status().message()),
@@ -275,7 +308,25 @@ TEST_F(KeptLocksTest, KeptKeyOnAMinorityIsOnlyPerhapsHeld) {
   RefuseAsKept(1);
   EXPECT_TRUE(IsHeldByOther(h_.status())) << h_.status();
   EXPECT_EQ(failure().holder, "alice");
-  EXPECT_THAT(failure().summary, HasSubstr("perhaps held by alice"));
+  EXPECT_THAT(failure().summary, testing::StrEq("perhaps held by alice"));
+}
+
+TEST_F(KeptLocksTest, KeptKeyThatAnotherNodeLacksMayBeALeftover) {
+  h_.Down(0);
+  h_.Acquire();
+  h_.Grant(2);
+  RefuseAsKept(1);
+  EXPECT_TRUE(IsHeldByOther(h_.status())) << h_.status();
+  EXPECT_THAT(failure().summary, HasSubstr("perhaps held by alice (or a release has missed a key"));
+}
+
+TEST_F(KeptLocksTest, ReleaseByTokenInTheBackgroundReportsTheNodeThatItMisses) {
+  h_.Down(2);
+  const LeaseId id = h_.Attach(std::string(kKeptNonceMark) + std::string(24, 'a'));
+  h_.engine()->Release(id, nullptr, h_.now());
+  h_.AnswerAll(EngineHarness::kDeleted);
+  h_.Advance(1s);
+  EXPECT_THAT(log_.Take(), Contains(HasSubstr("key left behind")).Times(1));
 }
 
 TEST_F(KeptLocksTest, LeftoverKeyDoesNotMakeAnOrdinaryHolderKept) {

@@ -142,7 +142,7 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   if (will_queue) queue_.Enqueue(call, now);
   if (WantsSharedLock(options)) lease.queue.ticket = queue_.TicketOf(call, now);
   if (options.firing) run_records_.StartRunCheck(call, now);
-  if (awaits_all_nodes) Rounds::AwaitFirstConnects(round, call.deadline, now);
+  if (awaits_all_nodes) Rounds::AwaitFirstConnects(round, call.started_at, call.deadline);
   rounds_.Start(round, now);
 }
 
@@ -151,7 +151,10 @@ void Acquirer::RecordLockBusy(Round& round, int node, const answer::LockBusy& bu
   view.ttl = busy.ttl;
   view.holder = busy.holder;
   view.counter = static_cast<std::uint64_t>(busy.counter);
-  if (busy.is_kept && busy.ttl) round.votes.AddKeptKey(node, nodes_.WallTime() + *busy.ttl);
+  if (busy.is_kept && busy.ttl) {
+    round.votes.with_kept_key.set(node);
+    round.votes.kept_key_seen_at = nodes_.WallTime();
+  }
   // If the caller wants several names, the reason is the name that is held.
   const KeySet& keys = round.lease().keys;
   view.reason = keys.size() > 1 && busy.name_index >= 0 ? keys.name(busy.name_index) : "";

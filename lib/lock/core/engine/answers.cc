@@ -110,7 +110,8 @@ answer::LockBusy ParseBusy(std::size_t name_count, ReplyView reply) {
 // Returns why the node lacks the lock, or nullopt if `word` does not say that it does.
 std::optional<Revocation> ParseAbsence(std::string_view word) {
   if (word == "ABSENT" || word == "FOREIGN") return Revocation::kNone;
-  if (word == "REVOKED") return Revocation::kReleased;
+  if (word == "REVOKED") return Revocation::kReleasedOrBroken;
+  if (word == "ENDED") return Revocation::kReleased;
   if (word == "BROKEN") return Revocation::kBroken;
   return std::nullopt;
 }

@@ -17,6 +17,9 @@ constexpr milliseconds kLongestWaitForAllNodes{1'000};
 constexpr milliseconds kShortestKeepPause{5};
 constexpr milliseconds kLongestKeepPause{80};
 
+// A wait up to this long may shorten the kept time, as a round trip does.
+constexpr milliseconds kNegligibleWait{20};
+
 }  // namespace
 
 Round& KeptLocks::NewFirstRound(Acquisition& call, TimePoint deadline, TimePoint now) {
@@ -33,7 +36,8 @@ Round& KeptLocks::NewFurtherRound(Acquisition& call, TimePoint now) {
   return NewRound(call, call.round->deadline, now);
 }
 
-Round& KeptLocks::NewRound(const Acquisition& call, TimePoint deadline, TimePoint now) {
+Round& KeptLocks::NewRound(Acquisition& call, TimePoint deadline, TimePoint now) {
+  call.keeping.had_quorum_at = kNever;
   Lease& lease = call.round->lease();
   lease.kept_until = now + call.options->keep_for;
   Round& round = rounds_.New(RequestKind::kKeep, lease, deadline);
@@ -48,17 +52,23 @@ NextAction KeptLocks::Decide(Acquisition& call, TimePoint now) {
   KeepingProgress& keeping = call.keeping;
   if (votes.verdict() == Verdict::kUndecided) return {};
   keeping.kept_on |= votes.nodes_with(Vote::kGranted);
-  keeping.kept_on = keeping.kept_on - votes.nodes_with(Vote::kAbsent);
-  if (keeping.kept_on.count() < context_.quorum()) {
+  // A node that no longer votes may have restarted without its keys.
+  keeping.kept_on =
+      (keeping.kept_on & nodes_.admission().voters()) - votes.nodes_with(Vote::kAbsent);
+  // Without a quorum, an extension causes no repairs (R1), so a further one would be in vain.
+  if (votes.verdict() == Verdict::kLost) {
+    if (keeping.kept_on.count() >= context_.quorum()) return {NextAction::Step::kProceed};
     return NextAction::FailChangeOfNewLock(votes, "too few servers confirmed that they keep it");
   }
+  if (round.sent_at() >= keeping.waits_until) return {NextAction::Step::kProceed};
 
-  // Without a quorum, an extension causes no repairs (R1).
-  const bool is_last = votes.verdict() == Verdict::kLost || round.sent_at() >= keeping.waits_until;
+  keeping.had_quorum_at = std::min(keeping.had_quorum_at, now);
   const NodeSet awaited = AwaitedNodes(call);
-  if (is_last || awaited.none()) return {NextAction::Step::kProceed};
-
-  // Even if the time runs out, another extension follows, so that the wait costs no kept time.
+  if (awaited.none()) {
+    if (now <= keeping.had_quorum_at + kNegligibleWait) return {NextAction::Step::kProceed};
+    keeping.waits_until = now;
+  }
+  // However the wait ends, a last extension makes up for the kept time that it has taken.
   TimePoint repeat_at = keeping.waits_until;
   const bool have_all_answered = (awaited & votes.nodes_with(Vote::kPending)).none();
   if (have_all_answered) repeat_at = std::min(repeat_at, round.sent_at() + keeping.pause);
@@ -79,12 +89,11 @@ NodeSet KeptLocks::AwaitedNodes(const Acquisition& call) const {
 
 void KeptLocks::OnAcquired(const Acquisition& call, Lease& lease, TimePoint now) {
   lease.kept_until = now + call.options->keep_for;
-  const Admission& admission = nodes_.admission();
-  const NodeSet kept_on = call.keeping.kept_on & (admission.voters() | nodes_.reconnecting());
+  const NodeSet kept_on = call.keeping.kept_on;
   if (kept_on == context_.all_nodes()) return;
 
   const int node_count = context_.node_count();
-  const auto server_of = [&](int node) { return admission.server(node); };
+  const auto server_of = [&](int node) { return nodes_.admission().server(node); };
   const auto nodes_on_server = [&](int node) { return NodesOfServer(node, node_count, server_of); };
   if (!LacksSpareNode(kept_on, node_count, context_.quorum(), nodes_on_server)) return;
   std::vector<std::string> lacking;

@@ -4,7 +4,7 @@
 // the nodes that lack them.
 // Owns: each call's KeepingProgress, and each lease's `kept_until`.
 // Calls: Leases, Rounds, NodeTable.
-// Invariant: once a quorum keeps the lock, only the loss of its keys fails the attempt.
+// Invariant: a call succeeds only if a quorum has confirmed the kept time.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_KEPT_LOCKS_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_KEPT_LOCKS_H_
 
@@ -34,7 +34,7 @@ class KeptLocks {
   bool MayStayTaken(const Acquisition& call) const;
 
  private:
-  Round& NewRound(const Acquisition& call, TimePoint deadline, TimePoint now);
+  Round& NewRound(Acquisition& call, TimePoint deadline, TimePoint now);
   // Returns the nodes that do not keep the lock yet, but can be expected to.
   NodeSet AwaitedNodes(const Acquisition& call) const;
 

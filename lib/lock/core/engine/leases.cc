@@ -37,8 +37,16 @@ void GenerateNonce(Randomness& randomness, std::string_view mark,
 
 // Continues the summary of an error, if the nodes of `round` lack its lock.
 const char* CauseOfLoss(const Round& round) {
-  if (round.votes.revocation == Revocation::kBroken) return ", because somebody has broken it";
-  if (round.votes.revocation == Revocation::kReleased) return ", because it was already released";
+  switch (round.votes.revocation) {
+    case Revocation::kBroken:
+      return ", because somebody has broken it";
+    case Revocation::kReleased:
+      return ", because it was already released";
+    case Revocation::kReleasedOrBroken:
+      return ", because somebody has released or broken it";
+    case Revocation::kNone:
+      break;
+  }
   if (!round.lease().is_unconfirmed()) return "";
   return ": the name or the token is wrong, or the lock has ended";
 }

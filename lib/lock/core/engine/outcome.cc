@@ -98,15 +98,18 @@ std::string SummaryOf(Failure::Kind kind, const Tally& tally) {
 void DescribeKeptLock(const Votes& votes, Failure& failure) {
   const NodeSet refusing = votes.nodes_with(Vote::kHeld);
   const NodeSet kept = refusing & votes.with_kept_key;
-  if (votes.PreventsQuorum(kept.count())) {
-    failure.kept_until = votes.kept_until;
-  } else if (kept == refusing) {
-    // These keys block the caller only because other nodes are unavailable.
-    failure.kept_until = votes.kept_until;
-    failure.summary = absl::StrCat("perhaps ", failure.summary,
-                                   " (or a release has missed a key, which `holdfast doctor` shows "
-                                   "when all servers are back)");
-  }
+  const bool is_certain = votes.PreventsQuorum(kept.count());
+  if (!is_certain && kept != refusing) return;
+  milliseconds longest{0};
+  for (const int node : kept) longest = std::max(longest, votes.views[node].ttl.value_or(longest));
+  failure.kept_until = votes.kept_key_seen_at + failure.remaining.value_or(longest);
+  if (is_certain) return;
+
+  // These keys block the caller only because other nodes are unavailable.
+  failure.summary = "perhaps " + failure.summary;
+  if (votes.PreventsQuorum(kept.count() + votes.count(Vote::kPending))) return;
+  failure.summary +=
+      " (or a release has missed a key, which `holdfast doctor` shows when all servers are back)";
 }
 
 }  // namespace

@@ -19,7 +19,7 @@
 namespace holdfast::core {
 
 // How somebody has ended a lock by its release token, according to a node's tombstone (R9).
-enum class Revocation : std::uint8_t { kNone, kReleased, kBroken };
+enum class Revocation : std::uint8_t { kNone, kReleasedOrBroken, kReleased, kBroken };
 
 // The nodes' votes on one request, with the details of their answers.
 struct Votes : Tally {
@@ -44,13 +44,9 @@ struct Votes : Tally {
   // The latest scheduled time that a node refuses, because it may have lost the job's run records.
   std::chrono::sys_time<milliseconds> refused_up_to = {};
   NodeSet with_kept_key;  // Nodes that refuse the caller because of a lock with `keep_for`.
-  std::chrono::sys_time<milliseconds> kept_until = {};  // When the first of those keys expires.
-  Revocation revocation = Revocation::kNone;            // Why nodes lack the caller's own lock.
+  std::chrono::sys_time<milliseconds> kept_key_seen_at = {};  // When the last of them answered.
+  Revocation revocation = Revocation::kNone;  // Why nodes lack the caller's own lock.
 
-  void AddKeptKey(int node, std::chrono::sys_time<milliseconds> expiry) {
-    kept_until = with_kept_key.none() ? expiry : std::min(kept_until, expiry);
-    with_kept_key.set(node);
-  }
   // A break outranks a release, because it has ended the lock against its holder's will.
   void AddRevocation(Revocation reported) { revocation = std::max(revocation, reported); }
   // Whether so many nodes refuse the caller's number of permits that no quorum is left.

@@ -529,10 +529,11 @@ struct RunCheckProgress {
 
 // How far an Acquire call with `keep_for` has come in keeping its lock. Written by KeptLocks.
 struct KeepingProgress {
-  // Nodes that have confirmed the kept time. Others may have the keys, but only for the ttl.
+  // Voters that have confirmed the kept time. Others may have the keys, but only for the ttl.
   NodeSet kept_on;
-  TimePoint waits_until;  // When the call stops waiting for the nodes beyond its quorum.
-  milliseconds pause{0};  // From the latest extension to the next.
+  TimePoint waits_until;    // When the call stops waiting for the nodes beyond its quorum.
+  TimePoint had_quorum_at;  // When a quorum had confirmed the latest extension, or kNever.
+  milliseconds pause{0};    // From the latest extension to the next.
   // LeaseOnNodes::unreleased of the call's failed attempts.
   std::vector<std::shared_ptr<const NodeSet>> unreleased;
 };

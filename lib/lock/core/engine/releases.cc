@@ -8,11 +8,9 @@
 namespace holdfast::core {
 namespace {
 
-// Whether the round releases a lock whose keys would not expire within a ttl.
-bool ReleasesKeptLock(const Round& round) {
-  const Lease& lease = round.lease();
-  if (round.kind() != RequestKind::kRelease || !lease.has_keep_for()) return false;
-  return lease.is_attached_by_token() || round.sent_at() < lease.kept_until;
+// Whether the lock's keys may not expire within a ttl.
+bool IsKept(const Lease& lease, TimePoint now) {
+  return now < lease.kept_until || (lease.is_attached_by_token() && lease.has_keep_for());
 }
 
 }  // namespace
@@ -132,13 +130,12 @@ void Releases::Start(Lease& lease, StatusDone done, TimePoint now) {
   // Without a caller, the release need not wait for nodes that are still connecting: nodes with the
   // lock get it at once, or when they are connected again. But the nodes that miss the release of a
   // kept lock are reported even then (K5).
-  const bool is_kept_by_this_client = now < lease.kept_until;
-  if (!done && !is_kept_by_this_client) {
+  if (!done && !IsKept(lease, now)) {
     rounds_.StartInBackground(round, context_.all_nodes(), now);
     return;
   }
-  if (lease.has_keep_for() && lease.is_attached_by_token()) {
-    Rounds::AwaitFirstConnects(round, std::min(round.deadline, lease.takeover.release_by), now);
+  if (done && lease.is_attached_by_token() && lease.has_keep_for()) {
+    Rounds::AwaitFirstConnects(round, now, std::min(round.deadline, lease.takeover.release_by));
   }
   round.done = std::move(done);
   rounds_.Start(round, now);
@@ -198,7 +195,7 @@ void Releases::Decide(Round& round, TimePoint now) {
   if (needs_more_answers && !was_lost && tally.verdict() != Verdict::kWon) return;
   // Nobody can take over a lock that has no quorum, so its release may now arrive at any time (T4).
   if (is_free || was_lost) round.lease().takeover.release_by = kNever;
-  if (ReleasesKeptLock(round)) {
+  if (round.kind() == RequestKind::kRelease && IsKept(round.lease(), round.sent_at())) {
     if (tally.count(Vote::kPending) > 0) return;
     ReportKeysLeftBehind(round);
   }

@@ -91,7 +91,8 @@ void Repairs::Start(const Round& extension, NodeSet lacking, TimePoint now) {
   const TimePoint deadline = now + (valid_until - now) / 2;
   Round& repair = rounds_.New(RequestKind::kRepair, lease, deadline);
   repair.ttl = ttl;
-  repair.kept_time_left = lease.KeptTimeLeft(now);
+  // The kept time begins only when the call succeeds.
+  repair.kept_time_left = lease.is_held() ? lease.KeptTimeLeft(now) : extension.kept_time_left;
   rounds_.StartInBackground(repair, nodes, now);
 }
 

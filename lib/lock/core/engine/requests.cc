@@ -139,11 +139,12 @@ void DeclareRecentWaitersKey(const Recipient& to, ScriptCall& call) {
 // A client that has taken the lock over from another process knows no fencing token. It writes
 // "-<tombstone ttl in ms>.<releaser ID>" instead. Its release then leaves a tombstone, a key that
 // keeps the original holder from restoring the lock. The tombstone must outlast both the resending
-// of the release and the holder's last repair, which take up to max_ttl each (R9).
+// of the release and the holder's last repair, which take up to max_ttl each (R9). The ID
+// gets a leading zero, which distinguishes it from those of earlier versions.
 void WriteFencesOrTombstone(const Lease& lease, ScriptCall& call) {
   for (const std::int64_t fence : lease.fences) {
     if (lease.is_attached_by_token()) {
-      call.Argument(absl::StrCat("-", lease.tombstone_ttl().count(), ".", lease.releaser_id()));
+      call.Argument(absl::StrCat("-", lease.tombstone_ttl().count(), ".0", lease.releaser_id()));
     } else {
       call.Argument(fence);
     }

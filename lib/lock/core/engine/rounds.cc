@@ -127,9 +127,9 @@ void Rounds::Start(Round& round, TimePoint now) {
   }
 }
 
-void Rounds::AwaitFirstConnects(Round& round, TimePoint limit, TimePoint now) {
-  const nanoseconds wait = std::min<nanoseconds>(kFirstConnectsWait, (limit - now) / 2);
-  round.awaits_first_connects_until = now + wait;
+void Rounds::AwaitFirstConnects(Round& round, TimePoint since, TimePoint limit) {
+  const nanoseconds wait = std::min<nanoseconds>(kFirstConnectsWait, (limit - since) / 2);
+  round.awaits_first_connects_until = since + wait;
 }
 
 bool Rounds::NeedsReconnect(const Round& round, TimePoint now) const {

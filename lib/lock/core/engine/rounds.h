@@ -44,8 +44,8 @@ class Rounds {
   // and for any reconnect that the quorum needs.
   void Start(Round& round, TimePoint now);
   // Makes Start() wait briefly for the first connections of all nodes, not only for a quorum. The
-  // wait takes at most half of the time until `limit`.
-  static void AwaitFirstConnects(Round& round, TimePoint limit, TimePoint now);
+  // wait counts from `since`, and takes at most half of the time until `limit`.
+  static void AwaitFirstConnects(Round& round, TimePoint since, TimePoint limit);
   // Whether the round can reach a quorum only after a reconnect that is under way (rule 13).
   bool NeedsReconnect(const Round& round, TimePoint now) const;
   // Like Start(), but waits until the first connection to every node has succeeded or failed.

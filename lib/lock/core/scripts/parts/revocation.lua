@@ -4,11 +4,12 @@
 -- Takes:   guard_key
 -- Defines: revocation()
 
--- Returns 'BROKEN' if a break has ended the lease, 'REVOKED' if another release by token has, and otherwise nil. The
--- lease's tombstone lists, for each lock deleted that way, the ID of the release that did it. The answer is also nil if
--- the caller has deleted all `key_count` locks itself, or if the tombstone cannot be read.
+-- Returns how a third party has ended the lease: 'BROKEN' by a break, 'ENDED' by a release with its token, or 'REVOKED'
+-- by either of them in version 1.1.0 or earlier. The lease's tombstone lists, for each lock deleted that way, the ID of
+-- the release that did it. Returns nil if there is no such ID, if the caller has deleted all `key_count` locks itself,
+-- or if the tombstone cannot be read.
 local function revocation(lease_nonce, fence, key_count)
-  local ID_OF_BREAK = '0'
+  local ID_OF_BREAK, FIRST_DIGIT_OF_RELEASE = '00', '0'
   local releaser_ids = redis.pcall('GET', guard_key .. ':revoked:' .. lease_nonce)
   if type(releaser_ids) ~= 'string' then
     return nil
@@ -16,18 +17,20 @@ local function revocation(lease_nonce, fence, key_count)
   -- A caller that releases by token has its ID at the end of `fence`. For an ordinary fence, own_id is nil, and so all
   -- IDs in the tombstone count as those of others.
   local own_id = string.match(fence, '%.(%d+)$')
-  local deleted_by_caller, answer = 0, nil
+  local deleted_by_caller, other_id = 0, nil
   for releaser_id in string.gmatch(releaser_ids, '%S+') do
     if releaser_id == own_id then
       deleted_by_caller = deleted_by_caller + 1
-    elseif releaser_id == ID_OF_BREAK then
-      answer = 'BROKEN'
     else
-      answer = answer or 'REVOKED'
+      other_id = other_id or releaser_id
     end
   end
-  if deleted_by_caller >= key_count then
+  if not other_id or deleted_by_caller >= key_count then
     return nil
+  elseif other_id == ID_OF_BREAK then
+    return 'BROKEN'
+  elseif string.sub(other_id, 1, 1) == FIRST_DIGIT_OF_RELEASE then
+    return 'ENDED'
   end
-  return answer
+  return 'REVOKED'
 end

@@ -1,6 +1,6 @@
 -- Anybody who knows a lease's release token can release it, as `holdfast break` does. Such a release by token leaves a
 -- tombstone: a key that keeps the holder from restoring the lock (R9). Each release by token has a random ID, which it
--- adds to the tombstone once for each lock that it deletes (rule 17). The ID of a break is 0.
+-- adds to the tombstone once for each lock that it deletes (rule 17).
 --
 -- A release by token does not know the lease's fence. It sends "-<lifetime of the tombstone in ms>.<its ID>" instead.
 -- That text reads as a negative number, so it raises no counter.

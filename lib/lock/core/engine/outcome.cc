@@ -98,18 +98,18 @@ std::string SummaryOf(Failure::Kind kind, const Tally& tally) {
 void DescribeKeptLock(const Votes& votes, Failure& failure) {
   const NodeSet refusing = votes.nodes_with(Vote::kHeld);
   const NodeSet kept = refusing & votes.with_kept_key;
-  const bool is_certain = votes.PreventsQuorum(kept.count());
-  if (!is_certain && kept != refusing) return;
+  const bool blocks_alone = votes.PreventsQuorum(kept.count());
+  if (!blocks_alone && kept != refusing) return;
   milliseconds longest{0};
   for (const int node : kept) longest = std::max(longest, votes.views[node].ttl.value_or(longest));
   failure.kept_until = votes.kept_key_seen_at + failure.remaining.value_or(longest);
-  if (is_certain) return;
+  if (blocks_alone && !votes.PreventsQuorum(votes.count(Vote::kGranted))) return;
 
-  // These keys block the caller only because other nodes are unavailable.
+  // The keys may lack a quorum, as after a release that has missed them.
   failure.summary = "perhaps " + failure.summary;
-  if (votes.PreventsQuorum(kept.count() + votes.count(Vote::kPending))) return;
+  if (kept.count() + votes.count(Vote::kPending) >= votes.quorum()) return;
   failure.summary +=
-      " (or a release has missed a key, which `holdfast doctor` shows when all servers are back)";
+      " (or a release has missed a key, which `holdfast doctor` shows if all servers are up)";
 }
 
 }  // namespace

@@ -131,10 +131,14 @@ std::string ResponsibleScheduler::User() const {
 bool ResponsibleScheduler::HasSameOwner(const std::string& user,
                                         std::string_view job_origin) const {
   if (User() == user) return true;
+  const std::string origin_as_stored = Printable(job_origin, kMaxOriginLength);
+  const std::string_view file = FileOfOrigin(origin);
+  if (file != FileOfOrigin(origin_as_stored)) return false;
   // Without a stored user, the same file implies the same owner. User() cannot derive the user from
   // a path that is a link to a crontab, or from a file that is not named after its user.
-  const std::string origin_as_stored = Printable(job_origin, kMaxOriginLength);
-  return recorded_user.empty() && FileOfOrigin(origin) == FileOfOrigin(origin_as_stored);
+  if (recorded_user.empty()) return true;
+  // With --format, Holdfast 1.1.0 stores a user's crontab as a system file.
+  return recorded_user == kSystemOwner && file.ends_with("/" + user);
 }
 
 }  // namespace holdfast::core

@@ -156,6 +156,38 @@ TEST_F(JobOwnersTest, UnderSpoolOnlyRootsFileKeepsTheSchedulersUser) {
   EXPECT_THAT(WarningsAbout(yaml), HasSubstr("group: a user's file"));
 }
 
+TEST_F(JobOwnersTest, AFormatDoesNotMakeAUsersCrontabRunAsRoot) {
+  WriteCrontab("nobody");
+  const std::string crontab = folder_.File(absl::StrCat(kSpool, "/nobody"));
+  std::filesystem::create_symlink(crontab, folder_.File("link"));
+  std::filesystem::create_symlink(crontab, folder_.File("spool/cron/current"));
+  std::filesystem::create_symlink(folder_.File(kSpool), folder_.File("tabs"));
+  for (const char* const path :
+       {kSpool, "spool/cron/crontabs/nobody", "link", "spool/cron/current", "tabs/nobody"}) {
+    EXPECT_EQ(UserOf(folder_.File(path), "crontab"), "nobody") << path;
+  }
+  const Finished end = Run({"jobs", "run", "backup", "--file", crontab, "--format", "crontab"});
+  EXPECT_THAT(end.out, HasSubstr("ran as nobody")) << end;
+  EXPECT_TRUE(Logs(StartOn("--format crontab spool/cron/crontabs/nobody"), "ran as nobody"));
+}
+
+TEST_F(JobOwnersTest, AUsersFileThatWasStoredAsASystemFileKeepsItsJobs) {
+  folder_.Write("spool/cron/nobody", "jobs: {backup: {every: 1s, command: echo ran as $(id -un)}}");
+  Process& first = StartOn("--format yaml spool/cron/nobody");
+  ASSERT_TRUE(Logs(first, "ran as root"));
+  Stop(first);
+  Process& second = StartOn("spool/cron/nobody");
+  EXPECT_TRUE(Logs(second, "ran as nobody"));
+  EXPECT_THAT(Stop(second).out, Not(HasSubstr("conflict")));
+}
+
+TEST_F(JobOwnersTest, AUsersCrontabCannotNameRootInAUserColumn) {
+  const std::string crontab = folder_.Write("spool/cron/nobody", "@daily root true\n");
+  const Finished end = Run({"schedule", "--check", "--format", "system-crontab", crontab});
+  EXPECT_EQ(end.exit_status, 78) << end;
+  EXPECT_THAT(end.err, HasSubstr("cannot run a job as another user"));
+}
+
 TEST_F(JobOwnersTest, AYamlFileUnderSpoolIsASystemFile) {
   folder_.Write("spool/cron/jobs.yaml", "jobs: {backup: {every: 1s, command: echo ran as $USER}}");
   ASSERT_TRUE(Logs(StartOn("spool/cron/jobs.yaml"), "ran as "));

@@ -42,6 +42,8 @@ std::filesystem::path TargetOf(const std::string& path) {
   return std::filesystem::canonical(path, ignored);
 }
 
+bool HasAccount(const std::string& user) { return getpwnam(user.c_str()) != nullptr; }
+
 // Returns the folders, symbolic links and file that the kernel visits to open `path`, in order.
 std::vector<std::filesystem::path> StepsTo(const std::filesystem::path& path) {
   constexpr int kMostLinks = 40;  // Linux follows no more.
@@ -235,7 +237,12 @@ std::string SpoolUser(const std::string& path) {
   return owner != nullptr ? owner->pw_name : absl::StrCat(info.st_uid);
 }
 
-bool HasAccount(const std::string& user) { return getpwnam(user.c_str()) != nullptr; }
+std::string SpoolNamesake(const std::string& path) {
+  for (const std::string& name : {SpoolName(path), SpoolName(TargetOf(path))}) {
+    if (!name.empty() && HasAccount(name)) return name;
+  }
+  return "";
+}
 
 bool BelongsToRoot(const std::string& path) {
   struct stat info {};

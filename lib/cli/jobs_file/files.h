@@ -24,7 +24,9 @@ std::string SpoolName(const std::string& path);
 // Returns the user whose crontab this is, or "" if it is not in a spool folder.
 std::string SpoolUser(const std::string& path);
 
-bool HasAccount(const std::string& user);
+// Returns the existing user after whom a file in a spool folder is named, or "". For a link, the
+// name of its target counts too.
+std::string SpoolNamesake(const std::string& path);
 
 // Whether the file is root's, and no link of another user leads to it.
 bool BelongsToRoot(const std::string& path);

@@ -203,27 +203,33 @@ void WarnOfSignalledShells(JobsFile& file) {
 
 // Returns the user as whom the jobs of a file run and who owns their names (J19), or "" for a
 // system file. Under spool/cron, a YAML file or one that is named with --format is a system file,
-// unless a user may have written it and would gain root's privileges.
+// unless a user may have written it and would gain the scheduler's privileges.
 std::string OwnerOfJobs(const std::string& path, JobsFormat named_format, bool is_yaml) {
   const bool has_named_format = named_format != JobsFormat::kAuto;
   std::string user = SpoolUser(path);
   if (user.empty() || (!has_named_format && !is_yaml)) return user;
-  if (geteuid() == 0 && !BelongsToRoot(path)) return user;
+  const bool belongs_to_root = BelongsToRoot(path);
+  if (geteuid() == 0 && !belongs_to_root) return user;
+  if (named_format == JobsFormat::kYaml || (has_named_format && !belongs_to_root)) return "";
   // Some versions of crontab(1) install any text of a user as a file of root.
-  return !has_named_format && HasAccount(SpoolName(path)) ? user : "";
+  std::string namesake = SpoolNamesake(path);
+  return belongs_to_root || namesake.empty() ? namesake : user;
 }
 
 // Warns if the jobs of a spool file run as another user than the file's name suggests.
 void WarnOfSurprisingUser(const std::string& path, const std::string& owner, JobsFile& file) {
   const std::string name = SpoolName(path);
-  if (name.empty() || name == owner) return;
-  if (!owner.empty() && geteuid() == 0) {
+  if (name.empty() || name == owner || geteuid() != 0) return;
+  const std::string namesake = SpoolNamesake(path);
+  if (namesake == owner) return;
+  if (!owner.empty()) {
     file.warnings.push_back(
         absl::StrCat(path, ": its jobs run as ", owner,
                      ", because it is under spool/cron and belongs to that user"));
-  } else if (owner.empty() && geteuid() == 0 && name != "root" && HasAccount(name)) {
-    file.warnings.push_back(absl::StrCat(
-        path, ": with --format, its jobs run as root; to run them as ", name, ", omit --format"));
+  } else if (namesake != "root") {
+    file.warnings.push_back(
+        absl::StrCat(path, ": with --format yaml, its jobs run as root; to run them as ", namesake,
+                     ", omit --format"));
   }
 }
 

@@ -21,7 +21,8 @@ std::string EvictionWarning(const ServerInfo& info) {
   if (info.maxmemory_policy.empty() || !info.may_evict_keys_without_ttl()) return "";
   return "its maxmemory-policy is " + Printable(info.maxmemory_policy) +
          ", under which it may evict holdfast:guard. Each time, locks stop for the maximum TTL, "
-         "and jobs can lose runs, pauses and history: set it to volatile-lru or noeviction";
+         "an idle kept lock can end early, and jobs can lose runs, pauses and history: set it to "
+         "volatile-lru or noeviction";
 }
 
 // Warns if the master could go on writing after a fail-over, because its min-replicas-to-write is

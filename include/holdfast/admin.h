@@ -87,8 +87,22 @@ struct RestartCheck {
     kSafe,
     kNever,    // The quorum depends on one server even if all nodes vote.
     kNodes,    // Too few nodes vote, or the nodes changed during the check. Check again later.
-    kLocks,    // Some holders have no node to spare. Check again later.
+    kLocks,    // Some holders have no node to spare, or leftover keys are in the way.
     kUnknown,  // The locks could not be read, or the nodes refuse this client.
+  };
+
+  // The keys of a kept lock that have no quorum, usually because its release has missed these
+  // nodes. Until the keys expire, these nodes cannot grant the name.
+  struct Leftover {
+    std::string name = {};
+    std::string owner = {};
+    std::vector<std::string> nodes = {};                      // As NodeStatus::node.
+    std::optional<std::chrono::milliseconds> remaining = {};  // nullopt if the keys never expire.
+    // Who holds the name now, if anybody. `Client::Break` would remove that holder, not these keys.
+    std::optional<std::string> holder = {};
+    // False if some node does not answer or does not vote. Then the lock is perhaps still held.
+    bool is_certain = false;
+    bool forbids_restart = false;  // Nobody could acquire the name if one more server stopped.
   };
 
   State state = State::kUnknown;
@@ -100,6 +114,11 @@ struct RestartCheck {
   // The nodes are seats of one cluster. Then kSafe permits a fail-over, but not the stop of a
   // master, which may take the whole cluster down.
   bool on_cluster = false;
+  std::vector<Leftover> leftovers = {};  // Sorted by name. Set for kSafe, kLocks and kNever.
+  // The kept locks that have a node to spare now, but not after the nodes with `may_restart_empty`
+  // have restarted. Nobody repairs them, so they would stop a rolling restart halfway.
+  std::size_t kept_locks_at_risk = 0;
+  std::vector<LockVerdict> kept_locks = {};  // At most 5 of these locks.
 };
 
 // What the nodes have recorded of a scheduled job.

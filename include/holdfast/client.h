@@ -166,8 +166,9 @@ class Client {
   // `key_prefix`, and probes again. Locks that are acquired during the check are not considered.
   // Signature: void(absl::StatusOr<RestartCheck>).
   // Errors: kInvalidArgument for a `read_only` client. If the locks cannot be listed, the state is
-  // kUnknown. Time: one listing; if some holder has no spare node, further ones for
-  // `options.patience`.
+  //   kUnknown.
+  // Time: one listing. Further ones follow for `options.patience` if some holder has no spare node,
+  //   and for about the command timeout if some key may be a `RestartCheck::Leftover`.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<RestartCheck>)) CompletionToken>
   auto CheckRestart(const RestartCheckOptions& options, CompletionToken&& completion_token) const {
     return Administer<RestartCheck>(std::forward<CompletionToken>(completion_token),

@@ -55,6 +55,9 @@ struct NodeStatus {
   // Set if a failover can be expected: the server is connected, and has or requires replicas, was
   // one itself, or is monitored by Sentinels.
   std::optional<FailoverCost> failover = {};
+  // The server is connected, and has neither an append-only file nor a replica. So a restart loses
+  // its locks, unless it loads a snapshot.
+  bool may_restart_empty = false;
 };
 
 // One node's view of a lock.

@@ -28,6 +28,11 @@ struct LockVerdict {
     std::string owner = {};  // kExclusive: its `ClientOptions::owner`. kForeign: the Redis type.
     int nodes = 0;           // How many nodes have such a key.
     std::uint64_t id = 0;    // kExclusive: tells grants apart, within this process.
+    // Bit i is set if the i-th node has such a key, in the order of `Inspection::nodes`.
+    std::uint32_t node_mask = 0;
+    // The time until all these keys have expired. nullopt if they never do.
+    std::optional<std::chrono::milliseconds> remaining = {};
+    bool is_kept = false;  // kExclusive: it was requested with `AcquireOptions::keep_for`.
   };
 
   // One reader or permit.
@@ -75,6 +80,15 @@ struct LockVerdict {
   // kHeld, with `AcquireOptions::keep_for`: when the lock expires, by this host's clock. While a
   // holder extends the lock beyond its kept time, this is the end of that extension.
   std::optional<std::chrono::sys_time<std::chrono::milliseconds>> kept_until = {};
+
+  // Set for a kept lock by Inspect and PrepareBreak: the owner of the worker that has taken the
+  // lock over with its release token (`Client::TakeOver`), if there is one.
+  std::optional<std::string> worker = {};
+  // The nodes do not tell whether there is a worker, as when the ACL denies the takeover lock.
+  bool is_worker_unknown = false;
+  // Set by ListLocks for a takeover lock, "holdfast:takeover:...": the name of the lock that its
+  // holder works under, or one of its names. Empty if that lock has ended, or cannot be read.
+  std::string takeover_of = {};
 };
 
 }  // namespace holdfast

@@ -4,25 +4,15 @@
 #include <utility>
 
 #include "base/text.h"
-#include "holdfast/script.h"
 #include "lock/connector.h"
 #include "lock/core/failure.h"
 #include "lock/core/limits.h"
 #include "lock/lock_state.h"
+#include "lock/takeover_name.h"
 #include "net/async.h"
 
 namespace holdfast {
 namespace detail {
-namespace {
-
-// Returns the name of the lock that a worker holds while it uses the lock with this token (T1).
-// Others can list that name, so it has a hash in place of the secret.
-std::string TakeoverLockName(std::string_view token) {
-  const Script hashed("takeover:" + std::string(token.substr(0, core::kNonceDigits)));
-  return "holdfast:takeover:" + hashed.sha1();
-}
-
-}  // namespace
 
 LockState::LockState(ClientState& client, int group, Names&& names,
                      Completion<absl::StatusOr<Lock>>&& done)

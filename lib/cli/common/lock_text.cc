@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/time.h"
 #include "cli/common/app.h"
@@ -61,7 +63,7 @@ std::string StateSummary(const LockVerdict& lock, int quorum) {
         lock.state == State::kHeld ? HolderText(lock.holder) : "a key of another program", " on ",
         OfNodes(LargestClaim(lock).nodes, lock), ", ",
         lock.remaining ? core::FormatDuration(*lock.remaining) + " left" : "which never expires",
-        KeptClause(lock));
+        KeptClause(lock), WorkerClause(lock));
   }
   if (lock.state == State::kUnknown) return NoteOf(lock);
   if (lock.state == State::kFree) {
@@ -119,7 +121,17 @@ std::string HolderText(const std::string& owner) {
   return owner.empty() ? "somebody without a name" : Printable(owner);
 }
 
+std::string NameForShell(const std::string& name) {
+  const auto is_plain = [](char c) {
+    return absl::ascii_isalnum(c) || absl::StrContains("-_.:/", c);
+  };
+  return !name.starts_with('-') && std::ranges::all_of(name, is_plain) ? name : "NAME";
+}
+
 std::string NoteOf(const LockVerdict& lock) {
+  if (lock.state == State::kHeld && !lock.takeover_of.empty()) {
+    return "works under " + Printable(lock.takeover_of);
+  }
   if (lock.claims.empty() || lock.state == State::kHeld) return "";
   if (lock.state == State::kForeign) {
     return "taken by a " + LargestClaim(lock).owner + " of another program";
@@ -262,6 +274,25 @@ std::string KeptClause(const LockVerdict& lock) {
   return lock.kept_until ? ", kept until " + LocalTimeText(*lock.kept_until) : "";
 }
 
+std::string WorkerClause(const LockVerdict& lock) {
+  if (!lock.worker) return "";
+  return lock.worker->empty() ? ", in use by a worker without a name"
+                              : ", in use by the worker " + Printable(*lock.worker);
+}
+
+std::string UnknownWorkerNote(const LockVerdict& lock) {
+  if (!lock.is_worker_unknown) return "";
+  return "note: a worker may be using this lock. To see that, the user needs ACL permissions for "
+         "the locks holdfast:takeover:*, and enough servers must answer";
+}
+
+void AddWorkerToJson(const LockVerdict& lock, nlohmann::ordered_json& json) {
+  if (!lock.kept_until) return;
+  json["worker"] = nullptr;
+  if (lock.worker) json["worker"] = *lock.worker;
+  json["worker_unknown"] = lock.is_worker_unknown;
+}
+
 std::string SinceText(const LockVerdict& lock) {
   return lock.since ? LocalTimeText(*lock.since) : "-";
 }
@@ -280,6 +311,7 @@ nlohmann::ordered_json LockAsJson(const LockVerdict& lock) {
   if (lock.fence != 0) json["fence"] = lock.fence;
   AddHoldersToJson(lock, json);
   if (lock.since) json["since"] = JsonTimeText(*lock.since);
+  if (!lock.takeover_of.empty()) json["takeover_of"] = lock.takeover_of;
   return json;
 }
 

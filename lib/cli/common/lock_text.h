@@ -28,7 +28,11 @@ bool IsTaken(const LockVerdict& lock);
 // Returns the owner, or "somebody without a name".
 std::string HolderText(const std::string& owner);
 
-// Returns why nobody holds a lock that has keys, or which foreign key it has; may be empty.
+// Returns the name for a command that may be pasted into a shell, or "NAME" if it needs quotes.
+std::string NameForShell(const std::string& name);
+
+// Returns why nobody holds a lock that has keys, which foreign key it has, or which lock a takeover
+// lock belongs to; may be empty.
 std::string NoteOf(const LockVerdict& lock);
 
 // Returns why a node does not vote, or which foreign key it has; may be empty.
@@ -64,6 +68,15 @@ std::string JsonTimeText(std::chrono::system_clock::time_point time);
 
 // Returns ", kept until 2026-12-24 03:00:12", or "" if the lock is not kept.
 std::string KeptClause(const LockVerdict& lock);
+
+// Returns ", in use by the worker bob", or "" if no worker is known to have taken the lock over.
+std::string WorkerClause(const LockVerdict& lock);
+
+// Returns a line without its end if the nodes did not tell whether there is a worker, or else "".
+std::string UnknownWorkerNote(const LockVerdict& lock);
+
+// Adds `worker` and `worker_unknown` if the lock is kept.
+void AddWorkerToJson(const LockVerdict& lock, nlohmann::ordered_json& json);
 
 // Returns the local time of the grant, or "-" if it is not known.
 std::string SinceText(const LockVerdict& lock);

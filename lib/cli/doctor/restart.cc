@@ -13,6 +13,7 @@
 #include "cli/common/lock_text.h"
 #include "cli/common/report.h"
 #include "cli/doctor/checks.h"
+#include "cli/doctor/leftovers.h"
 
 namespace holdfast::cli {
 namespace {
@@ -49,11 +50,10 @@ std::string AdviceForLocks(const std::vector<LockVerdict>& locks) {
   std::string text;
   if (has_kept) {
     text =
-        "\n    Nobody repairs a kept lock after its holder has exited. Release or break it, and "
-        "acquire"
-        "\n    it again. Or restart only servers that lack it (holdfast inspect NAME shows them), "
-        "or"
-        "\n    that keep their data.";
+        "\n    Nobody repairs a kept lock after its holder has exited. Until it ends or is "
+        "released,"
+        "\n    restart only servers that lack it (holdfast inspect NAME shows them), or that keep "
+        "their data.";
   }
   if (std::ranges::all_of(locks, is_kept)) return text;
   return absl::StrCat(text, "\n    Wait until ", has_kept ? "the other" : "these",
@@ -61,8 +61,44 @@ std::string AdviceForLocks(const std::vector<LockVerdict>& locks) {
                       "\n    and holders of older Holdfast versions, are not repaired.");
 }
 
+// Returns lines that each begin with a line end.
+std::string KeptLocksWarning(const RestartCheck& check) {
+  const std::size_t count = check.kept_locks_at_risk;
+  if (count == 0) return "";
+  std::string text = absl::StrCat(
+      "\nwarning: ", count, count == 1 ? " kept lock" : " kept locks",
+      " will stop a rolling restart halfway if servers restart without their data, because nobody "
+      "repairs a kept lock:");
+  for (const LockVerdict& lock : check.kept_locks) {
+    absl::StrAppend(&text, "\n    ", Printable(lock.name), ": ", OwnerAtRisk(lock));
+  }
+  const std::size_t more = count - check.kept_locks.size();
+  if (more > 0) absl::StrAppend(&text, "\n    ... and ", more, " more");
+  return text +
+         "\n    Begin when no lock is kept, or first turn on appendonly on all servers "
+         "(docs/operations.md, Server settings).";
+}
+
+std::string RestartAnswer(const RestartCheck& check) {
+  if (check.state == RestartState::kSafe) {
+    return check.on_cluster ? "one master may be failed over now; restart only replicas"
+                            : "one server may be restarted now";
+  }
+  const char* answer = "not yet";
+  if (check.state == RestartState::kNever) answer = "interrupts locks";
+  if (check.state == RestartState::kUnknown) answer = "cannot tell whether it is safe";
+  return absl::StrCat(answer, ": ", Printable(check.reason));
+}
+
+nlohmann::ordered_json LocksAsJson(const std::vector<LockVerdict>& locks) {
+  auto json = nlohmann::ordered_json::array();
+  for (const LockVerdict& lock : locks) json.push_back(LockAsJson(lock));
+  return json;
+}
+
 std::string RestartAdvice(const RestartCheck& check, bool with_nodes) {
   std::string text;
+  if (check.state == RestartState::kSafe) return text;
   if (check.state == RestartState::kNever) {
     return "\n    Locks survive a restart only with three or more servers, if a lock does not need "
            "all of them.";
@@ -155,20 +191,11 @@ void SyncJobsBeforeRestart(const BlockingClient& client, RestartCheck& check) {
 }  // namespace
 
 std::string RestartText(const RestartCheck& check, bool with_nodes) {
-  if (check.state == RestartState::kSafe) {
-    return check.on_cluster ? "restart: one master may be failed over now; restart only replicas"
-                            : "restart: one server may be restarted now";
-  }
-  const char* answer = "not yet";
-  if (check.state == RestartState::kNever) answer = "interrupts locks";
-  if (check.state == RestartState::kUnknown) answer = "cannot tell whether it is safe";
-  return absl::StrCat("restart: ", answer, ": ", Printable(check.reason),
-                      RestartAdvice(check, with_nodes));
+  return absl::StrCat("restart: ", RestartAnswer(check), RestartAdvice(check, with_nodes),
+                      LeftoversText(check.leftovers), KeptLocksWarning(check));
 }
 
 nlohmann::ordered_json RestartAsJson(const RestartCheck& check) {
-  auto locks = nlohmann::ordered_json::array();
-  for (const LockVerdict& lock : check.locks) locks.push_back(LockAsJson(lock));
   auto missing = nlohmann::ordered_json::array();
   for (const NodeVote& node : check.missing) {
     missing.push_back({{"node", node.node}, {"reason", node.reason}});
@@ -178,7 +205,10 @@ nlohmann::ordered_json RestartAsJson(const RestartCheck& check) {
           {"reason", check.reason},
           {"missing", std::move(missing)},
           {"locks_without_spare", check.locks_without_spare},
-          {"locks", std::move(locks)}};
+          {"locks", LocksAsJson(check.locks)},
+          {"leftovers", LeftoversAsJson(check.leftovers)},
+          {"kept_locks_at_risk", check.kept_locks_at_risk},
+          {"kept_locks", LocksAsJson(check.kept_locks)}};
 }
 
 CommandResult AwaitRestart(const CommonOptions& common, std::chrono::milliseconds wait) {

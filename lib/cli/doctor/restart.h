@@ -11,8 +11,8 @@
 
 namespace holdfast::cli {
 
-// Returns the answer, its reason and what to wait for, without a final newline. `with_nodes` adds
-// the nodes that do not vote.
+// Returns the answer, its reason, what to wait for and any warnings, without a final newline.
+// `with_nodes` adds the nodes that do not vote.
 std::string RestartText(const RestartCheck& check, bool with_nodes = true);
 
 nlohmann::ordered_json RestartAsJson(const RestartCheck& check);

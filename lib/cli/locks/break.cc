@@ -35,13 +35,16 @@ std::string StateText(const LockVerdict& lock) {
     text = "held by " + HolderText(lock.holder);
     if (lock.since) absl::StrAppend(&text, " since ", SinceText(lock));
   }
-  return absl::StrCat(text, ", ", LeftText(lock), lock.remaining ? " left" : "", KeptClause(lock));
+  return absl::StrCat(text, ", ", LeftText(lock), lock.remaining ? " left" : "", KeptClause(lock),
+                      WorkerClause(lock));
 }
 
-bool Confirm(int holders) {
-  if (holders > 1) {
-    std::cerr << "    Those that still run lose the lock, too. Remove all " << holders
+bool Confirm(const LockVerdict& lock) {
+  if (lock.holders > 1) {
+    std::cerr << "    Those that still run lose the lock, too. Remove all " << lock.holders
               << " holders? [y/N] ";
+  } else if (lock.worker) {
+    std::cerr << "    If that worker still runs, two may work at once. Remove the lock? [y/N] ";
   } else {
     std::cerr << "    If its holder still runs, two may work at once. Remove the lock? [y/N] ";
   }
@@ -51,13 +54,16 @@ bool Confirm(int holders) {
   return answer == "y" || answer == "yes";
 }
 
-int Report(const BreakCommand& command, bool removed, const std::string& text, int exit_code) {
+// `found` is the lock as it was before the break.
+int Report(const BreakCommand& command, const LockVerdict& found, bool removed,
+           const std::string& text, int exit_code) {
   if (!command.common.json) {
     PrintStderr(absl::StrCat(Printable(command.name), ": ", text));
     return exit_code;
   }
-  return PrintJson({{"name", command.name}, {"removed", removed}, {"message", text}}) ? exit_code
-                                                                                      : kExitSystem;
+  nlohmann::ordered_json json = {{"name", command.name}, {"removed", removed}, {"message", text}};
+  AddWorkerToJson(found, json);
+  return PrintJson(json) ? exit_code : kExitSystem;
 }
 
 std::string UnreachedText(const std::vector<NodeVote>& missing, bool was_kept) {
@@ -72,17 +78,19 @@ std::string UnreachedText(const std::vector<NodeVote>& missing, bool was_kept) {
       was_kept ? ". Run break again when all servers are back, if the lock is free" : "");
 }
 
-int ReportRemoved(const BreakCommand& command, const BreakResult& result, bool was_kept) {
+int ReportRemoved(const BreakCommand& command, const LockVerdict& found,
+                  const BreakResult& result) {
   const LockVerdict& now = result.lock;
-  const std::string unreached = UnreachedText(result.missing, was_kept);
+  const std::string unreached = UnreachedText(result.missing, found.kept_until.has_value());
   if (now.claims.empty() || now.state == LockVerdict::State::kFree) {
     const std::string what = result.removed ? "removed" : "nothing was removed";
-    return Report(command, result.removed, what + ", it is free" + unreached, kExitOk);
+    return Report(command, found, result.removed, what + ", it is free" + unreached, kExitOk);
   }
   if (result.removed) {
-    return Report(command, true, "removed; by now it is " + StateText(now) + unreached, kExitOk);
+    return Report(command, found, true, "removed; by now it is " + StateText(now) + unreached,
+                  kExitOk);
   }
-  return Report(command, false, "nothing was removed, since by now it is " + StateText(now),
+  return Report(command, found, false, "nothing was removed, since by now it is " + StateText(now),
                 kExitNotObtained);
 }
 
@@ -104,19 +112,20 @@ CommandResult Break(const BreakCommand& command) {
   WarnAboutMissing(plan->missing);
   const LockVerdict& lock = plan->lock;
   if (lock.claims.empty()) {
-    return Report(command, false, "free, there is nothing to remove", kExitOk);
+    return Report(command, lock, false, "free, there is nothing to remove", kExitOk);
   }
   PrintStderr(absl::StrCat(Printable(command.name), ": ", StateText(lock)));
   std::cerr << HoldersTable(lock, "    ");
-  if (!command.yes && !Confirm(lock.holders)) {
-    return Report(command, false, "nothing was removed", kExitNotObtained);
+  if (const std::string note = UnknownWorkerNote(lock); !note.empty()) PrintStderr(note);
+  if (!command.yes && !Confirm(lock)) {
+    return Report(command, lock, false, "nothing was removed", kExitNotObtained);
   }
   if (lock.state != LockVerdict::State::kHeld && lock.state != LockVerdict::State::kForeign) {
     PrintStderr(Printable(command.name) + ": waiting to see which keys belong to running clients");
   }
   const auto result = admin.client.Break(*plan);
   if (!result.ok()) return About(command.name, result.status());
-  return ReportRemoved(command, *result, lock.kept_until.has_value());
+  return ReportRemoved(command, lock, *result);
 }
 
 }  // namespace

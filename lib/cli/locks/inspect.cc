@@ -123,6 +123,7 @@ Json InspectionAsJson(const Inspection& inspection, const std::vector<std::strin
   if (verdict.state == LockVerdict::State::kHeld) json["holder"] = verdict.holder;
   if (IsTaken(verdict) && verdict.remaining) json["remaining_ms"] = verdict.remaining->count();
   AddHoldersToJson(verdict, json);
+  AddWorkerToJson(verdict, json);
   return json;
 }
 
@@ -156,6 +157,9 @@ CommandResult Inspect(const InspectCommand& command) {
   }
   const std::vector<std::string> others = OtherKeyPrefixes(admin.client);
   std::string text = InspectionAsText(*inspection);
+  if (const std::string note = UnknownWorkerNote(inspection->verdict); !note.empty()) {
+    text += note + "\n";
+  }
   if (!others.empty() && !IsTaken(inspection->verdict)) {
     text += PrefixNote(admin.options.key_prefix, others) + "\n";
   }

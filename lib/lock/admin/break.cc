@@ -17,8 +17,10 @@
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "holdfast/detail/admin_calls.h"
+#include "lock/admin/leftovers.h"
 #include "lock/admin/lock_verdict.h"
 #include "lock/admin/operation.h"
+#include "lock/admin/workers.h"
 #include "lock/core/scripts/scripts.h"
 #include "net/clock.h"
 
@@ -98,16 +100,6 @@ void KeepHolders(const LockVerdict& lock, int quorum, detail::BreakTargets& foun
   }
 }
 
-// Returns how long after it was sent a node may still execute a request to acquire a lock. That
-// depends on the sender's command timeout. Most clients have the default, so a shorter timeout of
-// this client does not count. No attempt outlasts its TTL, which is at most `max_ttl`.
-core::nanoseconds LongestAttempt(const ClientOptions& options) {
-  // By the node's clock, a request's deadline may be late by one round trip (rule 4).
-  constexpr core::milliseconds kMaxRoundTrip{500};
-  const auto timeout = std::max(options.command_timeout, ClientOptions().command_timeout);
-  return std::min(timeout, options.max_ttl) + kMaxRoundTrip;
-}
-
 // Carries out one call: Prepare() for PrepareBreak, or Remove() for Break.
 class Breaker final : public Operation {
  public:
@@ -115,18 +107,23 @@ class Breaker final : public Operation {
       : Operation(client), group_(client.GroupOf(name)), found_{name} {}
 
   void Prepare(detail::AdminCalls::Done<BreakPlan> done) {
-    ReadLock(kBeforeAllNonces,
-             [this, done = std::move(done)](absl::StatusOr<LockVerdict> lock) mutable {
-               if (!lock.ok()) {
-                 done(lock.status());
-                 return;
-               }
-               found_.read_at = net::Now();
-               found_.was_held = IsHeldByAnybody(*lock);
-               if (found_.was_held) KeepHolders(*lock, quorum_, found_);
-               done(BreakPlan{*std::move(lock), MissingNodes(),
-                              std::make_shared<detail::BreakTargets>(found_)});
-             });
+    ReadLock(kBeforeAllNonces, [this,
+                                done = std::move(done)](absl::StatusOr<LockVerdict> lock) mutable {
+      if (!lock.ok()) {
+        done(lock.status());
+        return;
+      }
+      found_.read_at = net::Now();
+      found_.was_held = IsHeldByAnybody(*lock);
+      if (found_.was_held) KeepHolders(*lock, quorum_, found_);
+      BreakPlan plan = {.missing = MissingNodes(),
+                        .targets = std::make_shared<detail::BreakTargets>(found_)};
+      auto finish = [plan = std::move(plan), done = std::move(done)](LockVerdict verdict) mutable {
+        plan.lock = std::move(verdict);
+        done(std::move(plan));
+      };
+      FindWorker(client(), *std::move(lock), keys_, std::move(finish));
+    });
   }
 
   void Remove(const detail::BreakTargets& plan, detail::AdminCalls::Done<BreakResult> done) {

@@ -6,9 +6,8 @@
 
 #include "holdfast/detail/admin_calls.h"
 #include "lock/admin/lock_verdict.h"
+#include "lock/admin/workers.h"
 #include "lock/client_state.h"
-#include "lock/core/key_set.h"
-#include "lock/core/scripts/scripts.h"
 
 namespace holdfast::admin {
 namespace {
@@ -99,9 +98,9 @@ void AddWaiters(const core::QueryResult& result, Inspection& inspection) {
   }
 }
 
-Inspection InspectionOf(const std::string& name, const core::QueryResult& result) {
+Inspection InspectionOf(const std::string& name, const core::QueryResult& result,
+                        std::vector<LockKey> keys) {
   Inspection inspection = {.quorum = result.quorum, .nodes = {}};
-  std::vector<LockKey> keys = ReadKeys(result);
   for (std::size_t node = 0; node < keys.size(); ++node) {
     if (!keys[node].exists()) {
       keys[node].max_holders = ToCount(result.nodes[node].reply[InspectReply::kMaxHolders]);
@@ -125,14 +124,19 @@ void AdminCalls::Inspect(ClientState& client, const std::string& name, Done<Insp
     done(std::move(status));
     return;
   }
-  const std::string key = client.options().key_prefix + name;
-  const auto key_with = [&key](std::string_view prefix) { return std::string(prefix) + key; };
-  core::Query query = {&core::kInspectScript,
-                       {key, key_with(core::kCounterPrefix), key_with(core::kQueuePrefix),
-                        key_with(core::kPermitLimitPrefix)},
-                       {admin::kMaxListedWaiters}};
-  auto on_result = [name, done = std::move(done)](const core::QueryResult& result) mutable {
-    done(admin::InspectionOf(name, result));
+  core::Query query = admin::InspectQuery(client.options().key_prefix + name);
+  query.arguments = {admin::kMaxListedWaiters};
+  auto on_result = [&client, name,
+                    done = std::move(done)](const core::QueryResult& result) mutable {
+    const std::vector<admin::LockKey> keys = admin::ReadKeys(result);
+    Inspection inspection = admin::InspectionOf(name, result, keys);
+    LockVerdict lock = std::move(inspection.verdict);
+    auto finish = [inspection = std::move(inspection),
+                   done = std::move(done)](LockVerdict verdict) mutable {
+      inspection.verdict = std::move(verdict);
+      done(std::move(inspection));
+    };
+    admin::FindWorker(client, std::move(lock), keys, std::move(finish));
   };
   client.Run(client.GroupOf(name), [query = std::move(query), on_result = std::move(on_result)](
                                        core::Engine& engine, core::TimePoint now) mutable {

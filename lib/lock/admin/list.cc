@@ -12,6 +12,7 @@
 #include "holdfast/detail/admin_calls.h"
 #include "lock/admin/lock_verdict.h"
 #include "lock/admin/operation.h"
+#include "lock/admin/takeover_index.h"
 #include "lock/core/scripts/scripts.h"
 
 namespace holdfast::admin {
@@ -33,6 +34,8 @@ bool IsProtocolKey(std::string_view key) {
 std::size_t LockCountIn(const Reply& reply) { return reply.size() / KeyReply::kSize; }
 Reply QueueLengthsIn(const Reply& reply) { return reply[reply.size() - 1]; }
 
+using PageCallback = absl::AnyInvocable<void(absl::StatusOr<LockPage>)>;
+
 // Produces the pages of one listing. A scan finds a batch of names on one node, and a read then
 // fetches the keys of these names from all nodes.
 //
@@ -41,15 +44,14 @@ Reply QueueLengthsIn(const Reply& reply) { return reply[reply.size() - 1]; }
 class Lister final : public Operation {
  public:
   Lister(detail::ClientState& client, std::string pattern,
-         std::optional<std::chrono::milliseconds> limit)
-      : Operation(client), pattern_(std::move(pattern)), time_limit_(limit) {}
+         std::optional<std::chrono::milliseconds> limit, std::shared_ptr<TakeoverIndex> takeovers)
+      : Operation(client),
+        pattern_(std::move(pattern)),
+        time_limit_(limit),
+        takeovers_(std::move(takeovers)) {}
 
-  // Passes the next page to `done` as soon as there is one.
-  void Next(detail::AdminCalls::Done<LockPage> done) {
-    if (waiting_caller_) {
-      done(absl::FailedPreconditionError("another call is using this cursor"));
-      return;
-    }
+  // Passes the next page to `done` as soon as there is one. Only one call may wait at a time.
+  void Next(PageCallback done) {
     waiting_caller_ = std::move(done);
     Advance();
   }
@@ -166,6 +168,7 @@ class Lister final : public Operation {
         const Reply queue_lengths = QueueLengthsIn(answer.reply);
         lock.queue_length = std::max(lock.queue_length, ToCount(queue_lengths[i]));
       }
+      takeovers_->AddHolders(lock.name, keys);
       if (!lock.claims.empty()) locks_.push_back(std::move(lock));
     }
     names.erase(names.begin(), names.begin() + static_cast<std::ptrdiff_t>(read_count));
@@ -174,14 +177,90 @@ class Lister final : public Operation {
 
   const std::string pattern_;
   const std::optional<std::chrono::milliseconds> time_limit_;
+  const std::shared_ptr<TakeoverIndex> takeovers_;
   const std::chrono::steady_clock::time_point started_at_ = std::chrono::steady_clock::now();
   // Null unless a call of Next() waits for a page.
-  detail::AdminCalls::Done<LockPage> waiting_caller_;
+  PageCallback waiting_caller_;
   absl::flat_hash_set<std::size_t> name_hashes_;
   int scans_in_flight_ = 0;
   std::deque<Batch> unread_batches_;
   int reads_in_flight_ = 0;
   std::vector<LockVerdict> locks_;  // The locks that the next page will contain.
+};
+
+// Passes on the pages of a Lister, and adds `takeover_of` to the takeover locks. One whose lock has
+// not been read yet is held back until the end. If that lock is still unknown then, and may have
+// been overlooked, a second Lister searches all names for it.
+class NamingLister final : public Operation {
+ public:
+  using Done = detail::AdminCalls::Done<LockPage>;
+
+  NamingLister(detail::ClientState& client, const std::string& pattern,
+               std::optional<std::chrono::milliseconds> limit)
+      : Operation(client),
+        lists_all_names_(pattern == "*"),
+        lister_(std::make_shared<Lister>(client, pattern, limit, takeovers_)),
+        searcher_(std::make_shared<Lister>(client, "*", limit, takeovers_)) {}
+
+  void Next(Done done) {
+    if (waiting_caller_) {
+      done(absl::FailedPreconditionError("another call is using this cursor"));
+      return;
+    }
+    waiting_caller_ = std::move(done);
+    Ask(*lister_, &NamingLister::OnPage);
+  }
+
+ private:
+  // The request is posted, so that a run of pages that are ready does not grow the stack.
+  void Ask(Lister& lister, void (NamingLister::*step)(absl::StatusOr<LockPage>)) {
+    Post(/*group=*/0, [this, &lister, step](auto&&...) {
+      lister.Next([this, self = shared_from_this(), step](absl::StatusOr<LockPage> page) {
+        (this->*step)(std::move(page));
+      });
+    });
+  }
+
+  void OnPage(absl::StatusOr<LockPage> page) {
+    const bool has_ended = !page.ok() || page->done;
+    if (!has_ended) {
+      takeovers_->NameOrHoldBack(page->locks);
+      if (page->locks.empty()) {
+        Ask(*lister_, &NamingLister::OnPage);
+        return;
+      }
+    } else if (takeovers_->holds_locks_back()) {
+      // The Lister reports its end again when it is next asked.
+      const bool has_seen_all = lists_all_names_ && !takeovers_->has_overflowed();
+      if (has_seen_all || !page.ok()) {
+        Answer(LockPage{.locks = takeovers_->TakeHeldBack()});
+      } else {
+        OnSearched(LockPage());
+      }
+      return;
+    }
+    Answer(std::move(page));
+  }
+
+  // A search that fails only leaves takeover locks unnamed. The ACL may deny other names.
+  void OnSearched(absl::StatusOr<LockPage> page) {
+    if (page.ok() && !page->done && takeovers_->lacks_names()) {
+      Ask(*searcher_, &NamingLister::OnSearched);
+      return;
+    }
+    Answer(LockPage{.locks = takeovers_->TakeHeldBack()});
+  }
+
+  void Answer(absl::StatusOr<LockPage> page) {
+    auto done = std::exchange(waiting_caller_, nullptr);
+    done(std::move(page));
+  }
+
+  const bool lists_all_names_;
+  const std::shared_ptr<TakeoverIndex> takeovers_ = std::make_shared<TakeoverIndex>();
+  const std::shared_ptr<Lister> lister_;
+  const std::shared_ptr<Lister> searcher_;
+  Done waiting_caller_;  // Null unless a call of Next() waits for a page.
 };
 
 }  // namespace
@@ -194,7 +273,7 @@ struct LockListing {
   std::string pattern;
   std::optional<std::chrono::milliseconds> limit;
   std::weak_ptr<ClientState> client = {};
-  std::shared_ptr<admin::Lister> lister = {};  // Created by the first call of ListLocks().
+  std::shared_ptr<admin::NamingLister> lister = {};  // Created by the first call of ListLocks().
 };
 
 void AdminCalls::ListLocks(ClientState& client, const LockCursor& cursor, Done<LockPage> done) {
@@ -205,7 +284,7 @@ void AdminCalls::ListLocks(ClientState& client, const LockCursor& cursor, Done<L
   LockListing& listing = *cursor.listing_;
   if (listing.lister == nullptr) {
     listing.client = client.weak_from_this();
-    listing.lister = std::make_shared<admin::Lister>(client, listing.pattern, listing.limit);
+    listing.lister = std::make_shared<admin::NamingLister>(client, listing.pattern, listing.limit);
   } else if (listing.client.lock().get() != &client) {
     done(absl::InvalidArgumentError("this cursor belongs to another client: make a new one"));
     return;

@@ -6,7 +6,9 @@
 
 #include "absl/strings/ascii.h"
 #include "base/text.h"
+#include "lock/core/key_set.h"
 #include "lock/core/limits.h"
+#include "lock/core/scripts/scripts.h"
 
 namespace holdfast::admin {
 namespace {
@@ -93,6 +95,13 @@ LockKey ParseKey(const Reply& value, std::int64_t pttl) {
 int ToCount(const Reply& number) {
   constexpr std::int64_t kMaxCount = 1'000'000'000;
   return static_cast<int>(std::clamp<std::int64_t>(number.integer(), 0, kMaxCount));
+}
+
+core::Query InspectQuery(const std::string& key) {
+  const auto key_with = [&key](std::string_view prefix) { return std::string(prefix) + key; };
+  return {&core::kInspectScript,
+          {key, key_with(core::kCounterPrefix), key_with(core::kQueuePrefix),
+           key_with(core::kPermitLimitPrefix)}};
 }
 
 std::vector<LockKey> ReadKeys(const core::QueryResult& result, std::size_t index) {

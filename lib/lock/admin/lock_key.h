@@ -72,6 +72,9 @@ struct LockKey {
   core::NodeSet nodes_on_server = {};
 };
 
+// Returns the query of inspect.lua for the lock with this key. It lists no waiters.
+core::Query InspectQuery(const std::string& key);
+
 // Returns each node's key of one lock. If the script has read several locks, `index` selects one.
 std::vector<LockKey> ReadKeys(const core::QueryResult& result, std::size_t index = 0);
 

@@ -56,11 +56,22 @@ absl::InlinedVector<KeyList, 1> GroupByClaim(std::span<const LockKey> keys) {
   return claims;
 }
 
+std::uint32_t MaskOfNode(int node) { return 1U << static_cast<unsigned>(node); }
+
 LockVerdict::Claim PublicClaim(const KeyList& claim) {
   using Kind = LockVerdict::Claim::Kind;
   const LockKey& key = *claim[0];
   LockVerdict::Claim result{.owner = key.holder.owner, .nodes = static_cast<int>(claim.size())};
-  if (key.kind == LockKey::Kind::kExclusive) result.id = GrantId(key.holder.nonce);
+  std::chrono::milliseconds longest_ttl{0};
+  for (const LockKey* each : claim) {
+    result.node_mask |= MaskOfNode(each->node);
+    longest_ttl = std::max(longest_ttl, each->ttl);
+  }
+  if (longest_ttl != kNoExpiry) result.remaining = longest_ttl;
+  if (key.kind == LockKey::Kind::kExclusive) {
+    result.id = GrantId(key.holder.nonce);
+    result.is_kept = core::IsTokenOfKeptLock(key.holder.nonce);
+  }
   if (key.kind == LockKey::Kind::kForeign) {
     result.kind = Kind::kForeign;
     result.owner = key.foreign_type;
@@ -199,6 +210,18 @@ void DecideUnheld(std::span<const LockKey> keys, int quorum, LockVerdict& lock) 
 
 std::uint64_t GrantId(const std::string& nonce) { return absl::HashOf(nonce); }
 
+const LockVerdict::Claim& HoldersClaim(const LockVerdict& lock) {
+  return *std::ranges::max_element(lock.claims, {}, &LockVerdict::Claim::nodes);
+}
+
+core::NodeSet NodesOf(const LockVerdict::Claim& claim) {
+  core::NodeSet nodes;
+  for (int node = 0; node < core::kMaxNodes; ++node) {
+    if ((claim.node_mask & MaskOfNode(node)) != 0) nodes.set(node);
+  }
+  return nodes;
+}
+
 LockVerdict DecideHolder(std::string name, std::span<const LockKey> keys, int quorum) {
   LockVerdict lock{.name = std::move(name), .nodes = static_cast<int>(keys.size())};
   if (keys.empty()) return lock;
@@ -216,7 +239,7 @@ LockVerdict DecideHolder(std::string name, std::span<const LockKey> keys, int qu
     if (claim[0]->kind == LockKey::Kind::kForeign) lock.state = LockVerdict::State::kForeign;
     if (claim[0]->is_shared()) DecideShared(claim, {keys, quorum}, lock);
     lock.remaining = NthLargest(claim, quorum, &LockKey::ttl)->ttl;
-    if (core::IsTokenOfKeptLock(claim[0]->holder.nonce) && lock.remaining != kNoExpiry) {
+    if (lock.claims.back().is_kept && lock.remaining != kNoExpiry) {
       const auto now = std::chrono::system_clock::now();
       lock.kept_until = std::chrono::floor<std::chrono::milliseconds>(now) + *lock.remaining;
     }

@@ -15,6 +15,11 @@ namespace holdfast::admin {
 // Returns the state of the lock `name`, and its holders. `keys` has one element for each node.
 LockVerdict DecideHolder(std::string name, std::span<const LockKey> keys, int quorum);
 
+// Returns the claim that holds a lock in the state kHeld.
+const LockVerdict::Claim& HoldersClaim(const LockVerdict& lock);
+
+core::NodeSet NodesOf(const LockVerdict::Claim& claim);
+
 // Returns the ID by which a LockVerdict identifies a holder. It is a hash of the holder's nonce,
 // because the nonce itself would allow anybody to release the lock.
 std::uint64_t GrantId(const std::string& nonce);

@@ -5,7 +5,7 @@
 //  2. It lists all locks, and looks for holders at risk: those that have so few keys that one
 //     server's stop could take their quorum. It repeats the listing for a while, because
 //     living holders release their locks, or add keys on further nodes. A kept lock without a
-//     holder stays at risk until it ends.
+//     holder stays at risk until it ends. The same listings find leftover keys (leftovers.h).
 //  3. It probes the nodes again, to make sure that none has stopped in the meantime.
 #include <algorithm>
 #include <asio/steady_timer.hpp>
@@ -21,10 +21,11 @@
 #include "absl/hash/hash.h"
 #include "absl/strings/str_cat.h"
 #include "holdfast/client.h"
-#include "lock/admin/lock_key.h"
+#include "lock/admin/leftovers.h"
+#include "lock/admin/lock_verdict.h"
+#include "lock/admin/probed_nodes.h"
 #include "lock/client_state.h"
 #include "lock/core/limits.h"
-#include "lock/core/nodes/quorum.h"
 
 namespace holdfast::admin {
 namespace {
@@ -44,11 +45,17 @@ HolderIds HoldersAtRisk(const LockVerdict& lock) {
   }
   if (!holders.empty()) return holders;
   if (lock.state != LockVerdict::State::kHeld || lock.holders > 0) return {kAnyHolder};
-  // An exclusive lock is held by the claim with the most nodes.
-  const auto largest =
-      std::max_element(lock.claims.begin(), lock.claims.end(),
-                       [](const auto& a, const auto& b) { return a.nodes < b.nodes; });
-  return {largest->id};
+  return {HoldersClaim(lock).id};
+}
+
+// Returns why the locks forbid a restart, or "" if they do not.
+std::string ObstacleAmongLocks(const RestartCheck& check) {
+  const std::size_t holders = check.locks_without_spare;
+  if (holders > 0) {
+    return absl::StrCat(holders, holders == 1 ? " lock has" : " locks have", " no node to spare");
+  }
+  if (std::ranges::none_of(check.leftovers, &RestartCheck::Leftover::forbids_restart)) return "";
+  return "keys without a quorum would block their names while another server is down";
 }
 
 // Carries out one check. Its asynchronous steps run in sequence, and each keeps the object alive.
@@ -57,8 +64,8 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
   RestartChecker(Client client, const detail::ClientState& state,
                  const RestartCheckOptions& options, detail::AdminCalls::Done<RestartCheck> done)
       : client_(std::move(client)),
+        state_(state),
         settings_(state.options()),
-        group_count_(state.group_count()),
         options_(options),
         done_(std::move(done)) {}
 
@@ -106,14 +113,21 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
       nodes[i].ready = votes_[i].vote == Vote::kGranted;
       if (!nodes[i].ready) check_.missing.push_back(votes_[i]);
     }
-    const bool is_second_probe = !nodes_at_first_probe_.empty();
+    const bool is_second_probe = !first_probe_.statuses().empty();
     if (is_second_probe) {
       CompareNodes(nodes);
       return;
     }
-    if (!KeepsQuorumWithoutAnyServer(nodes, /*assume_all_vote=*/true)) {
-      Finish(State::kNever, nodes.size() == 1 ? "there is only one server"
-                                              : "there is no quorum without one of the servers");
+    first_probe_ =
+        ProbedNodes(std::move(nodes), state_.group_count(), settings_.tolerate_forgetful);
+    is_never_safe_ = !first_probe_.KeepQuorumsWithoutAnyServer(/*assume_all_vote=*/true);
+    if (is_never_safe_) {
+      // The answer is known, but a leftover key on one of two servers blocks its name already.
+      if (first_probe_.has_several_servers() && check_.missing.empty()) {
+        StartListing();
+      } else {
+        FinishAsNeverSafe();
+      }
       return;
     }
     if (IsMajorityVote(Vote::kDenied)) check_.error = absl::PermissionDeniedError(kRefusalMessage);
@@ -124,12 +138,17 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
       Finish(State::kUnknown, kRefusalMessage);
       return;
     }
-    if (!KeepsQuorumWithoutAnyServer(nodes, /*assume_all_vote=*/false)) {
+    if (!first_probe_.KeepQuorumsWithoutAnyServer(/*assume_all_vote=*/false)) {
       Finish(State::kNodes, "stopping another server would leave no quorum");
       return;
     }
-    nodes_at_first_probe_ = std::move(nodes);
     StartListing();
+  }
+
+  void FinishAsNeverSafe() {
+    Finish(State::kNever, first_probe_.statuses().size() == 1
+                              ? "there is only one server"
+                              : "there is no quorum without one of the servers");
   }
 
   bool IsMajorityVote(Vote vote) const {
@@ -142,31 +161,11 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
     const auto has_stayed_up = [](const NodeStatus& before, const NodeStatus& after) {
       return !before.ready || (after.ready && after.server == before.server);
     };
-    if (std::ranges::equal(nodes_at_first_probe_, nodes_now, has_stayed_up)) {
+    if (std::ranges::equal(first_probe_.statuses(), nodes_now, has_stayed_up)) {
       Finish(State::kSafe, "");
       return;
     }
     Finish(State::kNodes, "a node was lost or moved during the check");
-  }
-
-  // Whether every group of nodes keeps a quorum when any one server stops. `nodes` lists the nodes
-  // group by group. Only those that are ready count, unless `assume_all_vote` is set.
-  bool KeepsQuorumWithoutAnyServer(const std::vector<NodeStatus>& nodes,
-                                   bool assume_all_vote) const {
-    const int group_size = static_cast<int>(nodes.size()) / group_count_;
-    const int quorum = core::QuorumSize(group_size, settings_.tolerate_forgetful);
-    for (int first = 0; first < std::ssize(nodes); first += group_size) {
-      const auto server_of = [&](int node) -> auto& { return nodes[first + node].server; };
-      core::NodeSet voters;
-      for (int node = 0; node < group_size; ++node) {
-        if (assume_all_vote || nodes[first + node].ready) voters.set(node);
-      }
-      for (int node = 0; node < group_size; ++node) {
-        if ((voters - core::NodesOfServer(node, group_size, server_of)).count() < quorum)
-          return false;
-      }
-    }
-    return true;
   }
 
   void StartListing() {
@@ -174,25 +173,50 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
     previously_at_risk_ = std::exchange(at_risk_, {});
     check_.locks_without_spare = 0;
     check_.locks.clear();
+    check_.kept_locks_at_risk = 0;
+    check_.kept_locks.clear();
+    leftovers_.StartListing();
     ReadPage(LockCursor("*", options_.scan_limit));
   }
 
   void ReadPage(const LockCursor& cursor) {
-    client_.ListLocks(
-        cursor, [this, self = shared_from_this(), cursor](absl::StatusOr<LockPage> page) {
-          check_.error = page.status();
-          if (!page.ok()) {
-            Finish(State::kUnknown,
-                   absl::StrCat("the locks cannot be listed: ", check_.error.message()));
-            return;
-          }
-          for (LockVerdict& lock : page->locks) CountIfAtRisk(std::move(lock));
-          if (page->done) {
-            OnListed();
-          } else {
-            ReadPage(cursor);
-          }
-        });
+    client_.ListLocks(cursor, [self = shared_from_this(), cursor](absl::StatusOr<LockPage> page) {
+      self->OnPage(cursor, std::move(page));
+    });
+  }
+
+  void OnPage(const LockCursor& cursor, absl::StatusOr<LockPage> page) {
+    if (!page.ok() && is_never_safe_) {
+      FinishAsNeverSafe();
+      return;
+    }
+    if (!page.ok()) {
+      check_.error = page.status();
+      Finish(State::kUnknown, absl::StrCat("the locks cannot be listed: ", check_.error.message()));
+      return;
+    }
+    for (LockVerdict& lock : page->locks) {
+      const ProbedNodes::Group nodes = first_probe_.group(state_.GroupOf(lock.name));
+      leftovers_.Add(lock, nodes);
+      if (is_never_safe_) continue;
+      CountIfKeptAndAtRiskLater(lock, nodes);
+      CountIfAtRisk(std::move(lock));
+    }
+    if (!page->done) {
+      ReadPage(cursor);
+      return;
+    }
+    leftovers_.EndListing(/*have_all_nodes_voted=*/check_.missing.empty() && page->missing.empty());
+    OnListed();
+  }
+
+  // A kept lock that ends within `max_ttl` is gone before a restarted server votes again.
+  void CountIfKeptAndAtRiskLater(const LockVerdict& lock, const ProbedNodes::Group& nodes) {
+    if (!lock.kept_until || lock.without_spare || lock.remaining <= settings_.max_ttl) return;
+    const core::NodeSet lasting = NodesOf(HoldersClaim(lock)) - nodes.MayRestartEmpty();
+    if (nodes.KeepsQuorumWithoutAnyServer(lasting)) return;
+    ++check_.kept_locks_at_risk;
+    if (check_.kept_locks.size() < kMaxReportedLocks) check_.kept_locks.push_back(lock);
   }
 
   // Counts the lock if it has a holder that has been at risk since the first listing. Newer holders
@@ -219,35 +243,46 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
   }
 
   void OnListed() {
-    const std::size_t count = check_.locks_without_spare;
-    if (count == 0) {
-      Start();  // Probes the nodes for the second time.
-      return;
-    }
     const Clock::time_point now = Clock::now();
     if (!give_up_at_) give_up_at_ = now + std::min(options_.patience, settings_.max_ttl / 2);
-    if (now >= *give_up_at_) {
-      Finish(State::kLocks,
-             absl::StrCat(count, count == 1 ? " lock has" : " locks have", " no node to spare"));
+    if (check_.locks_without_spare > 0 && now < *give_up_at_) {
+      ListAgain(/*at_the_latest=*/*give_up_at_);
       return;
     }
+    if (const std::optional<Clock::time_point> time = leftovers_.NeedsListingAt()) {
+      ListAgain(/*at_the_latest=*/*time);
+      return;
+    }
+    check_.leftovers = leftovers_.Take();
+    if (is_never_safe_) {
+      FinishAsNeverSafe();
+    } else if (std::string obstacle = ObstacleAmongLocks(check_); !obstacle.empty()) {
+      Finish(State::kLocks, std::move(obstacle));
+    } else {
+      Start();  // Probes the nodes for the second time.
+    }
+  }
+
+  void ListAgain(Clock::time_point at_the_latest) {
+    const Clock::time_point now = Clock::now();
     // The pause is at least as long as the listing took, so that the servers spend at most half of
     // their time on listings.
     const auto pause = std::max<Clock::duration>(now - listing_began_at_, kShortestPause);
-    timer_.expires_at(std::min(now + pause, *give_up_at_));
+    timer_.expires_at(std::min(now + pause, at_the_latest));
     timer_.async_wait([self = shared_from_this()](asio::error_code) { self->StartListing(); });
   }
 
   const Client client_;
+  const detail::ClientState& state_;
   const ClientOptions& settings_;
-  const int group_count_;
   const RestartCheckOptions options_;
   detail::AdminCalls::Done<RestartCheck> done_;
   asio::steady_timer timer_{client_.get_executor()};
   RestartCheck check_;
   std::vector<NodeVote> votes_;
-  // The nodes as the first probe found them. Empty until it has ended.
-  Statuses nodes_at_first_probe_;
+  ProbedNodes first_probe_;  // Empty until it has ended.
+  bool is_never_safe_ = false;
+  LeftoverFinder leftovers_{settings_};
   Clock::time_point listing_began_at_;
   // When to stop waiting for the holders at risk. Set after the first listing.
   std::optional<Clock::time_point> give_up_at_;

@@ -58,6 +58,25 @@ TEST_F(ClusterGroupsTest, NamesOfDifferentGroupsAreNotLockedTogether) {
   EXPECT_THAT(client_.Acquire(names), IsOk());
 }
 
+TEST_F(ClusterGroupsTest, AWorkerIsFoundInTheGroupOfItsLock) {
+  std::vector<BlockingLock> workers;
+  std::set<std::string> names;
+  for (int i = 0; i < 12; ++i) {
+    const std::string name = "task:" + std::to_string(i);
+    const std::string token = client_.Acquire(name, {.keep_for = 1h}).value().Detach();
+    workers.push_back(other_.TakeOver(name, token, {.ttl = 30s}).value());
+    names.insert(name);
+    EXPECT_EQ(client_.Inspect(name).value().verdict.worker, "bob");
+    EXPECT_EQ(client_.PrepareBreak(name).value().lock.worker, "bob");
+  }
+  const LockCursor cursor("holdfast:takeover:*");
+  for (LockPage page; !page.done;) {
+    page = client_.ListLocks(cursor).value();
+    for (const LockVerdict& lock : page.locks) EXPECT_EQ(names.erase(lock.takeover_of), 1U);
+  }
+  EXPECT_THAT(names, SizeIs(0));
+}
+
 TEST_F(ClusterGroupsTest, InspectAsksTheSeatsOfTheNamesGroup) {
   const auto lock = client_.Acquire("a");
   ASSERT_THAT(lock, IsOk());

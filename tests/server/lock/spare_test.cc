@@ -93,6 +93,59 @@ TEST_F(SpareTest, AScanThatTakesTooLongTellsNothing) {
   EXPECT_EQ(check.error.code(), absl::StatusCode::kDeadlineExceeded);
 }
 
+class LeftoverTest : public ::testing::Test {
+ protected:
+  LeftoverTest() { AwaitNodes(client_, 3); }
+
+  void Put(int node, const std::string& ttl_ms = "3600000") {
+    nodes_[node].Command({"SET", "lock:a", "e71c4e97" + KeyOf(0).substr(8), "PX", ttl_ms});
+  }
+  // Runs `change` when the check has seen the first node's key, and still waits for attempts.
+  RestartCheck CheckWith(const std::function<void()>& change) {
+    const int before = nodes_[0].CallsOf("getrange");
+    const std::jthread changer([&] {
+      EXPECT_TRUE(Eventually([&] { return nodes_[0].CallsOf("getrange") > before; }));
+      change();
+    });
+    return client_.CheckRestart().value();
+  }
+
+  Nodes nodes_{3};
+  // An attempt of this client can last for 20 s.
+  BlockingClient client_ = NewClient({.nodes = nodes_.urls(), .command_timeout = 20s});
+};
+
+TEST_F(LeftoverTest, AKeyThatGoesAwayWasOfAnAttempt) {
+  Put(0);
+  const RestartCheck check = CheckWith([&] { nodes_[0].Command({"DEL", "lock:a"}); });
+  EXPECT_EQ(check.state, State::kSafe);
+  EXPECT_TRUE(check.leftovers.empty());
+}
+
+TEST_F(LeftoverTest, AKeyThatGetsAQuorumWasOfAnAttempt) {
+  Put(0);
+  const RestartCheck check = CheckWith([&] {
+    Put(1);
+    Put(2);
+  });
+  EXPECT_EQ(check.state, State::kSafe);
+  EXPECT_TRUE(check.leftovers.empty());
+}
+
+TEST_F(LeftoverTest, OrdinaryKeysAndThoseOfOtherProgramsCostNoSecondListing) {
+  nodes_[0].Command({"SET", "lock:a", KeyOf(0), "PX", "30000"});
+  nodes_[0].Command({"SET", "lock:b", "data"});
+  const int before = nodes_[0].CallsOf("scan");
+  EXPECT_EQ(client_.CheckRestart().value().state, State::kSafe);
+  EXPECT_EQ(nodes_[0].CallsOf("scan") - before, 1);
+}
+
+TEST_F(LeftoverTest, TheKeyOfAWaiterIsNoLeftover) {
+  Put(0, "30000");
+  for (const int node : {1, 2}) nodes_[node].Command({"SET", "lock:a", KeyOf(1), "PX", "600000"});
+  EXPECT_TRUE(client_.CheckRestart({.patience = 0ms}).value().leftovers.empty());
+}
+
 TEST(SpareOnAClusterTest, SeatsOfOneMasterStopTogether) {
   RedisCluster cluster(3, 0);
   // The masters have 2, 1 and 2 of the five seats.

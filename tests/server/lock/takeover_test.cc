@@ -46,6 +46,43 @@ TEST_F(TakeoverTest, ASecondWorkerIsRefusedAndLeavesTheLockAlone) {
   EXPECT_TRUE(Eventually([&] { return TakeoverKey().empty(); }));
 }
 
+TEST_F(TakeoverTest, AListingNamesTheLockOfEachWorkerAmongManyLocks) {
+  server().Command({"EVAL",
+                    "for i = 1, 30000 do redis.call('SET', 'lock:other' .. i, "
+                    "string.format('%032d:0:carol', i), 'PX', 600000) end",
+                    "0"});
+  std::vector<BlockingLock> workers;
+  std::set<std::string> names;
+  for (int i = 0; i < 20; ++i) {
+    const std::string name = "task" + std::to_string(i);
+    const std::string token = bob_.Acquire(name, {.keep_for = 1h}).value().Detach();
+    workers.push_back(alice_.TakeOver(name, token, {.ttl = 30s, .auto_extend = true}).value());
+    names.insert(name);
+  }
+  for (const auto& [pattern, count] : {std::pair("*", 30'041U), std::pair("holdfast:*", 20U)}) {
+    const LockCursor cursor(pattern);
+    std::set<std::string> named;
+    std::size_t listed = 0;
+    for (LockPage page; !page.done;) {
+      page = bob_.ListLocks(cursor).value();
+      EXPECT_EQ(page.locks.empty(), page.done);
+      listed += page.locks.size();
+      for (const LockVerdict& lock : page.locks) named.insert(lock.takeover_of);
+    }
+    named.erase("");
+    EXPECT_EQ(named, names) << pattern;
+    EXPECT_EQ(listed, count) << pattern;
+  }
+}
+
+TEST_F(TakeoverTest, ATakeoverLockIsListedAfterItsLockHasEnded) {
+  const BlockingLock lock = alice_.TakeOver("a", token_, kLong).value();
+  server().Command({"DEL", "lock:a"});
+  const LockPage page = bob_.ListLocks(LockCursor("holdfast:*")).value();
+  ASSERT_EQ(page.locks.size(), 1U);
+  EXPECT_EQ(page.locks[0].takeover_of, "");
+}
+
 TEST_F(TakeoverTest, TheTakeoverLockIsNotCounted) {
   BlockingLock lock = alice_.TakeOver("a", token_, kLong).value();
   EXPECT_EQ(alice_.GetStats().value().held, 1U);

@@ -373,6 +373,8 @@ std::vector<NodeStatus> NodeTable::Statuses(TimePoint now) const {
       const EngineOptions& options = context_.options;
       status.failover = CostOfFailover(*overlap, options.admission.max_ttl, options.drift_factor);
     }
+    status.may_restart_empty =
+        connected_.test(node) && !admission_.has_append_only_file(node) && !status.failover;
   }
   return statuses;
 }

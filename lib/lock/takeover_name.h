@@ -11,12 +11,10 @@
 
 namespace holdfast::detail {
 
-inline constexpr std::string_view kTakeoverLockPrefix = "holdfast:takeover:";
-
 // Others can list this name, so it has a hash in place of the secret.
 inline std::string TakeoverLockName(std::string_view token) {
   const Script hashed("takeover:" + std::string(token.substr(0, core::kNonceDigits)));
-  return std::string(kTakeoverLockPrefix) + hashed.sha1();
+  return std::string(core::kTakeoverLockPrefix) + hashed.sha1();
 }
 
 }  // namespace holdfast::detail

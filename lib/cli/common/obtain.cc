@@ -14,7 +14,6 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "asio/bind_cancellation_slot.hpp"
@@ -122,16 +121,11 @@ absl::Status AboutRefusal(const std::string& name, const absl::Status& status, i
   if (!IsMisconfigured(status) || asked == 0 || known == 0 || known == asked) {
     return About(name, status);
   }
-  // The command may be pasted into a shell.
-  const bool plain = !name.starts_with('-') && std::all_of(name.begin(), name.end(), [](char c) {
-    return absl::ascii_isalnum(c) || absl::StrContains("-_.:/", c);
-  });
   return core::Reworded(
       status, status.code(),
       absl::StrCat(Printable(name), " has ", known, known == 1 ? " permit" : " permits", ", not ",
                    asked, ": use --max-holders ", known, ". Only if ", known,
-                   " is wrong for all callers: holdfast resize ", plain ? name : "NAME", " ",
-                   asked));
+                   " is wrong for all callers: holdfast resize ", NameForShell(name), " ", asked));
 }
 
 // One wait for a lock. Its handlers share it, because some of them may run after its end.

@@ -3,12 +3,13 @@
 #include <string_view>
 #include <utility>
 
+#include "lock/core/limits.h"
 #include "lock/takeover_name.h"
 
 namespace holdfast::admin {
 
 void TakeoverIndex::AddHolders(const std::string& name, std::span<const LockKey> keys) {
-  if (name.starts_with(detail::kTakeoverLockPrefix)) return;
+  if (name.starts_with(core::kTakeoverLockPrefix)) return;
   std::string_view previous_nonce;  // Usually all nodes have the same.
   for (const LockKey& key : keys) {
     for (const KeyHolder& holder : key.holders) AddHolder(name, holder.nonce);
@@ -33,7 +34,7 @@ void TakeoverIndex::AddHolder(const std::string& name, const std::string& nonce)
 
 void TakeoverIndex::NameOrHoldBack(std::vector<LockVerdict>& locks) {
   for (LockVerdict& lock : locks) {
-    if (!lock.name.starts_with(detail::kTakeoverLockPrefix)) continue;
+    if (!lock.name.starts_with(core::kTakeoverLockPrefix)) continue;
     if (const auto known = lock_names_.find(lock.name); known != lock_names_.end()) {
       lock.takeover_of = known->second;
     } else if (held_back_.size() < kMaxHeldBack && held_back_.emplace(lock.name, lock).second) {

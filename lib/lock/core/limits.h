@@ -29,6 +29,9 @@ inline constexpr milliseconds kMinTtl = detail::kShortestTtl;
 inline constexpr std::string_view kKeptNonceMark = "e71c4e97";
 inline bool IsTokenOfKeptLock(std::string_view token) { return token.starts_with(kKeptNonceMark); }
 
+// Begins the name of the lock that a worker holds while it uses a release token (T1).
+inline constexpr std::string_view kTakeoverLockPrefix = "holdfast:takeover:";
+
 // Returns the outcome of a job as nodes can store it: truncated, and with spaces instead of colons
 // and control characters.
 std::string StorableOutcome(std::string_view how);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "lock/core/limits.h"
 
 namespace holdfast::core {
 
@@ -139,11 +140,12 @@ void EventReporter::OnKeptWithoutSpare(const Lease& lease, std::span<const std::
           "persistence until it has ended");
 }
 
-void EventReporter::OnTakeoverLockDenied(std::string_view node, std::string_view key_pattern) {
+void EventReporter::OnTakeoverLockDenied(std::string_view node, std::string_view key_prefix) {
   if (observer_ == nullptr || std::exchange(has_reported_denied_takeover_lock_, true)) return;
   observer_->OnNodeWarning(
-      node, "the ACL denies the keys " + std::string(key_pattern) +
-                ", so two workers with the same release token can attach a lock at the same time. "
+      node, "the ACL denies the keys " + std::string(key_prefix) +
+                std::string(kTakeoverLockPrefix) +
+                "*, so two workers with the same release token can attach a lock at the same time. "
                 "Allow these keys to prevent that");
 }
 

@@ -74,7 +74,7 @@ class EventReporter {
   // Reports that the loss of one more server would end a kept lock, which `lacking` do not keep.
   void OnKeptWithoutSpare(const Lease& lease, std::span<const std::string> lacking);
   // Reports, only once, that a lock was attached although `node` denies its takeover lock.
-  void OnTakeoverLockDenied(std::string_view node, std::string_view key_pattern);
+  void OnTakeoverLockDenied(std::string_view node, std::string_view key_prefix);
   void RecordReleaseTime(nanoseconds took) { release_times_.Record(took); }
   // Reports that the lock's missing keys will not be restored any more, because somebody has
   // deleted its key on `node`.

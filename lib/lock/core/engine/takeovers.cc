@@ -158,9 +158,7 @@ void Takeovers::OnProofResult(CallHandle call, TimePoint now) {
   const AcquireOptions& options = call->request.options;
   Leases::SetTtl(attached, options.ttl);
   if (takeover_lock == nullptr) {
-    const std::string& name = call->request.takeover_lock_name;
-    const std::string stem = context_.options.key_prefix + name.substr(0, name.rfind(':'));
-    event_reporter_.OnTakeoverLockDenied(call->denying_node, stem + ":*");
+    event_reporter_.OnTakeoverLockDenied(call->denying_node, context_.options.key_prefix);
   } else {
     leases_.Pair(attached, *takeover_lock, now);
     if (options.auto_extend) extensions_.StartAutoExtend(*takeover_lock, options.max_hold, now);

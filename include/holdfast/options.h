@@ -398,11 +398,11 @@ struct AcquireOptions {
   bool ends_at_refused_certificate = false;
 
   // If not 0, the lock stays taken for this long after its grant, with or without a living holder:
-  // 10 ms to kMaxKeepFor. The call succeeds only once a quorum has confirmed that. It waits up to
-  // 1 s for the other nodes to connect, and as long to keep the lock
-  // (Observer::OnKeptWithoutSpare). `Lock::Release` ends the lock at once. `Lock::Finish` and the
-  // destructor let it expire at the end of this time, or release it if the time is over. Limits:
-  // exclusive locks only, without `firing`. `Lock::valid_for` and automatic extension still
+  // 10 ms to kMaxKeepFor. The call succeeds only once a quorum has confirmed that. The other nodes
+  // get 1 s to connect, and 1 s to confirm it too (Observer::OnKeptWithoutSpare). `Lock::Release`
+  // ends the lock at once. `Lock::Finish` and the destructor let it expire at the end of this time,
+  // or release it if the time is over.
+  // Limits: exclusive locks only, without `firing`. `Lock::valid_for` and automatic extension still
   //   count by `ttl`, because a server that loses its data forgets the lock (docs/guarantees.md).
   std::chrono::milliseconds keep_for{0};
 

@@ -145,7 +145,7 @@ FAULTS = [
 ]
 COMMANDS = [
     ["acquire", "-n", KEEP_FOR, "NAME"],
-    ["acquire", "-w1s", "--owner=alice", KEEP_FOR, "NAME"],
+    ["acquire", "-w1s", "--owner=alice", "--json", KEEP_FOR, "NAME"],
     ["run", "-n", "-E0", KEEP_FOR, "NAME", "--", "echo", "ran"],
 ]
 
@@ -168,11 +168,11 @@ class Trial:
             self._call = servers.start(",".join(relay.url for relay in relays), *words)
             self._has_started.set()
             result = finish(self._call)
-        if result.stdout:
+        if result.stdout and '"error"' not in result.stdout:
             return "held"
         if 2 * servers.count_keeping(name) < len(servers.all):
             return "free"
-        if "may stay taken" in result.stderr:
+        if "may stay taken" in result.stderr or "may_stay_taken" in result.stdout:
             return "reported"
         print(f"{name} stays taken after {self._fault} at request {self._step}: {result}")
         return "silent"

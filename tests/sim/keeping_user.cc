@@ -12,6 +12,9 @@ constexpr std::chrono::hours kNoCallLimit{1};
 // Without faults, all requests have taken effect after this time.
 constexpr milliseconds kQuickRequests{50};
 
+// E4: a shadow may expire this long after its key.
+constexpr milliseconds kShadowLag{50};
+
 // K1: a quorum has the lock until its kept time, unless somebody releases it or nodes lose data.
 void CheckStillKept(Stage& stage, const std::vector<std::string>& names, const std::string& nonce) {
   if (stage.leases[nonce].is_released) return;
@@ -284,7 +287,8 @@ void KeepingUser::Finish() {
   const TimePoint kept_until = stage_.leases[token_].kept_until;
   if (world_.now() < kept_until) client_.keys().LetExpire(token_);
   if (stage_.shape.is_faultless && !is_lost()) {
-    world_.At(std::max(kept_until, world_.now()) + kQuickRequests,
+    const milliseconds lag = stage_.shape.evicts() ? kShadowLag : milliseconds(0);
+    world_.At(std::max(kept_until, world_.now()) + kQuickRequests + lag,
               [&stage = stage_, name = names_.front(), nonce = token_] {
                 CheckEnded(stage, name, nonce);
               });

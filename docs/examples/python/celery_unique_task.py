@@ -5,6 +5,9 @@
     python -c 'import celery_unique_task as tasks; print(tasks.enqueue_import(7))'
 
 Set a time limit, because a task that hangs keeps its lock for as long as its worker lives.
+If you route `import_account` to another queue, route `unlock_import` there too. Stop a worker by
+signaling only its main process (`KillMode=mixed` in systemd), or Celery loses its running tasks.
+The tasks of a worker that is killed as a whole return after the broker's visibility timeout.
 
 Celery does not report a task that is purged, that the broker loses or refuses, or whose sender is
 killed before it has sent it. Its lock stays for KEEP_FOR. Whoever purges the queue, or repairs the

@@ -39,6 +39,8 @@ namespace {
 
 constexpr std::chrono::seconds kPatience{1};
 constexpr std::chrono::seconds kExplainAgain{5};
+// Even a free lock with --keep-for can take two more seconds, to reach all nodes (K7).
+constexpr std::chrono::seconds kPatienceForKeeping{2};
 constexpr char kHowToBoundWait[] = " (-w TIME bounds the wait)";
 constexpr char kMayWaitForItself[] =
     "\n    this command was started under the same lock, so it may be waiting for itself";
@@ -143,6 +145,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
       way_out_ = kHowToBoundWait;
     }
     is_reader_ = options.shared;
+    may_be_keeping_ = options.keep_for.count() > 0;
     if (options.firing && options.firing->unknown == Unknown::kSkip) {
       half_period_ = options.firing->apart;
     }
@@ -184,6 +187,10 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   // Prints why the lock is not granted, and prints again when that changes between "held" and
   // "refused".
   void ExplainWait() {
+    if (std::exchange(may_be_keeping_, false) && events_.refusal().ok()) {
+      ExplainAfter(kPatienceForKeeping);
+      return;
+    }
     if (told_refused_ != IsRefused(events_.refusal())) FindHolder(0);
     ExplainAfter(kExplainAgain);
   }
@@ -236,6 +243,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   Verbosity verbosity_ = Verbosity::kAll;
   int signal_ = 0;
   bool is_reader_ = false;
+  bool may_be_keeping_ = false;
 };
 
 // Waits for the result of the attempt that `start` begins, or for a signal.
@@ -330,7 +338,9 @@ int ReportNotObtained(const Obtained& obtained, const Names& names, const WaitOp
   const std::string message =
       absl::StrCat("interrupted while waiting for ", NamesText(names.list()),
                    may_stay_taken ? core::kMayStayTakenText : "");
-  return ReportError(absl::CancelledError(message), kExitSignal + obtained.signal, json);
+  const absl::Status details = MakeError("", {.may_stay_taken = may_stay_taken});
+  return ReportError(core::Reworded(details, absl::StatusCode::kCancelled, message),
+                     kExitSignal + obtained.signal, json);
 }
 
 }  // namespace holdfast::cli

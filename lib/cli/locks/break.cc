@@ -81,13 +81,14 @@ std::string UnreachedText(const std::vector<NodeVote>& missing, bool was_kept) {
 int ReportRemoved(const BreakCommand& command, const LockVerdict& found,
                   const BreakResult& result) {
   const LockVerdict& now = result.lock;
-  const std::string unreached = UnreachedText(result.missing, found.kept_until.has_value());
+  std::string caveats = UnreachedText(result.missing, found.kept_until.has_value());
+  if (found.worker) caveats += ". Its worker runs on until it notices the loss";
   if (now.claims.empty() || now.state == LockVerdict::State::kFree) {
     const std::string what = result.removed ? "removed" : "nothing was removed";
-    return Report(command, found, result.removed, what + ", it is free" + unreached, kExitOk);
+    return Report(command, found, result.removed, what + ", it is free" + caveats, kExitOk);
   }
   if (result.removed) {
-    return Report(command, found, true, "removed; by now it is " + StateText(now) + unreached,
+    return Report(command, found, true, "removed; by now it is " + StateText(now) + caveats,
                   kExitOk);
   }
   return Report(command, found, false, "nothing was removed, since by now it is " + StateText(now),

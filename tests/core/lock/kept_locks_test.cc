@@ -292,6 +292,15 @@ TEST_F(KeptLocksTest, AttemptThatWasNeverKeptCausesNoWarning) {
   EXPECT_THAT(log_.Take(), Not(Contains(HasSubstr("left behind"))));
 }
 
+TEST_F(KeptLocksTest, HolderIsToldThatItsLockWasBroken) {
+  h_.Acquire(kKept);
+  h_.AnswerAll(":1");
+  h_.AnswerAll("EXTENDED");
+  h_.Extend(h_.id(), 10s);
+  h_.AnswerAll("BROKEN");
+  EXPECT_THAT(log_.Take(), Contains(HasSubstr("keys are gone, because somebody has broken it")));
+}
+
 TEST_F(KeptLocksTest, RefusalSaysUntilWhenTheLockIsKept) {
   h_.SetUnixMicros(1'700'000'000'000'000);
   h_.Acquire();
@@ -318,6 +327,15 @@ TEST_F(KeptLocksTest, KeptKeyThatAnotherNodeLacksMayBeALeftover) {
   RefuseAsKept(1);
   EXPECT_TRUE(IsHeldByOther(h_.status())) << h_.status();
   EXPECT_THAT(failure().summary, HasSubstr("perhaps held by alice (or a release has missed a key"));
+}
+
+TEST_F(KeptLocksTest, RefusalPrefersALivingHolderToAPossibleLeftover) {
+  h_.Acquire();
+  RefuseAsKept(0);
+  h_.Busy(1, "bob", ":5000");
+  EXPECT_EQ(failure().holder, "bob");
+  EXPECT_EQ(failure().remaining, 5s);
+  EXPECT_EQ(failure().kept_until, std::nullopt);
 }
 
 TEST_F(KeptLocksTest, ReleaseByTokenInTheBackgroundReportsTheNodeThatItMisses) {

@@ -180,6 +180,13 @@ TEST_F(KeptLocksTest, ErrorsTellAWrongNameAReleaseAndABreakApart) {
   expect_loss("a", broken, "somebody has released or broken it");
 }
 
+TEST_F(KeptLocksTest, ARepeatedReleaseWithAMisspelledNameDoesNotCallAllNamesReleased) {
+  const std::string token = alice_.Acquire({"a", "b"}, kKeptForAnHour).value().Detach();
+  const auto release = [&] { return bob_.Attach({"a", "x"}, token).value().Release().ToString(); };
+  EXPECT_THAT(release(), HasSubstr("the name or the token is wrong"));
+  EXPECT_THAT(release(), HasSubstr("except for any name that was misspelled"));
+}
+
 TEST_F(KeptLocksTest, AnAttemptThatCannotBeKeptIsReleasedAndNamesTheServers) {
   nodes_[0].Command({"ACL", "SETUSER", "default", "-pexpire"});
   nodes_[1].Command({"ACL", "SETUSER", "default", "-pexpire"});

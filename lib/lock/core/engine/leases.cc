@@ -35,9 +35,9 @@ void GenerateNonce(Randomness& randomness, std::string_view mark,
   mark.copy(nonce.data(), mark.size());
 }
 
-// Continues the summary of an error, if the nodes of `round` lack its lock.
-const char* CauseOfLoss(const Round& round) {
-  switch (round.votes.revocation) {
+// Continues the message about a lost lock.
+const char* CauseOfLoss(Revocation revocation) {
+  switch (revocation) {
     case Revocation::kBroken:
       return ", because somebody has broken it";
     case Revocation::kReleased:
@@ -47,8 +47,21 @@ const char* CauseOfLoss(const Round& round) {
     case Revocation::kNone:
       break;
   }
-  if (!round.lease().is_unconfirmed()) return "";
-  return ": the name or the token is wrong, or the lock has ended";
+  return "";
+}
+
+// As above, for a request whose caller may have passed wrong names or a wrong token.
+std::string CauseOfLoss(const Round& round) {
+  const Revocation revocation = round.votes.revocation;
+  std::string cause = CauseOfLoss(revocation);
+  // A node that has the keys proves the names and the token right.
+  if (!round.lease().is_unconfirmed() || round.votes.count(Vote::kGranted) > 0) return cause;
+  if (cause.empty()) return ": the name or the token is wrong, or the lock has ended";
+  // The tombstone belongs to the token, and does not say which names were released.
+  if (revocation == Revocation::kReleased && round.lease().keys.size() > 1) {
+    cause += ", except for any name that was misspelled or left out";
+  }
+  return cause;
 }
 
 }  // namespace
@@ -203,10 +216,10 @@ void Leases::RecordExtensionVote(Round& round, int node, bool has_lock, TimePoin
     RemoveConfirmation(lease, node);
   }
   round.votes.Cast(node, has_lock ? Vote::kGranted : Vote::kAbsent);
-  UpdateValidity(lease, now);
+  UpdateValidity(lease, now, round.votes.revocation);
 }
 
-void Leases::UpdateValidity(Lease& lease, TimePoint now) {
+void Leases::UpdateValidity(Lease& lease, TimePoint now, Revocation revocation) {
   if (!lease.is_held() || lease.runs_without_lock()) return;
   TimePoint until = lease.validity_.ValidUntil(context_.quorum());
   const SlotPtr<Lease> partner = lease.takeover.partner;
@@ -217,7 +230,8 @@ void Leases::UpdateValidity(Lease& lease, TimePoint now) {
     return;
   }
   if (now >= until) {
-    MarkLost(lease, now, "its keys are gone");
+    const std::string why = std::string("its keys are gone") + CauseOfLoss(revocation);
+    MarkLost(lease, now, why.c_str());
     return;
   }
   if (until == lease.valid_until()) return;

@@ -147,7 +147,8 @@ class Leases {
   void RecordConfirmation(const Round& round, int node);
   // Recomputes the validity from the nodes' confirmations. A new confirmation can only lengthen it.
   // A node that lacks the keys may leave the lease without a quorum, and then it is lost at once.
-  void UpdateValidity(Lease& lease, TimePoint now);
+  // `revocation` is the reason that the nodes give for that.
+  void UpdateValidity(Lease& lease, TimePoint now, Revocation revocation = Revocation::kNone);
   // Moves the timer that reports the loss, and notifies the holder.
   void OnValidityChanged(Lease& lease);
   // Passes the current validity to the holder's LeaseObserver. If that replies that its own timer

@@ -40,8 +40,9 @@ std::string DescribeHolder(const NodeView& view) {
 }
 
 // Returns the holder that most of the refusing nodes name. After a split vote there may be several.
+// A kept key loses a tie, because it may be a leftover.
 std::string HolderOf(const Votes& votes) {
-  std::string best;
+  int best_node = 0;
   int most = 0;
   const NodeSet refusing = votes.nodes_with(Vote::kHeld);
   for (const int node : refusing) {
@@ -49,10 +50,12 @@ std::string HolderOf(const Votes& votes) {
     for (const int other : refusing) {
       if (votes.views[other].holder == votes.views[node].holder) ++count;
     }
-    if (count > most) best = votes.views[node].holder;
+    const bool wins_tie =
+        count == most && votes.with_kept_key.test(best_node) && !votes.with_kept_key.test(node);
+    if (count > most || wins_tie) best_node = node;
     most = std::max(most, count);
   }
-  return best;
+  return most > 0 ? votes.views[best_node].holder : "";
 }
 
 // Returns the summary for an error message of a client that uses only one server.
@@ -94,15 +97,27 @@ std::string SummaryOf(Failure::Kind kind, const Tally& tally) {
   }
 }
 
+// Returns the time after which all of `nodes` have lost their keys that expire.
+milliseconds LongestTtlOn(const Votes& votes, NodeSet nodes) {
+  milliseconds longest{0};
+  for (const int node : nodes) longest = std::max(longest, votes.views[node].ttl.value_or(longest));
+  return longest;
+}
+
 // Adds to a refusal until when the lock is kept, if it is kept keys that block the caller.
 void DescribeKeptLock(const Votes& votes, Failure& failure) {
   const NodeSet refusing = votes.nodes_with(Vote::kHeld);
   const NodeSet kept = refusing & votes.with_kept_key;
   const bool blocks_alone = votes.PreventsQuorum(kept.count());
-  if (!blocks_alone && kept != refusing) return;
-  milliseconds longest{0};
-  for (const int node : kept) longest = std::max(longest, votes.views[node].ttl.value_or(longest));
-  failure.kept_until = votes.kept_key_seen_at + failure.remaining.value_or(longest);
+  if (!blocks_alone && kept != refusing) {
+    // The time of a leftover key must not pass for that of the holder on the pending nodes.
+    if (kept.any() && failure.remaining && votes.count(Vote::kPending) > 0) {
+      failure.remaining = std::min(*failure.remaining, LongestTtlOn(votes, refusing - kept));
+    }
+    return;
+  }
+  const milliseconds kept_for = failure.remaining.value_or(LongestTtlOn(votes, kept));
+  failure.kept_until = votes.kept_key_seen_at + kept_for;
   if (blocks_alone && !votes.PreventsQuorum(votes.count(Vote::kGranted))) return;
 
   // The keys may lack a quorum, as after a release that has missed them.

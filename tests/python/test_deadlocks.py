@@ -81,6 +81,33 @@ def test_a_certain_deadlock_is_an_error_at_once(spawn, case):
     assert child.lines[-1].startswith("holdfast.DeadlockError")
 
 
+def test_a_garbage_collection_during_the_check_does_not_hang(spawn):
+    child = spawn(
+        """
+        import contextlib, gc
+
+        class Garbage:
+            def __init__(self):
+                self.cycle = self
+                self.local = threading.local()  # Freeing it takes the mutex of the list of threads.
+
+            def __del__(self):
+                if is_checking:
+                    Garbage()
+
+        first = locks.lock(name, wait=60).acquire()
+        is_checking = True
+        gc.set_threshold(1)
+        Garbage()
+        with contextlib.suppress(holdfast.DeadlockError):
+            locks.lock(name, wait=600).acquire()
+        is_checking = False
+        assert gc.isenabled()
+        """
+    )
+    child.finish()
+
+
 @pytest.mark.parametrize("case", POSSIBLE)
 def test_a_lock_that_something_else_ends_is_awaited(spawn, case):
     child = spawn(AFTER_WARNING + POSSIBLE[case])

@@ -128,6 +128,8 @@ TEST(FailureTest, StatusOfOthersIsNoneOfOurs) {
 TEST(FailureTest, MessageNamesTheLockTheCauseAndEachVote) {
   Failure failure = Example();
   failure.votes.pop_back();
+  failure.kept_until.reset();
+  failure.may_stay_taken = false;
   EXPECT_EQ(MakeFailure("order:42", failure).message(),
             "order:42: held by host:7, number 3 of 5 in the queue (a:1 held: host:7, 8.2 s left; "
             "[::1]:2 no answer)");

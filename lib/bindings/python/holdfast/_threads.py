@@ -8,6 +8,7 @@ function.
 from __future__ import annotations
 
 import _thread
+import gc
 import logging
 import os
 import sys
@@ -83,9 +84,21 @@ def start_hidden_thread(function: Callable[[], object]) -> bool:
     return True
 
 
+def _threads_with_frames() -> list[int]:
+    # Python 3.11 may collect garbage while it holds the mutex of its list of threads. The process
+    # then hangs for good if a finalizer starts a thread, or if a `threading.local` is freed.
+    if not gc.isenabled():
+        return list(sys._current_frames())
+    try:
+        gc.disable()
+        return list(sys._current_frames())
+    finally:
+        gc.enable()
+
+
 def program_has_other_threads() -> bool:
     """Whether a thread exists that is neither the current one nor one of this package."""
-    running = {(os.getpid(), ident) for ident in sys._current_frames()}
+    running = {(os.getpid(), ident) for ident in _threads_with_frames()}
     if _has_other_thread(running - _hidden):
         return True
     # A thread that a C library has started has no frames between its calls into Python.

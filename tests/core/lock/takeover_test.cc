@@ -329,6 +329,13 @@ TEST_F(TakeoverTest, ReleaseHasADeadlineAndPrecedesThatOfTheTakeoverLock) {
   }
 }
 
+TEST_F(TakeoverTest, ClosingClientWaitsBetweenTheTwoReleases) {
+  h_.Release(TakeOver());
+  const auto sends_nothing_yet = h_.engine();
+  for (int node = 0; node < 3; ++node) h_.Deleted(node);
+  EXPECT_EQ(h_.engine()->leftover(), Leftover::kBlockingKeys);
+}
+
 TEST_F(TakeoverTest, EachNodeGetsTheDeadlineOfAReleaseByItsOwnClock) {
   StartProof();
   h_.Extended(0);

@@ -192,7 +192,10 @@ class Engine {
   // The number of acquisitions, extensions and releases that have ended.
   std::uint64_t completed_operation_count() const { return context_.completed_operations; }
   // For a client that is closing: what its unconfirmed releases may have left on the nodes.
-  Leftover leftover() const { return rounds_.leftover(); }
+  // A takeover with a pending step has yet to start the release of its takeover lock.
+  Leftover leftover() const {
+    return takeovers_.has_pending() ? Leftover::kBlockingKeys : rounds_.leftover();
+  }
   // For a client that is closing: when it must resend a release for the last time. An unanswered
   // acquire could create the lock's keys again until then. kLongAgo if no release needs that.
   TimePoint final_release_due_at() const { return rounds_.final_release_due_at(); }

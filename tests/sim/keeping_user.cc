@@ -39,8 +39,8 @@ void CheckEnded(Stage& stage, const std::string& name, const std::string& nonce)
 void CheckNoLongBlocker(Stage& stage) {
   const milliseconds longest = stage.shape.max_ttl + KeyWatch::kSlack;
   for (const auto& node : stage.nodes) {
-    if (node->forgot())
-      continue;  // It may have copied a short blocker with another clock's expiry.
+    // Such a node may have copied a short blocker with another clock's expiry.
+    if (node->forgot()) continue;
     for (const ModelNode::Lock& lock : node->locks()) {
       stage.findings.Expect(!lock.is_blocker || lock.rest_ms <= longest.count(), Checker::kKept,
                             "a blocker has replaced a kept lock");

@@ -98,7 +98,8 @@ struct RestartCheck {
     std::string owner = {};
     std::vector<std::string> nodes = {};                      // As NodeStatus::node.
     std::optional<std::chrono::milliseconds> remaining = {};  // nullopt if the keys never expire.
-    // Who holds the name now, if anybody. `Client::Break` would remove that holder, not these keys.
+    // The owner of the lock that now has this name, if there is one. In that case, `Client::Break`
+    // removes that lock, and the leftover keys stay.
     std::optional<std::string> holder = {};
     // False if some node does not answer or does not vote. Then the lock is perhaps still held.
     bool is_certain = false;

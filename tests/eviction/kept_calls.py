@@ -133,6 +133,8 @@ class Fault:
     cuts: bool = False
     lasts: bool = False  # Whether no connection succeeds after the cut.
     signals: bool = False
+    # Whether the caller is suspended, so that it finds the reply and a signal at the same time.
+    signals_with_reply: bool = False
 
 
 FAULTS = [
@@ -141,6 +143,7 @@ FAULTS = [
     Fault(is_executed=False, cuts=True, lasts=True),
     Fault(is_executed=True, cuts=True, lasts=True),
     Fault(is_executed=True, signals=True),
+    Fault(is_executed=True, signals_with_reply=True),
     Fault(is_executed=True, cuts=True, lasts=True, signals=True),
 ]
 COMMANDS = [
@@ -158,17 +161,29 @@ class Trial:
         self._step = step
         self._counts: Counter[Relay] = Counter()
         self._has_started = threading.Event()
+        self._is_suspended = False
         self.has_struck = False
 
     def run(self, servers: Servers, command: list[str], name: str) -> str:
         """Returns the state of the name afterwards."""
         with ExitStack() as cleanup:
-            relays = [Relay(each.port, cleanup, on_request=self._strike) for each in servers.all]
+            relays = [
+                Relay(each.port, cleanup, on_request=self._strike, after_reply=self._resume)
+                for each in servers.all
+            ]
             words = [name if word == "NAME" else word for word in command]
             self._call = servers.start(",".join(relay.url for relay in relays), *words)
             self._has_started.set()
             result = finish(self._call)
         if result.stdout and '"error"' not in result.stdout:
+            return "held"
+        # A request to a slow server may strike after the grant, when `run` passes signals on.
+        has_signaled_command = (
+            "run" in command
+            and result.returncode == -signal.SIGTERM
+            and "interrupted while waiting" not in result.stderr
+        )
+        if has_signaled_command and len(servers.all) > 1:
             return "held"
         if 2 * servers.count_keeping(name) < len(servers.all):
             return "free"
@@ -184,10 +199,19 @@ class Trial:
         self._has_started.wait()
         if self._fault.signals and not self.has_struck:
             self._call.send_signal(signal.SIGTERM)
+        if self._fault.signals_with_reply and not self.has_struck:
+            self._call.send_signal(signal.SIGSTOP)
+            self._is_suspended = True
         self.has_struck = True
         if self._fault.cuts:
             relay.cut(for_good=self._fault.lasts)
         return self._fault.is_executed
+
+    def _resume(self) -> None:
+        if self._is_suspended:
+            self._is_suspended = False
+            self._call.send_signal(signal.SIGTERM)
+            self._call.send_signal(signal.SIGCONT)
 
 
 def fail_each_request(servers: Servers, number: int, fault: Fault, command: list[str]) -> list[str]:

@@ -16,7 +16,8 @@ def in_background(function: Callable[..., None], *arguments: object) -> None:
 class Relay:
     """`on_request` is called before each write of a client is forwarded.
 
-    It returns whether to forward the request, and may call cut().
+    It returns whether to forward the request, and may call cut(). `after_reply` is called after
+    each write of the server was forwarded.
     """
 
     def __init__(
@@ -25,10 +26,12 @@ class Relay:
         cleanup: ExitStack,
         delay_s: float = 0,
         on_request: Callable[["Relay"], bool] = lambda _: True,
+        after_reply: Callable[[], None] = lambda: None,
     ) -> None:
         self._target_port = target_port
         self._delay_s = delay_s
         self._on_request = on_request
+        self._after_reply = after_reply
         self._clients: list[socket.socket] = []
         self._refuses = False
         self._listener = cleanup.enter_context(socket.create_server((HOST, 0)))
@@ -56,10 +59,14 @@ class Relay:
         with client, socket.create_connection((HOST, self._target_port)) as server:
             self._clients.append(client)
             in_background(self._forward, client, server, lambda: self._on_request(self))
-            self._forward(server, client, lambda: True)
+            self._forward(server, client, after_write=self._after_reply)
 
     def _forward(
-        self, source: socket.socket, target: socket.socket, may_pass: Callable[[], bool]
+        self,
+        source: socket.socket,
+        target: socket.socket,
+        may_pass: Callable[[], bool] = lambda: True,
+        after_write: Callable[[], None] = lambda: None,
     ) -> None:
         chunks: queue.SimpleQueue[tuple[float, bytes]] = queue.SimpleQueue()
         in_background(self._read, source, chunks)
@@ -70,7 +77,10 @@ class Relay:
                 time.sleep(max(due_at - time.monotonic(), 0))
                 if not chunk or not may_pass():
                     break
-                target.sendall(chunk)
+                try:
+                    target.sendall(chunk)
+                finally:
+                    after_write()
         with suppress(OSError):
             target.shutdown(socket.SHUT_WR)
 

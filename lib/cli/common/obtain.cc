@@ -158,9 +158,9 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   }
 
   void Interrupt(int signal) {
-    if (signal_ != 0 || done()) return;
+    if (signal_ != 0) return;
     signal_ = signal;
-    cancel_.emit(asio::cancellation_type::terminal);
+    if (!done()) cancel_.emit(asio::cancellation_type::terminal);
   }
 
   bool done() const { return result_.has_value(); }
@@ -254,6 +254,9 @@ Obtained AwaitAttempt(CommandContext& context, const Names& names,
   context.signals().OnSignal([attempt](int signal) { attempt->Interrupt(signal); });
   start(*attempt);
   context.RunUntil([&] { return attempt->done(); });
+  // A signal that came with the last reply may still be queued. It must keep the work from
+  // starting.
+  context.io().poll();
   context.signals().OnSignal(nullptr);
   Obtained obtained{attempt->TakeResult(), attempt->signal()};
   if (obtained.signal == 0 || !obtained.lock.ok()) return obtained;

@@ -48,25 +48,25 @@ endif()
 include(scripts/cmake/flags.cmake)
 include(scripts/cmake/units.cmake)
 
-file(GLOB scripts CONFIGURE_DEPENDS lib/lock/core/scripts/*.lua)
-file(GLOB script_parts CONFIGURE_DEPENDS lib/lock/core/scripts/parts/*.lua lib/lock/core/scripts/wrappers/*.lua)
-list(JOIN scripts "," scripts_argument)
+file(GLOB_RECURSE lua_files CONFIGURE_DEPENDS lib/scripts/*.lua)
+# Its time stamp tells that a file was removed, which changes no other input.
+file(CONFIGURE OUTPUT lua_files.txt CONTENT "${lua_files}")
 add_custom_command(
   OUTPUT ${PROJECT_BINARY_DIR}/scripts.cc
-  COMMAND ${CMAKE_COMMAND} -DOUTPUT=${PROJECT_BINARY_DIR}/scripts.cc -DSCRIPTS=${scripts_argument}
-          -P ${PROJECT_SOURCE_DIR}/lib/lock/core/scripts/embed.cmake
-  DEPENDS ${scripts} ${script_parts} lib/lock/core/scripts/embed.cmake
+  COMMAND ${CMAKE_COMMAND} -DOUTPUT=${PROJECT_BINARY_DIR}/scripts.cc -P ${PROJECT_SOURCE_DIR}/lib/scripts/embed.cmake
+  DEPENDS ${lua_files} ${PROJECT_BINARY_DIR}/lua_files.txt lib/scripts/embed.cmake
   VERBATIM)
 
 # Before the core, since the compiler takes longest for it and so has to begin with it.
 file(GLOB library_sources CONFIGURE_DEPENDS lib/net/*.cc lib/redis/*.cc lib/redis/wire/*.cc lib/redis/cluster/*.cc
-  lib/lock/*.cc lib/lock/admin/*.cc lib/cache/*.cc lib/schedule/*.cc lib/schedule/cron/*.cc lib/config/*.cc)
+  lib/lock/*.cc lib/lock/admin/*.cc lib/cache/*.cc lib/jobs/*.cc lib/jobs/admin/*.cc lib/jobs/cron/*.cc
+  lib/config/*.cc)
 add_library(holdfast ${library_sources})
 
 # The protocol, without any I/O: this target does not know of Asio's settings, and
 # tests/core/layers_test.cmake holds it to that.
 file(GLOB_RECURSE core_sources CONFIGURE_DEPENDS lib/base/*.cc lib/metrics/*.cc lib/redis/core/*.cc
-  lib/lock/core/*.cc lib/jobs/*.cc)
+  lib/lock/core/*.cc lib/jobs/core/*.cc)
 add_library(holdfast_core OBJECT ${core_sources} ${PROJECT_BINARY_DIR}/scripts.cc)
 target_include_directories(holdfast_core PUBLIC lib include PRIVATE ${HIREDIS_INCLUDE_DIR})
 target_link_libraries(holdfast_core PUBLIC absl::status absl::statusor absl::any_invocable absl::flat_hash_map

@@ -81,7 +81,7 @@ def may_assign(origin: str, names: list[str]) -> list[Line]:
     return [Line(origin, f"if uses() then {name} = uses() end") for name in names]
 
 
-def check_alone(file: Path, parts: Path) -> list[str]:
+def check_alone(file: Path, parts: dict[str, Path]) -> list[str]:
     """Checks a file in which declarations stand for its parts and for the including file."""
     lines = read(file)
     top = lines[0].origin
@@ -94,7 +94,7 @@ def check_alone(file: Path, parts: Path) -> list[str]:
         if not include:
             source.append(line)
             continue
-        part = read(parts / f"{include[1]}.lua")
+        part = read(parts[include[1]])
         rest = lines[index + 1 :]
         if not rest or "brings:" not in rest[0].text:
             findings.append(f"{line.origin}: the next line must be '--   brings: NAME, ...'")
@@ -110,12 +110,12 @@ def check_alone(file: Path, parts: Path) -> list[str]:
     return findings + luacheck(source)
 
 
-def expand(file: Path, parts: Path) -> list[Line]:
+def expand(file: Path, parts: dict[str, Path]) -> list[Line]:
     lines = []
     for line in read(file):
         include = INCLUDE.match(line.text)
         if include:
-            lines += expand(parts / f"{include[1]}.lua", parts)
+            lines += expand(parts[include[1]], parts)
         else:
             lines.append(line)
     return lines
@@ -125,12 +125,12 @@ def main() -> int:
     if len(sys.argv) != 2:
         sys.exit("usage: scripts/check_lua.py FOLDER")
     folder = Path(sys.argv[1])
-    parts = folder / "parts"
+    parts = {file.stem: file for file in folder.glob("*/parts/*.lua")}
     findings = []
     for file in folder.rglob("*.lua"):
         findings += check_alone(file, parts)
     # Only the whole script shows that a part's own local hides one of the including file.
-    for script in [*folder.glob("*.lua"), *folder.glob("wrappers/*.lua")]:
+    for script in folder.glob("*/*.lua"):
         findings += luacheck(expand(script, parts), "--only", *HIDDEN_LOCALS)
     for finding in sorted(set(findings)):
         print(finding)

@@ -144,7 +144,7 @@ def options_page(program: Program) -> str:
 
 def job_metrics_page() -> str:
     """Reads the table in the source, because the program prints metrics only with servers."""
-    source = (ROOT / "lib/schedule/job_stats.cc").read_text()
+    source = (ROOT / "lib/jobs/job_stats.cc").read_text()
     page = (
         f"{NOTICE}# Job metrics\n\n`holdfast jobs --prometheus` prints these gauges for "
         "[alerts](../jobs.md#alerts). It exits with 0 even if jobs have\nproblems. Without a "
@@ -163,7 +163,7 @@ def job_metrics_page() -> str:
         "servers, it serves the old values of the gauges above for 2 minutes, and then omits them."
         "\n\n| metric | value |\n|---|---|\n"
     )
-    listener = (ROOT / "lib/cli/schedule/listener.cc").read_text()
+    listener = (ROOT / "lib/cli/jobs/daemon/listener.cc").read_text()
     for name, text in re.findall(r'Gauge\("(\w+)",\s+"(.*)\."', listener):
         page += table_row([f"holdfast_{name}"], text)
     for name, text in re.findall(r'prefix \+ "(\w+)", "counter", "(.*)\."', source):
@@ -232,7 +232,7 @@ def metrics_in(function: str) -> list[Metric]:
 
 
 def scheduler_metrics() -> list[Metric]:
-    source = (ROOT / "lib/schedule/job_stats.cc").read_text()
+    source = (ROOT / "lib/jobs/job_stats.cc").read_text()
     current, deprecated = [], []
     for suffix, meaning in re.findall(r'prefix \+ "(\w+)", "counter", "(.*)\."', source):
         labels = ["result"] if suffix == "_runs_total" else []

@@ -11,8 +11,8 @@
 #include "base/text.h"
 #include "load/die.h"
 #include "load/setup.h"
-#include "lock/core/scripts/scripts.h"
 #include "redis/core/resp.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::bench {
 namespace {

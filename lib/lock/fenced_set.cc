@@ -2,7 +2,7 @@
 
 #include <string_view>
 
-#include "lock/core/scripts/scripts.h"
+#include "scripts/scripts.h"
 
 namespace holdfast {
 namespace {

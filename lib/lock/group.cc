@@ -4,8 +4,8 @@
 #include <optional>
 #include <utility>
 
-#include "lock/core/scripts/scripts.h"
 #include "net/async.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::detail {
 

@@ -1,10 +1,10 @@
 # Trades the time to compile the library and the program against their speed and size. Nothing here changes behavior.
 
 # The engine is faster as one unit.
-compile_in_units(holdfast_core lib/base lib/jobs lib/lock/core lib/metrics lib/redis/core)
+compile_in_units(holdfast_core lib/base lib/jobs/core lib/lock/core lib/metrics lib/redis/core)
 # A linker takes a whole unit from a static library, or nothing of it. So what a lock does not need has its own
 # units. Only lib/config needs yaml-cpp.
-compile_in_units(holdfast lib/cache lib/config lib/schedule)
+compile_in_units(holdfast lib/cache lib/config lib/jobs)
 
 foreach(target holdfast_core holdfast)
   # With these, --gc-sections also drops the unused functions within a unit.

@@ -5,7 +5,7 @@
 cmake_minimum_required(VERSION 3.25)
 
 # Each folder and what it may include, from the ground up: only folders that stand above it in this
-# list, so there is no circle. lock/core stands for its scripts and nodes, too.
+# list, so there is no circle. lock/core stands for scripts and lock/core/nodes, too.
 set(folders
   "base:"
   "metrics: base"
@@ -15,30 +15,33 @@ set(folders
   "redis/wire: base net redis/core"
   "redis/cluster: base net redis/core redis/core/cluster redis/wire"
   "redis: base net redis/core redis/core/cluster redis/wire redis/cluster"
-  "lock/core/scripts: redis/core"
-  "lock/core/nodes: base redis/core lock/core/scripts"
-  "lock/core: base redis/core lock/core/scripts lock/core/nodes"
+  "scripts: redis/core"
+  "lock/core/nodes: base redis/core scripts"
+  "lock/core: base redis/core scripts lock/core/nodes"
   "lock/core/engine: base metrics redis/core lock/core"
-  "jobs: base lock/core"
   "lock: base metrics net redis/core redis/core/cluster redis/wire redis/cluster redis lock/core lock/core/engine"
-  "lock/admin: base net redis/core lock/core jobs lock"
+  "lock/admin: base net redis/core lock/core lock"
   "cache: base net redis/core redis"
-  "schedule/cron: base net"
-  "schedule: base metrics net lock/core jobs lock lock/admin"
-  "testing/model: base redis/core lock/core/scripts"
+  "jobs/core: base lock/core"
+  "jobs/cron: base net"
+  "jobs/admin: base net lock/core lock lock/admin jobs/core"
+  "jobs: base metrics net lock/core lock jobs/core jobs/admin"
+  "testing/model: base redis/core scripts"
   "testing: base net redis/core lock/core lock testing/model"
   "config: base net redis/core lock/core"
   "bindings/c: base net lock/core lock config"
-  "cli/common: base net lock/core jobs config"
-  "cli/doctor: base net redis/core lock/core config cli/common"
+  "cli/common: base net lock/core config"
+  "cli/jobs: base net lock/core jobs/core cli/common"
+  "cli/doctor: base net redis/core lock/core config cli/common cli/jobs"
   "cli/locks: base net redis/core lock/core cli/common"
-  "cli/run: base net jobs cli/common"
-  "cli/jobs_file: base net lock/core jobs config cli/common"
-  "cli/schedule: base metrics net lock/core jobs lock/admin schedule config cli/common cli/run cli/jobs_file"
+  "cli/run: base net jobs/core cli/common cli/jobs"
+  "cli/jobs/file: base net lock/core jobs/core config cli/common cli/jobs"
+  "cli/jobs/daemon: base metrics net lock/core jobs/core jobs/admin jobs config cli/common cli/jobs cli/run cli/jobs/file"
+  "cli/jobs/command: base net lock/core jobs config cli/common cli/jobs cli/jobs/file cli/jobs/daemon"
   "cli/nodes: base net lock/core cli/common"
   "cli/bench: base metrics net lock/core cli/common cli/nodes"
   "cli: base cli/common")
-set(most_floors 10)
+set(most_floors 12)
 
 # The parts of the engine, from the bottom up. Each may include only those before it, and no
 # other file may include any of them but the engine itself.
@@ -46,8 +49,8 @@ set(parts answers requests outbox rounds leases extensions repairs releases quer
   polling wait_queue throttle kept_locks acquirer takeovers engine)
 
 # The parts without I/O, and what no line of them may match.
-set(pure base metrics redis/core redis/core/cluster lock/core/scripts lock/core/nodes lock/core
-  lock/core/engine jobs testing/model)
+set(pure base metrics redis/core redis/core/cluster scripts lock/core/nodes lock/core
+  lock/core/engine jobs/core testing/model)
 set(forbidden
   "#include *[<\"]asio"
   "#include *<(thread|mutex|shared_mutex|condition_variable|future|atomic|semaphore|stop_token)>"
@@ -65,7 +68,7 @@ foreach(entry IN LISTS folders)
   set(folder ${CMAKE_MATCH_1})
   separate_arguments(allowed UNIX_COMMAND "${CMAKE_MATCH_2}")
   if(lock/core IN_LIST allowed)
-    list(APPEND allowed lock/core/scripts lock/core/nodes)
+    list(APPEND allowed scripts lock/core/nodes)
   endif()
   set(floor 1)
   foreach(below IN LISTS allowed)

@@ -2,9 +2,9 @@
 #ifndef HOLDFAST_TESTS_CORE_SEPARATE_H_
 #define HOLDFAST_TESTS_CORE_SEPARATE_H_
 
-#include "lock/core/scripts/scripts.h"
 #include "redis/core/resp.h"
 #include "redis/core/script_call.h"
+#include "scripts/scripts.h"
 #include "support/standard.h"
 
 namespace holdfast::core {

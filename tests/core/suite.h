@@ -17,7 +17,6 @@
 #include "lock/core/nodes/admission.h"
 #include "lock/core/nodes/fingerprint.h"
 #include "lock/core/nodes/node_connection.h"
-#include "lock/core/scripts/scripts.h"
 #include "metrics/histogram.h"
 #include "redis/core/auth.h"
 #include "redis/core/cluster/command_table.h"
@@ -29,6 +28,7 @@
 #include "redis/core/resp.h"
 #include "redis/core/script_call.h"
 #include "redis/core/slots.h"
+#include "scripts/scripts.h"
 #include "support/googletest.h"
 #include "support/status_matchers.h"
 

@@ -30,11 +30,11 @@ def compare_command(world: World, block: Block) -> None:
     """The block has the words that a client sends, with <names> for those that change."""
     shown = re.findall(r"<[^>]*>|\S+", block.text)
     script = re.findall(r"<sha1 of (\w+\.lua)>", block.text)[0]
-    scripts = world.root / "lib/lock/core/scripts"
+    scripts = world.root / "lib/scripts"
     text = re.sub(
         rb"-- include (\w+)\n",
-        lambda part: b"\n" + (scripts / f"parts/{part[1].decode()}.lua").read_bytes(),
-        (scripts / script).read_bytes(),
+        lambda part: b"\n" + next(scripts.glob(f"*/parts/{part[1].decode()}.lua")).read_bytes(),
+        (scripts / "lock" / script).read_bytes(),
     )
     text = re.sub(rb"(?m)^ *(--.*)?", b"", text)
     shown[1] = hashlib.sha1(text).hexdigest()

@@ -4,11 +4,11 @@
 
 #include <asio/io_context.hpp>
 
-#include "lock/core/scripts/scripts.h"
 #include "lock/group.h"
 #include "net/clock.h"
 #include "redis/core/locator.h"
 #include "redis/core/script_call.h"
+#include "scripts/scripts.h"
 #include "support/eventually.h"
 
 namespace holdfast::testing {

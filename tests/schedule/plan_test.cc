@@ -1,6 +1,6 @@
 // Tests of the times that all hosts must agree on.
 #include "holdfast/cron.h"
-#include "schedule/scheduler_io.h"
+#include "jobs/scheduler_io.h"
 #include "support/googletest.h"
 
 namespace holdfast::testing::plan_test {

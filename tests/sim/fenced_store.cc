@@ -1,7 +1,7 @@
 #include "fenced_store.h"
 
 #include "base/text.h"
-#include "lock/core/scripts/scripts.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::core {
 namespace {

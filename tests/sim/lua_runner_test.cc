@@ -79,7 +79,7 @@ TEST(LuaRunnerTest, ConvertsValuesAndErrorsAsRedisDoes) {
   }
 }
 
-// A file under lib/lock/core/scripts that Lua refuses is no node's problem, and is told as Redis
+// A file under lib/scripts that Lua refuses is no node's problem, and is told as Redis
 // tells it.
 TEST(LuaRunnerTest, RefusedTextIsAnErrorEachTime) {
   LuaRunner lua;

@@ -1,5 +1,5 @@
 // What a node checks of the requests that reach it, and of its own answers.
-#include "jobs/run_entries.h"
+#include "jobs/core/run_entries.h"
 #include "model_node.h"
 
 namespace holdfast::core {

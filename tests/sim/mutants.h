@@ -6,7 +6,7 @@
 #include <span>
 #include <string_view>
 
-#include "lock/core/scripts/scripts.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::mutants {
 

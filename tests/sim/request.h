@@ -4,9 +4,9 @@
 
 #include "base/text.h"
 #include "base/time.h"
-#include "lock/core/scripts/scripts.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/reply.h"
+#include "scripts/scripts.h"
 #include "support/standard.h"
 
 namespace holdfast::core {
@@ -20,7 +20,7 @@ inline bool IsAcquire(const Script* script) {
   return IsPlainAcquire(script) || script == &kWaitScript || script == &kShareAcquireScript;
 }
 
-// Whether `script` takes the arguments of scripts/parts/share_call.lua.
+// Whether `script` takes the arguments of scripts/shared/parts/share_call.lua.
 inline bool IsShareCall(const Script* script) {
   return script == &kShareAcquireScript || script == &kShareExtendScript ||
          script == &kShareReleaseScript || script == &kShareResizeScript ||

@@ -5,7 +5,7 @@
 #include "core/replies.h"
 #include "core/seed.h"
 #include "lock/core/nodes/fingerprint.h"
-#include "lock/core/scripts/scripts.h"
+#include "scripts/scripts.h"
 #include "sim/random_words.h"
 #include "sim/twins.h"
 #include "support/googletest.h"

@@ -2,8 +2,8 @@
 #ifndef HOLDFAST_TESTS_SIM_TWINS_H_
 #define HOLDFAST_TESTS_SIM_TWINS_H_
 
-#include "lock/core/scripts/scripts.h"
 #include "redis/core/reply.h"
+#include "scripts/scripts.h"
 #include "support/redis_server.h"
 #include "testing/model/lua_runner.h"
 

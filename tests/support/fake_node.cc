@@ -2,7 +2,7 @@
 
 #include <cctype>
 
-#include "lock/core/scripts/scripts.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::testing {
 namespace {

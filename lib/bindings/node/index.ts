@@ -4,7 +4,7 @@ import { type Client, ClientImpl } from './client';
 import { Closer } from './closer';
 import { toConfigText } from './config';
 import { addExitAction, removeExitAction } from './exit';
-import { connectIfFake } from './fake-url';
+import { connectIfFake } from './fake/url';
 import { checkText } from './input';
 import type { NativeClient, Subscription } from './native';
 import type { ClientOptions } from './types';

@@ -2,8 +2,8 @@
 import { Channel } from './channel';
 import { type Client, ClientImpl } from './client';
 import { Closer } from './closer';
-import { FakeClient } from './fake-client';
-import { FakeStore } from './fake-store';
+import { FakeClient } from './fake/client';
+import { FakeStore } from './fake/store';
 import type { Connect } from './native';
 import type { ClientOptions } from './types';
 

@@ -66,8 +66,8 @@ def record(path: str, content: bytes) -> str:
 
 def pack(folder: str, readme: bytes, native: list[Path], tag: str) -> str:
     """Writes a wheel into `folder`, and returns its name."""
-    sources = [*HERE.glob("holdfast/*.py"), HERE / "holdfast/py.typed"]
-    files = {f"holdfast/{path.name}": path.read_bytes() for path in sorted(sources)}
+    sources = [*HERE.glob("holdfast/**/*.py"), HERE / "holdfast/py.typed"]
+    files = {path.relative_to(HERE).as_posix(): path.read_bytes() for path in sorted(sources)}
     files["holdfast/__init__.py"] = re.sub(
         rb"__version__ = .*", f'__version__ = "{VERSION}"'.encode(), files["holdfast/__init__.py"]
     )

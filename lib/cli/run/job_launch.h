@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "cli/common/job_protocol.h"
+#include "cli/jobs/job_protocol.h"
 #include "cli/run/child.h"
 
 namespace holdfast::cli {

@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "cli/common/context.h"
-#include "cli/common/job_log.h"
 #include "cli/common/obtain.h"
+#include "cli/jobs/job_log.h"
 #include "cli/run/held_run.h"
 #include "cli/run/output_relay.h"
 #include "cli/run/run_command.h"
-#include "jobs/job_state.h"
+#include "jobs/core/job_state.h"
 
 namespace holdfast::cli {
 

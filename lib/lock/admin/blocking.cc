@@ -2,8 +2,8 @@
 #include "holdfast/blocking.h"
 
 #include "lock/admin/operation.h"
-#include "lock/core/scripts/scripts.h"
 #include "net/io_thread.h"
+#include "scripts/scripts.h"
 
 namespace holdfast {
 

@@ -21,8 +21,8 @@
 #include "lock/admin/lock_verdict.h"
 #include "lock/admin/operation.h"
 #include "lock/admin/workers.h"
-#include "lock/core/scripts/scripts.h"
 #include "net/clock.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::detail {
 

@@ -13,7 +13,7 @@
 #include "lock/admin/lock_verdict.h"
 #include "lock/admin/operation.h"
 #include "lock/admin/takeover_index.h"
-#include "lock/core/scripts/scripts.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::admin {
 namespace {

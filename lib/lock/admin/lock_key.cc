@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "lock/core/key_set.h"
 #include "lock/core/limits.h"
-#include "lock/core/scripts/scripts.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::admin {
 namespace {

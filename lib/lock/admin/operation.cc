@@ -8,7 +8,7 @@
 #include "base/glob.h"
 #include "base/status.h"
 #include "lock/core/failure.h"
-#include "lock/core/scripts/scripts.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::admin {
 namespace {

@@ -9,8 +9,8 @@
 #include <string_view>
 
 #include "absl/container/inlined_vector.h"
-#include "lock/core/scripts/scripts.h"
 #include "redis/core/resp.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::core {
 

@@ -13,7 +13,7 @@
 namespace holdfast::core {
 namespace {
 
-// How many slot numbers of permits a grant may list. Must match scripts/parts/holders.lua.
+// How many slot numbers of permits a grant may list. Must match scripts/shared/parts/holders.lua.
 constexpr std::size_t kMostListedSlots = 16;
 
 }  // namespace

@@ -12,8 +12,8 @@
 #include <string_view>
 #include <vector>
 
-#include "lock/core/scripts/scripts.h"
 #include "redis/core/reply.h"
+#include "scripts/scripts.h"
 #include "testing/model/redis_model.h"
 
 struct lua_State;

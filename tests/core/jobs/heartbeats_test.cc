@@ -1,4 +1,4 @@
-#include "jobs/heartbeats.h"
+#include "jobs/core/heartbeats.h"
 
 #include "core/suite.h"
 #include "sim/jobs/world.h"

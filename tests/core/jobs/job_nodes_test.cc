@@ -1,9 +1,9 @@
 // Syncs and verdicts for answers of the nodes that the scenes rarely produce.
-#include "jobs/job_nodes.h"
+#include "jobs/core/job_nodes.h"
 
 #include "core/suite.h"
-#include "jobs/job_rules.h"
-#include "jobs/job_sync.h"
+#include "jobs/core/job_rules.h"
+#include "jobs/core/job_sync.h"
 
 namespace holdfast::core::job_nodes_test {
 namespace {

@@ -1,7 +1,7 @@
-#include "jobs/job_state.h"
+#include "jobs/core/job_state.h"
 
 #include "core/suite.h"
-#include "jobs/run_entries.h"
+#include "jobs/core/run_entries.h"
 #include "sim/random.h"
 
 namespace holdfast::core::job_state_test {

@@ -6,7 +6,7 @@
 
 namespace holdfast::core {
 
-// The arguments of scripts/parts/share_call.lua.
+// The arguments of scripts/shared/parts/share_call.lua.
 enum class ShareArgument : std::size_t {
   kTtl = 0,
   kPass = 2,

@@ -2,7 +2,7 @@
 #ifndef HOLDFAST_TESTS_SERVER_LOCK_SCRIPT_NODE_H_
 #define HOLDFAST_TESTS_SERVER_LOCK_SCRIPT_NODE_H_
 
-#include "lock/core/scripts/scripts.h"
+#include "scripts/scripts.h"
 #include "support/redis_server.h"
 
 namespace holdfast::testing {

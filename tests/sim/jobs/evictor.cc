@@ -1,7 +1,7 @@
 #include "sim/jobs/evictor.h"
 
 #include "lock/core/key_set.h"
-#include "lock/core/scripts/scripts.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::core::job_sim {
 

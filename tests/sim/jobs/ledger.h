@@ -2,7 +2,7 @@
 #ifndef HOLDFAST_TESTS_SIM_JOBS_LEDGER_H_
 #define HOLDFAST_TESTS_SIM_JOBS_LEDGER_H_
 
-#include "jobs/job_rules.h"
+#include "jobs/core/job_rules.h"
 #include "sim/jobs/world.h"
 
 namespace holdfast::core::job_sim {

@@ -2,7 +2,7 @@
 #ifndef HOLDFAST_TESTS_SIM_JOBS_STAGE_H_
 #define HOLDFAST_TESTS_SIM_JOBS_STAGE_H_
 
-#include "jobs/scheduler_core.h"
+#include "jobs/core/scheduler_core.h"
 #include "sim/jobs/attempt.h"
 
 namespace holdfast::core::job_sim {

@@ -3,9 +3,9 @@
 #define HOLDFAST_TESTS_SIM_JOBS_WORLD_H_
 
 #include "absl/strings/str_cat.h"
-#include "jobs/heartbeats.h"
-#include "jobs/job_nodes.h"
-#include "jobs/job_state.h"
+#include "jobs/core/heartbeats.h"
+#include "jobs/core/job_nodes.h"
+#include "jobs/core/job_state.h"
 #include "lock/core/query.h"
 #include "sim/jobs/evictor.h"
 #include "sim/random.h"

@@ -23,7 +23,7 @@ target_link_libraries(mutate PRIVATE holdfast_flags)
 add_custom_command(
   OUTPUT ${mutated}
   COMMAND mutate ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_BINARY_DIR} ${mutants}
-  DEPENDS mutate ${mutants} ${touched} ${scripts} ${script_parts}
+  DEPENDS mutate ${mutants} ${touched} ${lua_files}
   VERBATIM)
 
 add_test(NAME sim_stale_mutants COMMAND ${CMAKE_COMMAND} -DMUTATE=$<TARGET_FILE:mutate>

@@ -23,7 +23,7 @@ namespace {
 
 using Lines = std::vector<std::string>;
 
-constexpr char kScripts[] = "lib/lock/core/scripts/";
+constexpr char kScripts[] = "lib/scripts";
 
 struct Hunk {
   std::string file;
@@ -164,7 +164,7 @@ void WriteCore(const std::vector<Mutant>& mutants, const std::filesystem::path& 
   }
 }
 
-// As lib/lock/core/scripts/embed.cmake does it.
+// As lib/scripts/embed.cmake does it.
 std::string WithoutCommentLines(const std::string& script) {
   std::istringstream lines(script);
   std::string text;
@@ -176,11 +176,36 @@ std::string WithoutCommentLines(const std::string& script) {
   return text;
 }
 
-// Puts a script together as lib/lock/core/scripts/embed.cmake does, but with a mutant's hunks.
+// The Lua files, by their names. The paths start at the source directory.
+struct LuaFiles {
+  std::map<std::string, std::string> scripts;
+  std::map<std::string, std::string> wrappers;
+  std::map<std::string, std::string> parts;
+};
+
+LuaFiles FindLuaFiles(const std::filesystem::path& source) {
+  LuaFiles files;
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(source / kScripts)) {
+    const std::filesystem::path path = entry.path().lexically_relative(source);
+    if (path.extension() != ".lua") continue;
+    const std::string folder = path.parent_path().filename();
+    if (folder == "parts") {
+      files.parts[path.stem()] = path;
+    } else if (folder == "eviction") {
+      files.wrappers[path.stem()] = path;
+    } else {
+      files.scripts[path.stem()] = path;
+    }
+  }
+  return files;
+}
+
+// Puts a script together as lib/scripts/embed.cmake does, but with a mutant's hunks.
 class Assembler {
  public:
-  Assembler(const std::filesystem::path& source, const Mutant& mutant, std::string script_file)
-      : source_(source), mutant_(mutant), script_file_(std::move(script_file)) {}
+  Assembler(const std::filesystem::path& source, const LuaFiles& lua, const Mutant& mutant,
+            std::string script_file)
+      : source_(source), lua_(lua), mutant_(mutant), script_file_(std::move(script_file)) {}
 
   // `file` is that of the script or of its wrapper.
   std::string Assemble(const std::string& file) { return WithoutCommentLines(Expand(file)); }
@@ -203,13 +228,14 @@ class Assembler {
     for (std::size_t at = text.find(kInclude); at != std::string::npos; at = text.find(kInclude)) {
       const std::size_t end = text.find('\n', at);
       const std::string name = text.substr(at + kInclude.size(), end - at - kInclude.size());
-      const std::string part = std::string(kScripts) + "parts/" + name + ".lua";
-      text.replace(at, end + 1 - at, "\n" + Expand(name == "the script" ? script_file_ : part));
+      const std::string& included = name == "the script" ? script_file_ : lua_.parts.at(name);
+      text.replace(at, end + 1 - at, "\n" + Expand(included));
     }
     return text;
   }
 
   const std::filesystem::path& source_;
+  const LuaFiles& lua_;
   const Mutant& mutant_;
   const std::string script_file_;
   std::set<std::string> files_;
@@ -237,23 +263,19 @@ Lines WrappedBy(const std::filesystem::path& wrapper) {
   return names;
 }
 
-IntactScripts ReadScripts(const std::filesystem::path& source) {
+IntactScripts ReadScripts(const std::filesystem::path& source, const LuaFiles& lua) {
   IntactScripts scripts;
-  for (const auto& entry : std::filesystem::directory_iterator(source / kScripts)) {
-    if (entry.path().extension() != ".lua") continue;
-    const std::string file = kScripts + entry.path().filename().string();
-    scripts[entry.path().stem()] = {.script_file = file, .outer_file = file};
+  for (const auto& [name, file] : lua.scripts) {
+    scripts[name] = {.script_file = file, .outer_file = file};
   }
-  const std::string wrappers = std::string(kScripts) + "wrappers/";
-  for (const auto& entry : std::filesystem::directory_iterator(source / wrappers)) {
-    for (const std::string& name : WrappedBy(entry.path())) {
-      scripts["wrapped " + name] = {.script_file = kScripts + name + ".lua",
-                                    .outer_file = wrappers + entry.path().filename().string()};
+  for (const auto& [wrapper, file] : lua.wrappers) {
+    for (const std::string& name : WrappedBy(source / file)) {
+      scripts["wrapped " + name] = {.script_file = lua.scripts.at(name), .outer_file = file};
     }
   }
   const Mutant no_mutant;
   for (auto& [name, script] : scripts) {
-    Assembler assembler(source, no_mutant, script.script_file);
+    Assembler assembler(source, lua, no_mutant, script.script_file);
     script.text = assembler.Assemble(script.outer_file);
     script.files = assembler.files();
   }
@@ -282,7 +304,7 @@ std::string Edit(int number, const std::string& name, std::string_view intact,
 
 // A hunk changes all scripts that include its file, with and without their wrappers.
 std::string Edits(const Mutant& mutant, int number, const IntactScripts& scripts,
-                  const std::filesystem::path& source) {
+                  const std::filesystem::path& source, const LuaFiles& lua) {
   const auto in_lua = [](const Hunk& hunk) { return hunk.file.ends_with(".lua"); };
   if (std::ranges::none_of(mutant.hunks, in_lua)) return "";
   std::string code;
@@ -290,7 +312,7 @@ std::string Edits(const Mutant& mutant, int number, const IntactScripts& scripts
     const std::set<std::string>& files = script.files;
     const auto is_included = [&files](const Hunk& hunk) { return files.contains(hunk.file); };
     if (std::ranges::none_of(mutant.hunks, is_included)) continue;
-    Assembler assembler(source, mutant, script.script_file);
+    Assembler assembler(source, lua, mutant, script.script_file);
     const std::string text = assembler.Assemble(script.outer_file);
     if (text != script.text) code += Edit(number, name, script.text, text);
   }
@@ -300,13 +322,14 @@ std::string Edits(const Mutant& mutant, int number, const IntactScripts& scripts
 
 std::string Table(const std::vector<Mutant>& mutants, const std::filesystem::path& source) {
   std::stringstream list;
-  const IntactScripts scripts = ReadScripts(source);
+  const LuaFiles lua = FindLuaFiles(source);
+  const IntactScripts scripts = ReadScripts(source, lua);
   std::string edits;
   for (std::size_t m = 0; m < mutants.size(); ++m) {
     const Mutant& mutant = mutants[m];
     list << "    {" << std::quoted(mutant.name) << ", " << std::quoted(mutant.description) << ", "
          << (mutant.hunks.empty() ? "true" : "false") << "},\n";
-    edits += Edits(mutant, static_cast<int>(m), scripts, source);
+    edits += Edits(mutant, static_cast<int>(m), scripts, source, lua);
   }
   return "// Made by mutate.\n#include \"sim/mutants/table.h\"\n\nnamespace holdfast::mutants {\n"
          "namespace {\nconst Mutant list[] = {\n" +
@@ -322,6 +345,7 @@ int main(int count, char** words) {
   if (count < 4) Fail("usage: mutate SOURCE_DIRECTORY OUTPUT_DIRECTORY NAME.mutant...");
   std::vector<Mutant> mutants;
   for (int i = 3; i < count; ++i) mutants.push_back(ReadMutant(words[i]));
+  std::ranges::sort(mutants, {}, &Mutant::name);
   WriteCore(mutants, words[1], words[2]);
   Write(std::filesystem::path(words[2]) / "table.cc", Table(mutants, words[1]));
 }

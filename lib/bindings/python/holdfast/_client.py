@@ -43,7 +43,7 @@ from ._arguments import (
 )
 from ._claim import report_loss
 from ._errors import Error, HeldError, LostError
-from ._fake_url import open_if_fake
+from ._fake.url import open_if_fake
 from ._lock import Lock
 from ._metrics import format_labels
 from ._native_session import Labeler, NativeSession

@@ -2,9 +2,9 @@
 from __future__ import annotations
 
 from ._client import Client
-from ._fake_session import FakeSession
-from ._fake_store import FakeStore
-from ._fake_terms import Settings
+from ._fake.session import FakeSession
+from ._fake.store import FakeStore
+from ._fake.terms import Settings
 from ._session import Listener, Session
 
 

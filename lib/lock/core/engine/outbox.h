@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "lock/core/engine/requests.h"
-#include "lock/core/scripts/scripts.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::core {
 

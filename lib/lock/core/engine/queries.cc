@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "lock/core/scripts/scripts.h"
 #include "redis/core/reply.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::core {
 namespace {

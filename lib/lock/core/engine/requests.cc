@@ -9,7 +9,7 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "lock/core/nodes/handshake.h"
-#include "lock/core/scripts/scripts.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::core {
 namespace {

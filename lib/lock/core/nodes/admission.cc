@@ -8,7 +8,7 @@
 #include "lock/core/nodes/fingerprint.h"
 #include "lock/core/nodes/handshake.h"
 #include "lock/core/nodes/prefixes.h"
-#include "lock/core/scripts/scripts.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::core {
 namespace {

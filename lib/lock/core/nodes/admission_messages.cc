@@ -10,7 +10,7 @@
 #include "lock/core/nodes/seats.h"
 #include "lock/core/nodes/server_info.h"
 #include "lock/core/nodes/setting_names.h"
-#include "lock/core/scripts/scripts.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::core {
 namespace {

@@ -11,11 +11,11 @@
 #include "base/time.h"
 #include "holdfast/endpoint.h"
 #include "lock/core/nodes/server_info.h"
-#include "lock/core/scripts/scripts.h"
 #include "redis/core/auth.h"
 #include "redis/core/locator.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/reply.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::core {
 

@@ -6,7 +6,7 @@
 
 #include "base/text.h"
 #include "lock/core/nodes/seats.h"
-#include "lock/core/scripts/scripts.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::core {
 namespace {

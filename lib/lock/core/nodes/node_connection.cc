@@ -7,9 +7,9 @@
 #include "base/assert.h"
 #include "base/backoff.h"
 #include "base/text.h"
-#include "lock/core/scripts/scripts.h"
 #include "redis/core/errors.h"
 #include "redis/core/redirect.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::core {
 namespace {

@@ -7,8 +7,8 @@
 #include "base/assert.h"
 #include "lock/core/nodes/failover_cost.h"
 #include "lock/core/nodes/setting_names.h"
-#include "lock/core/scripts/scripts.h"
 #include "redis/core/errors.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::core {
 namespace {

@@ -1,0 +1,192 @@
+// Applies the defaults and limits of the native client to the calls of fake clients.
+import type { Run } from './jobs';
+import { demand } from '../input';
+import type { NativeOptions } from '../native';
+
+export const DAY = 86_400_000;
+export const SHORTEST_TTL = 10;
+/** The name under which fake clients hold their locks, unless a call has an `owner`. */
+export const DEFAULT_HOLDER = 'fake';
+const YEAR = 365 * DAY;
+const DEFAULT_TTL = 10_000;
+const DEFAULT_MAX_HOLD = 3_600_000;
+const DEFAULT_JOB_WAIT = 10_000;
+const SHORTEST_PERIOD = 2000;
+const MOST_NAMES = 256;
+const MOST_PERMITS = 1000;
+const LONGEST_NAME_BYTES = 1024;
+const LONGEST_OWNER_BYTES = 256;
+const LONGEST_KEEP_FOR = 30 * DAY;
+const RELEASE_TOKEN = /^[0-9a-f]{32}(-(\d{1,3}|1000))?$/;
+
+/** What a fake client takes from a configuration: `maxTtl`, and the section `lock`. */
+export interface Settings {
+  maxTtl: number;
+  ttl?: number;
+  wait?: number;
+  maxHold?: number;
+}
+
+/** What a call asks for. */
+export interface Terms {
+  /** They are sorted and distinct. */
+  names: readonly string[];
+  ttl: number;
+  wait: number;
+  /** Is undefined if the lock is not extended automatically. */
+  maxHold: number | undefined;
+  shared: boolean;
+  /** The number of permits of a semaphore, and otherwise 0. */
+  permits: number;
+  run: Run | undefined;
+  /** Is 0 if the lock is not kept. */
+  keepFor: number;
+  detachesOnFailure: boolean;
+  /** The option `owner`, or its default. */
+  holder: string;
+}
+
+export function checkRange(what: string, time: number, least: number, most: number): void {
+  demand(
+    time >= least && time <= most,
+    `${what} of ${time} ms is not within ${least} ms to ${most} ms`,
+  );
+}
+
+export function checkTtlLimits(ttl: number, { maxTtl }: Settings): void {
+  demand(
+    ttl <= maxTtl,
+    `ttl of ${ttl} ms is not within ${SHORTEST_TTL} ms to ${maxTtl} ms: ` +
+      'set a shorter ttl, or a larger maxTtl. For a lock that outlives its process, add keepFor',
+  );
+  checkRange('ttl', ttl, SHORTEST_TTL, maxTtl);
+}
+
+export function checkNameLength(name: string): void {
+  const bytes = Buffer.byteLength(name);
+  demand(bytes > 0, "the lock's name is empty");
+  demand(
+    bytes <= LONGEST_NAME_BYTES,
+    `the lock's name has ${bytes} bytes; at most ${LONGEST_NAME_BYTES} are allowed`,
+  );
+}
+
+export function checkReleaseToken(token: string): void {
+  demand(RELEASE_TOKEN.test(token), 'the release token is malformed: pass the result of detach()');
+}
+
+function namesOf(given: readonly string[]): string[] {
+  const names = [...new Set(given)].sort();
+  demand(
+    names.length >= 1 && names.length <= MOST_NAMES,
+    `${names.length} names for one lock; give 1 to ${MOST_NAMES}`,
+  );
+  names.forEach(checkNameLength);
+  return names;
+}
+
+function ttlOf(options: NativeOptions, settings: Settings): number {
+  const withinMaxHold = Math.max(options.maxHold || Infinity, SHORTEST_TTL);
+  const ttl = options.ttl ?? settings.ttl ?? Math.min(DEFAULT_TTL, settings.maxTtl, withinMaxHold);
+  checkTtlLimits(ttl, settings);
+  return ttl;
+}
+
+function waitOf({ wait }: NativeOptions, defaultWait: number): number {
+  if (wait !== undefined && wait !== Infinity) checkRange('wait', wait, 0, YEAR);
+  return wait ?? defaultWait;
+}
+
+function maxHoldOf(options: NativeOptions, settings: Settings, ttl: number): number | undefined {
+  const { autoExtend = true, maxHold } = options;
+  const isUnlimited = maxHold === 0 || maxHold === Infinity;
+  if (!autoExtend) {
+    demand(
+      maxHold === undefined || isUnlimited,
+      'maxHold bounds automatic extension, which is not switched on',
+    );
+    return undefined;
+  }
+  if (maxHold === undefined) return Math.max(settings.maxHold || DEFAULT_MAX_HOLD, ttl);
+  if (isUnlimited) return Infinity;
+  checkRange('maxHold', maxHold, ttl, YEAR);
+  return maxHold;
+}
+
+function permitsOf({ maxHolders, shared }: NativeOptions, names: readonly string[]): number {
+  if (maxHolders === undefined) return 0;
+  demand(
+    !shared,
+    'shared admits any number of readers, and maxHolders a limited number: choose one',
+  );
+  demand(
+    maxHolders <= MOST_PERMITS,
+    `maxHolders of ${maxHolders} is not within 1 to ${MOST_PERMITS}`,
+  );
+  demand(
+    names.length === 1,
+    'a permit is a slot of one name: with maxHolders, acquire each name by itself',
+  );
+  return maxHolders;
+}
+
+function keepForOf({ keepFor = 0, shared, maxHolders }: NativeOptions): number {
+  if (keepFor === 0) return 0;
+  demand(!shared && !maxHolders, 'keepFor is for exclusive locks, not for readers or permits');
+  checkRange('keepFor', keepFor, SHORTEST_TTL, LONGEST_KEEP_FOR);
+  return keepFor;
+}
+
+function holderOf({ owner }: NativeOptions): string {
+  if (!owner) return DEFAULT_HOLDER;
+  const bytes = Buffer.byteLength(owner);
+  demand(
+    bytes <= LONGEST_OWNER_BYTES,
+    `owner of ${bytes} bytes; at most ${LONGEST_OWNER_BYTES} are allowed`,
+  );
+  const hasControl = [...owner].some((character) => character < ' ' || character === '\x7f');
+  demand(!hasControl, `owner ${JSON.stringify(owner)} has a control character`);
+  return owner;
+}
+
+/** Returns undefined if the options are not those of a job. */
+function runOf(options: NativeOptions, names: readonly string[]): Run | undefined {
+  if (options.at === undefined && options.per === undefined) return undefined;
+  const { at = Date.now(), per = 0, overlap = 'skip' } = options;
+  demand(names.length === 1, 'a job has one name, and its lock, too');
+  demand(at >= Date.now() - 31 * DAY, "the job's time is more than 31 days ago: check its unit");
+  demand(
+    options.at !== undefined || per >= SHORTEST_PERIOD,
+    "the job's period must be at least 2 s: check its unit",
+  );
+  checkRange("the job's period", per, 0, 2 * 366 * DAY);
+  return {
+    at,
+    window: Math.max(Math.floor(per / 2), 1),
+    overlap,
+    waitsForServers: options.wait !== undefined || overlap !== 'skip',
+  };
+}
+
+/** Throws an InvalidArgumentError for a call that a real client would refuse. */
+export function toTerms(
+  givenNames: readonly string[],
+  options: NativeOptions,
+  settings: Settings,
+): Terms {
+  const names = namesOf(givenNames);
+  const ttl = ttlOf(options, settings);
+  const run = runOf(options, names);
+  return {
+    names,
+    ttl,
+    wait: waitOf(options, run ? DEFAULT_JOB_WAIT : (settings.wait ?? 0)),
+    maxHold: maxHoldOf(options, settings, ttl),
+    shared: options.shared ?? false,
+    permits: permitsOf(options, names),
+    run,
+    keepFor: keepForOf(options),
+    detachesOnFailure: options.detachOnFailure ?? false,
+    holder: holderOf(options),
+  };
+}

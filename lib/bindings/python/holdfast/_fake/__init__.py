@@ -1,0 +1,1 @@
+"""The fake servers behind holdfast.testing and the URL fake://."""

@@ -1,0 +1,121 @@
+"""The server fake://, with which an application starts without Redis or the native library."""
+from __future__ import annotations
+
+import json
+import os
+import re
+from typing import Any
+
+from .._errors import InvalidArgumentError
+from .._session import Listener
+from .._threads import warn
+from .session import FakeSession
+from .store import FakeStore
+from .terms import DAY_MS, SHORTEST_TTL_MS, Settings, check_range, check_ttl
+
+_SCHEME = "fake://"
+_DEFAULT_MAX_TTL_MS = 30_000
+#: Besides `nodes` and `url`, these keys of a configuration name servers.
+_OTHER_SERVER_KEYS = ("cluster", "clusters", "sentinel", "sentinels", "rootNodes", "host", "path")
+_UNIT_MS = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": DAY_MS, "w": 7 * DAY_MS}
+_DURATION_PART = r"(\d+(?:\.\d+)?)(ms|[smhdw])"
+
+_stores: dict[int, FakeStore] = {}  # The keys are process IDs, so a forked child starts afresh.
+
+
+def open_if_fake(config: bytes | None, listener: Listener | None) -> FakeSession | None:
+    """Returns None unless `config`, or else the environment, names the server fake://."""
+    settings = _from_environment() if config is None else _from_text(os.fsdecode(config))
+    if settings is None:
+        return None
+    return FakeSession(_store_of_this_process(uses_environment=config is None), settings, listener)
+
+
+def _store_of_this_process(uses_environment: bool) -> FakeStore:
+    """Returns the store that all clients share. Its creator logs the warning."""
+    new_store = FakeStore()
+    store = _stores.setdefault(os.getpid(), new_store)
+    if store is not new_store:
+        return store
+    message = f"the server is fake://, so locks hold only within this process ({os.getpid()})"
+    if len(_stores) > 1:
+        message += ", which shares none with its parent or with other workers"
+    message += ". Name a real server wherever several processes run"
+    if uses_environment and os.environ.get("HOLDFAST_CONFIG"):
+        message += ". The file in HOLDFAST_CONFIG is not read"
+    warn(message)
+    return store
+
+
+def _from_environment() -> Settings | None:
+    config = {"nodes": os.environ.get("HOLDFAST_NODES", "")}
+    if os.environ.get("HOLDFAST_MAX_TTL"):
+        config["maxTtl"] = os.environ["HOLDFAST_MAX_TTL"]
+    elif os.environ.get("HOLDFAST_CONFIG"):
+        config["maxTtl"] = "24h"  # The file may allow any ttl.
+    return _from_mapping(config)
+
+
+def _from_text(text: str) -> Settings | None:
+    if text.strip().startswith(_SCHEME):
+        return _from_mapping({"nodes": text})
+    try:
+        config = json.loads(text)
+    except ValueError:
+        return None  # The native library reads it, and refuses a fake:// in it.
+    return _from_mapping(config) if isinstance(config, dict) else None
+
+
+def _from_mapping(config: dict[str, Any]) -> Settings | None:
+    servers = _to_servers(config.get("nodes")) + _to_servers(config.get("url"))
+    fakes = [server for server in servers if str(server).startswith(_SCHEME)]
+    if not fakes:
+        return None
+    if len(fakes) < len(servers) or any(config.get(key) for key in _OTHER_SERVER_KEYS):
+        raise InvalidArgumentError(
+            "fake:// stands beside a real server, but its locks hold only within this process: "
+            "remove one of them"
+        )
+    return _to_settings(config)
+
+
+def _to_servers(value: object) -> list[Any]:
+    """Returns the URLs in a text or a list. A server that is given in another form stays as is."""
+    if isinstance(value, str):
+        return [url.strip() for url in value.split(",") if url.strip()]
+    if isinstance(value, list):
+        return [server for member in value for server in _to_servers(member)]
+    if isinstance(value, dict) and "url" in value:
+        return _to_servers(value["url"])
+    return [] if value is None else [value]
+
+
+def _to_settings(config: dict[str, Any]) -> Settings:
+    lock = config.get("lock") or {}
+    if not isinstance(lock, dict):
+        raise InvalidArgumentError("lock in the configuration must be a map, such as {wait: 5s}")
+    max_ttl_ms = _duration_ms("maxTtl", config.get("maxTtl"))
+    settings = Settings(
+        max_ttl_ms=_DEFAULT_MAX_TTL_MS if max_ttl_ms is None else max_ttl_ms,
+        ttl_ms=_duration_ms("ttl", lock.get("ttl")),
+        wait_ms=_duration_ms("wait", lock.get("wait")),
+        max_hold_ms=_duration_ms("maxHold", lock.get("maxHold")),
+    )
+    check_range("maxTtl", settings.max_ttl_ms, SHORTEST_TTL_MS, DAY_MS)
+    if settings.ttl_ms is not None:
+        check_ttl(settings.ttl_ms, settings)
+    return settings
+
+
+def _duration_ms(key: str, value: object) -> float | None:
+    if value is None:
+        return None
+    text = str(value).strip()
+    if re.fullmatch(r"\d+(\.\d+)?", text):
+        return float(text)
+    if not re.fullmatch(f"({_DURATION_PART})+", text):
+        raise InvalidArgumentError(
+            f"{key} must be a number of milliseconds, or a text such as 500ms, 10s or 1h30m"
+        )
+    parts = re.findall(_DURATION_PART, text)
+    return sum(float(number) * _UNIT_MS[unit] for number, unit in parts)

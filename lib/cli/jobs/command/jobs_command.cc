@@ -1,0 +1,449 @@
+// `holdfast jobs`: its options and subcommands, and running a job by hand.
+#include "cli/jobs/command/jobs_command.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <filesystem>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "CLI/App.hpp"
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "cli/common/connect.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/report.h"
+#include "cli/common/usage.h"
+#include "cli/jobs/command/repeated_time.h"
+#include "cli/jobs/daemon/run_words.h"
+#include "cli/jobs/file/files.h"
+#include "cli/jobs/job_log.h"
+#include "lock/core/limits.h"
+#include "nlohmann/json.hpp"
+
+namespace holdfast::cli {
+namespace {
+
+constexpr std::chrono::hours kAnyJobTtl{24};  // No `max_ttl` is longer.
+
+// Named jobs are read one by one, which needs no scan of the servers' keys.
+absl::StatusOr<JobList> ReadJobRecords(const BlockingClient& client,
+                                       const std::set<std::string>& names) {
+  if (names.empty()) return client.ListJobs();
+  JobList list;
+  for (const std::string& name : names) {
+    ASSIGN_OR_RETURN(JobInspection found, client.InspectJob(name));
+    list.jobs.push_back(std::move(found.job));
+    if (found.missing.size() > list.missing.size()) list.missing = std::move(found.missing);
+  }
+  return list;
+}
+
+struct JobEdit {
+  absl::StatusOr<bool> (*apply)(const BlockingClient&, const JobsCommand&);
+  const char* if_changed;
+  const char* if_unchanged;
+  const char* key;  // The state afterwards, for JSON.
+  bool value;
+  // A job may be paused before its first deploy, so an unknown name is only worth a warning.
+  bool accepts_unknown = false;
+};
+
+// Returns a message if neither the servers nor the file know the job.
+std::optional<std::string> UnknownJobText(const JobsCommand& command, const AdminClient& admin,
+                                          bool uses_file) {
+  const auto found = admin.client.InspectJob(command.name);
+  const bool may_be_known = !found.ok() || IsKnownJob(found->job) || found->job.blocked_until;
+  if (may_be_known && !command.names_file) return std::nullopt;
+  // A broken file must not keep anybody from pausing a job.
+  const auto read = uses_file ? ReadOptionalJobs(command) : JobsByName();
+  if (!read.ok()) PrintStderr(absl::StrCat("warning: ", read.status().message()));
+  if (may_be_known) return std::nullopt;
+  const JobsByName file = read.value_or(JobsByName());
+  if (file.contains(command.name)) return std::nullopt;
+  return WithSuggestion(absl::StrCat("no job ", command.name, " is scheduled or has run"),
+                        command.name, KnownJobNames(admin, file));
+}
+
+CommandResult EditJob(const JobsCommand& command, const JobEdit& edit) {
+  const bool json = command.common.json;
+  RETURN_IF_ERROR(core::CheckName(command.name));
+  ASSIGN_OR_RETURN(const auto admin,
+                   AdminClient::Open(command.common, AdminClient::Access::kWrite));
+  // Before the change, because retiring makes a job known.
+  const auto unknown = UnknownJobText(command, admin, edit.accepts_unknown);
+  if (unknown && !edit.accepts_unknown) {
+    return WithExitCode(absl::NotFoundError(*unknown), kExitConfig);
+  }
+  const absl::StatusOr<bool> changed = edit.apply(admin.client, command);
+  if (!changed.ok()) return WithoutNodes(changed.status());
+  if (unknown) PrintStderr("warning: " + Printable(*unknown));
+  if (json) {
+    const bool printed =
+        PrintJson({{"name", command.name}, {edit.key, edit.value}, {"changed", *changed}});
+    return printed ? kExitOk : kExitSystem;
+  }
+  const char* const effect = *changed ? edit.if_changed : edit.if_unchanged;
+  PrintStderr(absl::StrCat(Printable(command.name), ": ",
+                           unknown && *changed && edit.value
+                               ? "paused in advance, but the name is unknown, so no job has stopped"
+                               : effect));
+  return kExitOk;
+}
+
+constexpr char kNoVotesText[] =
+    "no locks are granted, so no job can start, and records may be missing. holdfast doctor shows "
+    "why";
+
+// Nodes in quarantine answer, so the records can be read without a quorum of votes.
+bool EachGroupVotes(const AdminClient& admin) {
+  const std::vector<NodeStatus> nodes = admin.Nodes();
+  const auto size = static_cast<std::size_t>(admin.group_size());
+  std::vector<int> votes((nodes.size() + size - 1) / size);
+  for (std::size_t i = 0; i < nodes.size(); ++i) votes[i / size] += nodes[i].ready ? 1 : 0;
+  return !votes.empty() && *std::min_element(votes.begin(), votes.end()) >= admin.quorum();
+}
+
+void SuggestJobNames(const JobsReading& reading, std::vector<JobProblem>& problems) {
+  std::optional<std::vector<std::string>> names;
+  for (JobProblem& problem : problems) {
+    if (problem.kind != JobProblem::Kind::kNotFound || reading.file.contains(problem.job)) continue;
+    if (!names) names = KnownJobNames(reading.admin, reading.file);
+    problem.text = WithSuggestion(problem.text, problem.job, *names);
+  }
+}
+
+std::string AllWellText(const std::vector<JobRecord>& jobs) {
+  int active = 0, paused = 0, retired = 0;
+  for (const JobRecord& job : jobs) {
+    if (IsRetiredJob(job)) {
+      ++retired;
+    } else if (IsKnownJob(job)) {
+      ++(job.paused_since ? paused : active);
+    }
+  }
+  return absl::StrCat("ok: ", active, " active, ", paused, " paused, ", retired, " retired\n");
+}
+
+nlohmann::ordered_json ProblemsAsJson(bool votes, const std::vector<JobProblem>& problems) {
+  auto list = nlohmann::ordered_json::array();
+  if (!votes) {
+    list.push_back({{"name", nullptr}, {"problem", "no_quorum"}, {"message", kNoVotesText}});
+  }
+  for (const JobProblem& problem : problems) {
+    list.push_back(
+        {{"name", nullptr}, {"problem", JobProblemName(problem.kind)}, {"message", problem.text}});
+    if (!problem.job.empty()) list.back()["name"] = problem.job;
+  }
+  const bool healthy = list.empty();
+  return {{"healthy", healthy}, {"problems", std::move(list)}};
+}
+
+int PrintJobProblems(const JobsCommand& command, const JobsReading& reading) {
+  std::vector<JobProblem> problems = CheckJobs(reading.records, reading.options);
+  SuggestJobNames(reading, problems);
+  const bool votes = EachGroupVotes(reading.admin);
+  const int code = votes && problems.empty() ? kExitOk : kExitFlaws;
+  const JobRefusal refusal = FindJobRefusal(reading.admin.client, reading.records);
+  if (command.common.json) {
+    nlohmann::ordered_json json = ProblemsAsJson(votes, problems);
+    if (refusal.forgotten_up_to) json["jobs_refused_up_to"] = InUtc(*refusal.forgotten_up_to);
+    return PrintJson(json) ? code : kExitSystem;
+  }
+  std::string lines = votes ? "" : absl::StrCat(kNoVotesText, "\n");
+  for (const JobProblem& problem : problems) absl::StrAppend(&lines, ProblemLine(problem), "\n");
+  if (code == kExitOk) lines = AllWellText(reading.records);
+  return Print(lines + refusal.note) ? code : kExitSystem;
+}
+
+int PrintJobMetrics(const JobsCommand&, const JobsReading& reading) {
+  return PrintVerbatim(JobMetricsText(reading.records, reading.options)) ? kExitOk : kExitSystem;
+}
+
+void WarnAboutJobsFile(const JobsFile& file) {
+  for (const std::string& warning : file.warnings) PrintStderr("warning: " + warning);
+  for (const auto& [path, error] : file.errors) {
+    PrintStderr(absl::StrCat("warning: ", error.message()));
+  }
+}
+
+// J18: a repeat is recorded for `now`, so it would serve or overtake a pending time.
+absl::Status CheckNoRunIsPending(const JobRecord& job, JobRecord::Time now) {
+  const auto& schedule = job.schedule;
+  if (!schedule || !schedule->due || job.paused_since) return absl::OkStatus();
+  const JobRecord::Time pending = *schedule->due - schedule->delay;
+  if (pending > now) return absl::OkStatus();
+  const std::string text = absl::StrCat(
+      Printable(job.name), ": the run of ", InUtc(pending),
+      " is pending, and a repeat would displace it. Try again once a scheduler has run it");
+  return WithExitCode(absl::FailedPreconditionError(text), kExitNotObtained);
+}
+
+absl::StatusOr<JobRecord> ReadJobRecord(const JobsCommand& command) {
+  ASSIGN_OR_RETURN(const auto admin, AdminClient::Open(command.common, AdminClient::Access::kRead));
+  const auto found = admin.client.InspectJob(command.name);
+  if (!found.ok()) return WithoutNodes(found.status());
+  return found->job;
+}
+
+// The repeat takes the place of this process.
+absl::Status RepeatRun(const JobsCommand& command, const Job& job) {
+  ASSIGN_OR_RETURN(const JobRecord::Time given, ReadRepeatedTime(*command.repeated, job));
+  const JobRecord::Time now = TimeOfTimerRun();
+  ASSIGN_OR_RETURN(const JobRecord record, ReadJobRecord(command));
+  RETURN_IF_ERROR(CheckNoRunIsPending(record, now));
+  return ExecJobNow(job, now, command.common, FindRepeatedRun(given, job, record));
+}
+
+// Returns the defaults for a job that is run by hand. Its `holdfast run` checks the TTL, and prints
+// the warnings about the settings.
+JobDefaults LenientJobDefaults(CommonOptions common) {
+  common.has_warned = true;
+  JobDefaults defaults = ConfiguredJobDefaults(common);
+  defaults.max_ttl = kAnyJobTtl;
+  return defaults;
+}
+
+// The job takes the place of this process.
+CommandResult RunNow(const JobsCommand& command) {
+  if (LacksUsualJobsFile(command)) {
+    const std::string text = command.file + " does not exist: name your jobs file with --file";
+    return WithExitCode(absl::NotFoundError(text), kExitConfig);
+  }
+  auto jobs = ReadJobs(command.file, command.format, LenientJobDefaults(command.common));
+  if (!jobs.ok()) return WithExitCode(jobs.status(), kExitConfig);
+  WarnAboutJobsFile(*jobs);
+  if (const std::string warning = WritersWarning(command.file); !warning.empty()) {
+    PrintStderr("warning: " + warning);
+  }
+  if (const absl::Status owner = CheckOneOwner(jobs->jobs, command.name); !owner.ok()) {
+    return WithExitCode(owner, kExitConfig);
+  }
+  Arguments names;
+  for (const Job& job : jobs->jobs) {
+    names.push_back(job.name);
+    if (job.name != command.name) continue;
+    if (command.repeated) return RepeatRun(command, job);
+    return ExecJobNow(job, TimeOfTimerRun(), command.common, std::nullopt);
+  }
+  const std::string text = absl::StrCat(command.file, " has no job ", command.name);
+  return WithExitCode(absl::NotFoundError(Printable(WithSuggestion(text, command.name, names))),
+                      kExitConfig);
+}
+
+struct JobsSubcommand {
+  const char* name;
+  const char* text;
+  CommandResult (*run)(const JobsCommand&);
+  bool reads_file;
+};
+
+constexpr std::array<JobsSubcommand, 6> kJobsSubcommands = {{
+    {"history", "Show a job's recent outcomes", ShowJobHistory, true},
+    {"run", "Run a job now, on this host", RunNow, true},
+    {"pause", "Pause a job on all hosts", PauseNamedJob, true},
+    {"resume", "Resume a paused job", ResumeNamedJob, true},
+    {"reset", "Unblock a job whose last run is dated in the future", ResetNamedJob, false},
+    {"retire", "Stop scheduling and checking an obsolete job", RetireNamedJob, false},
+}};
+
+void AddJobsFile(CLI::App& app, JobsCommand& command) {
+  app.add_option("--file", command.file, "The jobs file that holdfast schedule uses")
+      ->type_name("FILE")
+      ->each([&command](const std::string&) { command.names_file = true; })
+      ->capture_default_str();
+  AddJobsFormat(app, command.format);
+}
+
+void AddJobsMonitoring(CLI::App& jobs, JobsCommand& command) {
+  jobs.add_option("NAME", command.names, "Limit --check or --prometheus to these jobs");
+  CLI::Option* const check = jobs.add_flag("--check", command.check,
+                                           "Print one line per problem, such as a failed, missed "
+                                           "or stuck run, and exit with 1 if there is any");
+  jobs.add_flag("--prometheus", command.prometheus,
+                "Print the state of the jobs as Prometheus metrics")
+      ->excludes(check);
+  jobs.add_flag("--schedulers", command.schedulers, "Show only the schedulers")
+      ->excludes(check)
+      ->excludes("--prometheus");
+  AddDuration(
+      jobs, "--overdue-after", command.overdue_after,
+      "A job is overdue if no host has started it within this time after it was due (default: 1m)");
+}
+
+void AddRepeatedTime(CLI::App& run, JobsCommand& command) {
+  // The text is parsed later, because it may be in the job's zone.
+  const auto take = [&command](const std::string& text) {
+    const absl::Status checked = CheckRepeatedTime(text);
+    if (!checked.ok()) throw CLI::ValidationError(std::string(checked.message()));
+    command.repeated = text;
+  };
+  run.add_option_function<std::string>(
+         "--for", take, "Repeat the run of this time, which the command gets in HOLDFAST_INSTANT")
+      ->type_name("DATETIME");
+}
+
+CommandResult RunJobsCommand(const JobsCommand& command) {
+  if (command.check) return ShowJobProblems(command);
+  if (command.prometheus) {
+    return command.common.json ? absl::InvalidArgumentError("--prometheus excludes --json")
+                               : ShowJobMetrics(command);
+  }
+  if (command.names.empty()) return ShowJobs(command);
+  Arguments known;
+  for (const JobsSubcommand& sub : kJobsSubcommands) known.emplace_back(sub.name);
+  return absl::InvalidArgumentError(NoCommandText(command.names, known));
+}
+
+CommandResult RunJobsSubcommand(const JobsCommand& command, const JobsSubcommand& sub) {
+  // `jobs --check pause backup` may mean two jobs, and must not pause one.
+  if (!command.check && !command.prometheus && command.names.empty()) return sub.run(command);
+  return absl::InvalidArgumentError(absl::StrCat(
+      "'", sub.name, "' is a command, which takes no --check, no --prometheus and no name ",
+      "before it. To check a job of that name, put -- before the names"));
+}
+
+}  // namespace
+
+bool LacksUsualJobsFile(const JobsCommand& command) {
+  std::error_code error;
+  return !command.names_file && !std::filesystem::exists(command.file, error);
+}
+
+absl::StatusOr<JobsByName> ReadOptionalJobs(const JobsCommand& command) {
+  JobsByName jobs;
+  if (LacksUsualJobsFile(command)) return jobs;
+  ASSIGN_OR_RETURN(auto read, ReadJobs(command.file, command.format, {.max_ttl = kAnyJobTtl}));
+  // Monitoring must not pass over a folder's broken file, because nobody reads its warnings.
+  const bool needs_all_files = command.prometheus || read.jobs.empty();
+  if (command.check || (needs_all_files && !read.errors.empty())) {
+    RETURN_IF_ERROR(FirstError(read));
+  }
+  WarnAboutJobsFile(read);
+  for (Job& job : read.jobs) jobs.emplace(job.name, std::move(job));
+  return jobs;
+}
+
+CommandResult WithJobs(const JobsCommand& command, const std::vector<std::string>& names,
+                       int (*use)(const JobsCommand&, const JobsReading&)) {
+  auto file = ReadOptionalJobs(command);
+  if (!file.ok()) {
+    if (command.names_file) return WithExitCode(file.status(), kExitConfig);
+    PrintStderr(absl::StrCat("warning: the jobs file is ignored: ", file.status().message()));
+    file = JobsByName();
+  }
+  ASSIGN_OR_RETURN(auto admin, AdminClient::Open(command.common, AdminClient::Access::kRead));
+  JobCheckOptions options = {.overdue_after = command.overdue_after,
+                             .known = {names.begin(), names.end()}};
+  auto list = ReadJobRecords(admin.client, options.known);
+  if (!list.ok()) return ReportMissing(list.status());
+  WarnAboutMissing(list->missing);
+  options.servers = admin.Nodes();
+  for (const auto& [name, job] : *file) {
+    const bool is_wanted = names.empty() || options.known.contains(name);
+    if (is_wanted && job.enabled) options.scheduled.insert(name);
+  }
+  return use(command,
+             {std::move(admin), *std::move(file), std::move(list->jobs), std::move(options),
+              std::move(list->schedulers), list->has_unlisted_schedulers});
+}
+
+std::vector<std::string> KnownJobNames(const AdminClient& admin, const JobsByName& file) {
+  std::vector<std::string> names;
+  for (const auto& [name, job] : file) names.push_back(name);
+  // A suggestion is not worth an error.
+  const JobList list = admin.client.ListJobs().value_or(JobList());
+  for (const JobRecord& job : list.jobs) {
+    if (IsKnownJob(job)) names.push_back(job.name);
+  }
+  return names;
+}
+
+CommandResult PauseNamedJob(const JobsCommand& command) {
+  const auto pause = [](const BlockingClient& client, const JobsCommand& job) {
+    return client.PauseJob(job.name, WhoAsks(job.common));
+  };
+  return EditJob(command, {pause, "paused; a run that goes on is not stopped", "was paused already",
+                           "paused", true, /*accepts_unknown=*/true});
+}
+
+CommandResult ResumeNamedJob(const JobsCommand& command) {
+  const auto resume = [](const BlockingClient& client, const JobsCommand& job) {
+    return client.ResumeJob(job.name, WhoAsks(job.common));
+  };
+  return EditJob(command, {resume, "runs again at its next time", "was not paused", "paused", false,
+                           /*accepts_unknown=*/true});
+}
+
+CommandResult ResetNamedJob(const JobsCommand& command) {
+  const auto reset = [](const BlockingClient& client, const JobsCommand& job) {
+    return client.ResetJob(job.name);
+  };
+  return EditJob(command, {reset, "reset; runs that were recorded for future times are forgotten",
+                           "was not blocked, so nothing has changed", "blocked", false});
+}
+
+CommandResult RetireNamedJob(const JobsCommand& command) {
+  const auto retire = [](const BlockingClient& client, const JobsCommand& job) {
+    return client.RetireJob(job.name);
+  };
+  return EditJob(command, {retire,
+                           "retired; remove it from the jobs file too, or the next scheduler that "
+                           "starts registers it again",
+                           "was retired already", "retired", true});
+}
+
+std::string ProblemLine(const JobProblem& problem) {
+  if (problem.job.empty()) return problem.text;
+  return absl::StrCat(Printable(problem.job), ": ", JobProblemName(problem.kind), ": ",
+                      Printable(problem.text));
+}
+
+CommandResult ShowJobProblems(const JobsCommand& command) {
+  return WithJobs(command, command.names, PrintJobProblems);
+}
+
+CommandResult ShowJobMetrics(const JobsCommand& command) {
+  return WithJobs(command, command.names, PrintJobMetrics);
+}
+
+std::vector<Command> AddJobs(CLI::App& app) {
+  CLI::App* const jobs = app.add_subcommand("jobs", "Show, check and control scheduled jobs");
+  jobs->require_subcommand(0, 1);
+  // Shared, so that options before a subcommand apply to it.
+  const auto command = std::make_shared<JobsCommand>();
+  AddJobsMonitoring(*jobs, *command);
+  AddJobsFile(*jobs, *command);
+  AddCommonOptions(*jobs, command->common);
+  jobs->footer(
+      "Shows the jobs on the servers and in the file, and then the schedulers. With --json, prints "
+      "one line per job.\n"
+      "Example:\n"
+      "  holdfast jobs --check nightly-report");
+  std::vector<Command> commands;
+  for (const JobsSubcommand& each : kJobsSubcommands) {
+    CLI::App* const sub = jobs->add_subcommand(each.name, each.text);
+    sub->add_option("NAME", command->name, "Name of the job")->required();
+    if (each.run == RunNow) AddRepeatedTime(*sub, *command);
+    if (each.reads_file) AddJobsFile(*sub, *command);
+    AddCommonOptions(*sub, command->common);
+    const char* const note = each.run != RunNow
+                                 ? ""
+                                 : "Exits with the command's status, with 124 if the job times "
+                                   "out, or with 75 if the job is paused or still running.\n";
+    sub->footer(absl::StrCat(note, "Example:\n  holdfast jobs ", each.name, " nightly-report"));
+    commands.push_back({sub, [command, &each] { return RunJobsSubcommand(*command, each); }});
+  }
+  // The parser also counts `jobs` as given if one of its commands is, so it comes last.
+  commands.push_back({jobs, [command] { return RunJobsCommand(*command); }});
+  return commands;
+}
+
+}  // namespace holdfast::cli

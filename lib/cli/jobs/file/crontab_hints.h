@@ -1,0 +1,31 @@
+// Finds what a crontab's author probably meant in another way than it is read.
+#ifndef HOLDFAST_CLI_JOBS_FILE_CRONTAB_HINTS_H_
+#define HOLDFAST_CLI_JOBS_FILE_CRONTAB_HINTS_H_
+
+#include <string>
+#include <string_view>
+
+#include "cli/jobs/file/crontab_line.h"
+
+namespace holdfast::cli {
+
+// Each returns a warning, or "".
+std::string VariableWarning(const Assignment& variable);
+std::string ExpansionWarning(const std::string& name, const std::string& value);
+std::string ProseWarning(std::string_view comment);  // Takes the text after the #.
+std::string CommandWarning(std::string_view typed, const CommandAndInput& parts);
+
+// Whether the word has the form of a user's name.
+bool IsLikeUserName(std::string_view word);
+
+// Whether this host has the user, or it is one that system crontabs often name.
+bool IsKnownUser(const std::string& name);
+
+// Whether the shell has the command, or finds it in one of the directories of `path`.
+bool IsKnownProgram(const std::string& name, const std::string& path);
+
+bool HostUsesUtc();
+
+}  // namespace holdfast::cli
+
+#endif  // HOLDFAST_CLI_JOBS_FILE_CRONTAB_HINTS_H_

@@ -1,0 +1,375 @@
+#include "cli/jobs/file/jobs.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdlib>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "base/status.h"
+#include "base/text.h"
+#include "cli/common/shell_line.h"
+#include "cli/jobs/file/crontab.h"
+#include "cli/jobs/file/crontab_line.h"
+#include "cli/jobs/file/files.h"
+#include "cli/jobs/file/folder.h"
+#include "cli/jobs/file/job_keys.h"
+#include "config/reader.h"
+#include "config/tree.h"
+#include "jobs/core/scheduler_heartbeat.h"
+
+namespace holdfast::cli {
+namespace {
+
+using config::ConfigReader;
+using config::ConfigValue;
+
+constexpr std::size_t kMostWarnings = 100;
+
+constexpr std::array<std::pair<std::string_view, JobsFormat>, 4> kJobsFormats = {
+    {{"auto", JobsFormat::kAuto},
+     {"yaml", JobsFormat::kYaml},
+     {"crontab", JobsFormat::kCrontab},
+     {"system-crontab", JobsFormat::kSystemCrontab}}};
+
+// Returns the file without a byte order mark, and with \n as its line end.
+absl::StatusOr<std::string> ReadJobsText(const std::string& path) {
+  absl::StatusOr<std::string> text = config::ReadConfigText(path, kMostJobsFileMib);
+  if (!text.ok()) return text;
+  if (text->size() > kMostJobsFileMib << 20) {
+    return config::ConfigError(
+        path, absl::StrCat("larger than ", kMostJobsFileMib, " MiB; split the file"));
+  }
+  // Refuses UTF-16. Crontabs may have other encodings in their comments.
+  if (text->substr(0, 2).find_first_of(std::string_view("\0\xFE\xFF", 3)) != std::string::npos) {
+    return config::CheckCharacters(*text, path);
+  }
+  if (text->starts_with(config::kByteOrderMark)) text->erase(0, config::kByteOrderMark.size());
+  if (text->find('\n') == std::string::npos) std::ranges::replace(*text, '\r', '\n');
+  absl::StrReplaceAll({{"\r\n", "\n"}}, &*text);
+  return text;
+}
+
+// A file that begins like YAML or JSON is no crontab, whatever its commands contain.
+bool IsCrontab(const std::string& text) {
+  bool is_first = true;
+  for (const absl::string_view whole : absl::StrSplit(text, '\n')) {
+    std::string_view line = WithoutBlanks(core::ToStd(whole));
+    if (line.empty() || line.starts_with('#')) continue;
+    if (BeginsWithTimes(line) || IsAssignment(line)) return true;
+    const bool has_key = TakeWord(line).find(':') != line.npos || line.starts_with(':');
+    const bool has_sign = WithoutBlanks(core::ToStd(whole)).find_first_of("{[/%&!?-`") == 0;
+    if (is_first && (has_key || has_sign)) return false;
+    is_first = false;
+  }
+  return false;
+}
+
+bool IsBlank(const std::string& text) {
+  const auto is_blank = [](absl::string_view line) {
+    return WithoutBlanks(core::ToStd(line)).empty();
+  };
+  const std::vector<absl::string_view> lines = absl::StrSplit(text, absl::ByAnyChar("\r\n"));
+  return std::ranges::all_of(lines, is_blank);
+}
+
+bool HasOnlyComments(const std::string& text) {
+  const std::vector<absl::string_view> lines = absl::StrSplit(text, absl::ByAnyChar("\r\n"));
+  return std::ranges::all_of(lines, [](absl::string_view whole) {
+    const std::string_view line = WithoutBlanks(core::ToStd(whole));
+    return line.empty() || line.starts_with('#') || line == "---";
+  });
+}
+
+// A key without a value is most often the rest of a text that YAML has split.
+void CheckSplitTexts(const ConfigValue& job, const config::Table& keys, ConfigReader& reader) {
+  for (const ConfigValue& entry : job.children) {
+    if (job.kind != ConfigValue::kMap || entry.kind != ConfigValue::kNull) continue;
+    if (std::ranges::find(keys, entry.key, &config::Row::key) != keys.end()) continue;
+    reader.Report({.line = entry.line},
+                  "unknown key without a value; a key needs a colon and a blank after it, and "
+                  "between { and } a text with a comma needs quotes");
+  }
+}
+
+// A job may have the name of a key, but is then a map with a command.
+void CheckIndentation(const ConfigValue& jobs, const config::Table& keys, ConfigReader& reader) {
+  for (const ConfigValue& job : jobs.children) {
+    if (job.kind == ConfigValue::kMap && (job.key != "env" || job.Has("command"))) continue;
+    if (std::ranges::find(keys, job.key, &config::Row::key) == keys.end()) continue;
+    reader.Report(job,
+                  "has the indentation of a job's name; indent it further for the job above, or "
+                  "not at all for a default");
+  }
+}
+
+// Returns whether it has warned.
+bool WarnOfTz(const ConfigValue& job, const JobEntry& entry, ConfigReader& reader) {
+  const std::string* const tz = entry.FindVariable("TZ");
+  if (entry.cron.empty() || job.Has("zone") || tz == nullptr || tz->ends_with("UTC")) return false;
+  reader.Notice(job, "the times are in UTC, because TZ only sets the variable; add zone: " +
+                         core::Printable(*tz));
+  return true;
+}
+
+JobsFile ReadYamlJobs(const ConfigValue& tree, const JobDefaults& configured,
+                      ConfigReader& reader) {
+  JobsFile file;
+  JobEntry defaults = InitialEntry(configured);
+  JobEntry entry;
+  const config::Reading no_group = config::Refuse(
+      "stands only at the top level, where it names the file's schedulers; a job has the Unix "
+      "groups of its user");
+  const config::Table keys =
+      config::Join({OwnKeys(entry),
+                    SettingKeys(entry, configured.max_ttl, BareNumbers::kWarned),
+                    {{"group", no_group}}});
+  const auto to_group = [&file](const ConfigValue& value, ConfigReader& of) {
+    if (value.kind != ConfigValue::kText || !core::IsGroupName(value.text)) {
+      of.Report(value, core::kGroupNameRule);
+    }
+    file.group = value.text;
+  };
+  const auto to_jobs = [&](const ConfigValue& jobs, ConfigReader& of) {
+    if (jobs.kind != ConfigValue::kMap && jobs.kind != ConfigValue::kNull) {
+      return of.Report(jobs, "must be a map of jobs by their names");
+    }
+    CheckIndentation(jobs, keys, of);
+    if (!of.status().ok()) return;
+    bool is_zone_clear = tree.Has("zone");
+    std::size_t total_size = 0;
+    file.jobs.reserve(jobs.children.size());
+    for (const ConfigValue& job : jobs.children) {
+      entry = defaults;
+      CheckSplitTexts(job, keys, of);
+      of.Read(&job, "a job", keys);
+      is_zone_clear = is_zone_clear || WarnOfTz(job, entry, of);
+      AddJob(job, entry, of, file.jobs, total_size);
+      if (!of.status().ok()) return;
+    }
+  };
+  // The defaults come first in the table, so they are known when the jobs are read.
+  reader.Read(&tree, "a schedule",
+              config::Join({SettingKeys(defaults, configured.max_ttl, BareNumbers::kRefused),
+                            {{"group", to_group}, {"jobs", to_jobs}}}));
+  if (reader.status().ok() && tree.Find("jobs") == nullptr) {
+    reader.Report({}, "there are no jobs: they stand under jobs:");
+  }
+  file.zone = defaults.zone;
+  return file;
+}
+
+// Runs after the jobs have their names, which therefore do not depend on the file's place.
+void PlaceJobs(const std::string& path, const std::string& owner, std::vector<Job>& jobs,
+               ConfigReader& reader) {
+  for (Job& job : jobs) {
+    job.file = path;
+    job.spool_user = owner;
+    if (job.settings.user.empty()) job.settings.user = owner;
+    if (owner.empty() || owner == "root" || job.settings.user == owner) continue;
+    reader.Report(
+        {.line = job.line},
+        absl::StrCat("the crontab of ", owner,
+                     " cannot run a job as another user; move the job to a system crontab"));
+  }
+}
+
+// Whether the command is a shell line that has no `exec`, and will get none when it starts.
+bool ShellStaysMainProcess(const Job& job) {
+  const std::string& line = job.command.back();
+  if (!job.settings.is_shell_line || MentionsExec(line)) return false;
+  const auto has_variable = [&job](const std::string& name) {
+    const auto is_named = [&name](const auto& variable) { return variable.first == name; };
+    return std::ranges::any_of(job.settings.env, is_named) || std::getenv(name.c_str()) != nullptr;
+  };
+  return !CanAddExec(FirstProgramIn(line), {job.command.front(), has_variable});
+}
+
+void WarnOfSignalledShells(JobsFile& file) {
+  for (const Job& job : file.jobs) {
+    if (!job.settings.signal_command_only || !ShellStaysMainProcess(job)) continue;
+    file.warnings.push_back(absl::StrCat(
+        job.file, ":", job.line,
+        ": with signalCommandOnly, a stop reaches only the shell of this command, which does not "
+        "forward it; put exec before the program that should receive it"));
+  }
+}
+
+// Returns the user as whom the jobs of a file run and who owns their names (J19), or "" for a
+// system file. Under spool/cron, a YAML file or one that is named with --format is a system file,
+// unless a user may have written it and would gain the scheduler's privileges.
+std::string OwnerOfJobs(const std::string& path, JobsFormat named_format, bool is_yaml) {
+  const bool has_named_format = named_format != JobsFormat::kAuto;
+  std::string user = SpoolUser(path);
+  if (user.empty() || (!has_named_format && !is_yaml)) return user;
+  const bool belongs_to_root = BelongsToRoot(path);
+  if (geteuid() == 0 && !belongs_to_root) return user;
+  if (named_format == JobsFormat::kYaml || (has_named_format && !belongs_to_root)) return "";
+  // Some versions of crontab(1) install any text of a user as a file of root.
+  std::string namesake = SpoolNamesake(path);
+  return belongs_to_root || namesake.empty() ? namesake : user;
+}
+
+// Warns if the jobs of a spool file run as another user than the file's name suggests.
+void WarnOfSurprisingUser(const std::string& path, const std::string& owner, JobsFile& file) {
+  const std::string name = SpoolName(path);
+  if (name.empty() || name == owner || geteuid() != 0) return;
+  const std::string namesake = SpoolNamesake(path);
+  if (namesake == owner) return;
+  if (!owner.empty()) {
+    file.warnings.push_back(
+        absl::StrCat(path, ": its jobs run as ", owner,
+                     ", because it is under spool/cron and belongs to that user"));
+  } else if (namesake != "root") {
+    file.warnings.push_back(
+        absl::StrCat(path, ": with --format yaml, its jobs run as root; to run them as ", namesake,
+                     ", omit --format"));
+  }
+}
+
+// A group lets a file retire the jobs of others, so only the administrator may name one.
+void CheckMayNameGroup(const ConfigValue& tree, const std::string& owner, bool in_folder,
+                       ConfigReader& reader) {
+  const ConfigValue* const group = tree.Find("group");
+  const bool is_of_user = !owner.empty() && owner != "root";
+  if (group == nullptr || !(in_folder || is_of_user)) return;
+  reader.Report(*group, "a user's file or a file in a folder cannot set it; pass --group");
+}
+
+absl::StatusOr<JobsFile> ReadJobsFile(const std::string& path, JobsFormat named_format,
+                                      const JobDefaults& configured, bool in_folder) {
+  ASSIGN_OR_RETURN(const std::string text, ReadJobsText(path));
+  // A failed template or an unfinished copy must not pass for the deletion of all jobs.
+  if (!in_folder && IsBlank(text)) {
+    return config::ConfigError(path, "the file is empty; if it should have no jobs, add a comment");
+  }
+  if (HasOnlyComments(text)) return JobsFile();
+  JobsFormat format = named_format;
+  if (format == JobsFormat::kAuto) {
+    format = in_folder || IsCrontab(text) ? CrontabFormatAt(path, in_folder) : JobsFormat::kYaml;
+  }
+  const bool is_yaml = format == JobsFormat::kYaml;
+  const std::string owner = in_folder ? SpoolUser(path) : OwnerOfJobs(path, named_format, is_yaml);
+  // A run takes a name without an account for a user ID.
+  if (uid_t number = 0; absl::SimpleAtoi(owner, &number) && number == 0) {
+    return config::ConfigError(
+        path, absl::StrCat("there is no user '", owner, "'; name the crontab after its user"));
+  }
+  ConfigReader reader(path, false);
+  JobsFile file;
+  if (is_yaml) {
+    ASSIGN_OR_RETURN(const auto tree, config::ParseConfigTree(text, path, kMostJobsFileMib));
+    file = ReadYamlJobs(tree, configured, reader);
+    CheckMayNameGroup(tree, owner, in_folder, reader);
+  } else {
+    file = ReadCrontab(text, format, configured, reader);
+  }
+  PlaceJobs(path, owner, file.jobs, reader);
+  if (!reader.status().ok()) return reader.status();
+  file.warnings = reader.notices();
+  WarnOfSignalledShells(file);
+  WarnOfSurprisingUser(path, owner, file);
+  return file;
+}
+
+// Returns the files that have a job of this name, or of any name, which an earlier job has too.
+FileErrors NamesOfTwoOwners(const std::vector<Job>& jobs, const std::string& name) {
+  FileErrors errors;
+  std::map<std::string_view, const Job*> by_name;
+  for (const Job& job : jobs) {
+    if (!name.empty() && job.name != name) continue;
+    const auto [first, is_new] = by_name.emplace(job.name, &job);
+    if (is_new) continue;
+    errors.emplace(job.file, NameIsTaken(job, *first->second, "only one of these jobs runs"));
+  }
+  return errors;
+}
+
+}  // namespace
+
+absl::Status CheckOneOwner(const std::vector<Job>& jobs, const std::string& name) {
+  const FileErrors errors = NamesOfTwoOwners(jobs, name);
+  return errors.empty() ? absl::OkStatus() : errors.begin()->second;
+}
+
+FileErrors AllErrors(const JobsFile& file) {
+  FileErrors errors = file.errors;
+  errors.merge(NamesOfTwoOwners(file.jobs, ""));
+  return errors;
+}
+
+absl::Status FirstError(const JobsFile& file) {
+  return file.errors.empty() ? CheckOneOwner(file.jobs) : file.errors.begin()->second;
+}
+
+void AddWarnings(const std::string& path, std::vector<std::string> more, JobsFile& file) {
+  if (file.hidden_warnings > 0) file.warnings.pop_back();  // It has the previous count.
+  std::ranges::move(more, std::back_inserter(file.warnings));
+  if (file.warnings.size() > kMostWarnings) {
+    file.hidden_warnings += file.warnings.size() - kMostWarnings;
+    file.warnings.resize(kMostWarnings);
+  }
+  if (file.hidden_warnings == 0) return;
+  file.warnings.push_back(
+      absl::StrCat(path, ": ", file.hidden_warnings, " more warnings are not shown"));
+}
+
+void AddJobsGroup(CLI::App& app, std::string& group) {
+  const auto take = [&group](const std::string& name) {
+    if (!core::IsGroupName(name)) {
+      throw CLI::ValidationError("--group", core::kGroupNameRule);
+    }
+    group = name;
+  };
+  app.add_option_function<std::string>("--group", take,
+                                       "A name for all schedulers of these jobs, so that a deleted "
+                                       "job retires even if host names change")
+      ->type_name("NAME");
+}
+
+void AddJobsFormat(CLI::App& app, JobsFormat& format) {
+  const auto choose = [&format](const std::string& word) {
+    for (const auto& [name, meaning] : kJobsFormats) {
+      if (name != word) continue;
+      format = meaning;
+      return;
+    }
+    throw CLI::ValidationError("--format", "must be auto, yaml, crontab or system-crontab");
+  };
+  app.add_option_function<std::string>("--format", choose,
+                                       "Format of the jobs file: auto (default), yaml (also JSON), "
+                                       "crontab, or system-crontab (with user names)")
+      ->type_name("FORMAT:auto|yaml|crontab|system-crontab");
+}
+
+absl::StatusOr<JobsFile> ReadJobs(const std::string& path, JobsFormat format,
+                                  const JobDefaults& configured, const std::vector<Job>& previous,
+                                  const std::string& group) {
+  ASSIGN_OR_RETURN(FileStamps stamps, StampsAt(path));
+  JobsFile file;
+  if (stamps.contains(path)) {
+    ASSIGN_OR_RETURN(file, ReadJobsFile(path, format, configured, /*in_folder=*/false));
+  } else {
+    file = ReadJobsFolder(stamps, previous, [&](const std::string& entry) {
+      return ReadJobsFile(entry, format, configured, /*in_folder=*/true);
+    });
+  }
+  if (file.group.empty()) file.group = group;
+  if (!group.empty() && group != file.group) {
+    return config::ConfigError(path, absl::StrCat("the group is '", file.group, "' here, but '",
+                                                  group, "' by --group; remove one of them"));
+  }
+  std::vector<std::string> warnings;
+  if (file.jobs.empty() && file.errors.empty()) warnings.push_back(path + ": there are no jobs");
+  AddWarnings(path, std::move(warnings), file);
+  file.stamps = std::move(stamps);
+  return file;
+}
+
+}  // namespace holdfast::cli

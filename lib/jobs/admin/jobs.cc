@@ -1,0 +1,293 @@
+// Client::ListJobs, InspectJob, SyncJobs, and the calls that change a job's record.
+#include "jobs/admin/jobs.h"
+
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "holdfast/client.h"
+#include "holdfast/detail/admin_calls.h"
+#include "jobs/admin/job_record.h"
+#include "jobs/core/job_sync.h"
+#include "lock/admin/operation.h"
+#include "lock/core/failure.h"
+
+namespace holdfast::admin {
+namespace {
+
+// An operation that reads or changes the records of jobs.
+class JobOperation : public Operation {
+ public:
+  using Operation::Operation;
+
+  std::string LockKeyOf(const std::string& name) const { return key_prefix() + name; }
+  // Returns a function that sends a query to the group of nodes that stores the job `name`.
+  core::SendJobQuery SenderFor(const std::string& name) {
+    return [self = shared_from_this(), group = client().GroupOf(name)](core::Query query,
+                                                                       core::QueryDone done) {
+      self->Send(group, std::move(query), std::move(done));
+    };
+  }
+
+  // Scans the nodes for the names of all jobs, and then calls `done`.
+  void ScanNames(absl::AnyInvocable<void(std::set<std::string>)> done) {
+    if (!can_scan()) {
+      done(std::move(scanned_names_));
+      return;
+    }
+    ScanNext(Scanned::kJobs, "*", [this, done = std::move(done)](const NamePage& page) mutable {
+      scanned_names_.insert(page.names.begin(), page.names.end());
+      ScanNames(std::move(done));
+    });
+  }
+
+ private:
+  std::set<std::string> scanned_names_;
+};
+
+// Syncs one job, as often as the caller needs, and keeps the merged record.
+class JobSyncer final : public JobOperation {
+ public:
+  static absl::StatusOr<std::shared_ptr<JobSyncer>> Create(const Client& client,
+                                                           const std::string& name) {
+    detail::ClientState& state = detail::AdminCalls::StateOf(client);
+    RETURN_IF_ERROR(core::CheckName(name));
+    RETURN_IF_ERROR(state.CheckWritable());
+    return std::make_shared<JobSyncer>(state, name);
+  }
+
+  JobSyncer(detail::ClientState& client, std::string name)
+      : JobOperation(client), name_(std::move(name)) {}
+
+  core::JobState& record() { return record_; }
+
+  void Sync(core::JobSyncDone done) {
+    core::SyncJob(SenderFor(name_), LockKeyOf(name_), record_, std::nullopt, std::move(done));
+  }
+
+ private:
+  const std::string name_;
+  core::JobState record_;
+};
+
+// Reads the records of several jobs. With `syncs`, it first syncs each job: it merges the nodes'
+// copies of the record, and writes the result back to the nodes that differ.
+class JobReader final : public JobOperation {
+ public:
+  JobReader(detail::ClientState& client, bool syncs, detail::AdminCalls::Done<JobList> done)
+      : JobOperation(client), syncs_first_(syncs), done_(std::move(done)) {}
+
+  // Scans the nodes for the names of all jobs, and then reads these jobs.
+  void ReadAll() {
+    ScanNames([this](const std::set<std::string>& names) { Read(names); });
+  }
+
+  // Reads the schedulers' heartbeats, which the first group of nodes stores, and then the jobs with
+  // these names. Must be called on the client's strand.
+  void Read(const std::set<std::string>& names) {
+    for (const std::string& name : names) jobs_.push_back({.name = name});
+    Send(/*group=*/0, core::HeartbeatQuery(key_prefix()), [this](const core::QueryResult& result) {
+      heartbeats_ = core::Heartbeats(result);
+      Advance();
+    });
+  }
+
+ private:
+  static constexpr std::size_t kMaxReadsInFlight = 32;
+
+  // Starts to read as many further jobs as the limit allows. Calls `done_` when all have been read.
+  void Advance() {
+    for (; requested_count_ < jobs_.size() && requested_count_ - read_count_ < kMaxReadsInFlight;
+         ++requested_count_) {
+      JobRecord& job = jobs_[requested_count_];
+      if (!syncs_first_) {
+        ReadOne(job);
+        continue;
+      }
+      auto state = std::make_unique<core::JobState>();
+      core::JobState& merged = *state;
+      core::SyncJob(SenderFor(job.name), LockKeyOf(job.name), merged, std::nullopt,
+                    [this, &job, state = std::move(state)](auto&&) { ReadOne(job); });
+    }
+    if (read_count_ < jobs_.size()) return;
+    if (absl::Status status = CheckQuorumAnswered("jobs"); !status.ok()) {
+      done_(std::move(status));
+      return;
+    }
+    done_(
+        JobList{std::move(jobs_), MissingNodes(), heartbeats_.Schedulers(), heartbeats_.is_full()});
+  }
+
+  void ReadOne(JobRecord& job) {
+    Send(client().GroupOf(job.name), core::ReadJobQuery(LockKeyOf(job.name)),
+         [this, &job](core::QueryResult result) {
+           job = ToJobRecord(job.name, std::move(result), heartbeats_);
+           ++read_count_;
+           Advance();
+         });
+  }
+
+  const bool syncs_first_;
+  detail::AdminCalls::Done<JobList> done_;
+  core::Heartbeats heartbeats_;
+  std::vector<JobRecord> jobs_;
+  // How many of `jobs_` have been requested, and how many of these have been read.
+  std::size_t requested_count_ = 0;
+  std::size_t read_count_ = 0;
+};
+
+// Returns the error for a change of a job that too few nodes have confirmed.
+absl::Status UnconfirmedChangeError(const std::string& name, const JobOperation& operation,
+                                    const core::JobNodes& nodes) {
+  RETURN_IF_ERROR(operation.CheckQuorumAnswered(name));
+  return core::MakeFailure(
+      name,
+      {.kind = Failure::Kind::kNoQuorum,
+       .summary = nodes.all().size() == 1
+                      ? "the server has not confirmed the change: try again"
+                      : absl::StrCat("fewer than ", nodes.quorum(), " of ", nodes.all().size(),
+                                     " nodes have confirmed the change: try again"),
+       .votes = operation.MissingNodes()});
+}
+
+void ReadNamedJobs(detail::ClientState& client, std::set<std::string> names,
+                   detail::AdminCalls::Done<JobList> done) {
+  if (absl::Status status = client.CheckOpen(); !status.ok()) {
+    done(std::move(status));
+    return;
+  }
+  const auto reader = std::make_shared<JobReader>(client, /*syncs=*/false, std::move(done));
+  reader->Post(/*group=*/0, [&job_reader = *reader, names = std::move(names)](auto&&...) {
+    job_reader.Read(names);
+  });
+}
+
+}  // namespace
+
+void ListJobNames(const Client& client, detail::AdminCalls::Done<std::set<std::string>> done) {
+  detail::ClientState& state = detail::AdminCalls::StateOf(client);
+  if (absl::Status status = state.CheckOpen(); !status.ok()) {
+    done(std::move(status));
+    return;
+  }
+  const auto operation = std::make_shared<JobOperation>(state);
+  operation->ScanNames([operation, done = std::move(done)](std::set<std::string> names) mutable {
+    if (absl::Status status = operation->CheckQuorumAnswered("jobs"); !status.ok()) {
+      done(std::move(status));
+      return;
+    }
+    done(std::move(names));
+  });
+}
+
+void ReadJobs(const Client& client, std::set<std::string> names,
+              detail::AdminCalls::Done<JobList> done) {
+  ReadNamedJobs(detail::AdminCalls::StateOf(client), std::move(names), std::move(done));
+}
+
+}  // namespace holdfast::admin
+
+namespace holdfast::detail {
+
+ClientState& AdminCalls::StateOf(const Client& client) { return client.state(); }
+
+void AdminCalls::ListJobs(ClientState& client, Done<JobList> done) {
+  if (absl::Status status = client.CheckOpen(); !status.ok()) {
+    done(std::move(status));
+    return;
+  }
+  std::make_shared<admin::JobReader>(client, /*syncs=*/false, std::move(done))->ReadAll();
+}
+
+void AdminCalls::SyncJobs(ClientState& client, Done<JobList> done) {
+  if (absl::Status status = client.CheckWritable(); !status.ok()) {
+    done(std::move(status));
+    return;
+  }
+  std::make_shared<admin::JobReader>(client, /*syncs=*/true, std::move(done))->ReadAll();
+}
+
+void AdminCalls::InspectJob(ClientState& client, const std::string& name,
+                            Done<JobInspection> done) {
+  if (absl::Status status = core::CheckName(name); !status.ok()) {
+    done(std::move(status));
+    return;
+  }
+  admin::ReadNamedJobs(
+      client, {name}, [done = std::move(done)](absl::StatusOr<JobList> list) mutable {
+        if (!list.ok()) {
+          done(list.status());
+          return;
+        }
+        done(JobInspection{std::move(list->jobs.front()), std::move(list->missing)});
+      });
+}
+
+void AdminCalls::SyncJob(const Client& client, const std::string& name,
+                         const std::optional<JobRecord::Run>& ran, const std::string& token,
+                         Completion<absl::Status> done) {
+  const auto created = admin::JobSyncer::Create(client, name);
+  if (!created.ok()) {
+    done(created.status());
+    return;
+  }
+  const std::shared_ptr<admin::JobSyncer>& syncer = *created;
+  core::JobSyncDone finish = [syncer, name, done = std::move(done)](auto&&) mutable {
+    done(syncer->CheckQuorumAnswered(name));
+  };
+  if (!ran) {
+    syncer->Sync(std::move(finish));
+    return;
+  }
+  // The run is added only after a first sync, and is written by a second one. A copy of the record
+  // that has not seen the job's last reset would lose the run in the merge (J11).
+  syncer->Sync(
+      [syncer, run = core::StartedRun{*ran, token}, finish = std::move(finish)](auto&&) mutable {
+        syncer->record().MergeFact(run);
+        syncer->Sync(std::move(finish));
+      });
+}
+
+void AdminCalls::SyncJobAndListRuns(const Client& client, const std::string& name,
+                                    Completion<std::vector<JobRecord::Run>> done) {
+  const auto created = admin::JobSyncer::Create(client, name);
+  if (!created.ok()) {
+    done(std::vector<JobRecord::Run>());
+    return;
+  }
+  const std::shared_ptr<admin::JobSyncer>& syncer = *created;
+  syncer->Sync([syncer, done = std::move(done)](auto&&) mutable {
+    std::vector<JobRecord::Run> runs;
+    for (const auto& [time, started] : syncer->record().runs()) {
+      if (started.run.ended) runs.insert(runs.begin(), started.run);
+    }
+    done(std::move(runs));
+  });
+}
+
+void AdminCalls::ChangeJob(ClientState& client, const std::string& name, JobChange change,
+                           const std::string& by, Done<bool> done) {
+  absl::Status status = core::CheckName(name);
+  if (status.ok() && by.find('\n') != by.npos) {
+    status = absl::InvalidArgumentError("the name of who pauses or resumes a job must be one line");
+  }
+  if (status.ok()) status = client.CheckWritable();
+  if (!status.ok()) {
+    done(std::move(status));
+    return;
+  }
+  const auto operation = std::make_shared<admin::JobOperation>(client);
+  core::ChangeJob(
+      operation->SenderFor(name), operation->LockKeyOf(name), change,
+      by.substr(0, core::kMaxOwnerBytes),
+      [operation, name, done = std::move(done)](const core::JobChangeResult& result) mutable {
+        if (result.changed) {
+          done(*result.changed);
+          return;
+        }
+        done(admin::UnconfirmedChangeError(name, *operation, result.nodes));
+      });
+}
+
+}  // namespace holdfast::detail

@@ -1,0 +1,76 @@
+#include "jobs/core/job_ownership.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "base/assert.h"
+
+namespace holdfast::core {
+
+bool IsStoredForOtherOwner(const JobSpec& spec, const JobState& state) {
+  const ResponsibleScheduler* const responsible = state.responsible_scheduler();
+  return responsible != nullptr && !responsible->HasSameOwner(spec.user, spec.origin);
+}
+
+bool OutranksOwner(const JobSpec& spec, const JobState& state) {
+  if (!IsStoredForOtherOwner(spec, state)) return false;
+  const std::string owner = state.responsible_scheduler()->User();
+  const bool is_owned_by_system = owner.empty();
+  if (is_owned_by_system) return false;
+  return spec.user.empty() || (spec.user == "root" && owner != "root");
+}
+
+void JobOwnership::SwitchToOwnersDefinition(JobSpec& spec, const JobState& state) {
+  if (!IsStoredForOtherOwner(spec, state) || OutranksOwner(spec, state)) return;
+  const auto owners_spec =
+      std::ranges::find(rivals_, state.responsible_scheduler()->User(), &JobSpec::user);
+  if (owners_spec != rivals_.end()) std::swap(spec, *owners_spec);
+}
+
+bool JobOwnership::OwnerKeepsName(const JobState& state) const {
+  const SchedulerAbsence absence = heartbeats_.AbsenceOf(state).value_or(SchedulerAbsence());
+  const bool is_switched_off = state.schedule().zone_and_expression.empty();
+  return !absence.is_dropped && !(is_switched_off && absence.is_unattended);
+}
+
+bool JobOwnership::IsTooEarlyToReuseName(const JobState& state, JobTime now) const {
+  if (!scheduler_holding_name_ || !heartbeats_.StillHasJob(*scheduler_holding_name_)) return false;
+  return now < state.schedule().since + TakeoverTimeOf(scheduler_holding_name_->heartbeat);
+}
+
+std::string JobOwnership::Yield(const JobSpec& spec, const JobState& state) {
+  is_yielding_ = true;
+  if (state.responsible_scheduler() != nullptr) {
+    scheduler_holding_name_ = *state.responsible_scheduler();
+  }
+  const bool has_origin = scheduler_holding_name_ && !scheduler_holding_name_->origin.empty();
+  return absl::StrCat("conflict: the job at ", spec.origin, " is ignored, because its name ",
+                      "belongs to ",
+                      has_origin ? scheduler_holding_name_->origin : "another scheduler's job",
+                      ". Give it its own # holdfast: name=, or if the job has moved here, run: ",
+                      "holdfast jobs retire ", spec.name);
+}
+
+std::string JobOwnership::Displace(const JobState& state) {
+  Assert(state.responsible_scheduler() != nullptr, "only a known owner is displaced");
+  const ResponsibleScheduler& owner = *state.responsible_scheduler();
+  const bool is_older_version = owner.recorded_user.empty();
+  if (is_older_version) displaced_scheduler_ = owner;
+  return absl::StrCat("the job displaces that of the same name at ", owner.origin);
+}
+
+void JobOwnership::StopYielding() {
+  is_yielding_ = false;
+  scheduler_holding_name_.reset();
+}
+
+std::string JobOwnership::ConflictingUser(const JobSpec& spec) const {
+  if (is_yielding_) return spec.user;
+  if (!rivals_.empty()) return rivals_.front().user;
+  if (displaced_scheduler_ && heartbeats_.StillHasJob(*displaced_scheduler_)) {
+    return displaced_scheduler_->User();
+  }
+  return "";
+}
+
+}  // namespace holdfast::core

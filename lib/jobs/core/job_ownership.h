@@ -1,0 +1,64 @@
+// Decides whose job runs if several *owners* have a job of one name. An owner is the system, or a
+// user with a crontab (J19 in docs/internals/jobs.md).
+#ifndef HOLDFAST_JOBS_CORE_JOB_OWNERSHIP_H_
+#define HOLDFAST_JOBS_CORE_JOB_OWNERSHIP_H_
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "jobs/core/heartbeats.h"
+#include "jobs/core/job_rules.h"
+#include "jobs/core/job_state.h"
+
+namespace holdfast::core {
+
+// Whether the job record names another owner than that of `spec`.
+bool IsStoredForOtherOwner(const JobSpec& spec, const JobState& state);
+// Whether `spec` takes its name from the user whose job has it. A job from a system file wins
+// against any crontab, and one from root's crontab wins against other users.
+bool OutranksOwner(const JobSpec& spec, const JobState& state);
+
+// What one scheduler remembers about the competition for one job's name.
+class JobOwnership {
+ public:
+  explicit JobOwnership(const Heartbeats& heartbeats) : heartbeats_(heartbeats) {}
+
+  // Sets the jobs of this name that the scheduler has from the crontabs of other users.
+  void SetRivals(std::vector<JobSpec> rivals) { rivals_ = std::move(rivals); }
+  // If the stored schedule belongs to one of the rivals, swaps `spec` with it. So that user keeps
+  // the name, also after a restart.
+  void SwitchToOwnersDefinition(JobSpec& spec, const JobState& state);
+
+  // Whether the other owner whom the job record names may still have a job of this name.
+  bool OwnerKeepsName(const JobState& state) const;
+  // Whether it is too early to reuse the name of a job that an operator has just retired. That
+  // job's scheduler is alive and may not have noticed yet, so it would take the name back.
+  bool IsTooEarlyToReuseName(const JobState& state, JobTime now) const;
+
+  // Notes that `spec` is ignored, because its name belongs to somebody else. Returns the log line.
+  std::string Yield(const JobSpec& spec, const JobState& state);
+  // Notes that this scheduler's job outranks the stored owner. Returns the log line.
+  std::string Displace(const JobState& state);
+  // Notes that this scheduler's job may use the name.
+  void StopYielding();
+  bool is_yielding() const { return is_yielding_; }
+
+  // Returns a user whose job of this name is ignored, or "".
+  std::string ConflictingUser(const JobSpec& spec) const;
+
+ private:
+  const Heartbeats& heartbeats_;
+  std::vector<JobSpec> rivals_;
+  // The scheduler that lost the name to this one, if it runs an older Holdfast version. Such
+  // versions do not report name conflicts, so this scheduler reports the conflict instead.
+  std::optional<ResponsibleScheduler> displaced_scheduler_;
+  bool is_yielding_ = false;
+  // While the job yields: the scheduler that was last known to run the other owner's job.
+  std::optional<ResponsibleScheduler> scheduler_holding_name_;
+};
+
+}  // namespace holdfast::core
+
+#endif  // HOLDFAST_JOBS_CORE_JOB_OWNERSHIP_H_

@@ -1,0 +1,117 @@
+#include "jobs/core/job_retirer.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "jobs/core/job_sync.h"
+
+namespace holdfast::core {
+namespace {
+
+// Few records are examined at a time, so that the scheduler's own jobs never wait.
+constexpr int kMostJobsInProgress = 8;
+constexpr milliseconds kShortestListingPause{10'000};
+constexpr milliseconds kLongestListingPause = std::chrono::hours(1);
+
+bool IsStoredAsDropped(const JobState& state) {
+  const ResponsibleScheduler* const responsible = state.responsible_scheduler();
+  return responsible != nullptr && responsible->dropped_at != JobTime();
+}
+
+}  // namespace
+
+void JobRetirer::OnHeartbeatsRead() {
+  if (!schedulers_.heartbeats.ShowsLoadOf(schedulers_.self)) return;
+  ListJobsOfPredecessors();
+  if (to_examine_.empty()) to_examine_.assign(candidates_.begin(), candidates_.end());
+}
+
+void JobRetirer::ListJobsOfPredecessors() {
+  if (is_listing_ || host_.Now() < next_listing_at_) return;
+  std::vector<std::string> ids = schedulers_.heartbeats.ReplacedBy(schedulers_.self);
+  const auto was_searched = [this](const std::string& id) { return searched_after_.contains(id); };
+  if (std::ranges::all_of(ids, was_searched)) return;
+  is_listing_ = true;
+  host_.ListJobs([this, ids = std::move(ids)](const auto& names) { OnJobsListed(ids, names); });
+}
+
+void JobRetirer::OnJobsListed(const std::vector<std::string>& predecessor_ids,
+                              const absl::StatusOr<std::vector<std::string>>& names) {
+  is_listing_ = false;
+  if (!names.ok()) {
+    const bool is_first_failure = listing_pause_.count() == 0;
+    if (is_first_failure) {
+      runner_.OnLogLine("", absl::StrCat("cannot list the jobs, so deleted ones may later be ",
+                                         "reported as unattended: ", names.status().message()));
+    }
+    listing_pause_ = std::clamp(2 * listing_pause_, kShortestListingPause, kLongestListingPause);
+    next_listing_at_ = host_.Now() + listing_pause_;
+    return;
+  }
+  listing_pause_ = {};
+  searched_after_ = {predecessor_ids.begin(), predecessor_ids.end()};
+  candidates_.insert(names->begin(), names->end());
+  to_examine_.assign(candidates_.begin(), candidates_.end());
+}
+
+void JobRetirer::Advance(const std::string& key_prefix) {
+  while (!to_examine_.empty() && jobs_in_progress_ < kMostJobsInProgress) {
+    const std::string name = std::move(to_examine_.back());
+    to_examine_.pop_back();
+    // A job leaves the candidates while it is examined, so that the next heartbeats skip it.
+    candidates_.erase(name);
+    if (!has_job_(name)) Examine(name, key_prefix + name);
+  }
+}
+
+void JobRetirer::Examine(const std::string& name, const std::string& lock_key) {
+  ++jobs_in_progress_;
+  host_.Send(host_.GroupOf(name), ReadJobQuery(lock_key),
+             [this, name, lock_key](const QueryResult& result) {
+               --jobs_in_progress_;
+               OnJobRead(name, lock_key, JobNodes(result));
+             });
+}
+
+void JobRetirer::OnJobRead(const std::string& name, const std::string& lock_key,
+                           const JobNodes& nodes) {
+  if (!nodes.has_quorum() || !schedulers_.heartbeats.ShowsLoadOf(schedulers_.self)) {
+    candidates_.insert(name);
+    return;
+  }
+  JobState state;
+  nodes.MergeInto(state);
+  const std::optional<SchedulerAbsence> absence = schedulers_.heartbeats.AbsenceOf(state);
+  if (!absence) return;
+  if (nodes.QuorumAgrees([](const JobNode& node) { return IsStoredAsDropped(node.state); })) return;
+  if (absence->is_dropped) {
+    state.NoteDroppedAt(absence->since);
+    StoreRetirement(name, lock_key, std::move(state));
+    return;
+  }
+  // Until the job is unattended, it is open whether another scheduler takes it over.
+  if (!absence->is_unattended && !absence->is_unmonitored) candidates_.insert(name);
+}
+
+// If a scheduler takes the job over meanwhile, its newer line wins the merge.
+void JobRetirer::StoreRetirement(const std::string& name, const std::string& lock_key,
+                                 JobState state) {
+  ++jobs_in_progress_;
+  const auto send = [this, group = host_.GroupOf(name)](Query query, QueryDone done) {
+    host_.Send(group, std::move(query), std::move(done));
+  };
+  const auto kept_state = std::make_shared<JobState>(std::move(state));
+  SyncJob(send, lock_key, *kept_state, std::nullopt,
+          [this, name, kept_state](const JobSyncResult& result) {
+            --jobs_in_progress_;
+            if (!result.is_complete) {
+              candidates_.insert(name);
+            } else if (IsStoredAsDropped(*kept_state)) {
+              runner_.OnLogLine(name, "retired, because it was deleted from its file");
+            }
+          });
+}
+
+}  // namespace holdfast::core

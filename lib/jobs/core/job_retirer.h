@@ -1,0 +1,64 @@
+// Stores that a deleted job is retired (J17 in docs/internals/jobs.md).
+//
+// The heartbeats prove that a job was deleted, but only until those of later schedulers displace
+// them. So the scheduler that has dropped the job, or its successor, writes the conclusion into the
+// job record. A successor does not know the names of the jobs that it lacks, and lists all jobs.
+#ifndef HOLDFAST_JOBS_CORE_JOB_RETIRER_H_
+#define HOLDFAST_JOBS_CORE_JOB_RETIRER_H_
+
+#include <functional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "jobs/core/heartbeats.h"
+#include "jobs/core/job_host.h"
+#include "jobs/core/job_nodes.h"
+
+namespace holdfast::core {
+
+class JobRetirer {
+ public:
+  // Returns whether the scheduler has the job with this name.
+  using HasJob = std::function<bool(const std::string&)>;
+
+  JobRetirer(JobHost& host, JobRunner& runner, const KnownSchedulers& schedulers, HasJob has_job)
+      : host_(host), runner_(runner), schedulers_(schedulers), has_job_(std::move(has_job)) {}
+
+  // Notes that the scheduler no longer has this job.
+  void OnJobRemoved(const std::string& name) { candidates_.insert(name); }
+  // Call this when the heartbeats have been read. The jobs that may be deleted are examined again.
+  void OnHeartbeatsRead();
+  // Sends the requests that are due.
+  void Advance(const std::string& key_prefix);
+  // Whether a read or a write of a job record is waiting for the nodes' answers.
+  bool is_waiting() const { return jobs_in_progress_ > 0; }
+
+ private:
+  // Makes candidates of all jobs on the nodes, if this scheduler has replaced one with other jobs.
+  void ListJobsOfPredecessors();
+  void OnJobsListed(const std::vector<std::string>& predecessor_ids,
+                    const absl::StatusOr<std::vector<std::string>>& names);
+  // Reads a candidate's record, and stores its retirement if the heartbeats prove it.
+  void Examine(const std::string& name, const std::string& lock_key);
+  void OnJobRead(const std::string& name, const std::string& lock_key, const JobNodes& nodes);
+  void StoreRetirement(const std::string& name, const std::string& lock_key, JobState state);
+
+  JobHost& host_;
+  JobRunner& runner_;
+  const KnownSchedulers& schedulers_;
+  const HasJob has_job_;
+
+  std::set<std::string> candidates_;      // The jobs that may be deleted.
+  std::vector<std::string> to_examine_;   // Those that were not read since the last heartbeats.
+  int jobs_in_progress_ = 0;              // How many are being read or written.
+  std::set<std::string> searched_after_;  // The IDs of the predecessors whose jobs were listed.
+  bool is_listing_ = false;
+  // After a failure, the jobs are listed again at `next_listing_at_`, after ever longer pauses.
+  milliseconds listing_pause_{0};
+  JobTime next_listing_at_{};
+};
+
+}  // namespace holdfast::core
+
+#endif  // HOLDFAST_JOBS_CORE_JOB_RETIRER_H_

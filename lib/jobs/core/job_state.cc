@@ -1,0 +1,466 @@
+#include "jobs/core/job_state.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "base/text.h"
+
+namespace holdfast::core {
+namespace {
+
+// Whether a run that is not recorded was skipped, was missed, or has an unknown outcome.
+using GapKind = JobRecord::Gap::Kind;
+
+// How a GapReason is stored, and how it is shown to users.
+struct GapReasonInfo {
+  std::string_view word;  // As stored on the nodes.
+  GapKind kind;           // Skipped, missed or unknown.
+  const char* text;       // The explanation for users.
+};
+
+// One row for each GapReason, in the order of that enum.
+constexpr std::array<GapReasonInfo, 9> kGapReasonInfos = {{
+    {"forgotten", GapKind::kUnknown,
+     "the records of that time may be lost (`unknown: run` treats such runs as missed, and catches "
+     "up)"},
+    {"unreported", GapKind::kUnknown, "a host claimed the run, and has not reported its start"},
+    {"overtaken", GapKind::kMissed, "the job had already run for a later time"},
+    {"changed", GapKind::kMissed, "the schedule was changed or removed before a host started it"},
+    {"late", GapKind::kMissed, "no host started it in time"},
+    {"superseded", GapKind::kMissed, "no host started it before a later run was due"},
+    {"unstartable", GapKind::kMissed, "its command could not be started"},
+    {"overlap", GapKind::kSkipped, "the previous run was still in progress"},
+    {"paused", GapKind::kSkipped, "the job was paused"},
+}};
+
+const GapReasonInfo& InfoOfGapReason(GapReason reason) {
+  return kGapReasonInfos[static_cast<std::size_t>(reason)];
+}
+
+// Shortens a user's text, and replaces `separators` in it with blanks. The text must not add lines
+// or fields to the job record, or make it longer than job.lua reads.
+void SanitizeField(std::string& text, std::string_view separators = "\n") {
+  constexpr std::size_t kLongestField = 256;
+  if (text.size() > kLongestField) text.resize(kLongestField);
+  std::replace_if(
+      text.begin(), text.end(), [&](char c) { return separators.find(c) != separators.npos; }, ' ');
+}
+
+// Orders two copies of one run. A merge keeps the higher one, and so prefers a copy with an end.
+auto RankOfRun(const StartedRun& started) {
+  const JobRecord::Run& run = started.run;
+  return std::tie(run.ended, run.began, run.overlaps, run.fence, started.nonce, run.outcome,
+                  run.owner);
+}
+
+// Reads the fields of one line of a job record, from left to right.
+class JobRecordLineReader {
+ public:
+  explicit JobRecordLineReader(std::string_view line) : line_(line) {}
+
+  // Whether the line begins with `head`, followed by `field_count` fields. If it does, the Next
+  // functions return these fields. Colons separate the fields, but the last one may contain colons.
+  bool Matches(std::string_view head, int field_count) {
+    if (!line_.starts_with(head)) return false;
+    fields_ =
+        absl::StrSplit(ToAbsl(line_.substr(head.size())), absl::MaxSplits(':', field_count - 1));
+    return std::ssize(fields_) == field_count;
+  }
+
+  const std::string& NextText() {
+    const std::string& field = fields_[next_field_];
+    ++next_field_;
+    return field;
+  }
+  std::int64_t NextNumber() { return ParseStoredNumber(NextText()); }
+  // Reads the next field as a boolean, which is stored as 0 or 1.
+  bool NextFlag() { return NextNumber() != 0; }
+  JobTime NextTime() { return ParseJobTime(NextText()); }
+
+ private:
+  const std::string_view line_;
+  std::vector<std::string> fields_;
+  std::size_t next_field_ = 0;
+};
+
+// Parses the fields of a line that begins with "run:".
+StartedRun ReadRunLine(JobRecordLineReader& line) {
+  StartedRun started;
+  JobRecord::Run& run = started.run;
+  run.planned = line.NextTime();
+  started.nonce = line.NextText();
+  run.fence = static_cast<std::uint64_t>(line.NextNumber());
+  run.began = line.NextTime();
+  const JobTime ended = line.NextTime();
+  if (ended != JobTime()) run.ended = ended;
+  run.overlaps = line.NextFlag();
+  run.outcome = line.NextText();
+  run.owner = line.NextText();
+  return started;
+}
+
+}  // namespace
+
+std::string_view GapReasonWord(GapReason reason) { return InfoOfGapReason(reason).word; }
+
+std::optional<GapReason> ParseGapReasonWord(std::string_view word) {
+  for (std::size_t i = 0; i < kGapReasonInfos.size(); ++i) {
+    if (kGapReasonInfos[i].word == word) return static_cast<GapReason>(i);
+  }
+  return std::nullopt;
+}
+
+JobRecord::Gap JobGap::AsPublicGap() const {
+  const GapReasonInfo& info = InfoOfGapReason(reason);
+  return {first, last, info.kind, info.text, reason == GapReason::kFailedStart};
+}
+
+bool TimerRunCountsFor(const JobRecord::Run& run, JobTime scheduled_time) {
+  return run.trigger == Trigger::kTimer && scheduled_time < run.planned &&
+         run.planned < scheduled_time + std::chrono::minutes(1);
+}
+
+JobState JobState::Parse(std::string_view text) {
+  JobState state;
+  for (const absl::string_view line : absl::StrSplit(ToAbsl(text), '\n')) {
+    state.ParseLine(ToStd(line));
+  }
+  return state;
+}
+
+void JobState::ParseLine(std::string_view text) {
+  JobRecordLineReader line(text);
+  if (line.Matches("schedule:", /*field_count=*/5)) {
+    JobSchedule schedule;
+    schedule.number = line.NextNumber();
+    schedule.since = line.NextTime();
+    const JobTime settled = line.NextTime();
+    schedule.delay = milliseconds(line.NextNumber());
+    schedule.zone_and_expression = line.NextText();
+    MergeFact(schedule, settled);
+  } else if (line.Matches("pause:", /*field_count=*/4)) {
+    JobPause pause;
+    pause.version = line.NextNumber();
+    pause.paused = line.NextFlag();
+    pause.at = line.NextTime();
+    pause.by = line.NextText();
+    MergeFact(std::move(pause));
+  } else if (line.Matches("reset:", /*field_count=*/2)) {
+    reset_.number = line.NextNumber();
+    reset_.at = line.NextTime();
+  } else if (line.Matches("success:", /*field_count=*/1)) {
+    last_success_ = line.NextTime();
+  } else if (line.Matches("trimmed:", /*field_count=*/2)) {
+    last_trimmed_failure_at_ = line.NextTime();
+    latest_trimmed_unknown_run_ = line.NextTime();
+  } else if (line.Matches("listed:", /*field_count=*/1)) {
+    last_loaded_at_ = line.NextTime();
+  } else if (line.Matches("sponsor:", /*field_count=*/3)) {
+    // "sponsor" is the stored word for the scheduler that is responsible for the job.
+    const std::int64_t number = line.NextNumber();
+    const JobTime since = line.NextTime();
+    const std::pair<std::string, std::string> origin_and_heartbeat =
+        absl::StrSplit(line.NextText(), absl::MaxSplits('\t', 1));
+    if (const auto heartbeat = SchedulerHeartbeat::Parse(origin_and_heartbeat.second)) {
+      responsible_scheduler_ = {number, since, origin_and_heartbeat.first, *heartbeat};
+    }
+  } else if (line.Matches("owner:", /*field_count=*/1)) {
+    responsible_scheduler_.recorded_user = line.NextText();
+  } else if (line.Matches("dropped:", /*field_count=*/1)) {
+    NoteDroppedAt(line.NextTime());
+  } else if (line.Matches("limit:", /*field_count=*/2)) {
+    time_limit_.loaded_at = line.NextTime();
+    time_limit_.limit = milliseconds(line.NextNumber());
+  } else {
+    ParseHistoryLine(text);
+  }
+}
+
+void JobState::ParseHistoryLine(std::string_view text) {
+  JobRecordLineReader line(text);
+  if (line.Matches("run:", /*field_count=*/8)) {
+    MergeFact(ReadRunLine(line));
+  } else if (line.Matches("repeat:", /*field_count=*/1)) {
+    MergeRunDetails({.planned = line.NextTime(), .may_repeat = true});
+  } else if (line.Matches("timer:", /*field_count=*/1)) {
+    MergeRunDetails({.planned = line.NextTime(), .trigger = Trigger::kTimer});
+  } else if (line.Matches("for:", /*field_count=*/2)) {
+    JobRecord::Run details = {.planned = line.NextTime(), .trigger = Trigger::kRepeat};
+    if (const JobTime time = line.NextTime(); time != JobTime()) details.repeat_of = time;
+    MergeRunDetails(details);
+  } else if (line.Matches("output:", /*field_count=*/2)) {
+    JobRecord::Run details = {.planned = line.NextTime()};
+    if (absl::Base64Unescape(line.NextText(), &details.output)) MergeRunDetails(details);
+  } else if (line.Matches("gap:", /*field_count=*/4)) {
+    JobGap gap;
+    gap.exclusive_start = line.NextTime();
+    gap.first = line.NextTime();
+    gap.last = line.NextTime();
+    gap.reason = ParseGapReasonWord(line.NextText()).value_or(GapReason::kForgotten);
+    MergeFact(gap);
+  }
+}
+
+std::string JobState::Text() const {
+  std::string text;
+  if (schedule_.number > 0) {
+    absl::StrAppend(&text, "schedule:", schedule_.number, ":", UnixMs(schedule_.since), ":",
+                    UnixMs(settled_up_to_), ":", schedule_.delay.count(), ":",
+                    schedule_.zone_and_expression, "\n");
+  }
+  if (pause_.version > 0) {
+    absl::StrAppend(&text, "pause:", pause_.version, ":", pause_.paused ? 1 : 0, ":",
+                    UnixMs(pause_.at), ":", pause_.by, "\n");
+  }
+  if (reset_.number > 0) {
+    absl::StrAppend(&text, "reset:", reset_.number, ":", UnixMs(reset_.at), "\n");
+  }
+  if (last_success_ != JobTime()) absl::StrAppend(&text, "success:", UnixMs(last_success_), "\n");
+  if (std::max(last_trimmed_failure_at_, latest_trimmed_unknown_run_) != JobTime()) {
+    absl::StrAppend(&text, "trimmed:", UnixMs(last_trimmed_failure_at_), ":",
+                    UnixMs(latest_trimmed_unknown_run_), "\n");
+  }
+  if (last_loaded_at_ != JobTime()) {
+    absl::StrAppend(&text, "listed:", UnixMs(last_loaded_at_), "\n");
+  }
+  if (responsible_scheduler_.number > 0) {
+    absl::StrAppend(&text, "sponsor:", responsible_scheduler_.number, ":",
+                    UnixMs(responsible_scheduler_.schedule_since), ":",
+                    responsible_scheduler_.origin, "\t", responsible_scheduler_.heartbeat.Text(),
+                    "\n");
+    const std::string& user = responsible_scheduler_.recorded_user;
+    if (!user.empty()) absl::StrAppend(&text, "owner:", user, "\n");
+    const JobTime dropped_at = responsible_scheduler_.dropped_at;
+    if (dropped_at != JobTime()) absl::StrAppend(&text, "dropped:", UnixMs(dropped_at), "\n");
+  }
+  if (time_limit_.loaded_at != JobTime()) {
+    absl::StrAppend(&text, "limit:", UnixMs(time_limit_.loaded_at), ":", time_limit_.limit.count(),
+                    "\n");
+  }
+  return text + HistoryText();
+}
+
+std::string JobState::HistoryText() const {
+  std::string text;
+  for (const auto& [planned, started] : runs_) {
+    const JobRecord::Run& run = started.run;
+    absl::StrAppend(&text, "run:", UnixMs(planned), ":", started.nonce, ":", run.fence, ":",
+                    UnixMs(run.began), ":", UnixMs(run.ended.value_or(JobTime())), ":",
+                    run.overlaps ? 1 : 0, ":", run.outcome, ":", run.owner, "\n");
+    if (run.may_repeat) absl::StrAppend(&text, "repeat:", UnixMs(planned), "\n");
+    if (run.trigger == Trigger::kTimer) absl::StrAppend(&text, "timer:", UnixMs(planned), "\n");
+    if (run.trigger == Trigger::kRepeat) {
+      absl::StrAppend(&text, "for:", UnixMs(planned), ":",
+                      UnixMs(run.repeat_of.value_or(JobTime())), "\n");
+    }
+    if (!run.output.empty()) {
+      absl::StrAppend(&text, "output:", UnixMs(planned), ":", absl::Base64Escape(run.output), "\n");
+    }
+  }
+  for (const JobGap& gap : gaps_) {
+    absl::StrAppend(&text, "gap:", UnixMs(gap.exclusive_start), ":", UnixMs(gap.first), ":",
+                    UnixMs(gap.last), ":", ToAbsl(GapReasonWord(gap.reason)), "\n");
+  }
+  return text;
+}
+
+void JobState::Merge(JobState other) {
+  MergeFact(other.reset_);
+  other.MergeFact(reset_);
+  MergeFact(other.schedule_, other.settled_up_to_);
+  MergeFact(other.pause_);
+  MergeFact(other.time_limit_);
+  last_success_ = std::max(last_success_, other.last_success_);
+  last_trimmed_failure_at_ = std::max(last_trimmed_failure_at_, other.last_trimmed_failure_at_);
+  // History that this merge trims must not raise `latest_trimmed_unknown_run_`: an outdated copy
+  // may call an outcome unknown that is known by now. So this value is restored at the end.
+  const JobTime latest_trimmed_unknown_run =
+      std::max(latest_trimmed_unknown_run_, other.latest_trimmed_unknown_run_);
+  NoteLoadedAt(other.last_loaded_at_);
+  if (other.responsible_scheduler_.rank() > responsible_scheduler_.rank()) {
+    responsible_scheduler_ = other.responsible_scheduler_;
+  }
+  for (const auto& [planned, run] : other.runs_) MergeFact(run);
+  gaps_.insert(gaps_.end(), other.gaps_.begin(), other.gaps_.end());
+  JoinAndTrimGaps();
+  latest_trimmed_unknown_run_ = latest_trimmed_unknown_run;
+}
+
+void JobState::SetResponsibleScheduler(const SchedulerHeartbeat& heartbeat, std::string_view origin,
+                                       std::string user) {
+  SanitizeField(user);
+  responsible_scheduler_ = {responsible_scheduler_.number + 1, schedule_.since,
+                            Printable(origin, kMaxOriginLength), heartbeat, std::move(user)};
+  // The record does not need these. Version 1.0.0 would remove them, and cause needless writes.
+  responsible_scheduler_.heartbeat.job_set_hash.clear();
+  responsible_scheduler_.heartbeat.predecessor_id.clear();
+}
+
+void JobState::MergeFact(StartedRun started) {
+  JobRecord::Run& run = started.run;
+  SanitizeField(started.nonce, "\n:");
+  SanitizeField(run.outcome, "\n:");
+  SanitizeField(run.owner);
+  if (run.ended && run.outcome == "ok") last_success_ = std::max(last_success_, *run.ended);
+  if (run.trigger == Trigger::kSchedule && HasTimeOfTimerRun(run.planned)) {
+    run.trigger = Trigger::kTimer;
+  }
+  StartedRun& stored = runs_.try_emplace(run.planned, started).first->second;
+  if (RankOfRun(started) > RankOfRun(stored)) std::swap(stored, started);
+  // Older Holdfast versions remove the details, so the copy that loses may be the only one with
+  // them.
+  MergeRunDetails(started.run);
+  std::erase_if(gaps_, [this](const JobGap& gap) { return IsGapFilledByRun(gap); });
+  if (runs_.size() > kMostRunsOrGaps) TrimOldestRun();
+}
+
+void JobState::MergeRunDetails(const JobRecord::Run& details) {
+  const auto found = runs_.find(details.planned);
+  if (found == runs_.end()) return;
+  JobRecord::Run& run = found->second.run;
+  run.may_repeat |= details.may_repeat;
+  run.trigger = std::max(run.trigger, details.trigger);
+  run.repeat_of = std::max(run.repeat_of, details.repeat_of);
+  run.output = std::max(run.output, details.output);
+  if (run.output.empty()) return;
+  if (run.output.size() > kLongestOutput) run.output.erase(0, run.output.size() - kLongestOutput);
+  int output_count = 0;
+  for (auto latest = runs_.rbegin(); latest != runs_.rend(); ++latest) {
+    std::string& output = latest->second.run.output;
+    if (!output.empty()) ++output_count;
+    if (output_count > kMostOutputs) output.clear();
+  }
+}
+
+void JobState::TrimOldestRun() {
+  const auto& [planned, oldest] = *runs_.begin();
+  last_trimmed_failure_at_ = std::max(last_trimmed_failure_at_, oldest.failed_at());
+  if (!oldest.run.ended && !oldest.run.overlaps) {
+    latest_trimmed_unknown_run_ = std::max(latest_trimmed_unknown_run_, planned);
+  }
+  runs_.erase(runs_.begin());
+}
+
+bool JobState::IsGapFilledByRun(const JobGap& gap) const {
+  const auto run = runs_.lower_bound(gap.first);
+  if (gap.first != gap.last || run == runs_.end()) return false;
+  // A run that cron or a systemd timer starts just after a scheduled time counts as the run for
+  // that time (J18). While such a run is in progress, schedulers record the time as claimed by a
+  // host: this version writes kUnreported for that, and older versions write kOvertaken.
+  const bool was_claimed =
+      gap.reason == GapReason::kUnreported || gap.reason == GapReason::kOvertaken;
+  return run->first == gap.first || (was_claimed && TimerRunCountsFor(run->second.run, gap.first));
+}
+
+void JobState::MergeFact(const JobGap& gap) {
+  gaps_.push_back(gap);
+  JoinAndTrimGaps();
+}
+
+bool JobState::CanJoinGaps(const JobGap& earlier, const JobGap& later) const {
+  if (earlier.reason != later.reason || later.exclusive_start > earlier.last) return false;
+  if (later.first <= earlier.last) return true;
+  // A time that a host has claimed is not joined to others, because that host may still report its
+  // run, which then replaces the gap.
+  if (later.reason == GapReason::kUnreported) return false;
+  // A run of another schedule may lie between the gaps. If they are older than all runs that the
+  // record still has, that cannot be ruled out.
+  if (runs_.size() >= kMostRunsOrGaps && earlier.last < runs_.begin()->first) return false;
+  const bool has_run_between = runs_.upper_bound(earlier.last) != runs_.lower_bound(later.first);
+  return !has_run_between;
+}
+
+void JobState::JoinAndTrimGaps() {
+  std::sort(gaps_.begin(), gaps_.end(), [](const JobGap& a, const JobGap& b) {
+    return std::tie(a.reason, a.first, a.exclusive_start) <
+           std::tie(b.reason, b.first, b.exclusive_start);
+  });
+  std::vector<JobGap> joined;
+  for (const JobGap& gap : gaps_) {
+    if (IsGapFilledByRun(gap)) continue;
+    if (!joined.empty() && CanJoinGaps(joined.back(), gap)) {
+      joined.back().last = std::max(joined.back().last, gap.last);
+    } else {
+      joined.push_back(gap);
+    }
+  }
+  gaps_.clear();
+  for (const JobGap& gap : joined) {
+    const auto replaces_gap = [&gap](const JobGap& other) {
+      return other.reason > gap.reason && other.first <= gap.first && gap.last <= other.last;
+    };
+    if (std::none_of(joined.begin(), joined.end(), replaces_gap)) gaps_.push_back(gap);
+  }
+  std::stable_sort(gaps_.begin(), gaps_.end(),
+                   [](const JobGap& a, const JobGap& b) { return a.last < b.last; });
+  while (gaps_.size() > kMostRunsOrGaps) {
+    const JobGap& oldest = gaps_.front();
+    if (InfoOfGapReason(oldest.reason).kind == GapKind::kUnknown) {
+      latest_trimmed_unknown_run_ = std::max(latest_trimmed_unknown_run_, oldest.last);
+    }
+    gaps_.erase(gaps_.begin());
+  }
+}
+
+void JobState::MergeFact(JobPause pause) {
+  SanitizeField(pause.by);
+  if (pause.rank() > pause_.rank()) pause_ = std::move(pause);
+}
+
+void JobState::MergeFact(const JobTimeLimit& time_limit) {
+  if (time_limit.rank() > time_limit_.rank()) time_limit_ = time_limit;
+}
+
+void JobState::MergeFact(const JobSchedule& schedule, JobTime settled) {
+  if (schedule.rank() < schedule_.rank()) return;
+  const bool is_same_schedule = schedule.rank() == schedule_.rank();
+  settled_up_to_ = is_same_schedule ? std::max(settled_up_to_, settled) : settled;
+  schedule_ = schedule;
+}
+
+// An operator resets a job when a wrong clock has dated its history in the future. So history after
+// the moment of the reset is removed, and other future times are moved back to that moment. Merge()
+// resets both copies, so that an outdated copy cannot bring that history back (J11).
+void JobState::MergeFact(const JobReset& reset) {
+  if (reset.rank() <= reset_.rank()) return;
+  reset_ = reset;
+  for (JobTime* const time :
+       {&settled_up_to_, &schedule_.since, &pause_.at, &last_success_, &last_trimmed_failure_at_,
+        &latest_trimmed_unknown_run_, &time_limit_.loaded_at}) {
+    *time = std::min(*time, reset.at);
+  }
+  runs_.erase(runs_.upper_bound(reset.at), runs_.end());
+  for (auto& [planned, started] : runs_) {
+    if (started.run.ended > reset.at) started.run.ended = reset.at;
+  }
+  std::erase_if(gaps_, [&](const JobGap& gap) { return gap.first > reset.at; });
+  for (JobGap& gap : gaps_) gap.last = std::min(gap.last, reset.at);
+  JoinAndTrimGaps();
+}
+
+JobTime JobState::EndOfRunOrGapCovering(JobTime time) const {
+  JobTime end = runs_.contains(time) ? time : JobTime();
+  for (const JobGap& gap : gaps_) {
+    if (gap.first <= time && time <= gap.last) end = std::max(end, gap.last);
+  }
+  return end;
+}
+
+JobTime JobState::NextTimeWithOutcome(JobTime time) const {
+  const auto run = runs_.upper_bound(time);
+  JobTime next = run == runs_.end() ? JobTime::max() : run->first;
+  for (const JobGap& gap : gaps_) {
+    if (gap.first > time) next = std::min(next, gap.first);
+  }
+  return next;
+}
+
+JobTime JobState::LatestDecidedTime() const {
+  return std::max(settled_up_to_, runs_.empty() ? JobTime() : runs_.rbegin()->first);
+}
+
+}  // namespace holdfast::core

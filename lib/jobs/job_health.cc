@@ -1,0 +1,342 @@
+#include "jobs/job_health.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/time.h"
+#include "holdfast/cron.h"
+#include "jobs/admin/job_record.h"
+#include "jobs/core/job_state.h"
+
+namespace holdfast {
+namespace {
+
+using OutcomeKind = JobOutcome::Kind;
+using ProblemKind = JobProblem::Kind;
+
+// A run with Overlap::kAllow releases its lock before it reports that it needs none. For this long,
+// a run without a lock and without an end is therefore not taken for dead.
+constexpr std::chrono::seconds kTimeToReportOverlap{1};
+
+// A run counts as stuck once it has kept this many later runs from starting.
+constexpr int kDelayedRunsUntilStuck = 3;
+
+// However short `overdue_after` is, a scheduler may stand by for this long, as it does in a deploy.
+constexpr std::chrono::milliseconds kShortestReportedStandby{30'000};
+
+OutcomeKind KindOfRun(const JobRecord::Run& run, bool holds_lock) {
+  if (!run.ended) return holds_lock || run.overlaps ? OutcomeKind::kRunning : OutcomeKind::kUnknown;
+  return run.outcome.empty() || run.outcome == "ok" ? OutcomeKind::kSucceeded
+                                                    : OutcomeKind::kFailed;
+}
+
+OutcomeKind KindOfGap(const JobRecord::Gap& gap) {
+  if (gap.kind == JobRecord::Gap::Kind::kSkipped) return OutcomeKind::kSkipped;
+  return gap.kind == JobRecord::Gap::Kind::kMissed ? OutcomeKind::kMissed : OutcomeKind::kUnknown;
+}
+
+// Whether the job's health may be judged by this outcome.
+bool IsDecisive(const JobRecord& job, const JobOutcome& outcome) {
+  if (outcome.kind == OutcomeKind::kRunning || outcome.kind == OutcomeKind::kSkipped) return false;
+  const JobRecord::Time time = outcome.run ? outcome.run->began : outcome.last;
+  if (job.retired_since && time <= *job.retired_since) return false;
+  const bool lacks_end = outcome.run && !outcome.run->ended;
+  if (lacks_end && std::chrono::abs(job.read_at - time) < kTimeToReportOverlap) return false;
+  // A gap during the current pause is no problem. It is usually a skip, but after a restart of the
+  // servers its outcome can be unknown.
+  const bool is_gap_in_pause =
+      outcome.gap && job.paused_since && outcome.first >= *job.paused_since;
+  return !is_gap_in_pause;
+}
+
+// Names the runs that the outcome is about, for a message.
+std::string RunsOfOutcome(const JobOutcome& outcome) {
+  const std::string first = core::JobTimeText(outcome.first);
+  if (outcome.first == outcome.last) return "the run of " + first;
+  return absl::StrCat("the runs from ", first, " to ", core::JobTimeText(outcome.last));
+}
+
+std::optional<JobProblem> ProblemOfOutcome(const JobRecord& job) {
+  const std::optional<JobOutcome> outcome = DecisiveOutcome(job);
+  if (!outcome || outcome->kind == OutcomeKind::kSucceeded) return std::nullopt;
+  const std::string runs = RunsOfOutcome(*outcome);
+  if (const auto& gap = outcome->gap) {
+    const bool was_missed = outcome->kind == OutcomeKind::kMissed;
+    return JobProblem{
+        was_missed ? ProblemKind::kMissed : ProblemKind::kUnknown, job.name,
+        absl::StrCat(runs, was_missed ? " did not take place: " : " may not have taken place: ",
+                     gap->reason)};
+  }
+  const JobRecord::Run run = outcome->run.value_or(JobRecord::Run());
+  if (outcome->kind == OutcomeKind::kFailed) {
+    return JobProblem{ProblemKind::kFailed, job.name,
+                      absl::StrCat(runs, " by ", run.owner, " ended with: ", run.outcome)};
+  }
+  return JobProblem{ProblemKind::kUnknown, job.name,
+                    absl::StrCat(runs, " by ", run.owner,
+                                 " has no recorded end: its host died, or lost the servers")};
+}
+
+// Returns since when the run that was due at `due` could have started. A run that had to wait for
+// earlier runs is not late before these have ended.
+JobRecord::Time StartableSince(const JobRecord& job, JobRecord::Time due,
+                               std::chrono::seconds delay) {
+  JobRecord::Time since = due;
+  for (const JobRecord::Run& run : job.runs) {
+    if (run.ended && run.planned + delay < due) since = std::max(since, *run.ended);
+  }
+  return since;
+}
+
+std::optional<JobProblem> ProblemOfSchedule(const JobRecord& job,
+                                            std::chrono::milliseconds overdue_after) {
+  if (job.blocked_until) {
+    return JobProblem{
+        ProblemKind::kBlocked, job.name,
+        absl::StrCat("the job counts as run up to ", core::JobTimeText(*job.blocked_until),
+                     ", so a clock is or was wrong. If the clocks are right now, reset the job "
+                     "(holdfast jobs reset)")};
+  }
+  if (!job.schedule || job.paused_since || job.running) return std::nullopt;
+  const JobRecord::Schedule& schedule = *job.schedule;
+  if (!schedule.due) {
+    return JobProblem{
+        ProblemKind::kUnreadable, job.name,
+        absl::StrCat("this host cannot parse the schedule \"", schedule.times, "\" in ",
+                     schedule.zone, ", so the job may be overdue. Update Holdfast or tzdata here")};
+  }
+  if (job.read_at - StartableSince(job, *schedule.due, schedule.delay) <= overdue_after) {
+    return std::nullopt;
+  }
+  return JobProblem{
+      ProblemKind::kOverdue, job.name,
+      absl::StrCat("no host has started the run that was due at ", core::JobTimeText(*schedule.due),
+                   ", ", core::FormatDuration(job.read_at - *schedule.due),
+                   " ago. Either no scheduler is running the job, or no host can start its "
+                   "command. See the schedulers' logs, or retire the job (holdfast jobs retire)")};
+}
+
+std::optional<JobProblem> ProblemOfSchedulers(const JobRecord& job) {
+  if (!job.schedule || job.paused_since) return std::nullopt;
+  if (job.schedule->unmonitored_since) {
+    return JobProblem{ProblemKind::kUnmonitored, job.name,
+                      "the heartbeats of the schedulers have reached their limit of 60,000 bytes, "
+                      "so it is unknown whether one still has the job. Use shorter paths, or "
+                      "another key prefix for some services"};
+  }
+  if (!job.schedule->unattended_since) return std::nullopt;
+  return JobProblem{
+      ProblemKind::kUnattended, job.name,
+      absl::StrCat("no scheduler has had the job since ",
+                   core::JobTimeText(*job.schedule->unattended_since),
+                   ". Start one, or retire the job (holdfast jobs retire). For deleted "
+                   "jobs to retire by themselves, give their schedulers a `group`")};
+}
+
+std::optional<JobProblem> ProblemOfStandby(const JobRecord& job,
+                                           std::chrono::milliseconds overdue_after) {
+  if (!job.standby || job.paused_since) return std::nullopt;
+  const JobRecord::Standby& standby = *job.standby;
+  if (job.read_at - standby.since <= std::max(overdue_after, kShortestReportedStandby)) {
+    return std::nullopt;
+  }
+  const std::string file = standby.file.empty() ? "" : " (" + standby.file + ")";
+  const char* const state = standby.is_certain
+                                ? " has the job enabled but does not run it"
+                                : " is of version 1.0.0 and stands by, probably for this job";
+  const char* const cause = job.schedule ? "registered a different schedule" : "disabled the job";
+  return JobProblem{
+      ProblemKind::kStandby, job.name,
+      absl::StrCat("the scheduler on ", standby.host, file, state, ": another one ", cause, " at ",
+                   core::JobTimeText(standby.since),
+                   ". If they are different jobs, rename one. Otherwise give all schedulers the "
+                   "same definition, and reload them")};
+}
+
+std::optional<JobProblem> ProblemOfLongRun(const JobRecord& job,
+                                           std::chrono::milliseconds min_duration) {
+  if (!job.schedule || !job.running || job.runs.empty() || job.paused_since) return std::nullopt;
+  const JobRecord::Run& run = job.runs.front();
+  const std::chrono::milliseconds time_limit = job.schedule->time_limit;
+  if (job.read_at - run.began <= time_limit) return std::nullopt;
+  const auto delay = job.schedule->delay;
+  const int delayed_runs = detail::CountJobTimes(job, std::max(run.planned, run.began - delay),
+                                                 job.read_at - delay, kDelayedRunsUntilStuck);
+  if (delayed_runs < kDelayedRunsUntilStuck || job.read_at - run.began < min_duration) {
+    return std::nullopt;
+  }
+  return JobProblem{
+      ProblemKind::kStuck, job.name,
+      absl::StrCat(
+          "the run of ", core::JobTimeText(run.planned), " by ", run.owner,
+          " has kept later runs from starting for ", core::FormatDuration(job.read_at - run.began),
+          time_limit.count() > 0 ? ", despite its timeout. End it"
+                                 : ". End it, and give the job a timeout or a longer interval")};
+}
+
+std::optional<JobProblem> ProblemOfOwners(const JobRecord& job) {
+  if (!job.conflict) return std::nullopt;
+  return JobProblem{
+      ProblemKind::kConflict, job.name,
+      absl::StrCat("the crontab of ", job.conflict->user, " has a job of this name, which belongs ",
+                   "to a system file or another user (reported by ", job.conflict->host,
+                   "). Give that job its own name. If the owner's job is gone, retire it (holdfast "
+                   "jobs retire)")};
+}
+
+// Reports a job that the caller expects, but that the servers do not have.
+std::optional<JobProblem> ProblemOfMissingJob(const JobRecord& job,
+                                              const JobCheckOptions& options) {
+  if (!job.schedule && options.scheduled.contains(job.name)) {
+    return JobProblem{ProblemKind::kUnregistered, job.name,
+                      job.retired_since
+                          ? "the job is enabled, but retired on the servers. Restart a scheduler "
+                            "that has the job, or disable the job"
+                          : "no scheduler has registered the job. Start or reload a scheduler of "
+                            "this version that has the job"};
+  }
+  if (IsKnownJob(job) || !options.known.contains(job.name)) return std::nullopt;
+  return JobProblem{ProblemKind::kNotFound, job.name,
+                    "the servers have no schedule and no run of this job"};
+}
+
+}  // namespace
+
+std::vector<JobOutcome> JobOutcomes(const JobRecord& job) {
+  std::vector<JobOutcome> outcomes;
+  for (const JobRecord::Run& run : job.runs) {
+    const bool holds_lock = outcomes.empty() && job.running;
+    outcomes.push_back({KindOfRun(run, holds_lock), run.planned, run.planned, run});
+  }
+  for (const JobRecord::Gap& gap : job.gaps) {
+    outcomes.push_back({KindOfGap(gap), gap.first, gap.last, std::nullopt, gap});
+  }
+  // A run that was reported late may have the same time as the end of a gap. The stable sort keeps
+  // the run first.
+  std::stable_sort(outcomes.begin(), outcomes.end(),
+                   [](const JobOutcome& a, const JobOutcome& b) { return a.last > b.last; });
+  return outcomes;
+}
+
+std::optional<JobOutcome> DecisiveOutcome(const JobRecord& job) {
+  // A successful repeat makes up only for the times up to the one that it repeats.
+  std::optional<JobOutcome> repeat;
+  std::optional<JobRecord::Time> repeated_up_to;
+  for (JobOutcome& outcome : JobOutcomes(job)) {
+    if (!IsDecisive(job, outcome)) continue;
+    const bool has_succeeded = outcome.kind == OutcomeKind::kSucceeded;
+    const bool is_repeat = outcome.run && outcome.run->trigger == Trigger::kRepeat;
+    if (is_repeat && has_succeeded) {
+      repeated_up_to = std::max(repeated_up_to, outcome.run->repeat_of);
+      if (!repeat) repeat = std::move(outcome);
+      continue;
+    }
+    const JobRecord::Time time =
+        is_repeat ? outcome.run->repeat_of.value_or(outcome.last) : outcome.last;
+    // The history shows whole seconds, and an operator copies the time from there.
+    const JobRecord::Time shown_time = std::chrono::floor<std::chrono::seconds>(time);
+    const bool is_made_up_for = repeat && (has_succeeded || shown_time <= repeated_up_to);
+    if (!is_made_up_for) return std::move(outcome);
+    if (!is_repeat) break;
+  }
+  return repeat;
+}
+
+std::vector<JobRecord::Time> NextJobStarts(const JobRecord& job, std::size_t count) {
+  std::vector<JobRecord::Time> starts;
+  if (!job.schedule) return starts;
+  const JobRecord::Schedule& schedule = *job.schedule;
+  const absl::StatusOr<CronTimes> times = CronTimes::Parse(schedule.times, schedule.zone);
+  if (!times.ok()) return starts;
+  // No run starts before `schedule.due`. Earlier scheduled times are not run, even if their delay
+  // puts them in the future.
+  const JobRecord::Time from =
+      std::max(job.read_at, schedule.due.value_or(job.read_at) - std::chrono::seconds(1));
+  const JobRecord::Time refused_up_to =
+      std::max({schedule.closed_up_to, job.blocked_until.value_or(JobRecord::Time()),
+                job.forgotten_up_to.value_or(JobRecord::Time())});
+  auto time =
+      std::chrono::floor<std::chrono::seconds>(std::max(from - schedule.delay, refused_up_to));
+  while (starts.size() < count) {
+    time = times->After(time);
+    if (time == std::chrono::sys_seconds::max()) break;
+    starts.emplace_back(time + schedule.delay);
+  }
+  return starts;
+}
+
+bool IsKnownJob(const JobRecord& job) {
+  return job.schedule || job.retired_since || !job.runs.empty() || !job.gaps.empty();
+}
+
+bool IsRetiredJob(const JobRecord& job) {
+  return job.retired_since && (job.runs.empty() || job.runs.front().began <= *job.retired_since);
+}
+
+const char* JobProblemName(JobProblem::Kind kind) {
+  // The names are in the order of JobProblem::Kind.
+  constexpr std::array kNames = {
+      "failed",    "missed",  "unknown",    "overdue", "blocked",  "unreadable", "unregistered",
+      "not_found", "no_jobs", "unattended", "stuck",   "conflict", "standby",    "unmonitored"};
+  return kNames.at(static_cast<std::size_t>(kind));
+}
+
+std::vector<JobProblem> CheckJob(const JobRecord& job, const JobCheckOptions& options) {
+  std::vector<JobProblem> problems;
+  const auto add = [&problems](std::optional<JobProblem> problem) {
+    if (problem) problems.push_back(*std::move(problem));
+  };
+  add(ProblemOfMissingJob(job, options));
+  add(ProblemOfOwners(job));
+  add(ProblemOfStandby(job, options.overdue_after));
+  if (IsRetiredJob(job)) return problems;
+  add(ProblemOfOutcome(job));
+  add(ProblemOfSchedule(job, options.overdue_after));
+  add(ProblemOfSchedulers(job));
+  add(ProblemOfLongRun(job, options.overdue_after / 2));
+  return problems;
+}
+
+int detail::CountJobTimes(const JobRecord& job, JobRecord::Time from, JobRecord::Time to,
+                          int most) {
+  if (!job.schedule) return 0;
+  const auto next_after = admin::ParseStoredTimes(job.schedule->zone + " " + job.schedule->times);
+  if (!next_after) return 0;
+  int count = 0;
+  for (auto time = next_after(from); time <= to && count < most; time = next_after(time)) ++count;
+  return count;
+}
+
+void detail::ForEachCheckedJob(const std::vector<JobRecord>& jobs, const JobCheckOptions& options,
+                               const std::function<void(const JobRecord&)>& visit) {
+  std::map<std::string_view, const JobRecord*> by_name;
+  for (const JobRecord& job : jobs) by_name.emplace(job.name, &job);
+  for (const std::string& name : options.scheduled) by_name.emplace(name, nullptr);
+  for (const std::string& name : options.known) by_name.emplace(name, nullptr);
+  for (const auto& [name, job] : by_name) {
+    if (job != nullptr) {
+      visit(*job);
+    } else {
+      visit({.name = std::string(name)});
+    }
+  }
+}
+
+std::vector<JobProblem> CheckJobs(const std::vector<JobRecord>& jobs,
+                                  const JobCheckOptions& options) {
+  std::vector<JobProblem> problems;
+  detail::ForEachCheckedJob(jobs, options, [&](const JobRecord& job) {
+    for (JobProblem& problem : CheckJob(job, options)) problems.push_back(std::move(problem));
+  });
+  if (problems.empty() && std::none_of(jobs.begin(), jobs.end(), IsKnownJob)) {
+    problems.push_back({ProblemKind::kNoJobs, "",
+                        "the servers know no job. They have lost their data, no scheduler has "
+                        "started yet, or the schedulers use other servers or another key prefix"});
+  }
+  return problems;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,92 @@
+#include "jobs/job_table.h"
+
+#include "absl/strings/str_cat.h"
+#include "base/status.h"
+#include "base/text.h"
+#include "jobs/core/scheduler_heartbeat.h"
+#include "jobs/job_stats.h"
+#include "jobs/scheduler_io.h"
+#include "lock/core/failure.h"
+#include "lock/core/limits.h"
+
+namespace holdfast::detail {
+namespace {
+
+constexpr int kMostJobRetries = 100;
+
+absl::Status CheckJobToAdd(const std::string& job, const JobOptions& options) {
+  constexpr std::chrono::milliseconds kNone{0};
+  constexpr std::chrono::milliseconds kDay = std::chrono::hours(24);
+  absl::Status status = core::CheckName(job);
+  status.Update(core::CheckRange("spread", options.spread, kNone, kDay));
+  status.Update(core::CheckRange("retry_delay", options.retry_delay, kNone, kDay));
+  status.Update(core::CheckNumber("retries", options.retries, 0, kMostJobRetries));
+  const std::chrono::milliseconds ttl = TtlWithin(options.ttl, options.max_run);
+  status.Update(
+      core::CheckAcquire({.ttl = ttl, .auto_extend = true, .max_hold = options.max_run}, kDay));
+  return status;
+}
+
+}  // namespace
+
+absl::StatusOr<SoleRun::Ticket> JobTable::BeginRun() {
+  const std::string& group = options().group;
+  if (!group.empty() && !core::IsGroupName(group)) {
+    return core::InvalidArgument(absl::StrCat("SchedulerOptions::group ", core::kGroupNameRule));
+  }
+  return run_.Begin("the scheduler");
+}
+
+absl::Status JobTable::Add(const std::string& job, CronTimes times, AsyncCall<JobRun> call,
+                           const JobOptions& options) {
+  RETURN_IF_ERROR(CheckJobToAdd(job, options));
+  const std::lock_guard lock(mutex_);
+  ++last_job_number_;
+  const auto entry = std::make_shared<Entry>(
+      Entry{std::move(times), std::move(call), options, UnixNow(), last_job_number_, {.job = job}});
+  const bool is_new = entries_.try_emplace(job, entry).second;
+  if (!is_new) {
+    return core::InvalidArgument(
+        absl::StrCat("there is a job \"", core::Printable(job), "\" already"));
+  }
+  if (watcher_) watcher_(job);
+  return absl::OkStatus();
+}
+
+bool JobTable::Remove(const std::string& job) {
+  const std::lock_guard lock(mutex_);
+  if (watcher_) watcher_(job);
+  return entries_.erase(job) > 0;
+}
+
+std::vector<JobStats> JobTable::GetStats() const {
+  const std::lock_guard lock(mutex_);
+  std::map<std::uint64_t, JobStats> in_order;
+  for (const auto& [job, entry] : entries_) in_order[entry->number] = entry->stats;
+  std::vector<JobStats> stats;
+  for (auto& [number, job_stats] : in_order) stats.push_back(std::move(job_stats));
+  return stats;
+}
+
+void JobTable::Watch(Watcher watcher) {
+  const std::lock_guard lock(mutex_);
+  watcher_ = std::move(watcher);
+  if (!watcher_) return;
+  for (const auto& [job, entry] : entries_) watcher_(job);
+}
+
+std::shared_ptr<JobTable::Entry> JobTable::Find(const std::string& job) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = entries_.find(job);
+  return found == entries_.end() ? nullptr : found->second;
+}
+
+void JobTable::Report(Entry* entry, const JobEvent& event) {
+  if (entry != nullptr) {
+    const std::lock_guard lock(mutex_);
+    CountEvent(event, entry->stats);
+  }
+  if (options_.on_event) options_.on_event(event);
+}
+
+}  // namespace holdfast::detail

@@ -1,0 +1,67 @@
+// JobTable: the jobs that the application has added to a Scheduler or a CoScheduler, with their
+// counters. The application's threads change it, and the scheduler's event loop watches it.
+#ifndef HOLDFAST_JOBS_JOB_TABLE_H_
+#define HOLDFAST_JOBS_JOB_TABLE_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "holdfast/detail/async_call.h"
+#include "holdfast/sync/scheduler.h"
+#include "jobs/core/job_host.h"
+#include "net/background.h"
+
+namespace holdfast::detail {
+
+// Any thread may call the members.
+class JobTable {
+ public:
+  struct Entry {
+    CronTimes times;
+    AsyncCall<JobRun> call;
+    JobOptions options;
+    core::JobTime added_at;
+    std::uint64_t number;  // Orders the jobs as they were added.
+    JobStats stats;        // Guarded by mutex_.
+  };
+  using Watcher = std::function<void(const std::string& job)>;
+
+  explicit JobTable(SchedulerOptions options) : options_(std::move(options)) {}
+
+  // These three implement Scheduler's functions of the same names.
+  absl::Status Add(const std::string& job, CronTimes times, AsyncCall<JobRun> call,
+                   const JobOptions& options);
+  bool Remove(const std::string& job);
+  std::vector<JobStats> GetStats() const;
+
+  const SchedulerOptions& options() const { return options_; }
+  // Fails if the scheduler is running already. It counts as running while the ticket lives.
+  absl::StatusOr<SoleRun::Ticket> BeginRun();
+
+  // Calls `watcher` for each job now, and for each job that is added or removed later. The watcher
+  // must not call the table. A null watcher ends the calls.
+  void Watch(Watcher watcher);
+  // Returns null if there is no such job.
+  std::shared_ptr<Entry> Find(const std::string& job) const;
+  // Adds the event to the job's counters, unless `entry` is null, and passes it to the
+  // application's SchedulerOptions::on_event.
+  void Report(Entry* entry, const JobEvent& event);
+
+ private:
+  const SchedulerOptions options_;
+  SoleRun run_;
+  mutable std::mutex mutex_;  // Guards the members below.
+  std::map<std::string, std::shared_ptr<Entry>> entries_;
+  std::uint64_t last_job_number_ = 0;
+  Watcher watcher_;
+};
+
+}  // namespace holdfast::detail
+
+#endif  // HOLDFAST_JOBS_JOB_TABLE_H_

@@ -1,0 +1,67 @@
+-- The shortcut of eviction/acquire.lua for one attempt. It creates no tables, which would double its extra cost.
+--
+-- Takes:   guard_key, MAX_FENCE_LEAD_US, LOCK_BUCKET_FORMAT, MAX_SHADOWS_PER_BUCKET, bucket_field()
+-- Defines: grant_one()
+
+local function grant_one()
+  local lock_key, counter_key = KEYS[2], KEYS[3]
+  local nonce, ttl_ms, deadline_ms, pass, proposed_fence, retention_ms, owner = unpack(ARGV, 1, 7)
+
+  -- Step 1: the server must accept the call and the proposed fence.
+  local guard = redis.call('HMGET', guard_key, 'pass', 'hwm', 'floor', 'shadows')
+  local current_pass, largest_counter, fence_floor, counts = guard[1], guard[2] or 0, guard[3] or 0, guard[4]
+  local time = redis.call('TIME')
+  local seconds, microseconds = time[1], time[2]
+  local now_us = seconds * 1000000 + microseconds
+  local now_ms = (now_us - now_us % 1000) / 1000
+  if not counts or pass == '' or pass ~= current_pass or now_ms > deadline_ms + 0 then
+    return nil
+  end
+  local fence = proposed_fence + 0
+  local is_fenced = proposed_fence ~= '0'
+  if is_fenced then
+    local counter = redis.call('MGET', counter_key)[1]  -- Unlike GET, it accepts a key of any type.
+    local exceeds_counter = not counter or (#counter <= #proposed_fence and counter < proposed_fence)
+    local exceeds_all = exceeds_counter and fence > largest_counter + 0 and fence > fence_floor + 0
+    if not exceeds_all or fence > now_us + MAX_FENCE_LEAD_US then
+      return nil
+    end
+  end
+
+  -- Step 2: the lock must have no shadow, and its bucket must need neither a split nor cleaning.
+  local bucket_count_text, shadow_count_text = string.match(counts, '^(%d+):(%d+)$')
+  local bucket_count, new_shadow_count = bucket_count_text + 0, shadow_count_text + 1
+  if new_shadow_count > MAX_SHADOWS_PER_BUCKET * bucket_count then
+    return nil
+  end
+  local field = bucket_field(lock_key, LOCK_BUCKET_FORMAT, bucket_count)
+  local bucket = redis.call('HGET', guard_key, field) or ''
+  if bucket ~= '' then
+    local latest_has_expired = string.match(bucket, '^%d+') + 0 < now_ms
+    if latest_has_expired or string.find(bucket, ':' .. lock_key, 1, true) then
+      return nil
+    end
+  end
+
+  -- Step 3: set the lock.
+  local value = nonce .. ':' .. proposed_fence .. ':' .. owner
+  local reply = redis.pcall('SET', lock_key, value, 'NX', 'PX', ttl_ms)
+  if not (reply and reply.ok) then
+    return nil
+  end
+
+  -- Step 4: write the shadow (parts/shadow_format.lua) and the counter. If that fails, the client undoes its attempt.
+  -- The expiry is formatted in two halves: %f is slow, and %d has only 32 bits on some servers.
+  local expiry_ms = now_ms + ttl_ms
+  local low_digits = expiry_ms % 1000000
+  local header = string.format('%07d%06ds%d:%d:', (expiry_ms - low_digits) / 1000000, low_digits, #lock_key, #value)
+  local new_bucket = header .. lock_key .. value .. bucket
+  local new_counts = string.format('%s:%d', bucket_count_text, new_shadow_count)
+  if is_fenced then
+    redis.call('HSET', guard_key, 'shadows', new_counts, field, new_bucket, 'hwm', proposed_fence)
+    redis.call('SET', counter_key, proposed_fence, 'PX', retention_ms)
+  else
+    redis.call('HSET', guard_key, 'shadows', new_counts, field, new_bucket)
+  end
+  return fence
+end

@@ -246,7 +246,7 @@ def scheduler_metrics() -> list[Metric]:
 def client_metrics_page() -> str:
     """Reads the source, because the program does not print these metrics.
 
-    tests/cli/lock_alerts_test.cc compares the page with what the library really exports.
+    tests/cli/locks/lock_alerts_test.cc compares the page with what the library really exports.
     """
     source = re.sub(r'"\s+"', "", (ROOT / "lib/metrics/prometheus.cc").read_text())
     metrics = [metric for function in source.split("\n}\n") for metric in metrics_in(function)]

@@ -5,6 +5,7 @@
 
 release=$(build_dir release)
 bin=$release/bin
+long_test=$root/tests/long/run
 
 # size DEFAULT LONG: prints the one that applies to this run.
 size() { if (( long )); then echo "$2"; else echo "$1"; fi; }
@@ -106,20 +107,20 @@ part_restarts() {
 }
 
 part_eviction() {
-  local evict=$root/tests/eviction/evict.py lru=(--policies volatile-lru allkeys-lru) some_policies=()
+  local evict=("$long_test" eviction/evict) lru=(--policies volatile-lru allkeys-lru) some_policies=()
   (( long )) || some_policies=("${lru[@]}")
-  check 'one server' "$evict" "$bin/holdfast"
-  check 'three servers, a cluster and Sentinel' "$evict" "$bin/holdfast" --layouts three cluster sentinel "${lru[@]}"
+  check 'one server' "${evict[@]}" "$bin/holdfast"
+  check 'three servers, a cluster and Sentinel' "${evict[@]}" "$bin/holdfast" --layouts three cluster sentinel "${lru[@]}"
   if [[ -n ${HOLDFAST_TEST_OLD_PROGRAM:-} ]]; then
-    check 'overlaps with the old program' "$evict" "$HOLDFAST_TEST_OLD_PROGRAM" --expect-overlaps
+    check 'overlaps with the old program' "${evict[@]}" "$HOLDFAST_TEST_OLD_PROGRAM" --expect-overlaps
   fi
   has_program micromamba || { cannot_run 'micromamba is not installed'; return; }
-  check 'the newest Redis' on_newest redis-server "$evict" "$bin/holdfast" "${some_policies[@]}"
-  check 'the newest Valkey' on_newest valkey-server "$evict" "$bin/holdfast" "${some_policies[@]}"
+  check 'the newest Redis' on_newest redis-server "${evict[@]}" "$bin/holdfast" "${some_policies[@]}"
+  check 'the newest Valkey' on_newest valkey-server "${evict[@]}" "$bin/holdfast" "${some_policies[@]}"
 }
 
 part_servers() {
-  local tests=(--parallel $(( 4 * $(nproc) )) --label-regex '^(server|cli)(-slow)?$'
+  local tests=(--parallel $(( 4 * $(nproc) )) --label-regex '^(scripts|server|cli)(-slow)?$'
     --exclude-regex '^(docs|package)$' -I "$(one_test_in "$(size 2 1)")")
   has_program micromamba || { cannot_run 'micromamba is not installed'; return; }
   check 'the newest Redis' on_newest redis-server run_ctest "${tests[@]}"
@@ -273,19 +274,19 @@ part_package() {
 
 # --- The waiting lane: tests that need much time, and little of the processors ----------------
 
-part_services() { check 'ten minutes of deploys' "$root/tests/eviction/services.py" "$bin/holdfast"; }
+part_services() { check 'ten minutes of deploys' "$long_test" schedulers/services "$bin/holdfast"; }
 
 part_kept() {
-  check 'a lock for ten minutes' "$root/tests/eviction/kept.py" "$bin/holdfast" survival
-  check 'a throttle on five hosts' "$root/tests/eviction/kept.py" "$bin/holdfast" throttle --keep-for 1
-  check '1,000 locks with a distant server' "$root/tests/eviction/kept_calls.py" "$bin/holdfast" spread
+  check 'a lock for ten minutes' "$long_test" kept/kept "$bin/holdfast" survival
+  check 'a throttle on five hosts' "$long_test" kept/kept "$bin/holdfast" throttle --keep-for 1
+  check '1,000 locks with a distant server' "$long_test" kept/kept_calls "$bin/holdfast" spread
 }
 
 part_fleet() {
   local some_fleets=()
   (( long )) || some_fleets=(--files many)
-  check 'writes of 70 idle schedulers' "$root/tests/eviction/fleet.py" "$bin/holdfast" writes
-  check 'alerts with 300 schedulers' "$root/tests/eviction/fleet.py" "$bin/holdfast" alerts "${some_fleets[@]}"
+  check 'writes of 70 idle schedulers' "$long_test" schedulers/fleet "$bin/holdfast" writes
+  check 'alerts with 300 schedulers' "$long_test" schedulers/fleet "$bin/holdfast" alerts "${some_fleets[@]}"
 }
 
 part_failovers() {

@@ -34,10 +34,10 @@ function(holdfast_tests folder)
     list(FILTER sources EXCLUDE REGEX /allocation_test) # Its operator new clashes with the sanitizer's.
   endif()
   if(HOLDFAST_QUICK_TESTS)
-    list(FILTER sources EXCLUDE REGEX "/tests/server/(access|cache|cluster|redis|support)/")
+    list(FILTER sources EXCLUDE REGEX "/tests/server/(access|cache|lock/cluster|redis|support)/")
     # Most tests of these files are slow.
     list(FILTER sources EXCLUDE REGEX
-      "/tests/(server/lock|cli)/(bench|cluster|crowd|hand_over|injected|job_outcomes|loss_lead|repair_rolling)")
+      "/tests/(server/lock|server/jobs|cli)/(bench|cluster|crowd|hand_over|injected|job_outcomes|loss_lead|repair_rolling)")
   endif()
   add_executable(${folder}_test ${sources})
   target_include_directories(${folder}_test PRIVATE . ../lib)
@@ -48,7 +48,7 @@ function(holdfast_tests folder)
   if(NOT HOLDFAST_UNITS AND EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/suite.h)
     target_precompile_headers(${folder}_test PRIVATE ${folder}/suite.h)  # Each of the tests includes it.
   endif()
-  list(FILTER sources INCLUDE REGEX "/tests/${folder}/(lock|share)/")
+  list(FILTER sources INCLUDE REGEX "/tests/(core/(lock|metrics)|server/(admin|jobs|lock|share))/")
   set_property(SOURCE ${sources} PROPERTY UNITY_GROUP locks)
   if(folder IN_LIST computing)
     add_test(NAME ${folder} COMMAND ${folder}_test --gtest_brief=1)
@@ -88,19 +88,20 @@ if(NOT HOLDFAST_SANITIZE AND NOT HOLDFAST_QUICK_TESTS)
   holdfast_tests(interop holdfast holdfast_test_support)
   add_subdirectory(interop)
   add_subdirectory(chaos)
+  set(long_test ${CMAKE_CURRENT_SOURCE_DIR}/long/run)
   # One short round with the usual policies. scripts/soak runs all policies, servers and layouts.
-  add_test(NAME eviction COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/eviction/evict.py $<TARGET_FILE:holdfast_program>
+  add_test(NAME eviction COMMAND ${long_test} eviction/evict $<TARGET_FILE:holdfast_program>
     --policies volatile-lru allkeys-lru --holds 12)
-  add_test(NAME eviction_judge COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/eviction/ledger_test.py)
-  add_test(NAME services_judge COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/eviction/service_judge_test.py)
-  add_test(NAME kept_survival COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/eviction/kept.py $<TARGET_FILE:holdfast_program>
+  add_test(NAME eviction_judge COMMAND ${long_test} eviction/ledger_test)
+  add_test(NAME services_judge COMMAND ${long_test} schedulers/service_judge_test)
+  add_test(NAME kept_survival COMMAND ${long_test} kept/kept $<TARGET_FILE:holdfast_program>
     survival --max-ttl 4 --release)
-  add_test(NAME kept_throttle COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/eviction/kept.py $<TARGET_FILE:holdfast_program>
+  add_test(NAME kept_throttle COMMAND ${long_test} kept/kept $<TARGET_FILE:holdfast_program>
     throttle --keep-for 2 --runs 4)
   # A busy host may miss a server, but must then report that.
-  add_test(NAME kept_spread COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/eviction/kept_calls.py $<TARGET_FILE:holdfast_program>
+  add_test(NAME kept_spread COMMAND ${long_test} kept/kept_calls $<TARGET_FILE:holdfast_program>
     spread --locks 30 --share 0)
-  add_test(NAME kept_failures COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/eviction/kept_calls.py
+  add_test(NAME kept_failures COMMAND ${long_test} kept/kept_calls
     $<TARGET_FILE:holdfast_program> failures)
   set_tests_properties(eviction eviction_judge services_judge kept_survival kept_throttle kept_spread kept_failures
     PROPERTIES LABELS chaos TIMEOUT ${test_timeout} COST 20)
@@ -129,7 +130,7 @@ if(NOT HOLDFAST_SANITIZE AND NOT HOLDFAST_QUICK_TESTS)
   endforeach()
   add_test(NAME lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.sh)
   add_test(NAME dependencies COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/dependencies_test.sh)
-  set_tests_properties(lint dependencies PROPERTIES LABELS scripts TIMEOUT ${test_timeout} SKIP_RETURN_CODE 77)
+  set_tests_properties(lint dependencies PROPERTIES LABELS tools TIMEOUT ${test_timeout} SKIP_RETURN_CODE 77)
 endif()
 
 # The rest has one thread, of which ThreadSanitizer has nothing to say.
@@ -148,6 +149,9 @@ add_test(NAME core_names COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/core/names_test.py 
 set_tests_properties(core_layers core_names PROPERTIES LABELS core TIMEOUT ${test_timeout})
 
 add_subdirectory(sim)
+holdfast_tests(scripts holdfast holdfast_test_support holdfast_job_sim)
+target_sources(scripts_test PRIVATE sim/twins.cc)
+compile_in_units(scripts_test)
 if(HOLDFAST_QUICK_TESTS)
   return()
 endif()

@@ -1,8 +1,7 @@
 # Many processes against servers that come and go: long, so each run is an entry of its own.
-file(GLOB chaos_sources CONFIGURE_DEPENDS *.cc)
-file(GLOB chaos_tests CONFIGURE_DEPENDS *_test.cc)
-file(GLOB scenarios main.cc cluster.cc holder.cc jobs.cc logins.cc nodes.cc replicas.cc schedule.cc
-  sentinel.cc shares.cc)
+file(GLOB_RECURSE chaos_sources CONFIGURE_DEPENDS *.cc)
+file(GLOB_RECURSE chaos_tests CONFIGURE_DEPENDS *_test.cc)
+file(GLOB scenarios CONFIGURE_DEPENDS main.cc scenarios/*.cc)
 list(REMOVE_ITEM chaos_sources ${chaos_tests} ${scenarios})
 add_library(holdfast_chaos OBJECT ${chaos_sources})
 compile_in_units(holdfast_chaos)

@@ -1,5 +1,5 @@
 // Passwords from files and commands, and logins that change while the program runs.
-#include "cli/scheduler.h"
+#include "cli/jobs/scheduler.h"
 
 namespace holdfast::testing::logins_test {
 namespace {

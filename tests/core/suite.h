@@ -2,9 +2,9 @@
 #ifndef HOLDFAST_TESTS_CORE_SUITE_H_
 #define HOLDFAST_TESTS_CORE_SUITE_H_
 
-#include "core/lock/engine_harness.h"
-#include "core/lock/event_log.h"
-#include "core/lock/share_harness.h"
+#include "core/lock/engine/engine_harness.h"
+#include "core/lock/engine/event_log.h"
+#include "core/lock/engine/share_harness.h"
 #include "core/redis/topology_harness.h"
 #include "core/replies.h"
 #include "core/seed.h"

@@ -84,7 +84,7 @@ def run_crontab(world: World, block: Block) -> None:
 
 
 def find_mutant(world: World, block: Block) -> None:
-    mutants = (world.root / "tests/sim/mutants").glob("*.mutant")
+    mutants = (world.root / "tests/sim/mutants").glob("*/*.mutant")
     if block.text not in [mutant.read_text() for mutant in mutants]:
         raise Wrong("tests/sim/mutants has no such mutant")
 

@@ -2,8 +2,8 @@
 #ifndef HOLDFAST_TESTS_SIM_FAMILIES_H_
 #define HOLDFAST_TESTS_SIM_FAMILIES_H_
 
-#include "run.h"
 #include "sentinel/scenes.h"
+#include "sim/locks/run.h"
 
 namespace holdfast::core {
 

@@ -22,9 +22,9 @@
 
 #include "base/text.h"
 #include "core/seed.h"
-#include "digest.h"
 #include "explore.h"
-#include "shrink.h"
+#include "sim/locks/digest.h"
+#include "sim/locks/shrink.h"
 
 namespace holdfast::core {
 namespace {

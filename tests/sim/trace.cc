@@ -1,5 +1,5 @@
 
-#include "model_node.h"
+#include "sim/locks/model_node.h"
 
 namespace holdfast::core {
 namespace {

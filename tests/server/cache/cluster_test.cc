@@ -1,6 +1,6 @@
 // A cache on a cluster.
 #include "server/cache/harness.h"
-#include "server/cluster/client.h"
+#include "server/redis/cluster/client.h"
 
 namespace holdfast::testing::cluster_test {
 namespace {

@@ -1,6 +1,6 @@
 // A write that comes while GetOrCompute computes wins over the computed value.
 #include "server/cache/harness.h"
-#include "server/cluster/client.h"
+#include "server/redis/cluster/client.h"
 
 namespace holdfast::testing::later_write_test {
 namespace {

@@ -2,7 +2,7 @@
 #include "holdfast/co_atomize.h"
 #include "holdfast/shared_mutex.h"
 #include "server/fixtures.h"
-#include "server/lock/cluster_locks.h"
+#include "server/lock/cluster/cluster_locks.h"
 
 namespace holdfast::testing::background_release_test {
 namespace {

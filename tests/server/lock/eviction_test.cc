@@ -1,5 +1,5 @@
 // Locks and jobs on servers that evict keys (docs/internals/eviction.md).
-#include "server/lock/cluster_locks.h"
+#include "server/lock/cluster/cluster_locks.h"
 #include "server/suite.h"
 
 namespace holdfast::testing::eviction_test {

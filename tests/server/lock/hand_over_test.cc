@@ -1,6 +1,6 @@
 // Hand-overs that must not stall: in bursts, between different clients, and with lost
 // notifications.
-#include "server/lock/script_node.h"
+#include "scripts/script_node.h"
 #include "server/suite.h"
 
 namespace holdfast::testing::hand_over_test {

@@ -3,7 +3,7 @@
 
 #include "absl/strings/str_format.h"
 #include "lock/core/limits.h"
-#include "server/lock/cluster_locks.h"
+#include "server/lock/cluster/cluster_locks.h"
 #include "server/suite.h"
 
 namespace holdfast::testing::many_names_test {

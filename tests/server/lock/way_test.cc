@@ -1,6 +1,6 @@
 // Clients that poll get a lock whose queue never empties (docs/internals/locks.md, Polling
 // clients).
-#include "server/lock/script_node.h"
+#include "scripts/script_node.h"
 #include "server/suite.h"
 
 namespace holdfast::testing::way_test {

@@ -1,6 +1,6 @@
 // Permits (docs/internals/locks.md, S4 to S6).
 #include "holdfast/semaphore.h"
-#include "server/lock/cluster_locks.h"
+#include "server/lock/cluster/cluster_locks.h"
 #include "server/share/harness.h"
 
 namespace holdfast::testing::permits_test {

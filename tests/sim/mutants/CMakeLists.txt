@@ -1,7 +1,7 @@
 # The core with deliberate faults in it, each of which can be switched on at run time
 # (tests/sim/mutants.h).
 add_compile_options($<$<CONFIG:Release>:-O1>)  # This computes.
-file(GLOB mutants CONFIGURE_DEPENDS *.mutant)
+file(GLOB mutants CONFIGURE_DEPENDS */*.mutant)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${mutants})
 set(touched "")
 foreach(mutant IN LISTS mutants)

@@ -33,8 +33,8 @@
 #include "base/text.h"
 #include "core/seed.h"
 #include "sim/families.h"
+#include "sim/locks/run.h"
 #include "sim/mutants.h"
-#include "sim/run.h"
 
 namespace holdfast::core {
 namespace {

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <cstdio>
 
-#include "sim/run.h"
+#include "sim/locks/run.h"
 
 namespace holdfast::core::sentinel_sim {
 

@@ -9,10 +9,10 @@
 #include <string>
 #include <utility>
 
-#include "sim/beliefs.h"
-#include "sim/eviction.h"
 #include "sim/findings.h"
 #include "sim/happenings.h"
+#include "sim/locks/checks/beliefs.h"
+#include "sim/locks/eviction.h"
 #include "sim/trace.h"
 #include "sim/world.h"
 

@@ -1,0 +1,176 @@
+// J3: the times that a node refuses, because it may have lost their marks.
+#include "sim/jobs/released.h"
+#include "sim/suite.h"
+
+namespace holdfast::core::lost_runs_test {
+namespace {
+
+constexpr std::int64_t kStart = 1'700'000'000'000;
+constexpr std::int64_t kMaxTtl = 30'000;
+constexpr std::int64_t kNoBound = -1;
+
+struct Client {
+  const Script* admit = &kAdmitScript;
+  std::int64_t uptime_s = 0;
+  std::int64_t max_ttl = kMaxTtl;
+  std::int64_t ahead = 0;  // Of its clock, in ms.
+  bool first_use = false;
+  bool force = false;
+  bool durable = false;
+  const char* overlap = "0";
+};
+
+class LostRunsTest : public ::testing::Test {
+ protected:
+  Reply Eval(const Script& script, const std::vector<std::string>& words) {
+    const std::vector<std::string_view> keys = {guard_, "job", "runs", "record"};
+    Reply reply;
+    node_.Eval(script, keys, std::vector<std::string_view>(words.begin(), words.end()), now_ * 1000,
+               reply);
+    return reply;
+  }
+
+  // Admits the node, waits for the end of its quarantine, and opens it.
+  void Admit(const Client& client = {}) {
+    const auto flag = [](bool value) { return value ? "1" : "0"; };
+    const std::string id = node_.redis().run_id(), ttl = std::to_string(client.max_ttl);
+    const Reply state =
+        Eval(*client.admit, {id, ttl, ttl, std::to_string(client.uptime_s), flag(client.durable),
+                             flag(client.first_use), "0", flag(client.force), flag(client.durable),
+                             "0", std::to_string(now_ + client.ahead), "", "0", client.overlap});
+    ASSERT_EQ(state.root().at(0).text(), "STATE");
+    now_ += state.root().at(2).integer();
+    Eval(kOpenScript, {id, ttl, std::string(state.root().at(7).text()), "0", "0"});
+  }
+
+  Reply Fire(std::int64_t instant, std::int64_t apart = 0) {
+    Reply ignored;
+    node_.redis().Execute({{"SET", "job", "aa:1:me"}}, now_ * 1000, ignored);
+    node_.redis().Execute({{"DEL", "runs"}}, now_ * 1000, ignored);
+    return Eval(kFireScript,
+                {"aa", std::to_string(instant), std::to_string(apart), "1", "1000", "me", "0"});
+  }
+
+  // Returns the last time that the node refuses, in ms after kStart.
+  std::int64_t Bound(std::int64_t apart = 0) {
+    now_ += 60'000;
+    const Reply old = Fire(kStart - 3'600'000, apart);
+    if (old.root().text() == "FIRED") return kNoBound;
+    EXPECT_EQ(old.root().at(0).text(), "FORGOT");
+    const std::int64_t bound = old.root().at(1).integer();
+    EXPECT_EQ(Fire(bound, apart).root().at(0).text(), "FORGOT");
+    EXPECT_EQ(Fire(bound + 1, apart).root().text(), "FIRED");
+    if (apart == 0) {
+      EXPECT_EQ(Eval(kJobScript, {""}).root().at(7).text(), std::to_string(bound))
+          << "schedulers know the very same limit";
+    }
+    now_ -= 60'000;
+    return bound - kStart;
+  }
+
+  // The server restarts with its data 100 s after kStart, and a client comes 5 s later.
+  void RestartLater() {
+    node_.Restart();
+    now_ = kStart + 105'000;
+  }
+
+  LuaRunner lua_;
+  LuaNode node_{lua_, 1};
+  std::string guard_ = "holdfast:guard";
+  std::int64_t now_ = kStart;
+};
+
+TEST_F(LostRunsTest, FirstUseHasNoBound) {
+  Admit({.first_use = true});
+  EXPECT_EQ(Bound(30'000), kNoBound);
+}
+
+TEST_F(LostRunsTest, EmptyServerIsBoundByTheFirstContactWhateverItsUptime) {
+  Admit({.uptime_s = 3'600});
+  EXPECT_EQ(Bound(), 2'001);
+  EXPECT_EQ(Bound(30'000), 32'000);
+}
+
+TEST_F(LostRunsTest, LaterClockOfTheClientCountsUpToTheEndOfTheQuarantine) {
+  Admit({.ahead = 3'600'000});
+  EXPECT_EQ(Bound(), kMaxTtl + 1'001);
+}
+
+TEST_F(LostRunsTest, RestartWithTheGuardIsBoundByTheStartOfTheServer) {
+  Admit({.first_use = true});
+  RestartLater();
+  Admit({.uptime_s = 5});
+  EXPECT_EQ(Bound(), 102'001);
+}
+
+// Clients store the overlap of F4 on every server, in case it gets replicas.
+TEST_F(LostRunsTest, StoredOverlapDoesNotMakeARestartAFailover) {
+  Admit({.first_use = true, .overlap = "12000"});
+  RestartLater();
+  Admit({.uptime_s = 5, .overlap = "12000"});
+  EXPECT_EQ(Bound(), 102'001);
+}
+
+TEST_F(LostRunsTest, UptimeIsIgnoredIfACounterIsNewerThanTheStart) {
+  Admit();
+  Reply ignored;
+  node_.redis().Execute({{"HSET", guard_, "hwm", std::to_string(now_ * 1000)}}, 0, ignored);
+  RestartLater();
+  Admit({.uptime_s = 3'600});
+  EXPECT_EQ(Bound(), 107'001);
+}
+
+TEST_F(LostRunsTest, DurableServerKeepsItsBound) {
+  Admit({.durable = true});
+  RestartLater();
+  Admit({.uptime_s = 5, .durable = true});
+  EXPECT_EQ(Bound(), 2'001);
+}
+
+TEST_F(LostRunsTest, FlushedServerIsNoFirstUse) {
+  Admit({.first_use = true});
+  node_.redis().Flush();
+  now_ += 10'000;
+  Admit({.first_use = true});
+  EXPECT_EQ(Bound(), 12'001);
+}
+
+TEST_F(LostRunsTest, CopyIsBoundByTheEndOfItsQuarantine) {
+  node_.redis().SetFollowed(true);
+  Admit({.first_use = true});
+  RestartLater();
+  Admit({.uptime_s = 5});
+  EXPECT_EQ(Bound(), 105'000 + kMaxTtl + 1'001);
+}
+
+TEST_F(LostRunsTest, SeatIsBoundByTheEndOfItsQuarantine) {
+  guard_ = "{a}holdfast:guard";
+  Admit();
+  EXPECT_EQ(Bound(), kMaxTtl + 1'001);
+}
+
+TEST_F(LostRunsTest, ReconfigurationIsBoundByTheEndOfTheLongerQuarantine) {
+  Admit({.first_use = true});
+  now_ += 10'000;
+  Admit({.max_ttl = 5'000, .force = true});
+  EXPECT_EQ(Bound(), 10'000 + kMaxTtl + 1'001);
+}
+
+TEST_F(LostRunsTest, ChangedMaxTtlDoesNotMoveTheBoundOfARestart) {
+  Admit({.first_use = true});
+  Admit({.max_ttl = 60'000, .force = true});
+  RestartLater();
+  Admit({.uptime_s = 5, .max_ttl = 60'000});
+  EXPECT_EQ(Bound(), 102'001);
+}
+
+TEST_F(LostRunsTest, AdmissionByTheLastReleaseIsBoundByTheEndOfTheQuarantine) {
+  Admit({.first_use = true});
+  RestartLater();
+  Admit({.admit = &job_sim::kReleasedAdmit, .uptime_s = 5});
+  Admit({.uptime_s = 30});
+  EXPECT_EQ(Bound(), 100'000 + kMaxTtl + 1'001);
+}
+
+}  // namespace
+}  // namespace holdfast::core::lost_runs_test

@@ -1,0 +1,206 @@
+#include "sim/locks/shape.h"
+
+#include "lock/core/nodes/quorum.h"
+
+namespace holdfast::core {
+namespace {
+
+// Most runs are short, because many short runs find more than a few long runs.
+milliseconds DrawLength(Random& random) {
+  if (random.Chance(90)) return milliseconds(80 + random.Below(300));
+  if (random.Chance(80)) return milliseconds(400 + random.Below(900));
+  return milliseconds(1'500 + random.Below(2'500));
+}
+
+Shape DrawGround(Random& random) {
+  Shape shape;
+  shape.seats = random.Chance(25);
+  shape.clocks_step = !shape.seats && random.Chance(30);
+  shape.nodes = random.Chance(65) ? 3 : 1 + random.Below(5);
+  shape.quorum = QuorumSize(shape.nodes, 0);
+  shape.max_ttl = milliseconds(500 + random.Below(random.Chance(70) ? 500 : 2'000));
+  if (shape.seats) shape.node_timeout = milliseconds(100 + random.Below(1'400));
+  shape.installed = random.Chance(80);
+  shape.durable_percent = shape.seats || random.Chance(50) ? 0 : random.Below(101);
+  shape.quiet = random.Chance(30);
+  shape.patient = random.Chance(5);
+  shape.wrong_wall_clocks = random.Chance(70);
+  shape.clients = 2 + random.Below(2);
+  shape.users = random.Chance(75) ? 1 : 2;
+  shape.trouble = DrawLength(random);
+  shape.stranger = !shape.seats && !shape.clocks_step && shape.nodes > 1 && random.Chance(3);
+  if (shape.stranger) shape.installed = true;
+  shape.no_hints = random.Chance(20);
+  if (random.Chance(20)) shape.retention = milliseconds(20 + random.Below(400));
+  if (!shape.stranger) SetScene(DrawScene(random), random, shape);
+  return shape;
+}
+
+// In some runs, masters fail over. A separate random stream leaves the other runs unchanged.
+void DrawMasters(std::uint64_t seed, Shape& shape) {
+  Random random(~seed * 13);
+  if (shape.scene != Scene::kNone || shape.stranger || !random.Chance(2)) return;
+  SetScene(Scene::kMastersFailOver, random, shape);
+}
+
+// Some runs join requests. A separate random stream leaves the seed's other draws unchanged.
+void DrawStep(std::uint64_t seed, Shape& shape) {
+  if (shape.scene != Scene::kNone || !Random(~seed).Chance(15)) return;
+  shape.in_step = true;
+  shape.users = 3;
+}
+
+// Some runs have jobs that run once for each instant.
+void DrawJobs(std::uint64_t seed, Shape& shape) {
+  shape.jobs = !shape.in_step && !shape.clocks_step && shape.scene != Scene::kClockSetLate &&
+               Random(~seed * 3).Chance(25);
+  // A node refuses the first second.
+  if (shape.jobs) shape.trouble += milliseconds(1'000);
+  shape.overlaps = shape.jobs && Random(~seed * 7).Chance(30);
+}
+
+// In some runs, clients wait in the queues of locks.
+void DrawQueues(std::uint64_t seed, Shape& shape) {
+  shape.queues = !shape.jobs && Random(~seed * 5).Chance(40);
+}
+
+// Some runs have readers, permits or both.
+void DrawShares(std::uint64_t seed, Shape& shape) {
+  Random random(~seed * 11);
+  if (shape.jobs || !random.Chance(30)) return;
+  const int scene = random.Below(100);
+  if (shape.scene == Scene::kNone && !shape.stranger && scene < 10) {
+    SetScene(scene < 6 ? Scene::kOwnMajorities : Scene::kWaitingLine, random, shape);
+  }
+  const int mix = shape.scene == Scene::kOwnMajorities ? 0 : random.Below(5);
+  constexpr int kReaders[] = {0, 0, 35, 50, 75};
+  constexpr int kPermits[] = {100, 85, 40, 0, 0};
+  shape.reader_percent = kReaders[mix];
+  shape.permit_percent = kPermits[mix];
+  shape.permits = random.Chance(50) ? 2 : 1 + random.Below(4);
+  if (shape.scene == Scene::kWaitingLine) {
+    if (random.Chance(30)) shape.reader_percent = shape.permit_percent = 0;
+    return;
+  }
+  shape.resizes = shape.permit_percent > 0 && random.Chance(25);
+  shape.other_limits = shape.permit_percent > 0 && random.Chance(20);
+  if (!shape.in_step) ++shape.users;
+}
+
+// A few runs are about repairs. They are long, so each costs as much as several others.
+void DrawRepairs(std::uint64_t seed, Shape& shape) {
+  Random random(~seed * 17);
+  const int per_mille = random.Below(1'000);
+  if (shape.scene != Scene::kNone || shape.stranger || per_mille >= 27) return;
+  if (per_mille >= 15) {
+    if (!shape.clocks_step && shape.nodes >= 3) SetScene(Scene::kLongHolds, random, shape);
+    return;
+  }
+  shape = {.wrong_wall_clocks = shape.wrong_wall_clocks, .no_hints = shape.no_hints};
+  SetScene(Scene::kRepairs, random, shape);
+  shape.handed_over = shape.plot == Plot::kRollingRestart && !shape.jobs && random.Chance(40);
+}
+
+// In a few runs, the answers to releases are lost.
+void DrawResetReleases(std::uint64_t seed, Shape& shape) {
+  Random random(~seed * 41);
+  if (shape.scene != Scene::kNone || shape.stranger || !random.Chance(3)) return;
+  SetScene(Scene::kResetReleases, random, shape);
+}
+
+// In some runs, nodes refuse commands.
+void DrawRefusals(std::uint64_t seed, Shape& shape) {
+  Random random(~seed * 19);
+  const int per_mille = random.Below(1'000);
+  if (shape.scene != Scene::kNone || shape.stranger || per_mille >= 200) return;
+  shape.refusals = random.Next();
+  if (per_mille >= 8) return;
+  shape = {};
+  SetScene(Scene::kRefusals, random, shape);
+}
+
+// In a few runs, keys are evicted, or an address moves.
+void DrawHiddenLoss(std::uint64_t seed, Shape& shape) {
+  Random random(~seed * 29);
+  const int per_mille = random.Below(1'000);
+  if (shape.scene != Scene::kNone || shape.stranger || per_mille >= 8) return;
+  shape = {.wrong_wall_clocks = shape.wrong_wall_clocks, .clients = 2, .users = 1};
+  SetScene(per_mille < 4 ? Scene::kEvicted : Scene::kSwitchedBack, random, shape);
+}
+
+// In a few runs, somebody runs init, or the clients spell a server's address differently.
+void DrawSetUp(std::uint64_t seed, Shape& shape) {
+  Random random(~seed * 43);
+  const int per_mille = random.Below(1'000);
+  if (shape.scene != Scene::kNone || shape.stranger || per_mille >= 25) return;
+  shape = {.clients = 2, .users = 2};
+  SetScene(per_mille < 21 ? Scene::kInit : Scene::kOwnAddresses, random, shape);
+}
+
+// Runs of all kinds may have servers that evict keys.
+void DrawEvictions(std::uint64_t seed, Shape& shape) {
+  Random random(~seed * 47);
+  // That scene needs locks that vanish, and shadows would bring them back.
+  if (shape.scene == Scene::kCarriedOutTwice || !random.Chance(15)) return;
+  shape.evictions = Evictions::Draw(random);
+  if (!shape.scripted()) return;
+  // The checks of these scenes allow for no further faults.
+  shape.evictions.policy_changes = false;
+  shape.evictions.resets_statistics = false;
+}
+
+Shape DrawObstacle(Random& random) {
+  Shape shape = {.keeps_locks = true, .is_faultless = true};
+  shape.obstacle = static_cast<Obstacle>(1 + random.Below(kObstacles - 1));
+  shape.nodes = 3;
+  shape.quorum = QuorumSize(shape.nodes, 0);
+  shape.max_ttl = milliseconds(500);
+  shape.installed = true;
+  shape.clients = 1;
+  shape.trouble = milliseconds(1'500);
+  return shape;
+}
+
+}  // namespace
+
+Shape DrawShape(std::uint64_t seed, Random& random) {
+  Shape shape = DrawGround(random);
+  DrawMasters(seed, shape);
+  DrawStep(seed, shape);
+  DrawJobs(seed, shape);
+  DrawQueues(seed, shape);
+  DrawShares(seed, shape);
+  DrawRepairs(seed, shape);
+  DrawRefusals(seed, shape);
+  DrawHiddenLoss(seed, shape);
+  DrawSetUp(seed, shape);
+  DrawResetReleases(seed, shape);
+  DrawEvictions(seed, shape);
+  return shape;
+}
+
+Shape DrawKeptShape(std::uint64_t seed, Random& random) {
+  if (Random chooser(~seed * 53); chooser.Chance(8)) return DrawObstacle(chooser);
+  Shape shape = {.keeps_locks = true};
+  shape.is_faultless = random.Chance(15);
+  shape.seats = random.Chance(15);
+  if (shape.seats) shape.node_timeout = milliseconds(100 + random.Below(1'400));
+  shape.nodes = random.Chance(60) ? 3 : 1 + random.Below(5);
+  shape.quorum = QuorumSize(shape.nodes, 0);
+  shape.max_ttl = milliseconds(500 + random.Below(300));
+  shape.installed = true;
+  if (!shape.seats && random.Chance(50)) shape.durable_percent = random.Below(101);
+  shape.clients = 2 + random.Below(3);
+  shape.users = random.Chance(75) ? 1 : 2;
+  shape.queues = random.Chance(50);
+  shape.trouble = milliseconds(500 + random.Below(random.Chance(70) ? 1'000 : 3'000));
+  if (random.Chance(10)) shape.refusals = random.Next();
+  if (random.Chance(20)) shape.evictions = Evictions::Draw(random);
+  shape.evictions.resets_statistics = shape.evicts() && random.Chance(50);
+  shape.has_busy_workers = random.Chance(40);
+  // After a change of policy, a release without its wrapper leaves a shadow for the kept time.
+  shape.evictions.policy_changes = false;
+  return shape;
+}
+
+}  // namespace holdfast::core

@@ -45,7 +45,7 @@ set(most_floors 12)
 
 # The parts of the engine, from the bottom up. Each may include only those before it, and no
 # other file may include any of them but the engine itself.
-set(parts answers requests outbox rounds leases extensions repairs releases queries run_records permits
+set(parts answers requests outbox confirmations rounds leases extensions repairs releases queries run_records permits
   polling wait_queue throttle kept_locks acquirer takeovers engine)
 
 # The parts without I/O, and what no line of them may match.

@@ -20,6 +20,52 @@ bool OutranksOwner(const JobSpec& spec, const JobState& state) {
   return spec.user.empty() || (spec.user == "root" && owner != "root");
 }
 
+bool IsScheduleStored(const JobSpec& spec, const JobState& state) {
+  const JobSchedule& stored = state.schedule();
+  return stored.zone_and_expression == spec.zone_and_expression &&
+         (!spec.next_time_after || stored.delay == spec.delay);
+}
+
+NameClaim JobOwnership::ClaimName(JobSpec& spec, const JobState& state, JobTime now, bool was_retired,
+                                  absl::FunctionRef<bool()> is_stored_schedule_abandoned) {
+  SwitchToOwnersDefinition(spec, state);
+  if (MustYield(spec, state, now, is_stored_schedule_abandoned)) {
+    return {NameClaim::kRefused, Yield(spec, state)};
+  }
+  // This job was retired or disabled, and another user or a system file has since taken its name.
+  // It does not take the name back before the next reload.
+  if (was_retired && IsStoredForOtherOwner(spec, state)) return {NameClaim::kRefused};
+
+  NameClaim claim;
+  if (OutranksOwner(spec, state)) {
+    claim.log_line = Displace(state);
+  } else if (WasNameGivenUp(spec, state)) {
+    claim.result = NameClaim::kInherited;
+  }
+  is_yielding_ = false;
+  scheduler_holding_name_.reset();
+  return claim;
+}
+
+bool JobOwnership::MustYield(const JobSpec& spec, const JobState& state, JobTime now,
+                             absl::FunctionRef<bool()> is_stored_schedule_abandoned) const {
+  if (spec.user.empty() || OutranksOwner(spec, state)) return false;
+  if (state.responsible_scheduler() != nullptr) {
+    return IsStoredForOtherOwner(spec, state) && OwnerKeepsName(state);
+  }
+  if (state.is_retired_by_operator()) return IsTooEarlyToReuseName(state, now);
+  // Holdfast 0.1.0 does not store whose job this is. A stored schedule that differs from this
+  // job's is taken to be somebody else's, and keeps the name until its schedulers are gone.
+  return !IsScheduleStored(spec, state) && !is_stored_schedule_abandoned();
+}
+
+bool JobOwnership::WasNameGivenUp(const JobSpec& spec, const JobState& state) const {
+  if (spec.user.empty()) return false;
+  if (IsStoredForOtherOwner(spec, state)) return true;
+  const bool has_no_owner = state.responsible_scheduler() == nullptr;
+  return is_yielding_ && has_no_owner && !IsScheduleStored(spec, state);
+}
+
 void JobOwnership::SwitchToOwnersDefinition(JobSpec& spec, const JobState& state) {
   if (!IsStoredForOtherOwner(spec, state) || OutranksOwner(spec, state)) return;
   const auto owners_spec =
@@ -57,11 +103,6 @@ std::string JobOwnership::Displace(const JobState& state) {
   const bool is_older_version = owner.recorded_user.empty();
   if (is_older_version) displaced_scheduler_ = owner;
   return absl::StrCat("the job displaces that of the same name at ", owner.origin);
-}
-
-void JobOwnership::StopYielding() {
-  is_yielding_ = false;
-  scheduler_holding_name_.reset();
 }
 
 std::string JobOwnership::ConflictingUser(const JobSpec& spec) const {

@@ -85,19 +85,17 @@ ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
     has_checked_for_removal_ = true;
   }
 
-  ownership_.SwitchToOwnersDefinition(spec_, state_);
-  if (MustYieldName(nodes)) return YieldNameToOwner();
-  // This job was retired or disabled, and another user or a system file has since taken its name.
-  // It does not take the name back before the next reload (J19).
-  if (was_retired_ && IsStoredForOtherOwner(spec_, state_)) return StandByForOtherOwner();
+  const NameClaim claim = ownership_.ClaimName(spec_, state_, nodes.QuorumClock(), was_retired_,
+                                               [&] { return IsStoredScheduleAbandoned(nodes); });
+  if (!claim.log_line.empty()) reporter_.Log(spec_, claim.log_line);
+  if (claim.result == NameClaim::kRefused) return StandByForOtherOwner();
   // If the job is still disabled or retired, StandByForNewerSchedule() sets this flag again.
   was_retired_ = false;
-  if (OutranksOwner(spec_, state_)) {
-    reporter_.Log(spec_, ownership_.Displace(state_));
-  } else {
-    TakeNameIfAbandoned(agreed_now);
+  if (claim.result == NameClaim::kInherited) {
+    // This job must not catch up on the runs that the previous owner's job has missed.
+    schedule_effective_from_ = agreed_now;
+    RetireStoredSchedule();
   }
-  ownership_.StopYielding();
 
   const bool was_standing_by = std::exchange(is_standing_by_, false);
   if (IsOwnScheduleStored()) {
@@ -119,12 +117,6 @@ void ScheduledJob::AdjustToClockSetBack(JobTime now) {
   }
   reporter_.AdjustToClockSetBack(now);
   if (pending_run_.retry_at > now + kLongestRetryPause) pending_run_.retry_at = now;
-}
-
-bool ScheduledJob::IsOwnScheduleStored() const {
-  const JobSchedule& stored = state_.schedule();
-  return stored.zone_and_expression == spec_.zone_and_expression &&
-         (!spec_.next_time_after || stored.delay == spec_.delay);
 }
 
 bool ScheduledJob::MustWaitForHeartbeats(JobTime now) const {
@@ -166,24 +158,6 @@ void ScheduledJob::PreventCatchUpAfterRemoval(JobTime now) {
   if (was_dropped || was_restored_by_reload) no_catch_up_before_ = schedule_effective_from_;
 }
 
-bool ScheduledJob::MustYieldName(const JobNodes& nodes) {
-  if (spec_.user.empty() || OutranksOwner(spec_, state_)) return false;
-  if (state_.responsible_scheduler() != nullptr) {
-    return IsStoredForOtherOwner(spec_, state_) && ownership_.OwnerKeepsName(state_);
-  }
-  if (state_.is_retired_by_operator()) {
-    return ownership_.IsTooEarlyToReuseName(state_, nodes.QuorumClock());
-  }
-  // Holdfast 0.1.0 does not store whose job this is. A stored schedule that differs from this
-  // job's is taken to be somebody else's, and keeps the name until its schedulers are gone.
-  return !IsOwnScheduleStored() && !IsStoredScheduleAbandoned(nodes);
-}
-
-ScheduledJob::NextStep ScheduledJob::YieldNameToOwner() {
-  reporter_.Log(spec_, ownership_.Yield(spec_, state_));
-  return StandByForOtherOwner();
-}
-
 // Leaves the record of the other user's or system's job untouched. If this scheduler stored its
 // reload time there as usual, that job would seem to be still in its file after a removal (J17).
 ScheduledJob::NextStep ScheduledJob::StandByForOtherOwner() {
@@ -193,19 +167,6 @@ ScheduledJob::NextStep ScheduledJob::StandByForOtherOwner() {
   reporter_.SkipOutcomesUpTo(state_.settled_up_to());
   gap_to_give_up_.reset();
   return kNothingToDo;
-}
-
-void ScheduledJob::TakeNameIfAbandoned(JobTime now) {
-  if (spec_.user.empty()) return;
-  const bool has_no_owner = state_.responsible_scheduler() == nullptr;
-  const bool was_name_abandoned =
-      IsStoredForOtherOwner(spec_, state_) ||
-      (ownership_.is_yielding() && has_no_owner && !IsOwnScheduleStored());
-  if (!was_name_abandoned) return;
-  // Clear the previous job's schedule, so that this job does not catch up on runs that the previous
-  // job has missed.
-  schedule_effective_from_ = now;
-  RetireStoredSchedule();
 }
 
 void ScheduledJob::RetireStoredSchedule() {

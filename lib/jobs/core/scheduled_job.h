@@ -115,8 +115,7 @@ class ScheduledJob {
   // If the host's clock was set back, the times that the job has noted are in the future. Moves
   // them to `now`, so that the job does not wait for the clock to catch up.
   void AdjustToClockSetBack(JobTime now);
-  // Whether the job record has this scheduler's schedule. The delay of a disabled job is ignored.
-  bool IsOwnScheduleStored() const;
+  bool IsOwnScheduleStored() const { return IsScheduleStored(spec_, state_); }
 
   // Whether to wait for the other schedulers' heartbeats before handling a job that was just
   // loaded. They show whether the job was missing from the jobs file for a while, in which case the
@@ -128,15 +127,8 @@ class ScheduledJob {
   // runs in between (J17).
   void PreventCatchUpAfterRemoval(JobTime now);
 
-  // Whether this job comes from a user's crontab, and is ignored because a system file or
-  // another user may still have a job of its name (J19).
-  bool MustYieldName(const JobNodes& nodes);
-  // Ignores this job, because its name belongs to another user or a system file. Logs the conflict.
-  NextStep YieldNameToOwner();
   // Neither runs the job nor changes its record, which belongs to another user or a system file.
   NextStep StandByForOtherOwner();
-  // Begins to take the name for a user's job, if its previous owner has given the name up (J19).
-  void TakeNameIfAbandoned(JobTime now);
   // Clears the stored schedule. The newer of two schedules wins, so the empty one is dated 1 ms
   // before this job's own, which RegisterSchedule() can then store.
   void RetireStoredSchedule();

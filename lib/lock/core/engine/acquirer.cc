@@ -136,7 +136,7 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   Lease& lease = leases_.New(names, options.ttl, has_keep_for);
   lease.takeover.is_takeover_lock = call.purpose == LockPurpose::kTakeover;
   Round& round = rounds_.New(kind, lease, call.deadline);
-  round.proposed_fence = nodes_.ProposeFenceForAttempt(now);
+  round.proposed_fence = context_.fences.ProposeForAttempt(now);
   SetStage(call, will_queue ? Stage::kQueued : Stage::kAskingWithoutQueue, &round);
   if (WantsSharedLock(options)) permits_.PrepareAttempt(call);
   if (will_queue) queue_.Enqueue(call, now);
@@ -163,10 +163,10 @@ void Acquirer::RecordLockBusy(Round& round, int node, const answer::LockBusy& bu
   }
   const bool is_asking =
       round.acquisition && round.acquisition->stage == Stage::kAskingWithoutQueue;
-  if (is_asking && rounds_.MayHaveOvertakenRelease(*round.acquisition, node)) {
+  if (is_asking && rounds_.confirmations().MayHaveOvertakenRelease(*round.acquisition, node)) {
     round.lease().on_nodes.has_overtaken_release = true;
   }
-  nodes_.ObserveFencingCounter(busy.counter);
+  context_.fences.ObserveCounter(busy.counter);
   nodes_.OnVoted(node, round.sent_at());
   Permits::RecordSharedHolders(round, node, busy);
   queue_.RecordQueuePosition(round, node, busy, now);

@@ -23,12 +23,12 @@ Overloaded(Functions...) -> Overloaded<Functions...>;
 
 Engine::Engine(EngineOptions options, Transport& transport, Randomness& randomness,
                WallClock& wall_clock, TimePoint now)
-    : context_{std::move(options), randomness}, nodes_(context_, transport, wall_clock, now) {}
+    : context_{std::move(options), randomness, wall_clock}, nodes_(context_, transport, now) {}
 
 void Engine::OnNodeReady(int node, const HandshakeResult& handshake, TimePoint now) {
   nodes_.OnReady(node, handshake, now);
   // Keys that the previous connection has left behind are released before new requests (rule 4).
-  rounds_.ResendUnconfirmedTo(node, now);
+  rounds_.confirmations().ResendUnconfirmedTo(node, now);
   nodes_.AdvanceAdmission(node, now);
   OnVotersChanged(now);
 }
@@ -269,7 +269,7 @@ void Engine::DispatchTimer(Timer timer, std::uint32_t number, TimePoint now) {
       takeovers_.OnRetryTimer(now);
       break;
     case Timer::kResendToNode:
-      rounds_.OnRetryTimer(static_cast<int>(number), now);
+      rounds_.confirmations().OnRetryTimer(static_cast<int>(number), now);
       break;
   }
 }

@@ -194,11 +194,11 @@ class Engine {
   // For a client that is closing: what its unconfirmed releases may have left on the nodes.
   // A takeover with a pending step has yet to start the release of its takeover lock.
   Leftover leftover() const {
-    return takeovers_.has_pending() ? Leftover::kBlockingKeys : rounds_.leftover();
+    return takeovers_.has_pending() ? Leftover::kBlockingKeys : rounds_.confirmations().leftover();
   }
   // For a client that is closing: when it must resend a release for the last time. An unanswered
   // acquire could create the lock's keys again until then. kLongAgo if no release needs that.
-  TimePoint final_release_due_at() const { return rounds_.final_release_due_at(); }
+  TimePoint final_release_due_at() const { return rounds_.confirmations().final_release_due_at(); }
 
   int node_count() const { return context_.node_count(); }
   // The number of attempts and held locks in memory, and that of requests to the nodes. Both are 0

@@ -184,6 +184,7 @@ void Leases::RecordGrant(Round& round, int node, std::span<const std::int64_t> c
       round.counters[node * counters.size() + i] = counters[i];
       largest = std::max(largest, counters[i]);
     }
+    context_.fences.ObserveCounter(largest);
     nodes_.OnCounterWritten(node, largest);
   }
   RecordConfirmation(round, node);

@@ -3,8 +3,32 @@
 #include <algorithm>
 
 namespace holdfast::core {
+namespace {
 
-void Outbox::Add(Round& round, NodeSet nodes, bool with_text) {
+// How long after its deadline a node may still execute a request. The deadline is by the node's
+// clock, whose measured offset can be wrong by a round trip.
+constexpr milliseconds kDeadlineTolerance{500};
+
+// Notes that `nodes` may get the lease's keys from the round's request, which has a ttl.
+void NoteKeysOnNodes(const Round& round, NodeSet nodes) {
+  LeaseOnNodes& on_nodes = round.lease().on_nodes;
+  if (TraitsOf(round).effect == RequestTraits::kExtends) on_nodes.was_extension_sent = true;
+  on_nodes.may_have_keys |= nodes;
+  on_nodes.keys_expire_by =
+      std::max(on_nodes.keys_expire_by, round.deadline + round.ttl_on_nodes());
+  if (!CreatesKeys(round)) return;
+  on_nodes.may_create_keys_until =
+      std::max(on_nodes.may_create_keys_until, round.deadline + kDeadlineTolerance);
+}
+
+}  // namespace
+
+void Outbox::Add(Round& round, NodeSet nodes, bool with_text, TimePoint now) {
+  // Each script for readers and permits may grant the lock to a waiter, and so needs a proposal for
+  // the fencing token.
+  if (round.proposed_fence == 0 && round.lease().share.is_shared) {
+    round.proposed_fence = context_.fences.Propose(now);
+  }
   const bool sends_ttl = TraitsOf(round).sends_ttl();
   entries_.push_back(
       {&round,
@@ -15,6 +39,22 @@ void Outbox::Add(Round& round, NodeSet nodes, bool with_text) {
         .name_count = round.lease().keys.size(),
         .ttl = sends_ttl ? round.ttl_on_nodes() : milliseconds(0),
         .deadline_ms = sends_ttl ? FloorMs(round.deadline) : 0}});
+  round.state_.pin_count += nodes.count();
+  // Note which nodes get the script's text with EVAL. Clear the note for a repetition by EVALSHA:
+  // it may use another script or reach another server, and so need the text again.
+  round.state_.given_script_text.SetMembership(nodes, with_text);
+  if (sends_ttl) NoteKeysOnNodes(round, nodes);
+}
+
+void Outbox::OnNotSent(Round& round, NodeSet nodes) {
+  round.state_.pin_count -= nodes.count();
+  round.state_.given_script_text.SetMembership(nodes, false);
+  for (const int node : nodes) OnScriptTextDone(round, node);
+  // A node that was sent nothing needs no release. If this request was sent to it before, the node
+  // did not execute it (rule 4).
+  if (TraitsOf(round).effect == RequestTraits::kCreates) {
+    round.lease().on_nodes.may_have_keys.SetMembership(nodes, false);
+  }
 }
 
 // Thousands of requests may get NOSCRIPT at once, and a script has up to 30 KB, so only one of them

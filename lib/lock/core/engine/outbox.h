@@ -11,18 +11,22 @@
 
 #include "lock/core/engine/requests.h"
 #include "scripts/scripts.h"
+#include "lock/core/nodes/context.h"
 
 namespace holdfast::core {
 
 // Collects requests until they are sent, and joins similar ones into one script call.
 class Outbox {
  public:
-  // `has_seats`: each node is a hash slot of one Redis Cluster, with keys of its own.
-  explicit Outbox(bool has_seats) : has_seats_(has_seats) {}
+  explicit Outbox(Context& context)
+      : context_(context), has_seats_(!context.options.admission.tags.empty()) {}
 
-  // Queues the round's request for `nodes`. `with_text` sends the whole script with EVAL, instead
-  // of its hash with EVALSHA.
-  void Add(Round& round, NodeSet nodes, bool with_text);
+  // Queues the round's request for `nodes`. It counts as sent and unanswered from here on, because
+  // later requests to these nodes depend on that. `with_text` sends the whole script with EVAL,
+  // instead of its hash with EVALSHA.
+  void Add(Round& round, NodeSet nodes, bool with_text, TimePoint now);
+  // Undoes Add() for the nodes to which the request could not be sent.
+  void OnNotSent(Round& round, NodeSet nodes);
   // Returns whether the request to `node`, which may lack the script, must carry the script's text.
   // It need not if an unanswered request already does. After a result of true, the caller must call
   // OnScriptTextDone() when the request is answered or has failed.
@@ -75,6 +79,7 @@ class Outbox {
   // Returns how many of the next requests can be sent in one call.
   std::size_t CountJoinableRequests() const;
 
+  Context& context_;
   // Whether the nodes are seats: hash slots of one Redis Cluster that vote like servers. Each seat
   // has keys of its own.
   const bool has_seats_;

@@ -123,7 +123,7 @@ void Queries::StartProbeRound(RunningProbe probe, RequestKind kind, Lease& lease
   round.is_probe = true;
   round.skipped = skipped;
   round.needs_own_call_on = context_.all_nodes();
-  if (kind == RequestKind::kAcquire) round.proposed_fence = nodes_.ProposeFence(now);
+  if (kind == RequestKind::kAcquire) round.proposed_fence = context_.fences.Propose(now);
   // An extension never shortens a key's life, so it needs a longer ttl to change anything.
   if (kind == RequestKind::kExtend) round.ttl *= 2;
   probe.round = &round;

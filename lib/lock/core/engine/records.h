@@ -73,7 +73,7 @@ using StatusDone = detail::Completion<absl::Status>;
 using VotesDone = absl::AnyInvocable<void(std::vector<NodeVote>)>;
 
 // Tracks the nodes that may have a lease's keys, and until when. The release goes to these nodes,
-// and is repeated until then. Rounds updates this with each request.
+// and is repeated until then. Outbox and Rounds update this with each request.
 struct LeaseOnNodes {
   // Nodes that may have executed a request that creates or extends the keys, even if they refused
   // the lock. All nodes if the lock was taken over by its release token.
@@ -382,6 +382,42 @@ struct RunningQuery {
   QueryDone done;
 };
 
+// The progress of a request that is repeated until each node confirms it: a release, the removal
+// of queue entries, or the outcome of a job (rule 4). Written by Confirmations.
+struct ConfirmationState {
+  // Nodes for which the request is still repeated.
+  NodeSet outstanding;
+  // Nodes that have confirmed at least once. Such a node remains outstanding while a request from
+  // a broken connection can still create the keys there.
+  NodeSet confirmed;
+  // Nodes that still had the lock when the release arrived.
+  NodeSet had_lock;
+  // Nodes on which the key was gone before this release. A node that has lost an answer is not
+  // added, because an earlier copy of the release may have deleted the key there.
+  NodeSet lacked_key;
+  // Nodes whose connection broke before they answered, so they may have executed the request.
+  NodeSet lost_answer;
+  // Nodes whose answer to the latest request is expected.
+  NodeSet in_flight;
+  // Nodes that need no further release. They were sent one when all requests that could create
+  // the keys were already past their deadlines.
+  NodeSet was_sent_final_release;
+  // Nodes that got the release without a pass: the token that a node issues to a client, and
+  // requires for every grant. They could not grant the lock to the next waiter, so they get the
+  // release again.
+  NodeSet sent_without_pass;
+  // Nodes in `outstanding` that have answered with an error. Confirmations retries them.
+  NodeSet refused;
+  // Whether the request was sent at all, so that each further one is a repetition.
+  bool was_sent = false;
+  // Whether the latest script call carried only this release. If so, an ACL denial of that call
+  // cannot be due to another request.
+  bool was_sent_alone = false;
+  // Whether the keys have expired, and the request is repeated only to remove a queue entry (Q4).
+  bool has_outlasted_keys = false;
+  TimePoint refused_at;  // When a node last answered with an error.
+};
+
 // A request to the nodes, and their votes. A round exists until the last answer, even after its
 // decision, because late answers count, too: a late grant makes a held lock safer.
 class Round : public RoundRequest {
@@ -395,6 +431,8 @@ class Round : public RoundRequest {
   // How many server processes the client had seen when it sent the request. The class Validity uses
   // this so that a restarted server does not count twice towards a quorum.
   std::uint32_t incarnations_seen() const { return state_.incarnations_seen; }
+  // Whether the deadline has passed before the decision.
+  bool is_overdue() const { return state_.is_overdue; }
   // Whether the round began while nodes were still connecting, and there is time to repeat it.
   bool may_retry_for_missed_nodes(TimePoint now) const {
     return state_.began_while_connecting && !state_.is_overdue && now < deadline;
@@ -417,6 +455,8 @@ class Round : public RoundRequest {
   std::unique_ptr<RunningQuery> query;  // Null unless the round runs a script for Engine::Run().
 
  private:
+  friend class Confirmations;
+  friend class Outbox;
   friend class Rounds;
   struct State {
     RequestKind kind = {};
@@ -432,42 +472,9 @@ class Round : public RoundRequest {
     TimePoint sent_at;
     SlotPtr<Lease> lease;
   };
-  // The progress of a request that is repeated until each node confirms it: a release, the removal
-  // of queue entries, or the outcome of a job (rule 4).
-  struct Confirmations {
-    // Nodes for which the request is still repeated.
-    NodeSet outstanding;
-    // Nodes that have confirmed at least once. Such a node remains outstanding while a request from
-    // a broken connection can still create the keys there.
-    NodeSet confirmed;
-    // Nodes that still had the lock when the release arrived.
-    NodeSet had_lock;
-    // Nodes on which the key was gone before this release. A node that has lost an answer is not
-    // added, because an earlier copy of the release may have deleted the key there.
-    NodeSet lacked_key;
-    // Nodes whose connection broke before they answered, so they may have executed the request.
-    NodeSet lost_answer;
-    // Nodes whose answer to the latest request is expected.
-    NodeSet in_flight;
-    // Nodes that need no further release. They were sent one when all requests that could create
-    // the keys were already past their deadlines.
-    NodeSet was_sent_final_release;
-    // Nodes that got the release without a pass: the token that a node issues to a client, and
-    // requires for every grant. They could not grant the lock to the next waiter, so they get the
-    // release again.
-    NodeSet sent_without_pass;
-    // Nodes in `outstanding` that have answered with an error. Rounds::OnRetryTimer() retries them.
-    NodeSet refused;
-    // Whether the request was sent at all, so that each further one is a repetition.
-    bool was_sent = false;
-    // Whether the latest script call carried only this release. If so, an ACL denial of that call
-    // cannot be due to another request.
-    bool was_sent_alone = false;
-    TimePoint refused_at;  // When a node last answered with an error.
-  };
 
   State state_;
-  Confirmations confirmations_;
+  ConfirmationState confirmations_;
 };
 
 // How an Acquire call waits in a queue. A call for several names waits for one at a time. Written

@@ -154,7 +154,7 @@ void Releases::RecordOutcome(Lease& lease, StatusDone done, TimePoint now) {
 
 void Releases::PlanHandOver(Round& release, TimePoint now) {
   const LeaseInQueue& entry = release.lease().queue;
-  release.proposed_fence = nodes_.ProposeFence(now);
+  release.proposed_fence = context_.fences.Propose(now);
   const PauseForPollers pause = context_.options.pause_for_pollers;
   if (!entry.may_pause_queue || pause == PauseForPollers::kNever) return;
   release.expects_pollers = pause == PauseForPollers::kAlways || nodes_.any_has_old_clients();
@@ -175,7 +175,7 @@ void Releases::OnConfirmation(Round& round, int node, answer::Confirmation confi
     PlanHandOver(round, now);
   }
   round.votes.AddRevocation(confirmation.revocation);
-  rounds_.OnConfirmation(round, node, confirmation, now);
+  rounds_.confirmations().OnConfirmation(round, node, confirmation, now);
 }
 
 // A release succeeds as soon as a quorum has deleted the lock. It reports a loss if so many nodes

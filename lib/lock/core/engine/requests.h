@@ -93,6 +93,13 @@ inline const RequestTraits& TraitsOf(const Round& round) {
   return kRequestTraits[static_cast<int>(round.kind())];
 }
 
+inline bool IsRelease(const Round& round) { return round.kind() == RequestKind::kRelease; }
+
+// Whether the request can give a node a key or a queue entry that it did not have.
+inline bool CreatesKeys(const Round& round) {
+  return TraitsOf(round).effect == RequestTraits::kCreates || round.kind() == RequestKind::kRepair;
+}
+
 // Returns the script for the round's request, which depends on the current state of its lease.
 const ScriptEncoder& ScriptEncoderOf(const Round& round);
 // Whether the round's request may share a script call with others.

@@ -1,8 +1,7 @@
 // Rounds: sends requests to the nodes, and collects their votes until a deadline. A round is one
-// such request. Releases, removals of queue entries and the outcomes of jobs need confirmation:
-// they are repeated until each node has confirmed them.
-// Owns: the pool of rounds, the outbox, all resending, and each lease's LeaseOnNodes.
-// Calls: NodeTable, and the functions of requests.h.
+// such request.
+// Owns: the pool of rounds, the outbox, and the resending of requests that a node did not execute.
+// Calls: Confirmations, Outbox, NodeTable, and the functions of requests.h.
 // Invariants:
 //   - No function here decides a round. A round that needs a decision goes on a list, which Engine
 //     empties before it sends. So Start() and End() never re-enter the part that calls them.
@@ -13,25 +12,16 @@
 #define HOLDFAST_LOCK_CORE_ENGINE_ROUNDS_H_
 
 #include <cstddef>
-#include <set>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "base/pool.h"
+#include "lock/core/engine/confirmations.h"
 #include "lock/core/engine/outbox.h"
 #include "lock/core/nodes/node_table.h"
 
 namespace holdfast::core {
-
-// What a closing client may leave on the nodes, because they have not confirmed its releases or the
-// outcomes of its jobs. Nodes that never connected and requests past their deadline are ignored.
-enum class Leftover {
-  kNothing,
-  kHarmlessKeys,  // Keys on so few nodes that other clients can take the lock.
-  kBlockingKeys,  // Keys on so many nodes that other clients may be unable to take the lock.
-};
 
 // Keeps all rounds. A round is one request to the nodes, with their votes.
 class Rounds {
@@ -84,10 +74,6 @@ class Rounds {
     to_decide_.push_back(&round);
   }
 
-  // Resends to the node each release and each job outcome that it has not confirmed.
-  void ResendUnconfirmedTo(int node, TimePoint now);
-  // Repeats one of the requests that the node has answered with an error instead of a confirmation.
-  void OnRetryTimer(int node, TimePoint now);
   // Notes that the node has executed a script, so its ACL does not deny everything.
   void OnExecuted(int node) { denying_nodes_.reset(node); }
   // Handles an error reply: casts the node's vote, or sends the request again.
@@ -96,12 +82,6 @@ class Rounds {
   void OnNotOpen(Round& round, int node, TimePoint now);
   // Handles the reply that the request came after its deadline. `node_ms` is the node's Unix time.
   void OnArrivedPastDeadline(Round& round, int node, std::int64_t node_ms, TimePoint now);
-  // A node has confirmed a release or a job's outcome, so it normally needs no further repetition.
-  void OnConfirmation(Round& round, int node, answer::Confirmation confirmation, TimePoint now);
-  // Whether `node` may have refused the call's attempt only because this client's own resent
-  // release of the same lock is still unanswered there. Two kinds of releases are considered: those
-  // that began before the call, and those of attempts that were refused in this way (rule 16).
-  bool MayHaveOvertakenRelease(const Acquisition& call, int node) const;
   // Casts a vote for each node that has not answered: kNoAnswer, or the reason why it cannot vote.
   void CastMissingVotes(Round& round, TimePoint now);
   // Returns the nodes that may be sent the round's request now.
@@ -112,6 +92,10 @@ class Rounds {
   // Sends the outbox's next script call to its nodes. Returns false if the outbox is empty.
   bool SendNext(TimePoint now);
 
+  // Repeats the requests that each node must confirm, such as releases.
+  Confirmations& confirmations() { return confirmations_; }
+  const Confirmations& confirmations() const { return confirmations_; }
+
   const Round& at(Tag tag) const { return pool_[tag]; }
   template <class Function>
   void ForEachActive(const Function& function) const {
@@ -120,12 +104,6 @@ class Rounds {
     });
   }
   std::size_t in_use() const { return pool_.in_use(); }
-  // Returns what the unconfirmed releases may have left on the nodes.
-  Leftover leftover() const;
-  // A delayed acquire can create a lock's keys after its release, so the release is resent after
-  // the acquire's deadline. Returns when the last such resend to a connected node is due, or
-  // kLongAgo if none can be needed (rule 4).
-  TimePoint final_release_due_at() const;
 
  private:
   // Holds the round back until nodes have connected, at most until `limit`.
@@ -134,20 +112,10 @@ class Rounds {
   void StopAwaitingConnections(Round& round);
   // Sets the round's deadline, and puts its request into the outbox for the nodes that can take it.
   void LaunchRequest(Round& round, TimePoint now);
-  // Puts the request into the outbox. It counts as sent and unanswered from here on, because later
-  // requests to these nodes depend on that. `with_text` sends the script with EVAL.
+  // Puts the request into the outbox, by way of Confirmations if it needs one.
   void AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint now);
-  // Records whether `release` is being resent, under each of its lock names. A new attempt at such
-  // a lock can overtake the release, which MayHaveOvertakenRelease() detects.
-  void TrackRepeatedRelease(const Round& release, bool is_repeated);
   // Casts the vote of a node that cannot take the request, with the reason why.
   void CastUnavailableVote(Round& round, int node, TimePoint now);
-  // Repeats the request on the connected nodes that must still confirm it, except those that have
-  // it in flight or have refused it (rule 4).
-  void ResendUnconfirmed(Round& round, TimePoint now);
-  // Handles an error in reply to a request that each node must confirm, such as a release.
-  // OnRetryTimer() will repeat the request.
-  void OnConfirmationRefused(Round& round, int node, TimePoint now);
   // After a node has refused a script call with several requests: whether they may be resent one by
   // one. If the node's ACL seems to deny everything, that only doubles its load. So unless the
   // quorum needs such a node, it is done at most once per kSeparateResendInterval (rule 12).
@@ -155,19 +123,6 @@ class Rounds {
   // Whether a request that the node did not execute may be sent again. An acquire may not once its
   // attempt has ended: it would arrive after the attempt's release, and leave a lock behind.
   bool MayResend(const Round& round, int node, TimePoint now) const;
-  // Whether the caller waits for the node to reconnect and confirm the request. A broken connection
-  // is usually restored soon, and gives the real result. A node that was never connected is not
-  // waited for (rule 4).
-  bool ShouldAwaitReconnect(const Round& round, int node) const;
-  // Limits the wait for disconnected nodes. If the quorum needs them, speeds up their reconnects.
-  void LimitWaitForReconnect(Round& round, TimePoint now);
-  // Whether the round is a release that must be repeated on a reachable node, because a request
-  // from a broken connection may still create the keys there.
-  bool MustRepeatRelease(const Round& round) const;
-  // Whether the round is an acquire that is unanswered on so many nodes that it could keep other
-  // clients out. That matters to a closing client: after it disconnects, a proxy may still deliver
-  // the acquire, but drop the release behind it.
-  bool MayPendingAcquireBlockOthers(const Round& round) const;
   // Sends the outbox's current script call to the node. Returns false if it was not sent.
   bool SendTo(int node, TimePoint now);
   // Called if the request could not be sent to `nodes`. Stops expecting their answers, and casts
@@ -178,7 +133,7 @@ class Rounds {
   NodeTable& nodes_;
   Pool<Round, Tag> pool_;
   Outbox outbox_;
-  NodeSet nodes_with_retry_timer_;  // Nodes for which OnRetryTimer() is scheduled.
+  Confirmations confirmations_{context_, nodes_, outbox_, pool_};
   // Nodes that seem to deny everything: they have refused a single request because of its keys, and
   // have executed no script since.
   NodeSet denying_nodes_;
@@ -186,8 +141,6 @@ class Rounds {
   TimePoint resent_separately_at_ = kLongAgo;
   // The rounds that wait for connections. An entry is null if its round has started or ended.
   std::vector<Round*> awaiting_connections_;
-  // The lock names and tags of releases that were sent repeatedly, for MayHaveOvertakenRelease().
-  std::set<std::pair<std::string_view, Tag>> repeated_releases_;
   std::vector<Round*> to_decide_;  // The rounds that DecideLater() has listed.
   std::size_t decided_count_ = 0;  // The number of entries of `to_decide_` that are done.
 };

@@ -260,6 +260,7 @@ void Admission::OnDisconnected(int index) {
   history.quarantine_end_text = std::move(node.quarantine_end_text);
   history.quarantine_ends_at = node.quarantine_ends_at;
   node = std::move(history);
+  reconfiguration_.Remove(index);
   UpdateRefusals();
 }
 
@@ -278,7 +279,7 @@ void Admission::OnEvictionPolicyChanged(int index, std::string policy) {
   node.has_new_eviction_policy = true;
 }
 
-// --- Agreement on the stored configuration, and reconfiguration ---------------------------------
+// --- Agreement on the stored configuration ------------------------------------------------------
 
 void Admission::OnFirstCheckEnded(int index) {
   nodes_[index].has_first_check_ended = true;
@@ -322,30 +323,8 @@ void Admission::SetWitnesses(const WitnessState& witness_state) {
       node.request_problem = {};
     }
   }
-  if (WaitsForWitnesses()) {
-    for (Node& node : nodes_) node.needs_reconfiguration = false;
-  }
+  if (WaitsForWitnesses()) reconfiguration_.RemoveAll();
   UpdateRefusals();
-}
-
-void Admission::StartReconfiguration() {
-  replaced_max_ttl_ = milliseconds(0);
-  if (has_conflicting_quorum_) {
-    for (const Node& node : nodes_) {
-      replaced_max_ttl_ = std::max(replaced_max_ttl_, node.other_max_ttl);
-    }
-  }
-  for (Node& node : nodes_) {
-    node.needs_reconfiguration =
-        node.connected && !node.is_refused_by_handshake && !WaitsForWitnesses();
-  }
-}
-
-bool Admission::is_reconfiguring() const {
-  for (const Node& node : nodes_) {
-    if (node.needs_reconfiguration || node.pending_request == Request::kReconfigure) return true;
-  }
-  return false;
 }
 
 // --- Requests -----------------------------------------------------------------------------------
@@ -356,7 +335,7 @@ Admission::Request Admission::TakeNextRequest(int index, TimePoint now) {
   const Request request = ChooseRequest(index, now);
   if (request == Request::kNone) return request;
   Node& node = nodes_[index];
-  node.needs_reconfiguration = false;
+  reconfiguration_.Remove(index);
   node.has_new_eviction_policy = false;
   node.pending_request = request;
   node.request_sent_at = now;
@@ -373,7 +352,7 @@ bool Admission::MaySendRequestTo(int index) const {
 
 Admission::Request Admission::ChooseRequest(int index, TimePoint now) const {
   const Node& node = nodes_[index];
-  if (node.needs_reconfiguration) return Request::kReconfigure;
+  if (reconfiguration_.IsDueOn(index)) return Request::kReconfigure;
   if (now < node.retry_at) return Request::kNone;
   if (!node.has_usable_guard_info()) return Request::kAdmit;
   if (node.has_new_eviction_policy) return Request::kAdmit;
@@ -479,7 +458,7 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
   arguments.largest_counter_seen = node.largest_counter_seen;
   arguments.client_unix_ms = unix_ms;
   if (node.quarantine_ends_at <= now) arguments.elapsed_quarantine_end = node.quarantine_end_text;
-  if (reconfigures) arguments.replaced_max_ttl = replaced_max_ttl_;
+  if (reconfigures) arguments.replaced_max_ttl = reconfiguration_.replaced_max_ttl();
   arguments.master_overlap = handshake.overlap;
   arguments.was_overlap_just_read = handshake.min_replicas.has_value() && !node.was_guard_read;
   if (info.is_redis_8_or_later()) arguments.has_io_threads = info.io_threads;
@@ -628,7 +607,7 @@ void Admission::UpdateRefusals() {
     std::string handshake_refusal = HandshakeRefusal(i);
     node.is_refused_by_handshake = !handshake_refusal.empty();
     if (node.is_refused_by_handshake) {
-      node.needs_reconfiguration = false;
+      reconfiguration_.Remove(i);
       node.refusal = std::move(handshake_refusal);
     } else {
       node.refusal = ConfigRefusal(i);

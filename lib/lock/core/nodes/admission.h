@@ -21,6 +21,7 @@
 #include "lock/core/nodes/quorum.h"
 #include "redis/core/reply.h"
 #include "redis/core/script_call.h"
+#include "lock/core/nodes/reconfiguration.h"
 
 namespace holdfast::core {
 
@@ -85,9 +86,11 @@ class Admission {
   // Records the result of another engine of this client, which has read those three slots.
   void SetWitnesses(const WitnessState& witness_state);
   // Starts to replace the configuration that is stored on each connected node with this client's.
-  void StartReconfiguration();
+  void StartReconfiguration() {
+    if (!WaitsForWitnesses()) reconfiguration_.Start(has_conflicting_quorum_);
+  }
   // Whether a request of StartReconfiguration() is still to be sent or answered.
-  bool is_reconfiguring() const;
+  bool is_reconfiguring() const { return reconfiguration_.is_under_way(); }
 
   // Returns which script call `node` needs next, or kNone. The call then counts as sent.
   Request TakeNextRequest(int node, TimePoint now);
@@ -276,13 +279,11 @@ class Admission {
   bool has_conflicting_quorum_ = false;
   // Some node is known to have been able to grant locks, so messages must not call the nodes new.
   bool may_nodes_have_had_locks_ = false;
-  // The max_ttl of the configuration that StartReconfiguration() replaces, or 0 if that
-  // configuration was not stored on a quorum of nodes.
-  milliseconds replaced_max_ttl_{0};
   // How many distinct server processes (run_ids) this client has seen.
   std::uint32_t incarnations_seen_ = 0;
   // Decides when a node's quarantine may be ended.
   OpeningPolicy opening_policy_{options_, nodes_, has_conflicting_quorum_};
+  Reconfiguration reconfiguration_{nodes_};
 };
 
 }  // namespace holdfast::core

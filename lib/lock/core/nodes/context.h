@@ -1,4 +1,5 @@
-// What all parts of an engine share: options, timers, counters and random numbers.
+// What all parts of an engine share: options, timers, counters, random numbers, the wall clock and
+// the proposals of fencing tokens.
 #ifndef HOLDFAST_LOCK_CORE_NODES_CONTEXT_H_
 #define HOLDFAST_LOCK_CORE_NODES_CONTEXT_H_
 
@@ -15,6 +16,8 @@
 #include "holdfast/stats.h"
 #include "lock/core/nodes/guard_state.h"
 #include "lock/core/nodes/quorum.h"
+#include "lock/core/nodes/fence_proposer.h"
+#include <algorithm>
 
 namespace holdfast::core {
 
@@ -52,7 +55,7 @@ enum class Timer {
 };
 inline constexpr std::uint32_t kTimerKindCount = 10;
 
-// The state that all parts of one lock engine share: options, timers, statistics and randomness.
+// The state that all parts of one lock engine share.
 struct Context {
   // Returns a timer's ID in `timers`. `number` identifies the request, held lock, acquire call or
   // node that the timer is for.
@@ -75,6 +78,11 @@ struct Context {
   // The deadline of a request that starts at `now`.
   TimePoint Deadline(TimePoint now) const { return now + options.command_timeout; }
 
+  // How long calls wait for a connection. The rest of their time is for the request.
+  milliseconds max_connect_wait() const {
+    return std::min(options.connect_timeout, options.command_timeout * 3 / 4);
+  }
+
   std::uint64_t Random() {
     std::uint64_t value = 0;
     randomness.Fill(std::as_writable_bytes(std::span(&value, 1)));
@@ -87,6 +95,8 @@ struct Context {
 
   const EngineOptions options;
   Randomness& randomness;
+  WallClock& wall_clock;
+  FenceProposer fences{options.fencing, wall_clock};
   const int node_count_ = static_cast<int>(options.admission.nodes.size());
   TimerHeap timers = {};
   Stats counters = {};  // The statistics, except for latencies and those about nodes.

@@ -208,7 +208,6 @@ struct GuardState {
   // When the last request was sent. Setting this to kLongAgo makes Admission ignore the answer.
   TimePoint request_sent_at = kLongAgo;
   TimePoint retry_at = kLongAgo;  // No request is sent before this time, except to reconfigure.
-  bool needs_reconfiguration = false;    // The next request stores our configuration on the node.
   bool has_new_eviction_policy = false;  // The policy has changed since the last request.
 
   // The node's guard, the hash that records whether it may vote, has been read on this connection.

@@ -24,17 +24,6 @@ constexpr char kChannelPrefix[] = "holdfast:to:";
 // How often a subscription that does not work is tried again.
 constexpr milliseconds kResubscribeInterval{5'000};
 
-// Returns how many nodes must be ready before the first operations start without the others. A new
-// installation waits for all nodes, because one that is not set up now would be quarantined later.
-int VotersNeededToStart(const AdmissionOptions& options) {
-  return options.new_installation ? static_cast<int>(options.nodes.size()) : options.quorum;
-}
-
-// Returns how long calls wait for a connection. The rest of their time is for the request.
-milliseconds MaxConnectWait(const EngineOptions& options) {
-  return std::min(options.connect_timeout, options.command_timeout * 3 / 4);
-}
-
 std::int64_t MicrosOf(TimePoint time) { return time.time_since_epoch().count() / 1'000; }
 
 // Returns the advice to append to a message about a TLS certificate, or "" for any other cause.
@@ -62,17 +51,13 @@ std::string SubscriberText(std::uint64_t subscriber) {
   return absl::StrCat(absl::Hex(subscriber, absl::kZeroPad16));
 }
 
-NodeTable::NodeTable(Context& context, Transport& transport, WallClock& wall_clock, TimePoint now)
+NodeTable::NodeTable(Context& context, Transport& transport, TimePoint now)
     : context_(context),
       transport_(transport),
-      wall_clock_(wall_clock),
       admission_(context.options.admission),
-      startup_gate_(context.node_count(), VotersNeededToStart(context.options.admission), now,
-                    MaxConnectWait(context.options)),
+      startup_gate_(context, now),
       nodes_(context.node_count()),
-      backlogs_(nodes_.size()) {
-  context_.SetTimer(Timer::kStartupGate, 0, startup_gate_.opens_at());
-}
+      backlogs_(nodes_.size()) {}
 
 void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint now) {
   // Several processes may have been restored from one VM snapshot, and must not share random
@@ -90,7 +75,7 @@ void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint no
   // node's last vote seems more recent than it was. A restarted server would then seem to have been
   // running already at that vote, and be mistaken for a different server. The missed time is
   // measured by both our wall clock and the node's, because either may have been set.
-  const std::int64_t wall_offset_ms = wall_clock_.UnixMicros() / 1'000 - FloorMs(now);
+  const std::int64_t wall_offset_ms = context_.wall_clock.UnixMicros() / 1'000 - FloorMs(now);
   const milliseconds missed(std::min(wall_offset_ms - nodes_[node].wall_offset_ms,
                                      handshake.clock_offset_ms - nodes_[node].clock_offset_ms));
   if (missed > std::chrono::seconds(1)) admission_.OnClientClockPaused(node, missed);
@@ -105,7 +90,7 @@ void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {
   StopAwaitingReconnect(node);
   if (problem.reconnects && startup_gate_.is_open() && admission_.voters().test(node)) {
     reconnecting_.set(node);
-    context_.SetTimer(Timer::kReconnectTimeout, node, now + MaxConnectWait(context_.options));
+    context_.SetTimer(Timer::kReconnectTimeout, node, now + context_.max_connect_wait());
   }
   connected_.reset(node);
   // If something other than Redis answers, the node is refused. An address that has led to Redis
@@ -187,7 +172,7 @@ void NodeTable::SendGuardRequests(TimePoint now) {
 void NodeTable::SendGuardRequest(int node, Admission::Request request, bool with_text,
                                  TimePoint now) {
   ScriptCall call(request == Admission::Request::kOpen ? kOpenScript : kAdmitScript, with_text);
-  admission_.WriteRequest(node, request, wall_clock_.UnixMicros() / 1000, now, call);
+  admission_.WriteRequest(node, request, context_.wall_clock.UnixMicros() / 1000, now, call);
   nodes_[node].guard_request_sent_at = now;
   const Tag tag =
       kFirstGuardRequestTag + static_cast<Tag>(request) + (with_text ? kWithScriptTextBit : 0);
@@ -268,32 +253,13 @@ void NodeTable::RecordCompletedChecks(TimePoint now) {
 }
 
 void NodeTable::RecordFirstCheck(int node, TimePoint now) {
-  if (startup_gate_.is_startup_over()) return;
-  startup_gate_.OnNodeChecked(node, admission_.voters().count(), now);
-  OnStartupGateTimer(now);
+  OnStartupChange(startup_gate_.OnNodeChecked(node, admission_.voters().count(), now), now);
 }
 
-void NodeTable::OnStartupGateTimer(TimePoint now) {
-  if (!startup_gate_.is_open() && startup_gate_.opens_at() <= now) OpenStartupGate();
-  if (startup_gate_.startup_ends_at() <= now) {
-    EndStartup(now);
-    return;
-  }
-  context_.SetTimer(
-      Timer::kStartupGate, 0,
-      startup_gate_.is_open() ? startup_gate_.startup_ends_at() : startup_gate_.opens_at());
-}
-
-void NodeTable::OpenStartupGate() {
-  startup_gate_.Open();
+void NodeTable::OnStartupChange(StartupGate::Change change, TimePoint now) {
+  if (change == StartupGate::Change::kNothing) return;
   has_connection_progress_ = true;
-}
-
-void NodeTable::EndStartup(TimePoint now) {
-  if (startup_gate_.is_startup_over()) return;
-  context_.ClearTimer(Timer::kStartupGate, 0);
-  startup_gate_.EndStartup();
-  OpenStartupGate();
+  if (change != StartupGate::Change::kStartupEnded) return;
   CompleteWaiters(startup_waiters_, now);
   if (!reconfigure_waiters_.empty()) StartReconfiguration(now);
 }
@@ -333,7 +299,7 @@ void NodeTable::FinishReconfigureIfDone(TimePoint now) {
 
 void NodeTable::CancelAll(TimePoint now) {
   for (const int node : context_.all_nodes()) StopAwaitingReconnect(node);
-  EndStartup(now);
+  OnStartupChange(startup_gate_.EndStartup(), now);
   CompleteWaiters(reconfigure_waiters_, now);
 }
 
@@ -489,36 +455,6 @@ void NodeTable::RefineClockOffset(int node, std::int64_t node_us, TimePoint sent
   const std::int64_t lower_bound_us = node_us - MicrosOf(now);
   const std::int64_t upper_bound_us = node_us - MicrosOf(sent_at);
   offset_us = std::min(std::max(estimate_us, lower_bound_us), upper_bound_us);
-}
-
-// Acquire attempts with the same `now` share one reading of the wall clock, but each proposes a
-// larger fencing token than the one before. For a lock without a counter, a node picks the proposal
-// or its own largest counter plus one, whichever is larger. A repeated proposal would lose to that
-// counter, which can differ between nodes, and so they would disagree on the token.
-std::int64_t NodeTable::ProposeFence(TimePoint now) {
-  if (!context_.options.fencing) return 0;
-  const bool is_same_moment = fence_proposed_at_ == now;
-  fence_proposed_at_ = now;
-  const std::int64_t by_clock =
-      is_same_moment ? last_proposed_fence_ + 1 : wall_clock_.UnixMicros();
-  return std::max(by_clock, largest_counter_ + 1);
-}
-
-// Fencing counters are Unix times in microseconds, and one that is over a day ahead is ignored.
-// Nodes ignore proposals that are so far ahead, so a single wrong counter would otherwise spoil all
-// later proposals.
-void NodeTable::ObserveFencingCounter(std::int64_t counter) {
-  constexpr std::int64_t kDayUs = 86'400'000'000;
-  if (counter <= largest_counter_) return;
-  // Usually the counter is this client's own proposal. Then the clock need not be read again.
-  if (counter <= last_proposed_fence_ || counter < wall_clock_.UnixMicros() + kDayUs) {
-    largest_counter_ = counter;
-  }
-}
-
-void NodeTable::OnCounterWritten(int node, std::int64_t counter) {
-  ObserveFencingCounter(counter);
-  admission_.OnCounterWritten(node, counter);
 }
 
 }  // namespace holdfast::core

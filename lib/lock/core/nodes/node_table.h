@@ -2,18 +2,13 @@
 // All requests to the nodes go through it, and from there to a Transport.
 //
 // For each node, it records whether the node is connected, how its clock differs from ours, how
-// many requests it has yet to answer, and whether our Pub/Sub subscription on it works. It also:
-//   - sends the scripts that check whether a node may vote, when Admission asks for them;
-//   - delays a new client's first operations until the nodes have had time to connect;
-//   - chooses the fencing tokens that requests propose to the nodes.
+// many requests it has yet to answer, and whether our Pub/Sub subscription on it works. It reports
+// these events to Admission and StartupGate, and sends the scripts that Admission asks for.
 //
-// Invariants: only connected nodes may vote. The delay of the first operations, once over, never
-// begins again.
+// Invariant: only connected nodes may vote.
 #ifndef HOLDFAST_LOCK_CORE_NODES_NODE_TABLE_H_
 #define HOLDFAST_LOCK_CORE_NODES_NODE_TABLE_H_
 
-#include <algorithm>
-#include <bitset>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -32,6 +27,7 @@
 #include "lock/core/nodes/quorum.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/script_call.h"
+#include "lock/core/nodes/startup_gate.h"
 
 namespace holdfast::core {
 
@@ -56,73 +52,6 @@ class Transport {
 
  protected:
   ~Transport() = default;
-};
-
-// Delays a new client's first operations while it connects. A node that is not connected votes
-// "down" at once, so these operations would otherwise always fail.
-//
-// A node's *first check* has ended when the first attempt to connect to it has failed, or when it
-// is known whether the node may vote. If its quarantine was over, that includes ending the
-// quarantine. The gate opens for good as soon as one of these conditions is met:
-//   - The first check of all nodes has ended.
-//   - A quorum may vote, and a grace period for the other nodes has passed. That period is as long
-//     as it took to get the quorum, but at least 20 and at most 200 ms.
-//   - `max_wait` has passed.
-//
-// Operations that report on the nodes need an answer for each one. They wait for the end of the
-// *startup*, which is when the first check of all nodes has ended, or `max_wait` has passed.
-class StartupGate {
- public:
-  StartupGate(int nodes, int quorum, TimePoint now, milliseconds max_wait)
-      : nodes_(nodes),
-        quorum_(quorum),
-        started_at_(now),
-        opens_at_(now + max_wait),
-        startup_ends_at_(now + max_wait) {}
-
-  // Records that the first attempt to connect to `node` and check it has ended, and that
-  // `voter_count` nodes may vote at present.
-  void OnNodeChecked(int node, int voter_count, TimePoint now) {
-    checked_nodes_.set(node);
-    if (static_cast<int>(checked_nodes_.count()) == nodes_) {
-      opens_at_ = std::min(opens_at_, now);
-      startup_ends_at_ = std::min(startup_ends_at_, now);
-    }
-    if (voter_count < quorum_ || had_quorum_) return;
-    had_quorum_ = true;
-    const nanoseconds grace =
-        std::clamp<nanoseconds>(now - started_at_, kMinWaitAfterQuorum, kMaxWaitAfterQuorum);
-    opens_at_ = std::min(opens_at_, now + grace);
-  }
-
-  // When the client's first operations may start.
-  TimePoint opens_at() const { return opens_at_; }
-  // Whether operations may start without waiting for more connections.
-  bool is_open() const { return is_open_; }
-  void Open() { is_open_ = true; }
-
-  // When the client stops waiting for the first connection and check of the slowest nodes.
-  TimePoint startup_ends_at() const { return startup_ends_at_; }
-  bool is_startup_over() const { return is_startup_over_; }
-  // Whether the client still waits for some node's first connection, or for the check of its right
-  // to vote.
-  bool is_starting_up(TimePoint now) const { return !is_startup_over_ && now < startup_ends_at_; }
-  void EndStartup() { is_startup_over_ = true; }
-
- private:
-  // The limits of how long the first operations wait for the other nodes, once a quorum may vote.
-  static constexpr milliseconds kMinWaitAfterQuorum{20};
-  static constexpr milliseconds kMaxWaitAfterQuorum{200};
-
-  int nodes_;  // The number of nodes.
-  int quorum_;
-  TimePoint started_at_;
-  TimePoint opens_at_;         // When the client's first operations may start.
-  TimePoint startup_ends_at_;  // When the wait for the slowest nodes ends.
-  bool is_open_ = false;       // Operations may start.
-  bool is_startup_over_ = false;
-  bool had_quorum_ = false;               // A quorum of nodes has been able to vote at some time.
-  std::bitset<kMaxNodes> checked_nodes_;  // The nodes whose first connection and check have ended.
 };
 
 // A callback that receives the status of each node.
@@ -160,7 +89,7 @@ struct Recipient {
 // Tracks each node's connection, clock and right to vote, and sends the engine's requests.
 class NodeTable {
  public:
-  NodeTable(Context& context, Transport& transport, WallClock& wall_clock, TimePoint now);
+  NodeTable(Context& context, Transport& transport, TimePoint now);
 
   // The event handlers. After calling one that takes `now`, ask TakeConnectionProgressFlag()
   // whether requests that wait for connections may be able to go on.
@@ -180,12 +109,14 @@ class NodeTable {
   void OnMissingCommand(int node) { nodes_lacking_command_.set(node); }
   // The node has granted, refused or extended a lock, for a request sent at `sent_at`.
   void OnVoted(int node, TimePoint sent_at) { admission_.OnVoted(node, sent_at); }
+  // The node has stored this fencing counter. If it later has a smaller one, it has lost data.
+  void OnCounterWritten(int node, std::int64_t counter) { admission_.OnCounterWritten(node, counter); }
   // The nodes have granted locks before, so messages must not call them new.
   void OnEvidenceOfEarlierLocks() { admission_.OnEvidenceOfEarlierLocks(); }
   // Handles a reply of admit.lua or open.lua, which check or change the node's right to vote.
   void OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now);
   // Lets the client's first operations start, and ends the startup, if their times have come.
-  void OnStartupGateTimer(TimePoint now);
+  void OnStartupGateTimer(TimePoint now) { OnStartupChange(startup_gate_.OnTimer(now), now); }
   // Stops waiting for `node` to reconnect.
   void OnReconnectTimer(int node, TimePoint now);
   // Sends the due calls of admit.lua and open.lua, which check or change the nodes' right to vote,
@@ -278,28 +209,13 @@ class NodeTable {
   std::int64_t ToNodeMicros(TimePoint time) const;
   // Returns the time by this machine's wall clock, for messages.
   std::chrono::sys_time<milliseconds> WallTime() const {
-    return std::chrono::sys_time<milliseconds>(milliseconds(wall_clock_.UnixMicros() / 1'000));
+    return std::chrono::sys_time<milliseconds>(milliseconds(context_.wall_clock.UnixMicros() / 1'000));
   }
   // Replaces the estimate of the node's clock. The node has reported the time `node_ms`, in answer
   // to a request sent at `sent_at`.
   void ResetClockOffset(int node, std::int64_t node_ms, TimePoint sent_at);
   // Improves the estimate of the node's clock, which showed `node_us` between `sent_at` and `now`.
   void RefineClockOffset(int node, std::int64_t node_us, TimePoint sent_at, TimePoint now);
-
-  // Returns the fence, or fencing token, that a request proposes to the nodes, or 0 without
-  // fencing. The proposal helps all nodes to arrive at the same token.
-  std::int64_t ProposeFence(TimePoint now);
-  // Returns the fencing token to propose in an acquire attempt, and remembers it, so that the next
-  // one is larger.
-  std::int64_t ProposeFenceForAttempt(TimePoint now) {
-    last_proposed_fence_ = ProposeFence(now);
-    return last_proposed_fence_;
-  }
-  // Records a fencing counter that a node has reported, so that later proposals exceed it.
-  void ObserveFencingCounter(std::int64_t counter);
-  // Records a fencing counter that `node` has stored, so that later proposals exceed it, and a loss
-  // of the node's data is noticed.
-  void OnCounterWritten(int node, std::int64_t counter);
 
  private:
   struct Node {
@@ -340,11 +256,8 @@ class NodeTable {
   // Finds the connected nodes whose right to vote has been checked, and records that neither the
   // startup nor any call needs to wait for them.
   void RecordCompletedChecks(TimePoint now);
-  // Called when even the slowest node has been checked, or has timed out. Lets the first operations
-  // start if they still wait, and calls the callbacks of AfterStartup().
-  void EndStartup(TimePoint now);
-  // Lets the client's first operations start. A quorum suffices, so this may precede EndStartup().
-  void OpenStartupGate();
+  // Lets the requests and the callbacks go on that have waited for `change`.
+  void OnStartupChange(StartupGate::Change change, TimePoint now);
   // Stops waiting for `node` to reconnect.
   void StopAwaitingReconnect(int node);
   // Calls each of `waiters` with the statuses of the nodes, and removes it.
@@ -356,7 +269,6 @@ class NodeTable {
 
   Context& context_;
   Transport& transport_;
-  WallClock& wall_clock_;
   Admission admission_;       // Decides which nodes may vote.
   StartupGate startup_gate_;  // Delays the first operations while the client connects.
   // Requests that wait for connections may be able to go on.
@@ -374,9 +286,6 @@ class NodeTable {
   TimePoint subscribed_at_ = kLongAgo;                 // When Subscribe() last tried to subscribe.
   std::vector<NodeStatusesCallback> startup_waiters_;  // The callbacks of AfterStartup().
   std::vector<NodeStatusesCallback> reconfigure_waiters_;  // The callbacks of Reconfigure().
-  std::int64_t largest_counter_ = 0;        // The largest fencing counter seen on any node.
-  std::int64_t last_proposed_fence_ = 0;    // The fencing token that the latest attempt proposed.
-  TimePoint fence_proposed_at_ = kLongAgo;  // When a fencing token was last proposed.
 };
 
 }  // namespace holdfast::core

@@ -1,0 +1,32 @@
+#include "lock/core/nodes/fence_proposer.h"
+
+#include <algorithm>
+
+namespace holdfast::core {
+
+// Acquire attempts with the same `now` share one reading of the wall clock, but each proposes a
+// larger fencing token than the one before. For a lock without a counter, a node picks the proposal
+// or its own largest counter plus one, whichever is larger. A repeated proposal would lose to that
+// counter, which can differ between nodes, and so they would disagree on the token.
+std::int64_t FenceProposer::Propose(TimePoint now) {
+  if (!is_enabled_) return 0;
+  const bool is_same_moment = proposed_at_ == now;
+  proposed_at_ = now;
+  const std::int64_t by_clock =
+      is_same_moment ? last_proposal_ + 1 : wall_clock_.UnixMicros();
+  return std::max(by_clock, largest_counter_ + 1);
+}
+
+// Fencing counters are Unix times in microseconds, and one that is over a day ahead is ignored.
+// Nodes ignore proposals that are so far ahead, so a single wrong counter would otherwise spoil all
+// later proposals.
+void FenceProposer::ObserveCounter(std::int64_t counter) {
+  constexpr std::int64_t kDayUs = 86'400'000'000;
+  if (counter <= largest_counter_) return;
+  // Usually the counter is this client's own proposal. Then the clock need not be read again.
+  if (counter <= last_proposal_ || counter < wall_clock_.UnixMicros() + kDayUs) {
+    largest_counter_ = counter;
+  }
+}
+
+}  // namespace holdfast::core

@@ -89,7 +89,7 @@ def check_alone(file: Path, parts: dict[str, Path]) -> list[str]:
     source = declare(top, listed("Takes", lines) + listed("Changes", lines))
     for index, line in enumerate(lines):
         include = INCLUDE.match(line.text)
-        if line.text.strip() == "-- include the script":
+        if line.text.strip() == "-- include WRAPPED_SCRIPT":
             source += use(line.origin, ["redis"])
         if not include:
             source.append(line)

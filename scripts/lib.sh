@@ -31,7 +31,7 @@ source "$root/scripts/dependencies.sh"
 export CMAKE_BUILD_PARALLEL_LEVEL=${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}
 
 is_config() { [[ $1 =~ ^(release|portable|debug|asan|tsan|dev)$ ]]; }
-is_folders() { [[ $1, =~ ^((core|net|config|schedule|scripts|server|in_memory|c|cli|sim),)+$ ]]; }
+is_folders() { [[ $1, =~ ^((core|net|config|jobs|scripts|server|in_memory|c|cli|sim),)+$ ]]; }
 has_tests() { [[ $1 =~ ^(quick|tests|all)$ ]] || is_folders "$1"; }
 has_bench() { [[ $1 =~ ^(bench|all)$ ]]; }
 has_interop() { [[ $1 =~ ^(release|debug|dev)$ && $2 =~ ^(tests|all)$ ]]; }  # CONFIG PART
@@ -82,7 +82,7 @@ targets_for() {
     bench) echo holdfast_bench holdfast_program ;;
     fuzz) echo holdfast_fuzz ;;
     tests|all) echo all ;;
-    quick) echo {server,cli,core,config,schedule,scripts}_test sim ;;
+    quick) echo {server,cli,core,config,jobs,scripts}_test sim ;;
     *) echo "${1//,/_test }_test" ;;
   esac
 }

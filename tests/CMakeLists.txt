@@ -27,7 +27,7 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS slow.txt)
 
 # One program and one ctest label for each folder; one ctest entry for each test, so that those that
 # wait for servers run side by side. Tests that only compute are one entry.
-set(computing core config model schedule)
+set(computing core config model jobs)
 function(holdfast_tests folder)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*_test.cc)
   if(HOLDFAST_SANITIZE STREQUAL "thread")
@@ -61,7 +61,7 @@ function(holdfast_tests folder)
   endif()
 endfunction()
 
-foreach(folder net config schedule server cli)
+foreach(folder net config jobs server cli)
   holdfast_tests(${folder} holdfast holdfast_test_support)
 endforeach()
 holdfast_tests(in_memory holdfast::testing holdfast_test_support)

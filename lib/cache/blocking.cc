@@ -16,11 +16,11 @@ using ComputeResult = absl::StatusOr<std::string>;
 
 // GetOrCompute asks its caller to compute, or ends. The Status is the error of a call that could
 // not be started.
-using Step = std::variant<absl::Status, Cache::Done, ComputeResult>;
+using ComputeEvent = std::variant<absl::Status, Cache::Done, ComputeResult>;
 
-// Hands the next step to the waiting caller. Used in the client's loop only.
-struct NextStep {
-  absl::AnyInvocable<void(Step)> tell;
+// Hands the next event to the waiting caller. Used in the client's loop only.
+struct WaitingCaller {
+  absl::AnyInvocable<void(ComputeEvent)> tell;
 };
 
 // Runs an operation in the client's loop and waits for its result.
@@ -29,9 +29,9 @@ Result Wait(detail::IoThread& thread, detail::CacheCall<Result> call) {
   return thread.Await<Result>([&call](auto handler) { call(std::move(handler)); });
 }
 
-ComputeResult ToResult(Step step) {
-  if (auto* value = std::get_if<ComputeResult>(&step)) return std::move(*value);
-  return std::get<absl::Status>(step);
+ComputeResult ToResult(ComputeEvent event) {
+  if (auto* value = std::get_if<ComputeResult>(&event)) return std::move(*value);
+  return std::get<absl::Status>(event);
 }
 
 ComputeResult Computed(BlockingCache::Compute& compute, std::exception_ptr& thrown) {
@@ -121,7 +121,7 @@ absl::StatusOr<bool> BlockingCache::Persist(std::string_view key) const {
 // Computes outside of the loop, so that the client's thread goes on with connections and locks.
 ComputeResult BlockingCache::GetOrCompute(std::string_view key, ComputeOptions options,
                                           Compute compute, std::stop_token cancel) const {
-  const auto next = std::make_shared<NextStep>();
+  const auto caller = std::make_shared<WaitingCaller>();
   const auto signal = std::make_shared<asio::cancellation_signal>();
   auto emit = [thread = thread_, signal] {
     // A cancellation signal is not thread-safe, so only the loop uses it.
@@ -129,20 +129,20 @@ ComputeResult BlockingCache::GetOrCompute(std::string_view key, ComputeOptions o
   };
   // Set after the start of the call, and then notices an earlier stop request.
   std::optional<std::stop_callback<decltype(emit)>> on_cancel;
-  Step step = thread_->Await<Step>([&](auto handler) {
-    next->tell = std::move(handler);
+  ComputeEvent event = thread_->Await<ComputeEvent>([&](auto handler) {
+    caller->tell = std::move(handler);
     cache_.GetOrCompute(
-        key, options, [next](Cache::Done done) { next->tell(std::move(done)); },
+        key, options, [caller](Cache::Done done) { caller->tell(std::move(done)); },
         asio::bind_cancellation_slot(
-            signal->slot(), [next](ComputeResult value) { next->tell(std::move(value)); }));
+            signal->slot(), [caller](ComputeResult value) { caller->tell(std::move(value)); }));
     on_cancel.emplace(cancel, emit);
   });
-  auto* done = std::get_if<Cache::Done>(&step);
-  if (done == nullptr) return ToResult(std::move(step));
+  auto* done = std::get_if<Cache::Done>(&event);
+  if (done == nullptr) return ToResult(std::move(event));
   std::exception_ptr thrown;
   ComputeResult value = Computed(compute, thrown);
-  value = ToResult(thread_->Await<Step>([&](auto handler) {
-    next->tell = std::move(handler);
+  value = ToResult(thread_->Await<ComputeEvent>([&](auto handler) {
+    caller->tell = std::move(handler);
     (*done)(std::move(value));
   }));
   if (thrown != nullptr) std::rethrow_exception(thrown);

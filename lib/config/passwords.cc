@@ -50,7 +50,7 @@ absl::StatusOr<Credentials> PasswordTable::operator()(const Endpoint& server) co
                              : PasswordFromFile(source.file)(server);
 }
 
-PasswordTable TableOf(const CredentialsProvider& provider) {
+PasswordTable PasswordTableOf(const CredentialsProvider& provider) {
   const auto* const table = provider.target<PasswordTable>();
   return table == nullptr ? PasswordTable() : *table;
 }
@@ -102,7 +102,7 @@ Endpoint LoginRootOf(const std::vector<std::string>& roots) {
 
 void UseDefaultPassword(const PasswordSource& source, ClientOptions& locks) {
   const auto add = [&source](CredentialsProvider& provider) {
-    PasswordTable table = TableOf(provider);
+    PasswordTable table = PasswordTableOf(provider);
     table.fallback = source;
     provider = ProviderOf(std::move(table));
   };

@@ -32,7 +32,7 @@ struct PasswordTable {
 };
 
 // Convert between a table and a provider. An empty table is an empty provider.
-PasswordTable TableOf(const CredentialsProvider& provider);
+PasswordTable PasswordTableOf(const CredentialsProvider& provider);
 CredentialsProvider ProviderOf(PasswordTable table);
 
 // Ties `source` to `folder`, because the process may change its working directory.

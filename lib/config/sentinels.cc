@@ -104,7 +104,7 @@ SentinelGroup ReadOwnGroup(const ConfigValue& map, ConfigReader& reader, const T
              {"sentinels", ToSentinels(group, common, of_one)},
              {"username", &group.username},
              {"password", &group.password},
-             {"database", &group.database, 0, kMaxDatabase},
+             {"database", &group.database, 0, core::kMaxDatabase},
              {"tls", to_tls},
              {"nodeAddressMap", ToAddressMap(group.node_address)}},
             Alike({"master", "masterName"}, Refuse("the key of the group's name is `name`")),

@@ -118,7 +118,7 @@ Endpoint ReadServer(const ConfigValue& item, ConfigReader& reader, const ServerR
   }
   const Table address = Join({AddressRows(server), {{"tls", ToTls(server.tls, rules.inner)}}});
   const Table rest = {{"socket", Join({address, rules.inner})},
-                      {"database", &server.database, 0, kMaxDatabase},
+                      {"database", &server.database, 0, core::kMaxDatabase},
                       UrlRow(server, rules.port)};
   reader.Read(&item, "a node", Join({address, LoginRows(server), rest, rules.more}));
   return server;

@@ -4,6 +4,7 @@
 
 #include "config/reader.h"
 #include "holdfast/config.h"
+#include "redis/core/limits.h"
 
 namespace holdfast::config {
 
@@ -16,7 +17,6 @@ ReadFile* ReaderOf(ConfigFormat format);
 // Bounds of times, in milliseconds.
 inline constexpr std::int64_t kHour = 3'600'000;
 inline constexpr std::int64_t kDay = 24 * kHour;
-inline constexpr std::int64_t kMaxDatabase = 1'000'000;
 
 // What a kind of list allows beyond the fields of a server.
 struct ServerRules {

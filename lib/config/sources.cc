@@ -100,7 +100,7 @@ void ReplaceServers(const NamedServers& named, ClientOptions& locks) {
   locks.clusters.clear();
   for (const std::vector<Endpoint>& roots : named.clusters) locks.clusters.push_back(UrlsOf(roots));
   locks.sentinel_groups = named.groups;
-  locks.credentials = ProviderOf({.fallback = TableOf(locks.credentials).fallback});
+  locks.credentials = ProviderOf({.fallback = PasswordTableOf(locks.credentials).fallback});
   // A cluster keeps these numbers, because they must be the same for all of its clients.
   if (core::IsOneCluster(locks)) return;
   locks.seats = ClientOptions().seats;
@@ -166,7 +166,7 @@ absl::Status ApplyPassword(const Sources& sources, ClientOptions& locks) {
     return SourceError(command, absl::StrCat("not together with ", file, ": choose one"));
   }
   const PasswordSource given = Anchored({sources.Text(file), sources.Text(command)}, "");
-  UseDefaultPassword(given.empty() ? TableOf(locks.credentials).fallback : given, locks);
+  UseDefaultPassword(given.empty() ? PasswordTableOf(locks.credentials).fallback : given, locks);
   return absl::OkStatus();
 }
 

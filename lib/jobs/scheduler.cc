@@ -28,13 +28,13 @@ class SchedulerState {
   JobTable& jobs() { return *jobs_; }
 
   absl::Status Run(const std::stop_token& stop) {
-    auto run_loop = Prepare(/*background=*/nullptr);
+    auto run_loop = MakeLoopFunction(/*background=*/nullptr);
     if (!run_loop.ok()) return run_loop.status();
     return (*run_loop)(stop);
   }
 
   absl::Status Start() {
-    auto run_loop = Prepare(&background_);
+    auto run_loop = MakeLoopFunction(&background_);
     if (!run_loop.ok()) return run_loop.status();
     return background_.Start("holdfast-jobs", *std::move(run_loop));
   }
@@ -55,7 +55,7 @@ class SchedulerState {
 
   // Returns the function that runs the scheduler's event loop. All steps that may fail are done
   // here, on the caller's thread, so that Start() can return their errors.
-  absl::StatusOr<Background::Function> Prepare(const Background* background) {
+  absl::StatusOr<Background::Function> MakeLoopFunction(const Background* background) {
     auto ticket = jobs_->BeginRun();
     if (!ticket.ok()) return ticket.status();
     auto io = std::make_unique<asio::io_context>();

@@ -42,7 +42,7 @@ class MetricLine {
     return Take(static_cast<std::size_t>(end - rest_.begin()));
   }
 
-  std::string Word() {
+  std::string TakeUntilBlank() {
     const std::string_view rest = Rest();
     return Take(std::min(rest.find_first_of(" \t"), rest.size()));
   }
@@ -131,7 +131,7 @@ class MetricPage {
   }
 
   const char* AddComment(MetricLine& line) {
-    const std::string keyword = line.Word();
+    const std::string keyword = line.TakeUntilBlank();
     const std::string name = line.Name();
     if (name.empty() || (keyword != "HELP" && keyword != "TYPE")) return nullptr;
     Family& family = Named(name);
@@ -139,7 +139,7 @@ class MetricPage {
       if (family.help.empty()) family.help = line.Rest();
       return nullptr;
     }
-    const std::string type = line.Word();
+    const std::string type = line.TakeUntilBlank();
     if (family.type.empty()) family.type = type;
     return family.type == type ? nullptr
                                : "the metric already has another type; rename one of them";
@@ -150,7 +150,7 @@ class MetricPage {
     const std::string name = line.Name();
     const std::optional<std::string> labels = line.Labels();
     double value = 0;
-    if (name.empty() || !labels || !absl::SimpleAtod(line.Word(), &value)) {
+    if (name.empty() || !labels || !absl::SimpleAtod(line.TakeUntilBlank(), &value)) {
       return R"(expected name{label="value",...} number, with no label twice, and with \, " and )"
              "newlines escaped in values";
     }

@@ -18,7 +18,7 @@ constexpr core::milliseconds kAfterException{100};
 
 }  // namespace
 
-absl::Status BootTimer::Open(std::weak_ptr<void> owner, absl::AnyInvocable<void()> on_time) {
+absl::Status BootTimer::Open(std::weak_ptr<void> owner, absl::AnyInvocable<void()> on_expiry) {
   const int fd = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
   if (fd < 0) {
     return absl::ResourceExhaustedError("timerfd_create: " +
@@ -26,7 +26,7 @@ absl::Status BootTimer::Open(std::weak_ptr<void> owner, absl::AnyInvocable<void(
   }
   descriptor_.assign(fd);
   owner_ = std::move(owner);
-  on_time_ = std::move(on_time);
+  on_expiry_ = std::move(on_expiry);
   Wait();
   return absl::OkStatus();
 }
@@ -54,7 +54,7 @@ void BootTimer::Wait() {
     static_cast<void>(!read(descriptor_.native_handle(), &expirations, sizeof expirations));
     armed_ = core::kNever;
     try {
-      on_time_();
+      on_expiry_();
     } catch (...) {
       // The work is still due, so the timer tries again soon.
       Arm(Now() + kAfterException);

@@ -22,7 +22,7 @@ class BootTimer {
 
   // Must be called once, before all other functions. `owner` is the object that contains this
   // timer; it is kept alive until Close().
-  absl::Status Open(std::weak_ptr<void> owner, absl::AnyInvocable<void()> on_time);
+  absl::Status Open(std::weak_ptr<void> owner, absl::AnyInvocable<void()> on_expiry);
 
   // Makes the timer fire at `when` at the latest.
   void EnsureBy(core::TimePoint when);
@@ -35,7 +35,7 @@ class BootTimer {
 
   asio::posix::stream_descriptor descriptor_;
   std::weak_ptr<void> owner_;
-  absl::AnyInvocable<void()> on_time_;
+  absl::AnyInvocable<void()> on_expiry_;
   core::TimePoint armed_ = core::kNever;
 };
 

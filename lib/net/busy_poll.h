@@ -10,6 +10,20 @@
 
 namespace holdfast::net {
 
+// How long to poll for a reply. Beyond this round trip, a wake-up adds little.
+inline constexpr core::nanoseconds kReplyPollWindow = std::chrono::microseconds(300);
+// A yield that takes this long has given the kernel's shortest time slice to another program.
+inline constexpr core::nanoseconds kLongYield = std::chrono::microseconds(700);
+
+// Returns how long polling pauses after it has wasted this much time, so that waste takes 1 % of
+// the time at most. The pause is at least `shortest`.
+constexpr core::nanoseconds PauseAfterWaste(core::nanoseconds wasted,
+                                            core::nanoseconds shortest = {}) {
+  constexpr int kPausePerWaste = 100;
+  constexpr core::nanoseconds kLongestPause = std::chrono::seconds(10);
+  return std::min(std::max(shortest, kPausePerWaste * wasted), kLongestPause);
+}
+
 // Keeps the poll sets from polling on this thread for as long as it lives. The thread may have an
 // event loop of its own, which can poll for them. Of nested objects, only the outermost counts.
 class NoBusyPolling {
@@ -67,11 +81,11 @@ class BusyPoll {
   void OnYield(core::TimePoint start, core::TimePoint end) {
     // Several threads may report the same stall.
     const core::nanoseconds stall = end - std::max(start, stall_end_);
-    if (stall < kStall) return;
+    if (stall < kLongYield) return;
     stall_end_ = end;
     credit_ -= stall;
     if (credit_.count() >= 0) return;
-    pause_ = std::min(std::max(2 * pause_, kPausePerLoss * -credit_), kMaxPause);
+    pause_ = PauseAfterWaste(-credit_, 2 * pause_);
     resume_at_ = std::max(resume_at_, end + pause_);
     credit_ = {};
   }
@@ -88,11 +102,6 @@ class BusyPoll {
   // A low estimate of the time that a wake-up takes.
   static constexpr core::nanoseconds kGain = std::chrono::microseconds(5);
   static constexpr core::nanoseconds kMaxCredit = std::chrono::milliseconds(10);
-  // The kernel's shortest time slice is about this long.
-  static constexpr core::nanoseconds kStall = std::chrono::microseconds(700);
-  // So failed trials cost 1 % of the time at most.
-  static constexpr int kPausePerLoss = 100;
-  static constexpr core::nanoseconds kMaxPause = std::chrono::seconds(10);
 
   core::nanoseconds window_;
   int score_ = 0;

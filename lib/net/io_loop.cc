@@ -21,10 +21,11 @@ constexpr std::chrono::milliseconds kLongestHold{1};
 // Two callers are usually the last and the next holder of one lock, which must not wait.
 constexpr int kLeastBatch = 3;
 
-// A call takes a round trip, and often waits for the one before.
-constexpr std::chrono::microseconds kCallWindow{500};
-// From waking callers until they call again.
-constexpr std::chrono::microseconds kCallerWindow{150};
+// How long a caller polls for its result. That takes a round trip, and often waits for the call
+// before.
+constexpr std::chrono::microseconds kPollWindowForResult{500};
+// How long the loop polls after it has woken callers, because they usually call again.
+constexpr std::chrono::microseconds kPollWindowForNextCall{150};
 
 // Other threads may keep posting handlers, and a turn must end all the same.
 constexpr int kMostHandlersInTurn = 1'000;
@@ -65,9 +66,9 @@ bool SleepUntilWoken(net::Wakeup& wake_up, IoLoop::Clock::time_point deadline) {
 }  // namespace
 
 IoLoop::IoLoop(bool busy_poll)
-    : release_waits_(busy_poll ? kCallWindow : core::nanoseconds(0)),
+    : release_waits_(busy_poll ? kPollWindowForResult : core::nanoseconds(0)),
       other_waits_(release_waits_),
-      caller_waits_(busy_poll ? kCallerWindow : core::nanoseconds(0)) {}
+      caller_waits_(busy_poll ? kPollWindowForNextCall : core::nanoseconds(0)) {}
 
 void IoLoop::AwaitAnswer(Call& call, Kind kind, Start start) noexcept {
   std::unique_lock lock(mutex_);
@@ -209,7 +210,7 @@ void IoLoop::StartQueued() {
   }
   if (woken_at_ != core::kNever) {
     // Callers may work for any time, which says nothing about the host.
-    caller_waits_.OnWait(woken_at_, std::min(net::Now(), woken_at_ + kCallerWindow));
+    caller_waits_.OnWait(woken_at_, std::min(net::Now(), woken_at_ + kPollWindowForNextCall));
     woken_at_ = core::kNever;
   }
   for (Start& start : starting_) start();

@@ -22,8 +22,6 @@ namespace {
 // How long data may stay unread in a socket that is not awaited.
 constexpr core::milliseconds kLongestUnread{5};
 
-// Beyond this round trip, a wake-up adds little.
-constexpr std::chrono::microseconds kPollWindow{300};
 // One of this many waits does not poll, so that io_context::poll() returns under a steady load.
 constexpr unsigned kSleepPeriod = 64;
 // With more time between two polls, the loop has run other handlers.
@@ -62,7 +60,7 @@ PollSet::PollSet(const asio::any_io_executor& executor, bool busy_poll)
       underlying_(Underlying(executor)),
       epoll_(underlying_),
       busy_poll_(busy_poll && TargetOf<asio::io_context::executor_type>(underlying_) != nullptr
-                     ? kPollWindow
+                     ? kReplyPollWindow
                      : core::nanoseconds(0)) {}
 
 asio::error_code PollSet::Add(int socket, std::weak_ptr<Member> member) {
@@ -375,7 +373,7 @@ void PollSet::Poll() {
   if (!ShouldPoll(now)) return;
   // If several threads run the loop, polls only wake them in turn. That counts as a slow reply.
   if (posted_by != std::this_thread::get_id()) {
-    busy_poll_.OnWait(now - kPollWindow, now);
+    busy_poll_.OnWait(now - kReplyPollWindow, now);
     return;
   }
   idle_polls_ = now < last_poll_ + kIdleIteration ? idle_polls_ + 1 : 0;

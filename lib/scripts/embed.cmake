@@ -2,7 +2,7 @@
 #   cmake -DOUTPUT=scripts.cc -P embed.cmake
 # The script of SUBJECT/some_name.lua is kSomeNameScript. A line `-- include part` stands for SUBJECT/parts/part.lua, of
 # any subject. The files in eviction/ are wrappers, which list scripts in a line `-- Wraps:`. Each of these gets a
-# second version, which is the wrapper with the script in place of the line `-- include the script`.
+# second version, which is the wrapper with the script in place of the line `-- include WRAPPED_SCRIPT`.
 cmake_minimum_required(VERSION 3.25)
 set(folder ${CMAKE_CURRENT_LIST_DIR})
 
@@ -71,7 +71,7 @@ foreach(name IN LISTS names)
   set(text "${script_${name}}")
   set(wrapped nullptr)
   if(DEFINED wrapper_of_${name})
-    string(REPLACE "-- include the script\n" "\n${text}" wrapped_text "${wrapper_of_${name}}")
+    string(REPLACE "-- include WRAPPED_SCRIPT\n" "\n${text}" wrapped_text "${wrapper_of_${name}}")
     define_script(kWrapped${camel}Script "wrapped ${name}" "${wrapped_text}" nullptr)
     set(wrapped &kWrapped${camel}Script)
   endif()

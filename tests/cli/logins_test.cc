@@ -102,7 +102,7 @@ TEST_F(LoginsTest, RunFollowsItsFileAndWarnsOnceIfThatBreaks) {
   EXPECT_EQ(Count(end.err, "cannot renew the login"), 1) << end;
 }
 
-TEST_F(LoginsTest, TheKeeperFindsRelativePathsAfterItLeftTheDirectory) {
+TEST_F(LoginsTest, TheBackgroundHolderFindsRelativePathsAfterItLeftTheDirectory) {
   Process owner({"sleep", "600"});
   const Finished end = Run({"acquire", "a", "--ttl", "6s", "--keep", std::to_string(owner.pid()),
                             "--nodes", server_.url("u@"), "--password-command", "cat secret"});

@@ -76,7 +76,7 @@ TEST_F(SpareTest, WithoutThePermissionToCopyJobsDoctorWarns) {
   }
 }
 
-TEST_F(SpareTest, AKeeperDoesNotTakeARestartedServerForNew) {
+TEST_F(SpareTest, ABackgroundHolderDoesNotTakeARestartedServerForNew) {
   Process script(
       {"sh", "-c", "$0 acquire --new-installation --keep $$ a && echo up && exec sleep 60",
        HOLDFAST_PROGRAM},

@@ -34,7 +34,7 @@ set(folders
   "cli/jobs: base net lock/core jobs/core cli/common"
   "cli/doctor: base net redis/core lock/core config cli/common cli/jobs"
   "cli/locks: base net redis/core lock/core cli/common"
-  "cli/run: base net jobs/core cli/common cli/jobs"
+  "cli/run: base net lock/core jobs/core cli/common cli/jobs"
   "cli/jobs/file: base net lock/core jobs/core config cli/common cli/jobs"
   "cli/jobs/daemon: base metrics net lock/core jobs/core jobs/admin jobs config cli/common cli/jobs cli/run cli/jobs/file"
   "cli/jobs/command: base net lock/core jobs config cli/common cli/jobs cli/jobs/file cli/jobs/daemon"
@@ -46,7 +46,7 @@ set(most_floors 12)
 # The parts of the engine, from the bottom up. Each may include only those before it, and no
 # other file may include any of them but the engine itself.
 set(parts answers requests outbox confirmations rounds leases extensions repairs releases queries run_records permits
-  polling wait_queue throttle kept_locks acquirer takeovers engine)
+  polling wait_queue queue_request_limiter kept_locks acquirer takeovers engine)
 
 # The parts without I/O, and what no line of them may match.
 set(pure base metrics redis/core redis/core/cluster scripts lock/core/nodes lock/core

@@ -70,8 +70,9 @@ bool Reserve(std::uint16_t port) {
 }  // namespace
 
 std::uint16_t FreePort() {
-  // A detached client, such as a keeper, may outlive its test and the reservation. All tests
-  // therefore go through the ports by the clock, so that a port is not used again for two minutes.
+  // A detached client, such as a background holder, may outlive its test and the reservation. All
+  // tests therefore go through the ports by the clock, so that a port is not used again for two
+  // minutes.
   const auto now = std::chrono::steady_clock::now().time_since_epoch();
   for (auto tick = now / std::chrono::milliseconds(10);; ++tick) {
     const auto port = static_cast<std::uint16_t>(20'000 + tick % 12'000);

@@ -16,15 +16,6 @@ using detail::IoLoop;
 // A visit delays signals for this long at most. Few round trips take longer.
 constexpr std::chrono::milliseconds kLongestVisit{5};
 
-// After polling has wasted time, it pauses for this many times as long, but not for ever. So it
-// costs an event loop 1 % of its time at most.
-constexpr int kPausePerWaste = 100;
-constexpr core::nanoseconds kLongestPause = std::chrono::seconds(10);
-// About how long an event loop polls for a reply that does not come.
-constexpr core::nanoseconds kVainPolling = std::chrono::microseconds(300);
-// A yield that takes this long has given a whole time slice to another program.
-constexpr core::nanoseconds kLongYield = std::chrono::microseconds(700);
-
 bool ChangeEpollSet(const net::UniqueFd& set, int operation, int descriptor) {
   epoll_event readable = {};
   readable.events = EPOLLIN;
@@ -160,19 +151,19 @@ bool DrivingQueue::ExpectsReply() {
   const core::TimePoint now = net::Now();
   if (now < polling_resumes_at_) return false;
   if (now >= *reply_expected_by_) {
-    PausePolling(kVainPolling);
+    PausePolling(net::kReplyPollWindow);
     return false;
   }
   sched_yield();  // A server on this host may need this processor to reply.
   const core::nanoseconds yielded = net::Now() - now;
-  if (yielded < kLongYield) return true;
+  if (yielded < net::kLongYield) return true;
   PausePolling(yielded);
   return false;
 }
 
 void DrivingQueue::PausePolling(core::nanoseconds wasted) {
   reply_expected_by_.reset();
-  polling_resumes_at_ = net::Now() + std::min(kPausePerWaste * wasted, kLongestPause);
+  polling_resumes_at_ = net::Now() + net::PauseAfterWaste(wasted);
 }
 
 // If this fails, the client's thread reads the replies a moment later.

@@ -178,7 +178,7 @@ std::optional<LoginFile> LoginFileOf(const config::Sources& sources,
                     merged.config.locks.max_ttl};
   if (!sources.Text(setting::kPasswordFile).empty() ||
       !sources.Text(setting::kPasswordCommand).empty()) {
-    file.fallback = config::TableOf(merged.config.locks.credentials).fallback;
+    file.fallback = config::PasswordTableOf(merged.config.locks.credentials).fallback;
   }
   return file;
 }

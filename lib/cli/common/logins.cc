@@ -31,7 +31,9 @@ struct ConfiguredLogin {
   Endpoint server = {};
   CredentialsProvider provider = {};  // Empty: the login of `server`.
 
-  config::PasswordSource source() const { return config::TableOf(provider).SourceOf(server); }
+  config::PasswordSource source() const {
+    return config::PasswordTableOf(provider).SourceOf(server);
+  }
 };
 
 // The keys are also the subjects of messages.
@@ -218,7 +220,7 @@ void PrefetchPasswords(const ClientOptions& options) {
 }
 
 bool UsesDefaultPassword(const ClientOptions& options) {
-  const config::PasswordSource fallback = config::TableOf(options.credentials).fallback;
+  const config::PasswordSource fallback = config::PasswordTableOf(options.credentials).fallback;
   return std::ranges::any_of(LoginsIn(options),
                              [&](const auto& entry) { return entry.second.source() == fallback; });
 }

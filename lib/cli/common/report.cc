@@ -113,11 +113,10 @@ std::string WithHints(Rows rows, const std::vector<NodeCause>& causes, const std
 
 // Leaves out the nodes whose first wait the summary explains.
 std::string VotesAsText(const Failure& failure) {
-  const bool is_explained = core::NewServerQuarantineReason(failure.votes) == failure.summary;
   Rows rows;
   std::vector<NodeCause> causes;
   for (const NodeVote& vote : failure.votes) {
-    if (vote.cause == NodeCause::kFirstWait && is_explained) continue;
+    if (vote.cause == NodeCause::kFirstWait && failure.explains_first_wait) continue;
     causes.push_back(vote.cause);
     rows.push_back({vote.node, VoteName(vote.vote), vote.reason});
   }

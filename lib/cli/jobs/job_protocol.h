@@ -14,9 +14,6 @@
 
 namespace holdfast::cli {
 
-// Without --grace, a command gets at most this long between SIGTERM and SIGKILL.
-inline constexpr std::chrono::milliseconds kLongestDefaultGrace{2'000};
-
 // How the command of a job runs: the part of a jobs file that goes beyond the job's times and lock.
 struct JobSettings {
   // Added to the environment in this order, so that a later value replaces an earlier one.

@@ -26,7 +26,7 @@
 #include "cli/common/lock_text.h"
 #include "cli/common/obtain.h"
 #include "cli/common/report.h"
-#include "cli/locks/keeper.h"
+#include "cli/locks/background_holder.h"
 #include "holdfast/lock.h"
 #include "holdfast/options.h"
 #include "nlohmann/json.hpp"
@@ -167,8 +167,8 @@ std::string RefuseTime(const std::string& value) {
   return is_time ? "takes the number of a process. For a time, use --keep-for " + value : "";
 }
 
-// `keeper` is null without --keep.
-ExitStatus AcquireHere(AcquireCommand& command, Keeper* keeper) {
+// `holder` is null without --keep.
+ExitStatus AcquireHere(AcquireCommand& command, BackgroundHolder* holder) {
   CommandContext context;
   if (command.wait.verbose) context.events().PrintAll();
   if (command.wait.is_silent()) {
@@ -176,10 +176,10 @@ ExitStatus AcquireHere(AcquireCommand& command, Keeper* keeper) {
     command.common.has_warned |= !command.wait.verbose;
   }
   absl::Status opened =
-      keeper == nullptr ? context.Open(command.common) : OpenToKeep(context, command.common);
+      holder == nullptr ? context.Open(command.common) : OpenToKeep(context, command.common);
   command.acquire = command.wait.sharing.AppliedTo(context.lock_defaults());
   command.wait.SetTimes(command.acquire);
-  if (keeper != nullptr) {
+  if (holder != nullptr) {
     command.acquire.auto_extend = true;
     command.acquire.max_hold = {};
   }
@@ -187,7 +187,7 @@ ExitStatus AcquireHere(AcquireCommand& command, Keeper* keeper) {
     opened = CheckTtl(command.acquire.ttl, context.max_ttl(), AdviceForLongTtl(command.wait));
   }
   if (!opened.ok()) return ReportError(opened, command.common.json);
-  if (keeper == nullptr && command.wait.keep_for) {
+  if (holder == nullptr && command.wait.keep_for) {
     // A lock whose token is handed on is never shortened (K4), so a longer ttl would outlast it.
     command.acquire.ttl = std::min(command.acquire.ttl, command.acquire.keep_for);
   }
@@ -195,7 +195,7 @@ ExitStatus AcquireHere(AcquireCommand& command, Keeper* keeper) {
       AcquireInteractive(context, command.names, command.acquire,
                          command.wait.is_silent() ? Verbosity::kNothing : Verbosity::kAll);
   const WallTime granted_at = std::chrono::system_clock::now();
-  if (keeper == nullptr && obtained.lock.ok()) {
+  if (holder == nullptr && obtained.lock.ok()) {
     obtained.lock->NotRun();  // A failure from here on must release even a kept lock.
     AwaitLastRelease(context, command.acquire.ttl, obtained);
   }
@@ -206,14 +206,14 @@ ExitStatus AcquireHere(AcquireCommand& command, Keeper* keeper) {
     return {code, obtained.signal == SIGINT ? SIGINT : 0};
   }
   HoldSignalsBack();
-  if (keeper != nullptr) keeper->Listen(obtained.lock->token());
+  if (holder != nullptr) holder->Listen(obtained.lock->token());
   // Without the token, nobody could release the lock.
   if (!PrintLock(*obtained.lock, command, granted_at)) {
     PrintStderr("nobody has the token: " + Brief(GiveBack(context, *obtained.lock)));
     return kExitSystem;
   }
-  if (keeper != nullptr) {
-    keeper->Keep(context, *obtained.lock);
+  if (holder != nullptr) {
+    holder->Hold(context, *obtained.lock);
   } else {
     obtained.lock->Detach();
     context.SkipLastRelease();
@@ -231,8 +231,9 @@ ExitStatus Acquire(AcquireCommand& command) {
   command.common.process = command.keep == 0 ? getppid() : command.keep;
   command.common.job = CommandOf(command.common.process);
   if (command.keep == 0) return AcquireHere(command, nullptr);
-  return Keeper::Fork(command.keep, command.common.json,
-                      [&](Keeper& keeper) { return AcquireHere(command, &keeper); });
+  return BackgroundHolder::Fork(command.keep, command.common.json, [&](BackgroundHolder& holder) {
+    return AcquireHere(command, &holder);
+  });
 }
 
 }  // namespace

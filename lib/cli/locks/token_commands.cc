@@ -17,7 +17,7 @@
 #include "cli/common/exit_codes.h"
 #include "cli/common/obtain.h"
 #include "cli/common/report.h"
-#include "cli/locks/keeper.h"
+#include "cli/locks/background_holder.h"
 #include "holdfast/blocking.h"
 #include "holdfast/errors.h"
 #include "holdfast/names.h"
@@ -124,7 +124,7 @@ CommandResult Release(const TokenCommand& command) {
   made.observer = left;
   ASSIGN_OR_RETURN(const auto client, OpenBlockingClient(command.common, std::move(made)));
   ASSIGN_OR_RETURN(auto lock, client.Attach(NamesOf(command), token));
-  DismissKeeper(lock.token());
+  DismissBackgroundHolder(lock.token());
   const absl::Status released = lock.Release();
   if (released.ok()) return PrintReleased(lock, *left, command.common.json);
   const absl::Status error = About(NamesText(lock.names()), released);

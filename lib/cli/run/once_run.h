@@ -1,19 +1,20 @@
-// A run of a job for one scheduled time: `run --once-per`, `run --once-at`, and the same on behalf
-// of `holdfast schedule` or `holdfast jobs run`.
+// A run of a job for one scheduled time: takes the lock, tries the command, and records the
+// outcome. Whatever depends on who has asked for the run is in Requester.
 #ifndef HOLDFAST_CLI_RUN_ONCE_RUN_H_
 #define HOLDFAST_CLI_RUN_ONCE_RUN_H_
 
 #include <chrono>
+#include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "cli/common/context.h"
-#include "cli/common/obtain.h"
 #include "cli/jobs/job_log.h"
 #include "cli/run/held_run.h"
 #include "cli/run/output_relay.h"
+#include "cli/run/requester.h"
 #include "cli/run/run_command.h"
+#include "cli/run/run_log.h"
 #include "jobs/core/job_state.h"
 
 namespace holdfast::cli {
@@ -27,13 +28,9 @@ class OnceRun {
   ExitStatus Run(const absl::Status& opened);
 
  private:
-  bool is_scheduled() const { return run_.is_scheduled(); }
   const std::string& name() const { return run_.names.front(); }
 
-  absl::StatusOr<ChildPlan> PlanOfJob(const std::vector<std::string>& command) const;
   ExitStatus FailStart(const absl::Status& status);
-  ExitStatus NotObtained(const Obtained& obtained);
-  std::optional<std::string> AskScheduler(const HeldRun& hold);
   ExitStatus RunHolding(HeldRun& hold, ChildPlan plan);
   RunResult RunTries(HeldRun& hold, const ChildPlan& plan);
   RunResult Try(HeldRun& hold, const ChildPlan& plan);
@@ -44,16 +41,15 @@ class OnceRun {
 
   absl::Status RelayOutput(ChildPlan& plan);
   void FlushOutput(RunResult& result);
-  std::string FailureText(const RunResult& result) const;
-  void LogEnd(const RunResult& result);
   void OnFailure(const std::string& outcome, const std::string& reason);
 
   CommandContext& context_;
   const RunCommand& run_;
-  const JobOrder order_;
-  JobLog* const log_;
+  const JobOrder order_;  // Has only defaults if the command has no order.
   const AcquireOptions options_;
   core::StartedRun started_;
+  RunLog log_;
+  const std::unique_ptr<Requester> requester_;
   std::optional<OutputRelay> relay_;
   int tries_ = 0;  // Those that have started.
   core::TimePoint began_, try_began_;

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/common/report.h"
+#include "lock/core/nodes/lock_timing.h"
 
 namespace holdfast::cli {
 namespace {
@@ -78,7 +79,7 @@ void DescribeTakenOverLock(const Lock& lock, ChildPlan& plan) {
 LossPolicy PolicyFor(const RunCommand& run) {
   const milliseconds ttl = run.acquire.ttl;
   const milliseconds grace =
-      run.grace.count() < 0 ? std::min(kLongestDefaultGrace, ttl / 4) : run.grace;
+      run.grace.count() < 0 ? std::min(core::kLongestDefaultGrace, ttl / 4) : run.grace;
   return {run.on_lost, ttl, grace, run.max_hold};
 }
 

@@ -26,7 +26,8 @@ bool IsScheduleStored(const JobSpec& spec, const JobState& state) {
          (!spec.next_time_after || stored.delay == spec.delay);
 }
 
-NameClaim JobOwnership::ClaimName(JobSpec& spec, const JobState& state, JobTime now, bool was_retired,
+NameClaim JobOwnership::ClaimName(JobSpec& spec, const JobState& state, JobTime now,
+                                  bool was_retired,
                                   absl::FunctionRef<bool()> is_stored_schedule_abandoned) {
   SwitchToOwnersDefinition(spec, state);
   if (MustYield(spec, state, now, is_stored_schedule_abandoned)) {

@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "jobs/core/heartbeats.h"
 #include "jobs/core/job_rules.h"
 #include "jobs/core/job_state.h"
-#include "absl/functional/function_ref.h"
 
 namespace holdfast::core {
 
@@ -56,8 +56,8 @@ class JobOwnership {
   // the name, also after a restart.
   void SwitchToOwnersDefinition(JobSpec& spec, const JobState& state);
 
-  // Whether `spec` comes from a user's crontab, and is ignored because a system file or another user
-  // may still have a job of its name.
+  // Whether `spec` comes from a user's crontab, and is ignored because a system file or another
+  // user may still have a job of its name.
   bool MustYield(const JobSpec& spec, const JobState& state, JobTime now,
                  absl::FunctionRef<bool()> is_stored_schedule_abandoned) const;
   // For a job that need not yield: whether it is a user's, and its name had another owner.

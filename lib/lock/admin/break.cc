@@ -100,13 +100,13 @@ void KeepHolders(const LockVerdict& lock, int quorum, detail::BreakTargets& foun
   }
 }
 
-// Carries out one call: Prepare() for PrepareBreak, or Remove() for Break.
+// Carries out one call: MakePlan() for PrepareBreak, or Remove() for Break.
 class Breaker final : public Operation {
  public:
   Breaker(detail::ClientState& client, const std::string& name)
       : Operation(client), group_(client.GroupOf(name)), found_{name} {}
 
-  void Prepare(detail::AdminCalls::Done<BreakPlan> done) {
+  void MakePlan(detail::AdminCalls::Done<BreakPlan> done) {
     ReadLock(kBeforeAllNonces, [this,
                                 done = std::move(done)](absl::StatusOr<LockVerdict> lock) mutable {
       if (!lock.ok()) {
@@ -348,7 +348,7 @@ void AdminCalls::PrepareBreak(ClientState& client, const std::string& name, Done
     done(std::move(status));
     return;
   }
-  std::make_shared<admin::Breaker>(client, name)->Prepare(std::move(done));
+  std::make_shared<admin::Breaker>(client, name)->MakePlan(std::move(done));
 }
 
 void AdminCalls::Break(ClientState& client, const BreakPlan& plan, Done<BreakResult> done) {

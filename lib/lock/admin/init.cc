@@ -331,10 +331,9 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
       done_(status);
       return;
     }
-    // If the summary is a copy of the reason that ExplainFirstWait() rewrites, it is rewritten too.
-    const bool is_first_wait = failure->summary == core::NewServerQuarantineReason(failure->votes);
     ExplainFirstWait(failure->votes);
-    if (is_first_wait) failure->summary = core::NewServerQuarantineReason(failure->votes);
+    if (failure->explains_first_wait)
+      failure->summary = core::NewServerQuarantineReason(failure->votes);
     done_(core::MakeFailure("init", *failure));
   }
 

@@ -88,6 +88,7 @@ std::string Encode(const Failure& failure) {
   writer.Add(failure.refused_up_to ? failure.refused_up_to->time_since_epoch().count() : -1);
   writer.Add(failure.kept_until ? failure.kept_until->time_since_epoch().count() : -1);
   writer.Add(failure.may_stay_taken ? 1 : 0);
+  writer.Add(failure.explains_first_wait ? 1 : 0);
   for (const NodeVote& vote : failure.votes) {
     writer.Add(vote.node);
     writer.Add(static_cast<int>(vote.vote));
@@ -116,6 +117,7 @@ std::optional<Failure> Decode(std::string_view bytes) {
   const std::chrono::milliseconds kept_until(reader.Number());
   if (kept_until.count() >= 0) failure.kept_until.emplace(kept_until);
   failure.may_stay_taken = reader.Number() != 0;
+  failure.explains_first_wait = reader.Number() != 0;
   while (reader.ok() && !reader.done()) {
     NodeVote& vote = failure.votes.emplace_back();
     vote.node = reader.ReadField();
@@ -161,7 +163,7 @@ std::string VotesText(const Failure& failure) {
   // once, and not at all if it is the summary.
   const std::string first_wait = core::NewServerQuarantineReason(failure.votes);
   std::string text;
-  if (!first_wait.empty() && first_wait != failure.summary) text = " (" + first_wait;
+  if (!first_wait.empty() && !failure.explains_first_wait) text = " (" + first_wait;
   for (const NodeVote& vote : failure.votes) {
     if (vote.vote == Vote::kPending || vote.cause == NodeCause::kFirstWait) continue;
     text += (text.empty() ? " (" : "; ") + vote.node + " " + VoteName(vote.vote);

@@ -156,8 +156,8 @@ absl::Status ClusterCommand::Crowd() const {
 }
 
 void ClusterCommand::Do(Action action) {
-  const bool waits = action.step == Step::kRefresh || action.step == Step::kWait;
-  if (const absl::Status crowd = Crowd(); waits && !crowd.ok()) return GiveUp(crowd);
+  const bool must_wait = action.step == Step::kRefresh || action.step == Step::kWait;
+  if (const absl::Status crowd = Crowd(); must_wait && !crowd.ok()) return GiveUp(crowd);
   if (action.moved_slot) cluster_->map->topology().Move(*action.moved_slot, action.address);
   if (action.refresh_behind) cluster_->map->RefreshBehind();
   switch (action.step) {
@@ -170,7 +170,7 @@ void ClusterCommand::Do(Action action) {
         Do(route_.OnRefreshed(result, cluster_->map->topology(), net::Now()));
       });
     case Step::kWait:
-      return Wait(action.until, [this] { Do(route_.OnWaited()); });
+      return StartWait(action.until, [this] { Do(route_.OnWaited()); });
     default:
       return GiveUp(action.status);
   }
@@ -179,39 +179,39 @@ void ClusterCommand::Do(Action action) {
 // Calls `then` with the result of a new reading of the topology.
 void ClusterCommand::AwaitRefresh(const NodeAddress& first,
                                   std::function<void(const absl::Status&)> then) {
-  Wait(request_.deadline, [this] {
+  StartWait(request_.deadline, [this] {
     const absl::Status problem = cluster_->map->problem();
     Finish(NotExecuted(absl::Status(absl::StatusCode::kUnavailable, problem.message())));
   });
-  cluster_->map->Refresh(first, [self = shared_from_this(), wait = waits_,
+  cluster_->map->Refresh(first, [self = shared_from_this(), wait_id = wait_id_,
                                  then = std::move(then)](const absl::Status& result) {
-    if (self->EndWait(wait)) then(result);
+    if (self->EndWait(wait_id)) then(result);
   });
 }
 
-// Waits until EndWait(), or until `until`, and then calls `on_time`.
-void ClusterCommand::Wait(core::TimePoint until, std::function<void()> on_time) {
-  const std::uint64_t wait = ++waits_;
+// Waits until EndWait(), or until `until`, and then calls `on_timeout`.
+void ClusterCommand::StartWait(core::TimePoint until, std::function<void()> on_timeout) {
+  const std::uint64_t wait_id = ++wait_id_;
   cluster_->waiting.emplace(this, shared_from_this());
   if (!timer_) timer_.emplace(cluster_->executor);
   timer_->expires_after(std::max<core::nanoseconds>(until - net::Now(), {}));
-  timer_->async_wait(
-      [self = shared_from_this(), wait, on_time = std::move(on_time)](asio::error_code error) {
-        if (!error && self->EndWait(wait)) on_time();
-      });
+  timer_->async_wait([self = shared_from_this(), wait_id,
+                      on_timeout = std::move(on_timeout)](asio::error_code error) {
+    if (!error && self->EndWait(wait_id)) on_timeout();
+  });
 }
 
 // False if this wait has already ended.
-bool ClusterCommand::EndWait(std::uint64_t wait) {
-  if (wait != waits_ || !request_.waiter) return false;
-  ++waits_;
+bool ClusterCommand::EndWait(std::uint64_t wait_id) {
+  if (wait_id != wait_id_ || !request_.waiter) return false;
+  ++wait_id_;
   timer_->cancel();
   cluster_->waiting.erase(this);
   return true;
 }
 
 void ClusterCommand::Cancel(const absl::Status& why) {
-  if (EndWait(waits_)) Finish(NotExecuted(why));
+  if (EndWait(wait_id_)) Finish(NotExecuted(why));
 }
 
 void ClusterCommand::GiveUp(const absl::Status& why) {

@@ -59,8 +59,8 @@ class ClusterCommand final : public std::enable_shared_from_this<ClusterCommand>
   void AwaitRefresh(const core::NodeAddress& first, std::function<void(const absl::Status&)> then);
   void GiveUp(const absl::Status& why);
 
-  void Wait(core::TimePoint until, std::function<void()> on_time);
-  bool EndWait(std::uint64_t wait);
+  void StartWait(core::TimePoint until, std::function<void()> on_timeout);
+  bool EndWait(std::uint64_t wait_id);
   absl::Status NotExecuted(const absl::Status& why) const;
   void Finish(absl::StatusOr<wire::Replies> result);
   void FinishLater(absl::Status status);
@@ -71,8 +71,8 @@ class ClusterCommand final : public std::enable_shared_from_this<ClusterCommand>
   core::ClusterRoute route_;
   core::NodeAddress address_;  // Without a port if the request was never sent.
   bool asking_ = false;
-  bool replica_ = false;     // Whether the node may be a replica.
-  std::uint64_t waits_ = 0;  // Odd while the request waits. Each wait has its own number.
+  bool replica_ = false;       // Whether the node may be a replica.
+  std::uint64_t wait_id_ = 0;  // Odd while the request waits. Each wait has its own number.
   std::optional<asio::steady_timer> timer_;
 };
 

@@ -15,6 +15,7 @@
 namespace holdfast::core {
 
 inline constexpr std::size_t kMaxClusterRoots = 100;
+inline constexpr int kMaxDatabase = 1'000'000;
 
 absl::Status CheckClientName(const std::string& name);
 

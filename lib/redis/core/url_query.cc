@@ -12,11 +12,10 @@
 #include "absl/time/time.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "redis/core/limits.h"
 
 namespace holdfast::core {
 namespace {
-
-constexpr int kMaxDatabase = 1'000'000;
 
 // Whether `word` is one of the words of `list`, which have spaces between them.
 bool IsAmong(std::string_view word, std::string_view list) {

@@ -25,7 +25,7 @@ if answer then
 end
 
 local function run_script(redis)
-  -- include the script
+  -- include WRAPPED_SCRIPT
 end
 
 -- include shadows

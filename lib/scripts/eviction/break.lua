@@ -3,7 +3,7 @@
 -- Wraps: break
 
 local function run_script(redis)
-  -- include the script
+  -- include WRAPPED_SCRIPT
 end
 
 local guard_key = table.remove(KEYS)  -- The client adds it to the script's own keys.

@@ -3,7 +3,7 @@
 -- Wraps: extend, set_owner
 
 local function run_script(redis)
-  -- include the script
+  -- include WRAPPED_SCRIPT
 end
 
 local guard_key = KEYS[1]

@@ -4,7 +4,7 @@
 
 -- The parameter may replace the global `redis` with one that shows evicted keys (parts/view_shadows.lua).
 local function run_script(redis)
-  -- include the script
+  -- include WRAPPED_SCRIPT
 end
 
 local guard_key = table.remove(KEYS)  -- The client adds it to the script's own keys.

@@ -4,7 +4,7 @@
 -- Wraps: acquire_all, finalise, finish, wait, leave, repair, share_acquire, share_extend, share_release, share_resize
 
 local function run_script(redis)
-  -- include the script
+  -- include WRAPPED_SCRIPT
 end
 
 local guard_key = KEYS[1]

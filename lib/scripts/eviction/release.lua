@@ -28,7 +28,7 @@ if answer then
 end
 
 local function run_script(redis)
-  -- include the script
+  -- include WRAPPED_SCRIPT
 end
 
 -- include shadows

@@ -3,7 +3,7 @@
 -- Wraps: fire, ended, withdraw
 
 local function run_script(redis)
-  -- include the script
+  -- include WRAPPED_SCRIPT
 end
 
 local guard_key, lock_key, entries_key = KEYS[1], KEYS[2], KEYS[3]

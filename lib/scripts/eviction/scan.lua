@@ -7,7 +7,7 @@
 -- Wraps: scan
 
 local function run_script(redis)
-  -- include the script
+  -- include WRAPPED_SCRIPT
 end
 
 local guard_key = table.remove(KEYS)  -- The client adds it to the script's own keys.

@@ -15,7 +15,7 @@ class KeepTest : public ProgramTest {
   }
 
   // Whether a process is taking or keeping a lock for `script`.
-  static bool HasKeeper(pid_t script) {
+  static bool HasBackgroundHolder(pid_t script) {
     const std::string option = "--keep" + std::string(1, '\0') + std::to_string(script);
     for (const auto& process : std::filesystem::directory_iterator("/proc")) {
       std::ostringstream words;
@@ -32,7 +32,7 @@ TEST_F(KeepTest, ALockLastsUntilTheScriptEnds) {
   const auto script = StartScript("$keep >/dev/null; sleep 3; echo up; exec sleep 60");
   ASSERT_TRUE(script->WaitForOutput("up"));
   EXPECT_TRUE(IsHeld()) << "the lease was for 2 s";
-  EXPECT_TRUE(HasKeeper(script->pid()));
+  EXPECT_TRUE(HasBackgroundHolder(script->pid()));
   EXPECT_THAT(Run({"inspect", "a"}).out, HasSubstr(":" + std::to_string(script->pid()) + " "));
   script->Signal(SIGKILL);
   EXPECT_TRUE(Freed("a"));
@@ -54,7 +54,7 @@ TEST_F(KeepTest, AScriptMayReleaseTheLock) {
                            ->Wait();
   EXPECT_EQ(end.out, "alive\n") << end;
   // A node that connects late to `release` keeps its key.
-  EXPECT_LT(nodes_.CountWith("lock:a"), 2) << "its keeper took it anew";
+  EXPECT_LT(nodes_.CountWith("lock:a"), 2) << "its background holder took it anew";
 }
 
 TEST_F(KeepTest, AScriptMayReleaseTheLockAlsoWhileANodeIsDown) {
@@ -66,8 +66,8 @@ TEST_F(KeepTest, AScriptMayReleaseTheLockAlsoWhileANodeIsDown) {
   EXPECT_EQ(end.out, "alive\n") << end;
 }
 
-// Every user of the host can see the keeper's socket.
-TEST_F(KeepTest, ASilentCallerDoesNotStopTheKeeper) {
+// Every user of the host can see the background holder's socket.
+TEST_F(KeepTest, ASilentCallerDoesNotStopTheBackgroundHolder) {
   const auto script = StartScript("token=$($keep); echo $token; sleep 3; echo up; exec sleep 60");
   ASSERT_TRUE(script->WaitForOutput("\n"));
   sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
@@ -123,20 +123,20 @@ TEST_F(KeepTest, ASignalOrTheEndOfTheProcessEndsTheWait) {
     const bool exits = signal == SIGTERM || signal == 0;
     EXPECT_EQ(end.exit_status, exits ? 128 + SIGTERM : -1) << end;
     EXPECT_EQ(end.signal, exits ? 0 : signal) << end;
-    EXPECT_TRUE(Eventually([&] { return !HasKeeper(script.pid()); }));
+    EXPECT_TRUE(Eventually([&] { return !HasBackgroundHolder(script.pid()); }));
   }
 }
 
-TEST_F(KeepTest, TheKeeperClosesInheritedFiles) {
+TEST_F(KeepTest, TheBackgroundHolderClosesInheritedFiles) {
   const Finished end = StartScript("text=$($keep 7>&1 >/dev/null); echo done")->Wait();
   EXPECT_EQ(end.out, "done\n") << end;
 }
 
-TEST_F(KeepTest, ARefusalLeavesNoKeeperBehind) {
+TEST_F(KeepTest, ARefusalLeavesNoBackgroundHolderBehind) {
   ASSERT_EQ(Run({"acquire", "--ttl", "30s", "a"}).exit_status, 0);
   const auto script = StartScript("$keep -n");
   EXPECT_EQ(script->Wait().exit_status, 75);
-  EXPECT_TRUE(Eventually([&] { return !HasKeeper(script->pid()); }));
+  EXPECT_TRUE(Eventually([&] { return !HasBackgroundHolder(script->pid()); }));
 }
 
 }  // namespace

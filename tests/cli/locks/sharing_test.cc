@@ -46,7 +46,7 @@ TEST_F(SharingTest, ATokenIsThatOfOneHolder) {
   }
 }
 
-TEST_F(SharingTest, TheKeeperTakesOver) {
+TEST_F(SharingTest, TheBackgroundHolderTakesOver) {
   for (const char* flag : {kReader, "--max-holders=1000"}) {
     Process script({"sh", "-c", "$0 acquire $1 --ttl 30s --keep $$ a && echo up && exec sleep 60",
                     HOLDFAST_PROGRAM, flag},

@@ -242,7 +242,7 @@ TEST(JobStateTest, TheTimeLimitOfTheLatestLoadApplies) {
   EXPECT_EQ(state.Text(), "reset:1:25\nlimit:25:7000\n");
 }
 
-TEST(MarkListTest, ZerosBeforeTheStartSayWhatHasStartedARun) {
+TEST(RunEntriesTest, ZerosBeforeTheStartSayWhatHasStartedARun) {
   const std::string text =
       "5000:ab:1:005000:::me\n4000:ab:1:04000:::me\n3001:ab:1:3001:::me\n2000:ab:1:0:::me";
   const RunEntries list = RunEntries::Parse(text);
@@ -253,7 +253,7 @@ TEST(MarkListTest, ZerosBeforeTheStartSayWhatHasStartedARun) {
               ElementsAre(Trigger::kRepeat, Trigger::kTimer, Trigger::kTimer, Trigger::kSchedule));
 }
 
-TEST(MarkListTest, BarsAreInOrderAndNeverTheOldestLine) {
+TEST(RunEntriesTest, BarsAreInOrderAndNeverTheOldestLine) {
   RunEntries list = RunEntries::Parse("50:ab:1:50:::me\n20:cd:1:20:21:ok:me");
   list.AddGapCutoff(At(10), GapReason::kPaused, At(60));
   list.AddGapCutoff(At(30), GapReason::kPaused, At(60));
@@ -263,7 +263,7 @@ TEST(MarkListTest, BarsAreInOrderAndNeverTheOldestLine) {
   EXPECT_EQ(list.Text(), "50:ab:1:50:::me\n40:::61::closed paused:\n20:cd:1:20:21:ok:me");
 }
 
-TEST(MarkListTest, ResetKeepsThePause) {
+TEST(RunEntriesTest, ResetKeepsThePause) {
   RunEntries list = RunEntries::Parse("900:ab:1:50:::me");
   list.UpdatePauseEntries({3, true, At(5), "me"});
   list.DropAfter(At(100));

@@ -173,13 +173,13 @@ void ModelClient::OnAnswered(int node, const ModelLink::Unanswered& command, con
 
 void ModelClient::OnExtended(const LockEvent& lock, nanoseconds valid_for, bool automatic) {
   Record("extended", lock, valid_for, automatic);
-  if (automatic) keeper_failed_.erase({FirstOf(lock.name), lock.fence});
+  if (automatic) auto_extension_failed_.erase({FirstOf(lock.name), lock.fence});
 }
 
 void ModelClient::OnExtendFailed(const LockEvent& lock, const absl::Status& why, bool automatic) {
   Record("not extended", lock, why, automatic);
   if (!automatic) return;
-  keeper_failed_[{FirstOf(lock.name), lock.fence}] = now();
+  auto_extension_failed_[{FirstOf(lock.name), lock.fence}] = now();
 }
 
 void ModelClient::ExpectRest() {

@@ -86,10 +86,10 @@ class ModelClient final : public Transport,
 
   // When an automatic extension of `lock` last failed, if none has succeeded since. The time is
   // unknown for readers or permits that share a fence.
-  std::optional<TimePoint> keeper_failed(const Held& lock) const {
+  std::optional<TimePoint> auto_extension_failed(const Held& lock) const {
     if (stage_.shape.shares() && held_.count(lock) > 1) return std::nullopt;
-    const auto found = keeper_failed_.find(lock);
-    return found == keeper_failed_.end() ? std::nullopt : std::optional(found->second);
+    const auto found = auto_extension_failed_.find(lock);
+    return found == auto_extension_failed_.end() ? std::nullopt : std::optional(found->second);
   }
 
   // Checks, long after the last fault, that the client has leaked nothing and can use its nodes.
@@ -178,7 +178,7 @@ class ModelClient final : public Transport,
   bool asking_ = false;       // AskSoon() was called.
   bool others_ = false;       // Unsent requests may belong to a call that has ended.
   std::multiset<Held> held_;  // Every lock held so far.
-  std::map<Held, TimePoint> keeper_failed_;
+  std::map<Held, TimePoint> auto_extension_failed_;
   KeyWatch keys_;
   Engine engine_;
   std::vector<std::unique_ptr<ModelLink>> links_;

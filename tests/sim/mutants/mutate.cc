@@ -228,7 +228,7 @@ class Assembler {
     for (std::size_t at = text.find(kInclude); at != std::string::npos; at = text.find(kInclude)) {
       const std::size_t end = text.find('\n', at);
       const std::string name = text.substr(at + kInclude.size(), end - at - kInclude.size());
-      const std::string& included = name == "the script" ? script_file_ : lua_.parts.at(name);
+      const std::string& included = name == "WRAPPED_SCRIPT" ? script_file_ : lua_.parts.at(name);
       text.replace(at, end + 1 - at, "\n" + Expand(included));
     }
     return text;

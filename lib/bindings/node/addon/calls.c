@@ -10,19 +10,19 @@
 
 // --- The options of an acquire ------------------------------------------------------------------
 
-typedef struct Word {
+typedef struct ShortText {
   char text[32];
-} Word;
+} ShortText;
 
 // Reads a short text, such as the name of an option, without allocating memory.
-static Word ReadWord(napi_env env, napi_value value) {
-  Word word = {""};
+static ShortText ReadShortText(napi_env env, napi_value value) {
+  ShortText result = {""};
   size_t length = 0;
-  napi_get_value_string_latin1(env, value, word.text, sizeof word.text, &length);
-  return word;
+  napi_get_value_string_latin1(env, value, result.text, sizeof result.text, &length);
+  return result;
 }
 
-static bool Equals(Word word, const char* text) { return strcmp(word.text, text) == 0; }
+static bool Equals(ShortText read, const char* text) { return strcmp(read.text, text) == 0; }
 
 // Reads milliseconds. Infinity becomes `no_limit`.
 static int64_t ReadLimit(napi_env env, napi_value value, int64_t no_limit) {
@@ -32,17 +32,17 @@ static int64_t ReadLimit(napi_env env, napi_value value, int64_t no_limit) {
 }
 
 static int64_t ReadOverlap(napi_env env, napi_value value) {
-  const Word choice = ReadWord(env, value);
+  const ShortText choice = ReadShortText(env, value);
   if (Equals(choice, "queue")) return HOLDFAST_OVERLAP_QUEUE;
   if (Equals(choice, "allow")) return HOLDFAST_OVERLAP_ALLOW;
   return HOLDFAST_OVERLAP_SKIP;
 }
 
 static int64_t ReadUnknown(napi_env env, napi_value value) {
-  return Equals(ReadWord(env, value), "run") ? HOLDFAST_UNKNOWN_RUN : HOLDFAST_UNKNOWN_SKIP;
+  return Equals(ReadShortText(env, value), "run") ? HOLDFAST_UNKNOWN_RUN : HOLDFAST_UNKNOWN_SKIP;
 }
 
-static void SetOption(napi_env env, holdfast_options* options, Word name, napi_value value) {
+static void SetOption(napi_env env, holdfast_options* options, ShortText name, napi_value value) {
   if (Equals(name, "ttl")) options->ttl_ms = ReadInteger(env, value);
   if (Equals(name, "wait")) options->wait_ms = ReadLimit(env, value, HOLDFAST_WAIT_FOREVER);
   if (Equals(name, "autoExtend")) options->auto_extend = ReadFlag(env, value);
@@ -76,7 +76,7 @@ static holdfast_options ReadOptions(napi_env env, napi_value object) {
     napi_value value = NULL;
     napi_get_element(env, keys, i, &key);
     napi_get_property(env, object, key, &value);
-    SetOption(env, &options, ReadWord(env, key), value);
+    SetOption(env, &options, ReadShortText(env, key), value);
   }
   return options;
 }

@@ -21,6 +21,7 @@
 #include "cli/common/report.h"
 #include "cli/jobs/daemon/run_words.h"
 #include "cli/jobs/file/files.h"
+#include "lock/core/nodes/lock_timing.h"
 #include "net/system.h"
 
 namespace holdfast::cli {
@@ -93,7 +94,8 @@ bool HasPrecedence(const Job& a, const Job& b) {
 std::chrono::milliseconds TimeLimitOf(const Job& job) {
   const JobOptions& options = job.options;
   if (job.settings.timeout.count() == 0) return options.max_run;
-  const auto attempt = job.settings.timeout + job.settings.grace.value_or(kLongestDefaultGrace);
+  const auto attempt =
+      job.settings.timeout + job.settings.grace.value_or(core::kLongestDefaultGrace);
   const auto all_attempts = attempt + options.retries * (options.retry_delay + attempt);
   return options.max_run.count() > 0 ? std::min(all_attempts, options.max_run) : all_attempts;
 }

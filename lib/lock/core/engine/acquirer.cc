@@ -117,9 +117,9 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   const AcquireOptions& options = *call.options;
   const bool will_queue = queue_.NextAttemptQueues(call, now);
   if (!will_queue) {
-    throttle_.StopCounting(call);
-  } else if (!throttle_.TryStartRequest(call, now)) {
-    return;  // Throttle has set the call's timer.
+    limiter_.StopCounting(call);
+  } else if (!limiter_.TryStartRequest(call, now)) {
+    return;  // QueueRequestLimiter has set the call's timer.
   }
   ++call.attempts;
   if (IsReported(call)) ++context_.counters.attempts;
@@ -191,7 +191,7 @@ NextAction Acquirer::DecideStage(Acquisition& call, TimePoint now) {
   if (call.stage == Stage::kRequeuing) return {};
   if (call.stage == Stage::kQueued) {
     const int answered = context_.node_count() - round.votes.count(Vote::kPending);
-    if (answered >= context_.quorum()) throttle_.StopCounting(call);
+    if (answered >= context_.quorum()) limiter_.StopCounting(call);
     return queue_.Decide(call, now);
   }
   if (call.stage == Stage::kFinalisingFence) return DecideFenceRound(round);
@@ -358,7 +358,7 @@ void Acquirer::CompleteWithLock(Acquisition& call, TimePoint now) {
 // not execute the new request.
 void Acquirer::Requeue(Acquisition& call, TimePoint now) {
   Round& old = *call.round;
-  if (!throttle_.TryStartRequest(call, now)) {
+  if (!limiter_.TryStartRequest(call, now)) {
     SetStage(call, Stage::kRequeuing, &old);
     return;
   }
@@ -375,7 +375,7 @@ void Acquirer::WakeWaiters(TimePoint now) {
   if (!queue_.IsListening()) return;
   pool_.ForEach([&](AcquisitionNumber number, Acquisition& call) {
     const bool is_waiting = call.stage == Stage::kBetweenAttempts || call.stage == Stage::kQueued;
-    if (!is_waiting || call.throttle_state == ThrottleState::kDeferred) return;
+    if (!is_waiting || call.queue_request_state == QueueRequestState::kDeferred) return;
     if (!queue_.MayQueue(call)) return;
     call.waiting.poll_at = now;
     context_.SetTimer(Timer::kAcquisition, number, now);
@@ -385,7 +385,7 @@ void Acquirer::WakeWaiters(TimePoint now) {
 void Acquirer::UndoAttempt(Acquisition& call, TimePoint now) {
   if (call.stage == Stage::kKeeping) KeptLocks::OnAttemptUndone(call);
   releases_.UndoAttempt(*call.round, now);
-  throttle_.StopCounting(call);
+  limiter_.StopCounting(call);
   SetStage(call, Stage::kBetweenAttempts, nullptr);
 }
 
@@ -529,7 +529,7 @@ void Acquirer::FinishCall(Acquisition& call, absl::StatusOr<LeaseId> result) {
   AcquireDone done = std::move(call.done);
   run_records_.EndRunCheck(call);
   queue_.RemoveWaiter(call);
-  throttle_.StopCounting(call);
+  limiter_.StopCounting(call);
   if (call.call_id != 0) cancellable_.erase(call.call_id);
   pool_.GiveBack(call.number);
   ++context_.completed_operations;

@@ -17,8 +17,8 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "lock/core/engine/kept_locks.h"
+#include "lock/core/engine/queue_request_limiter.h"
 #include "lock/core/engine/run_records.h"
-#include "lock/core/engine/throttle.h"
 #include "lock/core/engine/wait_queue.h"
 
 namespace holdfast::core {
@@ -58,7 +58,7 @@ class Acquirer {
   using Stage = Acquisition::Stage;
 
   static void SetStage(Acquisition& call, Stage stage, Round* round);
-  // Requests the lock under a new nonce, unless Throttle defers the call.
+  // Requests the lock under a new nonce, unless QueueRequestLimiter defers the call.
   void StartAttempt(Acquisition& call, TimePoint now);
   // Returns what the call must do next, given the votes in its current stage.
   NextAction DecideStage(Acquisition& call, TimePoint now);
@@ -118,7 +118,7 @@ class Acquirer {
   RunRecords& run_records_;
   Permits& permits_;
   WaitQueue& queue_;
-  Throttle throttle_{context_};  // Limits the unanswered requests for queue entries.
+  QueueRequestLimiter limiter_{context_};  // Limits the unanswered requests for queue entries.
   KeptLocks kept_locks_{context_, event_reporter_, nodes_, rounds_};
   Pool<Acquisition, AcquisitionNumber> pool_;
   absl::flat_hash_map<std::uint64_t, Acquisition*> cancellable_;  // By call id.

@@ -90,7 +90,7 @@ void Confirmations::OnNoReply(Round& round, int node) {
 }
 
 void Confirmations::OnConfirmation(Round& round, int node, answer::Confirmation confirmation,
-                            TimePoint now) {
+                                   TimePoint now) {
   ConfirmationState& confirmations = round.confirmations_;
   LeaseOnNodes& on_nodes = round.lease().on_nodes;
   const NodeSet this_node = NodeSet().set(node);

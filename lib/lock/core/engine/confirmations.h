@@ -11,6 +11,7 @@
 #include <span>
 #include <string_view>
 #include <utility>
+
 #include "base/pool.h"
 #include "lock/core/engine/outbox.h"
 #include "lock/core/nodes/node_table.h"
@@ -33,7 +34,9 @@ class Confirmations {
 
   // Sets the nodes that must confirm the round's request.
   static void Expect(Round& round, NodeSet nodes) { round.confirmations_.outstanding = nodes; }
-  static bool IsOutstanding(const Round& round, int node) { return round.confirmations_.outstanding.test(node); }
+  static bool IsOutstanding(const Round& round, int node) {
+    return round.confirmations_.outstanding.test(node);
+  }
   static bool IsComplete(const Round& round) { return round.confirmations_.outstanding.none(); }
 
   // As Outbox::Add(), for a request that needs confirmation.
@@ -44,7 +47,9 @@ class Confirmations {
   static bool WasSentAlone(const Round& round) { return round.confirmations_.was_sent_alone; }
   // The node cannot hand the lock to a waiter, so a release that should do that is repeated.
   static void OnSentWithoutPass(Round& release, int node);
-  static void OnNotSent(Round& round, NodeSet nodes) { round.confirmations_.in_flight.SetMembership(nodes, false); }
+  static void OnNotSent(Round& round, NodeSet nodes) {
+    round.confirmations_.in_flight.SetMembership(nodes, false);
+  }
 
   static void OnReply(Round& round, int node) { round.confirmations_.in_flight.reset(node); }
   static void OnNoReply(Round& round, int node);

@@ -3,11 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "lock/core/nodes/lock_timing.h"
+
 namespace holdfast::core {
 namespace {
-
-// Locks are extended after a third of their ttl, so that a failure can be retried before the loss.
-constexpr int kExtensionsPerTtl = 3;
 
 // The times of automatic extensions are rounded down to a multiple of ttl/200, so that many
 // extensions go to each node in one write. That step stays within the two bounds below.
@@ -15,11 +14,10 @@ constexpr int kRoundingStepsPerTtl = 200;
 constexpr milliseconds kMinRoundingStep{1};
 constexpr milliseconds kMaxRoundingStep{50};
 
-// An extension that retries a failure, or looks for missing keys, is delayed by ttl/20, within the
-// two bounds below.
+// An extension that retries a failure, or looks for missing keys, is delayed by ttl/20, but by at
+// least kMinExtensionDelay and at most kMaxExtensionDelay.
 constexpr int kTtlToDelayRatio = 20;
 constexpr milliseconds kMinExtensionDelay{5};
-constexpr milliseconds kMaxExtensionDelay{500};
 
 // A downgrade to a read lock is sent as an extension with ttl 0.
 bool IsDowngrade(const Round& round) { return round.ttl.count() <= 0; }

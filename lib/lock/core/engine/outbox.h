@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "lock/core/engine/requests.h"
-#include "scripts/scripts.h"
 #include "lock/core/nodes/context.h"
+#include "scripts/scripts.h"
 
 namespace holdfast::core {
 

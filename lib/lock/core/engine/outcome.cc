@@ -192,7 +192,8 @@ Failure FailureOf(const Votes& votes, std::span<const std::string> nodes) {
   }
   if (failure.kind != Failure::Kind::kHeld) {
     failure.summary = NewServerQuarantineReason(failure.votes);
-    if (failure.summary.empty()) failure.summary = SummaryOf(failure.kind, votes);
+    failure.explains_first_wait = !failure.summary.empty();
+    if (!failure.explains_first_wait) failure.summary = SummaryOf(failure.kind, votes);
     return failure;
   }
   failure.holder = HolderOf(votes);

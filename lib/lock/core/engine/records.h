@@ -545,8 +545,9 @@ struct KeepingProgress {
   std::vector<std::shared_ptr<const NodeSet>> unreleased;
 };
 
-// Where a call stands with Throttle, which limits the unanswered requests for queue entries.
-enum class ThrottleState : std::uint8_t {
+// Where a call stands with QueueRequestLimiter, which limits the unanswered requests for queue
+// entries.
+enum class QueueRequestState : std::uint8_t {
   kIdle,      // The call has no such request to send or to wait for.
   kDeferred,  // The call must wait, because too many requests of other calls are unanswered.
   kCounted,   // The call counts towards the limit, until a quorum has answered its request.
@@ -584,9 +585,9 @@ struct AcquireProgress {
 // One call of Acquire, which may make several attempts at the lock.
 struct Acquisition : AcquireProgress {
   bool used = false;  // Set by Pool while the record is taken.
-  ThrottleState throttle_state = ThrottleState::kIdle;
+  QueueRequestState queue_request_state = QueueRequestState::kIdle;
   AcquisitionNumber number = {};      // The index of this record in its pool.
-  std::uint64_t deferral_number = 0;  // Orders the calls that Throttle has deferred.
+  std::uint64_t deferral_number = 0;  // Orders the calls that QueueRequestLimiter has deferred.
   AcquireDone done;
   WaitProgress waiting;
   SharingProgress sharing_progress;     // For semaphores, and for writers that wait for readers.

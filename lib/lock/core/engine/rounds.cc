@@ -30,9 +30,7 @@ bool IsRefusedForKeys(std::string_view error) {
 }  // namespace
 
 Rounds::Rounds(Context& context, NodeTable& nodes)
-    : context_(context),
-      nodes_(nodes),
-      outbox_(context) {}
+    : context_(context), nodes_(nodes), outbox_(context) {}
 
 Round& Rounds::New(RequestKind kind, Lease& lease, TimePoint deadline) {
   const Tag tag = pool_.Take();

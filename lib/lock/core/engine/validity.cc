@@ -4,15 +4,13 @@
 #include <array>
 #include <limits>
 
+#include "lock/core/nodes/lock_timing.h"
+
 namespace holdfast::core {
 namespace {
 
-// Covers the limited precision with which Redis expires keys.
-constexpr milliseconds kExpiryPrecision{2};
-
-// The bounds on how long before its expiry a lock is reported as lost.
+// A lock is reported as lost at least this long before its validity ends.
 constexpr milliseconds kShortestLossMargin{5};
-constexpr milliseconds kLongestLossMargin{250};
 
 }  // namespace
 

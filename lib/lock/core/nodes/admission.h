@@ -19,9 +19,9 @@
 #include "lock/core/nodes/guard_state.h"
 #include "lock/core/nodes/opening_policy.h"
 #include "lock/core/nodes/quorum.h"
+#include "lock/core/nodes/reconfiguration.h"
 #include "redis/core/reply.h"
 #include "redis/core/script_call.h"
-#include "lock/core/nodes/reconfiguration.h"
 
 namespace holdfast::core {
 

@@ -3,6 +3,7 @@
 #ifndef HOLDFAST_LOCK_CORE_NODES_CONTEXT_H_
 #define HOLDFAST_LOCK_CORE_NODES_CONTEXT_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -14,10 +15,9 @@
 #include "holdfast/observer.h"
 #include "holdfast/options.h"
 #include "holdfast/stats.h"
+#include "lock/core/nodes/fence_proposer.h"
 #include "lock/core/nodes/guard_state.h"
 #include "lock/core/nodes/quorum.h"
-#include "lock/core/nodes/fence_proposer.h"
-#include <algorithm>
 
 namespace holdfast::core {
 

@@ -12,8 +12,7 @@ std::int64_t FenceProposer::Propose(TimePoint now) {
   if (!is_enabled_) return 0;
   const bool is_same_moment = proposed_at_ == now;
   proposed_at_ = now;
-  const std::int64_t by_clock =
-      is_same_moment ? last_proposal_ + 1 : wall_clock_.UnixMicros();
+  const std::int64_t by_clock = is_same_moment ? last_proposal_ + 1 : wall_clock_.UnixMicros();
   return std::max(by_clock, largest_counter_ + 1);
 }
 

@@ -4,6 +4,7 @@
 #define HOLDFAST_LOCK_CORE_NODES_FENCE_PROPOSER_H_
 
 #include <cstdint>
+
 #include "base/environment.h"
 #include "base/time.h"
 
@@ -12,7 +13,8 @@ namespace holdfast::core {
 class FenceProposer {
  public:
   // `is_enabled`: whether locks get fencing tokens. If not, each proposal is 0.
-  FenceProposer(bool is_enabled, WallClock& wall_clock) : is_enabled_(is_enabled), wall_clock_(wall_clock) {}
+  FenceProposer(bool is_enabled, WallClock& wall_clock)
+      : is_enabled_(is_enabled), wall_clock_(wall_clock) {}
 
   std::int64_t Propose(TimePoint now);
   // As Propose(), but remembers the proposal, so that the next acquire attempt has a larger one.

@@ -20,7 +20,7 @@ constexpr std::size_t kMaxUnansweredCommands = 16 * 1024;
 // The tags of the connection's own commands: a sign of life, the INFO that identifies the server,
 // and the check for older versions of Holdfast. The engine's tags are all below
 // kOldClientsCheckTag.
-constexpr Tag kHeartbeatTag = kLinkTag + 2;
+constexpr Tag kPingTag = kLinkTag + 2;
 constexpr Tag kServerIdentityTag = kLinkTag + 1;
 constexpr Tag kOldClientsCheckTag = kLinkTag - 1;
 
@@ -29,14 +29,8 @@ constexpr milliseconds kMinStableConnectionAge{1'000};
 // The longest pause between two attempts while a caller waits.
 constexpr milliseconds kMaxBackoffWhileCallerWaits{50};
 
-// The limits of the heartbeat's interval. More frequent heartbeats would burden the server, and
-// rarer ones would say too little about it.
-constexpr milliseconds kMinHeartbeatInterval{20};
-constexpr milliseconds kMaxHeartbeatInterval{5'000};
 // How often the guard is read on a server that may evict it. Redis notes a key's use in seconds.
 constexpr milliseconds kGuardTouchInterval{1'000};
-// CapCommandTimeout() caps no lower than this, so that a brief delay does not close the socket.
-constexpr milliseconds kMinCommandTimeout{50};
 
 // Older versions of Holdfast do not announce that they poll for a lock, but their scripts in the
 // server's cache reveal them. These are the hashes of acquire.lua in build 1f7ebf5, and of
@@ -66,35 +60,6 @@ Vote VoteForLocatorError(const absl::Status& error) {
 }
 
 }  // namespace
-
-Heartbeat::Heartbeat(milliseconds node_timeout, TimePoint first_sent_at)
-    : last_sent_at_(first_sent_at), alive_at_(first_sent_at) {
-  const milliseconds timeout = node_timeout.count() > 0 ? node_timeout : kDefaultNodeTimeout;
-  interval_ = std::clamp<nanoseconds>(timeout / 4, kMinHeartbeatInterval, kMaxHeartbeatInterval);
-  max_silence_ = std::max<nanoseconds>(timeout / 2, 2 * interval_);
-}
-
-// Only one command at a time serves as proof of life, so that no state is needed for each command.
-// A command to a server that is already stale proves nothing.
-void Heartbeat::OnSent(TimePoint now, std::size_t answers) {
-  last_sent_at_ = now;
-  outstanding_answers_ += answers;
-  if (answers_until_watched_ > 0 || IsStale(now)) return;
-  watched_sent_at_ = now;
-  answers_until_watched_ = outstanding_answers_ - answers + 1;
-}
-
-void Heartbeat::OnReply() {
-  if (outstanding_answers_ > 0) --outstanding_answers_;
-  if (answers_until_watched_ == 0) return;
-  --answers_until_watched_;
-  if (answers_until_watched_ == 0) alive_at_ = watched_sent_at_;
-}
-
-milliseconds Heartbeat::CapCommandTimeout(milliseconds command_timeout) const {
-  const auto longest = std::chrono::duration_cast<milliseconds>(max_silence_);
-  return std::min(command_timeout, std::max(longest, kMinCommandTimeout));
-}
 
 std::string SentinelGroupRefusal(const HandshakeResult& master) {
   Assert(master.group.has_value(), "the master belongs to a Sentinel group");
@@ -138,10 +103,10 @@ void NodeConnection::CheckInvariants() const {
   // A link, or socket, exists from the start of an attempt to connect until it is closed.
   const bool needs_link = state_ == State::kConnecting || is_connected();
   Assert((link_ != nullptr) == needs_link, "there is a link exactly while connecting or connected");
-  // Only a master that may be replaced gets heartbeats, for as long as it is connected.
-  const bool needs_heartbeat = is_connected() && may_change_server();
-  Assert(heartbeat_.has_value() == needs_heartbeat,
-         "there is a heartbeat exactly while a replaceable master is connected");
+  // Only a master that may be replaced gets pings, for as long as it is connected.
+  const bool needs_silence_watch = is_connected() && may_change_server();
+  Assert(silence_watch_.has_value() == needs_silence_watch,
+         "there is a SilenceWatch exactly while a replaceable master is connected");
 }
 
 // --- Connecting ---------------------------------------------------------------------------------
@@ -268,13 +233,14 @@ void NodeConnection::BecomeReady(HandshakeResult handshake) {
   failed_addresses_.clear();
   if (is_seat()) {
     const milliseconds reported = handshake.cluster_node_timeout;
-    heartbeat_.emplace(reported.count() > 0 ? reported : policy_.cluster_node_timeout, opened_at_);
+    silence_watch_.emplace(reported.count() > 0 ? reported : policy_.cluster_node_timeout,
+                           opened_at_);
   } else if (group_) {
-    // `overlap` is how long a master accepts writes after losing its replicas. The heartbeat does
+    // `overlap` is how long a master accepts writes after losing its replicas. The SilenceWatch does
     // not notice if the master freezes for up to half that time. On resuming, the master takes its
     // replicas' old acknowledgments for new ones, and accepts writes for a whole `overlap` more. So
     // quarantines must allow for the sum, 1.5 times `overlap` (F7).
-    heartbeat_.emplace(handshake.overlap, opened_at_);
+    silence_watch_.emplace(handshake.overlap, opened_at_);
     handshake.overlap += handshake.overlap / 2;
   } else {
     consecutive_failures_ = quick_server_changes_;
@@ -284,7 +250,7 @@ void NodeConnection::BecomeReady(HandshakeResult handshake) {
   AdoptEvictionPolicy(handshake.info);
   ScheduleServerCheck();
   const milliseconds timeout = link_->command_timeout();
-  link_->SetReady(heartbeat_ ? heartbeat_->CapCommandTimeout(timeout) : timeout);
+  link_->SetReady(silence_watch_ ? silence_watch_->CapCommandTimeout(timeout) : timeout);
   listener_.OnReady(node_, handshake);
 }
 
@@ -296,7 +262,7 @@ bool NodeConnection::Send(std::span<const Tag> tags, const ScriptCall& call, boo
   CheckInvariants();
   if (!urgent && link_->pipeline().unanswered() >= kMaxUnansweredCommands) return false;
   if (!urgent && state_ == State::kReady) EndIfStale();
-  if (heartbeat_ && state_ == State::kEnding) {
+  if (silence_watch_ && state_ == State::kEnding) {
     if (should_retry_at_once_) return false;
     // The command is accepted but not sent. OnEnd() fails it after OnDown() has announced the
     // reconnect, so that its caller can wait for the new socket (rule 13).
@@ -305,14 +271,14 @@ bool NodeConnection::Send(std::span<const Tag> tags, const ScriptCall& call, boo
   }
   link_->pipeline().Call(tags, call, now + link_->command_timeout());
   link_->ScheduleFlush();
-  if (heartbeat_) heartbeat_->OnSent(now, tags.size());
+  if (silence_watch_) silence_watch_->OnSent(now, tags.size());
   return true;
 }
 
 void NodeConnection::SendOwnCommand(Tag tag, std::span<const std::string_view> words,
                                     TimePoint now) {
   link_->pipeline().Command(tag, words, now + link_->command_timeout());
-  if (heartbeat_) heartbeat_->OnSent(now, 1);
+  if (silence_watch_) silence_watch_->OnSent(now, 1);
   link_->ScheduleFlush();
 }
 
@@ -325,13 +291,13 @@ void NodeConnection::OnReply(Tag tag, ReplyView reply) {
   // The silence is checked before this reply is counted, so that a late reply cannot hide that the
   // server was silent for too long.
   const bool is_stale = EndIfStale();
-  if (heartbeat_) {
-    if (!is_stale) heartbeat_->OnReply();
+  if (silence_watch_) {
+    if (!is_stale) silence_watch_->OnReply();
     // Only a reply without an error resets the backoff. Otherwise two servers that redirect to each
     // other would cause reconnects without any pause.
     if (!reply.is_error() && tag != kOldClientsCheckTag) consecutive_failures_ = 0;
   }
-  if (tag == kHeartbeatTag) return;
+  if (tag == kPingTag) return;
   if (tag == kServerIdentityTag) {
     OnIdentityReply(reply);
   } else if (tag == kOldClientsCheckTag) {
@@ -345,8 +311,8 @@ void NodeConnection::OnReply(Tag tag, ReplyView reply) {
 }
 
 void NodeConnection::OnAnswers(Pipeline::Answers& answers) {
-  if (heartbeat_) {
-    // Each answer goes through OnReply(), because the heartbeat counts them, and any of them may be
+  if (silence_watch_) {
+    // Each answer goes through OnReply(), because the SilenceWatch counts them, and any of them may be
     // the first that comes too late.
     Owner::OnAnswers(answers);
     return;
@@ -387,7 +353,7 @@ void NodeConnection::OnErrorReply(std::string_view error) {
 
 void NodeConnection::ScheduleServerCheck() {
   TimePoint due = std::min(next_identity_check_at_, next_guard_touch_at_);
-  if (heartbeat_) due = std::min(due, heartbeat_->next_due_at());
+  if (silence_watch_) due = std::min(due, silence_watch_->next_due_at());
   io_.alarm->Set(due - Now(), [self = shared_from_this(), link = link_] {
     if (self->link_ == link && self->state_ == State::kReady) self->CheckServer();
   });
@@ -396,9 +362,9 @@ void NodeConnection::ScheduleServerCheck() {
 void NodeConnection::CheckServer() {
   CheckInvariants();
   const TimePoint now = Now();
-  if (heartbeat_ && now >= heartbeat_->next_due_at()) {
+  if (silence_watch_ && now >= silence_watch_->next_due_at()) {
     if (EndIfStale()) return;
-    SendHeartbeat(now);
+    SendPing(now);
   }
   if (now >= next_identity_check_at_) {
     SendOwnCommand(kServerIdentityTag, {{"INFO"}}, now);
@@ -408,12 +374,12 @@ void NodeConnection::CheckServer() {
   ScheduleServerCheck();
 }
 
-void NodeConnection::SendHeartbeat(TimePoint now) {
+void NodeConnection::SendPing(TimePoint now) {
   if (is_seat()) {
     // A command with a key also shows whether the server still owns the node's hash slot.
-    SendOwnCommand(kHeartbeatTag, {{"EXISTS", guard_key_}}, now);
+    SendOwnCommand(kPingTag, {{"EXISTS", guard_key_}}, now);
   } else {
-    SendOwnCommand(kHeartbeatTag, {{"TIME"}}, now);
+    SendOwnCommand(kPingTag, {{"TIME"}}, now);
   }
 }
 
@@ -421,7 +387,7 @@ void NodeConnection::SendHeartbeat(TimePoint now) {
 void NodeConnection::TouchGuard(TimePoint now) {
   std::string key = guard_key_;
   if (!is_seat()) key = GuardKeyOf(handshake_.result().needs_one_slot ? kOneSlotTag : "");
-  SendOwnCommand(kHeartbeatTag, {{"HGET", key, "pass"}}, now);
+  SendOwnCommand(kPingTag, {{"HGET", key, "pass"}}, now);
   next_guard_touch_at_ = now + kGuardTouchInterval;
 }
 
@@ -432,10 +398,10 @@ void NodeConnection::AdoptEvictionPolicy(const ServerInfo& info) {
 
 // Reads the clock itself, because the process may have been suspended since the caller read it.
 bool NodeConnection::EndIfStale() {
-  if (!heartbeat_) return false;
+  if (!silence_watch_) return false;
   const TimePoint now = Now();
-  if (!heartbeat_->IsStale(now)) return false;
-  DisconnectSoon({Vote::kDown, "silent for " + FormatDuration(heartbeat_->SilenceAt(now))},
+  if (!silence_watch_->IsStale(now)) return false;
+  DisconnectSoon({Vote::kDown, "silent for " + FormatDuration(silence_watch_->SilenceAt(now))},
                  /*retry_at_once=*/false);
   return true;
 }
@@ -518,7 +484,7 @@ void NodeConnection::OnEnd(NodeProblem problem) {
     should_retry_at_once_ = true;
   }
   link_ = nullptr;
-  heartbeat_.reset();
+  silence_watch_.reset();
   if (may_change_server() && state_ != State::kClosed) {
     problem.reason = endpoint_.name() + ": " + problem.reason;
   }

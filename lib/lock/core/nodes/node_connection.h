@@ -17,55 +17,11 @@
 #include "base/environment.h"
 #include "base/time.h"
 #include "lock/core/nodes/handshake.h"
+#include "lock/core/nodes/silence_watch.h"
 #include "redis/core/locator.h"
 #include "redis/core/pipeline.h"
 
 namespace holdfast::core {
-
-// Detects that the master of a cluster slot or a Sentinel group has gone silent, and so may have
-// been replaced (docs/internals/failover.md, Clusters and F7). Each link has its own Heartbeat.
-//
-// An answer proves only that the server was alive when the command was sent, because the answer may
-// have waited in a local buffer. After half a node timeout without such proof the server is
-// *stale*, because another server may replace it after a whole one. It stays stale even if it
-// answers again.
-class Heartbeat {
- public:
-  // `node_timeout` is the time after which a silent server may be replaced, or 0 for the default of
-  // Redis Cluster. `first_sent_at` is when the first command was sent on this link.
-  Heartbeat(milliseconds node_timeout, TimePoint first_sent_at);
-
-  // Records a command for which OnReply() will be called `answers` times. Commands are answered in
-  // the order in which they were sent.
-  void OnSent(TimePoint now, std::size_t answers);
-  void OnReply();
-
-  // Returns when the next heartbeat is due, unless another command is sent before then.
-  TimePoint next_due_at() const { return last_sent_at_ + interval_; }
-
-  // Whether the server has been silent for so long that its answers do not count. Urgent commands,
-  // such as releases, may still be sent to it.
-  bool IsStale(TimePoint now) const { return SilenceAt(now) > max_silence_; }
-  // Returns the time since the server was last known to be alive.
-  nanoseconds SilenceAt(TimePoint now) const { return now - alive_at_; }
-
-  // Returns `command_timeout`, but at most about as long as the server may stay silent.
-  milliseconds CapCommandTimeout(milliseconds command_timeout) const;
-
- private:
-  nanoseconds interval_;  // The time without commands after which a heartbeat is sent.
-  // After a longer silence, the server may have been replaced, so its late replies are discarded.
-  nanoseconds max_silence_;
-  TimePoint last_sent_at_;
-  TimePoint alive_at_;  // The server is known to have been alive at this time or later.
-  // When the *probe* was sent: the one command whose reply will next advance `alive_at_`. Any
-  // command can serve as the probe.
-  TimePoint watched_sent_at_;
-  // How many answers are outstanding, up to and including the probe's. 0 if there is no probe.
-  std::uint64_t answers_until_watched_ = 0;
-  // How many answers are outstanding for all sent commands.
-  std::uint64_t outstanding_answers_ = 0;
-};
 
 // Returns why the master of a Sentinel group is refused as a voter, or an empty text. It is refused
 // if its settings would let it go on writing after a fail-over (F8). `master.group` must be set.
@@ -97,11 +53,11 @@ struct ConnectionPolicy {
 // A working link is also ended in these cases:
 //   - Its server becomes a replica, because the address may lead to another server by then.
 //   - Another server answers on it, which happens if a proxy has kept the connection open.
-//   - The master of a cluster slot or a Sentinel group has been silent too long (see Heartbeat).
+//   - The master of a cluster slot or a Sentinel group has been silent too long (see SilenceWatch).
 //
 // Invariants, which CheckInvariants() asserts:
 //   - There is a link exactly in the states kConnecting, kReady and kEnding.
-//   - There is a heartbeat exactly in kReady and kEnding, if the node's master may be replaced.
+//   - There is a SilenceWatch exactly in kReady and kEnding, if the node's master may be replaced.
 class NodeConnection final : public std::enable_shared_from_this<NodeConnection>,
                              private LinkBase::Owner {
  public:
@@ -137,7 +93,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   struct Io {
     std::shared_ptr<Locator> locator;  // Finds the address of the node's present server.
     milliseconds locate_timeout;
-    std::unique_ptr<Alarm> alarm;  // For the next attempt, heartbeat or identity check.
+    std::unique_ptr<Alarm> alarm;  // For the next attempt, ping or identity check.
     // Makes a link, that is, one socket. The vector lists IP addresses that have failed. If the
     // host name has others, the link tries those first.
     std::function<std::shared_ptr<LinkBase>(LinkBase::Owner&, std::vector<std::string>)> make_link;
@@ -224,9 +180,9 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   void SendOwnCommand(Tag tag, std::span<const std::string_view> words, TimePoint now);
   // Sets the alarm that calls CheckServer() when its next command is due.
   void ScheduleServerCheck();
-  // Sends the periodic commands that are due: the heartbeat, INFO, and the read of the guard.
+  // Sends the periodic commands that are due: the ping, INFO, and the read of the guard.
   void CheckServer();
-  void SendHeartbeat(TimePoint now);
+  void SendPing(TimePoint now);
   // Reads the node's guard, its metadata hash, so that the server does not evict it as unused (E9).
   void TouchGuard(TimePoint now);
   // Plans the next TouchGuard() if the eviction policy in `info` needs it, and cancels it
@@ -264,7 +220,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
 
   const int node_;
   // If the node is a hash slot of a cluster: the key of its guard, the node's metadata hash.
-  // Heartbeats read this key, to check that the server still owns the slot. Otherwise empty.
+  // Pings read this key, to check that the server still owns the slot. Otherwise empty.
   const std::string guard_key_;
   const ConnectionPolicy policy_;
   const Io io_;
@@ -290,7 +246,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   std::vector<Tag> unsent_tags_;  // Commands that Send() has accepted in kEnding, but not sent.
   // When the server may next be checked for clients of an older version of Holdfast.
   TimePoint next_old_clients_check_at_ = kLongAgo;
-  std::optional<Heartbeat> heartbeat_;
+  std::optional<SilenceWatch> silence_watch_;
   std::string eviction_policy_;                // The maxmemory-policy in the latest reply to INFO.
   TimePoint next_identity_check_at_ = kNever;  // When the next INFO is due.
   TimePoint next_guard_touch_at_ = kNever;

@@ -25,9 +25,9 @@
 #include "lock/core/nodes/backlog.h"
 #include "lock/core/nodes/context.h"
 #include "lock/core/nodes/quorum.h"
+#include "lock/core/nodes/startup_gate.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/script_call.h"
-#include "lock/core/nodes/startup_gate.h"
 
 namespace holdfast::core {
 
@@ -110,7 +110,9 @@ class NodeTable {
   // The node has granted, refused or extended a lock, for a request sent at `sent_at`.
   void OnVoted(int node, TimePoint sent_at) { admission_.OnVoted(node, sent_at); }
   // The node has stored this fencing counter. If it later has a smaller one, it has lost data.
-  void OnCounterWritten(int node, std::int64_t counter) { admission_.OnCounterWritten(node, counter); }
+  void OnCounterWritten(int node, std::int64_t counter) {
+    admission_.OnCounterWritten(node, counter);
+  }
   // The nodes have granted locks before, so messages must not call them new.
   void OnEvidenceOfEarlierLocks() { admission_.OnEvidenceOfEarlierLocks(); }
   // Handles a reply of admit.lua or open.lua, which check or change the node's right to vote.
@@ -209,7 +211,8 @@ class NodeTable {
   std::int64_t ToNodeMicros(TimePoint time) const;
   // Returns the time by this machine's wall clock, for messages.
   std::chrono::sys_time<milliseconds> WallTime() const {
-    return std::chrono::sys_time<milliseconds>(milliseconds(context_.wall_clock.UnixMicros() / 1'000));
+    return std::chrono::sys_time<milliseconds>(
+        milliseconds(context_.wall_clock.UnixMicros() / 1'000));
   }
   // Replaces the estimate of the node's clock. The node has reported the time `node_ms`, in answer
   // to a request sent at `sent_at`.

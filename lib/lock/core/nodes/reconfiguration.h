@@ -4,6 +4,7 @@
 #define HOLDFAST_LOCK_CORE_NODES_RECONFIGURATION_H_
 
 #include <vector>
+
 #include "base/time.h"
 #include "lock/core/nodes/guard_state.h"
 #include "lock/core/nodes/quorum.h"

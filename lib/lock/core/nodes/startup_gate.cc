@@ -18,7 +18,10 @@ int VotersNeededToStart(const AdmissionOptions& options) {
 }  // namespace
 
 StartupGate::StartupGate(Context& context, TimePoint now)
-    : context_(context), started_at_(now), opens_at_(now + context.max_connect_wait()), startup_ends_at_(opens_at_) {
+    : context_(context),
+      started_at_(now),
+      opens_at_(now + context.max_connect_wait()),
+      startup_ends_at_(opens_at_) {
   context_.SetTimer(Timer::kStartupGate, 0, opens_at_);
 }
 

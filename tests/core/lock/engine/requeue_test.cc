@@ -159,7 +159,8 @@ TEST_F(RequeueTest, AClientThatWaitsForManyNamesPollsMoreRarely) {
   h_.Advance(255ms);
   EXPECT_TRUE(h_.sent().empty());
   h_.Advance(345ms);
-  EXPECT_EQ(h_.sent().size(), 6U * Throttle::kMaxUnansweredRequests) << "the others are put off";
+  EXPECT_EQ(h_.sent().size(), 6U * QueueRequestLimiter::kMaxUnansweredRequests)
+      << "the others are put off";
   const std::uint64_t attempts = h_.engine()->GetStats().attempts;
   for (int node = 0; node < 2; ++node) Refuse(node);
   h_.Advance(0ms);
@@ -169,7 +170,7 @@ TEST_F(RequeueTest, AClientThatWaitsForManyNamesPollsMoreRarely) {
 TEST_F(RequeueTest, APollDoesNotOvertakeACallThatHasYetToJoinItsQueue) {
   Queue();
   Tell(0, "in40");
-  for (int i = 0; i < Throttle::kMaxUnansweredRequests; ++i) {
+  for (int i = 0; i < QueueRequestLimiter::kMaxUnansweredRequests; ++i) {
     h_.Acquire(kWaiter, {std::to_string(i)});
   }
   h_.Acquire(kWaiter, {"last"});
@@ -184,7 +185,7 @@ TEST_F(RequeueTest, APollDoesNotOvertakeACallThatHasYetToJoinItsQueue) {
 }
 
 TEST_F(RequeueTest, ACallIsPutOffForAtMostHalfOfAShortWait) {
-  for (int i = 0; i < Throttle::kMaxUnansweredRequests; ++i) h_.Acquire(kWaiter);
+  for (int i = 0; i < QueueRequestLimiter::kMaxUnansweredRequests; ++i) h_.Acquire(kWaiter);
   h_.history().clear();
   h_.Acquire(kWaiter);
   h_.Cancel();

@@ -37,7 +37,7 @@ void PassFirstTwoSteps(NeverLockedProof& proof, int server) {
   Answer(proof, server, kNoMarker);
 }
 
-TEST(UnusedProofTest, NothingIsWrittenBeforeAllServersHavePassed) {
+TEST(NeverLockedProofTest, NothingIsWrittenBeforeAllServersHavePassed) {
   NeverLockedProof proof({"a", "b"}, Purpose::kShortenQuarantine);
   PassFirstTwoSteps(proof, 0);
   EXPECT_EQ(Next(proof, 0), "nothing");
@@ -51,7 +51,7 @@ TEST(UnusedProofTest, NothingIsWrittenBeforeAllServersHavePassed) {
   EXPECT_EQ(Next(proof, 0), "nothing");
 }
 
-TEST(UnusedProofTest, AMarkerIsADoubtUnlessAProofWasRecordedMeanwhile) {
+TEST(NeverLockedProofTest, AMarkerIsADoubtUnlessAProofWasRecordedMeanwhile) {
   for (const std::string_view second_look : {kStamped, kProven}) {
     NeverLockedProof proof({"a"}, Purpose::kShortenQuarantine);
     Next(proof, 0);
@@ -66,7 +66,7 @@ TEST(UnusedProofTest, AMarkerIsADoubtUnlessAProofWasRecordedMeanwhile) {
   }
 }
 
-TEST(UnusedProofTest, OnlyARecordGoesOnWithoutAnUnavailableServer) {
+TEST(NeverLockedProofTest, OnlyARecordGoesOnWithoutAnUnavailableServer) {
   for (const Purpose purpose : {Purpose::kShortenQuarantine, Purpose::kStoreOnly}) {
     NeverLockedProof proof({"a", "b"}, purpose);
     Next(proof, 1);
@@ -80,7 +80,7 @@ TEST(UnusedProofTest, OnlyARecordGoesOnWithoutAnUnavailableServer) {
   }
 }
 
-TEST(UnusedProofTest, TheFirstDoubtEndsTheProof) {
+TEST(NeverLockedProofTest, TheFirstDoubtEndsTheProof) {
   NeverLockedProof proof({"a", "b", "c", "d"}, Purpose::kShortenQuarantine);
   for (const int server : {0, 1, 2}) Next(proof, server);
   proof.OnUnavailable(0, "down");
@@ -91,7 +91,7 @@ TEST(UnusedProofTest, TheFirstDoubtEndsTheProof) {
   EXPECT_EQ(Next(proof, 3), "nothing");
 }
 
-TEST(UnusedProofTest, AnUnknownAnswerProvesNothing) {
+TEST(NeverLockedProofTest, AnUnknownAnswerProvesNothing) {
   NeverLockedProof proof({"a"}, Purpose::kShortenQuarantine);
   Next(proof, 0);
   Answer(proof, 0, "+OK\r\n");

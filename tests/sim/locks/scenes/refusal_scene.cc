@@ -138,7 +138,7 @@ void RefusalScene::CheckServed() {
 
 void RefusalScene::CheckServedNow() {
   if (stage_.has_blocked) return;
-  stage_.findings.Expect(std::ranges::all_of(waiters_, &Keeper::served), Checker::kTurns,
+  stage_.findings.Expect(std::ranges::all_of(waiters_, &SteadyHolder::served), Checker::kTurns,
                          "the lock is free, and a caller goes on waiting");
   for (const auto& node : stage_.nodes) node->ForgetScripts();
   clients_.front()->Do([this] { Retake(2); });

@@ -5,7 +5,7 @@
 #define HOLDFAST_TESTS_SIM_LOCKS_SCENES_REFUSAL_SCENE_H_
 
 #include "lock/core/nodes/quorum.h"
-#include "sim/locks/keeper.h"
+#include "sim/locks/steady_holder.h"
 #include "sim/locks/trouble.h"
 
 namespace holdfast::core {
@@ -39,8 +39,8 @@ class RefusalScene {
   const std::vector<std::string> other_name_ = {"b"};
   const std::vector<std::string> retaken_name_ = {"c"};
   const AcquireOptions once_ = {.ttl = stage_.shape.max_ttl};
-  std::optional<Keeper> holder_;
-  std::deque<Keeper> waiters_;
+  std::optional<SteadyHolder> holder_;
+  std::deque<SteadyHolder> waiters_;
 };
 
 }  // namespace holdfast::core

@@ -117,7 +117,7 @@ void RepairScene::HandOver() {
 }
 
 void RepairScene::AwaitHolders() {
-  When([this] { return std::ranges::all_of(holders_, &Keeper::holds); },
+  When([this] { return std::ranges::all_of(holders_, &SteadyHolder::holds); },
        [this] {
          AddStandbys();
          Unfold();
@@ -153,7 +153,7 @@ void RepairScene::Unfold() {
 
 void RepairScene::End() {
   if (std::exchange(ended_, true)) return;
-  for (Keeper& holder : holders_) holder.Release();
+  for (SteadyHolder& holder : holders_) holder.Release();
   world_.After(kSweepTime, [this] { ExpectNoGhost(); });
 }
 
@@ -161,7 +161,7 @@ void RepairScene::ExpectNoGhost() {
   for (int i = 0; i < shape_.nodes; ++i) {
     if (!Votes(i)) continue;
     for (const ModelNode::Lock& lock : NodeAt(i).locks()) {
-      const bool ghost = std::ranges::count(holders_, lock.nonce, &Keeper::nonce) > 0;
+      const bool ghost = std::ranges::count(holders_, lock.nonce, &SteadyHolder::nonce) > 0;
       stage_.findings.Expect(!ghost, Checker::kRepairs, "a key is left after its release");
     }
   }
@@ -191,7 +191,7 @@ void RepairScene::AwaitRepairs(Step step) {
   };
   const auto check = [this, step = std::move(step)] {
     for (const auto& node : stage_.nodes) {
-      const auto is_on = [&](const Keeper& holder) { return holder.IsOn(*node); };
+      const auto is_on = [&](const SteadyHolder& holder) { return holder.IsOn(*node); };
       if (std::ranges::all_of(holders_, is_on)) continue;
       // The queue has the pause that keeps waiters from the node until the repair (R6).
       if (stage_.has_evicted_queue && !standbys_.empty()) return End();
@@ -246,11 +246,11 @@ void RepairScene::Restart(std::vector<int> nodes) {
 
 // A slow break reaches one node after the other, with time for repairs in between.
 void RepairScene::Break() {
-  for (Keeper& holder : holders_) holder.ExpectBreak();
+  for (SteadyHolder& holder : holders_) holder.ExpectBreak();
   const nanoseconds step = random_.Chance(40) ? nanoseconds(0) : UpTo(ttl_ / 2);
   if (shape_.plot == Plot::kBreakByToken) return BreakByToken(ShuffledNodes(), step);
   // A deletion may hit the keys of standbys, too.
-  for (Keeper& standby : standbys_) standby.ExpectBreak();
+  for (SteadyHolder& standby : standbys_) standby.ExpectBreak();
   Delete(ShuffledNodes(), step);
 }
 
@@ -263,7 +263,7 @@ void RepairScene::BreakByToken(const std::vector<int>& nodes, nanoseconds step) 
 
 void RepairScene::RepeatRelease() {
   bool complete = true;
-  for (const Keeper& holder : holders_) {
+  for (const SteadyHolder& holder : holders_) {
     const auto has_it = [&](const auto& node) { return node->revoked(holder.nonce()); };
     if (std::ranges::all_of(stage_.nodes, has_it)) continue;
     complete = false;
@@ -283,7 +283,7 @@ void RepairScene::Delete(std::vector<int> nodes, nanoseconds step) {
   // A server that has evicted keys restores a deleted lock, unless the break of an older version
   // has left its tombstones (E7).
   if (shape_.evictions.percent > 0) {
-    for (const Keeper& holder : holders_) node.LeaveOldTombstone(holder.nonce());
+    for (const SteadyHolder& holder : holders_) node.LeaveOldTombstone(holder.nonce());
   }
   if (nodes.empty()) return AfterBreak();
   After(step, [this, nodes, step] { Delete(nodes, step); });
@@ -293,9 +293,9 @@ void RepairScene::Delete(std::vector<int> nodes, nanoseconds step) {
 void RepairScene::AfterBreak() {
   Say("has broken the lock on all nodes");
   ++stage_.happenings.broken;
-  for (const Keeper& holder : holders_) stage_.leases[holder.nonce()].broken = world_.now();
+  for (const SteadyHolder& holder : holders_) stage_.leases[holder.nonce()].broken = world_.now();
   After(ttl_, [this] {
-    const bool has_ended = std::ranges::none_of(holders_, &Keeper::holds);
+    const bool has_ended = std::ranges::none_of(holders_, &SteadyHolder::holds);
     stage_.findings.Expect(has_ended || !stage_.evicted_tombstones.empty(), Checker::kRepairs,
                            "a lock has survived a break on all nodes");
     End();

@@ -3,7 +3,7 @@
 #ifndef HOLDFAST_TESTS_SIM_LOCKS_SCENES_REPAIR_SCENE_H_
 #define HOLDFAST_TESTS_SIM_LOCKS_SCENES_REPAIR_SCENE_H_
 
-#include "sim/locks/keeper.h"
+#include "sim/locks/steady_holder.h"
 #include "sim/locks/trouble.h"
 
 namespace holdfast::core {
@@ -56,9 +56,9 @@ class RepairScene {
   milliseconds ttl_;
   const bool foreign_;         // Another program has the lock at first.
   std::vector<int> withheld_;  // Nodes that the holders lack at first.
-  std::optional<Keeper> predecessor_;
-  std::deque<Keeper> holders_;
-  std::deque<Keeper> standbys_;
+  std::optional<SteadyHolder> predecessor_;
+  std::deque<SteadyHolder> holders_;
+  std::deque<SteadyHolder> standbys_;
   bool ended_ = false;
 };
 

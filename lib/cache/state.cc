@@ -5,13 +5,13 @@
 namespace holdfast::detail {
 
 void Flights::Lead(const std::shared_ptr<Flight>& flight) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   flights_[flight->key] = flight;
 }
 
 std::optional<core::TimePoint> Flights::FollowOrLead(const std::shared_ptr<Flight>& own,
                                                      Flight::Follower follower) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::weak_ptr<Flight>& entry = flights_[own->key];
   const std::shared_ptr<Flight> leader = entry.lock();
   if (!leader || net::Now() >= leader->overdue_at) {
@@ -24,7 +24,7 @@ std::optional<core::TimePoint> Flights::FollowOrLead(const std::shared_ptr<Fligh
 
 void Flights::End(const std::shared_ptr<Flight>& flight,
                   const absl::StatusOr<std::string>& result) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const auto entry = flights_.find(flight->key);
   if (entry != flights_.end() && entry->second.lock() == flight) flights_.erase(entry);
   const std::vector<Flight::Follower> followers = std::exchange(flight->followers, {});
@@ -34,13 +34,13 @@ void Flights::End(const std::shared_ptr<Flight>& flight,
 
 void Flights::Forget(const std::vector<std::string>& keys) {
   if (fork_generation_ != net::ForkGeneration()) return;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (const std::string& key : keys) flights_.erase(key);
 }
 
 void Flights::ForgetAll() {
   if (fork_generation_ != net::ForkGeneration()) return;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   flights_.clear();
 }
 

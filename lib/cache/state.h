@@ -5,7 +5,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,6 +19,7 @@
 #include "holdfast/cache_options.h"
 #include "holdfast/client.h"
 #include "holdfast/command.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "holdfast/redis.h"
 #include "holdfast/reply.h"
 #include "net/clock.h"
@@ -56,8 +56,8 @@ class Flights {
  private:
   // In a forked child, writes fail after they have called Forget(), and the mutex may be locked.
   const int fork_generation_ = net::ForkGeneration();
-  std::mutex mutex_;  // Also for the followers of all flights.
-  std::map<std::string, std::weak_ptr<Flight>> flights_;
+  CheckedMutex mutex_;  // Also for the followers of all flights.
+  std::map<std::string, std::weak_ptr<Flight>> flights_ ABSL_GUARDED_BY(mutex_);
 };
 
 // Shared by all copies of a cache.

@@ -1,12 +1,12 @@
 #include "config/passwords.h"
 
 #include <filesystem>
-#include <mutex>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "config/servers.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "net/fork.h"
 #include "net/system.h"
 
@@ -16,12 +16,13 @@ namespace {
 // Equal commands share their runs, also if a file is read again.
 CredentialsProvider SharedCommand(const PasswordSource& source) {
   struct Commands {
-    std::mutex mutex;
-    std::map<std::pair<std::string, std::chrono::milliseconds>, CredentialsProvider> providers;
+    detail::CheckedMutex mutex;
+    std::map<std::pair<std::string, std::chrono::milliseconds>, CredentialsProvider> providers
+        ABSL_GUARDED_BY(mutex);
   };
   static constinit net::PerProcess<Commands> all;
   Commands& commands = all.Get([] { return Commands(); });
-  const std::lock_guard lock(commands.mutex);
+  const detail::MutexLock lock(commands.mutex);
   CredentialsProvider& provider = commands.providers[{source.command, source.lifetime}];
   if (!provider) provider = PasswordFromCommand(source.command, source.lifetime);
   return provider;

@@ -40,7 +40,7 @@ absl::StatusOr<SoleRun::Ticket> JobTable::BeginRun() {
 absl::Status JobTable::Add(const std::string& job, CronTimes times, AsyncCall<JobRun> call,
                            const JobOptions& options) {
   RETURN_IF_ERROR(CheckJobToAdd(job, options));
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   ++last_job_number_;
   const auto entry = std::make_shared<Entry>(
       Entry{std::move(times), std::move(call), options, UnixNow(), last_job_number_, {.job = job}});
@@ -54,13 +54,13 @@ absl::Status JobTable::Add(const std::string& job, CronTimes times, AsyncCall<Jo
 }
 
 bool JobTable::Remove(const std::string& job) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (watcher_) watcher_(job);
   return entries_.erase(job) > 0;
 }
 
 std::vector<JobStats> JobTable::GetStats() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::map<std::uint64_t, JobStats> in_order;
   for (const auto& [job, entry] : entries_) in_order[entry->number] = entry->stats;
   std::vector<JobStats> stats;
@@ -69,21 +69,21 @@ std::vector<JobStats> JobTable::GetStats() const {
 }
 
 void JobTable::Watch(Watcher watcher) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   watcher_ = std::move(watcher);
   if (!watcher_) return;
   for (const auto& [job, entry] : entries_) watcher_(job);
 }
 
 std::shared_ptr<JobTable::Entry> JobTable::Find(const std::string& job) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = entries_.find(job);
   return found == entries_.end() ? nullptr : found->second;
 }
 
 void JobTable::Report(Entry* entry, const JobEvent& event) {
   if (entry != nullptr) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     CountEvent(event, entry->stats);
   }
   if (options_.on_event) options_.on_event(event);

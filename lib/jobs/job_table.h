@@ -7,12 +7,12 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "holdfast/detail/async_call.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "holdfast/sync/scheduler.h"
 #include "jobs/core/job_host.h"
 #include "net/background.h"
@@ -56,10 +56,10 @@ class JobTable {
  private:
   const SchedulerOptions options_;
   SoleRun run_;
-  mutable std::mutex mutex_;  // Guards the members below.
-  std::map<std::string, std::shared_ptr<Entry>> entries_;
-  std::uint64_t last_job_number_ = 0;
-  Watcher watcher_;
+  mutable CheckedMutex mutex_;
+  std::map<std::string, std::shared_ptr<Entry>> entries_ ABSL_GUARDED_BY(mutex_);
+  std::uint64_t last_job_number_ ABSL_GUARDED_BY(mutex_) = 0;
+  Watcher watcher_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace holdfast::detail

@@ -57,7 +57,7 @@ SchedulerIo::SchedulerIo(const asio::any_io_executor& strand, Client client,
 }
 
 SchedulerIo::~SchedulerIo() {
-  const std::lock_guard lock(address_->mutex);
+  const MutexLock lock(address_->mutex);
   address_->scheduler = nullptr;
 }
 
@@ -141,7 +141,8 @@ void SchedulerIo::Advance() {
   timer_.expires_after(advance_at - std::chrono::system_clock::now());
   timer_.async_wait([address = address_](const asio::error_code& error) {
     // This handler may already be queued when the scheduler is destroyed.
-    if (!error && address->scheduler != nullptr) address->scheduler->Wake();
+    SchedulerIo* const scheduler = address->Find();
+    if (!error && scheduler != nullptr) scheduler->Wake();
   });
 }
 
@@ -175,13 +176,14 @@ void SchedulerIo::Send(int group, core::Query query, core::QueryDone done) {
 void SchedulerIo::ListJobs(core::JobNamesDone done) {
   auto on_listed = [address = address_,
                     done = std::move(done)](absl::StatusOr<JobList> list) mutable {
-    const std::lock_guard lock(address->mutex);
+    const MutexLock lock(address->mutex);
     if (address->scheduler == nullptr) return;
     asio::post(address->scheduler->strand_,
                [address, done = std::move(done), names = JobNamesOf(list)]() mutable {
-                 if (address->scheduler == nullptr) return;
+                 SchedulerIo* const scheduler = address->Find();
+                 if (scheduler == nullptr) return;
                  done(std::move(names));
-                 address->scheduler->Wake();
+                 scheduler->Wake();
                });
   };
   AdminCalls::ListJobs(state(), std::move(on_listed));

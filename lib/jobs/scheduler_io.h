@@ -11,7 +11,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,6 +19,7 @@
 
 #include "holdfast/client.h"
 #include "holdfast/cron.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "holdfast/scheduler.h"
 #include "jobs/core/scheduler_core.h"
 
@@ -76,8 +76,14 @@ class SchedulerIo final : private core::JobHost {
  private:
   // Lets callbacks that may come after the scheduler's end find it, also on the client's thread.
   struct Address {
-    std::mutex mutex;
-    SchedulerIo* scheduler = nullptr;  // Null once it is destroyed.
+    // Only on the scheduler's strand does the result stay valid.
+    SchedulerIo* Find() {
+      const MutexLock lock(mutex);
+      return scheduler;
+    }
+
+    CheckedMutex mutex;
+    SchedulerIo* scheduler ABSL_GUARDED_BY(mutex) = nullptr;  // Null once it is destroyed.
   };
 
   core::JobTime Now() override { return UnixNow(); }

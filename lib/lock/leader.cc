@@ -7,7 +7,6 @@
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/post.hpp>
 #include <cstdint>
-#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -15,6 +14,7 @@
 
 #include "absl/status/statusor.h"
 #include "holdfast/co_leader.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "holdfast/held.h"
 #include "holdfast/options.h"
 #include "holdfast/stats.h"
@@ -37,12 +37,12 @@ class Candidate {
           held_(std::move(held)),
           stop_(stop),
           stop_or_loss_({stop, held_.lost()}) {
-      const std::lock_guard lock(candidate_.mutex_);
+      const detail::MutexLock lock(candidate_.mutex_);
       candidate_.held_ = &held_;
       ++candidate_.term_count_;
     }
     ~LeaderTerm() {
-      const std::lock_guard lock(candidate_.mutex_);
+      const detail::MutexLock lock(candidate_.mutex_);
       candidate_.held_ = nullptr;
     }
 
@@ -80,23 +80,26 @@ class Candidate {
   bool running() const { return run_.running(); }
 
   std::uint64_t term() const {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     return IsLeading() ? held_->fence() : 0;
   }
   LeaderStats GetStats() const {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     return {.name = name_, .leading = IsLeading(), .terms = term_count_};
   }
 
  private:
-  bool IsLeading() const { return held_ != nullptr && held_->valid_for().count() > 0; }
+  bool IsLeading() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return held_ != nullptr && held_->valid_for().count() > 0;
+  }
 
   const std::string name_;
   const AcquireOptions acquire_options_;
   SoleRun run_;
-  mutable std::mutex mutex_;    // Guards the members below.
-  const Held* held_ = nullptr;  // The lock of the current term, or null between terms.
-  std::uint64_t term_count_ = 0;
+  mutable detail::CheckedMutex mutex_;
+  // The lock of the current term, or null between terms.
+  const Held* held_ ABSL_GUARDED_BY(mutex_) = nullptr;
+  std::uint64_t term_count_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace holdfast::detail

@@ -39,8 +39,11 @@ using std::chrono::steady_clock;
 namespace detail {
 
 bool LocalMutex::try_lock_for(nanoseconds wait) {
-  std::unique_lock guard(mutex_);
-  if (!freed_.wait_for(guard, wait, [this] { return !locked_; })) return false;
+  const steady_clock::time_point deadline = steady_clock::now() + wait;
+  const detail::MutexLock guard(mutex_);
+  while (locked_ && freed_.WaitUntil(mutex_, deadline)) {
+  }
+  if (locked_) return false;
   locked_ = true;
   return true;
 }
@@ -48,9 +51,9 @@ bool LocalMutex::try_lock_for(nanoseconds wait) {
 void LocalMutex::unlock() {
   // Notifies with the mutex locked, because the next owner may destroy this object as soon as it is
   // unlocked.
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   locked_ = false;
-  freed_.notify_one();
+  freed_.NotifyOne();
 }
 
 milliseconds ToWait(std::chrono::duration<double, std::milli> wait) {
@@ -103,7 +106,7 @@ absl::Status Mutex::LockWithin(milliseconds wait) {
     status = Acquire(is_try_lock ? wait : std::max(wait - waited, milliseconds(1)));
   }
   if (status.ok()) local_lock.release();  // Leaves `local_` locked until unlock().
-  const std::lock_guard guard(guard_);
+  const detail::MutexLock guard(guard_);
   status_ = status;
   return status;
 }
@@ -124,7 +127,7 @@ absl::Status Mutex::Queue(std::unique_lock<detail::LocalMutex>& turn, nanosecond
 // source of randomness, and up to a few times as long as the last release took.
 nanoseconds Mutex::Moment() const {
   constexpr int kReleasesToWaitFor = 4;
-  const std::lock_guard guard(guard_);
+  const detail::MutexLock guard(guard_);
   const nanoseconds max_wait =
       std::clamp<nanoseconds>(kReleasesToWaitFor * release_took_, kMinTryLockWait, kMaxTryLockWait);
   return steady_clock::now().time_since_epoch() % max_wait;
@@ -135,13 +138,13 @@ absl::Status Mutex::Acquire(milliseconds wait) {
                                                                .wait = wait,
                                                                .auto_extend = true,
                                                                .max_hold = options_.max_hold}));
-  const std::lock_guard guard(guard_);
+  const detail::MutexLock guard(guard_);
   lock_.emplace(std::move(lock));
   return absl::OkStatus();
 }
 
 void Mutex::unlock() noexcept {
-  std::unique_lock guard(guard_);
+  detail::MutexLock guard(guard_);
   if (!lock_) return;
   std::optional<BlockingLock> lock = std::move(lock_);
   lock_.reset();
@@ -159,12 +162,12 @@ void Mutex::unlock() noexcept {
 }
 
 absl::Status Mutex::status() const {
-  const std::lock_guard guard(guard_);
+  const detail::MutexLock guard(guard_);
   return status_;
 }
 
 std::stop_token Mutex::lost() const {
-  const std::lock_guard guard(guard_);
+  const detail::MutexLock guard(guard_);
   if (lock_) return lock_->lost();
   std::stop_source already_lost;
   already_lost.request_stop();
@@ -172,12 +175,12 @@ std::stop_token Mutex::lost() const {
 }
 
 std::uint64_t Mutex::fence() const {
-  const std::lock_guard guard(guard_);
+  const detail::MutexLock guard(guard_);
   return lock_ ? lock_->fence() : 0;
 }
 
 std::chrono::nanoseconds Mutex::valid_for() const {
-  const std::lock_guard guard(guard_);
+  const detail::MutexLock guard(guard_);
   return lock_ ? lock_->valid_for() : std::chrono::nanoseconds(0);
 }
 
@@ -222,7 +225,7 @@ absl::Status SharedMutex::ReadWithin(std::chrono::milliseconds wait) {
 }
 
 void SharedMutex::unlock_shared() noexcept {
-  std::unique_lock guard(guard_);
+  detail::MutexLock guard(guard_);
   const auto reader = readers_.extract(std::this_thread::get_id());
   guard.unlock();
   if (!reader) {
@@ -241,7 +244,7 @@ void SharedMutex::unlock_and_lock_shared() {
     return;
   }
   writing_ = std::thread::id();
-  std::unique_lock guard(writer_.guard_);
+  detail::MutexLock guard(writer_.guard_);
   std::optional<BlockingLock> lock = std::exchange(writer_.lock_, std::nullopt);
   guard.unlock();
   if (!lock) return;
@@ -269,7 +272,7 @@ std::chrono::nanoseconds SharedMutex::valid_for() const {
 // Returns the calling thread's read lock, or null. The pointer stays valid without `guard_`,
 // because no other thread removes that lock.
 const BlockingLock* SharedMutex::Reader() const {
-  const std::lock_guard guard(guard_);
+  const detail::MutexLock guard(guard_);
   const auto found = readers_.find(std::this_thread::get_id());
   return found == readers_.end() ? nullptr : &found->second;
 }
@@ -281,13 +284,13 @@ absl::Status SharedMutex::CheckNotHeld() {
 }
 
 void SharedMutex::AddReader(BlockingLock lock) {
-  const std::lock_guard guard(guard_);
+  const detail::MutexLock guard(guard_);
   readers_.emplace(std::this_thread::get_id(), std::move(lock));
 }
 
 // Stores `status` as the result that status() reports, and returns it.
 absl::Status SharedMutex::Note(absl::Status status) {
-  const std::lock_guard guard(writer_.guard_);
+  const detail::MutexLock guard(writer_.guard_);
   writer_.status_ = std::move(status);
   return writer_.status_;
 }

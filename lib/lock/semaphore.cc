@@ -47,7 +47,7 @@ absl::Status Semaphore::Resize(int max_holders) {
   // GetStats() is called only because it fails inside a callback of the client. A callback must not
   // block on the mutex below, which another thread's Resize() may hold.
   RETURN_IF_ERROR(client_.GetStats().status());
-  const std::lock_guard guard(resizing_);
+  const detail::MutexLock guard(resizing_);
   resizing_to_ = max_holders;
   absl::Status status = client_.Resize(name_, max_holders);
   if (status.ok()) max_holders_ = max_holders;

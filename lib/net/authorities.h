@@ -2,10 +2,10 @@
 #ifndef HOLDFAST_NET_AUTHORITIES_H_
 #define HOLDFAST_NET_AUTHORITIES_H_
 
-#include <mutex>
 #include <string>
 #include <utility>
 
+#include "holdfast/detail/checked_mutex.h"
 #include "net/fork.h"
 
 namespace holdfast::net {
@@ -14,19 +14,19 @@ namespace holdfast::net {
 class ExtraAuthorities {
  public:
   static void Set(std::string pem) {
-    const std::lock_guard lock(OfProcess().mutex);
+    const detail::MutexLock lock(OfProcess().mutex);
     OfProcess().pem = std::move(pem);
   }
 
   static std::string Get() {
-    const std::lock_guard lock(OfProcess().mutex);
+    const detail::MutexLock lock(OfProcess().mutex);
     return OfProcess().pem;
   }
 
  private:
   struct State {
-    std::mutex mutex;
-    std::string pem;
+    detail::CheckedMutex mutex;
+    std::string pem ABSL_GUARDED_BY(mutex);
   };
 
   static State& OfProcess() {

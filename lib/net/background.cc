@@ -43,7 +43,7 @@ bool WasInterrupted(const CallEnd& end, const std::stop_token& stop) {
 }
 
 absl::StatusOr<SoleRun::Ticket> SoleRun::Begin(const char* what) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!ticket_.expired()) {
     return absl::FailedPreconditionError(std::string(what) + " is already running");
   }
@@ -53,7 +53,7 @@ absl::StatusOr<SoleRun::Ticket> SoleRun::Begin(const char* what) {
 }
 
 bool SoleRun::running() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return !ticket_.expired();
 }
 
@@ -64,7 +64,7 @@ Background::~Background() {
 }
 
 absl::Status Background::Start(const char* thread_name, Function function) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (thread_ != nullptr) {
     return absl::FailedPreconditionError("Start() was called before: call Stop() first");
   }
@@ -89,7 +89,7 @@ absl::Status Background::Stop() {
         "Stop() cannot wait for its own caller: the stop is requested, call Stop() on another "
         "thread to wait for it");
   }
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (thread_ == nullptr) return absl::OkStatus();
   if (fork_generation_ != net::ForkGeneration()) {
     // The thread does not exist in the child, so it is leaked.

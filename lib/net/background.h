@@ -5,7 +5,6 @@
 
 #include <exception>
 #include <memory>
-#include <mutex>
 #include <stop_token>
 #include <thread>
 
@@ -13,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "holdfast/detail/async_call.h"
+#include "holdfast/detail/checked_mutex.h"
 
 namespace holdfast::detail {
 
@@ -43,8 +43,8 @@ class SoleRun {
   bool running() const;
 
  private:
-  mutable std::mutex mutex_;
-  std::weak_ptr<const void> ticket_;
+  mutable CheckedMutex mutex_;
+  std::weak_ptr<const void> ticket_ ABSL_GUARDED_BY(mutex_);
 };
 
 // The thread behind Start() and Stop(). Any thread may call the members.
@@ -63,9 +63,9 @@ class Background {
   void Adopt() const;
 
  private:
-  std::mutex mutex_;  // Held while Stop() waits, so the adopted threads must not take it.
-  std::unique_ptr<std::thread> thread_;
-  int fork_generation_ = 0;
+  CheckedMutex mutex_;  // Held while Stop() waits, so the adopted threads must not take it.
+  std::unique_ptr<std::thread> thread_ ABSL_GUARDED_BY(mutex_);
+  int fork_generation_ ABSL_GUARDED_BY(mutex_) = 0;
   std::stop_source stop_;  // Replaced only while there is no thread.
   absl::Status result_;
 };

@@ -13,12 +13,12 @@
 #include <asio/post.hpp>
 #include <atomic>
 #include <cerrno>
-#include <mutex>
 #include <system_error>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/text.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "net/fork.h"
 #include "net/system.h"
 
@@ -79,13 +79,13 @@ class Resolver::LateLookups {
   }
 
   void Add(std::shared_ptr<Lookup> lookup) {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     entries_.push_back({std::move(lookup), Now() + kKeepLateLookup});
   }
 
   // Returns null if there is none.
   std::shared_ptr<Lookup> Take(const std::string& host, std::uint16_t port) {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     std::erase_if(entries_, [](const Entry& entry) { return entry.until < Now(); });
     const auto found = std::ranges::find_if(entries_, [&](const Entry& entry) {
       return entry.lookup->host == host && entry.lookup->port == port;
@@ -102,8 +102,8 @@ class Resolver::LateLookups {
     core::TimePoint until;
   };
 
-  std::mutex mutex_;
-  std::vector<Entry> entries_;
+  detail::CheckedMutex mutex_;
+  std::vector<Entry> entries_ ABSL_GUARDED_BY(mutex_);
 };
 
 void Resolver::Resolve(const std::string& host, std::uint16_t port, Done done) {

@@ -71,18 +71,18 @@ IoLoop::IoLoop(bool busy_poll)
       caller_waits_(busy_poll ? kPollWindowForNextCall : core::nanoseconds(0)) {}
 
 void IoLoop::AwaitAnswer(Call& call, Kind kind, Start start) noexcept {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   Enqueue(kind, std::move(start));
   DriveOrWait(call, kind, kNoDeadline, lock);
 }
 
 void IoLoop::Submit(Kind kind, Start start) noexcept {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   Enqueue(kind, std::move(start));
 }
 
 bool IoLoop::Visit(Call& call, Kind kind, Clock::time_point deadline) noexcept {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   if (refuses_visitors_) return false;
   ++visitors_;
   if (!call.answered_) DriveOrWait(call, kind, deadline, lock);
@@ -93,7 +93,7 @@ bool IoLoop::Visit(Call& call, Kind kind, Clock::time_point deadline) noexcept {
 }
 
 void IoLoop::EndVisit(Call& call) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (call.answered_) return;
   RecordAnswer(call);
   // A visitor that drives notices the end only after a handler.
@@ -102,7 +102,7 @@ void IoLoop::EndVisit(Call& call) {
 }
 
 bool IoLoop::TryTurn(absl::AnyInvocable<void()> on_driver_left) noexcept {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   if (refuses_visitors_) return false;
   if (driver_ != Driver::kNobody) {
     if (on_driver_left) AskDriverToLeave(std::move(on_driver_left));
@@ -130,17 +130,16 @@ void IoLoop::AskDriverToLeave(absl::AnyInvocable<void()> on_driver_left) {
 
 void IoLoop::OnVisitorLeft() {
   --visitors_;
-  if (refuses_visitors_ && visitors_ == 0) no_visitors_.notify_all();
+  if (refuses_visitors_ && visitors_ == 0) no_visitors_.NotifyAll();
 }
 
-void IoLoop::DriveOrWait(Call& call, Kind kind, Clock::time_point deadline,
-                         std::unique_lock<std::mutex>& lock) {
+void IoLoop::DriveOrWait(Call& call, Kind kind, Clock::time_point deadline, MutexLock& lock) {
   if (driver_ == Driver::kNobody) {
     DriveAsCaller(call, deadline, lock);
     return;
   }
   net::BusyPoll& history = kind == Kind::kRelease ? release_waits_ : other_waits_;
-  const bool was_woken = AwaitWakeUp(call, history, deadline, lock);
+  const bool was_woken = AwaitWakeUp(call, history, deadline);
   if (!was_woken) {
     --waiting_callers_;
     return;
@@ -149,12 +148,11 @@ void IoLoop::DriveOrWait(Call& call, Kind kind, Clock::time_point deadline,
   if (waking_callers_ > 0) return;
   StopHoldingBack();
   if (start_posted_) is_turn_requested_ = true;
-  if (IsThreadNeeded()) wake_thread_.notify_one();
+  if (IsThreadNeeded()) wake_thread_.NotifyOne();
 }
 
 // Returns false if the call has no answer at the deadline.
-bool IoLoop::AwaitWakeUp(Call& call, net::BusyPoll& history, Clock::time_point deadline,
-                         std::unique_lock<std::mutex>& lock) {
+bool IoLoop::AwaitWakeUp(Call& call, net::BusyPoll& history, Clock::time_point deadline) {
   call.waits_ = true;
   ++waiting_callers_;
   const core::TimePoint start = net::Now();
@@ -162,15 +160,15 @@ bool IoLoop::AwaitWakeUp(Call& call, net::BusyPoll& history, Clock::time_point d
   const core::TimePoint end =
       waiting_callers_ + waking_callers_ >= kLeastBatch ? history.PollUntil(start) : start;
   call.polls_ = start < end;
-  lock.unlock();
+  mutex_.unlock();
   const Polled polled = PollUntil(end, [&call] { return call.wake_up_.TryConsume(); });
   const bool was_woken = polled.ready || SleepUntilWoken(call.wake_up_, deadline);
-  lock.lock();
+  mutex_.lock();
   if (!was_woken && call.answered_) {
     // The driver has the call in its lists, and is about to wake it.
-    lock.unlock();
+    mutex_.unlock();
     SleepUntilWoken(call.wake_up_, kNoDeadline);
-    lock.lock();
+    mutex_.lock();
   }
   history.OnYield(polled.yielded, polled.resumed);
   history.OnWait(start, net::Now());
@@ -201,7 +199,7 @@ void IoLoop::StopHoldingBack() {
 void IoLoop::StartQueued() {
   core::Assert(starting_.empty(), "handlers of the loop do not nest");
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     core::Assert(start_posted_, "StartQueued() runs once for each post");
     start_posted_ = false;
     starting_.swap(queued_releases_);
@@ -220,7 +218,7 @@ void IoLoop::StartQueued() {
 void IoLoop::WakeAnswered() {
   bool callers_poll = false;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     core::Assert(!answered_calls_.empty(), "WakeAnswered() is posted with the first answer");
     core::Assert(std::ssize(answered_calls_) <= waiting_callers_,
                  "each answered caller counts as waiting");
@@ -254,7 +252,7 @@ std::size_t IoLoop::RunOne(Clock::time_point deadline) {
   }
   if (!holds_back()) return deadline == kNoDeadline ? io_.run_one() : io_.run_one_until(deadline);
   if (io_.run_one_until(held_until_) > 0) return 1;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   StopHoldingBack();
   return 1;
 }
@@ -267,8 +265,9 @@ void IoLoop::RunReadyHandlers() {
   RequestTurn();
 }
 
+// Clang cannot follow this: in a forked child, it returns without the mutex.
 void IoLoop::DriveAsCaller(Call& call, Clock::time_point deadline,
-                           std::unique_lock<std::mutex>& lock) {
+                           MutexLock& lock) ABSL_NO_THREAD_SAFETY_ANALYSIS {
   StartDriving();
   lock.unlock();
   while (!call.answered_ && !forked()) {
@@ -287,7 +286,7 @@ void IoLoop::StartDriving() {
 
 void IoLoop::StopDriving() {
   LeaveLoop();
-  if (thread_sleeps_ || IsThreadNeeded()) wake_thread_.notify_one();
+  if (thread_sleeps_ || IsThreadNeeded()) wake_thread_.NotifyOne();
   thread_sleeps_ = false;
 }
 
@@ -302,7 +301,7 @@ void IoLoop::Answer(Call& call) {
   if constexpr (core::kAssertions) {
     core::Assert(io_.get_executor().running_in_this_thread(), "a handler of the loop answers");
   }
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   core::Assert(!call.answered_, "a call is answered once");
   core::Assert(!ending_, "no call is under way after End()");
   core::Assert(driver_ != Driver::kNobody, "the loop has a driver while it runs");
@@ -321,39 +320,39 @@ void IoLoop::RecordAnswer(Call& call) {
 
 void IoLoop::RequestTurn() noexcept {
   if (forked()) return;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   is_turn_requested_ = true;
-  if (IsThreadNeeded()) wake_thread_.notify_one();
+  if (IsThreadNeeded()) wake_thread_.NotifyOne();
 }
 
 void IoLoop::Stay() noexcept {
   if (forked()) return;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   ++stays_;
-  if (IsThreadNeeded()) wake_thread_.notify_one();
+  if (IsThreadNeeded()) wake_thread_.NotifyOne();
 }
 
 void IoLoop::EndStay() noexcept {
   if (forked()) return;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   --stays_;
 }
 
 void IoLoop::End() noexcept {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   refuses_visitors_ = true;
-  no_visitors_.wait(lock, [this] { return visitors_ == 0; });
+  while (visitors_ > 0) no_visitors_.Wait(mutex_);
   ending_ = true;
   work_.reset();
-  wake_thread_.notify_one();
+  wake_thread_.NotifyOne();
 }
 
 void IoLoop::Run() noexcept {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   bool waits = true;
   while (!ending_) {
-    DriveAsThread(lock, waits);
-    waits = AwaitTurnToDrive(lock);
+    DriveAsThread(waits);
+    waits = AwaitTurnToDrive();
   }
   lock.unlock();
   io_.run();
@@ -361,20 +360,23 @@ void IoLoop::Run() noexcept {
 
 // Returns whether the thread should wait for events in the loop. After a RequestTurn() it only runs
 // what is ready now, so that the next call finds the loop free.
-bool IoLoop::AwaitTurnToDrive(std::unique_lock<std::mutex>& lock) {
-  const bool calls_have_paused = AwaitPause(lock);
+bool IoLoop::AwaitTurnToDrive() {
+  const bool calls_have_paused = AwaitPause();
   return calls_have_paused || MustThreadStay();
 }
 
 // Returns false if the thread is needed before the pause is over.
-bool IoLoop::AwaitPause(std::unique_lock<std::mutex>& lock) {
+bool IoLoop::AwaitPause() {
   while (true) {
     const std::uint64_t before = calls_driven_;
-    if (wake_thread_.wait_for(lock, kPause, [this] { return IsThreadNeeded(); })) return false;
+    const auto pause_ends_at = std::chrono::steady_clock::now() + kPause;
+    while (!IsThreadNeeded() && wake_thread_.WaitUntil(mutex_, pause_ends_at)) {
+    }
+    if (IsThreadNeeded()) return false;
     if (calls_driven_ != before) continue;
     if (driver_ == Driver::kNobody) return true;
     thread_sleeps_ = true;
-    wake_thread_.wait(lock, [this] { return !thread_sleeps_; });
+    while (thread_sleeps_) wake_thread_.Wait(mutex_);
   }
 }
 
@@ -382,21 +384,21 @@ bool IoLoop::IsThreadNeeded() const {
   return driver_ == Driver::kNobody && (is_turn_requested_ || MustThreadStay() || ending_);
 }
 
-void IoLoop::DriveAsThread(std::unique_lock<std::mutex>& lock, bool waits) {
+void IoLoop::DriveAsThread(bool waits) {
   driver_ = Driver::kThread;
   is_turn_requested_ = false;
   thread_may_leave_ = false;
-  lock.unlock();
+  mutex_.unlock();
   while (!thread_may_leave_) {
     const std::size_t handlers_run = waits ? RunOne(kNoDeadline) : io_.poll_one();
     if (handlers_run == 0) break;
   }
-  lock.lock();
+  mutex_.lock();
   if (!on_driver_left_.empty()) {
     // The requests of the visitor that wants the loop are sent now, because it may be busy.
-    lock.unlock();
+    mutex_.unlock();
     RunReadyHandlers();
-    lock.lock();
+    mutex_.lock();
   }
   LeaveLoop();
 }

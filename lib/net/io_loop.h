@@ -6,13 +6,12 @@
 #include <asio/io_context.hpp>
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
-#include <mutex>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "net/busy_poll.h"
 #include "net/clock.h"
 #include "net/wakeup.h"
@@ -146,71 +145,79 @@ class IoLoop {
  private:
   enum class Driver { kNobody, kCaller, kThread };
 
-  // These run on a caller's thread, with the mutex. Those that take `lock` release it meanwhile.
-  void DriveOrWait(Call& call, Kind kind, Clock::time_point deadline,
-                   std::unique_lock<std::mutex>& lock);
-  void DriveAsCaller(Call& call, Clock::time_point deadline, std::unique_lock<std::mutex>& lock);
-  bool AwaitWakeUp(Call& call, net::BusyPoll& history, Clock::time_point deadline,
-                   std::unique_lock<std::mutex>& lock);
-  void StartDriving();
-  void StopDriving();
-  void AskDriverToLeave(absl::AnyInvocable<void()> on_driver_left);
-  void OnVisitorLeft();
+  // These run on a caller's thread. The first three release the mutex meanwhile.
+  void DriveOrWait(Call& call, Kind kind, Clock::time_point deadline, MutexLock& lock)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void DriveAsCaller(Call& call, Clock::time_point deadline, MutexLock& lock)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool AwaitWakeUp(Call& call, net::BusyPoll& history, Clock::time_point deadline)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void StartDriving() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void StopDriving() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void AskDriverToLeave(absl::AnyInvocable<void()> on_driver_left)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void OnVisitorLeft() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   // These are for the driver, without the mutex. RunOne() waits for a handler, and runs it. It
   // returns 0 if no work is left, or at the deadline.
   std::size_t RunOne(Clock::time_point deadline);
   void RunReadyHandlers();
 
-  // These need the mutex.
-  void Enqueue(Kind kind, Start start);
-  void PostQueued();
-  void StopHoldingBack();
-  void RecordAnswer(Call& call);
-  void LeaveLoop();
-  bool MustThreadStay() const { return waiting_callers_ > 0 || stays_ > 0; }
-  bool IsThreadNeeded() const;
+  void Enqueue(Kind kind, Start start) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void PostQueued() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void StopHoldingBack() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void RecordAnswer(Call& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void LeaveLoop() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool MustThreadStay() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return waiting_callers_ > 0 || stays_ > 0;
+  }
+  bool IsThreadNeeded() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   // These are handlers of the loop.
   void StartQueued();
   void WakeAnswered();
 
-  // These run on the client's thread, and release `lock` meanwhile.
-  bool AwaitTurnToDrive(std::unique_lock<std::mutex>& lock);
-  bool AwaitPause(std::unique_lock<std::mutex>& lock);
-  void DriveAsThread(std::unique_lock<std::mutex>& lock, bool waits);
+  // These run on the client's thread, and release the mutex meanwhile.
+  bool AwaitTurnToDrive() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool AwaitPause() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void DriveAsThread(bool waits) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   asio::io_context io_{1};
   asio::executor_work_guard<asio::io_context::executor_type> work_{io_.get_executor()};
   const int fork_generation_ = net::ForkGeneration();
 
-  // The mutex guards the members from here to `other_waits_`. It is not held while handlers run.
-  std::mutex mutex_;
-  std::condition_variable wake_thread_;
-  Driver driver_ = Driver::kThread;
-  int waiting_callers_ = 0;         // They wait while another thread drives.
-  std::uint64_t calls_driven_ = 0;  // Counts the calls that drove, to show whether calls go on.
+  // It is not held while handlers run.
+  CheckedMutex mutex_;
+  Condition wake_thread_;
+  Driver driver_ ABSL_GUARDED_BY(mutex_) = Driver::kThread;
+  int waiting_callers_ ABSL_GUARDED_BY(mutex_) = 0;  // They wait while another thread drives.
+  // Counts the calls that drove, to show whether calls go on.
+  std::uint64_t calls_driven_ ABSL_GUARDED_BY(mutex_) = 0;
   // Handlers may be ready. Any thread sets this, and the client's thread clears it.
-  bool is_turn_requested_ = false;
-  std::int64_t stays_ = 0;         // The calls of Stay() that no EndStay() has ended.
-  bool thread_sleeps_ = false;     // The thread sleeps until a long call ends.
-  bool ending_ = false;            // End() was called, by any thread.
-  int visitors_ = 0;               // The visits that are under way.
-  bool refuses_visitors_ = false;  // End() waits for the last visitor, or is over.
-  std::condition_variable no_visitors_;
-  std::vector<absl::AnyInvocable<void()>>
-      on_driver_left_;  // From TryTurn(), until the driver leaves.
+  bool is_turn_requested_ ABSL_GUARDED_BY(mutex_) = false;
+  // The calls of Stay() that no EndStay() has ended.
+  std::int64_t stays_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool thread_sleeps_ ABSL_GUARDED_BY(mutex_) = false;  // The thread sleeps until a long call ends.
+  bool ending_ ABSL_GUARDED_BY(mutex_) = false;         // End() was called, by any thread.
+  int visitors_ ABSL_GUARDED_BY(mutex_) = 0;            // The visits that are under way.
+  // End() waits for the last visitor, or is over.
+  bool refuses_visitors_ ABSL_GUARDED_BY(mutex_) = false;
+  Condition no_visitors_;
+  // From TryTurn(), until the driver leaves.
+  std::vector<absl::AnyInvocable<void()>> on_driver_left_ ABSL_GUARDED_BY(mutex_);
   // A caller is about to drive. Only the driver uses this, so it reads it without the mutex.
   bool thread_may_leave_ = false;
-  std::vector<Start> queued_releases_;
-  std::vector<Start> queued_others_;
-  bool start_posted_ = false;             // StartQueued() is posted, and will clear this.
-  std::vector<Call*> answered_calls_;     // WakeAnswered() is posted while there are any.
-  int waking_callers_ = 0;                // They were woken, and do not run yet.
-  std::atomic<bool> holds_back_ = false;  // holds_back() reads it without the mutex.
+  std::vector<Start> queued_releases_ ABSL_GUARDED_BY(mutex_);
+  std::vector<Start> queued_others_ ABSL_GUARDED_BY(mutex_);
+  // StartQueued() is posted, and will clear this.
+  bool start_posted_ ABSL_GUARDED_BY(mutex_) = false;
+  // WakeAnswered() is posted while there are any.
+  std::vector<Call*> answered_calls_ ABSL_GUARDED_BY(mutex_);
+  int waking_callers_ ABSL_GUARDED_BY(mutex_) = 0;  // They were woken, and do not run yet.
+  std::atomic<bool> holds_back_ = false;            // holds_back() reads it without the mutex.
   // Separate, because acquiring a contended lock takes long, and releasing it does not.
-  net::BusyPoll release_waits_;
-  net::BusyPoll other_waits_;
+  net::BusyPoll release_waits_ ABSL_GUARDED_BY(mutex_);
+  net::BusyPoll other_waits_ ABSL_GUARDED_BY(mutex_);
 
   // Only the driver uses the remaining members. A change of the driver goes through the mutex.
   Clock::time_point held_until_;

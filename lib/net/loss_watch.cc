@@ -59,7 +59,7 @@ absl::StatusOr<std::unique_ptr<LossWatch>> LossWatch::Make() {
 LossWatch::~LossWatch() { close(timer_); }
 
 absl::Status LossWatch::Start() {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   if (started_) return absl::OkStatus();
   const auto main = [](void* self) -> void* {
     static_cast<LossWatch*>(self)->Run();
@@ -73,7 +73,7 @@ absl::Status LossWatch::Start() {
 
 LossWatch::Ticket LossWatch::Add(std::weak_ptr<Target> target, core::TimePoint when) {
   if (stale()) return 0;
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   const Ticket ticket = slots_.Take();
   slots_[ticket].target = std::move(target);
   Set(ticket, when);
@@ -82,13 +82,13 @@ LossWatch::Ticket LossWatch::Add(std::weak_ptr<Target> target, core::TimePoint w
 
 void LossWatch::Move(Ticket ticket, core::TimePoint when) {
   if (stale()) return;
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   Set(ticket, when);
 }
 
 void LossWatch::Remove(Ticket ticket) {
   if (stale()) return;
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   deadlines_.Clear(ticket);
   slots_[ticket].target.reset();
   slots_.GiveBack(ticket);
@@ -138,7 +138,7 @@ bool LossWatch::AwaitTimer() const {
 // its own callback.
 std::shared_ptr<LossWatch::Target> LossWatch::NextDue() {
   if (stale()) return nullptr;  // A callback has forked the process.
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   const core::TimePoint now = Now();
   while (deadlines_.next() <= now) {
     if (auto target = slots_[deadlines_.Pop()].target.lock()) return target;

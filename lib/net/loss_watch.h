@@ -4,13 +4,13 @@
 
 #include <cstdint>
 #include <memory>
-#include <mutex>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/pool.h"
 #include "base/time.h"
 #include "base/timer_heap.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "net/clock.h"
 
 namespace holdfast::net {
@@ -69,9 +69,8 @@ class LossWatch {
 
   bool stale() const { return ForkGeneration() != fork_generation_; }
 
-  // These need the mutex to be locked.
-  void Set(Ticket ticket, core::TimePoint when);
-  void Arm(core::TimePoint when);
+  void Set(Ticket ticket, core::TimePoint when) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Arm(core::TimePoint when) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   // These run on the watch thread.
   void Run();
@@ -80,11 +79,11 @@ class LossWatch {
 
   const int timer_;
   const int fork_generation_ = ForkGeneration();
-  std::mutex mutex_;  // Guards the members below.
-  bool started_ = false;
-  core::Pool<Slot> slots_;
-  core::TimerHeap deadlines_;
-  core::TimePoint armed_ = core::kNever;
+  detail::CheckedMutex mutex_;
+  bool started_ ABSL_GUARDED_BY(mutex_) = false;
+  core::Pool<Slot> slots_ ABSL_GUARDED_BY(mutex_);
+  core::TimerHeap deadlines_ ABSL_GUARDED_BY(mutex_);
+  core::TimePoint armed_ ABSL_GUARDED_BY(mutex_) = core::kNever;
 };
 
 }  // namespace holdfast::net

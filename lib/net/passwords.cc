@@ -15,7 +15,6 @@
 #include <cerrno>
 #include <csignal>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -30,6 +29,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "holdfast/credentials.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "net/clock.h"
 #include "net/fork.h"
 #include "net/system.h"
@@ -250,7 +250,7 @@ class PasswordCommand {
 
   absl::StatusOr<Credentials> Fetch(const Endpoint& server) {
     auto& [mutex, result, shared_until, served] = runs_.Get([] { return LastRun(); });
-    const std::lock_guard lock(mutex);
+    const detail::MutexLock lock(mutex);
     if (net::Now() < shared_until && served.insert(server.name()).second) return result;
     const auto began = std::chrono::system_clock::now();
     const auto output = net::RunPasswordCommand(command_, directory_, kPasswordTimeout);
@@ -266,10 +266,10 @@ class PasswordCommand {
 
  private:
   struct LastRun {
-    std::mutex mutex;  // Held while the command runs.
-    absl::StatusOr<Credentials> result;
-    core::TimePoint shared_until = core::kLongAgo;
-    std::set<std::string> served;
+    detail::CheckedMutex mutex;  // Held while the command runs.
+    absl::StatusOr<Credentials> result ABSL_GUARDED_BY(mutex);
+    core::TimePoint shared_until ABSL_GUARDED_BY(mutex) = core::kLongAgo;
+    std::set<std::string> served ABSL_GUARDED_BY(mutex);
   };
 
   const std::string command_;

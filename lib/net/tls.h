@@ -5,12 +5,12 @@
 
 #include <cstddef>
 #include <memory>
-#include <mutex>
 #include <span>
 #include <string>
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "holdfast/errors.h"
 #include "holdfast/tls.h"
 
@@ -48,17 +48,19 @@ class TlsContext {
   // Returns OpenSSL's state for a new session. Sets `problem` if the files cannot be used.
   ssl_st* NewSession(std::string& problem) const;
   bool LacksAuthorities() const;
-  absl::Status Load(const TlsOptions& options) const;
-  absl::Status Build(const Pems& pems) const;
+  absl::Status Load(const TlsOptions& options) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  absl::Status Build(const Pems& pems) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const TlsOptions options_;  // With absolute paths.
   const bool lacks_authorities_ = LacksAuthorities();
 
-  mutable std::mutex mutex_;  // For all members below.
-  mutable std::unique_ptr<ssl_ctx_st, TlsFree> context_;
-  mutable std::string authorities_;  // The digest of the authorities in `context_`.
-  mutable std::string contents_;     // The digest of all that was last read.
-  mutable absl::Status built_;       // Whether `context_` has these contents, or why not.
+  mutable detail::CheckedMutex mutex_;
+  mutable std::unique_ptr<ssl_ctx_st, TlsFree> context_ ABSL_GUARDED_BY(mutex_);
+  // The digest of the authorities in `context_`.
+  mutable std::string authorities_ ABSL_GUARDED_BY(mutex_);
+  mutable std::string contents_ ABSL_GUARDED_BY(mutex_);  // The digest of all that was last read.
+  // Whether `context_` has these contents, or why not.
+  mutable absl::Status built_ ABSL_GUARDED_BY(mutex_);
 };
 
 // The TLS of one connection; each connection needs a new session. Feed() takes the data from the

@@ -232,7 +232,7 @@ bool TlsContext::LacksAuthorities() const {
 }
 
 ssl_st* TlsContext::NewSession(std::string& problem) const {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   problem = std::string(Load(options_).message());
   const OpenSslCall call;
   return SSL_new(context_.get());

@@ -63,7 +63,7 @@ std::vector<std::string> MemoryConnector::urls() const {
 absl::Status MemoryConnector::SetReachable(int first, int end, bool reachable) {
   if (forked()) return net::ForkedError();
   for (int node = first; node < end; ++node) network_.SetReachable(node, reachable);
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const Clients clients = clients_;
   lock.unlock();
   absl::Status status;
@@ -80,7 +80,7 @@ absl::Status MemoryConnector::SetReachable(int first, int end, bool reachable) {
 
 std::vector<std::shared_ptr<LeaseTerm>> MemoryConnector::TermsOf(const std::string& key) {
   std::vector<std::shared_ptr<LeaseTerm>> terms;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (auto [each, end] = terms_.equal_range(key); each != end; ++each) {
     if (auto term = each->second.lock()) terms.push_back(std::move(term));
   }
@@ -96,14 +96,14 @@ absl::StatusOr<net::UniqueFd> MemoryConnector::Connect(const Endpoint& node) {
 
 void MemoryConnector::OnClient(const std::shared_ptr<ClientHandle>& client, bool has_thread) {
   if (forked()) return;  // Another thread may have held the mutex.
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::erase_if(clients_, [](const auto& each) { return each.first.expired(); });
   clients_[client] = has_thread;
 }
 
 void MemoryConnector::OnLock(const std::string& key_prefix, std::span<const std::string> names,
                              const std::shared_ptr<LeaseTerm>& term) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (terms_.size() >= terms_to_sweep_) {
     std::erase_if(terms_, [](const auto& each) { return each.second.expired(); });
     terms_to_sweep_ = 2 * terms_.size();

@@ -4,12 +4,12 @@
 
 #include <map>
 #include <memory>
-#include <mutex>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "lock/connector.h"
 #include "net/clock.h"
 #include "testing/memory_network.h"
@@ -45,10 +45,11 @@ class MemoryConnector final : public Connector {
   std::vector<Endpoint> nodes_;  // Their paths are only names.
   MemoryNetwork network_;
 
-  std::mutex mutex_;  // Guards the members below.
-  Clients clients_;
-  std::multimap<std::string, std::weak_ptr<LeaseTerm>> terms_;  // By key.
-  std::size_t terms_to_sweep_ = 0;  // At this size, the terms of destroyed locks are removed.
+  CheckedMutex mutex_;
+  Clients clients_ ABSL_GUARDED_BY(mutex_);
+  std::multimap<std::string, std::weak_ptr<LeaseTerm>> terms_ ABSL_GUARDED_BY(mutex_);  // By key.
+  // At this size, the terms of destroyed locks are removed.
+  std::size_t terms_to_sweep_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace holdfast::detail

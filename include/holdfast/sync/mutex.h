@@ -6,7 +6,6 @@
 #define HOLDFAST_SYNC_MUTEX_H_
 
 #include <chrono>
-#include <condition_variable>
 #include <cstdint>
 #include <mutex>
 #include <optional>
@@ -16,6 +15,7 @@
 #include <type_traits>
 
 #include "absl/status/status.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "holdfast/names.h"
 #include "holdfast/options.h"
 #include "holdfast/sync/client.h"
@@ -33,9 +33,9 @@ class LocalMutex {
   void unlock();
 
  private:
-  std::mutex mutex_;
-  std::condition_variable freed_;
-  bool locked_ = false;
+  detail::CheckedMutex mutex_;
+  detail::Condition freed_;
+  bool locked_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 // Rounds up to a valid `AcquireOptions::wait`. Floating-point durations cannot overflow.
@@ -141,10 +141,10 @@ class Mutex {
   const Names names_;
   const MutexOptions options_;
   detail::LocalMutex local_;
-  mutable std::mutex guard_;  // Guards the members below. Not held during calls of the client.
-  std::optional<BlockingLock> lock_;
-  absl::Status status_;
-  std::chrono::nanoseconds release_took_ = std::chrono::milliseconds(1);
+  mutable detail::CheckedMutex guard_;  // Not held during calls of the client.
+  std::optional<BlockingLock> lock_ ABSL_GUARDED_BY(guard_);
+  absl::Status status_ ABSL_GUARDED_BY(guard_);
+  std::chrono::nanoseconds release_took_ ABSL_GUARDED_BY(guard_) = std::chrono::milliseconds(1);
 };
 
 }  // namespace holdfast

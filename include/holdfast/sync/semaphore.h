@@ -17,6 +17,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "holdfast/options.h"
 #include "holdfast/sync/client.h"
 
@@ -69,7 +70,7 @@ class Semaphore {
   const BlockingClient client_;
   const std::string name_;
   const SemaphoreOptions options_;
-  std::mutex resizing_;
+  detail::CheckedMutex resizing_;     // Allows one Resize() at a time.
   std::atomic<int> resizing_to_ = 0;  // The argument of the Resize() that is under way, or 0.
   std::atomic<int> max_holders_;
 };

@@ -15,6 +15,7 @@
 #include <thread>
 
 #include "absl/status/status.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "holdfast/names.h"
 #include "holdfast/sync/client.h"
 #include "holdfast/sync/mutex.h"
@@ -97,8 +98,8 @@ class SharedMutex {
 
   Mutex writer_;
   std::atomic<std::thread::id> writing_;
-  mutable std::mutex guard_;  // Guards `readers_`. Not held during calls of the client.
-  std::map<std::thread::id, BlockingLock> readers_;
+  mutable detail::CheckedMutex guard_;  // Not held during calls of the client.
+  std::map<std::thread::id, BlockingLock> readers_ ABSL_GUARDED_BY(guard_);
 };
 
 }  // namespace holdfast

@@ -48,7 +48,7 @@ void DrivingQueue::OnPushed() {
 }
 
 void DrivingQueue::SetReader(Reader where) {
-  const std::lock_guard guard(mutex());
+  const detail::MutexLock guard(mutex());
   reader_ = where;
 }
 
@@ -65,7 +65,7 @@ bool DrivingQueue::AwaitEvent(Clock::time_point deadline, const net::ScopedSigna
 
 // Returns false if there is no need to wait, because the queue has an event.
 bool DrivingQueue::BeginWait(Reader how) {
-  const std::lock_guard guard(mutex());
+  const detail::MutexLock guard(mutex());
   if (size() > 0) return false;
   reader_ = how;
   return true;
@@ -113,7 +113,7 @@ int DrivingQueue::Descriptor() {
   if (!ChangeEpollSet(epoll, EPOLL_CTL_ADD, (*flag)->fd())) return -1;
   epoll_ = std::move(epoll);
 
-  const std::lock_guard guard(mutex());
+  const detail::MutexLock guard(mutex());
   flag_ = *flag;
   if (size() > 0) flag_->Raise();
   return epoll_.get();
@@ -126,7 +126,7 @@ std::size_t DrivingQueue::Drive() {
   if (flag_ != nullptr) flag_->Lower();
   if (const std::shared_ptr<IoLoop> loop = client_.loop.lock()) TryTurn(*loop);
 
-  const std::lock_guard guard(mutex());
+  const detail::MutexLock guard(mutex());
   reader_ = Reader::kAway;
   return size();
 }

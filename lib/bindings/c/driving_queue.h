@@ -55,7 +55,7 @@ class DrivingQueue final : public Queue {
   };
 
   bool AwaitEvent(Clock::time_point deadline) override;
-  void OnPushed() override;
+  void OnPushed() override ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex());
   void CloseDescriptors() override;
 
   bool BeginWait(Reader how);
@@ -73,8 +73,8 @@ class DrivingQueue final : public Queue {
   std::atomic<bool> has_new_calls_ = false;
   std::atomic<detail::IoLoop::Kind> last_call_ = detail::IoLoop::Kind::kOther;
 
-  // The mutex guards these two. The reader, which alone changes them, reads them without it.
-  Reader reader_ = Reader::kAway;
+  Reader reader_ ABSL_GUARDED_BY(mutex()) = Reader::kAway;
+  // The reader changes this with the mutex, and reads it without. Other threads need the mutex.
   std::shared_ptr<EventFlag> flag_;  // Null until Descriptor() is called.
 
   // Only the reader uses the remaining members.

@@ -19,7 +19,7 @@ bool IsValid(const Lock& lock) { return lock.valid_for().count() > 0; }
 }  // namespace
 
 holdfast_lock LockTable::Add(NewCall call) {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   const holdfast_lock number = ++last_number_;
   Entry& entry = entries_[number];
   entry.call = std::move(call);
@@ -28,7 +28,7 @@ holdfast_lock LockTable::Add(NewCall call) {
 }
 
 bool LockTable::Contains(holdfast_lock number) {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   return entries_.contains(number);
 }
 
@@ -45,7 +45,7 @@ LockTable::Entry* LockTable::FindProgramLock(holdfast_lock number) {
 // --- From the grant to the program --------------------------------------------------------------
 
 bool LockTable::Grant(holdfast_lock number, Lock lock, Clock::time_point confirm_by) {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   Entry* const entry = Find(number);
   if (entry == nullptr) {
     lock.NotRun();  // Its destructor then abandons it.
@@ -60,7 +60,7 @@ bool LockTable::Grant(holdfast_lock number, Lock lock, Clock::time_point confirm
 
 // A program that was blocked or stopped takes its grant late, and must not enter with a lost lock.
 LockTable::Taken LockTable::TakeGrant(holdfast_lock number) {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   Entry* const entry = Find(number);
   if (entry == nullptr) {
     const bool was_overdue = overdue_grants_.erase(number) > 0;
@@ -77,14 +77,14 @@ LockTable::Taken LockTable::TakeGrant(holdfast_lock number) {
 }
 
 void LockTable::DiscardGrant(holdfast_lock number) {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   overdue_grants_.erase(number);
   const Entry* const entry = Find(number);
   if (entry != nullptr && entry->state == State::kGranted) AbandonEntry(number);
 }
 
 bool LockTable::Confirm(holdfast_lock number, std::shared_ptr<Queue> loss_queue) {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   Entry* const entry = Find(number);
   if (entry == nullptr || entry->is_waiting()) return false;
   const bool is_valid = IsValid(*entry->lock);
@@ -108,7 +108,7 @@ void LockTable::MarkHeld(holdfast_lock number, Entry& entry) {
 // --- The locks of the program -------------------------------------------------------------------
 
 bool LockTable::Use(holdfast_lock number, UseLock use) {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   Entry* const entry = FindProgramLock(number);
   if (entry == nullptr) return false;
   use(*entry->lock, entry->loss);
@@ -117,7 +117,7 @@ bool LockTable::Use(holdfast_lock number, UseLock use) {
 
 // The client names a lost lock only by its name, which several readers or permits may have.
 void LockTable::ReportLosses(std::string_view name, std::string_view why) {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   auto next = held_.lower_bound({name, 0});
   while (next != held_.end() && next->first == name) {
     const holdfast_lock number = next->second;
@@ -147,14 +147,14 @@ LockTable::Entry LockTable::Extract(holdfast_lock number) {
 }
 
 std::optional<LockTable::RemovedLock> LockTable::Remove(holdfast_lock number) {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   if (FindProgramLock(number) == nullptr) return std::nullopt;
   Entry entry = Extract(number);
   return RemovedLock{.lock = *std::move(entry.lock), .loss = std::move(entry.loss)};
 }
 
 bool LockTable::Abandon(holdfast_lock number) {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   if (!entries_.contains(number)) return false;
   AbandonEntry(number);
   return true;
@@ -167,7 +167,7 @@ void LockTable::AbandonEntry(holdfast_lock number) {
 
 // Otherwise a hung program, or a closed event loop, would keep a lock that it cannot release.
 LockTable::Clock::time_point LockTable::AbandonUnconfirmed() {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   const Clock::time_point now = Clock::now();
   Clock::time_point earliest = Clock::time_point::max();
   std::vector<holdfast_lock> overdue;
@@ -186,7 +186,7 @@ LockTable::Clock::time_point LockTable::AbandonUnconfirmed() {
 }
 
 void LockTable::Clear() {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   is_closed_ = true;
   while (!entries_.empty()) {
     const holdfast_lock number = entries_.begin()->first;
@@ -205,7 +205,7 @@ void LockTable::Clear() {
 // --- Notices ------------------------------------------------------------------------------------
 
 void LockTable::AddNotice(std::string line) {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   notices_.push_back(std::move(line));
   // A caller that waits is sure to read its queue soon. A holder is not.
   for (const auto& [number, entry] : entries_) {
@@ -219,7 +219,7 @@ void LockTable::AddNotice(std::string line) {
 
 std::shared_ptr<const LockTable::Ending> LockTable::ExpectEndNotices(Ending ending) {
   auto shared = std::make_shared<const Ending>(std::move(ending));
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   // Calls end within a few seconds, so no ended call stays behind the oldest one for long.
   while (!endings_.empty() && endings_.front().expired()) endings_.pop_front();
   endings_.push_back(shared);
@@ -230,7 +230,7 @@ void LockTable::AddEndNotice(std::string_view name, std::string line) {
   const auto deliver = [&](const Ending& ending) {
     return ending.name == name && ending.queue->PushNotice(line);
   };
-  std::unique_lock guard(mutex_);
+  detail::MutexLock guard(mutex_);
   for (const std::weak_ptr<const Ending>& weak : endings_) {
     const std::shared_ptr<const Ending> ending = weak.lock();
     if (ending != nullptr && deliver(*ending)) return;

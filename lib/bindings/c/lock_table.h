@@ -7,7 +7,6 @@
 #include <deque>
 #include <list>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -20,6 +19,7 @@
 #include "absl/status/status.h"
 #include "bindings/c/queue.h"
 #include "holdfast/c.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "holdfast/lock.h"
 
 namespace holdfast::c {
@@ -118,28 +118,30 @@ class LockTable {
     Clock::time_point confirm_by = Clock::time_point::max();
   };
 
-  // These need the mutex.
-  Entry* Find(holdfast_lock number);
-  Entry* FindProgramLock(holdfast_lock number);
-  void MarkHeld(holdfast_lock number, Entry& entry);
-  void MarkLost(holdfast_lock number, Entry& entry, std::string_view why);
-  Entry Extract(holdfast_lock number);
-  void AbandonEntry(holdfast_lock number);
-  const std::shared_ptr<Queue>& NoticeQueueOf(const Entry& entry) const;
-  bool DeliverNotices(const Entry& entry);
+  Entry* Find(holdfast_lock number) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  Entry* FindProgramLock(holdfast_lock number) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void MarkHeld(holdfast_lock number, Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void MarkLost(holdfast_lock number, Entry& entry, std::string_view why)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  Entry Extract(holdfast_lock number) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void AbandonEntry(holdfast_lock number) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  const std::shared_ptr<Queue>& NoticeQueueOf(const Entry& entry) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool DeliverNotices(const Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const std::shared_ptr<Queue> client_queue_;
-  std::mutex mutex_;  // Guards the members below.
-  holdfast_lock last_number_ = 0;
-  std::unordered_map<holdfast_lock, Entry> entries_;
+  detail::CheckedMutex mutex_;
+  holdfast_lock last_number_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::unordered_map<holdfast_lock, Entry> entries_ ABSL_GUARDED_BY(mutex_);
   // The entries in kHeld, with the names of their locks. Readers and permits may share a name.
-  std::set<std::pair<std::string_view, holdfast_lock>> held_;
+  std::set<std::pair<std::string_view, holdfast_lock>> held_ ABSL_GUARDED_BY(mutex_);
   // The grants that were abandoned for want of a confirmation, until their events are taken.
-  std::set<holdfast_lock> overdue_grants_;
-  std::deque<std::string> notices_;  // They wait for an entry whose queue is open.
-  std::list<std::weak_ptr<const Ending>> endings_;
-  std::vector<Ending> ended_by_close_;
-  bool is_closed_ = false;
+  std::set<holdfast_lock> overdue_grants_ ABSL_GUARDED_BY(mutex_);
+  // They wait for an entry whose queue is open.
+  std::deque<std::string> notices_ ABSL_GUARDED_BY(mutex_);
+  std::list<std::weak_ptr<const Ending>> endings_ ABSL_GUARDED_BY(mutex_);
+  std::vector<Ending> ended_by_close_ ABSL_GUARDED_BY(mutex_);
+  bool is_closed_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace holdfast::c

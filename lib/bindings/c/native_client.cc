@@ -46,11 +46,12 @@ absl::Status NativeClient::Open(Config config, bool asks_password) {
   ASSIGN_OR_RETURN(auto thread, detail::IoThread::Start(config.locks.busy_poll));
   ASSIGN_OR_RETURN(client_, Client::Create(thread->io().get_executor(),
                                            WithOwnHooks(std::move(config.locks), asks_password)));
-  thread_ = std::move(thread);
+  const detail::MutexLock guard(mutex_);
+  thread_ = thread;
 
   // The loop is running already, and only its handlers may use these objects.
-  const auto open_in_loop = [this](auto done) {
-    acquire_calls_.Open(*client_, thread_->io());
+  const auto open_in_loop = [this, &thread](auto done) {
+    acquire_calls_.Open(*client_, thread->io());
     detail::ClientState& state = detail::AdminCalls::StateOf(*client_);
     state.TolerateDeniedTakeovers();
     done(state.NewSocketsDescriptor());
@@ -81,7 +82,7 @@ void NativeClient::Close() {
 }
 
 void NativeClient::ReleaseAllAndStop() {
-  std::unique_lock guard(mutex_);
+  detail::MutexLock guard(mutex_);
   if (!is_open()) return;
   locks_->Clear();
   loop().Submit(Kind::kOther, [this] {
@@ -101,7 +102,7 @@ std::shared_ptr<DrivingQueue> NativeClient::NewDrivingQueue() const {
 }
 
 absl::StatusOr<holdfast_lock> NativeClient::Acquire(AcquireRequest request) {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   if (!is_open()) return ClosedError();
   const holdfast_lock number =
       locks_->Add({.queue = request.receiver.queue(),
@@ -116,9 +117,11 @@ absl::StatusOr<holdfast_lock> NativeClient::Acquire(AcquireRequest request) {
 
 absl::Status NativeClient::Extend(holdfast_lock number, std::chrono::milliseconds ttl,
                                   Receiver receiver) {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
+  if (!is_open()) return NotHeldError(number);
+  detail::IoLoop& io_loop = loop();
   const bool exists = locks_->Use(number, [&](Lock& lock, const absl::Status& loss) {
-    receiver.Begin(loop(), Kind::kOther);
+    receiver.Begin(io_loop, Kind::kOther);
     lock.Extend(ttl, FinishUnlessLost(std::move(receiver), loss));
   });
   return exists ? absl::OkStatus() : NotHeldError(number);
@@ -126,7 +129,7 @@ absl::Status NativeClient::Extend(holdfast_lock number, std::chrono::millisecond
 
 absl::Status NativeClient::End(holdfast_lock number, detail::LockEnd end, const char* outcome,
                                Receiver receiver) {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   std::optional<LockTable::RemovedLock> removed = locks_->Remove(number);
   if (!removed) {
     CancelLocked(number);  // The call may still wait for its lock.
@@ -152,7 +155,7 @@ absl::Status NativeClient::End(holdfast_lock number, detail::LockEnd end, const 
 }
 
 absl::Status NativeClient::Break(std::string name, Receiver receiver) {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   if (!is_open()) return ClosedError();
   receiver.Begin(loop(), Kind::kOther);
   auto ending = locks_->ExpectEndNotices({.name = name, .queue = receiver.queue()});
@@ -175,7 +178,7 @@ absl::Status NativeClient::Break(std::string name, Receiver receiver) {
 }
 
 absl::Status NativeClient::Inspect(std::string name, Receiver receiver) {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   if (!is_open()) return ClosedError();
   receiver.Begin(loop(), Kind::kOther);
   auto done = [receiver = std::move(receiver)](const absl::StatusOr<Inspection>& result) {
@@ -188,7 +191,7 @@ absl::Status NativeClient::Inspect(std::string name, Receiver receiver) {
 }
 
 void NativeClient::Cancel(holdfast_lock number) {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   CancelLocked(number);
 }
 
@@ -200,7 +203,7 @@ void NativeClient::CancelLocked(holdfast_lock number) {
 }
 
 absl::StatusOr<std::string> NativeClient::Detach(holdfast_lock number) {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   std::optional<LockTable::RemovedLock> removed = locks_->Remove(number);
   if (!removed) return NotHeldError(number);
   return removed->lock.Detach();
@@ -210,7 +213,7 @@ absl::StatusOr<Stats> NativeClient::GetStats() {
   const auto result = std::make_shared<std::promise<absl::StatusOr<Stats>>>();
   std::future<absl::StatusOr<Stats>> stats = result->get_future();
   const auto done = [result](absl::StatusOr<Stats> value) { result->set_value(std::move(value)); };
-  std::unique_lock guard(mutex_);
+  detail::MutexLock guard(mutex_);
   if (!is_open()) return ClosedError();
   loop().Submit(Kind::kOther, [this, done] { client_->GetStats(done); });
   loop().RequestTurn();

@@ -17,6 +17,7 @@
 #include "bindings/c/queue.h"
 #include "bindings/c/reporter.h"
 #include "holdfast/client.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "holdfast/sync/config.h"
 #include "net/io_thread.h"
 
@@ -60,10 +61,10 @@ class NativeClient {
   ClientOptions WithOwnHooks(ClientOptions options, bool asks_password);
   void ReleaseAllAndStop();
 
-  // These need the mutex. The last two also need an open client.
-  bool is_open() const { return thread_ != nullptr; }
-  detail::IoLoop& loop() const { return *thread_->loop(); }
-  void CancelLocked(holdfast_lock number);
+  bool is_open() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return thread_ != nullptr; }
+  // These two need an open client.
+  detail::IoLoop& loop() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return *thread_->loop(); }
+  void CancelLocked(holdfast_lock number) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const int fork_generation_ = net::ForkGeneration();
   const std::shared_ptr<Queue> client_queue_;
@@ -82,9 +83,10 @@ class NativeClient {
 
   // A call holds the mutex until it has passed its work to the loop, so that no work follows
   // Close(). The loop never takes it.
-  std::mutex mutex_;
-  std::shared_ptr<detail::IoThread> thread_;  // Null once the client is closed.
-  std::shared_ptr<const net::UniqueFd> sockets_;
+  detail::CheckedMutex mutex_;
+  // Null once the client is closed.
+  std::shared_ptr<detail::IoThread> thread_ ABSL_GUARDED_BY(mutex_);
+  std::shared_ptr<const net::UniqueFd> sockets_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace holdfast::c

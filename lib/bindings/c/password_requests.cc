@@ -7,7 +7,7 @@
 namespace holdfast::c {
 
 absl::StatusOr<Credentials> PasswordRequests::Ask(const Endpoint& server) {
-  std::unique_lock guard(mutex_);
+  detail::MutexLock guard(mutex_);
   if (is_closed_) return ClosedError();
   const std::uint64_t tag = ++last_tag_;
   std::future<absl::StatusOr<Credentials>> answer = unanswered_[tag].get_future();
@@ -22,7 +22,7 @@ absl::StatusOr<Credentials> PasswordRequests::Ask(const Endpoint& server) {
 }
 
 void PasswordRequests::Answer(std::uint64_t tag, absl::StatusOr<Credentials> answer) {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   const auto request = unanswered_.find(tag);
   if (request == unanswered_.end()) return;
   request->second.set_value(std::move(answer));
@@ -30,7 +30,7 @@ void PasswordRequests::Answer(std::uint64_t tag, absl::StatusOr<Credentials> ans
 }
 
 void PasswordRequests::Close() {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   is_closed_ = true;
   for (auto& [tag, answer] : unanswered_) answer.set_value(ClosedError());
   unanswered_.clear();

@@ -6,12 +6,12 @@
 #include <future>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <utility>
 
 #include "absl/status/statusor.h"
 #include "bindings/c/queue.h"
 #include "holdfast/credentials.h"
+#include "holdfast/detail/checked_mutex.h"
 
 namespace holdfast::c {
 
@@ -32,10 +32,11 @@ class PasswordRequests {
 
  private:
   const std::shared_ptr<Queue> queue_;
-  std::mutex mutex_;  // Guards the members below.
-  bool is_closed_ = false;
-  std::uint64_t last_tag_ = 0;
-  std::map<std::uint64_t, std::promise<absl::StatusOr<Credentials>>> unanswered_;
+  detail::CheckedMutex mutex_;
+  bool is_closed_ ABSL_GUARDED_BY(mutex_) = false;
+  std::uint64_t last_tag_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::map<std::uint64_t, std::promise<absl::StatusOr<Credentials>>> unanswered_
+      ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace holdfast::c

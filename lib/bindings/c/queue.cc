@@ -17,14 +17,14 @@ absl::StatusOr<std::shared_ptr<EventFlag>> EventFlag::New() {
 }
 
 void EventFlag::Raise() {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   if (is_raised_) return;
   is_raised_ = true;
   eventfd_write(fd(), 1);
 }
 
 void EventFlag::Lower() {
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   if (!is_raised_) return;
   is_raised_ = false;
   eventfd_t count = 0;
@@ -32,7 +32,7 @@ void EventFlag::Lower() {
 }
 
 bool Queue::Push(Event event) {
-  std::unique_lock guard(mutex_);
+  detail::MutexLock guard(mutex_);
   if (is_closed_) {
     guard.unlock();
     if (event.on_discard) event.on_discard();
@@ -48,7 +48,7 @@ bool Queue::PushNotice(const std::string& line) {
 }
 
 Event Queue::Take() {
-  std::unique_lock guard(mutex_);
+  detail::MutexLock guard(mutex_);
   if (events_.empty()) return {};
   Event event = std::move(events_.front());
   events_.pop_front();
@@ -60,10 +60,10 @@ Event Queue::Take() {
 
 void Queue::Close() {
   if (forked()) {
-    CloseDescriptors();  // Another thread of the parent may have held the mutex.
+    CloseDescriptorsInChild();
     return;
   }
-  std::unique_lock guard(mutex_);
+  detail::MutexLock guard(mutex_);
   is_closed_ = true;
   const std::list<Event> discarded = std::exchange(events_, {});
   CloseDescriptors();
@@ -88,7 +88,7 @@ absl::StatusOr<Event> Queue::Next(int timeout_ms) {
 // A queue that does no I/O only counts its events.
 std::size_t Queue::Drive() {
   if (forked()) return 0;
-  const std::lock_guard guard(mutex_);
+  const detail::MutexLock guard(mutex_);
   return events_.size();
 }
 

@@ -7,12 +7,12 @@
 #include <functional>
 #include <list>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 
 #include "absl/status/statusor.h"
 #include "holdfast/c.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "net/clock.h"
 #include "net/io_loop.h"
 #include "net/system.h"
@@ -43,8 +43,9 @@ class EventFlag {
 
  private:
   const net::UniqueFd fd_;
-  std::mutex mutex_;
-  bool is_raised_ = false;  // Saves the system calls that would change nothing.
+  detail::CheckedMutex mutex_;
+  // Saves the system calls that would change nothing.
+  bool is_raised_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 // The events that wait for the program. A subclass decides how their reader waits, and is woken.
@@ -82,21 +83,23 @@ class Queue {
   // has run.
   virtual bool AwaitEvent(Clock::time_point deadline) = 0;
 
-  // These are called with the mutex.
-  virtual void OnPushed() = 0;
-  virtual void OnEmptied() {}
-  virtual void CloseDescriptors() = 0;
+  virtual void OnPushed() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) = 0;
+  virtual void OnEmptied() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {}
+  virtual void CloseDescriptors() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) = 0;
 
   bool forked() const { return net::ForkGeneration() != fork_generation_; }
-  std::mutex& mutex() { return mutex_; }
-  // Needs the mutex.
-  std::size_t size() const { return events_.size(); }
+  detail::CheckedMutex& mutex() ABSL_LOCK_RETURNED(mutex_) { return mutex_; }
+  std::size_t size() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return events_.size(); }
 
  private:
+  // Without the mutex, which another thread of the parent may have held.
+  void CloseDescriptorsInChild() ABSL_NO_THREAD_SAFETY_ANALYSIS { CloseDescriptors(); }
+
   const int fork_generation_ = net::ForkGeneration();
-  std::mutex mutex_;
-  std::list<Event> events_;  // Each blocking call makes a queue, and an empty list costs nothing.
-  bool is_closed_ = false;
+  detail::CheckedMutex mutex_;
+  // Each blocking call makes a queue, and an empty list costs nothing.
+  std::list<Event> events_ ABSL_GUARDED_BY(mutex_);
+  bool is_closed_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 // The queue of holdfast_queue_new. Its descriptor is readable while it has events.
@@ -109,7 +112,7 @@ class PlainQueue final : public Queue {
 
  private:
   bool AwaitEvent(Clock::time_point deadline) override;
-  void OnPushed() override;
+  void OnPushed() override ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex());
   void OnEmptied() override { has_events_->Lower(); }
   void CloseDescriptors() override { has_events_ = nullptr; }
 

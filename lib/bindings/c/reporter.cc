@@ -12,13 +12,13 @@ namespace holdfast::c {
 using core::ToAbsl;
 
 void Reporter::SetListener(std::shared_ptr<Queue> queue) {
-  const std::lock_guard guard(listener_mutex_);
+  const detail::MutexLock guard(listener_mutex_);
   listener_ = std::move(queue);
 }
 
 void Reporter::TellListener(holdfast_event_type type, std::string_view name,
                             std::chrono::nanoseconds time) {
-  const std::lock_guard guard(listener_mutex_);
+  const detail::MutexLock guard(listener_mutex_);
   if (listener_ == nullptr) return;
   const auto microseconds = std::chrono::duration_cast<std::chrono::microseconds>(time);
   listener_->Push({.type = type,

@@ -4,13 +4,13 @@
 
 #include <chrono>
 #include <memory>
-#include <mutex>
 #include <set>
 #include <string>
 #include <string_view>
 
 #include "bindings/c/lock_table.h"
 #include "bindings/c/queue.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "holdfast/observer.h"
 
 namespace holdfast::c {
@@ -43,8 +43,8 @@ class Reporter final : public Observer {
   bool has_reported_wait_ = false;  // Since the last grant, a notice has said that calls wait.
   std::set<std::string> unusable_nodes_;
 
-  std::mutex listener_mutex_;
-  std::shared_ptr<Queue> listener_;
+  detail::CheckedMutex listener_mutex_;
+  std::shared_ptr<Queue> listener_ ABSL_GUARDED_BY(listener_mutex_);
 };
 
 }  // namespace holdfast::c

@@ -6,9 +6,10 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
-#include <mutex>
 #include <set>
 #include <utility>
+
+#include "holdfast/detail/checked_mutex.h"
 
 namespace holdfast::cli {
 
@@ -37,7 +38,7 @@ class Contest {
   explicit Contest(int max_holders) : max_holders_(max_holders) {}
 
   Entry Enter(const Lease& lease, Time now) {
-    const std::lock_guard guard(mutex_);
+    const detail::MutexLock guard(mutex_);
     Slot& slot = slots_[lease.slot];
     Entry entry = {.overlaps = lease.slot < std::min(max_holders_, 1) || lease.slot > max_holders_,
                    .again = std::exchange(slot.last, lease.client) == lease.client};
@@ -55,7 +56,7 @@ class Contest {
   }
 
   void Leave(const Lease& lease, Time now) {
-    const std::lock_guard guard(mutex_);
+    const detail::MutexLock guard(mutex_);
     Side& own = SideOf(lease);
     if (const auto it = own.until.find(lease.until); it != own.until.end()) own.until.erase(it);
     own.let_go = now;
@@ -73,14 +74,14 @@ class Contest {
     const void* last = nullptr;
   };
 
-  Side& SideOf(const Lease& lease) {
+  Side& SideOf(const Lease& lease) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     Slot& slot = slots_[lease.slot];
     return lease.shared ? slot.readers : slot.writers;
   }
 
   const int max_holders_;
-  std::mutex mutex_;
-  std::map<int, Slot> slots_;
+  detail::CheckedMutex mutex_;
+  std::map<int, Slot> slots_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace holdfast::cli

@@ -8,7 +8,6 @@
 #include <cstddef>
 #include <filesystem>
 #include <iterator>
-#include <mutex>
 #include <new>
 #include <system_error>
 #include <utility>
@@ -24,6 +23,7 @@
 #include "cli/common/exit_codes.h"
 #include "cli/common/process.h"
 #include "cli/common/report.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "holdfast/lock.h"
 #include "holdfast/options.h"
 
@@ -33,8 +33,8 @@ namespace {
 // Less than the 64 MiB of an arena of malloc, so that a single thread cannot take all of it.
 constexpr std::size_t kReserveBytes = std::size_t{32} << 20U;
 
-std::mutex reserve_mutex;
-void* reserve_pages = MAP_FAILED;
+detail::CheckedMutex reserve_mutex;
+void* reserve_pages ABSL_GUARDED_BY(reserve_mutex) = MAP_FAILED;
 std::atomic<bool> reserve_was_needed = false;
 
 // Each thread gets a second try, because another thread may have freed the reserve meanwhile.
@@ -95,7 +95,7 @@ void ReserveMemory() {
 }
 
 void RecordLackOfMemory() {
-  const std::lock_guard lock(reserve_mutex);
+  const detail::MutexLock lock(reserve_mutex);
   if (reserve_pages != MAP_FAILED) munmap(std::exchange(reserve_pages, MAP_FAILED), kReserveBytes);
   reserve_was_needed = true;
 }
@@ -131,7 +131,7 @@ void Load::Run(asio::io_context& io) {
     } catch (const std::bad_alloc&) {
       RecordLackOfMemory();
     } catch (...) {
-      const std::lock_guard lock(failure_mutex_);
+      const detail::MutexLock lock(failure_mutex_);
       if (!failure_) failure_ = std::current_exception();
     }
   }
@@ -311,7 +311,7 @@ absl::Status Load::StartThreads() {
 }
 
 absl::Status Load::status() const {
-  const std::lock_guard lock(failure_mutex_);
+  const detail::MutexLock lock(failure_mutex_);
   try {
     if (failure_) std::rethrow_exception(failure_);
   } catch (...) {

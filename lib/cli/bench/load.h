@@ -11,7 +11,6 @@
 #include <future>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <thread>
 #include <vector>
@@ -23,6 +22,7 @@
 #include "cli/bench/contest.h"
 #include "cli/common/app.h"
 #include "holdfast/client.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "metrics/histogram.h"
 
 namespace holdfast::cli {
@@ -111,9 +111,9 @@ class Load {
 
   const LoadPlan plan_;
   std::atomic<std::uint64_t> acquired_ = 0;
-  mutable std::mutex failure_mutex_;
-  std::exception_ptr failure_;                      // The first exception on a thread.
-  std::vector<std::unique_ptr<Contest>> contests_;  // By name.
+  mutable detail::CheckedMutex failure_mutex_;
+  std::exception_ptr failure_ ABSL_GUARDED_BY(failure_mutex_);  // The first exception on a thread.
+  std::vector<std::unique_ptr<Contest>> contests_;              // By name.
   std::vector<std::unique_ptr<Thread>> threads_;
   std::vector<std::unique_ptr<Worker>> workers_;
   std::chrono::steady_clock::time_point started_;

@@ -9,7 +9,6 @@
 #include <future>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <set>
 #include <string>
 #include <thread>
@@ -21,6 +20,7 @@
 #include "cli/common/report.h"
 #include "config/passwords.h"
 #include "config/sentinels.h"
+#include "holdfast/detail/checked_mutex.h"
 
 namespace holdfast::cli {
 namespace {
@@ -90,11 +90,11 @@ ConfiguredLogins LoginsIn(const ClientOptions& options) {
 absl::StatusOr<Credentials> OrLastOfProcess(const std::string& key,
                                             absl::StatusOr<Credentials> result) {
   struct Passwords {
-    std::mutex mutex;
-    std::map<std::string, std::string> by_key;
+    detail::CheckedMutex mutex;
+    std::map<std::string, std::string> by_key ABSL_GUARDED_BY(mutex);
   };
   static auto* const passwords = new Passwords;  // Providers may still run after main().
-  const std::lock_guard lock(passwords->mutex);
+  const detail::MutexLock lock(passwords->mutex);
   if (result.ok()) passwords->by_key[key] = result->password;
   const auto last = passwords->by_key.find(key);
   if (result.ok() || last == passwords->by_key.end()) return result;
@@ -124,7 +124,7 @@ class LoginFollower {
  private:
   // Sets `login` to the latest settings that could be read.
   absl::Status Refresh(const std::string& key, ConfiguredLogin& login) {
-    std::unique_lock lock(mutex_);
+    detail::MutexLock lock(mutex_);
     login = logins_[key];
     // The first login is the one that the program has just read.
     if (!file_ || fetched_.insert(key).second) return absl::OkStatus();
@@ -143,7 +143,7 @@ class LoginFollower {
   }
 
   void WarnOnce(const std::string& key, const absl::Status& problem, bool has_password) {
-    std::unique_lock lock(mutex_);
+    detail::MutexLock lock(mutex_);
     if (problem.ok()) failing_.erase(key);
     // Without an earlier password there is none to keep, and the client reports the failure.
     if (problem.ok() || !has_password) return;
@@ -156,10 +156,10 @@ class LoginFollower {
   }
 
   const std::optional<LoginFile> file_;
-  std::mutex mutex_;         // For all members below.
-  ConfiguredLogins logins_;  // The last ones in use.
-  std::set<std::string> fetched_;
-  std::set<std::string> failing_;
+  detail::CheckedMutex mutex_;
+  ConfiguredLogins logins_ ABSL_GUARDED_BY(mutex_);  // The last ones in use.
+  std::set<std::string> fetched_ ABSL_GUARDED_BY(mutex_);
+  std::set<std::string> failing_ ABSL_GUARDED_BY(mutex_);
 };
 
 void ShareResults(CredentialsProvider& provider) {
@@ -168,12 +168,12 @@ void ShareResults(CredentialsProvider& provider) {
     std::chrono::steady_clock::time_point until = {};
   };
   struct Results {
-    std::mutex mutex;
-    std::map<std::string, Result> by_server;
+    detail::CheckedMutex mutex;
+    std::map<std::string, Result> by_server ABSL_GUARDED_BY(mutex);
   };
   if (!provider) return;
   provider = [provider, results = std::make_shared<Results>()](const Endpoint& server) {
-    const std::lock_guard lock(results->mutex);
+    const detail::MutexLock lock(results->mutex);
     Result& result = results->by_server[server.name()];
     if (std::chrono::steady_clock::now() >= result.until) {
       result.credentials = provider(server);

@@ -22,6 +22,7 @@
 #include "cli/common/lock_text.h"
 #include "cli/common/process.h"
 #include "cli/common/secrets.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "holdfast/errors.h"
 #include "lock/core/failure.h"
 #include "nlohmann/json.hpp"
@@ -32,8 +33,8 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 struct StderrSink {
-  std::mutex mutex;
-  std::function<void(const std::string&)> write;
+  detail::CheckedMutex mutex;
+  std::function<void(const std::string&)> write ABSL_GUARDED_BY(mutex);
 };
 
 // Credentials providers print from their own threads, also after main().
@@ -191,7 +192,7 @@ void PrintStderr(const std::string& text) {
 }
 
 void RedirectStderr(std::function<void(const std::string&)> sink) {
-  const std::lock_guard lock(TheStderrSink().mutex);
+  const detail::MutexLock lock(TheStderrSink().mutex);
   TheStderrSink().write = std::move(sink);
 }
 

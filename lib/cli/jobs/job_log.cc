@@ -29,10 +29,10 @@ JobLog::JobLog(bool json) : json_(json), writer_([this] { Drain(); }) {
 JobLog::~JobLog() {
   RedirectStderr(nullptr);
   {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     closed_ = true;
   }
-  changed_.notify_all();
+  changed_.NotifyAll();
   writer_.join();
 }
 
@@ -53,13 +53,13 @@ std::string JobLog::Line(const char* event, const std::string& job, const std::s
 void JobLog::Write(const char* event, const std::string& job, const std::string& text,
                    const Fields& fields) {
   std::string line = Line(event, job, text, fields);
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   if (lines_.size() < kMostQueuedLines) {
     lines_.push_back(std::move(line));
   } else {
     ++dropped_;
   }
-  changed_.notify_all();
+  changed_.NotifyAll();
 }
 
 void JobLog::WriteOfRun(const char* event, const std::string& job, JobRecord::Time planned,
@@ -70,14 +70,16 @@ void JobLog::WriteOfRun(const char* event, const std::string& job, JobRecord::Ti
 }
 
 void JobLog::Flush(std::chrono::milliseconds limit) {
-  std::unique_lock lock(mutex_);
-  changed_.wait_for(lock, limit, [this] { return lines_.empty(); });
+  const auto deadline = std::chrono::steady_clock::now() + limit;
+  const detail::MutexLock lock(mutex_);
+  while (!lines_.empty() && changed_.WaitUntil(mutex_, deadline)) {
+  }
 }
 
 void JobLog::Drain() {
-  std::unique_lock lock(mutex_);
+  detail::MutexLock lock(mutex_);
   for (;;) {
-    changed_.wait(lock, [this] { return closed_ || !lines_.empty(); });
+    while (!closed_ && lines_.empty()) changed_.Wait(mutex_);
     if (lines_.empty()) return;
     const std::string line = std::move(lines_.front());
     lock.unlock();
@@ -89,7 +91,7 @@ void JobLog::Drain() {
                                             " lines of this log, because stderr was not read");
       lines_.push_back(Line("notice", "", text, Fields::object()));
     }
-    changed_.notify_all();
+    changed_.NotifyAll();
   }
 }
 

@@ -3,14 +3,13 @@
 #define HOLDFAST_CLI_JOBS_JOB_LOG_H_
 
 #include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <deque>
-#include <mutex>
 #include <string>
 #include <thread>
 
 #include "holdfast/admin.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "nlohmann/json.hpp"
 
 namespace holdfast::cli {
@@ -46,11 +45,11 @@ class JobLog {
   void Drain();
 
   const bool json_;
-  std::mutex mutex_;  // Guards the members below.
-  std::condition_variable changed_;
-  std::deque<std::string> lines_;
-  std::size_t dropped_ = 0;
-  bool closed_ = false;
+  detail::CheckedMutex mutex_;
+  detail::Condition changed_;
+  std::deque<std::string> lines_ ABSL_GUARDED_BY(mutex_);
+  std::size_t dropped_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool closed_ ABSL_GUARDED_BY(mutex_) = false;
   std::thread writer_;
 };
 

@@ -2,13 +2,12 @@
 
 #include <algorithm>
 #include <chrono>
-#include <condition_variable>
-#include <mutex>
 #include <system_error>
 #include <utility>
 
 #include "base/backoff.h"
 #include "base/text.h"
+#include "holdfast/detail/checked_mutex.h"
 #include "net/clock.h"
 #include "net/system.h"
 #include "redis/core/sentinel.h"
@@ -76,14 +75,14 @@ struct LoginSource::Shared : std::enable_shared_from_this<Shared> {
       : provider(std::move(its_provider)), server(std::move(its_server)) {}
 
   // Starts a fetch, unless one is under way or must wait. Returns whether one is under way.
-  bool Fetch(TimePoint now) {
+  bool Fetch(TimePoint now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
     if (fetch_began && now < *fetch_began + kFetchAbandoned) return true;
     if (now < not_before) return false;
     fetch_began = now;
     try {
       net::StartThread("holdfast-login", [self = shared_from_this(), now] {
         const absl::StatusOr<Credentials> result = CallProvider(self->provider, self->server);
-        const std::lock_guard lock(self->mutex);
+        const detail::MutexLock lock(self->mutex);
         if (self->fetch_began == now) self->Store(result);
       }).detach();
     } catch (const std::system_error&) {
@@ -92,7 +91,7 @@ struct LoginSource::Shared : std::enable_shared_from_this<Shared> {
     return fetch_began.has_value();
   }
 
-  void Store(const absl::StatusOr<Credentials>& result) {
+  void Store(const absl::StatusOr<Credentials>& result) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
     last_began = *std::exchange(fetch_began, std::nullopt);
     last_ended = net::Now();
     error = result.status();
@@ -102,11 +101,11 @@ struct LoginSource::Shared : std::enable_shared_from_this<Shared> {
       not_before += core::ReconnectPause(fruitless, net::RandomNumber(), kLeastFetchPause,
                                          kLongestFetchPause);
     }
-    fetched.notify_all();
+    fetched.NotifyAll();
   }
 
   // Returns false if the credentials are known to be useless: refused before, or expired.
-  bool Take(const Credentials& credentials) {
+  bool Take(const Credentials& credentials) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
     Login login = {credentials.username, credentials.password};
     if (latest != login) latest_refused = false;
     latest = std::move(login);
@@ -117,7 +116,7 @@ struct LoginSource::Shared : std::enable_shared_from_this<Shared> {
     return !latest_refused && fresh_for >= kLeastFetchPause;
   }
 
-  absl::StatusOr<Login> LatestOrError() const {
+  absl::StatusOr<Login> LatestOrError() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
     if (latest) return *latest;
     return error;
   }
@@ -125,21 +124,23 @@ struct LoginSource::Shared : std::enable_shared_from_this<Shared> {
   const CredentialsProvider provider;
   const Endpoint server;
 
-  std::mutex mutex;  // For all members below.
-  std::condition_variable fetched;
-  std::optional<TimePoint> fetch_began;   // Set while a fetch is under way.
-  TimePoint last_began = core::kLongAgo;  // Of the last fetch that has ended.
-  TimePoint last_ended = core::kLongAgo;
-  absl::Status error;  // Its error.
-  int fruitless = 0;   // Fetches in a row that failed, or brought useless credentials.
-  TimePoint not_before = core::kLongAgo;
+  detail::CheckedMutex mutex;
+  detail::Condition fetched;
+  std::optional<TimePoint> fetch_began ABSL_GUARDED_BY(mutex);  // Set while a fetch is under way.
+  // Of the last fetch that has ended.
+  TimePoint last_began ABSL_GUARDED_BY(mutex) = core::kLongAgo;
+  TimePoint last_ended ABSL_GUARDED_BY(mutex) = core::kLongAgo;
+  absl::Status error ABSL_GUARDED_BY(mutex);  // Its error.
+  // Fetches in a row that failed, or brought useless credentials.
+  int fruitless ABSL_GUARDED_BY(mutex) = 0;
+  TimePoint not_before ABSL_GUARDED_BY(mutex) = core::kLongAgo;
 
-  std::optional<Login> latest;
-  bool latest_refused = false;
-  bool expires = false;
-  TimePoint refresh_at = core::kLongAgo;
-  std::optional<Login> accepted;           // The last login that a server accepted.
-  std::optional<TimePoint> refused_since;  // The first refusal after that.
+  std::optional<Login> latest ABSL_GUARDED_BY(mutex);
+  bool latest_refused ABSL_GUARDED_BY(mutex) = false;
+  bool expires ABSL_GUARDED_BY(mutex) = false;
+  TimePoint refresh_at ABSL_GUARDED_BY(mutex) = core::kLongAgo;
+  std::optional<Login> accepted ABSL_GUARDED_BY(mutex);  // The last login that a server accepted.
+  std::optional<TimePoint> refused_since ABSL_GUARDED_BY(mutex);  // The first refusal after that.
 };
 
 std::shared_ptr<LoginSource> LoginSource::For(const CredentialsProvider& provider,
@@ -156,13 +157,16 @@ LoginSource::LoginSource(CredentialsProvider provider, Endpoint server)
     : shared_(std::make_shared<Shared>(std::move(provider), std::move(server))) {}
 
 LoginSource::~LoginSource() {
-  std::unique_lock lock(shared_->mutex);
-  shared_->fetched.wait_for(lock, kLastFetchTime, [this] { return !shared_->fetch_began; });
+  const auto deadline = std::chrono::steady_clock::now() + kLastFetchTime;
+  Shared& state = *shared_;
+  const detail::MutexLock lock(state.mutex);
+  while (state.fetch_began && state.fetched.WaitUntil(state.mutex, deadline)) {
+  }
 }
 
 LoginSource::Answer LoginSource::ForNewConnection(TimePoint since, TimePoint now) {
   Shared& state = *shared_;
-  const std::lock_guard lock(state.mutex);
+  const detail::MutexLock lock(state.mutex);
   const bool fresh =
       now < state.refresh_at && (state.expires || since < state.last_began + kReuseWithoutExpiry);
   if (fresh || state.last_ended >= since || !state.Fetch(now)) return state.LatestOrError();
@@ -172,7 +176,7 @@ LoginSource::Answer LoginSource::ForNewConnection(TimePoint since, TimePoint now
 
 LoginSource::Answer LoginSource::InsteadOf(const Login& refused, TimePoint since, TimePoint now) {
   Shared& state = *shared_;
-  const std::lock_guard lock(state.mutex);
+  const detail::MutexLock lock(state.mutex);
   if (state.latest != refused) return state.LatestOrError();
   const bool fetching = state.last_began < since && state.Fetch(now);
   // The provider may have the new password before the server does.
@@ -185,7 +189,7 @@ LoginSource::Answer LoginSource::InsteadOf(const Login& refused, TimePoint since
 
 LoginSource::Latest LoginSource::Poll(TimePoint now) {
   Shared& state = *shared_;
-  const std::lock_guard lock(state.mutex);
+  const detail::MutexLock lock(state.mutex);
   const TimePoint due = std::max(state.refresh_at, state.not_before);
   if (now >= due) state.Fetch(now);
   const TimePoint next =
@@ -194,19 +198,19 @@ LoginSource::Latest LoginSource::Poll(TimePoint now) {
 }
 
 absl::Status LoginSource::error() const {
-  const std::lock_guard lock(shared_->mutex);
+  const detail::MutexLock lock(shared_->mutex);
   return shared_->error;
 }
 
 void LoginSource::OnAccepted(const Login& login) {
-  const std::lock_guard lock(shared_->mutex);
+  const detail::MutexLock lock(shared_->mutex);
   shared_->accepted = login;
   shared_->refused_since.reset();
   if (shared_->latest == login) shared_->latest_refused = false;
 }
 
 void LoginSource::OnRefused(const Login& login, TimePoint now) {
-  const std::lock_guard lock(shared_->mutex);
+  const detail::MutexLock lock(shared_->mutex);
   if (!shared_->refused_since) shared_->refused_since = now;
   if (shared_->latest != login) return;
   shared_->latest_refused = true;
@@ -214,7 +218,7 @@ void LoginSource::OnRefused(const Login& login, TimePoint now) {
 }
 
 bool LoginSource::IsRotating(TimePoint now) const {
-  const std::lock_guard lock(shared_->mutex);
+  const detail::MutexLock lock(shared_->mutex);
   return shared_->accepted && now < shared_->refused_since.value_or(now) + kRotationTime;
 }
 

@@ -277,9 +277,9 @@ part_package() {
 part_services() { check 'ten minutes of deploys' "$long_test" schedulers/services "$bin/holdfast"; }
 
 part_kept() {
-  check 'a lock for ten minutes' "$long_test" kept/kept "$bin/holdfast" survival
-  check 'a throttle on five hosts' "$long_test" kept/kept "$bin/holdfast" throttle --keep-for 1
-  check '1,000 locks with a distant server' "$long_test" kept/kept_calls "$bin/holdfast" spread
+  check 'a lock for ten minutes' "$long_test" kept/lifetime "$bin/holdfast" survival
+  check 'a throttle on five hosts' "$long_test" kept/lifetime "$bin/holdfast" throttle --keep-for 1
+  check '1,000 locks with a distant server' "$long_test" kept/calls "$bin/holdfast" spread
 }
 
 part_fleet() {

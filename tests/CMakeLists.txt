@@ -94,14 +94,14 @@ if(NOT HOLDFAST_SANITIZE AND NOT HOLDFAST_QUICK_TESTS)
     --policies volatile-lru allkeys-lru --holds 12)
   add_test(NAME eviction_judge COMMAND ${long_test} eviction/ledger_test)
   add_test(NAME services_judge COMMAND ${long_test} schedulers/service_judge_test)
-  add_test(NAME kept_survival COMMAND ${long_test} kept/kept $<TARGET_FILE:holdfast_program>
+  add_test(NAME kept_survival COMMAND ${long_test} kept/lifetime $<TARGET_FILE:holdfast_program>
     survival --max-ttl 4 --release)
-  add_test(NAME kept_throttle COMMAND ${long_test} kept/kept $<TARGET_FILE:holdfast_program>
+  add_test(NAME kept_throttle COMMAND ${long_test} kept/lifetime $<TARGET_FILE:holdfast_program>
     throttle --keep-for 2 --runs 4)
   # A busy host may miss a server, but must then report that.
-  add_test(NAME kept_spread COMMAND ${long_test} kept/kept_calls $<TARGET_FILE:holdfast_program>
+  add_test(NAME kept_spread COMMAND ${long_test} kept/calls $<TARGET_FILE:holdfast_program>
     spread --locks 30 --share 0)
-  add_test(NAME kept_failures COMMAND ${long_test} kept/kept_calls
+  add_test(NAME kept_failures COMMAND ${long_test} kept/calls
     $<TARGET_FILE:holdfast_program> failures)
   set_tests_properties(eviction eviction_judge services_judge kept_survival kept_throttle kept_spread kept_failures
     PROPERTIES LABELS chaos TIMEOUT ${test_timeout} COST 20)
@@ -142,6 +142,8 @@ endif()
 holdfast_tests(core holdfast_core holdfast_job_sim)
 if(TARGET core_test)
   target_link_libraries(core_test PRIVATE ${HIREDIS_LIBRARY})
+  target_compile_definitions(core_test PRIVATE
+    HOLDFAST_TRANSCRIPTS="${CMAKE_CURRENT_SOURCE_DIR}/core/lock/transcripts")
 endif()
 add_test(NAME core_layers COMMAND ${CMAKE_COMMAND} -DLIB=${PROJECT_SOURCE_DIR}/lib
   -P ${CMAKE_CURRENT_SOURCE_DIR}/core/layers_test.cmake)

@@ -1,7 +1,8 @@
 """Another application, which fills a server's memory, and a listener for what that evicts."""
 from contextlib import ExitStack
 
-from deployments import MAX_MEMORY, Connection, Refused, Server
+import redis
+from servers import MAX_MEMORY, Server
 
 GUARD = "holdfast:guard"
 # The TTL in seconds that each load gives its keys, or 0 for none.
@@ -34,10 +35,10 @@ redis.call('TOUCH', unpack(reads))
 
 class Neighbor:
     def __init__(self, server: Server, load: str) -> None:
-        self._connection = server.connection
+        self._client = server.client
         self._hash_tag = server.hash_tag
         self._ttl_s = LOADS[load]
-        self._script = self._connection.call("SCRIPT", "LOAD", WRITE_VALUE)
+        self._script = self._client.script_load(WRITE_VALUE)
         self._keys: list[str] = []
         self._write_count = 0
         self._refused_steps = 0
@@ -49,12 +50,12 @@ class Neighbor:
         key = f"{self._hash_tag}value:{self._write_count}"
         guard = self._hash_tag + GUARD
         try:
-            self._connection.call("EVALSHA", self._script, 2, key, guard, VALUE_BYTES, self._ttl_s)
-        except Refused as refusal:
+            self._client.evalsha(self._script, 2, key, guard, VALUE_BYTES, self._ttl_s)
+        except redis.ResponseError as refusal:
             # A replica may lag on a busy host.
             if "NOREPLICAS" in str(refusal):
                 return False
-            if "OOM" not in str(refusal):
+            if "maxmemory" not in str(refusal):
                 raise
             self.was_refused = True
             return False
@@ -62,8 +63,7 @@ class Neighbor:
         return True
 
     def _used_memory(self) -> int:
-        info = self._connection.call("INFO", "memory")
-        return int(info.split("used_memory:")[1].split()[0])
+        return int(self._client.info("memory")["used_memory"])
 
     def fill(self) -> None:
         """Takes nearly all free memory, so that the next steps cause evictions."""
@@ -86,8 +86,8 @@ class Neighbor:
         keys = self._keys[:count]
         try:
             if keys:
-                self._connection.call("DEL", *keys)
-        except Refused as refusal:
+                self._client.delete(*keys)
+        except redis.ResponseError as refusal:
             if "NOREPLICAS" not in str(refusal):
                 raise
             return
@@ -99,16 +99,17 @@ class EvictionListener:
 
     def __init__(self, server: Server, cleanup: ExitStack) -> None:
         self._hash_tag = server.hash_tag
-        self._connection = Connection(server.socket_path)
-        cleanup.callback(self._connection.close)
-        self._connection.call("SUBSCRIBE", "__keyevent@0__:evicted")
+        self._messages = cleanup.enter_context(server.client.pubsub())
+        self._messages.subscribe("__keyevent@0__:evicted")
+        self.take()  # Waits until the subscription has begun.
 
     def take(self) -> list[str]:
         """Returns the keys that were evicted since the last call, without their hash tag."""
         keys: list[str] = []
-        self._connection.send("PING")  # Its reply follows all earlier notifications.
-        while True:
-            kind, *_, key = self._connection.receive()
-            if kind == "pong":
-                return keys
-            keys.append(key.removeprefix(self._hash_tag))
+        self._messages.ping()  # Its reply follows all earlier notifications.
+        for message in self._messages.listen():
+            if message["type"] == "pong":
+                break
+            if message["type"] == "message":
+                keys.append(message["data"].removeprefix(self._hash_tag))
+        return keys

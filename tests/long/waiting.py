@@ -1,4 +1,5 @@
 """Waits that end at a deadline, or when the test is interrupted."""
+import signal
 import threading
 import time
 from collections.abc import Callable
@@ -11,6 +12,12 @@ interrupted = threading.Event()
 
 class Stuck(Exception):
     """The trial cannot go on."""
+
+
+def end_waits_on_signals() -> None:
+    """Lets SIGINT and SIGTERM end all waits, so that the test cleans up before it exits."""
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, lambda *_: interrupted.set())
 
 
 def pause(seconds: float = TICK_S) -> None:

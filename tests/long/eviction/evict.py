@@ -5,10 +5,8 @@ A failed trial keeps its folder, with the ledger and all logs.
 """
 import argparse
 import itertools
-import os
 import re
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
@@ -18,10 +16,12 @@ from functools import partial
 from pathlib import Path
 
 import ledger
+import redis
 import trial
 import waiting
-from deployments import LAYOUTS, Refused
+from deployments import LAYOUTS
 from neighbor import LOADS
+from servers import default_server, find_program
 from trial import Plan, Result
 
 POLICIES = [
@@ -41,13 +41,6 @@ COLUMNS = {
     "never allowed": [ledger.OVERLAP, ledger.FALLING_TOKEN, ledger.DOUBLED_RUN],
     "allowed if a guard was evicted": [trial.LOST_LOCK, ledger.UNDONE_RESIZE, ledger.PAUSED_RUN],
 }
-
-
-def find_program(name: str) -> str:
-    path = shutil.which(name)
-    if not path:
-        raise argparse.ArgumentTypeError(f"there is no program {name}")
-    return os.path.abspath(path)
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -100,8 +93,7 @@ def parse_arguments() -> argparse.Namespace:
     )
     arguments = parser.parse_args()
     if not arguments.servers:
-        installed = shutil.which("redis-server") or "valkey-server"
-        arguments.servers = [find_program(os.environ.get("HOLDFAST_TEST_SERVER") or installed)]
+        arguments.servers = [default_server()]
     return arguments
 
 
@@ -116,7 +108,7 @@ def run_trial(plan: Plan, expects_violations: bool) -> Result:
     try:
         with ExitStack() as cleanup:
             trial.Trial(plan, folder, result, cleanup).run()
-    except (waiting.Stuck, Refused, OSError, subprocess.TimeoutExpired) as error:
+    except (waiting.Stuck, redis.RedisError, OSError, subprocess.TimeoutExpired) as error:
         result.errors.append(str(error))
 
     if expects_violations:
@@ -154,8 +146,7 @@ def print_row(plan: Plan, result: Result) -> None:
 
 def main() -> int:
     arguments = parse_arguments()
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, lambda *_: waiting.interrupted.set())
+    waiting.end_waits_on_signals()
 
     combinations = itertools.product(
         arguments.servers, arguments.layouts, arguments.policies, arguments.loads

@@ -20,6 +20,7 @@ from pathlib import Path
 
 import ledger
 from deployments import Deployment
+from exit_codes import HELD, LOST, MISCONFIGURED, SUCCESS, UNAVAILABLE
 from neighbor import GUARD, EvictionListener, Neighbor
 from waiting import PATIENCE_S, Stuck, pause, wait_for
 
@@ -37,13 +38,6 @@ JOBS_FILE = {
         "idle": {"every": "3s", "command": ledger.RUN_SCHEDULED},
     },
 }
-
-# The program's exit statuses.
-SUCCESS = 0
-UNAVAILABLE = 69
-LOST = 74
-BUSY = 75
-WRONG_PERMITS = 78
 
 LOST_LOCK = "lost locks"
 # The counts of evicted keys.
@@ -268,7 +262,7 @@ class Trial:
         waiters = [
             self._start_run("waiter", ["single"], []),
             self._start_run("waiter", ["book"], []),
-            self._start_run("waiter", permit(permits), [WRONG_PERMITS]),
+            self._start_run("waiter", permit(permits), [MISCONFIGURED]),
         ]
         for waiter in waiters:
             self._dismiss(waiter)
@@ -335,7 +329,7 @@ class Trial:
             is_gone = self._servers.lacks(target.key)
             if is_gone or now > target.tried_at + ROUTINE_INTERVAL_S:
                 target.tried_at = now
-                refusals = [BUSY, UNAVAILABLE, WRONG_PERMITS]
+                refusals = [HELD, UNAVAILABLE, MISCONFIGURED]
                 self._dismiss(self._start_run("newcomer", ["-n", *target.arguments], refusals))
                 self._result.counts["newcomers"] += 1
                 return

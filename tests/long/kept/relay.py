@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 
-from deployments import HOST
+from servers import HOST
 
 
 def in_background(function: Callable[..., None], *arguments: object) -> None:

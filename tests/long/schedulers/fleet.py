@@ -7,8 +7,6 @@ import argparse
 import json
 import os
 import re
-import shutil
-import signal
 import subprocess
 import sys
 import tempfile
@@ -18,9 +16,8 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import waiting
-from deployments import Server, urls
-from evict import find_program
-from trial import UNAVAILABLE
+from exit_codes import UNAVAILABLE
+from servers import Server, default_server, find_program, urls
 from waiting import PATIENCE_S, pause, wait_for
 
 HEARTBEATS_KEY = "holdfast:client:schedulers:lock:"
@@ -51,10 +48,8 @@ class Fleet:
             "maxmemory 1gb",
             f"maxmemory-policy {policy}",
         ]
-        installed = shutil.which("redis-server") or "valkey-server"
-        server_program = os.environ.get("HOLDFAST_TEST_SERVER") or installed
-        server = Server(server_program, self._folder / "server", settings, cleanup)
-        self.call = server.connection.call
+        server = Server(default_server(), self._folder / "server", settings, cleanup)
+        self.client = server.client
         self._environment = {
             "PATH": os.environ["PATH"],
             "HOME": str(self._folder),
@@ -92,7 +87,7 @@ class Fleet:
         return process
 
     def await_jobs(self, count: int) -> None:
-        wait_for("the jobs", lambda: len(self.call("KEYS", "holdfast:job:*")) == count)
+        wait_for("the jobs", lambda: len(self.client.keys("holdfast:job:*")) == count)
 
     def appended_text(self) -> bytes:
         files = sorted(self._folder.glob("server/**/*.aof"))
@@ -109,7 +104,7 @@ def test_writes(program: str, count: int, policy: str) -> bool:
         length_before = len(fleet.appended_text())
         pause(MEASURED_S)
         appended = fleet.appended_text()[length_before:]
-        text_length = fleet.call("STRLEN", HEARTBEATS_KEY)
+        text_length = fleet.client.strlen(HEARTBEATS_KEY)
 
     bytes_of_rewrites = text_length * count * MEASURED_S // HEARTBEAT_INTERVAL_S
     commands_and_keys = re.findall(
@@ -202,8 +197,7 @@ def main() -> int:
     parser.add_argument("--files", nargs="+", choices=["one", "many"], default=["one", "many"])
     parser.add_argument("--paths", nargs="+", choices=["short", "long"], default=["short", "long"])
     arguments = parser.parse_args()
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, lambda *_: waiting.interrupted.set())
+    waiting.end_waits_on_signals()
 
     results = []
     if arguments.test == "writes":

@@ -22,8 +22,7 @@ from datetime import datetime
 from pathlib import Path
 
 import waiting
-from deployments import Server, urls
-from evict import find_program
+from servers import Server, default_server, find_program, urls
 from service_judge import DISABLED, OVERDUE_AFTER_S, Judge, Moment, Outcome, Run, time_text
 from waiting import PATIENCE_S, pause, wait_for
 
@@ -56,11 +55,9 @@ class Site:
         self.events: Counter[str] = Counter()
         self.outcomes: set[Outcome] = set()
         self.restarted_at = 0.0
-        installed = shutil.which("redis-server") or "valkey-server"
-        server_program = os.environ.get("HOLDFAST_TEST_SERVER") or installed
         settings = ['save ""', "appendonly yes", "appendfsync always"]
         self.servers = [
-            Server(server_program, folder / f"server{number}", settings, cleanup)
+            Server(default_server(), folder / f"server{number}", settings, cleanup)
             for number in range(3)
         ]
         self.environment = {
@@ -398,8 +395,7 @@ def main() -> int:
     parser.add_argument("--seconds", type=int, default=600, help="for how long faults begin")
     parser.add_argument("--seed", type=int, default=os.environ.get("HOLDFAST_TEST_SEED", "1"))
     arguments = parser.parse_args()
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, lambda *_: waiting.interrupted.set())
+    waiting.end_waits_on_signals()
 
     folder = Path(tempfile.mkdtemp(prefix="services-"))
     print(f"seed {arguments.seed}; the logs stay in {folder} unless the test passes", flush=True)

@@ -8,8 +8,6 @@ throttle  Five hosts call `holdfast run -n --keep-for` at random moments.
 import argparse
 import os
 import random
-import shutil
-import signal
 import subprocess
 import sys
 import tempfile
@@ -22,15 +20,14 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-import redis
 import waiting
-from deployments import HOST, MAX_MEMORY, Server, urls
+from exit_codes import HELD, UNAVAILABLE
 from neighbor import Neighbor
+from servers import MAX_MEMORY, Server, default_server, find_program, urls
 from waiting import PATIENCE_S, Stuck, pause, wait_for
 
 NAME = "kept"
 KEY = f"lock:{NAME}"
-HELD, NO_QUORUM = 75, 69
 HOSTS = 5
 
 KILLED = "kill -9 of the holder"
@@ -82,15 +79,14 @@ class Site:
         """Takes redis-py's Lock on each server, as Redlock does. Returns a status as `run` does."""
         granted = 0
         for server in self.servers:
-            with redis.Redis(HOST, server.port) as client:
-                lock = client.lock(KEY, timeout=PATIENCE_S)
-                if lock.acquire(blocking=False):
-                    granted += 1
-                    lock.release()
+            lock = server.client.lock(KEY, timeout=PATIENCE_S)
+            if lock.acquire(blocking=False):
+                granted += 1
+                lock.release()
         return 0 if 2 * granted > len(self.servers) else HELD
 
     def copies(self) -> int:
-        return sum(server.connection.call("EXISTS", KEY) for server in self.servers)
+        return sum(server.client.exists(KEY) for server in self.servers)
 
 
 def take_and_kill_holder(site: Site, keep_for: int) -> str:
@@ -154,14 +150,15 @@ def survive(arguments: argparse.Namespace, fault: str) -> str:
             statuses = {name: attempt() for name, attempt in rivals.items()}
             if time.monotonic() >= kept_until:
                 break
-            if not set(statuses.values()) <= {HELD, NO_QUORUM}:
+            if not set(statuses.values()) <= {HELD, UNAVAILABLE}:
                 raise Stuck(f"after {began_at - asked_at:.0f} s, the rivals got {statuses}")
             refusals.update(statuses.keys())
             if set(statuses.values()) == {HELD}:
                 last_refusal_at = began_at
             if arguments.release and last_refusal_at > release_at:
                 wait_for(
-                    "the release", lambda: site.call("release", NAME, token).returncode != NO_QUORUM
+                    "the release",
+                    lambda: site.call("release", NAME, token).returncode != UNAVAILABLE,
                 )
                 break
             pause(min(arguments.max_ttl / 6, (kept_until - began_at) / 4))
@@ -246,8 +243,7 @@ def main() -> int:
     )
     parser.add_argument("program", help="the holdfast program")
     parser.add_argument("experiment", choices=["survival", "throttle"])
-    installed = shutil.which("redis-server") or "valkey-server"
-    parser.add_argument("--server", default=os.environ.get("HOLDFAST_TEST_SERVER") or installed)
+    parser.add_argument("--server", type=find_program, default=default_server())
     parser.add_argument("--keep-for", type=int, default=600, metavar="SECONDS")
     parser.add_argument("--max-ttl", type=int, default=30, metavar="SECONDS")
     parser.add_argument("--runs", type=int, default=200, help="throttle: how many runs to await")
@@ -255,8 +251,7 @@ def main() -> int:
         "--release", action="store_true", help="survival: release the lock after twice max_ttl"
     )
     arguments = parser.parse_args()
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, lambda *_: waiting.interrupted.set())
+    waiting.end_waits_on_signals()
 
     experiment = run_survival if arguments.experiment == "survival" else run_throttle
     is_passed = experiment(arguments)

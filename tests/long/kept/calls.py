@@ -8,7 +8,6 @@ failures  Each request of a call meets a cut connection or a signal. The name mu
 import argparse
 import itertools
 import os
-import shutil
 import signal
 import subprocess
 import sys
@@ -22,10 +21,9 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-import redis
 import waiting
-from deployments import HOST, Server, urls
 from relay import Relay
+from servers import Server, default_server, find_program, urls
 from waiting import PATIENCE_S, Stuck, wait_for
 
 KEEP_FOR = "--keep-for=1h"
@@ -45,7 +43,7 @@ class Servers:
             Server(arguments.server, folder / str(number), ['save ""'], cleanup)
             for number in range(count)
         ]
-        self._readers = [cleanup.enter_context(redis.Redis(HOST, each.port)) for each in self.all]
+        self._readers = [each.client for each in self.all]
         self._program = arguments.program
         init = partial(self.start, urls(self.all), "init", "--new-installation")
         wait_for("init", lambda: finish(init()).returncode == 0)
@@ -63,8 +61,7 @@ class Servers:
         """Returns how many servers have the lock for longer than any TTL."""
         key = f"lock:{name}"
         return sum(
-            (reader.get(key) or b"").startswith(token.encode())
-            and reader.pttl(key) > LONGEST_TTL_MS
+            (reader.get(key) or "").startswith(token) and reader.pttl(key) > LONGEST_TTL_MS
             for reader in self._readers
         )
 
@@ -245,15 +242,13 @@ def main() -> int:
     )
     parser.add_argument("program", help="the holdfast program")
     parser.add_argument("experiment", choices=["spread", "failures"])
-    installed = shutil.which("redis-server") or "valkey-server"
-    parser.add_argument("--server", default=os.environ.get("HOLDFAST_TEST_SERVER") or installed)
+    parser.add_argument("--server", type=find_program, default=default_server())
     parser.add_argument("--locks", type=int, default=1000, help="spread: how many locks to keep")
     parser.add_argument(
         "--share", type=float, default=0.99, help="spread: the share that must be on all servers"
     )
     arguments = parser.parse_args()
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, lambda *_: waiting.interrupted.set())
+    waiting.end_waits_on_signals()
 
     experiment = run_spread if arguments.experiment == "spread" else run_failures
     is_passed = experiment(arguments)

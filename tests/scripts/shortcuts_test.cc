@@ -1,0 +1,350 @@
+// Some scripts answer the usual call by a shortcut, which repeats the rules of the general path.
+// This test sends random calls to a real server. It runs each call twice on the same data, with the
+// shortcuts and without them, and compares the answers, the keys and the notifications.
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "core/seed.h"
+#include "scripts/frozen_server.h"
+#include "sim/random.h"
+#include "support/googletest.h"
+
+namespace holdfast::testing::shortcuts_test {
+namespace {
+
+using core::Script;
+
+// Changes the text of a script, which has no indentation.
+struct Edit {
+  const char* before;
+  const char* after;
+};
+
+struct Shortcut {
+  const char* name;
+  const Script* script;
+  bool is_in_wrapper;
+  Edit off;      // Leaves all calls to the general path.
+  Edit mistake;  // The comparison must notice it.
+};
+
+void PrintTo(const Shortcut& shortcut, std::ostream* out) { *out << shortcut.name; }
+
+const Shortcut kShortcuts[] = {
+    {"Acquire",
+     &core::kAcquireScript,
+     false,
+     {"for attempt = 1, attempt_count do\nlocal lock_key, counter_key",
+      "for attempt = 1, 0 do\nlocal lock_key, counter_key"},
+     {"fence > largest_counter and fence > fence_floor\n", "fence > largest_counter\n"}},
+    {"GrantOne",
+     &core::kAcquireScript,
+     true,
+     {"answer = grant_one()", ""},
+     {"exceeds_counter and fence > largest_counter + 0", "fence > largest_counter + 0"}},
+    {"GrantMany",
+     &core::kAcquireScript,
+     true,
+     {"answer = grant_many()", ""},
+     {"(new_buckets[field] or old_bucket)", "old_bucket"}},
+    {"ReleaseOne",
+     &core::kReleaseScript,
+     false,
+     {"if #ARGV == 3 and #KEYS == 4 then", "if false then"},
+     {"if value and not anybody_waits and", "if value and"}},
+    {"ReleaseMany",
+     &core::kReleaseScript,
+     false,
+     {"if locks_per_lease == 1 and lease_count > 1", "if false"},
+     {"find(value, nonce .. ':' .. fence .. ':', 1, true) ~= 1 then\nbreak", "false then\nbreak"}},
+    {"WrappedReleaseOne",
+     &core::kReleaseScript,
+     true,
+     {"if is_one_lock then", "if false then"},
+     {"header_end > MAX_HEADER_LENGTH", "false"}},
+    {"WrappedReleaseMany",
+     &core::kReleaseScript,
+     true,
+     {"local answer = release_many()", "local answer"},
+     {"new_buckets[field] or old_buckets[i]", "old_buckets[i]"}},
+    {"HandOver",
+     &core::kLeaveScript,
+     false,
+     {"if lock_count == 1 and mode == HAND_OVER and is_open then", "if false then"},
+     {"counter and fence > counter + 0 and", "counter and"}},
+    {"HandOverPermit",
+     &core::kShareReleaseScript,
+     false,
+     {"if is_one_permit and is_open then", "if false then"},
+     {"least_ttl_ms = last_expiry_ms - now_ms", "least_ttl_ms = 0"}},
+    {"QueueForPermit",
+     &core::kShareAcquireScript,
+     false,
+     {"if waits_for_permit and is_open", "if false"},
+     {"is_full and left_ms >= 0 and", "is_full and"}},
+};
+
+std::string Edited(std::string_view text, const Edit& edit) {
+  std::string result(text);
+  const int count = absl::StrReplaceAll({{edit.before, edit.after}}, &result);
+  if (count != 1) throw std::logic_error(absl::StrCat(count, " places have: ", edit.before));
+  return result;
+}
+
+const std::vector<std::string> kListeningClients = {std::string(16, '1'), std::string(16, '2')};
+const std::string kDeadClient(16, '3');
+const std::vector<std::string> kNames = {"a", "b", "c", "d", "e"};
+const std::vector<std::string> kQueuedNames = {"a", "b"};
+constexpr char kNonceStart[] =
+    "aaaaaaaaaaaaaaaa";  // Only a nonce with this mark gets a shadow (E7).
+constexpr char kSemaphore[] = "s";
+constexpr char kPermits[] = "2";
+constexpr char kRetentionMs[] = "3600000";
+constexpr char kWriterWaitsKey[] = "holdfast:wanted:lock:s";
+constexpr char kWaitsKey[] = "holdfast:guard:waits";
+
+std::string QueueKey(const std::string& name) { return "holdfast:wait:" + LockKey(name); }
+
+struct Call {
+  const Script* script;
+  Words keys;
+  Words arguments;
+};
+
+// Draws calls that are mostly usual, and sometimes odd in one way. Between them, it changes the
+// server's data as other clients, time and evictions would.
+class Callers {
+ public:
+  // Draws the calls that matter to `shortcut`.
+  Callers(FrozenServer& server, std::uint32_t seed, const Shortcut& shortcut)
+      : server_(server),
+        random_(seed),
+        has_shadows_(shortcut.is_in_wrapper),
+        uses_permits_(shortcut.script->name.starts_with("share_")),
+        needs_waiters_(shortcut.script == &core::kLeaveScript) {}
+
+  // Starts again with an open server that has no locks.
+  void Reset() {
+    server_.Command({"FLUSHDB"});
+    server_.Command({"HSET", kGuard, "pass", kPass, "config", kConfig});
+    if (has_shadows_)
+      server_.Command({"HSET", kGuard, "shadows", Pick({"2:0", "4:0"}), "job_shadows", "1:0"});
+    has_waiters_ = needs_waiters_ || random_.Chance(40);
+  }
+
+  Call Next() {
+    server_.Advance(std::chrono::milliseconds(random_.Chance(5) ? 12'000 : random_.Below(3)));
+    if (random_.Chance(20)) Disturb();
+    if (uses_permits_) return random_.Chance(60) ? AcquirePermit() : ReleasePermit();
+    const bool uses_queue = has_waiters_ && random_.Chance(needs_waiters_ ? 90 : 30);
+    if (uses_queue) return random_.Chance(60) ? Wait() : Leave();
+    return random_.Chance(50) ? Acquire() : Release();
+  }
+
+ private:
+  struct Holder {
+    std::string nonce;
+    std::string fence;
+    std::string slot = "1";
+  };
+
+  bool IsOdd() { return random_.Chance(6); }
+  std::string Pick(const Words& words) { return words[random_.Below(std::ssize(words))]; }
+  std::string NowUs(std::int64_t plus = 0) const { return absl::StrCat(server_.now_us() + plus); }
+  std::string NewNonce() {
+    return absl::StrCat(kNonceStart, absl::Hex(random_.Next(), absl::kZeroPad16));
+  }
+  std::string Ttl() { return Pick({"10000", "10000", "30000"}); }
+  std::string Pass() { return IsOdd() ? Pick({"", "1"}) : kPass; }
+  std::string Client() { return IsOdd() ? kDeadClient : Pick(kListeningClients); }
+  std::string Deadline() { return absl::StrCat(server_.now_us() / 1000 - (IsOdd() ? 1 : 0)); }
+
+  std::string ProposedFence() {
+    constexpr std::int64_t kDayUs = 86'400'000'000;
+    ++proposal_count_;
+    if (!IsOdd()) return NowUs(proposal_count_ % 900);
+    return Pick({"7", NowUs(-5'000), NowUs(kDayUs + 1), NowUs()});
+  }
+
+  // Returns the holder of the lock, or sometimes a lease that does not hold it in just this way.
+  Holder HolderOf(const std::string& name) {
+    const std::string value = server_.Command({"GET", LockKey(name)});
+    const Words fields = absl::StrSplit(value, ':');
+    if (fields.size() != 3 || IsOdd()) return {NewNonce(), ProposedFence()};
+    return {fields[0], IsOdd() ? Pick({"0", NowUs()}) : fields[1]};
+  }
+
+  Holder HolderOfPermit() {
+    const Words nonces = absl::StrSplit(server_.Command({"HKEYS", LockKey(kSemaphore)}), '\n');
+    const std::string nonce = Pick(nonces);
+    if (nonce.size() != kAlice.size() || IsOdd()) return {NewNonce(), ProposedFence()};
+    const Words fields = absl::StrSplit(server_.Command({"HGET", LockKey(kSemaphore), nonce}), ':');
+    return {.nonce = nonce, .fence = IsOdd() ? NowUs() : fields[0], .slot = fields[2]};
+  }
+
+  Call Acquire() {
+    const bool is_fenced = !IsOdd();
+    Call call = {&core::kAcquireScript, {kGuard}, {}};
+    for (int count = Count(); count > 0; --count) {
+      const std::string name = Pick(kNames);
+      const std::string fence = is_fenced ? ProposedFence() : "0";
+      call.keys.insert(call.keys.end(), {LockKey(name), CounterKey(name)});
+      if (call.arguments.empty()) {
+        call.arguments = {NewNonce(), Ttl(), Deadline(), Pass(), fence, kRetentionMs, "alice"};
+      } else {
+        call.arguments.insert(call.arguments.end(), {NewNonce(), fence});
+      }
+    }
+    return call;
+  }
+
+  Call Release() {
+    Call call = {&core::kReleaseScript, {kGuard}, {}};
+    for (int count = Count(); count > 0; --count) {
+      const std::string name = Pick(kNames);
+      const Holder holder = HolderOf(name);
+      call.keys.insert(call.keys.end(), {LockKey(name), CounterKey(name)});
+      call.arguments.push_back(holder.nonce);
+      if (call.arguments.size() == 1) call.arguments.emplace_back(kRetentionMs);
+      call.arguments.push_back(holder.fence);
+    }
+    call.keys.emplace_back(kWaitsKey);
+    return call;
+  }
+
+  // The number of requests in a joined call.
+  int Count() { return random_.Chance(50) ? 1 : 2 + random_.Below(2); }
+
+  Call Wait() {
+    const std::string name = Pick(kQueuedNames);
+    return {&core::kWaitScript,
+            {kGuard, LockKey(name), CounterKey(name), QueueKey(name)},
+            {NewNonce(), Ttl(), Deadline(), Pass(), ProposedFence(), kRetentionMs, "bob", Client(),
+             NowUs(), ""}};
+  }
+
+  Call Leave() {
+    const std::string name = Pick(kQueuedNames);
+    const Holder holder = HolderOf(name);
+    constexpr char kHandOver[] = "0";
+    // The holder's client is none of the waiters', whom only the shortcut notifies in its answer.
+    const std::string entry_tail = ":" + std::string(16, '4');
+    return {
+        &core::kLeaveScript,
+        {kGuard, LockKey(name), CounterKey(name), kWaitsKey, QueueKey(name)},
+        {holder.nonce, kRetentionMs, Pass(), ProposedFence(), entry_tail, kHandOver, holder.fence}};
+  }
+
+  Call PermitCall(const Script& script, const std::string& ttl, const Words& lease) {
+    Call call = {&script,
+                 {kGuard, LockKey(kSemaphore), CounterKey(kSemaphore)},
+                 {ttl, Deadline(), Pass(), kConfig, kRetentionMs, "carol", "1"}};
+    call.arguments.insert(call.arguments.end(), lease.begin(), lease.end());
+    return call;
+  }
+
+  Call AcquirePermit() {
+    constexpr char kNoPreviousEntry[] = "0";
+    // While a writer waits, the two paths suggest different times for the next poll. Both are safe.
+    server_.Command({"DEL", kWriterWaitsKey});
+    const std::string ttl = Ttl();
+    const std::string limit = IsOdd() ? "3" : kPermits;
+    const std::string slot = Pick({"1", "2"});
+    const std::string entry_tail =
+        absl::StrCat(":", Client(), ":", ttl, ":", kPass, "/", limit, "/", slot);
+    return PermitCall(
+        core::kShareAcquireScript, ttl,
+        {NewNonce(), ProposedFence(), limit, slot, entry_tail, NowUs(), kNoPreviousEntry});
+  }
+
+  Call ReleasePermit() {
+    const Holder holder = HolderOfPermit();
+    return PermitCall(core::kShareReleaseScript, "0",
+                      {holder.nonce, ProposedFence(), kPermits, holder.slot, "",
+                       kLimitConfirmedAtMs, holder.fence});
+  }
+
+  void Disturb() {
+    const std::string name =
+        uses_permits_ ? kSemaphore : Pick(needs_waiters_ ? kQueuedNames : kNames);
+    const std::string soon = NowUs(3'000);
+    const std::vector<Words> changes = {
+        {"DEL", LockKey(name)},
+        {"DEL", CounterKey(name)},
+        {"DEL", "holdfast:client:" + Client()},
+        {"SET", LockKey(name), "foreign", "NX", "PX", "5"},
+        {"SET", CounterKey(name), soon, "PX", kRetentionMs},
+        {"SET", CounterKey(name), Pick({"5", "junk", "99999999999999999"}), "PX", kRetentionMs},
+        {"SET", kWriterWaitsKey, "1", "PX", "5"},
+        {"HSET", kGuard, "floor", soon},
+        {"HSET", kGuard, "hwm", soon}};
+    server_.Command(changes[random_.Below(std::ssize(changes))]);
+  }
+
+  static constexpr char kLimitConfirmedAtMs[] = "1";
+
+  FrozenServer& server_;
+  core::Random random_;
+  const bool has_shadows_;
+  const bool uses_permits_;
+  const bool needs_waiters_;
+  bool has_waiters_ = false;
+  int proposal_count_ = 0;
+};
+
+// Returns the first difference between `shortcut`'s script and its general path, or "".
+std::string FindDifference(const Shortcut& shortcut, bool with_mistake, std::uint32_t seed) {
+  constexpr int kCalls = 1'000;
+  constexpr int kCallsUntilReset = 60;
+  FrozenServer server(kListeningClients);
+  Callers callers(server, seed, shortcut);
+  const auto text_of = [&](const Script& script) {
+    return shortcut.is_in_wrapper ? script.wrapped->text : script.text;
+  };
+  const std::string intact(text_of(*shortcut.script));
+  const std::string with_shortcut = with_mistake ? Edited(intact, shortcut.mistake) : intact;
+  std::string general = intact;
+  for (const Shortcut& each : kShortcuts) {
+    const bool is_in_text =
+        each.script == shortcut.script && (shortcut.is_in_wrapper || !each.is_in_wrapper);
+    if (is_in_text) general = Edited(general, each.off);
+  }
+
+  for (int number = 0; number < kCalls; ++number) {
+    if (number % kCallsUntilReset == 0) callers.Reset();
+    const Call call = callers.Next();
+    if (call.script != shortcut.script) {
+      server.Run(text_of(*call.script), call.keys, call.arguments);
+      continue;
+    }
+    const std::string before = server.Data();
+    const std::string expected = server.RunOnCopy(general, call.keys, call.arguments);
+    std::string found = server.Run(with_shortcut, call.keys, call.arguments);
+    found += server.Data();
+    if (found == expected) continue;
+    return absl::StrCat("call ", number, ": ", absl::StrJoin(call.keys, " "), " , ",
+                        absl::StrJoin(call.arguments, " "), "\n--- before\n", before,
+                        "--- with the shortcut\n", found, "--- without\n", expected);
+  }
+  return "";
+}
+
+using ShortcutTest = ::testing::TestWithParam<Shortcut>;
+
+TEST_P(ShortcutTest, DoesWhatTheGeneralPathDoes) {
+  const std::uint32_t seed = core::TestSeed();
+  const std::string difference = FindDifference(GetParam(), /*with_mistake=*/false, seed);
+  EXPECT_TRUE(difference.empty()) << core::SeedText(seed) << ", " << difference;
+}
+
+// The seed is fixed, so that this shows what the search above finds within its number of calls.
+TEST_P(ShortcutTest, APlantedMistakeIsFound) {
+  EXPECT_NE(FindDifference(GetParam(), /*with_mistake=*/true, /*seed=*/1), "");
+}
+
+INSTANTIATE_TEST_SUITE_P(All, ShortcutTest, ::testing::ValuesIn(kShortcuts),
+                         [](const auto& each) { return each.param.name; });
+
+}  // namespace
+}  // namespace holdfast::testing::shortcuts_test

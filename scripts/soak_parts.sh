@@ -110,7 +110,8 @@ part_eviction() {
   local evict=("$long_test" eviction/evict) lru=(--policies volatile-lru allkeys-lru) some_policies=()
   (( long )) || some_policies=("${lru[@]}")
   check 'one server' "${evict[@]}" "$bin/holdfast"
-  check 'three servers, a cluster and Sentinel' "${evict[@]}" "$bin/holdfast" --layouts three cluster sentinel "${lru[@]}"
+  check 'three servers, a cluster and Sentinel' "${evict[@]}" "$bin/holdfast" --layouts three cluster sentinel \
+    "${lru[@]}"
   if [[ -n ${HOLDFAST_TEST_OLD_PROGRAM:-} ]]; then
     check 'overlaps with the old program' "${evict[@]}" "$HOLDFAST_TEST_OLD_PROGRAM" --expect-overlaps
   fi

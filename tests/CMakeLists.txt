@@ -36,8 +36,8 @@ function(holdfast_tests folder)
   if(HOLDFAST_QUICK_TESTS)
     list(FILTER sources EXCLUDE REGEX "/tests/server/(access|cache|lock/cluster|redis|support)/")
     # Most tests of these files are slow.
-    list(FILTER sources EXCLUDE REGEX
-      "/tests/(server/lock|server/jobs|cli)/(bench|cluster|crowd|hand_over|injected|job_outcomes|loss_lead|repair_rolling)")
+    set(slow_files "bench|cluster|crowd|hand_over|injected|job_outcomes|loss_lead|repair_rolling")
+    list(FILTER sources EXCLUDE REGEX "/tests/(server/lock|server/jobs|cli)/(${slow_files})")
   endif()
   add_executable(${folder}_test ${sources})
   target_include_directories(${folder}_test PRIVATE . ../lib)
@@ -143,7 +143,7 @@ holdfast_tests(core holdfast_core holdfast_job_sim)
 if(TARGET core_test)
   target_link_libraries(core_test PRIVATE ${HIREDIS_LIBRARY})
   target_compile_definitions(core_test PRIVATE
-    HOLDFAST_TRANSCRIPTS="${CMAKE_CURRENT_SOURCE_DIR}/core/lock/transcripts")
+    HOLDFAST_TRANSCRIPTS="${PROJECT_SOURCE_DIR}/docs/internals/transcripts")
 endif()
 add_test(NAME core_layers COMMAND ${CMAKE_COMMAND} -DLIB=${PROJECT_SOURCE_DIR}/lib
   -P ${CMAKE_CURRENT_SOURCE_DIR}/core/layers_test.cmake)

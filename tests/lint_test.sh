@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Which files scripts/lint takes as due, in a small repository of the test's own.
+# Which files scripts/lint takes as due, in a small repository of the test's own. And that clang-tidy checks mutexes.
 set -euo pipefail
 command -v git >/dev/null || exit 77
 scripts=$(cd "$(dirname "${BASH_SOURCE[0]}")/../scripts" && pwd)
@@ -12,10 +12,10 @@ export GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_SYSTEM=/dev/null
 commit() { git add --all && git -c user.name=test -c user.email=test@localhost commit -qm change; }
 record() { git rev-parse HEAD >.ci/linted && commit; }
 
-# expect WHEN FILES: these C++ files are due.
+# expect WHEN FILES [OPTION...]: these C++ files are due.
 expect() {
-  local due
-  due=$(scripts/lint --list --due | sed -n 's,^lib/,,p' | LC_ALL=C sort | xargs)
+  local due options=("${@:3}")
+  due=$(scripts/lint --list "${options[@]:---due}" | sed -n 's,^lib/,,p' | LC_ALL=C sort | xargs)
   [[ $due == "$2" ]] || { echo "$1: due are '$due', not '$2'"; exit 1; }
 }
 
@@ -42,6 +42,14 @@ expect 'with a renamed and a new file' 'a.h b.cc d.cc e.cc'
 if scripts/lint --list --record; then echo 'uncommitted changes can be recorded'; exit 1; fi
 commit
 
+git checkout -qb target
+echo 'int newer;' >>lib/a.cc
+commit
+git checkout -q -
+echo 'int proposed;' >>lib/b.cc
+commit
+expect 'for a pull request whose target has moved on' 'b.cc' --since target
+
 all='a.cc a.h b.cc d.cc e.cc'
 for file in .clang-tidy scripts/tidy.py; do
   record
@@ -60,3 +68,27 @@ done
 record
 rm -rf .git
 expect 'without a repository' "$all"
+
+command -v clang-tidy >/dev/null || exit 0
+cat >counter.cc <<'END'
+#include "holdfast/detail/checked_mutex.h"
+struct Counter {
+  holdfast::detail::CheckedMutex mutex;
+  int count ABSL_GUARDED_BY(mutex) = 0;
+};
+void Raise(Counter& counter) {
+#ifndef PLANTED
+  const holdfast::detail::MutexLock lock(counter.mutex);
+#endif
+  ++counter.count;
+}
+END
+tidy() {
+  clang-tidy --quiet "--config-file=$scripts/../.clang-tidy" '--warnings-as-errors=*' counter.cc -- -std=c++20 \
+    "-I$scripts/../include" "$@" 2>&1
+}
+tidy
+if findings=$(tidy -DPLANTED) || [[ $findings != *thread-safety* ]]; then
+  echo "an access without its mutex is not found: $findings"
+  exit 1
+fi

@@ -123,6 +123,18 @@ class FrozenServer {
       return count
     end
 
+    -- The summary of a semaphore may have any bounds that include the expiries of its holders.
+    local function add_summary(key, summary)
+      local counts, first_ms, last_ms, slots = string.match(summary, '^(%d+:%d+):(%d+):(%d+):(%d*)$')
+      add(key, 'holders', counts, slots)
+      for _, holder in ipairs(server.call('HVALS', key)) do
+        local expiry_ms = string.match(holder, '^%d+:(%d+):') + 0
+        if holder ~= summary and (expiry_ms < first_ms + 0 or expiry_ms > last_ms + 0) then
+          add(key, 'has wrong bounds for', holder)
+        end
+      end
+    end
+
     local function add_hash(key)
       local uncounted_shadows = 0
       local fields = server.call('HGETALL', key)
@@ -132,6 +144,8 @@ class FrozenServer {
           uncounted_shadows = uncounted_shadows + add_shadows(value)
         elseif field == 'shadows' then
           uncounted_shadows = uncounted_shadows - string.match(value, '%d+$')
+        elseif field == 'holders' then
+          add_summary(key, value)
         else
           add(key, field, value)
         end
@@ -143,7 +157,11 @@ class FrozenServer {
 
     for _, key in ipairs(server.call('KEYS', '*')) do
       local key_type = server.call('TYPE', key).ok
-      if key_type == 'string' then
+      -- The shortcut renews the time and the TTL of a semaphore's limit only once a minute.
+      local is_limit = string.find(key, '^holdfast:limit:')
+      if is_limit then
+        add(key, string.match(server.call('GET', key), '^%d+'))
+      elseif key_type == 'string' then
         add(key, server.call('GET', key))
       elseif key_type == 'hash' then
         add_hash(key)
@@ -152,7 +170,7 @@ class FrozenServer {
       elseif key ~= 'test:expiries' then
         add(key, unpack(server.call('ZRANGE', key, 0, -1, 'WITHSCORES')))
       end
-      if server.call('PTTL', key) >= 0 then
+      if server.call('PTTL', key) >= 0 and not is_limit then
         add(key, 'expires in', redis.call('PTTL', key))
       end
     end

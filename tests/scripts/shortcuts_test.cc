@@ -96,8 +96,8 @@ const std::vector<std::string> kListeningClients = {std::string(16, '1'), std::s
 const std::string kDeadClient(16, '3');
 const std::vector<std::string> kNames = {"a", "b", "c", "d", "e"};
 const std::vector<std::string> kQueuedNames = {"a", "b"};
-constexpr char kNonceStart[] =
-    "aaaaaaaaaaaaaaaa";  // Only a nonce with this mark gets a shadow (E7).
+// Only a nonce with this mark gets a shadow (E7).
+constexpr char kNonceStart[] = "e71caaaaaaaaaaaa";
 constexpr char kSemaphore[] = "s";
 constexpr char kPermits[] = "2";
 constexpr char kRetentionMs[] = "3600000";
@@ -260,9 +260,10 @@ class Callers {
 
   Call ReleasePermit() {
     const Holder holder = HolderOfPermit();
+    const std::string limit_confirmed_at_ms = absl::StrCat(server_.now_us() / 1000);
     return PermitCall(core::kShareReleaseScript, "0",
                       {holder.nonce, ProposedFence(), kPermits, holder.slot, "",
-                       kLimitConfirmedAtMs, holder.fence});
+                       limit_confirmed_at_ms, holder.fence});
   }
 
   void Disturb() {
@@ -281,8 +282,6 @@ class Callers {
         {"HSET", kGuard, "hwm", soon}};
     server_.Command(changes[random_.Below(std::ssize(changes))]);
   }
-
-  static constexpr char kLimitConfirmedAtMs[] = "1";
 
   FrozenServer& server_;
   core::Random random_;

@@ -44,8 +44,8 @@ class BackgroundHolder {
   std::vector<int> inherited_;  // The files that the program was started with.
 };
 
-// Ends the background holder of this lock, if this machine has one, and leaves the lock as it is. Must be
-// called before the lock is released, which the holder would take for a loss.
+// Ends the background holder of this lock, if this machine has one, and leaves the lock as it is.
+// Must be called before the lock is released, which the holder would take for a loss.
 void DismissBackgroundHolder(std::string_view token);
 
 }  // namespace holdfast::cli

@@ -1,5 +1,5 @@
-// Replays each file in transcripts/, and compares all requests and replies with those in the file.
-// With HOLDFAST_TEST_REWRITE=1, it writes them into the file instead.
+// Replays each file in docs/internals/transcripts, and compares all requests and replies with those
+// in the file. With HOLDFAST_TEST_REWRITE=1, it writes them into the file instead.
 //
 // A line that begins with "# " is a comment, and one with "$ " is a command. The other lines are
 // the output of the command before them. The commands are:

@@ -236,10 +236,10 @@ void NodeConnection::BecomeReady(HandshakeResult handshake) {
     silence_watch_.emplace(reported.count() > 0 ? reported : policy_.cluster_node_timeout,
                            opened_at_);
   } else if (group_) {
-    // `overlap` is how long a master accepts writes after losing its replicas. The SilenceWatch does
-    // not notice if the master freezes for up to half that time. On resuming, the master takes its
-    // replicas' old acknowledgments for new ones, and accepts writes for a whole `overlap` more. So
-    // quarantines must allow for the sum, 1.5 times `overlap` (F7).
+    // `overlap` is how long a master accepts writes after losing its replicas. The SilenceWatch
+    // does not notice if the master freezes for up to half that time. On resuming, the master takes
+    // its replicas' old acknowledgments for new ones, and accepts writes for a whole `overlap`
+    // more. So quarantines must allow for the sum, 1.5 times `overlap` (F7).
     silence_watch_.emplace(handshake.overlap, opened_at_);
     handshake.overlap += handshake.overlap / 2;
   } else {
@@ -312,8 +312,8 @@ void NodeConnection::OnReply(Tag tag, ReplyView reply) {
 
 void NodeConnection::OnAnswers(Pipeline::Answers& answers) {
   if (silence_watch_) {
-    // Each answer goes through OnReply(), because the SilenceWatch counts them, and any of them may be
-    // the first that comes too late.
+    // Each answer goes through OnReply(), because the SilenceWatch counts them, and any of them may
+    // be the first that comes too late.
     Owner::OnAnswers(answers);
     return;
   }

@@ -1,0 +1,32 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 150
+    container:
+      image: debian:12
+      # The tests create namespaces, and need an init process that reaps orphans.
+      options: --init --privileged
+    steps:
+      # Without git, the checkout would have no history.
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # GITHUB_BASE_REF is set only for a pull request.
+      - run: .ci/run ${GITHUB_BASE_REF:+"origin/$GITHUB_BASE_REF"}

@@ -111,7 +111,7 @@ void BM_QuorumRounds(benchmark::State& state) {
 }
 BENCHMARK(BM_QuorumRounds)->ArgName("nodes")->Arg(1)->Arg(3)->Arg(5);
 
-// One extension, by the keeper, of each of the leases that are held.
+// One automatic extension of each of the leases that are held.
 void BM_KeepLeases(benchmark::State& state) {
   GrantingNodes nodes(3);
   const AcquireOptions options = {.auto_extend = true};

@@ -53,7 +53,7 @@ struct Setting {
   const char* value;
   const char* help;
   // Returns where the value goes, and its bounds. Null for the settings that choose the file, the
-  // servers and their password, which depend on each other (sources.cc and own.cc).
+  // servers and their password, which depend on each other (sources.cc and own_format.cc).
   Row (*parser)(ClientOptions& options) = nullptr;
   Form form = kSingle;
 };

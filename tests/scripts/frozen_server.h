@@ -12,8 +12,9 @@ class FrozenServer {
   // These clients subscribe to their notifications.
   explicit FrozenServer(const Words& listening_clients) {
     Words subscribe = {"SUBSCRIBE"};
-    for (const std::string& client : listening_clients)
+    for (const std::string& client : listening_clients) {
       subscribe.push_back("holdfast:to:" + client);
+    }
     listener_.Command(subscribe);
   }
 

@@ -128,8 +128,9 @@ class Callers {
   void Reset() {
     server_.Command({"FLUSHDB"});
     server_.Command({"HSET", kGuard, "pass", kPass, "config", kConfig});
-    if (has_shadows_)
+    if (has_shadows_) {
       server_.Command({"HSET", kGuard, "shadows", Pick({"2:0", "4:0"}), "job_shadows", "1:0"});
+    }
     has_waiters_ = needs_waiters_ || random_.Chance(40);
   }
 

@@ -184,7 +184,7 @@ std::string Printable(const std::string& text) {
 void PrintStderr(const std::string& text) {
   const std::string safe = VisibleLines(HideSecrets(text, Secrecy::kMessage));
   StderrSink& sink = TheStderrSink();
-  if (const std::lock_guard lock(sink.mutex); sink.write) {
+  if (const detail::MutexLock lock(sink.mutex); sink.write) {
     for (const absl::string_view line : absl::StrSplit(safe, '\n')) sink.write(std::string(line));
     return;
   }

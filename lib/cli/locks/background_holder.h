@@ -20,7 +20,7 @@ namespace holdfast::cli {
 class BackgroundHolder {
  public:
   // Forks, and calls `acquire` in the child, which then ends as that function says. The parent
-  // forwards signals to the child, and returns when the child has called Keep() or has ended.
+  // forwards signals to the child, and returns when the child has called Hold() or has ended.
   // Must be called before this process has a second thread.
   static ExitStatus Fork(pid_t process, bool json,
                          const std::function<ExitStatus(BackgroundHolder&)>& acquire);

@@ -231,8 +231,9 @@ class SchedulerRequester final : public Requester {
     if (AwaitInput(context_, channel_, kSchedulerPatience) != 0) return "it was interrupted";
     const std::optional<JobMessage> answer = ReceiveJobMessage(channel_);
     if (!answer) return "the scheduler did not answer the process of the run in time";
-    if (answer->kind != JobMessage::Kind::kYes)
+    if (answer->kind != JobMessage::Kind::kYes) {
       return "it was too late when this host got the lock";
+    }
     if (hold.lock().valid_for().count() <= 0) return "the lock expired before the start";
     return std::nullopt;
   }

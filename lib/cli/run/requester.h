@@ -38,7 +38,8 @@ class Requester {
   virtual ExitStatus ReportNotObtained(const Obtained& obtained) = 0;
   // Returns whether the command may start. If not, the lock has been released.
   virtual bool ConfirmStart(HeldRun& hold) = 0;
-  // The run has started or ended. Returns whether the requester will store that on the servers.
+  // The run has started or ended. Returns whether the requester will store that on the servers. It
+  // may not live to store the run's output.
   virtual bool ReportRun(const core::StartedRun& run) = 0;
   // The run has ended with an error of Holdfast's own, such as a lost lock.
   virtual void ReportRunError(const RunResult& result) = 0;

@@ -1,7 +1,7 @@
 -- Reads the heartbeats of all schedulers. If the caller sends its own, the script first stores that one (J14).
 --
 -- KEYS  the heartbeats: a line for each scheduler. Tabs separate the line's time in Unix ms, the scheduler's ID, and
---       further fields (jobs/scheduler_heartbeat.h). The marker, a line with the ID "full" and no further fields,
+--       further fields (jobs/core/scheduler_heartbeat.h). The marker, a line with the ID "full" and no further fields,
 --       says when a heartbeat last found no room.
 -- ARGV  only to write: own_line      the caller's heartbeat, whose time this node replaces with its own
 --                      retention_ms  how long the heartbeats are kept

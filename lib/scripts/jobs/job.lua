@@ -4,7 +4,7 @@
 -- KEYS  the guard, the node's metadata hash
 --       the job's lock
 --       the job's entries: a line for each recent run, or for a cutoff, which blocks all times up to its own (fire.lua)
---       the job record: its schedule, pause state and history (jobs/job_state.h)
+--       the job record: its schedule, pause state and history (jobs/core/job_state.h)
 -- ARGV  only to write: seen_entries, seen_record  the texts as the caller has read them
 --                      new_entries, new_record    '' deletes the key
 --                      retention_ms               how long both are kept

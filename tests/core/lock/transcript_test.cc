@@ -37,8 +37,9 @@ void Play(Stage& stage, const std::string& command, const Texts& words) {
     stage.player(words.at(0)).Release();
   } else if (command == "deliver") {
     Player& player = stage.player(words.at(0));
-    for (const std::string& node : std::span(words).subspan(1))
+    for (const std::string& node : std::span(words).subspan(1)) {
       stage.Deliver(player, NodeNumber(node));
+    }
   } else if (command == "settle") {
     stage.Settle();
   } else if (command == "advance") {

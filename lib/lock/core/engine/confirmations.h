@@ -3,7 +3,7 @@
 // Owns: each round's ConfirmationState, the timer of a round that has ended, and the nodes' timers
 //   for refused requests.
 // Calls: Outbox and NodeTable. Rounds reports what happens to each request.
-// Invariant: a round for which a node is outstanding is repeated until the keys have expired.
+// Invariant: while a node is outstanding, the round is kept, until RepeatUntil() has passed.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_CONFIRMATIONS_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_CONFIRMATIONS_H_
 

@@ -1,6 +1,9 @@
 // Outbox: collects the requests of rounds until they are sent. Consecutive requests that have
 // enough in common are joined into one script call. Each node gets the requests in the order in
 // which they were added.
+// Owns: the queued requests. For each, it pins the round, and notes in LeaseOnNodes which nodes may
+//   get keys.
+// Calls: the functions of requests.h, and FenceProposer for readers and permits.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_OUTBOX_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_OUTBOX_H_
 

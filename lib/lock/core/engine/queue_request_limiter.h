@@ -1,8 +1,8 @@
 // QueueRequestLimiter: limits how many requests for queue entries are unanswered at a time. Each
-// needs its own script call, so thousands at once could miss their deadlines, and be repeated for
-// ever. Owns: each acquisition's QueueRequestState, and the timer of a call while the call is
-// deferred. Calls: no other part of the engine. Invariant: calls are deferred only while
-// kMaxUnansweredRequests others count towards the limit.
+// needs its own script call, so thousands at once could miss their deadlines again and again.
+// Owns: each acquisition's QueueRequestState, and the timer of a call while the call is deferred.
+// Calls: no other part of the engine.
+// Invariant: calls are deferred only while kMaxUnansweredRequests others count towards the limit.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_QUEUE_REQUEST_LIMITER_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_QUEUE_REQUEST_LIMITER_H_
 

@@ -1,7 +1,7 @@
 // The connection of a cluster's seat is used all the time, and given up when its server is silent.
 #include "net/suite.h"
 
-namespace holdfast::testing::seat_heartbeat_test {
+namespace holdfast::testing::seat_silence_test {
 namespace {
 
 detail::ConnectionOptions NodeTimeout(core::milliseconds timeout) {
@@ -14,15 +14,15 @@ std::shared_ptr<ListedLocator> SeatAt(const FakePeer& peer) {
 
 const Answer kThere = {.bytes = ":1\r\n"};
 
-TEST(SeatHeartbeat, IdleConnectionAsksForTheGuard) {
+TEST(SeatSilence, IdleConnectionAsksForTheGuard) {
   FakePeer peer(AnswerTo("exists", kThere));
   Listened seat(SeatAt(peer), NodeTimeout(2s));
   ASSERT_TRUE(seat.RunUntil([&] { return peer.Commands("exists").size() >= 3; }));
   EXPECT_THAT(peer.Commands("exists")[0].argv, ElementsAre("EXISTS", kGuardKey));
-  EXPECT_THAT(seat.heard, SizeIs(1)) << "the heartbeats are nobody else's";
+  EXPECT_THAT(seat.heard, SizeIs(1)) << "the pings are nobody else's";
 }
 
-TEST(SeatHeartbeat, WhatTheServerTellsOfItsTimeoutCounts) {
+TEST(SeatSilence, WhatTheServerTellsOfItsTimeoutCounts) {
   FakePeer peer([exists = AnswerTo("exists", kThere)](
                     const Received& received) mutable -> std::optional<Answer> {
     if (received.argv == Argv{"CONFIG", "GET", "cluster-node-timeout"}) {
@@ -33,10 +33,10 @@ TEST(SeatHeartbeat, WhatTheServerTellsOfItsTimeoutCounts) {
   Listened seat(SeatAt(peer), NodeTimeout(10min));
   const auto time =
       TimeOf([&] { ASSERT_TRUE(seat.RunUntil([&] { return !peer.Commands("exists").empty(); })); });
-  EXPECT_LT(time, 5s);  // The heartbeat of the longest timeout.
+  EXPECT_LT(time, 5s);  // The ping of the longest timeout.
 }
 
-TEST(SeatHeartbeat, BusyConnectionNeedsNone) {
+TEST(SeatSilence, BusyConnectionNeedsNone) {
   FakePeer peer;
   Listened seat(SeatAt(peer), NodeTimeout(4s));
   ASSERT_TRUE(seat.AwaitLine("ready"));
@@ -52,14 +52,14 @@ TEST(SeatHeartbeat, BusyConnectionNeedsNone) {
   EXPECT_THAT(peer.Commands("exists"), IsEmpty());
 }
 
-TEST(SeatHeartbeat, RedirectionOfTheHeartbeatEndsTheConnection) {
+TEST(SeatSilence, RedirectionOfThePingEndsTheConnection) {
   FakePeer peer(AnswerTo("exists", {.bytes = "-MOVED 3999 127.0.0.1:7001\r\n"}, 1));
   Listened seat(SeatAt(peer), NodeTimeout(400ms));
   ASSERT_TRUE(seat.AwaitLine("ready", 2));
   EXPECT_EQ(seat.heard[1], "down " + peer.peer().address() + ": MOVED 3999 127.0.0.1:7001");
 }
 
-TEST(SeatHeartbeat, SilentServerIsGivenUpLongBeforeTheCommandTimeout) {
+TEST(SeatSilence, SilentServerIsGivenUpLongBeforeTheCommandTimeout) {
   FakePeer peer(AnswerTo("exists", {}));
   detail::ConnectionOptions options = NodeTimeout(400ms);
   options.link.command_timeout = 1h;
@@ -71,7 +71,7 @@ TEST(SeatHeartbeat, SilentServerIsGivenUpLongBeforeTheCommandTimeout) {
 // The loop does not run meanwhile, as that of a process that is stopped.
 void StopFor(core::nanoseconds time) { std::this_thread::sleep_for(time); }
 
-TEST(SeatHeartbeat, NothingIsAskedOfAServerThatWasNotHeardOfLately) {
+TEST(SeatSilence, NothingIsAskedOfAServerThatWasNotHeardOfLately) {
   FakePeer peer(AnswerTo("exists", kThere));
   Listened seat(SeatAt(peer), NodeTimeout(4s));
   ASSERT_TRUE(seat.AwaitLine("ready"));
@@ -90,7 +90,7 @@ TEST(SeatHeartbeat, NothingIsAskedOfAServerThatWasNotHeardOfLately) {
 }
 
 // Else the server would seem to have been heard of by an answer to something older.
-TEST(SeatHeartbeat, EachAnswerToAJoinedCallIsOne) {
+TEST(SeatSilence, EachAnswerToAJoinedCallIsOne) {
   int calls = 0;
   int beats = 0;
   FakePeer peer([=](const Received& received) mutable -> std::optional<Answer> {
@@ -109,7 +109,7 @@ TEST(SeatHeartbeat, EachAnswerToAJoinedCallIsOne) {
 }
 
 // Another server may have taken the seat by the time the answer is read.
-TEST(SeatHeartbeat, AnswerThatWasReadTooLateIsNone) {
+TEST(SeatSilence, AnswerThatWasReadTooLateIsNone) {
   FakePeer peer(AnswerTo("exists", kThere));
   Listened seat(SeatAt(peer), NodeTimeout(4s));
   ASSERT_TRUE(seat.AwaitLine("ready"));
@@ -122,8 +122,8 @@ TEST(SeatHeartbeat, AnswerThatWasReadTooLateIsNone) {
   ASSERT_TRUE(seat.AwaitLine("ready", 2));
 }
 
-// A heartbeat sent after the stop must not make the old server trusted again.
-TEST(SeatHeartbeat, ProcessThatWasStoppedGivesUpIdleConnectionsToo) {
+// A ping sent after the stop must not make the old server trusted again.
+TEST(SeatSilence, ProcessThatWasStoppedGivesUpIdleConnectionsToo) {
   FakePeer peer(AnswerTo("exists", kThere));
   Listened seat(SeatAt(peer), NodeTimeout(2s));
   ASSERT_TRUE(seat.AwaitLine("ready"));
@@ -132,7 +132,7 @@ TEST(SeatHeartbeat, ProcessThatWasStoppedGivesUpIdleConnectionsToo) {
   EXPECT_EQ(seat.CountOf("down"), 1);
 }
 
-TEST(SeatHeartbeat, IndependentNodeIsSentNothingMore) {
+TEST(SeatSilence, IndependentNodeIsSentNothingMore) {
   FakePeer peer;
   Listened node(std::make_shared<core::FixedLocator>(*ParseUrl(peer.url())), "", NodeTimeout(40ms));
   ASSERT_TRUE(node.AwaitLine("ready"));
@@ -148,4 +148,4 @@ TEST(SeatHeartbeat, IndependentNodeIsSentNothingMore) {
 }
 
 }  // namespace
-}  // namespace holdfast::testing::seat_heartbeat_test
+}  // namespace holdfast::testing::seat_silence_test

@@ -141,8 +141,6 @@ struct Failure {
   // The call had `keep_for`, and the nodes may keep the lock although the call has failed. The
   // client is releasing it. If that fails too, the name is blocked until somebody breaks the lock.
   bool may_stay_taken = false;
-  // Whether `summary` already has the reason of the votes with NodeCause::kFirstWait.
-  bool explains_first_wait = false;
 };
 
 // Returns the payload of `status`, or nullopt if there is none. A status has a payload whenever a

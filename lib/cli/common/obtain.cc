@@ -61,7 +61,7 @@ bool LooksNew(const Inspection& inspection) {
 // Lists the answers of the nodes that did not grant the lock.
 std::string WaitingText(const Failure& refusal, const std::string& way_out) {
   std::string text = Printable(refusal.summary);
-  if (!core::NewServerQuarantineReason(refusal.votes).empty()) return text;
+  if (core::IsFirstWait(refusal)) return text;
   text += way_out;
   for (const NodeVote& vote : refusal.votes) {
     if (vote.vote == Vote::kGranted || vote.vote == Vote::kPending) continue;

@@ -114,10 +114,11 @@ std::string WithHints(Rows rows, const std::vector<NodeCause>& causes, const std
 
 // Leaves out the nodes whose first wait the summary explains.
 std::string VotesAsText(const Failure& failure) {
+  const bool is_explained = core::IsFirstWait(failure);
   Rows rows;
   std::vector<NodeCause> causes;
   for (const NodeVote& vote : failure.votes) {
-    if (vote.cause == NodeCause::kFirstWait && failure.explains_first_wait) continue;
+    if (vote.cause == NodeCause::kFirstWait && is_explained) continue;
     causes.push_back(vote.cause);
     rows.push_back({vote.node, VoteName(vote.vote), vote.reason});
   }

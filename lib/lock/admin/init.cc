@@ -332,9 +332,6 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
       return;
     }
     ExplainFirstWait(failure->votes);
-    if (failure->explains_first_wait) {
-      failure->summary = core::NewServerQuarantineReason(failure->votes);
-    }
     done_(core::MakeFailure("init", *failure));
   }
 

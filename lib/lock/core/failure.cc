@@ -88,7 +88,6 @@ std::string Encode(const Failure& failure) {
   writer.Add(failure.refused_up_to ? failure.refused_up_to->time_since_epoch().count() : -1);
   writer.Add(failure.kept_until ? failure.kept_until->time_since_epoch().count() : -1);
   writer.Add(failure.may_stay_taken ? 1 : 0);
-  writer.Add(failure.explains_first_wait ? 1 : 0);
   for (const NodeVote& vote : failure.votes) {
     writer.Add(vote.node);
     writer.Add(static_cast<int>(vote.vote));
@@ -117,7 +116,6 @@ std::optional<Failure> Decode(std::string_view bytes) {
   const std::chrono::milliseconds kept_until(reader.Number());
   if (kept_until.count() >= 0) failure.kept_until.emplace(kept_until);
   failure.may_stay_taken = reader.Number() != 0;
-  failure.explains_first_wait = reader.Number() != 0;
   while (reader.ok() && !reader.done()) {
     NodeVote& vote = failure.votes.emplace_back();
     vote.node = reader.ReadField();
@@ -163,7 +161,7 @@ std::string VotesText(const Failure& failure) {
   // once, and not at all if it is the summary.
   const std::string first_wait = core::NewServerQuarantineReason(failure.votes);
   std::string text;
-  if (!first_wait.empty() && !failure.explains_first_wait) text = " (" + first_wait;
+  if (!first_wait.empty() && !core::IsFirstWait(failure)) text = " (" + first_wait;
   for (const NodeVote& vote : failure.votes) {
     if (vote.vote == Vote::kPending || vote.cause == NodeCause::kFirstWait) continue;
     text += (text.empty() ? " (" : "; ") + vote.node + " " + VoteName(vote.vote);
@@ -266,13 +264,19 @@ std::string NewServerQuarantineReason(const std::vector<NodeVote>& votes) {
   return vote == votes.end() ? "" : vote->reason;
 }
 
+bool IsFirstWait(const Failure& failure) {
+  return failure.kind == Failure::Kind::kNoQuorum &&
+         std::ranges::count(failure.votes, NodeCause::kFirstWait, &NodeVote::cause) > 0;
+}
+
 std::string QueuePositionText(const Failure& failure) {
   if (failure.queue_position == 0) return "";
   return ", number " + std::to_string(failure.queue_position) + " of " +
          std::to_string(failure.queue_length) + " in the queue";
 }
 
-absl::Status MakeFailure(std::string_view name, const Failure& failure) {
+absl::Status MakeFailure(std::string_view name, Failure failure) {
+  if (IsFirstWait(failure)) failure.summary = NewServerQuarantineReason(failure.votes);
   std::string message = Printable(name) + ": " + failure.summary;
   if (failure.kept_until) message += ", kept until " + FormatUtc(*failure.kept_until);
   message += QueuePositionText(failure) + VotesText(failure);

@@ -24,12 +24,16 @@ std::string QueuePositionText(const Failure& failure);
 // kPermissionDenied. The message is "<name>: <summary><position> (<node> <vote>: <reason>; ...)".
 // It also describes `kept_until` and `may_stay_taken`. It omits pending votes, and has no
 // unprintable characters.
-absl::Status MakeFailure(std::string_view name, const Failure& failure);
+absl::Status MakeFailure(std::string_view name, Failure failure);
 
 // A server that Holdfast has never used may not vote at first: it is in quarantine. Returns the
 // text that explains this wait if one of `votes` has it as its reason, or else "". All new servers
 // have the same text, so messages show it only once.
 std::string NewServerQuarantineReason(const std::vector<NodeVote>& votes);
+
+// Whether the call has failed because the servers look new. MakeFailure() then makes their reason
+// the summary, so that messages need not repeat it for each node.
+bool IsFirstWait(const Failure& failure);
 
 }  // namespace holdfast::core
 

@@ -166,6 +166,21 @@ TEST(FailureTest, NumbersThatAreNoKindAndNoVoteAreNone) {
       << "vote 11";
 }
 
+TEST(FailureTest, TheFirstWaitIsExplainedOnce) {
+  const NodeVote waiting = {.node = "n",
+                            .vote = Vote::kQuarantined,
+                            .reason = "all look new",
+                            .cause = NodeCause::kFirstWait};
+  Failure failure = {
+      .kind = Failure::Kind::kNoQuorum, .summary = "no quorum", .votes = {waiting, waiting}};
+  EXPECT_EQ(MakeFailure("x", failure).message(), "x: all look new");
+  EXPECT_EQ(GetFailure(MakeFailure("x", failure))->summary, "all look new");
+
+  failure.kind = Failure::Kind::kLost;
+  failure.summary = "lost";
+  EXPECT_EQ(MakeFailure("x", failure).message(), "x: lost (all look new)");
+}
+
 TEST(FailureTest, RandomlyDamagedPayloadsDoNoHarm) {
   const std::uint32_t seed = TestSeed();
   SCOPED_TRACE(SeedText(seed));

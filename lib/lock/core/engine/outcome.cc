@@ -191,9 +191,7 @@ Failure FailureOf(const Votes& votes, std::span<const std::string> nodes) {
     return failure;
   }
   if (failure.kind != Failure::Kind::kHeld) {
-    failure.summary = NewServerQuarantineReason(failure.votes);
-    failure.explains_first_wait = !failure.summary.empty();
-    if (!failure.explains_first_wait) failure.summary = SummaryOf(failure.kind, votes);
+    failure.summary = SummaryOf(failure.kind, votes);
     return failure;
   }
   failure.holder = HolderOf(votes);

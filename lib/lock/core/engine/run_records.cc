@@ -123,7 +123,6 @@ Failure RunRecords::RefusalOf(const Round& round) const {
   Failure failure = FailureOf(round.votes, context_.options.admission.nodes);
   failure.kind = is_running ? Failure::Kind::kHeld : Failure::Kind::kAlreadyRun;
   failure.remaining.reset();
-  failure.explains_first_wait = false;
   const NodeSet done = round.votes.nodes_with(Vote::kHeld) - round.job.running;
   const int node = MostInformativeNode(round, is_running ? round.job.running : done);
   const NodeView& view = round.votes.views[node];

@@ -88,6 +88,7 @@ absl::Status ReserveDescriptors(int clients, int threads, std::size_t nodes) {
 }
 
 void ReserveMemory() {
+  const detail::MutexLock lock(reserve_mutex);
   reserve_pages =
       mmap(nullptr, kReserveBytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   reserve_was_needed = reserve_pages == MAP_FAILED;

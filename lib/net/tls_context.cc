@@ -289,6 +289,7 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Create(const TlsOp
         "may be locked for ever. Start a new process");
   }
   std::shared_ptr<const TlsContext> context(new TlsContext(options));
+  const detail::MutexLock lock(context->mutex_);
   const absl::Status status = context->Load(options);  // Errors show the paths as they were given.
   if (!status.ok()) return status;
   return context;

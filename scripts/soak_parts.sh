@@ -166,10 +166,12 @@ part_simulator() {
     compute 'schedulers' "$bin/sim" --only jobs --schedules 1000
     compute 'Sentinel' "$bin/sim" --only sentinel --schedules 3000
     compute 'kept locks' "$bin/sim" --only kept --schedules 3000
+    compute 'trusted failovers' "$bin/sim" --only trusted --schedules 3000
   else
     check 'schedulers' "$bin/sim" --only jobs --minutes $(( minutes / 8 ))
     check 'Sentinel' "$bin/sim" --only sentinel --minutes 2
     check 'kept locks' "$bin/sim" --only kept --minutes 2
+    check 'trusted failovers' "$bin/sim" --only trusted --minutes 2
   fi
 }
 
@@ -298,5 +300,17 @@ part_failovers() {
 }
 
 # --- Alone ------------------------------------------------------------------------------------
+
+part_trust() {
+  local trusted=("$long_test" failover/trusted "$bin/holdfast") old=() server
+  [[ -z ${HOLDFAST_TEST_OLD_PROGRAM:-} ]] || old=(--old-program "$HOLDFAST_TEST_OLD_PROGRAM")
+  check '20 planned and trusted' "${trusted[@]}" planned --strict
+  check '20 that lose a lock' "${trusted[@]}" lossy --strict
+  check 'what trust must not shorten' "${trusted[@]}" limits "${old[@]}"
+  has_program micromamba || { cannot_run 'micromamba is not installed'; return; }
+  for server in redis-server valkey-server; do
+    check "20 planned and trusted, on the newest $server" on_newest "$server" "${trusted[@]}" planned --strict
+  done
+}
 
 part_bench() { check 'bounds' "$root/scripts/bench" --check; }

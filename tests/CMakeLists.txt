@@ -103,7 +103,13 @@ if(NOT HOLDFAST_SANITIZE AND NOT HOLDFAST_QUICK_TESTS)
     spread --locks 30 --share 0)
   add_test(NAME kept_failures COMMAND ${long_test} kept/calls
     $<TARGET_FILE:holdfast_program> failures)
+  add_test(NAME failover_planned COMMAND ${long_test} failover/trusted $<TARGET_FILE:holdfast_program>
+    planned --failovers 5)
+  add_test(NAME failover_lossy COMMAND ${long_test} failover/trusted $<TARGET_FILE:holdfast_program>
+    lossy --failovers 2)
+  add_test(NAME failover_limits COMMAND ${long_test} failover/trusted $<TARGET_FILE:holdfast_program> limits)
   set_tests_properties(eviction eviction_judge services_judge kept_survival kept_throttle kept_spread kept_failures
+    failover_planned failover_lossy failover_limits
     PROPERTIES LABELS chaos TIMEOUT ${test_timeout} COST 20)
   if(NOT CMAKE_CROSSCOMPILING)
     holdfast_tests(examples holdfast holdfast_test_support)

@@ -72,7 +72,8 @@ typedef struct holdfast_client holdfast_client;
 
 // Starts to connect, without waiting for the servers. `config` is a URL, or YAML or JSON as in
 // docs/configuration.md, such as "nodes: [redis://a, redis://b, redis://c]". If `config` is NULL,
-// the environment variables apply: HOLDFAST_NODES, HOLDFAST_CONFIG and so on.
+// the environment variables apply: HOLDFAST_NODES, HOLDFAST_CONFIG and so on. Otherwise only
+// HOLDFAST_TRUST_FAILOVER does, unless the configuration sets `trustFailover`.
 holdfast_error* holdfast_open(const char* config, holdfast_client** client);
 // Reads the configuration from a file. Only a file may have a `passwordCommand`.
 holdfast_error* holdfast_open_file(const char* path, holdfast_client** client);

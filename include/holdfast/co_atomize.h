@@ -58,6 +58,16 @@ inline asio::awaitable<absl::Status> SyncJob(const Client& client, const std::st
       });
 }
 
+inline asio::awaitable<absl::Status> RecordIfRefused(const Client& client, const std::string& job,
+                                                     const Firing& run,
+                                                     const absl::Status& result) {
+  return Initiate<absl::Status>(asio::use_awaitable, client.get_executor(),
+                                [client, job, run, result](Completion<absl::Status> done) {
+                                  AdminCalls::RecordIfRefused(client, job, run, result,
+                                                              std::move(done));
+                                });
+}
+
 // The coroutine of a call. All its state is in parameters. It awaits only named variables and
 // trivially destructible values, because gcc 12 destroys other temporaries twice.
 template <class State, class... Args>
@@ -65,8 +75,10 @@ asio::awaitable<CoHeldResult<decltype(State::function), Args...>> RunHeld(
     std::shared_ptr<const State> state, Args... args) {
   using Result = CoHeldResult<decltype(State::function), Args...>;
   Names names(state->channel(std::as_const(args)...));
-  if (state->options.firing) {  // For CoRunOnce.
-    auto sync = SyncJob(state->client, names.list().front());
+  const std::optional<Firing> run = state->options.firing;  // For CoRunOnce.
+  const std::string job = run ? names.list().front() : "";
+  if (run) {
+    auto sync = SyncJob(state->client, job);
     const absl::Status synced = co_await std::move(sync);
     synced.IgnoreError();  // The acquire reports the same cause.
     const asio::cancellation_state so_far = co_await asio::this_coro::cancellation_state;
@@ -76,8 +88,14 @@ asio::awaitable<CoHeldResult<decltype(State::function), Args...>> RunHeld(
   }
   absl::StatusOr<Lock> lock =
       co_await state->client.Acquire(std::move(names), state->options, asio::use_awaitable);
-  if (!lock.ok()) co_return lock.status();
   asio::cancellation_state cancellation = co_await asio::this_coro::cancellation_state;
+  if (run && IsNoQuorum(lock.status()) &&
+      cancellation.cancelled() == asio::cancellation_type::none) {
+    auto record = RecordIfRefused(state->client, job, *run, lock.status());
+    const absl::Status refusal = co_await std::move(record);
+    co_return refusal;
+  }
+  if (!lock.ok()) co_return lock.status();
   if (cancellation.cancelled() != asio::cancellation_type::none) {
     lock->NotRun();
     co_return absl::CancelledError("cancelled before the function was called");

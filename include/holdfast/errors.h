@@ -78,6 +78,7 @@ enum class NodeCause : std::uint8_t {
   kTooFewReplicas,        // It refuses writes because of `min-replicas-to-write`.
   kWrongCertificateName,  // The server's certificate is for another host.
   kInvalidCertificate,    // The server's certificate has expired, or has another lasting defect.
+  kTrustedFailover,       // It pauses after a failover (`ClientOptions::trust_failover`).
 };
 
 struct NodeVote {

@@ -78,7 +78,8 @@ class Lock {
   // change the slot.
   int slot() const;
 
-  // Whether this run of a job may be a repeat, because a node accepted it only under Unknown::kRun.
+  // Whether this run of a job may be a repeat, because a node accepted it only under Unknown::kRun,
+  // or after a trusted failover.
   bool may_repeat() const;
   // Returns whether the holder is a reader, by `AcquireOptions::shared` or after Downgrade.
   bool shared() const;

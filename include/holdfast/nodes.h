@@ -25,6 +25,11 @@ struct FailoverCost {
   // `ClientOptions::max_ttl`. It allows 2 s to reach the new master, and 2 s for the holder to stop
   // before a loss. Each further second needs about 1.5 s more.
   std::chrono::milliseconds min_ttl{0};
+  // `ClientOptions::trust_failover` applies, so no run is refused. `grant_pause` is longer if the
+  // new master started less than `ClientOptions::max_ttl` ago.
+  bool is_trusted = false;
+  // The warning "fail-over" applies: the user has neither trusted failovers nor acknowledged it.
+  bool needs_decision = false;
 };
 
 // A node, or a seat of a cluster, as this client sees it.

@@ -237,6 +237,13 @@ struct ClientOptions {
   // fast. This trades CPU time for latency (docs/performance.md). Other handlers of the executor
   // run between the polls. Each poll is a handler too, so io_context::poll() may return later.
   bool busy_poll = true;
+
+  // Declares that each server of `nodes` is stopped before its replica is promoted, and that the
+  // replica has all its writes. A failover then pauses grants for only 2 s, holders keep their
+  // locks, and no run of a job is refused. If a failover does lose a lock, two clients can hold it
+  // (docs/guarantees.md, Trusted failovers). Set this in all clients. It has no effect on
+  // `clusters` and `sentinel_groups`.
+  bool trust_failover = false;
 };
 
 // The longest `AcquireOptions::wait`, a year. In practice it means no limit.

@@ -14,13 +14,16 @@ inline milliseconds BoundedPause(milliseconds pause) {
   return std::clamp<milliseconds>(pause, milliseconds(0), std::chrono::hours(24 * 365));
 }
 
+inline constexpr milliseconds kShortestReconnectPause{50};
+inline constexpr milliseconds kLongestReconnectPause{2'000};
+
 // Returns the pause after `failures` (from 1) failed connects in a row: `least`, doubled for each
 // further failure up to `most`, minus a random part of up to a half. The random part prevents that
 // clients which lost a server together come back together. `random` is a uniformly distributed
 // number.
 inline nanoseconds ReconnectPause(int failures, std::uint64_t random,
-                                  milliseconds least = milliseconds(50),
-                                  milliseconds most = milliseconds(2'000)) {
+                                  milliseconds least = kShortestReconnectPause,
+                                  milliseconds most = kLongestReconnectPause) {
   const auto times = std::int64_t{1} << std::clamp(failures - 1, 0, 20);
   // The limit of a day also prevents an overflow of nanoseconds.
   constexpr std::int64_t kDay = 24 * 3'600 * 1'000;

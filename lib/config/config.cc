@@ -212,6 +212,7 @@ absl::StatusOr<FileConfig> ParseText(std::string_view text, const std::string& n
   const bool of_tool = used != ConfigFormat::kHoldfast;
   ConfigReader reader(name, of_tool, origin, overrides);
   Config config;
+  config.locks.trust_failover = overrides.trusts_failover;
   ReaderOf(used)(*options, reader, config);
   if (guessed) CheckGuess(*options, overrides, reader);
   if (guessed) NoticeBareAddress(*options, overrides.in_code, reader);
@@ -314,15 +315,21 @@ absl::StatusOr<FileConfig> LoadConfigFile(const std::string& path, ConfigFormat 
   return ShownPath(path) == path ? text.status() : whole.status();
 }
 
-absl::StatusOr<Config> ParseConfigInCode(std::string_view text) {
+absl::StatusOr<Config> ReadConfigFileInCode(const std::string& path, bool trusts_failover) {
+  return Validated(path,
+                   LoadConfigFile(path, ConfigFormat::kAuto, {.trusts_failover = trusts_failover}));
+}
+
+absl::StatusOr<Config> ParseConfigInCode(std::string_view text, bool trusts_failover) {
   const std::string name = "configuration";
   const FileOrigin origin = {
       .distrust =
           "a command is taken only from a file that others cannot write, and this text is no file: "
           "use passwordFile, give the client a `password` function, or open a file (openFile in "
           "Node, file= in Python)"};
+  const Overrides overrides = {.in_code = true, .trusts_failover = trusts_failover};
   return Validated(name, ParseText(WithUrlsAsNodes(core::ToAbsl(text)), name, "",
-                                   ConfigFormat::kAuto, {.in_code = true}, origin));
+                                   ConfigFormat::kAuto, overrides, origin));
 }
 
 }  // namespace config

@@ -117,7 +117,7 @@ Table ClientRows(RedisOptions& redis) {
 // may stand beside the address in any format. Returns rows that skip them.
 Table ReadOwnSettings(const ConfigValue& map, ConfigReader& reader, ClientOptions& locks) {
   constexpr std::string_view kKeys[] = {"maxTtl", "membership", "newInstallation",
-                                        "acknowledgedWarnings"};
+                                        "acknowledgedWarnings", "trustFailover"};
   Table skipped;
   for (const Row& row : SettingRows(locks)) {
     if (std::ranges::count(kKeys, row.key) == 0) continue;

@@ -62,7 +62,8 @@ struct Overrides {
   bool names_data_server = false;
   bool key_prefix = false;
   std::optional<std::chrono::milliseconds> max_ttl = {};
-  bool in_code = false;  // The text is no file, but the argument of holdfast_open().
+  bool in_code = false;          // The text is no file, but the argument of holdfast_open().
+  bool trusts_failover = false;  // The value of `trustFailover`, unless the file has that key.
 
   // For a file that does not decide where the locks are.
   static Overrides All(std::chrono::milliseconds max_ttl = std::chrono::days(1)) {

@@ -64,6 +64,10 @@ void ReadBusyPoll(const ConfigValue& value, ConfigReader& reader, ClientOptions&
   options.busy_poll = ReadSwitch(value, reader);
 }
 
+void ReadTrustFailover(const ConfigValue& value, ConfigReader& reader, ClientOptions& options) {
+  options.trust_failover = ReadSwitch(value, reader);
+}
+
 // Applies to the data and to the Sentinels, too, which may have TLS options of their own.
 void ReadSkipVerification(const ConfigValue& value, ConfigReader& reader, ClientOptions& options) {
   const bool skips = ReadSwitch(value, reader);
@@ -187,6 +191,11 @@ constexpr Setting kSettingsTable[] = {
      "Whether a server that writes every change to disk before it replies may grant locks "
      "immediately after a restart (default: true)",
      Into<&ClientOptions::trust_persistence>},
+    {setting::kTrustFailover, "",
+     "Whether your service stops the old master before it promotes a replica, and loses no write. "
+     "A failover then pauses locks for only 2s. If it does lose a lock, two clients can hold it. "
+     "Set this for all clients (default: false)",
+     Using<ReadTrustFailover>},
     {{"busyPoll", "", "HOLDFAST_BUSY_POLL"},
      "",
      "Whether a busy client of nearby servers polls briefly for replies, which trades CPU time for "

@@ -37,6 +37,7 @@ inline constexpr SettingNames kPasswordCommand = {"passwordCommand", "--password
                                                   "HOLDFAST_PASSWORD_COMMAND"};
 inline constexpr SettingNames kMaxTtl = {"maxTtl", "--max-ttl", "HOLDFAST_MAX_TTL"};
 inline constexpr SettingNames kNewInstallation = {"newInstallation", "--new-installation"};
+inline constexpr SettingNames kTrustFailover = {"trustFailover", "", "HOLDFAST_TRUST_FAILOVER"};
 inline constexpr SettingNames kKeyPrefix = {"keyPrefix", "--key-prefix"};
 inline constexpr SettingNames kOwner = {"owner", "--owner"};
 }  // namespace setting

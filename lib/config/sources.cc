@@ -266,6 +266,16 @@ absl::StatusOr<MergedConfig> MergeSources(const Sources& sources, bool uses_cach
   return merged;
 }
 
+absl::StatusOr<bool> TrustsFailoverByVariable() {
+  const char* const variable = setting::kTrustFailover.variable;
+  const std::string text = GetVariable(variable);
+  Sources sources;
+  if (!text.empty()) sources.Set(variable, {text});
+  ClientOptions options;
+  RETURN_IF_ERROR(ApplySettings(sources, options));
+  return options.trust_failover;
+}
+
 absl::Status BlameSources(const absl::Status& status, const Sources& sources) {
   const std::string path = sources.Text(setting::kConfig);
   if (!path.empty()) return ConfigError(path, MessageOf(status));

@@ -51,6 +51,9 @@ struct MergedConfig {
 // `uses_cache` is false for callers that ignore HOLDFAST_CACHE.
 absl::StatusOr<MergedConfig> MergeSources(const Sources& sources, bool uses_cache = true);
 
+// Returns the value of HOLDFAST_TRUST_FAILOVER, or false.
+absl::StatusOr<bool> TrustsFailoverByVariable();
+
 // Adds the name of the file, or else of the servers' variable, to an error about the whole result.
 absl::Status BlameSources(const absl::Status& status, const Sources& sources);
 

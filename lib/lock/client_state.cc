@@ -119,6 +119,9 @@ ConnectionOptions MakeConnectionOptions(const ClientOptions& options,
   connection.policy.cluster_node_timeout = options.cluster_node_timeout;
   connection.policy.accepts_replica = options.read_only;
   connection.policy.takes_locks = !options.read_only;
+  // The pause after a failover begins only when a client reaches the new master.
+  constexpr std::chrono::milliseconds kBackoffForTrustedFailover{500};
+  if (options.trust_failover) connection.policy.longest_backoff = kBackoffForTrustedFailover;
   return connection;
 }
 

@@ -167,6 +167,7 @@ core::AdmissionOptions CommonAdmission(const ClientOptions& options) {
   admission.cluster_node_timeout = options.cluster_node_timeout;
   admission.max_ttl = options.max_ttl;
   admission.trust_persistence = options.trust_persistence;
+  admission.trust_failover = options.trust_failover;
   admission.new_installation = options.new_installation;
   admission.sets_up_empty_nodes = !options.read_only || options.new_installation;
   return admission;

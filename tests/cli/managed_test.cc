@@ -30,6 +30,7 @@ class ManagedService {
   RedisServer& master() { return *master_; }
   const Proxy& address() const { return address_; }
   std::int64_t evicted_keys() { return std::stoll(Info(*master_, "evicted_keys")); }
+  seconds replica_uptime() { return seconds(std::stoll(Info(*replica_, "uptime_in_seconds"))); }
 
   // Swaps the roles without losing a write, and then moves the address.
   void FailOver() {
@@ -160,6 +161,81 @@ TEST_F(ManagedTest, DoctorSaysBeforehandWhatAFailoverCosts) {
                    {"ttl_survives", false},
                    {"refuses_jobs", true}});
   EXPECT_EQ(report["failover"], expected);
+}
+
+TEST_F(ManagedTest, DoctorExplainsTheChoiceUntilItIsMade) {
+  StartService(kWithoutConfig);
+  DeclareNew();
+  EXPECT_THAT(Run({"doctor"}).out,
+              AllOf(HasSubstr("Keep the pause"), HasSubstr("Trust failovers")));
+
+  Configure("trustFailover: true");
+  const Finished end = Run({"doctor"});
+  EXPECT_EQ(end.exit_status, 0) << end;
+  EXPECT_THAT(end.out, AllOf(HasSubstr("are trusted: no lock is granted for 2 s"),
+                             HasSubstr("two holders"), HasSubstr("10 s, which is enough"),
+                             Not(HasSubstr("Keep the pause")), Not(HasSubstr("refused"))));
+  Json report = RunForJson({"doctor"});
+  EXPECT_EQ(report["failover"]["trusted"], true);
+  EXPECT_EQ(report["failover"]["refuses_jobs"], false);
+}
+
+TEST_F(ManagedTest, OnlyTheHostThatRunsAJobWarnsAndInOneLine) {
+  StartService(kWithoutConfig);
+  DeclareNew();
+  const Words daily = {"run", "--once-per", "1d", "report", "--", "true"};
+  const Finished ran = Run(daily);
+  EXPECT_THAT(ran.err, HasSubstr("HOLDFAST_TRUST_FAILOVER"));
+  EXPECT_EQ(std::ranges::count(ran.err, '\n'), 1) << ran;
+  const Finished skipped = Run(daily);
+  EXPECT_EQ(skipped.exit_status, 0) << skipped;
+  EXPECT_EQ(skipped.err, "");
+}
+
+TEST_F(ManagedTest, ALockIsExtendedByItsTokenDuringThePause) {
+  StartService(kWithoutConfig);
+  Configure("trustFailover: true\nmaxTtl: 2s");
+  DeclareNew();
+  const std::string token = RunForJson({"acquire", "--keep-for", "1h", "a"})["token"];
+  ASSERT_TRUE(Eventually([this] { return service_->replica_uptime() > seconds(2); }));
+  ASSERT_NO_FATAL_FAILURE(service_->FailOver());
+  EXPECT_EQ(Run({"extend", "a", token}).exit_status, 0);
+}
+
+// The new master has just started, so its pause lasts almost 30 s.
+TEST_F(ManagedTest, AYoungMasterFailsAnExtensionByTokenButNotTheCheckOfJobs) {
+  StartService(kWithoutConfig);
+  Configure("trustFailover: true");
+  DeclareNew();
+  ASSERT_EQ(Run({"run", "--once-per", "1d", "report", "--", "true"}).exit_status, 0);
+  const std::string token = RunForJson({"acquire", "--keep-for", "1h", "a"})["token"];
+  ASSERT_NO_FATAL_FAILURE(service_->FailOver());
+  EXPECT_EQ(Run({"extend", "a", token}).exit_status, 69);
+  EXPECT_EQ(Run({"jobs", "--check"}).exit_status, 0);
+}
+
+// The connection stays on a server that is demoted and promoted again, so nothing breaks it.
+TEST_F(ManagedTest, AnIdleConnectionOutlastsTwoTrustedFailovers) {
+  StartService(kWithoutConfig);
+  ClientOptions options = {.max_ttl = seconds(2), .trust_failover = true};
+  const auto connect = [&](bool is_new) {
+    options.nodes = {service_->master().url()};
+    options.new_installation = is_new;
+    return NewClient(options);
+  };
+  const AcquireOptions patient = {.ttl = seconds(2), .wait = kPatience};
+  ASSERT_THAT(connect(/*is_new=*/true).Nodes(), IsOk());
+  for (int round = 0; round < 2; ++round) {
+    const BlockingClient idle = connect(/*is_new=*/false);
+    ASSERT_THAT(idle.Acquire("a", patient), IsOk());
+    ASSERT_NO_FATAL_FAILURE(service_->FailOver());
+    ASSERT_THAT(connect(/*is_new=*/false).Acquire("b", patient), IsOk());
+    ASSERT_NO_FATAL_FAILURE(service_->FailOver());
+    ASSERT_THAT(idle.Acquire("c", patient), IsOk());
+    EXPECT_THAT(service_->master().Command({"HGET", "holdfast:guard", "trusted"}),
+                EndsWith(service_->master().Command({"HGET", "holdfast:guard", "till"})))
+        << "a full quarantine has followed the failover";
+  }
 }
 
 TEST_F(ManagedTest, DoctorApprovesOfTheExampleFile) {

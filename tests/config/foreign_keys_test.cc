@@ -39,7 +39,7 @@ void ExpectFates(const char* file, const Settings& settings) {
 TEST(AdvisedKeysTest, TheyWorkBesideTheAddressInEachFormat) {
   constexpr char kAdvised[] =
       "newInstallation: true, maxTtl: 2s, membership: m, acknowledgedWarnings: [eviction], "
-      "tls: {serverName: redis, unsafeSkipVerification: true}";
+      "trustFailover: true, tls: {serverName: redis, unsafeSkipVerification: true}";
   for (const char* file :
        {"{nodes: ['rediss://a'], %}", "{url: 'rediss://a', %}", "{socket: {host: a}, %}",
         "{rootNodes: [{url: 'rediss://a'}], %}", "{name: g, sentinelRootNodes: [{host: a}], %}",
@@ -48,6 +48,7 @@ TEST(AdvisedKeysTest, TheyWorkBesideTheAddressInEachFormat) {
     SCOPED_TRACE(file);
     const Config config = MustParse(absl::StrReplaceAll(file, {{"%", kAdvised}}));
     EXPECT_TRUE(config.locks.new_installation);
+    EXPECT_TRUE(config.locks.trust_failover);
     EXPECT_EQ(config.locks.max_ttl, std::chrono::seconds(2));
     EXPECT_EQ(config.lock.ttl, std::chrono::seconds(2));
     EXPECT_EQ(config.locks.membership, "m");

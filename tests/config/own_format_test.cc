@@ -112,6 +112,16 @@ TEST(ConfigOwnTest, QueuesAndGivingWayCanBeTurnedOff) {
   EXPECT_FALSE(queues.gives_way);
 }
 
+TEST(ConfigOwnTest, AConfigurationInCodeTrustsFailoversByItsKeyOrElseByTheVariable) {
+  const auto trusts = [](const char* text, bool by_variable) {
+    return config::ParseConfigInCode(text, by_variable).value().locks.trust_failover;
+  };
+  EXPECT_FALSE(trusts("redis://a", false));
+  EXPECT_TRUE(trusts("redis://a", true));
+  EXPECT_TRUE(trusts("{nodes: ['redis://a'], trustFailover: true}", false));
+  EXPECT_FALSE(trusts("{nodes: ['redis://a'], trustFailover: false}", true));
+}
+
 TEST(ConfigOwnTest, BusyPollAlsoTakesDigits) {
   EXPECT_FALSE(MustParse("busyPoll: 0").locks.busy_poll);
   EXPECT_TRUE(MustParse("busyPoll: 1").locks.busy_poll);

@@ -32,6 +32,14 @@ def test_forms_of_the_configuration(nodes, name, tmp_path, form):
         assert 10 < lock.remaining <= 25
 
 
+def test_the_variable_for_failovers_applies_beside_a_configuration(server, monkeypatch):
+    url = server().url
+    monkeypatch.setenv("HOLDFAST_TRUST_FAILOVER", "perhaps")
+    for config in (url, {"nodes": [url]}):
+        with pytest.raises(INVALID, match="HOLDFAST_TRUST_FAILOVER"):
+            holdfast.Client(config)
+
+
 @pytest.mark.parametrize(
     "arguments, error, text",
     [

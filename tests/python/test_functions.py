@@ -124,11 +124,13 @@ def test_overlap(locks, name):
 
 
 def test_unknown_run_on_a_server_that_may_have_lost_data(server, name):
-    with holdfast.Client({"nodes": [server(ready=False).url], "maxTtl": "2s"}) as locks:
+    redis = server(ready=False)
+    with holdfast.Client({"nodes": [redis.url], "maxTtl": "2s"}) as locks:
         with pytest.raises(holdfast.InvalidArgumentError, match="unknown must be one of"):
             locks.run_once(name, per=3600, unknown="yes")
         with pytest.raises(holdfast.NoQuorumError, match="`unknown` to run"):
             locks.run_once(name, per=3600, ttl=2, wait=1).acquire()
+        assert redis.redis.get(f"holdfast:job:lock:{name}").startswith(b"refused:")
         locks.run_once(name, per=3600, ttl=2, unknown="run").acquire().release()
         with pytest.raises(holdfast.AlreadyRunError):
             locks.run_once(name, per=3600, ttl=2, unknown="run").acquire()

@@ -33,7 +33,8 @@ add_test(NAME sim_assertions COMMAND sim --schedules $<IF:${quick},100,300> --fi
 add_test(NAME sim_jobs COMMAND sim --only jobs --schedules $<IF:${quick},32,160> --first-seed 1000 --jobs 1)
 add_test(NAME sim_sentinel COMMAND sim --only sentinel --schedules $<IF:${quick},30,150> --first-seed 1 --jobs 1)
 add_test(NAME sim_kept COMMAND sim --only kept --schedules $<IF:${quick},50,300> --first-seed 1 --jobs 1)
-set_tests_properties(sim_assertions sim_jobs sim_sentinel sim_kept
+add_test(NAME sim_trusted COMMAND sim --only trusted --schedules $<IF:${quick},30,200> --first-seed 1 --jobs 1)
+set_tests_properties(sim_assertions sim_jobs sim_sentinel sim_kept sim_trusted
   PROPERTIES LABELS sim TIMEOUT ${test_timeout} COST 15)
 
 # A fifth more schedules in the same time. Sanitizers bring an allocator of their own.

@@ -18,7 +18,9 @@ inline constexpr Family kSchedulers = {"jobs", "job_", job_sim::kScenes, &Simula
 inline constexpr Family kSentinelGroups = {"sentinel", "sentinel_", sentinel_sim::kScenes,
                                            &sentinel_sim::Play};
 inline constexpr Family kKeptLocks = {"kept", "kept_", 1, &SimulateKeptLocks};
-inline constexpr const Family* kFamilies[] = {&kSchedulers, &kSentinelGroups, &kKeptLocks};
+inline constexpr Family kTrustedFailovers = {"trusted", "trusted_", 1, &SimulateTrustedFailovers};
+inline constexpr const Family* kFamilies[] = {&kSchedulers, &kSentinelGroups, &kKeptLocks,
+                                              &kTrustedFailovers};
 
 // Null stands for the ordinary runs, which have no family.
 inline auto SimulatorOf(const Family* family) {

@@ -2,16 +2,16 @@
 // many clients on many nodes, in virtual time, with all that can go wrong; each run from a seed.
 //
 //   sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S]
-//       [--only shares|line|masters|repairs|refusals|setup|evictions|jobs|sentinel|kept]
+//       [--only shares|line|masters|repairs|refusals|setup|evictions|jobs|sentinel|kept|trusted]
 //     explores: runs from the first seed on (default: HOLDFAST_TEST_SEED, or one that differs each
 //     time). The first that shows something wrong is made smaller, and printed as a command.
 //     --only skips the seeds without readers or permits, without a waiting line, without masters
 //     that fail over, without a scene of repairs, without refused commands, without init and
 //     differing addresses, or without servers that evict. Skipped seeds do not count towards N.
-//     --only jobs simulates schedulers instead, --only sentinel a Sentinel group, and --only kept
-//     kept locks and takeovers.
+//     --only jobs simulates schedulers instead, --only sentinel a Sentinel group, --only kept kept
+//     locks and takeovers, and --only trusted clients that trust failovers.
 //   sim --seed S [--length MS] [--without N,...] [--quick-network]
-//   sim --only jobs|sentinel|kept --seed S
+//   sim --only jobs|sentinel|kept|trusted --seed S
 //     repeats one run, and tells what happens in it.
 //   sim --digest N [--first-seed S]
 //     prints a hash of all requests and results for each of N runs (default: from seed 1), and last
@@ -30,12 +30,13 @@ namespace holdfast::core {
 namespace {
 
 int Usage() {
-  fprintf(stderr,
-          "usage: sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S] "
-          "[--only shares|line|masters|repairs|refusals|setup|evictions|jobs|sentinel|kept]\n"
-          "       sim --seed S [--length MS] [--without N,...] [--quick-network]\n"
-          "       sim --only jobs|sentinel|kept --seed S\n"
-          "       sim --digest N [--first-seed S]\n");
+  fprintf(
+      stderr,
+      "usage: sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S] "
+      "[--only shares|line|masters|repairs|refusals|setup|evictions|jobs|sentinel|kept|trusted]\n"
+      "       sim --seed S [--length MS] [--without N,...] [--quick-network]\n"
+      "       sim --only jobs|sentinel|kept|trusted --seed S\n"
+      "       sim --digest N [--first-seed S]\n");
   return 2;
 }
 

@@ -1,11 +1,27 @@
 # Locks and jobs on a managed service: a master with a replica behind one address, which may also be your cache.
-# Save this file as /etc/holdfast.yaml on every host, or pass it with --config. Then run `holdfast doctor`.
+# Save this file as /etc/holdfast.yaml on every host, or pass it with --config. Then run `holdfast init` once,
+# and `holdfast doctor`.
 # The libraries do not read that path by default, so also set HOLDFAST_CONFIG=/etc/holdfast.yaml for them.
 
 # The service's primary endpoint. With TLS and a password: rediss://:PASSWORD@HOST:PORT
+# In a new installation, append a database that the cache does not use, such as /1. Clearing a cache flushes its
+# database, which ends freezes and resumes paused jobs. Databases do not exclude each other: before a move, stop all
+# clients, and afterwards create freezes and pauses again.
 nodes: [redis://primary.example:6379]
 
-# After a failover, no lock is extended for 12 s, and none is granted for 42 s.
+# Choose what a failover does. Holdfast warns until you enable one of the two settings below, on all clients. No real
+# service was tried with either.
+
+# 1. Trust failovers, if your service stops the old master before it promotes a replica, and loses no write. Grants
+# pause for 2 s, holders keep their locks, and jobs go on. If a failover does lose a lock, two clients can hold it.
+# With this setting, you can delete everything below it.
+# trustFailover: true
+
+# 2. Or keep the pause: after a failover, no lock is extended for 12 s, and none is granted for 42 s. Two clients can
+# hold a lock only if the old master goes on for longer than those 12 s.
+# acknowledgedWarnings: [fail-over]
+
+# These settings get holders and jobs through that pause.
 program:
   # Commands and jobs keep their locks, if the service switches within 4 s. For each further second, add 1.5 s to both
   # TTLs in this file, and set maxTtl to the same value. That also lengthens the 42 s.
@@ -20,8 +36,3 @@ program:
 # The same TTL for the locks of C++, C, Node and Python. Their jobs set `unknown` in the code.
 lock:
   ttl: 30s
-
-# Holdfast warns if the server lacks min-replicas-to-write, because a master that is cut off could then grant a lock a
-# second time. With one replica, that setting stops all writes whenever the replica is down. Add a second replica, or
-# accept the risk:
-# acknowledgedWarnings: [fail-over]

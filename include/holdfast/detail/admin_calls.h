@@ -12,6 +12,7 @@
 #include "holdfast/admin.h"
 #include "holdfast/detail/completion.h"
 #include "holdfast/nodes.h"
+#include "holdfast/options.h"
 
 namespace holdfast {
 class BlockingClient;
@@ -48,6 +49,12 @@ struct AdminCalls {
   // A failure gives no runs.
   static void SyncJobAndListRuns(const Client& client, const std::string& name,
                                  Completion<std::vector<JobRecord::Run>> done);
+  // Adds `run` to the job's history if `result` says that the nodes have refused it, because they
+  // may have lost data (J20). Completes with `result`.
+  static void RecordIfRefused(const Client& client, const std::string& name, const Firing& run,
+                              absl::Status result, Completion<absl::Status> done);
+  static void RecordIfRefused(const BlockingClient& client, std::string_view name,
+                              const Firing& run, const absl::Status& result);
 
   // For the scheduler, which sends requests from a loop of its own.
   static const Client& Async(const BlockingClient& client);

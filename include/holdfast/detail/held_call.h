@@ -74,6 +74,12 @@ Result UnlessLost(absl::Status lost, Result result) {
   return result;
 }
 
+inline const absl::Status& StatusOf(const absl::Status& result) { return result; }
+template <class R>
+const absl::Status& StatusOf(const absl::StatusOr<R>& result) {
+  return result.status();
+}
+
 // Returns what `holdfast jobs` shows of a run with this result.
 std::string OutcomeOf(const absl::Status& result);
 template <class R>

@@ -46,7 +46,8 @@ struct InitOptions {
 // prove that they are unused, their first wait counts from their start. The proof waits for servers
 // that are still starting. The call lasts up to 3 s more, within `wait`, if the servers then accept
 // a job that runs once per minute. It may be repeated, also on several hosts at once and while
-// locks are held. Callbacks run on this thread.
+// locks are held. No server stores the list of servers before a quorum has answered as masters.
+// Callbacks run on this thread.
 // Errors: IsNoQuorum or IsUndecided after `wait`. IsMisconfigured, kPermissionDenied and
 //   kInvalidArgument without waiting. kCancelled after a stop request on `cancel`.
 absl::Status InitServers(ClientOptions client, InitOptions options = {},

@@ -50,19 +50,22 @@ static_assert(std::is_trivially_destructible_v<RunOnceOptions>);
 
 namespace detail {
 
+inline Firing ToFiring(const RunOnceOptions& options) {
+  return {.instant = options.instant,
+          .apart = options.apart,
+          .overlap = options.overlap,
+          .catch_up_to = options.catch_up_to,
+          .unknown = options.unknown,
+          .waits_for_quarantine = options.unknown == Unknown::kRun,
+          .trigger = options.apart.count() > 0 ? Trigger::kTimer : Trigger::kSchedule};
+}
+
 inline AcquireOptions ToAcquire(const RunOnceOptions& options) {
-  const Trigger trigger = options.apart.count() > 0 ? Trigger::kTimer : Trigger::kSchedule;
   return {.ttl = options.ttl,
           .wait = options.wait,
           .auto_extend = true,
           .max_hold = options.max_run,
-          .firing = Firing{.instant = options.instant,
-                           .apart = options.apart,
-                           .overlap = options.overlap,
-                           .catch_up_to = options.catch_up_to,
-                           .unknown = options.unknown,
-                           .waits_for_quarantine = options.unknown == Unknown::kRun,
-                           .trigger = trigger}};
+          .firing = ToFiring(options)};
 }
 
 }  // namespace detail
@@ -86,7 +89,10 @@ auto RunOnce(const BlockingClient& client, std::string_view job, RunOnceOptions 
   detail::AdminCalls::SyncJob(client, job);
   const Atomized<Function, detail::FixedChannel> run(
       client, {Names(job)}, detail::ToAcquire(options), std::move(function));
-  return run.CancelledBy(std::move(cancel))();
+  auto result = run.CancelledBy(std::move(cancel))();
+  detail::AdminCalls::RecordIfRefused(client, job, detail::ToFiring(options),
+                                      detail::StatusOf(result));
+  return result;
 }
 
 }  // namespace holdfast

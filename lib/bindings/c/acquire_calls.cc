@@ -97,7 +97,7 @@ void AcquireCalls::OnResult(const CallPtr& call, absl::StatusOr<Lock> result) {
   cancellable_.erase(call->number);
   if (call->label) labels_.erase(*call->label);
   if (!result.ok()) {
-    Fail(*call, Explained(*call, result.status()));
+    RecordRefusalAndFail(call, Explained(*call, result.status()));
     return;
   }
   // Finish and the destructor then leave the lock to the next worker, however the program ends.
@@ -109,6 +109,20 @@ void AcquireCalls::OnResult(const CallPtr& call, absl::StatusOr<Lock> result) {
   } else {
     Fail(*call, WaitCancelledError());
   }
+}
+
+void AcquireCalls::RecordRefusalAndFail(const CallPtr& call, absl::Status failure) {
+  const std::optional<Firing>& run = call->request.options.acquire.firing;
+  if (!run || !IsNoQuorum(failure) || client_ == nullptr) {
+    Fail(*call, std::move(failure));
+    return;
+  }
+  auto then_fail = [this, call, executor = client_->get_executor()](absl::Status status) {
+    asio::post(executor, [this, call, status = std::move(status)] { Fail(*call, status); });
+  };
+  const std::string& job = call->request.names.list().front();
+  detail::AdminCalls::RecordIfRefused(*client_, job, *run, std::move(failure),
+                                      std::move(then_fail));
 }
 
 absl::Status AcquireCalls::Explained(const Call& call, const absl::Status& failure) {

@@ -64,6 +64,7 @@ class AcquireCalls {
   void RestoreJobRecordAndSend(const CallPtr& call);
   void Send(const CallPtr& call);
   void OnResult(const CallPtr& call, absl::StatusOr<Lock> result);
+  void RecordRefusalAndFail(const CallPtr& call, absl::Status failure);
   static absl::Status Explained(const Call& call, const absl::Status& failure);
 
   void Succeed(const Call& call, std::string name, Clock::time_point confirm_by);

@@ -16,6 +16,7 @@
 #include "bindings/c/native_client.h"
 #include "bindings/c/queue.h"
 #include "config/config.h"
+#include "config/sources.h"
 #include "holdfast/c.h"
 #include "holdfast/version.h"
 #include "net/authorities.h"
@@ -71,9 +72,12 @@ absl::Status CopyForC(const std::string& text, char** copy) {
 }
 
 absl::StatusOr<Config> ReadConfig(const char* text, const char* path) {
-  if (path != nullptr) return ReadConfigFile(path);
-  if (text != nullptr) return config::ParseConfigInCode(text);
-  return ConfigFromEnvironment();
+  if (path == nullptr && text == nullptr) return ConfigFromEnvironment();
+  // Unlike the others, this variable applies in any case. One client without it would bring the
+  // full pause back for all.
+  ASSIGN_OR_RETURN(const bool trusts_failover, config::TrustsFailoverByVariable());
+  if (path != nullptr) return config::ReadConfigFileInCode(path, trusts_failover);
+  return config::ParseConfigInCode(text, trusts_failover);
 }
 
 // The checks of TLS name members of C++, which the program knows as keys of the configuration.

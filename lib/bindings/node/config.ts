@@ -58,6 +58,7 @@ const VALUE_KEYS = new Set([
   'servername',
   'maxTtl',
   'membership',
+  'trustFailover',
 ]);
 
 /** Objects with code for another library's commands and replies. */

@@ -34,14 +34,15 @@ std::vector<std::string> NamesFor(const std::string& name, int count) {
   return names;
 }
 
-std::vector<BenchRun> RunsOf(const BenchPlan& bench) {
+std::vector<BenchRun> RunsOf(const BenchPlan& bench, milliseconds max_ttl) {
+  const milliseconds ttl = bench.ttl.value_or(std::min(AcquireOptions().ttl, max_ttl));
   const int cores = static_cast<int>(std::max(std::thread::hardware_concurrency(), 1U));
   const auto plan = [&](int clients, std::vector<std::string> names) {
     const int threads = bench.threads == 0 ? cores : bench.threads;
     return LoadPlan{.clients = clients,
                     .threads = std::min(threads, clients),
                     .names = std::move(names),
-                    .ttl = bench.ttl,
+                    .ttl = ttl,
                     .hold = bench.hold,
                     .rate = bench.rate,
                     .in_bursts = false,
@@ -130,7 +131,7 @@ absl::Status Benchmark::Run() {
   ASSIGN_OR_RETURN(const auto admin, AdminClient::Open(options_, AdminClient::Access::kWrite));
   ClientOptions made = admin.options;
   made.key_prefix += absl::StrCat("bench-", absl::Hex(std::random_device()()), ":");
-  std::vector<BenchRun> runs = RunsOf(plan_);
+  std::vector<BenchRun> runs = RunsOf(plan_, made.max_ttl);
   absl::Status status = CheckResources(runs.back().plan, admin.Nodes().size());
   if (!status.ok()) return status;
   AwaitEndOfQuarantine(admin, stopwatch_);

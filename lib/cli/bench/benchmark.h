@@ -3,6 +3,7 @@
 #define HOLDFAST_CLI_BENCH_BENCHMARK_H_
 
 #include <chrono>
+#include <optional>
 
 #include "absl/status/status.h"
 #include "asio/io_context.hpp"
@@ -21,7 +22,7 @@ struct BenchPlan {
   double rate = 0;
   std::chrono::milliseconds duration{10'000};  // Of each run.
   std::chrono::milliseconds hold{0};
-  std::chrono::milliseconds ttl{10'000};
+  std::optional<std::chrono::milliseconds> ttl = {};
   bool full = false;  // No pauses for the sake of other users of the servers.
   bool progress = false;
   Sharing sharing;

@@ -74,10 +74,10 @@ JobRefusal FindJobRefusal(const BlockingClient& client, std::vector<JobRecord> j
   // The periods of jobs are not stored.
   const JobRecord::Time minutely = *job.forgotten_up_to + std::chrono::seconds(30);
   const JobRecord::Time daily = *job.forgotten_up_to + std::chrono::hours(12);
-  if (daily < job.read_at) return {job.forgotten_up_to, ""};
+  if (daily < job.read_at) return {job.forgotten_up_to};
   std::string examples = "1d: until " + core::FormatUtc(daily);
   if (minutely > job.read_at) examples = "1m: until " + core::FormatUtc(minutely) + "; " + examples;
-  return {job.forgotten_up_to,
+  return {job.forgotten_up_to, daily,
           absl::StrCat("note: if you run jobs: their records may be missing, so jobs due up to ",
                        core::FormatUtc(*job.forgotten_up_to),
                        " are refused, and --once-per jobs for half their period more (", examples,

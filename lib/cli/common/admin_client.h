@@ -47,7 +47,9 @@ std::string PrefixNote(const std::string& own, const std::vector<std::string>& o
 // Until when the servers refuse jobs, because they may have lost run records.
 struct JobRefusal {
   std::optional<JobRecord::Time> forgotten_up_to;  // The latest of any job.
-  std::string note;  // A line, or empty once even daily jobs are accepted.
+  // Both are empty once even daily jobs are accepted.
+  std::optional<JobRecord::Time> daily_job_refused_until = {};
+  std::string note = {};  // A line.
 };
 // Asks the servers if `jobs` is empty.
 JobRefusal FindJobRefusal(const BlockingClient& client, std::vector<JobRecord> jobs = {});

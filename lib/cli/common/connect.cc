@@ -239,7 +239,9 @@ absl::StatusOr<Settings> ReadSettings(const CommonOptions& options) {
   PrefetchPasswords(client);
   FollowLogins(LoginFileOf(sources, *merged), client);
   const Config file = FileOfProgramSection(options, sources, *merged);
-  return Settings{client, file.program, file.sets_program_ttl, JobDefaultsOf(file, client)};
+  AcquireOptions lock = file.program;
+  if (!file.sets_program_ttl) lock.ttl = std::min(lock.ttl, client.max_ttl);
+  return Settings{client, lock, file.sets_program_ttl, JobDefaultsOf(file, client)};
 }
 
 JobDefaults ConfiguredJobDefaults(const CommonOptions& options) {

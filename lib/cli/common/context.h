@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -46,8 +47,15 @@ class Events final : public Observer {
   // Omits the warnings about servers, unless PrintAll() is called, too.
   void HideWarnings() { warns_ = false; }
 
-  // A scheduler warns about the servers once, so its runs need not. Warnings about locks remain.
-  void LeaveServerWarningsToScheduler() { warns_of_servers_ = false; }
+  // Holds the warnings about servers back until PrintServerWarnings(). Cron mails each line, also
+  // from the hosts that skip a job. And a scheduler warns once, so its runs need not.
+  void HoldBackServerWarnings() { holds_back_server_warnings_ = true; }
+  void PrintServerWarnings() {
+    holds_back_server_warnings_ = false;
+    for (const auto& [node, what] : std::exchange(held_back_warnings_, {})) {
+      PrintWarning(node, what);
+    }
+  }
 
   // Closing the client disconnects all nodes, which must not read like an outage.
   void OnClosing() { is_closing_ = true; }
@@ -116,7 +124,11 @@ class Events final : public Observer {
     RecordStanding(node, {"refused", false});
   }
   void OnNodeWarning(std::string_view node, std::string_view what) override {
-    if (warns_of_servers_) PrintWarning(node, what);
+    if (holds_back_server_warnings_ && !prints_all_) {
+      held_back_warnings_.emplace(node, what);
+    } else {
+      PrintWarning(node, what);
+    }
   }
 
  private:
@@ -135,12 +147,13 @@ class Events final : public Observer {
 
   bool prints_all_ = false;
   bool warns_ = true;
-  bool warns_of_servers_ = true;
+  bool holds_back_server_warnings_ = false;
   bool is_closing_ = false;
   bool has_explained_wait_ = false;
   absl::Status refusal_;
   std::function<void(const absl::Status&)> on_extension_;
   std::map<std::string, Standing> standings_;
+  std::set<std::pair<std::string, std::string>> held_back_warnings_;  // Nodes, and their warnings.
 };
 
 // How long the program waits for a last release before it says so.

@@ -104,7 +104,7 @@ std::string SummaryOf(const Inspection& inspection) {
       ExitCodeOf(inspection) == kExitOk ? StateSummary(lock, inspection.quorum) + "; " : "";
   const auto waits = std::ranges::find(inspection.nodes, NodeCause::kFirstWait, &NodeView::cause);
   if (waits != inspection.nodes.end()) return state + Printable(waits->admission);
-  if (lock.nodes == 1) return state + "the server is unavailable";
+  if (lock.nodes == 1) return state + "the server grants no locks";
   return absl::StrCat(state, "only ", OfNodes(VotingNodesIn(inspection), lock), " can vote, and ",
                       inspection.quorum, " are needed");
 }

@@ -58,6 +58,16 @@ bool LooksNew(const Inspection& inspection) {
   return std::ranges::count(inspection.nodes, NodeCause::kFirstWait, &NodeView::cause) > 0;
 }
 
+// Whether the wait will be over within seconds, so that a job need not explain it at once.
+bool IsPassingWait(const Inspection& inspection, const absl::Status& attempt) {
+  const bool is_failover =
+      std::ranges::count(inspection.nodes, NodeCause::kTrustedFailover, &NodeView::cause) > 0;
+  // Another host may be about to start the job. That does not last until the next poll.
+  const bool is_contended = QuorumVotes(inspection) && !IsNoQuorum(attempt) &&
+                            inspection.verdict.state != LockVerdict::State::kForeign;
+  return is_failover || is_contended;
+}
+
 // Lists the answers of the nodes that did not grant the lock.
 std::string WaitingText(const Failure& refusal, const std::string& way_out) {
   std::string text = Printable(refusal.summary);
@@ -215,9 +225,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
     const bool last = i + 1 == names_.list().size();
     if (verdict.state == LockVerdict::State::kFree && !last) return FindHolder(i + 1);
     const absl::Status& attempt = events_.refusal();
-    if (verbosity_ == Verbosity::kUnusual && QuorumVotes(inspection) && !IsNoQuorum(attempt) &&
-        verdict.state != LockVerdict::State::kForeign) {
-      // Another host may be about to start the job. That does not last until the next poll.
+    if (verbosity_ == Verbosity::kUnusual && IsPassingWait(inspection, attempt)) {
       verbosity_ = Verbosity::kAll;
       return;
     }

@@ -167,9 +167,10 @@ std::string SkippedFileText(const Finding& finding) {
                       "pass the file to --config\n");
 }
 
-// No setting can avoid the pause of a failover, so this is no warning.
+// The pause of a failover is no fault, so this is no warning.
 std::string FailoverText(const Finding& finding) {
-  return finding.failover ? FailoverNotes(*finding.failover) : "";
+  const std::string notes = finding.failover ? FailoverNotes(*finding.failover) : "";
+  return FailoverChoice(finding.nodes) + notes;
 }
 
 std::string OneServerAsText(const NodeStatus& node) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/substitute.h"
 #include "base/time.h"
 #include "cli/common/report.h"
 #include "lock/core/nodes/failover_cost.h"
@@ -27,17 +28,30 @@ std::string TtlVerdict(const FailoverForecast& forecast) {
                       exceeds_max_ttl ? ", and raise maxTtl to allow that" : "");
 }
 
+std::string PausesText(const FailoverForecast& forecast) {
+  const std::string server = Printable(forecast.server);
+  const std::string grant_pause = core::FormatDuration(forecast.cost.grant_pause);
+  if (forecast.cost.is_trusted) {
+    return absl::StrCat("failovers of ", server, " are trusted: no lock is granted for ",
+                        grant_pause, ", and a failover that loses a lock allows two holders");
+  }
+  return absl::StrCat("after a failover of ", server, ", no lock is extended for ",
+                      core::FormatDuration(forecast.cost.extension_pause),
+                      ", and none is granted for ", grant_pause);
+}
+
 std::string LocksNote(const FailoverForecast& forecast) {
-  const FailoverCost& cost = forecast.cost;
-  return absl::StrCat(
-      "note: after a failover of ", Printable(forecast.server), ", no lock is extended for ",
-      core::FormatDuration(cost.extension_pause), ", and none is granted for ",
-      core::FormatDuration(cost.grant_pause), ". A lock survives with a TTL of at least ",
-      core::FormatDuration(cost.min_ttl), ", if the switch takes at most ",
-      core::FormatDuration(core::kAssumedSwitchTime), ". ", TtlVerdict(forecast), "\n");
+  return absl::StrCat("note: ", PausesText(forecast), ". A lock survives with a TTL of at least ",
+                      core::FormatDuration(forecast.cost.min_ttl), ", if the switch takes at most ",
+                      core::FormatDuration(core::kAssumedSwitchTime), ". ", TtlVerdict(forecast),
+                      "\n");
 }
 
 std::string JobsNote(const FailoverForecast& forecast) {
+  if (forecast.cost.is_trusted) {
+    return "note: after a failover, jobs go on, and runs that could be repeats are marked. All "
+           "clients need trustFailover, or one of them may begin the full pause\n";
+  }
   const std::string jobs = "note: after a failover, jobs that are due in those " +
                            core::FormatDuration(forecast.cost.grant_pause);
   if (forecast.jobs.unknown == Unknown::kRun) {
@@ -73,10 +87,35 @@ std::string FailoverNotes(const FailoverForecast& forecast) {
   return LocksNote(forecast) + JobsNote(forecast);
 }
 
+std::string FailoverChoice(std::span<const NodeStatus> nodes) {
+  const auto node = std::ranges::find_if(
+      nodes, [](const NodeStatus& each) { return each.failover && each.failover->needs_decision; });
+  if (node == nodes.end()) return "";
+  const FailoverCost cost = node->failover.value_or(FailoverCost());
+  return absl::Substitute(
+      "note: $0 can fail over, and no client can tell whether that loses a lock.\n"
+      "  Choose one way for all clients:\n"
+      "  - Keep the pause. After each failover, it grants no lock for $1, holders with a TTL\n"
+      "    below $2 can lose their locks, and jobs can be refused. Two holders are possible only\n"
+      "    if the old master goes on for over $3. To accept this and end the warning, set\n"
+      "    HOLDFAST_ACKNOWLEDGED_WARNINGS=fail-over, or acknowledgedWarnings: [fail-over].\n"
+      "  - Trust failovers, if your service stops the old master before it promotes a replica,\n"
+      "    and loses no write. Grants pause for $4, holders keep their locks, and jobs go on. If "
+      "a\n"
+      "    failover does lose a lock, two holders are possible, as with any plain Redis lock. Set\n"
+      "    HOLDFAST_TRUST_FAILOVER=true, or trustFailover: true.\n"
+      "  No real managed service was tried with either (docs/servers.md, Managed services).\n",
+      Printable(node->server), core::FormatDuration(cost.grant_pause),
+      core::FormatDuration(cost.min_ttl), core::FormatDuration(cost.extension_pause),
+      core::FormatDuration(core::kTrustedFailoverPause));
+}
+
 nlohmann::ordered_json FailoverCostAsJson(const FailoverCost& cost) {
-  return {{"extension_pause_ms", cost.extension_pause.count()},
-          {"grant_pause_ms", cost.grant_pause.count()},
-          {"min_ttl_ms", cost.min_ttl.count()}};
+  nlohmann::ordered_json json = {{"extension_pause_ms", cost.extension_pause.count()},
+                                 {"grant_pause_ms", cost.grant_pause.count()},
+                                 {"min_ttl_ms", cost.min_ttl.count()}};
+  if (cost.is_trusted) json["trusted"] = true;
+  return json;
 }
 
 nlohmann::ordered_json FailoverAsJson(const FailoverForecast& forecast) {
@@ -84,7 +123,7 @@ nlohmann::ordered_json FailoverAsJson(const FailoverForecast& forecast) {
   json["server"] = forecast.server;
   json["ttl_ms"] = forecast.ttl.count();
   json["ttl_survives"] = forecast.ttl_survives();
-  json["refuses_jobs"] = forecast.jobs.unknown == Unknown::kSkip;
+  json["refuses_jobs"] = forecast.jobs.unknown == Unknown::kSkip && !forecast.cost.is_trusted;
   return json;
 }
 

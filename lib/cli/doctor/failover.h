@@ -1,4 +1,4 @@
-// What `holdfast doctor` says about a failover before it happens.
+// What `holdfast doctor` and `holdfast init` say about a failover before it happens.
 #ifndef HOLDFAST_CLI_DOCTOR_FAILOVER_H_
 #define HOLDFAST_CLI_DOCTOR_FAILOVER_H_
 
@@ -31,6 +31,10 @@ std::optional<FailoverForecast> ForecastFailover(std::span<const NodeStatus> nod
 
 // Returns two lines, about locks and about jobs.
 std::string FailoverNotes(const FailoverForecast& forecast);
+
+// Returns the lines that explain the two ways to end the warning "fail-over", or "" if it applies
+// to none of `nodes`.
+std::string FailoverChoice(std::span<const NodeStatus> nodes);
 
 nlohmann::ordered_json FailoverCostAsJson(const FailoverCost& cost);
 nlohmann::ordered_json FailoverAsJson(const FailoverForecast& forecast);

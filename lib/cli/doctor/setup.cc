@@ -22,6 +22,7 @@
 #include "cli/common/exit_codes.h"
 #include "cli/common/lock_text.h"
 #include "cli/common/report.h"
+#include "cli/doctor/failover.h"
 #include "cli/jobs/job_log.h"
 #include "holdfast/nodes.h"
 #include "holdfast/sync/init.h"
@@ -75,7 +76,9 @@ std::string OutcomesAsText(const std::vector<Outcome>& outcomes) {
   std::vector<NodeCause> causes;
   for (const Outcome& outcome : outcomes) {
     const NodeStatus& status = outcome.status;
-    rows.push_back({status.node, status.server, outcome.standing.name, Printable(status.reason)});
+    const char* const state =
+        outcomes.size() == 1 && status.ready ? "ready" : outcome.standing.name;
+    rows.push_back({status.node, status.server, state, Printable(status.reason)});
     causes.push_back(status.cause);
   }
   return absl::StrCat(OutcomesSummary(outcomes), "\n", NodeTable(rows, causes));
@@ -185,7 +188,7 @@ class InitCountdown {
  private:
   static constexpr char kStartedRecently[] =
       "Redis started recently\n    if no lock was ever taken there, --new-installation skips this "
-      "wait, and lets all jobs run at once";
+      "wait";
 
   int counted_ = 0;
   int stalled_ = 0;
@@ -210,8 +213,10 @@ void WarnIfNotDeclaredNew(const BlockingClient& client, const JobRefusal& jobs) 
   }
 }
 
-// Says until when the servers refuse jobs, although they grant locks.
-JobRefusal ReportJobRefusal(const CommonOptions& common, ClientOptions options) {
+// Says what is left to know about servers that grant locks: until when they refuse jobs, and what
+// the user must decide about failovers.
+JobRefusal ReportCaveats(const CommonOptions& common, const Settings& settings) {
+  ClientOptions options = settings.client;
   const bool declared_new = std::exchange(options.new_installation, false);
   options.read_only = true;
   const auto client = OpenBlockingClient(common, std::move(options));
@@ -219,21 +224,30 @@ JobRefusal ReportJobRefusal(const CommonOptions& common, ClientOptions options) 
 
   JobRefusal refusal = FindJobRefusal(*client);
   if (declared_new) WarnIfNotDeclaredNew(*client, refusal);
-  if (!refusal.note.empty()) PrintStderr(std::string(absl::StripSuffix(refusal.note, "\n")));
+  if (refusal.daily_job_refused_until && settings.jobs.unknown == Unknown::kSkip) {
+    PrintStderr(absl::StrCat(
+        "note: unless it has --unknown run, a --once-per job is refused for half its period, a "
+        "daily one until ",
+        core::FormatUtc(*refusal.daily_job_refused_until)));
+  }
+  const std::string choice = FailoverChoice(client->Nodes().value_or(std::vector<NodeStatus>()));
+  if (!choice.empty()) PrintStderr(std::string(absl::StripSuffix(choice, "\n")));
   return refusal;
 }
 
 CommandResult Init(const InitCommand& command) {
-  ASSIGN_OR_RETURN(const auto options, MakeClientOptions(command.common));
-  ClientOptions observed = options;
+  ASSIGN_OR_RETURN(const Settings settings, ReadSettings(command.common));
+  ClientOptions observed = settings.client;
   observed.observer = std::make_shared<Events>();  // Prints warnings about the servers.
+  // ReportCaveats() explains that warning in full.
+  if (!observed.trust_failover) observed.acknowledged_warnings.emplace_back("fail-over");
   const absl::Status status =
       InitServers(std::move(observed),
                   {.wait = std::min(command.wait, kWaitForever), .on_progress = InitCountdown()});
   if (GetFailure(status)) return About("init", status);
   RETURN_IF_ERROR(BlameConfiguration(status, command.common));
 
-  const JobRefusal jobs = ReportJobRefusal(command.common, options);
+  const JobRefusal jobs = ReportCaveats(command.common, settings);
   Json json = {{"ready", true}};
   if (jobs.forgotten_up_to) json["jobs_refused_up_to"] = InUtc(*jobs.forgotten_up_to);
   const bool printed = command.common.json ? PrintJson(json) : Print("ready for locks\n");

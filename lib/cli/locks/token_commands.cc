@@ -1,6 +1,8 @@
 // `holdfast extend` and `holdfast release`, for a lock that is known by its token.
+#include <algorithm>
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -33,7 +35,7 @@ using std::chrono::milliseconds;
 struct TokenCommand {
   CommonOptions common;
   std::vector<std::string> names_and_token;
-  milliseconds ttl = AcquireOptions().ttl;
+  std::optional<milliseconds> ttl;
 };
 
 Names NamesOf(const TokenCommand& command) {
@@ -41,12 +43,11 @@ Names NamesOf(const TokenCommand& command) {
   return std::vector<std::string>(words.begin(), words.end() - 1);
 }
 
-int PrintExtended(const BlockingLock& lock, const TokenCommand& command) {
+int PrintExtended(const BlockingLock& lock, milliseconds ttl, const TokenCommand& command) {
   const auto valid = std::chrono::floor<milliseconds>(lock.valid_for());
   if (command.common.json) {
-    return PrintJson({{"names", lock.names()},
-                      {"ttl_ms", command.ttl.count()},
-                      {"valid_ms", valid.count()}})
+    return PrintJson(
+               {{"names", lock.names()}, {"ttl_ms", ttl.count()}, {"valid_ms", valid.count()}})
                ? kExitOk
                : kExitSystem;
   }
@@ -103,16 +104,17 @@ absl::StatusOr<std::string> TokenOf(const TokenCommand& command) {
 CommandResult Extend(const TokenCommand& command) {
   ASSIGN_OR_RETURN(const auto token, TokenOf(command));
   ASSIGN_OR_RETURN(auto made, MakeClientOptions(command.common));
-  RETURN_IF_ERROR(CheckTtl(command.ttl, made.max_ttl,
-                           "for a lock that lasts longer, acquire it with --keep-for TIME"));
+  const milliseconds ttl = command.ttl.value_or(std::min(AcquireOptions().ttl, made.max_ttl));
+  RETURN_IF_ERROR(
+      CheckTtl(ttl, made.max_ttl, "for a lock that lasts longer, acquire it with --keep-for TIME"));
   ASSIGN_OR_RETURN(const auto client, OpenBlockingClient(command.common, std::move(made)));
   ASSIGN_OR_RETURN(auto lock, client.Attach(NamesOf(command), token));
-  const absl::Status extended = lock.Extend(command.ttl);
+  const absl::Status extended = lock.Extend(ttl);
   if (!extended.ok()) {
     lock.Detach();
     return About(NamesText(lock.names()), extended);
   }
-  const int code = PrintExtended(lock, command);
+  const int code = PrintExtended(lock, ttl, command);
   lock.Detach();
   return code;
 }

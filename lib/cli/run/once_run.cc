@@ -60,7 +60,10 @@ ExitStatus OnceRun::Run(const absl::Status& opened) {
   if (!startable.ok()) return FailStart(startable);
   if (!requester_->syncs_job()) Sync(std::nullopt);
   Obtained obtained = AcquireForRun(context_, run_, options_, requester_->verbosity());
-  if (!obtained.lock.ok()) return requester_->ReportNotObtained(obtained);
+  if (!obtained.lock.ok()) {
+    if (!requester_->syncs_job()) RecordIfRefused(obtained.lock.status());
+    return requester_->ReportNotObtained(obtained);
+  }
   HeldRun hold(context_, *std::move(obtained.lock), PolicyFor(run_));
   if (!requester_->ConfirmStart(hold)) return kExitNotObtained;
   return RunHolding(hold, *std::move(plan));
@@ -180,6 +183,13 @@ void OnceRun::Sync(const std::optional<JobRecord::Run>& ended) {
     detail::AdminCalls::SyncJob(context_.client(), name(), ended, started_.nonce, done);
   };
   context_.Await(sync).IgnoreError();
+}
+
+void OnceRun::RecordIfRefused(const absl::Status& failure) {
+  const auto record = [&](auto done) {
+    detail::AdminCalls::RecordIfRefused(context_.client(), name(), *options_.firing, failure, done);
+  };
+  context_.Await(record).IgnoreError();
 }
 
 absl::Status OnceRun::RelayOutput(ChildPlan& plan) {

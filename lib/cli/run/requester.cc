@@ -34,7 +34,8 @@ ExitStatus ReportNotRun(const RunCommand& run, const absl::Status& status, const
 }
 
 // `unknown_run` is how the user would ask for Unknown::kRun.
-ExitStatus ReportRefusal(const RunCommand& run, const Obtained& obtained, const char* unknown_run) {
+ExitStatus ReportRefusal(CommandContext& context, const RunCommand& run, const Obtained& obtained,
+                         const char* unknown_run) {
   const absl::Status& status = obtained.lock.status();
   const Failure failure = GetFailure(status).value_or(Failure());
   if (IsRoutine(run, status)) {
@@ -45,6 +46,7 @@ ExitStatus ReportRefusal(const RunCommand& run, const Obtained& obtained, const 
     }
     return kExitOk;
   }
+  context.events().PrintServerWarnings();
   if (!failure.refused_up_to) {
     return {ReportNotObtained(obtained, run.names, run.wait, run.common.json), obtained.signal};
   }
@@ -141,9 +143,12 @@ class CommandLineRequester : public Requester {
   }
   ExitStatus ReportNotObtained(const Obtained& obtained) override {
     if (run_.once_per && IsHeldByOther(obtained.lock.status())) WarnOfLongRun(context_, run_);
-    return ReportRefusal(run_, obtained, "--unknown run");
+    return ReportRefusal(context_, run_, obtained, "--unknown run");
   }
-  bool ConfirmStart(HeldRun& /*hold*/) override { return true; }
+  bool ConfirmStart(HeldRun& /*hold*/) override {
+    context_.events().PrintServerWarnings();
+    return true;
+  }
   bool ReportRun(const core::StartedRun& /*run*/) override { return false; }
   void ReportRunError(const RunResult& result) override {
     ReportError(result.status, result.ending.exit_code, run_.common.json);
@@ -173,7 +178,7 @@ class OperatorRequester final : public CommandLineRequester {
   // Somebody has asked for this very run, so an earlier one is no routine.
   ExitStatus ReportNotObtained(const Obtained& obtained) override {
     const absl::Status& status = obtained.lock.status();
-    if (!IsAlreadyRun(status)) return ReportRefusal(run_, obtained, "unknown: run");
+    if (!IsAlreadyRun(status)) return ReportRefusal(context_, run_, obtained, "unknown: run");
     const bool is_paused = GetFailure(status).value_or(Failure()).paused;
     const char* const advice = is_paused ? "; resume it first, with holdfast jobs resume"
                                          : "; holdfast jobs history shows its runs";

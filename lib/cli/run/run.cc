@@ -191,9 +191,9 @@ ExitStatus RunUnderLock(RunCommand& run, const std::string& name) {
   }
   CommandContext context;
   if (run.wait.verbose) context.events().PrintAll();
-  if (run.is_scheduled()) context.events().LeaveServerWarningsToScheduler();
   const Orphans orphans(context.io());
   if (run.is_once()) {
+    context.events().HoldBackServerWarnings();
     run.common.process = getpid();
     const absl::Status opened = OpenAndCheck(context, run, !run.is_scheduled());
     return OnceRun(context, run, log ? &*log : nullptr).Run(opened);

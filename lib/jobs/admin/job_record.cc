@@ -1,6 +1,7 @@
 #include "jobs/admin/job_record.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "absl/strings/str_split.h"
@@ -142,6 +143,10 @@ JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
   for (auto gap = state.gaps().rbegin(); gap != state.gaps().rend(); ++gap) {
     job.gaps.push_back(gap->AsPublicGap());
   }
+  for (const core::RefusedRun& refused : state.refused_runs()) {
+    job.gaps.push_back(refused.AsPublicGap());
+  }
+  std::ranges::stable_sort(job.gaps, std::greater(), &JobRecord::Gap::last);
   if (state.pause().paused) {
     job.paused_since = state.pause().at;
     job.paused_by = state.pause().by;

@@ -1,6 +1,7 @@
 // Client::ListJobs, InspectJob, SyncJobs, and the calls that change a job's record.
 #include "jobs/admin/jobs.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -151,6 +152,22 @@ absl::Status UnconfirmedChangeError(const std::string& name, const JobOperation&
        .votes = operation.MissingNodes()});
 }
 
+// Whether a call for a job's lock has failed because nodes may have lost data: they are in
+// quarantine, or refuse the scheduled time (J3).
+bool IsRefusedRun(const absl::Status& status) {
+  if (!IsNoQuorum(status)) return false;
+  const Failure failure = GetFailure(status).value_or(Failure());
+  return std::ranges::count(failure.votes, Vote::kQuarantined, &NodeVote::vote) > 0;
+}
+
+// Whether the run would have started if the nodes had had their data.
+bool WasDue(core::JobTime time, const core::JobNodes& nodes, const core::JobState& state) {
+  const core::JobTime now = nodes.QuorumClock();
+  const bool is_timely =
+      now - core::kMaxScheduledTimeAge < time && time <= now + core::kJobClockSlack;
+  return is_timely && !state.pause().paused && state.LatestDecidedTime() < time;
+}
+
 void ReadNamedJobs(detail::ClientState& client, std::set<std::string> names,
                    detail::AdminCalls::Done<JobList> done) {
   if (absl::Status status = client.CheckOpen(); !status.ok()) {
@@ -247,6 +264,26 @@ void AdminCalls::SyncJob(const Client& client, const std::string& name,
         syncer->record().MergeFact(run);
         syncer->Sync(std::move(finish));
       });
+}
+
+void AdminCalls::RecordIfRefused(const Client& client, const std::string& name, const Firing& run,
+                                 absl::Status result, Completion<absl::Status> done) {
+  const auto created = admin::JobSyncer::Create(client, name);
+  if (!admin::IsRefusedRun(result) || !created.ok()) {
+    done(std::move(result));
+    return;
+  }
+  const std::shared_ptr<admin::JobSyncer>& syncer = *created;
+  core::JobSyncDone finish = [syncer, result = std::move(result),
+                              done = std::move(done)](auto&&) mutable { done(result); };
+  syncer->Sync([syncer, run, finish = std::move(finish)](core::JobSyncResult read) mutable {
+    if (!read.nodes.has_quorum() || !admin::WasDue(run.instant, read.nodes, syncer->record())) {
+      finish(std::move(read));
+      return;
+    }
+    syncer->record().MergeFact(core::RefusedRun{.time = run.instant, .window = run.apart});
+    syncer->Sync(std::move(finish));
+  });
 }
 
 void AdminCalls::SyncJobAndListRuns(const Client& client, const std::string& name,

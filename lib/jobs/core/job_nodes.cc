@@ -31,7 +31,7 @@ enum JobReplyField {
   kJobReplyPass,           // A token that the node has only while it is out of quarantine.
   kJobReplyQuarantineEnd,  // When the quarantine after a loss of data ends.
   kJobReplyVotesLostUpTo,  // The latest scheduled time whose vote the node may have lost.
-  kJobReplySize,           // The number of elements.
+  kJobReplyFailoverAt,     // Optional: when the pause of a trusted failover began.
 };
 
 // What Redis's PTTL returns for a key that does not exist.
@@ -78,7 +78,7 @@ void JobNode::Update(const QueryAnswer& answer) {
   const NodeStatus& status = answer.status;
   // An answer does not count if the client refuses to use the node, which may be a replica, or a
   // second address of another node.
-  answered = reply.size() == kJobReplySize && status.vote != Vote::kRefused;
+  answered = reply.size() > kJobReplyVotesLostUpTo && status.vote != Vote::kRefused;
   const std::string& failure = answered ? "quarantined" : answer.reason;
   failure_text = absl::StrCat(status.node, ": ", status.ready ? failure : status.reason);
   is_in_first_use_wait = status.cause == NodeCause::kFirstWait;
@@ -108,6 +108,11 @@ void JobNode::Update(const QueryAnswer& answer) {
   needs_data_loss_check = pass.text().empty() && ParseJobTime(quarantine_end.text()) <= now;
   incarnation = absl::StrCat(ToAbsl(pass.text()), ":", ToAbsl(quarantine_end.text()));
   has_guard = !quarantine_end.text().empty();
+  failover_pause.reset();
+  if (reply.size() > kJobReplyFailoverAt) {
+    failover_pause = Pause{.from = ParseJobTime(reply[kJobReplyFailoverAt].text()),
+                           .until = ParseJobTime(quarantine_end.text())};
+  }
   // Holdfast keeps a metadata hash, the guard, on each node. If it is missing, the node may have
   // been wiped, so any vote that it has cast until now may be lost.
   votes_lost_up_to =
@@ -235,7 +240,7 @@ std::string JobNodes::WhyNodesDoNotVote() const {
   for (const JobNode& node : nodes_) {
     if (!node.answered || !node.is_open) troubles.push_back(node.failure_text);
   }
-  if (nodes_.size() == 1) return "the server is unavailable (" + Joined(troubles) + ")";
+  if (nodes_.size() == 1) return "the server grants no locks (" + Joined(troubles) + ")";
   return absl::StrCat(Count(&JobNode::is_open), " of ", nodes_.size(), " servers can vote, and ",
                       quorum_, " are needed (", Joined(troubles), ")");
 }

@@ -61,6 +61,12 @@ struct JobNode {
   bool needs_data_loss_check = false;
   // The node may have lost its votes for scheduled times up to this one (J3).
   JobTime votes_lost_up_to{};
+  struct Pause {
+    JobTime from{};
+    JobTime until{};
+  };
+  // Set if the node's latest quarantine was the pause of a trusted failover (F10).
+  std::optional<Pause> failover_pause = {};
   // Whether the client's check for lost data has failed on this node, so a loss may be undetected.
   bool has_failed_data_loss_check = false;
   bool is_locked = false;  // Whether the job's lock is held on this node.

@@ -22,6 +22,9 @@ constexpr milliseconds kSupersededAfter{3'000};
 // After one run was given up in favor of a later one, the next run may be this late. Otherwise,
 // with slow nodes, giving up one run could take so long that the next one is given up, too.
 constexpr milliseconds kMaxLatenessAfterSuperseded{10'000};
+// No run is skipped for another from this long before the pause of a trusted failover, when the
+// address may have led to no master, until this long after it (F10).
+constexpr milliseconds kTimeAroundFailover{10'000};
 // The limit for a job that is set to catch up on all missed runs.
 constexpr std::size_t kMostRunsToCatchUp = 100;
 // Runs that are older than this are not caught up. That leaves an attempt one minute before the
@@ -62,6 +65,16 @@ JobTime StartDeadline(const JobSpec& spec, const JobState& state, JobTime due_at
   return late_from + kTooLateAfter;
 }
 
+// Whether the run that was due at `due_at` may be late only because of a trusted failover.
+bool IsDelayedByFailover(const JobNodes& nodes, JobTime due_at, JobTime now) {
+  const auto has_paused = [&](const JobNode& node) {
+    const std::optional<JobNode::Pause>& pause = node.failover_pause;
+    return pause && pause->from - kTimeAroundFailover < due_at &&
+           now < pause->until + kTimeAroundFailover;
+  };
+  return nodes.Count(has_paused) > 0;
+}
+
 // Whether the job record has a run that cron or a systemd timer started just after the scheduled
 // `time`. Such a run counts as the run for that time (J18).
 bool HasTimerRunFor(const JobState& state, const NextJobTime& next_time_after, JobTime time) {
@@ -97,9 +110,10 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
   if (!running && spec.overlap != Overlap::kAllow) running = own_run;
   const bool is_previous_running = running && running->run.planned < situation_.time;
   // The due run is skipped only if the previous run was already in progress at its due time. If the
-  // previous run began later, the job is catching up, and the due run is next in line (J4).
+  // previous run began later, the job is catching up, and the due run is next in line (J4). So it
+  // is after a trusted failover, which may have delayed the previous run or its release (F10).
   if (is_previous_running && OverlapPolicyFor(spec, running->run) == Overlap::kSkip &&
-      running->run.began <= due_at) {
+      running->run.began <= due_at && !IsDelayedByFailover(situation_.nodes, due_at, now)) {
     JobVerdict skip = GiveUp(due_up_to, GapReason::kOverlap);
     skip.why = StillRunningText(running->run);
     return skip;
@@ -173,7 +187,8 @@ std::optional<JobVerdict> JobRules::GiveUpIfLate(const JobSpec& spec, JobTime no
                                        gaps.back().last == situation_.state.settled_up_to();
   const bool gets_more_time =
       was_previous_superseded && due_up_to - situation_.time < kMaxLatenessAfterSuperseded;
-  if (situation_.time <= superseded_up_to && !gets_more_time) {
+  const bool is_excused = IsDelayedByFailover(situation_.nodes, situation_.time + spec.delay, now);
+  if (situation_.time <= superseded_up_to && !gets_more_time && !is_excused) {
     return GiveUp(superseded_up_to, GapReason::kSuperseded);
   }
   if (now > start_by) return GiveUp(situation_.time, GapReason::kTooLate);

@@ -119,6 +119,13 @@ JobRecord::Gap JobGap::AsPublicGap() const {
   return {first, last, info.kind, info.text, reason == GapReason::kFailedStart};
 }
 
+JobRecord::Gap RefusedRun::AsPublicGap() const {
+  return {.first = time,
+          .last = time,
+          .kind = GapKind::kUnknown,
+          .reason = "it was refused, as it may be a repeat (--unknown run accepts that)"};
+}
+
 bool TimerRunCountsFor(const JobRecord::Run& run, JobTime scheduled_time) {
   return run.trigger == Trigger::kTimer && scheduled_time < run.planned &&
          run.planned < scheduled_time + std::chrono::minutes(1);
@@ -202,6 +209,8 @@ void JobState::ParseHistoryLine(std::string_view text) {
     gap.last = line.NextTime();
     gap.reason = ParseGapReasonWord(line.NextText()).value_or(GapReason::kForgotten);
     MergeFact(gap);
+  } else if (line.Matches("refused:", /*field_count=*/2)) {
+    MergeFact(RefusedRun{.time = line.NextTime(), .window = milliseconds(line.NextNumber())});
   }
 }
 
@@ -265,6 +274,9 @@ std::string JobState::HistoryText() const {
     absl::StrAppend(&text, "gap:", UnixMs(gap.exclusive_start), ":", UnixMs(gap.first), ":",
                     UnixMs(gap.last), ":", ToAbsl(GapReasonWord(gap.reason)), "\n");
   }
+  for (const RefusedRun& refused : refused_runs_) {
+    absl::StrAppend(&text, "refused:", UnixMs(refused.time), ":", refused.window.count(), "\n");
+  }
   return text;
 }
 
@@ -287,6 +299,8 @@ void JobState::Merge(JobState other) {
   for (const auto& [planned, run] : other.runs_) MergeFact(run);
   gaps_.insert(gaps_.end(), other.gaps_.begin(), other.gaps_.end());
   JoinAndTrimGaps();
+  refused_runs_.insert(refused_runs_.end(), other.refused_runs_.begin(), other.refused_runs_.end());
+  TidyRefusedRuns();
   latest_trimmed_unknown_run_ = latest_trimmed_unknown_run;
 }
 
@@ -315,6 +329,7 @@ void JobState::MergeFact(StartedRun started) {
   // them.
   MergeRunDetails(started.run);
   std::erase_if(gaps_, [this](const JobGap& gap) { return IsGapFilledByRun(gap); });
+  TidyRefusedRuns();
   if (runs_.size() > kMostRunsOrGaps) TrimOldestRun();
 }
 
@@ -359,6 +374,28 @@ bool JobState::IsGapFilledByRun(const JobGap& gap) const {
 void JobState::MergeFact(const JobGap& gap) {
   gaps_.push_back(gap);
   JoinAndTrimGaps();
+  TidyRefusedRuns();
+}
+
+void JobState::MergeFact(const RefusedRun& refused) {
+  refused_runs_.push_back(refused);
+  TidyRefusedRuns();
+}
+
+void JobState::TidyRefusedRuns() {
+  std::ranges::sort(refused_runs_, {}, [](const RefusedRun& refused) {
+    return std::pair(refused.time, -refused.window);
+  });
+  std::vector<RefusedRun> kept;
+  for (const RefusedRun& refused : refused_runs_) {
+    const auto is_its_run = [&refused](const auto& run) { return refused.Covers(run.first); };
+    const bool has_outcome =
+        std::ranges::any_of(runs_, is_its_run) || EndOfRunOrGapCovering(refused.time) != JobTime();
+    const bool is_listed = !kept.empty() && kept.back().Covers(refused.time);
+    if (!has_outcome && !is_listed) kept.push_back(refused);
+  }
+  if (kept.size() > kMostRunsOrGaps) kept.erase(kept.begin(), kept.end() - kMostRunsOrGaps);
+  refused_runs_ = std::move(kept);
 }
 
 bool JobState::CanJoinGaps(const JobGap& earlier, const JobGap& later) const {
@@ -438,6 +475,7 @@ void JobState::MergeFact(const JobReset& reset) {
     if (started.run.ended > reset.at) started.run.ended = reset.at;
   }
   std::erase_if(gaps_, [&](const JobGap& gap) { return gap.first > reset.at; });
+  std::erase_if(refused_runs_, [&](const RefusedRun& refused) { return refused.time > reset.at; });
   for (JobGap& gap : gaps_) gap.last = std::min(gap.last, reset.at);
   JoinAndTrimGaps();
 }

@@ -64,6 +64,20 @@ struct StartedRun {
   }
 };
 
+// A run that a caller with its own timer could not start, because the nodes may have lost data
+// (J20). Unlike a gap, it does not settle its time, which may still run.
+struct RefusedRun {
+  JobTime time{};
+  milliseconds window{0};  // The caller's deduplication window.
+
+  // Whether a run at `other` is this very run.
+  bool Covers(JobTime other) const {
+    return other == time || std::chrono::abs(other - time) < window;
+  }
+  // The public API reports it as a gap with an unknown outcome.
+  JobRecord::Gap AsPublicGap() const;
+};
+
 // The schedule that a scheduler has registered for a job.
 struct JobSchedule {
   std::int64_t number = 0;  // Grows with each change. 0 if no scheduler has registered the job.
@@ -134,6 +148,7 @@ class JobState {
   // newer or more precise one.
   void MergeFact(StartedRun started);
   void MergeFact(const JobGap& gap);
+  void MergeFact(const RefusedRun& refused);
   void MergeFact(JobPause pause);
   void MergeFact(const JobSchedule& schedule, JobTime settled);
   void MergeFact(const JobReset& reset);
@@ -179,6 +194,8 @@ class JobState {
   const std::map<JobTime, StartedRun>& runs() const { return runs_; }  // By scheduled time.
   // The latest ranges of scheduled times without a run, sorted by their end.
   const std::vector<JobGap>& gaps() const { return gaps_; }
+  // The latest refused runs that have no other outcome, oldest first.
+  const std::vector<RefusedRun>& refused_runs() const { return refused_runs_; }
 
   // If the scheduled `time` has a run, returns `time`. If it lies in a recorded gap, a range of
   // times without a run, returns the end of that range. Otherwise returns zero.
@@ -206,6 +223,9 @@ class JobState {
   // Whether two ranges of times without a run may become one. They never do unless they have the
   // same reason, and overlap or are adjacent.
   bool CanJoinGaps(const JobGap& earlier, const JobGap& later) const;
+  // Removes the refused runs that have another outcome or are listed twice, and the oldest if there
+  // are too many.
+  void TidyRefusedRuns();
   // Whether `gap` claims that a single scheduled time had no run, but a run is recorded for it.
   bool IsGapFilledByRun(const JobGap& gap) const;
 
@@ -226,6 +246,7 @@ class JobState {
   JobTime last_loaded_at_{};            // When a scheduler last started or reloaded with this job.
   std::map<JobTime, StartedRun> runs_;  // The latest runs, by scheduled time.
   std::vector<JobGap> gaps_;  // The latest ranges of scheduled times without a run, oldest first.
+  std::vector<RefusedRun> refused_runs_;
 };
 
 }  // namespace holdfast::core

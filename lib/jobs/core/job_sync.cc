@@ -39,6 +39,8 @@ std::string WantedRunEntriesText(const JobNode& node, const JobState& state,
   if (gap_to_give_up && gap_to_give_up->last <= latest_allowed) {
     entries.AddGapCutoff(gap_to_give_up->last, gap_to_give_up->reason, node.now);
   }
+  // Jobs are listed by the keys of their entries. All versions ignore this line (J20).
+  if (entries.lines().empty() && !state.refused_runs().empty()) return "refused";
   return entries.Text();
 }
 

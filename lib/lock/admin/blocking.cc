@@ -66,6 +66,15 @@ void detail::AdminCalls::SyncJob(const BlockingClient& client, std::string_view 
   client.thread_->Await<absl::Status>(start).IgnoreError();
 }
 
+void detail::AdminCalls::RecordIfRefused(const BlockingClient& client, std::string_view name,
+                                         const Firing& run, const absl::Status& result) {
+  if (result.ok()) return;
+  const auto start = [&](auto handler) {
+    RecordIfRefused(*client.client_, std::string(name), run, result, std::move(handler));
+  };
+  client.thread_->Await<absl::Status>(start).IgnoreError();
+}
+
 const Client& detail::AdminCalls::Async(const BlockingClient& client) {
   client.thread_->Stay();
   return *client.client_;

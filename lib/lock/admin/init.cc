@@ -147,7 +147,8 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
       OnExamined({.state = Proof::State::kMayHaveHadLocks,
                   .obstacle = "only servers outside clusters and Sentinel groups can prove "
                               "to be unused",
-                  .unavailable = {}});
+                  .unavailable = {},
+                  .own_replicas = {}});
       return;
     }
     const auto purpose =
@@ -164,6 +165,13 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
       Finish(absl::OkStatus());
       return;
     }
+    if (!result.own_replicas.empty() && !HasQuorumWithout(result.own_replicas.size())) {
+      Finish(core::MakeFailure("init", {.kind = Failure::Kind::kMisconfigured,
+                                        .summary = "a master and its own replica count as one "
+                                                   "server, so this list can never grant a lock",
+                                        .votes = result.own_replicas}));
+      return;
+    }
     if (!waiting_since_) waiting_since_ = net::Now();
     progress_.unproven = result.obstacle;
     const bool may_succeed_later = result.state == Proof::State::kInterrupted;
@@ -177,6 +185,12 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
     RunAfter(poll_timer_, kInitPollInterval, &InitRun::Examine);
   }
 
+  bool HasQuorumWithout(std::size_t missing_count) const {
+    const int server_count = static_cast<int>(servers_.size());
+    return server_count - static_cast<int>(missing_count) >=
+           core::QuorumSize(server_count, settings_.tolerate_forgetful);
+  }
+
   // Whether to repeat an examination that has failed because servers were unavailable. Servers
   // often start at the same time as this call. Once its client has connected to them, they cannot
   // be proven unused any more. May set `stop_examining_at_` once a quorum is available.
@@ -186,10 +200,7 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
     const auto time_per_attempt = kInitPollInterval + (now - examination_began_at_);
     if (settings_.new_installation || time_per_attempt > time_left) return false;
 
-    const int server_count = static_cast<int>(servers_.size());
-    const int available_count = server_count - static_cast<int>(unavailable_count);
-    const bool has_quorum =
-        available_count >= core::QuorumSize(server_count, settings_.tolerate_forgetful);
+    const bool has_quorum = HasQuorumWithout(unavailable_count);
     const milliseconds quarantine = settings_.max_ttl;
     // The unavailable servers may stay down. So the examinations must end early enough for the
     // others to complete a whole quarantine.
@@ -206,6 +217,12 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
     if (!client_.ok()) {
       Finish(client_.status());
       return;
+    }
+    // An empty server stores the list of its first client. A mistyped list would block the right
+    // one.
+    if (core::CountListedVoters(settings_) > 1) {
+      detail::AdminCalls::StateOf(*client_).RunInAllGroups(
+          [](core::Engine& engine, core::TimePoint) { engine.WaitForQuorumOfMasters(); });
     }
     ReadNodes();
   }

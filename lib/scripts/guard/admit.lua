@@ -32,6 +32,10 @@
 --   20  ran_beside_other     flag: this server's uptime shows that it was already running at other_server_at
 --   21  prefix               the client's key prefix, as '=' and hexadecimal digits, or '' not to record it
 --   22  may_evict            flag: the server's maxmemory-policy is not known to be noeviction
+--   23  failover_pause_ms    if the client trusts failovers: how long a promoted server grants no locks (F9). Else ''.
+--   24  replica_uptime_s     the server's uptime if it has been a replica since its start, or ''
+--   25  other_server_id      the run_id of the server that answered at other_server_at
+--   26  may_be_outdated      flag: the server may have changed since the client read run_id, and INFO would show that
 --
 -- Returns one of these answers:
 --   {'STATE', pass, left_ms, largest_counter, young, now, config, till, cause, server, prefixes, proven, shadows}
@@ -54,6 +58,7 @@
 --   {'EMPTY', 'forced'}  An operator has ordered a quarantine.
 --   {'STATE', ...}       It is the node's first use. The fields end with `server`, and the pass grants nothing.
 --   {'EMPTY'}            All other cases.
+-- With may_be_outdated, the error CHANGED says that run_id is outdated. Nothing has changed.
 
 -- Why the node is in quarantine. cause_without_guard() has further causes, for known losses of data.
 local NO_CAUSE = ''
@@ -64,6 +69,7 @@ local CAUSE_RESTART = 'restart'       -- Its server was restarted.
 local CAUSE_COPY = 'copy'             -- Its data may come from another server, or from a backup.
 local CAUSE_MOVED = 'moved'           -- Another server has answered at this node's address.
 local CAUSE_FORCED = 'forced'         -- An operator has ordered the quarantine.
+local CAUSE_FAILOVER = 'failover'     -- Its server was promoted, and the user trusts failovers.
 -- Sent in place of a cause to a read-only client, if the node has never had a lock and so needs no quarantine.
 local NEVER_HAD_LOCK = 'unused'
 
@@ -94,6 +100,11 @@ local other_server_at = tonumber(ARGV[19])
 local ran_beside_other = ARGV[20] == '1'
 local prefix = ARGV[21] or ''
 local may_evict = ARGV[22] == '1'
+local failover_pause_ms = tonumber(ARGV[23])
+local trusts_failover = failover_pause_ms ~= nil
+local replica_uptime_s = tonumber(ARGV[24])
+local other_server_id = ARGV[25] or ''
+local may_be_outdated = ARGV[26] == '1'
 
 local GUARD_FIELDS = {
   'run_id',       -- The server that this script last checked. An operator writes 'quarantine' here to order one.
@@ -116,6 +127,8 @@ local GUARD_FIELDS = {
   -- "loss_time:quarantine_end": records of jobs' runs may be lost up to loss_time. Void once the quarantine's end
   -- changes.
   'lost',
+  'trusted',      -- Like `lost`, but without the failovers that the user trusts.
+  'replaced',     -- "time:run_id": when the latest trusted failover was found, and which server it had replaced.
   'prefixes',     -- The key prefixes in use, each preceded by the Unix second at which it was recorded.
   -- examine.lua's proof that the server has been unused, without any lock, since its start. `holdfast init` writes it
   -- here to make this script shorten the quarantine.
@@ -206,6 +219,17 @@ end
 local shown_run_id = string.match(info, '\nrun_id:(%x+)') or ''
 local has_evicted = string.find(info, '\nevicted_keys:[1-9]') ~= nil
 
+-- A connection can outlast a failover and the return to its server, or a proxy can move it. The new master must not be
+-- admitted under its old ID, which would begin a full quarantine (F9).
+if may_be_outdated and shown_run_id ~= '' then
+  local shown_offset = string.match(info, '\nsecond_repl_offset:(%d+)')
+  local is_other_server = shown_run_id ~= string.match(run_id, '^%x*')
+  local was_promoted_since = shown_offset and run_id ~= shown_run_id .. ':' .. shown_offset
+  if is_other_server or was_promoted_since then
+    return redis.error_reply('CHANGED the server has failed over since this connection was made')
+  end
+end
+
 -- Returns whether the server has run FLUSHALL, FLUSHDB or SWAPDB since its start.
 local function was_flushed()
   local statistics = redis.pcall('INFO', 'commandstats')
@@ -239,12 +263,17 @@ end
 -- Step 5: find out whether the guard was written on this very server, and whether its uptime and disk can be trusted.
 
 -- A promoted replica has the ID "run_id:offset". Without replicas of its own, its ID later shrinks to "run_id".
--- Returns run_id if the stored `id` is this server's ID with such a suffix, and otherwise `id`.
-local function normalize_server_id(id)
-  if id and string.sub(id, 1, #run_id + 1) == run_id .. ':' then
+-- Returns whether a stored ID is `id`, with or without such a suffix.
+local function is_id_of(stored_id, id)
+  return stored_id == id or string.sub(stored_id or '', 1, #id + 1) == id .. ':'
+end
+
+-- Returns run_id if `stored_id` names this server, and otherwise `stored_id`.
+local function normalize_server_id(stored_id)
+  if is_id_of(stored_id, run_id) then
     return run_id
   end
-  return id
+  return stored_id
 end
 
 -- Two values for admitted_id, the ID of the server on which the node's metadata was written. They replace a stored ID
@@ -304,6 +333,30 @@ if admitted_by_older_client and (had_io_threads or wait_omits_overlap) then
   end
 end
 
+-- Returns whether no lock of the other server that the client has seen at this address can be missing here: a
+-- quarantine has outlasted its leases, or a trusted failover has replaced it. Each client that saw that server reports
+-- it, and none of them must begin a second quarantine.
+local function is_other_server_covered()
+  if till >= other_server_at + max_ttl_ms then
+    return true
+  end
+  local replaced_at, replaced_id = string.match(guard.replaced or '', '^(%d+):(.*)$')
+  if not trusts_failover or not replaced_at then
+    return false
+  end
+  -- A demoted master goes on answering reads, so the times alone do not suffice.
+  return other_server_at <= tonumber(replaced_at) or is_id_of(replaced_id, other_server_id)
+end
+
+-- Whether this server was promoted with all data of the master that the guard names, as the user trusts (F9). That is
+-- not so if the client has seen a later quarantine at this address, or a third server.
+local has_inherited_guard = admitted_id ~= NO_SERVER_ID and admitted_id ~= run_id and not is_forced
+local was_replica = replica_uptime_s ~= nil
+local is_trusted_failover = trusts_failover and was_replica and has_inherited_guard and till >= seen_till
+if is_trusted_failover and other_server_at and not is_id_of(guard.run_id, other_server_id) then
+  is_trusted_failover = is_other_server_covered()
+end
+
 -- An address may move to another server and back. This server's guard then looks sound, but it lacks the locks that the
 -- other server granted. Only the client can know. One sign is that the client has seen a newer guard at this address:
 -- one with a later end of quarantine, or with the same end and a larger counter. Both values only grow.
@@ -317,10 +370,7 @@ elseif guard_is_outdated then
 elseif other_server_at then
   local opened_at_us = tonumber(pass) or 0
   local was_open_beside_other = pass ~= NO_PASS and opened_at_us < other_server_at * 1000
-  -- Each client that saw another server at this address reports it. Begin no second quarantine if the latest one
-  -- already outlasts that server's leases.
-  local quarantine_covers_other = till >= other_server_at + max_ttl_ms
-  address_has_moved = (ran_beside_other or was_open_beside_other) and not quarantine_covers_other
+  address_has_moved = (ran_beside_other or was_open_beside_other) and not is_other_server_covered()
 end
 if address_has_moved and admitted_id ~= NO_SERVER_ID then
   admitted_id = OTHER_SERVER_ID
@@ -421,17 +471,38 @@ local function cause_with_old_guard()
   return CAUSE_RESTART
 end
 
--- Returns the time of the data loss that caused the node's previous quarantine. If that time is unknown, returns an
--- upper bound: the end of that quarantine.
-local function previous_data_loss_time()
-  local stored_time, stored_quarantine_end = string.match(guard.lost or '', '^(%d+):(%d+)$')
+-- Returns the time of the data loss that caused the node's previous quarantine, by the field `lost` or `trusted`. If
+-- that time is unknown, returns an upper bound: the end of that quarantine.
+local function previous_data_loss_time(record)
+  local stored_time, stored_quarantine_end = string.match(record or '', '^(%d+):(%d+)$')
   if stored_quarantine_end == guard.till then
     return tonumber(stored_time)
   end
   return old_till
 end
 
+-- Counts the quarantine of a promoted server from its start, but pauses grants for a moment. So the next fencing token
+-- exceeds any that the failover has lost, even if it comes from a clock that is a little behind (F9).
+local function pause_after_trusted_failover()
+  local pause_end = math.max(now - replica_uptime_s * 1000 + max_ttl_ms, now + failover_pause_ms)
+  local unfinished_till = 0
+  if pass == NO_PASS then
+    unfinished_till = math.max(till, now + client_till - client_now)
+  end
+  if unfinished_till > now then
+    begin_quarantine(math.max(unfinished_till, pause_end), cause)
+  else
+    begin_quarantine(pause_end, CAUSE_FAILOVER)
+  end
+  -- A quarantine is cut to these two lengths, and max_ttl may be shorter than the pause.
+  longest_lease_ms = math.max(longest_lease_ms, failover_pause_ms)
+  max_ttl_to_store = math.max(max_ttl_to_store, failover_pause_ms)
+  too_new_till = math.min(too_new_till, now + longest_lease_ms)
+  largest_counter = math.max(largest_counter, seen_counter)
+end
+
 if reconfigures and (replaces_config or other_leases_ms > 0) then
+  is_trusted_failover = false
   -- The leases of the old configuration must expire first, however durable the node is. A new node has no such
   -- leases, but must wait too, because new nodes could form a quorum among themselves.
   begin_quarantine(math.max(till, now + longest_lease_ms), CAUSE_SETUP)
@@ -447,6 +518,9 @@ elseif admitted_id == NO_SERVER_ID then
     begin_quarantine(now + max_ttl_ms, cause_without_guard())
     loss_time = math.max(now, client_now)
   end
+
+elseif is_trusted_failover then
+  pause_after_trusted_failover()
 
 elseif not is_same_server then
   -- The uptime must not shorten the quarantine in two cases. The data may come from a backup or another server, and
@@ -480,7 +554,7 @@ elseif not is_same_server then
 
     local uptime_ms = uptime_s * 1000
     begin_quarantine(math.max(unfinished_till, now - uptime_ms + max_ttl_ms), cause_with_old_guard())
-    loss_time = math.max(math.max(now, client_now) - uptime_ms, previous_data_loss_time())
+    loss_time = math.max(math.max(now, client_now) - uptime_ms, previous_data_loss_time(guard.lost))
   end
 
 elseif pass == NO_PASS then
@@ -504,7 +578,7 @@ local is_open = pass ~= NO_PASS
 -- After a failover, the previous master may grant leases until it stops accepting writes. The quarantine must outlast
 -- those leases too (F2).
 local may_have_replaced_master = old_master_writes_ms > 0 and (was_promoted or data_may_be_copy)
-if not is_open and not is_same_server and may_have_replaced_master then
+if not is_open and not is_same_server and may_have_replaced_master and not is_trusted_failover then
   local last_lease_ms = max_ttl_ms
   if cause == CAUSE_SETUP and leases_may_differ then
     last_lease_ms = longest_lease_ms  -- The previous master still grants leases by the old configuration.
@@ -563,6 +637,17 @@ if loss_time then
   if loss_time == NOTHING_LOST or not may_have_had_master then
     redis.call('HSET', guard_key, 'lost', as_text(loss_time) .. ':' .. till_text)
   end
+end
+
+-- After a trusted failover, jobs are refused only for earlier losses. Runs up to now are flagged, because their records
+-- are missing if the failover did lose writes (F10).
+if is_trusted_failover then
+  local previous_loss_time = previous_data_loss_time(guard.lost)
+  local trusted_loss_time = math.min(previous_loss_time, previous_data_loss_time(guard.trusted))
+  redis.call('HSET', guard_key,
+             'lost', as_text(math.max(now, client_now, previous_loss_time)) .. ':' .. till_text,
+             'trusted', as_text(trusted_loss_time) .. ':' .. till_text,
+             'replaced', as_text(now) .. ':' .. guard.run_id)
 end
 
 -- Store the overlap: how long this server may go on accepting writes after a failover. In quarantine the stored value

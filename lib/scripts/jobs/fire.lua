@@ -36,7 +36,7 @@
 --   'FREE'                    Only for a check: the job may run.
 --   {'DONE', owner, 'new'}    The job had no entries, and has got a cutoff at catch_up_to.
 --   'FIRED' or 'UNSURE'       The run record is written.
--- 'UNSURE' replaces 'FIRED' if the time was accepted only because of 'run'.
+-- 'UNSURE' replaces 'FIRED' if the time was accepted only because of 'run', or because the user trusts failovers.
 
 local CUTOFF_NONCE = ''  -- A cutoff, which blocks all scheduled times up to its own, is an entry without a nonce.
 
@@ -57,13 +57,14 @@ local is_check = fence == ''                 -- The caller only asks whether the
 -- include text_of
 --   brings: text_of()
 -- include lost_runs
---   brings: refused_up_to()
+--   brings: lost_up_to(), refused_up_to()
 
 local holder_nonce = string.match(text_of(lock_key), '^(%x+):')  -- nil if the lock is free, or another program's.
 
 -- Step 1: unless the caller only checks, decide whether this node may record a run for the scheduled time.
 local now
 local may_be_repeat = false  -- Whether the job may already have run for this time, and this node has lost the record.
+local is_forgotten = false   -- The same, but not merely because of a failover that the user trusts.
 if not is_check then
   -- An attempt that does not hold the lock may already have been undone by withdraw.lua. A run record that is written
   -- now would then never be removed.
@@ -71,8 +72,8 @@ if not is_check then
     return 'GONE'
   end
 
-  local pass, quarantine_end, loss_record, has_shadows =
-    unpack(redis.call('HMGET', guard_key, 'pass', 'till', 'lost', 'shadows'))
+  local pass, quarantine_end, loss_record, trusted_record, has_shadows =
+    unpack(redis.call('HMGET', guard_key, 'pass', 'till', 'lost', 'trusted', 'shadows'))
   if not pass or pass == '' then
     return {'SHUT'}
   end
@@ -90,17 +91,16 @@ if not is_check then
     return {'EARLY', now}
   end
 
-  local lost_up_to = refused_up_to(quarantine_end, loss_record, window_ms)
+  may_be_repeat = scheduled_time <= lost_up_to(quarantine_end, loss_record, window_ms)
+  local forgotten_up_to = refused_up_to(quarantine_end, loss_record, trusted_record, window_ms)
+  is_forgotten = scheduled_time <= forgotten_up_to
   -- Run records also expire, though not within MAX_DELAY_MS. So scheduled times older than that are refused too.
   local MAX_DELAY_MS = 31 * 86400 * 1000
   local too_old_up_to = math.max(now - MAX_DELAY_MS, 0)
 
-  local latest_refused_time
-  if accepts_repeat then
-    may_be_repeat = scheduled_time <= lost_up_to
-    latest_refused_time = too_old_up_to
-  else
-    latest_refused_time = math.max(lost_up_to, too_old_up_to)
+  local latest_refused_time = too_old_up_to
+  if not accepts_repeat then
+    latest_refused_time = math.max(forgotten_up_to, too_old_up_to)
   end
   if scheduled_time <= latest_refused_time then
     return {'FORGOT', latest_refused_time}
@@ -177,7 +177,7 @@ end
 -- Step 4: write the new entry.
 local new_entry, answer
 -- A job without entries has missed no runs, unless this node may have lost the entries.
-local is_new_job = #entries == 0 and not may_be_repeat
+local is_new_job = #entries == 0 and not is_forgotten
 if is_new_job and catch_up_to ~= '0' then
   new_entry = string.format('%s:::%.0f::new:%s', catch_up_to, now, owner)
   answer = {'DONE', owner, 'new'}

@@ -10,13 +10,14 @@
 --                      retention_ms               how long both are kept
 --       always last:   hash_tag                   what this node's keys begin with, or ''
 --
--- Returns {lock_value, lock_left_ms, entries, record, now, pass, till, refused_up_to}:
+-- Returns {lock_value, lock_left_ms, entries, record, now, pass, till, refused_up_to, failover_at}:
 --   lock_value, lock_left_ms  See parts/read_key.lua. Readers and permits are counted, but not listed.
 --   entries, record           The texts after this call, or '' for a missing key.
 --   now                       This node's Unix time in ms, as text.
 --   pass, till                What lock requests must carry ('' in quarantine), and the latest quarantine's end, or ''.
 --   refused_up_to             As text, the latest scheduled time that fire.lua refuses to a scheduler because this node
 --                             may have lost its run record, or 0 (J3).
+--   failover_at               Only if the latest quarantine was the pause of a trusted failover: when it began (F10).
 -- Returns {'SHUT'} instead if the node needs this script's wrapper.
 
 local MAX_TEXT_LENGTH = 24000  -- Both texts must fit into one reply.
@@ -38,8 +39,8 @@ local wants_to_write = #ARGV > 5
 -- include lost_runs
 --   brings: refused_up_to()
 
-local pass, quarantine_end, loss_record, has_shadows =
-  unpack(redis.call('HMGET', guard_key, 'pass', 'till', 'lost', 'shadows'))
+local pass, quarantine_end, loss_record, trusted_record, failover_record, has_shadows =
+  unpack(redis.call('HMGET', guard_key, 'pass', 'till', 'lost', 'trusted', 'replaced', 'shadows'))
 -- Without its wrapper, this script would take evicted records for missing ones (E1).
 if has_shadows and not KEYS.are_protected then
   return {'SHUT'}
@@ -81,6 +82,10 @@ local now_ms = seconds * 1000 + math.floor(microseconds / 1000)
 local AFTER_ALL_NONCES = 'z'
 local lock_value, lock_left_ms = read_key(lock_key, AFTER_ALL_NONCES)
 
-local refused_time = refused_up_to(quarantine_end, loss_record, SCHEDULER_WINDOW_MS)
+local refused_time = refused_up_to(quarantine_end, loss_record, trusted_record, SCHEDULER_WINDOW_MS)
+local failover_at
+if trusted_record and string.match(trusted_record, ':(%d+)$') == quarantine_end then
+  failover_at = string.match(failover_record or '', '^%d+')
+end
 return {lock_value, lock_left_ms, entries, record, string.format('%.0f', now_ms), pass or '', quarantine_end or '',
-        string.format('%.0f', refused_time)}
+        string.format('%.0f', refused_time), failover_at}

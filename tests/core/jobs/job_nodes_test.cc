@@ -53,13 +53,42 @@ JobVerdict Decide(const std::vector<Node>& nodes, std::int64_t now = 25'000,
   return JobRules({state, all, after, At(20'000), {}}).Decide(spec, At(now), own);
 }
 
+TEST(JobNodesTest, ATrustedFailoverSupersedesNoRunThatItHasDelayed) {
+  const NextJobTime each_second = [](JobTime time) { return time + seconds(1); };
+  const auto starts = [&](std::int64_t due_at, std::int64_t now) {
+    JobNodes nodes(Answers({{.now = std::to_string(now)}}));
+    nodes.all().front().failover_pause = JobNode::Pause{At(20'000), At(22'000)};
+    const JobState state;
+    const JobRules rules({state, nodes, each_second, At(due_at), {}});
+    return rules.Decide({"job", "UTC x", each_second}, At(now), {}).kind == Kind::kAttempt;
+  };
+  EXPECT_TRUE(starts(11'000, 23'000));
+  EXPECT_TRUE(starts(21'000, 31'000));
+  EXPECT_FALSE(starts(9'000, 23'000)) << "it was late before";
+  EXPECT_FALSE(starts(21'000, 33'000)) << "the pause is long over";
+}
+
+TEST(JobNodesTest, AfterATrustedFailoverARunWaitsForThePreviousOne) {
+  const NextJobTime each_second = [](JobTime time) { return time + seconds(1); };
+  const StartedRun previous = {{.planned = At(20'000), .began = At(22'500)}};
+  const auto waits = [&](std::int64_t now) {
+    JobNodes nodes(Answers({{.now = std::to_string(now)}}));
+    nodes.all().front().failover_pause = JobNode::Pause{At(20'000), At(22'000)};
+    const JobState state;
+    const JobRules rules({state, nodes, each_second, At(23'000), {}});
+    return rules.Decide({"job", "UTC x", each_second}, At(now), previous).kind == Kind::kWait;
+  };
+  EXPECT_TRUE(waits(23'000));
+  EXPECT_FALSE(waits(33'000)) << "the pause is long over";
+}
+
 TEST(JobNodesTest, RefusedNodeDoesNotCount) {
   QueryResult result = Answers({{.entries = "90000:::1::closed:"}});
   result.nodes[0].status.vote = Vote::kRefused;
   result.nodes[0].status.reason = "it is a replica";
   const JobNodes nodes(result);
   EXPECT_FALSE(nodes.has_quorum());
-  EXPECT_EQ(nodes.WhyNodesDoNotVote(), "the server is unavailable (a: it is a replica)");
+  EXPECT_EQ(nodes.WhyNodesDoNotVote(), "the server grants no locks (a: it is a replica)");
   EXPECT_EQ(nodes.BlockedUntil({}), std::nullopt);
   EXPECT_EQ(nodes.StartOfQuorumVoteHistory(), JobTime());
 }

@@ -37,7 +37,37 @@ JobState DrawState(Random& random) {
                            first + milliseconds(10 * random.Below(3)),
                            static_cast<GapReason>(random.Below(9))});
   }
+  for (int i = random.Below(25); i > 0; --i) {
+    state.MergeFact(RefusedRun{time() + milliseconds(5), milliseconds(4 * random.Below(4))});
+  }
   return state;
+}
+
+TEST(JobStateTest, ARefusedRunSettlesNothingAndYieldsToAnyOutcome) {
+  JobState state;
+  state.MergeFact(RefusedRun{At(1'000), milliseconds(100)});
+  state.MergeFact(RefusedRun{At(1'050), milliseconds(100)});  // The same run, on another host.
+  state.MergeFact(RefusedRun{At(2'000)});
+  EXPECT_EQ(state.Text(), "refused:1000:100\nrefused:2000:0\n");
+  EXPECT_EQ(state.LatestDecidedTime(), JobTime());
+  EXPECT_EQ(state.EndOfRunOrGapCovering(At(2'000)), JobTime());
+
+  const JobState outdated = JobState::Parse(state.Text());
+  state.MergeFact(StartedRun{{.planned = At(1'100)}, "ab"});
+  EXPECT_EQ(state.refused_runs().size(), 2U) << "that is the next run";
+  state.MergeFact(StartedRun{{.planned = At(901)}, "cd"});
+  state.MergeFact(JobGap{At(1'500), At(2'000), At(2'000), GapReason::kForgotten});
+  state.Merge(outdated);
+  EXPECT_TRUE(state.refused_runs().empty());
+}
+
+TEST(JobStateTest, OnlyTheLatestRefusedRunsStayAndNoneAfterAReset) {
+  JobState state;
+  for (int time = 1; time <= 200; ++time) state.MergeFact(RefusedRun{At(time)});
+  ASSERT_EQ(state.refused_runs().size(), JobState::kMostRunsOrGaps);
+  EXPECT_EQ(state.refused_runs().front().time, At(181));
+  state.MergeFact(JobReset{1, At(190)});
+  EXPECT_EQ(state.refused_runs().back().time, At(190));
 }
 
 TEST(JobStateTest, CopiesConvergeInWhateverOrderTheyMerge) {

@@ -72,6 +72,29 @@ TEST_F(RunOnceTest, OfTwoMachinesWithOtherClocksOneRunsEachFiring) {
   EXPECT_THAT(std::vector<int>(runs.begin(), runs.end()), Each(1));
 }
 
+TEST_F(RunOnceTest, ARefusedRunIsInTheHistory) {
+  for (const auto& node : nodes_) node->Command({"DEL", "holdfast:guard"});
+  const RunOnceOptions options = {.instant = now_, .wait = 0s};
+  const BlockingClient late = NewClient({.nodes = nodes_.urls()});
+  ASSERT_THAT(late.Nodes(), IsOk());
+  EXPECT_TRUE(IsNoQuorum(RunOnce(late, "blocking", options, [] { FAIL(); })));
+
+  asio::io_context io;
+  const Client client = Client::Create(io.get_executor(), {.nodes = nodes_.urls()}).value();
+  const auto job = [&]() -> asio::awaitable<void> {
+    const auto run = []() -> asio::awaitable<void> { co_return; };
+    const absl::Status refused = co_await CoRunOnce(client, "coroutine", options, run);
+    EXPECT_TRUE(IsNoQuorum(refused)) << refused;
+    client.Close();
+  };
+  asio::co_spawn(io, job(), [](const std::exception_ptr& error) { EXPECT_EQ(error, nullptr); });
+  io.run();
+
+  const std::vector<JobRecord> jobs = late.ListJobs().value().jobs;
+  ASSERT_EQ(jobs.size(), 2U);
+  for (const JobRecord& record : jobs) EXPECT_EQ(record.last_unknown, now_) << record.name;
+}
+
 TEST_F(RunOnceTest, CoroutinesRunOnceToo) {
   asio::io_context io;
   const Client client =

@@ -133,6 +133,7 @@ HandshakeResult ModelNode::Greet(TimePoint sent, unsigned life) {
   greeting.info.maxmemory_policy = NameOf(policy_);
   greeting.info.cluster = !tag_.empty();
   if (&server == &node_) greeting.info.promotion_offset = promoted_;
+  if (is_restarted_) greeting.info.has_replicated = false;
   greeting.info.replica = replica_;
   greeting.durable = durable_;
   greeting.min_replicas = 1;
@@ -294,6 +295,10 @@ void ModelNode::ForgetSinceSave() {
 void ModelNode::FallBack() {
   NextLife();
   promoted_ = std::to_string(life_);
+  LoseWritesSinceSave();
+}
+
+void ModelNode::LoseWritesSinceSave() {
   NoteRevived([this] { node_.redis().Copy(saved_); });
 }
 

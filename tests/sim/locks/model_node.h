@@ -123,6 +123,18 @@ class ModelNode {
   void EndOld() { old_.reset(); }
   void Save() { saved_ = node_.redis().entries(); }
 
+  // The master stops, and a replica that has all its data and has run for long takes its place.
+  void PromoteReplica();
+  // The same, but the master keeps running, so that the address can return to it.
+  void PromoteReplicaBesideMaster();
+  void ReturnToOldMaster();
+  // Restarts from the last save. As in Redis 7, INFO then shows a replication offset.
+  void RestartFromSnapshot();
+  // Continues with the last save, as a replica does that has missed later writes.
+  void LoseWritesSinceSave();
+  // The node has just lost locks, so it must grant none for max_ttl.
+  void ExpectFullQuarantine();
+
   // Follow makes the node a writable replica with the data of `master`. BeMaster copies the data
   // again and promotes the node. Call both only while no connection reaches the node.
   void Follow(const ModelNode& master);
@@ -245,6 +257,9 @@ class ModelNode {
   int LocksOf(const Request& request, LuaNode& server) const;
   void Fail(std::string_view what, const Request& request) const;
 
+  // model_node_failovers.cc
+  void CheckTrust(const Request& request, ReplyView reply);
+
   // model_node_repairs.cc
   Before NoteBefore(const Request& request, LuaNode& server) const;
   std::int64_t CounterOn(LuaNode& server, std::string_view key) const;
@@ -287,6 +302,13 @@ class ModelNode {
   RedisModel spare_{100};  // See SwitchServers().
   const std::string tag_;
   std::string promoted_;  // As ServerInfo has it.
+  std::string spare_promoted_;
+  bool is_restarted_ = false;   // The server has an offset from its snapshot, but was no replica.
+  bool hides_restart_ = false;  // No client has been admitted since the last restart.
+  // The masters that a failover replaced before any client was admitted there.
+  std::vector<std::string> unadmitted_masters_;
+  bool is_quarantine_due_ = false;    // A client has reported one of them as a third server (F9).
+  TimePoint grants_from_ = kLongAgo;  // With trusted failovers, any earlier grant is a finding.
   bool replica_ = false;
   const bool durable_;
   nanoseconds clock_offset_;

@@ -144,6 +144,7 @@ void ModelNode::Check(const Request& request, ReplyView reply, bool connected, L
     if (!reply.text().starts_with("NOSCRIPT") && !refused_) Fail(reply.text(), request);
     return;
   }
+  if (stage_.shape.trusts_failovers()) CheckTrust(request, reply);
   if (request.releases() && reply.text() == "LATE") {
     if (!request.has_release_deadline()) Fail("late without a deadline", request);
     return;

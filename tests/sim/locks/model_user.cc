@@ -74,8 +74,14 @@ void ModelUser::Acquire() {
   asked_ = world_.now();
   const bool waits = options_.wait.count() > 0;
   // If nodes grant different permits, there is another attempt.
-  const bool once = !waits && options_.max_holders == 0;
-  const auto call = client_.BeginCall(waits ? options_.wait : ModelLink::kCommandTimeout, once);
+  bool once = !waits && options_.max_holders == 0;
+  milliseconds limit = waits ? options_.wait : ModelLink::kCommandTimeout;
+  if (options_.firing && stage_.shape.trusts_failovers()) {
+    // A job waits out each pause, and failovers may follow each other until the trouble ends (F10).
+    limit += stage_.shape.trouble + stage_.shape.max_ttl;
+    once = false;
+  }
+  const auto call = client_.BeginCall(limit, once);
   const std::uint64_t ticket = reinterpret_cast<std::uintptr_t>(this) + call;
   if (random_.Chance(15)) CancelLater(ticket);
   if (stage_.trace.on()) {

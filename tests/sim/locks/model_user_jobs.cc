@@ -28,6 +28,9 @@ void ModelUser::RunJob() {
   const std::int64_t instant = options_.firing->instant.time_since_epoch().count();
   ++happenings_.jobs;
   if (stage_.runs.insert(instant).second) return;
+  // Only in this scene does a trusted failover hide the loss of a run record (F10).
+  const bool may_lack_record = stage_.shape.loss_amid_trust == LossAmidTrust::kYoungReplica;
+  if (may_lack_record && engine().may_repeat(id_)) return;
   stage_.findings.Add(Checker::kFirings, "a job runs twice for " + std::to_string(instant));
 }
 

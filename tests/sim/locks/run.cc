@@ -16,7 +16,9 @@ namespace {
 
 class Schedule {
  public:
-  Schedule(const Plan& plan, bool keeps_locks, LuaRunner& lua, Happenings& happenings,
+  using Draw = Shape (*)(std::uint64_t seed, Random& random);
+
+  Schedule(const Plan& plan, Draw draw_shape, LuaRunner& lua, Happenings& happenings,
            std::FILE* trace);
 
   Outcome Run();
@@ -57,12 +59,11 @@ class Schedule {
   std::optional<PermitProbe> permit_probe_;
 };
 
-Schedule::Schedule(const Plan& plan, bool keeps_locks, LuaRunner& lua, Happenings& happenings,
+Schedule::Schedule(const Plan& plan, Draw draw_shape, LuaRunner& lua, Happenings& happenings,
                    std::FILE* trace)
     : world_(plan.seed),
       plan_(plan),
-      shape_(keeps_locks ? DrawKeptShape(plan.seed, world_.random())
-                         : DrawShape(plan.seed, world_.random())),
+      shape_(draw_shape(plan.seed, world_.random())),
       stage_{.world = world_,
              .shape = shape_,
              .happenings = happenings,
@@ -198,8 +199,9 @@ void Schedule::AddNodes(LuaRunner& lua) {
     const bool durable = random_.Chance(shape_.durable_percent);
     stage_.nodes.push_back(
         std::make_unique<ModelNode>(stage_, lua, i, durable, shape_.seats ? tags_[i] : ""));
-    const bool guard_knows_replicas =
-        shape_.successor == Successor::kRestarted || shape_.successor == Successor::kShorterLag;
+    const bool guard_knows_replicas = shape_.successor == Successor::kRestarted ||
+                                      shape_.successor == Successor::kShorterLag ||
+                                      shape_.trusts_failovers();
     if (shape_.scene == Scene::kLateCopy || guard_knows_replicas) stage_.nodes.back()->BeFollowed();
     if (!shape_.installed) continue;
     stage_.nodes.back()->Install(fingerprint_, shape_.max_ttl);
@@ -224,6 +226,7 @@ EngineOptions Schedule::Options() {
       .max_ttl = max_ttl_,
       .fingerprint = fingerprint_,
       .trust_persistence = random_.Chance(80),
+      .trust_failover = shape_.trusts_failovers(),
       .new_installation = shape_.scene == Scene::kStillNew || shape_.scene == Scene::kEvicted};
   if (shape_.scene == Scene::kOwnAddresses) {
     options.admission.fingerprint = MakeFingerprint(1, 1, max_ttl_, Membership());
@@ -317,12 +320,17 @@ std::int64_t Schedule::WallClock() {
 }  // namespace
 
 Outcome Simulate(const Plan& plan, LuaRunner& lua, Happenings& happenings, std::FILE* trace) {
-  return Schedule(plan, /*keeps_locks=*/false, lua, happenings, trace).Run();
+  return Schedule(plan, &DrawShape, lua, happenings, trace).Run();
 }
 
 Outcome SimulateKeptLocks(const Plan& plan, LuaRunner& lua, Happenings& happenings,
                           std::FILE* trace) {
-  return Schedule(plan, /*keeps_locks=*/true, lua, happenings, trace).Run();
+  return Schedule(plan, &DrawKeptShape, lua, happenings, trace).Run();
+}
+
+Outcome SimulateTrustedFailovers(const Plan& plan, LuaRunner& lua, Happenings& happenings,
+                                 std::FILE* trace) {
+  return Schedule(plan, &DrawTrustingShape, lua, happenings, trace).Run();
 }
 
 }  // namespace holdfast::core

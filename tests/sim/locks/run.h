@@ -31,6 +31,10 @@ Outcome Simulate(const Plan& plan, LuaRunner& lua, Happenings& happenings,
 Outcome SimulateKeptLocks(const Plan& plan, LuaRunner& lua, Happenings& happenings,
                           std::FILE* trace = nullptr);
 
+// As Simulate, for a run in which the clients trust failovers.
+Outcome SimulateTrustedFailovers(const Plan& plan, LuaRunner& lua, Happenings& happenings,
+                                 std::FILE* trace = nullptr);
+
 // As Simulate, for a scene of schedulers (jobs/scenes.h). Only the seed of the plan counts.
 inline Outcome SimulateSchedulers(const Plan& plan, LuaRunner& lua, Happenings& happenings,
                                   std::FILE* trace = nullptr) {

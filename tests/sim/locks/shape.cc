@@ -179,6 +179,20 @@ Shape DrawShape(std::uint64_t seed, Random& random) {
   return shape;
 }
 
+Shape DrawTrustingShape(std::uint64_t seed, Random& random) {
+  Shape shape;
+  SetScene(Scene::kTrustedFailovers, random, shape);
+  shape.quiet = random.Chance(50);
+  DrawJobs(seed, shape);
+  DrawQueues(seed, shape);
+  DrawShares(seed, shape);
+  DrawEvictions(seed, shape);
+  // Under allkeys policies the guard may be evicted, which is a loss of its own.
+  if (shape.evicts()) shape.evictions.policy = Policy::kVolatile;
+  shape.evictions.policy_changes = false;
+  return shape;
+}
+
 Shape DrawKeptShape(std::uint64_t seed, Random& random) {
   if (Random chooser(~seed * 53); chooser.Chance(8)) return DrawObstacle(chooser);
   Shape shape = {.keeps_locks = true};

@@ -46,6 +46,7 @@ struct Shape {
   Line line = Line::kPlain;
   Successor successor = Successor::kPromoted;
   LossBeforeInit loss_before_init = LossBeforeInit::kRestore;
+  LossAmidTrust loss_amid_trust = LossAmidTrust::kNone;
   int reader_percent = 0;  // The share of calls that are readers.
   int permit_percent = 0;  // The share of calls for permits. The rest are writers.
   int permits = 0;         // The initial number of permits.
@@ -80,6 +81,11 @@ struct Shape {
   bool shares() const { return reader_percent + permit_percent > 0; }
   // Whether a node may have two servers at once.
   bool fails_over() const { return seats || scene == Scene::kMastersFailOver; }
+  bool trusts_failovers() const { return scene == Scene::kTrustedFailovers; }
+  // Whether the only client's address moves between two servers that keep running.
+  bool switches_back() const {
+    return scene == Scene::kSwitchedBack || loss_amid_trust == LossAmidTrust::kReturn;
+  }
   // As HandshakeResult::overlap.
   milliseconds overlap() const { return seats ? milliseconds(0) : node_timeout; }
   // Whether locks are excluded by time alone, with clocks that can be relied on.
@@ -92,6 +98,8 @@ struct Shape {
 Shape DrawShape(std::uint64_t seed, Random& random);
 // The same for a run about kept locks and takeovers.
 Shape DrawKeptShape(std::uint64_t seed, Random& random);
+// The same for a run of Scene::kTrustedFailovers.
+Shape DrawTrustingShape(std::uint64_t seed, Random& random);
 
 // One run. Shrinking removes parts of the plan for as long as a finding remains.
 struct Plan {

@@ -46,7 +46,7 @@ void Stage::LookAtTokens() {
 void Stage::CheckHeldOnQuorum(std::string_view name, std::string_view nonce, Role role) {
   // A node may have two servers, and runs with stepping clocks delete locks. Nothing protects a
   // lock until its client has noticed that the address has moved.
-  if (!shape.steady() || shape.scene == Scene::kSwitchedBack) return;
+  if (!shape.steady() || shape.switches_back()) return;
   ++happenings.judged_on_nodes;
   const auto keeps = std::count_if(nodes.begin(), nodes.end(), [&](const auto& node) {
     return node->is_shut() || node->Holds(name, nonce, role) || node->Blocks(name);

@@ -77,6 +77,8 @@ void Trouble::StepWallClock(ModelClient& client) {
   const milliseconds step(random_.Below(10'000) - 5'000);
   // Only the clients' clocks can reveal that the nodes' clocks are wrong.
   if (stage_.shape.scene == Scene::kClockSetLate) return;
+  // A wrong clock lengthens a quarantine, and the scene checks that each is short.
+  if (stage_.shape.trusts_failovers()) return;
   if (Strikes(Fault::kSteppedWallClock, client.name())) client.StepWallClock(step);
 }
 
@@ -86,7 +88,7 @@ void Trouble::ForgetScripts() {
 }
 
 void Trouble::Kill(ModelClient& client) {
-  if (stage_.shape.scene == Scene::kSwitchedBack) return;
+  if (stage_.shape.switches_back()) return;
   if (!Strikes(Fault::kDeadClient, client.name())) return;
   client.Die();
   add_client_();

@@ -79,6 +79,12 @@ class Trouble {
   void LoseLocksBeforeInit();
   void LoseLocks(int index, LossBeforeInit loss);
 
+  // trust_trouble.cc
+  void PlayTrustedFailovers();
+  void PromoteReplica(int index);
+  void LoseLocksAmidTrust(int index);
+  void LeadAddressAwayAndBack();
+
   // eviction_trouble.cc
   void PlayEvictions();
   void RepeatEviction(nanoseconds longest, void (Trouble::*fault)(int node));

@@ -66,9 +66,9 @@ add_test(NAME sim_mutants COMMAND sim_mutants absent_key_still_counts acquire_de
   queue_new_ticket repair_no_pause)
 set_tests_properties(sim_mutants PROPERTIES LABELS sim TIMEOUT 120)
 
-# All mutants of schedulers, Sentinel groups and kept locks, since the recorded seed of each takes
-# only a moment.
-list(FILTER mutants INCLUDE REGEX "/(job|sentinel|kept)_[a-z_]+\\.mutant$")
+# All mutants of schedulers, Sentinel groups, kept locks and trusted failovers, since the recorded
+# seed of each takes only a moment.
+list(FILTER mutants INCLUDE REGEX "/(job|sentinel|kept|trusted)_[a-z_]+\\.mutant$")
 list(TRANSFORM mutants REPLACE "^.*/([a-z_]+)\\.mutant$" "\\1")
 add_test(NAME sim_scene_mutants COMMAND sim_mutants --schedules 2000 ${mutants})
 set_tests_properties(sim_scene_mutants PROPERTIES LABELS sim TIMEOUT ${test_timeout})

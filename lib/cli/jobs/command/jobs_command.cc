@@ -107,7 +107,10 @@ bool EachGroupVotes(const AdminClient& admin) {
   const std::vector<NodeStatus> nodes = admin.Nodes();
   const auto size = static_cast<std::size_t>(admin.group_size());
   std::vector<int> votes((nodes.size() + size - 1) / size);
-  for (std::size_t i = 0; i < nodes.size(); ++i) votes[i / size] += nodes[i].ready ? 1 : 0;
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    // Jobs wait out the pause of a trusted failover, so that is no problem.
+    if (nodes[i].ready || nodes[i].cause == NodeCause::kTrustedFailover) ++votes[i / size];
+  }
   return !votes.empty() && *std::min_element(votes.begin(), votes.end()) >= admin.quorum();
 }
 

@@ -66,7 +66,7 @@ auto AccessOf(const ClientOptions& options) {
   return std::tuple(WithoutLogins(options.nodes, options.credentials), clusters, groups,
                     options.credentials != nullptr, options.seats, options.groups,
                     options.key_prefix, options.max_ttl, options.membership, options.fencing,
-                    options.tolerate_forgetful, FieldsOf(options.tls));
+                    options.tolerate_forgetful, options.trust_failover, FieldsOf(options.tls));
 }
 
 // Returns the jobs of this name. There are several if the crontabs of different users have one.

@@ -158,6 +158,9 @@ class Engine {
   // that engine's witness_state().
   void SetWitnesses(const WitnessState& witness_state, TimePoint now);
 
+  // See Admission::WaitForQuorumOfMasters().
+  void WaitForQuorumOfMasters() { nodes_.WaitForQuorumOfMasters(); }
+
   // Calls back when each node's first connection has succeeded, failed or taken too long.
   void AfterStartup(NodeStatusesCallback done, TimePoint now) {
     nodes_.AfterStartup(std::move(done), now);

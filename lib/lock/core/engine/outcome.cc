@@ -59,7 +59,7 @@ std::string HolderOf(const Votes& votes) {
 }
 
 // Returns the summary for an error message of a client that uses only one server.
-const char* SingleServerErrorSummary(Failure::Kind kind, Vote vote) {
+const char* SingleServerErrorSummary(Failure::Kind kind, Vote vote, NodeCause cause) {
   switch (kind) {
     case Failure::Kind::kOther:
       return "permission denied by the server";
@@ -68,8 +68,9 @@ const char* SingleServerErrorSummary(Failure::Kind kind, Vote vote) {
     case Failure::Kind::kLost:
       return "lost: no longer held under this token on the server";
     case Failure::Kind::kNoQuorum:
-      return vote == Vote::kQuarantined ? "the server grants no locks yet"
-                                        : "the server is unavailable";
+      if (vote == Vote::kQuarantined) return "the server grants no locks yet";
+      if (vote == Vote::kError) return "the server answers with an error";
+      return cause == NodeCause::kOther ? "the server is unavailable" : "the server cannot be used";
     default:
       return "undecided: the server did not confirm in time";
   }
@@ -78,7 +79,7 @@ const char* SingleServerErrorSummary(Failure::Kind kind, Vote vote) {
 // Returns the first part of the error message, for any failure except a held lock.
 std::string SummaryOf(Failure::Kind kind, const Tally& tally) {
   const int nodes = tally.node_count();
-  if (nodes == 1) return SingleServerErrorSummary(kind, tally.vote(0));
+  if (nodes == 1) return SingleServerErrorSummary(kind, tally.vote(0), tally.cause(0));
   const auto nodes_text = [&](Vote vote) { return NodeCountText(tally.count(vote), nodes); };
   switch (kind) {
     case Failure::Kind::kOther:

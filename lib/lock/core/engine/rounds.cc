@@ -160,11 +160,10 @@ void Rounds::LaunchRequest(Round& round, TimePoint now) {
 NodeSet Rounds::RecipientsOf(const Round& round, TimePoint now) const {
   const RequestTraits::Recipients recipients = TraitsOf(round).recipients;
   if (recipients == RequestTraits::kConnected) return nodes_.connected();
-  // A lock that was taken over from another process must first be confirmed by voting nodes. Any
-  // other node may have lost recent writes, and so still have a lock that was released.
-  if (recipients == RequestTraits::kVoters || round.lease().is_unconfirmed()) {
-    return nodes_.admission().voters();
-  }
+  if (recipients == RequestTraits::kVoters) return nodes_.admission().voters();
+  // A node that may have lost recent writes can still have a lock that was released. So it cannot
+  // confirm a lock that was taken over from another process.
+  if (round.lease().is_unconfirmed()) return nodes_.admission().nodes_with_all_writes();
   return nodes_.admission().voters_for_extension(now);
 }
 

@@ -5,6 +5,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "base/text.h"
+#include "lock/core/nodes/failover_cost.h"
 #include "lock/core/nodes/fingerprint.h"
 #include "lock/core/nodes/handshake.h"
 #include "lock/core/nodes/prefixes.h"
@@ -19,9 +20,9 @@ constexpr milliseconds kMismatchPollInterval{5'000};
 // How often a cluster's stored configuration is read, to notice a new one.
 constexpr milliseconds kClusterConfigPollInterval{5'000};
 
-// How often a node that is proven never to have had a lock is checked again, because `holdfast
-// init` may shorten its quarantine at any moment.
-constexpr milliseconds kNeverLockedPollInterval{1'000};
+// How often a node in its first quarantine is checked again, because `holdfast init` may end or
+// shorten that at any moment.
+constexpr milliseconds kFirstWaitPollInterval{1'000};
 
 // How often a node that persists each write is checked again, so that admit.lua records a newly
 // added replica.
@@ -46,6 +47,7 @@ constexpr std::pair<std::string_view, QuarantineCause> kQuarantineCauseWords[] =
     {"copy", QuarantineCause::kCopiedData},
     {"moved", QuarantineCause::kAddressMovedOrRollback},
     {"restart", QuarantineCause::kRestarted},
+    {"failover", QuarantineCause::kTrustedFailover},
     {"unused", QuarantineCause::kWaivedForNewServer}};
 
 QuarantineCause ParseQuarantineCause(ReplyView field) {
@@ -103,6 +105,14 @@ struct AdmitArguments {
   bool ran_beside_previous_server = false;
   std::string key_prefix_entry;  // Our entry for the node's list of key prefixes, or empty.
   bool may_evict_keys = false;
+
+  // The remaining arguments are sent only by a client that trusts failovers (F9).
+  bool trusts_failover = false;
+  // The server's uptime, if it has just been found to have been a replica since its start.
+  std::optional<std::int64_t> replica_uptime_s;
+  std::string_view previous_server_identity;
+  // The server may have failed over since the handshake, and admit.lua can tell that from INFO.
+  bool may_identity_be_outdated = false;
 };
 
 // Returns a boolean in the form in which admit.lua takes it.
@@ -111,6 +121,19 @@ std::string_view FlagArgument(bool flag) { return flag ? "1" : "0"; }
 std::string_view OptionalFlagArgument(std::optional<bool> flag) {
   if (!flag.has_value()) return "";
   return FlagArgument(*flag);
+}
+
+void AppendOptionalNumber(std::optional<std::int64_t> number, ScriptCall& call) {
+  if (number.has_value()) {
+    call.Argument(*number);
+  } else {
+    call.Argument("");
+  }
+}
+
+// A server reports whole seconds, which can be up to a second more than its real uptime.
+std::chrono::seconds LeastUptime(const ServerInfo& info) {
+  return std::chrono::seconds(std::max<std::int64_t>(info.uptime_s - 1, 0));
 }
 
 void AppendAdmitArguments(const AdmitArguments& arguments, ScriptCall& call) {
@@ -130,14 +153,15 @@ void AppendAdmitArguments(const AdmitArguments& arguments, ScriptCall& call) {
   call.Argument(OptionalFlagArgument(arguments.has_io_threads));
   call.Argument(FlagArgument(arguments.is_read_only));
   call.Argument(arguments.open_node_quarantine_end);
-  if (arguments.previous_server_unix_ms.has_value()) {
-    call.Argument(*arguments.previous_server_unix_ms);
-  } else {
-    call.Argument("");
-  }
+  AppendOptionalNumber(arguments.previous_server_unix_ms, call);
   call.Argument(FlagArgument(arguments.ran_beside_previous_server));
   call.Argument(arguments.key_prefix_entry);
   call.Argument(FlagArgument(arguments.may_evict_keys));
+  if (!arguments.trusts_failover) return;
+  call.Argument(kTrustedFailoverPause.count());
+  AppendOptionalNumber(arguments.replica_uptime_s, call);
+  call.Argument(arguments.previous_server_identity);
+  call.Argument(FlagArgument(arguments.may_identity_be_outdated));
 }
 
 // Sets the arguments from which admit.lua decides whether the node's address has moved between two
@@ -149,6 +173,7 @@ void SetPreviousServerArguments(const GuardState& node, AdmitArguments& argument
   const std::chrono::seconds least_uptime(node.handshake.info.uptime_s - 1);
   arguments.previous_server_unix_ms = node.handshake.unix_ms - ago.count();
   arguments.ran_beside_previous_server = least_uptime > ago;
+  arguments.previous_server_identity = node.previous_server_identity;
 }
 
 }  // namespace
@@ -193,6 +218,10 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
     node.server_identity += ":" + handshake.info.promotion_offset;
   }
   UpdateRefusals();
+  const auto is_master = [](const Node& each) {
+    return each.connected && !each.is_refused_by_handshake;
+  };
+  if (std::ranges::count_if(nodes_, is_master) >= options_.quorum) waits_for_masters_ = false;
 }
 
 // If all nodes are hash slots of one cluster, each counts as a server process of its own, numbered
@@ -222,7 +251,10 @@ void Admission::RecordServerChangeAtAddress(int index, const HandshakeResult& ha
                                             TimePoint now) {
   Node& node = nodes_[index];
   if (node.run_id != handshake.info.run_id) {
-    node.previous_server_served_at = std::max(node.previous_server_served_at, node.last_served_at);
+    if (node.last_served_at > node.previous_server_served_at) {
+      node.previous_server_served_at = node.last_served_at;
+      node.previous_server_identity = node.server_identity;
+    }
     // If another configured node leads to the old or the new server, the locks on that server are
     // not lost, and so the change is not reported as a move.
     const auto leads_to_either_server = [&](const Node& other) {
@@ -245,6 +277,7 @@ void Admission::OnDisconnected(int index) {
   history.run_id = std::move(node.run_id);
   history.incarnation = node.incarnation;
   history.server = std::move(node.server);
+  history.server_identity = std::move(node.server_identity);
   history.server_change = std::move(node.server_change);
   history.had_metadata = node.had_metadata;
   history.has_shadows = node.has_shadows;
@@ -252,6 +285,7 @@ void Admission::OnDisconnected(int index) {
   history.open_node_quarantine_end = std::move(node.open_node_quarantine_end);
   history.last_served_at = node.last_served_at;
   history.previous_server_served_at = node.previous_server_served_at;
+  history.previous_server_identity = std::move(node.previous_server_identity);
   history.has_first_check_ended = node.has_first_check_ended;
   history.had_our_fingerprint = node.had_our_fingerprint;
   history.last_mismatch = std::move(node.last_mismatch);
@@ -347,7 +381,7 @@ Admission::Request Admission::TakeNextRequest(int index, TimePoint now) {
 bool Admission::MaySendRequestTo(int index) const {
   const Node& node = nodes_[index];
   if (!node.connected || node.has_pending_request()) return false;
-  return !node.is_refused_by_handshake && !WaitsForWitnesses();
+  return !node.is_refused_by_handshake && !WaitsForWitnesses() && !waits_for_masters_;
 }
 
 Admission::Request Admission::ChooseRequest(int index, TimePoint now) const {
@@ -371,7 +405,10 @@ TimePoint Admission::NextPeriodicReadAt(int index) const {
   if (node.quarantine_cause == QuarantineCause::kWaivedForNewServer) {
     return last_read_at + kGuardPollInterval;
   }
-  if (node.is_proven_never_locked) return last_read_at + kNeverLockedPollInterval;
+  if (node.quarantine_cause == QuarantineCause::kEmpty ||
+      node.quarantine_cause == QuarantineCause::kEmptyButNeverLocked) {
+    return last_read_at + kFirstWaitPollInterval;
+  }
   if (AreOwnNodesWitnesses()) return last_read_at + kClusterConfigPollInterval;
   if (node.handshake.durable && !IsSeat(index)) return last_read_at + kDurableRecheckInterval;
   if (ShouldRecordKeyPrefix()) return last_read_at + kPrefixRefreshInterval;
@@ -439,8 +476,7 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
   // connection, because the data may have been replaced since the handshake.
   const bool may_have_foreign_data =
       IsSeat(index) || node.was_guard_read || !info.promotion_offset.empty();
-  // A server reports whole seconds, which can be up to a second more than its real uptime.
-  const std::int64_t least_uptime_s = std::max<std::int64_t>(info.uptime_s - 1, 0);
+  const std::int64_t least_uptime_s = LeastUptime(info).count();
 
   AdmitArguments arguments;
   arguments.quarantine = QuarantineLength(index);
@@ -467,6 +503,10 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
   SetPreviousServerArguments(node, arguments);
   if (ShouldRecordKeyPrefix()) arguments.key_prefix_entry = PrefixEntry(*options_.key_prefix);
   arguments.may_evict_keys = info.may_evict_keys();
+  arguments.trusts_failover = TrustsFailover(index);
+  if (info.was_replica() && !node.was_guard_read) arguments.replica_uptime_s = least_uptime_s;
+  const bool was_admitted = node.was_guard_read && node.had_our_fingerprint;
+  arguments.may_identity_be_outdated = was_admitted && !node.is_info_hidden_from_scripts;
   AppendAdmitArguments(arguments, call);
 }
 
@@ -642,18 +682,36 @@ NodeSet Admission::voters_for_extension(TimePoint now) const {
   return found;
 }
 
+// A master that is younger than max_ttl may have loaded a released lock from an old snapshot.
+NodeSet Admission::nodes_with_all_writes() const {
+  NodeSet found = voters_;
+  for (int i = 0; i < node_count(); ++i) {
+    if (voting_state(i) != VotingState::kQuarantined || !IsPausedByTrustedFailover(i)) continue;
+    if (LeastUptime(nodes_[i].handshake.info) >= options_.max_ttl) found.set(i);
+  }
+  return found;
+}
+
 // A quarantined node may extend the locks that it still has, because only its new grants could be
 // wrong. The exception is a node that has replaced a master: the old master does not see the
 // extensions, and can grant the same locks until it stops accepting writes. The quarantine ends
 // max_ttl after those writes stop, so extensions count once at most max_ttl of it is left (F3).
+// After a trusted failover, the old master has stopped (F9).
 bool Admission::MayExtendInQuarantine(int index, TimePoint now) const {
   if (voting_state(index) != VotingState::kQuarantined) return false;
+  if (IsPausedByTrustedFailover(index)) return true;
   return now + options_.max_ttl >= nodes_[index].quarantine_ends_at;
 }
 
 bool Admission::is_check_complete(int index) const {
   if (voting_state(index) != VotingState::kUnknown) return true;
   if (WaitsForWitnesses()) return witness_state_.is_check_complete;
+  if (waits_for_masters_) {
+    const auto was_tried = [](const Node& node) {
+      return node.connected || node.has_first_check_ended;
+    };
+    return std::ranges::all_of(nodes_, was_tried);
+  }
   return nodes_[index].has_request_failed();
 }
 

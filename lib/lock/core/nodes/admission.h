@@ -85,6 +85,9 @@ class Admission {
   const WitnessState& witness_state() const { return witness_state_; }
   // Records the result of another engine of this client, which has read those three slots.
   void SetWitnesses(const WitnessState& witness_state);
+  // Sends nothing until a quorum of the nodes has answered as masters. So no node stores a list of
+  // servers that may never have a quorum. Must be called before the first connection.
+  void WaitForQuorumOfMasters() { waits_for_masters_ = true; }
   // Starts to replace the configuration that is stored on each connected node with this client's.
   void StartReconfiguration() {
     if (!WaitsForWitnesses()) reconfiguration_.Start(has_conflicting_quorum_);
@@ -163,12 +166,26 @@ class Admission {
   // Returns the nodes that count towards the quorum for extending a lock: all voters, and the
   // quarantined nodes with at most max_ttl of their quarantine left.
   NodeSet voters_for_extension(TimePoint now) const;
+  // Returns all voters, and the nodes that only pause after a trusted failover (F9).
+  NodeSet nodes_with_all_writes() const;
   // Returns why a connected node does not vote.
   NodeProblem Problem(int node, TimePoint now) const;
   // Returns the rest of the node's quarantine, or nullopt if it is not waiting for one to end.
   std::optional<milliseconds> QuarantineTimeLeft(int node, TimePoint now) const;
+  // Whether the user trusts failovers, and the node is a server behind one address (F9).
+  bool TrustsFailover(int node) const {
+    return options_.trust_failover && !IsSeat(node) && !nodes_[node].handshake.group;
+  }
+  bool IsPausedByTrustedFailover(int node) const {
+    return nodes_[node].is_quarantined() &&
+           nodes_[node].quarantine_cause == QuarantineCause::kTrustedFailover;
+  }
+  // Whether the warning "fail-over" applies to the node.
+  bool NeedsFailoverDecision(int node) const;
+  // How much a warning explains. An observer gets the brief form, and NodeStatus the full one.
+  enum class Detail { kBrief, kFull };
   // Returns the problems that do not keep the node from voting, or an empty text.
-  std::string Warning(int node) const;
+  std::string Warning(int node, Detail detail = Detail::kFull) const;
   // Returns for how long the node's master could still accept writes after a failover has replaced
   // it. Returns nullopt if the node is not connected, or if nothing suggests that it has a replica.
   std::optional<milliseconds> ExpectedOverlap(int node) const;
@@ -260,6 +277,8 @@ class Admission {
   // Returns how the user can skip the quarantine of a new node, or why declaring it new has had no
   // effect. Returns an empty text if neither applies.
   std::string QuarantineAdvice(int node) const;
+  // Warns if the user trusts failovers, but the node is a seat or a Sentinel group.
+  std::string UnusedTrustWarning(int node) const;
   // Warns if other voting slots of the cluster are on the same master, and so would fail together.
   std::string SharedMasterWarning(int node) const;
 
@@ -279,6 +298,7 @@ class Admission {
   bool has_conflicting_quorum_ = false;
   // Some node is known to have been able to grant locks, so messages must not call the nodes new.
   bool may_nodes_have_had_locks_ = false;
+  bool waits_for_masters_ = false;  // See WaitForQuorumOfMasters().
   // How many distinct server processes (run_ids) this client has seen.
   std::uint32_t incarnations_seen_ = 0;
   // Decides when a node's quarantine may be ended.

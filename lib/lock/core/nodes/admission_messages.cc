@@ -51,6 +51,14 @@ std::string FailOverWarning(const HandshakeResult& handshake) {
   return warning;
 }
 
+// The same warning in one line, with the two ways that are open to the user of a managed service.
+std::string BriefFailOverWarning(milliseconds pause, SettingStyle style) {
+  return "a failover to its replica stops locks for " + FormatDuration(pause) +
+         ", and may still allow two holders. Skip that pause with " +
+         kTrustFailoverSetting.ForStyle(style) + ", or keep it and hide this with " +
+         kAcknowledgeFailoverSetting.ForStyle(style) + "; `holdfast doctor` explains both";
+}
+
 // Returns a warning if the client's options list only some of the Sentinels, or an empty text.
 std::string UnlistedSentinelsWarning(const GroupView& group) {
   if (group.named_sentinels >= group.sentinels) return "";
@@ -110,7 +118,7 @@ std::string DataLossText(DataLoss loss) {
 std::string NewInstallationAdvice(SettingStyle style) {
   std::string name = kNewInstallationSetting.ForStyle(style);
   if (style != SettingStyle::kKeys) return name;
-  return name + " (beside `nodes` or `url` in the client's configuration)";
+  return name + " (in the client's configuration)";
 }
 
 }  // namespace
@@ -192,22 +200,30 @@ NodeProblem Admission::Problem(int index, TimePoint now) const {
             "it waits for two of {54h}, {fjl} and {1x3} to "
             "say how its cluster is set up"};
   }
+  if (waits_for_masters_) {
+    return {Vote::kQuarantined,
+            "it is not set up until a quorum of the servers answers as masters"};
+  }
   if (!node.is_guard_info_current && node.has_request_failed()) return node.request_problem;
   if (node.is_guard_info_current && has_conflicting_quorum_) {
     return {Vote::kRefused, "other clients may use some of the nodes with another configuration"};
   }
   if (!node.is_guard_info_current) return {Vote::kQuarantined, "connected, but not admitted yet"};
   const std::optional<milliseconds> time_left = QuarantineTimeLeft(index, now);
+  const NodeCause cause =
+      IsPausedByTrustedFailover(index) ? NodeCause::kTrustedFailover : NodeCause::kOther;
   if (!time_left) {
-    if (is_leaving_quarantine(index)) {
-      return {Vote::kQuarantined, "it is about to be opened: try again"};
+    if (is_leaving_quarantine(index) || node_count() == 1) {
+      return {Vote::kQuarantined, "it is about to be opened: try again", cause};
     }
     return {Vote::kQuarantined, "it waits for the other nodes, whose counters it needs"};
   }
   if (DoAllNodesLookNew()) return {Vote::kQuarantined, NewServersText(now), NodeCause::kFirstWait};
-  return {Vote::kQuarantined, WhyQuarantined(index, now) +
-                                  (node_count() == 1 ? ", grants locks in " : ", votes in ") +
-                                  FormatDuration(*time_left) + QuarantineAdvice(index)};
+  const char* const until_open = node_count() == 1 ? ", grants locks in " : ", votes in ";
+  return {Vote::kQuarantined,
+          WhyQuarantined(index, now) + until_open + FormatDuration(*time_left) +
+              QuarantineAdvice(index),
+          cause};
 }
 
 bool Admission::MayBeNew(int index) const {
@@ -263,6 +279,12 @@ std::string Admission::QuarantineAdvice(int index) const {
     return ", or at once with " + NewInstallationAdvice(style) +
            ": once, and only if no lock was ever taken here; never after a restart";
   }
+  const bool is_after_failover = node.quarantine_cause == QuarantineCause::kCopiedData ||
+                                 node.quarantine_cause == QuarantineCause::kAddressMovedOrRollback;
+  if (TrustsFailover(index) && is_after_failover && node.handshake.info.was_replica()) {
+    return "; after a failover, one client without " + kTrustFailoverSetting.ForStyle(style) +
+           " causes this wait for all";
+  }
   const bool is_known_not_new = node.quarantine_cause == QuarantineCause::kForced ||
                                 FindDataLoss(node.quarantine_cause, node.handshake.info).any();
   if (!options_.new_installation || !is_known_not_new) return "";
@@ -286,6 +308,7 @@ std::string Admission::WhyQuarantined(int index, TimePoint now) const {
     return "it started recently, and may have had locks before";
   }
   if (cause == QuarantineCause::kForced) return kForcedQuarantineText;
+  if (cause == QuarantineCause::kTrustedFailover) return "it pauses after a failover";
   if (cause == QuarantineCause::kReconfigured) return "its configuration was changed";
   // A restarted master that had replicas looks the same as a promoted replica.
   if (cause == QuarantineCause::kCopiedData || was_promoted) {
@@ -321,18 +344,31 @@ std::string Admission::server(int index) const {
   return IsSeat(index) ? "" : options_.nodes[index];
 }
 
-std::string Admission::Warning(int index) const {
+bool Admission::NeedsFailoverDecision(int index) const {
+  const HandshakeResult& handshake = nodes_[index].handshake;
+  if (handshake.info.cluster || TrustsFailover(index)) return false;
+  return !IsAcknowledged(WarningKind::kFailOver, options_.acknowledged_warnings) &&
+         !FailOverWarning(handshake).empty();
+}
+
+std::string Admission::Warning(int index, Detail detail) const {
   const HandshakeResult& handshake = nodes_[index].handshake;
   std::string warnings;
-  const auto add = [&](WarningKind kind, const std::string& text) {
-    const std::string warning =
-        WarningUnlessAcknowledged(kind, text, options_.acknowledged_warnings);
+  const auto append = [&](const std::string& warning) {
     if (warning.empty()) return;
     if (!warnings.empty()) warnings += "; ";
     warnings += warning;
   };
+  const auto add = [&](WarningKind kind, const std::string& text) {
+    append(WarningUnlessAcknowledged(kind, text, options_.acknowledged_warnings));
+  };
   add(WarningKind::kEviction, EvictionWarning(handshake.info));
-  if (!handshake.info.cluster) add(WarningKind::kFailOver, FailOverWarning(handshake));
+  if (NeedsFailoverDecision(index) && detail == Detail::kFull) {
+    add(WarningKind::kFailOver, FailOverWarning(handshake));
+  } else if (NeedsFailoverDecision(index)) {
+    append(BriefFailOverWarning(handshake.overlap + options_.max_ttl, options_.setting_style));
+  }
+  append(UnusedTrustWarning(index));
   if (nodes_[index].is_info_hidden_from_scripts) {
     add(WarningKind::kHiddenFailOver, kHiddenInfoWarning);
   }
@@ -367,6 +403,14 @@ std::string Admission::PrefixWarning(int index) const {
                                        ": to choose this client's prefix, set " +
                                        options_.prefix_check.setting,
                                    options_.acknowledged_warnings);
+}
+
+std::string Admission::UnusedTrustWarning(int index) const {
+  if (!options_.trust_failover || !nodes_[index].connected || TrustsFailover(index)) return "";
+  if (options_.is_single_cluster && index > 0) return "";  // Once is enough for all seats.
+  return kTrustFailoverSetting.ForStyle(options_.setting_style) + " has no effect on " +
+         (IsSeat(index) ? "a cluster" : "a Sentinel group") +
+         ", whose failovers pause locks as usual";
 }
 
 std::string Admission::SharedMasterWarning(int index) const {

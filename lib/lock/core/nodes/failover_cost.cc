@@ -18,4 +18,11 @@ FailoverCost CostOfFailover(milliseconds overlap, milliseconds max_ttl, double d
           .min_ttl = std::chrono::ceil<std::chrono::seconds>(must_last / usable_share)};
 }
 
+FailoverCost CostOfTrustedFailover(double drift_factor) {
+  FailoverCost cost = CostOfFailover(/*overlap=*/milliseconds(0), milliseconds(0), drift_factor);
+  cost.grant_pause = kTrustedFailoverPause;
+  cost.is_trusted = true;
+  return cost;
+}
+
 }  // namespace holdfast::core

@@ -11,8 +11,13 @@ namespace holdfast::core {
 // FailoverCost::min_ttl allows this much time for a client to reach the new master.
 inline constexpr milliseconds kAssumedSwitchTime{2'000};
 
+// How long a promoted server grants no locks if the user trusts failovers. Fencing tokens go on
+// increasing while the clients' clocks differ by less (F9).
+inline constexpr milliseconds kTrustedFailoverPause{2'000};
+
 // `overlap` is how long the old master may still accept writes.
 FailoverCost CostOfFailover(milliseconds overlap, milliseconds max_ttl, double drift_factor);
+FailoverCost CostOfTrustedFailover(double drift_factor);
 
 }  // namespace holdfast::core
 

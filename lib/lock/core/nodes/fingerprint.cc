@@ -188,6 +188,14 @@ std::string FingerprintDifference(std::string_view stored, std::string_view ours
   if (IsClusterFingerprint(stored) != IsClusterFingerprint(ours)) {
     return "it is configured " + DescribeClusterUse(stored) + ", not " + DescribeClusterUse(ours);
   }
+  const FieldValues stored_values = ParseFieldValues(stored, kNodeListFields);
+  const bool is_alone =
+      !stored_values.empty() && ParseFieldValues(ours, kNodeListFields)[kNodeCountIndex] == "1";
+  if (is_alone && stored_values[kNodeCountIndex] != "1") {
+    return "it is configured as one of " +
+           Printable(stored_values[kNodeCountIndex], kMaxShownBytes) + " servers (" +
+           Printable(stored_values.back(), kMaxShownBytes) + "), not alone";
+  }
   const std::span<const FingerprintField> fields =
       IsClusterFingerprint(ours) ? std::span<const FingerprintField>(kClusterFields)
                                  : std::span<const FingerprintField>(kNodeListFields);

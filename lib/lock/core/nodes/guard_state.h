@@ -64,6 +64,8 @@ struct AdmissionOptions {
   std::string fingerprint;       // The configuration that all clients must share, as a text.
   // A server that persists each write may restart without quarantine.
   bool trust_persistence = true;
+  // The user declares that a failover behind one address loses nothing (F9).
+  bool trust_failover = false;
   bool new_installation = false;  // The user declares that the servers have never had a lock.
   // Whether the client writes its metadata to a node that has none. False for a read-only client.
   bool sets_up_empty_nodes = true;
@@ -128,6 +130,7 @@ enum class QuarantineCause {
   kCopiedData,              // The data may come from a replica or a backup.
   kAddressMovedOrRollback,  // The address has led to another server, or the data was rolled back.
   kRestarted,               // The server was restarted.
+  kTrustedFailover,         // The server was promoted, and a client trusts failovers (F9).
   // There is no quarantine: the node has no metadata yet, and the user has declared that it has
   // never had a lock. Only a read-only client gets this value, because it cannot create the
   // metadata. It trusts the node's answers, and polls until another client has created it.
@@ -160,6 +163,8 @@ struct GuardState {
   std::string run_id;             // The run_id of the server at the latest connection.
   std::uint32_t incarnation = 0;  // This client's number for that run_id; 0 before any connection.
   std::string server;             // That server's host:port.
+  // The run_id, followed by the replication offset if the server is a promoted replica.
+  std::string server_identity;
   // If the node is a hash slot of a cluster: a message that says that its server was restarted or
   // replaced. Cleared when the node may grant locks again.
   std::string server_change;
@@ -180,6 +185,7 @@ struct GuardState {
   // If the address has led to another server before, the latest time at which that one answered.
   // Reset to kLongAgo once admit.lua on the present server has taken this into account.
   TimePoint previous_server_served_at = kLongAgo;
+  std::string previous_server_identity;  // That server's `server_identity`.
 
   // The first check of the node's right to vote has succeeded or failed.
   bool has_first_check_ended = false;
@@ -201,8 +207,6 @@ struct GuardState {
   bool connected = false;
   HandshakeResult handshake;
   TimePoint connected_at;
-  // The run_id, followed by the replication offset if the server is a promoted replica.
-  std::string server_identity;
 
   Request pending_request = Request::kNone;  // The request that awaits its answer.
   // When the last request was sent. Setting this to kLongAgo makes Admission ignore the answer.

@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/assert.h"
-#include "base/backoff.h"
 #include "base/text.h"
 #include "redis/core/errors.h"
 #include "redis/core/redirect.h"
@@ -330,7 +329,10 @@ void NodeConnection::OnErrorReply(std::string_view error) {
   // NOSCRIPT is normal for a script that the handshake does not load. But it can also mean that a
   // proxy now leads to a restarted server, which may have forgotten locks. INFO goes out before the
   // script is sent again, so a wrong server is found before it can grant anything.
-  if (error.starts_with("NOSCRIPT")) SendOwnCommand(kServerIdentityTag, {{"INFO"}}, Now());
+  // admit.lua answers CHANGED if it has seen such a change itself (F9).
+  if (error.starts_with("NOSCRIPT") || error.starts_with("CHANGED")) {
+    SendOwnCommand(kServerIdentityTag, {{"INFO"}}, Now());
+  }
   if (is_seat()) {
     const Redirect::Kind kind = ReadRedirect(error).kind;
     if (IsSlotUnavailableHere(kind)) {
@@ -523,7 +525,10 @@ void NodeConnection::ScheduleRetry() {
   const bool skips_backoff = should_retry_at_once_ && consecutive_failures_ == 1;
   should_retry_at_once_ = false;
   nanoseconds pause(0);
-  if (!skips_backoff) pause = ReconnectPause(consecutive_failures_, listener_.Random());
+  if (!skips_backoff) {
+    pause = ReconnectPause(consecutive_failures_, listener_.Random(), kShortestReconnectPause,
+                           policy_.longest_backoff);
+  }
   if (Now() < short_backoff_until_) {
     pause = std::min<nanoseconds>(pause, kMaxBackoffWhileCallerWaits);
   }

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/environment.h"
 #include "base/time.h"
 #include "lock/core/nodes/handshake.h"
@@ -42,6 +43,7 @@ struct ConnectionPolicy {
   // False for a client that only reads. Other clients leave a marker in the server's script cache,
   // from which `holdfast init` learns that the server may have had locks (rule 14).
   bool takes_locks = true;
+  milliseconds longest_backoff = kLongestReconnectPause;  // Between two attempts to connect.
 };
 
 // Finds the node's present server, connects, makes the handshake and transports commands. After

@@ -125,10 +125,10 @@ void NodeTable::OnNotOpen(int node, TimePoint now) {
 }
 
 void NodeTable::OnEvictionPolicyChanged(int node, std::string policy, TimePoint now) {
-  const std::string old_warning = admission_.Warning(node);
+  const std::string old_warning = admission_.Warning(node, Admission::Detail::kBrief);
   admission_.OnEvictionPolicyChanged(node, std::move(policy));
   SendGuardRequests(now);
-  const std::string warning = admission_.Warning(node);
+  const std::string warning = admission_.Warning(node, Admission::Detail::kBrief);
   Observer* const observer = context_.options.observer;
   if (observer == nullptr || warning.empty() || warning == old_warning) return;
   observer->OnNodeWarning(context_.options.admission.nodes[node], warning);
@@ -225,7 +225,7 @@ void NodeTable::ReportStateChange(int node, TimePoint now) {
   const std::string& name = context_.options.admission.nodes[node];
   if (voting_state == VotingState::kVoting) {
     observer->OnNodeUp(name);
-    const std::string warning = admission_.Warning(node);
+    const std::string warning = admission_.Warning(node, Admission::Detail::kBrief);
     if (!warning.empty()) observer->OnNodeWarning(name, warning);
     return;
   }
@@ -318,6 +318,16 @@ NodeProblem NodeTable::ProblemOf(int node, TimePoint now) const {
   return connected_.test(node) ? admission_.Problem(node, now) : nodes_[node].problem;
 }
 
+std::optional<FailoverCost> NodeTable::FailoverCostOf(int node) const {
+  const std::optional<milliseconds> overlap = admission_.ExpectedOverlap(node);
+  if (!overlap) return std::nullopt;
+  const EngineOptions& options = context_.options;
+  if (admission_.TrustsFailover(node)) return CostOfTrustedFailover(options.drift_factor);
+  FailoverCost cost = CostOfFailover(*overlap, options.admission.max_ttl, options.drift_factor);
+  cost.needs_decision = admission_.NeedsFailoverDecision(node);
+  return cost;
+}
+
 std::vector<NodeStatus> NodeTable::Statuses(TimePoint now) const {
   std::vector<NodeStatus> statuses;
   for (int node = 0; node < context_.node_count(); ++node) {
@@ -335,10 +345,7 @@ std::vector<NodeStatus> NodeTable::Statuses(TimePoint now) const {
     status.votes_in = admission_.QuarantineTimeLeft(node, now);
     status.warning = admission_.Warning(node);
     status.other_key_prefixes = admission_.other_prefixes(node);
-    if (const std::optional<milliseconds> overlap = admission_.ExpectedOverlap(node)) {
-      const EngineOptions& options = context_.options;
-      status.failover = CostOfFailover(*overlap, options.admission.max_ttl, options.drift_factor);
-    }
+    status.failover = FailoverCostOf(node);
     status.may_restart_empty =
         connected_.test(node) && !admission_.has_append_only_file(node) && !status.failover;
   }

@@ -132,6 +132,7 @@ class NodeTable {
   // Records whether a cluster's *witnesses*, three fixed hash slots, store our configuration. They
   // are not among this table's nodes, so the client reads them separately.
   void SetWitnesses(const WitnessState& witness_state, TimePoint now);
+  void WaitForQuorumOfMasters() { admission_.WaitForQuorumOfMasters(); }
   // Calls `done` once the first connection and check of every node have ended or timed out.
   void AfterStartup(NodeStatusesCallback done, TimePoint now);
   // Stores this client's configuration on all connected nodes, and then calls `done`.
@@ -249,6 +250,8 @@ class NodeTable {
   void SendGuardRequest(int node, Admission::Request request, bool with_text, TimePoint now);
   // Whether the node refuses this client or its login, for a reason that is not `tolerable`.
   bool IsRefusing(int node, TolerableProblems tolerable) const;
+  // Returns nullopt if no failover is expected.
+  std::optional<FailoverCost> FailoverCostOf(int node) const;
   // Warns the observer, once, if other clients use other key prefixes on the node.
   void WarnAboutPrefixes(int node);
   // If the node's voting state has changed, counts that and notifies the observer.

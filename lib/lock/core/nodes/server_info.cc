@@ -95,6 +95,14 @@ void ApplyInfoLine(const Line& line, ServerInfo& into) {
     into.replica = line.value == "slave" || line.value == "replica";
   } else if (line.key == "second_repl_offset") {
     into.promotion_offset = line.value == "-1" ? "" : Printable(line.value, kMaxOffsetBytes);
+  } else if (line.key == "total_net_repl_input_bytes") {
+    into.has_replicated = ParseNumber<std::uint64_t>(line.value).value_or(0) > 0;
+  } else if (line.key == "master_replid") {
+    into.replication_id = ParseRunId(line.value);
+  } else if (line.key == "master_host") {
+    into.master_address = Printable(line.value);
+  } else if (line.key == "master_port") {
+    into.master_address += ":" + Printable(line.value);
   } else if (line.key == "aof_enabled") {
     into.aof = line.value == "1";
   } else if (line.key == "cluster_enabled") {
@@ -142,11 +150,14 @@ bool ParseInfo(std::string_view text, ServerInfo& into) {
   return is_info;
 }
 
+bool IsAcknowledged(WarningKind kind, std::span<const std::string> acknowledged) {
+  return std::ranges::count(acknowledged, kWarningNames[static_cast<int>(kind)]) > 0;
+}
+
 std::string WarningUnlessAcknowledged(WarningKind kind, const std::string& text,
                                       std::span<const std::string> acknowledged) {
-  const char* const name = kWarningNames[static_cast<int>(kind)];
-  if (text.empty() || std::ranges::count(acknowledged, name) > 0) return "";
-  return absl::StrCat(text, " [to accept this, add ", name,
+  if (text.empty() || IsAcknowledged(kind, acknowledged)) return "";
+  return absl::StrCat(text, " [to accept this, add ", kWarningNames[static_cast<int>(kind)],
                       " to the acknowledged warnings: docs/operations.md, Warnings]");
 }
 

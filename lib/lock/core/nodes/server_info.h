@@ -4,6 +4,7 @@
 #define HOLDFAST_LOCK_CORE_NODES_SERVER_INFO_H_
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -23,6 +24,10 @@ struct ServerInfo {
   // The replication offset at which the server was promoted, or empty if it never was a replica.
   // The data of a promoted replica may lack writes that the old master has acknowledged.
   std::string promotion_offset = {};
+  // Whether the server has received data from a master since its start. Redis 7 and later show it.
+  std::optional<bool> has_replicated = {};
+  std::string replication_id = {};    // A replica has that of its master, once it has synchronized.
+  std::string master_address = {};    // The host:port that a replica follows.
   bool aof = false;                   // The server writes an append-only file.
   std::string maxmemory_policy = {};  // What the server does when memory runs out.
   bool cluster = false;               // The server is a node of a Redis Cluster.
@@ -35,6 +40,9 @@ struct ServerInfo {
   bool flushed = false;               // FLUSHALL, FLUSHDB or SWAPDB ran since the start.
   bool evicted = false;               // Keys were evicted since the start.
 
+  // `promotion_offset` is no sure sign. Redis 7 also sets it when a master loads a snapshot at its
+  // start, and clears it after an hour without replicas.
+  bool was_replica() const { return has_replicated.value_or(!promotion_offset.empty()); }
   // With I/O threads, Redis 8 and later may acknowledge a write before its fsync. Valkey does not.
   bool is_redis_8_or_later() const { return major_version >= 8 && !valkey; }
   // A server that does not show its policy may have any.
@@ -61,6 +69,9 @@ enum class WarningKind {
   // Cluster hash slots that act as separate Redlock nodes are on the same master.
   kSharedMaster
 };
+
+// Whether the name of this kind of warning is among the `acknowledged` ones.
+bool IsAcknowledged(WarningKind kind, std::span<const std::string> acknowledged);
 
 // Returns the warning `text`, followed by how to acknowledge this kind of warning. Returns "" if
 // `text` is empty, or if the name of the kind is among the `acknowledged` ones.

@@ -34,6 +34,12 @@ inline constexpr SettingName kAutoExtendSetting = {"`auto_extend`", "automatic e
                                                    "`holdfast run`"};
 inline constexpr SettingName kNewInstallationSetting = {
     "`new_installation`", "`newInstallation: true`", "--new-installation"};
+inline constexpr SettingName kTrustFailoverSetting = {
+    "`trust_failover`", "`trustFailover: true` or HOLDFAST_TRUST_FAILOVER=true",
+    "HOLDFAST_TRUST_FAILOVER=true"};
+inline constexpr SettingName kAcknowledgeFailoverSetting = {
+    "\"fail-over\" in `acknowledged_warnings`", "`acknowledgedWarnings: ['fail-over']`",
+    "HOLDFAST_ACKNOWLEDGED_WARNINGS=fail-over"};
 inline constexpr SettingName kCaFileSetting = {"`tls.ca_file`", "`tls.caFile`",
                                                "tls.caFile in the file of --config"};
 inline constexpr SettingName kTlsServerNameSetting = {"`tls.server_name`", "`tls.serverName`",

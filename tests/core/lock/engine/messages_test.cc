@@ -12,6 +12,7 @@ TEST(MessagesTest, OneServerHasNoVotes) {
       {Vote::kAbsent, "lost: no longer held under this token on the server"},
       {Vote::kQuarantined, "the server grants no locks yet"},
       {Vote::kDown, "the server is unavailable"},
+      {Vote::kError, "the server answers with an error"},
       {Vote::kLate, "undecided: the server did not confirm in time"}};
   const std::string names[] = {"n0"};
   for (const auto& [vote, summary] : cases) {

@@ -70,7 +70,7 @@ TEST(AdmissionTest, AdvisesInitOnlyWhereItHelps) {
   options.setting_style = SettingStyle::kKeys;
   AdmissionHarness h(options);
   h.Connect(0);
-  EXPECT_THAT(ReasonOfWait(h, "empty"), AllOf(HasSubstr("next time"), HasSubstr("beside `nodes`")));
+  EXPECT_THAT(ReasonOfWait(h, "empty"), AllOf(HasSubstr("next time"), HasSubstr("configuration")));
 
   h.Connect(0);
   EXPECT_THAT(ReasonOfWait(h, "empty", /*has_proof=*/true), HasSubstr("Run `holdfast init`"));

@@ -36,6 +36,9 @@ TEST(FingerprintDifferenceTest, IsEmptyBetweenEquals) {
 TEST(FingerprintDifferenceTest, NamesEachThingThatDiffers) {
   EXPECT_EQ(FingerprintDifference(MakeFingerprint(3, 3, 30s, "a:6379,b:6379"), kOurs),
             "it is configured for 3 nodes, not 5");
+  EXPECT_EQ(FingerprintDifference(MakeFingerprint(2, 2, 30s, "a:1,b:1"),
+                                  MakeFingerprint(1, 1, 30s, "a:1")),
+            "it is configured as one of 2 servers (a:1,b:1), not alone");
   EXPECT_EQ(FingerprintDifference(MakeFingerprint(5, 4, 30s, "a:6379,b:6379"), kOurs),
             "it is configured for quorum 4, not 3");
   EXPECT_EQ(FingerprintDifference(MakeFingerprint(5, 3, 10s, "a:6379,b:6379"), kOurs),

@@ -1,5 +1,6 @@
 #include "sim/locks/scenes/scene.h"
 
+#include "lock/core/nodes/failover_cost.h"
 #include "lock/core/nodes/quorum.h"
 #include "sim/locks/shape.h"
 
@@ -34,6 +35,26 @@ void SetMasters(Random& random, Shape& shape) {
   shape.durable_percent = 50;
   shape.successor = static_cast<Successor>(random.Below(kSuccessors));
   shape.trouble += shape.max_ttl;
+}
+
+// Locks must be able to outlast the pause of a trusted failover, or it would cover any loss.
+void SetTrustedFailovers(Random& random, Shape& shape) {
+  SetPlainNodes(shape);
+  shape.nodes = random.Chance(80) ? 1 : 3;
+  shape.max_ttl = kTrustedFailoverPause + milliseconds(400 + random.Below(400));
+  shape.node_timeout = milliseconds(300);
+  shape.trouble = milliseconds(2'500 + random.Below(2'500));
+  shape.clients = 2 + random.Below(2);
+  shape.users = 1;
+  if (random.Chance(50)) {
+    shape.loss_amid_trust = static_cast<LossAmidTrust>(random.Below(kLossesAmidTrust));
+  }
+  if (shape.loss_amid_trust == LossAmidTrust::kReturn) {
+    // A client that has seen no move cannot protect itself.
+    shape.nodes = shape.clients = 1;
+    shape.users = 3;
+  }
+  shape.quorum = QuorumSize(shape.nodes, 0);
 }
 
 void SetReconfigured(Random& random, Shape& shape) {
@@ -128,6 +149,8 @@ void SetScene(Scene scene, Random& random, Shape& shape) {
       return SetSeats(random, shape);
     case Scene::kMastersFailOver:
       return SetMasters(random, shape);
+    case Scene::kTrustedFailovers:
+      return SetTrustedFailovers(random, shape);
     case Scene::kPowerCut:
       SetPlainNodes(shape);
       shape.trouble = milliseconds(1'000);

@@ -10,29 +10,43 @@ struct Shape;
 
 enum class Scene {
   kNone,
-  kQuorumFailsOver,  // Most seats get new servers at one time, and the old ones go on.
-  kPowerCut,         // All nodes start again from what they had saved.
-  kOneServerTwice,   // Clients are given the same server under two names.
-  kReconfigured,     // Clients with another max_ttl take over.
-  kTokenForgotten,   // Of two nodes that know a token, one forgets it and the other is not asked.
-  kCarriedOutTwice,  // Requests run twice, as behind a careless proxy, and locks vanish.
-  kLateOpening,      // A node that was opened and lost its data again gets a stale open request.
-  kStillNew,         // Clients keep declaring all nodes new while nodes are flushed.
-  kHiddenFlush,      // Durable nodes lose all their data, and start again before anybody asks.
-  kLateCopy,         // Copies that lack the last writes take the places of durable nodes.
-  kClockSetLate,     // Nodes start with their clocks an hour behind, which are set right soon.
-  kOwnMajorities,    // Each client is cut off from another node, and all want permits.
-  kWaitingLine,      // Many callers wait for one lock, with few faults (waiting_line.h).
-  kMastersFailOver,  // Replicas replace the masters of most nodes, and the old masters go on.
-  kRepairs,          // Holders lack nodes, and must gain them (repair_scene.h).
-  kLongHolds,        // Amid all usual faults, locks are held for long, miss nodes, and are broken.
-  kResetReleases,    // Connections break during releases, often those of broken locks.
-  kRefusals,         // Nodes refuse commands for a while, and callers wait (refusal_scene.h).
-  kEvicted,          // Clients keep declaring all nodes new while nodes evict all their keys.
-  kSwitchedBack,     // The only client's address moves between two servers that keep running.
-  kInit,             // Nodes lose locks, and init must not take them for unused (rule 14).
-  kOwnAddresses,     // Each client has its own address for the only server (rule 15).
+  kQuorumFailsOver,   // Most seats get new servers at one time, and the old ones go on.
+  kPowerCut,          // All nodes start again from what they had saved.
+  kOneServerTwice,    // Clients are given the same server under two names.
+  kReconfigured,      // Clients with another max_ttl take over.
+  kTokenForgotten,    // Of two nodes that know a token, one forgets it and the other is not asked.
+  kCarriedOutTwice,   // Requests run twice, as behind a careless proxy, and locks vanish.
+  kLateOpening,       // A node that was opened and lost its data again gets a stale open request.
+  kStillNew,          // Clients keep declaring all nodes new while nodes are flushed.
+  kHiddenFlush,       // Durable nodes lose all their data, and start again before anybody asks.
+  kLateCopy,          // Copies that lack the last writes take the places of durable nodes.
+  kClockSetLate,      // Nodes start with their clocks an hour behind, which are set right soon.
+  kOwnMajorities,     // Each client is cut off from another node, and all want permits.
+  kWaitingLine,       // Many callers wait for one lock, with few faults (waiting_line.h).
+  kMastersFailOver,   // Replicas replace the masters of most nodes, and the old masters go on.
+  kRepairs,           // Holders lack nodes, and must gain them (repair_scene.h).
+  kLongHolds,         // Amid all usual faults, locks are held for long, miss nodes, and are broken.
+  kResetReleases,     // Connections break during releases, often those of broken locks.
+  kRefusals,          // Nodes refuse commands for a while, and callers wait (refusal_scene.h).
+  kEvicted,           // Clients keep declaring all nodes new while nodes evict all their keys.
+  kSwitchedBack,      // The only client's address moves between two servers that keep running.
+  kInit,              // Nodes lose locks, and init must not take them for unused (rule 14).
+  kOwnAddresses,      // Each client has its own address for the only server (rule 15).
+  kTrustedFailovers,  // Replicas are promoted with all data, and the clients trust that (F9).
 };
+
+// What else happens in Scene::kTrustedFailovers: a loss of locks, whose quarantine must last.
+enum class LossAmidTrust {
+  kNone,
+  kRestart,           // From a snapshot, after which INFO shows an offset as after a promotion.
+  kFlush,             // Just after a failover.
+  kEmptyServer,       // The promoted replica has no data.
+  kForcedQuarantine,  // The promoted replica lacks writes, and an operator orders a quarantine.
+  kBeforeFailover,    // A flush, whose quarantine has begun when the next failover comes.
+  kYoungReplica,      // A restart that no client sees, and a failover to a new replica.
+  kReturn,            // The address leads to the promoted replica, and back to the old master.
+};
+inline constexpr int kLossesAmidTrust = 8;
 
 // How the nodes lose locks in Scene::kInit. A move leads to servers that have run for long.
 enum class LossBeforeInit {

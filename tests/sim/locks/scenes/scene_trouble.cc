@@ -16,6 +16,9 @@ bool Trouble::PlayScene() {
     case Scene::kMastersFailOver:
       world_.After(UpTo(milliseconds(500)), [this] { FailOverAQuorum(); });
       return true;
+    case Scene::kTrustedFailovers:
+      PlayTrustedFailovers();
+      return true;
     case Scene::kPowerCut:
       CutPowerAfter("");
       return true;

@@ -1,4 +1,4 @@
-"""A TCP proxy in front of a server, which delays its traffic or cuts it off."""
+"""A TCP proxy in front of a server, which delays its traffic, cuts it off or leads it elsewhere."""
 import queue
 import socket
 import threading
@@ -46,6 +46,10 @@ class Relay:
             with suppress(OSError):
                 client.shutdown(socket.SHUT_RDWR)
 
+    def lead_to(self, target_port: int) -> None:
+        """Leads new connections to another server. Open ones stay, as after a change in DNS."""
+        self._target_port = target_port
+
     def _accept(self) -> None:
         with suppress(OSError):
             while True:
@@ -56,7 +60,8 @@ class Relay:
                     in_background(self._serve, client)
 
     def _serve(self, client: socket.socket) -> None:
-        with client, socket.create_connection((HOST, self._target_port)) as server:
+        target = (HOST, self._target_port)
+        with suppress(ConnectionError), client, socket.create_connection(target) as server:
             self._clients.append(client)
             in_background(self._forward, client, server, lambda: self._on_request(self))
             self._forward(server, client, after_write=self._after_reply)

@@ -1,7 +1,6 @@
 // Client::ListJobs, InspectJob, SyncJobs, and the calls that change a job's record.
 #include "jobs/admin/jobs.h"
 
-#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -10,6 +9,7 @@
 #include "holdfast/client.h"
 #include "holdfast/detail/admin_calls.h"
 #include "jobs/admin/job_record.h"
+#include "jobs/core/job_rules.h"
 #include "jobs/core/job_sync.h"
 #include "lock/admin/operation.h"
 #include "lock/core/failure.h"
@@ -152,22 +152,6 @@ absl::Status UnconfirmedChangeError(const std::string& name, const JobOperation&
        .votes = operation.MissingNodes()});
 }
 
-// Whether a call for a job's lock has failed because nodes may have lost data: they are in
-// quarantine, or refuse the scheduled time (J3).
-bool IsRefusedRun(const absl::Status& status) {
-  if (!IsNoQuorum(status)) return false;
-  const Failure failure = GetFailure(status).value_or(Failure());
-  return std::ranges::count(failure.votes, Vote::kQuarantined, &NodeVote::vote) > 0;
-}
-
-// Whether the run would have started if the nodes had had their data.
-bool WasDue(core::JobTime time, const core::JobNodes& nodes, const core::JobState& state) {
-  const core::JobTime now = nodes.QuorumClock();
-  const bool is_timely =
-      now - core::kMaxScheduledTimeAge < time && time <= now + core::kJobClockSlack;
-  return is_timely && !state.pause().paused && state.LatestDecidedTime() < time;
-}
-
 void ReadNamedJobs(detail::ClientState& client, std::set<std::string> names,
                    detail::AdminCalls::Done<JobList> done) {
   if (absl::Status status = client.CheckOpen(); !status.ok()) {
@@ -268,8 +252,12 @@ void AdminCalls::SyncJob(const Client& client, const std::string& name,
 
 void AdminCalls::RecordIfRefused(const Client& client, const std::string& name, const Firing& run,
                                  absl::Status result, Completion<absl::Status> done) {
+  if (!core::IsRefusedRun(result)) {
+    done(std::move(result));
+    return;
+  }
   const auto created = admin::JobSyncer::Create(client, name);
-  if (!admin::IsRefusedRun(result) || !created.ok()) {
+  if (!created.ok()) {
     done(std::move(result));
     return;
   }
@@ -277,7 +265,7 @@ void AdminCalls::RecordIfRefused(const Client& client, const std::string& name, 
   core::JobSyncDone finish = [syncer, result = std::move(result),
                               done = std::move(done)](auto&&) mutable { done(result); };
   syncer->Sync([syncer, run, finish = std::move(finish)](core::JobSyncResult read) mutable {
-    if (!read.nodes.has_quorum() || !admin::WasDue(run.instant, read.nodes, syncer->record())) {
+    if (!core::WasRefusedRunDue(run.instant, read.nodes, syncer->record())) {
       finish(std::move(read));
       return;
     }

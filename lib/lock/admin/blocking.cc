@@ -68,7 +68,7 @@ void detail::AdminCalls::SyncJob(const BlockingClient& client, std::string_view 
 
 void detail::AdminCalls::RecordIfRefused(const BlockingClient& client, std::string_view name,
                                          const Firing& run, const absl::Status& result) {
-  if (result.ok()) return;
+  if (!IsNoQuorum(result)) return;
   const auto start = [&](auto handler) {
     RecordIfRefused(*client.client_, std::string(name), run, result, std::move(handler));
   };

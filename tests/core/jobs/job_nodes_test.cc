@@ -4,6 +4,7 @@
 #include "core/suite.h"
 #include "jobs/core/job_rules.h"
 #include "jobs/core/job_sync.h"
+#include "lock/core/failure.h"
 
 namespace holdfast::core::job_nodes_test {
 namespace {
@@ -80,6 +81,26 @@ TEST(JobNodesTest, AfterATrustedFailoverARunWaitsForThePreviousOne) {
   };
   EXPECT_TRUE(waits(23'000));
   EXPECT_FALSE(waits(33'000)) << "the pause is long over";
+}
+
+TEST(JobNodesTest, OnlyAQuarantinedVoteMakesAFailureARefusedRun) {
+  const auto failure = [](Vote vote) {
+    return MakeFailure("job", {.kind = Failure::Kind::kNoQuorum, .votes = {{.vote = vote}}});
+  };
+  EXPECT_TRUE(IsRefusedRun(failure(Vote::kQuarantined)));
+  EXPECT_FALSE(IsRefusedRun(failure(Vote::kError)));
+  EXPECT_FALSE(IsRefusedRun(absl::OkStatus()));
+}
+
+TEST(JobNodesTest, ARefusedRunIsRecordedOnlyIfItWasDue) {
+  const JobNodes nodes(Answers({{.now = "9000000000"}}));
+  JobState state;
+  EXPECT_TRUE(WasRefusedRunDue(At(9'000'000'000), nodes, state));
+  EXPECT_FALSE(WasRefusedRunDue(At(9'100'000'000), nodes, state)) << "it is in the future";
+  EXPECT_FALSE(WasRefusedRunDue(At(1'000), nodes, state)) << "it is too old";
+  EXPECT_FALSE(WasRefusedRunDue(At(9'000'000'000), JobNodes(Answers({kDown})), state));
+  state.MergeFact(StartedRun{{.planned = At(9'000'000'000)}, "ab"});
+  EXPECT_FALSE(WasRefusedRunDue(At(9'000'000'000), nodes, state)) << "it has run";
 }
 
 TEST(JobNodesTest, RefusedNodeDoesNotCount) {

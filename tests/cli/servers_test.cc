@@ -19,6 +19,13 @@ ServerSetup Without(const std::string& command) {
   return {.more = {"--rename-command", command, ""}};
 }
 
+// The program finds a missing command by the SHA-1 of the failed script, which Valkey 9.1 omits.
+bool NamesFailedScripts(RedisServer& node) {
+  const std::string script = "return redis.call('NO-SUCH-COMMAND')";
+  const std::string sha1 = node.Command({"SCRIPT", "LOAD", script});
+  return node.Command({"EVALSHA", sha1, "0"}).find(sha1) != std::string::npos;
+}
+
 TEST(ProviderUrls, ReachTheServer) {
   const TempDir dir;
   const CertificateAuthority authority;
@@ -136,11 +143,17 @@ TEST(ScriptCache, IsRefilledOnceWithThePermissionsOfEarlierReleases) {
 }
 
 TEST(UnfitServers, EndAWaitAtOnce) {
-  for (const std::string command : {"TIME", "SCRIPT", "EVALSHA", "HMGET", "HSET", "SET"}) {
+  for (const std::string command : {"TIME", "SCRIPT", "EVALSHA", "SET"}) {
     const RedisServer node(Without(command));
     const auto run = RunOn(node.url());
     ExpectEnd(run, 78, "it lacks a command that locks need");
     ExpectEnd(run, 78, command);
+  }
+  for (const std::string command : {"HMGET", "HSET"}) {
+    RedisServer node(Without(command));
+    const auto run = RunOn(node.url());
+    ExpectEnd(run, 78, "it lacks a command that locks need");
+    if (NamesFailedScripts(node)) ExpectEnd(run, 78, command);
   }
   const RedisServer node(Without("CLIENT"));
   ExpectEnd(RunOn(node.url("", "/99")), 78, "does not have this database");
@@ -165,8 +178,10 @@ TEST(UnfitServers, OfOtherKindsEndAWaitAtOnce) {
 }
 
 TEST(UnfitServers, ThatCannotReleaseNameTheCommand) {
-  const RedisServer node(Without("DEL"));
-  ExpectEnd(RunOn(node.url()), 0, "DEL inside scripts");
+  RedisServer node(Without("DEL"));
+  const auto run = RunOn(node.url());
+  ExpectEnd(run, 0, "it lacks a command that locks need");
+  if (NamesFailedScripts(node)) ExpectEnd(run, 0, "DEL inside scripts");
 }
 
 TEST(UnfitServers, ThatCloseTheConnectionMayBeProxies) {

@@ -3,6 +3,9 @@
 #include <hiredis/hiredis.h>
 #include <sys/time.h>
 
+#include <regex>
+
+#include "absl/strings/ascii.h"
 #include "base/text.h"
 #include "core/replies.h"
 #include "support/googletest.h"
@@ -80,6 +83,12 @@ bool AreAlikeTexts(std::string_view a, std::string_view b, std::int64_t now_us) 
   return x && y && AreAlikeNumbers(*x, *y, now_us);
 }
 
+// Returns the error in lower case, without the parts that Valkey omits.
+std::string CommonPartOf(ReplyView error) {
+  static const std::regex kOmitted(" [0-9a-f]{40},| please use eval\\.|lua redis lib ");
+  return std::regex_replace(absl::AsciiStrToLower(std::string(error.text())), kOmitted, "");
+}
+
 std::string FirstWord(ReplyView reply) {
   if (reply.type() == ReplyType::kInteger) return "number";
   const bool several = reply.at(0).size() > 0 || reply.at(0).type() == ReplyType::kInteger;
@@ -92,7 +101,9 @@ std::string FirstWord(ReplyView reply) {
 bool AreAlike(ReplyView a, ReplyView b, std::int64_t now_us) {
   if (a.type() != b.type() || a.size() != b.size()) return false;
   if (a.type() == ReplyType::kInteger) return AreAlikeNumbers(a.integer(), b.integer(), now_us);
-  if (!AreAlikeTexts(a.text(), b.text(), now_us)) return false;
+  if (!AreAlikeTexts(a.text(), b.text(), now_us)) {
+    return a.is_error() && CommonPartOf(a) == CommonPartOf(b);
+  }
   for (std::size_t i = 0; i < a.size(); ++i) {
     if (!AreAlike(a.at(i), b.at(i), now_us)) return false;
   }

@@ -11,7 +11,7 @@ namespace holdfast::core {
 
 // Whether the replies are equal except for times, given as numbers or text. Microsecond values
 // match if both are close to `now_us`. Millisecond values of a minute or more match if they are
-// close to each other.
+// close to each other. Errors also match if one lacks a part that Valkey omits.
 bool AreAlike(ReplyView a, ReplyView b, std::int64_t now_us);
 
 class Twins {

@@ -5,8 +5,9 @@ namespace holdfast::testing::manual {
 namespace {
 
 TEST(Manual, GeneratedFilesAreCurrent) {
+  // The script starts the program for each page of help, which is slow under a sanitizer.
   const Finished end =
-      Process({PathOf("scripts/reference.py"), "--check", HOLDFAST_PROGRAM}).Wait();
+      Process({PathOf("scripts/reference.py"), "--check", HOLDFAST_PROGRAM}).Wait(4 * kPatience);
   EXPECT_EQ(end.exit_status, 0) << end;
 }
 

@@ -108,10 +108,13 @@ TEST_F(ReadersTest, AWriterOfSeveralNamesDoesNotStarve) {
 
 TEST_F(ReadersTest, ACrowdOfOneClientEntersWithFewCallsEach) {
   constexpr int kReaders = 1'000;
+  // On a busy host, the readers' calls can delay the writer's release for seconds.
+  const ClientOptions patient = {.nodes = nodes_.urls(), .command_timeout = kPatience};
+  alice_ = NewClient(patient);
+  AwaitNodes(alice_, 3);
   BlockingLock writer = Take(kToWrite);
   asio::io_context io;
-  const auto client =
-      Client::Create(io.get_executor(), {.nodes = nodes_.urls(), .command_timeout = kPatience});
+  const auto client = Client::Create(io.get_executor(), patient);
   std::vector<absl::StatusOr<Lock>> readers;
   for (int i = 0; i < kReaders; ++i) {
     client->Acquire("a", {.ttl = kPatience, .wait = 4 * kPatience, .shared = true},

@@ -19,7 +19,8 @@ run_ctest() { ctest --test-dir "$release" --output-on-failure --no-tests=error "
 # --- Before the lanes start -------------------------------------------------------------------
 
 needs_release_build() {
-  is_chosen bursts tests bindings chaos restarts eviction servers mutants simulator models package "${waiting_lane[@]}"
+  is_chosen bursts tests bindings chaos restarts eviction servers fleet mutants simulator models package \
+    "${waiting_lane[@]}" trust
 }
 
 can_cross_build() { has_apt && [[ $(os_release ID) == debian && $(uname -m) == x86_64 ]]; }
@@ -154,6 +155,13 @@ part_asan() { check 'memory errors' test_sanitized asan; }
 
 part_tsan() { check 'data races' test_sanitized tsan; }
 
+part_fleet() {
+  local some_fleets=()
+  (( long )) || some_fleets=(--files many)
+  check 'writes of 70 idle schedulers' "$long_test" schedulers/fleet "$bin/holdfast" writes
+  check 'alerts with 300 schedulers' "$long_test" schedulers/fleet "$bin/holdfast" alerts "${some_fleets[@]}"
+}
+
 # --- The compiler lane: builds and searches ---------------------------------------------------
 
 part_mutants() { compute 'all' "$bin/sim_mutants"; }
@@ -286,13 +294,6 @@ part_kept() {
   check 'a lock for ten minutes' "$long_test" kept/lifetime "$bin/holdfast" survival
   check 'a throttle on five hosts' "$long_test" kept/lifetime "$bin/holdfast" throttle --keep-for 1
   check '1,000 locks with a distant server' "$long_test" kept/calls "$bin/holdfast" spread
-}
-
-part_fleet() {
-  local some_fleets=()
-  (( long )) || some_fleets=(--files many)
-  check 'writes of 70 idle schedulers' "$long_test" schedulers/fleet "$bin/holdfast" writes
-  check 'alerts with 300 schedulers' "$long_test" schedulers/fleet "$bin/holdfast" alerts "${some_fleets[@]}"
 }
 
 part_failovers() {

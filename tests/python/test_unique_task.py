@@ -47,7 +47,9 @@ def import_account(account, fence, lock):
             os.kill(os.getpid(), signal.SIGTERM)
             time.sleep(60)
         if fate == "is revoked":
-            app.control.revoke(recipe.import_task.request.id, terminate=True)
+            # SIGTERM can get lost in a finalizer. If such a process dies in a later task, Celery
+            # reports that task as revoked too.
+            app.control.revoke(recipe.import_task.request.id, terminate=True, signal="SIGKILL")
             time.sleep(1)
             raise ConnectionError
         if fate == "is slow" and attempt == 1:
@@ -221,7 +223,12 @@ def test_each_task_has_one_worker_at_a_time_and_ends(
     assert broker.redis.lrange("overlaps", 0, -1) == []
     assert set(successes) == set(accounts) - hopeless - dropped
     assert node.redis.keys("lock:*") == []
-    assert all(attempts[account] >= recipe.MOST_ATTEMPTS for account in hopeless)
+    ended_early = {
+        account: (fates[account], attempts[account])
+        for account in hopeless
+        if attempts[account] < recipe.MOST_ATTEMPTS
+    }
+    assert ended_early == {}
     if not LONG:  # A delivery that dies with its whole worker is not counted.
         assert max(attempts.values()) <= 2 * recipe.MOST_ATTEMPTS
     for account in accounts:

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The parts of scripts/soak: part_NAME runs the checks of the part NAME. A default run has only 100 minutes on two
+# The parts of scripts/soak: part_NAME runs the checks of the part NAME. A default run must end within hours on two
 # processors, so look at the column CPU of the results before you make a part longer.
 # shellcheck disable=SC2154  # scripts/soak sets the options, and lib.sh sets root.
 

@@ -43,6 +43,8 @@ if refusal then
     answers[lease] = refusal
   end
 else
+  -- include extend_key
+  --   brings: extend_key()
   local lock_keys = {unpack(KEYS, 2)}
   local values = redis.call('MGET', unpack(lock_keys))
   for lease = 1, lease_count do
@@ -71,9 +73,7 @@ else
 
     if answer == EXTENDED then
       for i = first, last do
-        if redis.call('PTTL', lock_keys[i]) < tonumber(ttl_ms) then
-          redis.call('PEXPIRE', lock_keys[i], ttl_ms)
-        end
+        extend_key(lock_keys[i], ttl_ms)
       end
     end
     answers[lease] = answer

@@ -130,9 +130,9 @@ local function extend(lease)
       end
     elseif permission_error() then
       -- The user may not downgrade, so the lock stays exclusive.
-      if redis.call('PTTL', lock_key) < ttl_ms then
-        redis.call('PEXPIRE', lock_key, ttl_ms)
-      end
+      -- include extend_key
+      --   brings: extend_key()
+      extend_key(lock_key, ttl_ms)
     else
       downgrade(lease.nonce)
       may_have_room = true

@@ -65,6 +65,57 @@ TEST_F(KeptLocksTest, ALockOfSeveralNamesOutlivesItsClientButIsCertainOnlyForIts
   EXPECT_THAT(*verdict.kept_until - std::chrono::system_clock::now(), AllOf(Gt(55min), Le(61min)));
 }
 
+class ExtensionWritesTest : public ::testing::TestWithParam<const char*> {
+ protected:
+  static std::int64_t ExpiryMs(RedisServer& server) {
+    return std::stoll(server.Command({"PEXPIRETIME", "lock:a"}));
+  }
+
+  Nodes nodes_{1, {.durability = Durability::kNone, .more = {"--maxmemory-policy", GetParam()}}};
+  BlockingClient client_ = NewClient({.nodes = nodes_.urls(), .new_installation = true});
+};
+
+// Rule 6. Each key already lasts longer than its extension asks for.
+TEST_P(ExtensionWritesTest, AMasterThatRefusesWritesConfirmsNoHolder) {
+  const auto token_of = [this](const char* name) {
+    return client_.Acquire(name, kKeptForAnHour).value().Detach();
+  };
+  std::vector<BlockingLock> locks;
+  locks.push_back(client_.Acquire("ordinary", {.ttl = 30s}).value());
+  locks.push_back(client_.Acquire("kept", kKeptForAnHour).value());
+  locks.push_back(client_.Attach("attached", token_of("attached")).value());
+  locks.push_back(client_.TakeOver("taken", token_of("taken"), {.ttl = 30s}).value());
+  locks.push_back(client_.Acquire("reader", {.ttl = 30s, .shared = true}).value());
+  locks.push_back(client_.Acquire("permit", {.ttl = 30s, .max_holders = 2}).value());
+  nodes_[0].Command({"PEXPIRE", "lock:kept", "3700000"});  // As after a slow extension.
+
+  nodes_[0].Command({"CONFIG", "SET", "min-replicas-to-write", "1"});
+  for (BlockingLock& lock : locks) {
+    EXPECT_THAT(lock.Extend(5s).ToString(), HasSubstr("NOREPLICAS")) << lock.name();
+  }
+  nodes_[0].Command({"CONFIG", "SET", "min-replicas-to-write", "0"});
+}
+
+TEST_P(ExtensionWritesTest, TenThousandExtensionsLeaveTheKeptTime) {
+  const std::string token = client_.Acquire("a", kKeptForAnHour).value().Detach();
+  const std::int64_t kept_until = ExpiryMs(nodes_[0]);
+  BlockingLock lock = client_.Attach("a", token).value();
+  // The expiry moves by the time between two commands, which is long if the server is preempted.
+  // So this counts the moves. If extensions rounded up, each would be one.
+  int moves = 0;
+  std::int64_t last = kept_until;
+  for (int i = 0; i < 10'000; ++i) {
+    ASSERT_THAT(lock.Extend(30s), IsOk());
+    const std::int64_t expiry = ExpiryMs(nodes_[0]);
+    ASSERT_GE(expiry, last);
+    if (expiry > last) ++moves;
+    last = expiry;
+  }
+  EXPECT_LT(moves, 1'000);
+}
+
+INSTANTIATE_TEST_SUITE_P(All, ExtensionWritesTest, ::testing::Values("noeviction", "volatile-lru"));
+
 TEST_F(KeptLocksTest, AnOrdinaryLockIsNotKept) {
   BlockingLock lock = alice_.Acquire("a", {.ttl = 30s}).value();
   EXPECT_FALSE(lock.kept());

@@ -172,6 +172,7 @@ void ModelNode::Check(const Request& request, ReplyView reply, bool connected, L
   }
   if (request.script == &kAdmitScript && request.arguments.at(7) == "1") OnReconfigured(reply);
   if (reply.text() == "EXTENDED") {
+    if (IsRefusing() && refusal_->refuses_all_writes()) Fail("confirmed without a write", request);
     CheckInTime(request);
     if (IsTokenOfKeptLock(request.nonce())) {
       CheckKeptTime(request);

@@ -38,6 +38,9 @@ class Refusal {
   }
 
   Kind kind() const { return kind_; }
+  bool refuses_all_writes() const {
+    return kind_ == Kind::kNoReplicas || kind_ == Kind::kMisconf || kind_ == Kind::kReadOnly;
+  }
   std::string Text() const {
     constexpr std::array kNames = {"NOREPLICAS", "MISCONF", "READONLY",
                                    "OOM",        "NOPERM ", "NOPERM "};

@@ -51,6 +51,7 @@ void KeepingScene::SetObstacle() {
   switch (obstacle_) {
     case Obstacle::kNone:
     case Obstacle::kSlowConnect:
+    case Obstacle::kCutOffMasters:
       break;
     case Obstacle::kRivalsAttempt:
       node.SetLock(names_.front(), rival, milliseconds(5 + random_.Below(40)));
@@ -109,8 +110,12 @@ void KeepingScene::OnAcquired(LeaseId id) {
   token_ = client_.engine().token(id);
   stage_.leases[token_].fence = client_.engine().fences(id).front();
   stage_.leases[token_].Prolong(world_.now() + options_.ttl);
-  client_.engine().Forget(id, client_.now());
   client_.keys().LetExpire(token_);
+  if (obstacle_ == Obstacle::kCutOffMasters) {
+    HoldOnCutOffMasters(id);
+    return;
+  }
+  client_.engine().Forget(id, client_.now());
   if (obstacle_ == Obstacle::kDeniedTakeoverLock) {
     world_.After(1ms, [this] { client_.Do([this] { TakeOver(); }); });
     return;
@@ -127,6 +132,39 @@ void KeepingScene::OnAcquired(LeaseId id) {
   Expect(client_.kept_without_spare() == (passes ? 0 : 1), "a wrong report of a missing spare");
   const int keeping = CountKeeping(stage_, names_.front(), token_, kSceneKeepFor - kFewRoundTrips);
   Expect(keeping >= stage_.shape.quorum, "the wait for a node has used up kept time");
+}
+
+void KeepingScene::HoldOnCutOffMasters(LeaseId id) {
+  constexpr milliseconds kDelay{60};
+  for (int node = 0; node < stage_.shape.nodes; ++node) client_.link(node).StallRequests(kDelay);
+  const TimePoint latest_end = world_.now() + kSceneKeepFor + kDelay + kFewRoundTrips;
+  cut_off_at_ = world_.now() + 500ms;
+  world_.At(cut_off_at_, [this, latest_end] {
+    Expect(CountKeeping(stage_, names_.front(), token_, latest_end - world_.now()) == 0,
+           "extensions have moved the kept time");
+    for (const auto& node : stage_.nodes)
+      node->Refuse(Refusal(Refusal::Kind::kNoReplicas), kSceneKeepFor);
+  });
+  ExtendUntilLost(id);
+}
+
+void KeepingScene::ExtendUntilLost(LeaseId id) {
+  const auto done = [this, id](const absl::Status& status) {
+    if (IsLost(status)) {
+      Expect(world_.now() > cut_off_at_, "a lock is lost without a cause");
+      world_.After(1ms, [this, id] {
+        client_.Do([this, id] { client_.engine().Forget(id, client_.now()); });
+      });
+      return;
+    }
+    Expect(world_.now() < cut_off_at_ + options_.ttl,
+           "a holder outlasts its ttl on masters that are cut off");
+    ExtendUntilLost(id);
+  };
+  const auto extend = [this, id, done] {
+    client_.engine().Extend(id, options_.ttl, done, client_.now());
+  };
+  world_.After(1ms, [this, extend] { client_.Do(extend); });
 }
 
 void KeepingScene::OnFailed(const absl::Status& status) {

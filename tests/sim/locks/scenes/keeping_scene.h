@@ -1,5 +1,5 @@
 // Scenes in which one call keeps a lock, and meets one obstacle (docs/internals/kept.md, K5, K7, K8
-// and T6). Nothing else goes wrong, so the result is known exactly.
+// and T6, and rule 6). Nothing else goes wrong, so the result is known exactly.
 #ifndef HOLDFAST_TESTS_SIM_LOCKS_SCENES_KEEPING_SCENE_H_
 #define HOLDFAST_TESTS_SIM_LOCKS_SCENES_KEEPING_SCENE_H_
 
@@ -20,6 +20,9 @@ class KeepingScene {
   // Lets the request that keeps the lock arrive, but no answer and no release.
   void CutAllConnections();
   void OnAcquired(LeaseId id);
+  // Lets the keys outlast what any later extension asks for, and then cuts the nodes off.
+  void HoldOnCutOffMasters(LeaseId id);
+  void ExtendUntilLost(LeaseId id);
   void OnFailed(const absl::Status& status);
   void TakeOver();
   void Expect(bool good, const char* otherwise) {
@@ -36,6 +39,7 @@ class KeepingScene {
   AcquireOptions options_;
   std::string token_;
   TimePoint asked_at_;
+  TimePoint cut_off_at_;
   bool has_cut_ = false;
 };
 

@@ -110,8 +110,9 @@ enum class Obstacle {
   kRefusedExtension,    // One node grants the lock, but has it only for the ttl.
   kCutConnections,      // All connections fail once the nodes keep the lock.
   kDeniedTakeoverLock,  // The ACL allows the lock, but not its takeover lock.
+  kCutOffMasters,       // After a slow extension, the nodes lose their replicas, and refuse writes.
 };
-inline constexpr int kObstacles = 9;
+inline constexpr int kObstacles = 10;
 
 Scene DrawScene(Random& random);
 

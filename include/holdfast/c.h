@@ -307,6 +307,11 @@ holdfast_error* holdfast_start_acquire_with(holdfast_client* client, const char*
                                             const char* label, const holdfast_options* options,
                                             holdfast_queue* queue, uint64_t tag,
                                             holdfast_lock* lock);
+// Returns an error if holdfast_start_acquire_with would refuse these arguments as invalid. It sends
+// no request. Call it before you detach a lock in order to take it over again.
+holdfast_error* holdfast_check_takeover(holdfast_client* client, const char* const* names,
+                                        const size_t* lengths, size_t count, const char* token,
+                                        const holdfast_options* options);
 
 // --- Metrics -------------------------------------------------------------------------------------
 

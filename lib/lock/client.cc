@@ -173,12 +173,7 @@ void Client::StartTakeOver(std::uint64_t call_id, Names&& names, std::string_vie
                            detail::Completion<absl::StatusOr<Lock>> done) const {
   AcquireOptions options = requested;
   options.ttl = detail::TtlWithin(requested.ttl, requested.max_hold);
-  const ClientOptions& client = state().options();
-  absl::Status status = core::CheckNames(names.list());
-  status.Update(core::CheckToken(token));
-  status.Update(core::CheckTakeOver(options, client.max_ttl, client.setting_style));
-  status.Update(state().CheckWritable());
-  const absl::StatusOr<int> group = status.ok() ? state().GroupOf(names.list()) : status;
+  const absl::StatusOr<int> group = state().GroupForTakeover(names.list(), token, options);
   if (!group.ok()) {
     done(group.status());
     return;

@@ -10,6 +10,7 @@
 #include "base/status.h"
 #include "base/text.h"
 #include "lock/connector.h"
+#include "lock/core/limits.h"
 #include "lock/core/nodes/seats.h"
 #include "metrics/label_table.h"
 #include "net/async.h"
@@ -355,6 +356,16 @@ absl::StatusOr<int> ClientState::GroupOf(std::span<const std::string> names) con
         "tag, as \"{orders}\", in all names brings them into one");
   }
   return group;
+}
+
+absl::StatusOr<int> ClientState::GroupForTakeover(std::span<const std::string> names,
+                                                  std::string_view token,
+                                                  const AcquireOptions& takeover) const {
+  RETURN_IF_ERROR(core::CheckNames(names));
+  RETURN_IF_ERROR(core::CheckToken(token));
+  RETURN_IF_ERROR(core::CheckTakeOver(takeover, options().max_ttl, options().setting_style));
+  RETURN_IF_ERROR(CheckWritable());
+  return GroupOf(names);
 }
 
 void ClientState::AfterStartup(NodeStatusesCallback done) {

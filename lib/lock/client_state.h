@@ -60,6 +60,9 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   int GroupOf(const std::string& name) const;
   // Returns kInvalidArgument if the names belong to different groups.
   absl::StatusOr<int> GroupOf(std::span<const std::string> names) const;
+  // The same, but first checks all arguments of Client::TakeOver.
+  absl::StatusOr<int> GroupForTakeover(std::span<const std::string> names, std::string_view token,
+                                       const AcquireOptions& takeover) const;
 
   // Thread-safe. Runs `call(engine, now)` on the strand, with the engine of `group`. Calls run in
   // the order in which they were made. `now` is never earlier than the call of this function, but

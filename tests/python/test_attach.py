@@ -20,18 +20,57 @@ def token_of(locks, name, **options):
 def test_a_thread_attaches_again_and_its_first_lock_ends(servers, options, caplog):
     locks, other = connect(servers), connect(servers)
     token = token_of(locks, "a", ttl=30, **options)
-    attached = [client.attach("a", token, ttl=30) for client in (locks, locks, other)]
+    attached = [locks.attach("a", token, ttl=30) for _ in range(3)]
     assert [lock.held for lock in attached] == [False, False, True]
     first, _, last = attached
     assert first.wait_lost(0)
     with pytest.raises(holdfast.LostError, match="attached again"):
         first.check()
     first.release()
-    locks.close()
     last.extend(30)
     last.release()
     assert not other.inspect("a").held
     assert "deadlock" not in caplog.text
+
+
+def test_a_lock_with_auto_extend_is_not_attached_again(servers):
+    locks = connect(servers)
+    token = token_of(locks, "a", ttl=30)
+    lock = locks.attach("a", token, auto_extend=True)
+    with pytest.raises(holdfast.HeldError):
+        locks.attach("a", token)
+    assert lock.held
+
+
+def test_another_client_does_not_attach_a_lock_again(servers):
+    locks, other = connect(servers), connect(servers)
+    token = token_of(locks, "a", ttl=30)
+    lock = locks.attach("a", token, ttl=30)
+    with pytest.raises(holdfast.HeldError):
+        other.attach("a", token)
+    assert lock.held
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [{"ttl": HOUR}, {"ttl": 0.001}, {"max_hold": 60}, {"owner": "\n"}, {"name": ["a", "b" * 2000]}],
+)
+def test_an_invalid_attach_leaves_the_first_lock(servers, arguments):
+    locks = connect(servers)
+    token = token_of(locks, "a", ttl=30)
+    lock = locks.attach("a", token, ttl=30)
+    with pytest.raises(holdfast.InvalidArgumentError):
+        locks.attach(**{"name": "a", "token": token, **arguments})
+    assert lock.held
+
+
+def test_an_attach_with_a_wrong_name_leaves_the_first_lock(servers):
+    locks = connect(servers)
+    token = token_of(locks, "a", ttl=30)
+    lock = locks.attach("a", token, ttl=30)
+    with pytest.raises((holdfast.HeldError, holdfast.LostError)):
+        locks.attach(["a", "b"], token)
+    assert lock.held
 
 
 def test_a_task_attaches_again(servers):
@@ -39,7 +78,7 @@ def test_a_task_attaches_again(servers):
     token = token_of(locks, ["a", "b"], ttl=30)
 
     async def work():
-        first = await locks.attach_async(["a", "b"], token, auto_extend=True)
+        first = await locks.attach_async(["a", "b"], token, ttl=30)
         with pytest.raises(holdfast.HeldError):
             await asyncio.create_task(locks.attach_async(["a", "b"], token))
         assert first.held
@@ -53,11 +92,11 @@ def test_a_task_attaches_again(servers):
 def test_a_lock_that_is_kept_or_in_a_block_or_another_threads_is_not_attached_again(servers):
     locks = connect(servers)
     kept_token = token_of(locks, "kept", keep_for=HOUR)
-    kept = locks.attach("kept", kept_token, auto_extend=True)
+    kept = locks.attach("kept", kept_token, ttl=30)
     with pytest.raises(holdfast.DeadlockError):
         locks.attach("kept", kept_token)
     token = token_of(locks, "a", ttl=30)
-    lock = locks.attach("a", token, auto_extend=True)
+    lock = locks.attach("a", token, ttl=30)
     with ThreadPoolExecutor(1) as pool, pytest.raises(holdfast.HeldError):
         pool.submit(locks.attach, "a", token).result()
     with pytest.raises(holdfast.LostError):

@@ -131,6 +131,13 @@ absl::Status StartAcquire(NativeClient& client, const AcquireArguments& argument
   return absl::OkStatus();
 }
 
+absl::Status CheckTakeover(NativeClient& client, const AcquireArguments& arguments) {
+  ASSIGN_OR_RETURN(const CallOptions options,
+                   ToTakeoverOptions(arguments.options, client.defaults()));
+  const char* const token = arguments.token == nullptr ? "" : arguments.token;
+  return client.CheckTakeover(NamesOf(arguments), token, options);
+}
+
 absl::Status StartExtend(NativeClient& client, holdfast_lock lock, int64_t ttl_ms,
                          Receiver receiver) {
   ASSIGN_OR_RETURN(const std::chrono::milliseconds ttl, ToTtl(ttl_ms));
@@ -393,6 +400,15 @@ holdfast_error* holdfast_start_acquire_with(holdfast_client* client, const char*
   return c::CallClient(client, [&](c::NativeClient& native) {
     return c::StartAcquire(native, arguments, c::Receiver(queue->events, tag), lock);
   });
+}
+
+holdfast_error* holdfast_check_takeover(holdfast_client* client, const char* const* names,
+                                        const size_t* lengths, size_t count, const char* token,
+                                        const holdfast_options* options) {
+  const c::AcquireArguments arguments = {
+      .names = names, .lengths = lengths, .count = count, .token = token, .options = options};
+  return c::CallClient(
+      client, [&](c::NativeClient& native) { return c::CheckTakeover(native, arguments); });
 }
 
 holdfast_error* holdfast_start_extend(holdfast_client* client, holdfast_lock lock, int64_t ttl_ms,

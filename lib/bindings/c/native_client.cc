@@ -130,6 +130,17 @@ std::shared_ptr<DrivingQueue> NativeClient::NewDrivingQueue() const {
   return std::make_shared<DrivingQueue>(client_loop_);
 }
 
+absl::Status NativeClient::CheckTakeover(const Names& names, std::string_view token,
+                                         const CallOptions& options) {
+  const detail::MutexLock guard(mutex_);
+  if (!is_open()) return ClosedError();
+  AcquireOptions acquire = options.acquire;
+  acquire.owner = options.owner;
+  return detail::AdminCalls::StateOf(*client_)
+      .GroupForTakeover(names.list(), token, acquire)
+      .status();
+}
+
 absl::StatusOr<holdfast_lock> NativeClient::Acquire(AcquireRequest request) {
   const detail::MutexLock guard(mutex_);
   if (!is_open()) return ClosedError();

@@ -49,6 +49,9 @@ class NativeClient {
   PasswordRequests& passwords() { return *passwords_; }
   std::shared_ptr<DrivingQueue> NewDrivingQueue() const;
 
+  absl::Status CheckTakeover(const Names& names, std::string_view token,
+                             const CallOptions& options);
+
   // Unless these return an error, their receiver gets exactly one result.
   absl::StatusOr<holdfast_lock> Acquire(AcquireRequest request);
   absl::Status Extend(holdfast_lock number, std::chrono::milliseconds ttl, Receiver receiver);
@@ -85,7 +88,7 @@ class NativeClient {
   LockDefaults defaults_;
   ClientLoop client_loop_;
 
-  // Only handlers of the loop use these two.
+  // Only handlers of the loop change these two. `client_` is set while is_open().
   std::optional<Client> client_;
   AcquireCalls acquire_calls_;
 

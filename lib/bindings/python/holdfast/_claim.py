@@ -82,10 +82,15 @@ class Claim:
             return
         for name in self.names:
             for earlier in held_claims.get((self.caller, name), []).copy():
-                is_in_use = earlier.block or earlier.session.is_inherited
-                if earlier.token == self.token and not is_in_use:
-                    with suppress(Error):  # It has ended meanwhile.
-                        earlier.detach(earlier.loss_error("it was attached again"))
+                is_same_lock = earlier.session is self.session and earlier.token == self.token
+                # A lock that is extended automatically may have been passed to a running worker.
+                is_in_use = earlier.block or earlier.options.auto_extend == 1
+                has_all_names = earlier.names.keys() >= self.names.keys()
+                if is_in_use or not (is_same_lock and has_all_names):
+                    continue
+                self.session.check_takeover(list(self.names.values()), self.options, self.token)
+                with suppress(Error):  # It has ended meanwhile.
+                    earlier.detach(earlier.loss_error("it was attached again"))
 
     def start_acquire(self, call: Call) -> None:
         self.tag = call.tag

@@ -122,6 +122,23 @@ struct RestartCheck {
   std::vector<LockVerdict> kept_locks = {};  // At most 5 of these locks.
 };
 
+// A scheduler, as its last heartbeat describes it.
+struct SchedulerRecord {
+  using Time = std::chrono::sys_time<std::chrono::milliseconds>;
+
+  std::string host = {};
+  std::int64_t pid = 0;
+  std::string version = {};
+  std::string file = {};  // The jobs file or folder, or SchedulerOptions::source.
+  std::size_t jobs = 0;
+  std::size_t standing_by = 0;  // The jobs among these for which another schedule is in force.
+  Time seen{};                  // By the clocks of the nodes.
+  bool alive = false;           // False after 15 s without a heartbeat.
+  std::string group = {};       // See SchedulerOptions::group.
+  // Since when its reloads have failed, so that it runs jobs that its file may no longer have.
+  std::optional<Time> reload_failed_since = {};
+};
+
 // What the nodes have recorded of a scheduled job.
 struct JobRecord {
   using Time = std::chrono::sys_time<std::chrono::milliseconds>;
@@ -246,21 +263,13 @@ struct JobRecord {
   std::optional<Sharing> sharing = {};
   std::vector<FailedStart> failed_starts = {};         // The last 5, the latest first.
   std::vector<Acknowledgement> acknowledgements = {};  // The last 10, the latest first.
-};
-
-// A scheduler, as its last heartbeat describes it.
-struct SchedulerRecord {
-  std::string host = {};
-  std::int64_t pid = 0;
-  std::string version = {};
-  std::string file = {};  // The jobs file or folder, or SchedulerOptions::source.
-  std::size_t jobs = 0;
-  std::size_t standing_by = 0;  // The jobs among these for which another schedule is in force.
-  JobRecord::Time seen{};       // By the clocks of the nodes.
-  bool alive = false;           // False after 15 s without a heartbeat.
-  std::string group = {};       // See SchedulerOptions::group.
-  // Since when its reloads have failed, so that it runs jobs that its file may no longer have.
-  std::optional<JobRecord::Time> reload_failed_since = {};
+  // The job is `retired_since` only because its scheduler has stopped, and the rest of its group
+  // lacks it. Its host may just be down. Client::RetireJob confirms the retirement.
+  bool is_retirement_guessed = false;
+  bool is_disabled = false;  // The job is `retired_since` because its scheduler has disabled it.
+  // The job's live schedulers whose last reload has failed. As heartbeats list only some names, a
+  // scheduler that merely has other jobs in common with them may be included.
+  std::vector<SchedulerRecord> failed_reloads = {};
 };
 
 struct JobList {

@@ -71,12 +71,16 @@ struct JobCheckOptions {
   std::chrono::milliseconds overdue_after{60'000};
   // The jobs that a scheduler must have registered, such as the enabled jobs of a jobs file.
   std::set<std::string> scheduled = {};
-  // Further jobs that the nodes must know (see IsKnownJob), such as those of RunOnce.
+  // Further jobs that the nodes must know (see IsKnownJob), such as those of RunOnce. One of
+  // these with JobRecord::is_retirement_guessed is reported as kUnattended.
   std::set<std::string> known = {};
   // The result of Client::Nodes. JobMetricsText has a gauge for each.
   std::vector<NodeStatus> servers = {};
   // JobList::schedulers. Without them, a failed reload is not found.
   std::vector<SchedulerRecord> schedulers = {};
+  // A job is stale if its last successful run ended longer ago, or if it has none. Only this finds
+  // a job of RunOnce that nobody starts. Paused, disabled and certainly retired jobs are exempt.
+  std::optional<std::chrono::milliseconds> max_age = {};
 };
 
 struct JobProblem {
@@ -97,6 +101,7 @@ struct JobProblem {
     kUnmonitored,   // See JobRecord::Schedule::unmonitored_since. Never for a paused job.
     kShared,        // JobRecord::sharing has lasted as long as for kStandby. Never if paused.
     kReloadFailed,  // A live scheduler has SchedulerRecord::reload_failed_since. `job` is empty.
+    kStale,         // See JobCheckOptions::max_age.
   };
 
   Kind kind = Kind::kFailed;
@@ -106,8 +111,8 @@ struct JobProblem {
 };
 
 // "failed", "missed", "unknown", "overdue", "blocked", "unreadable", "unregistered", "not_found",
-// "no_jobs", "unattended", "stuck", "conflict", "standby", "unmonitored", "shared" or
-// "reload_failed".
+// "no_jobs", "unattended", "stuck", "conflict", "standby", "unmonitored", "shared",
+// "reload_failed" or "stale".
 const char* JobProblemName(JobProblem::Kind kind);
 
 // Returns the problems of one job. A healthy job has none.

@@ -194,13 +194,57 @@ std::optional<JobProblem> ProblemOfSharing(const JobRecord& job,
                    "If they are different jobs, rename one. Otherwise keep the job in one group")};
 }
 
-JobProblem ProblemOfReload(const SchedulerRecord& scheduler) {
-  const JobRecord::Time since = scheduler.reload_failed_since.value_or(JobRecord::Time());
-  return {ProblemKind::kReloadFailed, "",
-          absl::StrCat("the scheduler on ", scheduler.host, " has failed to reload ",
-                       scheduler.file, " since ", core::JobTimeText(since),
-                       ", so new and changed jobs are not in force. Fix the error that its log or "
-                       "holdfast schedule --check shows, and reload it")};
+// A check of all jobs accepts the guess, or each aborted canary would raise an alert (J17).
+std::optional<JobProblem> ProblemOfGuessedRetirement(const JobRecord& job,
+                                                     const JobCheckOptions& options) {
+  if (!job.is_retirement_guessed || job.paused_since) return std::nullopt;
+  if (!options.known.contains(job.name)) return std::nullopt;
+  return JobProblem{
+      ProblemKind::kUnattended, job.name,
+      absl::StrCat("its only scheduler stopped at ",
+                   core::JobTimeText(job.retired_since.value_or(JobRecord::Time())),
+                   ", and the rest of its group lacks the job. Start that scheduler, or if the job "
+                   "was deleted, confirm its retirement (holdfast jobs retire)")};
+}
+
+// Unlike JobRecord::last_success, this counts a run that has ended without an outcome.
+std::optional<JobRecord::Time> EndOfLastSuccess(const JobRecord& job) {
+  std::optional<JobRecord::Time> latest = job.last_success;
+  for (const JobRecord::Run& run : job.runs) {
+    const bool has_succeeded = KindOfRun(run, /*holds_lock=*/false) == OutcomeKind::kSucceeded;
+    if (has_succeeded) latest = std::max(latest, run.ended);
+  }
+  return latest;
+}
+
+std::string AdviceForStaleJob(const JobRecord& job) {
+  if (job.running && !job.runs.empty()) {
+    const JobRecord::Run& run = job.runs.front();
+    return absl::StrCat(run.owner, " has been running it for ",
+                        core::FormatDuration(job.read_at - run.began),
+                        ". If that process hangs, end it");
+  }
+  if (job.is_retirement_guessed) {
+    return "Start its scheduler, or if the job was deleted, retire it (holdfast jobs retire)";
+  }
+  return "See holdfast jobs history. If no run starts, check its cron or scheduler, its command, "
+         "and the server (holdfast doctor)";
+}
+
+std::optional<JobProblem> ProblemOfAge(const JobRecord& job, std::chrono::milliseconds max_age) {
+  const bool is_certainly_retired = IsRetiredJob(job) && !job.is_retirement_guessed;
+  const bool is_exempt = job.paused_since || job.is_disabled || is_certainly_retired;
+  if (is_exempt || !IsKnownJob(job)) return std::nullopt;
+  const std::optional<JobRecord::Time> success = EndOfLastSuccess(job);
+  if (!success) {
+    return JobProblem{ProblemKind::kStale, job.name,
+                      "no successful run is recorded. " + AdviceForStaleJob(job)};
+  }
+  if (job.read_at - *success <= max_age) return std::nullopt;
+  return JobProblem{
+      ProblemKind::kStale, job.name,
+      absl::StrCat("its last success, at ", core::JobTimeText(*success), ", is more than ",
+                   core::FormatDuration(max_age), " old. ", AdviceForStaleJob(job))};
 }
 
 std::optional<JobProblem> ProblemOfLongRun(const JobRecord& job,
@@ -339,10 +383,10 @@ bool IsRetiredJob(const JobRecord& job) {
 
 const char* JobProblemName(JobProblem::Kind kind) {
   // The names are in the order of JobProblem::Kind.
-  constexpr std::array kNames = {"failed",  "missed",      "unknown",      "overdue",
-                                 "blocked", "unreadable",  "unregistered", "not_found",
-                                 "no_jobs", "unattended",  "stuck",        "conflict",
-                                 "standby", "unmonitored", "shared",       "reload_failed"};
+  constexpr std::array kNames = {
+      "failed",       "missed",      "unknown", "overdue",       "blocked", "unreadable",
+      "unregistered", "not_found",   "no_jobs", "unattended",    "stuck",   "conflict",
+      "standby",      "unmonitored", "shared",  "reload_failed", "stale"};
   return kNames.at(static_cast<std::size_t>(kind));
 }
 
@@ -354,6 +398,8 @@ std::vector<JobProblem> CheckJob(const JobRecord& job, const JobCheckOptions& op
   add(ProblemOfMissingJob(job, options));
   add(ProblemOfOwners(job));
   add(ProblemOfStandby(job, options.overdue_after));
+  add(ProblemOfGuessedRetirement(job, options));
+  if (options.max_age) add(ProblemOfAge(job, *options.max_age));
   if (IsRetiredJob(job)) return problems;
   add(ProblemOfOutcome(job));
   add(ProblemOfSchedule(job, options.overdue_after));
@@ -392,6 +438,15 @@ std::vector<SchedulerRecord> detail::SchedulersWithFailedReload(const JobCheckOp
   return failed;
 }
 
+JobProblem detail::ProblemOfReload(const SchedulerRecord& scheduler) {
+  const JobRecord::Time since = scheduler.reload_failed_since.value_or(JobRecord::Time());
+  return {ProblemKind::kReloadFailed, "",
+          absl::StrCat("the scheduler on ", scheduler.host, " has failed to reload ",
+                       scheduler.file, " since ", core::JobTimeText(since),
+                       ", so new and changed jobs are not in force. Fix the error that its log or "
+                       "holdfast schedule --check shows, and reload it")};
+}
+
 void detail::ForEachCheckedJob(const std::vector<JobRecord>& jobs, const JobCheckOptions& options,
                                const std::function<void(const JobRecord&)>& visit) {
   std::map<std::string_view, const JobRecord*> by_name;
@@ -419,7 +474,7 @@ std::vector<JobProblem> CheckJobs(const std::vector<JobRecord>& jobs,
                         "started yet, or the schedulers use other servers or another key prefix"});
   }
   for (const SchedulerRecord& scheduler : detail::SchedulersWithFailedReload(options)) {
-    problems.push_back(ProblemOfReload(scheduler));
+    problems.push_back(detail::ProblemOfReload(scheduler));
   }
   return problems;
 }

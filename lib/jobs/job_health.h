@@ -24,6 +24,7 @@ std::string GroupsText(const JobRecord::Sharing& sharing);
 
 // Returns the live schedulers whose last reload has failed.
 std::vector<SchedulerRecord> SchedulersWithFailedReload(const JobCheckOptions& options);
+JobProblem ProblemOfReload(const SchedulerRecord& scheduler);
 
 // Calls `visit` for each job in the order of their names. A job that `options` names, but that is
 // not in `jobs`, gets an empty record.

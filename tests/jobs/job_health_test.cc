@@ -56,6 +56,51 @@ TEST(JobHealth, TheLastOutcomeDecides) {
       << "the run was reported late";
 }
 
+TEST(JobHealth, AJobIsStaleWithoutARecentSuccess) {
+  const JobCheckOptions options = {.max_age = seconds(100)};
+  EXPECT_EQ(Found({Job({Ended(540, "ok")})}, options), "");
+  EXPECT_EQ(Found({Job({Ended(540, "")})}, options), "");
+  EXPECT_EQ(Found({Job({Ended(480, "ok")})}, options), "stale");
+  EXPECT_EQ(Found({Job({})}, options), "stale");
+  EXPECT_EQ(Found({}, {.known = {"j"}, .max_age = seconds(100)}), "not_found");
+
+  JobRecord hung = Job({Open(600), Ended(480, "ok")});
+  hung.running = true;
+  EXPECT_EQ(Found({hung}, options), "stale");
+
+  JobRecord acknowledged = Job({Ended(600, "exit 1")});
+  acknowledged.acknowledgements = {{At(600), At(605), "carol"}};
+  EXPECT_EQ(Found({acknowledged}, options), "stale");
+  acknowledged.last_success = At(510);
+  EXPECT_EQ(Found({acknowledged}, options), "") << "that run is no longer in the history";
+}
+
+TEST(JobHealth, AJobThatIsSwitchedOffIsNotStale) {
+  const JobCheckOptions options = {.max_age = seconds(100)};
+  JobRecord paused = Job({});
+  paused.paused_since = At(0);
+  EXPECT_EQ(Found({paused}, options), "");
+
+  JobRecord retired = {.name = "j", .retired_since = At(0), .read_at = At(610)};
+  EXPECT_EQ(Found({retired}, options), "");
+  retired.runs = {Ended(60, "ok")};
+  EXPECT_EQ(Found({retired}, options), "stale") << "cron has run it since";
+  retired.is_disabled = true;
+  EXPECT_EQ(Found({retired}, options), "");
+}
+
+TEST(JobHealth, AGuessedRetirementSilencesNeitherANameNorAnAge) {
+  JobRecord job = {
+      .name = "j", .retired_since = At(0), .read_at = At(610), .is_retirement_guessed = true};
+  EXPECT_EQ(Found({job}), "");
+  EXPECT_EQ(Found({job}, {.known = {"j"}}), "unattended");
+  EXPECT_EQ(Found({job}, {.max_age = seconds(100)}), "stale");
+  job.runs = {Ended(60, "ok")};
+  EXPECT_EQ(Found({job}, {.known = {"j"}}), "unattended") << "a run by hand is no scheduler";
+  job.paused_since = At(0);
+  EXPECT_EQ(Found({job}, {.known = {"j"}}), "");
+}
+
 TEST(JobHealth, AnAcknowledgementCoversOnlyTheOutcomesBeforeIt) {
   JobRecord job =
       Job({Ended(480, "exit 1"), Open(420), Ended(360, "ok")}, {Gap(540, 540, GapKind::kMissed)});

@@ -58,10 +58,10 @@ class LockWatch {
         for (const LockVerdict& lock : locks) Note(lock, taken);
         return true;
       });
-      const absl::Status quorum = WithoutNodes(last.status());
-      if (first && !quorum.ok()) return quorum;
-      if (quorum.ok() == blind_) {
-        blind_ = !quorum.ok();
+      if (first && !last.ok()) return ReportMissing(last.status());
+      if (last.ok() == blind_) {
+        blind_ = !last.ok();
+        const absl::Status quorum = ReportMissing(last.status());
         PrintStderr(blind_ ? std::string(quorum.message()) : "the locks can be read again");
       }
       if (!blind_) WarnIfChanged(last->missing);

@@ -91,7 +91,9 @@ void AddSchedule(const core::JobState& state, const core::Heartbeats& heartbeats
     }
   }
   if (absence.is_dropped) {
-    if (!IsStillJobOfCron(state, job)) job.retired_since = absence.since;
+    if (IsStillJobOfCron(state, job)) return;
+    job.retired_since = absence.since;
+    job.is_retirement_guessed = absence.is_drop_guessed;
     return;
   }
   job.schedule = ScheduleOf(state);
@@ -162,6 +164,7 @@ JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
   AddLastFailureAndUnknown(state, job);
   job.failed_starts = state.failed_starts();
   job.acknowledgements = state.acknowledgements();
+  job.failed_reloads = heartbeats.FailedReloadsOf(name, state);
   job.conflict = heartbeats.NameConflictOf(name);
   job.standby = heartbeats.StandbyOf(name, state);
   // A guess about a scheduler of 1.0.0 would only repeat the conflict.
@@ -170,6 +173,7 @@ JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
     AddSchedule(state, heartbeats, job);
   } else if (state.schedule().number > 0) {
     job.retired_since = state.schedule().since;
+    job.is_disabled = !state.is_retired_by_operator();
   }
   return job;
 }

@@ -141,15 +141,15 @@ class JobReader final : public JobOperation {
 // Returns the error for a change of a job that too few nodes have confirmed.
 absl::Status UnconfirmedChangeError(const std::string& name, const JobOperation& operation,
                                     const core::JobNodes& nodes) {
-  RETURN_IF_ERROR(operation.CheckQuorumAnswered(name));
-  return core::MakeFailure(
-      name,
-      {.kind = Failure::Kind::kNoQuorum,
-       .summary = nodes.all().size() == 1
-                      ? "the server has not confirmed the change: try again"
-                      : absl::StrCat("fewer than ", nodes.quorum(), " of ", nodes.all().size(),
-                                     " nodes have confirmed the change: try again"),
-       .votes = operation.MissingNodes()});
+  const std::string summary =
+      nodes.all().size() == 1
+          ? "the server has not confirmed the change"
+          : absl::StrCat("fewer than ", nodes.quorum(), " of ", nodes.all().size(),
+                         " nodes have confirmed the change");
+  RETURN_IF_ERROR(operation.CheckQuorumAnswered(name, summary));
+  return core::MakeFailure(name, {.kind = Failure::Kind::kNoQuorum,
+                                  .summary = summary + ": try again",
+                                  .votes = operation.MissingNodes()});
 }
 
 void ReadNamedJobs(detail::ClientState& client, std::set<std::string> names,

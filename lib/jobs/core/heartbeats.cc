@@ -38,6 +38,14 @@ std::vector<std::string> SampleEntriesOf(const SchedulerHeartbeat& heartbeat) {
   return absl::StrSplit(heartbeat.job_name_sample, ' ', absl::SkipEmpty());
 }
 
+// Returns false if the scheduler's sample of names shows that it lacks the job.
+bool MayHaveJob(const SchedulerHeartbeat& heartbeat, std::string_view job) {
+  const std::string entry = SampleEntryOf(job);
+  if (absl::StrContains(heartbeat.job_name_sample, entry)) return true;
+  const std::vector<std::string> sample = SampleEntriesOf(heartbeat);
+  return !sample.empty() && sample.size() < heartbeat.scheduler.jobs && entry > sample.back();
+}
+
 bool HasJobInCommon(const SchedulerHeartbeat& responsible, const SchedulerHeartbeat& other) {
   if (other.predecessor_id == responsible.id) return true;
   return std::ranges::any_of(SampleEntriesOf(responsible), [&](const std::string& entry) {
@@ -77,10 +85,7 @@ bool MayStandByFor(const SchedulerHeartbeat& heartbeat, std::string_view job,
   if (schedule.number <= 1 || schedule.since < heartbeat.loaded_at) return false;
   const ResponsibleScheduler* const responsible = state.responsible_scheduler();
   if (responsible != nullptr && responsible->heartbeat.id == heartbeat.id) return false;
-  const std::string entry = SampleEntryOf(job);
-  if (absl::StrContains(heartbeat.job_name_sample, entry)) return true;
-  const std::vector<std::string> sample = SampleEntriesOf(heartbeat);
-  return !sample.empty() && sample.size() < heartbeat.scheduler.jobs && entry > sample.back();
+  return MayHaveJob(heartbeat, job);
 }
 
 // Whether the scheduler knows all jobs that its file should have.
@@ -204,12 +209,18 @@ std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) con
   absence.is_unattended = is_takeover_overdue && !absence.is_unlisted;
   absence.is_unmonitored = is_takeover_overdue && absence.is_unlisted;
   absence.is_dropped = stored_drop != JobTime();
-  if (absence.is_dropped || absence.is_unlisted) return absence;
+  const bool has_open_guess = state.responsible_scheduler()->guess == RetirementGuess::kOpen;
+  if (absence.is_dropped && !has_open_guess) return absence;
+  if (absence.is_unlisted) return absence;
 
   responsible.stopped = latest.stopped;
   // Version 1.0.0 removes the group from the job record.
   if (has_job && has_heartbeat) responsible.scheduler.group = latest.scheduler.group;
   const JobTime dropped_at = LatestLoadWithoutJob(responsible, state.last_loaded_at(), absence);
+  if (absence.is_dropped) {
+    absence.is_drop_guessed = dropped_at == JobTime();
+    return absence;
+  }
   absence.is_dropped = dropped_at != JobTime();
   // If the nodes no longer have the responsible scheduler's heartbeat, assume that it ran the job
   // until the job was removed from the file.
@@ -287,6 +298,21 @@ std::optional<JobRecord::Sharing> Heartbeats::SharingOf(std::string_view job,
   }
   groups.erase("");
   return JobRecord::Sharing{.groups = {groups.begin(), groups.end()}, .since = since};
+}
+
+// The responsible scheduler has loaded last, so a failed reload is often that of a colleague.
+std::vector<SchedulerRecord> Heartbeats::FailedReloadsOf(std::string_view job,
+                                                         const JobState& state) const {
+  std::vector<SchedulerRecord> failed;
+  if (state.responsible_scheduler() == nullptr) return failed;
+  const SchedulerHeartbeat& responsible = state.responsible_scheduler()->heartbeat;
+  for (const auto& [id, other] : heartbeats_) {
+    if (!other.scheduler.reload_failed_since || !IsAlive(other)) continue;
+    if (!MayHaveJob(other, job) || !HasJobInCommon(responsible, other)) continue;
+    SchedulerRecord& scheduler = failed.emplace_back(other.scheduler);
+    scheduler.alive = true;
+  }
+  return failed;
 }
 
 bool Heartbeats::HasPartialLoadAfter(const SchedulerHeartbeat& responsible) const {

@@ -58,8 +58,10 @@ struct SchedulerAbsence {
   // Whether no scheduler is left to run the job: any other scheduler with the job's schedule would
   // have taken over by now (J15).
   bool is_unattended = false;
-  // Whether the job was certainly deleted: that scheduler or its successor lacks it (J17).
+  // Whether the job counts as deleted: that scheduler or its successor lacks it (J17).
   bool is_dropped = false;
+  // Whether no load proves that. The scheduler has only stopped, and its group lacks the job.
+  bool is_drop_guessed = false;
   // Whether that scheduler may be alive after all, because the nodes have no room for its
   // heartbeat. The job is then not unattended, but `is_unmonitored` after the same time (J14).
   bool is_unlisted = false;
@@ -99,6 +101,8 @@ class Heartbeats {
                            const SchedulerAbsence& absence) const;
   // Returns the groups whose live schedulers share the runs of the job, if there are several (J21).
   std::optional<JobRecord::Sharing> SharingOf(std::string_view job, const JobState& state) const;
+  // Returns the live schedulers of the job whose last reload has failed (J22).
+  std::vector<SchedulerRecord> FailedReloadsOf(std::string_view job, const JobState& state) const;
   // Whether a live scheduler of the same group has loaded only a part of its jobs after this one.
   bool HasPartialLoadAfter(const SchedulerHeartbeat& responsible) const;
   // Whether a scheduler stands by with this schedule of the job, or did until it ended just now.

@@ -16,14 +16,13 @@
 #include "holdfast/options.h"
 #include "jobs/core/job_state.h"
 #include "jobs/core/run_entries.h"
+#include "lock/core/limits.h"
 #include "lock/core/query.h"
 
 namespace holdfast::core {
 
 // A node accepts scheduled times up to this far ahead of its clock. fire.lua has the same limit.
 inline constexpr milliseconds kJobClockSlack{1'000};
-// A node refuses scheduled times that are this far behind its clock. fire.lua has the same limit.
-inline constexpr milliseconds kMaxScheduledTimeAge = std::chrono::hours(31 * 24);
 
 // Returns the query that reads a job. `lock_key` is the job's name with the key prefix.
 Query ReadJobQuery(const std::string& lock_key);

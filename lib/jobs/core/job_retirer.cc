@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/assert.h"
 #include "jobs/core/job_sync.h"
 
 namespace holdfast::core {
@@ -15,15 +16,33 @@ constexpr int kMostJobsInProgress = 8;
 constexpr milliseconds kShortestListingPause{10'000};
 constexpr milliseconds kLongestListingPause = std::chrono::hours(1);
 
-bool IsStoredAsDropped(const JobState& state) {
+bool IsStoredAsDropped(const JobState& state, RetirementGuess guess) {
   const ResponsibleScheduler* const responsible = state.responsible_scheduler();
-  return responsible != nullptr && responsible->dropped_at != JobTime();
+  return responsible != nullptr && responsible->dropped_at != JobTime() &&
+         responsible->guess == guess;
+}
+
+// Returns the mark with which the job's retirement is to be stored.
+RetirementGuess GuessToStore(const JobState& state, const SchedulerAbsence& absence) {
+  if (!absence.is_dropped || absence.is_drop_guessed) return RetirementGuess::kOpen;
+  const bool was_guessed = state.responsible_scheduler()->guess != RetirementGuess::kNone;
+  return was_guessed ? RetirementGuess::kProven : RetirementGuess::kNone;
+}
+
+const char* RetirementLogLine(RetirementGuess guess) {
+  if (guess != RetirementGuess::kOpen) return "retired, because it was deleted from its file";
+  return "retired for now, because its only scheduler has stopped. If it was deleted, confirm that "
+         "with holdfast jobs retire";
 }
 
 }  // namespace
 
 void JobRetirer::OnHeartbeatsRead() {
   if (!schedulers_.heartbeats.ShowsLoadOf(schedulers_.self)) return;
+  if (examined_load_ != schedulers_.self.loaded_at) {
+    examined_load_ = schedulers_.self.loaded_at;
+    candidates_.merge(std::exchange(guessed_, {}));
+  }
   ListJobsOfPredecessors();
   if (to_examine_.empty()) to_examine_.assign(candidates_.begin(), candidates_.end());
 }
@@ -88,10 +107,16 @@ void JobRetirer::OnJobRead(const std::string& name, const std::string& lock_key,
   nodes.MergeInto(state);
   const std::optional<SchedulerAbsence> absence = schedulers_.heartbeats.AbsenceOf(state);
   if (!absence) return;
-  if (nodes.QuorumAgrees([](const JobNode& node) { return IsStoredAsDropped(node.state); })) return;
+  if (absence->is_drop_guessed) guessed_.insert(name);
+  const RetirementGuess guess = GuessToStore(state, *absence);
+  const auto has_stored = [guess](const JobNode& node) {
+    return IsStoredAsDropped(node.state, guess);
+  };
+  if (nodes.QuorumAgrees(has_stored)) return;
   const bool was_left_to_group = WasLeftToGroup(state, *absence);
   if (absence->is_dropped || (was_left_to_group && SpeaksForGroup(name, state))) {
     state.NoteDroppedAt(absence->since);
+    state.NoteGuess(guess);
     StoreRetirement(name, lock_key, std::move(state));
     return;
   }
@@ -118,18 +143,21 @@ bool JobRetirer::SpeaksForGroup(const std::string& name, const JobState& state) 
 // If a scheduler takes the job over meanwhile, its newer line wins the merge.
 void JobRetirer::StoreRetirement(const std::string& name, const std::string& lock_key,
                                  JobState state) {
+  Assert(state.responsible_scheduler() != nullptr, "only a scheduler's job is dropped");
+  const RetirementGuess guess = state.responsible_scheduler()->guess;
+  if (guess == RetirementGuess::kOpen) guessed_.insert(name);
   ++jobs_in_progress_;
   const auto send = [this, group = host_.GroupOf(name)](Query query, QueryDone done) {
     host_.Send(group, std::move(query), std::move(done));
   };
   const auto kept_state = std::make_shared<JobState>(std::move(state));
   SyncJob(send, lock_key, *kept_state, std::nullopt,
-          [this, name, kept_state](const JobSyncResult& result) {
+          [this, name, guess, kept_state](const JobSyncResult& result) {
             --jobs_in_progress_;
             if (!result.is_complete) {
               candidates_.insert(name);
-            } else if (IsStoredAsDropped(*kept_state)) {
-              runner_.OnLogLine(name, "retired, because it was deleted from its file");
+            } else if (IsStoredAsDropped(*kept_state, guess)) {
+              runner_.OnLogLine(name, RetirementLogLine(guess));
             }
           });
 }

@@ -5,7 +5,8 @@
 // job record. A successor does not know the names of the jobs that it lacks, and lists all jobs.
 //
 // The heartbeats cannot prove that an older scheduler lacks the job of an aborted canary. Only that
-// scheduler knows it, and retires the job in the same way.
+// scheduler knows it, and retires the job in the same way. But a host that is shut down looks like
+// such a canary, so this retirement is marked as a guess, until a later load proves it.
 #ifndef HOLDFAST_JOBS_CORE_JOB_RETIRER_H_
 #define HOLDFAST_JOBS_CORE_JOB_RETIRER_H_
 
@@ -62,6 +63,9 @@ class JobRetirer {
   int jobs_in_progress_ = 0;              // How many are being read or written.
   std::set<std::string> searched_after_;  // The IDs of the predecessors whose jobs were listed.
   bool is_listing_ = false;
+  // The jobs whose retirement is a guess. A load after `examined_load_` may prove it.
+  std::set<std::string> guessed_;
+  JobTime examined_load_{};
   // After a failure, the jobs are listed again at `next_listing_at_`, after ever longer pauses.
   milliseconds listing_pause_{0};
   JobTime next_listing_at_{};

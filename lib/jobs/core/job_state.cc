@@ -185,6 +185,10 @@ void JobState::ParseLine(std::string_view text) {
     responsible_scheduler_.recorded_user = line.NextText();
   } else if (line.Matches("dropped:", /*field_count=*/1)) {
     NoteDroppedAt(line.NextTime());
+  } else if (text == "guess:open") {
+    NoteGuess(RetirementGuess::kOpen);
+  } else if (text == "guess:proven") {
+    NoteGuess(RetirementGuess::kProven);
   } else if (line.Matches("limit:", /*field_count=*/2)) {
     time_limit_.loaded_at = line.NextTime();
     time_limit_.limit = milliseconds(line.NextNumber());
@@ -261,6 +265,8 @@ std::string JobState::Text() const {
     if (!user.empty()) absl::StrAppend(&text, "owner:", user, "\n");
     const JobTime dropped_at = responsible_scheduler_.dropped_at;
     if (dropped_at != JobTime()) absl::StrAppend(&text, "dropped:", UnixMs(dropped_at), "\n");
+    if (responsible_scheduler_.guess == RetirementGuess::kOpen) text += "guess:open\n";
+    if (responsible_scheduler_.guess == RetirementGuess::kProven) text += "guess:proven\n";
   }
   if (time_limit_.loaded_at != JobTime()) {
     absl::StrAppend(&text, "limit:", UnixMs(time_limit_.loaded_at), ":", time_limit_.limit.count(),

@@ -147,7 +147,8 @@ void ScheduledJob::NotePreviousScheduler() {
 // one. After a brief absence, the runs in between are recorded as missed (J17).
 void ScheduledJob::PreventCatchUpAfterRemoval(JobTime now) {
   const std::optional<SchedulerAbsence> absence = schedulers_.heartbeats.AbsenceOf(state_);
-  const bool was_dropped = absence && absence->is_dropped;
+  const bool was_wrong_guess = absence && absence->is_drop_guessed && HasReturnedUnchanged();
+  const bool was_dropped = absence && absence->is_dropped && !was_wrong_guess;
   if (was_dropped && now - absence->since > kLongestBriefAbsence) {
     RetireStoredSchedule();
     return;
@@ -159,6 +160,14 @@ void ScheduledJob::PreventCatchUpAfterRemoval(JobTime now) {
   const bool was_restored_by_reload =
       was_added_by_reload_ && lacks_other_scheduler && !schedulers_.self.scheduler.file.empty();
   if (was_dropped || was_restored_by_reload) no_catch_up_before_ = schedule_effective_from_;
+}
+
+bool ScheduledJob::HasReturnedUnchanged() const {
+  Assert(state_.responsible_scheduler() != nullptr, "only a scheduler's job can return");
+  const SchedulerRecord& previous = state_.responsible_scheduler()->heartbeat.scheduler;
+  const SchedulerRecord& self = schedulers_.self.scheduler;
+  if (previous.host != self.host || previous.file != self.file) return false;
+  return !IsStoredForOtherOwner(spec_, state_) && IsOwnScheduleStored();
 }
 
 // Leaves the record of the other user's or system's job untouched. If this scheduler stored its

@@ -131,6 +131,8 @@ class ScheduledJob {
   // If the job was removed from its file and has been added again, keeps it from catching up on the
   // runs in between (J17).
   void PreventCatchUpAfterRemoval(JobTime now);
+  // Whether the stored job has this one's host, file, owner and schedule, as after a reboot.
+  bool HasReturnedUnchanged() const;
 
   // Neither runs the job nor changes its record, which belongs to another user or a system file.
   NextStep StandByForOtherOwner();

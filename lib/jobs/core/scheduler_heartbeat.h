@@ -64,6 +64,14 @@ inline constexpr std::string_view kSpoolFolder = "/spool/cron/";
 // Stored as the user of a system file in that folder, whose path would otherwise name one (J19).
 inline constexpr std::string_view kSystemOwner = "/";
 
+// Whether a job was retired only because its scheduler stopped, as an aborted canary does (J17).
+// A merge keeps the later value.
+enum class RetirementGuess : std::uint8_t {
+  kNone,
+  kOpen,    // The job may still be wanted, on a host that is down.
+  kProven,  // A later load has shown that the job was deleted.
+};
+
 // The job record names one of the schedulers that have the job's schedule. That scheduler's
 // heartbeat shows that the job can still run. If it goes away, another one takes over (J15).
 struct ResponsibleScheduler {
@@ -75,9 +83,10 @@ struct ResponsibleScheduler {
   // The user whose crontab has the job (J19). Empty for a system file, and if an older Holdfast
   // version has written the job record.
   std::string recorded_user = {};
-  // When this scheduler last had the job, if the job has certainly been deleted since. Otherwise
+  // When this scheduler last had the job, if the job has counted as deleted since. Otherwise
   // zero. A takeover replaces this whole struct, and so cancels the retirement (J17).
   JobTime dropped_at{};
+  RetirementGuess guess = RetirementGuess::kNone;
 
   // Returns the user who owns the job, or "" for a system file.
   std::string User() const;
@@ -87,7 +96,7 @@ struct ResponsibleScheduler {
 
   // A merge keeps the copy with the higher rank.
   auto rank() const {
-    return std::tie(number, heartbeat.id, heartbeat.loaded_at, schedule_since, dropped_at,
+    return std::tie(number, heartbeat.id, heartbeat.loaded_at, schedule_since, guess, dropped_at,
                     recorded_user, heartbeat.scheduler.group);
   }
 };

@@ -73,7 +73,8 @@ std::vector<NodeVote> Operation::MissingNodes() const {
   return missing;
 }
 
-absl::Status Operation::CheckQuorumAnswered(std::string_view subject) const {
+absl::Status Operation::CheckQuorumAnswered(std::string_view subject,
+                                            std::string_view summary) const {
   for (const auto& [index, group] : groups_) {
     const int node_count = static_cast<int>(group.votes.size());
     const int answered_count = (core::NodeSet::First(node_count) - group.failed_nodes).count();
@@ -83,13 +84,14 @@ absl::Status Operation::CheckQuorumAnswered(std::string_view subject) const {
         std::count_if(group.votes.begin(), group.votes.end(),
                       [](const auto& vote) { return vote.vote == Vote::kDenied; });
     const bool lacks_permissions = denied_count > 0 && node_count - denied_count < group.quorum;
-    const Failure failure = {
+    Failure failure = {
         .kind = lacks_permissions ? Failure::Kind::kOther : Failure::Kind::kNoQuorum,
         .summary = node_count == 1
                        ? "the server cannot be read"
                        : absl::StrCat("only ", answered_count, " of ", node_count,
                                       " nodes answered, and ", group.quorum, " are needed"),
         .votes = MissingNodes()};
+    if (!summary.empty()) failure.summary = summary;
     return core::MakeFailure(subject, failure);
   }
   return absl::OkStatus();

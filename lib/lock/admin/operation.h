@@ -42,7 +42,8 @@ class Operation : public std::enable_shared_from_this<Operation> {
   std::vector<NodeVote> MissingNodes() const;
   // Returns an error if, in some group, fewer nodes than a quorum have answered all queries. The
   // message begins with `subject`.
-  absl::Status CheckQuorumAnswered(std::string_view subject) const;
+  // Without a `summary`, the error speaks of a failed read.
+  absl::Status CheckQuorumAnswered(std::string_view subject, std::string_view summary = {}) const;
 
  protected:
   // The names that one SCAN has found on one node, without their key prefix.

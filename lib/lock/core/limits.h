@@ -23,6 +23,8 @@ inline constexpr std::size_t kMaxLabelBytes = 100;
 inline constexpr std::size_t kMaxOutcomeBytes = 64;  // Limits the text on how a job ended.
 inline constexpr std::size_t kNonceDigits = 32;      // The length of an attempt's random ID.
 inline constexpr milliseconds kMinTtl = detail::kShortestTtl;
+// A node refuses scheduled times that are this far behind its clock. fire.lua has the same limit.
+inline constexpr milliseconds kMaxScheduledTimeAge = std::chrono::hours(31 * 24);
 
 // The nonce of a lock with `keep_for` begins with these digits, so that anybody who sees the lock
 // or its release token knows that it is kept (K2). The scripts know them too.

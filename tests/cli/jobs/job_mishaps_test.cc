@@ -28,7 +28,10 @@ TEST_F(JobMishapsTest, AFailedReloadFailsTheCheckUntilOneSucceeds) {
   EXPECT_EQ(check.exit_status, 1);
   EXPECT_TRUE(Json::parse(check.out)["problems"][0]["name"].is_null());
   EXPECT_THAT(Run({"jobs", "--prometheus"}).out, HasSubstr("\nholdfast_jobs_failed_reloads 1\n"));
-  EXPECT_EQ(Run({"jobs", "--check", "job"}).exit_status, 0) << "the job itself is healthy";
+  const Finished named = Run({"jobs", "--check", "--json", "job"});
+  EXPECT_EQ(named.exit_status, 0) << "the job itself is healthy";
+  EXPECT_EQ(Json::parse(named.out)["problems"], Json::array());
+  EXPECT_THAT(named.err, ContainsRegex("warning: the scheduler on .* has failed to reload"));
   WriteJobs(kRareJob);
   host.Signal(SIGHUP);
   EXPECT_TRUE(Prints({"jobs", "--check"}, "ok: 1 active"));

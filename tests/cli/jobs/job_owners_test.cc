@@ -65,6 +65,16 @@ class JobOwnersTest : public SchedulerProgramTest {
     std::filesystem::create_directories(folder_.File("cron.d"));
   }
 
+  // That user may not reach the build's folder, so it gets a copy of the program.
+  Finished RunAsNobody(const Words& arguments) const {
+    const std::string copy = folder_.File("holdfast");
+    std::filesystem::copy_file(ProgramWith({}).back(), copy,
+                               std::filesystem::copy_options::skip_existing);
+    Words argv = {"setpriv", absl::StrCat("--reuid=", nobody_), "--clear-groups", copy};
+    argv.insert(argv.end(), arguments.begin(), arguments.end());
+    return Process(argv).Wait();
+  }
+
   // `settings` go into the comment of the job "backup", which prints the name of its user.
   void WriteCrontab(const std::string& user, const std::string& settings = "") const {
     folder_.Write(absl::StrCat(kSpool, "/", user),
@@ -169,6 +179,28 @@ TEST_F(JobOwnersTest, AFormatDoesNotMakeAUsersCrontabRunAsRoot) {
   const Finished end = Run({"jobs", "run", "backup", "--file", crontab, "--format", "crontab"});
   EXPECT_THAT(end.out, HasSubstr("ran as nobody")) << end;
   EXPECT_TRUE(Logs(StartOn("--format crontab spool/cron/crontabs/nobody"), "ran as nobody"));
+}
+
+TEST_F(JobOwnersTest, WithAFormatAnOrdinaryUserRunsOnlyRootsCrontabAsItself) {
+  const auto user_of_jobs = [this](const std::string& name) {
+    WriteCrontab(name);
+    const std::string path = folder_.File(absl::StrCat(kSpool, "/", name));
+    const Finished end =
+        RunAsNobody({"schedule", "--check", "--json", "--format", "crontab", path});
+    return Json::parse(end.out).at("jobs").at(0).at("user");
+  };
+  EXPECT_EQ(user_of_jobs("root"), nullptr);
+  EXPECT_EQ(user_of_jobs("daemon"), "daemon");
+}
+
+TEST_F(JobOwnersTest, TheCheckOnlyWarnsOfAConfigurationThatItMayNotRead) {
+  WriteJob("true");
+  const std::string config = folder_.Write("secret.yaml", "maxTtl: 30s");
+  chmod(config.c_str(), 0600);
+  const Finished end =
+      RunAsNobody({"schedule", "--check", "--config", config, folder_.File("jobs.yaml")});
+  EXPECT_EQ(end.exit_status, 0) << end;
+  EXPECT_THAT(end.err, HasSubstr("warning: this user may not read the configuration"));
 }
 
 TEST_F(JobOwnersTest, AUsersFileThatWasStoredAsASystemFileKeepsItsJobs) {

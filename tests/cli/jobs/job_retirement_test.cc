@@ -71,6 +71,16 @@ TEST_F(JobRetirementTest, ASuccessorInTheGroupStoresTheRetirementWithoutAReader)
   EXPECT_EQ(Check(), "ok: 1 active, 0 paused, 0 retired\n");
 }
 
+TEST_F(JobRetirementTest, AGuessFailsTheCheckOfItsNameUntilAnOperatorConfirmsIt) {
+  RunOnOtherHost(kJob, {"--group", "shop"}, absl::Minutes(5));
+  const std::int64_t stopped_at = absl::ToUnixMillis(absl::Now() - absl::Minutes(5));
+  server_.Command({"APPEND", kJobKey, absl::StrCat("dropped:", stopped_at, "\nguess:open\n")});
+  EXPECT_THAT(Check(), AllOf(StartsWith("job: unattended: "), HasSubstr("holdfast jobs retire")));
+  EXPECT_EQ(Run({"jobs", "--check"}).out, "ok: 0 active, 0 paused, 1 retired\n");
+  EXPECT_EQ(Run({"jobs", "retire", "job"}).exit_status, 0);
+  EXPECT_EQ(Check(), "ok: 0 active, 0 paused, 1 retired\n");
+}
+
 // Version 1.0.0 removes the lines and fields that it does not know.
 TEST_F(JobRetirementTest, ARecordThatAnOlderVersionHasRewrittenStillRetires) {
   RunOnOtherHost(kJob, {"--group", "shop"}, absl::Seconds(1));

@@ -115,14 +115,12 @@ TEST_F(JobTableTest, TheStripHasTheLastTenOutcomes) {
             EndsWith("newest last:  . ok  x failed\n1 job, 0 live schedulers, no problems\n")));
 }
 
-TEST_F(JobTableTest, ALongProblemIsCutBetweenCharactersUnlessTheTableIsWide) {
+TEST_F(JobTableTest, ALongProblemIsNeverCut) {
   std::string reason;
   for (int i = 0; i < 50; ++i) reason += "é";
   Store("j", hours(1), "m",
         absl::StrCat("unstartable:", TimeBefore(hours(1), 0), ":h:", reason, "\n"));
-  const std::string line = manual::Part(Run({"jobs"}).out, "! ", "\n");
-  EXPECT_LE(line.size(), 80U);
-  EXPECT_THAT(line, EndsWith("é..."));
+  EXPECT_THAT(Run({"jobs"}).out, HasSubstr(reason + "\n"));
   EXPECT_THAT(Run({"jobs", "--wide"}).out, HasSubstr(reason + "\n"));
 }
 

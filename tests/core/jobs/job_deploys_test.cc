@@ -68,6 +68,37 @@ TEST_F(JobDeploysTest, AReloadStoresTheRetirementWithoutListingTheJobs) {
   EXPECT_EQ(host.listings, 0);
 }
 
+TEST_F(JobDeploysTest, AGuessIsMarkedUntilALaterLoadProvesIt) {
+  Host& stable = StartPod(JobsFrom(1));
+  StartPod(JobsFrom(0)).Stop();
+  Wait(70s);
+  const JobState guessed = world_.Record("job0");
+  EXPECT_THAT(guessed.Text(), ::testing::ContainsRegex("\ndropped:[0-9]+\nguess:open\n"));
+  EXPECT_EQ(CountNotices(stable, "retired for now"), 1);
+
+  JobState without_mark = guessed;  // As version 1.2.0 rewrites it.
+  without_mark.NoteGuess(RetirementGuess::kNone);
+  without_mark.Merge(guessed);
+  EXPECT_EQ(without_mark.Text(), guessed.Text());
+
+  stable.LoadFile(JobsFrom(1));
+  Wait(20s);
+  JobState proven = world_.Record("job0");
+  proven.Merge(guessed);
+  EXPECT_THAT(proven.Text(), ::testing::HasSubstr("\nguess:proven\n"));
+  EXPECT_EQ(CountNotices(stable, "retired, because it was deleted"), 1);
+}
+
+TEST_F(JobDeploysTest, AFailedReloadConcernsOnlyTheJobsOfThatScheduler) {
+  Host& colleague = StartPod(JobsFrom(1));
+  StartPod(JobsFrom(0));
+  colleague.FailReload();
+  Wait(10s);
+  const Heartbeats heartbeats = world_.AllHeartbeats();
+  EXPECT_EQ(heartbeats.FailedReloadsOf("job0", world_.Record("job0")).size(), 0U);
+  EXPECT_EQ(heartbeats.FailedReloadsOf("job1", world_.Record("job1")).size(), 1U);
+}
+
 TEST_F(JobDeploysTest, AReloadThatSkipsAFileRetiresNothingBeforeACompleteOne) {
   Host& host = StartPod(JobsFrom(0));
   JobsFile file = JobsFrom(1);

@@ -36,6 +36,19 @@ TEST_F(RunOnceTest, AFunctionThatFailsOrThrowsHasRun) {
   EXPECT_TRUE(IsAlreadyRun(RunOnce(other_, "job", second, [] { FAIL(); })));
 }
 
+TEST_F(RunOnceTest, ARefusalNamesOnlyItsOwnCause) {
+  const absl::Status old = RunOnce(client_, "job", {.instant = now_ - 32 * 24h}, [] { FAIL(); });
+  EXPECT_THAT(GetFailure(old).value().summary,
+              AllOf(HasSubstr("31 days"), Not(HasSubstr("unknown"))));
+
+  Nodes flushed(1);
+  flushed[0].Command({"FLUSHALL"});
+  const BlockingClient client = NewClient({.nodes = flushed.urls(), .max_ttl = 2s});
+  const absl::Status recent =
+      RunOnce(client, "job", {.instant = now_ - 5s, .wait = kPatience, .ttl = 2s}, [] { FAIL(); });
+  EXPECT_THAT(recent.ToString(), AllOf(HasSubstr("`unknown`"), Not(HasSubstr("31 days"))));
+}
+
 TEST_F(RunOnceTest, WithoutAnInstantNothingRuns) {
   EXPECT_THAT(RunOnce(client_, "job", {}, [] { FAIL(); }),
               StatusIs(absl::StatusCode::kInvalidArgument));

@@ -37,10 +37,11 @@ void Director::WaitWithout(bool Health::*flaw, milliseconds time, const std::str
   }
 }
 
-// J15, J17: the job of a canary that has stopped cleanly retires, without an alert.
+// J15, J17: the job of a canary that has stopped cleanly retires, without an alert. That is a
+// guess, because its host may only be rebooting.
 void Director::CanaryAddsJob() {
   SetQuiet(Missed::kLatest, 2);
-  StartHost({"stable"}, StableFile());
+  Host& stable = StartHost({"stable"}, StableFile());
   if (Chance(50)) StartHost({"colleague"}, StableFile());
   Wait(1s, 2s);
   Host& canary = StartHost({"canary"}, CanaryFile());
@@ -49,7 +50,22 @@ void Director::CanaryAddsJob() {
   WaitWithout(&Health::is_retired, 25s, "a job retires before anybody can take it over");
   WaitWithout(&Health::is_unattended, kUntilSettled - 25s, "an aborted canary raises an alert");
   if (!HealthOf("job0").is_retired) world.Fail("the job of an aborted canary does not retire");
-  StartHost({"canary again"}, CanaryFile());
+  if (!HealthOf("job0").is_retirement_guessed) world.Fail("a guess passes for a proof");
+  const bool is_proven = Chance(30);
+  if (is_proven) {
+    stable.LoadFile(StableFile());
+    Wait(kUntilNoticed, kUntilNoticed);
+    if (HealthOf("job0").is_retirement_guessed) world.Fail("a later load proves no retirement");
+  }
+  const JobTime missed_time = job().spec.next_time_after(world.now());
+  Until(missed_time + job().spec.delay + 3s);
+  const bool is_same_host = Chance(50);
+  StartHost({is_same_host ? "canary" : "canary again"}, CanaryFile());
+  Wait(5s, 5s);
+  const bool must_catch_up = is_same_host && !is_proven;
+  if (job().HasRun(missed_time) != must_catch_up) {
+    world.Fail(must_catch_up ? "a reboot loses a run" : "a deploy triggers a run");
+  }
   FinishWithFirstJob();
 }
 

@@ -284,6 +284,7 @@ Health Stage::HealthOf(const std::string& name) const {
     return scheduler.alive && scheduler.reload_failed_since;
   };
   return {.is_retired = absence.is_dropped,
+          .is_retirement_guessed = absence.is_drop_guessed,
           .is_unattended = is_watched && heartbeats.ReportsAsUnattended(name, record, absence),
           .is_unmonitored = is_watched && absence.is_unmonitored,
           .standby = heartbeats.StandbyOf(name, record),

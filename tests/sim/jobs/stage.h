@@ -25,6 +25,7 @@ struct JobsFile {
 // What the health check concludes from the heartbeats and a job's record.
 struct Health {
   bool is_retired = false;
+  bool is_retirement_guessed = false;
   bool is_unattended = false;
   bool is_unmonitored = false;
   std::optional<JobRecord::Standby> standby = {};

@@ -102,7 +102,8 @@ void ExplainJobState(const JobView& view, const JobsReading& reading) {
     if (problem.kind != JobProblem::Kind::kNotFound) PrintStderr(ProblemLine(problem));
   }
   // The other obstacles are problems.
-  if (!job.paused_since && !view.disabled && !IsRetiredJob(job)) return;
+  const bool is_certainly_retired = IsRetiredJob(job) && !job.is_retirement_guessed;
+  if (!job.paused_since && !view.disabled && !is_certainly_retired) return;
   const JobObstacle obstacle = ObstacleOf(view);
   PrintStderr(absl::StrCat(Printable(job.name), ": ", obstacle.text, "; ", obstacle.way_out));
 }

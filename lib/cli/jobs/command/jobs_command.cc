@@ -25,6 +25,7 @@
 #include "cli/jobs/daemon/run_words.h"
 #include "cli/jobs/file/files.h"
 #include "cli/jobs/job_log.h"
+#include "jobs/job_health.h"
 #include "lock/core/limits.h"
 #include "nlohmann/json.hpp"
 
@@ -83,7 +84,7 @@ CommandResult EditJob(const JobsCommand& command, const JobEdit& edit) {
     return WithExitCode(absl::NotFoundError(*unknown), kExitConfig);
   }
   const absl::StatusOr<bool> changed = edit.apply(admin.client, command);
-  if (!changed.ok()) return WithoutNodes(changed.status());
+  if (!changed.ok()) return About(command.name, changed.status());
   if (unknown) PrintStderr("warning: " + Printable(*unknown));
   if (json) {
     const bool printed =
@@ -137,7 +138,19 @@ nlohmann::ordered_json ProblemsAsJson(bool votes, const std::vector<JobProblem>&
   return {{"healthy", healthy}, {"problems", std::move(list)}};
 }
 
+// These jobs still run, as they were last loaded. So only a check of all jobs fails (J22).
+void WarnOfFailedReloads(const std::vector<JobRecord>& named_jobs) {
+  std::set<std::string> warnings;
+  for (const JobRecord& job : named_jobs) {
+    for (const SchedulerRecord& scheduler : job.failed_reloads) {
+      warnings.insert(detail::ProblemOfReload(scheduler).text);
+    }
+  }
+  for (const std::string& warning : warnings) PrintStderr("warning: " + Printable(warning));
+}
+
 int PrintJobProblems(const JobsCommand& command, const JobsReading& reading) {
+  if (!command.names.empty()) WarnOfFailedReloads(reading.records);
   std::vector<JobProblem> problems = CheckJobs(reading.records, reading.options);
   SuggestJobNames(reading, problems);
   const bool votes = EachGroupVotes(reading.admin);
@@ -180,7 +193,7 @@ absl::Status CheckNoRunIsPending(const JobRecord& job, JobRecord::Time now) {
 absl::StatusOr<JobRecord> ReadJobRecord(const JobsCommand& command) {
   ASSIGN_OR_RETURN(const auto admin, AdminClient::Open(command.common, AdminClient::Access::kRead));
   const auto found = admin.client.InspectJob(command.name);
-  if (!found.ok()) return WithoutNodes(found.status());
+  if (!found.ok()) return About(command.name, found.status());
   return found->job;
 }
 
@@ -274,6 +287,10 @@ void AddJobsMonitoring(CLI::App& jobs, JobsCommand& command) {
   AddDuration(
       jobs, "--overdue-after", command.overdue_after,
       "A job is overdue if no host has started it within this time after it was due (default: 1m)");
+  AddDuration(
+      jobs, "--max-age", command.max_age,
+      "With --check: also fail if a job's last success is older than this, or if it has none")
+      ->needs(check);
 }
 
 void AddRepeatedTime(CLI::App& run, JobsCommand& command) {
@@ -356,7 +373,8 @@ CommandResult WithJobs(const JobsCommand& command, const std::vector<std::string
   }
   ASSIGN_OR_RETURN(auto admin, AdminClient::Open(command.common, AdminClient::Access::kRead));
   JobCheckOptions options = {.overdue_after = command.overdue_after,
-                             .known = {names.begin(), names.end()}};
+                             .known = {names.begin(), names.end()},
+                             .max_age = command.max_age};
   auto list = ReadJobRecords(admin.client, options.known);
   if (!list.ok()) return ReportMissing(list.status());
   WarnAboutMissing(list->missing);
@@ -444,6 +462,9 @@ std::string ProblemLine(const JobProblem& problem) {
 }
 
 CommandResult ShowJobProblems(const JobsCommand& command) {
+  if (command.max_age == std::chrono::milliseconds(0)) {
+    return absl::InvalidArgumentError("--max-age: must be more than 0; for no limit, omit it");
+  }
   return WithJobs(command, command.names, PrintJobProblems);
 }
 
@@ -462,7 +483,7 @@ std::vector<Command> AddJobs(CLI::App& app) {
   jobs->footer(
       "Shows all jobs, those with problems first. --json prints one line per job.\n"
       "Example:\n"
-      "  holdfast jobs --check nightly-report");
+      "  holdfast jobs --check --max-age 26h nightly-report");
   std::vector<Command> commands;
   for (const JobsSubcommand& each : kJobsSubcommands) {
     CLI::App* const sub = jobs->add_subcommand(each.name, each.text);

@@ -29,6 +29,7 @@ struct JobsCommand {
   bool check = false;
   bool prometheus = false;
   std::chrono::milliseconds overdue_after = JobCheckOptions().overdue_after;
+  std::optional<std::chrono::milliseconds> max_age;
 };
 
 using JobsByName = std::map<std::string, Job>;

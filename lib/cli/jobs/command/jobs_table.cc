@@ -4,12 +4,10 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "base/text.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/report.h"
 #include "cli/jobs/command/job_json.h"
@@ -21,8 +19,6 @@
 
 namespace holdfast::cli {
 namespace {
-
-constexpr std::size_t kTerminalWidth = 80;
 
 constexpr char kUnlistedSchedulersWarning[] =
     "warning: some schedulers are not listed, because the servers keep 60,000 bytes of heartbeats "
@@ -162,32 +158,15 @@ std::vector<std::string> ProblemLines(const std::vector<JobView>& jobs,
   return lines;
 }
 
-// Returns the printable line, with "..." in place of what the terminal would wrap.
-std::string FitToTerminal(const std::string& line) {
-  constexpr std::string_view kEllipsis = "...";
-  std::string text = Printable(line);
-  if (text.size() <= kTerminalWidth) return text;
-  std::size_t length = 0;
-  for (;;) {
-    const auto [code, bytes] = core::FirstCharacter(std::string_view(text).substr(length));
-    if (length + bytes + kEllipsis.size() > kTerminalWidth) break;
-    length += bytes;
-  }
-  return text.replace(length, std::string::npos, kEllipsis);
-}
-
 std::string Counted(std::size_t count, const char* noun) {
   return absl::StrCat(count, " ", noun, count == 1 ? "" : "s");
 }
 
 // Returns the problems and the total.
-std::string Conclusion(const std::vector<JobView>& jobs, const JobsReading& reading, bool is_wide) {
+std::string Conclusion(const std::vector<JobView>& jobs, const JobsReading& reading) {
   const std::vector<std::string> problems = ProblemLines(jobs, reading);
   std::string text;
-  for (const std::string& line : problems) {
-    const std::string marked = "! " + line;
-    absl::StrAppend(&text, is_wide ? Printable(marked) : FitToTerminal(marked), "\n");
-  }
+  for (const std::string& line : problems) absl::StrAppend(&text, "! ", Printable(line), "\n");
   const auto live = std::ranges::count(reading.options.schedulers, true, &SchedulerRecord::alive);
   absl::StrAppend(&text, Counted(jobs.size(), "job"), ", ", Counted(live, "live scheduler"), ", ");
   if (problems.empty()) return text + "no problems\n";
@@ -218,7 +197,7 @@ bool PrintJobTable(const JobsReading& reading, bool is_wide) {
   }
   std::string text = jobs.empty() ? "" : Table(std::move(rows), "") + StripLegend(strips);
   if (is_wide && has_schedulers) absl::StrAppend(&text, "\n", SchedulersTable(reading), "\n");
-  if (!Print(text + Conclusion(jobs, reading, is_wide))) return false;
+  if (!Print(text + Conclusion(jobs, reading))) return false;
   if (is_wide) PrintWaysOut(jobs);
   return true;
 }

@@ -248,8 +248,10 @@ int NameJobsInFile(const JobsFile& file, bool json) {
 int CheckJobsFile(const ScheduleCommand& command) {
   const bool json = command.common.json;
   const absl::Status config = command.check ? CheckConfigFile(command.common) : absl::OkStatus();
+  // A file with a password may be readable only for the scheduler's user.
+  const bool is_unreadable = absl::IsPermissionDenied(config);
   // Another file may be meant for the scheduler's host, and be missing where the check runs.
-  if (!config.ok() && command.common.flags.Has(setting::kConfig.flag)) {
+  if (!config.ok() && !is_unreadable && command.common.flags.Has(setting::kConfig.flag)) {
     const std::string path = command.common.flags.Text(setting::kConfig);
     return ReportFileErrors({{path, config}}, kExitConfig, json);
   }
@@ -257,8 +259,11 @@ int CheckJobsFile(const ScheduleCommand& command) {
       command.file, command.format, ConfiguredJobDefaults(command.common), {}, command.group);
   if (!jobs.ok()) return ReportFileErrors({{command.file, jobs.status()}}, kExitConfig, json);
   if (!config.ok()) {
-    const std::string warning =
-        absl::StrCat("a scheduler would not start with this configuration: ", config.message());
+    const char* const effect =
+        is_unreadable
+            ? "this user may not read the configuration, so the check uses the default settings: "
+            : "a scheduler would not start with this configuration: ";
+    const std::string warning = absl::StrCat(effect, config.message());
     jobs->warnings.insert(jobs->warnings.begin(), Printable(warning));
   }
   if (command.check) AddWarnings(command.file, WarningsAboutHost(jobs->jobs), *jobs);

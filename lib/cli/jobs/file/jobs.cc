@@ -221,6 +221,8 @@ std::string OwnerOfJobs(const std::string& path, JobsFormat named_format, bool i
   if (named_format == JobsFormat::kYaml || (has_named_format && !belongs_to_root)) return "";
   // Some versions of crontab(1) install any text of a user as a file of root.
   std::string namesake = SpoolNamesake(path);
+  // Only root writes its own crontab, so nobody gains a privilege if another user runs it.
+  if (has_named_format && namesake == "root" && geteuid() != 0) return "";
   return belongs_to_root || namesake.empty() ? namesake : user;
 }
 

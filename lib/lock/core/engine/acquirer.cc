@@ -201,7 +201,9 @@ NextAction Acquirer::DecideStage(Acquisition& call, TimePoint now) {
   }
   if (call.stage == Stage::kFinalisingFence) return DecideFenceRound(round);
   if (call.stage == Stage::kSettingOwner) return DecideOwnerRound(round);
-  if (call.stage == Stage::kRecordingRun) return RunRecords::DecideRunRecord(round);
+  if (call.stage == Stage::kRecordingRun) {
+    return RunRecords::DecideRunRecord(round, nodes_.WallTime());
+  }
   if (call.stage == Stage::kKeeping) return kept_locks_.Decide(call, now);
   // A node has refused the attempt while this client's own release of the name was still under way
   // there. A new attempt reaches the node after that release, so it can start at once (rule 16).

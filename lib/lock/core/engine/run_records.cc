@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "lock/core/limits.h"
 
 namespace holdfast::core {
 namespace {
@@ -41,6 +42,16 @@ int MostInformativeNode(const Round& round, NodeSet nodes) {
     if (rank(node) > rank(best)) best = node;
   }
   return best;
+}
+
+// The nodes give one answer for both causes. With Unknown::kRun, only the age can be the cause.
+const char* WhyTimeIsRefused(const Firing& run, Firing::Time wall_time) {
+  if (run.unknown == Unknown::kRun || run.instant <= wall_time - kMaxScheduledTimeAge) {
+    return "the servers refuse a run whose time is more than 31 days ago; check that time and the "
+           "clocks";
+  }
+  return "the servers may have forgotten whether the job has run; start it again after the time "
+         "that they name, or set its option `unknown` to run, which risks a repeat";
 }
 
 }  // namespace
@@ -84,7 +95,7 @@ Round& RunRecords::NewRunRecordRound(Acquisition& call, TimePoint deadline) {
   return round;
 }
 
-NextAction RunRecords::DecideRunRecord(const Round& round) {
+NextAction RunRecords::DecideRunRecord(const Round& round, Firing::Time wall_time) {
   const Votes& votes = round.votes;
   if (votes.verdict() == Verdict::kUndecided) return {};
   if (votes.verdict() == Verdict::kWon) return {NextAction::Step::kProceed};
@@ -110,13 +121,7 @@ NextAction RunRecords::DecideRunRecord(const Round& round) {
   }
   // A retry cannot help, because a node never recovers run records that it has lost.
   next.is_final = is_final;
-  if (next.is_final) {
-    next.summary =
-        "the servers may have forgotten whether the job has run; start it again after the time "
-        "that they name, or set its option `unknown` to run, which risks a repeat. No option "
-        "starts "
-        "a run whose time is more than 31 days ago";
-  }
+  if (is_final) next.summary = WhyTimeIsRefused(round.lease().job->scheduled_run, wall_time);
   return next;
 }
 

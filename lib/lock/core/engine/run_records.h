@@ -30,7 +30,8 @@ class RunRecords {
   // Returns the round that writes the run records, once the lock is granted. The caller starts it.
   Round& NewRunRecordRound(Acquisition& call, TimePoint deadline);
   // Returns what the call must do next, given the nodes' answers to writing its run record.
-  static NextAction DecideRunRecord(const Round& round);
+  // `wall_time` only chooses the message.
+  static NextAction DecideRunRecord(const Round& round, Firing::Time wall_time);
   // Returns why the job must not run, after NextAction::Step::kRefuseJob.
   Failure RefusalOf(const Round& round) const;
   // Called when the caller gets the job's lock, so the run records must stay. Releases the lock at

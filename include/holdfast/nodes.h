@@ -72,6 +72,9 @@ struct NodeStatus {
   bool may_restart_empty = false;
   // Set while the server is connected.
   std::optional<NodeMemory> memory = {};
+  // The server is connected, and its INFO lacks the replication fields that tell a failover from a
+  // restart. So `ClientOptions::trust_failover` has no effect.
+  bool hides_replication = false;
 };
 
 // One node's view of a lock.

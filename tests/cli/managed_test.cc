@@ -174,7 +174,9 @@ TEST_F(ManagedTest, DoctorExplainsTheChoiceUntilItIsMade) {
   EXPECT_EQ(end.exit_status, 0) << end;
   EXPECT_THAT(end.out, AllOf(HasSubstr("are trusted: no lock is granted for 2 s"),
                              HasSubstr("two holders"), HasSubstr("10 s, which is enough"),
-                             Not(HasSubstr("Keep the pause")), Not(HasSubstr("refused"))));
+                             HasSubstr("until the new master has run for maxTtl (30 s)"),
+                             Not(HasSubstr("no effect")), Not(HasSubstr("Keep the pause")),
+                             Not(HasSubstr("refused"))));
   Json report = RunForJson({"doctor"});
   EXPECT_EQ(report["failover"]["trusted"], true);
   EXPECT_EQ(report["failover"]["refuses_jobs"], false);
@@ -202,6 +204,28 @@ TEST_F(ManagedTest, ALockIsExtendedByItsTokenDuringThePause) {
   EXPECT_EQ(Run({"extend", "a", token}).exit_status, 0);
 }
 
+TEST_F(ManagedTest, ACommandThatBeginsTheTrustedPauseWaitsItOutAndTriesOnce) {
+  StartService(kWithoutConfig);
+  Configure("trustFailover: true\nmaxTtl: 2s");
+  DeclareNew();
+  const std::string token = RunForJson({"acquire", "--keep-for", "1h", "held"})["token"];
+  ASSERT_TRUE(Eventually([this] { return service_->replica_uptime() > seconds(2); }));
+  const std::pair<Words, int> commands[] = {
+      {{"acquire", "-n", "a"}, 0},
+      {{"run", "-w", "500ms", "b", "--", "true"}, 0},
+      {{"run", "-n", "held", "--", "true"}, 75},
+      {{"run", "-n", "--token", token, "held", "--", "true"}, 0},
+      {{"inspect", "-q", "free"}, 0},
+      {{"wait", "-w", "100ms", "free"}, 0},
+      {{"resize", "permits", "3"}, 0},
+      {{"doctor"}, 0}};
+  for (const auto& [arguments, exit_status] : commands) {
+    ASSERT_NO_FATAL_FAILURE(service_->FailOver());
+    const Finished end = Run(arguments);
+    EXPECT_EQ(end.exit_status, exit_status) << arguments.front() << ": " << end;
+  }
+}
+
 // The new master has just started, so its pause lasts almost 30 s.
 TEST_F(ManagedTest, AYoungMasterFailsAnExtensionByTokenButNotTheCheckOfJobs) {
   StartService(kWithoutConfig);
@@ -211,6 +235,7 @@ TEST_F(ManagedTest, AYoungMasterFailsAnExtensionByTokenButNotTheCheckOfJobs) {
   const std::string token = RunForJson({"acquire", "--keep-for", "1h", "a"})["token"];
   ASSERT_NO_FATAL_FAILURE(service_->FailOver());
   EXPECT_EQ(Run({"extend", "a", token}).exit_status, 69);
+  EXPECT_EQ(Run({"run", "-n", "b", "--", "true"}).exit_status, 69);
   EXPECT_EQ(Run({"jobs", "--check"}).exit_status, 0);
 }
 

@@ -9,6 +9,7 @@
 #include "base/status.h"
 #include "base/time.h"
 #include "cli/common/connect.h"
+#include "cli/common/failover_pause.h"
 #include "cli/common/report.h"
 #include "lock/core/limits.h"
 #include "lock/core/nodes/prefixes.h"
@@ -31,7 +32,7 @@ absl::StatusOr<AdminClient> AdminClient::Open(const CommonOptions& common, Acces
   ASSIGN_OR_RETURN(auto made, MakeClientOptions(common));
   made.read_only = access == Access::kRead;
   ASSIGN_OR_RETURN(auto opened, OpenBlockingClient(common, made));
-  opened.Nodes().IgnoreError();
+  AwaitFailoverPause(opened);
   return AdminClient{std::move(opened), std::move(made)};
 }
 

@@ -30,7 +30,7 @@ First steps:
 
 To run a cron job on only one host, put this into the crontab of each:
   HOLDFAST_NODES=redis://redis.example
-  0 3 * * * /usr/bin/holdfast run --once-per 1m report -- ./report.sh
+  0 3 * * * /usr/bin/holdfast run --once-per 1m --on-lost ignore job -- ./job.sh
 )";
 
 struct CommandGroup {

@@ -24,6 +24,7 @@
 #include "base/time.h"
 #include "cli/common/context.h"
 #include "cli/common/exit_codes.h"
+#include "cli/common/failover_pause.h"
 #include "cli/common/lock_text.h"
 #include "cli/common/report.h"
 #include "holdfast/client.h"
@@ -87,6 +88,13 @@ bool IsRefused(const absl::Status& attempt) {
   const auto failure = GetFailure(attempt);
   return failure && std::none_of(failure->votes.begin(), failure->votes.end(),
                                  [](const NodeVote& vote) { return vote.vote == Vote::kHeld; });
+}
+
+// Returns false if the call may have left a kept lock, which a further call's result would hide.
+bool IsRefusedByFailoverPause(const absl::Status& status) {
+  const Failure failure = GetFailure(status).value_or(Failure());
+  if (!IsNoQuorum(status) || failure.may_stay_taken) return false;
+  return std::ranges::count(failure.votes, NodeCause::kTrustedFailover, &NodeVote::cause) > 0;
 }
 
 // Returns why the lock is not granted. `attempt` is the error of the last attempt. `way_out`
@@ -273,6 +281,22 @@ Obtained AwaitAttempt(CommandContext& context, const Names& names,
   return obtained;
 }
 
+// Calls `try_with`. If a trusted failover's pause has refused it, tries once more after that pause.
+// The client itself lets a job outlast the pause (F10).
+Obtained TryAcrossFailoverPause(CommandContext& context, AcquireOptions options,
+                                const std::function<Obtained(const AcquireOptions&)>& try_with) {
+  Obtained first = try_with(options);
+  if (options.firing || first.signal != 0 || !IsRefusedByFailoverPause(first.lock.status())) {
+    return first;
+  }
+  context.signals().OnSignal([&first](int signal) { first.signal = signal; });
+  AwaitFailoverPause(context, [&first] { return first.signal != 0; });
+  context.signals().OnSignal(nullptr);
+  if (first.signal != 0) return first;
+  options.wait = {};
+  return try_with(options);
+}
+
 }  // namespace
 
 absl::Status GiveBack(CommandContext& context, Lock& lock) {
@@ -286,7 +310,9 @@ absl::Status GiveBack(CommandContext& context, Lock& lock) {
 
 Obtained AcquireInteractive(CommandContext& context, const Names& names,
                             const AcquireOptions& options, Verbosity verbosity) {
-  return AwaitAttempt(context, names, [&](Attempt& attempt) { attempt.Start(options, verbosity); });
+  return TryAcrossFailoverPause(context, options, [&](const AcquireOptions& tried) {
+    return AwaitAttempt(context, names, [&](Attempt& attempt) { attempt.Start(tried, verbosity); });
+  });
 }
 
 // A takeover causes no events while it waits. So a short call comes first, whose error explains the
@@ -297,8 +323,10 @@ Obtained TakeOverInteractive(CommandContext& context, const Names& names, const 
   const auto take_over_within = [&](milliseconds wait) {
     AcquireOptions bounded = options;
     bounded.wait = wait;
-    return AwaitAttempt(context, names,
-                        [&](Attempt& attempt) { attempt.StartTakeOver(token, bounded); });
+    return TryAcrossFailoverPause(context, bounded, [&](const AcquireOptions& tried) {
+      return AwaitAttempt(context, names,
+                          [&](Attempt& attempt) { attempt.StartTakeOver(token, tried); });
+    });
   };
   if (verbosity == Verbosity::kNothing || options.wait <= kPatience) {
     return take_over_within(options.wait);

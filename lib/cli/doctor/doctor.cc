@@ -17,6 +17,7 @@
 #include "cli/common/app.h"
 #include "cli/common/connect.h"
 #include "cli/common/exit_codes.h"
+#include "cli/common/failover_pause.h"
 #include "cli/common/report.h"
 #include "cli/doctor/checks.h"
 #include "cli/doctor/failover.h"
@@ -63,6 +64,7 @@ struct Finding {
   RestartCheck restart;
   JobRefusal jobs;
   std::optional<FailoverForecast> failover;
+  std::string limits_of_trust;
 };
 
 std::size_t CountVoting(const std::vector<NodeStatus>& nodes) {
@@ -177,7 +179,7 @@ std::string SkippedFileText(const Finding& finding) {
 // The pause of a failover is no fault, so this is no warning.
 std::string FailoverText(const Finding& finding) {
   const std::string notes = finding.failover ? FailoverNotes(*finding.failover) : "";
-  return FailoverChoice(finding.nodes) + notes;
+  return FailoverChoice(finding.nodes) + notes + finding.limits_of_trust;
 }
 
 std::string MemoryNotes(const Finding& finding) {
@@ -222,6 +224,7 @@ Json NodeAsJson(const Finding& finding, std::size_t i) {
                {"took_lock", nullptr},  {"queues", nullptr},      {"sharing", nullptr}};
   if (node.votes_in) json["votes_in_ms"] = node.votes_in->count();
   if (node.failover) json["failover"] = FailoverCostAsJson(*node.failover);
+  if (node.hides_replication) json["hides_replication"] = true;
   if (const auto& bytes = finding.memory[i].guard_bytes) json["guard_bytes"] = *bytes;
   if (took_lock) json["took_lock"] = *took_lock;
   if (i < finding.rights.size() && node.ready) {
@@ -268,6 +271,7 @@ absl::StatusOr<Finding> Look(const CommonOptions& common) {
   const ClientOptions& options = settings.client;
   RecordProof(options);
   ASSIGN_OR_RETURN(auto client, OpenBlockingClient(common, options));
+  AwaitFailoverPause(client);
   ASSIGN_OR_RETURN(auto nodes, client.Nodes());
   ASSIGN_OR_RETURN(auto votes, client.Probe());
   std::vector<std::optional<bool>> took_lock(nodes.size());
@@ -298,6 +302,7 @@ absl::StatusOr<Finding> Look(const CommonOptions& common) {
   finding.skipped_file = SkippedDefaultFile(common);
   const auto quorum = static_cast<std::size_t>(finding.quorum);
   finding.failover = ForecastFailover(finding.nodes, quorum, settings);
+  finding.limits_of_trust = LimitsOfTrust(finding.nodes, options);
   if (finding.short_groups == 0) finding.jobs = FindJobRefusal(client);
   if (!options.clusters.empty() && !core::IsOneCluster(options)) return finding;
   for (std::size_t i = 0; i < finding.nodes.size(); ++i) {

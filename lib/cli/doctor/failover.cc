@@ -11,6 +11,9 @@
 namespace holdfast::cli {
 namespace {
 
+// With trust, this survives the 15 s that a managed service can take to switch masters.
+constexpr std::chrono::seconds kTtlForSlowSwitch{30};
+
 // Several seats of a cluster can be on one server, and then fail over together.
 bool NeedsServerForQuorum(std::span<const NodeStatus> group, const std::string& server,
                           std::size_t quorum) {
@@ -20,8 +23,9 @@ bool NeedsServerForQuorum(std::span<const NodeStatus> group, const std::string& 
 
 std::string TtlVerdict(const FailoverForecast& forecast) {
   const std::string ttl = "The TTL of run is " + core::FormatDuration(forecast.ttl);
-  if (forecast.ttl_survives()) return ttl + ", which is enough";
-  const auto needed = std::chrono::ceil<std::chrono::seconds>(forecast.cost.min_ttl);
+  if (forecast.ttl_survives()) return ttl + ", which is enough for such a switch";
+  auto needed = std::chrono::ceil<std::chrono::seconds>(forecast.cost.min_ttl);
+  if (forecast.cost.is_trusted) needed = std::max(needed, kTtlForSlowSwitch);
   const bool exceeds_max_ttl = needed > forecast.jobs.max_ttl;
   return absl::StrCat(ttl, ", so a failover would stop its command: use --ttl ", needed.count(),
                       "s, or program.ttl in the configuration",
@@ -87,6 +91,29 @@ std::string FailoverNotes(const FailoverForecast& forecast) {
   return LocksNote(forecast) + JobsNote(forecast);
 }
 
+std::string LimitsOfTrust(std::span<const NodeStatus> nodes, const ClientOptions& options) {
+  if (!options.trust_failover) return "";
+  std::string text;
+  bool is_any_trusted = false;
+  // Clusters and Sentinel groups come later, and have a warning of their own.
+  for (const NodeStatus& node : nodes.first(options.nodes.size())) {
+    const bool is_connected = node.memory.has_value();
+    if (node.hides_replication) {
+      absl::StrAppend(&text, "note: trustFailover has no effect on ", Printable(node.node),
+                      ", because its INFO lacks the replication fields. A failover there pauses "
+                      "locks as without that setting (docs/production.md, Failovers)\n");
+    } else if (is_connected) {
+      is_any_trusted = true;
+    }
+  }
+  if (!is_any_trusted) return text;
+  return absl::StrCat(
+      text,
+      "note: after a trusted failover, grants pause until the new master has run for maxTtl (",
+      core::FormatDuration(options.max_ttl),
+      "). A managed service can take 15 s to switch, which a holder survives with a TTL of 30 s\n");
+}
+
 std::string FailoverChoice(std::span<const NodeStatus> nodes) {
   const auto node = std::ranges::find_if(
       nodes, [](const NodeStatus& each) { return each.failover && each.failover->needs_decision; });
@@ -100,9 +127,9 @@ std::string FailoverChoice(std::span<const NodeStatus> nodes) {
       "    if the old master goes on for over $3. To accept this and end the warning, set\n"
       "    HOLDFAST_ACKNOWLEDGED_WARNINGS=fail-over, or acknowledgedWarnings: [fail-over].\n"
       "  - Trust failovers, if your service stops the old master before it promotes a replica,\n"
-      "    and loses no write. Grants pause for $4, holders keep their locks, and jobs go on. If "
-      "a\n"
-      "    failover does lose a lock, two holders are possible, as with any plain Redis lock. Set\n"
+      "    and loses no write. Grants pause for $4, and jobs go on. Holders with a TTL of 30 s\n"
+      "    keep their locks through a switch of 15 s. If a failover does lose a lock,\n"
+      "    two holders are possible, as with any plain Redis lock. Set\n"
       "    HOLDFAST_TRUST_FAILOVER=true, or trustFailover: true.\n"
       "  No real managed service was tried with either (docs/production.md, Failovers).\n",
       Printable(node->server), core::FormatDuration(cost.grant_pause),

@@ -32,6 +32,9 @@ std::optional<FailoverForecast> ForecastFailover(std::span<const NodeStatus> nod
 // Returns two lines, about locks and about jobs.
 std::string FailoverNotes(const FailoverForecast& forecast);
 
+// Returns the lines that say where `trust_failover` does less, or "" if it is not set.
+std::string LimitsOfTrust(std::span<const NodeStatus> nodes, const ClientOptions& options);
+
 // Returns the lines that explain the two ways to end the warning "fail-over", or "" if it applies
 // to none of `nodes`.
 std::string FailoverChoice(std::span<const NodeStatus> nodes);

@@ -9,6 +9,7 @@
 #include "cli/common/app.h"
 #include "cli/common/connect.h"
 #include "cli/common/exit_codes.h"
+#include "cli/common/failover_pause.h"
 #include "cli/common/report.h"
 #include "holdfast/blocking.h"
 #include "holdfast/errors.h"
@@ -32,6 +33,7 @@ CommandResult Resize(const ResizeCommand& command) {
   const bool json = command.common.json;
   const int permits = command.max_holders;
   ASSIGN_OR_RETURN(const auto client, OpenBlockingClient(command.common));
+  AwaitFailoverPause(client);
   const int before = PermitsOf(client, command.name).max_holders;
   const absl::Status status = client.Resize(command.name, permits);
   if (!status.ok()) {

@@ -19,6 +19,7 @@
 #include "cli/common/app.h"
 #include "cli/common/context.h"
 #include "cli/common/exit_codes.h"
+#include "cli/common/failover_pause.h"
 #include "cli/common/lock_text.h"
 #include "cli/common/obtain.h"
 #include "cli/common/report.h"
@@ -61,7 +62,12 @@ class FreeWait {
   absl::Status Run() {
     const auto start = std::chrono::steady_clock::now();
     while (true) {
-      const absl::Status status = Poll();
+      absl::Status status = Poll();
+      if (status.ok() && IsHiddenByFailoverPause()) {
+        AwaitFailoverPause(context_, [this] { return signal_ != 0; });
+        seen_.reset();  // The new verdict counts even if the time is over.
+        status = Poll();
+      }
       if (!status.ok() || signal_ != 0 || *over_ || is_free() || code_ == kExitDenied) {
         return status;
       }
@@ -89,6 +95,11 @@ class FreeWait {
     timer.expires_after(time);
     timer.async_wait([expired](const asio::error_code& error) { *expired = !error; });
     return expired;
+  }
+
+  bool IsHiddenByFailoverPause() const {
+    if (!seen_ || code_ != kExitNoQuorum) return false;
+    return std::ranges::count(seen_->nodes, NodeCause::kTrustedFailover, &NodeView::cause) > 0;
   }
 
   // When the time is over, the last verdict stays, if there is one.

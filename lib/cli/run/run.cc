@@ -299,7 +299,7 @@ Command AddRun(CLI::App& app, const std::vector<std::string>& behind_mark) {
       "Variables for the command, such as HOLDFAST_FENCE: holdfast help environment\n"
       "Examples:\n"
       "  holdfast run -w 30s deploy -- ./deploy.sh --all\n"
-      "  holdfast run --once-per 1m nightly-report -- ./report.sh\n"
+      "  holdfast run --once-per 1m --on-lost ignore nightly-report -- ./report.sh\n"
       "  holdfast run -- -name-with-a-dash -- ./job.sh");
   return {sub, [run, sub] {
             const Arguments unexpected = sub->remaining();

@@ -329,7 +329,9 @@ std::optional<FailoverCost> NodeTable::FailoverCostOf(int node) const {
   const std::optional<milliseconds> overlap = admission_.ExpectedOverlap(node);
   if (!overlap) return std::nullopt;
   const EngineOptions& options = context_.options;
-  if (admission_.TrustsFailover(node)) return CostOfTrustedFailover(options.drift_factor);
+  if (admission_.TrustsFailover(node) && admission_.server_info(node).shows_promotions) {
+    return CostOfTrustedFailover(options.drift_factor);
+  }
   FailoverCost cost = CostOfFailover(*overlap, options.admission.max_ttl, options.drift_factor);
   cost.needs_decision = admission_.NeedsFailoverDecision(node);
   return cost;
@@ -356,6 +358,7 @@ std::vector<NodeStatus> NodeTable::Statuses(TimePoint now) const {
     if (!connected_.test(node)) continue;
     const ServerInfo& info = admission_.server_info(node);
     status.may_restart_empty = !info.aof && !status.failover;
+    status.hides_replication = !info.shows_promotions;
     status.memory = {.maxmemory = info.maxmemory,
                      .policy = info.maxmemory_policy,
                      .guard_key = std::string(admission_.guard_key(node))};

@@ -95,8 +95,10 @@ void ApplyInfoLine(const Line& line, ServerInfo& into) {
     into.replica = line.value == "slave" || line.value == "replica";
   } else if (line.key == "second_repl_offset") {
     into.promotion_offset = line.value == "-1" ? "" : Printable(line.value, kMaxOffsetBytes);
+    into.shows_promotions = true;
   } else if (line.key == "total_net_repl_input_bytes") {
     into.has_replicated = ParseNumber<std::uint64_t>(line.value).value_or(0) > 0;
+    into.shows_promotions = true;
   } else if (line.key == "master_replid") {
     into.replication_id = ParseRunId(line.value);
   } else if (line.key == "master_host") {

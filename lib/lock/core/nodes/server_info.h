@@ -26,6 +26,7 @@ struct ServerInfo {
   std::string promotion_offset = {};
   // Whether the server has received data from a master since its start. Redis 7 and later show it.
   std::optional<bool> has_replicated = {};
+  bool shows_promotions = false;      // INFO has the field for one of the two members above.
   std::string replication_id = {};    // A replica has that of its master, once it has synchronized.
   std::string master_address = {};    // The host:port that a replica follows.
   bool aof = false;                   // The server writes an append-only file.

@@ -175,7 +175,7 @@ KINDS: dict[str, Callable[[World, Block], None]] = {
     r"nightly-report: failed: ": compare_job_problem,
     r"time\(\) - ": find_job_metrics,
     r"# .*\n--- lib/": find_mutant,
-    r"(\w+=.*\n)*([-0-9*/,]+ ){5}": run_crontab,
+    r"((\w+=|# ).*\n)*([-0-9*/,]+ ){5}": run_crontab,
 }
 
 

@@ -65,12 +65,18 @@ class JobOwnersTest : public SchedulerProgramTest {
     std::filesystem::create_directories(folder_.File("cron.d"));
   }
 
-  // That user may not reach the build's folder, so it gets a copy of the program.
+  // Runs a copy of the program in the test's folder, whose parents that user may not enter.
   Finished RunAsNobody(const Words& arguments) const {
     const std::string copy = folder_.File("holdfast");
     std::filesystem::copy_file(ProgramWith({}).back(), copy,
                                std::filesystem::copy_options::skip_existing);
-    Words argv = {"setpriv", absl::StrCat("--reuid=", nobody_), "--clear-groups", copy};
+    Words argv = {"env",
+                  "-C",
+                  folder_.path(),
+                  "setpriv",
+                  absl::StrCat("--reuid=", nobody_),
+                  "--clear-groups",
+                  "./holdfast"};
     argv.insert(argv.end(), arguments.begin(), arguments.end());
     return Process(argv).Wait();
   }
@@ -184,7 +190,7 @@ TEST_F(JobOwnersTest, AFormatDoesNotMakeAUsersCrontabRunAsRoot) {
 TEST_F(JobOwnersTest, WithAFormatAnOrdinaryUserRunsOnlyRootsCrontabAsItself) {
   const auto user_of_jobs = [this](const std::string& name) {
     WriteCrontab(name);
-    const std::string path = folder_.File(absl::StrCat(kSpool, "/", name));
+    const std::string path = absl::StrCat(kSpool, "/", name);
     const Finished end =
         RunAsNobody({"schedule", "--check", "--json", "--format", "crontab", path});
     return Json::parse(end.out).at("jobs").at(0).at("user");
@@ -197,8 +203,7 @@ TEST_F(JobOwnersTest, TheCheckOnlyWarnsOfAConfigurationThatItMayNotRead) {
   WriteJob("true");
   const std::string config = folder_.Write("secret.yaml", "maxTtl: 30s");
   chmod(config.c_str(), 0600);
-  const Finished end =
-      RunAsNobody({"schedule", "--check", "--config", config, folder_.File("jobs.yaml")});
+  const Finished end = RunAsNobody({"schedule", "--check", "--config", "secret.yaml", "jobs.yaml"});
   EXPECT_EQ(end.exit_status, 0) << end;
   EXPECT_THAT(end.err, HasSubstr("warning: this user may not read the configuration"));
 }

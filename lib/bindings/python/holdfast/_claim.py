@@ -85,10 +85,11 @@ class Claim:
                 is_same_lock = earlier.session is self.session and earlier.token == self.token
                 # A lock that is extended automatically may have been passed to a running worker.
                 is_in_use = earlier.block or earlier.options.auto_extend == 1
-                has_all_names = earlier.names.keys() >= self.names.keys()
-                if is_in_use or not (is_same_lock and has_all_names):
+                if not is_same_lock or is_in_use:
                     continue
                 self.session.check_takeover(list(self.names.values()), self.options, self.token)
+                if not self.names.keys() <= earlier.names.keys():
+                    continue  # The token may not cover the further names.
                 with suppress(Error):  # It has ended meanwhile.
                     earlier.detach(earlier.loss_error("it was attached again"))
 

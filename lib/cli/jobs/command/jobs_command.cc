@@ -284,12 +284,10 @@ void AddJobsMonitoring(CLI::App& jobs, JobsCommand& command) {
       ->excludes(check)
       ->excludes("--prometheus")
       ->excludes("--schedulers");
-  AddDuration(
-      jobs, "--overdue-after", command.overdue_after,
-      "A job is overdue if no host has started it within this time after it was due (default: 1m)");
-  AddDuration(
-      jobs, "--max-age", command.max_age,
-      "With --check: also fail if a job's last success is older than this, or if it has none")
+  AddDuration(jobs, "--overdue-after", command.overdue_after,
+              "A job is overdue if a run is this late (default: 1m)");
+  AddDuration(jobs, "--max-age", command.max_age,
+              "With --check: a job needs a success within this time")
       ->needs(check);
 }
 

@@ -7,6 +7,9 @@ readonly root
 script=$(cd "$(dirname "$0")" && pwd)/$(basename "$0")
 script=${script#"$root"/}
 readonly script
+# The linter checks what has changed since this commit, and the soak runs its program beside today's.
+# shellcheck disable=SC2034  # Other scripts use it.
+readonly last_release=9f05c936
 
 say() { printf '%s\n' "$*" >&2; }
 die() { say "$script: $*"; exit 1; }
@@ -82,7 +85,7 @@ targets_for() {
     bench) echo holdfast_bench holdfast_program ;;
     fuzz) echo holdfast_fuzz ;;
     tests|all) echo all ;;
-    quick) echo {server,cli,core,config,jobs,scripts}_test sim ;;
+    quick) echo {server,cli,core,config,jobs,scripts}_test ;;
     *) echo "${1//,/_test }_test" ;;
   esac
 }

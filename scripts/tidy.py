@@ -5,6 +5,7 @@ Most of clang-tidy's time goes into the headers of libraries. So the sources tha
 as one unit are checked together, as one text. (A unit of #include lines would hide them from the
 static analyzer, and from the checks that only read the main file.)
 """
+import argparse
 import concurrent.futures
 import dataclasses
 import functools
@@ -97,20 +98,33 @@ def choose(units: list[Unit], files: set[Path]) -> list[Unit]:
     ]
 
 
-def fingerprint(unit: Unit) -> str:
+def analyzer_options(unit: Unit) -> list[str]:
+    options = []
+    if "co_await" in unit.text():
+        # The analyzer of clang 14 takes the promise of a coroutine for uninitialized.
+        options.append("--checks=-clang-analyzer-core.CallAndMessage")
+    if all(source.name.endswith("_test.cc") for source in unit.sources):
+        # A deep analysis spends its whole budget inside GoogleTest's macros.
+        shallow = ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow")
+        options += [f"--extra-arg={word}" for word in shallow]
+    return options
+
+
+def fingerprint(unit: Unit, options: list[str]) -> str:
     """Returns a hash of what decides the result."""
     files = with_headers(unit.sources)
     files |= {folder / ".clang-tidy" for file in files for folder in file.parents}
     digest = hashlib.sha256(subprocess.check_output(["clang-tidy", "--version"]))
-    digest.update(repr(unit).encode())
+    digest.update(repr((unit, options)).encode())
     for file in (Path(__file__), *sorted(files)):
         digest.update(file.read_bytes() if file.exists() else b"")
     return digest.hexdigest()
 
 
-def check(unit: Unit, build: Path) -> bool:
+def check(unit: Unit, build: Path, with_analyzer: bool) -> bool:
     """Prints the findings. A unit that has passed with the same input is not checked again."""
-    folder = build / "checked" / fingerprint(unit)
+    options = analyzer_options(unit) if with_analyzer else ["--checks=-clang-analyzer-*"]
+    folder = build / "checked" / fingerprint(unit, options)
     if (folder / "passed").exists():
         return True
     folder.mkdir(parents=True, exist_ok=True)
@@ -121,15 +135,7 @@ def check(unit: Unit, build: Path) -> bool:
     (folder / "compile_commands.json").write_text(json.dumps([entry]))
     words = ["clang-tidy", "--quiet", "--warnings-as-errors=*", "-p", str(folder), str(file)]
     words += sorted({f"--extra-arg=-iquote{source.parent}" for source in unit.sources})
-    if "co_await" in unit.text():
-        # The analyzer of clang 14 takes the promise of a coroutine for uninitialized.
-        words.append("--checks=-clang-analyzer-core.CallAndMessage")
-    if all(source.name.endswith("_test.cc") for source in unit.sources):
-        # A deep analysis spends its whole budget inside GoogleTest's macros.
-        words += [
-            f"--extra-arg={word}"
-            for word in ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow")
-        ]
+    words += options
     result = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if result.returncode == 0:
         (folder / "passed").touch()
@@ -142,13 +148,16 @@ def check(unit: Unit, build: Path) -> bool:
 
 
 def main() -> int:
-    if len(sys.argv) < 3:
-        sys.exit("usage: scripts/tidy.py BUILD-FOLDER FILE...")
-    build = Path(sys.argv[1]).resolve()
-    units = choose(read_units(build), {Path(name).resolve() for name in sys.argv[2:]})
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--analyzer", action="store_true", help="also run the static analyzer")
+    parser.add_argument("build", type=Path, metavar="BUILD-FOLDER")
+    parser.add_argument("files", type=Path, nargs="+", metavar="FILE")
+    arguments = parser.parse_args()
+    build = arguments.build.resolve()
+    units = choose(read_units(build), {file.resolve() for file in arguments.files})
     units.sort(key=lambda unit: -len(unit.text()))  # The longest begin first.
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        results = list(pool.map(lambda unit: check(unit, build), units))
+        results = list(pool.map(lambda unit: check(unit, build, arguments.analyzer), units))
     return 0 if all(results) else 1
 
 

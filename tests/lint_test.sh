@@ -10,7 +10,7 @@ unset "${!GIT_@}"
 export GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_SYSTEM=/dev/null
 
 commit() { git add --all && git -c user.name=test -c user.email=test@localhost commit -qm change; }
-record() { git rev-parse HEAD >.ci/linted && commit; }
+release() { sed -i "s/last_release=.*/last_release=$(git rev-parse HEAD)/" scripts/lib.sh && commit; }
 
 # expect WHEN FILES [OPTION...]: these C++ files are due.
 expect() {
@@ -20,13 +20,14 @@ expect() {
 }
 
 git init -q
-mkdir .ci lib scripts
-cp "$scripts"/{lint,lib.sh,dependencies.sh,tidy.py} scripts
-touch .clang-tidy lib/{a.cc,a.h,b.cc,c.cc}
+mkdir lib scripts
+cp "$scripts"/{lint,lib.sh,dependencies.sh} scripts
+touch .clang-tidy lib/{a.cc,a.h,b.cc}
+echo 'int moved;' >lib/c.cc
 commit
-expect 'without a record' 'a.cc a.h b.cc c.cc'
-record
-expect 'after a record' ''
+expect 'without the commit of the release' 'a.cc a.h b.cc c.cc'
+release
+expect 'after a release' ''
 echo '// A remark.' >>lib/a.cc
 echo '// NOLINTNEXTLINE' >>lib/b.cc
 expect 'after new comments' 'b.cc'
@@ -35,11 +36,9 @@ for file in a.h b.cc; do echo >>"lib/$file" && commit; done
 expect 'after two commits' 'a.h b.cc'
 git mv lib/c.cc lib/d.cc
 touch lib/e.cc
-expect 'with a renamed and a new file' 'a.h b.cc d.cc e.cc'
-[[ $(scripts/lint --list --sample 3 | grep -cE '^lib/(a\.h|[bde]\.cc)$') == 3 ]] ||
-  { echo 'a sample of 3 does not prefer the files that are due'; exit 1; }
-[[ $(scripts/lint --list --sample 9 | grep -c ^lib/) == 5 ]] || { echo 'a sample of 9 is not each file once'; exit 1; }
-if scripts/lint --list --record; then echo 'uncommitted changes can be recorded'; exit 1; fi
+expect 'with a renamed and a new file' 'a.h b.cc e.cc'
+echo 'int added;' >>lib/d.cc
+expect 'after an edit of the renamed file' 'a.h b.cc d.cc e.cc'
 commit
 
 git checkout -qb target
@@ -50,22 +49,23 @@ echo 'int proposed;' >>lib/b.cc
 commit
 expect 'for a pull request whose target has moved on' 'b.cc' --since target
 
-all='a.cc a.h b.cc d.cc e.cc'
-for file in .clang-tidy scripts/tidy.py; do
-  record
-  echo 'changed = 1' >>"$file"
-  expect "after a change of $file" "$all"
-  commit
-done
-record
-echo '# A comment.' >>scripts/tidy.py
-expect 'after a new comment in scripts/tidy.py' ''
+printf '#define HOLDFAST_A_H_\nint FunctionOfAHeaderThatMoves();\n' >lib/a.h
+printf '#include "%s"\n' a.h b.h >lib/a.cc
 commit
-for text in 0123456789012345678901234567890123456789 HEAD ''; do
-  echo "$text" >.ci/linted
-  expect "with the record '$text'" "$all"
-done
-record
+release
+mkdir lib/net
+git mv lib/a.h lib/net
+sed -i s/_A_H_/_NET_A_H_/ lib/net/a.h
+printf '#include "%s"\n' b.h net/a.h >lib/a.cc
+expect 'after a header has moved' ''
+echo '#include "c.h"' >>lib/a.cc
+expect 'after a new include' 'a.cc'
+
+all='a.cc b.cc d.cc e.cc net/a.h'
+echo 'Checks: changed' >>.clang-tidy
+expect 'after a change of .clang-tidy' "$all"
+commit
+release
 rm -rf .git
 expect 'without a repository' "$all"
 

@@ -15,7 +15,12 @@ concurrency:
 jobs:
   check:
     runs-on: ubuntu-24.04
-    timeout-minutes: 150
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        # The parts of the gate. Those that share a build share a job.
+        parts: [format lint, tests, coverage memory, threads, demo]
     container:
       image: debian:12
       # The tests create namespaces, and need an init process that reaps orphans.
@@ -29,4 +34,4 @@ jobs:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       # GITHUB_BASE_REF is set only for a pull request.
-      - run: .ci/run ${GITHUB_BASE_REF:+"origin/$GITHUB_BASE_REF"}
+      - run: scripts/check ${{ matrix.parts }} ${GITHUB_BASE_REF:+--since "origin/$GITHUB_BASE_REF"}

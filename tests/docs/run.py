@@ -109,7 +109,7 @@ def runner_of(block: Block, program: cpp.Program) -> Runner:
     if block.text.startswith(("# /etc/holdfast-jobs.yaml", "# /etc/holdfast.crontab")):
         return check_jobs
     if shell.is_only(block, ("scripts/demo", "scripts/test")):
-        return shell.expect_in_gate
+        return shell.expect_among_checks
     if shell.is_only(block, packagers.TOOLS):
         return packagers.run
     return {

@@ -66,9 +66,9 @@ def is_only(block: Block, programs: tuple[str, ...]) -> bool:
     return commands != [] and set(commands) <= set(programs)
 
 
-def expect_in_gate(world: World, block: Block) -> None:
-    """What every change has to pass anyway is not run a second time."""
-    steps = (world.root / ".ci/run").read_text()
+def expect_among_checks(world: World, block: Block) -> None:
+    """What scripts/check runs anyway is not run a second time."""
+    steps = (world.root / "scripts/checks.sh").read_text()
     for line in block.text.splitlines():
-        if not re.search(rf"^step '.*' {re.escape(line)}( --all)?$", steps, re.MULTILINE):
-            raise Wrong(f".ci/run has no step '{line}'")
+        if not re.search(rf"check '.* {re.escape(line)};", steps):
+            raise Wrong(f"scripts/checks.sh does not run '{line}'")

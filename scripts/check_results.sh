@@ -1,0 +1,114 @@
+# shellcheck shell=bash
+# For scripts/check: runs single checks, stores their results, and prints the summary. In build/checks:
+#   NAME.log          the output of a check's latest run
+#   passed/HASH       the seeds with which a check has passed on these inputs
+#   failed/NAME/HASH  a folder with the log of each failure on these inputs
+#   failed/NAME/seed  the seed of the last failure, until the check passes with it
+#   run/              the state of the current run
+# shellcheck disable=SC2154  # scripts/check sets the options and the current part.
+
+store=$(build_dir checks)
+run=$store/run
+
+digest() { sha256sum | cut -c -20; }
+file_name() { printf %s "$part: $1" | tr -cs '[:alnum:]' -; }
+progress() { printf '%3d:%02d  %-7s %s\n' $(( SECONDS / 60 )) $(( SECONDS % 60 )) "$1" "$2"; }
+
+# hash_inputs: of the current part's files, the options, the environment and the installed software.
+hash_inputs() {
+  {
+    # shellcheck disable=SC2086  # The inputs are words.
+    git ls-files -z --cached --others --exclude-standard -- $common_inputs ${inputs_of[$part]} | sort -z |
+      xargs -0 sha256sum || true
+    echo "$long,$minutes,$schedules"
+    env | grep -E '^(HOLDFAST_\w+|CC|CXX|(C|CXX|LD)FLAGS|CMAKE_PREFIX_PATH)=' | grep -v _SEED= | sort || true
+    uname -rm
+    dpkg-query --show || rpm --query --all || pacman --query || true
+    type -P "${HOLDFAST_TEST_SERVER:-redis-server}" "${CXX:-c++}" clang++ node python3 |
+      xargs -d '\n' stat --dereference --format '%n %s %Y' || true
+  } 2>/dev/null | digest
+}
+
+# with_log FILE COMMAND...: in a subshell, so that the command may exit or change variables.
+with_log() {
+  if [[ $lane == gate ]]; then ( "${@:2}" ) 2>&1 | tee "$1"; else ( "${@:2}" ) &>"$1"; fi {store_lock}>&-
+}
+
+# record VERDICT SECONDS CPU-SECONDS TITLE
+record() {
+  printf '%-6s %5d s %5d s  %s\n' "$1" "$2" "$3" "$part: $4" >>"$run/results"
+  progress "$1" "$part: $4 ($2 s)"
+}
+
+# step TITLE COMMAND...: runs the command, and fails if it does. Unlike a check it is never skipped, so it suits builds.
+step() {
+  local log verdict=ok seconds user system TIMEFORMAT='%0R %0U %0S'
+  log=$store/$(file_name "$1").log
+  progress started "$part: $1"
+  { time with_log "$log" "${@:2}"; } 2>"$run/$lane.time" || verdict=FAILED
+  # An interrupted command has neither passed nor failed.
+  [[ ! -e $run/stopped ]] || exit 130
+  read -r seconds user system < <(tail -n 1 "$run/$lane.time")
+  record "$verdict" "$seconds" $(( user + system )) "$1"
+  [[ $verdict == ok ]] || echo "$log" >>"$run/failed"
+  [[ $lane != gate ]] || echo "$verdict $(tail -n 1 "$log")" >>"$run/gate"
+  [[ $verdict == ok ]]
+}
+
+# check TITLE COMMAND...: a step that is skipped if it has passed on the same inputs. The caller can set `versions` to
+# describe inputs that are not files of the project. The gate skips nothing, and ends at its first failure.
+check() {
+  local name hash passes failures
+  if [[ $lane == gate ]]; then
+    step "$@" || exit 0
+    return
+  fi
+  name=$(file_name "$1")
+  hash=$(digest <<<"$name ${hash_at_start[$part]} ${versions-}")
+  passes=$store/passed/$hash failures=$store/failed/$name
+  local -x HOLDFAST_TEST_SEED=$HOLDFAST_TEST_SEED
+  [[ -n $seed || ! -s $failures/seed ]] || HOLDFAST_TEST_SEED=$(<"$failures/seed")
+
+  if [[ ! -e $failures/seed ]] && grep -qsx "${seed:-..*}" "$passes"; then
+    record stored 0 0 "$1"
+  elif step "$@"; then
+    ! grep -qsx "$HOLDFAST_TEST_SEED" "$failures/seed" || rm "$failures/seed"
+    # After an edit, it is unknown which version the check has seen.
+    [[ $(hash_inputs) != "${hash_at_start[$part]}" ]] || echo "$HOLDFAST_TEST_SEED" >>"$passes"
+  else
+    rm -f "$passes"
+    mkdir -p "$failures/$hash"
+    echo "$HOLDFAST_TEST_SEED" >"$failures/seed"
+    cp --backup=numbered "$store/$name.log" "$failures/$hash/seed-$HOLDFAST_TEST_SEED.log"
+    echo "Failed with --seed $HOLDFAST_TEST_SEED: $part: $1 (logs in ${failures#"$root"/}/$hash)" >>"$run/notes"
+    return
+  fi
+  [[ ! -d $failures/$hash ]] ||
+    echo "Passed only at a repeat: $part: $1 (logs in ${failures#"$root"/}/$hash)" >>"$run/notes"
+}
+
+# Fails if a check has failed.
+report() {
+  local log line passed failed
+  while read -r log; do
+    printf '\n=== The end of %s\n' "${log#"$root"/}"
+    tail -n 60 "$log"
+  done <"$run/failed"
+  printf '\n=== Results after %d minutes, with HOLDFAST_TEST_SEED=%s\n' $(( SECONDS / 60 )) "$HOLDFAST_TEST_SEED"
+  printf '%14s %7s\n' time CPU
+  sort --stable --key 6b,6 "$run/results"
+  cat "$run/notes"
+  passed=$(grep -cv '^FAILED' "$run/results" || true)
+  failed=$(grep -c '^FAILED' "$run/results" || true)
+  # In the gate, a check that counts its tests counts as that many.
+  while read -r line; do
+    if [[ $line =~ ^ok\ ([0-9]+)\ passed, ]]; then
+      passed=$(( passed - 1 + BASH_REMATCH[1] ))
+    elif [[ $line =~ ^FAILED\ ([0-9]+)\ passed,\ ([1-9][0-9]*)\ failed$ ]]; then
+      passed=$(( passed + BASH_REMATCH[1] ))
+      failed=$(( failed - 1 + BASH_REMATCH[2] ))
+    fi
+  done <"$run/gate"
+  echo "$passed passed, $failed failed"
+  (( failed == 0 ))
+}

@@ -1,0 +1,426 @@
+# shellcheck shell=bash
+# The list of all checks, for scripts/check: part_NAME runs the checks of the part NAME. The gate should end within 45
+# minutes on two processors, and the soak within hours. Look at the column CPU of the results before you add to either.
+# shellcheck disable=SC2154,SC2034  # It shares variables with scripts/check and lib.sh.
+
+# Each lane runs its parts in this order. After the gate, three lanes run side by side, so that the processors have work
+# while tests wait. The idle lane measures times, so it comes last. A change of a part's inputs repeats its checks.
+common_inputs='CMakeLists.txt scripts tests/CMakeLists.txt'
+
+#      part       tier   lane     inputs
+define format     gate   gate
+define lint       gate   gate
+define tests      gate   gate
+define coverage   gate   gate
+define memory     gate   gate
+define threads    gate   gate
+define demo       gate   gate
+define bursts     soak   server   lib include tests/{server,core,sim,support}
+define unskipped  soak   server   .
+define quick      soak   server   .
+define bindings   soak   server   .
+define examples   soak   server   lib include tests/released
+define chaos      soak   server   lib include tests/{chaos,support,released}
+define restarts   soak   server   lib include tests
+define eviction   soak   server   lib include tests/{long,released}
+define servers    soak   server   .
+define asan       soak   server   .
+define tsan       soak   server   .
+# In another lane, its 300 schedulers and the chaos tests would starve each other.
+define fleet      soak   server   lib include tests/long
+define mutants    soak   compiler lib include tests/{sim,core,support}
+define models     soak   compiler tests/{model,support}
+define analyzer   soak   compiler .
+define package    builds compiler .
+define toolchains builds compiler lib include
+define arm64      builds compiler lib include tests docs/internals/transcripts
+# This lane ends last, so it ends with parts that use all processors.
+define fuzz       soak   compiler lib include tests
+define sources    soak   compiler lib include tests bench docs/examples
+define simulator  soak   compiler lib include tests/{sim,core,support}
+define services   soak   waiting  lib include tests/{long,released}
+define kept       soak   waiting  lib include tests/{long,released}
+define failovers  soak   waiting  lib include tests
+define trust      soak   idle     lib include tests/{long,released}
+define bench      soak   idle     lib include tests bench
+
+release=$(build_dir release)
+bin=$release/bin
+long_test=$root/tests/long/run
+
+# size DEFAULT LONG: prints the one that applies to this run.
+size() { if (( long )); then echo "$2"; else echo "$1"; fi; }
+
+# compute TITLE COMMAND...: a check that has no timeouts, and so can leave the processors to the other lanes.
+compute() { check "$1" nicely 19 "${@:2}"; }
+
+# cannot_run REASON
+cannot_run() { step "not run, because $1" false || true; }
+
+# one_test_in N CTEST-COMMAND...: runs every Nth test. The seed decides which.
+one_test_in() { "${@:2}" -I "$(( HOLDFAST_TEST_SEED % $1 + 1 )),,$1"; }
+
+# run_ctest ARGUMENT...: on the release build. Only the server lane may call it, since ctest writes into that folder.
+run_ctest() { ctest --test-dir "$release" --output-on-failure --no-tests=error "$@"; }
+
+# --- Before the lanes start -------------------------------------------------------------------
+
+needs_release_build() {
+  is_chosen bursts unskipped bindings examples chaos restarts eviction servers fleet mutants simulator models package \
+    services kept failovers trust
+}
+
+can_cross_build() { has_apt && [[ $(os_release ID) == debian && $(uname -m) == x86_64 ]]; }
+
+# The lanes must not install packages, because apt cannot run twice at once, and they cannot ask for a password.
+# shellcheck disable=SC2046  # Packages are words.
+install_packages_of_parts() {
+  ! needs_release_build || need $(packages_for release all)
+  ! is_chosen format || need clang-format black ca-certificates nodejs npm
+  ! is_chosen tests || need $(packages_for release tests)
+  ! is_chosen demo || need $(packages_for quick program)
+  ! is_chosen quick || need $(packages_for quick quick)
+  ! is_chosen unskipped || need groff-base systemd
+  ! is_chosen coverage memory threads asan tsan fuzz || need $(packages_for asan tests)
+  ! is_chosen lint analyzer ||
+    need $(packages_for lint all) shellcheck lua-check flake8 mypy ca-certificates nodejs npm clang-tidy
+  ! is_chosen sources || need $(packages_for dev all)
+  ! is_chosen package || need $(packages_for release package)
+  ! is_chosen bench || need $(packages_for release bench) $(packages_for release bindings) valgrind strace
+  if is_chosen arm64 && can_cross_build; then
+    need cmake ninja-build g++-aarch64-linux-gnu qemu-user-static 'redis-server|valkey-server'
+  fi
+}
+
+build_release() { ! needs_release_build || part=release step build build release all || true; }
+
+# build_ahead PART CONFIG FOLDERS: uses the processors while the parts before PART wait for servers.
+build_ahead() { ! is_chosen "$1" || part=$1 step build nicely 19 in_turn "$2" build "$2" "$3" || true; }
+
+build_ahead_of_gate() {
+  build_ahead coverage coverage core
+  build_ahead memory coverage "$sanitized_in_gate"
+  build_ahead threads tsan "$sanitized_in_gate"
+}
+
+build_ahead_of_soak() {
+  build_ahead quick quick quick
+  build_ahead asan asan "$(sanitized_folders asan)"
+  build_ahead tsan tsan "$(sanitized_folders tsan)"
+}
+
+# --- The gate: what fails fast comes first ----------------------------------------------------
+
+# With tests/core, which scripts/coverage runs, these are the tests without servers, and those of the C interface.
+sanitized_in_gate=net,config,jobs,c
+
+lint_afresh() { rm -rf "$(build_dir lint)/checked" && scripts/lint "${linted[@]}"; }
+
+part_format() { check 'all languages' scripts/format --check; }
+part_lint() { check 'scripts, and changed C++' lint_afresh; }
+part_tests() { check 'all' scripts/test --all; }
+part_coverage() { check 'the core, with sanitizers' in_turn coverage scripts/coverage --check; }
+part_memory() { check 'memory errors' in_turn coverage scripts/test coverage --only "$sanitized_in_gate"; }
+part_threads() { check 'data races' in_turn tsan scripts/test tsan --only "$sanitized_in_gate"; }
+part_demo() { check 'as in the README' scripts/demo; }
+
+# --- Earlier releases -------------------------------------------------------------------------
+
+# Version 1.0.0 does not notice evictions, so it shows that their test can fail.
+unguarded_release=dbb2cea0
+
+program_of() { echo "$root/build/released/$1/bin/holdfast"; }
+
+# with_release COMMIT COMMAND...: builds that program, and runs the command with it in HOLDFAST_TEST_OLD_PROGRAM.
+with_release() {
+  in_turn "$1" nicely 19 tests/released/build.sh "$1" && HOLDFAST_TEST_OLD_PROGRAM=$(program_of "$1") "${@:2}"
+}
+
+# check_mixed TITLE COMMAND...
+check_mixed() { check "$1, beside the last release" with_release "$last_release" "${@:2}"; }
+
+# --- The newest servers and compilers, from conda-forge ---------------------------------------
+
+# install_newest PREFIX PACKAGE...: a new environment with the newest versions.
+install_newest() {
+  has_program micromamba || die 'this check needs micromamba, which is not installed'
+  rm -rf "$1"
+  in_turn micromamba micromamba create --yes --quiet --prefix "$1" --override-channels --channel conda-forge "${@:2}"
+}
+
+# check_on_newest_servers TITLE COMMAND...: once with Redis and once with Valkey in HOLDFAST_TEST_SERVER.
+check_on_newest_servers() {
+  local server prefix versions
+  for server in redis-server valkey-server; do
+    prefix=$root/build/servers/$server
+    step "installing $server" install_newest "$prefix" "$server" || continue
+    versions=$("$prefix/bin/$server" --version | cut -d ' ' -f 1-3)
+    check "$1, on $versions" on_server "$prefix/bin/$server" "${@:2}"
+  done
+}
+
+on_server() { HOLDFAST_TEST_SERVER=$1 "${@:2}"; }
+
+# --- The server lane: tests with real servers, which keep the processors busy -----------------
+
+part_bursts() {
+  check '10,000 handovers' env HOLDFAST_TEST_NAMES=10000 "$bin/server_test" --gtest_filter='HandOverTest.ABurst*'
+  check '10,000 repairs' env HOLDFAST_TEST_LOCKS=10000 "$bin/server_test" --gtest_filter='RepairManyTest.*'
+  check '100,000 throttled names' env HOLDFAST_TEST_NAMES=100000 "$bin/server_test" --gtest_filter='ThrottleTest.*'
+}
+
+test_without_skips() {
+  local promtool
+  promtool=$(promtool_program) && PATH=$PATH:${promtool%/*} scripts/test --all --no-skips "$@"
+}
+
+part_unskipped() {
+  local without_repeats=()
+  ! is_chosen bindings || without_repeats=(--exclude-regex '^(node|python)/')
+  check 'all, none skipped' test_without_skips "${without_repeats[@]}"
+}
+
+part_quick() { check 'as in the README' in_turn quick scripts/test; }
+
+part_examples() {
+  check 'of the last release' with_release "$last_release" tests/released/examples.sh "$last_release" "$release"
+}
+
+test_bindings() {
+  install_peers release && HOLDFAST_TEST_LONG=1 run_ctest --parallel 6 --label-regex '^(c|bindings)(-slow)?$'
+}
+
+part_bindings() { check 'C, Node and Python, with many locks' test_bindings; }
+
+part_chaos() {
+  local seconds=15 failovers
+  [[ -z $minutes ]] || seconds=$(( minutes * 60 / 4 / 13 ))
+  failovers=$(size 4 20)
+  check '3 nodes' "$bin/chaos" nodes 3 "$seconds"
+  check '5 nodes' "$bin/chaos" nodes 5 "$seconds"
+  check 'clocks that are set' "$bin/chaos" nodes 3 "$seconds" --clock-steps
+  check 'jobs and leaders' "$bin/chaos" jobs 3 "$seconds"
+  check_mixed 'schedulers' "$bin/chaos" schedule 3 "$seconds"
+  check 'readers and permits, 3 nodes' "$bin/chaos" shares 3 "$seconds"
+  check 'readers and permits, 5 nodes' "$bin/chaos" shares 5 "$seconds"
+  check 'cluster of 3 masters' "$bin/chaos" cluster 3 "$seconds"
+  check 'cluster of 6 masters' "$bin/chaos" cluster 6 "$seconds"
+  check 'master with 2 replicas' "$bin/chaos" replicas 3 "$seconds"
+  check 'master with 4 replicas' "$bin/chaos" replicas 5 "$seconds"
+  check 'changing logins, 1 node' "$bin/chaos" logins 1 "$seconds"
+  check 'changing logins, 3 nodes' "$bin/chaos" logins 3 "$seconds"
+  check "$failovers failovers with Sentinel" "$bin/chaos" sentinel "$failovers"
+}
+
+part_restarts() {
+  HOLDFAST_TEST_ROLLS=5 check 'five rolling restarts' run_ctest --parallel 6 --tests-regex '^RollingRestartTest\.'
+}
+
+part_eviction() {
+  local evict=("$long_test" eviction/evict) lru=(--policies volatile-lru allkeys-lru) some_policies=()
+  (( long )) || some_policies=("${lru[@]}")
+  check 'one server' "${evict[@]}" "$bin/holdfast"
+  check 'three servers, a cluster and Sentinel' "${evict[@]}" "$bin/holdfast" --layouts three cluster sentinel \
+    "${lru[@]}"
+  check 'overlaps with version 1.0.0' with_release "$unguarded_release" \
+    "${evict[@]}" "$(program_of "$unguarded_release")" --expect-overlaps
+  check_mixed 'one server' "${evict[@]}" "$bin/holdfast" --old-program "$(program_of "$last_release")"
+  check_on_newest_servers 'one server' "${evict[@]}" "$bin/holdfast" "${some_policies[@]}"
+}
+
+part_servers() {
+  check_on_newest_servers 'tests' one_test_in "$(size 2 1)" run_ctest --parallel $(( 4 * $(nproc) )) \
+    --label-regex '^(scripts|server|cli)(-slow)?$' --exclude-regex '^(docs|package)$'
+}
+
+# sanitized_folders CONFIG: a PART of lib.sh. By default, the folders that the gate does not test with sanitizers.
+sanitized_folders() {
+  case $1 in
+    asan) size server,cli tests ;;
+    tsan) size server,cli net,server,c,cli ;;
+  esac
+}
+
+# test_sanitized CONFIG
+test_sanitized() {
+  local folders only=()
+  folders=$(sanitized_folders "$1")
+  [[ $folders == tests ]] || only=(--only "$folders")
+  in_turn "$1" one_test_in "$(size 4 1)" scripts/test "$1" "${only[@]}"
+}
+
+part_asan() { check 'memory errors' test_sanitized asan; }
+
+part_tsan() { check 'data races' test_sanitized tsan; }
+
+part_fleet() {
+  local some_fleets=()
+  (( long )) || some_fleets=(--files many)
+  check 'writes of 70 idle schedulers' "$long_test" schedulers/fleet "$bin/holdfast" writes
+  check 'alerts with 300 schedulers' "$long_test" schedulers/fleet "$bin/holdfast" alerts "${some_fleets[@]}"
+}
+
+# --- The compiler lane: builds and searches ---------------------------------------------------
+
+part_mutants() { compute 'all' "$bin/sim_mutants"; }
+
+# By default, a search ends after a number of schedules. So it searches as far on a busy host as on an idle one.
+part_simulator() {
+  if [[ -z $minutes || -n $schedules ]]; then
+    compute 'locks' "$bin/sim" --schedules "${schedules:-20000}"
+  else
+    check 'locks' "$bin/sim" --minutes $(( minutes / 2 - minutes / 8 ))
+  fi
+  if [[ -z $minutes ]]; then
+    compute 'schedulers' "$bin/sim" --only jobs --schedules 1000
+    compute 'Sentinel' "$bin/sim" --only sentinel --schedules 3000
+    compute 'kept locks' "$bin/sim" --only kept --schedules 3000
+    compute 'trusted failovers' "$bin/sim" --only trusted --schedules 3000
+  else
+    check 'schedulers' "$bin/sim" --only jobs --minutes $(( minutes / 8 ))
+    check 'Sentinel' "$bin/sim" --only sentinel --minutes 2
+    check 'kept locks' "$bin/sim" --only kept --minutes 2
+    check 'trusted failovers' "$bin/sim" --only trusted --minutes 2
+  fi
+}
+
+part_models() {
+  compute 'tokens' "$bin/model_tokens" --large
+  compute 'streams' "$bin/model_streams" --large
+}
+
+part_analyzer() {
+  if (( long )); then
+    compute 'all files' scripts/lint --analyzer
+  else
+    compute 'files changed since the last release' scripts/lint --analyzer --due
+  fi
+}
+
+# The usual builds compile several sources as one unit, which hides a missing include.
+check_syntax_alone() {
+  configure dev all
+  jq --raw-output --arg lib "$root/lib/" '.[] | select(.file | startswith($lib)) | .command + " -fsyntax-only"' \
+    "$(build_dir dev)/compile_commands.json" |
+    xargs --delimiter '\n' --max-args 1 --max-procs "$CMAKE_BUILD_PARALLEL_LEVEL" sh -c
+}
+
+part_sources() {
+  if (( long )); then
+    compute 'each compiled alone' scripts/build dev
+  else
+    compute 'those of lib, each alone' check_syntax_alone
+  fi
+}
+
+# take_lock COMMAND...: this program takes a lock on three private servers, and is refused a second one of that name.
+# The second call waits too, because an emulated program connects slowly on a busy host.
+take_lock() (
+  dir=$(mktemp -d) program=("$@")
+  trap '"${program[@]}" nodes down --dir "$dir"; rm -rf "$dir"' EXIT
+  nodes=$("$@" nodes up -N 3 --dir "$dir") && eval "$nodes" || exit
+  # shellcheck disable=SC2016  # Expanded by the command.
+  "$@" run -w 60s soak -- sh -c 'echo "held with the fence $HOLDFAST_FENCE"; "$@" run -w 20s -E 99 soak -- true
+    [ $? = 99 ]' sh "$@"
+)
+
+# check_toolchain NAME PACKAGE...: runs try_NAME with the newest versions of these packages and of the dependencies.
+check_toolchain() {
+  local prefix=$root/build/toolchains/$1 package packages=("${@:2}") versions
+  for package in $(packages_for release program) liblua5.1-0-dev; do
+    [[ $package == g++ ]] || packages+=("$(field_of "$package" 4)")
+  done
+  step "installing $1" install_newest "$prefix" "${packages[@]}" || return 0
+  versions=$(ls "$prefix/conda-meta")
+  check "the newest $1" "try_$1" "$prefix"
+}
+
+# build_with_toolchain PREFIX OPTION...: the libraries and the program, in PREFIX-build.
+build_with_toolchain() {
+  rm -rf "$1-build"
+  micromamba run --prefix "$1" cmake -S "$root" -B "$1-build" -G Ninja -Werror=author \
+    -DCMAKE_PREFIX_PATH="$1" -DHOLDFAST_DEVELOPER=ON -DCMAKE_CXX_FLAGS_DEBUG=-O0 "${@:2}" &&
+    nice -n 19 micromamba run --prefix "$1" cmake --build "$1-build" -- -k 0
+}
+
+try_gcc() {
+  # Some warnings of gcc come only from its optimizer.
+  build_with_toolchain "$1" -DCMAKE_BUILD_TYPE="$(size Debug Release)" &&
+    take_lock micromamba run --prefix "$1" "$1-build/bin/holdfast"
+}
+
+try_clang() {
+  # Conda-forge's Abseil and yaml-cpp are built with libstdc++, so this program cannot be linked.
+  build_with_toolchain "$1" -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_COMPILER=clang++ -DCMAKE_CXX_FLAGS=-stdlib=libc++ \
+    -DCMAKE_CXX_LINKER_LAUNCHER=true
+}
+
+part_toolchains() {
+  check_toolchain gcc "$(field_of g++ 4)"
+  check_toolchain clang clangxx libcxx-devel
+}
+
+# build_for_arm64 DIR SYSROOT TARGET
+build_for_arm64() {
+  [[ -d $2 ]] || make_sysroot "$2" arm64 lib{gtest,gmock,boost}-dev || return
+  cmake_for arm64 "$2" -S "$root" -B "$1" -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DHOLDFAST_DEVELOPER=ON \
+    -DHOLDFAST_BUILD_TESTS=ON && cmake --build "$1" --target "$3" -- -k 0
+}
+
+part_arm64() {
+  local dir=$root/build/arm64 sysroot=$root/build/arm64-root
+  local qemu=(qemu-aarch64-static -L "$sysroot")
+  can_cross_build || { cannot_run 'the cross-build needs Debian on x86-64'; return; }
+  step 'build of the program' nicely 19 build_for_arm64 "$dir" "$sysroot" holdfast_program || return 0
+  check 'a lock on real servers' take_lock "${qemu[@]}" "$dir/bin/holdfast"
+  (( long )) || return 0
+  step "build of the core's tests" nicely 19 build_for_arm64 "$dir" "$sysroot" core_test || return 0
+  compute 'tests of the core' "${qemu[@]}" "$dir/bin/core_test" --gtest_brief=1
+}
+
+part_fuzz() {
+  local targets=("$root"/tests/fuzz/*_fuzz.cc) seconds=20
+  [[ -z $minutes ]] || seconds=$(( minutes * 60 * $(nproc) / 4 / ${#targets[@]} ))
+  step 'build' nicely 19 build fuzz-asan fuzz || return 0
+  check "$seconds s for each target" scripts/fuzz --sanitize --runs 999999999 --seconds "$seconds"
+}
+
+part_package() {
+  local environment=(env) pages=() versions
+  versions=$(git rev-parse 'HEAD^{tree}')  # Some of these builds clone the repository.
+  # This part builds the library six times. A project that sets no build type takes this one, which does not optimize.
+  (( long )) || environment+=(CMAKE_BUILD_TYPE=None) pages=(--only docs/advanced/building.md)
+  check 'projects that contain the library' "${environment[@]}" "$root/tests/package/run" "$release" source
+  is_root || sudo --non-interactive true 2>/dev/null || { cannot_run 'the installation needs root'; return; }
+  check "the manual's installation" as_root "${environment[@]}" "$root/tests/docs/run.py" "$release" --builds \
+    "${pages[@]}"
+}
+
+# --- The waiting lane: tests that need much time, and little of the processors ----------------
+
+part_services() { check_mixed 'ten minutes of deploys' "$long_test" schedulers/services "$bin/holdfast"; }
+
+part_kept() {
+  check_mixed 'a lock for ten minutes' "$long_test" kept/lifetime "$bin/holdfast" survival
+  check 'a throttle on five hosts' "$long_test" kept/lifetime "$bin/holdfast" throttle --keep-for 1
+  check '1,000 locks with a distant server' "$long_test" kept/calls "$bin/holdfast" spread
+}
+
+part_failovers() {
+  local count
+  count=$(size 3 10)
+  check "$count of a managed service" env HOLDFAST_TEST_FAILOVERS="$count" \
+    "$bin/cli_test" --gtest_filter='ManagedFailoverTest.*'
+}
+
+# --- Alone ------------------------------------------------------------------------------------
+
+part_trust() {
+  local trusted=("$long_test" failover/trusted "$bin/holdfast")
+  check '20 planned and trusted' "${trusted[@]}" planned --strict
+  check '20 that lose a lock' "${trusted[@]}" lossy --strict
+  check_mixed 'what trust must not shorten' "${trusted[@]}" limits --old-program "$(program_of "$last_release")"
+  check_on_newest_servers '20 planned and trusted' "${trusted[@]}" planned --strict
+}
+
+part_bench() { check 'bounds' scripts/bench --check; }

@@ -57,7 +57,18 @@ add_custom_command(
   DEPENDS ${lua_files} ${PROJECT_BINARY_DIR}/lua_files.txt lib/scripts/embed.cmake
   VERBATIM)
 
-# Before the core, since the compiler takes longest for it and so has to begin with it.
+# Ninja starts targets in the order of their definitions, so those that take longest to compile come first.
+if(HOLDFAST_BUILD_PROGRAM)
+  file(GLOB_RECURSE program_sources CONFIGURE_DEPENDS lib/cli/*.cc)
+  find_unless_defined(CLI11 CLI11::CLI11)
+  find_unless_defined(nlohmann_json nlohmann_json::nlohmann_json)
+  add_executable(holdfast_program ${program_sources})
+  set_target_properties(holdfast_program PROPERTIES OUTPUT_NAME holdfast)
+  target_include_directories(holdfast_program PRIVATE lib)
+  target_link_libraries(holdfast_program PRIVATE holdfast holdfast_flags CLI11::CLI11
+    nlohmann_json::nlohmann_json)
+endif()
+
 file(GLOB library_sources CONFIGURE_DEPENDS lib/net/*.cc lib/redis/*.cc lib/redis/wire/*.cc lib/redis/cluster/*.cc
   lib/lock/*.cc lib/lock/admin/*.cc lib/cache/*.cc lib/jobs/*.cc lib/jobs/admin/*.cc lib/jobs/cron/*.cc
   lib/config/*.cc)
@@ -109,14 +120,6 @@ endif()
 add_subdirectory(lib/testing)
 
 if(HOLDFAST_BUILD_PROGRAM)
-  file(GLOB_RECURSE program_sources CONFIGURE_DEPENDS lib/cli/*.cc)
-  find_unless_defined(CLI11 CLI11::CLI11)
-  find_unless_defined(nlohmann_json nlohmann_json::nlohmann_json)
-  add_executable(holdfast_program ${program_sources})
-  set_target_properties(holdfast_program PROPERTIES OUTPUT_NAME holdfast)
-  target_include_directories(holdfast_program PRIVATE lib)
-  target_link_libraries(holdfast_program PRIVATE holdfast holdfast_flags CLI11::CLI11
-    nlohmann_json::nlohmann_json)
   include(scripts/package/static_program.cmake)
 endif()
 

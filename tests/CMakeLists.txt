@@ -34,10 +34,11 @@ function(holdfast_tests folder)
     list(FILTER sources EXCLUDE REGEX /allocation_test) # Its operator new clashes with the sanitizer's.
   endif()
   if(HOLDFAST_QUICK_TESTS)
-    list(FILTER sources EXCLUDE REGEX "/tests/server/(access|cache|lock/cluster|redis|support)/")
+    # The other tests of the library on servers take minutes to compile.
+    list(FILTER sources EXCLUDE REGEX "/tests/server/[a-z]+/")
     # Most tests of these files are slow.
-    set(slow_files "bench|cluster|crowd|hand_over|injected|job_outcomes|loss_lead|repair_rolling")
-    list(FILTER sources EXCLUDE REGEX "/tests/(server/lock|server/jobs|cli)/(${slow_files})")
+    list(FILTER sources EXCLUDE REGEX "/tests/cli/(bench|cluster)")
+    set(filter "--gtest_filter=-${slow_tests}")
   endif()
   add_executable(${folder}_test ${sources})
   target_include_directories(${folder}_test PRIVATE . ../lib)
@@ -51,7 +52,7 @@ function(holdfast_tests folder)
   list(FILTER sources INCLUDE REGEX "/tests/(core/(lock|metrics)|server/(admin|jobs|lock|share))/")
   set_property(SOURCE ${sources} PROPERTY UNITY_GROUP locks)
   if(folder IN_LIST computing)
-    add_test(NAME ${folder} COMMAND ${folder}_test --gtest_brief=1)
+    add_test(NAME ${folder} COMMAND ${folder}_test --gtest_brief=1 ${filter})
     set_tests_properties(${folder} PROPERTIES LABELS ${folder} TIMEOUT ${test_timeout} COST 15)
   else()
     gtest_discover_tests(${folder}_test TEST_FILTER "-${slow_tests}" DISCOVERY_TIMEOUT 60
@@ -61,7 +62,7 @@ function(holdfast_tests folder)
   endif()
 endfunction()
 
-foreach(folder net config jobs server cli)
+foreach(folder server cli net config jobs)  # The longest to compile come first.
   holdfast_tests(${folder} holdfast holdfast_test_support)
 endforeach()
 holdfast_tests(in_memory holdfast::testing holdfast_test_support)
@@ -129,14 +130,19 @@ if(NOT HOLDFAST_SANITIZE AND NOT HOLDFAST_QUICK_TESTS)
   endif()
   add_test(NAME docs COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/run.py ${PROJECT_BINARY_DIR})
   set_tests_properties(docs PROPERTIES LABELS cli TIMEOUT ${test_timeout} COST 20 SKIP_RETURN_CODE 77)
-  foreach(language node python)  # scripts/test --all makes their packages.
-    add_test(NAME ${language} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${language}/run ${PROJECT_BINARY_DIR})
+  # scripts/test --all makes the packages for these.
+  file(GLOB package_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} node/*.test.mjs python/test_*.py)
+  foreach(file IN LISTS package_tests)
+    cmake_path(GET file PARENT_PATH language)
+    string(REGEX REPLACE "^${language}/|\\.test\\.mjs$" "" name ${file})
+    add_test(NAME ${file} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${language}/run ${PROJECT_BINARY_DIR} ${name})
     # With HOLDFAST_TEST_LONG, a busy machine can need more than test_timeout.
-    set_tests_properties(${language} PROPERTIES LABELS bindings TIMEOUT 2400 COST 25 PROCESSORS 2)
+    set_tests_properties(${file} PROPERTIES LABELS bindings TIMEOUT 2400 COST 10 PROCESSORS 2)
   endforeach()
   add_test(NAME lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.sh)
   add_test(NAME dependencies COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/dependencies_test.sh)
-  set_tests_properties(lint dependencies PROPERTIES LABELS tools TIMEOUT ${test_timeout} SKIP_RETURN_CODE 77)
+  add_test(NAME check COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_test.sh)
+  set_tests_properties(lint dependencies check PROPERTIES LABELS tools TIMEOUT ${test_timeout} SKIP_RETURN_CODE 77)
 endif()
 
 # The rest has one thread, of which ThreadSanitizer has nothing to say.

@@ -11,6 +11,10 @@ target_sources(holdfast_job_sim INTERFACE $<TARGET_OBJECTS:holdfast_redis_model>
 target_include_directories(holdfast_job_sim PUBLIC ${HOLDFAST_LUA_INCLUDE_DIR} PRIVATE ..)
 target_link_libraries(holdfast_job_sim PUBLIC holdfast_core ${HOLDFAST_LUA_LIBRARY} PRIVATE holdfast_flags)
 
+if(HOLDFAST_QUICK_TESTS)
+  return()
+endif()
+
 file(GLOB sim_sources CONFIGURE_DEPENDS *.cc locks/*.cc locks/*/*.cc sentinel/*.cc)
 list(FILTER sim_sources EXCLUDE REGEX "(_test|/twins|/main)\\.cc$")
 add_library(holdfast_sim OBJECT ${sim_sources})
@@ -22,18 +26,17 @@ target_link_libraries(holdfast_sim PUBLIC holdfast_core ${HOLDFAST_LUA_LIBRARY} 
 add_executable(sim main.cc)
 target_include_directories(sim PRIVATE ..)
 # The simulator needs the core's assertions, which a release build has only in the copy with the mutants.
-if(CMAKE_BUILD_TYPE STREQUAL "Debug" OR HOLDFAST_SANITIZE OR HOLDFAST_QUICK_TESTS)
+if(CMAKE_BUILD_TYPE STREQUAL "Debug" OR HOLDFAST_SANITIZE)
   target_link_libraries(sim PRIVATE holdfast_core)
 else()
   target_link_libraries(sim PRIVATE holdfast_core_mutants)
 endif()
 target_link_libraries(sim PRIVATE holdfast_sim holdfast_job_sim holdfast_flags)
-set(quick $<BOOL:${HOLDFAST_QUICK_TESTS}>)
-add_test(NAME sim_assertions COMMAND sim --schedules $<IF:${quick},100,300> --first-seed 1 --jobs 1)
-add_test(NAME sim_jobs COMMAND sim --only jobs --schedules $<IF:${quick},32,160> --first-seed 1000 --jobs 1)
-add_test(NAME sim_sentinel COMMAND sim --only sentinel --schedules $<IF:${quick},30,150> --first-seed 1 --jobs 1)
-add_test(NAME sim_kept COMMAND sim --only kept --schedules $<IF:${quick},50,300> --first-seed 1 --jobs 1)
-add_test(NAME sim_trusted COMMAND sim --only trusted --schedules $<IF:${quick},30,200> --first-seed 1 --jobs 1)
+add_test(NAME sim_assertions COMMAND sim --schedules 300 --first-seed 1 --jobs 1)
+add_test(NAME sim_jobs COMMAND sim --only jobs --schedules 160 --first-seed 1000 --jobs 1)
+add_test(NAME sim_sentinel COMMAND sim --only sentinel --schedules 150 --first-seed 1 --jobs 1)
+add_test(NAME sim_kept COMMAND sim --only kept --schedules 300 --first-seed 1 --jobs 1)
+add_test(NAME sim_trusted COMMAND sim --only trusted --schedules 200 --first-seed 1 --jobs 1)
 set_tests_properties(sim_assertions sim_jobs sim_sentinel sim_kept sim_trusted
   PROPERTIES LABELS sim TIMEOUT ${test_timeout} COST 15)
 

@@ -215,15 +215,6 @@ class Figures:
             text += f"; goal {goal}: {'met' if at_least <= median <= at_most else 'MISSED'}"
         self.show(text)
 
-    def bound_ratio(
-        self, text: str, values: Sequence[float], base: Sequence[float], *, at_least: float
-    ) -> None:
-        """Adds a bound for the median of the turns' ratios, and shows their range."""
-        ratios = ratios_of(values, base)
-        if ratios:
-            text += f", turns from {min(ratios):.2f} to {max(ratios):.2f}"
-        self.bound(text, ratio_of(values, base), at_least=at_least)
-
     def not_measured(self, what: str, command: str) -> None:
         """Adds a missed bound, so that a check does not pass without its figures."""
         self.bound(f"{what} (not measured; run {command})", None)

@@ -116,13 +116,18 @@ class Workers:
         return ["node", script, self.bench.modules, library, str(int(pipelining)), *urls]
 
     def start_package(
-        self, package: str, url: str, busy_poll: bool = True, under: Iterable[str] = ()
+        self,
+        package: str,
+        url: str,
+        busy_poll: bool = True,
+        under: Iterable[str] = (),
+        python: str = "",
     ) -> Worker:
         """Starts Holdfast in one of the PACKAGES."""
-        command = self._package_command(package, url, busy_poll)
+        command = self._package_command(package, url, busy_poll, python or self.bench.python)
         return self.start(PACKAGES[package], [*under, *command])
 
-    def _package_command(self, package: str, url: str, busy_poll: bool) -> list[str]:
+    def _package_command(self, package: str, url: str, busy_poll: bool, python: str) -> list[str]:
         if package == "Node":
             library = "holdfast" if busy_poll else "holdfast-sleeping"
             return self._node_command(library, [url], pipelining=False)
@@ -132,8 +137,8 @@ class Workers:
         if package == "C":
             return [self.bench.c_worker, configuration]
         site = os.path.join(self.bench.modules, "python")
-        python = ["env", f"PYTHONPATH={site}", self.bench.python, "-B"]
-        return [*python, WITH_BLOCKS, "holdfast", package, configuration]
+        interpreter = ["env", f"PYTHONPATH={site}", python, "-B"]
+        return [*interpreter, WITH_BLOCKS, "holdfast", package, configuration]
 
     def start_redis_py(self, callers: str, url: str) -> Worker:
         """Starts redis-py with `callers`, which are "threads" or "asyncio"."""

@@ -1,24 +1,33 @@
-"""What a pair of one caller costs in C, Node and Python, in system calls and wake-ups. The wake-ups
-show whether a call does its own I/O, or passes through the client's thread."""
+"""What a pair costs in C, Node and Python, in requests, instructions, system calls and wake-ups.
+The wake-ups show whether a call does its own I/O, or passes through the client's thread."""
 import re
+import subprocess
 from pathlib import Path
 from typing import NamedTuple
 
 from driver.figures import Figures, progress
 from driver.machine import Cores
-from driver.measures.counts import PAIRS, wake_ups
-from driver.options import Bench
-from driver.servers import Servers
-from driver.workers import PACKAGES, Workers
+from driver.measures.counts import PAIRS, field, wake_ups
+from driver.options import SYSTEM_PYTHON, Bench
+from driver.servers import Counters, Servers, server_with
+from driver.workers import PACKAGES, Worker, Workers
 
 SLICES = 7
+CALLGRIND_SLICES = 3
 
 
 class Counts(NamedTuple):
-    """The counts per pair, of all threads."""
+    """The counts per pair of one caller, in all threads."""
 
     system_calls: float
     wake_ups: float
+
+
+class Requests(NamedTuple):
+    """The server's counts per pair."""
+
+    script_calls: float
+    commands: float  # All commands, also those that scripts call.
 
 
 # The bounds without busy polling; see Bounds in bench/README.md.
@@ -27,6 +36,22 @@ MOST = {
     "threads": Counts(system_calls=23, wake_ups=3.5),
     "asyncio": Counts(system_calls=43, wake_ups=3.5),
     "Node": Counts(system_calls=36, wake_ups=3.5),
+}
+SINGLE = Requests(script_calls=2.02, commands=14.1)
+# Thread scheduling decides how many requests share a script call.
+JOINED = Requests(script_calls=0.75, commands=9)
+# These two tables have a bound for each number of callers.
+MOST_REQUESTS = {
+    "C": {1: SINGLE, 16: JOINED},
+    "threads": {1: SINGLE, 16: JOINED},
+    "asyncio": {1: SINGLE, 64: JOINED},
+    "Node": {1: SINGLE, 64: JOINED},
+}
+# Node is too slow under Valgrind.
+MOST_INSTRUCTIONS = {
+    "C": {1: 60_000, 16: 46_000},
+    "threads": {1: 194_000},  # With 16 threads, scheduling moves the count by over 10%.
+    "asyncio": {1: 328_000, 64: 243_000},
 }
 
 # A line of strace begins with the thread's ID. A call that another thread interrupts has a second
@@ -58,16 +83,91 @@ def count_wake_ups(workers: Workers, servers: Servers, package: str) -> float:
     return lowest
 
 
+def count_requests(worker: Worker, servers: Servers, callers: int) -> Requests:
+    slices = []
+    for _ in range(SLICES):
+        before = Counters.of(servers)
+        if worker.order("pairs", callers, PAIRS).get("failed"):
+            raise RuntimeError(f"{worker.name} failed to acquire or release a free lock")
+        slices.append(Counters.of(servers).since(before))
+    return Requests(
+        script_calls=min(done.commands for done in slices) / PAIRS,
+        commands=min(done.executed for done in slices) / PAIRS,
+    )
+
+
+def tell_callgrind(worker: Worker, dump: Path, *words: str) -> None:
+    command = ["vgdb", f"--vgdb-prefix={dump}-pipe", f"--pid={worker.process.pid}", *words]
+    told = subprocess.run(command, capture_output=True, text=True, check=False)
+    if told.returncode != 0:
+        raise RuntimeError(f"vgdb could not reach {worker.name}: {told.stderr}")
+
+
+def count_instructions(worker: Worker, dump: Path, callers: int) -> float:
+    totals = []
+    for _ in range(CALLGRIND_SLICES):
+        worker.order("pairs", callers, PAIRS)
+        tell_callgrind(worker, dump, "dump")  # This writes a numbered file, and resets the counts.
+        (numbered,) = dump.parent.glob(f"{dump.name}.*")
+        totals.append(field(numbered, "totals"))
+        numbered.unlink()
+    if min(totals) < PAIRS:
+        raise RuntimeError(f"Valgrind did not count the instructions of {worker.name}")
+    return min(totals) / PAIRS
+
+
+def bound_system_calls(bench: Bench, figures: Figures, cores: Cores, package: str) -> None:
+    with Servers(cores, 1) as servers, Workers(bench, cores) as workers:
+        calls = count_system_calls(workers, servers, package)
+        woken = count_wake_ups(workers, servers, package)
+    where = f"1 node, {PACKAGES[package]} x1"
+    figures.bound(f"{where}: system calls per pair", calls, at_most=MOST[package].system_calls)
+    figures.bound(f"{where}: wake-ups per pair", woken, at_most=MOST[package].wake_ups)
+
+
+def bound_requests(bench: Bench, figures: Figures, cores: Cores, package: str) -> None:
+    with server_with("volatile-lru", cores) as servers, Workers(bench, cores) as workers:
+        worker = workers.start_package(package, servers.urls[0], busy_poll=False).ready()
+        for callers, most in MOST_REQUESTS[package].items():
+            script_calls, commands = count_requests(worker, servers, callers)
+            where = f"1 evicting node, {worker.name} x{callers}"
+            figures.bound(
+                f"{where}: script calls per pair", script_calls, at_most=most.script_calls
+            )
+            figures.bound(f"{where}: Redis commands per pair", commands, at_most=most.commands)
+
+
+def bound_instructions(bench: Bench, figures: Figures, cores: Cores, package: str) -> None:
+    with server_with("volatile-lru", cores) as servers, Workers(bench, cores) as workers:
+        dump = Path(servers.folder, "dump")
+        callgrind = [
+            "valgrind",
+            "--quiet",
+            "--tool=callgrind",
+            "--trace-children=yes",  # Python starts through env.
+            "--instr-atstart=no",
+            f"--vgdb-prefix={dump}-pipe",  # A killed Valgrind leaves its pipes behind.
+            f"--callgrind-out-file={dump}",
+        ]
+        # The count includes the interpreter, so that must always be the same one.
+        worker = workers.start_package(
+            package, servers.urls[0], busy_poll=False, under=callgrind, python=SYSTEM_PYTHON
+        ).ready()
+        tell_callgrind(worker, dump, "instrumentation", "on")
+        for callers, most in MOST_INSTRUCTIONS[package].items():
+            count = count_instructions(worker, dump, callers)
+            where = f"1 evicting node, {worker.name} x{callers}"
+            figures.bound(f"{where}: instructions per pair", count, at_most=most)
+
+
 def run(bench: Bench, figures: Figures) -> None:
     if not bench.modules:
         figures.not_measured("the counts of the packages", "scripts/bench --only package_counts")
         return
-    progress("system calls and wake-ups of C, Python and Node")
     cores = Cores(least=2)  # The reason is in counts.py.
-    for package, most in MOST.items():
-        with Servers(cores, 1) as servers, Workers(bench, cores) as workers:
-            calls = count_system_calls(workers, servers, package)
-            woken = count_wake_ups(workers, servers, package)
-        where = f"1 node, {PACKAGES[package]} x1"
-        figures.bound(f"{where}: system calls per pair", calls, at_most=most.system_calls)
-        figures.bound(f"{where}: wake-ups per pair", woken, at_most=most.wake_ups)
+    for package, name in PACKAGES.items():
+        progress(f"the counts of {name}")
+        bound_system_calls(bench, figures, cores, package)
+        bound_requests(bench, figures, cores, package)
+        if package in MOST_INSTRUCTIONS:
+            bound_instructions(bench, figures, cores, package)

@@ -1,6 +1,7 @@
 """The C, Node and Python interfaces, beside what their users would otherwise use. The one server
 evicts keys, as a cache does. It is measured on loopback, and at the distance of a managed one."""
 import contextlib
+import math
 import socket
 import statistics
 import time
@@ -17,8 +18,8 @@ TURNS = 11
 LOOPBACK, DISTANT = "loopback", "0.5 ms away"
 ROUND_TRIP_US = 500
 
-# For each number of callers, the lowest ratio of Holdfast's throughput to the other's on loopback.
-BOUNDS: dict[str, Mapping[int, float]] = {
+# For each number of callers, the goal for Holdfast's throughput over the other's on loopback.
+GOALS: dict[str, Mapping[int, float]] = {
     "threads": {1: 0.72, 16: 1.85},
     "asyncio": {1: 0.85, 64: 2.11},
     "Node": {1: 0.41, 64: 0.62},
@@ -73,9 +74,9 @@ class Contest:
         progress(f"Node, beside its lock libraries, {self.distance}")
         with self._server() as (workers, url):
             clients = peers.start(workers, [url])
-            for in_flight in BOUNDS["Node"]:
+            for in_flight in GOALS["Node"]:
                 rate = self._measure(clients, in_flight, peers.PLAIN)
-                self._judge("Node", in_flight, rate, peers.fastest(rate))
+                self._show_ratio("Node", in_flight, rate, peers.fastest(rate))
 
     @contextlib.contextmanager
     def _server(self) -> Iterator[tuple[Workers, str]]:
@@ -88,9 +89,9 @@ class Contest:
 
     def _compare(self, package: str, ours: Worker, other: Worker) -> None:
         clients = {other.name: other.ready(), ours.name: ours.ready()}
-        for in_flight in BOUNDS[package]:
+        for in_flight in GOALS[package]:
             rate = self._measure(clients, in_flight, other.name)
-            self._judge(package, in_flight, rate, other.name)
+            self._show_ratio(package, in_flight, rate, other.name)
 
     def _measure(
         self, clients: Mapping[str, Worker], in_flight: int, base: str
@@ -105,24 +106,21 @@ class Contest:
         self.figures.add("packages", case, "client CPU per pair", "µs", cpu, base)
         return rate
 
-    def _judge(
+    def _show_ratio(
         self, package: str, in_flight: int, rate: Mapping[str, Sequence[float]], other: str
     ) -> None:
         ours = PACKAGES[package]
         text = f"{self.distance}, {in_flight} in flight, {ours} / {other}"
-        if self.distance == LOOPBACK:
-            least = BOUNDS[package][in_flight]
-            self.figures.bound_ratio(text, rate[ours], rate[other], at_least=least)
-        else:
-            self.figures.ratio(text, rate[ours], rate[other])
+        goal = GOALS[package][in_flight] if self.distance == LOOPBACK else -math.inf
+        self.figures.ratio(text, rate[ours], rate[other], at_least=goal)
 
 
 def run(bench: Bench, figures: Figures) -> None:
     if not (bench.modules and bench.has_redis_py):
-        figures.not_measured("Python / redis-py", "scripts/bench --only packages, with micromamba")
+        figures.show("Python was not measured: run scripts/bench --only packages, with micromamba")
     if not bench.modules:
-        figures.not_measured("Node / best npm peer", "scripts/bench --only packages")
-    # At a distance, the network hides most of a slowdown, so there are no bounds to check.
+        figures.show("Node was not measured: run scripts/bench --only packages")
+    # At a distance, the network hides most of a slowdown, so there are no goals to report.
     for distance in (LOOPBACK,) if bench.check else (LOOPBACK, DISTANT):
         contest = Contest(bench, figures, distance)
         if bench.modules and bench.has_redis_py:

@@ -112,7 +112,7 @@ def main() -> int:
         "--old-program",
         type=find_program,
         default=os.environ.get("HOLDFAST_TEST_OLD_PROGRAM") or None,
-        help="version 1.0.0 or 1.1.0, for one scheduler",
+        help="any earlier version, for one scheduler",
     )
     parser.add_argument("--seconds", type=int, default=600, help="for how long faults begin")
     parser.add_argument("--seed", type=int, default=os.environ.get("HOLDFAST_TEST_SEED", "1"))

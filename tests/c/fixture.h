@@ -63,7 +63,11 @@ class CInterfaceTest : public ::testing::Test {
   }
 
   static std::string ConfigOf(const Nodes& nodes, const std::string& more = "") {
-    return "nodes: [" + absl::StrJoin(nodes.urls(), ", ") + "]\n" + more;
+    std::string config = "nodes: [" + absl::StrJoin(nodes.urls(), ", ") + "]\n";
+    if (more.find("commandTimeout") == more.npos) {
+      config += "commandTimeout: " + std::to_string(kPatientTimeout.count()) + "s\n";
+    }
+    return config + more;
   }
   void Open(const Nodes& nodes, const std::string& more) {
     holdfast_free(client_);

@@ -172,6 +172,7 @@ TEST_F(CKeptTest, ABreakEndsWhenTheClientClosesBeforeItsPlan) {
 }
 
 TEST_F(CKeptTest, ABreakEndsWhenTheClientClosesDuringItsWait) {
+  Open(nodes_, "commandTimeout: 2s");
   Keep();
   ASSERT_THAT(Result(holdfast_finish(client_, lock_, nullptr)), Is(HOLDFAST_OK));
   ASSERT_TRUE(Eventually([&] { return nodes_.CountWith("lock:a") == 3; }));

@@ -148,6 +148,9 @@ TEST_F(CAttachTest, AttachThatIsCancelledOnItsWayLeavesTheLock) {
 }
 
 TEST_F(CAttachTest, AttachThatFailsLeavesTheLock) {
+  Open(nodes_, "commandTimeout: 2s");
+  ASSERT_THAT(Acquire({"connected"}, {{&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
+  ASSERT_THAT(Release(lock_), Is(HOLDFAST_OK));
   for (const auto& server : nodes_) server->Stop();
   StartAttach();
   EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Not(Is(HOLDFAST_OK)));

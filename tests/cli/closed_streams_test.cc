@@ -14,6 +14,7 @@ class ClosedStreamsTest : public ProgramTest {
 };
 
 TEST_F(ClosedStreamsTest, WatchdogEndsTheCommandInTimeAllTheSame) {
+  UseDefaultTimeout();
   // After a second of waiting, the program writes to stderr.
   for (const auto& node : nodes_) node->Command({"SET", "lock:a", "x", "PX", "1500"});
   const auto run =

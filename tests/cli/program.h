@@ -53,16 +53,21 @@ class ProgramTest : public ::testing::Test {
   }
 
   std::vector<std::string> Env() const {
-    std::string list;
-    for (const std::string& url : nodes_.urls()) list += (list.empty() ? "" : ",") + url;
-    return {"HOLDFAST_NODES=" + list};
+    return {"HOLDFAST_NODES=" +
+            (patient_ ? PatientUrls(nodes_) : absl::StrJoin(nodes_.urls(), ","))};
   }
+
+  // For a test in which the program waits for its command timeout.
+  void UseDefaultTimeout() { patient_ = false; }
 
   bool Freed(const std::string& name) {
     return Eventually([&] { return nodes_.CountWith("lock:" + name) == 0; });
   }
 
   Nodes nodes_{3};
+
+ private:
+  bool patient_ = true;
 };
 
 }  // namespace holdfast::testing

@@ -33,6 +33,9 @@ eventually() {
   done
 }
 
+# use_default_timeout: for a case that waits for the command timeout, which HOLDFAST_NODES otherwise raises.
+use_default_timeout() { HOLDFAST_NODES=${HOLDFAST_NODES//"?${HOLDFAST_NODES##*\?}"/}; }
+
 # stop_server NUMBER
 stop_server() { redis "$1" SHUTDOWN NOSAVE && eventually "! redis $1 PING" &>/dev/null; }
 

@@ -11,7 +11,7 @@ class Transcript : public ::testing::Test {
 
   void TestBody() override {
     Words env = {"PROGRAM=" HOLDFAST_PROGRAM, "SERVER=" + ServerProgram(),
-                 "SERVER_CLI=" + ServerCli(), "HOLDFAST_NODES=" + absl::StrJoin(nodes_.urls(), ","),
+                 "SERVER_CLI=" + ServerCli(), "HOLDFAST_NODES=" + PatientUrls(nodes_),
                  absl::StrCat("DEAD=127.0.0.1:", FreePort())};
     Words argv = {"bash", HOLDFAST_SOURCE_DIR "/tests/cli/transcript.sh", file_,
                   std::to_string(line_), folder_.path()};

@@ -3,7 +3,16 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { Queue } from 'bullmq';
-import { LONG, PATIENCE, client, node, startServer, until, withRedis } from './support.mjs';
+import {
+  LONG,
+  PATIENCE,
+  PATIENT_TIMEOUT,
+  client,
+  node,
+  startServer,
+  until,
+  withRedis,
+} from './support.mjs';
 
 const [, recipe] = readFileSync('manual.md', 'utf8').match(/^```js\n(.*'bullmq'[^]*?)^```/m);
 
@@ -67,7 +76,7 @@ writeFileSync(
 async function setUp(t, file = 'reports.mjs') {
   const server = await startServer();
   const connection = { host: '127.0.0.1', port: server.port };
-  const config = { nodes: [server.url], newInstallation: true, commandTimeout: '5s' };
+  const config = { nodes: [server.url], newInstallation: true, commandTimeout: PATIENT_TIMEOUT };
   const configFile = `reports-${server.port}.yaml`;
   writeFileSync(
     configFile,

@@ -7,6 +7,7 @@ import { alovaLocker } from 'holdfast';
 import { FakeServers } from 'holdfast/testing';
 import {
   PATIENCE,
+  PATIENT_TIMEOUT,
   block,
   child,
   client,
@@ -256,7 +257,7 @@ function fakeClients(t) {
 
 async function realClients(t) {
   const server = await startServer();
-  const config = { nodes: [server.url], newInstallation: true, commandTimeout: '5s' };
+  const config = { nodes: [server.url], newInstallation: true, commandTimeout: PATIENT_TIMEOUT };
   const clients = [client(t, config), client(t, config)];
   t.after(() => server.kill('SIGKILL'));
   for (const locks of clients) await locks.ready();

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { HoldfastError, open } from 'holdfast';
 import { FakeServers } from 'holdfast/testing';
-import { PATIENCE, gate, startServer, until, withRedis } from './support.mjs';
+import { PATIENCE, PATIENT_TIMEOUT, gate, startServer, until, withRedis } from './support.mjs';
 
 class Failure extends Error {}
 
@@ -154,7 +154,7 @@ function fakeServers() {
 
 async function realServer() {
   const server = await startServer();
-  const config = { nodes: [server.url], newInstallation: true, commandTimeout: '5s' };
+  const config = { nodes: [server.url], newInstallation: true, commandTimeout: PATIENT_TIMEOUT };
   return {
     open: (options) => open(config, options),
     queueLength: (name) =>

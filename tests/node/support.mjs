@@ -10,6 +10,8 @@ import { Redis } from 'ioredis';
 
 /** Longer than anything takes on a slow machine. */
 export const PATIENCE = 60_000;
+/** The command timeout of the fixtures. On a busy machine, a server can miss the default. */
+export const PATIENT_TIMEOUT = '10s';
 /** Whether the tests run at their full size. */
 export const LONG = process.env.HOLDFAST_TEST_LONG === '1';
 const processes = new Set();
@@ -72,7 +74,7 @@ export async function startServers() {
     ),
   );
   // Long timeouts, for a busy machine.
-  const config = { nodes, connectTimeout: '20s', commandTimeout: '5s' };
+  const config = { nodes, connectTimeout: '20s', commandTimeout: PATIENT_TIMEOUT };
   const first = open(config, { log() {} });
   await first.using('first', { wait: PATIENCE }, () => {});
   await first.close();

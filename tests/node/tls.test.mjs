@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { Redis } from 'ioredis';
-import { PATIENCE, client, startServer } from './support.mjs';
+import { PATIENCE, PATIENT_TIMEOUT, client, startServer } from './support.mjs';
 
 execFileSync(
   'openssl',
@@ -41,7 +41,12 @@ const { port } = await startServer((port) => [
   'cert.pem',
 ]);
 const nodes = [`rediss://127.0.0.1:${port}`];
-const config = { nodes, newInstallation: true, connectTimeout: '20s', commandTimeout: '5s' };
+const config = {
+  nodes,
+  newInstallation: true,
+  connectTimeout: '20s',
+  commandTimeout: PATIENT_TIMEOUT,
+};
 
 test("locks work through TLS, at the same time as Node's own TLS", async (t) => {
   const tls = { ca: cert, cert, key };

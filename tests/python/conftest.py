@@ -20,7 +20,7 @@ def nodes(tmp_path_factory):
         for _ in range(3):
             servers.append(Server(tmp_path_factory.mktemp("node")))
             cleanup.callback(servers[-1].stop)
-        os.environ["HOLDFAST_NODES"] = ",".join(server.url for server in servers)
+        os.environ["HOLDFAST_NODES"] = ",".join(server.patient_url for server in servers)
         yield servers
 
 
@@ -47,7 +47,7 @@ def servers(request, server):
     with ExitStack() as cleanup:
 
         def client(listener=None, **more):
-            config = {"nodes": [node.url], **more}
+            config = {"nodes": [node.patient_url], **more}
             return cleanup.enter_context(holdfast.Client(config, listener=listener))
 
         yield SimpleNamespace(

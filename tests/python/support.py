@@ -17,6 +17,8 @@ import redis
 
 ROOT = Path(__file__).resolve().parents[2]
 PATIENCE = 60  # Seconds. Only a test that fails waits this long.
+# The command timeout of the fixtures. On a busy machine, a server can miss the default.
+PATIENT_TIMEOUT = "10s"
 HOUR = 3600
 LONG = os.environ.get("HOLDFAST_TEST_LONG") == "1"
 SEED = os.environ.get("HOLDFAST_TEST_SEED") or "1"
@@ -72,6 +74,7 @@ class Server:
     def _start(self, folder, arguments, tls):
         port = str(free_port())
         self.url = f"{'rediss' if tls else 'redis'}://127.0.0.1:{port}"
+        self.patient_url = f"{self.url}?read_timeout={PATIENT_TIMEOUT}"
         self.process = subprocess.Popen(
             [
                 os.environ.get("HOLDFAST_TEST_SERVER") or "redis-server",

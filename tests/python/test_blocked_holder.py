@@ -144,7 +144,7 @@ def test_no_lock_is_lost_while_python_is_blocked_at_random_moments(spawn, server
         PROCESSES=str(processes),
         TURNS=str(turns),
         SEED=SEED,
-        HOLDFAST_NODES=server().url,
+        HOLDFAST_NODES=server().patient_url,
     )
     holders.finish(timeout=PATIENCE + 10 * turns)
     moments = sum(

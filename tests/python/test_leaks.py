@@ -83,7 +83,7 @@ EXPIRER = """
 
 
 def test_locks_that_are_left_to_expire_leak_nothing(spawn, server):
-    child = spawn(EXPIRER, COUNT=str(COUNT), HOLDFAST_NODES=server().url)
+    child = spawn(EXPIRER, COUNT=str(COUNT), HOLDFAST_NODES=server().patient_url)
     child.finish(timeout=PATIENCE + COUNT / 20)
     before, _, after = (json.loads(child.expect("figures")) for _ in range(3))
     print(f"before and after {COUNT} expired locks: {before}, {after}")
@@ -131,7 +131,7 @@ INTERRUPTED = """
 
 def test_blocks_that_a_signal_interrupts_leave_no_lock(spawn, server):
     node, count = server(), 10_000 if LONG else 500
-    child = spawn(INTERRUPTED, COUNT=str(count), SEED=SEED, HOLDFAST_NODES=node.url)
+    child = spawn(INTERRUPTED, COUNT=str(count), SEED=SEED, HOLDFAST_NODES=node.patient_url)
     child.expect("interrupted")
     until(lambda: not node.redis.keys("lock:*"))  # The child still extends any lock that is left.
     child.finish()

@@ -206,7 +206,7 @@ def connect(open_client):
 @pytest.mark.parametrize("steps", read_scenarios())
 def test_scenario(steps, kind, server):
     def real_client(listener):
-        return holdfast.Client({"nodes": [node.url], "commandTimeout": "5s"}, listener=listener)
+        return holdfast.Client({"nodes": [node.patient_url]}, listener=listener)
 
     node = server() if kind == "real" else None
     open_client = real_client if node else FakeServers().client

@@ -10,7 +10,7 @@ from contextlib import suppress
 
 import pytest
 from kombu.exceptions import OperationalError
-from support import LONG, ROOT, SEED, until
+from support import LONG, PATIENT_TIMEOUT, ROOT, SEED, until
 
 EXAMPLES = ROOT / "docs/examples/python"
 
@@ -81,7 +81,7 @@ def recipe(node, broker, monkeypatch, tmp_path):
     """The example's module. Workers inherit its environment."""
     config = tmp_path / "holdfast.yaml"
     defaults = "{ttl: 3s, wait: 1s, autoExtend: true, maxHold: 3s}"
-    config.write_text(f"nodes: [{node.url}]\ncommandTimeout: 5s\nlock: {defaults}\n")
+    config.write_text(f"nodes: [{node.url}]\ncommandTimeout: {PATIENT_TIMEOUT}\nlock: {defaults}\n")
     monkeypatch.delenv("HOLDFAST_NODES")
     monkeypatch.setenv("HOLDFAST_CONFIG", str(config))
     monkeypatch.setenv("CELERY_BROKER_URL", broker.url)

@@ -36,7 +36,9 @@ class LoopTest : public ::testing::Test {
 class AsyncClientTest : public LoopTest {
  protected:
   AsyncClientTest() {
-    auto client = Client::Create(io_.get_executor(), {.nodes = nodes_.urls(), .owner = "alice"});
+    auto client = Client::Create(
+        io_.get_executor(),
+        {.nodes = nodes_.urls(), .owner = "alice", .command_timeout = kPatientTimeout});
     EXPECT_THAT(client, IsOk());
     client_.emplace(*std::move(client));
   }

@@ -4,7 +4,22 @@
 
 namespace holdfast::testing {
 
+std::string UrlWithTimeout(const std::string& url, std::chrono::seconds timeout) {
+  return url + "?read_timeout=" + std::to_string(timeout.count());
+}
+
+std::string PatientUrls(const Nodes& nodes) {
+  std::string list;
+  for (const std::string& url : nodes.urls())
+    list += (list.empty() ? "" : ",") + UrlWithTimeout(url);
+  return list;
+}
+
 BlockingClient NewClient(const ClientOptions& options) {
+  return NewImpatientClient(WithPatience(options));
+}
+
+BlockingClient NewImpatientClient(const ClientOptions& options) {
   auto client = BlockingClient::Create(options);
   if (!client.ok()) {
     fprintf(stderr, "%s\n", client.status().ToString().c_str());

@@ -8,8 +8,30 @@
 
 namespace holdfast::testing {
 
-// Aborts the program when the options are refused.
+// The command timeout of the fixtures. With many tests at once, a healthy server can miss the
+// product's default. A test that waits for the timeout sets its own.
+inline constexpr std::chrono::seconds kPatientTimeout{10};
+
+// Replaces the default command timeout of ClientOptions or RedisOptions with kPatientTimeout.
+template <class Options = ClientOptions>
+Options WithPatience(Options options) {
+  if (options.command_timeout == Options().command_timeout) {
+    options.command_timeout = kPatientTimeout;
+  }
+  return options;
+}
+
+// Adds a command timeout to a URL that has no query. It overrides that of the options.
+std::string UrlWithTimeout(const std::string& url, std::chrono::seconds timeout = kPatientTimeout);
+
+// Returns the URLs of `nodes` with kPatientTimeout, as a value for HOLDFAST_NODES.
+std::string PatientUrls(const Nodes& nodes);
+
+// A client with the options WithPatience. Aborts the program when they are refused.
 BlockingClient NewClient(const ClientOptions& options);
+
+// As NewClient, but keeps the product's default command timeout.
+BlockingClient NewImpatientClient(const ClientOptions& options);
 
 // A client that calls itself `owner`, connected to all of `nodes`.
 BlockingClient NewClient(const Nodes& nodes, const std::string& owner = "alice");

@@ -46,7 +46,7 @@ TEST_F(JobProcessTest, TheSchedulerFollowsARotatedPassword) {
 
 TEST_F(JobProcessTest, TheRestartCheckNamesRunsThatAreWaiting) {
   Nodes nodes(3);
-  env_ = {"HOLDFAST_NODES=" + absl::StrJoin(nodes.urls(), ",")};
+  env_ = {"HOLDFAST_NODES=" + PatientUrls(nodes)};
   for (const auto& node : nodes) {
     node->Command({"SET", "holdfast:fired:lock:job", "1000:::1000::closed:"});
     node->Command({"SET", "holdfast:job:lock:job", "schedule:9:1:1000:0:UTC @every 3600s"});

@@ -194,6 +194,7 @@ TEST_F(ListenTest, AnOutageLeavesItHealthyAndTheJobsOld) {
 }
 
 TEST_F(ListenTest, AHungServerHoldsUpNeitherAScrapeNorTheStop) {
+  env_ = {"HOLDFAST_NODES=" + UrlWithTimeout(server_.url(), 2s)};
   Process& host = StartWithRareJob();
   server_.Stop();
   TcpClient waiting(port_);

@@ -81,7 +81,7 @@ class SchedulerProgramTest : public ::testing::Test {
 
   RedisServer server_;
   TempDir folder_;
-  Words env_ = {"HOLDFAST_NODES=" + server_.url()};
+  Words env_ = {"HOLDFAST_NODES=" + UrlWithTimeout(server_.url())};
 
  private:
   std::unique_ptr<Process> Start(const Words& arguments, const std::string& line) const {

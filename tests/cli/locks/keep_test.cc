@@ -84,6 +84,7 @@ TEST_F(KeepTest, ASilentCallerDoesNotStopTheBackgroundHolder) {
 class LostKeepTest : public KeepTest, public ::testing::WithParamInterface<const char*> {};
 
 TEST_P(LostKeepTest, EndsTheScriptAndSaysWhy) {
+  UseDefaultTimeout();
   const auto script = StartScript("$keep >/dev/null; echo up; exec sleep 60");
   ASSERT_TRUE(script->WaitForOutput("up"));
   if (GetParam() == std::string("break")) {

@@ -84,6 +84,7 @@ TEST_F(RunLossTest, IsIgnoredIfAsked) {
 
 // The last extension was before the nodes were stopped, so their keys expire within one ttl.
 TEST_F(RunLossTest, OfAMajorityEndsTheCommandBeforeTheKeyCanExpire) {
+  UseDefaultTimeout();
   const auto run = StartRun(kStubborn);
   const auto pids = PidsIn(run->out());
   for (int i = 0; i < 2; ++i) nodes_[i].Stop();

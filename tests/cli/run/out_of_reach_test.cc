@@ -99,6 +99,7 @@ TEST_F(OutOfReachTest, KeepsItsLockWhileItsChildrenComeAndGo) {
 }
 
 TEST_F(OutOfReachTest, KeepsItsLockWhenThatIsProlongedAfterAll) {
+  UseDefaultTimeout();
   StartRun({"--ttl", "10s", "--grace", "4s"});
   for (int i = 0; i < 2; ++i) nodes_[i].Stop();
   EXPECT_TRUE(Said("the command cannot be told to end"));

@@ -178,7 +178,8 @@ TEST_F(AdminTest, ManyReadersBreakNoConnection) {
   const BreakPlan plan = client_.PrepareBreak("a").value();
   EXPECT_EQ(plan.lock.leases.size(), 700U);
   EXPECT_EQ(client_.Break(plan).value().lock.state, State::kSplit);
-  const BlockingClient quick = NewClient({.nodes = nodes_.urls()});  // Break waits for the timeout.
+  // Break waits for the timeout.
+  const BlockingClient quick = NewImpatientClient({.nodes = nodes_.urls()});
   AwaitNodes(quick, 3);
   EXPECT_EQ(quick.Break(client_.PrepareBreak("a").value()).value().lock.state, State::kFree);
   EXPECT_EQ(nodes_.CountWith("lock:a"), 0);
@@ -227,7 +228,7 @@ TEST_F(AdminTest, BreakSparesAWaiterOfASplitLockAndEndsThePlacesOfDeadOnes) {
   listener.Command({"SUBSCRIBE", "holdfast:to:fedcba9876543210"});
   const BreakPlan plan = client_.PrepareBreak("a").value();
   EXPECT_EQ(plan.lock.state, State::kSplit);
-  const BlockingClient quick = NewClient({.nodes = nodes_.urls()});
+  const BlockingClient quick = NewImpatientClient({.nodes = nodes_.urls()});
   AwaitNodes(quick, 3);
   EXPECT_TRUE(quick.Break(plan).value().removed);
   EXPECT_EQ(nodes_.CountWith("lock:a"), 1);

@@ -9,7 +9,8 @@ namespace {
 class CacheAsyncTest : public LoopTest {
  protected:
   CacheAsyncTest() {
-    const Client client = Must(Client::Create(io_.get_executor(), {.nodes = {server_.url()}}));
+    const Client client =
+        Must(Client::Create(io_.get_executor(), {.nodes = {UrlWithTimeout(server_.url())}}));
     cache_.emplace(Must(Cache::Create(client, {.prefix = "p:"})));
   }
 

@@ -182,16 +182,18 @@ TEST_F(CacheComputeTest, LockLastsAsLongAsTheComputation) {
 }
 
 TEST_F(CacheComputeTest, ServerThatCannotBeAskedIsAnError) {
+  BlockingCache cache = NewLockingCache(server_, {.prefix = "p:"}, /*command_timeout=*/5s);
   server_.Kill();
-  EXPECT_THAT(cache_.GetOrCompute("a", {}, Never()), FailsAs(IsUnreachable));
+  EXPECT_THAT(cache.GetOrCompute("a", {}, Never()), FailsAs(IsUnreachable));
 }
 
 TEST_F(CacheComputeTest, ValueIsReturnedWhereItCannotBeStored) {
-  EXPECT_THAT(cache_.GetOrCompute("a", {},
-                                  [&] {
-                                    server_.Kill();
-                                    return "1";
-                                  }),
+  BlockingCache cache = NewLockingCache(server_, {.prefix = "p:"}, /*command_timeout=*/5s);
+  EXPECT_THAT(cache.GetOrCompute("a", {},
+                                 [&] {
+                                   server_.Kill();
+                                   return "1";
+                                 }),
               Yields("1"));
 }
 

@@ -24,9 +24,11 @@ inline BlockingCache NewCache(RedisServer& server, CacheOptions options = {.pref
 }
 
 // Makes a cache with a lock client, which has its own connections and thread.
-inline BlockingCache NewLockingCache(RedisServer& server, CacheOptions options = {.prefix = "p:"}) {
-  const auto client =
-      Must(BlockingClient::Create({.nodes = {server.url()}, .new_installation = true}));
+inline BlockingCache NewLockingCache(RedisServer& server, CacheOptions options = {.prefix = "p:"},
+                                     std::chrono::seconds command_timeout = kPatientTimeout) {
+  // In the URL, the timeout applies to both locks and values.
+  const std::string url = UrlWithTimeout(server.url(), command_timeout);
+  const auto client = Must(BlockingClient::Create({.nodes = {url}, .new_installation = true}));
   return Must(BlockingCache::Create(client, std::move(options)));
 }
 

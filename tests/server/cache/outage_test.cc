@@ -73,8 +73,8 @@ class CacheOutageTest : public ::testing::Test {
       data.command_timeout = data.connect_timeout = kNever;
     }
     locks.cache = std::move(data);
-    return Must(
-        BlockingCache::Create(NewClient(locks), {.ttl = kLong, .compute_when_unavailable = true}));
+    return Must(BlockingCache::Create(NewImpatientClient(locks),
+                                      {.ttl = kLong, .compute_when_unavailable = true}));
   }
   BlockingCache New() { return Over({.nodes = {locks_.url()}}, {.url = data_.url()}); }
   std::string Stored() { return data_.Command({"GET", "a"}); }

@@ -53,7 +53,9 @@ class AsyncRuns : public ::testing::Test {
   BlockingClient other_ = NewClient(nodes_, "bob");
   std::unique_ptr<asio::io_context> io_ = std::make_unique<asio::io_context>();
   std::optional<Client> client_ =
-      Client::Create(io_->get_executor(), {.nodes = nodes_.urls(), .owner = "alice"}).value();
+      Client::Create(io_->get_executor(),
+                     {.nodes = nodes_.urls(), .owner = "alice", .command_timeout = kPatientTimeout})
+          .value();
 
  private:
   std::vector<std::jthread> threads_;

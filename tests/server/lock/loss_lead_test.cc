@@ -138,7 +138,9 @@ TEST_F(LossLeadTest, MajorityKilled) {
 }
 
 TEST_F(LossLeadTest, MajorityStopped) {
-  ExpectLeadAfter(client_, "majority stopped",
+  const BlockingClient client = NewImpatientClient({.nodes = nodes_.urls()});
+  AwaitNodes(client, 3);
+  ExpectLeadAfter(client, "majority stopped",
                   [this] { OnMajority([](RedisServer& node) { node.Stop(); }); });
 }
 
@@ -158,7 +160,7 @@ TEST(LossLead, MajorityPartitioned) {
     ASSERT_TRUE(nodes.back()->good());
     options.nodes.push_back(nodes.back()->url());
   }
-  const BlockingClient client = NewClient(options);
+  const BlockingClient client = NewImpatientClient(options);
   AwaitNodes(client, 3);
   ExpectLeadAfter(client, "majority partitioned", [&] {
     for (int i = 0; i < 2; ++i) ASSERT_TRUE(nodes[i]->CutOff());

@@ -50,7 +50,7 @@ TEST_F(OwedRelease, IsWaitedForAfterManyTries) {
 }
 
 TEST_F(OwedRelease, HoldsNobodyUpForLongWhereTheServerIsGone) {
-  std::optional<BlockingClient> client = NewClient({.nodes = {server_.url()}});
+  std::optional<BlockingClient> client = NewImpatientClient({.nodes = {server_.url()}});
   auto lock = client->Acquire("a", kLong);
   ASSERT_THAT(lock, IsOk());
   server_.Kill();
@@ -60,7 +60,7 @@ TEST_F(OwedRelease, HoldsNobodyUpForLongWhereTheServerIsGone) {
 }
 
 TEST_F(OwedRelease, HoldsNobodyUpForLongWhereTheServerIsStopped) {
-  std::optional<BlockingClient> client = NewClient({.nodes = {server_.url()}});
+  std::optional<BlockingClient> client = NewImpatientClient({.nodes = {server_.url()}});
   {
     const auto lock = client->Acquire("a", kLong);
     ASSERT_THAT(lock, IsOk());

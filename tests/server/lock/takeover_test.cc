@@ -220,7 +220,7 @@ TEST(LateReleaseTest, ItDoesNotDeleteTheLockUnderTheNextWorker) {
   Nodes nodes(1);
   Proxy proxy(nodes[0].port());
   const BlockingClient bob = NewClient(nodes, "bob");
-  const BlockingClient alice = NewClient({.nodes = {"redis://" + proxy.address()}});
+  const BlockingClient alice = NewImpatientClient({.nodes = {"redis://" + proxy.address()}});
   AwaitNodes(alice, 1);
   const std::string token = bob.Acquire("a", {.keep_for = 1h}).value().Detach();
 

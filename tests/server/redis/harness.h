@@ -55,7 +55,7 @@ class Events {
 
 // Aborts the program when the options are refused.
 inline BlockingRedis NewRedis(RedisOptions options) {
-  auto redis = BlockingRedis::Create(std::move(options));
+  auto redis = BlockingRedis::Create(WithPatience(std::move(options)));
   if (redis.ok()) return *std::move(redis);
   std::cerr << redis.status() << "\n";
   std::abort();
@@ -75,7 +75,7 @@ class DrivenRedis {
 
   explicit DrivenRedis(RedisOptions options) {
     if (!options.on_event) options.on_event = events_.handler();
-    auto redis = Redis::Create(io_.get_executor(), std::move(options));
+    auto redis = Redis::Create(io_.get_executor(), WithPatience(std::move(options)));
     if (!redis.ok()) {
       std::cerr << redis.status() << "\n";
       std::abort();

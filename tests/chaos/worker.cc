@@ -21,12 +21,12 @@ class Worker {
         number_(number),
         name_(NameOf(role, number)),
         options_(shift.options),
-        client_(NewClient(shift.options)),
+        client_(NewImpatientClient(shift.options)),
         store_(shift.store.empty() ? nullptr : std::make_unique<Store>(shift.store)),
         random_(shift.seed + number * kRoles + static_cast<int>(role)),
         ledger_(ledger),
         outcomes_(ledger.outcomes(role)) {
-    if (shift.breaks && role == Role::kSlow) breaker_ = NewClient(shift.options);
+    if (shift.breaks && role == Role::kSlow) breaker_ = NewImpatientClient(shift.options);
   }
 
   bool Run() {
@@ -51,7 +51,7 @@ class Worker {
     Pause(600);
     name_ = NameOf(role_, static_cast<int>(random_() % kColdNames));
     const bool counted = AddStats();
-    client_ = NewClient(options_);
+    client_ = NewImpatientClient(options_);
     return counted;
   }
 
@@ -227,7 +227,7 @@ std::vector<pid_t> StartWorkers(const Shift& shift, Ledger& ledger) {
 bool Install(ClientOptions options, int votes) {
   options.new_installation = true;
   return Join({Fork([&] {
-    AwaitNodes(NewClient(options), votes);
+    AwaitNodes(NewImpatientClient(options), votes);
     return true;
   })});
 }

@@ -56,7 +56,7 @@ class SeatWatch {
 };
 
 SeatWatch::SeatWatch(const ClientOptions& options)
-    : client_(NewClient(options)), thread_([this] {
+    : client_(NewImpatientClient(options)), thread_([this] {
         while (!stopping_) {
           Look();
           Yield();

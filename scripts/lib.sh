@@ -85,7 +85,7 @@ targets_for() {
     bench) echo holdfast_bench holdfast_program ;;
     fuzz) echo holdfast_fuzz ;;
     tests|all) echo all ;;
-    quick) echo {server,cli,core,config,jobs,scripts}_test ;;
+    quick) echo {server,cli,core,config,jobs}_test ;;
     *) echo "${1//,/_test }_test" ;;
   esac
 }

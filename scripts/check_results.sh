@@ -14,14 +14,21 @@ digest() { sha256sum | cut -c -20; }
 file_name() { printf %s "$part: $1" | tr -cs '[:alnum:]' -; }
 progress() { printf '%3d:%02d  %-7s %s\n' $(( SECONDS / 60 )) $(( SECONDS % 60 )) "$1" "$2"; }
 
+# A failure can only be repeated with these options.
+search_size() {
+  (( ! long )) || printf %s -long
+  echo "${minutes:+-$minutes-minutes}${schedules:+-$schedules-schedules}"
+}
+
 # hash_inputs: of the current part's files, the options, the environment and the installed software.
 hash_inputs() {
   {
     # shellcheck disable=SC2086  # The inputs are words.
     git ls-files -z --cached --others --exclude-standard -- $common_inputs ${inputs_of[$part]} | sort -z |
       xargs -0 sha256sum || true
-    echo "$long,$minutes,$schedules"
-    env | grep -E '^(HOLDFAST_\w+|CC|CXX|(C|CXX|LD)FLAGS|CMAKE_PREFIX_PATH)=' | grep -v _SEED= | sort || true
+    search_size
+    env | grep -E '^((HOLDFAST|GTEST|PYTEST)_\w+|NODE_OPTIONS|CC|CXX|(C|CXX|LD)FLAGS|CMAKE_PREFIX_PATH)=' |
+      grep -v _SEED= | sort || true
     uname -rm
     dpkg-query --show || rpm --query --all || pacman --query || true
     type -P "${HOLDFAST_TEST_SERVER:-redis-server}" "${CXX:-c++}" clang++ node python3 |
@@ -56,16 +63,17 @@ step() {
 }
 
 # check TITLE COMMAND...: a step that is skipped if it has passed on the same inputs. The caller can set `versions` to
-# describe inputs that are not files of the project. The gate skips nothing, and ends at its first failure.
+# describe further inputs, such as a server. The gate skips nothing, and ends at its first failure.
 check() {
   local name hash passes failures
   if [[ $lane == gate ]]; then
+    [[ ! -s $run/failed ]] || exit 0  # A build in the background has failed.
     step "$@" || exit 0
     return
   fi
   name=$(file_name "$1")
   hash=$(digest <<<"$name ${hash_at_start[$part]} ${versions-}")
-  passes=$store/passed/$hash failures=$store/failed/$name
+  passes=$store/passed/$hash failures=$store/failed/$name$(search_size)
   local -x HOLDFAST_TEST_SEED=$HOLDFAST_TEST_SEED
   [[ -n $seed || ! -s $failures/seed ]] || HOLDFAST_TEST_SEED=$(<"$failures/seed")
 
@@ -97,6 +105,7 @@ report() {
   printf '\n=== Results after %d minutes, with HOLDFAST_TEST_SEED=%s\n' $(( SECONDS / 60 )) "$HOLDFAST_TEST_SEED"
   printf '%14s %7s\n' time CPU
   sort --stable --key 6b,6 "$run/results"
+  ! grep -q '^stored' "$run/results" || echo 'Stored checks have passed before. To run them again, pass a new --seed.'
   cat "$run/notes"
   passed=$(grep -cv '^FAILED' "$run/results" || true)
   failed=$(grep -c '^FAILED' "$run/results" || true)

@@ -15,7 +15,7 @@ define coverage   gate   gate
 define memory     gate   gate
 define threads    gate   gate
 define demo       gate   gate
-define bursts     soak   server   lib include tests/{server,core,sim,support}
+define bursts     soak   server   lib include tests/{server,scripts,core,sim,support}
 define unskipped  soak   server   .
 define quick      soak   server   .
 define bindings   soak   server   .
@@ -114,15 +114,16 @@ build_ahead_of_soak() {
 # With tests/core, which scripts/coverage runs, these are the tests without servers, and those of the C interface.
 sanitized_in_gate=net,config,jobs,c
 
-lint_afresh() { rm -rf "$(build_dir lint)/checked" && scripts/lint "${linted[@]}"; }
+# The cache of scripts/lint does not notice new system headers.
+lint_afresh() { rm -rf "$(build_dir lint)/checked" && scripts/lint "$@"; }
 
 part_format() { check 'all languages' scripts/format --check; }
-part_lint() { check 'scripts, and changed C++' lint_afresh; }
+part_lint() { check 'scripts, and changed C++' lint_afresh "${linted[@]}"; }
 part_tests() { check 'all' scripts/test --all; }
 part_coverage() { check 'the core, with sanitizers' in_turn coverage scripts/coverage --check; }
 part_memory() { check 'memory errors' in_turn coverage scripts/test coverage --only "$sanitized_in_gate"; }
 part_threads() { check 'data races' in_turn tsan scripts/test tsan --only "$sanitized_in_gate"; }
-part_demo() { check 'as in the README' scripts/demo; }
+part_demo() { check 'on five servers' scripts/demo; }
 
 # --- Earlier releases -------------------------------------------------------------------------
 
@@ -136,8 +137,14 @@ with_release() {
   in_turn "$1" nicely 19 tests/released/build.sh "$1" && HOLDFAST_TEST_OLD_PROGRAM=$(program_of "$1") "${@:2}"
 }
 
+# with_old_option COMMAND...: for a test that takes that program as an option.
+with_old_option() { "$@" --old-program "$HOLDFAST_TEST_OLD_PROGRAM"; }
+
 # check_mixed TITLE COMMAND...
-check_mixed() { check "$1, beside the last release" with_release "$last_release" "${@:2}"; }
+check_mixed() {
+  check "$1, beside the last release" with_release "$last_release" "${@:2}"
+  (( ! long )) || check "$1, beside version 1.0.0" with_release "$unguarded_release" "${@:2}"
+}
 
 # --- The newest servers and compilers, from conda-forge ---------------------------------------
 
@@ -177,6 +184,7 @@ test_without_skips() {
 part_unskipped() {
   local without_repeats=()
   ! is_chosen bindings || without_repeats=(--exclude-regex '^(node|python)/')
+  local versions=${without_repeats[*]}
   check 'all, none skipped' test_without_skips "${without_repeats[@]}"
 }
 
@@ -224,7 +232,7 @@ part_eviction() {
     "${lru[@]}"
   check 'overlaps with version 1.0.0' with_release "$unguarded_release" \
     "${evict[@]}" "$(program_of "$unguarded_release")" --expect-overlaps
-  check_mixed 'one server' "${evict[@]}" "$bin/holdfast" --old-program "$(program_of "$last_release")"
+  check 'beside the last release' with_release "$last_release" with_old_option "${evict[@]}" "$bin/holdfast"
   check_on_newest_servers 'one server' "${evict[@]}" "$bin/holdfast" "${some_policies[@]}"
 }
 
@@ -291,9 +299,9 @@ part_models() {
 
 part_analyzer() {
   if (( long )); then
-    compute 'all files' scripts/lint --analyzer
+    compute 'all files' lint_afresh --analyzer
   else
-    compute 'files changed since the last release' scripts/lint --analyzer --due
+    compute 'files changed since the last release' lint_afresh --analyzer --due
   fi
 }
 
@@ -419,7 +427,7 @@ part_trust() {
   local trusted=("$long_test" failover/trusted "$bin/holdfast")
   check '20 planned and trusted' "${trusted[@]}" planned --strict
   check '20 that lose a lock' "${trusted[@]}" lossy --strict
-  check_mixed 'what trust must not shorten' "${trusted[@]}" limits --old-program "$(program_of "$last_release")"
+  check_mixed 'what trust must not shorten' with_old_option "${trusted[@]}" limits
   check_on_newest_servers '20 planned and trusted' "${trusted[@]}" planned --strict
 }
 

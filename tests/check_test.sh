@@ -84,6 +84,7 @@ echo 'echo the evidence; false' >locks.once
 expect 'a failure in the soak' 1 'locks model' --seed 6 soak
 expect_line 'Failed with --seed 6: locks: all'
 expect 'with another seed than that of the failure' 0 'locks' --seed 7 locks
+expect 'with other options than those of the failure' 0 'locks' --schedules 9 locks
 expect 'a repeat' 0 'locks' soak
 [[ $(<locks.seed) == 6 ]] || fail 'the repeat has another seed'
 expect 'after the repeat' 0 '' soak

@@ -11,7 +11,7 @@ unpack() {
   released=$(build_dir "released/$1")
   [[ ! -d $released/source ]] || return 0
   git -C "$root" cat-file -e "$1^{commit}" ||
-    die "this checkout lacks commit $1. In a shallow clone, run 'git fetch --unshallow'. Instead of a tarball, use a clone."
+    die "this copy lacks commit $1. Use a clone of the repository; if it is shallow, run 'git fetch --unshallow'."
   mkdir -p "$released"
   local partial
   partial=$(mktemp -d "$released/partial.XXXXXX")

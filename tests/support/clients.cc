@@ -10,8 +10,9 @@ std::string UrlWithTimeout(const std::string& url, std::chrono::seconds timeout)
 
 std::string PatientUrls(const Nodes& nodes) {
   std::string list;
-  for (const std::string& url : nodes.urls())
+  for (const std::string& url : nodes.urls()) {
     list += (list.empty() ? "" : ",") + UrlWithTimeout(url);
+  }
   return list;
 }
 

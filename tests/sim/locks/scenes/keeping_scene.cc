@@ -142,8 +142,9 @@ void KeepingScene::HoldOnCutOffMasters(LeaseId id) {
   world_.At(cut_off_at_, [this, latest_end] {
     Expect(CountKeeping(stage_, names_.front(), token_, latest_end - world_.now()) == 0,
            "extensions have moved the kept time");
-    for (const auto& node : stage_.nodes)
+    for (const auto& node : stage_.nodes) {
       node->Refuse(Refusal(Refusal::Kind::kNoReplicas), kSceneKeepFor);
+    }
   });
   ExtendUntilLost(id);
 }

@@ -55,8 +55,12 @@ class JobTableTest : public ProgramTest {
           absl::StrCat("unstartable:", TimeBefore(hours(1), 0),
                        ":web-1:cannot execute 'rates': No such file or directory\n"));
     Store("rebuild-index", hours(6), ".........?");
-    Store("send-invoices", hours(24), "..........",
-          absl::StrCat("sponsor:1:1:/etc/jobs:7\t", now_ - 600'000,
+    // A run after the last heartbeat would show that another scheduler has the job.
+    const std::int64_t last_heartbeat = now_ - 600'000;
+    hours about_daily(24);
+    while (TimeBefore(about_daily, 0) >= last_heartbeat) --about_daily;
+    Store("send-invoices", about_daily, "..........",
+          absl::StrCat("sponsor:1:1:/etc/jobs:7\t", last_heartbeat,
                        "\tid\th\t1\tv\tf\t1\t0\t1\t\t0\n"));
     const minutes interval(10);
     const std::int64_t hung_since = TimeBefore(interval, 5);

@@ -100,12 +100,17 @@ TEST_F(LostWatchTest, LossIsToldInTimeWithTheExecutorBlocked) {
 TEST_F(LostWatchTest, ExtensionReadTooLateDoesNotBringALockBack) {
   Acquire();
   const Listener listener(*lock_);
-  for (const auto& node : nodes_) node->Stop();
+  for (const auto& node : nodes_) node->Command({"CLIENT", "PAUSE", "60000", "WRITE"});
   std::future<absl::Status> extended = lock_->Extend(20s, asio::use_future);
-  ASSERT_THAT(client_->Nodes(asio::use_future).get(), IsOk());  // The extension is sent by now.
-  Block();
-  for (const auto& node : nodes_) node->Continue();
   // A node that was slow to connect does not have the lock.
+  const auto has_pending_extension = [](const auto& node) {
+    return node->Command({"EXISTS", "lock:a"}) == "1" &&
+           FieldOf(node->Command({"INFO", "clients"}), "blocked_clients") == "1";
+  };
+  ASSERT_TRUE(Eventually(
+      [&] { return std::count_if(nodes_.begin(), nodes_.end(), has_pending_extension) >= 2; }));
+  Block();
+  for (const auto& node : nodes_) node->Command({"CLIENT", "UNPAUSE"});
   ASSERT_TRUE(Eventually([&] {
     return std::count_if(nodes_.begin(), nodes_.end(), [](const auto& node) {
              return std::stoi(node->Command({"PTTL", "lock:a"})) > 10'000;

@@ -97,10 +97,11 @@ build_release() { ! needs_release_build || part=release step build build release
 # build_ahead PART CONFIG FOLDERS: uses the processors while the parts before PART wait for servers.
 build_ahead() { ! is_chosen "$1" || part=$1 step build nicely 19 in_turn "$2" build "$2" "$3" || true; }
 
+# The build for `memory` comes last, because it may have to wait for the tests that share its folder.
 build_ahead_of_gate() {
   build_ahead coverage coverage core
-  build_ahead memory coverage "$sanitized_in_gate"
   build_ahead threads tsan "$sanitized_in_gate"
+  build_ahead memory coverage "$sanitized_in_gate"
 }
 
 build_ahead_of_soak() {

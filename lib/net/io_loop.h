@@ -85,7 +85,7 @@ class IoLoop {
 
   // Starts an operation, in a handler of the loop.
   using Start = absl::AnyInvocable<void()>;
-  // Releases start before other calls, because the engine joins only adjacent calls of one kind.
+  // Releases start before other calls, so that the engine can join the calls of each kind.
   enum class Kind { kRelease, kOther };
 
   // With `busy_poll`, threads poll briefly before they sleep, if that pays.

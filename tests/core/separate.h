@@ -38,7 +38,8 @@ inline bool IsOwn(const Script& script, std::size_t argument) {
 // Returns the number of keys without those at the end that are only declared.
 inline std::size_t KeysOfLocks(const ScriptCall& call, const std::vector<std::string>& words) {
   std::size_t count = std::stoul(words.at(2));
-  const Script* const declaring[] = {&kReleaseScript, &kRepairScript, &kWaitScript, &kLeaveScript};
+  const Script* const declaring[] = {&kAcquireScript, &kReleaseScript, &kRepairScript, &kWaitScript,
+                                     &kLeaveScript};
   if (std::ranges::count(declaring, &call.script()) == 0) return count;
   while (words.at(2 + count).find("holdfast:fence:") == std::string::npos) --count;
   return count;

@@ -181,6 +181,63 @@ TEST_F(AcquireScriptTest, RefusesWithoutWriting) {
   EXPECT_EQ(node_.Lock("a"), "(nil)");
 }
 
+// The lock `a` is free and has a queue, as during a pause. The lock `b` has none.
+class QueuedLockTest : public ScriptsTest {
+ protected:
+  static constexpr char kWaitsKey[] = "holdfast:guard:waits";
+
+  QueuedLockTest() {
+    node_.Command({"ZADD", "holdfast:wait:lock:a", "1", "an entry"});
+    node_.Command({"SET", kWaitsKey, "1"});
+  }
+
+  std::string AcquireBoth(bool can_queue) {
+    Words keys = keys_;
+    if (!can_queue) keys.pop_back();
+    return node_.Run(core::kAcquireScript, keys,
+                     {kAlice, "20000", "99999999999999", kPass, "5", "1000", "alice", kBob, "6"});
+  }
+  std::string ReleaseBoth() {
+    return node_.Run(core::kReleaseScript, keys_, {kAlice, "1000", "5", kBob, "6"});
+  }
+
+  const Words keys_ = {kGuard,       LockKey("a"),    CounterKey("a"),
+                       LockKey("b"), CounterKey("b"), kWaitsKey};
+};
+
+TEST_F(QueuedLockTest, IsRefusedToACallerThatCanQueue) {
+  EXPECT_EQ(AcquireBoth(/*can_queue=*/true), "BUSY\n1\n\n0\n1\n0\n0\n0\n-1\n\n6\n");
+  EXPECT_EQ(node_.Lock(), "(nil)");
+}
+
+TEST_F(QueuedLockTest, GoesToACallerThatPolls) {
+  EXPECT_EQ(AcquireBoth(/*can_queue=*/false), "5\n6\n");
+}
+
+TEST_F(QueuedLockTest, StaysTheLockOfAnAttemptThatIsRepeated) {
+  AcquireBoth(/*can_queue=*/false);
+  EXPECT_EQ(AcquireBoth(/*can_queue=*/true), "OWN\n5\n\nOWN\n6\n\n");
+}
+
+TEST_F(QueuedLockTest, IsFoundWithoutThePermissionForExists) {
+  node_.Command({"ACL", "SETUSER", "default", "-exists"});
+  EXPECT_THAT(AcquireBoth(/*can_queue=*/true), StartsWith("BUSY"));
+  AcquireBoth(/*can_queue=*/false);
+  EXPECT_EQ(ReleaseBoth(), "-2\n-1\n");
+}
+
+TEST_F(QueuedLockTest, OnceItsQueueIsGoneACallLooksForAllQueuesWithOneCommand) {
+  node_.Command({"DEL", "holdfast:wait:lock:a"});
+  EXPECT_EQ(AcquireBoth(/*can_queue=*/true), "5\n6\n");
+  EXPECT_EQ(ReleaseBoth(), "-1\n-1\n");
+  node_.Command({"UNLINK", kWaitsKey});
+  AcquireBoth(/*can_queue=*/true);
+  ReleaseBoth();
+  const std::string statistics = node_.Command({"INFO", "commandstats"});
+  EXPECT_THAT(statistics, HasSubstr("cmdstat_exists:calls=2,"));
+  EXPECT_THAT(statistics, Not(HasSubstr("cmdstat_zrange")));
+}
+
 // The answers of attempts that come together do not depend on each other.
 TEST_F(AcquireScriptTest, AnswersEachOfSeveralAttempts) {
   node_.Acquire({.names = {"b"}, .nonce = kBob, .owner = "bob"});

@@ -33,27 +33,21 @@ struct Shortcut {
 void PrintTo(const Shortcut& shortcut, std::ostream* out) { *out << shortcut.name; }
 
 const Shortcut kShortcuts[] = {
-    {"Acquire",
-     &core::kAcquireScript,
-     false,
-     {"for attempt = 1, attempt_count do\nlocal lock_key, counter_key",
-      "for attempt = 1, 0 do\nlocal lock_key, counter_key"},
-     {"fence > largest_counter and fence > fence_floor\n", "fence > largest_counter\n"}},
     {"GrantOne",
      &core::kAcquireScript,
      true,
-     {"answer, is_sweep_due = grant_one()", ""},
-     {"exceeds_counter and fence > largest_counter + 0", "fence > largest_counter + 0"}},
+     {"answer, is_sweep_due = grant_one(KEYS[4])", ""},
+     {"if find_queues(1) then", "if false then"}},
     {"GrantMany",
      &core::kAcquireScript,
      true,
      {"answer, is_sweep_due = grant_many()", ""},
-     {"(new_buckets[field] or old_bucket)", "old_bucket"}},
+     {"value .. (new_buckets[field] or old_bucket)", "value .. old_bucket"}},
     {"ReleaseOne",
      &core::kReleaseScript,
      false,
      {"if #ARGV == 3 and #KEYS == 4 then", "if false then"},
-     {"if value and not anybody_waits and", "if value and"}},
+     {"if is_ours and not (anybody_waits and find_queues(1))", "if is_ours"}},
     {"ReleaseMany",
      &core::kReleaseScript,
      false,
@@ -156,6 +150,7 @@ class Callers {
     server_.Advance(std::chrono::milliseconds(random_.Chance(5) ? 12'000 : random_.Below(3)));
     if (random_.Chance(20)) Disturb();
     if (uses_permits_) return random_.Chance(60) ? AcquirePermit() : ReleasePermit();
+    if (has_waiters_ && !needs_waiters_ && random_.Chance(10)) ChangeQueue();
     const bool uses_queue = has_waiters_ && random_.Chance(needs_waiters_ ? 90 : 30);
     if (uses_queue) return random_.Chance(60) ? Wait() : Leave();
     return random_.Chance(50) ? Acquire() : Release();
@@ -216,6 +211,7 @@ class Callers {
       }
     }
     AddBuckets(call);
+    if (random_.Chance(70)) call.keys.emplace_back(kWaitsKey);
     return call;
   }
 
@@ -227,7 +223,7 @@ class Callers {
       call.keys.insert(call.keys.end(), {LockKey(name), CounterKey(name)});
       call.arguments.push_back(holder.nonce);
       if (call.arguments.size() == 1) call.arguments.emplace_back(kRetentionMs);
-      call.arguments.push_back(holder.fence);
+      call.arguments.push_back(IsOdd() ? "polls" : holder.fence);
     }
     AddBuckets(call);
     call.keys.emplace_back(kWaitsKey);
@@ -303,6 +299,19 @@ class Callers {
     return PermitCall(core::kShareReleaseScript, "0",
                       {holder.nonce, ProposedFence(), kPermits, holder.slot, "",
                        limit_confirmed_at_ms, holder.fence});
+  }
+
+  // Pauses or empties a queue. A paused queue may stand beside a free lock.
+  void ChangeQueue() {
+    const std::string queue_key = QueueKey(Pick(kNames));
+    if (random_.Chance(40)) {
+      server_.Command({"DEL", queue_key});
+      return;
+    }
+    const std::string pause = absl::StrCat("way:", server_.now_us() / 1000 + 300, ":300:0:1");
+    server_.Command({"ZADD", queue_key, "0", pause});
+    server_.Command({"PEXPIRE", queue_key, "600000"});
+    server_.Command({"SET", kWaitsKey, "1", "PX", "600000"});
   }
 
   void Disturb() {

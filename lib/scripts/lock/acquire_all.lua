@@ -24,8 +24,34 @@ local is_fenced = proposed_fence ~= '0'
 --   brings: largest_counter, fence_floor, max_proposed_fence
 
 local new_largest_text  -- The server's largest counter, if this call raises it. It is stored once, at the end.
--- include take
---   brings: choose_fence(), set_lock(), why_not_set(), write_counter()
+-- include choose_fence
+--   brings: COUNTER_BOUND, choose_fence()
+-- include why_not_set
+--   brings: why_not_set()
+
+-- Returns true if the lock was free and is now set. Otherwise returns false, and the server's error if it gave one.
+local function set_lock(lock_key, lease_nonce, fence, fence_text)
+  if fence >= COUNTER_BOUND then
+    return false
+  end
+  local reply = redis.pcall('SET', lock_key, lease_nonce .. ':' .. fence_text .. ':' .. owner, 'NX', 'PX', ttl_ms)
+  if reply and reply.ok then
+    return true
+  end
+  return false, reply
+end
+
+-- Sets the counter to the fence. A new largest counter is only noted.
+local function write_counter(counter_key, fence, fence_text)
+  if not is_fenced then
+    return
+  end
+  redis.call('SET', counter_key, fence_text, 'PX', retention_ms)
+  if fence > largest_counter then
+    largest_counter = fence
+    new_largest_text = fence_text
+  end
+end
 
 -- Takes all locks of the current attempt or none, and returns its answer. `keys` has pairs of a lock and its counter.
 local function take_all_locks(keys)

@@ -29,13 +29,18 @@ local LATE = 'LATE'        -- The deadline has passed. Nothing has changed.
 
 local KEYS, ARGV = KEYS, ARGV  -- Locals are faster than globals.
 
+local guard_key = KEYS[1]
+-- include find_queues
+--   brings: find_queues()
+
 -- Shortcut for one lease of one lock. It comes first, because Redis pays for each function definition in each call.
 if #ARGV == 3 and #KEYS == 4 then
   local lock_key, waits_key = KEYS[2], KEYS[4]
   local nonce, fence = ARGV[1], ARGV[3]
   local found = redis.call('MGET', lock_key, waits_key)
   local value, anybody_waits = found[1], found[2]
-  if value and not anybody_waits and string.find(value, nonce .. ':' .. fence .. ':', 1, true) == 1 then
+  local is_ours = value and string.find(value, nonce .. ':' .. fence .. ':', 1, true) == 1
+  if is_ours and not (anybody_waits and find_queues(1)) then
     redis.call('DEL', lock_key)
     return RELEASED
   end
@@ -50,7 +55,6 @@ end
 local NO_FENCE = '0'   -- The caller has no fencing token, so no counter is raised.
 local POLLS = 'polls'  -- The caller was refused, and will try again without joining the queue.
 
-local guard_key = KEYS[1]
 local first_nonce, retention_ms = ARGV[1], ARGV[2]
 -- include count_locks
 --   brings: waits_key, lock_count
@@ -65,9 +69,10 @@ end
 lock_keys[lock_count + 1] = waits_key  -- One MGET reads it along with the locks.
 local values = redis.call('MGET', unpack(lock_keys))
 local anybody_waits = values[lock_count + 1]
+local queues = anybody_waits and find_queues(lock_count)
 
--- Shortcut for several leases of one lock each: if all locks are ours and nobody waits, one DEL releases them.
-if locks_per_lease == 1 and lease_count > 1 and not anybody_waits then
+-- Shortcut for several leases of one lock each: if all locks are ours and have no queue, one DEL releases them.
+if locks_per_lease == 1 and lease_count > 1 and not queues then
   local answers, find = {}, string.find
   local nonce = first_nonce
   for i = 1, lease_count do
@@ -109,7 +114,7 @@ end
 local answers = {}
 
 -- Step 1: if others wait for a lease's locks, the locks stay for a moment, so that leave.lua can hand them over.
-if anybody_waits then
+if queues then
   local HAND_OVER_MS = 500  -- The time that the caller has to run leave.lua.
   local POLLING_FLAG_MS = 10000
   -- include note_poller
@@ -118,13 +123,9 @@ if anybody_waits then
     local first, last = (lease - 1) * locks_per_lease + 1, lease * locks_per_lease
     local has_waiters, all_ours = false, true
     for i = first, last do
-      local counter_key = KEYS[2 * i + 1]
-      local queue_key = string.gsub(counter_key, 'holdfast:fence:', 'holdfast:wait:', 1)
-      if fences[i] == POLLS then
-        local queue = redis.pcall('ZRANGE', queue_key, '0', '0')
-        if queue[1] or queue.err then  -- If the ACL forbids reading the queue, assume that it has waiters.
-          note_poller(counter_key, POLLING_FLAG_MS)
-        end
+      local queue = queues[i]
+      if fences[i] == POLLS and queue then  -- If the ACL forbids reading the queue, assume that it has waiters.
+        note_poller(KEYS[2 * i + 1], POLLING_FLAG_MS)
       end
 
       local is_ours = starts_with(values[i], nonces[lease] .. ':')
@@ -133,8 +134,7 @@ if anybody_waits then
       -- lock without a handover, to ask for all at once. If that attempt failed, this release must wake the other
       -- waiters.
       local may_have_been_freed = locks_per_lease > 1 and not values[i]
-      local first_waiter = (is_ours or may_have_been_freed) and redis.pcall('ZRANGE', queue_key, '0', '0')[1]
-      if first_waiter then
+      if (is_ours or may_have_been_freed) and queue and queue[1] then
         has_waiters = true
         if is_ours and redis.call('PTTL', lock_keys[i]) > HAND_OVER_MS then
           redis.call('PEXPIRE', lock_keys[i], HAND_OVER_MS)

@@ -270,6 +270,21 @@ TEST_F(QueueTest, APlaceThatANodeRefusedToRemoveIsRemovedLater) {
   EXPECT_THAT(waits.get(), IsOk());
 }
 
+// The lock is free without a handover, as in a pause or after its holder has died.
+TEST_F(QueueTest, ACallThatTriesFirstLeavesAFreeLockToItsWaiter) {
+  const auto lock = holder_.Acquire("a", {.ttl = 20s});
+  ASSERT_THAT(lock, IsOk());
+  Wait("first");
+  ASSERT_TRUE(Eventually([&] { return nodes_.CountWith("holdfast:wait:lock:a") == 3; }));
+  for (const auto& node : nodes_) node->Command({"DEL", "lock:a"});
+  auto later = holder_.Acquire("a", {.wait = 20s});
+  ASSERT_THAT(later, IsOk());
+  const std::uint64_t fence = later->fence();
+  ASSERT_THAT(later->Release(), IsOk());
+  JoinAll();
+  EXPECT_THAT(fences_, ElementsAre(Lt(fence)));
+}
+
 // Someone may lack the rights while others queue.
 TEST_F(QueueTest, ALockIsReleasedWithoutTheRightsForQueues) {
   auto lock = holder_.Acquire("a", {.ttl = 20s});

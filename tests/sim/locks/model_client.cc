@@ -30,7 +30,7 @@ std::vector<AskedAlone> SeparateShares(const ScriptCall& call, std::size_t calls
 
 // Some scripts and wrappers read keys only if the call declares them.
 std::vector<std::string> DeclaredKeys(const ScriptCall& call) {
-  const Script* const declaring[] = {&kReleaseScript, &kWaitScript, &kLeaveScript};
+  const Script* const declaring[] = {&kAcquireScript, &kReleaseScript, &kWaitScript, &kLeaveScript};
   if (std::ranges::count(declaring, &call.script()) == 0) return {};
   const std::vector<std::string> words = WordsOf(call);
   const auto keys = std::span(words).subspan(3, std::stoul(words.at(2)));

@@ -48,8 +48,7 @@ struct Request {
   // shares a script call with the previous request.
   std::vector<std::string> own = {};
   bool joined = false;
-  // The keys that a release or a waiter declares behind those of its locks, for the whole script
-  // call.
+  // The keys that a request declares behind those of its locks, for the whole script call.
   std::vector<std::string> declared = {};
   bool is_wrapped = false;   // The script is sent inside its wrapper against eviction.
   std::string buckets = {};  // The last argument of the whole script call, or "" for none.

@@ -145,6 +145,7 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   SetStage(call, will_queue ? Stage::kQueued : Stage::kAskingWithoutQueue, &round);
   if (WantsSharedLock(options)) permits_.PrepareAttempt(call);
   if (will_queue) queue_.Enqueue(call, now);
+  lease.queue.yields_to_queue = !will_queue && queue_.YieldsToQueue(call);
   if (WantsSharedLock(options)) lease.queue.ticket = queue_.TicketOf(call, now);
   if (options.firing) run_records_.StartRunCheck(call, now);
   if (awaits_all_nodes) Rounds::AwaitFirstConnects(round, call.started_at, call.deadline);
@@ -174,7 +175,7 @@ void Acquirer::RecordLockBusy(Round& round, int node, const answer::LockBusy& bu
   context_.fences.ObserveCounter(busy.counter);
   nodes_.OnVoted(node, round.sent_at());
   Permits::RecordSharedHolders(round, node, busy);
-  queue_.RecordQueuePosition(round, node, busy, now);
+  queue_.RecordRefusal(round, node, busy, now);
   round.votes.Cast(node, Vote::kHeld);
 }
 
@@ -211,7 +212,10 @@ NextAction Acquirer::DecideStage(Acquisition& call, TimePoint now) {
     return {.step = NextAction::Step::kRepeat, .start_at = now};
   }
   const Verdict verdict = round.votes.verdict();
-  if (verdict == Verdict::kUndecided) return {};
+  if (verdict == Verdict::kUndecided) {
+    queue_.LimitWaitForVerdict(call, now);
+    return {};
+  }
   if (verdict == Verdict::kLost) return NextAction::Fail(FailureKindOf(round.votes));
   if (!Permits::HasAgreedPermitSlot(round)) return permits_.DecideSlotMismatch(call, now);
   return {NextAction::Step::kProceed};
@@ -424,6 +428,7 @@ void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoi
   // moment. So does a call for several locks that has reached the front of one queue: in a pause,
   // all the locks that it needs can be free at the same time (Q1).
   const bool needs_pause = queue_.IsPolling(call, now) || call.waiting.last_granted_name_index >= 0;
+  const bool has_only_tried = round.lease().queue.yields_to_queue && call.attempts == 1;
   round.lease().queue.is_caller_polling = needs_pause && failure.kind == Failure::Kind::kHeld;
   UndoAttempt(call, now);
   if (failure.kind == Failure::Kind::kNoQuorum) {
@@ -438,7 +443,7 @@ void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoi
   if (is_informative || call.attempts == 1) SaveFailure(call, round, failure);
 
   const bool may_retry = !is_time_over && !failure.is_final;
-  if (!may_retry || !ScheduleRetry(call, now)) {
+  if (!may_retry || !ScheduleRetry(call, has_only_tried, now)) {
     FailCall(call, LastFailureOf(call, failure.is_final), now);
     return;
   }
@@ -497,7 +502,7 @@ bool Acquirer::IsRetryHopeless(const Acquisition& call, TimePoint now) const {
   return lacks_nodes && call.votes.PreventsQuorum(nodes_.CountRefusingNodes(tolerable));
 }
 
-bool Acquirer::ScheduleRetry(Acquisition& call, TimePoint now) {
+bool Acquirer::ScheduleRetry(Acquisition& call, bool has_only_tried, TimePoint now) {
   const AcquireOptions& options = *call.options;
   const bool is_out_of_attempts = options.max_attempts > 0 && call.attempts >= options.max_attempts;
   const bool wants_retry = options.wait.count() > 0 && !is_out_of_attempts;
@@ -508,9 +513,9 @@ bool Acquirer::ScheduleRetry(Acquisition& call, TimePoint now) {
   const nanoseconds delay =
       options.retry_delay - jitter + context_.RandomTime(2 * jitter + nanoseconds(1));
   // If the wait would end during the delay, there is a last attempt shortly before the end, which
-  // leaves some time for the answers.
+  // leaves some time for the answers. A call with a shorter wait still asks for its turn (Q5).
   const TimePoint last_chance = call.deadline - kLastAttemptLeadTime;
-  if (now >= last_chance) return false;
+  if (now >= last_chance && !has_only_tried) return false;
   const TimePoint retry_at = std::min(now + delay, last_chance);
 
   const bool may_queue = queue_.MayQueue(call);

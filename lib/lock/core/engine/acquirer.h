@@ -100,7 +100,8 @@ class Acquirer {
   // Whether further attempts must fail too, until somebody changes a setting.
   bool IsRetryHopeless(const Acquisition& call, TimePoint now) const;
   // Sets the timer for the call's next attempt. Returns false if there must be no further attempt.
-  bool ScheduleRetry(Acquisition& call, TimePoint now);
+  // `has_only_tried`: the call can queue, but its only attempt has not asked for that.
+  bool ScheduleRetry(Acquisition& call, bool has_only_tried, TimePoint now);
   // Releases the current attempt, if there is one, and fails the call.
   void AbortCall(Acquisition& call, const Failure& failure, TimePoint now);
   // Reports the failure of a call that has no attempt under way, and finishes the call.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
+
 namespace holdfast::core {
 namespace {
 
@@ -30,20 +32,44 @@ void Outbox::Add(Round& round, NodeSet nodes, bool with_text, TimePoint now) {
     round.proposed_fence = context_.fences.Propose(now);
   }
   const bool sends_ttl = TraitsOf(round).sends_ttl();
-  entries_.push_back(
-      {&round,
-       {.is_joinable = MayBeJoined(round) && (round.needs_own_call_on & nodes).none(),
-        .with_text = with_text,
-        .nodes = nodes,
-        .encoder = &ScriptEncoderOf(round),
-        .name_count = round.lease().keys.size(),
-        .ttl = sends_ttl ? round.ttl_on_nodes() : milliseconds(0),
-        .deadline_ms = sends_ttl ? FloorMs(round.deadline) : 0}});
+  Insert({&round,
+          {.is_joinable = MayBeJoined(round) && (round.needs_own_call_on & nodes).none(),
+           .with_text = with_text,
+           .nodes = nodes,
+           .encoder = &ScriptEncoderOf(round),
+           .name_count = round.lease().keys.size(),
+           .ttl = sends_ttl ? round.ttl_on_nodes() : milliseconds(0),
+           .deadline_ms = sends_ttl ? FloorMs(round.deadline) : 0}});
   round.state_.pin_count += nodes.count();
   // Note which nodes get the script's text with EVAL. Clear the note for a repetition by EVALSHA:
   // it may use another script or reach another server, and so need the text again.
   round.state_.given_script_text.SetMembership(nodes, with_text);
   if (sends_ttl) NoteKeysOnNodes(round, nodes);
+}
+
+// Callers that acquire and callers that release take turns, which would leave nothing to join. So
+// releases go first. No release passes its own attempt (rule 4), and no attempt passes a release.
+void Outbox::Insert(const Entry& entry) {
+  const Round& round = *entry.round;
+  bool& is_attempt_held_back = round.lease().on_nodes.is_attempt_held_back;
+  const bool is_joinable = entry.join_criteria.is_joinable;
+  if (is_joinable && round.kind() == RequestKind::kAcquire) {
+    is_attempt_held_back = true;
+    held_back_attempts_.push_back(entry);
+    return;
+  }
+  const bool may_pass = is_joinable && IsRelease(round) && !is_attempt_held_back;
+  if (!may_pass) AppendAttempts();
+  Assert(!is_attempt_held_back, "the requests of one lease keep their order");
+  entries_.push_back(entry);
+}
+
+void Outbox::AppendAttempts() {
+  for (const Entry& attempt : held_back_attempts_) {
+    attempt.round->lease().on_nodes.is_attempt_held_back = false;
+    entries_.push_back(attempt);
+  }
+  held_back_attempts_.clear();
 }
 
 void Outbox::OnNotSent(Round& round, NodeSet nodes) {
@@ -74,6 +100,7 @@ bool Outbox::SelectNextCall() {
   rounds_.clear();
   tags_.clear();
   call_.Clear();
+  AppendAttempts();
   if (next_ == entries_.size()) {
     entries_.clear();
     next_ = 0;

@@ -1,6 +1,6 @@
 // Outbox: collects the requests of rounds until they are sent. Consecutive requests that have
 // enough in common are joined into one script call. Each node gets the requests in the order in
-// which they were added.
+// which they were added, except that releases may pass the attempts of other leases.
 // Owns: the queued requests. For each, it pins the round, and notes in LeaseOnNodes which nodes may
 //   get keys.
 // Calls: the functions of requests.h, and FenceProposer for readers and permits.
@@ -40,7 +40,7 @@ class Outbox {
       return text.round == &round && text.node == node;
     });
   }
-  bool empty() const { return entries_.empty(); }
+  bool empty() const { return entries_.empty() && held_back_attempts_.empty(); }
 
   // Moves on to the next requests that can be sent in one call. Returns false if there are none.
   bool SelectNextCall();
@@ -79,6 +79,10 @@ class Outbox {
     int node;
   };
 
+  // Adds the entry at its position in the order of sending.
+  void Insert(const Entry& entry);
+  // Moves `held_back_attempts_` to the end of `entries_`.
+  void AppendAttempts();
   // Returns how many of the next requests can be sent in one call.
   std::size_t CountJoinableRequests() const;
 
@@ -88,6 +92,8 @@ class Outbox {
   const bool has_seats_;
   std::vector<ScriptInFlight> scripts_in_flight_;
   std::vector<Entry> entries_;
+  // Attempts that follow all `entries_`, and that further releases may still pass.
+  std::vector<Entry> held_back_attempts_;
   std::size_t next_ = 0;  // The index of the next entry to send.
 
   // The selected call: what its requests have in common, and their rounds.

@@ -83,6 +83,7 @@ struct LeaseOnNodes {
   // Nodes that may still execute an acquire or a repair from a broken connection, and so create the
   // keys even after their release (rule 4).
   NodeSet may_create_keys_late = {};
+  bool is_attempt_held_back = false;  // Whether Outbox lets releases pass the unsent attempt.
   // Whether an extension or a repair was sent, so the keys may outlast the known validity.
   bool was_extension_sent = false;
   // Whether a node refused this attempt while this client's own release of the same lock was still
@@ -186,6 +187,9 @@ struct LeaseInQueue {
   // Whether the attempt was refused, and its caller polls instead of queuing. The release of the
   // attempt then sets a flag on the nodes, which makes the queue pause for polling clients (Q1).
   bool is_caller_polling = false;
+  // Whether the attempt requests no entry, but its caller can queue. The nodes then refuse it a
+  // free lock for which others wait (Q5).
+  bool yields_to_queue = false;
   // Whether the caller releases this lock only to request it again at once, together with the other
   // locks that it wants. The nodes must then not hand it to the next waiter.
   bool will_be_retaken = false;
@@ -497,6 +501,7 @@ struct WaitProgress {
   // Whether an attempt was repeated because its grant came late and left little validity. The next
   // grant is accepted even if it is late, too.
   bool has_retried_after_late_grant = false;
+  bool has_attempted = false;  // Whether the call has made any attempt.
   // Whether the call is in WaitQueue's list of this client's calls that wait for the same lock.
   bool is_listed_as_waiter = false;
   // Whether somebody bypasses the queue: the lock got a new holder, but the call did not advance.

@@ -194,6 +194,12 @@ void WriteAcquire(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   WriteBucketsOfLocks(rounds, to, call);
 }
 
+// For acquire.lua, which refuses a lock that has a queue if it gets this further key.
+void WriteYieldingAcquire(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
+  WriteAcquire(rounds, to, call);
+  DeclareRecentWaitersKey(to, call);
+}
+
 // For wait.lua, which grants the lock or puts the attempt into its queue.
 void WriteAcquireOrQueue(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   const Round& round = *rounds.front();
@@ -468,6 +474,8 @@ void WriteQuery(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
 // Each of these pairs a Lua script with the function that writes its keys and arguments.
 constexpr ScriptEncoder kAcquireEncoder = {
     .script = &kAcquireScript, .write = WriteAcquire, .is_same_for_all_nodes = true};
+constexpr ScriptEncoder kYieldingAcquireEncoder = {
+    .script = &kAcquireScript, .write = WriteYieldingAcquire, .is_same_for_all_nodes = true};
 constexpr ScriptEncoder kAcquireAllEncoder = {
     .script = &kAcquireAllScript, .write = WriteAcquire, .is_same_for_all_nodes = true};
 constexpr ScriptEncoder kExtendEncoder = {
@@ -687,6 +695,9 @@ const ScriptEncoder& ScriptEncoderOf(const Round& round) {
   const Lease& lease = round.lease();
   if (lease.share.is_shared) return traits.shared_encoder;
   if (traits.kind == RequestKind::kAcquire && lease.keys.size() > 1) return kAcquireAllEncoder;
+  if (traits.kind == RequestKind::kAcquire && lease.queue.yields_to_queue) {
+    return kYieldingAcquireEncoder;
+  }
   if (traits.kind == RequestKind::kRelease && lease.must_withdraw_run()) {
     return kRunRecordRemovalEncoder;
   }

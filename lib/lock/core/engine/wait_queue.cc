@@ -17,6 +17,11 @@ constexpr milliseconds kMaxSubscribeWait{1'000};
 // queue again.
 constexpr milliseconds kPollTimeAfterDenial{3'000};
 
+// For this long after a name was found busy, calls join its queue without trying first.
+constexpr milliseconds kBusyNameLifetime{5'000};
+// A client that meets more busy names forgets them all. That costs each of them one round trip.
+constexpr std::size_t kMaxBusyNames = 1'024;
+
 // If a call wants several locks and one is held, the call joins its queue without a retry delay. If
 // only a minority of the nodes reports the lock as held, the delay is skipped at most this many
 // times in a row.
@@ -64,16 +69,39 @@ bool WaitQueue::MayQueue(const Acquisition& call) const {
          !nodes_.any_needs_one_slot() && call.waiting.avoids_queue_until == kLongAgo;
 }
 
-// A client's first call does not jump the queue, although it has no subscription for notifications
-// yet. Otherwise short-lived programs that take one lock and exit would starve the queued callers.
+// Most locks are free, and only attempts without a queue entry can be joined. So a call first tries
+// without one (Q5), except for a client's first call. A program that takes one lock and exits has
+// nothing to join, and saves a round trip if its release can hand the lock over.
 bool WaitQueue::NextAttemptQueues(Acquisition& call, TimePoint now) {
   if (now >= call.waiting.avoids_queue_until) call.waiting.avoids_queue_until = kLongAgo;
-  const bool is_first_of_client = !has_attempted_;
-  has_attempted_ = true;
+  const bool is_first_of_client = !std::exchange(has_attempted_, true);
+  const bool is_first_of_call = !std::exchange(call.waiting.has_attempted, true);
+  if (!MayQueue(call) || call.waiting.name_index < 0) return false;
+  if (is_first_of_client) return true;
+  if (is_first_of_call) return IsListening() && IsLikelyBusy(AwaitedName(call), now);
   const bool is_subscribing = call.failure_kind == Failure::Kind::kHeld && call.names.size() == 1 &&
                               now < call.started_at + kMaxSubscribeWait;
-  if (!MayQueue(call) || call.waiting.name_index < 0) return false;
-  return is_first_of_client || is_subscribing || IsListening();
+  return is_subscribing || IsListening();
+}
+
+bool WaitQueue::IsLikelyBusy(const std::string& name, TimePoint now) const {
+  const auto found = found_busy_at_.find(name);
+  const bool was_busy = found != found_busy_at_.end() && now < found->second + kBusyNameLifetime;
+  return was_busy || waiters_.contains(name);
+}
+
+// A client whose subscriptions have failed can only poll, so it needs the pauses of the queue.
+bool WaitQueue::YieldsToQueue(const Acquisition& call) const {
+  return MayQueue(call) && call.names.size() == 1 && (IsListening() || !nodes_.has_subscribed());
+}
+
+// The queue resolves a split vote within milliseconds, whereas the missing nodes may stay silent.
+void WaitQueue::LimitWaitForVerdict(Acquisition& call, TimePoint now) {
+  Round& round = *call.round;
+  if (!round.lease().queue.yields_to_queue || !IsListening()) return;
+  if (round.votes.count(Vote::kHeld) + round.votes.count(Vote::kGranted) < context_.quorum())
+    return;
+  rounds_.StopWaitingAt(round, now + SplitVoteDelay(round.votes, /*earlier_splits=*/0));
 }
 
 void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
@@ -173,8 +201,12 @@ void WaitQueue::WakeAt(const Acquisition& call, TimePoint time) {
   context_.SetTimer(Timer::kAcquisition, call.number, std::min(time, call.deadline));
 }
 
-void WaitQueue::RecordQueuePosition(Round& round, int node, const answer::LockBusy& busy,
-                                    TimePoint now) {
+void WaitQueue::RecordRefusal(Round& round, int node, const answer::LockBusy& busy, TimePoint now) {
+  const SlotPtr<Acquisition> call = round.acquisition;
+  if (call && call->names.size() == 1 && MayQueue(*call)) {
+    if (found_busy_at_.size() == kMaxBusyNames) found_busy_at_.clear();
+    found_busy_at_[call->names.front()] = now;
+  }
   if (busy.node_us > 0) nodes_.RefineClockOffset(node, busy.node_us, round.sent_at(), now);
   if (busy.position == 0) return;
   Votes& votes = round.votes;

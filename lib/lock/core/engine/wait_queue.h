@@ -2,7 +2,8 @@
 // (docs/internals/locks.md, Queues). When it is the call's turn, the node grants the lock and sends
 // a notification. Queues are sorted by ticket: the time when a call began to wait.
 // Owns: each acquisition's WaitProgress, each lease's LeaseInQueue, each round's QueueVotes; this
-//   client's waiters by name; the presence timer, and the timer of a queued acquisition.
+//   client's waiters by name; the names that it has found busy; the presence timer, and the timer
+//   of a queued acquisition.
 // Calls: the functions of polling.h, Permits, Releases, Leases, Rounds, NodeTable.
 // Invariants: a call keeps its ticket over all attempts. It waits for one name at a time.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_WAIT_QUEUE_H_
@@ -37,6 +38,12 @@ class WaitQueue {
 
   // Returns whether the attempt that starts now uses the queue. Call it once for each attempt.
   bool NextAttemptQueues(Acquisition& call, TimePoint now);
+  // Whether the nodes should refuse the call a free lock for which others wait, if its attempt
+  // requests no queue entry.
+  bool YieldsToQueue(const Acquisition& call) const;
+  // Call this while an attempt without a queue entry is undecided. If its call can queue and the
+  // vote is split, the attempt waits only briefly for the other nodes.
+  void LimitWaitForVerdict(Acquisition& call, TimePoint now);
   // Makes the call's new attempt request a queue entry, in place of the previous attempt's entry.
   void Enqueue(Acquisition& call, TimePoint now);
   // Returns the ticket that an attempt at a read lock or a permit sends. A ticket is the time when
@@ -49,8 +56,8 @@ class WaitQueue {
   // Removes the call from this client's list of waiters. Sends nothing to the nodes.
   void RemoveWaiter(Acquisition& call);
 
-  // Records the queue position, and the node's time, that a refusal reports.
-  void RecordQueuePosition(Round& round, int node, const answer::LockBusy& busy, TimePoint now);
+  // Records that the lock is busy, and the queue position and node's time that the refusal reports.
+  void RecordRefusal(Round& round, int node, const answer::LockBusy& busy, TimePoint now);
   // These return what a queued call must do next, after a vote or when its timer fires.
   NextAction Decide(Acquisition& call, TimePoint now);
   NextAction OnTimer(Acquisition& call, TimePoint now);
@@ -78,6 +85,8 @@ class WaitQueue {
   // This client's calls that wait for one lock, ordered by when they began to wait.
   using Waiters = std::map<std::pair<std::int64_t, AcquisitionNumber>, Acquisition*>;
 
+  // Whether this client has waiters for the lock, or has lately found it busy.
+  bool IsLikelyBusy(const std::string& name, TimePoint now) const;
   // Whether the call has waited longest among this client's waiters for its lock.
   bool IsOldestLocalWaiter(const Acquisition& call) const;
   // Sets the call's timer to `time`, or to its deadline if that is earlier.
@@ -100,6 +109,8 @@ class WaitQueue {
   Releases& releases_;
   Permits& permits_;
   absl::flat_hash_map<std::string, Waiters> waiters_;  // By name.
+  // When a call that may queue was last refused each name.
+  absl::flat_hash_map<std::string, TimePoint> found_busy_at_;
   // When this client last showed the nodes that it is alive; kLongAgo if no refresh is planned.
   TimePoint presence_refreshed_at_ = kLongAgo;
   bool has_attempted_ = false;  // Whether this client has made any attempt.

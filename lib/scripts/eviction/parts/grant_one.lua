@@ -8,15 +8,16 @@
 --   brings: string_shadow()
 
 -- Returns the fence, and whether a sweep is due (parts/sweep.lua). In all other cases, changes nothing and returns nil.
-local function grant_one()
+-- With `waits_key`, the lock must have no queue.
+local function grant_one(waits_key)
   local MAX_FENCE_LEAD_US = 86400 * 1000000  -- How far ahead a proposed fence may be (parts/check_attempts.lua).
   local lock_key, counter_key = KEYS[2], KEYS[3]
   local nonce, ttl_ms, deadline_ms, pass, proposed_fence, retention_ms, owner = unpack(ARGV, 1, 7)
 
-  -- Step 1: the server must accept the call and the proposed fence.
+  -- Step 1: the server must accept the call, and nobody may wait.
   local guard = redis.call('HMGET', guard_key, 'pass', 'hwm', 'floor', 'shadows', 'shadows_swept')
-  local current_pass, largest_counter, fence_floor, counts = guard[1], guard[2] or 0, guard[3] or 0, guard[4]
-  local swept_second = guard[5]
+  local current_pass, largest_counter, fence_floor = guard[1], (guard[2] or 0) + 0, (guard[3] or 0) + 0
+  local counts, swept_second = guard[4], guard[5]
   local time = redis.call('TIME')
   local seconds, microseconds = time[1], time[2]
   local now_us = seconds * 1000000 + microseconds
@@ -24,13 +25,17 @@ local function grant_one()
   if not counts or pass == '' or pass ~= current_pass or now_ms > deadline_ms + 0 then
     return nil
   end
-  local fence = proposed_fence + 0
   local is_fenced = proposed_fence ~= '0'
-  if is_fenced then
-    local counter = redis.call('MGET', counter_key)[1]  -- Unlike GET, it accepts a key of any type.
-    local exceeds_counter = not counter or (#counter <= #proposed_fence and counter < proposed_fence)
-    local exceeds_all = exceeds_counter and fence > largest_counter + 0 and fence > fence_floor + 0
-    if not exceeds_all or fence > now_us + MAX_FENCE_LEAD_US then
+  local counter, anybody_waits  -- Unlike GET, MGET accepts a key of any type.
+  if waits_key then
+    counter, anybody_waits = unpack(redis.call('MGET', counter_key, waits_key))
+  elseif is_fenced then
+    counter = redis.call('MGET', counter_key)[1]
+  end
+  if anybody_waits then
+    -- include find_queues
+    --   brings: find_queues()
+    if find_queues(1) then
       return nil
     end
   end
@@ -51,8 +56,12 @@ local function grant_one()
   end
 
   -- Step 3: set the lock.
-  local value = nonce .. ':' .. proposed_fence .. ':' .. owner
-  local reply = redis.pcall('SET', lock_key, value, 'NX', 'PX', ttl_ms)
+  local max_proposed_fence = now_us + MAX_FENCE_LEAD_US
+  -- include choose_fence
+  --   brings: COUNTER_BOUND, choose_fence()
+  local fence, fence_text = choose_fence(proposed_fence, counter)
+  local value = nonce .. ':' .. fence_text .. ':' .. owner
+  local reply = fence < COUNTER_BOUND and redis.pcall('SET', lock_key, value, 'NX', 'PX', ttl_ms)
   if not (reply and reply.ok) then
     return nil
   end
@@ -60,11 +69,13 @@ local function grant_one()
   -- Step 4: write the shadow and the counter. If that fails, the client undoes its attempt.
   local new_bucket = string_shadow(lock_key, value, now_ms + ttl_ms) .. bucket
   local new_counts = string.format('%s:%d', bucket_count_text, new_shadow_count)
-  if is_fenced then
-    redis.call('HSET', guard_key, 'shadows', new_counts, field, new_bucket, 'hwm', proposed_fence)
-    redis.call('SET', counter_key, proposed_fence, 'PX', retention_ms)
+  if fence > largest_counter then
+    redis.call('HSET', guard_key, 'shadows', new_counts, field, new_bucket, 'hwm', fence_text)
   else
     redis.call('HSET', guard_key, 'shadows', new_counts, field, new_bucket)
+  end
+  if is_fenced then
+    redis.call('SET', counter_key, fence_text, 'PX', retention_ms)
   end
   return fence, swept_second ~= seconds
 end

@@ -21,7 +21,7 @@ local function enqueue(entry, ticket, client, owner, left_ms)
   redis.call('SET', hash_tag .. 'holdfast:client:' .. client, owner, 'PX', PRESENCE_TTL_MS)
   redis.call('ZADD', queue_key, ticket, entry)
   extend_queue_ttl(left_ms)
-  redis.call('SET', guard_key .. ':waits', '1', 'PX', WAITS_KEY_TTL_MS)  -- Makes release.lua look for queues.
+  redis.call('SET', guard_key .. ':waits', '1', 'PX', WAITS_KEY_TTL_MS)  -- Makes other scripts look for queues.
 end
 
 -- The entries of dead clients would pile up while one holder keeps the lock. Removes those just ahead of the entry at

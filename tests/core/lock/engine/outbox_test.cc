@@ -117,14 +117,26 @@ TEST_F(JoinedCallsTest, EachHasItsOwnArguments) {
   EXPECT_THAT(h_.sent()[1].arguments, ElementsAre(tokens[1], "3600000", "80"));
 }
 
+TEST_F(JoinedCallsTest, ReleasesPassTheAttemptsOfOtherLeases) {
+  Hold(2);
+  InOneTurn([&] {
+    Acquire({"a"});
+    Release(0);
+    Acquire({"b"});
+    Release(1);
+  });
+  EXPECT_EQ(h_.Waiting(0), "release release acquire acquire");
+  EXPECT_THAT(Calls(), ElementsAre(2, 2));
+}
+
 // Else a release could overtake the acquire that it is to undo.
 TEST_F(JoinedCallsTest, QuestionsKeepTheirOrder) {
   Hold(2);
   InOneTurn([&] {
     Acquire({"a"});
     Acquire({"b"});
-    Release(0);
     h_.engine()->Cancel(2, h_.now());
+    Release(0);
     Release(1);
     Acquire({"c"});
   });

@@ -24,6 +24,13 @@ class RequeueTest : public ::testing::Test {
     nonce_ = h_.At(0).script == "wait" ? h_.At(0).nonce() : h_.Asked(0, Arg::kNonce);
     for (int node = 0; node < 3; ++node) Refuse(node);
   }
+  // Makes later calls for this name join its queue at once. No request may be unanswered.
+  void FindBusy(const std::string& name) {
+    h_.Acquire(kWaiter, {name});
+    for (int node = 0; node < 3; ++node) Refuse(node);
+    h_.Cancel();
+    h_.AnswerAll("FOREIGN");
+  }
   // The call is far back in the queue, so it polls rarely.
   void Refuse(int node) { h_.Answer(node, {"BUSY", ":29000", "bob", ":1", ":1", ":900", ":900"}); }
   void Tell(int node, const std::string& word) { h_.Notify(node, nonce_, word); }
@@ -51,6 +58,8 @@ TEST_F(RequeueTest, APermitNamesThePreviousPlaceWithItsSlot) {
 }
 
 TEST_F(RequeueTest, GrantsInABurstAreRequestedAgainOnceAndForThatCallAlone) {
+  FindBusy("a");
+  FindBusy("b");
   Queue(kWaiter, "b");
   Queue();
   TellInBurst(0);
@@ -152,6 +161,7 @@ TEST_F(RequeueTest, EachReaderIsSentAtOnce) {
 
 TEST_F(RequeueTest, AClientThatWaitsForManyNamesPollsMoreRarely) {
   constexpr int kNames = 600;
+  for (int i = 0; i < kNames; ++i) FindBusy(std::to_string(i));
   for (int i = 0; i < kNames; ++i) h_.Acquire(kWaiter, {std::to_string(i)});
   for (; !h_.sent().empty(); h_.Advance(0ms)) {
     h_.Answer(h_.sent().front().node, {"BUSY", ":29000", "bob", ":1", ":1", ":1", ":1"});
@@ -168,6 +178,9 @@ TEST_F(RequeueTest, AClientThatWaitsForManyNamesPollsMoreRarely) {
 }
 
 TEST_F(RequeueTest, APollDoesNotOvertakeACallThatHasYetToJoinItsQueue) {
+  for (int i = 0; i < QueueRequestLimiter::kMaxUnansweredRequests; ++i) FindBusy(std::to_string(i));
+  FindBusy("last");
+  FindBusy("a");
   Queue();
   Tell(0, "in40");
   for (int i = 0; i < QueueRequestLimiter::kMaxUnansweredRequests; ++i) {

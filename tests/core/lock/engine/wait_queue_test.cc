@@ -21,6 +21,13 @@ class QueueTest : public ::testing::Test {
     }
     for (int node = 0; node < kNodes; ++node) Refuse(node);
   }
+  // Makes later calls for this name join its queue at once.
+  void FindBusy(const std::string& name) {
+    h_.Acquire({.wait = 60s}, {name});
+    for (int node = 0; node < kNodes; ++node) h_.Busy(node);
+    h_.Cancel();
+    AnswerReleases();
+  }
   void AnswerReleases() {
     for (int node = 0; node < kNodes; ++node) {
       while (h_.Waiting(node) == "release" || h_.Waiting(node) == "leave") h_.Absent(node);
@@ -495,6 +502,8 @@ TEST_F(QueueTest, WithoutTheRightsForQueuesACallTriesWithoutThem) {
 
 TEST_F(QueueTest, ADenialAffectsOneCallForAWhile) {
   Queue();
+  FindBusy("denied");
+  FindBusy("b");
   h_.Acquire({.wait = 60s}, {"denied"});
   for (int node = 0; node < kNodes; ++node) h_.Error(node, "NOPERM No permissions to access a key");
   ASSERT_THAT(h_.Waiting(0), StartsWith("acquire"));
@@ -617,6 +626,7 @@ TEST_F(QueueTest, ExtensionsOfLocksFromQueuesAreJoined) {
   Tell(0);
   Tell(1);
   const LeaseId first = h_.id();
+  FindBusy("b");
   const LeaseId second = h_.Hold({.wait = 60s}, {"b"});
   {
     const auto turn = h_.engine();

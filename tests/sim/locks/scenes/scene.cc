@@ -87,6 +87,7 @@ void SetWaitingLine(Random& random, Shape& shape) {
   shape.clients = 4 + random.Below(3);
   shape.line = static_cast<Line>(random.Below(kLines));
   shape.trouble = milliseconds(shape.line == Line::kPoller ? 14'000 : 1'500);
+  if (shape.line == Line::kPoller) ++shape.clients;
   if (shape.line == Line::kLongHold) shape.max_ttl = milliseconds(60'000);
 }
 

@@ -95,7 +95,7 @@ enum class Line {
   kLongHold,       // The first holder stays for longer than nodes remember a silent client.
   kQuitter,        // A caller gives up while it reaches no node, so its places stay.
   kPollingWriter,  // One writer polls among readers that overlap.
-  kPoller,         // One caller polls among writers whose queue never empties.
+  kPoller,         // One caller polls among writers whose queue never empties. Another comes late.
 };
 inline constexpr int kLines = 6;
 

@@ -23,6 +23,9 @@ WaitingLine::WaitingLine(Stage& stage, const ModelClients& clients)
       After(milliseconds(100), caller, &WaitingLine::Acquire);
     } else if (callers_.size() == 2 && line_ == Line::kQuitter) {
       After(milliseconds(150), caller, &WaitingLine::Quit);
+    } else if (callers_.size() == 2 && line_ == Line::kPoller) {
+      latecomer_ = &caller;
+      After(milliseconds(200), caller, &WaitingLine::TryOnce);
     } else {
       After(milliseconds(150) + UpTo(milliseconds(400)), caller, &WaitingLine::Acquire);
     }
@@ -119,6 +122,19 @@ void WaitingLine::Release(Caller& caller) {
   engine.Release(caller.id, nullptr, caller.client.now());
   WatchForStall();
   After(UpTo(milliseconds(60)), caller, &WaitingLine::Acquire);
+  // Q5: after the poller's turn, the queue pauses again, and the lock is free.
+  if (latecomer_ != nullptr && !caller.options.fair) {
+    After(kTicketSlack, *std::exchange(latecomer_, nullptr), &WaitingLine::Acquire);
+  }
+}
+
+// A client's first call always uses the queue. After this one, its next call tries without it.
+void WaitingLine::TryOnce(Caller& caller) {
+  caller.options = {.ttl = stage_.shape.max_ttl};
+  const auto done = [&caller](Engine& engine, const absl::StatusOr<LeaseId>& id) {
+    if (id.ok()) engine.Release(*id, nullptr, caller.client.now());
+  };
+  caller.client.engine().Acquire(0, names_, caller.options, done, caller.client.now());
 }
 
 // The caller is cut off for longer than a release is owed, and is back before its turn comes.

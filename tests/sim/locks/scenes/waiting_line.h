@@ -37,6 +37,7 @@ class WaitingLine {
   void Acquire(Caller& caller);
   void Hold(Caller& caller, LeaseId id);
   void Release(Caller& caller);
+  void TryOnce(Caller& caller);
   void Quit(Caller& caller);
   void BreakEars(Caller& caller);
 
@@ -54,7 +55,8 @@ class WaitingLine {
   const std::vector<std::string> names_ = {"a"};
   nanoseconds first_hold_ = milliseconds(300);
   std::deque<Caller> callers_;
-  int changes_ = 0;  // Counts changes of holders, waiters and subscribers.
+  Caller* latecomer_ = nullptr;  // Begins to wait after the poller's first turn.
+  int changes_ = 0;              // Counts changes of holders, waiters and subscribers.
 };
 
 }  // namespace holdfast::core

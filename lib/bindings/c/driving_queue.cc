@@ -132,9 +132,15 @@ std::size_t DrivingQueue::Drive() {
   return size();
 }
 
+bool DrivingQueue::HasEvents() {
+  const detail::MutexLock guard(mutex());
+  return size() > 0;
+}
+
 void DrivingQueue::TryTurn(IoLoop& loop) {
-  // A reader without new calls has no reason to take the loop from the client's thread.
-  const bool wants_loop = has_new_calls_.exchange(false);
+  // A reader takes the loop from the client's thread only for calls. Results usually lead to calls,
+  // which that thread would send one by one.
+  const bool wants_loop = has_new_calls_.exchange(false) || HasEvents();
   absl::AnyInvocable<void()> on_driver_left;
   if (wants_loop && flag_ != nullptr) on_driver_left = [flag = flag_] { flag->Raise(); };
   net::NoBusyPolling no_polling;

@@ -64,6 +64,7 @@ class DrivingQueue final : public Queue {
   void SetReader(Reader where);
   bool Visit(Clock::time_point deadline);
   bool Sleep(Clock::time_point deadline, const net::ScopedSignalMask& blocked);
+  bool HasEvents();
   void TryTurn(detail::IoLoop& loop);
   void PausePolling(core::nanoseconds wasted);
   void WatchSockets(bool watches);

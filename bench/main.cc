@@ -4,7 +4,8 @@
 //       nodes), also pairs on them, and a cache; where HOLDFAST_BENCH_CLUSTER does, on its seats
 //   holdfast_bench worker KIND URL,URL HOW   (load/worker.h)
 //       HOW is fenced, lean, seats (of the cluster that the URLs name), impatient (with the
-//       library's own timeout) or sleeping (without busy polling)
+//       library's own timeout), sleeping (without busy polling), or fresh, waited or service
+//       (Habit in load/setup.h). Join several with +.
 //   holdfast_bench proxy PORT                (load/delay_proxy.h)
 #include <signal.h>
 #include <sys/prctl.h>
@@ -13,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/strings/str_split.h"
 #include "benchmark/benchmark.h"
 #include "cli/common/process.h"
 #include "load/delay_proxy.h"
@@ -24,23 +26,35 @@
 namespace holdfast::bench {
 namespace {
 
-Setup ReadSetup(std::string_view urls, std::string_view how) {
-  if (how != "fenced" && how != "lean" && how != "seats" && how != "impatient" &&
-      how != "sleeping") {
-    Die("expected fenced, lean, seats, impatient or sleeping, not '" + std::string(how) + "'");
+Setup ReadSetup(std::string_view urls, const std::string& how) {
+  Setup setup = {.urls = SplitUrls(urls)};
+  for (const absl::string_view word : absl::StrSplit(how, '+')) {
+    if (word == "lean") {
+      setup.fencing = false;
+    } else if (word == "seats") {
+      setup.cluster = true;
+    } else if (word == "impatient") {
+      setup.patient = false;
+    } else if (word == "sleeping") {
+      setup.busy_poll = false;
+    } else if (word == "fresh") {
+      setup.habit = Habit::kFresh;
+    } else if (word == "waited") {
+      setup.habit = Habit::kWaited;
+    } else if (word == "service") {
+      setup.habit = Habit::kService;
+    } else if (word != "fenced") {
+      Die("unknown word '" + std::string(word) + "'; bench/main.cc lists the known ones");
+    }
   }
-  return {.urls = SplitUrls(urls),
-          .fencing = how != "lean",
-          .cluster = how == "seats",
-          .patient = how != "impatient",
-          .busy_poll = how != "sleeping"};
+  return setup;
 }
 
 int Main(int argc, char** argv) {
   const std::vector<std::string_view> words(argv + 1, argv + argc);
   if (words.size() == 4 && words[0] == "worker") {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    return RunWorker(words[1], ReadSetup(words[2], words[3]));
+    return RunWorker(words[1], ReadSetup(words[2], std::string(words[3])));
   }
   if (words.size() == 2 && words[0] == "proxy") {
     return RunDelayProxy(PortOf(":" + std::string(words[1])));

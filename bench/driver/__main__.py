@@ -32,6 +32,7 @@ from driver.measures import (
     program,
     seats,
     server_cost,
+    service,
     waiting,
 )
 from driver.options import Bench, Options
@@ -45,6 +46,7 @@ MEASURES: dict[str, Callable[[Bench, Figures], None]] = {
     "free_locks": free_locks.run,
     "peers": peers.run,
     "packages": packages.run,
+    "service": service.run,
     "server_cost": server_cost.run,
     "faults": faults.run,
     "holding": holding.run,

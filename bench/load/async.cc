@@ -1,4 +1,5 @@
 #include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -13,8 +14,11 @@ namespace {
 class Async final : public Contestant {
  public:
   explicit Async(const Setup& setup)
-      : client_(Client::Create(io_.get_executor(), OptionsFor(setup))) {
+      : client_(Client::Create(io_.get_executor(), OptionsFor(setup))),
+        habit_(setup.habit),
+        options_(AcquireOptionsFor(setup.habit)) {
     MustBeOk(client_.status());
+    if (setup.has_waited()) WaitOnce();
   }
 
   void RunPairs(int in_flight, int pairs, Times& times) override {
@@ -50,11 +54,29 @@ class Async final : public Contestant {
     io_.run();
   }
 
+  absl::StatusOr<Lock> AcquireAndWait(const std::string& name, const AcquireOptions& options) {
+    absl::StatusOr<Lock> result;
+    client_->Acquire(name, options, [&](absl::StatusOr<Lock> lock) {
+      result = std::move(lock);
+      io_.stop();
+    });
+    RunUntilStopped();
+    return result;
+  }
+
+  void WaitOnce() {
+    const std::string name = NameToWaitFor();
+    const absl::StatusOr<Lock> held = AcquireAndWait(name, options_);
+    MustBeOk(held.status());
+    while (!HasQueued(AcquireAndWait(name, kShortWait).status())) continue;
+  }
+
   void Start(int i) {
     if (to_start_ == 0) return;
     --to_start_;
+    NextName(habit_, slots_[i].name);
     slots_[i].start = Clock::now();
-    client_->Acquire(slots_[i].name, {}, [this, i](absl::StatusOr<Lock> lock) {
+    client_->Acquire(slots_[i].name, options_, [this, i](absl::StatusOr<Lock> lock) {
       MustBeOk(lock.status());
       slots_[i].acquired = Clock::now();
       Release(i, *lock);
@@ -72,6 +94,8 @@ class Async final : public Contestant {
 
   asio::io_context io_{1};
   absl::StatusOr<Client> client_;
+  const Habit habit_;
+  const AcquireOptions options_;
   std::vector<Slot> slots_;
   Times* times_ = nullptr;
   int to_start_ = 0;

@@ -21,8 +21,12 @@ namespace {
 class Blocking final : public Contestant {
  public:
   Blocking(const Setup& setup, Calls calls)
-      : client_(BlockingClient::Create(OptionsFor(setup))), calls_(calls) {
+      : client_(BlockingClient::Create(OptionsFor(setup))),
+        calls_(calls),
+        habit_(setup.habit),
+        options_(AcquireOptionsFor(setup.habit)) {
     MustBeOk(client_.status());
+    if (setup.has_waited()) WaitOnce();
     if (calls == Calls::kOneName) options_.wait = std::chrono::minutes(1);
     options_.auto_extend = calls == Calls::kAutoExtend;
   }
@@ -56,6 +60,13 @@ class Blocking final : public Contestant {
   void Drain() override { MustBeOk(client_->Inspect(NameOf(0)).status()); }
 
  private:
+  void WaitOnce() {
+    const std::string name = NameToWaitFor();
+    const absl::StatusOr<BlockingLock> held = client_->Acquire(name, options_);
+    MustBeOk(held.status());
+    while (!HasQueued(client_->Acquire(name, kShortWait).status())) continue;
+  }
+
   void Serve(int caller) {
     barrier_->arrive_and_wait();  // This thread has started.
     for (;;) {
@@ -67,7 +78,7 @@ class Blocking final : public Contestant {
   }
 
   void Work(int caller) {
-    const std::string name = calls_ == Calls::kOneName ? "hot" : NameOf(caller);
+    std::string name = calls_ == Calls::kOneName ? "hot" : NameOf(caller);
     Clock::time_point acquired;
     const auto atomized = Atomize(
         *client_, {.channel = name, .release_in_background = calls_ == Calls::kAtomizeInBackground},
@@ -77,6 +88,7 @@ class Blocking final : public Contestant {
       if (calls_ == Calls::kAtomize || calls_ == Calls::kAtomizeInBackground) {
         MustBeOk(atomized());
       } else {
+        if (calls_ != Calls::kOneName) NextName(habit_, name);
         absl::StatusOr<BlockingLock> lock = client_->Acquire(name, options_);
         MustBeOk(lock.status());
         acquired = Clock::now();
@@ -96,6 +108,7 @@ class Blocking final : public Contestant {
 
   absl::StatusOr<BlockingClient> client_;
   const Calls calls_;
+  const Habit habit_;
   AcquireOptions options_;
   Times* times_ = nullptr;             // Null tells the threads to end.
   std::atomic<std::size_t> next_ = 0;  // The index of the next pair in `times_`.

@@ -1,5 +1,6 @@
 // The blocking calls of the C interface, as a worker that takes `pairs` and `drain` (worker.h).
-// It works as blocking.cc does: each caller has a thread and a name, and all share one client.
+// It works as blocking.cc does: each caller has a thread, and all share one client. That client has
+// waited before, and each call has a new name.
 //   holdfast_bench_c CONFIGURATION
 #define _POSIX_C_SOURCE 200809L  // NOLINT(bugprone-reserved-identifier)
 
@@ -11,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 enum { kMaxCallers = 64 };
 
@@ -23,12 +25,6 @@ typedef struct {
   int64_t* pairs;
   pthread_barrier_t start;
 } Slice;
-
-typedef struct {
-  Slice* slice;
-  char name[32];
-  pthread_t thread;
-} Caller;
 
 static _Noreturn void Die(const char* what) {
   fprintf(stderr, "bench: %s\n", what);
@@ -49,11 +45,18 @@ static double SecondsSince(clockid_t clock, int64_t start) {
   return (double)(Nanoseconds(clock) - start) / 1e9;
 }
 
-static void RunPairs(Slice* slice, const char* name) {
+static void RunPairs(Slice* slice) {
+  static atomic_int next_name;
+  const int process = getpid();
+  holdfast_options options = HOLDFAST_OPTIONS_INIT;
+  options.wait_ms = 60000;
+  char text[32];
+  const char* name = text;
   for (int i = slice->next++; i < slice->count; i = slice->next++) {
+    snprintf(text, sizeof text, "new:%d:%d", process, next_name++);
     const int64_t start = Nanoseconds(CLOCK_MONOTONIC);
     holdfast_lock lock = 0;
-    MustBeOk(holdfast_acquire(slice->client, &name, NULL, 1, NULL, &lock));
+    MustBeOk(holdfast_acquire(slice->client, &name, NULL, 1, &options, &lock));
     slice->acquires[i] = Nanoseconds(CLOCK_MONOTONIC) - start;
     MustBeOk(holdfast_release(slice->client, lock, NULL));
     slice->pairs[i] = Nanoseconds(CLOCK_MONOTONIC) - start;
@@ -61,29 +64,25 @@ static void RunPairs(Slice* slice, const char* name) {
 }
 
 static void* RunCaller(void* argument) {
-  Caller* caller = argument;
-  pthread_barrier_wait(&caller->slice->start);
-  RunPairs(caller->slice, caller->name);
+  Slice* slice = argument;
+  pthread_barrier_wait(&slice->start);
+  RunPairs(slice);
   return NULL;
-}
-
-static void StartCaller(Caller* caller, Slice* slice, int number) {
-  caller->slice = slice;
-  snprintf(caller->name, sizeof caller->name, "free:%d", number);
-  if (pthread_create(&caller->thread, NULL, RunCaller, caller) != 0) Die("cannot start a thread");
 }
 
 // Prints the fields `seconds` and `cpu`. This thread is the first caller.
 static void Measure(Slice* slice, int in_flight) {
-  Caller callers[kMaxCallers];
+  pthread_t callers[kMaxCallers];
   pthread_barrier_init(&slice->start, NULL, (unsigned)in_flight);
-  for (int i = 1; i < in_flight; ++i) StartCaller(&callers[i], slice, i);
+  for (int i = 1; i < in_flight; ++i) {
+    if (pthread_create(&callers[i], NULL, RunCaller, slice) != 0) Die("cannot start a thread");
+  }
 
   const int64_t cpu_at_start = Nanoseconds(CLOCK_PROCESS_CPUTIME_ID);
   const int64_t start = Nanoseconds(CLOCK_MONOTONIC);
   pthread_barrier_wait(&slice->start);
-  RunPairs(slice, "free:0");
-  for (int i = 1; i < in_flight; ++i) pthread_join(callers[i].thread, NULL);
+  RunPairs(slice);
+  for (int i = 1; i < in_flight; ++i) pthread_join(callers[i], NULL);
   const double seconds = SecondsSince(CLOCK_MONOTONIC, start);
   const double cpu = SecondsSince(CLOCK_PROCESS_CPUTIME_ID, cpu_at_start);
 
@@ -127,12 +126,18 @@ static void Answer(holdfast_client* client, const char* order) {
   }
 }
 
-static void AwaitServer(holdfast_client* client) {
-  const char* name = "ready";
+// The second call waits for the lock that the first one holds, and times out.
+static void WaitOnce(holdfast_client* client) {
+  const char* name = "busy";
   holdfast_options options = HOLDFAST_OPTIONS_INIT;
   options.wait_ms = 60000;
   holdfast_lock lock = 0;
   MustBeOk(holdfast_acquire(client, &name, NULL, 1, &options, &lock));
+  options.wait_ms = 500;
+  holdfast_lock second = 0;
+  holdfast_error* refusal = holdfast_acquire(client, &name, NULL, 1, &options, &second);
+  if (refusal == NULL) Die("a call for a held lock was not refused");
+  holdfast_error_free(refusal);
   MustBeOk(holdfast_release(client, lock, NULL));
 }
 
@@ -140,7 +145,7 @@ int main(int argc, char** argv) {
   if (argc != 2) Die("usage: holdfast_bench_c CONFIGURATION");
   holdfast_client* client = NULL;
   MustBeOk(holdfast_open(argv[1], &client));
-  AwaitServer(client);
+  WaitOnce(client);
   printf("{}\n");
   fflush(stdout);
 

@@ -1,5 +1,7 @@
 #include "load/contender.h"
 
+#include <random>
+#include <string>
 #include <thread>
 
 #include "load/die.h"
@@ -29,18 +31,21 @@ Contender::Contender(const Setup& setup, const AcquireOptions& options)
   options_.ttl = kTtl;
 }
 
-Contention Contender::Contend(Clock::time_point end, std::chrono::microseconds hold) {
+Contention Contender::Contend(Clock::time_point end, std::chrono::microseconds hold, int names) {
   Contention contention;
+  std::minstd_rand random(std::random_device{}());
   for (Clock::time_point now = Clock::now(); now < end; now = Clock::now()) {
     options_.wait = std::chrono::ceil<std::chrono::milliseconds>(end - now) + kLastWait;
-    absl::StatusOr<BlockingLock> lock = client_.Acquire(kName, options_);
+    const int number = static_cast<int>(random() % names);
+    const std::string name = names == 1 ? kName : NameOf(number);
+    absl::StatusOr<BlockingLock> lock = client_.Acquire(name, options_);
     if (!lock.ok()) {
       ++contention.failed;
       continue;
     }
     const Clock::time_point acquired = Clock::now();
     std::this_thread::sleep_for(hold);
-    contention.holds.push_back({now, acquired, Clock::now(), lock->slot()});
+    contention.holds.push_back({now, acquired, Clock::now(), lock->slot(), number});
     MustBeOk(lock->Release());
   }
   return contention;

@@ -14,6 +14,7 @@ struct Contention {
   struct Hold {
     Clock::time_point asked, acquired, released;
     int slot = 0;  // The permit's slot.
+    int name = 0;  // The number of the lock.
   };
   std::vector<Hold> holds;
   int failed = 0;  // Calls that did not get the lock within their wait.
@@ -25,7 +26,8 @@ class Contender {
   Contender(const Setup& setup, const AcquireOptions& options);
 
   // Takes one lock, holds it for `hold`, releases it, and at once asks again, until `end`.
-  Contention Contend(Clock::time_point end, std::chrono::microseconds hold);
+  // Each call picks one of so many names at random.
+  Contention Contend(Clock::time_point end, std::chrono::microseconds hold, int names = 1);
 
  private:
   BlockingClient client_;

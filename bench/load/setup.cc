@@ -6,9 +6,12 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
+#include <cstdint>
 
 #include "base/text.h"
+#include "holdfast/errors.h"
 #include "load/die.h"
 
 namespace holdfast::bench {
@@ -31,6 +34,33 @@ ClientOptions OptionsFor(const Setup& setup) {
 }
 
 std::string NameOf(int number) { return "free:" + std::to_string(number); }
+
+void NextName(Habit habit, std::string& name) {
+  constexpr int kCallsPerSharedName = 32;
+  constexpr int kSharedNames = 4;
+  // The numbers all have the same length, so that the counts of bytes are steady.
+  static std::atomic<std::int64_t> next = (std::int64_t{10'000'000} + getpid()) * 1'000'000'000;
+  if (habit == Habit::kSameNames) return;
+  const std::int64_t number = next++;
+  if (habit == Habit::kService && number % kCallsPerSharedName == 0) {
+    name.assign("shared:").append(core::Digits(number / kCallsPerSharedName % kSharedNames).view());
+  } else {
+    name.assign("new:").append(core::Digits(number).view());
+  }
+}
+
+AcquireOptions AcquireOptionsFor(Habit habit) {
+  if (habit == Habit::kSameNames) return {};
+  return {.wait = std::chrono::minutes(1)};
+}
+
+std::string NameToWaitFor() { return "busy:" + std::to_string(getpid()); }
+
+bool HasQueued(const absl::Status& status) {
+  const auto failure = GetFailure(status);
+  if (!failure) Die("a call for a held lock was not refused");
+  return failure->queue_position > 0;
+}
 
 std::vector<std::string> SplitUrls(std::string_view urls) {
   std::vector<std::string> list;

@@ -110,7 +110,7 @@ void WriteContention(std::ostream& answer, const Contention& contention) {
   };
   for (const Contention::Hold& hold : contention.holds) {
     answer << separator << "[" << instant(hold.asked) << ", " << instant(hold.acquired) << ", "
-           << instant(hold.released) << ", " << hold.slot << "]";
+           << instant(hold.released) << ", " << hold.slot << ", " << hold.name << "]";
     separator = ", ";
   }
   answer << "]}";
@@ -123,6 +123,18 @@ Handler ContenderHandler(const std::shared_ptr<Contending>& contender) {
     const std::chrono::seconds seconds(ReadNumber(order));
     const std::chrono::microseconds hold(ReadNumber(order));
     WriteContention(answer, contender->Contend(Clock::now() + seconds, hold));
+    return true;
+  };
+}
+
+Handler ScatteredHandler(const Setup& setup) {
+  auto contender = std::make_shared<Contender>(setup, AcquireOptions());
+  return [contender](const std::string& word, std::istream& order, std::ostream& answer) {
+    if (word != "contend") return false;
+    const std::chrono::seconds seconds(ReadNumber(order));
+    const std::chrono::microseconds hold(ReadNumber(order));
+    const int names = ReadNumber(order);
+    WriteContention(answer, contender->Contend(Clock::now() + seconds, hold, names));
     return true;
   };
 }
@@ -195,6 +207,7 @@ Handler MakeHandler(std::string_view kind, const Setup& setup) {
   }
   if (kind == "permit") return contender({.max_holders = 4});
   if (kind == "polling") return contender({.fair = false});
+  if (kind == "scattered") return ScatteredHandler(setup);
   if (kind == "ring") return ContenderHandler(std::make_shared<Ring>(setup));
   if (kind == "holder") return HolderHandler(setup);
   if (kind == "data") return DataHandler(setup);

@@ -30,12 +30,15 @@ function usingRedlock(redlock, release) {
   });
 }
 
-async function usingHoldfast(settings) {
+async function usingHoldfast(settings, hasWaited = true) {
   const config = { nodes: urls, membership: 'bench', newInstallation: true, ...settings };
   const locks = require('./package/').open(config, { log() {} });
   await locks.ready();
   drain = () => locks.inspect('free:0');
-  return (name, work) => locks.using(name, { wait: 60_000 }, work); // As in the manual.
+  const withLock = (name, work) => locks.using(name, { wait: 60_000 }, work); // As in the manual.
+  const holdBusyLock = () => withLock(`busy:${process.pid}`, () => sleep(200));
+  if (hasWaited) await Promise.all([holdBusyLock(), holdBusyLock()]);
+  return withLock;
 }
 
 // Each entry returns a function that takes a name and some work, and does the work under that lock.
@@ -43,6 +46,8 @@ const libraries = {
   holdfast: () => usingHoldfast({}),
 
   'holdfast-sleeping': () => usingHoldfast({ busyPoll: false }),
+
+  'holdfast-fresh': () => usingHoldfast({}, false),
 
   'redlock-4'() {
     const Redlock = require('redlock-4');
@@ -93,12 +98,14 @@ const libraries = {
 
 const withLock = await libraries[library]();
 const now = () => Number(process.hrtime.bigint());
+let nameCount = 0;
 
 async function runPairs(inFlight, count) {
   const measured = { acquires: [], pairs: [], failed: 0 };
   let left = count;
-  const run = async (name) => {
+  const run = async () => {
     while (left-- > 0) {
+      const name = `new:${process.pid}:${nameCount++}`;
       const start = now();
       try {
         let acquired;
@@ -110,7 +117,7 @@ async function runPairs(inFlight, count) {
       }
     }
   };
-  await Promise.all(Array.from({ length: inFlight }, (_, i) => run(`free:${i}`)));
+  await Promise.all(Array.from({ length: inFlight }, run));
   return measured;
 }
 

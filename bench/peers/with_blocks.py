@@ -2,11 +2,14 @@
   with_blocks.py holdfast threads|asyncio CONFIGURATION
   with_blocks.py redis-py threads|asyncio URL
 All callers share one client. Both libraries would wait for a held lock, and have the same ttl.
+Each call has a new name, and Holdfast's client has waited before.
 """
 import asyncio
 import concurrent.futures
 import contextlib
 import functools
+import itertools
+import os
 import sys
 import time
 from collections.abc import Callable, Iterator
@@ -15,6 +18,9 @@ from orders import TTL_S, Pairs, answer_orders
 
 MakeLock = Callable[[str], contextlib.AbstractContextManager[object]]
 MakeAsyncLock = Callable[[str], contextlib.AbstractAsyncContextManager[object]]
+
+PREFIX = f"new:{os.getpid()}:"
+NUMBERS = itertools.count()
 
 
 class Slice:
@@ -27,15 +33,17 @@ class Slice:
         self.cpu_at_start = time.process_time()
         self.start = time.monotonic()
 
-    def run(self, lock: MakeLock, name: str) -> None:
+    def run(self, lock: MakeLock) -> None:
         for _ in self.left:
+            name = f"{PREFIX}{next(NUMBERS)}"
             start = time.monotonic_ns()
             with lock(name):
                 self.acquires.append(time.monotonic_ns() - start)
             self.pairs.append(time.monotonic_ns() - start)
 
-    async def run_async(self, lock: MakeAsyncLock, name: str) -> None:
+    async def run_async(self, lock: MakeAsyncLock) -> None:
         for _ in self.left:
+            name = f"{PREFIX}{next(NUMBERS)}"
             start = time.monotonic_ns()
             async with lock(name):
                 self.acquires.append(time.monotonic_ns() - start)
@@ -56,8 +64,8 @@ def serve_threads(lock: MakeLock) -> None:
 
     def pairs(in_flight: int, count: int) -> Pairs:
         work = Slice(count)
-        others = [pool.submit(work.run, lock, f"free:{i}") for i in range(1, in_flight)]
-        work.run(lock, "free:0")
+        others = [pool.submit(work.run, lock) for _ in range(1, in_flight)]
+        work.run(lock)
         for other in others:
             other.result()
         return work.result()
@@ -70,13 +78,23 @@ def serve_tasks(lock: MakeAsyncLock) -> None:
 
     async def run_tasks(in_flight: int, count: int) -> Pairs:
         work = Slice(count)
-        await asyncio.gather(*(work.run_async(lock, f"free:{i}") for i in range(in_flight)))
+        await asyncio.gather(*(work.run_async(lock) for _ in range(in_flight)))
         return work.result()
 
     def pairs(in_flight: int, count: int) -> Pairs:
         return loop.run_until_complete(run_tasks(in_flight, count))
 
     answer_orders({"pairs": pairs, "drain": dict})
+
+
+def wait_once(lock: MakeLock) -> None:
+    def hold() -> None:
+        with lock(PREFIX + "busy"):
+            time.sleep(0.2)
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        for holder in [pool.submit(hold), pool.submit(hold)]:
+            holder.result()
 
 
 # Each library is imported by its own function, because the other one may not be installed.
@@ -86,6 +104,7 @@ def serve_holdfast(callers: str, configuration: str) -> None:
     locks = holdfast.Client(configuration)
     locks.ready()
     lock = functools.partial(locks.lock, wait=60)
+    wait_once(lock)
     if callers == "threads":
         serve_threads(lock)
     else:

@@ -46,6 +46,7 @@ class Hold(NamedTuple):
     acquired: int
     released: int
     slot: int = 0  # Of a permit.
+    name: int = 0  # The number of the lock, if there are several.
 
 
 # The keys are a metric and its unit.

@@ -1,4 +1,5 @@
-"""What a pair costs, in counts. Unlike times, they allow tight bounds on a noisy host."""
+"""What a pair costs, in counts. Unlike times, they allow tight bounds on a noisy host. The
+client has waited before, and takes new names."""
 import functools
 import re
 import subprocess
@@ -46,7 +47,7 @@ def under_callgrind(workers: Workers, servers: Servers, load: Load) -> tuple[flo
     worker = workers.start_ours(
         load.kind,
         servers.urls,
-        "sleeping",
+        "sleeping+waited",
         [
             "valgrind",
             "--tool=callgrind",
@@ -97,7 +98,7 @@ def at_full_speed(worker: Worker, servers: Servers, in_flight: int) -> list[floa
 
 def pairs(bench: Bench, figures: Figures, cores: Cores, nodes: int, load: Load) -> None:
     with Servers(cores, nodes) as servers, Workers(bench, cores) as workers:
-        worker = workers.ours(load.kind, servers.urls, "sleeping")
+        worker = workers.ours(load.kind, servers.urls, "sleeping+waited")
         slices = [at_full_speed(worker, servers, load.in_flight) for _ in range(7)]
         counts = [*under_callgrind(workers, servers, load), *(min(one) for one in zip(*slices))]
     for metric, count, most in zip(METRICS, counts, MOST[nodes, load], strict=True):

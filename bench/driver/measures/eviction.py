@@ -43,8 +43,8 @@ def throughput(bench: Bench, figures: Figures, load: Load) -> None:
         Workers(bench, cores) as workers,
     ):
         clients = {
-            "noeviction": workers.ours(load.kind, plain.urls),
-            EVICTING: workers.ours(load.kind, evicting.urls),
+            "noeviction": workers.ours(load.kind, plain.urls, "waited"),
+            EVICTING: workers.ours(load.kind, evicting.urls, "waited"),
         }
         measured = rates(by_turns(clients, load.in_flight, bench.slice_seconds, bench.rounds(15)))
     figures.add("eviction", {"load": str(load)}, "throughput", "pairs/s", measured, "noeviction")
@@ -61,7 +61,7 @@ def instructions_per_pair(bench: Bench, policy: str, load: Load) -> float:
     cores, slices = Cores(least=2), 4
     pairs = 4 * PAIRS if load.in_flight == 64 else PAIRS
     with server_with(policy, cores, CALLGRIND) as servers, Workers(bench, cores) as workers:
-        worker = workers.ours(load.kind, servers.urls, "sleeping")
+        worker = workers.ours(load.kind, servers.urls, "sleeping+waited")
         for _ in range(slices):
             worker.pairs(load.in_flight, pairs)
             ask(servers.ports[0], "ECHO", "")

@@ -67,7 +67,9 @@ class Contest:
         progress(f"C, beside C++, {self.distance}")
         with self._server() as (workers, url):
             ours = workers.start_package("C", url)
-            self._compare("C", ours, workers.start_ours("extending", [url], name=peers.CPP))
+            self._compare(
+                "C", ours, workers.start_ours("extending", [url], "waited", name=peers.CPP)
+            )
 
     def node(self) -> None:
         """The contestants include C++ and the plain client."""

@@ -1,4 +1,4 @@
-"""The same work by the lock libraries of Node: same names, same nodes, same concurrency."""
+"""The same work by the lock libraries of Node: new names, same nodes, same concurrency."""
 import math
 import statistics
 from collections.abc import Sequence
@@ -19,7 +19,7 @@ def start(workers: Workers, urls: Sequence[str]) -> dict[str, Worker]:
     """Starts all contestants, and warms them up."""
     clients = {
         PLAIN: workers.start_ours(PLAIN, urls),
-        CPP: workers.start_ours("async", urls),
+        CPP: workers.start_ours("async", urls, "waited"),
         NODE: workers.start_node("holdfast", urls),
     }
     for library in NODE_LIBRARIES:

@@ -2,12 +2,14 @@
 // many clients on many nodes, in virtual time, with all that can go wrong; each run from a seed.
 //
 //   sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S]
-//       [--only shares|line|masters|repairs|refusals|setup|evictions|jobs|sentinel|kept|trusted]
+//       [--only shares|queues|line|masters|repairs|refusals|setup|evictions]
+//       [--only jobs|sentinel|kept|trusted]
 //     explores: runs from the first seed on (default: HOLDFAST_TEST_SEED, or one that differs each
 //     time). The first that shows something wrong is made smaller, and printed as a command.
-//     --only skips the seeds without readers or permits, without a waiting line, without masters
-//     that fail over, without a scene of repairs, without refused commands, without init and
-//     differing addresses, or without servers that evict. Skipped seeds do not count towards N.
+//     --only skips the seeds without readers or permits, without queues, without a waiting line,
+//     without masters that fail over, without a scene of repairs, without refused commands, without
+//     init and differing addresses, or without servers that evict. Skipped seeds do not count
+//     towards N.
 //     --only jobs simulates schedulers instead, --only sentinel a Sentinel group, --only kept kept
 //     locks and takeovers, and --only trusted clients that trust failovers.
 //   sim --seed S [--length MS] [--without N,...] [--quick-network]
@@ -30,13 +32,13 @@ namespace holdfast::core {
 namespace {
 
 int Usage() {
-  fprintf(
-      stderr,
-      "usage: sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S] "
-      "[--only shares|line|masters|repairs|refusals|setup|evictions|jobs|sentinel|kept|trusted]\n"
-      "       sim --seed S [--length MS] [--without N,...] [--quick-network]\n"
-      "       sim --only jobs|sentinel|kept|trusted --seed S\n"
-      "       sim --digest N [--first-seed S]\n");
+  fprintf(stderr,
+          "usage: sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S]\n"
+          "           [--only shares|queues|line|masters|repairs|refusals|setup|evictions]\n"
+          "           [--only jobs|sentinel|kept|trusted]\n"
+          "       sim --seed S [--length MS] [--without N,...] [--quick-network]\n"
+          "       sim --only jobs|sentinel|kept|trusted --seed S\n"
+          "       sim --digest N [--first-seed S]\n");
   return 2;
 }
 
@@ -65,6 +67,10 @@ bool ReadOnly(std::string_view kind, Goal& goal) {
   }
   if (kind == "shares") {
     goal.wants = [](const Shape& shape) { return shape.shares(); };
+    return true;
+  }
+  if (kind == "queues") {
+    goal.wants = [](const Shape& shape) { return shape.queues; };
     return true;
   }
   if (kind == "masters") {

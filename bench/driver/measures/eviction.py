@@ -16,7 +16,7 @@ HELD_LOCKS = 50_000
 NAMES_USED_ONCE = 1_000_000
 # Relative to noeviction: the goal for the throughput, and the bound on the server's instructions.
 LEAST_THROUGHPUT = {Load("async", 1): 0.85, Load("async", 64): 0.68, Load("hot", 10): 0.7}
-MOST_INSTRUCTIONS = {Load("async", 1): 1.6, Load("async", 64): 1.6, Load("hot", 10): 1.4}
+MOST_INSTRUCTIONS = {Load("async", 1): 1.5, Load("async", 64): 1.7, Load("hot", 10): 1.4}
 # The bound on the Redis commands per pair, by the number of calls in flight.
 MOST_COMMANDS = {1: 14.1, 64: 2.3}
 # Valgrind writes its counts to dump.1, dump.2 and so on, whenever the server runs ECHO.

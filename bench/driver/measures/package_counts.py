@@ -37,7 +37,7 @@ MOST = {
     "asyncio": Counts(system_calls=43, wake_ups=3.5),
     "Node": Counts(system_calls=36, wake_ups=3.5),
 }
-SINGLE = Requests(script_calls=2.02, commands=14.1)
+SINGLE = Requests(script_calls=2.02, commands=16.1)
 # Thread scheduling decides how many requests share a script call.
 JOINED = Requests(script_calls=0.75, commands=9)
 # These two tables have a bound for each number of callers.

@@ -1,9 +1,7 @@
 """The clients of a service: each has waited before, most names are new, and a few are held."""
 import contextlib
 import functools
-import itertools
 import time
-from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -48,8 +46,9 @@ SETTINGS = (
 @contextlib.contextmanager
 def own_servers(bench: Bench, nodes: int) -> Iterator[tuple[Servers, Workers]]:
     """A waiter leaves a trace on its servers, so clients that have never waited need others."""
-    made = server_with(EVICTING, bench.cores) if nodes == 1 else Servers(bench.cores, nodes)
-    with made as servers, Workers(bench) as workers:
+    with Servers(bench.cores, nodes) as servers, Workers(bench) as workers:
+        if nodes == 1:
+            ask(servers.ports[0], "CONFIG", "SET", "maxmemory-policy", EVICTING)
         yield servers, workers
 
 
@@ -137,11 +136,13 @@ def distant_node(bench: Bench, figures: Figures) -> None:
 
 def count_overtaken(holds: Sequence[Hold]) -> int:
     """Counts the calls whose predecessor as the holder had asked later than they did."""
-    by_name = defaultdict(list)
+    overtaken = 0
+    previous: dict[int, Hold] = {}  # By name.
     for hold in holds:
-        by_name[hold.name].append(hold)
-    neighbours = itertools.chain.from_iterable(map(itertools.pairwise, by_name.values()))
-    return sum(first.asked > second.asked for first, second in neighbours)
+        if hold.name in previous and previous[hold.name].asked > hold.asked:
+            overtaken += 1
+        previous[hold.name] = hold
+    return overtaken
 
 
 def scatter(clients: Sequence[Worker], seconds: int) -> list[Hold]:

@@ -99,8 +99,8 @@ bool WaitQueue::YieldsToQueue(const Acquisition& call) const {
 void WaitQueue::LimitWaitForVerdict(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   if (!round.lease().queue.yields_to_queue || !IsListening()) return;
-  if (round.votes.count(Vote::kHeld) + round.votes.count(Vote::kGranted) < context_.quorum())
-    return;
+  const int answered = round.votes.count(Vote::kHeld) + round.votes.count(Vote::kGranted);
+  if (answered < context_.quorum()) return;
   rounds_.StopWaitingAt(round, now + SplitVoteDelay(round.votes, /*earlier_splits=*/0));
 }
 

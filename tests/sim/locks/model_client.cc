@@ -148,6 +148,12 @@ void ModelClient::OnConnected(int node, const HandshakeResult& greeting) {
   if (!IsDoubled(node)) keys_.CheckNewConnection(*stage_.nodes[node], *links_[node]);
 }
 
+// A call may now wait for the reconnect (rule 13), also if rule 16 replaces its attempt. Its
+// deadline is still checked.
+void ModelClient::OnDisconnected() {
+  for (auto& [number, call] : calls_) call.once = false;
+}
+
 void ModelClient::OnRedirectedGrant(Tag tag, ReplyView grant) {
   if (!stage_.shape.seats || stage_.mistake != Mistake::kRedirectCountedTwice) return;
   for (std::size_t node = 0; node < links_.size(); ++node) {
@@ -158,8 +164,6 @@ void ModelClient::OnRedirectedGrant(Tag tag, ReplyView grant) {
 
 void ModelClient::OnAnswered(int node, const ModelLink::Unanswered& command, const Reply* reply) {
   deciding_ -= Decides(*command.script) ? 1 : 0;
-  // Rule 13: a call may now wait for the reconnect. Its deadline is still checked.
-  for (auto& [number, call] : calls_) call.once = call.once && reply != nullptr;
   if (!command.extended.empty() && reply != nullptr) {
     keys_.OnExtendReply(command.extended, node, reply->root());
   }

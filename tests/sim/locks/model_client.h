@@ -66,6 +66,7 @@ class ModelClient final : public Transport,
   void EndCall(std::uint64_t call);
 
   void OnConnected(int node, const HandshakeResult& greeting) override;
+  void OnDisconnected() override;
   void OnAnswered(int node, const ModelLink::Unanswered& command, const Reply* reply) override;
   void OnRedirectedGrant(Tag tag, ReplyView grant) override;
 

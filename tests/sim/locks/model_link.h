@@ -30,6 +30,7 @@ class ModelLink {
     // The time on the host's clock.
     virtual TimePoint now() const = 0;
     virtual void OnConnected(int node, const HandshakeResult& greeting) = 0;
+    virtual void OnDisconnected() = 0;
     // A request has got its answer, or will get none (null); the engine has not heard of it yet.
     virtual void OnAnswered(int node, const Unanswered& command, const Reply* reply) = 0;
     // A grant came by way of a redirection.
@@ -308,6 +309,7 @@ class ModelLink {
     connection_ = nullptr;
     problem.reconnects = problem.vote == Vote::kDown;
     if (stage_.trace.on()) Say("has lost its connection: " + problem.reason);
+    host_.OnDisconnected();
     host_.engine().OnNodeDown(index_, problem, host_.now());
     for (const Unanswered& command : c->unanswered) {
       host_.OnAnswered(index_, command, nullptr);

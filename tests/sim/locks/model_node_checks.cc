@@ -210,6 +210,8 @@ void ModelNode::CheckGrant(const Request& request, ReplyView reply, LuaNode& ser
     return;
   }
   const bool granted = IsNewGrant(reply);
+  // A node that refuses DEL keeps the first locks of a failed attempt until its release (rule 4).
+  if (!granted && refused_ && request.script == &kAcquireAllScript) return;
   const int names = static_cast<int>(request.keys.size() - 1) / 2;
   if (LocksOf(request, server) != (granted ? names : 0)) Fail("granted in part", request);
   if (!granted) return;

@@ -57,6 +57,8 @@ constexpr Regression kRegressions[] = {
     {26003931, "of the grants to places that were left behind, only the first was released"},
     {47601822571044569,
      "a permit that was copied from a server with another clock counted as free"},
+    {156040, "a check allowed no wait for a reconnect to an attempt that rule 16 had replaced"},
+    {5086211, "a check expected acquire_all to undo its first lock on a node that refuses DEL"},
 };
 
 TEST(RunTest, BugsThatWereFoundAreGone) {

@@ -152,13 +152,22 @@ function fakeServers() {
   return { open: (options) => servers.open(options), stop() {} };
 }
 
+/**
+ * Counts the waiters that a new one cannot overtake. A ticket can be in the future, because a
+ * client's estimate of the server's clock can be ahead by a round trip.
+ */
+async function countWaiters(redis, name) {
+  const [seconds, microseconds] = await redis.time();
+  const now = Number(seconds) * 1e6 + Number(microseconds);
+  return redis.zcount(`holdfast:wait:lock:${name}`, '-inf', `(${now}`);
+}
+
 async function realServer() {
   const server = await startServer();
   const config = { nodes: [server.url], newInstallation: true, commandTimeout: PATIENT_TIMEOUT };
   return {
     open: (options) => open(config, options),
-    queueLength: (name) =>
-      withRedis(server.url, (redis) => redis.zcard(`holdfast:wait:lock:${name}`)),
+    queueLength: (name) => withRedis(server.url, (redis) => countWaiters(redis, name)),
     stop: () => server.kill('SIGKILL'),
   };
 }

@@ -160,7 +160,14 @@ class Scenario:
         return {"result": "ok", **(fields or {})}
 
     def queue_length(self, step):
-        return self.node.redis.zcard(f"holdfast:wait:lock:{step.arguments[0]}")
+        """Counts the waiters that a new one cannot overtake.
+
+        A ticket can be in the future, because a client's estimate of the server's clock can be
+        ahead by a round trip.
+        """
+        seconds, microseconds = self.node.redis.time()
+        queue = f"holdfast:wait:lock:{step.arguments[0]}"
+        return self.node.redis.zcount(queue, "-inf", f"({seconds}{microseconds:06}")
 
     async def start_in_background(self, step):
         watches_queue = step.result == "waits" and self.node

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "holdfast/detail/standard.h"
 
 namespace holdfast {
 
@@ -61,9 +62,9 @@ struct CacheOptions {
   //   - The client is making its first attempt to connect: the call waits for that attempt.
   //   - A login, a certificate or the server list is wrong, or a lock server is a replica: the call
   //     still fails. A wrong host or port looks like an outage, so alert on connection errors.
-  // Callers that share a computation get the same value or error; after `max_hold`, they compute
-  // for themselves. A write through this cache makes later callers start a new computation, but a
-  // write by another process does not.
+  // Callers that share a computation get the same value or error. After a cancellation, an
+  // exception or `max_hold`, they compute for themselves. A write through this cache makes later
+  // callers start a new computation, but a write by another process does not.
   bool compute_when_unavailable = false;
 };
 
@@ -143,6 +144,13 @@ struct ComputeOptions {
   // processes.
   std::chrono::milliseconds lock_ttl{10'000};
   std::chrono::milliseconds max_hold{0};
+
+  // Whether this call returns the error of a computation that it waits for, if that runs in this
+  // cache or a copy of it. Otherwise the waiting callers compute one after another, and the last
+  // ones may run out of `wait`. Errors are not stored, so other processes and later calls compute
+  // again. These errors are never shared: kCancelled, an exception, and that of a computation
+  // during which the key was written or the lock was lost.
+  bool share_errors = false;
 };
 static_assert(std::is_trivially_destructible_v<ComputeOptions>);
 

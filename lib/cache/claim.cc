@@ -53,7 +53,7 @@ std::string NewClaimToken() { return absl::StrCat(net::RandomNumber(), "-", net:
 
 // KEYS: the value's key and the claims. ARGV: the token, and to store a value: whether there was a
 // stale value, that value, and the arguments of SET. The value is compared, too, because older
-// versions and other programs do not revoke claims.
+// versions and other programs do not revoke claims. Returns how many claims had the token.
 const Script& EndClaimScript() {
   static constexpr char kText[] = R"(
     local ours = {}
@@ -66,7 +66,8 @@ const Script& EndClaimScript() {
         redis.pcall('SET', KEYS[1], unpack(ARGV, 4))
       end
     end
-    if #ours > 0 then redis.pcall('DEL', unpack(ours)) end)";
+    if #ours > 0 then redis.pcall('DEL', unpack(ours)) end
+    return #ours)";
   static constinit net::PerProcess<Script> script;
   return script.Get([] { return Script(kText); });
 }
@@ -164,9 +165,15 @@ void Claim::StoreWithoutScript(Command set, Done done) const {
   });
 }
 
-void Claim::Drop(Done done) const {
+void Claim::Drop(Done done) {
   redis_.Run(EndClaimScript(), Arguments(key_).AddAll(claims_), token_,
-             [done = std::move(done)](const absl::StatusOr<Reply>&) { done(); });
+             [weak = weak_from_this(), done = std::move(done)](const absl::StatusOr<Reply>& reply) {
+               const auto self = weak.lock();
+               if (self && !self->unconfirmed_ && reply.ok() && reply->is_integer()) {
+                 self->was_revoked_ = reply->integer() < std::ssize(self->claims_);
+               }
+               done();
+             });
 }
 
 bool IsClaim(std::string_view key) {

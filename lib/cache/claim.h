@@ -41,7 +41,10 @@ class Claim : public std::enable_shared_from_this<Claim> {
 
   // Both end the claim. Store writes the value unless a later write has revoked the claim.
   void Store(std::string value, CacheExpiry expiry, Done done);
-  void Drop(Done done) const;
+  void Drop(Done done);
+
+  // After Drop: whether a later write had revoked the claim. False if that is unknown.
+  bool was_revoked() const { return was_revoked_; }
 
  private:
   void StoreWithoutScript(Command set, Done done) const;
@@ -54,6 +57,7 @@ class Claim : public std::enable_shared_from_this<Claim> {
   std::vector<std::string> claims_;
   // The claim was refused, or may arrive after a write that should have revoked it.
   bool unconfirmed_ = false;
+  bool was_revoked_ = false;
 };
 
 // Whether `key` is a claim, and a pattern for SCAN that matches the end of every claim.

@@ -14,12 +14,14 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/backoff.h"
 #include "base/time.h"
 #include "cache/claim.h"
+#include "cache/error_listeners.h"
 #include "cache/expiry.h"
 #include "cache/lookup.h"
 #include "cache/outage.h"
@@ -150,6 +152,9 @@ class Computation : public std::enable_shared_from_this<Computation> {
         claim_timer_(strand_),
         follow_timer_(strand_),
         compute_(std::move(compute)) {}
+  ~Computation() {
+    if (listener_) cache_->error_listeners->Remove(*listener_);
+  }
 
   void Start(detail::Completion<Result> done) {
     asio::dispatch(strand_, [self = shared_from_this(), done = std::move(done)]() mutable {
@@ -203,6 +208,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
     if (found.kind == Lookup::Kind::kFresh) return Finish(std::move(found.value));
     found_ = std::move(found);
     if (cancelled_) return Finish(CancelledEarly());
+    if (!shared_error_.ok()) return Finish(shared_error_);
     if (found_.kind == Lookup::Kind::kAway) return FollowOrLead();
     if (lock_) return Lead();
     if (attempts_.found_outage()) return FollowOrLead();
@@ -215,8 +221,9 @@ class Computation : public std::enable_shared_from_this<Computation> {
   bool has_stale() const { return found_.kind == Lookup::Kind::kStale; }
 
   void Acquire() {
+    if (options_.share_errors && !listener_) ListenForErrors();
     acquiring_ = true;
-    peek_ended_wait_ = false;
+    ended_wait_early_ = false;
     PeekLater();
     cache_->locks->Acquire(
         "compute:" + cache_->KeyOf(key_),
@@ -239,20 +246,36 @@ class Computation : public std::enable_shared_from_this<Computation> {
     if (!error && acquiring_) Read(&Computation::OnPeek);
   }
 
-  // A peek only ends the wait. The next look decides, because the lock may be granted meanwhile.
   void OnPeek(Lookup found) {
     if (!acquiring_) return;
     if (found.kind == Lookup::Kind::kMissing || found.kind == Lookup::Kind::kStale) {
       return PeekLater();
     }
-    peek_ended_wait_ = true;
+    EndWaitEarly();
+  }
+
+  void ListenForErrors() {
+    listener_ = cache_->error_listeners->Add(key_, [weak = weak_from_this()](absl::Status error) {
+      const auto self = weak.lock();
+      if (self) asio::post(self->strand_, [self, error] { self->OnSharedError(error); });
+    });
+  }
+
+  void OnSharedError(const absl::Status& error) {
+    shared_error_ = error;
+    if (acquiring_) EndWaitEarly();
+  }
+
+  // The next look decides, because the lock may be granted or a value stored meanwhile.
+  void EndWaitEarly() {
+    ended_wait_early_ = true;
     cancel_.emit(asio::cancellation_type::terminal);
   }
 
   void OnLock(absl::StatusOr<Lock> lock) {
     acquiring_ = false;
     peek_timer_.cancel();
-    if (peek_ended_wait_ && absl::IsCancelled(lock.status())) return Look();
+    if (ended_wait_early_ && absl::IsCancelled(lock.status())) return Look();
     if (lock.ok()) {
       lock_.emplace(*std::move(lock));
       return Look();
@@ -364,10 +387,15 @@ class Computation : public std::enable_shared_from_this<Computation> {
     try {
       compute([answer = std::move(answer)](Result value) { answer->Give(std::move(value)); });
     } catch (const std::exception& error) {
-      OnComputed(absl::InternalError(std::string("the computation threw: ") + error.what()));
+      OnThrown(std::string("the computation threw: ") + error.what());
     } catch (...) {
-      OnComputed(absl::InternalError("the computation threw"));
+      OnThrown("the computation threw");
     }
+  }
+
+  void OnThrown(const std::string& message) {
+    threw_ = true;
+    OnComputed(absl::InternalError(message));
   }
 
   void OnComputed(Result value) {
@@ -375,14 +403,25 @@ class Computation : public std::enable_shared_from_this<Computation> {
     if (computed_) return;
     computed_.emplace(std::move(value));
     claim_timer_.cancel();
+    // The list is taken before the claim ends. So if one of these callers wrote the key before its
+    // call, the claim shows that.
+    if (HasErrorToShare()) waiting_callers_ = cache_->error_listeners->Of(key_);
     if (!claim_ || detail::SkipsServer(*cache_)) return OnClaimEnded();
     auto done = AfterClaim(&Computation::OnClaimEnded);
     if (!computed_->ok() || IsLost()) return claim_->Drop(std::move(done));
     claim_->Store(cache_->Encode(**computed_), expiry_, std::move(done));
   }
 
+  bool HasErrorToShare() const {
+    return !computed_->ok() && !absl::IsCancelled(computed_->status()) && !threw_ && !IsLost();
+  }
+
+  // Runs before the release, so that the next holder of the lock knows the error already.
   void OnClaimEnded() {
-    if (flight_) cache_->flights->End(flight_, *computed_);
+    if (!claim_ || !claim_->was_revoked()) {
+      for (const auto& listener : waiting_callers_) listener(computed_->status());
+    }
+    if (flight_) cache_->flights->End(flight_, threw_ ? CancelledEarly() : *computed_);
     Finish(*std::move(computed_));
   }
 
@@ -412,13 +451,17 @@ class Computation : public std::enable_shared_from_this<Computation> {
   asio::cancellation_signal cancel_;
   bool cancelled_ = false;
   bool acquiring_ = false;
-  bool peek_ended_wait_ = false;
+  bool ended_wait_early_ = false;
   Lookup found_;
   std::optional<Lock> lock_;
   std::shared_ptr<detail::Claim> claim_;
   std::shared_ptr<detail::Flight> flight_;  // Set if this caller leads.
   std::optional<Result> shared_;            // The result of the flight that this caller follows.
   std::optional<Result> computed_;
+  bool threw_ = false;
+  std::optional<detail::ErrorListeners::Entry> listener_;  // Set if this caller accepts errors.
+  absl::Status shared_error_;                              // The error of another caller.
+  std::vector<detail::ErrorListeners::Listener> waiting_callers_;  // Those who get this one's.
 };
 
 }  // namespace

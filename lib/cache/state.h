@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/time.h"
+#include "cache/error_listeners.h"
 #include "holdfast/batch.h"
 #include "holdfast/cache.h"
 #include "holdfast/cache_options.h"
@@ -68,6 +69,7 @@ struct CacheState {
   // Null without `compute_when_unavailable`.
   const std::shared_ptr<Flights> flights =
       options.compute_when_unavailable ? std::make_shared<Flights>() : nullptr;
+  const std::shared_ptr<ErrorListeners> error_listeners = std::make_shared<ErrorListeners>();
 
   std::string KeyOf(std::string_view key) const { return options.prefix + std::string(key); }
 

@@ -63,7 +63,8 @@ class CoScheduler {
 
   // Runs the jobs until the operation is cancelled, or until a stop request on `stop`.
   // Signature: void(absl::Status).
-  // Errors: kFailedPrecondition if the scheduler is already running.
+  // Errors: kFailedPrecondition if the scheduler is already running, or if its client was created
+  //   before a fork.
   // Cancellation: Run starts no more jobs, cancels the running ones after
   //   `SchedulerOptions::patience`, waits until they have ended, and completes with OK.
   //   `Client::Close` does not end Run, so close the client after Run has completed.

@@ -1,8 +1,11 @@
 #include "jobs/job_table.h"
 
+#include <cstdio>
+
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "base/text.h"
+#include "base/time.h"
 #include "jobs/core/scheduler_heartbeat.h"
 #include "jobs/job_stats.h"
 #include "jobs/scheduler_io.h"
@@ -27,6 +30,15 @@ absl::Status CheckJobToAdd(const std::string& job, const JobOptions& options) {
   return status;
 }
 
+// Returns why the client will refuse every run of the job, or nothing.
+std::string WhyJobNeverRuns(const JobOptions& options, std::chrono::milliseconds max_ttl) {
+  const std::chrono::milliseconds ttl = TtlWithin(options.ttl, options.max_run);
+  if (ttl <= max_ttl) return "";
+  return absl::StrCat("can never run, because JobOptions::ttl of ", core::FormatDuration(ttl),
+                      " is above ClientOptions::max_ttl of ", core::FormatDuration(max_ttl),
+                      ": set a shorter ttl, since the lock is extended while the job runs");
+}
+
 }  // namespace
 
 absl::StatusOr<SoleRun::Ticket> JobTable::BeginRun() {
@@ -40,16 +52,27 @@ absl::StatusOr<SoleRun::Ticket> JobTable::BeginRun() {
 absl::Status JobTable::Add(const std::string& job, CronTimes times, AsyncCall<JobRun> call,
                            const JobOptions& options) {
   RETURN_IF_ERROR(CheckJobToAdd(job, options));
-  const MutexLock lock(mutex_);
+  const std::string warning = WhyJobNeverRuns(options, max_ttl_);
+  MutexLock lock(mutex_);
   ++last_job_number_;
-  const auto entry = std::make_shared<Entry>(
-      Entry{std::move(times), std::move(call), options, UnixNow(), last_job_number_, {.job = job}});
+  const auto entry = std::make_shared<Entry>(Entry{.times = std::move(times),
+                                                   .call = std::move(call),
+                                                   .options = options,
+                                                   .added_at = UnixNow(),
+                                                   .number = last_job_number_,
+                                                   .stats = {.job = job},
+                                                   .warning = warning});
   const bool is_new = entries_.try_emplace(job, entry).second;
   if (!is_new) {
     return core::InvalidArgument(
         absl::StrCat("there is a job \"", core::Printable(job), "\" already"));
   }
   if (watcher_) watcher_(job);
+  lock.unlock();
+  if (!warning.empty() && !options_.on_notice && !options_.on_event) {
+    std::fprintf(stderr, "holdfast: the job \"%s\" %s\n", core::Printable(job).c_str(),
+                 warning.c_str());
+  }
   return absl::OkStatus();
 }
 
@@ -87,6 +110,13 @@ void JobTable::Report(Entry* entry, const JobEvent& event) {
     CountEvent(event, entry->stats);
   }
   if (options_.on_event) options_.on_event(event);
+}
+
+void JobTable::ReportWarning(const std::string& job, Entry& entry) {
+  MutexLock lock(mutex_);
+  const std::string warning = std::exchange(entry.warning, "");
+  lock.unlock();
+  if (!warning.empty() && options_.on_notice) options_.on_notice(job, warning);
 }
 
 }  // namespace holdfast::detail

@@ -3,6 +3,7 @@
 #ifndef HOLDFAST_JOBS_JOB_TABLE_H_
 #define HOLDFAST_JOBS_JOB_TABLE_H_
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -29,10 +30,13 @@ class JobTable {
     core::JobTime added_at;
     std::uint64_t number;  // Orders the jobs as they were added.
     JobStats stats;        // Guarded by mutex_.
+    std::string warning;   // Guarded by mutex_. Empty once it has been reported.
   };
   using Watcher = std::function<void(const std::string& job)>;
 
-  explicit JobTable(SchedulerOptions options) : options_(std::move(options)) {}
+  // `max_ttl` is that of the client.
+  JobTable(SchedulerOptions options, std::chrono::milliseconds max_ttl)
+      : options_(std::move(options)), max_ttl_(max_ttl) {}
 
   // These three implement Scheduler's functions of the same names.
   absl::Status Add(const std::string& job, CronTimes times, AsyncCall<JobRun> call,
@@ -52,9 +56,12 @@ class JobTable {
   // Adds the event to the job's counters, unless `entry` is null, and passes it to the
   // application's SchedulerOptions::on_event.
   void Report(Entry* entry, const JobEvent& event);
+  // Passes the job's warning to SchedulerOptions::on_notice, once.
+  void ReportWarning(const std::string& job, Entry& entry);
 
  private:
   const SchedulerOptions options_;
+  const std::chrono::milliseconds max_ttl_;
   SoleRun run_;
   mutable CheckedMutex mutex_;
   std::map<std::string, std::shared_ptr<Entry>> entries_ ABSL_GUARDED_BY(mutex_);

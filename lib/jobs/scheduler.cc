@@ -9,9 +9,11 @@
 #include <asio/thread_pool.hpp>
 #include <system_error>
 
+#include "base/status.h"
 #include "holdfast/co_scheduler.h"
 #include "jobs/in_process.h"
 #include "jobs/job_table.h"
+#include "lock/client_state.h"
 #include "net/async.h"
 #include "net/background.h"
 #include "net/system.h"
@@ -23,7 +25,9 @@ namespace detail {
 class SchedulerState {
  public:
   SchedulerState(BlockingClient client, SchedulerOptions options)
-      : client_(std::move(client)), jobs_(std::make_shared<JobTable>(std::move(options))) {}
+      : client_(std::move(client)),
+        jobs_(std::make_shared<JobTable>(std::move(options),
+                                         AdminCalls::StateOf(client_).options().max_ttl)) {}
 
   JobTable& jobs() { return *jobs_; }
 
@@ -56,6 +60,7 @@ class SchedulerState {
   // Returns the function that runs the scheduler's event loop. All steps that may fail are done
   // here, on the caller's thread, so that Start() can return their errors.
   absl::StatusOr<Background::Function> MakeLoopFunction(const Background* background) {
+    RETURN_IF_ERROR(AdminCalls::StateOf(client_).CheckProcess());
     auto ticket = jobs_->BeginRun();
     if (!ticket.ok()) return ticket.status();
     auto io = std::make_unique<asio::io_context>();
@@ -119,8 +124,10 @@ absl::Status Scheduler::Stop() { return state_->Stop(); }
 std::vector<JobStats> Scheduler::GetStats() const { return state_->jobs().GetStats(); }
 
 CoScheduler::CoScheduler(Client client, SchedulerOptions options)
-    : parts_{std::move(client), std::make_shared<detail::JobTable>(std::move(options)),
-             std::stop_source()} {}
+    : parts_{std::move(client), nullptr, std::stop_source()} {
+  const auto max_ttl = detail::AdminCalls::StateOf(parts_.client).options().max_ttl;
+  parts_.jobs = std::make_shared<detail::JobTable>(std::move(options), max_ttl);
+}
 
 CoScheduler::~CoScheduler() { parts_.destroyed.request_stop(); }
 
@@ -136,6 +143,11 @@ std::vector<JobStats> CoScheduler::GetStats() const { return parts_.jobs->GetSta
 void CoScheduler::StartRun(const Parts& parts, const std::stop_token& stop,
                            const std::stop_token& cancelled,
                            detail::Completion<absl::Status> done) {
+  if (absl::Status status = detail::AdminCalls::StateOf(parts.client).CheckProcess();
+      !status.ok()) {
+    done(std::move(status));
+    return;
+  }
   auto ticket = parts.jobs->BeginRun();
   if (!ticket.ok()) {
     done(ticket.status());

@@ -13,11 +13,13 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "base/status.h"
 #include "holdfast/co_leader.h"
 #include "holdfast/detail/checked_mutex.h"
 #include "holdfast/held.h"
 #include "holdfast/options.h"
 #include "holdfast/stats.h"
+#include "lock/client_state.h"
 #include "net/async.h"
 #include "net/background.h"
 #include "net/system.h"
@@ -144,6 +146,7 @@ absl::Status Leader::RunElection(const detail::StatusCall<Term>& function,
 }
 
 absl::Status Leader::StandInBackground(detail::StatusCall<Term> function) {
+  RETURN_IF_ERROR(detail::AdminCalls::StateOf(client_).CheckProcess());
   auto ticket = candidate_->BeginRun();
   if (!ticket.ok()) return ticket.status();
   // The background thread blocks signals. The user's function runs with the caller's signal mask.

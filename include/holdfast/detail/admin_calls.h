@@ -59,6 +59,7 @@ struct AdminCalls {
   // For the scheduler, which sends requests from a loop of its own.
   static const Client& Async(const BlockingClient& client);
   static ClientState& StateOf(const Client& client);
+  static const ClientState& StateOf(const BlockingClient& client);
 
   // For benchmarks, whose names are never used again: deletes the fencing counters, the numbers of
   // permits and the queues of these locks, as far as the nodes answer.

@@ -81,8 +81,9 @@ class Leader {
   }
 
   // Calls Run(function) on a background thread, and returns at once.
-  // Errors: kFailedPrecondition if this Leader is running, or if Stop() was not called since the
-  //   last Start(). kResourceExhausted if no thread is available.
+  // Errors: kFailedPrecondition if this Leader is running, if Stop() was not called since the
+  //   last Start(), or if the client was created before a fork. kResourceExhausted if no thread is
+  //   available.
   // Signals: the thread blocks signals. While the function runs, the thread has the signal mask of
   //   the caller of Start(), so processes that the function starts inherit that mask.
   template <class Function>

@@ -164,7 +164,8 @@ class Scheduler {
   // arguments, and returns void or absl::Status. An exception counts as a failure of the job. Two
   // calls never overlap, unless a lock was lost or JobOptions::overlap allows it.
   // Errors: kInvalidArgument if the name is invalid or taken, or an option is out of bounds.
-  // A `ttl` above the client's `max_ttl` shows only later: each run ends as kNotRun.
+  // A job whose `ttl` is above the client's `max_ttl` is accepted, but each of its runs ends as
+  // kNotRun. `on_notice` gets one warning. Without any callback, Add prints it on stderr.
   template <class Function>
   absl::Status Add(const std::string& job, CronTimes times, Function function,
                    JobOptions options = {}) {
@@ -178,8 +179,8 @@ class Scheduler {
   bool Remove(std::string_view job);
 
   // Runs the jobs, and blocks until a stop request on `stop`.
-  // Errors: kFailedPrecondition if the scheduler is already running. kResourceExhausted if no file
-  //   descriptor is available.
+  // Errors: kFailedPrecondition if the scheduler is already running, or if its client was created
+  //   before a fork. kResourceExhausted if no file descriptor is available.
   // Cancellation: after the stop request, Run starts no more jobs, waits for the running functions,
   //   and returns OK. A function that ignores JobRun::stop() delays the return.
   absl::Status Run(std::stop_token stop);

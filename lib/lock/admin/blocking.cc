@@ -81,6 +81,10 @@ void detail::AdminCalls::RecordIfRefused(const BlockingClient& client, std::stri
   client.thread_->Await<absl::Status>(start).IgnoreError();
 }
 
+const detail::ClientState& detail::AdminCalls::StateOf(const BlockingClient& client) {
+  return client.client_->state();
+}
+
 const Client& detail::AdminCalls::Async(const BlockingClient& client) {
   client.thread_->Stay();
   return *client.client_;

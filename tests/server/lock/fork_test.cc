@@ -107,6 +107,16 @@ bool HoldsInAChild(Check check) {
   return StatusOf(child) == 0;
 }
 
+TEST_F(ForkTest, SchedulersAndLeadersRefuseTheClientOfTheParent) {
+  EXPECT_TRUE(HoldsInAChild([&] {
+    Scheduler scheduler(*client_);
+    Leader leader(*client_, "office");
+    return absl::IsFailedPrecondition(scheduler.Start()) &&
+           absl::IsFailedPrecondition(scheduler.Run({})) &&
+           absl::IsFailedPrecondition(leader.Start([] {}));
+  }));
+}
+
 bool StartsAHandshake(const TlsOptions& options) {
   const auto context = net::TlsContext::Create(options);
   std::string hello;

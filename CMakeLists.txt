@@ -32,11 +32,22 @@ macro(find_unless_defined package target)
   endif()
 endmacro()
 
+# find_library_target(RESULT NAME...): the first of these names under which that project has a library, or nothing.
+function(find_library_target result)
+  set(${result} "" PARENT_SCOPE)
+  foreach(name IN LISTS ARGN)
+    if(TARGET ${name})
+      get_target_property(type ${name} TYPE)
+      if(type MATCHES "_LIBRARY$")
+        set(${result} ${name} PARENT_SCOPE)
+        return()
+      endif()
+    endif()
+  endforeach()
+endfunction()
+
 find_package(Threads REQUIRED)
 find_unless_defined(absl absl::status)
-find_path(HIREDIS_INCLUDE_DIR hiredis/read.h REQUIRED)
-find_library(HIREDIS_LIBRARY NAMES hiredis hiredisd REQUIRED)  # The second one is for debugging.
-find_path(ASIO_INCLUDE_DIR asio.hpp REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_unless_defined(yaml-cpp yaml-cpp::yaml-cpp)
 # yaml-cpp 0.7 has the short name alone, and later versions may have the long one alone.
@@ -44,6 +55,8 @@ set(yaml_cpp $<IF:$<TARGET_EXISTS:yaml-cpp::yaml-cpp>,yaml-cpp::yaml-cpp,yaml-cp
 if(HOLDFAST_PORTABLE OR PROJECT_IS_TOP_LEVEL AND NOT BUILD_SHARED_LIBS)
   include(scripts/package/static_libraries.cmake)
 endif()
+include(scripts/cmake/asio.cmake)
+include(scripts/cmake/hiredis.cmake)
 
 include(scripts/cmake/flags.cmake)
 include(scripts/cmake/units.cmake)
@@ -79,16 +92,16 @@ add_library(holdfast ${library_sources})
 file(GLOB_RECURSE core_sources CONFIGURE_DEPENDS lib/base/*.cc lib/metrics/*.cc lib/redis/core/*.cc
   lib/lock/core/*.cc lib/jobs/core/*.cc)
 add_library(holdfast_core OBJECT ${core_sources} ${PROJECT_BINARY_DIR}/scripts.cc)
-target_include_directories(holdfast_core PUBLIC lib include PRIVATE ${HIREDIS_INCLUDE_DIR})
+target_include_directories(holdfast_core PUBLIC lib include)
 target_link_libraries(holdfast_core PUBLIC absl::status absl::statusor absl::any_invocable absl::flat_hash_map
-  absl::inlined_vector absl::time
-  PRIVATE holdfast_flags)
+  absl::inlined_vector absl::time ${private_hiredis}
+  PRIVATE holdfast_flags holdfast_hiredis)
 
-target_sources(holdfast PRIVATE $<TARGET_OBJECTS:holdfast_core>)
+target_sources(holdfast PRIVATE $<TARGET_OBJECTS:holdfast_core> ${private_hiredis} ${asio_version_header})
 add_library(holdfast::holdfast ALIAS holdfast)
 target_include_directories(holdfast PUBLIC $<INSTALL_INTERFACE:include>
-  $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<BUILD_INTERFACE:${ASIO_INCLUDE_DIR}>
-  PRIVATE lib ${HIREDIS_INCLUDE_DIR})
+  $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/include>
+  PRIVATE lib)
 target_compile_features(holdfast PUBLIC cxx_std_20)
 # Whether Asio 1.22 finds std::aligned_alloc depends on what was included before it, and files that
 # differ in that free each other's memory.
@@ -102,8 +115,8 @@ target_compile_options(holdfast PUBLIC $<${old_clang}:-Wno-builtin-macro-redefin
   $<${old_clang}:-Wno-reserved-macro-identifier>)
 target_link_libraries(holdfast PUBLIC absl::status absl::statusor absl::any_invocable absl::flat_hash_map
   absl::inlined_vector absl::time
-  Threads::Threads
-  PRIVATE $<BUILD_INTERFACE:holdfast_flags> $<BUILD_INTERFACE:${HIREDIS_LIBRARY}> OpenSSL::SSL OpenSSL::Crypto
+  Threads::Threads $<BUILD_INTERFACE:holdfast_asio>
+  PRIVATE $<BUILD_INTERFACE:holdfast_flags> $<BUILD_INTERFACE:${hiredis_to_link}> OpenSSL::SSL OpenSSL::Crypto
   ${yaml_cpp})
 # A user's shared library may contain the static one.
 if(BUILD_SHARED_LIBS OR NOT DEFINED CMAKE_POSITION_INDEPENDENT_CODE)

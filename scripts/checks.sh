@@ -394,12 +394,20 @@ part_fuzz() {
   check "$seconds s for each target" scripts/fuzz --sanitize --runs 999999999 --seconds "$seconds"
 }
 
+# beside_newest_libraries [ENVIRONMENT...]: each library has its own prefix, so that a project can find one alone.
+beside_newest_libraries() {
+  local other=$root/build/other-libraries
+  install_newest "$other/hiredis" --no-deps libhiredis && install_newest "$other/asio" --no-deps asio &&
+    "$@" "$root/tests/package/beside" "$release" "$other"
+}
+
 part_package() {
   local environment=(env) pages=() versions
   versions=$(git rev-parse 'HEAD^{tree}')  # Some of these builds clone the repository.
-  # This part builds the library six times. A project that sets no build type takes this one, which does not optimize.
+  # This part builds the library eight times. A project that sets no build type takes this one, which does not optimize.
   (( long )) || environment+=(CMAKE_BUILD_TYPE=None) pages=(--only docs/advanced/building.md)
   check 'projects that contain the library' "${environment[@]}" "$root/tests/package/run" "$release" source
+  check 'the C++ guide, and the newest hiredis and Asio' beside_newest_libraries "${environment[@]}"
   is_root || sudo --non-interactive true 2>/dev/null || { cannot_run 'the installation needs root'; return; }
   check "the manual's installation" as_root "${environment[@]}" "$root/tests/docs/run.py" "$release" --builds \
     "${pages[@]}"

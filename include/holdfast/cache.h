@@ -10,7 +10,7 @@
 //   });
 //   io.run();
 //
-// For threads that block see holdfast/blocking_cache.h.
+// For threads that block see holdfast/sync/cache.h.
 #ifndef HOLDFAST_CACHE_H_
 #define HOLDFAST_CACHE_H_
 
@@ -189,7 +189,8 @@ class Cache {
   // Signature: void(absl::StatusOr<std::string>).
   // Errors:
   //   - The cache cannot be read: the call returns that error, and computes nothing.
-  //   - `compute` fails: the call returns that error, and stores nothing.
+  //   - `compute` fails: the call returns that error, and stores nothing. Callers that wait then
+  //     compute in turn, unless they have set `ComputeOptions::share_errors`.
   //   - `wait` ends before the call has the lock: the call returns the stale value, or if there is
   //     none, the error of `Client::Acquire`, such as IsHeldByOther.
   //   - The value cannot be stored: the call returns it all the same.

@@ -12,6 +12,8 @@
 #include <utility>
 #include <vector>
 
+#include "holdfast/detail/standard.h"
+
 namespace holdfast {
 namespace detail {
 

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "holdfast/detail/standard.h"
 
 namespace holdfast {
 

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "holdfast/detail/standard.h"
 
 namespace holdfast {
 

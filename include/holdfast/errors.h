@@ -34,6 +34,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "holdfast/detail/standard.h"
 
 namespace holdfast {
 

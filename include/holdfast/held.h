@@ -9,6 +9,8 @@
 #include <stop_token>
 #include <string>
 
+#include "holdfast/detail/standard.h"
+
 namespace holdfast {
 
 // A view of a lock that the caller of the function holds. The members are described in Lock. The

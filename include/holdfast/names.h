@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
+#include "holdfast/detail/standard.h"
 
 namespace holdfast {
 

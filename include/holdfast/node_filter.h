@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "holdfast/detail/standard.h"
+
 namespace holdfast {
 
 // The slots from `first` to `last`, both included.
@@ -27,8 +29,11 @@ struct NodeInfo {
 
   // Only for the masters of a cluster, as the cluster reports them.
   std::string id = {};
-  std::string role = {};  // "master"
+  std::string role = {};     // "master"
+#pragma push_macro("slots")  // Qt defines it.
+#undef slots
   std::vector<SlotInterval> slots = {};
+#pragma pop_macro("slots")
 };
 
 // Returns true for a server that may be used. A filter must not throw, block, or call the client.

@@ -170,7 +170,7 @@ class Redis {
 
 // A server, and a client that sends all commands to it, whatever their keys.
 struct RedisNode {
-  enum class Role { kMaster, kReplica };
+  using Role = RedisRole;
   std::string address = {};  // As Endpoint::name().
   std::string id = {};       // Set for nodes of a cluster.
   Role role = Role::kMaster;

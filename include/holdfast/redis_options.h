@@ -165,6 +165,9 @@ struct RedisOptions {
   CredentialsProvider credentials = {};
 };
 
+// The role of a server that `Redis::Nodes` lists.
+enum class RedisRole { kMaster, kReplica };
+
 }  // namespace holdfast
 
 #endif  // HOLDFAST_REDIS_OPTIONS_H_

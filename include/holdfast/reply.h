@@ -14,6 +14,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "holdfast/detail/standard.h"
 
 namespace holdfast {
 

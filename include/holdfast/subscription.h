@@ -36,6 +36,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "holdfast/detail/standard.h"
 
 namespace holdfast {
 

@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "holdfast/detail/standard.h"
+
 namespace holdfast {
 
 // Use a verdict only for diagnosis, because the lock may have changed since. A verdict contains no

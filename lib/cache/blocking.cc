@@ -39,15 +39,21 @@ ComputeResult Computed(BlockingCache::Compute& compute, std::exception_ptr& thro
     return compute();
   } catch (...) {
     thrown = std::current_exception();
-    return absl::AbortedError("the computation threw");
+    return absl::CancelledError("the computation threw");  // Other callers never get this code.
   }
 }
 
 }  // namespace
 
+BlockingCache::BlockingCache(std::shared_ptr<detail::IoThread> locks_thread,
+                             std::shared_ptr<detail::IoThread> thread, Cache&& cache)
+    : locks_thread_(std::move(locks_thread)),
+      thread_(std::move(thread)),
+      cache_(std::make_shared<const Cache>(std::move(cache))) {}
+
 absl::StatusOr<BlockingCache> BlockingCache::Create(const BlockingRedis& redis,
                                                     CacheOptions options) {
-  ASSIGN_OR_RETURN(auto cache, Cache::Create(redis.redis_, std::move(options)));
+  ASSIGN_OR_RETURN(auto cache, Cache::Create(*redis.redis_, std::move(options)));
   return BlockingCache(nullptr, redis.thread_, std::move(cache));
 }
 
@@ -60,62 +66,62 @@ absl::StatusOr<BlockingCache> BlockingCache::Create(const BlockingClient& locks,
 absl::StatusOr<BlockingCache> BlockingCache::Create(const BlockingClient& locks,
                                                     const BlockingRedis& redis,
                                                     CacheOptions options) {
-  ASSIGN_OR_RETURN(auto cache, Cache::Create(*locks.client_, redis.redis_, std::move(options)));
+  ASSIGN_OR_RETURN(auto cache, Cache::Create(*locks.client_, *redis.redis_, std::move(options)));
   locks.thread_->Stay();  // The other client's loop uses the lock client.
   return BlockingCache(locks.thread_, redis.thread_, std::move(cache));
 }
 
 absl::StatusOr<std::optional<std::string>> BlockingCache::Get(std::string_view key) const {
-  return Wait(*thread_, cache_.MakeGet(key));
+  return Wait(*thread_, cache_->MakeGet(key));
 }
 
 absl::StatusOr<std::vector<std::optional<std::string>>> BlockingCache::GetMany(
     const Keys& keys) const {
-  return Wait(*thread_, cache_.MakeGetMany(keys));
+  return Wait(*thread_, cache_->MakeGetMany(keys));
 }
 
 absl::StatusOr<bool> BlockingCache::Set(std::string_view key, std::string_view value,
                                         SetOptions options) const {
-  return Wait(*thread_, cache_.MakeSet(key, value, options));
+  return Wait(*thread_, cache_->MakeSet(key, value, options));
 }
 
 absl::Status BlockingCache::SetMany(const Entries& entries, SetManyOptions options) const {
-  return Wait(*thread_, cache_.MakeSetMany(entries, options));
+  return Wait(*thread_, cache_->MakeSetMany(entries, options));
 }
 
 absl::StatusOr<bool> BlockingCache::Remove(std::string_view key) const {
-  return Wait(*thread_, cache_.MakeRemove(key));
+  return Wait(*thread_, cache_->MakeRemove(key));
 }
 
 absl::StatusOr<std::int64_t> BlockingCache::RemoveMany(const Keys& keys) const {
-  return Wait(*thread_, cache_.MakeRemoveMany(keys));
+  return Wait(*thread_, cache_->MakeRemoveMany(keys));
 }
 
 absl::StatusOr<bool> BlockingCache::Exists(std::string_view key) const {
-  return Wait(*thread_, cache_.MakeExists(key));
+  return Wait(*thread_, cache_->MakeExists(key));
 }
 
 absl::StatusOr<std::vector<bool>> BlockingCache::ExistsMany(const Keys& keys) const {
-  return Wait(*thread_, cache_.MakeExistsMany(keys));
+  return Wait(*thread_, cache_->MakeExistsMany(keys));
 }
 
 absl::StatusOr<std::optional<std::chrono::milliseconds>> BlockingCache::Ttl(
     std::string_view key) const {
-  return Wait(*thread_, cache_.MakeTtl(key));
+  return Wait(*thread_, cache_->MakeTtl(key));
 }
 
 absl::StatusOr<bool> BlockingCache::Expire(std::string_view key,
                                            std::chrono::milliseconds ttl) const {
-  return Wait(*thread_, cache_.MakeExpire(key, ttl));
+  return Wait(*thread_, cache_->MakeExpire(key, ttl));
 }
 
 absl::StatusOr<bool> BlockingCache::ExpireAt(std::string_view key,
                                              std::chrono::system_clock::time_point when) const {
-  return Wait(*thread_, cache_.MakeExpireAt(key, when));
+  return Wait(*thread_, cache_->MakeExpireAt(key, when));
 }
 
 absl::StatusOr<bool> BlockingCache::Persist(std::string_view key) const {
-  return Wait(*thread_, cache_.MakePersist(key));
+  return Wait(*thread_, cache_->MakePersist(key));
 }
 
 // Computes outside of the loop, so that the client's thread goes on with connections and locks.
@@ -131,7 +137,7 @@ ComputeResult BlockingCache::GetOrCompute(std::string_view key, ComputeOptions o
   std::optional<std::stop_callback<decltype(emit)>> on_cancel;
   ComputeEvent event = thread_->Await<ComputeEvent>([&](auto handler) {
     caller->tell = std::move(handler);
-    cache_.GetOrCompute(
+    cache_->GetOrCompute(
         key, options, [caller](Cache::Done done) { caller->tell(std::move(done)); },
         asio::bind_cancellation_slot(
             signal->slot(), [caller](ComputeResult value) { caller->tell(std::move(value)); }));
@@ -151,43 +157,45 @@ ComputeResult BlockingCache::GetOrCompute(std::string_view key, ComputeOptions o
 
 absl::StatusOr<std::int64_t> BlockingCache::Increment(std::string_view key,
                                                       IncrementOptions options) const {
-  return Wait(*thread_, cache_.MakeIncrement(key, options));
+  return Wait(*thread_, cache_->MakeIncrement(key, options));
 }
 
 absl::StatusOr<std::int64_t> BlockingCache::SetFields(std::string_view key, const Entries& fields,
                                                       SetFieldsOptions options) const {
-  return Wait(*thread_, cache_.MakeSetFields(key, fields, options));
+  return Wait(*thread_, cache_->MakeSetFields(key, fields, options));
 }
 
 absl::StatusOr<std::optional<std::string>> BlockingCache::GetField(std::string_view key,
                                                                    std::string_view field) const {
-  return Wait(*thread_, cache_.MakeGetField(key, field));
+  return Wait(*thread_, cache_->MakeGetField(key, field));
 }
 
 absl::StatusOr<std::map<std::string, std::string>> BlockingCache::GetAll(
     std::string_view key) const {
-  return Wait(*thread_, cache_.MakeGetAll(key));
+  return Wait(*thread_, cache_->MakeGetAll(key));
 }
 
 absl::StatusOr<std::int64_t> BlockingCache::RemoveFields(std::string_view key,
                                                          const Keys& fields) const {
-  return Wait(*thread_, cache_.MakeRemoveFields(key, fields));
+  return Wait(*thread_, cache_->MakeRemoveFields(key, fields));
 }
 
 absl::StatusOr<std::vector<std::string>> BlockingCache::Scan(std::string_view pattern,
                                                              ScanOptions options) const {
-  return Wait(*thread_, cache_.MakeScan(pattern, options));
+  return Wait(*thread_, cache_->MakeScan(pattern, options));
 }
 
 absl::StatusOr<std::int64_t> BlockingCache::Clear(ClearOptions options) const {
-  return Wait(*thread_, cache_.MakeClear(options));
+  return Wait(*thread_, cache_->MakeClear(options));
 }
 
-absl::Status BlockingCache::Ping() const { return Wait(*thread_, cache_.MakePing()); }
+absl::Status BlockingCache::Ping() const { return Wait(*thread_, cache_->MakePing()); }
+
+const std::string& BlockingCache::prefix() const { return cache_->prefix(); }
 
 const Cache& BlockingCache::async() const {
   thread_->Stay();
-  return cache_;
+  return *cache_;
 }
 
 }  // namespace holdfast

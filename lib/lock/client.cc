@@ -9,6 +9,7 @@
 #include "lock/lock_state.h"
 #include "lock/voters.h"
 #include "net/tls.h"
+#include "redis/core/resp.h"
 #include "redis/state.h"
 
 namespace holdfast {
@@ -46,6 +47,7 @@ absl::StatusOr<std::shared_ptr<detail::RedisHandle>> MakeRedis(
 }  // namespace
 
 absl::StatusOr<Client> Client::Create(asio::any_io_executor executor, ClientOptions options) {
+  RETURN_IF_ERROR(core::CheckHiredisVersion());
   RETURN_IF_ERROR(core::ApplyUrlQuerySettings(options));
   ASSIGN_OR_RETURN(const auto voters, detail::ReadVoters(options));
   ASSIGN_OR_RETURN(auto tls, net::TlsContext::CreateIfNeeded(voters.uses_tls(), options.tls));

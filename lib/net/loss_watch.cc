@@ -26,6 +26,7 @@ absl::Status NoResource(const std::string& what, int error) {
 
 // Starts a detached thread that blocks signals. Returns 0 or an errno.
 int StartWatchThread(void* (*main)(void*), void* argument) {
+  KeepCodeLoaded();
   const ScopedSignalMask blocked(BackgroundSignalMask());
   pthread_t thread;
   const int error = pthread_create(&thread, nullptr, main, argument);

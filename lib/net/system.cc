@@ -1,8 +1,11 @@
 #include "net/system.h"
 
+#include <dlfcn.h>
+#include <link.h>
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
@@ -30,6 +33,18 @@ bool ScopedSignalMask::DelaysHandler() const {
     if (action.sa_handler != SIG_DFL && action.sa_handler != SIG_IGN) return true;
   }
   return false;
+}
+
+void KeepCodeLoaded() {
+#if defined(__GLIBC__)  // musl never unloads a library.
+  static constinit std::atomic<bool> is_kept = false;
+  if (is_kept.exchange(true)) return;
+  Dl_info symbol;
+  link_map* library = nullptr;
+  if (dladdr1(&is_kept, &symbol, reinterpret_cast<void**>(&library), RTLD_DL_LINKMAP) == 0) return;
+  const bool is_main_program = library->l_name[0] == '\0';
+  if (!is_main_program) dlopen(library->l_name, RTLD_LAZY | RTLD_NOLOAD | RTLD_NODELETE);
+#endif
 }
 
 std::string AbsolutePath(const std::string& path) {

@@ -100,10 +100,15 @@ class ScopedSignalMask {
   sigset_t before_;
 };
 
+// Makes dlclose(3) keep the shared library that contains this code. Some threads outlive the last
+// client, and would crash if their code were unmapped.
+void KeepCodeLoaded();
+
 // Starts a thread that blocks signals. `name` has at most 15 characters. Throws as std::thread
 // does.
 template <class Function>
 std::thread StartThread(const char* name, Function function) {
+  KeepCodeLoaded();
   // The new thread inherits the mask. If it blocked the signals itself, that would be too late.
   const ScopedSignalMask blocked(BackgroundSignalMask());
   std::thread thread(std::move(function));

@@ -7,6 +7,7 @@
 #include "redis/call.h"
 #include "redis/core/cluster/command_table.h"
 #include "redis/core/errors.h"
+#include "redis/core/resp.h"
 #include "redis/state.h"
 
 namespace holdfast {
@@ -35,6 +36,7 @@ wire::Request MakeRequest(Command command, const std::string& node, core::TimePo
 
 absl::StatusOr<Redis> Redis::Create(asio::any_io_executor executor, RedisOptions options) {
   if (!executor) return absl::InvalidArgumentError("the executor is empty");
+  RETURN_IF_ERROR(core::CheckHiredisVersion());
   ASSIGN_OR_RETURN(auto state, RedisState::Make(executor, std::move(options)));
   state->EnsureStarted();
   return Redis(std::make_shared<detail::RedisHandle>(std::move(state)));

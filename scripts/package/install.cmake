@@ -7,6 +7,7 @@ include(CMakePackageConfigHelpers)
 
 set(cmake_dir ${CMAKE_INSTALL_LIBDIR}/cmake/holdfast)
 install(DIRECTORY include/holdfast DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT dev)
+install(FILES ${asio_version_header} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/holdfast/detail COMPONENT dev)
 install(TARGETS holdfast EXPORT holdfast
   ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev
   LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev)
@@ -14,6 +15,10 @@ install(EXPORT holdfast NAMESPACE holdfast:: FILE holdfastTargets.cmake DESTINAT
   COMPONENT dev)
 
 cmake_path(GET HOLDFAST_LUA_LIBRARY FILENAME lua_file)
+set(has_private_hiredis FALSE)
+if(private_hiredis)
+  set(has_private_hiredis TRUE)
+endif()
 configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/holdfastConfig.cmake.in
   ${PROJECT_BINARY_DIR}/holdfastConfig.cmake INSTALL_DESTINATION ${cmake_dir} PATH_VARS CMAKE_INSTALL_LIBDIR)
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/holdfastConfigVersion.cmake

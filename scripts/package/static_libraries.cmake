@@ -28,7 +28,6 @@ endfunction()
 
 if(HOLDFAST_PORTABLE)
   # The program needs nothing but the C library, and runs on hosts where nothing can be installed.
-  static_of(HIREDIS_LIBRARY "${HIREDIS_LIBRARY}")
   link_statically(".")
   add_link_options(-static-libstdc++ -static-libgcc)
 else()

@@ -16,7 +16,7 @@ if(HOLDFAST_SANITIZE MATCHES "^fuzzer")
   add_library(fuzz_support STATIC ${fuzz_helpers} ${fuzz_config} $<TARGET_OBJECTS:holdfast_core>
     ${fuzz_library}/redis/options.cc ${fuzz_library}/net/clock.cc ${fuzz_library}/net/system.cc
     ${fuzz_library}/net/fork.cc ${fuzz_library}/net/passwords.cc)
-  target_link_libraries(fuzz_support PUBLIC ${HIREDIS_LIBRARY} yaml-cpp)
+  target_link_libraries(fuzz_support PUBLIC ${private_hiredis} ${HIREDIS_LIBRARY} yaml-cpp)
   # Loops over all slots, and over all buckets: half of the time would go into noting comparisons.
   set_source_files_properties(
     ${fuzz_library}/redis/core/cluster/topology.cc ${fuzz_library}/metrics/histogram.cc

@@ -8,6 +8,8 @@
 #include <type_traits>
 #include <utility>
 
+#include "holdfast/detail/standard.h"
+
 namespace holdfast::detail {
 
 // An operation that waits for its result.

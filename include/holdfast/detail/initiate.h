@@ -16,6 +16,7 @@
 #include "asio/execution/outstanding_work.hpp"
 #include "asio/prefer.hpp"
 #include "holdfast/detail/completion.h"
+#include "holdfast/detail/other_asio.h"
 #include "holdfast/detail/queued.h"
 
 namespace holdfast::detail {

@@ -95,22 +95,20 @@ class Atomized {
   // Cancellation: see CancelledBy.
   template <class... Args>
   detail::HeldResult<Function, Args...> operator()(Args&&... args) const {
-    using Result = detail::HeldResult<Function, Args...>;
     const Names names(state_->channel(std::as_const(args)...));
     absl::StatusOr<BlockingLock> lock = state_->client.Acquire(names, state_->options, cancel_);
     if (!lock.ok()) return lock.status();
-    const Held held(*lock);
+#if defined(__cpp_exceptions)
     try {
-      Result result =
-          detail::CallForResult<Result>(state_->function, held, std::forward<Args>(args)...);
-      if (state_->options.firing) lock->SetOutcome(detail::OutcomeOf(result));
-      const absl::Status released = detail::Finish(*lock, state_->release_in_background);
-      return detail::UnlessLost(detail::LossOf(lock->name(), released), std::move(result));
+      return CallAndFinish(*lock, std::forward<Args>(args)...);
     } catch (...) {
       if (state_->options.firing) lock->SetOutcome("exception");
       detail::Finish(*lock, state_->release_in_background).IgnoreError();
       throw;
     }
+#else
+    return CallAndFinish(*lock, std::forward<Args>(args)...);
+#endif
   }
 
   // Returns a copy whose calls can be cancelled. A stop request on `cancel` ends the wait for the
@@ -123,6 +121,17 @@ class Atomized {
 
  private:
   using State = detail::Decoration<BlockingClient, Channel, Function>;
+
+  template <class... Args>
+  detail::HeldResult<Function, Args...> CallAndFinish(BlockingLock& lock, Args&&... args) const {
+    using Result = detail::HeldResult<Function, Args...>;
+    const Held held(lock);
+    Result result =
+        detail::CallForResult<Result>(state_->function, held, std::forward<Args>(args)...);
+    if (state_->options.firing) lock.SetOutcome(detail::OutcomeOf(result));
+    const absl::Status released = detail::Finish(lock, state_->release_in_background);
+    return detail::UnlessLost(detail::LossOf(lock.name(), released), std::move(result));
+  }
 
   std::shared_ptr<const State> state_;
   std::stop_token cancel_;

@@ -23,6 +23,7 @@
 #include "absl/status/statusor.h"
 #include "holdfast/admin.h"
 #include "holdfast/detail/admin_calls.h"
+#include "holdfast/detail/asio_check.h"
 #include "holdfast/errors.h"
 #include "holdfast/names.h"
 #include "holdfast/nodes.h"
@@ -144,7 +145,7 @@ class BlockingClient {
   absl::StatusOr<Stats> GetStats() const;
   absl::StatusOr<std::vector<NodeStatus>> Reconfigure() const;
   absl::StatusOr<RestartCheck> CheckRestart(const RestartCheckOptions& options = {}) const;
-  absl::StatusOr<BlockingRedis> redis() const;  // Needs holdfast/blocking_redis.h, and so Asio.
+  absl::StatusOr<BlockingRedis> redis() const;  // Needs holdfast/sync/redis.h.
   void Close() const;
 
  private:

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "holdfast/detail/asio_check.h"
 #include "holdfast/errors.h"
 #include "holdfast/options.h"
 

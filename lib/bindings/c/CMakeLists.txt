@@ -11,7 +11,7 @@ target_link_libraries(holdfast_c_objects PRIVATE holdfast holdfast_flags)
 get_property(shared_abseil GLOBAL PROPERTY HOLDFAST_REPLACED_LIBRARIES)
 set(dependencies holdfast)
 if(shared_abseil)
-  set(dependencies ${shared_abseil} ${HIREDIS_LIBRARY} ${yaml_cpp} Threads::Threads ${CMAKE_DL_LIBS})
+  set(dependencies ${shared_abseil} ${hiredis_to_link} ${yaml_cpp} Threads::Threads ${CMAKE_DL_LIBS})
 endif()
 
 # add_c_library(TARGET OPENSSL-LIBRARY...)

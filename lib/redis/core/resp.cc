@@ -1,7 +1,11 @@
 #include "redis/core/resp.h"
 
+// A hiredis that is built within a CMake project has its headers in no folder of that name.
+#if __has_include(<hiredis.h>)
+#include <hiredis.h>
+#else
 #include <hiredis/hiredis.h>
-#include <hiredis/read.h>
+#endif
 
 #include <algorithm>
 #include <array>
@@ -11,6 +15,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "redis/core/reply.h"
 
 namespace holdfast::core {
@@ -163,6 +168,18 @@ int TypeUnderWay(const Reader& reader) {
   }
 }
 
+// Whether a new reader has the layout of the headers. Versions 0 and 1 first differ in the member
+// behind `maxbuf`, so that is read first: later members may lie beyond the allocation.
+template <class Reader>
+bool HasExpectedLayout(const Reader& reader, const redisReplyObjectFunctions* functions) {
+  if constexpr (requires { reader.rstack[0].type; }) {
+    if (reader.rstack[0].type != 0) return false;
+  } else {
+    if (reader.maxelements == 0) return false;
+  }
+  return reader.fn == functions;
+}
+
 // The length of the bulk string whose header is there and whose bytes are awaited; else 0.
 std::size_t AnnouncedBytes(const redisReader& reader) {
   if (TypeUnderWay(reader) != REDIS_REPLY_STRING) return 0;
@@ -176,6 +193,19 @@ std::size_t AnnouncedBytes(const redisReader& reader) {
 }
 
 }  // namespace
+
+absl::Status CheckHiredisVersion() {
+  redisReplyObjectFunctions functions = {};
+  redisReader* const reader = redisReaderCreateWithFunctions(&functions);
+  if (reader == nullptr) return absl::ResourceExhaustedError("out of memory");
+  const bool matches = HasExpectedLayout(*reader, &functions);
+  redisReaderFree(reader);
+  if (matches) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "Holdfast was built with hiredis ", HIREDIS_MAJOR, ".", HIREDIS_MINOR,
+      ", but this process uses an incompatible version: build Holdfast with the same hiredis, or "
+      "with a static libhiredis.a, of which it keeps a private copy"));
+}
 
 void AppendCommand(std::string& out, std::span<const std::string_view> arguments) {
   AppendCount(out, arguments.size());

@@ -11,12 +11,17 @@
 #include <string>
 #include <string_view>
 
+#include "absl/status/status.h"
 #include "base/text.h"
 #include "redis/core/reply.h"
 
 struct redisReader;
 
 namespace holdfast::core {
+
+// Fails if the process has a hiredis with which a ReplyReader would crash. That can happen only if
+// the build could not make a private copy.
+absl::Status CheckHiredisVersion();
 
 // Appends a command to `out`, as an array of bulk strings.
 void AppendCommand(std::string& out, std::span<const std::string_view> arguments);

@@ -1,0 +1,70 @@
+# Chooses the hiredis whose reader lib/redis/core/resp.cc uses. Its structs differ between versions, and a program has
+# only one definition of each function. So this is the program's own hiredis, or a copy that nobody else can see.
+#   holdfast_hiredis  a target with what resp.cc needs to compile
+#   private_hiredis   the object file of that copy, or nothing
+#   hiredis_to_link   what the library's users link
+
+# make_private_hiredis(RESULT ARCHIVE): links the reader into one object file, whose only global symbols are these
+# functions with the prefix holdfast_. RESULT is empty if the archive or a tool is missing, or the code is not PIC.
+function(make_private_hiredis result archive)
+  set(${result} "" PARENT_SCOPE)
+  if(NOT archive MATCHES "\\.a$" OR NOT EXISTS "${archive}")
+    return()
+  endif()
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${archive}")
+
+  set(functions redisReaderCreateWithFunctions redisReaderFeed redisReaderFree redisReaderGetReply)
+  set(roots "")
+  set(renames "")
+  set(macros "")
+  foreach(function IN LISTS functions)
+    list(APPEND roots --undefined=${function})
+    list(APPEND renames --redefine-sym=${function}=holdfast_${function} --keep-global-symbol=holdfast_${function})
+    list(APPEND macros ${function}=holdfast_${function})
+  endforeach()
+
+  set(draft ${PROJECT_BINARY_DIR}/hiredis_draft.o)
+  set(options RESULT_VARIABLE failed OUTPUT_QUIET ERROR_QUIET)
+  execute_process(COMMAND "${CMAKE_LINKER}" -r ${roots} "${archive}" -o ${draft} ${options})
+  if(NOT failed)
+    execute_process(COMMAND "${CMAKE_OBJCOPY}" ${renames} ${draft} ${options})
+  endif()
+  if(NOT failed)
+    execute_process(COMMAND "${CMAKE_LINKER}" -shared ${draft} -o ${draft}.so ${options})
+  endif()
+  if(failed)
+    return()
+  endif()
+
+  set(object ${PROJECT_BINARY_DIR}/hiredis_reader.o)
+  file(COPY_FILE ${draft} ${object} ONLY_IF_DIFFERENT)
+  target_compile_definitions(holdfast_hiredis INTERFACE ${macros})
+  set(${result} ${object} PARENT_SCOPE)
+endfunction()
+
+add_library(holdfast_hiredis INTERFACE)
+set(private_hiredis "")
+find_library_target(parents_hiredis hiredis::hiredis hiredis::hiredis_static hiredis hiredis_static
+  PkgConfig::hiredis PkgConfig::HIREDIS)
+if(parents_hiredis)
+  target_link_libraries(holdfast_hiredis INTERFACE ${parents_hiredis})
+  set(hiredis_to_link ${parents_hiredis})
+  return()
+endif()
+
+find_path(HIREDIS_INCLUDE_DIR hiredis/read.h REQUIRED)
+find_library(HIREDIS_LIBRARY NAMES hiredis hiredisd REQUIRED)  # The second one is for debugging.
+if(HOLDFAST_PORTABLE)
+  static_of(HIREDIS_LIBRARY "${HIREDIS_LIBRARY}")
+endif()
+target_include_directories(holdfast_hiredis INTERFACE ${HIREDIS_INCLUDE_DIR})
+
+string(REGEX REPLACE "\\.so[.0-9]*$" ".a" hiredis_archive "${HIREDIS_LIBRARY}")
+make_private_hiredis(private_hiredis "${hiredis_archive}")
+if(private_hiredis)
+  # For programs that call hiredis without linking it. Beside a program's own hiredis, it could come first.
+  set(hiredis_to_link $<$<NOT:$<TARGET_EXISTS:hiredis::hiredis>>:${HIREDIS_LIBRARY}>)
+else()
+  message(STATUS "Holdfast has no private copy of hiredis, so its programs must use ${HIREDIS_LIBRARY}")
+  set(hiredis_to_link ${HIREDIS_LIBRARY})
+endif()

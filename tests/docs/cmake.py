@@ -12,7 +12,7 @@ add_executable(app ${CMAKE_BINARY_DIR}/app.cc)
 # The first line of a block that is a file of its page's project.
 FILE_NAME = re.compile(r"(?://|#) (CMakeLists\.txt|\w+\.(?:cc|h|yaml))\n")
 # What the commands of each project must print.
-OUTPUTS = {"docs/reference/cpp.md": "cart: tea tea\n"}
+OUTPUTS = {"docs/cpp.md": "locked, fencing token "}
 
 
 def is_file(block: Block) -> bool:

@@ -17,10 +17,10 @@ CHECKS = Checks(
         '.clusters = {{"redis://a:7000"': (
             'EXPECT(client.ok()); EXPECT(client->Acquire("order:42", {.wait = 5s}).ok());'
         ),
-        "options.node_filter =": (
-            'EXPECT(options.node_filter({.zone = options.zones.at("10.0.1.1:7000")}));'
-            'EXPECT(!options.node_filter({.zone = options.zones.at("10.0.2.1:7000")}));'
-        ),
+        ".node_filter =": "EXPECT(written.ok());",
+        "shipped = ship(42);": "EXPECT(*shipped);",
+        'cache->Get("USD");': 'EXPECT(dollar.value() == "0.93"); EXPECT(euro.value() == "1 EUR");',
+        'nodes.Hold("cart");': "EXPECT(holdfast::IsHeldByOther(refused.status()));",
         "std::scoped_lock both(from, to);": (
             'EXPECT(IsLocked("account:1")); EXPECT(IsLocked("account:2"));'
         ),
@@ -43,7 +43,7 @@ CHECKS = Checks(
         'redis->Execute({"HGETALL", "user:1"})': (
             'EXPECT(fields.ok()); EXPECT(fields->at("name") == "Ann");'
         ),
-        'AskTheBank("EUR")': (
+        "auto price = cache->GetOrCompute(": (
             'EXPECT(price.ok()); EXPECT(*price == "1 EUR");'
             'EXPECT(cache->GetOrCompute("EUR", {}, [] { return AskTheBank("EUR"); }).ok());'
             "EXPECT(asked == 1);"

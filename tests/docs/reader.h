@@ -6,6 +6,7 @@
 #include <hiredis/hiredis.h>
 #include <holdfast/blocking.h>
 #include <holdfast/config.h>
+#include <holdfast/sync.h>
 
 #include <array>
 #include <asio/awaitable.hpp>
@@ -48,7 +49,8 @@ class Lazy {
 };
 
 inline Lazy<holdfast::BlockingClient> client([] {
-  return holdfast::BlockingClient::Create({.nodes = {"redis://a", "redis://b", "redis://c"}});
+  return holdfast::BlockingClient::Create({.nodes = {"redis://a", "redis://b", "redis://c"},
+                                           .cache = holdfast::RedisOptions{.url = "redis://d"}});
 });
 inline Lazy<holdfast::BlockingLock> lock([] { return client->Acquire("report", {.wait = 5s}); });
 inline holdfast::ClientOptions options;

@@ -2,7 +2,7 @@
 find_package(Boost CONFIG REQUIRED)
 link_libraries(holdfast_flags)
 add_subdirectory(${PROJECT_SOURCE_DIR}/docs/examples/cpp programs)
-add_dependencies(examples_test first_lock coroutine_service worker boost_service unit_test)
+add_dependencies(examples_test first_lock coroutine_service worker boost_service beast_service unit_test)
 target_compile_definitions(examples_test PRIVATE HOLDFAST_EXAMPLES="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 
 # In a network without any interface, where the host permits that.

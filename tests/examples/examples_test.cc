@@ -40,6 +40,23 @@ TEST_F(CppExample, FirstLockSaysWhyItWaits) {
 
 TEST_F(CppExample, BoostService) { ExpectToWaitForTheLock("boost_service"); }
 
+TEST_F(CppExample, BeastServiceCountsAndCaches) {
+  RedisServer server;
+  const std::uint16_t port = FreePort();
+  Process service({HOLDFAST_EXAMPLES "/beast_service", "127.0.0.1", std::to_string(port)},
+                  {"HOLDFAST_NODES=" + server.url()});
+  ASSERT_TRUE(service.WaitForOutput("listening"));
+  const auto get = [&](const std::string& path) {
+    TcpClient browser(port);
+    EXPECT_TRUE(browser.AwaitConnected() && browser.Send("GET " + path + " HTTP/1.0\r\n\r\n"));
+    return browser.ReceiveAll();
+  };
+  EXPECT_THAT(get("/count"), ::testing::EndsWith("\r\n\r\n1"));
+  EXPECT_THAT(get("/count"), ::testing::EndsWith("\r\n\r\n2"));
+  EXPECT_THAT(get("/about"), ::testing::EndsWith("the page /about"));
+  EXPECT_EQ(server.Command({"GET", "site:/about"}), "the page /about");
+}
+
 TEST_F(CppExample, CoroutineServiceHandlesLossAndShutdown) {
   Process service = Start("coroutine_service");
   ASSERT_TRUE(service.WaitForOutput("working"));

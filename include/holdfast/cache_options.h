@@ -148,8 +148,9 @@ struct ComputeOptions {
   // Whether this call returns the error of a computation that it waits for, if that runs in this
   // cache or a copy of it. Otherwise the waiting callers compute one after another, and the last
   // ones may run out of `wait`. Errors are not stored, so other processes and later calls compute
-  // again. These errors are never shared: kCancelled, an exception, and that of a computation
-  // during which the key was written or the lock was lost.
+  // again. These errors are never shared: that of a cancelled call, an exception, and that of a
+  // computation during which the lock was lost, or whose claim (holdfast/cache.h) shows a write of
+  // the key.
   bool share_errors = false;
 };
 static_assert(std::is_trivially_destructible_v<ComputeOptions>);

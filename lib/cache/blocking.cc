@@ -147,11 +147,15 @@ ComputeResult BlockingCache::GetOrCompute(std::string_view key, ComputeOptions o
   if (done == nullptr) return ToResult(std::move(event));
   std::exception_ptr thrown;
   ComputeResult value = Computed(compute, thrown);
+  // The loop may learn of the stop request only after this result, and would then share the error.
+  const absl::Status own_error = cancel.stop_requested() ? value.status() : absl::OkStatus();
+  if (!own_error.ok()) value = absl::CancelledError("the computation was cancelled");
   value = ToResult(thread_->Await<ComputeEvent>([&](auto handler) {
     caller->tell = std::move(handler);
     (*done)(std::move(value));
   }));
   if (thrown != nullptr) std::rethrow_exception(thrown);
+  if (!own_error.ok()) return own_error;
   return value;
 }
 

@@ -412,16 +412,19 @@ class Computation : public std::enable_shared_from_this<Computation> {
     claim_->Store(cache_->Encode(**computed_), expiry_, std::move(done));
   }
 
-  bool HasErrorToShare() const {
-    return !computed_->ok() && !absl::IsCancelled(computed_->status()) && !threw_ && !IsLost();
+  // Whether the computation has failed for a reason that concerns only its own caller.
+  bool HasPersonalError() const {
+    return !computed_->ok() && (threw_ || cancelled_ || absl::IsCancelled(computed_->status()));
   }
+
+  bool HasErrorToShare() const { return !computed_->ok() && !HasPersonalError() && !IsLost(); }
 
   // Runs before the release, so that the next holder of the lock knows the error already.
   void OnClaimEnded() {
     if (!claim_ || !claim_->was_revoked()) {
       for (const auto& listener : waiting_callers_) listener(computed_->status());
     }
-    if (flight_) cache_->flights->End(flight_, threw_ ? CancelledEarly() : *computed_);
+    if (flight_) cache_->flights->End(flight_, HasPersonalError() ? CancelledEarly() : *computed_);
     Finish(*std::move(computed_));
   }
 

@@ -69,7 +69,7 @@ absl::Status JobTable::Add(const std::string& job, CronTimes times, AsyncCall<Jo
   }
   if (watcher_) watcher_(job);
   lock.unlock();
-  if (!warning.empty() && !options_.on_notice && !options_.on_event) {
+  if (!warning.empty() && !options_.on_notice) {
     std::fprintf(stderr, "holdfast: the job \"%s\" %s\n", core::Printable(job).c_str(),
                  warning.c_str());
   }

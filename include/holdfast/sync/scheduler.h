@@ -165,7 +165,7 @@ class Scheduler {
   // calls never overlap, unless a lock was lost or JobOptions::overlap allows it.
   // Errors: kInvalidArgument if the name is invalid or taken, or an option is out of bounds.
   // A job whose `ttl` is above the client's `max_ttl` is accepted, but each of its runs ends as
-  // kNotRun. `on_notice` gets one warning. Without any callback, Add prints it on stderr.
+  // kNotRun. `on_notice` gets one warning. Without that callback, Add prints it on stderr.
   template <class Function>
   absl::Status Add(const std::string& job, CronTimes times, Function function,
                    JobOptions options = {}) {

@@ -68,6 +68,18 @@ TEST_F(SharedErrorTest, ACancellationIsNotShared) {
   EXPECT_THAT(waiters_[0].get(), Yields("own"));
 }
 
+TEST_F(SharedErrorTest, TheErrorOfACancelledCallIsNotShared) {
+  std::stop_source stop;
+  const auto interrupted = [&]() -> Result {
+    AddWaiter(cache_);
+    stop.request_stop();
+    return absl::AbortedError("the query was interrupted");
+  };
+  EXPECT_THAT(cache_.GetOrCompute("a", kSharing, interrupted, stop.get_token()),
+              StatusIs(absl::StatusCode::kAborted));
+  EXPECT_THAT(waiters_[0].get(), Yields("own"));
+}
+
 TEST_F(SharedErrorTest, AnExceptionIsNotShared) {
   const auto throws = [&]() -> Result {
     AddWaiter(cache_);

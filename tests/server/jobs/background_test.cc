@@ -98,7 +98,7 @@ TEST_F(BackgroundTest, ASchedulerStopsFromAJobStartsAgainAndStopsWhenItIsDestroy
   EXPECT_EQ(reports, 2);
 }
 
-TEST_F(BackgroundTest, WithoutCallbacksAJobThatCanNeverRunIsReportedOnStderr) {
+TEST_F(BackgroundTest, WithoutACallbackAJobThatCanNeverRunIsReportedOnStderr) {
   Scheduler scheduler(client_);
   ::testing::internal::CaptureStderr();
   EXPECT_THAT(scheduler.Add("long", each_second_, [] {}, {.ttl = 31s}), IsOk());

@@ -55,8 +55,8 @@ set(yaml_cpp $<IF:$<TARGET_EXISTS:yaml-cpp::yaml-cpp>,yaml-cpp::yaml-cpp,yaml-cp
 if(HOLDFAST_PORTABLE OR PROJECT_IS_TOP_LEVEL AND NOT BUILD_SHARED_LIBS)
   include(scripts/package/static_libraries.cmake)
 endif()
-include(scripts/cmake/asio.cmake)
 include(scripts/cmake/hiredis.cmake)
+include(scripts/cmake/asio.cmake)
 
 include(scripts/cmake/flags.cmake)
 include(scripts/cmake/units.cmake)
@@ -97,7 +97,8 @@ target_link_libraries(holdfast_core PUBLIC absl::status absl::statusor absl::any
   absl::inlined_vector absl::time ${private_hiredis}
   PRIVATE holdfast_flags holdfast_hiredis)
 
-target_sources(holdfast PRIVATE $<TARGET_OBJECTS:holdfast_core> ${private_hiredis} ${asio_version_header})
+target_sources(holdfast PRIVATE $<TARGET_OBJECTS:holdfast_core> ${private_hiredis})
+add_dependencies(holdfast holdfast_asio_version)
 add_library(holdfast::holdfast ALIAS holdfast)
 target_include_directories(holdfast PUBLIC $<INSTALL_INTERFACE:include>
   $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/include>

@@ -404,7 +404,7 @@ beside_newest_libraries() {
 part_package() {
   local environment=(env) pages=() versions
   versions=$(git rev-parse 'HEAD^{tree}')  # Some of these builds clone the repository.
-  # This part builds the library eight times. A project that sets no build type takes this one, which does not optimize.
+  # This part builds the library nine times. A project that sets no build type takes this one, which does not optimize.
   (( long )) || environment+=(CMAKE_BUILD_TYPE=None) pages=(--only docs/advanced/building.md)
   check 'projects that contain the library' "${environment[@]}" "$root/tests/package/run" "$release" source
   check 'the C++ guide, and the newest hiredis and Asio' beside_newest_libraries "${environment[@]}"

@@ -1,18 +1,17 @@
-// Everything for threads that block: locks, mutexes, semaphores, Atomize, the cache, jobs, leader
-// election and configuration files. The headers in holdfast/sync include nothing of Asio but its
-// version, so they compile quickly, and in the same file as Boost.Asio. To compile even faster,
-// include only the headers that you need.
+// Locks for threads that block: mutexes, semaphores, Atomize, jobs, leader election and
+// configuration files. holdfast/sync/cache.h adds the cache and the Redis client.
+//
+// The headers in holdfast/sync include nothing of Asio but its version, so they compile quickly,
+// and in the same file as Boost.Asio. To compile even faster, include only those that you need.
 #ifndef HOLDFAST_SYNC_H_
 #define HOLDFAST_SYNC_H_
 
 #include "holdfast/sync/atomize.h"
-#include "holdfast/sync/cache.h"
 #include "holdfast/sync/client.h"
 #include "holdfast/sync/config.h"
 #include "holdfast/sync/init.h"
 #include "holdfast/sync/leader.h"
 #include "holdfast/sync/mutex.h"
-#include "holdfast/sync/redis.h"
 #include "holdfast/sync/run_once.h"
 #include "holdfast/sync/scheduler.h"
 #include "holdfast/sync/semaphore.h"

@@ -5,7 +5,7 @@
 #   hiredis_to_link   what the library's users link
 
 # make_private_hiredis(RESULT ARCHIVE): links the reader into one object file, whose only global symbols are these
-# functions with the prefix holdfast_. RESULT is empty if the archive or a tool is missing, or the code is not PIC.
+# functions under other names. RESULT is empty if the archive or a tool is missing, or the code is not PIC.
 function(make_private_hiredis result archive)
   set(${result} "" PARENT_SCOPE)
   if(NOT archive MATCHES "\\.a$" OR NOT EXISTS "${archive}")
@@ -15,22 +15,25 @@ function(make_private_hiredis result archive)
 
   set(functions redisReaderCreateWithFunctions redisReaderFeed redisReaderFree redisReaderGetReply)
   set(roots "")
-  set(renames "")
+  set(edits --remove-section=.gnu.lto_* --remove-section=.gnu.debuglto_*)  # These would keep the old names.
+  set(requirements "")
   set(macros "")
   foreach(function IN LISTS functions)
+    set(name hf_private_${function})  # The C library exports all that begins with holdfast_.
     list(APPEND roots --undefined=${function})
-    list(APPEND renames --redefine-sym=${function}=holdfast_${function} --keep-global-symbol=holdfast_${function})
-    list(APPEND macros ${function}=holdfast_${function})
+    list(APPEND edits --redefine-sym=${function}=${name} --keep-global-symbol=${name})
+    list(APPEND requirements --require-defined=${name})
+    string(APPEND macros "#define ${function} ${name}\n")
   endforeach()
 
   set(draft ${PROJECT_BINARY_DIR}/hiredis_draft.o)
   set(options RESULT_VARIABLE failed OUTPUT_QUIET ERROR_QUIET)
   execute_process(COMMAND "${CMAKE_LINKER}" -r ${roots} "${archive}" -o ${draft} ${options})
   if(NOT failed)
-    execute_process(COMMAND "${CMAKE_OBJCOPY}" ${renames} ${draft} ${options})
+    execute_process(COMMAND "${CMAKE_OBJCOPY}" ${edits} ${draft} ${options})
   endif()
   if(NOT failed)
-    execute_process(COMMAND "${CMAKE_LINKER}" -shared ${draft} -o ${draft}.so ${options})
+    execute_process(COMMAND "${CMAKE_LINKER}" -shared ${requirements} ${draft} -o ${draft}.so ${options})
   endif()
   if(failed)
     return()
@@ -38,7 +41,10 @@ function(make_private_hiredis result archive)
 
   set(object ${PROJECT_BINARY_DIR}/hiredis_reader.o)
   file(COPY_FILE ${draft} ${object} ONLY_IF_DIFFERENT)
-  target_compile_definitions(holdfast_hiredis INTERFACE ${macros})
+  # The path is absolute, because a project that contains this one may have put another hiredis first.
+  file(CONFIGURE OUTPUT private/private_hiredis.h @ONLY
+    CONTENT "#pragma GCC system_header\n@macros@#include \"@HIREDIS_INCLUDE_DIR@/hiredis/hiredis.h\"\n")
+  target_include_directories(holdfast_hiredis INTERFACE ${PROJECT_BINARY_DIR}/private)
   set(${result} ${object} PARENT_SCOPE)
 endfunction()
 

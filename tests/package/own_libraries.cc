@@ -2,6 +2,7 @@
 // HOLDFAST_NODES. Without USES_ASIO, it leaves Asio alone.
 #include <hiredis/hiredis.h>
 #include <holdfast/sync.h>
+#include <holdfast/sync/cache.h>
 
 #include <iostream>
 #include <string>

@@ -3,9 +3,10 @@
 //
 //   beast_service 127.0.0.1 8080
 //
-// Beside Boost.Asio, include only holdfast/sync.h. Its calls block, so this service has a thread
-// pool.
+// Beside Boost.Asio, include only the headers in holdfast/sync. Their calls block, so this service
+// has a thread pool.
 #include <holdfast/sync.h>
+#include <holdfast/sync/cache.h>
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>

@@ -1,7 +1,7 @@
 // A Boost.Asio service that takes locks on the servers in HOLDFAST_NODES.
 //
-// Include only holdfast/sync.h: the other headers include standalone Asio, which clashes with
-// Boost's. Its calls block, so they run on a thread pool, and the results return to the io_context.
+// Include only the headers in holdfast/sync: the others include standalone Asio, which clashes with
+// Boost's. The calls block, so they run on a thread pool, and the results return to the io_context.
 #include <holdfast/sync.h>
 
 #include <boost/asio/executor_work_guard.hpp>

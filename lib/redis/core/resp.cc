@@ -1,7 +1,8 @@
 #include "redis/core/resp.h"
 
-// A hiredis that is built within a CMake project has its headers in no folder of that name.
-#if __has_include(<hiredis.h>)
+#if __has_include("private_hiredis.h")  // From scripts/cmake/hiredis.cmake.
+#include "private_hiredis.h"
+#elif __has_include(<hiredis.h>)  // As when it is built within a CMake project.
 #include <hiredis.h>
 #else
 #include <hiredis/hiredis.h>

@@ -12,6 +12,8 @@ import { Redis } from 'ioredis';
 export const PATIENCE = 60_000;
 /** The command timeout of the fixtures. On a busy machine, a server can miss the default. */
 export const PATIENT_TIMEOUT = '10s';
+/** The `maxTtl` of tests that restart a server, which then grants no lock for this long. */
+export const SHORT_MAX_TTL = '3s';
 /** Whether the tests run at their full size. */
 export const LONG = process.env.HOLDFAST_TEST_LONG === '1';
 const processes = new Set();
@@ -34,27 +36,50 @@ export async function freePort() {
   return port;
 }
 
+/** Returns nothing if another process has the port. */
+async function startServerOn(port, args) {
+  const server = start(process.env.HOLDFAST_TEST_SERVER || 'redis-server', [
+    '--bind',
+    '127.0.0.1',
+    '--port',
+    port,
+    '--save',
+    '',
+    ...args,
+  ]);
+  for await (const line of server.lines) {
+    if (!/ready to accept/i.test(line)) continue;
+    for (const handle of [server, server.stdin, server.stdout.resume()]) handle.unref?.();
+    return Object.assign(server, { port, url: `redis://127.0.0.1:${port}` });
+  }
+}
+
 /** `args(port)` has more arguments for the server. */
 export async function startServer(args = () => []) {
   for (let tries = 0; tries < 5; ++tries) {
-    // Another process may take the port first.
     const port = await freePort();
-    const server = start(process.env.HOLDFAST_TEST_SERVER || 'redis-server', [
-      '--bind',
-      '127.0.0.1',
-      '--port',
-      port,
-      '--save',
-      '',
-      ...args(port),
-    ]);
-    for await (const line of server.lines) {
-      if (!/ready to accept/i.test(line)) continue;
-      for (const handle of [server, server.stdin, server.stdout.resume()]) handle.unref?.();
-      return Object.assign(server, { port, url: `redis://127.0.0.1:${port}` });
-    }
+    const server = await startServerOn(port, args(port));
+    if (server) return server;
   }
   throw new Error('the server does not start');
+}
+
+/** Starts a server for the test `t`. It grants locks at once, and `restart()` empties it. */
+export async function startLockServer(t) {
+  let server = await startServer();
+  const { port, url } = server;
+  t.after(() => server?.kill('SIGKILL'));
+  await skipFirstWait(url);
+  async function restart() {
+    server.kill('SIGKILL');
+    await until(async () => (server = await startServerOn(port, [])));
+  }
+  const env = {
+    ...process.env,
+    HOLDFAST_NODES: `${url}?read_timeout=${PATIENT_TIMEOUT}`,
+    HOLDFAST_MAX_TTL: SHORT_MAX_TTL,
+  };
+  return { url, env, restart };
 }
 
 export async function withRedis(url, use) {
@@ -62,17 +87,16 @@ export async function withRedis(url, use) {
   return use(redis).finally(() => redis.disconnect());
 }
 
+const skipFirstWait = (url) =>
+  withRedis(url, async (redis) =>
+    redis.hset('holdfast:guard', 'new', (await redis.info('server')).match(/run_id:(\w+)/)[1]),
+  );
+
 /** Starts three servers that grant locks at once. */
 export async function startServers() {
   const servers = await Promise.all([startServer(), startServer(), startServer()]);
   const nodes = servers.map(({ url }) => url);
-  await Promise.all(
-    nodes.map((url) =>
-      withRedis(url, async (redis) =>
-        redis.hset('holdfast:guard', 'new', (await redis.info('server')).match(/run_id:(\w+)/)[1]),
-      ),
-    ),
-  );
+  await Promise.all(nodes.map(skipFirstWait));
   // Long timeouts, for a busy machine.
   const config = { nodes, connectTimeout: '20s', commandTimeout: PATIENT_TIMEOUT };
   const first = open(config, { log() {} });
@@ -119,6 +143,22 @@ export function node(args, options) {
     assert.ok(!done, 'the child process has ended');
     return JSON.parse(value);
   };
+  return child;
+}
+
+/** Runs `code` as a module. `child.run(expression)` evaluates an expression in that module. */
+export function evaluator(t, code, env) {
+  const loop = `
+    for await (const line of (await import('node:readline')).createInterface(process.stdin)) {
+      console.log(JSON.stringify((await eval(line)) ?? null));
+    }`;
+  const child = node(['--input-type=module', '-e', code + loop], { env });
+  t.after(() => child.kill('SIGKILL'));
+  child.run = (expression) => {
+    child.stdin.write(`${expression}\n`);
+    return child.next();
+  };
+  child.until = (expression) => until(() => child.run(expression));
   return child;
 }
 

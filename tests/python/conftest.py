@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import holdfast
 import pytest
 from holdfast.testing import FakeServers
-from support import PATIENCE, Child, Server, script
+from support import PATIENCE, SHORT_MAX_TTL, Child, Server, script
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -35,6 +35,15 @@ def server(tmp_path_factory):
             return started
 
         yield start
+
+
+@pytest.fixture
+def lock_server(server, monkeypatch):
+    """A server that the test may restart. The environment names it."""
+    node = server()
+    monkeypatch.setenv("HOLDFAST_NODES", node.patient_url)
+    monkeypatch.setenv("HOLDFAST_MAX_TTL", SHORT_MAX_TTL)
+    return node
 
 
 @pytest.fixture(params=["fake", "real"])

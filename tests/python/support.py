@@ -3,6 +3,7 @@ import gc
 import json
 import os
 import queue
+import re
 import signal
 import socket
 import subprocess
@@ -11,6 +12,7 @@ import textwrap
 import threading
 import time
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 import redis
@@ -19,6 +21,8 @@ ROOT = Path(__file__).resolve().parents[2]
 PATIENCE = 60  # Seconds. Only a test that fails waits this long.
 # The command timeout of the fixtures. On a busy machine, a server can miss the default.
 PATIENT_TIMEOUT = "10s"
+# The `maxTtl` of tests that restart a server, which then grants no lock for this long.
+SHORT_MAX_TTL = "3s"
 HOUR = 3600
 LONG = os.environ.get("HOLDFAST_TEST_LONG") == "1"
 SEED = os.environ.get("HOLDFAST_TEST_SEED") or "1"
@@ -55,6 +59,11 @@ def program(*arguments):
     ).stdout
 
 
+def blocks_of(page, language="python"):
+    text = (ROOT / page).read_text("utf-8")
+    return re.findall(rf"^```{language}\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
+
+
 def free_port():
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
@@ -64,15 +73,15 @@ def free_port():
 class Server:
     def __init__(self, folder, *arguments, tls=False, ready=True):
         for _ in range(5):  # Another process may take the port first.
-            if self._start(folder, arguments, tls):
+            self._start_again = partial(self._start, folder, arguments, tls, str(free_port()))
+            if self._start_again():
                 break
         else:
             raise AssertionError((folder / "log").read_text())
         if ready:  # It grants locks without the wait of a new server.
             self.redis.hset("holdfast:guard", "new", self.redis.info("server")["run_id"])
 
-    def _start(self, folder, arguments, tls):
-        port = str(free_port())
+    def _start(self, folder, arguments, tls, port):
         self.url = f"{'rediss' if tls else 'redis'}://127.0.0.1:{port}"
         self.patient_url = f"{self.url}?read_timeout={PATIENT_TIMEOUT}"
         self.process = subprocess.Popen(
@@ -100,6 +109,11 @@ class Server:
     def _answers(self):
         with suppress(redis.ConnectionError):
             return self.redis.ping()
+
+    def restart(self):
+        """Comes back on the same port, without its data."""
+        self.stop()
+        until(self._start_again)  # Another process may use the port for a moment.
 
     def stop(self):
         self.process.kill()

@@ -11,6 +11,19 @@ unlink_pages() {
     -e "s|\[([^][]+)\]\(([^#):][^):]*)\)|\1 ($1/\2)|g" -e 's|reference/\.\./||g'
 }
 
-unlink_pages docs <"$1.md" | sed '2a Paths that start with docs/ refer to the source tree of Holdfast.\n'
+# A package installs on any system without a warning, so its page begins with the supported ones.
+preface() {
+  cat <<'END'
+**This package reaches Redis only on Linux**, on x86-64 and arm64, with glibc 2.34+ or musl 1.2+. On macOS, Windows and
+older systems it has only [fake servers](#fake-servers), so use a Linux container there.
+
+Paths that start with docs/ refer to the source tree of Holdfast.
+
+END
+}
+
+head -n 2 "$1.md"
+preface
+tail -n +3 "$1.md" | unlink_pages docs
 echo
 unlink_pages docs/reference <reference/packages.md

@@ -33,6 +33,7 @@ License: MIT
 Requires-Python: >=3.9
 Classifier: Framework :: AsyncIO
 Classifier: License :: OSI Approved :: MIT License
+Classifier: Operating System :: POSIX :: Linux
 Classifier: Typing :: Typed
 Description-Content-Type: text/markdown
 

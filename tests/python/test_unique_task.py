@@ -10,7 +10,7 @@ from contextlib import suppress
 
 import pytest
 from kombu.exceptions import OperationalError
-from support import LONG, PATIENT_TIMEOUT, ROOT, SEED, until
+from support import LONG, PATIENT_TIMEOUT, ROOT, SEED, SHORT_MAX_TTL, until
 
 EXAMPLES = ROOT / "docs/examples/python"
 
@@ -19,6 +19,7 @@ WORKER = """
 import fcntl, os, signal, time
 import celery_unique_task as recipe
 import redis
+from celery.exceptions import Ignore, Reject
 
 app = recipe.app
 app.conf.worker_lost_wait = 1
@@ -41,6 +42,14 @@ def import_account(account, fence, lock):
         time.sleep(0.05)
         if fate == "always raises" or (fate == "raises" and attempt == 1):
             raise ConnectionError
+        if fate == "is ignored":
+            raise Ignore
+        if fate == "is rejected" or (fate == "is requeued" and attempt == 1):
+            raise Reject(requeue=fate == "is requeued")
+        if fate == "retries itself" and attempt == 1:
+            raise recipe.import_task.retry(countdown=0)
+        if fate == "outlasts its lock" and attempt == 1:
+            lock.wait_lost()
         if fate == "is always killed" or (fate == "is killed" and attempt == 1):
             os.kill(os.getpid(), signal.SIGKILL)
         if fate == "exits" and attempt == 1:
@@ -81,7 +90,10 @@ def recipe(node, broker, monkeypatch, tmp_path):
     """The example's module. Workers inherit its environment."""
     config = tmp_path / "holdfast.yaml"
     defaults = "{ttl: 3s, wait: 1s, autoExtend: true, maxHold: 3s}"
-    config.write_text(f"nodes: [{node.url}]\ncommandTimeout: {PATIENT_TIMEOUT}\nlock: {defaults}\n")
+    config.write_text(
+        f"nodes: [{node.url}]\ncommandTimeout: {PATIENT_TIMEOUT}\n"
+        f"maxTtl: {SHORT_MAX_TTL}\nlock: {defaults}\n"
+    )
     monkeypatch.delenv("HOLDFAST_NODES")
     monkeypatch.setenv("HOLDFAST_CONFIG", str(config))
     monkeypatch.setenv("CELERY_BROKER_URL", broker.url)
@@ -180,6 +192,61 @@ def test_a_purged_task_stays_locked_until_it_is_broken(recipe):
     assert recipe.enqueue_import(7)
 
 
+def logged(worker, outcome):
+    """How many imports have this outcome, such as "succeeded", in Celery's log."""
+    return sum("Task import_account[" in line and f"] {outcome}" in line for line in worker.lines)
+
+
+def test_a_task_that_decides_its_own_end_leaves_no_lock(recipe, start_worker, broker):
+    fates = {1: "is ignored", 2: "is rejected", 3: "is requeued", 4: "retries itself"}
+    for account, fate in fates.items():
+        enqueue(recipe, broker, account, fate)
+    start_worker("a")
+    for account in fates:
+        until_unlocked(recipe, account)
+    assert counts(broker, "attempts") == {1: 1, 2: 1, 3: 2, 4: 2}
+    assert counts(broker, "successes") == {3: 1, 4: 1}
+
+
+def test_a_late_delivery_neither_repeats_a_task_nor_succeeds(recipe, start_worker, broker):
+    enqueue(recipe, broker, 1, "works")
+    enqueue(recipe, broker, 2, "always raises")
+    messages = broker.redis.lrange("celery", 0, -1)
+    worker = start_worker("a")
+    until_unlocked(recipe, 1)
+    until_unlocked(recipe, 2)
+    broker.redis.lpush("celery", *messages)
+    until(lambda: sum("ignored, because it has ended" in line for line in worker.lines) == 2)
+    assert logged(worker, "succeeded") == 1
+    assert counts(broker, "attempts") == {1: 1, 2: recipe.MOST_ATTEMPTS}
+
+
+def test_running_and_queued_tasks_survive_a_restart(recipe, start_worker, node, broker):
+    enqueue(recipe, broker, 1, "outlasts its lock")
+    enqueue(recipe, broker, 2, "works")
+    worker = start_worker("a", "--pool=solo")
+    until(lambda: broker.redis.exists("fences:1"))
+    node.restart()
+    until(lambda: logged(worker, "succeeded") == 2)
+    assert counts(broker, "successes").keys() == {1, 2}
+    assert broker.redis.scard("fences:1") > 1
+    assert node.redis.keys("lock:import:*") == []
+
+
+def test_a_duplicate_after_a_restart_runs_at_another_time(recipe, start_worker, node, broker):
+    enqueue(recipe, broker, 1, "hangs")
+    node.restart()
+    recipe.locks.ready()
+    enqueue(recipe, broker, 1, "hangs")
+    worker = start_worker("a")
+    until(lambda: counts(broker, "attempts"))
+    until(lambda: logged(worker, "retry") or logged(worker, "succeeded"))
+    broker.redis.sadd("may end", 1)
+    until(lambda: logged(worker, "succeeded") == 2)
+    assert counts(broker, "successes")[1] >= 2
+    assert broker.redis.lrange("overlaps", 0, -1) == []
+
+
 def test_each_task_has_one_worker_at_a_time_and_ends(
     recipe, start_worker, node, broker, monkeypatch
 ):
@@ -197,7 +264,7 @@ def test_each_task_has_one_worker_at_a_time_and_ends(
         broker.redis.linsert("celery", "after", message, twin)
 
     def locks_left():
-        return len(node.redis.keys("lock:*"))
+        return len(node.redis.keys("lock:import:*"))
 
     if LONG:
         monkeypatch.setenv("REDELIVER_AFTER", "3")
@@ -222,7 +289,7 @@ def test_each_task_has_one_worker_at_a_time_and_ends(
     )
     assert broker.redis.lrange("overlaps", 0, -1) == []
     assert set(successes) == set(accounts) - hopeless - dropped
-    assert node.redis.keys("lock:*") == []
+    assert node.redis.keys("lock:import:*") == []
     ended_early = {
         account: (fates[account], attempts[account])
         for account in hopeless

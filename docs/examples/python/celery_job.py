@@ -4,6 +4,9 @@ Start a worker with beat on every host:
 
     export HOLDFAST_NODES=redis://a,redis://b,redis://c CELERY_BROKER_URL=redis://broker
     celery --app celery_job worker --beat
+
+If Redis may have forgotten a run, as after a restart, this example risks a repeat. If a repeat does
+more harm than a lost run, remove `unknown="run"`. The task then fails instead.
 """
 import os
 import time
@@ -11,9 +14,11 @@ import time
 import holdfast
 from celery import Celery, Task
 from celery.beat import BeatLazyFunc
+from celery.schedules import schedule
 from celery.utils.log import get_task_logger
 
 PERIOD = int(os.environ.get("REPORT_PERIOD", "60"))  # Seconds.
+RETRY_SECONDS = min(PERIOD / 10, 60)
 app = Celery("celery_job")
 log = get_task_logger(__name__)
 locks = holdfast.Client()  # Each forked worker process opens its own connections.
@@ -26,10 +31,12 @@ def write_report(due: int) -> None:
 def report(task: Task, due: int) -> None:
     """Succeeds only if the run for `due` has succeeded, on any host."""
     try:
-        with locks.run_once("report", at=due, wait=60):
+        with locks.run_once("report", at=due, unknown="run", wait=60):
             write_report(due)
     except holdfast.HeldError as error:  # The previous run is still in progress.
         raise task.retry(exc=error)
+    except (holdfast.LostError, holdfast.NoQuorumError, holdfast.UndecidedError) as error:
+        raise task.retry(exc=error)  # Redis is down, or has restarted.
     except holdfast.AlreadyRunError as error:
         log.warning("report %d: skipped: %s", due, error)
         if error.outcome is None:  # The run is still in progress, or its worker has died.
@@ -42,8 +49,15 @@ def scheduled_time() -> int:
     return int(time.time()) // PERIOD * PERIOD
 
 
-app.task(name="report", bind=True, max_retries=10, default_retry_delay=PERIOD / 10)(report)
-# Beat computes the scheduled time as it sends the task, so a delay in the broker has no effect.
+retries = round(PERIOD / RETRY_SECONDS)
+app.task(name="report", bind=True, max_retries=retries, default_retry_delay=RETRY_SECONDS)(report)
 app.conf.beat_schedule = {
-    "report": {"task": "report", "schedule": PERIOD, "args": [BeatLazyFunc(scheduled_time)]},
+    "report": {
+        "task": "report",
+        # Without `relative`, each beat would count from its own start, and not from the full
+        # minute, hour or day.
+        "schedule": schedule(PERIOD, relative=True),
+        # Beat computes the time as it sends the task, so a delay in the broker has no effect.
+        "args": [BeatLazyFunc(scheduled_time)],
+    },
 }

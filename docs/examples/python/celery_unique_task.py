@@ -12,7 +12,11 @@ The tasks of a worker that is killed as a whole return after the broker's visibi
 Celery does not report a task that is purged, that the broker loses or refuses, or whose sender is
 killed before it has sent it. Its lock stays for KEEP_FOR. Whoever purges the queue, or repairs the
 broker or the sender, must run `holdfast break import:7` for each such account.
+
+If Redis loses the locks, each queued task takes a new one when it starts. Until then, a duplicate
+can be queued, and the two run one after the other.
 """
+import hashlib
 import math
 from contextlib import suppress
 from datetime import timedelta
@@ -20,11 +24,11 @@ from typing import Any
 
 import holdfast
 from celery import Celery, Task, signals
-from celery.exceptions import WorkerLostError
+from celery.exceptions import Ignore, Reject, Retry, WorkerLostError
 from celery.utils.log import get_task_logger
 from celery.worker.request import Request
 
-# This must cover the time in the queue, redeliveries and retries. A later delivery is dropped.
+# This should cover the time in the queue, redeliveries and retries.
 KEEP_FOR = timedelta(days=1)
 MOST_ATTEMPTS = 3
 RETRY_SECONDS = 10
@@ -41,6 +45,17 @@ def import_account(account: int, fence: int, lock: holdfast.Lock) -> None:
 
 def lock_name(account: int) -> str:
     return f"import:{account}"
+
+
+def end_marker(token: str) -> str:
+    """Names a kept lock that says that the task has ended. Anyone can list it, so hide `token`."""
+    return f"ended:{hashlib.sha256(token.encode()).hexdigest()[:32]}"
+
+
+def mark_as_ended(token: str) -> None:
+    marker = locks.lock(end_marker(token), keep_for=KEEP_FOR, wait=0).try_acquire()
+    if marker:
+        marker.detach()
 
 
 def enqueue_import(account: int) -> bool:
@@ -69,22 +84,37 @@ class ImportRequest(Request):
             unlock_later(*self.args)
 
 
+def take_lock(name: str, token: str) -> holdfast.Lock:
+    try:
+        return locks.attach(
+            name, token, auto_extend=True, max_hold=math.inf, detach_on_failure=True
+        )
+    except holdfast.LostError:
+        if locks.inspect(end_marker(token)).held:
+            log.warning("%s: ignored, because it has ended", name)
+            raise Ignore()
+        # A wait could block the only worker, while a queued duplicate has the lock.
+        return locks.lock(name, wait=0, max_hold=math.inf).acquire()
+
+
 # Only `attempt` limits the retries, because waiting for the lock is no failure.
 @app.task(name="import_account", bind=True, acks_late=True, max_retries=None, Request=ImportRequest)
 def import_task(task: Task, account: int, token: str, fence: int, attempt: int = 1) -> None:
     name = lock_name(account)
     try:
-        lock = locks.attach(
-            name, token, auto_extend=True, max_hold=math.inf, detach_on_failure=True
-        )
-    except holdfast.LostError:
-        log.warning("%s: dropped, because it has ended, or its lock has expired", name)
-        return
-    except holdfast.Error as error:  # Another worker has it, or the servers are unavailable.
+        lock = take_lock(name, token)
+    except holdfast.Error as error:  # Someone else has it, or the servers are unavailable.
         raise task.retry(exc=error, countdown=RETRY_SECONDS, argsrepr=name)
     try:
         with lock:
-            import_account(account, fence, lock)
+            import_account(account, lock.fence or fence, lock)  # An attached lock's fence is 0.
+            lock.check()
+            mark_as_ended(token)
+    except (Ignore, Reject, Retry) as decision:  # Celery sends no task_failure for these.
+        comes_back = isinstance(decision, Retry) or getattr(decision, "requeue", False)
+        if not comes_back:
+            unlock_later(account, token, fence)
+        raise
     except Exception as error:
         if attempt >= MOST_ATTEMPTS:
             raise
@@ -119,6 +149,7 @@ def unlock_later(account: int, token: str, _fence: int) -> None:
 )
 def unlock_task(task: Task, name: str, token: str) -> None:
     try:
+        mark_as_ended(token)
         with suppress(holdfast.LostError):
             locks.attach(name, token).release()
     except holdfast.Error as error:  # A worker is still inside, or the servers are unavailable.

@@ -1,20 +1,15 @@
 """Runs the manual's Django view on PostgreSQL, beside the forms that it warns of."""
 import glob
 import os
-import re
 import shutil
 import signal
 import subprocess
 import tempfile
 
 import pytest
-from support import PATIENCE, ROOT, until
+from support import PATIENCE, blocks_of, until
 
-[RECIPE] = re.findall(
-    r"^```python\n(from django.*?)^```$",
-    (ROOT / "docs/recipes/django.md").read_text("utf-8"),
-    re.MULTILINE | re.DOTALL,
-)
+[RECIPE] = blocks_of("docs/recipes/django.md")
 THREADS = 4
 DEPOSITS = 10
 
@@ -30,6 +25,7 @@ settings.configure(
     DATABASES=dict(default=dict(database, HOST=sys.argv[1], ATOMIC_REQUESTS=True)),
     ROOT_URLCONF=__name__,
     ALLOWED_HOSTS=["testserver"],
+    SECRET_KEY="test",
 )
 django.setup()
 from django.db import connection, models
@@ -78,12 +74,35 @@ def make_deposits(url):
     connection.close()
 
 locks.ready()
+"""
+
+CONCURRENT_DEPOSITS = f"""
 for name in views:
     account = Account.objects.create()
     with ThreadPoolExecutor({THREADS}) as pool:
         list(pool.map(make_deposits, [f"/{{name}}/{{account.pk}}"] * {THREADS}))
     account.refresh_from_db()
     print(name, account.balance)
+"""
+
+# The first deposit waits inside its transaction until its lock is lost.
+INTERRUPTED_DEPOSIT = """
+import threading
+
+lost = threading.Event()
+locks = holdfast.Client(listener=lambda event: event.type == "lost" and lost.set())
+account = Account.objects.create()
+
+def wait_for_loss(**_):
+    print("saved")
+    lost.wait()
+
+models.signals.post_save.connect(wait_for_loss)
+for _ in range(2):
+    locks.ready()
+    response = Client(raise_request_exception=False).post(f"/recipe/{account.pk}", dict(amount=1))
+    account.refresh_from_db()
+    print("result", response.status_code, account.balance)
 """
 
 
@@ -115,10 +134,19 @@ def postgres():
 
 
 def test_only_a_lock_around_the_transaction_loses_no_update(python, postgres):
-    child = python("-c", APPLICATION, postgres)
+    child = python("-c", APPLICATION + CONCURRENT_DEPOSITS, postgres)
     balances = {view: int(child.expect(view)) for view in ("recipe", "lock_in_view", "atomize")}
     child.finish()
     print(f"balances after {THREADS * DEPOSITS} deposits: {balances}")
     assert balances["recipe"] == THREADS * DEPOSITS
     assert balances["lock_in_view"] < THREADS * DEPOSITS
     assert balances["atomize"] < THREADS * DEPOSITS
+
+
+def test_a_restart_of_redis_fails_a_deposit_and_rolls_it_back(python, postgres, lock_server):
+    child = python("-c", APPLICATION + INTERRUPTED_DEPOSIT, postgres)
+    child.expect("saved")
+    lock_server.restart()
+    assert child.expect("result") == "500 0"
+    assert child.expect("result") == "200 1"
+    child.finish()

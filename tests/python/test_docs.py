@@ -4,6 +4,7 @@ import os
 import re
 import subprocess
 import sys
+import textwrap
 import time
 from collections import Counter
 from types import SimpleNamespace
@@ -12,17 +13,16 @@ import celery
 import holdfast
 import pytest
 from prometheus_client import generate_latest
-from support import PATIENCE, ROOT, until
+from support import PATIENCE, ROOT, blocks_of, until
 
 EXAMPLES = ROOT / "docs/examples/python"
 
 
-def blocks_of(page):
-    return re.findall(r"^```python\n(.*?)^```$", page.read_text("utf-8"), re.MULTILINE | re.DOTALL)
-
-
-FIRST_EXAMPLE = blocks_of(ROOT / "docs/python.md")[0]
-BLOCKS = [code for page in ROOT.glob("docs/**/*.md") for code in blocks_of(page)]
+FIRST_EXAMPLE = blocks_of("docs/python.md")[0]
+EXCERPTS = blocks_of("docs/recipes/celery.md")
+BLOCKS = [
+    code for page in ROOT.glob("docs/**/*.md") for code in blocks_of(page) if code not in EXCERPTS
+]
 
 
 class Store(dict):
@@ -53,15 +53,14 @@ def check_permit(page):
 
 
 def check_leader(page):
-    async def work():
+    async def work(fence):
+        page.store.write("leader", "began", fence)
         page.locks.close()
         await asyncio.sleep(PATIENCE)
-        page.store["went on"] = True
+        page.store["leader"] = "went on"
 
-    asyncio.run(page.lead(lambda: asyncio.sleep(0)))
-    with pytest.raises(holdfast.LostError):
-        asyncio.run(page.lead(work))
-    assert not page.store
+    asyncio.run(asyncio.wait_for(page.campaign(work), 2 * PATIENCE))
+    assert page.store == {"leader": "began"}
 
 
 def check_atomize(page):
@@ -89,6 +88,8 @@ def check_metrics(page):
     with page.locks:
         page.locks.lock("metrics:1", wait=PATIENCE).acquire().release()
         assert b'hold_seconds_count{client="billing",lock_label="metrics"} 1' in generate_latest()
+    after_close = generate_latest()
+    assert b"python_info" in after_close and b"holdfast" not in after_close
 
 
 def check_fake(page):
@@ -109,8 +110,9 @@ CHECKS = {
 
 
 def test_each_block_is_known():
-    # test_django.py runs the block for Django.
-    blocks = [code for code in BLOCKS if code != FIRST_EXAMPLE and "django" not in code]
+    # test_django.py and test_restarts.py run the blocks for Django and redis-py.
+    elsewhere = blocks_of("docs/recipes/django.md") + blocks_of("docs/recipes/redis-py.md")
+    blocks = [code for code in BLOCKS if code not in (FIRST_EXAMPLE, *elsewhere)]
     marks = [[mark for mark in CHECKS if mark in code] for code in blocks]
     assert sorted(marks) == sorted([mark] for mark in CHECKS)
 
@@ -120,6 +122,14 @@ def test_block(locks, mark):
     page = SimpleNamespace(holdfast=holdfast, locks=locks, store=Store())
     exec(next(code for code in BLOCKS if mark in code), vars(page))
     CHECKS[mark](page)
+
+
+def test_the_celery_page_quotes_its_examples():
+    sources = "".join(path.read_text() for path in EXAMPLES.glob("celery_*.py"))
+    parts = [part for code in EXCERPTS for part in re.split(r"(?m)^ *\.\.\.\n", code)]
+    assert parts
+    for part in parts:
+        assert any(textwrap.indent(part, " " * depth) in sources for depth in (4, 8)), part
 
 
 def test_the_first_examples_run_as_they_are():
@@ -140,27 +150,41 @@ def test_links_of_a_package_stay_inside_its_readme(package):
     assert "#options" in links and links <= anchors
 
 
-def check_schedulers(children):
+@pytest.mark.parametrize("package", ["node", "python"])
+def test_the_readme_of_a_package_begins_with_its_platforms(package):
+    text = subprocess.check_output([ROOT / "scripts/package/readme.sh", package], encoding="utf-8")
+    beginning = text.partition("\n## ")[0]
+    installing = (ROOT / "docs/install.md").read_text("utf-8")
+    libraries = re.findall(r"(?:glibc|musl) [\d.]+\+", installing)
+    assert libraries
+    for platform in ("Linux", "x86-64", "arm64", "macOS", "Windows", *libraries):
+        assert platform in beginning
+
+
+def check_schedulers(children, lock_server):
     def times(state):
         text = "\n".join(line for child in children for line in child.lines)
         assert all(child.process.poll() is None for child in children), text
         return Counter(re.findall(rf"report (\d+): {state}", text))
 
-    until(lambda: len(times("running") & times("skipped")) >= 3)
+    def shared_runs(after):
+        return [due for due in times("running") & times("skipped") if int(due) > after]
+
+    until(lambda: len(shared_runs(after=0)) >= 3)
     assert set(times("running").values()) == {1}
+    lock_server.restart()
+    restarted_at = time.time()
+    until(lambda: shared_runs(after=restarted_at))
+    assert {count for due, count in times("running").items() if int(due) > restarted_at} == {1}
 
 
-def test_apscheduler(python, server):
-    environment = {"HOLDFAST_NODES": server().url, "REPORT_PERIOD": "1"}
-    check_schedulers([python(EXAMPLES / "apscheduler_job.py", **environment) for _ in range(3)])
+def test_apscheduler(python, lock_server):
+    children = [python(EXAMPLES / "apscheduler_job.py", REPORT_PERIOD="1") for _ in range(3)]
+    check_schedulers(children, lock_server)
 
 
-def test_celery(python, server, tmp_path):
-    environment = {
-        "HOLDFAST_NODES": server().url,
-        "CELERY_BROKER_URL": server().url,
-        "REPORT_PERIOD": "1",
-    }
+def test_celery(python, server, lock_server, tmp_path):
+    environment = {"CELERY_BROKER_URL": server().url, "REPORT_PERIOD": "1"}
     check_schedulers(
         [
             python(
@@ -178,7 +202,8 @@ def test_celery(python, server, tmp_path):
                 **environment,
             )
             for host in "ab"
-        ]
+        ],
+        lock_server,
     )
 
 

@@ -23,6 +23,10 @@ struct UrlSettings {
   std::string ca_file = {};
   std::string certificate_file = {};
   std::string key_file = {};
+  // For development only: the server's data may vanish at any time, so locks and jobs do not wait
+  // after its first use, a flush or a restart. Such an event can then give a lock two holders, for
+  // all clients of the server. A lock client accepts this only for its single, independent server.
+  bool disposable = false;
 
   friend bool operator==(const UrlSettings&, const UrlSettings&) = default;
 };

@@ -75,6 +75,8 @@ struct NodeStatus {
   // The server is connected, and its INFO lacks the replication fields that tell a failover from a
   // restart. So `ClientOptions::trust_failover` has no effect.
   bool hides_replication = false;
+  // `warning` without the part for which `FailoverCost::needs_decision` stands.
+  std::string warning_without_failover = {};
 };
 
 // One node's view of a lock.

@@ -178,6 +178,13 @@ core::AdmissionOptions CommonAdmission(const ClientOptions& options) {
 core::AdmissionOptions AdmissionOfWholeVoters(const ClientOptions& options, const Voters& voters) {
   core::AdmissionOptions admission = CommonAdmission(options);
   admission.nodes = NamesOf(voters.nodes);
+  if (voters.nodes.size() == 1 && core::CountListedVoters(options) == 1) {
+    admission.disposability = core::DisposabilityOf(voters.nodes.front());
+  }
+  // After a flush, a command that only reads must not wait for another client either.
+  if (admission.disposability == core::Disposability::kDeclared) {
+    admission.sets_up_empty_nodes = true;
+  }
   // A cluster votes through one seat. If there is any cluster, `tags` needs an element for every
   // voter, which is empty for the other kinds.
   if (!voters.clusters.empty()) admission.tags.resize(voters.nodes.size());
@@ -226,7 +233,8 @@ bool Voters::uses_tls() const {
 absl::StatusOr<Voters> ReadVoters(ClientOptions& options) {
   Voters voters;
   DuplicateDetector duplicates;
-  absl::Status status = ReadNodeUrls(options, duplicates, voters);
+  absl::Status status = core::CheckDisposable(options);  // Before the filter shortens the list.
+  if (status.ok()) status = ReadNodeUrls(options, duplicates, voters);
   if (status.ok()) status = core::CheckClient(options);
   if (status.ok()) status = ReadClusters(options, duplicates, voters);
   if (status.ok()) status = ReadSentinelGroups(options, voters);

@@ -132,9 +132,6 @@ def tutorial_shell(world: World) -> Shell:
 
 def run(world: World, block: Block) -> None:
     commands, expected = split(block.text)
-    if block.page == "README.md":
-        # The reader's own server, which World.renew has emptied. Skips the wait on first use.
-        world.run(["holdfast", "doctor", "--nodes", "redis://localhost", "--new-installation"])
     if block.page == TUTORIAL:
         actual = tutorial_shell(world).run(commands)
     else:

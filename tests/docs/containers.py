@@ -8,6 +8,7 @@ import shlex
 import subprocess
 import sys
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import yaml
 
@@ -45,16 +46,16 @@ def check_dockerfile(_: World, block: Block) -> None:
 
 
 def run_compose(world: World, block: Block) -> None:
-    """The application's URL names the server, which grants a lock at once after a restart."""
+    """The application's URL names the server, which needs no wait, also after a restart."""
     services = yaml.safe_load(block.text)["services"]
-    url = services["app"]["environment"]["HOLDFAST_NODES"]
-    server = services[url.removeprefix("redis://")]["command"]
+    url = urlsplit(services["app"]["environment"]["HOLDFAST_NODES"])
+    server = services[url.netloc]["command"]
     address = ["--bind", HOSTS[COMPOSE_HOST], "--port", str(COMPOSE_PORT), "--logfile", "log"]
-    nodes = {"HOLDFAST_NODES": f"redis://{COMPOSE_HOST}:{COMPOSE_PORT}"}
-    # The second wait is shorter than a quarantine.
-    for flags in (["--new-installation"], ["-w", "25s"]):
+    nodes = {"HOLDFAST_NODES": url._replace(netloc=f"{COMPOSE_HOST}:{COMPOSE_PORT}").geturl()}
+    for _ in range(2):
         with subprocess.Popen([*server, *address], cwd=world.folder) as redis:
-            end = world.run(["holdfast", "run", *flags, "order:42", "--", "true"], nodes)
+            # The wait is for the server's start, and is shorter than a quarantine.
+            end = world.run(["holdfast", "run", "-w", "25s", "order:42", "--", "true"], nodes)
             redis.terminate()
         if end.returncode:
             raise Wrong(end.stdout)

@@ -96,6 +96,10 @@ void RedisServer::RestartEmpty() {
   Restart();
 }
 
+void RedisServer::RestartFromSnapshot() {
+  if (!TryStart()) GiveUp();
+}
+
 void RedisServer::RestartLoading(int pause_us) {
   if (!TryStart(Until::kAnswers, {"--key-load-delay", std::to_string(pause_us)})) GiveUp();
 }

@@ -51,6 +51,8 @@ class RedisServer {
   void Restart();       // After Kill: same ports, and the data if that is durable.
   void RestartEmpty();  // After Kill: same ports, no data.
 
+  // After Kill: same ports, and the data of the last SAVE.
+  void RestartFromSnapshot();
   // After Kill: as Restart, but returns while the server still loads its data, with a pause after
   // each command that it loads.
   void RestartLoading(int pause_us);

@@ -244,9 +244,27 @@ absl::Status ApplyUrlQuerySettings(ClientOptions& options) {
   return ApplyUrlSettings(urls, options.sentinel_groups, UrlOptions(options));
 }
 
+absl::Status CheckDisposable(const ClientOptions& options) {
+  if (options.nodes.size() == 1 && CountListedVoters(options) == 1) return absl::OkStatus();
+  std::vector<std::string> urls = options.nodes;
+  for (const auto& roots : options.clusters) urls.insert(urls.end(), roots.begin(), roots.end());
+  for (const SentinelGroup& group : options.sentinel_groups) {
+    urls.insert(urls.end(), group.sentinels.begin(), group.sentinels.end());
+  }
+  for (const std::string& url : urls) {
+    const absl::StatusOr<Endpoint> server = ParseUrl(url);
+    if (!server.ok() || !server->settings.disposable) continue;
+    return InvalidArgument("the URL of " + server->name() +
+                           " has disposable=true, which is only for one independent server, not "
+                           "for several, a cluster or Sentinel: remove the parameter");
+  }
+  return absl::OkStatus();
+}
+
 absl::Status CheckClient(const ClientOptions& options) {
   const milliseconds hour = std::chrono::hours(1);
   RETURN_IF_ERROR(CheckVoters(options));
+  RETURN_IF_ERROR(CheckDisposable(options));
   RETURN_IF_ERROR(CheckText("owner", options.owner, kMaxOwnerBytes));
   RETURN_IF_ERROR(CheckText("label", options.label, kMaxLabelBytes));
   RETURN_IF_ERROR(CheckClientName(options.client_name));

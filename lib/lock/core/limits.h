@@ -50,6 +50,9 @@ absl::Status CheckAcquire(const AcquireOptions& options, milliseconds max_ttl,
                           SettingStyle style = SettingStyle::kMembers);
 // Checks the options with which a lock is taken over by its release token.
 absl::Status CheckTakeOver(const AcquireOptions& options, milliseconds max_ttl, SettingStyle style);
+// Checks that no URL has `disposable=true`, unless it names the only server. Part of CheckClient.
+absl::Status CheckDisposable(const ClientOptions& options);
+
 // Checks all options except the URLs, which are checked when they are parsed.
 absl::Status CheckClient(const ClientOptions& options);
 

@@ -100,6 +100,13 @@ std::string ReadTlsSwitch(const std::string& value, QueryState& query) {
   return SetOnce(on, query.tls);
 }
 
+std::string ReadDisposable(const std::string& value, QueryState& query) {
+  const std::optional<bool> on = SwitchOf(value);
+  if (!on) return kNoSwitch;
+  query.endpoint.settings.disposable = *on;
+  return "";
+}
+
 // `kVerifies` is the value under which the server's certificate is verified.
 template <bool kVerifies>
 std::string ReadVerification(const std::string& value, QueryState&) {
@@ -132,6 +139,7 @@ constexpr ParameterKind kParameterKinds[] = {
     {"username", ReadLoginPart<&Endpoint::username>},
     {"password", ReadLoginPart<&Endpoint::password>},
     {"ssl tls", ReadTlsSwitch},
+    {"disposable", ReadDisposable},
     {"client_name connectionName", ReadClientName},
     {"socket_connect_timeout dial_timeout", ReadTimeout<kConnectTimeout, BareNumber::kSeconds>},
     {"connectTimeout", ReadTimeout<kConnectTimeout, BareNumber::kMilliseconds>},
@@ -316,6 +324,7 @@ std::string FormatSettings(const UrlSettings& settings) {
   add_text("ssl_ca_certs", settings.ca_file);
   add_text("ssl_certfile", settings.certificate_file);
   add_text("ssl_keyfile", settings.key_file);
+  if (settings.disposable) text += "&disposable=true";
   return text;
 }
 

@@ -403,7 +403,11 @@ void Acquirer::UndoAttempt(Acquisition& call, TimePoint now) {
 bool Acquirer::AllowExtraAttempt(Acquisition& call, const NextAction& failure,
                                  TimePoint now) const {
   if (!LacksAnswers(failure.kind) || failure.is_final || now >= call.deadline) return false;
-  const NodeSet broken = call.round->lease().on_nodes.lost_answer & nodes_.reconnecting();
+  NodeSet broken = call.round->lease().on_nodes.lost_answer & nodes_.reconnecting();
+  // A disposable server that has refused the attempt may be about to open again (rule 18).
+  if (nodes_.admission().is_disposable() && !nodes_.admission().is_check_complete(0)) {
+    broken |= call.round->votes.nodes_with(Vote::kQuarantined);
+  }
   if ((broken - call.extra_attempt_nodes).none()) return false;
   call.extra_attempt_nodes |= broken;
   return true;

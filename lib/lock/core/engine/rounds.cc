@@ -54,6 +54,13 @@ Round& Rounds::New(RequestKind kind, Lease& lease, TimePoint deadline) {
 }
 
 void Rounds::Start(Round& round, TimePoint now) {
+  if (nodes_.admission().is_disposable() && MayAwaitReconnect(round)) {
+    nodes_.AwaitDisposableServer(now);
+  }
+  StartOrDelay(round, now);
+}
+
+void Rounds::StartOrDelay(Round& round, TimePoint now) {
   const StartupGate& gate = nodes_.startup_gate();
   if (now < round.awaits_first_connects_until && gate.is_starting_up(now)) {
     AwaitConnections(round, round.awaits_first_connects_until);
@@ -69,15 +76,21 @@ void Rounds::AwaitFirstConnects(Round& round, TimePoint since, TimePoint limit) 
   round.awaits_first_connects_until = since + wait;
 }
 
-bool Rounds::NeedsReconnect(const Round& round, TimePoint now) const {
+bool Rounds::MayAwaitReconnect(const Round& round) const {
   // An automatic extension is retried anyway. Sent late, it could keep the lock beyond max_hold.
-  if (nodes_.reconnecting().none() || round.is_automatic) return false;
-  // kRelease, kFinish and kEndRun are resent after a reconnect anyway, and kWait is repeated while
-  // it waits in the queue. The others continue an attempt, which is repeated as a whole.
+  if (round.is_automatic) return false;
+  // kWait is repeated while it waits in the queue, but only after a pause.
+  if (round.kind() == RequestKind::kWait) return nodes_.admission().is_disposable();
+  // kRelease, kFinish and kEndRun are resent after a reconnect anyway. The others continue an
+  // attempt, which is repeated as a whole.
   constexpr RequestKind kNeverDelayed[] = {
-      RequestKind::kRelease,  RequestKind::kFinish,   RequestKind::kEndRun,    RequestKind::kWait,
-      RequestKind::kFinalise, RequestKind::kSetOwner, RequestKind::kRecordRun, RequestKind::kKeep};
-  if (std::ranges::count(kNeverDelayed, round.kind()) > 0) return false;
+      RequestKind::kRelease,  RequestKind::kFinish,    RequestKind::kEndRun, RequestKind::kFinalise,
+      RequestKind::kSetOwner, RequestKind::kRecordRun, RequestKind::kKeep};
+  return std::ranges::count(kNeverDelayed, round.kind()) == 0;
+}
+
+bool Rounds::NeedsReconnect(const Round& round, TimePoint now) const {
+  if (nodes_.reconnecting().none() || !MayAwaitReconnect(round)) return false;
   const NodeSet recipients = RecipientsOf(round, now);
   return recipients.count() < context_.quorum() &&
          (recipients | nodes_.reconnecting()).count() >= context_.quorum();
@@ -111,12 +124,12 @@ void Rounds::StopAwaitingConnections(Round& round) {
 
 void Rounds::RetryDelayedStarts(TimePoint now) {
   if (!nodes_.TakeConnectionProgressFlag()) return;
-  // Start() may put a round back into `awaiting_connections_`.
+  // StartOrDelay() may put a round back into `awaiting_connections_`.
   const std::vector<Round*> waiting = std::exchange(awaiting_connections_, {});
   for (Round* const round : waiting) {
     if (round == nullptr) continue;
     round->state_.connection_wait_index = -1;
-    Start(*round, now);
+    StartOrDelay(*round, now);
   }
 }
 

@@ -106,6 +106,10 @@ class Rounds {
   std::size_t in_use() const { return pool_.in_use(); }
 
  private:
+  // Start() without a new wait for a disposable server.
+  void StartOrDelay(Round& round, TimePoint now);
+  // Whether this kind of request waits for a reconnect that it needs.
+  bool MayAwaitReconnect(const Round& round) const;
   // Holds the round back until nodes have connected, at most until `limit`.
   void AwaitConnections(Round& round, TimePoint limit);
   // Takes the round off the list of those that wait for connections.

@@ -164,15 +164,24 @@ void AppendAdmitArguments(const AdmitArguments& arguments, ScriptCall& call) {
   call.Argument(FlagArgument(arguments.may_identity_be_outdated));
 }
 
-// Sets the arguments from which admit.lua decides whether the node's address has moved between two
-// servers. The times are rounded so that a mere restart never looks like such a move.
+// Returns how long before this connection another server last served at the node's address.
+milliseconds TimeSincePreviousServer(const GuardState& node) {
+  return std::chrono::ceil<milliseconds>(node.connected_at - node.previous_server_served_at);
+}
+
+// The times are rounded so that a mere restart never looks like a move between two servers.
+bool RanBesidePreviousServer(const GuardState& node) {
+  if (node.previous_server_served_at == kLongAgo) return false;
+  const std::chrono::seconds least_uptime(node.handshake.info.uptime_s - 1);
+  return least_uptime > TimeSincePreviousServer(node);
+}
+
+// Sets the arguments from which admit.lua decides whether the node's address has moved.
 void SetPreviousServerArguments(const GuardState& node, AdmitArguments& arguments) {
   if (node.previous_server_served_at == kLongAgo) return;
-  const milliseconds ago =
-      std::chrono::ceil<milliseconds>(node.connected_at - node.previous_server_served_at);
-  const std::chrono::seconds least_uptime(node.handshake.info.uptime_s - 1);
-  arguments.previous_server_unix_ms = node.handshake.unix_ms - ago.count();
-  arguments.ran_beside_previous_server = least_uptime > ago;
+  arguments.previous_server_unix_ms =
+      node.handshake.unix_ms - TimeSincePreviousServer(node).count();
+  arguments.ran_beside_previous_server = RanBesidePreviousServer(node);
   arguments.previous_server_identity = node.previous_server_identity;
 }
 
@@ -201,6 +210,9 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
   node.connected = true;
   node.handshake = handshake;
   node.connected_at = now;
+  // If the address has moved to an empty server, its guard will not show that.
+  if (RanBesidePreviousServer(node)) waiver_.SuspendUntil(now + options_.max_ttl);
+  waiver_.OnConnected(handshake.info, now);
 
   const std::uint32_t incarnations_before = incarnations_seen_;
   node.incarnation = AssignIncarnation(index, handshake.info.run_id);
@@ -388,6 +400,7 @@ Admission::Request Admission::ChooseRequest(int index, TimePoint now) const {
   const Node& node = nodes_[index];
   if (reconfiguration_.IsDueOn(index)) return Request::kReconfigure;
   if (now < node.retry_at) return Request::kNone;
+  if (waiver_.is_due()) return Request::kWaive;
   if (!node.has_usable_guard_info()) return Request::kAdmit;
   if (node.has_new_eviction_policy) return Request::kAdmit;
   if (node.request_sent_at < opening_policy_.counter_reread_started_at()) return Request::kAdmit;
@@ -431,8 +444,12 @@ TimePoint Admission::next_timer() const {
 void Admission::WriteRequest(int index, Request request, std::int64_t unix_ms, TimePoint now,
                              ScriptCall& call) const {
   const bool reconfigures = request == Request::kReconfigure;
-  // admit.lua and open.lua have the same key, and the same first two arguments.
   call.Key(guard_keys_[index]);
+  if (request == Request::kWaive) {
+    waiver_.WriteArguments(unix_ms, call);
+    return;
+  }
+  // admit.lua and open.lua have the same first two arguments.
   call.Argument(nodes_[index].server_identity);
   call.Argument(reconfigures ? options_.fingerprint : fingerprint_);
   if (request == Request::kOpen) {
@@ -518,6 +535,11 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
   const Request request = std::exchange(node.pending_request, Request::kNone);
   const bool is_outdated = node.request_sent_at == kLongAgo;
   if (is_outdated) return;
+  if (request == Request::kWaive) {
+    waiver_.OnAnswer(node, answer);
+    node.is_guard_info_current = false;
+    return;
+  }
   const std::string_view kind = answer.at(GuardReply::kKind).text();
   if (kind == "SHUT") {
     // open.lua could not end the quarantine, because the server has restarted or lost its data.
@@ -543,6 +565,7 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
       return;
     }
     ReadStateAnswer(node, answer, now);
+    waiver_.OnGuardRead(node, now);
   } else if (kind == "EMPTY") {
     const QuarantineCause cause = ParseQuarantineCause(answer.at(GuardReply::kEmptyNodeCause));
     OnNoAnswer(index, ProblemOfEmptyNode(index, cause), now);
@@ -633,8 +656,12 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
 void Admission::OnNoAnswer(int index, NodeProblem problem, TimePoint now) {
   const absl::Cleanup update_voters = [this] { UpdateVoters(); };
   Node& node = nodes_[index];
-  node.pending_request = Request::kNone;
+  const Request request = std::exchange(node.pending_request, Request::kNone);
   node.is_guard_info_current = false;
+  if (request == Request::kWaive) {
+    waiver_.OnError(problem.reason);
+    return;
+  }
   node.request_problem = std::move(problem);
   node.retry_at = now + kGuardPollInterval;
 }

@@ -20,6 +20,7 @@
 #include "lock/core/nodes/opening_policy.h"
 #include "lock/core/nodes/quorum.h"
 #include "lock/core/nodes/reconfiguration.h"
+#include "lock/core/nodes/waiver.h"
 #include "redis/core/reply.h"
 #include "redis/core/script_call.h"
 
@@ -129,6 +130,7 @@ class Admission {
     if (!node.connected) return VotingState::kDown;
     if (node.is_refused()) return VotingState::kRefused;
     if (!node.is_guard_info_current || WaitsForWitnesses()) return VotingState::kUnknown;
+    if (waiver_.is_due()) return VotingState::kUnknown;
     if (node.pass.empty() || has_conflicting_quorum_) return VotingState::kQuarantined;
     return VotingState::kVoting;
   }
@@ -180,10 +182,12 @@ class Admission {
     return nodes_[node].is_quarantined() &&
            nodes_[node].quarantine_cause == QuarantineCause::kTrustedFailover;
   }
+  // Whether the only node is a disposable server, which is soon open again after a loss (rule 18).
+  bool is_disposable() const { return waiver_.applies(); }
   // Whether the warning "fail-over" applies to the node.
   bool NeedsFailoverDecision(int node) const;
   // How much a warning explains. An observer gets the brief form, and NodeStatus the full one.
-  enum class Detail { kBrief, kFull };
+  enum class Detail { kBrief, kFull, kWithoutFailover };
   // Returns the problems that do not keep the node from voting, or an empty text.
   std::string Warning(int node, Detail detail = Detail::kFull) const;
   // Returns for how long the node's master could still accept writes after a failover has replaced
@@ -277,6 +281,8 @@ class Admission {
   // Returns how the user can skip the quarantine of a new node, or why declaring it new has had no
   // effect. Returns an empty text if neither applies.
   std::string QuarantineAdvice(int node) const;
+  // Returns the end of a message about a quarantine that lasts in spite of `disposable=true`.
+  std::string WhyNotWaived() const;
   // Warns if the user trusts failovers, but the node is a seat or a Sentinel group.
   std::string UnusedTrustWarning(int node) const;
   // Warns if other voting slots of the cluster are on the same master, and so would fail together.
@@ -304,6 +310,7 @@ class Admission {
   // Decides when a node's quarantine may be ended.
   OpeningPolicy opening_policy_{options_, nodes_, has_conflicting_quorum_};
   Reconfiguration reconfiguration_{nodes_};
+  Waiver waiver_{options_.disposability};
 };
 
 }  // namespace holdfast::core

@@ -218,12 +218,20 @@ NodeProblem Admission::Problem(int index, TimePoint now) const {
     }
     return {Vote::kQuarantined, "it waits for the other nodes, whose counters it needs"};
   }
-  if (DoAllNodesLookNew()) return {Vote::kQuarantined, NewServersText(now), NodeCause::kFirstWait};
+  if (DoAllNodesLookNew()) {
+    return {Vote::kQuarantined, NewServersText(now) + WhyNotWaived(), NodeCause::kFirstWait};
+  }
   const char* const until_open = node_count() == 1 ? ", grants locks in " : ", votes in ";
   return {Vote::kQuarantined,
           WhyQuarantined(index, now) + until_open + FormatDuration(*time_left) +
-              QuarantineAdvice(index),
+              QuarantineAdvice(index) + WhyNotWaived(),
           cause};
+}
+
+std::string Admission::WhyNotWaived() const {
+  if (waiver_.applies()) return "; disposable=true does not end this wait";
+  const std::string warning = waiver_.Warning();
+  return warning.empty() ? "" : "; " + warning;
 }
 
 bool Admission::MayBeNew(int index) const {
@@ -269,7 +277,11 @@ std::string Admission::NewServersText(TimePoint now) const {
     return node.handshake.info.cluster || node.handshake.group;
   };
   if (std::ranges::any_of(nodes_, is_proof_impossible)) advice = InitAdvice::kNone;
-  return FirstQuarantineText(nodes_.size(), wait_for_quorum, advice, options_.setting_style);
+  const std::string text =
+      FirstQuarantineText(nodes_.size(), wait_for_quorum, advice, options_.setting_style);
+  if (options_.disposability != Disposability::kNotDeclared) return text;
+  return text +
+         ". For development only, add ?disposable=true to the URL, which skips every such wait";
 }
 
 std::string Admission::QuarantineAdvice(int index) const {
@@ -365,10 +377,11 @@ std::string Admission::Warning(int index, Detail detail) const {
   add(WarningKind::kEviction, EvictionWarning(handshake.info));
   if (NeedsFailoverDecision(index) && detail == Detail::kFull) {
     add(WarningKind::kFailOver, FailOverWarning(handshake));
-  } else if (NeedsFailoverDecision(index)) {
+  } else if (NeedsFailoverDecision(index) && detail == Detail::kBrief) {
     append(BriefFailOverWarning(handshake.overlap + options_.max_ttl, options_.setting_style));
   }
   append(UnusedTrustWarning(index));
+  append(waiver_.Warning());
   if (nodes_[index].is_info_hidden_from_scripts) {
     add(WarningKind::kHiddenFailOver, kHiddenInfoWarning);
   }

@@ -45,6 +45,21 @@ constexpr bool AreNodesWitnesses(WitnessRole role) {
   return role == WitnessRole::kTakesLocksOnWitnesses || role == WitnessRole::kOnlyReadsWitnesses;
 }
 
+// What the URL of a client's only server says about that server's data (rule 18).
+enum class Disposability {
+  kNotPossible,      // The client has several voters, a cluster or a Sentinel group, or uses TLS.
+  kNotDeclared,      // The URL could have `disposable=true`.
+  kDeclared,         // The URL has `disposable=true`.
+  kDeclaredWithTls,  // It has no effect, because TLS suggests production.
+};
+
+inline Disposability DisposabilityOf(const Endpoint& only_server) {
+  if (only_server.settings.disposable) {
+    return only_server.tls ? Disposability::kDeclaredWithTls : Disposability::kDeclared;
+  }
+  return only_server.tls ? Disposability::kNotPossible : Disposability::kNotDeclared;
+}
+
 // The settings that determine which nodes may vote.
 struct AdmissionOptions {
   std::vector<std::string> nodes;  // The name of each node, for messages.
@@ -78,6 +93,7 @@ struct AdmissionOptions {
   PrefixCheck prefix_check = {};
   // Whether messages name a setting as a C++ member, a key of the configuration file, or a flag.
   SettingStyle setting_style = SettingStyle::kMembers;
+  Disposability disposability = Disposability::kNotPossible;
 };
 
 // The positions of the fields in the replies of admit.lua, which checks whether a node may vote,
@@ -146,6 +162,7 @@ struct GuardState {
     kAdmit,        // admit.lua checks for lost data, and starts a quarantine if needed.
     kReconfigure,  // admit.lua also replaces the stored configuration with this client's.
     kOpen,         // open.lua ends a quarantine whose time is over.
+    kWaive,        // waive.lua ends the quarantine of a disposable server.
   };
 
   bool has_pending_request() const { return pending_request != Request::kNone; }

@@ -27,6 +27,11 @@ constexpr milliseconds kResubscribeInterval{5'000};
 
 std::int64_t MicrosOf(TimePoint time) { return time.time_since_epoch().count() / 1'000; }
 
+const Script& ScriptOf(Admission::Request request) {
+  if (request == Admission::Request::kOpen) return kOpenScript;
+  return request == Admission::Request::kWaive ? kWaiveScript : kAdmitScript;
+}
+
 // Returns the advice to append to a message about a TLS certificate, or "" for any other cause.
 std::string CertificateAdvice(NodeCause cause, SettingStyle style) {
   switch (cause) {
@@ -115,6 +120,17 @@ void NodeTable::StopAwaitingReconnect(int node) {
   context_.ClearTimer(Timer::kReconnectTimeout, node);
 }
 
+// Tests restart or flush such a server, and then expect the next call to succeed.
+void NodeTable::AwaitDisposableServer(TimePoint now) {
+  if (!admission_.is_disposable() || !startup_gate_.is_open() || reconnecting_.any()) return;
+  constexpr int kOnlyNode = 0;
+  if (connected_.test(kOnlyNode) && admission_.is_check_complete(kOnlyNode)) return;
+  const TimePoint until = now + context_.max_connect_wait();
+  reconnecting_.set(kOnlyNode);
+  context_.SetTimer(Timer::kReconnectTimeout, kOnlyNode, until);
+  ShortenBackoff(kOnlyNode, until);
+}
+
 void NodeTable::OnReconnectTimer(int node, TimePoint now) {
   StopAwaitingReconnect(node);
   ReportStateChange(node, now);
@@ -172,7 +188,7 @@ void NodeTable::SendGuardRequests(TimePoint now) {
 
 void NodeTable::SendGuardRequest(int node, Admission::Request request, bool with_text,
                                  TimePoint now) {
-  ScriptCall call(request == Admission::Request::kOpen ? kOpenScript : kAdmitScript, with_text);
+  ScriptCall call(ScriptOf(request), with_text);
   admission_.WriteRequest(node, request, context_.wall_clock.UnixMicros() / 1000, now, call);
   nodes_[node].guard_request_sent_at = now;
   const Tag tag =
@@ -353,6 +369,7 @@ std::vector<NodeStatus> NodeTable::Statuses(TimePoint now) const {
     }
     status.votes_in = admission_.QuarantineTimeLeft(node, now);
     status.warning = admission_.Warning(node);
+    status.warning_without_failover = admission_.Warning(node, Admission::Detail::kWithoutFailover);
     status.other_key_prefixes = admission_.other_prefixes(node);
     status.failover = FailoverCostOf(node);
     if (!connected_.test(node)) continue;

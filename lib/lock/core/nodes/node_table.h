@@ -120,6 +120,9 @@ class NodeTable {
   void OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now);
   // Lets the client's first operations start, and ends the startup, if their times have come.
   void OnStartupGateTimer(TimePoint now) { OnStartupChange(startup_gate_.OnTimer(now), now); }
+  // If a disposable server is disconnected or is being checked, makes requests wait for that as for
+  // a first reconnect (rule 18).
+  void AwaitDisposableServer(TimePoint now);
   // Stops waiting for `node` to reconnect.
   void OnReconnectTimer(int node, TimePoint now);
   // Sends the due calls of admit.lua and open.lua, which check or change the nodes' right to vote,

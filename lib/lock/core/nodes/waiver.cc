@@ -1,0 +1,67 @@
+#include "lock/core/nodes/waiver.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "base/assert.h"
+#include "base/text.h"
+
+namespace holdfast::core {
+
+Waiver::Waiver(Disposability disposability)
+    : is_declared_(disposability == Disposability::kDeclared),
+      obstacle_(disposability == Disposability::kDeclaredWithTls ? "it uses TLS" : "") {}
+
+std::string Waiver::Warning() const {
+  if (obstacle_.empty()) return "";
+  return "disposable=true has no effect, because " + obstacle_ + ": remove it from the URL";
+}
+
+bool Waiver::MayRun(TimePoint now) const {
+  return is_declared_ && shows_replication_ && now >= suspended_until_;
+}
+
+void Waiver::OnConnected(const ServerInfo& info, TimePoint now) {
+  if (!is_declared_) return;
+  shows_replication_ = info.shows_promotions;
+  obstacle_ = shows_replication_ ? "" : "its INFO lacks the replication fields";
+  is_due_ = MayRun(now);
+  was_open_ = false;
+  tried_quarantine_.clear();
+}
+
+void Waiver::SuspendUntil(TimePoint time) { suspended_until_ = std::max(suspended_until_, time); }
+
+void Waiver::OnGuardRead(const GuardState& node, TimePoint now) {
+  if (!node.pass.empty()) {
+    is_due_ = false;
+    was_open_ = false;
+    tried_quarantine_.clear();
+  } else if (node.quarantine_end_text != tried_quarantine_) {
+    is_due_ = MayRun(now);
+    tried_quarantine_ = node.quarantine_end_text;
+  }
+}
+
+void Waiver::WriteArguments(std::int64_t unix_ms, ScriptCall& call) const {
+  Assert(is_declared_, "only a disposable server's quarantine is waived");
+  call.Argument(unix_ms);
+  call.Argument(was_open_ ? "1" : "0");
+}
+
+void Waiver::OnAnswer(const GuardState& node, ReplyView answer) {
+  const std::string_view kind = answer.at(0).text();
+  is_due_ = false;
+  was_open_ = kind == "OPEN";
+  obstacle_ = kind == "UNFIT" ? Printable(answer.at(1).text()) : "";
+  const bool knows_its_end = !tried_quarantine_.empty();
+  if (kind == "STAYS" && knows_its_end) SuspendUntil(node.quarantine_ends_at);
+}
+
+void Waiver::OnError(const std::string& reason) {
+  is_due_ = false;
+  was_open_ = false;
+  obstacle_ = "its script failed (" + reason + ")";
+}
+
+}  // namespace holdfast::core

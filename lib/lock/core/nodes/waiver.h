@@ -1,0 +1,58 @@
+// Decides when a client runs waive.lua, which ends the quarantine of a server whose URL has
+// `disposable=true` (docs/internals/locks.md, rule 18).
+//
+// The script runs first on each connection, because admit.lua would hide why an earlier quarantine
+// began. It then runs once for each quarantine that admit.lua reports.
+#ifndef HOLDFAST_LOCK_CORE_NODES_WAIVER_H_
+#define HOLDFAST_LOCK_CORE_NODES_WAIVER_H_
+
+#include <cstdint>
+#include <string>
+
+#include "base/time.h"
+#include "lock/core/nodes/guard_state.h"
+#include "lock/core/nodes/server_info.h"
+#include "redis/core/reply.h"
+#include "redis/core/script_call.h"
+
+namespace holdfast::core {
+
+class Waiver {
+ public:
+  explicit Waiver(Disposability disposability);
+
+  // Whether the user has declared the server disposable, and nothing is known to speak against it.
+  bool applies() const { return is_declared_ && obstacle_.empty(); }
+  // Whether waive.lua must run, or has not answered yet.
+  bool is_due() const { return is_due_; }
+  // Returns why the declaration has no effect on this server, or an empty text.
+  std::string Warning() const;
+
+  void OnConnected(const ServerInfo& info, TimePoint now);
+  // No quarantine is ended before `time`, even if the server forgets why it must wait.
+  void SuspendUntil(TimePoint time);
+  // `node` has just got an answer of admit.lua or open.lua.
+  void OnGuardRead(const GuardState& node, TimePoint now);
+
+  void WriteArguments(std::int64_t unix_ms, ScriptCall& call) const;
+  void OnAnswer(const GuardState& node, ReplyView answer);
+  void OnError(const std::string& reason);
+
+ private:
+  bool MayRun(TimePoint now) const;
+
+  const bool is_declared_;          // False with TLS.
+  std::string obstacle_;            // Why the server is not fit, by the last answer.
+  bool shows_replication_ = false;  // A proxy can hide what the script would see.
+  bool is_due_ = false;
+  // The last answer was OPEN, and admit.lua has not found the node open since.
+  bool was_open_ = false;
+  // The end of the quarantine for which the script last ran, as the node stores it. Empty if the
+  // node has been open or disconnected since.
+  std::string tried_quarantine_;
+  TimePoint suspended_until_ = kLongAgo;
+};
+
+}  // namespace holdfast::core
+
+#endif  // HOLDFAST_LOCK_CORE_NODES_WAIVER_H_

@@ -1,0 +1,167 @@
+// Rule 18: when a client runs waive.lua, and how calls wait for it.
+#include "core/lock/engine/engine_harness.h"
+#include "core/suite.h"
+
+namespace holdfast::core::disposable_test {
+namespace {
+
+class Declared : public EngineHarness {
+ public:
+  explicit Declared(Disposability disposability = Disposability::kDeclared)
+      : EngineHarness(OptionsWith(disposability)) {}
+
+  void Greet(const std::string& run_id = "first", std::int64_t uptime_s = 0) {
+    HandshakeResult greeting = GreetingOf(0);
+    greeting.info.run_id = run_id;
+    greeting.info.uptime_s = uptime_s;
+    greeting.info.shows_promotions = true;
+    engine()->OnNodeReady(0, greeting, now());
+  }
+  void Open() {
+    Greet();
+    Answer(0, {"OPEN"});
+    Admit(0);
+  }
+  void ReportQuarantine(std::string_view cause) { AnswerState(0, "", ":30000", ":0", "0", cause); }
+  NodeStatus Status() {
+    NodeStatus status;
+    engine()->AfterStartup([&](std::vector<NodeStatus> nodes) { status = nodes.at(0); }, now());
+    return status;
+  }
+
+ private:
+  static EngineOptions OptionsWith(Disposability disposability) {
+    EngineOptions options = OptionsFor(1);
+    options.admission.disposability = disposability;
+    return options;
+  }
+};
+
+TEST(DisposableTest, TheScriptRunsBeforeAdmitAndAgainForTheQuarantineThatAdmitBegins) {
+  Declared h;
+  h.Greet();
+  h.Acquire();
+  ASSERT_EQ(h.Waiting(0), "waive");
+  h.Answer(0, {"UNSURE"});
+  h.ReportQuarantine("empty");
+  ASSERT_EQ(h.Waiting(0), "waive");
+  EXPECT_EQ(h.At(0).arguments.at(1), "0");
+  h.Answer(0, {"OPEN"});
+  h.Admit(0);
+  h.Grant(0);
+  EXPECT_TRUE(h.acquired());
+}
+
+TEST(DisposableTest, TheScriptLearnsThatARestartHasInterruptedNoQuarantine) {
+  Declared h;
+  h.Greet();
+  h.Answer(0, {"OPEN"});
+  h.ReportQuarantine("restart");
+  EXPECT_EQ(h.At(0).arguments.at(1), "1");
+}
+
+TEST(DisposableTest, AnAttemptThatAFlushHasRefusedIsRepeated) {
+  Declared h;
+  h.Open();
+  h.Acquire();
+  h.Answer(0, {"SHUT"});
+  h.Advance(1ms);
+  h.ReportQuarantine("flushed");
+  ASSERT_EQ(h.Waiting(0), "release waive");
+  h.Deleted(0);
+  h.Answer(0, {"OPEN"});
+  h.Admit(0);
+  h.Grant(0);
+  EXPECT_TRUE(h.acquired());
+}
+
+TEST(DisposableTest, ACallDoesNotWaitForTheBackoffAfterARestart) {
+  for (const milliseconds wait : {0ms, 5000ms}) {
+    Declared h;
+    h.Open();
+    h.Down(0);
+    h.Acquire({.wait = wait});
+    EXPECT_GT(h.hurried_until(0), h.now());
+    h.Open();
+    EXPECT_THAT(h.Waiting(0), AnyOf("acquire", "wait"));
+  }
+}
+
+TEST(DisposableTest, AQuarantineThatStaysIsNotWaivedAfterAnEmptyRestart) {
+  Declared h;
+  h.Greet();
+  h.Answer(0, {"STAYS"});
+  h.ReportQuarantine("forced");
+  h.Answer(0, {"STAYS"});
+  h.ReportQuarantine("forced");
+  EXPECT_EQ(h.Waiting(0), "");
+  EXPECT_THAT(h.Status().reason, HasSubstr("disposable=true does not end this wait"));
+
+  h.Down(0);
+  h.Greet("second");
+  h.ReportQuarantine("empty");
+  EXPECT_EQ(h.Waiting(0), "");
+}
+
+TEST(DisposableTest, NothingIsWaivedIfTheAddressHasMovedToAnEmptyServer) {
+  Declared h;
+  h.Open();
+  h.Down(0);
+  h.Greet("second", /*uptime_s=*/100);
+  h.ReportQuarantine("empty");
+  EXPECT_EQ(h.Waiting(0), "");
+}
+
+TEST(DisposableTest, EachObstacleIsNamed) {
+  Declared with_tls(Disposability::kDeclaredWithTls);
+  with_tls.Greet();
+  with_tls.ReportQuarantine("empty");
+  EXPECT_EQ(with_tls.Waiting(0), "");
+  EXPECT_THAT(with_tls.Status().warning, HasSubstr("no effect, because it uses TLS"));
+
+  Declared hidden;
+  hidden.Connect(0);
+  hidden.ReportQuarantine("flushed");
+  EXPECT_EQ(hidden.Waiting(0), "");
+  EXPECT_THAT(hidden.Status().reason, HasSubstr("lacks the replication fields"));
+
+  Declared unfit;
+  unfit.Greet();
+  unfit.Answer(0, {"UNFIT", "it has a replica"});
+  unfit.Admit(0);
+  EXPECT_THAT(unfit.Status().warning, HasSubstr("because it has a replica"));
+
+  Declared failing;
+  failing.Greet();
+  failing.Error(0, "ERR unknown command");
+  failing.Admit(0);
+  EXPECT_THAT(failing.Status().warning, HasSubstr("unknown command"));
+}
+
+TEST(DisposableTest, TheFirstWaitNamesTheParameterOnlyWhereItCanHelp) {
+  for (const Disposability kind : {Disposability::kNotDeclared, Disposability::kNotPossible}) {
+    Declared h(kind);
+    h.Greet();
+    h.ReportQuarantine("empty");
+    const bool is_named = h.Status().reason.find("For development only") != std::string::npos;
+    EXPECT_EQ(is_named, kind == Disposability::kNotDeclared);
+  }
+}
+
+TEST(DisposableTest, TheParameterIsOnlyForOneIndependentServer) {
+  const std::string url = "redis://a?disposable=true";
+  EXPECT_THAT(CheckClient({.nodes = {url}}), IsOk());
+  EXPECT_THAT(CheckClient({.nodes = {"redis://a?disposable=false", "redis://b"}}), IsOk());
+  const ClientOptions mistakes[] = {{.nodes = {"redis://b", url, "redis://c"}},
+                                    {.clusters = {{url}}},
+                                    {.nodes = {url}, .clusters = {{"redis://b"}}},
+                                    {.sentinel_groups = {{.name = "main", .sentinels = {url}}}}};
+  for (const ClientOptions& options : mistakes) {
+    EXPECT_THAT(CheckClient(options), StatusIs(absl::StatusCode::kInvalidArgument,
+                                               HasSubstr("a:6379 has disposable=true")));
+  }
+  EXPECT_FALSE(ParseUrl("redis://a?disposable=perhaps").ok());
+}
+
+}  // namespace
+}  // namespace holdfast::core::disposable_test

@@ -363,6 +363,14 @@ int holdfast_queue_expects_reply(holdfast_queue* queue);
 // section `sentinel` that are for Sentinels or come from a file or command.
 holdfast_error* holdfast_open_with(const char* config, const char* path, holdfast_queue* queue,
                                    int asks_password, holdfast_client** client);
+// As holdfast_open_with, for a runtime that has its own copy of the environment. Its `variables`
+// are texts NAME=value, and `name` is how messages call them. They replace the HOLDFAST_* variables
+// of the process only if opening would otherwise fail for lack of servers. If they differ in any
+// other case, the first client gets a notice.
+holdfast_error* holdfast_open_with_variables(const char* config, const char* path,
+                                             holdfast_queue* queue, int asks_password,
+                                             const char* const* variables, size_t count,
+                                             const char* name, holdfast_client** client);
 // Answers HOLDFAST_EVENT_PASSWORD, within 30 s. If `failed` is not 0, `text` is no password but the
 // reason, which appears in errors. The last good password stays in use. Without one, the server
 // counts as down, and the client asks again.

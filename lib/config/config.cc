@@ -164,6 +164,25 @@ void NoticeBareAddress(const ConfigValue& text, bool in_code, ConfigReader& read
       "you mean alova's format");
 }
 
+// In the options of node-redis and ioredis, `keyPrefix` is that of the cache. A user of the
+// packages or the program, which have no cache, means the locks. Applying it would move them.
+void NoticeUnusedPrefix(const ConfigValue& options, ConfigFormat format, const Config& config,
+                        ConfigReader& reader) {
+  const Overrides& overrides = reader.overrides();
+  if (overrides.consumer == Consumer::kLibrary || overrides.key_prefix) return;
+  const bool is_ioredis = format == ConfigFormat::kAlova && !HasRedlockKeys(options) &&
+                          !HasAny(options, {"nodes", "atomize"});
+  if (format != ConfigFormat::kNodeRedis && !is_ioredis) return;
+  const ConfigValue* const prefix = options.Find("keyPrefix");
+  if (!options.Has("keyPrefix") || prefix->text == config.locks.key_prefix) return;
+  reader.Notice(*prefix,
+                absl::StrCat("'keyPrefix' has no effect beside `url` or `host`: locks keep the "
+                             "prefix '",
+                             config.locks.key_prefix,
+                             "'. To change it, write {nodes: ['redis://HOST:PORT/DB'], keyPrefix: "
+                             "'PREFIX'}, on all clients at once"));
+}
+
 // Whether a part of a file names a Redis server, as LoopBack's data sources do.
 bool NamesRedis(const ConfigValue& part) {
   const ConfigValue* const connector = part.Find("connector");
@@ -218,6 +237,7 @@ absl::StatusOr<FileConfig> ParseText(std::string_view text, const std::string& n
   ReaderOf(used)(*options, reader, config);
   if (guessed) CheckGuess(*options, overrides, reader);
   if (guessed) NoticeBareAddress(*options, overrides.in_code, reader);
+  NoticeUnusedPrefix(*options, used, config, reader);
   if (!reader.status().ok()) return reader.status();
   config.notices = reader.notices();
   // The default TTLs follow a lower maxTtl.
@@ -238,6 +258,16 @@ absl::StatusOr<Config> Validated(const std::string& name, absl::StatusOr<FileCon
     if (!checked.ok()) return ConfigError(name, MessageOf(checked));
   }
   return std::move(file->config);
+}
+
+// Stands for a package's argument in messages.
+constexpr char kNameOfArgument[] = "configuration";
+
+FileOrigin OriginOfArgument() {
+  return {.distrust =
+              "a command is taken only from a file that others cannot write, and this text is no "
+              "file: use passwordFile, give the client a `password` function, or open a file "
+              "(openFile in Node, file= in Python)"};
 }
 
 bool StartsWithScheme(absl::string_view text) {
@@ -323,16 +353,33 @@ absl::StatusOr<Config> ReadConfigFileInCode(const std::string& path, bool trusts
 }
 
 absl::StatusOr<Config> ParseConfigInCode(std::string_view text, bool trusts_failover) {
-  const std::string name = "configuration";
-  const FileOrigin origin = {
-      .distrust =
-          "a command is taken only from a file that others cannot write, and this text is no file: "
-          "use passwordFile, give the client a `password` function, or open a file (openFile in "
-          "Node, file= in Python)"};
   const Overrides overrides = {
       .in_code = true, .trusts_failover = trusts_failover, .consumer = Consumer::kPackages};
-  return Validated(name, ParseText(WithUrlsAsNodes(core::ToAbsl(text)), name, "",
-                                   ConfigFormat::kAuto, overrides, origin));
+  return Validated(kNameOfArgument,
+                   ParseText(WithUrlsAsNodes(core::ToAbsl(text)), kNameOfArgument, "",
+                             ConfigFormat::kAuto, overrides, OriginOfArgument()));
+}
+
+std::optional<ConfigValue> ParseOverlay(std::string_view text) {
+  constexpr std::string_view kServerKeys[] = {
+      "nodes", "cluster", "clusters", "sentinel",  "url",       "host",
+      "port",  "path",    "socket",   "rootNodes", "sentinels", "sentinelRootNodes"};
+  auto tree = ParseConfigTree(WithUrlsAsNodes(core::ToAbsl(text)), kNameOfArgument);
+  if (!tree.ok() || tree->kind != ConfigValue::kMap) return std::nullopt;
+  if (GuessFormat(*tree) != ConfigFormat::kHoldfast) return std::nullopt;
+  for (const ConfigValue& entry : tree->children) {
+    if (std::ranges::count(kServerKeys, entry.key) > 0 || NamesRedis(entry)) return std::nullopt;
+  }
+  return *std::move(tree);
+}
+
+absl::StatusOr<Config> ApplyOverlay(const ConfigValue& overlay, Config config) {
+  ConfigReader reader(kNameOfArgument, /*blank_is_unset=*/false, OriginOfArgument(),
+                      {.in_code = true, .consumer = Consumer::kPackages});
+  ReadOwnOverlay(overlay, reader, config);
+  RETURN_IF_ERROR(reader.status());
+  for (std::string& notice : reader.notices()) config.notices.push_back(std::move(notice));
+  return Validated(kNameOfArgument, FileConfig{std::move(config)});
 }
 
 }  // namespace config

@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_CONFIG_CONFIG_H_
 #define HOLDFAST_CONFIG_CONFIG_H_
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -34,6 +35,12 @@ absl::StatusOr<FileConfig> LoadConfigFile(const std::string& path, ConfigFormat 
 // key `trustFailover`. The second adds a notice about a bare {host, port}.
 absl::StatusOr<Config> ReadConfigFileInCode(const std::string& path, bool trusts_failover);
 absl::StatusOr<Config> ParseConfigInCode(std::string_view text, bool trusts_failover = false);
+
+// Returns the contents of a package's configuration if that is an *overlay*: Holdfast's own options
+// without any key for servers, not even an empty one.
+std::optional<ConfigValue> ParseOverlay(std::string_view text);
+// Returns `config` with the values of `overlay` in place of its own.
+absl::StatusOr<Config> ApplyOverlay(const ConfigValue& overlay, Config config);
 
 }  // namespace holdfast::config
 

@@ -130,7 +130,7 @@ void ReadTimes(const ConfigValue* part, ConfigReader& reader, std::chrono::milli
                        {"retryJitter", &options.retry_jitter, 0, kHour},
                        TimeOrForever("maxHold", options.max_hold, {})};
   reader.Read(part, part == nullptr ? "" : part->key, Join({times, more}));
-  if (options.max_hold.count() == 0) return;
+  if (options.max_hold.count() == 0 || part == nullptr || !part->Has("maxHold")) return;
   const ConfigValue& hold = *part->Find("maxHold");
   if (!extends) reader.Report(hold, "bounds automatic extension, which is off: set autoExtend");
   if (!SetsTtl(part)) options.ttl = detail::DefaultTtlWithin(options.ttl, options.max_hold);
@@ -164,8 +164,8 @@ void ReadLockSection(const ConfigValue* section, ConfigReader& reader, Config& c
              {"fair", &lock.fair},
              {"givesWay", &lock.gives_way}});
   if (section == nullptr) return;
-  config.sets_lock_ttl = SetsTtl(section);
-  config.lifts_lock_max_hold = IsForever(section->Find("maxHold"));
+  config.sets_lock_ttl |= SetsTtl(section);
+  if (section->Has("maxHold")) config.lifts_lock_max_hold = IsForever(section->Find("maxHold"));
   if (consumer == Consumer::kPackages) NoticeForPackages(*section, reader, config);
 }
 
@@ -304,10 +304,9 @@ void ReadData(const ConfigValue& file, ConfigReader& reader, Config& config,
   if (settings != 0 || cluster != nullptr) locks.cache = std::move(redis);
 }
 
-}  // namespace
-
-void ReadOwn(const ConfigValue& file, ConfigReader& reader, Config& config) {
-  PasswordTable passwords;
+// Reads all but the data's server and the default password.
+void ReadLocks(const ConfigValue& file, ConfigReader& reader, Config& config,
+               PasswordTable& passwords) {
   reader.Read(&file, "Holdfast's options",
               Join({ServerAndSectionRows(config.locks, passwords), SettingRows(config.locks),
                     PasswordKeys().Rows()}));
@@ -323,6 +322,20 @@ void ReadOwn(const ConfigValue& file, ConfigReader& reader, Config& config) {
                {"unknown", ToUnknown(config.program_unknown)},
                {"missed", ToMissed(config.program_missed)}});
   config.sets_program_ttl = SetsTtl(file.Find("program"));
+}
+
+}  // namespace
+
+void ReadOwnOverlay(const ConfigValue& overlay, ConfigReader& reader, Config& config) {
+  PasswordTable of_no_server;
+  ReadLocks(overlay, reader, config, of_no_server);
+  const PasswordSource password = PasswordKeys().Read(overlay, reader, false);
+  if (!password.empty()) UseDefaultPassword(password, config.locks);
+}
+
+void ReadOwn(const ConfigValue& file, ConfigReader& reader, Config& config) {
+  PasswordTable passwords;
+  ReadLocks(file, reader, config, passwords);
   ReadData(file, reader, config, passwords);
   config.locks.credentials = ProviderOf(std::move(passwords));
   UseDefaultPassword(PasswordKeys().Read(file, reader, false), config.locks);

@@ -1,14 +1,20 @@
 #include "config/packages.h"
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <cstddef>
+#include <optional>
+#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "config/config.h"
@@ -17,6 +23,7 @@
 #include "config/settings.h"
 #include "config/sources.h"
 #include "lock/core/limits.h"
+#include "lock/core/nodes/server_info.h"
 
 namespace holdfast::config {
 namespace {
@@ -91,6 +98,7 @@ class IgnoredVariables {
       return PasswordWouldMatter(Anchored({.command = text}, ""));
     }
     if (variable == setting::kCache.variable) return false;  // It has a notice of its own.
+    if (variable == setting::kAcknowledgedWarnings.variable) return false;  // It applies.
     if (variable == setting::kSkipVerification.variable && !UsesTls(config_.locks)) return false;
     if (setting.parser == nullptr) return ServersWouldMatter();
     return WouldChange(setting, text, config_.locks);
@@ -139,6 +147,21 @@ std::string NoticeOfIgnored(const std::vector<std::string>& variables) {
       "move the settings into the argument");
 }
 
+// An unknown name is no error here, because earlier versions ignored the variable.
+void AddAcknowledgedWarnings(Config& config) {
+  const char* const variable = setting::kAcknowledgedWarnings.variable;
+  const std::string text = GetVariable(variable);
+  for (const absl::string_view piece : absl::StrSplit(text, ',', absl::SkipWhitespace())) {
+    const std::string name(absl::StripAsciiWhitespace(piece));
+    const absl::Status known = core::CheckWarningNames({&name, 1});
+    if (known.ok()) {
+      config.locks.acknowledged_warnings.push_back(name);
+    } else {
+      config.notices.push_back(absl::StrCat(variable, ": ", known.message()));
+    }
+  }
+}
+
 absl::StatusOr<Config> ReadArgument(const PackageArguments& arguments) {
   // Unlike the others, this variable applies in any case. One client without it would bring the
   // full pause back for all.
@@ -146,17 +169,29 @@ absl::StatusOr<Config> ReadArgument(const PackageArguments& arguments) {
   ASSIGN_OR_RETURN(Config config, arguments.path != nullptr
                                       ? ReadConfigFileInCode(arguments.path, trusts_failover)
                                       : ParseConfigInCode(arguments.text, trusts_failover));
+  AddAcknowledgedWarnings(config);
   const std::vector<std::string> ignored =
       IgnoredVariables(config, arguments.has_password_function).Find();
   if (!ignored.empty()) config.notices.push_back(NoticeOfIgnored(ignored));
   return config;
 }
 
-absl::StatusOr<Config> ReadVariables() {
+// Whether the variables are valid, but name no servers.
+bool VariablesLackServers() {
+  Sources variables;
+  variables.AddProcessVariables();
+  const auto merged = MergeSources(variables, Consumer::kPackages);
+  return merged.ok() && core::CountListedVoters(merged->config.locks) == 0;
+}
+
+absl::StatusOr<Config> ReadVariables(const std::optional<ConfigValue>& overlay) {
   Sources variables;
   variables.AddProcessVariables();
   ASSIGN_OR_RETURN(MergedConfig merged, MergeSources(variables, Consumer::kPackages));
   Config& config = merged.config;
+  if (overlay) {
+    ASSIGN_OR_RETURN(config, ApplyOverlay(*overlay, std::move(config)));
+  }
   if (core::CountListedVoters(config.locks) == 0) {
     return NoServersError("You can pass a URL or a configuration when you open the client.");
   }
@@ -173,11 +208,44 @@ absl::StatusOr<Config> ReadVariables() {
   return std::move(config);
 }
 
+// The first client of a process whose runtime has other variables gets a notice.
+void NoticeOtherVariables(const Variables& of_runtime, const char* runtime_name, Config& config) {
+  static constinit std::atomic<bool> was_noticed = false;
+  const Variables of_process = OwnVariablesOfProcess();
+  std::set<std::string> names;
+  for (const auto& [name, value] : of_runtime) {
+    if (!of_process.contains(name) || of_process.at(name) != value) names.insert(name);
+  }
+  for (const auto& [name, value] : of_process) {
+    if (!of_runtime.contains(name)) names.insert(name);
+  }
+  if (names.empty() || was_noticed.exchange(true)) return;
+  config.notices.push_back(absl::StrCat(
+      runtime_name, " is only a copy of the environment here, and its changes to ",
+      core::Printable(absl::StrJoin(names, ", ")),
+      " do not apply. Set variables before the process starts, or pass the settings when you "
+      "open the client"));
+}
+
 }  // namespace
 
 absl::StatusOr<Config> ReadPackageConfig(const PackageArguments& arguments) {
+  std::optional<ConfigValue> overlay;
+  if (arguments.text != nullptr && arguments.path == nullptr) {
+    overlay = ParseOverlay(arguments.text);
+  }
   const bool has_argument = arguments.text != nullptr || arguments.path != nullptr;
-  ASSIGN_OR_RETURN(Config config, has_argument ? ReadArgument(arguments) : ReadVariables());
+  const bool reads_variables = !has_argument || overlay;
+  // The runtime's variables could move the locks of a program that works with the others.
+  std::optional<ScopedVariables> replaced;
+  if (arguments.runtime_variables && reads_variables && VariablesLackServers()) {
+    replaced.emplace(*arguments.runtime_variables);
+  }
+  ASSIGN_OR_RETURN(Config config,
+                   reads_variables ? ReadVariables(overlay) : ReadArgument(arguments));
+  if (arguments.runtime_variables && !replaced) {
+    NoticeOtherVariables(*arguments.runtime_variables, arguments.name_of_runtime_variables, config);
+  }
   if (!GetVariable(setting::kCache.variable).empty()) {
     config.notices.emplace_back("HOLDFAST_CACHE has no effect: only the C++ library has a cache");
   }

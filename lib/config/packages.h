@@ -2,16 +2,23 @@
 #ifndef HOLDFAST_CONFIG_PACKAGES_H_
 #define HOLDFAST_CONFIG_PACKAGES_H_
 
+#include <optional>
+
 #include "absl/status/statusor.h"
+#include "config/variables.h"
 #include "holdfast/config.h"
 
 namespace holdfast::config {
 
-// The arguments of holdfast_open_with. With neither a text nor a path, the variables apply.
+// The arguments of holdfast_open_with. With neither a text nor a path, the variables apply. So they
+// do below a text that names no servers.
 struct PackageArguments {
   const char* text = nullptr;
   const char* path = nullptr;
   bool has_password_function = false;
+  // See holdfast_open_with_variables.
+  std::optional<Variables> runtime_variables = {};
+  const char* name_of_runtime_variables = "";
 };
 
 // The result has a notice for each variable that is set but has no effect. Such a variable cannot

@@ -11,6 +11,8 @@ namespace holdfast::config {
 // Reads a file, or a part of one, of a certain kind. After an error `config` must not be used.
 using ReadFile = void(const ConfigValue& file, ConfigReader& reader, Config& config);
 ReadFile ReadOwn;  // Holdfast's own options.
+// Those that name no server. They replace the values in `config`, whose other values stay.
+ReadFile ReadOwnOverlay;
 
 ReadFile* ReaderOf(ConfigFormat format);
 

@@ -43,6 +43,8 @@ inline constexpr SettingNames kSkipVerification = {"", "--unsafe-skip-tls-verifi
 inline constexpr SettingNames kMaxTtl = {"maxTtl", "--max-ttl", "HOLDFAST_MAX_TTL"};
 inline constexpr SettingNames kNewInstallation = {"newInstallation", "--new-installation"};
 inline constexpr SettingNames kTrustFailover = {"trustFailover", "", "HOLDFAST_TRUST_FAILOVER"};
+inline constexpr SettingNames kAcknowledgedWarnings = {"acknowledgedWarnings", "",
+                                                       "HOLDFAST_ACKNOWLEDGED_WARNINGS"};
 inline constexpr SettingNames kKeyPrefix = {"keyPrefix", "--key-prefix"};
 inline constexpr SettingNames kOwner = {"owner", "--owner"};
 }  // namespace setting

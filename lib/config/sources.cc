@@ -1,7 +1,6 @@
 #include "config/sources.h"
 
 #include <algorithm>
-#include <cstdlib>
 
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
@@ -205,13 +204,6 @@ absl::Status CheckMerged(const Sources& sources, const ClientOptions& locks) {
 }
 
 }  // namespace
-
-std::string GetVariable(const char* variable) {
-  const char* const found = std::getenv(variable);
-  std::string value = found == nullptr ? "" : found;
-  value.erase(value.find_last_not_of("\r\n") + 1);
-  return value;
-}
 
 void Sources::AddProcessVariables() {
   for (const Setting& setting : AllSettings()) {

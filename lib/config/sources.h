@@ -11,12 +11,9 @@
 #include "absl/status/statusor.h"
 #include "config/config.h"
 #include "config/settings.h"
+#include "config/variables.h"
 
 namespace holdfast::config {
-
-// Reads a variable of this process. Strips line ends, as $(cat FILE) does in a shell: files with
-// secrets often end with one.
-std::string GetVariable(const char* variable);
 
 // The flags and variables that are given.
 struct Sources {

@@ -12,18 +12,23 @@
 namespace holdfast::packages_test {
 namespace {
 
-using Variables = std::map<std::string, std::string>;
+using config::Variables;
 
-enum class Way { kVariables, kUrl, kText, kFile };
-constexpr Way kWays[] = {Way::kVariables, Way::kUrl, Way::kText, Way::kFile};
+enum class Way { kVariables, kUrl, kText, kFile, kOverlay };
+constexpr Way kWays[] = {Way::kVariables, Way::kUrl, Way::kText, Way::kFile, Way::kOverlay};
 constexpr char kUrl[] = "rediss://a:1";
 
 class PackageConfigTest : public ::testing::Test {
  protected:
-  static Config Read(const config::PackageArguments& arguments, const Variables& variables = {}) {
+  static absl::StatusOr<Config> TryToRead(const config::PackageArguments& arguments,
+                                          const Variables& variables) {
     for (const auto& [name, text] : variables) setenv(name.c_str(), text.c_str(), 1);
     auto config = config::ReadPackageConfig(arguments);
     for (const auto& [name, text] : variables) unsetenv(name.c_str());
+    return config;
+  }
+  static Config Read(const config::PackageArguments& arguments, const Variables& variables = {}) {
+    const auto config = TryToRead(arguments, variables);
     EXPECT_THAT(config, IsOk());
     return config.value_or(Config());
   }
@@ -35,6 +40,7 @@ class PackageConfigTest : public ::testing::Test {
     if (way == Way::kText) return Read({.text = text.c_str()}, variables);
     if (way == Way::kFile) return Read({.path = path.c_str()}, variables);
     variables.emplace("HOLDFAST_NODES", kUrl);
+    if (way == Way::kOverlay) return Read({.text = "lock: {wait: 7s}"}, variables);
     return Read({}, variables);
   }
 
@@ -125,7 +131,9 @@ TEST_F(PackageConfigTest, EachVariableTakesEffectOrIsReported) {
         EXPECT_THAT(config.notices, ElementsAre(AllOf(HasSubstr(name), Not(HasSubstr("secret")))));
       } else {
         EXPECT_THAT(config.notices, IsEmpty());
-        EXPECT_TRUE(way == Way::kVariables || name == "HOLDFAST_TRUST_FAILOVER");
+        const bool applies_always =
+            name == "HOLDFAST_TRUST_FAILOVER" || name == "HOLDFAST_ACKNOWLEDGED_WARNINGS";
+        EXPECT_TRUE(way == Way::kVariables || way == Way::kOverlay || applies_always);
       }
     }
   }
@@ -166,7 +174,7 @@ TEST_F(PackageConfigTest, AVariableThatWouldChangeNothingIsNotReported) {
 }
 
 TEST_F(PackageConfigTest, MaxHoldNeedsNoAutoExtend) {
-  const std::string text = "lock: {maxHold: 6h}";
+  const std::string text = "{nodes: [redis://a], lock: {maxHold: 6h}}";
   const std::string path = dir_.Write("hold.yaml", text);
   EXPECT_EQ(Read({.text = text.c_str()}).lock.max_hold, 6h);
   EXPECT_EQ(Read({.path = path.c_str()}).lock.max_hold, 6h);
@@ -176,7 +184,8 @@ TEST_F(PackageConfigTest, MaxHoldNeedsNoAutoExtend) {
 
 TEST_F(PackageConfigTest, TimesMayBeForever) {
   for (const std::string word : {"forever", ".inf", "Infinity"}) {
-    const std::string text = absl::StrCat("lock: {wait: ", word, ", maxHold: ", word, "}");
+    const std::string text =
+        absl::StrCat("nodes: [redis://a]\nlock: {wait: ", word, ", maxHold: ", word, "}");
     const Config config = Read({.text = text.c_str()}, {{"HOLDFAST_MAX_HOLD", "forever"}});
     EXPECT_EQ(config.lock.wait, kWaitForever);
     EXPECT_TRUE(config.lifts_lock_max_hold);
@@ -185,9 +194,9 @@ TEST_F(PackageConfigTest, TimesMayBeForever) {
 }
 
 TEST_F(PackageConfigTest, ValuesThatMeanSomethingElseInCppAreReported) {
-  EXPECT_THAT(Read({.text = "lock: {maxHold: 0}"}).notices,
+  EXPECT_THAT(Read({.text = "lock: {maxHold: 0}"}, {{"HOLDFAST_NODES", kUrl}}).notices,
               ElementsAre(HasSubstr("write forever")));
-  EXPECT_THAT(Read({.text = "lock: {autoExtend: false}"}).notices,
+  EXPECT_THAT(Read({.text = "lock: {autoExtend: false}"}, {{"HOLDFAST_NODES", kUrl}}).notices,
               ElementsAre(HasSubstr("'autoExtend' has no effect")));
 }
 
@@ -197,6 +206,61 @@ TEST_F(PackageConfigTest, TheRiskOfABareAddressComesBeforeOneLineOfUnusedKeys) {
       Read({.text = text}).notices,
       ElementsAre(StartsWith("configuration:1: these locks do not exclude those of a client"),
                   AllOf(HasSubstr("'lazyConnect'"), HasSubstr("'enableReadyCheck'"))));
+}
+
+TEST_F(PackageConfigTest, AnArgumentWithoutServersIsLaidOverTheVariablesAndTheirFile) {
+  const std::string file = dir_.Write(
+      "base.yaml", "{nodes: [redis://a], keyPrefix: 'a:', owner: al, lock: {ttl: 5s, wait: 7s}}");
+  const Config config = Read({.text = "{lock: {ttl: 50s}, owner: bo}"},
+                             {{"HOLDFAST_CONFIG", file}, {"HOLDFAST_MAX_TTL", "1m"}});
+  EXPECT_THAT(config.locks.nodes, ElementsAre("redis://a"));
+  EXPECT_EQ(config.locks.key_prefix, "a:");
+  EXPECT_EQ(config.locks.max_ttl, 1min);
+  EXPECT_EQ(config.locks.owner, "bo");
+  EXPECT_EQ(config.lock.ttl, 50s);
+  EXPECT_EQ(config.lock.wait, 7s);
+  EXPECT_THAT(config.notices, IsEmpty());
+}
+
+TEST_F(PackageConfigTest, AnEmptyServerKeyDoesNotTakeTheServersOfTheVariables) {
+  for (const char* const text : {"nodes: []", "nodes:", "nodes: ''", "url: ''", "url:", "cluster:",
+                                 "clusters: []", "sentinel:", "host: ''", "", " "}) {
+    const auto config = TryToRead({.text = text}, {{"HOLDFAST_NODES", kUrl}});
+    EXPECT_THAT(config.value_or(Config()).locks.nodes, Not(Contains(kUrl))) << text;
+  }
+}
+
+TEST_F(PackageConfigTest, AMistakeInAnArgumentWithoutServersIsNamed) {
+  EXPECT_THAT(TryToRead({.text = "lock: {tll: 5s}"}, {{"HOLDFAST_NODES", kUrl}}),
+              StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("tll")));
+}
+
+TEST_F(PackageConfigTest, APrefixThatOnlyACacheWouldUseIsReportedAndMovesNoLock) {
+  const Config config = Read({.text = "{url: 'redis://a', keyPrefix: 'staging:'}"});
+  EXPECT_EQ(config.locks.key_prefix, ClientOptions().key_prefix);
+  EXPECT_THAT(config.notices, Contains(AllOf(HasSubstr("keyPrefix"), HasSubstr("nodes"))));
+}
+
+TEST_F(PackageConfigTest, AcknowledgedWarningsAddToThoseOfAnArgument) {
+  const Config config = Read({.text = "{nodes: [redis://a], acknowledgedWarnings: [guard-size]}"},
+                             {{"HOLDFAST_ACKNOWLEDGED_WARNINGS", "fail-over, no-such"}});
+  EXPECT_THAT(config.locks.acknowledged_warnings, ElementsAre("guard-size", "fail-over"));
+  EXPECT_THAT(config.notices, ElementsAre(HasSubstr("no-such")));
+}
+
+TEST_F(PackageConfigTest, ARuntimesVariablesApplyOnlyIfThoseOfTheProcessNameNoServers) {
+  const config::PackageArguments arguments = {
+      .runtime_variables = Variables{{"HOLDFAST_NODES", "redis://b"}, {"HOLDFAST_MAX_TTL", "1m"}},
+      .name_of_runtime_variables = "process.env"};
+  const Config replaced = Read(arguments, {{"HOLDFAST_MEMBERSHIP", "of-the-process"}});
+  EXPECT_THAT(replaced.locks.nodes, ElementsAre("redis://b"));
+  EXPECT_EQ(replaced.locks.max_ttl, 1min);
+  EXPECT_EQ(replaced.locks.membership, ClientOptions().membership);
+  EXPECT_THAT(replaced.notices, IsEmpty());
+
+  const Config kept = Read(arguments, {{"HOLDFAST_NODES", "redis://a"}});
+  EXPECT_THAT(kept.locks.nodes, ElementsAre("redis://a"));
+  EXPECT_EQ(kept.locks.max_ttl, ClientOptions().max_ttl);
 }
 
 }  // namespace

@@ -1,7 +1,9 @@
 // A setting takes effect, or is named as unused. tests/config has the table of all variables.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { Worker } from 'node:worker_threads';
 import { InvalidArgumentError, open, openFile } from 'holdfast';
 import { Redis } from 'ioredis';
 import { PATIENCE, client, startServers, until } from './support.mjs';
@@ -73,3 +75,41 @@ for (const [kind, urls] of Object.entries({ fake: ['fake://'], real: nodes })) {
     }
   });
 }
+
+for (const variable of [nodes.join(), 'fake://']) {
+  const kind = variable === 'fake://' ? 'fake' : 'real';
+  test(`an argument without servers is laid over the variables, with ${kind} servers`, async (t) => {
+    setVariable(t, 'HOLDFAST_NODES', variable);
+    const plain = client(t);
+    await client(t, { lock: { ttl: '25s' } }).using('overlay', { wait }, async (lock) => {
+      assert.ok(lock.validFor > 10_000);
+      await assert.rejects(plain.acquire('overlay', { wait: 0 }));
+    });
+    for (const empty of [{ nodes: undefined }, { nodes: [] }, { url: undefined }, { url: '' }]) {
+      assert.throws(() => open(empty), InvalidArgumentError);
+    }
+  });
+}
+
+/** Takes a lock with each of two clients in a thread that has `env`, and returns their log. */
+async function logOfWorker(env) {
+  const code = `
+    const logged = [];
+    const use = async () => {
+      const locks = require('holdfast').open(undefined, { log: (line) => logged.push(line) });
+      await locks.using('worker', { wait: ${wait} }, () => {});
+      await locks.close();
+    };
+    use().then(use).then(() => require('node:worker_threads').parentPort.postMessage(logged));`;
+  const [logged] = await once(new Worker(code, { eval: true, env }), 'message');
+  return logged.filter((line) => line.includes('process.env'));
+}
+
+test("a worker's process.env applies only if the process has no servers", async (t) => {
+  assert.deepEqual(await logOfWorker({ HOLDFAST_NODES: nodes.join() }), []);
+  setVariable(t, 'HOLDFAST_NODES', nodes.join());
+  const logged = await logOfWorker({ HOLDFAST_NODES: 'redis://:secret@127.0.0.1:1' });
+  assert.equal(logged.length, 1);
+  assert.match(logged[0], /HOLDFAST_NODES/);
+  assert.doesNotMatch(logged[0], /secret/);
+});

@@ -87,3 +87,22 @@ def test_endless_times_in_the_configuration(url, name, endless):
 def test_a_wrong_max_hold_in_the_configuration(url, lock):
     with pytest.raises(holdfast.InvalidArgumentError, match="maxHold"):
         holdfast.Client({"nodes": url, "lock": lock})
+
+
+@pytest.mark.parametrize("nodes_variable", ["real", "fake://"])
+def test_an_argument_without_servers_is_laid_over_the_variables(nodes_variable, name, monkeypatch):
+    if nodes_variable != "real":
+        monkeypatch.setenv("HOLDFAST_NODES", nodes_variable)
+    with holdfast.Client({"lock": {"ttl": "25s"}}) as locks, holdfast.Client() as plain:
+        with locks.lock(name, wait=PATIENCE) as lock:
+            assert lock.valid_for > 10
+            assert plain.lock(name).try_acquire() is None
+    for empty in ({"nodes": None}, {"nodes": []}, {"url": None}, {"url": ""}):
+        with pytest.raises(ValueError):
+            holdfast.Client(empty)
+
+
+def test_a_prefix_beside_url_is_reported(server, caplog):
+    with holdfast.Client({"url": server().url, "keyPrefix": "staging:"}) as locks:
+        locks.ready()
+    assert any("keyPrefix" in line and "nodes" in line for line in caplog.messages)

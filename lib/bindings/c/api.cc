@@ -81,21 +81,27 @@ absl::Status WithKeyNames(const absl::Status& status) {
 }
 
 // Implements holdfast_open_with. `queue` may be null.
+absl::Status Open(const config::PackageArguments& arguments, const holdfast_queue* queue,
+                  holdfast_client** client) {
+  absl::StatusOr<Config> config = config::ReadPackageConfig(arguments);
+  // HOLDFAST_PERMISSION_DENIED is for the refusals of servers, not for those of files.
+  if (absl::IsPermissionDenied(config.status())) {
+    return absl::UnknownError(config.status().message());
+  }
+  if (!config.ok()) return config.status();
+  auto opened = std::make_unique<holdfast_client>(queue == nullptr ? nullptr : queue->events);
+  RETURN_IF_ERROR(
+      WithKeyNames(opened->native.Open(*std::move(config), arguments.has_password_function)));
+  *client = opened.release();
+  return absl::OkStatus();
+}
+
 holdfast_error* OpenClient(const char* text, const char* path, const holdfast_queue* queue,
                            bool asks_password, holdfast_client** client) noexcept {
   *client = nullptr;
   return CallForError([&] {
-    absl::StatusOr<Config> config = config::ReadPackageConfig(
-        {.text = text, .path = path, .has_password_function = asks_password});
-    // HOLDFAST_PERMISSION_DENIED is for the refusals of servers, not for those of files.
-    if (absl::IsPermissionDenied(config.status())) {
-      return absl::UnknownError(config.status().message());
-    }
-    if (!config.ok()) return config.status();
-    auto opened = std::make_unique<holdfast_client>(queue == nullptr ? nullptr : queue->events);
-    RETURN_IF_ERROR(WithKeyNames(opened->native.Open(*std::move(config), asks_password)));
-    *client = opened.release();
-    return absl::OkStatus();
+    return Open({.text = text, .path = path, .has_password_function = asks_password}, queue,
+                client);
   });
 }
 
@@ -200,6 +206,21 @@ holdfast_error* holdfast_open_file(const char* path, holdfast_client** client) {
 holdfast_error* holdfast_open_with(const char* config, const char* path, holdfast_queue* queue,
                                    int asks_password, holdfast_client** client) {
   return c::OpenClient(config, path, queue, asks_password != 0, client);
+}
+
+holdfast_error* holdfast_open_with_variables(const char* config, const char* path,
+                                             holdfast_queue* queue, int asks_password,
+                                             const char* const* variables, size_t count,
+                                             const char* name, holdfast_client** client) {
+  *client = nullptr;
+  return c::CallForError([&] {
+    return c::Open({.text = config,
+                    .path = path,
+                    .has_password_function = asks_password != 0,
+                    .runtime_variables = holdfast::config::OwnVariablesAmong({variables, count}),
+                    .name_of_runtime_variables = name},
+                   queue, client);
+  });
 }
 
 void holdfast_give_password(holdfast_client* client, uint64_t tag, const char* text, int failed) {

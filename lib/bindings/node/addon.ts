@@ -14,6 +14,10 @@ export interface ConfigSource {
 interface OpenRequest extends ConfigSource, Subscription {
   /** The certificates of trusted CAs, in PEM form. */
   authorities: string;
+  /** Whether process.env may differ from the C environment, which the library reads. */
+  hasVariables: boolean;
+  /** Those of process.env, as NAME=value. */
+  variables: string[];
   /** Whether the event loop does the I/O of calls, instead of the client's thread. */
   drives: boolean;
   /** Is called when the client's thread has queued events. */
@@ -86,6 +90,12 @@ function trustedAuthorities(): string {
   return [...builtIn, ...extraAuthorities()].join('\n');
 }
 
+/** In Jest, Bun and worker threads, process.env is only a copy of the C environment. */
+function ownVariables(): string[] {
+  const names = Object.keys(process.env).filter((name) => name.startsWith('HOLDFAST_'));
+  return names.map((name) => `${name}=${process.env[name] ?? ''}`);
+}
+
 /** The addon drives a client through libuv, Node's event loop. Bun and Deno only imitate that. */
 function runsOnLibuv(): boolean {
   return !process.versions.bun && !process.versions.deno;
@@ -93,6 +103,8 @@ function runsOnLibuv(): boolean {
 
 export function connectToServers(source: ConfigSource, subscription: Subscription): NativeClient {
   const drives = runsOnLibuv();
+  // Deno has no copy, and needs a permission to list all variables.
+  const hasVariables = !process.versions.deno;
   const wakeNow = () => subscription.events.onWake();
   // Without driving, each result is a wake-up. A runtime handles many of those in a row, so a
   // steady load of calls would starve other I/O.
@@ -101,6 +113,8 @@ export function connectToServers(source: ConfigSource, subscription: Subscriptio
     ...source,
     ...subscription,
     authorities: trustedAuthorities(),
+    hasVariables,
+    variables: hasVariables ? ownVariables() : [],
     drives,
     wake: drives ? wakeNow : wakeLater,
   });

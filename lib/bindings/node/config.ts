@@ -61,6 +61,9 @@ const VALUE_KEYS = new Set([
   'trustFailover',
 ]);
 
+/** The keys that name servers. */
+const SERVER_KEYS = [...FOREIGN_KEYS, 'nodes', 'cluster', 'clusters', 'sentinel'];
+
 /** Objects with code for another library's commands and replies. */
 const IGNORED_CODE = new Set(['scripts', 'modules', 'functions', 'typeMapping', 'onread']);
 
@@ -141,6 +144,17 @@ export interface ConfigText {
   warning?: string;
 }
 
+/**
+ * JSON drops undefined, and a configuration without a key for servers takes them from the
+ * environment. But `{ nodes: process.env.MISSING }` must fail.
+ */
+function withoutUndefinedServers(config: object): object {
+  const options = config as Options;
+  const keys = SERVER_KEYS.filter((key) => key in options);
+  const areAllUndefined = keys.length > 0 && keys.every((key) => options[key] === undefined);
+  return areAllUndefined ? { ...options, nodes: null } : config;
+}
+
 function objectToJson(config: object): ConfigText {
   const ignoredKeys = new Set<string>();
   const isForeign = FOREIGN_KEYS.some((key) => key in config);
@@ -167,6 +181,8 @@ function objectToJson(config: object): ConfigText {
 export function toConfigText(config: unknown): ConfigText {
   if (config === undefined) return { text: undefined };
   if (config instanceof URL) return { text: config.href };
-  if (typeof config === 'object' && config !== null) return objectToJson(config);
+  if (typeof config === 'object' && config !== null) {
+    return objectToJson(withoutUndefinedServers(config));
+  }
   return { text: checkText(config, 'the configuration') };
 }

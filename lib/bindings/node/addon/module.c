@@ -143,11 +143,18 @@ static holdfast_error* OpenLibraryClient(Client* client, napi_value request) {
   char* config = ReadText(env, GetField(env, request, "config"), NULL);
   char* path = ReadText(env, GetField(env, request, "path"), NULL);
   const bool asks_password = ReadFlag(env, GetField(env, request, "asksPassword"));
+  const bool has_variables = ReadFlag(env, GetField(env, request, "hasVariables"));
+  const TextList variables = ReadTextList(env, GetField(env, request, "variables"));
 
   holdfast_error* error = holdfast_trust(authorities);
-  if (!error) {
+  if (!error && has_variables) {
+    error = holdfast_open_with_variables(config, path, client->waking_queue, asks_password,
+                                         variables.texts, variables.count, "process.env",
+                                         &client->library);
+  } else if (!error) {
     error = holdfast_open_with(config, path, client->waking_queue, asks_password, &client->library);
   }
+  FreeTextList(variables);
   free(authorities);
   free(config);
   free(path);

@@ -20,6 +20,35 @@ const OTHER_SERVER_KEYS = [
   'host',
   'path',
 ];
+/** A configuration with only these keys is laid over the environment. */
+const SETTING_KEYS = new Set([
+  'atomize',
+  'program',
+  'lock',
+  'tls',
+  'zones',
+  'seats',
+  'groups',
+  'passwordFile',
+  'maxTtl',
+  'membership',
+  'pauseForPollers',
+  'newInstallation',
+  'keyPrefix',
+  'owner',
+  'label',
+  'acknowledgedWarnings',
+  'clientName',
+  'connectTimeout',
+  'commandTimeout',
+  'clusterNodeTimeout',
+  'driftFactor',
+  'tolerateForgetful',
+  'fencing',
+  'trustPersistence',
+  'trustFailover',
+  'busyPoll',
+]);
 const UNITS: Record<string, number> = {
   ms: 1,
   s: 1000,
@@ -99,13 +128,13 @@ function configOfEnvironment(): Config {
   return { nodes: HOLDFAST_NODES, maxTtl: HOLDFAST_MAX_TTL || maxTtlOfFile };
 }
 
-function configOfText(text: string): Config {
+function configOfText(text: string): Config | undefined {
   if (isFakeUrl(text.trim())) return { nodes: text };
   try {
     const parsed: unknown = JSON.parse(text);
-    return isMap(parsed) ? parsed : {};
+    return isMap(parsed) ? parsed : undefined;
   } catch {
-    return {}; // The native client reads the text, and refuses a fake:// in it.
+    return undefined; // The native client reads the text, and refuses a fake:// in it.
   }
 }
 
@@ -123,8 +152,10 @@ export function connectIfFake(
   text: string | undefined,
   events: NativeEvents,
 ): NativeClient | undefined {
-  const usesEnvironment = text === undefined;
-  const config = usesEnvironment ? configOfEnvironment() : configOfText(text);
+  const given = text === undefined ? {} : configOfText(text);
+  if (given === undefined) return undefined;
+  const usesEnvironment = Object.keys(given).every((key) => SETTING_KEYS.has(key));
+  const config = usesEnvironment ? { ...configOfEnvironment(), ...given } : given;
   const servers = toServers([config.nodes, config.url]);
   if (!servers.some(isFakeUrl)) return undefined;
   demand(

@@ -19,6 +19,35 @@ _SCHEME = "fake://"
 _DEFAULT_MAX_TTL_MS = 30_000
 #: Besides `nodes` and `url`, these keys of a configuration name servers.
 _OTHER_SERVER_KEYS = ("cluster", "clusters", "sentinel", "sentinels", "rootNodes", "host", "path")
+#: A configuration with only these keys is laid over the environment.
+_SETTING_KEYS = {
+    "atomize",
+    "program",
+    "lock",
+    "tls",
+    "zones",
+    "seats",
+    "groups",
+    "passwordFile",
+    "maxTtl",
+    "membership",
+    "pauseForPollers",
+    "newInstallation",
+    "keyPrefix",
+    "owner",
+    "label",
+    "acknowledgedWarnings",
+    "clientName",
+    "connectTimeout",
+    "commandTimeout",
+    "clusterNodeTimeout",
+    "driftFactor",
+    "tolerateForgetful",
+    "fencing",
+    "trustPersistence",
+    "trustFailover",
+    "busyPoll",
+}
 _UNIT_MS = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": DAY_MS, "w": 7 * DAY_MS}
 _DURATION_PART = r"(\d+(?:\.\d+)?)(ms|[smhdw])"
 
@@ -27,10 +56,14 @@ _stores: dict[int, FakeStore] = {}  # The keys are process IDs, so a forked chil
 
 def open_if_fake(config: bytes | None, listener: Listener | None) -> FakeSession | None:
     """Returns None unless `config`, or else the environment, names the server fake://."""
-    settings = _from_environment() if config is None else _from_text(os.fsdecode(config))
+    given = {} if config is None else _parse(os.fsdecode(config))
+    if given is None:
+        return None
+    uses_environment = given.keys() <= _SETTING_KEYS
+    settings = _from_mapping({**_read_environment(), **given} if uses_environment else given)
     if settings is None:
         return None
-    return FakeSession(_store_of_this_process(uses_environment=config is None), settings, listener)
+    return FakeSession(_store_of_this_process(uses_environment), settings, listener)
 
 
 def _store_of_this_process(uses_environment: bool) -> FakeStore:
@@ -49,23 +82,23 @@ def _store_of_this_process(uses_environment: bool) -> FakeStore:
     return store
 
 
-def _from_environment() -> Settings | None:
+def _read_environment() -> dict[str, Any]:
     config = {"nodes": os.environ.get("HOLDFAST_NODES", "")}
     if os.environ.get("HOLDFAST_MAX_TTL"):
         config["maxTtl"] = os.environ["HOLDFAST_MAX_TTL"]
     elif os.environ.get("HOLDFAST_CONFIG"):
         config["maxTtl"] = "24h"  # The file may allow any ttl.
-    return _from_mapping(config)
+    return config
 
 
-def _from_text(text: str) -> Settings | None:
+def _parse(text: str) -> dict[str, Any] | None:
     if text.strip().startswith(_SCHEME):
-        return _from_mapping({"nodes": text})
+        return {"nodes": text}
     try:
         config = json.loads(text)
     except ValueError:
         return None  # The native library reads it, and refuses a fake:// in it.
-    return _from_mapping(config) if isinstance(config, dict) else None
+    return config if isinstance(config, dict) else None
 
 
 def _from_mapping(config: dict[str, Any]) -> Settings | None:

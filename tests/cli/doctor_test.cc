@@ -59,6 +59,23 @@ TEST(DoctorOfRedis8Test, SaysWhyThreadsAreNotDurable) {
   EXPECT_THAT(end.out, AllOf(HasSubstr("it is not durable"), HasSubstr("set io-threads 1")));
 }
 
+TEST(DoctorOfDisposableServerTest, WarnsOfTheParameterAndOfAWaiverWithinTheLastDay) {
+  RedisServer server(Durability::kNone);
+  const std::string disposable = server.url() + "?disposable=true";
+  const Finished first = RunAlone({"run", "-n", "--nodes", disposable, "a", "--", "true"});
+  EXPECT_EQ(first.exit_status, 0) << first;
+  EXPECT_EQ(first.err, "");
+  const Finished declared = RunAlone({"doctor", "--nodes", disposable});
+  EXPECT_EQ(declared.exit_status, 1) << declared;
+  EXPECT_THAT(declared.out, HasSubstr("its URL has disposable=true"));
+
+  const Finished ordinary = RunAlone({"doctor", "--nodes", server.url()});
+  EXPECT_EQ(ordinary.exit_status, 1) << ordinary;
+  EXPECT_THAT(ordinary.out, HasSubstr("a client with disposable=true skipped a safety wait"));
+  server.Command({"HINCRBY", "holdfast:guard", "waived", "-86402000"});
+  EXPECT_THAT(RunAlone({"doctor", "--nodes", server.url()}).out, Not(HasSubstr("disposable")));
+}
+
 TEST(DoctorOfEvictingServerTest, ShowsTheSizeOfTheGuardAndWarnsIfItIsLarge) {
   RedisServer server({.more = {"--maxmemory-policy", "volatile-lru", "--maxmemory", "100mb"}});
   const Words doctor = {"doctor", "--nodes", server.url()};
@@ -66,7 +83,7 @@ TEST(DoctorOfEvictingServerTest, ShowsTheSizeOfTheGuardAndWarnsIfItIsLarge) {
   for (int i = 0; i < 2'000; ++i) {
     client.Acquire(absl::StrCat(std::string(900, 'x'), i), {.ttl = 30s}).value().Detach();
   }
-  const Finished healthy = RunAlone(doctor);
+  const Finished healthy = RunAlone({"doctor", "--verbose", "--nodes", server.url()});
   EXPECT_EQ(healthy.exit_status, 0) << healthy;
   EXPECT_THAT(healthy.out, ::testing::ContainsRegex("holdfast:guard takes about [12].. MiB on "
                                                     "127.0.0.1:[0-9]+, whose maxmemory is 100.0"));

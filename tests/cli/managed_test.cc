@@ -136,15 +136,30 @@ class ManagedTest : public ::testing::Test {
   std::optional<ManagedService> service_;
 };
 
+TEST_F(ManagedTest, InitAndDoctorStateTheChoiceOnceAndBriefly) {
+  StartService(kWithoutConfig);
+  Configure("maxTtl: 2s");
+  const std::pair<std::string, std::size_t> word_limits[] = {{"init", 70}, {"doctor", 120}};
+  for (const auto& [command, limit] : word_limits) {
+    const Finished end = Run({command});
+    const Words words =
+        absl::StrSplit(end.out + end.err, absl::ByAnyChar(" \n"), absl::SkipEmpty());
+    EXPECT_LE(words.size(), limit) << end;
+    EXPECT_EQ(std::ranges::count(words, "HOLDFAST_TRUST_FAILOVER=true"), 1) << end;
+    EXPECT_EQ(std::ranges::count(words, "HOLDFAST_ACKNOWLEDGED_WARNINGS=fail-over"), 1) << end;
+    EXPECT_EQ(end.exit_status, command == "init" ? 0 : 1) << end;
+  }
+}
+
 TEST_F(ManagedTest, DoctorSaysBeforehandWhatAFailoverCosts) {
   StartService(kWithoutConfig);
   DeclareNew();
-  const Finished warned = Run({"doctor"});
+  const Finished warned = Run({"doctor", "--verbose"});
   EXPECT_EQ(warned.exit_status, 1) << warned;
   EXPECT_THAT(warned.out, HasSubstr("all applications whenever that replica is down"));
 
   Configure("acknowledgedWarnings: [fail-over]");
-  const Finished end = Run({"doctor"});
+  const Finished end = Run({"doctor", "--verbose"});
   EXPECT_EQ(end.exit_status, 0) << end;
   EXPECT_THAT(end.out, AllOf(HasSubstr("extended for 12 s, and none is granted for 42 s"),
                              HasSubstr("survives with a TTL of at least 26 s"),
@@ -166,11 +181,12 @@ TEST_F(ManagedTest, DoctorSaysBeforehandWhatAFailoverCosts) {
 TEST_F(ManagedTest, DoctorExplainsTheChoiceUntilItIsMade) {
   StartService(kWithoutConfig);
   DeclareNew();
-  EXPECT_THAT(Run({"doctor"}).out,
+  EXPECT_THAT(Run({"doctor", "--verbose"}).out,
               AllOf(HasSubstr("Keep the pause"), HasSubstr("Trust failovers")));
 
   Configure("trustFailover: true");
-  const Finished end = Run({"doctor"});
+  EXPECT_THAT(Run({"doctor"}).out, HasSubstr("until the new master has run for maxTtl (30 s)"));
+  const Finished end = Run({"doctor", "--verbose"});
   EXPECT_EQ(end.exit_status, 0) << end;
   EXPECT_THAT(end.out, AllOf(HasSubstr("are trusted: no lock is granted for 2 s"),
                              HasSubstr("two holders"), HasSubstr("10 s, which is enough"),
@@ -267,7 +283,7 @@ TEST_F(ManagedTest, DoctorApprovesOfTheExampleFile) {
   StartService(kWithoutConfig);
   folder_.Write("holdfast.yaml", ExampleFile());
   DeclareNew();
-  EXPECT_THAT(Run({"doctor"}).out,
+  EXPECT_THAT(Run({"doctor", "--verbose"}).out,
               AllOf(HasSubstr("The TTL of run is 30 s, which is enough"),
                     HasSubstr("start late, and are marked as possible repeats")));
   Json report = RunForJson({"doctor"});
@@ -278,14 +294,16 @@ TEST_F(ManagedTest, DoctorApprovesOfTheExampleFile) {
 TEST_F(ManagedTest, DoctorSaysIfNoAllowedTtlSurvives) {
   StartService(kWithoutConfig);
   Configure("maxTtl: 20s");
-  EXPECT_THAT(Run({"doctor"}).out, AllOf(HasSubstr("granted for 32 s"), HasSubstr("raise maxTtl")));
+  EXPECT_THAT(Run({"doctor", "--verbose"}).out,
+              AllOf(HasSubstr("granted for 32 s"), HasSubstr("raise maxTtl")));
 }
 
 TEST_F(ManagedTest, DoctorIsSilentIfNoFailoverStopsLocks) {
   StartService(kWithoutConfig);
   const Nodes others(2);
   const Words urls = others.urls();
-  EXPECT_THAT(RunAlone({"doctor", "--nodes", urls[0]}).out, Not(HasSubstr("failover")));
+  EXPECT_THAT(RunAlone({"doctor", "--verbose", "--nodes", urls[0]}).out,
+              Not(HasSubstr("failover")));
 
   const std::string three = absl::StrCat(service_->address().url(), ",", urls[0], ",", urls[1]);
   const Json report = Json::parse(RunAlone({"doctor", "--json", "--nodes", three}).out);

@@ -82,7 +82,8 @@ JobRefusal FindJobRefusal(const BlockingClient& client, std::vector<JobRecord> j
           absl::StrCat("note: if you run jobs: their records may be missing, so jobs due up to ",
                        core::FormatUtc(*job.forgotten_up_to),
                        " are refused, and --once-per jobs for half their period more (", examples,
-                       "), unless they have --unknown run\n")};
+                       "), unless they have --unknown run\n"),
+          2 * (job.read_at - *job.forgotten_up_to)};
 }
 
 void WarnAboutMissing(const std::vector<NodeVote>& missing) {

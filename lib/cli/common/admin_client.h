@@ -50,6 +50,8 @@ struct JobRefusal {
   // Both are empty once even daily jobs are accepted.
   std::optional<JobRecord::Time> daily_job_refused_until = {};
   std::string note = {};  // A line.
+  // With a note: --once-per jobs with this period or a longer one are refused at present.
+  std::chrono::milliseconds shortest_refused_period{0};
 };
 // Asks the servers if `jobs` is empty.
 JobRefusal FindJobRefusal(const BlockingClient& client, std::vector<JobRecord> jobs = {});

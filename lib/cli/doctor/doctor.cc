@@ -21,6 +21,7 @@
 #include "cli/common/report.h"
 #include "cli/doctor/checks.h"
 #include "cli/doctor/failover.h"
+#include "cli/doctor/history.h"
 #include "cli/doctor/memory.h"
 #include "cli/doctor/restart.h"
 #include "cli/jobs/job_log.h"
@@ -43,6 +44,7 @@ constexpr std::chrono::seconds kDoctorScanLimit{3};
 struct DoctorCommand {
   CommonOptions common;
   bool can_restart = false;
+  bool verbose = false;
   std::chrono::milliseconds wait{0};
 };
 
@@ -63,6 +65,7 @@ struct Finding {
   bool flawless = true;  // All nodes vote, and there is no warning.
   RestartCheck restart;
   JobRefusal jobs;
+  std::string brief_job_note;
   std::optional<FailoverForecast> failover;
   std::string limits_of_trust;
 };
@@ -87,7 +90,9 @@ void Merge(NodeVote vote, NodeStatus& node) {
 
 void AddWarning(const std::string& warning, NodeStatus& node) {
   if (warning.empty()) return;
-  absl::StrAppend(&node.warning, node.warning.empty() ? "" : "; ", warning);
+  for (std::string* const text : {&node.warning, &node.warning_without_failover}) {
+    absl::StrAppend(text, text->empty() ? "" : "; ", warning);
+  }
 }
 
 Finding Examine(std::vector<NodeStatus> nodes, const ClientOptions& options) {
@@ -176,15 +181,22 @@ std::string SkippedFileText(const Finding& finding) {
                       "pass the file to --config\n");
 }
 
-// The pause of a failover is no fault, so this is no warning.
-std::string FailoverText(const Finding& finding) {
+// Only the missing choice is a warning. The pause of a failover is no fault.
+std::string FailoverText(const Finding& finding, bool verbose) {
+  if (!verbose) {
+    const std::string choice = BriefFailoverChoice(finding.nodes);
+    return (choice.empty() ? "" : "warning: " + choice) + finding.limits_of_trust;
+  }
   const std::string notes = finding.failover ? FailoverNotes(*finding.failover) : "";
   return FailoverChoice(finding.nodes) + notes + finding.limits_of_trust;
 }
 
-std::string MemoryNotes(const Finding& finding) {
+std::string MemoryNotes(const Finding& finding, bool verbose) {
   std::string text;
-  for (const MemoryFinding& memory : finding.memory) text += memory.notes;
+  for (const MemoryFinding& memory : finding.memory) {
+    text += memory.notes;
+    if (verbose) text += memory.size_note;
+  }
   return text;
 }
 
@@ -197,18 +209,20 @@ std::string OneServerAsText(const NodeStatus& node) {
                       hint.empty() ? "" : "\n  ", hint, "\n");
 }
 
-std::string FindingAsText(const Finding& finding) {
-  const std::string notes = MemoryNotes(finding) + UncomparedAddresses(finding) +
+std::string FindingAsText(const Finding& finding, bool verbose) {
+  const std::string notes = MemoryNotes(finding, verbose) + UncomparedAddresses(finding) +
                             MissingQueues(finding) + MissingSharing(finding) + PrefixText(finding) +
-                            SkippedFileText(finding) + FailoverText(finding) + finding.jobs.note;
+                            SkippedFileText(finding) + FailoverText(finding, verbose) +
+                            (verbose ? finding.jobs.note : finding.brief_job_note);
   Rows rows = {{"NODE", "SERVER", "VOTES", "NOTE"}};
   std::vector<NodeCause> causes;
   std::string warnings;
   for (const NodeStatus& node : finding.nodes) {
     rows.push_back({node.node, node.server, node.ready ? "yes" : "no", Printable(node.reason)});
     causes.push_back(node.cause);
-    if (node.warning.empty()) continue;
-    absl::StrAppend(&warnings, "warning: ", node.node, ": ", Printable(node.warning), "\n");
+    const std::string& warning = verbose ? node.warning : node.warning_without_failover;
+    if (warning.empty()) continue;
+    absl::StrAppend(&warnings, "warning: ", node.node, ": ", Printable(warning), "\n");
   }
   if (finding.nodes.size() == 1) return OneServerAsText(finding.nodes[0]) + warnings + notes;
   return absl::StrCat(FindingSummary(finding), " (quorum: ", finding.quorum, ")\n",
@@ -285,6 +299,7 @@ absl::StatusOr<Finding> Look(const CommonOptions& common) {
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     AddWarning(addresses[i].warning, nodes[i]);
     AddWarning(memory[i].warning, nodes[i]);
+    AddWarning(WaiverWarning(options, i, nodes[i]), nodes[i]);
   }
   Finding finding = Examine(std::move(nodes), options);
   ASSIGN_OR_RETURN(finding.restart, client.CheckRestart({.scan_limit = kDoctorScanLimit}));
@@ -304,6 +319,9 @@ absl::StatusOr<Finding> Look(const CommonOptions& common) {
   finding.failover = ForecastFailover(finding.nodes, quorum, settings);
   finding.limits_of_trust = LimitsOfTrust(finding.nodes, options);
   if (finding.short_groups == 0) finding.jobs = FindJobRefusal(client);
+  if (!common.json && settings.jobs.unknown == Unknown::kSkip) {
+    finding.brief_job_note = BriefJobNote(finding.jobs, options, finding.nodes);
+  }
   if (!options.clusters.empty() && !core::IsOneCluster(options)) return finding;
   for (std::size_t i = 0; i < finding.nodes.size(); ++i) {
     const NodeStatus& node = finding.nodes[i];
@@ -312,11 +330,12 @@ absl::StatusOr<Finding> Look(const CommonOptions& common) {
   return finding;
 }
 
-CommandResult Doctor(const CommonOptions& options) {
-  ASSIGN_OR_RETURN(const auto finding, Look(options));
-  const bool printed = options.json
-                           ? PrintJson(FindingAsJson(finding))
-                           : Print(FindingAsText(finding) + "holdfast " HOLDFAST_VERSION "\n");
+CommandResult Doctor(const DoctorCommand& command) {
+  ASSIGN_OR_RETURN(const auto finding, Look(command.common));
+  const bool printed =
+      command.common.json
+          ? PrintJson(FindingAsJson(finding))
+          : Print(FindingAsText(finding, command.verbose) + "holdfast " HOLDFAST_VERSION "\n");
   return printed ? finding.exit_code : kExitSystem;
 }
 
@@ -333,6 +352,9 @@ Command AddDoctor(CLI::App& app) {
   AddDuration(*sub, "-w,--wait", command->wait,
               "With --can-restart: wait at most this long for a restart to become safe")
       ->needs(can_restart);
+  sub->add_flag("--verbose", command->verbose,
+                "Also explain what a failover does, and which jobs are refused")
+      ->excludes(can_restart);
   AddCommonOptions(*sub, command->common);
   sub->footer(
       "Shows which servers grant locks, and acquires and releases a test lock on each of them. "
@@ -343,7 +365,7 @@ Command AddDoctor(CLI::App& app) {
       "  holdfast doctor --can-restart -w 5m || exit");
   return {sub, [command] {
             return command->can_restart ? AwaitRestart(command->common, command->wait)
-                                        : Doctor(command->common);
+                                        : Doctor(*command);
           }};
 }
 

@@ -1,8 +1,10 @@
 #include "cli/doctor/failover.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/substitute.h"
 #include "base/time.h"
 #include "cli/common/report.h"
@@ -112,6 +114,23 @@ std::string LimitsOfTrust(std::span<const NodeStatus> nodes, const ClientOptions
       "note: after a trusted failover, grants pause until the new master has run for maxTtl (",
       core::FormatDuration(options.max_ttl),
       "). A managed service can take 15 s to switch, which a holder survives with a TTL of 30 s\n");
+}
+
+std::string BriefFailoverChoice(std::span<const NodeStatus> nodes) {
+  std::vector<std::string> servers;
+  std::chrono::milliseconds pause{0};
+  for (const NodeStatus& node : nodes) {
+    if (!node.failover || !node.failover->needs_decision) continue;
+    servers.push_back(Printable(node.server));
+    pause = std::max(pause, node.failover->grant_pause);
+  }
+  if (servers.empty()) return "";
+  return absl::Substitute(
+      "$0 can fail over. Set one on all clients (--verbose explains):\n"
+      "  HOLDFAST_ACKNOWLEDGED_WARNINGS=fail-over  locks pause for $1\n"
+      "  HOLDFAST_TRUST_FAILOVER=true              for $2, but lost writes allow two holders\n",
+      absl::StrJoin(servers, ", "), core::FormatDuration(pause),
+      core::FormatDuration(core::kTrustedFailoverPause));
 }
 
 std::string FailoverChoice(std::span<const NodeStatus> nodes) {

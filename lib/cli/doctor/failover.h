@@ -39,6 +39,9 @@ std::string LimitsOfTrust(std::span<const NodeStatus> nodes, const ClientOptions
 // to none of `nodes`.
 std::string FailoverChoice(std::span<const NodeStatus> nodes);
 
+// The same in three lines, of which the first needs a label such as "note: ".
+std::string BriefFailoverChoice(std::span<const NodeStatus> nodes);
+
 nlohmann::ordered_json FailoverCostAsJson(const FailoverCost& cost);
 nlohmann::ordered_json FailoverAsJson(const FailoverForecast& forecast);
 

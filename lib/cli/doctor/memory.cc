@@ -85,7 +85,7 @@ std::vector<MemoryFinding> CheckMemory(const ClientOptions& options,
   for (const auto& [i, bytes] : bytes_on_servers) {
     findings[i].notes = PolicyNote(nodes[i]);
     if (!bytes) continue;
-    findings[i].notes += GuardSizeNote(nodes[i], *bytes);
+    findings[i].size_note = GuardSizeNote(nodes[i], *bytes);
     findings[i].warning = core::WarningUnlessAcknowledged(
         core::WarningKind::kGuardSize, GuardSizeWarning(*bytes, nodes[i].memory->maxmemory),
         options.acknowledged_warnings);

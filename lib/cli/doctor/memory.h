@@ -19,6 +19,7 @@ namespace holdfast::cli {
 struct MemoryFinding {
   std::optional<std::uint64_t> guard_bytes;  // An estimate. Set if the guard has copies of keys.
   std::string notes;                         // Whole lines.
+  std::string size_note;                     // A line for --verbose.
   std::string warning;
 };
 

@@ -23,6 +23,7 @@
 #include "cli/common/lock_text.h"
 #include "cli/common/report.h"
 #include "cli/doctor/failover.h"
+#include "cli/doctor/history.h"
 #include "cli/jobs/job_log.h"
 #include "holdfast/nodes.h"
 #include "holdfast/sync/init.h"
@@ -178,7 +179,7 @@ class InitCountdown {
       const std::string why = progress.unproven.empty() ? kStartedRecently : progress.unproven;
       PrintStderr("waiting until any earlier locks have expired: " + why);
     }
-    const bool is_due = counted_ % 5 == 0;
+    const bool is_due = counted_ % 20 == 0;
     ++counted_;
     if (!is_due) return;
     PrintStderr("ready in " +
@@ -197,7 +198,13 @@ class InitCountdown {
 struct InitCommand {
   CommonOptions common;
   std::chrono::milliseconds wait = kWaitForever;
+  bool verbose = false;
 };
+
+// `lines` is empty, or ends with a line end.
+void PrintNote(const std::string& lines) {
+  if (!lines.empty()) PrintStderr(std::string(absl::StripSuffix(lines, "\n")));
+}
 
 void WarnIfNotDeclaredNew(const BlockingClient& client, const JobRefusal& jobs) {
   if (jobs.forgotten_up_to) {
@@ -215,23 +222,24 @@ void WarnIfNotDeclaredNew(const BlockingClient& client, const JobRefusal& jobs) 
 
 // Says what is left to know about servers that grant locks: until when they refuse jobs, and what
 // the user must decide about failovers.
-JobRefusal ReportCaveats(const CommonOptions& common, const Settings& settings) {
+JobRefusal ReportCaveats(const InitCommand& command, const Settings& settings) {
   ClientOptions options = settings.client;
   const bool declared_new = std::exchange(options.new_installation, false);
   options.read_only = true;
-  const auto client = OpenBlockingClient(common, std::move(options));
+  const auto client = OpenBlockingClient(command.common, options);
   if (!client.ok()) return {};
 
   JobRefusal refusal = FindJobRefusal(*client);
   if (declared_new) WarnIfNotDeclaredNew(*client, refusal);
-  if (refusal.daily_job_refused_until && settings.jobs.unknown == Unknown::kSkip) {
-    PrintStderr(absl::StrCat(
-        "note: unless it has --unknown run, a --once-per job is refused for half its period: "
-        "with 1m for up to 30 s, and with 1d until ",
-        core::FormatUtc(*refusal.daily_job_refused_until)));
+  const std::vector<NodeStatus> nodes = client->Nodes().value_or(std::vector<NodeStatus>());
+  if (settings.jobs.unknown == Unknown::kSkip) {
+    PrintNote(command.verbose ? refusal.note : BriefJobNote(refusal, options, nodes));
   }
-  const std::string choice = FailoverChoice(client->Nodes().value_or(std::vector<NodeStatus>()));
-  if (!choice.empty()) PrintStderr(std::string(absl::StripSuffix(choice, "\n")));
+  if (command.verbose) {
+    PrintNote(FailoverChoice(nodes));
+  } else if (const std::string choice = BriefFailoverChoice(nodes); !choice.empty()) {
+    PrintNote("note: " + choice);
+  }
   return refusal;
 }
 
@@ -239,7 +247,7 @@ CommandResult Init(const InitCommand& command) {
   ASSIGN_OR_RETURN(const Settings settings, ReadSettings(command.common));
   ClientOptions observed = settings.client;
   observed.observer = std::make_shared<Events>();  // Prints warnings about the servers.
-  // ReportCaveats() explains that warning in full.
+  // ReportCaveats() states that choice.
   if (!observed.trust_failover) observed.acknowledged_warnings.emplace_back("fail-over");
   const absl::Status status =
       InitServers(std::move(observed),
@@ -247,7 +255,7 @@ CommandResult Init(const InitCommand& command) {
   if (GetFailure(status)) return About("init", status);
   RETURN_IF_ERROR(BlameConfiguration(status, command.common));
 
-  const JobRefusal jobs = ReportCaveats(command.common, settings);
+  const JobRefusal jobs = ReportCaveats(command, settings);
   Json json = {{"ready", true}};
   if (jobs.forgotten_up_to) json["jobs_refused_up_to"] = InUtc(*jobs.forgotten_up_to);
   const bool printed = command.common.json ? PrintJson(json) : Print("ready for locks\n");
@@ -260,6 +268,8 @@ Command AddInit(CLI::App& app) {
   CLI::App* const sub = app.add_subcommand("init", "Make the servers ready for locks");
   const auto command = std::make_shared<InitCommand>();
   AddDuration(*sub, "-w,--wait", command->wait, "Wait at most this long (default: no limit)");
+  sub->add_flag("--verbose", command->verbose,
+                "Also explain what a failover does, and which jobs are refused");
   AddCommonOptions(*sub, command->common);
   sub->footer(
       "Exits with 0 when locks can be taken. Run it when you set the servers up, with their "

@@ -362,8 +362,8 @@ absl::StatusOr<Config> ParseConfigInCode(std::string_view text, bool trusts_fail
 
 std::optional<ConfigValue> ParseOverlay(std::string_view text) {
   constexpr std::string_view kServerKeys[] = {
-      "nodes", "cluster", "clusters", "sentinel",  "url",       "host",
-      "port",  "path",    "socket",   "rootNodes", "sentinels", "sentinelRootNodes"};
+      "nodes",  "cluster",   "clusters",  "sentinel",          "url",  "host", "port", "path",
+      "socket", "rootNodes", "sentinels", "sentinelRootNodes", "cache"};
   auto tree = ParseConfigTree(WithUrlsAsNodes(core::ToAbsl(text)), kNameOfArgument);
   if (!tree.ok() || tree->kind != ConfigValue::kMap) return std::nullopt;
   if (GuessFormat(*tree) != ConfigFormat::kHoldfast) return std::nullopt;

@@ -118,10 +118,11 @@ Row TimeOrForever(std::string_view key, std::chrono::milliseconds& time,
           }};
 }
 
-// Reads the members that AcquireOptions and AtomizeOptions have in common, and `more`.
+// Reads the members that AcquireOptions and AtomizeOptions have in common, and `more`. `had_ttl`
+// says that a file below this part has set the TTL.
 template <class Options>
 void ReadTimes(const ConfigValue* part, ConfigReader& reader, std::chrono::milliseconds max_ttl,
-               Options& options, const bool& extends, const Table& more) {
+               Options& options, bool had_ttl, const bool& extends, const Table& more) {
   options.ttl = std::min(options.ttl, max_ttl);
   const std::int64_t longest = reader.overrides().TtlBound(max_ttl);
   const Table times = {{"ttl", &options.ttl, core::kMinTtl.count(), longest},
@@ -130,12 +131,18 @@ void ReadTimes(const ConfigValue* part, ConfigReader& reader, std::chrono::milli
                        {"retryJitter", &options.retry_jitter, 0, kHour},
                        TimeOrForever("maxHold", options.max_hold, {})};
   reader.Read(part, part == nullptr ? "" : part->key, Join({times, more}));
-  if (options.max_hold.count() == 0 || part == nullptr || !part->Has("maxHold")) return;
-  const ConfigValue& hold = *part->Find("maxHold");
-  if (!extends) reader.Report(hold, "bounds automatic extension, which is off: set autoExtend");
-  if (!SetsTtl(part)) options.ttl = detail::DefaultTtlWithin(options.ttl, options.max_hold);
+  if (options.max_hold.count() == 0 || part == nullptr) return;
+  const ConfigValue* const hold = part->Find("maxHold");
+  if (hold != nullptr && !extends) {
+    reader.Report(*hold, "bounds automatic extension, which is off: set autoExtend");
+  }
+  if (!had_ttl && !SetsTtl(part)) {
+    options.ttl = detail::DefaultTtlWithin(options.ttl, options.max_hold);
+  }
   const auto ttl = std::min(options.ttl, reader.overrides().max_ttl.value_or(max_ttl));
-  if (options.max_hold < ttl) reader.Report(hold, "shorter than the ttl");
+  if (options.max_hold >= ttl) return;
+  reader.Report(hold != nullptr ? *hold : *part,
+                hold != nullptr ? "shorter than the ttl" : "its ttl exceeds the file's maxHold");
 }
 
 // The packages differ from C++ in these two values.
@@ -158,7 +165,7 @@ void ReadLockSection(const ConfigValue* section, ConfigReader& reader, Config& c
   // ReadTimes() reads `extends` only after the section, so it must be a reference.
   const bool always = true;
   const bool& extends = consumer == Consumer::kLibrary ? lock.auto_extend : always;
-  ReadTimes(section, reader, config.locks.max_ttl, lock, extends,
+  ReadTimes(section, reader, config.locks.max_ttl, lock, config.sets_lock_ttl, extends,
             {{"maxAttempts", &lock.max_attempts, 0, 1'000'000'000},
              {"autoExtend", &lock.auto_extend},
              {"fair", &lock.fair},
@@ -312,8 +319,8 @@ void ReadLocks(const ConfigValue& file, ConfigReader& reader, Config& config,
                     PasswordKeys().Rows()}));
   const std::chrono::milliseconds max_ttl = config.locks.max_ttl;
   ReadLockSection(file.Find("lock"), reader, config);
-  ReadTimes(file.Find("atomize"), reader, max_ttl, config.atomize, true,
-            {{"channel", ToChannel(config.atomize)}});
+  ReadTimes(file.Find("atomize"), reader, max_ttl, config.atomize, /*had_ttl=*/false,
+            /*extends=*/true, {{"channel", ToChannel(config.atomize)}});
   const std::int64_t longest = reader.overrides().TtlBound(max_ttl);
   AcquireOptions& program = config.program;
   reader.Read(file.Find("program"), "program",

@@ -187,10 +187,12 @@ bool VariablesLackServers() {
 absl::StatusOr<Config> ReadVariables(const std::optional<ConfigValue>& overlay) {
   Sources variables;
   variables.AddProcessVariables();
+  if (overlay) variables.Set(setting::kAcknowledgedWarnings.variable, {});
   ASSIGN_OR_RETURN(MergedConfig merged, MergeSources(variables, Consumer::kPackages));
   Config& config = merged.config;
   if (overlay) {
     ASSIGN_OR_RETURN(config, ApplyOverlay(*overlay, std::move(config)));
+    AddAcknowledgedWarnings(config);
   }
   if (core::CountListedVoters(config.locks) == 0) {
     return NoServersError("You can pass a URL or a configuration when you open the client.");

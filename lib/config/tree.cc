@@ -84,6 +84,9 @@ std::string CauseInYaml(const std::string& problem, std::string_view before,
   if (is(said::UNKNOWN_TOKEN) && rest.substr(0, 1).find_first_of("@`%>|") == 0) {
     return NeedsQuotes(rest.substr(0, 1));
   }
+  if (is(said::UNKNOWN_TOKEN) && rest.starts_with('?')) {
+    return "in brackets, a URL with parameters needs quotes";
+  }
   if (is(said::INVALID_ESCAPE, said::INVALID_HEX)) {
     return "a backslash in double quotes begins an escape; use single quotes";
   }

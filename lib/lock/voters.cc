@@ -181,10 +181,6 @@ core::AdmissionOptions AdmissionOfWholeVoters(const ClientOptions& options, cons
   if (voters.nodes.size() == 1 && core::CountListedVoters(options) == 1) {
     admission.disposability = core::DisposabilityOf(voters.nodes.front());
   }
-  // After a flush, a command that only reads must not wait for another client either.
-  if (admission.disposability == core::Disposability::kDeclared) {
-    admission.sets_up_empty_nodes = true;
-  }
   // A cluster votes through one seat. If there is any cluster, `tags` needs an element for every
   // voter, which is empty for the other kinds.
   if (!voters.clusters.empty()) admission.tags.resize(voters.nodes.size());

@@ -76,6 +76,14 @@ TEST(DoctorOfDisposableServerTest, WarnsOfTheParameterAndOfAWaiverWithinTheLastD
   EXPECT_THAT(RunAlone({"doctor", "--nodes", server.url()}).out, Not(HasSubstr("disposable")));
 }
 
+TEST(DoctorOfDisposableServerTest, ReconfigureSucceeds) {
+  const RedisServer server(Durability::kNone);
+  const std::string disposable = server.url() + "?disposable=true";
+  EXPECT_EQ(RunAlone({"init", "--nodes", disposable}).exit_status, 0);
+  const Finished end = RunAlone({"reconfigure", "--nodes", disposable, "--max-ttl", "20s"});
+  EXPECT_EQ(end.exit_status, 0) << end;
+}
+
 TEST(DoctorOfEvictingServerTest, ShowsTheSizeOfTheGuardAndWarnsIfItIsLarge) {
   RedisServer server({.more = {"--maxmemory-policy", "volatile-lru", "--maxmemory", "100mb"}});
   const Words doctor = {"doctor", "--nodes", server.url()};

@@ -222,6 +222,22 @@ TEST_F(PackageConfigTest, AnArgumentWithoutServersIsLaidOverTheVariablesAndTheir
   EXPECT_THAT(config.notices, IsEmpty());
 }
 
+TEST_F(PackageConfigTest, TheTtlAndMaxHoldOfAnArgumentAndAFileMustFit) {
+  const std::pair<std::string, const char*> conflicts[] = {
+      {"lock: {ttl: 25s}", "lock: {maxHold: 10s}"}, {"lock: {maxHold: 10s}", "lock: {ttl: 25s}"}};
+  for (const auto& [file, argument] : conflicts) {
+    const Variables variables = {{"HOLDFAST_NODES", kUrl},
+                                 {"HOLDFAST_CONFIG", dir_.Write("base.yaml", file)}};
+    EXPECT_THAT(TryToRead({.text = argument}, variables),
+                StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("maxHold")));
+  }
+}
+
+TEST_F(PackageConfigTest, AUrlWithParametersInBracketsNeedsQuotes) {
+  EXPECT_THAT(TryToRead({.text = "nodes: [redis://a?disposable=true]"}, {}),
+              StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("needs quotes")));
+}
+
 TEST_F(PackageConfigTest, AnEmptyServerKeyDoesNotTakeTheServersOfTheVariables) {
   for (const char* const text : {"nodes: []", "nodes:", "nodes: ''", "url: ''", "url:", "cluster:",
                                  "clusters: []", "sentinel:", "host: ''", "", " "}) {
@@ -242,10 +258,14 @@ TEST_F(PackageConfigTest, APrefixThatOnlyACacheWouldUseIsReportedAndMovesNoLock)
 }
 
 TEST_F(PackageConfigTest, AcknowledgedWarningsAddToThoseOfAnArgument) {
-  const Config config = Read({.text = "{nodes: [redis://a], acknowledgedWarnings: [guard-size]}"},
-                             {{"HOLDFAST_ACKNOWLEDGED_WARNINGS", "fail-over, no-such"}});
-  EXPECT_THAT(config.locks.acknowledged_warnings, ElementsAre("guard-size", "fail-over"));
-  EXPECT_THAT(config.notices, ElementsAre(HasSubstr("no-such")));
+  const Variables variables = {{"HOLDFAST_NODES", "redis://a"},
+                               {"HOLDFAST_ACKNOWLEDGED_WARNINGS", "fail-over, no-such"}};
+  for (const char* const text : {"{nodes: [redis://a], acknowledgedWarnings: [guard-size]}",
+                                 "{acknowledgedWarnings: [guard-size]}"}) {
+    const Config config = Read({.text = text}, variables);
+    EXPECT_THAT(config.locks.acknowledged_warnings, ElementsAre("guard-size", "fail-over"));
+    EXPECT_THAT(config.notices, ElementsAre(HasSubstr("no-such")));
+  }
 }
 
 TEST_F(PackageConfigTest, ARuntimesVariablesApplyOnlyIfThoseOfTheProcessNameNoServers) {

@@ -85,7 +85,8 @@ for (const variable of [nodes.join(), 'fake://']) {
       assert.ok(lock.validFor > 10_000);
       await assert.rejects(plain.acquire('overlay', { wait: 0 }));
     });
-    for (const empty of [{ nodes: undefined }, { nodes: [] }, { url: undefined }, { url: '' }]) {
+    const dropped = [{ nodes: undefined }, { url: undefined }, Promise.resolve({ nodes })];
+    for (const empty of [{ nodes: [] }, { url: '' }, ...dropped]) {
       assert.throws(() => open(empty), InvalidArgumentError);
     }
   });

@@ -1,6 +1,7 @@
 // Turns the configuration that `open` gets into text for the native client.
 // An object may be the options of ioredis or node-redis, which can contain functions.
 import { InvalidArgumentError } from './errors';
+import { hasOnlySettings, isMap } from './fake/url';
 import { checkText, demand } from './input';
 
 /** Functions that only tune another library's connections. Holdfast works without them. */
@@ -145,14 +146,23 @@ export interface ConfigText {
 }
 
 /**
- * JSON drops undefined, and a configuration without a key for servers takes them from the
- * environment. But `{ nodes: process.env.MISSING }` must fail.
+ * A text without a key for servers takes them from the environment. That must not happen only
+ * because JSON has dropped the key, as for `{ nodes: undefined }`, a getter or a promise.
  */
-function withoutUndefinedServers(config: object): object {
-  const options = config as Options;
-  const keys = SERVER_KEYS.filter((key) => key in options);
-  const areAllUndefined = keys.length > 0 && keys.every((key) => options[key] === undefined);
-  return areAllUndefined ? { ...options, nodes: null } : config;
+function checkThatNoServersAreLost(config: object, text: string | undefined): void {
+  const kept: unknown = JSON.parse(text ?? 'null');
+  if (!isMap(kept) || !hasOnlySettings(kept)) return;
+  const lostKey = SERVER_KEYS.find((key) => key in config);
+  demand(
+    lostKey === undefined,
+    `no servers given: '${lostKey}' in the configuration is undefined, or not its own property`,
+  );
+  // In Jest, plain objects have another Object.prototype than this module's.
+  const prototype: unknown = Object.getPrototypeOf(config);
+  demand(
+    prototype === null || Object.getPrototypeOf(prototype) === null || Object.keys(kept).length > 0,
+    'no servers given: the configuration is no plain object, and has no properties of its own',
+  );
 }
 
 function objectToJson(config: object): ConfigText {
@@ -182,7 +192,9 @@ export function toConfigText(config: unknown): ConfigText {
   if (config === undefined) return { text: undefined };
   if (config instanceof URL) return { text: config.href };
   if (typeof config === 'object' && config !== null) {
-    return objectToJson(withoutUndefinedServers(config));
+    const converted = objectToJson(config);
+    checkThatNoServersAreLost(config, converted.text);
+    return converted;
   }
   return { text: checkText(config, 'the configuration') };
 }

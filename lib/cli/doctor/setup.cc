@@ -179,7 +179,7 @@ class InitCountdown {
       const std::string why = progress.unproven.empty() ? kStartedRecently : progress.unproven;
       PrintStderr("waiting until any earlier locks have expired: " + why);
     }
-    const bool is_due = counted_ % 20 == 0;
+    const bool is_due = counted_ % 60 == 0;
     ++counted_;
     if (!is_due) return;
     PrintStderr("ready in " +

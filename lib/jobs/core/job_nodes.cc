@@ -68,9 +68,12 @@ bool HasKeptRunningSince(const JobState& state, JobTime paused_at, JobTime now) 
 }  // namespace
 
 Query ReadJobQuery(const std::string& lock_key) {
-  return {&kJobScript,
-          {std::string(kGuardKey), lock_key, std::string(kRunRecordsPrefix) + lock_key,
-           std::string(kJobPrefix) + lock_key}};
+  return {.script = &kJobScript,
+          .keys = {std::string(kGuardKey), lock_key, std::string(kRunRecordsPrefix) + lock_key,
+                   std::string(kJobPrefix) + lock_key},
+          .shows_quarantine = [](const holdfast::Reply& reply) {
+            return reply.size() > kJobReplyPass && reply[kJobReplyPass].text().empty();
+          }};
 }
 
 void JobNode::Update(const QueryAnswer& answer) {

@@ -25,6 +25,9 @@ struct Query {
   std::vector<std::string> arguments = {};
   // The nodes to ask, whether they vote or not. Numbers of nodes that do not exist are ignored.
   NodeSet nodes = NodeSet::First(kMaxNodes);
+  // Whether a reply shows that the node grants no locks. If the node is a disposable server, it is
+  // then opened, and asked once more (rule 18). May be null.
+  bool (*shows_quarantine)(const holdfast::Reply& reply) = nullptr;
 };
 
 struct QueryAnswer {

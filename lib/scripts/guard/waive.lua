@@ -8,7 +8,8 @@
 -- Returns one of these answers:
 --   {'OPEN'}        The guard has no quarantine, or has none any more.
 --   {'STAYS'}       The quarantine has another cause, or may continue one that had.
---   {'UNSURE'}      There is no guard, or it had a replica. So only admit.lua can tell.
+--   {'EMPTY'}       There is no guard.
+--   {'UNSURE'}      The guard has no quarantine, but its server had a replica. So only admit.lua can tell.
 --   {'UNFIT', why}  The server may be one of production.
 
 local NO_PASS = ''
@@ -47,7 +48,7 @@ if admitted_id == 'quarantine' then
   return {'STAYS'}  -- An operator has ordered a quarantine, which admit.lua will begin.
 end
 if not pass then
-  return {'UNSURE'}
+  return {'EMPTY'}
 end
 
 local time = redis.call('TIME')
@@ -87,6 +88,8 @@ end
 local may_end = cause == 'empty' or cause == 'started' or cause == 'lost' or cause == 'flushed'
 if cause == 'restart' then
   may_end = was_open or follows_no_quarantine()
+elseif cause == 'flushed or evicted' then
+  may_end = info_text('maxmemory_policy') == 'volatile'  -- These policies never evict the guard, which has no TTL.
 elseif cause == 'copy' then
   may_end = was_open  -- The server was restarted, and then another of its databases was flushed.
 end
@@ -94,8 +97,8 @@ if not may_end then
   return {'STAYS'}
 end
 
--- Fencing tokens are times in µs, so the lost ones are below the present time. choose_fence.lua has the same limit for
--- a client's clock.
+-- Fencing tokens are times in µs, so the lost ones are below the present time, unless another client's clock is ahead.
+-- choose_fence.lua has the same limit for a client's clock.
 local DAY_US = 86400 * 1000000
 local client_now_us = math.min(client_now * 1000, now_us + DAY_US)
 local fence_floor = math.max(tonumber(largest_counter) or 0, now_us, client_now_us)

@@ -66,7 +66,7 @@ const DURATION_PART = /(\d+(?:\.\d+)?)(ms|[smhdw])/g;
 const STORE_KEY = Symbol.for('holdfast.FakeStore.2');
 const globals = globalThis as { [STORE_KEY]?: FakeStore };
 
-function isMap(value: unknown): value is Config {
+export function isMap(value: unknown): value is Config {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
@@ -122,6 +122,10 @@ function isFakeUrl(server: unknown): boolean {
   return typeof server === 'string' && server.startsWith(SCHEME);
 }
 
+export function hasOnlySettings(config: object): boolean {
+  return Object.keys(config).every((key) => SETTING_KEYS.has(key));
+}
+
 function configOfEnvironment(): Config {
   const { HOLDFAST_NODES, HOLDFAST_MAX_TTL, HOLDFAST_CONFIG } = process.env;
   const maxTtlOfFile = HOLDFAST_CONFIG ? DAY : undefined; // The file may allow any ttl.
@@ -154,7 +158,7 @@ export function connectIfFake(
 ): NativeClient | undefined {
   const given = text === undefined ? {} : configOfText(text);
   if (given === undefined) return undefined;
-  const usesEnvironment = Object.keys(given).every((key) => SETTING_KEYS.has(key));
+  const usesEnvironment = hasOnlySettings(given);
   const config = usesEnvironment ? { ...configOfEnvironment(), ...given } : given;
   const servers = toServers([config.nodes, config.url]);
   if (!servers.some(isFakeUrl)) return undefined;

@@ -403,11 +403,10 @@ void Acquirer::UndoAttempt(Acquisition& call, TimePoint now) {
 bool Acquirer::AllowExtraAttempt(Acquisition& call, const NextAction& failure,
                                  TimePoint now) const {
   if (!LacksAnswers(failure.kind) || failure.is_final || now >= call.deadline) return false;
-  NodeSet broken = call.round->lease().on_nodes.lost_answer & nodes_.reconnecting();
   // A disposable server that has refused the attempt may be about to open again (rule 18).
-  if (nodes_.admission().is_disposable() && !nodes_.admission().is_check_complete(0)) {
-    broken |= call.round->votes.nodes_with(Vote::kQuarantined);
-  }
+  const bool was_shut = call.round->votes.count(Vote::kQuarantined) > 0;
+  if (was_shut && nodes_.admission().is_checking_disposable_server()) return true;
+  const NodeSet broken = call.round->lease().on_nodes.lost_answer & nodes_.reconnecting();
   if ((broken - call.extra_attempt_nodes).none()) return false;
   call.extra_attempt_nodes |= broken;
   return true;

@@ -64,7 +64,7 @@ void Queries::Decide(Round& round, TimePoint now) {
     ContinueProbe(round, now);
     return;
   }
-  if (RepeatAfterReconnect(round, now)) return;
+  if (RepeatAfterReconnect(round, now) || RepeatAfterWaiver(round, now)) return;
   if (round.query) {
     FinishQuery(round, now);
     return;
@@ -80,13 +80,30 @@ bool Queries::RepeatAfterReconnect(Round& round, TimePoint now) {
   // break.lua frees a lock by force. If it has run already, a repetition would report that the lock
   // was free.
   if (round.query && round.query->query.script == &kBreakScript) return false;
+  Repeat(round, now);
+  return true;
+}
+
+bool Queries::RepeatAfterWaiver(Round& round, TimePoint now) {
+  constexpr int kOnlyNode = 0;
+  const Admission& admission = nodes_.admission();
+  if (!admission.is_disposable() || !round.query || now >= round.deadline) return false;
+  const auto shows_quarantine = std::exchange(round.query->query.shows_quarantine, nullptr);
+  if (shows_quarantine == nullptr || round.votes.vote(kOnlyNode) != Vote::kGranted) return false;
+  if (!shows_quarantine(round.query->result.nodes[kOnlyNode].reply)) return false;
+  if (admission.voters().test(kOnlyNode)) nodes_.OnNotOpen(kOnlyNode, now);
+  if (!admission.is_checking_disposable_server()) return false;
+  Repeat(round, now);
+  return true;
+}
+
+void Queries::Repeat(Round& round, TimePoint now) {
   Round& again = rounds_.New(round.kind(), round.lease(), round.deadline);
   again.skipped = round.skipped;
   again.query = std::move(round.query);
   again.done = std::move(round.done);
   rounds_.End(round);
   rounds_.Start(again, now);
-  return true;
 }
 
 void Queries::FinishQuery(Round& round, TimePoint now) {

@@ -47,6 +47,9 @@ class Queries {
   // If a broken connection has kept the round from a quorum, replaces it by one that waits for the
   // reconnect, and returns true (rule 13).
   bool RepeatAfterReconnect(Round& round, TimePoint now);
+  // The same for a query that has found a disposable server in quarantine (rule 18).
+  bool RepeatAfterWaiver(Round& round, TimePoint now);
+  void Repeat(Round& round, TimePoint now);
   // Calls back with the answer of each node to a script that Run() has sent, and ends the round.
   void FinishQuery(Round& round, TimePoint now);
   void StartProbeRound(RunningProbe probe, RequestKind kind, Lease& lease, NodeSet skipped,

@@ -91,6 +91,7 @@ bool Rounds::MayAwaitReconnect(const Round& round) const {
 
 bool Rounds::NeedsReconnect(const Round& round, TimePoint now) const {
   if (nodes_.reconnecting().none() || !MayAwaitReconnect(round)) return false;
+  if (nodes_.admission().is_disposable()) return true;
   const NodeSet recipients = RecipientsOf(round, now);
   return recipients.count() < context_.quorum() &&
          (recipients | nodes_.reconnecting()).count() >= context_.quorum();

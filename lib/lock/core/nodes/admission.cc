@@ -176,6 +176,18 @@ bool RanBesidePreviousServer(const GuardState& node) {
   return least_uptime > TimeSincePreviousServer(node);
 }
 
+// Lets a read-only client use an empty, disposable server, as it uses one that is declared new.
+void AssumeNeverLocked(GuardState& node) {
+  node.was_guard_read = true;
+  node.is_guard_info_current = true;
+  node.had_metadata = false;
+  node.has_shadows = false;
+  node.config_mismatch.clear();
+  node.request_problem = {};
+  node.pass = "none";
+  node.quarantine_cause = QuarantineCause::kWaivedForNewServer;
+}
+
 // Sets the arguments from which admit.lua decides whether the node's address has moved.
 void SetPreviousServerArguments(const GuardState& node, AdmitArguments& arguments) {
   if (node.previous_server_served_at == kLongAgo) return;
@@ -422,6 +434,10 @@ TimePoint Admission::NextPeriodicReadAt(int index) const {
       node.quarantine_cause == QuarantineCause::kEmptyButNeverLocked) {
     return last_read_at + kFirstWaitPollInterval;
   }
+  // Another client may end this wait (rule 18).
+  if (options_.disposability != Disposability::kNotPossible && MayBeWaived(node.quarantine_cause)) {
+    return last_read_at + kFirstWaitPollInterval;
+  }
   if (AreOwnNodesWitnesses()) return last_read_at + kClusterConfigPollInterval;
   if (node.handshake.durable && !IsSeat(index)) return last_read_at + kDurableRecheckInterval;
   if (ShouldRecordKeyPrefix()) return last_read_at + kPrefixRefreshInterval;
@@ -568,8 +584,11 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
     waiver_.OnGuardRead(node, now);
   } else if (kind == "EMPTY") {
     const QuarantineCause cause = ParseQuarantineCause(answer.at(GuardReply::kEmptyNodeCause));
-    OnNoAnswer(index, ProblemOfEmptyNode(index, cause), now);
-    return;
+    if (!waiver_.MayEndQuarantine(now) || cause == QuarantineCause::kForced) {
+      OnNoAnswer(index, ProblemOfEmptyNode(index, cause), now);
+      return;
+    }
+    AssumeNeverLocked(node);
   } else {
     OnNoAnswer(index, {Vote::kError, kUnparsableReplyReason}, now);
     return;

@@ -184,6 +184,7 @@ class Admission {
   }
   // Whether the only node is a disposable server, which is soon open again after a loss (rule 18).
   bool is_disposable() const { return waiver_.applies(); }
+  bool is_checking_disposable_server() const { return is_disposable() && !is_check_complete(0); }
   // Whether the warning "fail-over" applies to the node.
   bool NeedsFailoverDecision(int node) const;
   // How much a warning explains. An observer gets the brief form, and NodeStatus the full one.

@@ -279,9 +279,12 @@ std::string Admission::NewServersText(TimePoint now) const {
   if (std::ranges::any_of(nodes_, is_proof_impossible)) advice = InitAdvice::kNone;
   const std::string text =
       FirstQuarantineText(nodes_.size(), wait_for_quorum, advice, options_.setting_style);
-  if (options_.disposability != Disposability::kNotDeclared) return text;
+  const ServerInfo& info = nodes_.front().handshake.info;
+  const bool is_fit = info.shows_promotions && info.replicas == 0 && !info.was_replica();
+  if (options_.disposability != Disposability::kNotDeclared || !is_fit) return text;
   return text +
-         ". For development only, add ?disposable=true to the URL, which skips every such wait";
+         ". For development only, ?disposable=true in the URL skips every such wait (redis-py and "
+         "Holdfast 1.2 reject it)";
 }
 
 std::string Admission::QuarantineAdvice(int index) const {

@@ -27,20 +27,22 @@ void Waiver::OnConnected(const ServerInfo& info, TimePoint now) {
   obstacle_ = shows_replication_ ? "" : "its INFO lacks the replication fields";
   is_due_ = MayRun(now);
   was_open_ = false;
-  tried_quarantine_.clear();
+  known_quarantine_end_.clear();
 }
 
 void Waiver::SuspendUntil(TimePoint time) { suspended_until_ = std::max(suspended_until_, time); }
 
 void Waiver::OnGuardRead(const GuardState& node, TimePoint now) {
-  if (!node.pass.empty()) {
-    is_due_ = false;
-    was_open_ = false;
-    tried_quarantine_.clear();
-  } else if (node.quarantine_end_text != tried_quarantine_) {
-    is_due_ = MayRun(now);
-    tried_quarantine_ = node.quarantine_end_text;
-  }
+  const bool is_open = !node.pass.empty();
+  const bool is_new_state = node.quarantine_end_text != known_quarantine_end_;
+  known_quarantine_end_ = node.quarantine_end_text;
+  const bool must_stay = node.quarantine_cause == QuarantineCause::kReconfigured ||
+                         node.quarantine_cause == QuarantineCause::kEvicted;
+  if (must_stay) SuspendUntil(node.quarantine_ends_at);
+  // An open node may still refuse jobs, if other clients have waited out its quarantine.
+  const bool is_confirmation = is_open && was_open_;
+  if (is_new_state && !is_confirmation) is_due_ = MayRun(now);
+  if (is_open) was_open_ = false;
 }
 
 void Waiver::WriteArguments(std::int64_t unix_ms, ScriptCall& call) const {
@@ -54,7 +56,9 @@ void Waiver::OnAnswer(const GuardState& node, ReplyView answer) {
   is_due_ = false;
   was_open_ = kind == "OPEN";
   obstacle_ = kind == "UNFIT" ? Printable(answer.at(1).text()) : "";
-  const bool knows_its_end = !tried_quarantine_.empty();
+  // Two quarantines that begin within one millisecond have the same end.
+  if (kind == "OPEN" || kind == "EMPTY") known_quarantine_end_.clear();
+  const bool knows_its_end = !known_quarantine_end_.empty();
   if (kind == "STAYS" && knows_its_end) SuspendUntil(node.quarantine_ends_at);
 }
 

@@ -2,7 +2,7 @@
 // `disposable=true` (docs/internals/locks.md, rule 18).
 //
 // The script runs first on each connection, because admit.lua would hide why an earlier quarantine
-// began. It then runs once for each quarantine that admit.lua reports.
+// began. It then runs once for each quarantine that admit.lua reports, even if that is over.
 #ifndef HOLDFAST_LOCK_CORE_NODES_WAIVER_H_
 #define HOLDFAST_LOCK_CORE_NODES_WAIVER_H_
 
@@ -17,12 +17,19 @@
 
 namespace holdfast::core {
 
+// Whether waive.lua may end a quarantine that is not a server's first.
+constexpr bool MayBeWaived(QuarantineCause cause) {
+  return cause == QuarantineCause::kLostData || cause == QuarantineCause::kFlushed ||
+         cause == QuarantineCause::kFlushedAndEvicted || cause == QuarantineCause::kRestarted;
+}
+
 class Waiver {
  public:
   explicit Waiver(Disposability disposability);
 
   // Whether the user has declared the server disposable, and nothing is known to speak against it.
   bool applies() const { return is_declared_ && obstacle_.empty(); }
+  bool MayEndQuarantine(TimePoint now) const { return applies() && MayRun(now); }
   // Whether waive.lua must run, or has not answered yet.
   bool is_due() const { return is_due_; }
   // Returns why the declaration has no effect on this server, or an empty text.
@@ -47,9 +54,9 @@ class Waiver {
   bool is_due_ = false;
   // The last answer was OPEN, and admit.lua has not found the node open since.
   bool was_open_ = false;
-  // The end of the quarantine for which the script last ran, as the node stores it. Empty if the
-  // node has been open or disconnected since.
-  std::string tried_quarantine_;
+  // The end of the node's latest quarantine, as admit.lua has last reported it. Empty if the guard
+  // may have been replaced since.
+  std::string known_quarantine_end_;
   TimePoint suspended_until_ = kLongAgo;
 };
 

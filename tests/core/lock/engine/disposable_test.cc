@@ -20,9 +20,12 @@ class Declared : public EngineHarness {
   void Open() {
     Greet();
     Answer(0, {"OPEN"});
-    Admit(0);
+    ReportOpenSince("1");
   }
   void ReportQuarantine(std::string_view cause) { AnswerState(0, "", ":30000", ":0", "0", cause); }
+  void ReportOpenSince(std::string_view till) {
+    Answer(0, {"STATE", kPass, ":0", ":0", "0", ":1", kConfig, till, ""});
+  }
   NodeStatus Status() {
     NodeStatus status;
     engine()->AfterStartup([&](std::vector<NodeStatus> nodes) { status = nodes.at(0); }, now());
@@ -42,7 +45,7 @@ TEST(DisposableTest, TheScriptRunsBeforeAdmitAndAgainForTheQuarantineThatAdmitBe
   h.Greet();
   h.Acquire();
   ASSERT_EQ(h.Waiting(0), "waive");
-  h.Answer(0, {"UNSURE"});
+  h.Answer(0, {"EMPTY"});
   h.ReportQuarantine("empty");
   ASSERT_EQ(h.Waiting(0), "waive");
   EXPECT_EQ(h.At(0).arguments.at(1), "0");
@@ -73,6 +76,71 @@ TEST(DisposableTest, AnAttemptThatAFlushHasRefusedIsRepeated) {
   h.Admit(0);
   h.Grant(0);
   EXPECT_TRUE(h.acquired());
+}
+
+TEST(DisposableTest, TwoQuarantinesWithTheSameEndAreBothWaived) {
+  for (const std::string_view answer : {"EMPTY", "OPEN"}) {
+    Declared h;
+    h.Greet();
+    h.Answer(0, {"EMPTY"});
+    h.ReportQuarantine("flushed");
+    h.Answer(0, {answer});
+    h.ReportQuarantine("flushed");
+    EXPECT_EQ(h.Waiting(0), "waive");
+  }
+}
+
+TEST(DisposableTest, TheScriptRunsAfterAQuarantineThatOthersHaveWaitedOut) {
+  Declared h;
+  h.Open();
+  h.Acquire();
+  h.Answer(0, {"SHUT"});
+  h.ReportOpenSince("2");
+  EXPECT_EQ(h.Waiting(0), "release waive");
+}
+
+TEST(DisposableTest, AQueryThatShowsAQuarantineIsRepeatedOnce) {
+  Declared h;
+  h.Open();
+  std::string reply;
+  h.engine()->Run(
+      {.script = &kJobScript,
+       .keys = {"a"},
+       .shows_quarantine = [](const holdfast::Reply& given) { return given.text() != "open"; }},
+      [&](const QueryResult& result) { reply = result.nodes.at(0).reply.text(); }, h.now());
+  h.AnswerText(0, "first");
+  ASSERT_EQ(h.Waiting(0), "admit");
+  h.ReportOpenSince("1");
+  h.AnswerText(0, "second");
+  EXPECT_EQ(reply, "second");
+}
+
+TEST(DisposableTest, AReadOnlyClientUsesAnEmptyServerUnlessAnOperatorHasShutIt) {
+  for (const std::string_view cause : {"", "forced"}) {
+    Declared h;
+    h.Greet();
+    h.Answer(0, {"EMPTY"});
+    h.Answer(0, {"EMPTY", cause});
+    EXPECT_EQ(h.Status().ready, cause.empty());
+  }
+}
+
+TEST(DisposableTest, AnOrdinaryClientNoticesAWaiverWithinASecond) {
+  for (const std::string_view cause : {"lost", "flushed", "flushed or evicted", "restart"}) {
+    Declared h(Disposability::kNotDeclared);
+    h.Greet();
+    h.ReportQuarantine(cause);
+    h.Advance(1s);
+    EXPECT_EQ(h.Waiting(0), "admit") << cause;
+  }
+}
+
+TEST(DisposableTest, ANewConfigurationIsNotWaived) {
+  Declared h;
+  h.Greet();
+  h.Answer(0, {"OPEN"});
+  h.ReportQuarantine("setup");
+  EXPECT_EQ(h.Waiting(0), "");
 }
 
 TEST(DisposableTest, ACallDoesNotWaitForTheBackoffAfterARestart) {
@@ -129,10 +197,14 @@ TEST(DisposableTest, EachObstacleIsNamed) {
   unfit.Greet();
   unfit.Answer(0, {"UNFIT", "it has a replica"});
   unfit.Admit(0);
+  unfit.Answer(0, {"UNFIT", "it has a replica"});
+  unfit.Admit(0);
   EXPECT_THAT(unfit.Status().warning, HasSubstr("because it has a replica"));
 
   Declared failing;
   failing.Greet();
+  failing.Error(0, "ERR unknown command");
+  failing.Admit(0);
   failing.Error(0, "ERR unknown command");
   failing.Admit(0);
   EXPECT_THAT(failing.Status().warning, HasSubstr("unknown command"));

@@ -13,9 +13,12 @@ BlockingClient ClientOf(const std::string& url, std::chrono::milliseconds max_tt
   return NewClient({.nodes = {url}, .max_ttl = max_ttl, .connect_timeout = kPatientTimeout});
 }
 
+Firing::Time Now() {
+  return std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
+}
+
 absl::Status RunDailyJob(const BlockingClient& client, std::string_view name = "report") {
-  const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
-  return RunOnce(client, name, {.instant = now, .apart = 12h}, [] {});
+  return RunOnce(client, name, {.instant = Now(), .apart = 12h}, [] {});
 }
 
 void AwaitUptime(RedisServer& server, int seconds) {
@@ -116,14 +119,47 @@ TEST_F(DisposableServerTest, EndsTheWaitsThatAnOrdinaryClientHasBegun) {
 }
 
 TEST_F(DisposableServerTest, RefusesNoJobAfterAnOrdinaryClientHasWaited) {
+  const BlockingClient idle = ClientOf(url(), 1s);
+  ASSERT_THAT(idle.Acquire("first", {.ttl = 1s, .wait = kPatience}), IsOk());
+  server_.Command({"FLUSHALL"});
   const BlockingClient ordinary = ClientOf(server_.url(), 1s);
   ASSERT_THAT(ordinary.Acquire("a", {.ttl = 1s, .wait = kPatience}), IsOk());
-  const RunOnceOptions daily = {
-      .instant = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now()),
-      .apart = 12h,
-      .ttl = 1s};
+  const RunOnceOptions daily = {.instant = Now(), .apart = 12h, .wait = kPatience, .ttl = 1s};
   EXPECT_FALSE(RunOnce(ordinary, "report", daily, [] {}).ok());
-  EXPECT_THAT(RunOnce(ClientOf(url(), 1s), "report", daily, [] {}), IsOk());
+  EXPECT_THAT(RunOnce(idle, "report", daily, [] {}), IsOk());
+}
+
+TEST_F(DisposableServerTest, AWaitingOrdinaryClientFollows) {
+  server_.Command({"FLUSHALL"});
+  const BlockingClient ordinary = ClientOf(server_.url());
+  RefusalOf(ordinary);
+  EXPECT_THAT(ClientOf(url()).Acquire("a"), IsOk());
+  EXPECT_THAT(ordinary.Acquire("b", {.wait = kPatience}), IsOk());
+}
+
+TEST_F(DisposableServerTest, AReadOnlyClientNeedsNoWaitAndWritesNothing) {
+  server_.Command({"FLUSHALL"});
+  const BlockingClient reader = NewClient({.nodes = {url()}, .read_only = true});
+  EXPECT_EQ(reader.Inspect("a").value().verdict.state, State::kFree);
+  EXPECT_EQ(server_.Command({"DBSIZE"}), "0");
+}
+
+TEST_F(DisposableServerTest, AJobsRecordShowsNoLossAfterAFlush) {
+  const BlockingClient client = ClientOf(url());
+  EXPECT_THAT(client.Acquire("a"), IsOk());
+  server_.Command({"FLUSHALL"});
+  EXPECT_EQ(client.InspectJob("report").value().job.forgotten_up_to, std::nullopt);
+  EXPECT_THAT(server_.Command({"HGET", kGuard, "lost"}), StartsWith("0:"));
+}
+
+TEST_F(DisposableServerTest, AFlushCostsNoWaitWhereOnlyKeysWithATtlAreEvicted) {
+  server_.Command({"CONFIG", "SET", "maxmemory-policy", "volatile-lru"});
+  server_.Command({"SET", "cached", "x", "EX", "3600"});
+  server_.Command({"CONFIG", "SET", "maxmemory", "1"});
+  ASSERT_TRUE(Eventually([this] { return server_.Command({"DBSIZE"}) == "0"; }));
+  server_.Command({"CONFIG", "SET", "maxmemory", "0"});
+  server_.Command({"FLUSHALL"});
+  EXPECT_THAT(RunDailyJob(ClientOf(url())), IsOk());
 }
 
 TEST_F(DisposableServerTest, AnotherClientKeepsALockThatWasTakenAfterTheFlush) {

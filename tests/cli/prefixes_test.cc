@@ -17,7 +17,8 @@ TEST(PrefixesInCodeTest, ABareAddressAlwaysGetsANotice) {
     return config::ParseConfigInCode(text).value().notices;
   };
   EXPECT_THAT(notices("{host: a, port: 1}"), ElementsAre(HasSubstr("no key prefix")));
-  EXPECT_THAT(notices("{host: a, db: 2, keyPrefix: 'app:'}"), ElementsAre(HasSubstr("database 0")));
+  EXPECT_THAT(notices("{host: a, db: 2, keyPrefix: 'app:'}"),
+              ElementsAre(HasSubstr("database 0"), HasSubstr("{nodes:")));
   EXPECT_THAT(notices("{host: a, redlockOptions: {}}"), IsEmpty());
   EXPECT_THAT(notices("{url: 'redis://a'}"), IsEmpty());
 }

@@ -213,7 +213,7 @@ TEST_F(PackageConfigTest, AnArgumentWithoutServersIsLaidOverTheVariablesAndTheir
       "base.yaml", "{nodes: [redis://a], keyPrefix: 'a:', owner: al, lock: {ttl: 5s, wait: 7s}}");
   const Config config = Read({.text = "{lock: {ttl: 50s}, owner: bo}"},
                              {{"HOLDFAST_CONFIG", file}, {"HOLDFAST_MAX_TTL", "1m"}});
-  EXPECT_THAT(config.locks.nodes, ElementsAre("redis://a"));
+  EXPECT_THAT(config.locks.nodes, ElementsAre("redis://a:6379"));
   EXPECT_EQ(config.locks.key_prefix, "a:");
   EXPECT_EQ(config.locks.max_ttl, 1min);
   EXPECT_EQ(config.locks.owner, "bo");

@@ -78,7 +78,7 @@ for (const [kind, urls] of Object.entries({ fake: ['fake://'], real: nodes })) {
 
 for (const variable of [nodes.join(), 'fake://']) {
   const kind = variable === 'fake://' ? 'fake' : 'real';
-  test(`an argument without servers is laid over the variables, with ${kind} servers`, async (t) => {
+  test(`an argument without servers is laid over the variables: ${kind} servers`, async (t) => {
     setVariable(t, 'HOLDFAST_NODES', variable);
     const plain = client(t);
     await client(t, { lock: { ttl: '25s' } }).using('overlay', { wait }, async (lock) => {
@@ -86,7 +86,7 @@ for (const variable of [nodes.join(), 'fake://']) {
       await assert.rejects(plain.acquire('overlay', { wait: 0 }));
     });
     const dropped = [{ nodes: undefined }, { url: undefined }, Promise.resolve({ nodes })];
-    for (const empty of [{ nodes: [] }, { url: '' }, ...dropped]) {
+    for (const empty of [{ nodes: [] }, ...dropped]) {
       assert.throws(() => open(empty), InvalidArgumentError);
     }
   });

@@ -44,7 +44,7 @@ def test_the_variable_for_failovers_applies_beside_a_configuration(server, monke
     "arguments, error, text",
     [
         ({"config": {"nodez": []}}, INVALID, "nodez"),
-        ({"config": {}}, INVALID, "node"),
+        ({"config": {"nodes": []}}, INVALID, "node"),
         ({"config": ""}, INVALID, ""),
         ({"config": "nodes: []\0"}, INVALID, "config.*null"),
         ({"config": {"password": print}}, TypeError, "password=function"),

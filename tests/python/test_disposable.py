@@ -11,10 +11,11 @@ LOSSES = {
 
 
 @pytest.mark.parametrize("loss", LOSSES)
-def test_each_test_gets_its_lock_and_runs_its_job(server, caplog, loss):
+def test_each_test_gets_its_lock_and_runs_its_job(server, caplog, monkeypatch, loss):
     node = server(ready=False)
+    monkeypatch.setenv("HOLDFAST_NODES", f"{node.patient_url}&disposable=true&dial_timeout=10s")
     last_fence = 0
-    with holdfast.Client(f"{node.patient_url}&disposable=true&dial_timeout=10s") as locks:
+    with holdfast.Client() as locks:
         for _ in range(200):
             LOSSES[loss](node)
             with locks.lock("order", wait=0) as lock:

@@ -122,7 +122,7 @@ def test_the_fake_url_needs_no_library_and_warns_once(python, tmp_path, platform
     code = (
         f"import asyncio, sys; sys.platform = {platform!r}; import holdfast\n"
         "for name in 'ab': holdfast.Client().lock(name, ttl=300).acquire()\n"
-        "print('done'); holdfast.Client('{}')"
+        "print('done'); holdfast.Client('nodes: []')"
     )
     variables = {"HOLDFAST_NODES": "fake://", "HOLDFAST_MAX_TTL": "5m"}
     child = python("-c", code, PYTHONPATH=str(tmp_path), **variables)

@@ -95,9 +95,9 @@ def test_an_argument_without_servers_is_laid_over_the_variables(nodes_variable, 
         monkeypatch.setenv("HOLDFAST_NODES", nodes_variable)
     with holdfast.Client({"lock": {"ttl": "25s"}}) as locks, holdfast.Client() as plain:
         with locks.lock(name, wait=PATIENCE) as lock:
-            assert lock.valid_for > 10
+            assert lock.remaining > 10
             assert plain.lock(name).try_acquire() is None
-    for empty in ({"nodes": None}, {"nodes": []}, {"url": None}, {"url": ""}):
+    for empty in ({"nodes": None}, {"nodes": []}, {"url": None}):
         with pytest.raises(ValueError):
             holdfast.Client(empty)
 

@@ -127,8 +127,8 @@ std::string BriefFailoverChoice(std::span<const NodeStatus> nodes) {
   if (servers.empty()) return "";
   return absl::Substitute(
       "$0 can fail over. Choose for all clients (--verbose explains):\n"
-      "  HOLDFAST_ACKNOWLEDGED_WARNINGS=fail-over  locks pause for $1\n"
-      "  HOLDFAST_TRUST_FAILOVER=true              pause for $2, but lost writes allow two "
+      "  HOLDFAST_ACKNOWLEDGED_WARNINGS=fail-over  locks pause $1\n"
+      "  HOLDFAST_TRUST_FAILOVER=true              pause $2, but lost writes allow two "
       "holders\n",
       absl::StrJoin(servers, ", "), core::FormatDuration(pause),
       core::FormatDuration(core::kTrustedFailoverPause));

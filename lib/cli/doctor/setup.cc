@@ -206,6 +206,18 @@ void PrintNote(const std::string& lines) {
   if (!lines.empty()) PrintStderr(std::string(absl::StripSuffix(lines, "\n")));
 }
 
+// Servers that have only just opened refuse even a job with a period of a minute.
+std::string JobNoteOfInit(const JobRefusal& refusal, const ClientOptions& options,
+                          const std::vector<NodeStatus>& nodes) {
+  const auto time_left = (std::chrono::minutes(1) - refusal.shortest_refused_period) / 2;
+  if (!refusal.daily_job_refused_until || time_left.count() <= 0) {
+    return BriefJobNote(refusal, options, nodes);
+  }
+  return absl::StrCat("note: --once-per jobs are refused (1m: for ",
+                      std::chrono::ceil<std::chrono::seconds>(time_left).count(),
+                      " s; 1d: 12 h)\n");
+}
+
 void WarnIfNotDeclaredNew(const BlockingClient& client, const JobRefusal& jobs) {
   if (jobs.forgotten_up_to) {
     return PrintStderr(
@@ -233,7 +245,7 @@ JobRefusal ReportCaveats(const InitCommand& command, const Settings& settings) {
   if (declared_new) WarnIfNotDeclaredNew(*client, refusal);
   const std::vector<NodeStatus> nodes = client->Nodes().value_or(std::vector<NodeStatus>());
   if (settings.jobs.unknown == Unknown::kSkip) {
-    PrintNote(command.verbose ? refusal.note : BriefJobNote(refusal, options, nodes));
+    PrintNote(command.verbose ? refusal.note : JobNoteOfInit(refusal, options, nodes));
   }
   if (command.verbose) {
     PrintNote(FailoverChoice(nodes));

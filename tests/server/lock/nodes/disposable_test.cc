@@ -140,7 +140,7 @@ TEST_F(DisposableServerTest, AWaitingOrdinaryClientFollows) {
 TEST_F(DisposableServerTest, AReadOnlyClientNeedsNoWaitAndWritesNothing) {
   server_.Command({"FLUSHALL"});
   const BlockingClient reader = NewClient({.nodes = {url()}, .read_only = true});
-  EXPECT_EQ(reader.Inspect("a").value().verdict.state, State::kFree);
+  EXPECT_EQ(reader.Inspect("a").value().verdict.state, LockVerdict::State::kFree);
   EXPECT_EQ(server_.Command({"DBSIZE"}), "0");
 }
 

@@ -6,8 +6,15 @@
 #define HOLDFAST_DETAIL_ASIO_CHECK_H_
 
 #if __has_include("asio/version.hpp") && __has_include("holdfast/detail/asio_version.h")
-#include "asio/version.hpp"
 #include "holdfast/detail/asio_version.h"
+#if !defined(ASIO_VERSION)
+#include "asio/version.hpp"
+// Programs test this macro to learn whether they have included Asio.
+#if ASIO_VERSION == HOLDFAST_ASIO_VERSION
+#undef ASIO_VERSION
+#undef ASIO_VERSION_HPP
+#endif
+#endif
 #endif
 
 #if defined(ASIO_VERSION) && defined(HOLDFAST_ASIO_VERSION) && ASIO_VERSION != HOLDFAST_ASIO_VERSION

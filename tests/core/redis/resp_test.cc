@@ -136,6 +136,10 @@ TEST(AppendCommandTest, KeepsEveryByteAndEmptyArguments) {
   EXPECT_THAT(ReadPieces({written}), ElementsAre("['SET' '" + every_byte + "' '']"));
 }
 
+TEST(HiredisVersionTest, TheLinkedReaderMatchesTheHeaders) {
+  EXPECT_TRUE(CheckHiredisVersion().ok());
+}
+
 TEST(AppendCommandTest, AppendsToWhatIsThere) {
   std::string out = "*1\r\n$4\r\nPING\r\n";
   const std::string_view time[] = {"TIME"};

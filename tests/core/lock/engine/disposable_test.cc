@@ -115,6 +115,31 @@ TEST(DisposableTest, AQueryThatShowsAQuarantineIsRepeatedOnce) {
   EXPECT_EQ(reply, "second");
 }
 
+TEST(DisposableTest, OtherQueriesAreNotRepeated) {
+  const auto shows_quarantine = [](const holdfast::Reply& reply) { return reply.text() != "open"; };
+  int finished = 0;
+  const auto ask = [&](Declared& h, const Query& query) {
+    h.engine()->Run(
+        query, [&](const QueryResult&) { ++finished; }, h.now());
+  };
+  const Query of_job = {.script = &kJobScript, .keys = {"a"}, .shows_quarantine = shows_quarantine};
+  Declared open;
+  open.Open();
+  ask(open, of_job);
+  open.AnswerText(0, "open");
+  ask(open, of_job);
+  open.Error(0, "ERR failed");
+  EXPECT_EQ(finished, 2);
+
+  Declared shut;
+  shut.Greet();
+  shut.Answer(0, {"STAYS"});
+  shut.ReportQuarantine("evicted");
+  ask(shut, of_job);
+  shut.AnswerText(0, "shut");
+  EXPECT_EQ(finished, 3);
+}
+
 TEST(DisposableTest, AReadOnlyClientUsesAnEmptyServerUnlessAnOperatorHasShutIt) {
   for (const std::string_view cause : {"", "forced"}) {
     Declared h;
@@ -220,6 +245,18 @@ TEST(DisposableTest, TheFirstWaitNamesTheParameterOnlyWhereItCanHelp) {
   }
 }
 
+TEST(DisposableTest, TheFirstWaitDoesNotNameTheParameterWhereItHasNoEffect) {
+  const ServerInfo unfit[] = {{.run_id = "a"},
+                              {.run_id = "a", .shows_promotions = true, .replicas = 1},
+                              {.run_id = "a", .has_replicated = true, .shows_promotions = true}};
+  for (const ServerInfo& info : unfit) {
+    Declared h(Disposability::kNotDeclared);
+    h.engine()->OnNodeReady(0, {.info = info}, h.now());
+    h.ReportQuarantine("empty");
+    EXPECT_THAT(h.Status().reason, Not(HasSubstr("disposable")));
+  }
+}
+
 TEST(DisposableTest, TheParameterIsOnlyForOneIndependentServer) {
   const std::string url = "redis://a?disposable=true";
   EXPECT_THAT(CheckClient({.nodes = {url}}), IsOk());
@@ -233,6 +270,7 @@ TEST(DisposableTest, TheParameterIsOnlyForOneIndependentServer) {
                                                HasSubstr("a:6379 has disposable=true")));
   }
   EXPECT_FALSE(ParseUrl("redis://a?disposable=perhaps").ok());
+  EXPECT_THAT(FormatUrl(ParseUrl(url).value()), EndsWith("?disposable=true"));
 }
 
 }  // namespace

@@ -22,7 +22,9 @@ CHECKS = Checks(
             "holdfast run -n -E 0 --keep-for 10m report -- ./report.sh; "
             "[ \"$(cat log)\" = 'report under report, which 1 has' ]"
         ),
-        "export HOLDFAST_NODES='redis://localhost?disposable=true'": "redis-cli FLUSHALL; holdfast run -n --once-per 1d report -- true",
+        "export HOLDFAST_NODES='redis://localhost?disposable=true'": (
+            "redis-cli FLUSHALL; holdfast run -n --once-per 1d report -- true"
+        ),
         "redis-cli HSET holdfast:guard run_id quarantine": (
             "holdfast run -n --nodes redis://localhost report -- true 2>&1 | grep 'an operator'"
         ),

@@ -41,6 +41,7 @@ has_interop() { [[ $1 =~ ^(release|debug|dev)$ && $2 =~ ^(tests|all)$ ]]; }  # C
 has_bindings() { [[ $2 == bindings ]] || has_interop "$@"; }  # CONFIG PART
 build_dir() { echo "$root/build/$1"; }
 holdfast_version() { sed -n 's/^#define HOLDFAST_VERSION "\(.*\)"/\1/p' "$root/include/holdfast/version.h"; }
+release_tag() { echo "v$(holdfast_version)"; }
 
 # options_for CONFIG
 options_for() {

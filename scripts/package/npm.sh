@@ -48,9 +48,12 @@ done
 # tests/node/lint checks the types.
 node "$modules/typescript/bin/tsc" --project "$root/lib/bindings/node" --typeRoots "$modules/@types" \
   --noCheck --outDir "$package"
-node -p 'const [, manifest, version] = process.argv;
-  JSON.stringify({ ...require(manifest), version }, null, 2)' \
-  "$root/lib/bindings/node/package.json" "$(holdfast_version)" >"$package/package.json"
+cp "$root/lib/bindings/node/package.json" "$package"
+fields=(version="$(holdfast_version)")
+# npm accepts a workflow's upload only if the package names that workflow's repository.
+[[ -z ${REPOSITORY_URL-} ]] ||
+  fields+=(homepage="$REPOSITORY_URL" repository.type=git repository.url="git+$REPOSITORY_URL.git")
+npm pkg set --prefix "$package" "${fields[@]}"
 
 chmod -R u=rwX,go=rX "$package"
 tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner \

@@ -1,14 +1,18 @@
 #!/usr/bin/env bash
 # Prints the README of a package: its page of the manual, followed by docs/reference/packages.md.
-# A package contains no other page, so links to those become plain text.
+# A package contains no other page. So links to those lead to REPOSITORY_URL or, without it, become plain text.
 set -euo pipefail
-(( $# == 1 )) || { echo 'usage: scripts/package/readme.sh node|python' >&2; exit 64; }
-cd "$(dirname "${BASH_SOURCE[0]}")/../../docs"
+usage='usage: scripts/package/readme.sh node|python'
+source "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
+(( $# == 1 )) || usage_error 'name one package'
+cd "$root/docs"
 
-# unlink_pages FOLDER: of the page that is the input.
-unlink_pages() {
+# rewrite_links FOLDER: of the page that is the input.
+rewrite_links() {
+  local link="\1 ($1/\2)"
+  [[ -z ${REPOSITORY_URL-} ]] || link="[\1]($REPOSITORY_URL/blob/$(release_tag)/$1/\2)"
   sed -E -e 's|\]\(reference/packages\.md\)|](#options)|g' -e 's|\]\(reference/packages\.md#|](#|g' \
-    -e "s|\[([^][]+)\]\(([^#):][^):]*)\)|\1 ($1/\2)|g" -e 's|reference/\.\./||g'
+    -e "s|\[([^][]+)\]\(([^#):][^):]*)\)|$link|g" -e 's|reference/\.\./||g'
 }
 
 # A package installs on any system without a warning, so its page begins with the supported ones.
@@ -17,13 +21,12 @@ preface() {
 **This package reaches Redis only on Linux**, on x86-64 and arm64, with glibc 2.34+ or musl 1.2+. On macOS, Windows and
 older systems it has only [fake servers](#fake-servers), so use a Linux container there.
 
-Paths that start with docs/ refer to the source tree of Holdfast.
-
 END
+  [[ -n ${REPOSITORY_URL-} ]] || printf '%s\n\n' 'Paths that start with docs/ refer to the source tree of Holdfast.'
 }
 
 head -n 2 "$1.md"
 preface
-tail -n +3 "$1.md" | unlink_pages docs
+tail -n +3 "$1.md" | rewrite_links docs
 echo
-unlink_pages docs/reference <reference/packages.md
+rewrite_links docs/reference <reference/packages.md

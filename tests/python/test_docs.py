@@ -139,9 +139,27 @@ def test_the_first_examples_run_as_they_are():
         assert re.fullmatch(r"locked, fencing token [1-9]\d*\n", output)
 
 
+def readme_of(package, repository=""):
+    return subprocess.check_output(
+        [ROOT / "scripts/package/readme.sh", package],
+        encoding="utf-8",
+        env={**os.environ, "REPOSITORY_URL": repository},
+    )
+
+
+@pytest.mark.parametrize("package", ["node", "python"])
+def test_links_of_a_package_lead_to_the_manual_of_its_version(package):
+    text = readme_of(package, "https://git.example/owner/name")
+    tree = f"https://git.example/owner/name/blob/v{holdfast.__version__}/"
+    paths = [link.removeprefix(tree) for link in re.findall(r"\]\(([^#)]+)", text)]
+    assert "docs/install.md" in paths
+    assert [path for path in paths if not (ROOT / path).exists()] == []
+    assert "(docs/" not in text
+
+
 @pytest.mark.parametrize("package", ["node", "python"])
 def test_links_of_a_package_stay_inside_its_readme(package):
-    text = subprocess.check_output([ROOT / "scripts/package/readme.sh", package], encoding="utf-8")
+    text = readme_of(package)
     anchors = {
         "#" + heading.lower().replace(" ", "-")
         for heading in re.findall(r"^#+ (.*)$", text, re.MULTILINE)
@@ -152,8 +170,7 @@ def test_links_of_a_package_stay_inside_its_readme(package):
 
 @pytest.mark.parametrize("package", ["node", "python"])
 def test_the_readme_of_a_package_begins_with_its_platforms(package):
-    text = subprocess.check_output([ROOT / "scripts/package/readme.sh", package], encoding="utf-8")
-    beginning = text.partition("\n## ")[0]
+    beginning = readme_of(package).partition("\n## ")[0]
     installing = (ROOT / "docs/install.md").read_text("utf-8")
     libraries = re.findall(r"(?:glibc|musl) [\d.]+\+", installing)
     assert libraries

@@ -4,7 +4,8 @@ pip calls `build_wheel` (PEP 517). The scripts pack libraries that they have bui
 
     build_backend.py OUTPUT-FOLDER [NATIVE-FOLDER] <README
 
-Without NATIVE-FOLDER, the wheel installs anywhere, and only holdfast.testing works.
+Without NATIVE-FOLDER, the wheel installs anywhere, and only holdfast.testing works. If the variable
+REPOSITORY_URL is set, the scripts' wheels link to that repository.
 """
 from __future__ import annotations
 
@@ -25,7 +26,7 @@ MANUAL = ROOT / "docs/python.md"
 VERSION_HEADER = (ROOT / "include/holdfast/version.h").read_text()
 VERSION = re.findall(r'HOLDFAST_VERSION "(.+)"', VERSION_HEADER)[0]
 NAME = f"holdfast_lock-{VERSION}"
-METADATA = f"""Metadata-Version: 2.1
+HEADERS = f"""Metadata-Version: 2.1
 Name: holdfast-lock
 Version: {VERSION}
 Summary: Distributed locks on Redis that are extended even while Python is blocked
@@ -36,8 +37,15 @@ Classifier: License :: OSI Approved :: MIT License
 Classifier: Operating System :: POSIX :: Linux
 Classifier: Typing :: Typed
 Description-Content-Type: text/markdown
-
 """
+
+
+def metadata(readme: bytes, repository: str = "") -> bytes:
+    headers = HEADERS
+    if repository:
+        headers += f"Project-URL: Source, {repository}\n"
+        headers += f"Project-URL: Documentation, {repository}/blob/v{VERSION}/docs/README.md\n"
+    return f"{headers}\n".encode() + readme
 
 
 def platform_tag(libraries: list[Path]) -> str:
@@ -65,7 +73,7 @@ def record(path: str, content: bytes) -> str:
     return f"{path},sha256={digest},{len(content)}\n"
 
 
-def pack(folder: str, readme: bytes, native: list[Path], tag: str) -> str:
+def pack(folder: str, description: bytes, native: list[Path], tag: str) -> str:
     """Writes a wheel into `folder`, and returns its name."""
     sources = [*HERE.glob("holdfast/**/*.py"), HERE / "holdfast/py.typed"]
     files = {path.relative_to(HERE).as_posix(): path.read_bytes() for path in sorted(sources)}
@@ -75,7 +83,7 @@ def pack(folder: str, readme: bytes, native: list[Path], tag: str) -> str:
     files.update({f"holdfast/native/{path.name}": path.read_bytes() for path in sorted(native)})
     info = f"{NAME}.dist-info"
     files[f"{info}/LICENSE"] = (ROOT / "LICENSE").read_bytes()
-    files[f"{info}/METADATA"] = METADATA.encode() + readme
+    files[f"{info}/METADATA"] = description
     files[f"{info}/WHEEL"] = (
         f"Wheel-Version: 1.0\nGenerator: holdfast ({VERSION})\n"
         f"Root-Is-Purelib: {'false' if native else 'true'}\n"
@@ -115,19 +123,19 @@ def prepare_metadata_for_build_wheel(
     """Lets tools resolve dependencies without compiling."""
     info = Path(metadata_directory, f"{NAME}.dist-info")
     info.mkdir()
-    (info / "METADATA").write_bytes(METADATA.encode() + MANUAL.read_bytes())
+    (info / "METADATA").write_bytes(metadata(MANUAL.read_bytes()))
     return info.name
 
 
 def build_wheel(
     wheel_directory: str, config_settings: object = None, metadata_directory: object = None
 ) -> str:
-    readme = MANUAL.read_bytes()
+    description = metadata(MANUAL.read_bytes())
     if platform.libc_ver()[0] != "glibc":
-        return pack(wheel_directory, readme, [], "any")
+        return pack(wheel_directory, description, [], "any")
     with tempfile.TemporaryDirectory() as build:
         library = compile_library(build)
-        return pack(wheel_directory, readme, [library], f"linux_{platform.machine()}")
+        return pack(wheel_directory, description, [library], f"linux_{platform.machine()}")
 
 
 class UnsupportedOperation(Exception):
@@ -141,7 +149,8 @@ def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
 def main(output: str, native: str = "") -> None:
     files = list(Path(native).iterdir()) if native else []
     tag = platform_tag([path for path in files if ".so" in path.name]) if native else "any"
-    print(Path(output, pack(output, sys.stdin.buffer.read(), files, tag)))
+    description = metadata(sys.stdin.buffer.read(), os.environ.get("REPOSITORY_URL", ""))
+    print(Path(output, pack(output, description, files, tag)))
 
 
 if __name__ == "__main__":

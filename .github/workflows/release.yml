@@ -1,0 +1,127 @@
+# Publishes the version that a tag names. docs/contributing.md lists the owner's one-time steps.
+name: Release
+
+on:
+  push:
+    tags: ['v[0-9]*']
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  build:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    container:
+      image: debian:12
+      # The tests create namespaces, and need an init process that reaps orphans.
+      options: --init --privileged
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Compare the tag with the version
+        run: |
+          source scripts/lib.sh
+          if [[ $GITHUB_REF_NAME != "$(release_tag)" ]]; then
+            echo "::error::The tag is $GITHUB_REF_NAME, but include/holdfast/version.h has $(holdfast_version)." \
+              "Delete the tag, and correct one of them."
+            exit 1
+          fi
+      # scripts/release installs zig with it.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          generate-run-shell: false
+      - name: Build and test the files
+        run: REPOSITORY_URL=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY scripts/release
+      - uses: actions/upload-artifact@v4
+        with:
+          name: dist
+          path: build/dist
+          if-no-files-found: error
+
+  # Only the jobs below may publish, and they run no code of the build or of its dependencies.
+  release:
+    needs: build
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: dist
+      - run: sha256sum --check --strict SHA256SUMS
+      - name: Attach the files and their checksums to a release
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: |
+          docs=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs
+          gh release create "$GITHUB_REF_NAME" ./* --verify-tag --title "Holdfast ${GITHUB_REF_NAME#v}" \
+            --notes "See [Installing]($docs/install.md#released-files) and [Upgrading]($docs/advanced/upgrading.md)."
+
+  pypi:
+    needs: release
+    if: vars.PUBLISH_TO_PYPI == 'true'
+    runs-on: ubuntu-24.04
+    environment: pypi
+    permissions:
+      id-token: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: dist
+      - name: Select the wheels with the library
+        run: |
+          rm ./*-any.whl
+          mkdir dist
+          mv ./*.whl dist
+      # With skip-existing, a repeated job completes an interrupted upload.
+      - uses: pypa/gh-action-pypi-publish@release/v1
+        with:
+          skip-existing: true
+
+  # While the wheel with only fakes is the only one of a version, pip installs it on Linux too. So it goes last.
+  # It needs a job of its own, because the action may run only once in a job.
+  pypi-fakes:
+    needs: pypi
+    runs-on: ubuntu-24.04
+    environment: pypi
+    permissions:
+      id-token: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: dist
+      - name: Select the wheel with only fakes
+        run: |
+          mkdir dist
+          mv ./*-any.whl dist
+      - uses: pypa/gh-action-pypi-publish@release/v1
+        with:
+          skip-existing: true
+
+  npm:
+    needs: release
+    if: vars.PUBLISH_TO_NPM == 'true'
+    runs-on: ubuntu-24.04
+    environment: npm
+    permissions:
+      id-token: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: dist
+      # Trusted publishing needs npm 11.5.1 or later.
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          registry-url: https://registry.npmjs.org
+      - run: npm publish ./holdfast-*.tgz

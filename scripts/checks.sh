@@ -85,7 +85,7 @@ install_packages_of_parts() {
   ! is_chosen lint analyzer ||
     need $(packages_for lint all) shellcheck lua-check flake8 mypy ca-certificates nodejs npm clang-tidy
   ! is_chosen sources || need $(packages_for dev all)
-  ! is_chosen package || need $(packages_for release package)
+  ! is_chosen package || need $(packages_for release package) python3-venv
   ! is_chosen bench || need $(packages_for release bench) $(packages_for release bindings) valgrind strace
   if is_chosen arm64 && can_cross_build; then
     need cmake ninja-build g++-aarch64-linux-gnu qemu-user-static 'redis-server|valkey-server'
@@ -402,15 +402,14 @@ beside_newest_libraries() {
 }
 
 part_package() {
-  local environment=(env) pages=() versions
+  local environment=(env) versions
   versions=$(git rev-parse 'HEAD^{tree}')  # Some of these builds clone the repository.
   # This part builds the library nine times. A project that sets no build type takes this one, which does not optimize.
-  (( long )) || environment+=(CMAKE_BUILD_TYPE=None) pages=(--only docs/advanced/building.md)
+  (( long )) || environment+=(CMAKE_BUILD_TYPE=None)
   check 'projects that contain the library' "${environment[@]}" "$root/tests/package/run" "$release" source
   check 'the C++ guide, and the newest hiredis and Asio' beside_newest_libraries "${environment[@]}"
   is_root || sudo --non-interactive true 2>/dev/null || { cannot_run 'the installation needs root'; return; }
-  check "the manual's installation" as_root "${environment[@]}" "$root/tests/docs/run.py" "$release" --builds \
-    "${pages[@]}"
+  check "the manual's installation" as_root "${environment[@]}" "$root/tests/docs/run.py" "$release" --builds
 }
 
 # --- The waiting lane: tests that need much time, and little of the processors ----------------

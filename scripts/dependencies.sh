@@ -18,7 +18,7 @@ packages_for() {
   if [[ $2 == static ]] || has_interop "$1" "$2"; then echo zlib1g-dev libzstd-dev; fi
   ! has_interop "$1" "$2" || echo busybox-static
   ! has_bench "$2" || echo libbenchmark-dev
-  [[ $2 != package ]] || echo dpkg-dev file liblua5.1-0-dev
+  [[ $2 != package ]] || echo dpkg-dev file liblua5.1-0-dev pkgconf
   ! has_bindings "$1" "$2" || echo ca-certificates nodejs npm patchelf python3
   ! has_interop "$1" "$2" || echo python3-{redis,pip,pytest,apscheduler,celery,gunicorn,gevent,eventlet,freezegun,prometheus-client,yaml} mypy
   ! has_interop "$1" "$2" || echo python3-django python3-psycopg2 postgresql

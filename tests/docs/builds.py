@@ -7,15 +7,42 @@ from pages import Block, Checks, Wrong
 from world import mount
 
 PATIENCE_S = 3600
+INSTALL_PAGE = "docs/install.md"
+CLONE = "~/holdfast"
+# That page's commands run in a project of the reader's, outside the clone.
+PROJECT = """HOLDFAST_GIT=file://$PWD
+cd "$(mktemp -d)"
+/usr/bin/python3 -m venv .venv
+. .venv/bin/activate
+"""
+PYTHON_LOCK = """python -c 'import holdfast
+with holdfast.Client() as locks, locks.lock("a", wait=60): pass'"""
+NODE_LOCK = """node -e 'const locks = require("holdfast").open();
+locks.using("a", { wait: 60000 }, () => {}).then(() => locks.close());'"""
+
+
+def on_server(command: str) -> str:
+    nodes = f"{CLONE}/build/release/bin/holdfast nodes"
+    return (
+        f'trap "{nodes} down --dir nodes" EXIT\n'
+        f'eval "$({nodes} up -N 1 --dir nodes)"\n'
+        f"{command}"
+    )
+
+
 CHECKS = Checks(
     {
         "apt install ./build/packages/*.deb": (
             "dpkg -s holdfast libholdfast-c1 libholdfast-dev >/dev/null\n"
-            "/usr/bin/holdfast --version\n"
             # Not the installed files, because container images make dpkg omit /usr/share/doc.
             "dpkg-deb -x build/packages/holdfast_*.deb build/unpacked\n"
             "tests/package/manual build/unpacked/usr/share/doc/holdfast"
         ),
+        f"apt install {CLONE}/build/packages/*.deb": on_server(
+            "/usr/bin/holdfast run -w 1m a -- true"
+        ),
+        "pip install ": on_server(PYTHON_LOCK),
+        "npm install ": on_server(NODE_LOCK),
         "cmake --install build": "/usr/local/bin/holdfast --version; pkg-config --exists holdfast",
         "scripts/build portable program": (
             "build/portable/bin/holdfast --version\n"
@@ -53,7 +80,10 @@ def copy_machine(root: Path, scratch: Path) -> Path:
 def run(root: Path, scratch: Path, block: Block) -> None:
     """Who is asked whether to go on says yes."""
     machine = copy_machine(root, scratch)
-    commands = f"cd '{root}'\n{block.text}\n{CHECKS.of(block)}"
+    preparation = PROJECT if block.page == INSTALL_PAGE else ""
+    commands = f"cd '{root}'\n{preparation}{block.text}\n{CHECKS.of(block)}"
+    # Through a link, CMake would see new paths, and compile everything again.
+    commands = commands.replace(CLONE, f"'{root}'")
     end = subprocess.run(
         ["chroot", machine, "bash", "-exc", commands],
         input="y\n",

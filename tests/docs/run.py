@@ -61,7 +61,7 @@ def is_run_elsewhere(block: Block) -> bool:
 
 def is_build(block: Block) -> bool:
     return block.language == "sh" and any(
-        command in block.text for command in ("scripts/build", "cmake --install build")
+        command in block.text for command in ("scripts/build", "cmake --install build", "git+")
     )
 
 

@@ -13,7 +13,7 @@ set(CPACK_COMPONENTS_ALL dev)
 set(CPACK_DEBIAN_DEV_PACKAGE_NAME libholdfast-dev)
 set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libasio-dev, libhiredis-dev, libabsl-dev, libssl-dev, libyaml-cpp-dev")
-set(CPACK_DEBIAN_DEV_PACKAGE_RECOMMENDS liblua5.1-0-dev)  # For holdfast::testing.
+set(CPACK_DEBIAN_DEV_PACKAGE_RECOMMENDS "liblua5.1-0-dev, pkgconf")  # Lua is for holdfast::testing.
 set(CPACK_DEBIAN_DEV_PACKAGE_SUGGESTS holdfast)  # For the manual.
 set(CPACK_COMPONENT_DEV_DESCRIPTION
 "Holdfast provides locks across processes and hosts, on Redis or Valkey.

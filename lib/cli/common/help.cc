@@ -207,8 +207,8 @@ std::string TimesHelp(const CLI::App& /*program*/) {
             "The limit of --ttl, for all clients. A server that may have lost locks grants none "
             "for this long (default: 30s)") +
       Entry("--max-hold TIME",
-            "How long run extends the lock before it stops the command. Use it against commands "
-            "that hang (default: no limit)") +
+            "How long run may hold the lock. It stops the command about --grace before that. Use "
+            "it against commands that hang (default: no limit)") +
       Entry("--keep PID",
             "Makes acquire extend the lock until process PID exits. Use it to lock the rest of a "
             "script") +

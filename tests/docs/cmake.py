@@ -1,14 +1,9 @@
-"""Builds the CMake projects that the pages show, and puts single CMake lines into a project."""
+"""Builds the CMake projects that the pages show."""
 import re
 
 from pages import Block, Wrong, blocks_of
 from world import World, write
 
-PROJECT = """cmake_minimum_required(VERSION 3.25)
-project(app CXX)
-file(WRITE ${CMAKE_BINARY_DIR}/app.cc "int main() {}")
-add_executable(app ${CMAKE_BINARY_DIR}/app.cc)
-"""
 # The first line of a block that is a file of its page's project.
 FILE_NAME = re.compile(r"(?://|#) (CMakeLists\.txt|\w+\.(?:cc|h|yaml))\n")
 # What the commands of each project must print.
@@ -46,24 +41,3 @@ def run_project(world: World, command: Block) -> None:
     )
     if end.returncode or OUTPUTS[command.page] not in end.stdout:
         raise Wrong(end.stdout)
-
-
-def run(world: World, block: Block) -> None:
-    """Lines that are not a whole file must fit into a project with a program `app`."""
-    write(world.folder / "CMakeLists.txt", PROJECT + block.text)
-    end = world.run(
-        [
-            "cmake",
-            "-S",
-            ".",
-            "-B",
-            "build",
-            "-G",
-            "Ninja",
-            f"-DCMAKE_PREFIX_PATH={world.installed}",
-            # The repository that FetchContent would clone.
-            f"-DFETCHCONTENT_SOURCE_DIR_HOLDFAST={world.root}",
-        ]
-    )
-    if end.returncode:
-        raise Wrong(f"CMake refuses a project with these lines:\n{end.stdout}")

@@ -10,7 +10,7 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
@@ -20,6 +20,7 @@ import yaml
 from pages import Block, Wrong
 from world import HOSTS, LOCKS, PATIENCE_S, World, ask, write
 
+PAGE = "docs/recipes/deployments.md"
 EXAMPLES = "docs/examples/"
 PASSWORD = "PASSWORD"
 PROGRAMS = ("migrate", "report", "cleanup", "worker", "train", "deploy.sh")
@@ -371,6 +372,16 @@ def recipes(root: Path) -> list[Block]:
     return examples(root, "yaml", "kubernetes/*.yaml", "deploy-workflow.yaml") + examples(
         root, "script", *SCRIPTS
     )
+
+
+def mark_excerpt(block: Block) -> Block:
+    return replace(block, language="excerpt") if block.page == PAGE else block
+
+
+def find_excerpt(world: World, block: Block) -> None:
+    """The page quotes the files, which are run as a whole."""
+    if not any(block.text in recipe.text for recipe in recipes(world.root)):
+        raise Wrong(f"no recipe in {EXAMPLES} has this line")
 
 
 def is_manifest(block: Block) -> bool:

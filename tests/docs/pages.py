@@ -5,7 +5,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 FENCE = re.compile(r"( *)(```+|~~~+) *(\S*)")
-NOT_RUN = "Not run by the tests: "
+# The blocks with these texts cannot run here.
+NOT_RUN = (
+    "sudo systemctl enable",  # Needs systemd.
+    "SigV4QueryAuth(",  # Needs an AWS account.
+)
 
 
 @dataclass(frozen=True)
@@ -20,8 +24,8 @@ class Block:
         return f"{self.page}:{self.line}"
 
     @property
-    def is_marked_as_not_run(self) -> bool:
-        return NOT_RUN in self.text.partition("\n")[0]
+    def cannot_run(self) -> bool:
+        return any(text in self.text for text in NOT_RUN)
 
 
 class Wrong(Exception):

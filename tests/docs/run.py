@@ -29,7 +29,7 @@ import ratios
 import shell
 import sql
 import unlabelled
-from pages import NOT_RUN, Block, Wrong, read
+from pages import Block, Wrong, read
 from world import World, mount, write
 
 ROOT = Path(__file__).resolve().parent.parent.parent
@@ -80,7 +80,7 @@ def check_config(world: World, block: Block) -> None:
 
 
 def check_syntax(_: World, block: Block) -> None:
-    """For a block that is marked as not run."""
+    """For a block that cannot run here."""
     if block.language == "python":
         try:
             compile(block.text, block.where, "exec")
@@ -91,7 +91,7 @@ def check_syntax(_: World, block: Block) -> None:
 def refuse(_: World, block: Block) -> None:
     raise Wrong(
         f"no test runs the language '{block.language}': add it to tests/docs/run.py, or "
-        f"start the block with a comment '{NOT_RUN}REASON'"
+        "list the block in NOT_RUN of tests/docs/pages.py"
     )
 
 
@@ -104,7 +104,7 @@ def runner_of(block: Block, program: cpp.Program) -> Runner:
         return cmake.expect_command
     if cmake.is_command(block):
         return cmake.run_project
-    if block.is_marked_as_not_run:
+    if block.cannot_run:
         return check_syntax
     if block.text.startswith(("# /etc/holdfast-jobs.yaml", "# /etc/holdfast.crontab")):
         return check_jobs
@@ -117,10 +117,10 @@ def runner_of(block: Block, program: cpp.Program) -> Runner:
         "cpp": program.run,
         "yaml": program.run_config,
         "sql": sql.run,
-        "cmake": cmake.run,
         "console": console.run,
         "dockerfile": containers.check_dockerfile,
         "compose": containers.run_compose,
+        "excerpt": manifests.find_excerpt,
         "jobs": check_jobs,
         "config": check_config,
         "": unlabelled.run,
@@ -151,7 +151,7 @@ def run_blocks(blocks: list[Block], spans: list[Block], world: World, only: list
             for block in blocks
             if block.language == "sh"
             or is_wanted(block)
-            and not block.is_marked_as_not_run
+            and not block.cannot_run
             and not manifests.is_manifest(block)
         ],
     )
@@ -229,10 +229,11 @@ def main() -> None:
     mount("-t", "tmpfs", "tmpfs", scratch)
     try:
         blocks, spans = read(ROOT)
-        blocks = [block for block in blocks if not is_run_elsewhere(block)]
+        blocks = [manifests.mark_excerpt(block) for block in blocks if not is_run_elsewhere(block)]
         blocks += manifests.recipes(ROOT)
         blocks += manifests.examples(ROOT, "config", "config/*.yaml")
         blocks += manifests.examples(ROOT, "python", "config/*.py")
+        blocks += manifests.examples(ROOT, "c", "*.c")
         blocks += manifests.examples(ROOT, "compose", "compose.yaml")
         blocks += manifests.examples(ROOT, "jobs", "holdfast-jobs.yaml", "holdfast.crontab")
         if options.builds:

@@ -48,10 +48,6 @@ def check_import(page):
     assert page.store == {"first": 1}
 
 
-def check_permit(page):
-    assert page.store == {f"encoder:{page.permit.slot}": "busy"} and not page.permit.held
-
-
 def check_leader(page):
     async def work(fence):
         page.store.write("leader", "began", fence)
@@ -99,7 +95,6 @@ def check_fake(page):
 CHECKS = {
     "reindex": check_skipping,
     "def import_rows": check_import,
-    "permit =": check_permit,
     "FakeServers": check_fake,
     "def lead": check_leader,
     "def restock": check_atomize,

@@ -1,4 +1,3 @@
-# Not run by the tests: it needs an AWS account.
 """Prints an IAM token for ElastiCache: a signed URL that is valid for 15 minutes.
 
 passwordCommand: python3 elasticache-token.py CACHE USER REGION

@@ -9,23 +9,14 @@
 # clients, and afterwards create freezes and pauses again.
 nodes: [redis://primary.example:6379]
 
-# Choose what a failover does. Holdfast warns until you enable one of the two settings below, on all clients. No real
-# service was tried with either.
-
-# 1. Trust failovers, if your service stops the old master before it promotes a replica, and loses no write. Grants
-# pause for 2 s, and jobs go on. If a failover does lose a lock, two clients can hold it.
-# With this setting, keep both TTLs below. You can delete `unknown` and `missed`.
+# Choose what a failover does, as docs/production.md#failovers explains, and enable one of these on all clients:
+# acknowledgedWarnings: [fail-over]
 # trustFailover: true
 
-# 2. Or keep the pause: after a failover, no lock is extended for 12 s, and none is granted for 42 s. Two clients can
-# hold a lock only if the old master goes on for longer than those 12 s.
-# acknowledgedWarnings: [fail-over]
-
-# These settings get holders and jobs through a failover.
+# These settings get holders and jobs through a failover. With trustFailover, you can delete `unknown` and `missed`.
 program:
-  # Commands and jobs keep their locks, if the service switches within 15 s with trust, or within 4 s with the pause.
-  # For each further second, add 1.5 s to both TTLs in this file, and set maxTtl to the same value. That also lengthens
-  # the 42 s.
+  # Commands and jobs keep their locks, if the service switches within the time on that page. For each further second,
+  # add 1.5 s to both TTLs in this file, and set maxTtl to the same value. That also lengthens the pause.
   ttl: 30s
   # Jobs start late instead of being refused. The new master cannot know whether they have run, so their history says
   # "may be a repeat". A job that must never run twice needs `--unknown skip`, or `unknown: skip` in its jobs file.

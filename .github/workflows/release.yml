@@ -8,6 +8,9 @@ on:
 permissions:
   contents: read
 
+env:
+  GH_REPO: ${{ github.repository }}
+
 defaults:
   run:
     shell: bash
@@ -61,28 +64,34 @@ jobs:
       - name: Attach the files and their checksums to a release
         env:
           GH_TOKEN: ${{ github.token }}
-          GH_REPO: ${{ github.repository }}
         run: |
-          docs=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs
-          gh release create "$GITHUB_REF_NAME" ./* --verify-tag --title "Holdfast ${GITHUB_REF_NAME#v}" \
+          tag=$GITHUB_REF_NAME
+          docs=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$tag/docs
+          gh release view "$tag" || gh release create "$tag" --draft --verify-tag --title "Holdfast ${tag#v}" \
             --notes "See [Installing]($docs/install.md#released-files) and [Upgrading]($docs/advanced/upgrading.md)."
+          # The checksums go last. A repeated run thus completes an upload, but never replaces a complete one.
+          assets=$(gh release view "$tag" --json assets --jq '.assets[].name')
+          if ! grep -qx SHA256SUMS <<<"$assets"; then
+            mv SHA256SUMS "$RUNNER_TEMP"
+            gh release upload "$tag" --clobber ./*
+            gh release upload "$tag" "$RUNNER_TEMP/SHA256SUMS"
+          fi
+          gh release edit "$tag" --draft=false
 
+  # The registries get the release's own files, because a repeated build can differ.
   pypi:
     needs: release
     if: vars.PUBLISH_TO_PYPI == 'true'
     runs-on: ubuntu-24.04
     environment: pypi
     permissions:
+      contents: read
       id-token: write
     steps:
-      - uses: actions/download-artifact@v4
-        with:
-          name: dist
-      - name: Select the wheels with the library
-        run: |
-          rm ./*-any.whl
-          mkdir dist
-          mv ./*.whl dist
+      - name: Download the wheels with the library
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: gh release download "$GITHUB_REF_NAME" --pattern '*linux*.whl' --dir dist
       # With skip-existing, a repeated job completes an interrupted upload.
       - uses: pypa/gh-action-pypi-publish@release/v1
         with:
@@ -95,15 +104,13 @@ jobs:
     runs-on: ubuntu-24.04
     environment: pypi
     permissions:
+      contents: read
       id-token: write
     steps:
-      - uses: actions/download-artifact@v4
-        with:
-          name: dist
-      - name: Select the wheel with only fakes
-        run: |
-          mkdir dist
-          mv ./*-any.whl dist
+      - name: Download the wheel with only fakes
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: gh release download "$GITHUB_REF_NAME" --pattern '*-any.whl' --dir dist
       - uses: pypa/gh-action-pypi-publish@release/v1
         with:
           skip-existing: true
@@ -114,11 +121,13 @@ jobs:
     runs-on: ubuntu-24.04
     environment: npm
     permissions:
+      contents: read
       id-token: write
     steps:
-      - uses: actions/download-artifact@v4
-        with:
-          name: dist
+      - name: Download the tarball
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: gh release download "$GITHUB_REF_NAME" --pattern '*.tgz'
       # Trusted publishing needs npm 11.5.1 or later.
       - uses: actions/setup-node@v4
         with:

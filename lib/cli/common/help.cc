@@ -206,9 +206,10 @@ std::string TimesHelp(const CLI::App& /*program*/) {
       Entry("--max-ttl TIME",
             "The limit of --ttl, for all clients. A server that may have lost locks grants none "
             "for this long (default: 30s)") +
-      Entry("--max-hold TIME",
-            "How long run may hold the lock. It stops the command about --grace before that. Use "
-            "it against commands that hang (default: no limit)") +
+      Entry(
+          "--max-hold TIME",
+          "How long run may hold the lock. Unless --on-lost says otherwise, the command gets "
+          "SIGTERM about --grace earlier. Use it against commands that hang (default: no limit)") +
       Entry("--keep PID",
             "Makes acquire extend the lock until process PID exits. Use it to lock the rest of a "
             "script") +

@@ -281,7 +281,7 @@ Command AddRun(CLI::App& app, const std::vector<std::string>& behind_mark) {
   AddSharing(*sub, run->wait.sharing);
   AddDuration(*sub, "--ttl", run->wait.ttl, "TTL of the lock, which run extends (default: 10s)");
   AddDuration(*sub, "--max-hold", run->max_hold,
-              "Stop the command within this time, which includes --grace (see --on-lost)");
+              "Stop the command within this time (see --on-lost)");
   AddDuration(*sub, "--keep-for", run->wait.keep_for,
               "Keep the lock for TIME, even if the command ends first");
   sub->add_option_function<std::string>(

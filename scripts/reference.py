@@ -53,7 +53,7 @@ class Program:
         for parent, name, *_, summary in self.rows("command"):
             words = [*parent.split(), name]
             page = re.split(r"\n(?:Example|Variables for)", self._help(*words))[0]
-            prose = [part for part in page.split("\n\n")[2:] if not re.match(r"\w+:\n", part)]
+            prose = [part for part in page.split("\n\n")[2:] if not re.match(r"[\w ]+:\n", part)]
             text = " ".join([f"{summary}.", *prose])
             entries.append((" ".join(words), " ".join(text.split()).removesuffix(".")))
         return entries

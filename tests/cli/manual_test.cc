@@ -19,6 +19,12 @@ TEST(Manual, NamesTheExitStatusesOfHelp) {
             statuses);
 }
 
+TEST(Manual, DescribesCommandsWithoutTheirListsOfOptions) {
+  const std::string commands = Part(Page(), ".SH COMMANDS", "\n.SH");
+  EXPECT_THAT(commands, ::testing::HasSubstr("Releases the lock"));
+  EXPECT_THAT(commands, ::testing::Not(::testing::HasSubstr("-h,--help")));
+}
+
 TEST(Manual, HelpOfACommandIsShortAndHasAnExample) {
   Help help;
   Collect({}, help);

@@ -8,6 +8,8 @@ on:
 permissions:
   contents: read
 
+concurrency: release-${{ github.ref }}
+
 env:
   GH_REPO: ${{ github.repository }}
 
@@ -70,11 +72,15 @@ jobs:
           gh release view "$tag" || gh release create "$tag" --draft --verify-tag --title "Holdfast ${tag#v}" \
             --notes "See [Installing]($docs/install.md#released-files) and [Upgrading]($docs/advanced/upgrading.md)."
           # The checksums go last. A repeated run thus completes an upload, but never replaces a complete one.
-          assets=$(gh release view "$tag" --json assets --jq '.assets[].name')
-          if ! grep -qx SHA256SUMS <<<"$assets"; then
+          checksums=$(gh release view "$tag" --json assets --jq '.assets[] | select(.name == "SHA256SUMS")')
+          if [[ -z $checksums ]]; then
             mv SHA256SUMS "$RUNNER_TEMP"
             gh release upload "$tag" --clobber ./*
-            gh release upload "$tag" "$RUNNER_TEMP/SHA256SUMS"
+            gh release upload "$tag" "$RUNNER_TEMP/SHA256SUMS#SHA256SUMS (commit $GITHUB_SHA)"
+          elif [[ $checksums != *"$GITHUB_SHA"* ]]; then
+            echo "::error::The release $tag has files that were not built from $GITHUB_SHA." \
+              "Raise the version, or delete the release if it is still a draft."
+            exit 1
           fi
           gh release edit "$tag" --draft=false
 
@@ -133,4 +139,8 @@ jobs:
         with:
           node-version: 24
           registry-url: https://registry.npmjs.org
-      - run: npm publish ./holdfast-*.tgz
+      - name: Upload the tarball, unless npm has this version
+        run: |
+          if [[ -z $(npm view "holdfast@${GITHUB_REF_NAME#v}" version 2>/dev/null) ]]; then
+            npm publish ./holdfast-*.tgz
+          fi

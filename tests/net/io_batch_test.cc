@@ -57,7 +57,9 @@ class IoBatchTest : public ::testing::Test {
   void AnswerAll(const std::function<void()>& then) {
     asio::post(thread_->io(), [this, then] {
       for (const auto& handler : handlers_) handler(absl::OkStatus());
-      asio::post(thread_->io(), then);
+      // This wakes them. A later handler could be too late, because the hold lasts only 1 ms.
+      thread_->io().poll();
+      then();
     });
   }
 

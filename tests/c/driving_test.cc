@@ -72,6 +72,28 @@ TEST_F(CDrivingTest, EventLoopGetsTheLoopFromTheClientsThread) {
   EXPECT_TRUE(Eventually([&] { return ReadsRepliesItself(); }));
 }
 
+// Events usually lead to calls, which the client's thread would send one by one.
+TEST_F(CDrivingTest, EventLoopAsksForTheLoopAsSoonAsItHasAnEvent) {
+  Open(nodes_, "");
+  holdfast_queue_free(queue_);
+  ASSERT_EQ(holdfast_queue_new(&queue_), nullptr);
+  holdfast_queue* driving = nullptr;
+  ASSERT_EQ(holdfast_queue_new_driving(client_, &driving), nullptr);
+  holdfast_listen(client_, driving);
+
+  // The client's thread drives for a plain queue, and keeps the loop until it is asked to leave.
+  Start("a", 1, {{&O::wait_ms, 20'000}});
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_OK));
+  holdfast_queue_free(queue_);
+  queue_ = driving;
+  ASSERT_TRUE(HasEvent(kPatience.count()));
+
+  EXPECT_EQ(holdfast_queue_drive(queue_), 1U);
+  // The thread wakes the reader as it leaves.
+  EXPECT_TRUE(HasEvent(kPatience.count()));
+  EXPECT_EQ(holdfast_queue_drive(queue_), 1U) << "another event has woken the reader";
+}
+
 TEST_F(CDrivingTest, CallEndsAlthoughItsReaderNeverDrives) {
   ASSERT_FALSE(HasEvent(0));
   Start("a", 1);

@@ -10,7 +10,7 @@ from driver.figures import Case, Figures, alternate, percentile, progress
 from driver.machine import Cores
 from driver.measures.contention import HOLD_US, Hold, holds_of
 from driver.measures.counts import PAIRS, field
-from driver.measures.eviction import CALLGRIND, EVICTING, cost_of_slice
+from driver.measures.eviction import CALLGRIND, EVICTING
 from driver.measures.free_locks import by_turns, on_nodes, rates
 from driver.options import Bench
 from driver.servers import Counters, Servers, ask, server_with
@@ -22,8 +22,6 @@ HABITS = ("fresh", "waited", "service")  # See bench/load/setup.h.
 # The bounds on a service's cost per pair: script calls, and the server's instructions by policy.
 MOST_SCRIPT_CALLS = 0.45
 MOST_INSTRUCTIONS = {"noeviction": 100_000, EVICTING: 165_000}
-DISTANT_US = 5_000
-MOST_DISTANT_SCRIPT_CALLS = 0.17
 SCATTERED_CLIENTS, SCATTERED_NAMES = 8, 200
 
 
@@ -120,20 +118,6 @@ def server_cost(bench: Bench, figures: Figures, policy: str) -> None:
     )
 
 
-def distant_node(bench: Bench, figures: Figures) -> None:
-    """The client's thread reads slow replies. It must not send the following calls one by one."""
-    with own_servers(bench, 1) as (servers, workers):
-        proxy, port = workers.proxy(servers.ports[0])
-        proxy.order(DISTANT_US)
-        client = workers.start_node("holdfast", [f"redis://127.0.0.1:{port}"]).ready()
-        fewest = min(cost_of_slice(client, servers, 64, 4 * PAIRS).commands for _ in range(7))
-    figures.bound(
-        f"Node x64, {DISTANT_US} µs away: script calls per pair",
-        fewest / (4 * PAIRS),
-        at_most=MOST_DISTANT_SCRIPT_CALLS,
-    )
-
-
 def count_overtaken(holds: Sequence[Hold]) -> int:
     """Counts the calls whose predecessor as the holder had asked later than they did."""
     overtaken = 0
@@ -172,5 +156,3 @@ def run(bench: Bench, figures: Figures) -> None:
         sometimes_busy(bench, figures, nodes)
     for policy in MOST_INSTRUCTIONS:
         server_cost(bench, figures, policy)
-    if bench.modules:
-        distant_node(bench, figures)

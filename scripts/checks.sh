@@ -435,7 +435,7 @@ part_trust() {
   local trusted=("$long_test" failover/trusted "$bin/holdfast")
   check '20 planned and trusted' "${trusted[@]}" planned --strict
   check '20 that lose a lock' "${trusted[@]}" lossy --strict
-  check_mixed 'what trust must not shorten' with_old_option "${trusted[@]}" limits
+  check_mixed 'what trust must not shorten' with_old_option "${trusted[@]}" limits --strict
   check_on_newest_servers '20 planned and trusted' "${trusted[@]}" planned --strict
 }
 

@@ -25,6 +25,8 @@ SETTINGS = [
     'rename-command CONFIG ""',
 ]
 CACHE_STEP_S = 0.1
+# By default, a call without a wait fails if a busy host delays its handshake by 1.5 s.
+PATIENT_TIMEOUTS = "?commandTimeout=8000&connectTimeout=8000"
 
 
 def follow(replica: Server, master: Server) -> None:
@@ -45,11 +47,14 @@ def await_sync(replica: Server, master: Server) -> None:
 class Service:
     """All clients trust its failovers. They run in `folder`."""
 
-    def __init__(self, program: str, server: str, max_ttl_s: int, cleanup: ExitStack) -> None:
+    def __init__(
+        self, program: str, server: str, max_ttl_s: int, cleanup: ExitStack, is_patient: bool
+    ) -> None:
         self.folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
         self.master = Server(server, self.folder / "first", SETTINGS, cleanup)
         self.replica = Server(server, self.folder / "second", SETTINGS, cleanup)
         self.address = Relay(self.master.port, cleanup)
+        self._url = self.address.url + (PATIENT_TIMEOUTS if is_patient else "")
         self._program = program
         self._max_ttl_s = max_ttl_s
         self._cleanup = cleanup
@@ -67,7 +72,7 @@ class Service:
             cwd=self.folder,
             env={
                 "PATH": os.environ["PATH"],
-                "HOLDFAST_NODES": self.address.url,
+                "HOLDFAST_NODES": self._url,
                 "HOLDFAST_MAX_TTL": f"{self._max_ttl_s}s",
                 "HOLDFAST_TRUST_FAILOVER": "true",
             },

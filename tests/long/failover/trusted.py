@@ -43,6 +43,11 @@ def cuts_connections(number: int) -> bool:
     return number % 4 in (1, 2)
 
 
+def start_service(arguments: argparse.Namespace, max_ttl_s: int, cleanup: ExitStack) -> Service:
+    is_patient = not arguments.strict
+    return Service(arguments.program, arguments.server, max_ttl_s, cleanup, is_patient)
+
+
 def start_daily(service: Service, job: str) -> Call:
     return service.start("run", "-n", "--once-per=1d", job, "--", "sh", "-c", f"echo ran >>{job}")
 
@@ -105,7 +110,7 @@ def fail_over_as_planned(service: Service, number: int) -> float:
 
 
 def run_planned(arguments: argparse.Namespace, cleanup: ExitStack) -> None:
-    service = Service(arguments.program, arguments.server, DEFAULT_TTL_S, cleanup)
+    service = start_service(arguments, DEFAULT_TTL_S, cleanup)
     service.fill_cache()
     holder = service.hold("held")
     schedulers = [start_scheduler(service, arguments.strict) for _ in range(2)]
@@ -155,7 +160,7 @@ def fail_over_with_loss(service: Service, number: int) -> float:
 
 
 def run_lossy(arguments: argparse.Namespace, cleanup: ExitStack) -> None:
-    service = Service(arguments.program, arguments.server, DEFAULT_TTL_S, cleanup)
+    service = start_service(arguments, DEFAULT_TTL_S, cleanup)
     delays_s = [fail_over_with_loss(service, number) for number in range(arguments.failovers)]
     print(f"{len(delays_s)} failovers, each holder stopped within {max(delays_s):.2f} s")
     next_extension_s = DEFAULT_TTL_S / 3 + 1
@@ -211,7 +216,7 @@ def try_loss(
     arguments: argparse.Namespace, lose: Callable[[Service, Acquire], None], holder: str, rival: str
 ) -> None:
     with ExitStack() as cleanup:
-        service = Service(arguments.program, arguments.server, LIMITS_TTL_S, cleanup)
+        service = start_service(arguments, LIMITS_TTL_S, cleanup)
         # The master is then a promoted replica, as it is on any service after a while.
         service.swap_roles()
         service.switch_address(cuts_connections=True)
@@ -253,7 +258,9 @@ def main() -> int:
     parser.add_argument("experiment", choices=EXPERIMENTS)
     parser.add_argument("--server", type=find_program, default=default_server())
     parser.add_argument("--failovers", type=int, default=20)
-    parser.add_argument("--strict", action="store_true", help="also check times, on an idle host")
+    parser.add_argument(
+        "--strict", action="store_true", help="on an idle host: check times, with default timeouts"
+    )
     parser.add_argument("--old-program", type=find_program, help="limits: mix with this version")
     arguments = parser.parse_args()
     arguments.program = find_program(arguments.program)

@@ -25,11 +25,11 @@ METRICS = (
 )
 # The bounds of METRICS by nodes and load, without busy polling; see Bounds in bench/README.md.
 MOST = {
-    (1, Load("async", 1)): (29_500, 12, 2.1, 2.02, 12.1, 650, 25),
+    (1, Load("async", 1)): (29_500, 12.1, 2.1, 2.02, 12.1, 650, 25),
     # Three replies need one to three turns of the event loop, depending on the host's timing.
     (3, Load("async", 1)): (43_000, 24, 6.1, 6.05, 36.2, 1_950, 75),
     (1, Load("async", 64)): (13_000, 0.25, 0.08, 0.05, 2.25, 305, 25),
-    (1, Load("blocking", 1)): (40_500, 18, 3, 2.02, 12.1, 650, 25),
+    (1, Load("blocking", 1)): (40_500, 14.5, 3, 2.02, 12.1, 650, 25),
     # Thread scheduling decides how many calls share a batch, which moves the instructions by 3%.
     (1, Load("blocking", 16)): (18_800, 6, 2.5, 0.4, 3.7, 355, 27),
     (1, Load("hot", 10)): (41_500, 15.5, 4.2, 2.05, 24.9, 760, 195),
@@ -39,6 +39,14 @@ MOST = {
 def field(file: Path, name: str) -> int:
     """Returns the number in the line `name: number`."""
     return int(file.read_text().partition(f"\n{name}:")[2].split(maxsplit=1)[0])
+
+
+def count_calls(names: list[bytes], callers: int) -> int:
+    """Counts the system calls in `names`, without those that depend on the host."""
+    ignored = {b"clock_gettime"}
+    if callers == 1:
+        ignored.add(b"futex")  # The client's thread makes two per millisecond.
+    return sum(name not in ignored for name in names)
 
 
 def under_callgrind(workers: Workers, servers: Servers, load: Load) -> tuple[float, float]:
@@ -61,8 +69,8 @@ def under_callgrind(workers: Workers, servers: Servers, load: Load) -> tuple[flo
     with log.open("rb") as trace:
         for _ in range(slices):
             worker.order("pairs", load.in_flight, PAIRS)
-            # Reading the clock is a system call only under Valgrind.
-            calls.append(len(re.findall(rb"\) sys_(?!clock_gettime)", trace.read())))
+            names = re.findall(rb"\) sys_(\w+)", trace.read())
+            calls.append(count_calls(names, load.in_flight))
     worker.close()
     # Each slice dumps the counts of the one before it, so the first dump has those of the start.
     dumps = [Path(f"{dump}.{number}") for number in range(2, slices + 1)]

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from driver.figures import Figures, progress
 from driver.machine import Cores
-from driver.measures.counts import PAIRS, field, wake_ups
+from driver.measures.counts import PAIRS, count_calls, field, wake_ups
 from driver.options import SYSTEM_PYTHON, Bench
 from driver.servers import Counters, Servers, server_with
 from driver.workers import PACKAGES, Worker, Workers
@@ -32,10 +32,10 @@ class Requests(NamedTuple):
 
 # The bounds without busy polling; see Bounds in bench/README.md.
 MOST = {
-    "C": Counts(system_calls=21, wake_ups=3.5),
-    "threads": Counts(system_calls=23, wake_ups=3.5),
-    "asyncio": Counts(system_calls=43, wake_ups=3.5),
-    "Node": Counts(system_calls=36, wake_ups=3.5),
+    "C": Counts(system_calls=18.5, wake_ups=3.5),
+    "threads": Counts(system_calls=19.5, wake_ups=3.5),
+    "asyncio": Counts(system_calls=38, wake_ups=3.5),
+    "Node": Counts(system_calls=32.5, wake_ups=3.5),
 }
 SINGLE = Requests(script_calls=2.02, commands=16.1)
 # Thread scheduling decides how many requests share a script call.
@@ -55,8 +55,8 @@ MOST_INSTRUCTIONS = {
 }
 
 # A line of strace begins with the thread's ID. A call that another thread interrupts has a second
-# line, which does not match. Whether reading a clock is a system call depends on the host.
-SYSTEM_CALL = re.compile(rb"^\d+ +(?!clock_gettime)\w+\(", re.MULTILINE)
+# line, which does not match.
+SYSTEM_CALL = re.compile(rb"^\d+ +(\w+)\(", re.MULTILINE)
 
 
 def count_system_calls(workers: Workers, servers: Servers, package: str) -> float:
@@ -69,7 +69,8 @@ def count_system_calls(workers: Workers, servers: Servers, package: str) -> floa
     with log.open("rb") as trace:
         for _ in range(SLICES):
             worker.order("pairs", 1, PAIRS)
-            calls.append(len(SYSTEM_CALL.findall(trace.read())))
+            names = SYSTEM_CALL.findall(trace.read())
+            calls.append(count_calls(names, callers=1))
     worker.close()
     if min(calls) < PAIRS:
         raise RuntimeError(f"strace did not see the calls of {worker.name}; it must be allowed to")

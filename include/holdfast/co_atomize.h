@@ -166,7 +166,8 @@ class CoAtomized {
 
 // Like Atomize, for a `function` that returns an asio::awaitable. Await each call of the result.
 template <class Function>
-auto CoAtomize(Client client, AtomizeOptions options, Function function) {
+[[nodiscard("call and await the result to run the function")]] auto CoAtomize(
+    Client client, AtomizeOptions options, Function function) {
   const AcquireOptions acquire = detail::ToAcquire(options);
   return CoAtomized<Function, detail::FixedChannel>(std::move(client), {std::move(options.channel)},
                                                     acquire, std::move(function),
@@ -175,7 +176,10 @@ auto CoAtomize(Client client, AtomizeOptions options, Function function) {
 
 // `channel` is a plain function, as for Atomize.
 template <class Channel, class Function>
-auto CoAtomize(Client client, Channel channel, AtomizeLimits limits, Function function) {
+[[nodiscard("call and await the result to run the function")]] auto CoAtomize(Client client,
+                                                                              Channel channel,
+                                                                              AtomizeLimits limits,
+                                                                              Function function) {
   return CoAtomized<Function, Channel>(std::move(client), std::move(channel),
                                        detail::ToAcquire(limits), std::move(function),
                                        limits.release_in_background);

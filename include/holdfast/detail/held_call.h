@@ -1,14 +1,16 @@
-// Calls of functions under a lock, for Atomize and CoAtomize. Not for direct use.
+// Calls of functions under a lock, for Atomize, RunOnce and their Co variants. Not for direct use.
 #ifndef HOLDFAST_DETAIL_HELD_CALL_H_
 #define HOLDFAST_DETAIL_HELD_CALL_H_
 
 #include <functional>
+#include <stop_token>
 #include <string>
 #include <type_traits>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "holdfast/detail/coroutine_check.h"
 #include "holdfast/held.h"
 #include "holdfast/names.h"
 #include "holdfast/options.h"
@@ -53,6 +55,9 @@ decltype(auto) CallHeld(const Function& function, const Held& held, Args&&... ar
 template <class Function, class... Args>
 using CallReturns = decltype(CallHeld(std::declval<const Function&>(), std::declval<const Held&>(),
                                       std::declval<Args>()...));
+
+template <class Function, class... Args>
+concept CallsCoroutine = CoroutineResult<CallReturns<Function, Args...>>;
 
 template <class Function, class... Args>
 using HeldResult = ResultOf<CallReturns<Function, Args...>>;
@@ -108,6 +113,37 @@ struct Decoration {
   Function function;
   bool release_in_background = false;
 };
+
+template <class Result, class State, class... Args>
+Result CallAndFinish(const State& state, BlockingLock& lock, Args&&... args) {
+  const Held held(lock);
+  Result result = detail::CallForResult<Result>(state.function, held, std::forward<Args>(args)...);
+  if (state.options.firing) lock.SetOutcome(detail::OutcomeOf(result));
+  const absl::Status released = Finish(lock, state.release_in_background);
+  return detail::UnlessLost(LossOf(lock.name(), released), std::move(result));
+}
+
+// One call of an Atomized, or of RunOnce.
+template <class Channel, class Function, class... Args>
+HeldResult<Function, Args...> CallUnderLock(
+    const Decoration<BlockingClient, Channel, Function>& state, const std::stop_token& cancel,
+    Args&&... args) {
+  using Result = HeldResult<Function, Args...>;
+  const Names names(state.channel(std::as_const(args)...));
+  absl::StatusOr<BlockingLock> lock = state.client.Acquire(names, state.options, cancel);
+  if (!lock.ok()) return lock.status();
+#if defined(__cpp_exceptions)
+  try {
+    return detail::CallAndFinish<Result>(state, *lock, std::forward<Args>(args)...);
+  } catch (...) {
+    if (state.options.firing) lock->SetOutcome("exception");
+    Finish(*lock, state.release_in_background).IgnoreError();
+    throw;
+  }
+#else
+  return detail::CallAndFinish<Result>(state, *lock, std::forward<Args>(args)...);
+#endif
+}
 
 template <class Limits>
 AcquireOptions ToAcquire(const Limits& limits) {

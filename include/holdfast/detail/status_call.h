@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "holdfast/detail/coroutine_check.h"
 
 namespace holdfast::detail {
 
@@ -24,8 +25,15 @@ StatusCall<Argument> ToStatusCall(Function function) {
         return function();
       }
     };
-    if constexpr (std::is_void_v<decltype(call())>) {
-      call();
+    using Result = decltype(call());
+    constexpr bool kIsCoroutine =
+        CoroutineResult<Result> && !std::is_convertible_v<Result, absl::Status>;
+    static_assert(!kIsCoroutine,
+                  "Scheduler and Leader cannot run a coroutine: use holdfast::CoScheduler from "
+                  "holdfast/co_scheduler.h, or holdfast::CoLeader from holdfast/co_leader.h");
+    // A coroutine takes this branch too, so that no second error follows.
+    if constexpr (std::is_void_v<Result> || kIsCoroutine) {
+      static_cast<void>(call());
       return absl::OkStatus();
     } else {
       return call();

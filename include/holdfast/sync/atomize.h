@@ -10,7 +10,9 @@
 //       client, [](int order) { return "order:" + std::to_string(order); }, {.ttl = 10s},
 //       [&](int order) { … });
 //
-// For coroutines see holdfast/co_atomize.h.
+// For coroutines, use holdfast/co_atomize.h: Atomize would release the lock before their body runs.
+// The compiler warns of that, unless the function is a generic lambda or a result of std::bind that
+// only a library such as std::async calls.
 #ifndef HOLDFAST_SYNC_ATOMIZE_H_
 #define HOLDFAST_SYNC_ATOMIZE_H_
 
@@ -21,11 +23,17 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "holdfast/detail/coroutine_check.h"
 #include "holdfast/detail/held_call.h"
 #include "holdfast/held.h"
 #include "holdfast/names.h"
 #include "holdfast/options.h"
 #include "holdfast/sync/client.h"
+
+#define HOLDFAST_USE_CO_ATOMIZE                                                        \
+  [[deprecated(                                                                        \
+      "Atomize releases the lock before a coroutine has run: use holdfast::CoAtomize " \
+      "from holdfast/co_atomize.h")]]
 
 namespace holdfast {
 
@@ -87,7 +95,9 @@ class Atomized {
   //   unless R is a Status or a StatusOr already.
   // Errors:
   //   - The errors of `Client::Acquire`: the function was not called.
-  //   - The function's own error or exception, which is passed on even if the release fails.
+  //   - The function's own error or exception, which is passed on even if the release fails. If the
+  //     function returns the error of an inner lock, IsHeldByOther or IsNoQuorum is true although
+  //     the function has run (docs/cpp.md, Nested locks).
   //   - IsLost: the function succeeded, but the lock was lost while the function ran, so another
   //     holder may have worked at the same time. `Held` lets the function notice the loss.
   // Time: up to `wait` for the lock (see `Client::Acquire`), the time of the function, and up to
@@ -95,25 +105,20 @@ class Atomized {
   // Cancellation: see CancelledBy.
   template <class... Args>
   detail::HeldResult<Function, Args...> operator()(Args&&... args) const {
-    const Names names(state_->channel(std::as_const(args)...));
-    absl::StatusOr<BlockingLock> lock = state_->client.Acquire(names, state_->options, cancel_);
-    if (!lock.ok()) return lock.status();
-#if defined(__cpp_exceptions)
-    try {
-      return CallAndFinish(*lock, std::forward<Args>(args)...);
-    } catch (...) {
-      if (state_->options.firing) lock->SetOutcome("exception");
-      detail::Finish(*lock, state_->release_in_background).IgnoreError();
-      throw;
-    }
-#else
-    return CallAndFinish(*lock, std::forward<Args>(args)...);
-#endif
+    return detail::CallUnderLock(*state_, cancel_, std::forward<Args>(args)...);
+  }
+
+  // The same call, with a warning. Only the arguments show whether a generic lambda is a coroutine.
+  template <class... Args>
+  HOLDFAST_USE_CO_ATOMIZE auto operator()(Args&&... args) const
+      requires(detail::CallsCoroutine<Function, Args...>) {
+    return detail::CallUnderLock(*state_, cancel_, std::forward<Args>(args)...);
   }
 
   // Returns a copy whose calls can be cancelled. A stop request on `cancel` ends the wait for the
   // lock with kCancelled. A running function is not interrupted.
-  Atomized CancelledBy(std::stop_token cancel) const {
+  [[nodiscard("call the result to run the function")]] Atomized CancelledBy(
+      std::stop_token cancel) const {
     Atomized cancellable = *this;
     cancellable.cancel_ = std::move(cancel);
     return cancellable;
@@ -122,43 +127,61 @@ class Atomized {
  private:
   using State = detail::Decoration<BlockingClient, Channel, Function>;
 
-  template <class... Args>
-  detail::HeldResult<Function, Args...> CallAndFinish(BlockingLock& lock, Args&&... args) const {
-    using Result = detail::HeldResult<Function, Args...>;
-    const Held held(lock);
-    Result result =
-        detail::CallForResult<Result>(state_->function, held, std::forward<Args>(args)...);
-    if (state_->options.firing) lock.SetOutcome(detail::OutcomeOf(result));
-    const absl::Status released = detail::Finish(lock, state_->release_in_background);
-    return detail::UnlessLost(detail::LossOf(lock.name(), released), std::move(result));
-  }
-
   std::shared_ptr<const State> state_;
   std::stop_token cancel_;
 };
 
+namespace detail {
+
+template <class Channel, class Limits, class Function>
+Atomized<Function, Channel> MakeAtomized(BlockingClient client, Channel channel,
+                                         const Limits& limits, Function function) {
+  static_assert(!std::is_convertible_v<Channel, Names>,
+                "a fixed name is an option: Atomize(client, {.channel = …}, function)");
+  return Atomized<Function, Channel>(std::move(client), std::move(channel), ToAcquire(limits),
+                                     std::move(function), limits.release_in_background);
+}
+
+}  // namespace detail
+
 // Returns a function that runs `function` under the lock of `options.channel`. See Atomized for
 // its results and errors. Invalid options are reported by each call, not here.
 template <class Function>
-auto Atomize(BlockingClient client, AtomizeOptions options, Function function) {
-  const AcquireOptions acquire = detail::ToAcquire(options);
-  return Atomized<Function, detail::FixedChannel>(std::move(client), {std::move(options.channel)},
-                                                  acquire, std::move(function),
-                                                  options.release_in_background);
+[[nodiscard("call the result to run the function")]] auto Atomize(BlockingClient client,
+                                                                  AtomizeOptions options,
+                                                                  Function function) {
+  return detail::MakeAtomized(std::move(client), detail::FixedChannel{options.channel}, options,
+                              std::move(function));
 }
 
 // Like the overload above, but `channel` computes the lock's names for each call from the call's
 // arguments, which are passed as const. `channel` must be callable as const, and must return a
 // string or a vector of strings.
 template <class Channel, class Function>
-auto Atomize(BlockingClient client, Channel channel, AtomizeLimits limits, Function function) {
-  static_assert(!std::is_convertible_v<Channel, Names>,
-                "a fixed name is an option: Atomize(client, {.channel = …}, function)");
-  return Atomized<Function, Channel>(std::move(client), std::move(channel),
-                                     detail::ToAcquire(limits), std::move(function),
-                                     limits.release_in_background);
+[[nodiscard("call the result to run the function")]] auto Atomize(BlockingClient client,
+                                                                  Channel channel,
+                                                                  AtomizeLimits limits,
+                                                                  Function function) {
+  return detail::MakeAtomized(std::move(client), std::move(channel), limits, std::move(function));
+}
+
+// These overloads only add a warning. It must arise in the caller's own code, because compilers
+// suppress warnings in system headers.
+template <detail::DeclaredCoroutine Function>
+HOLDFAST_USE_CO_ATOMIZE auto Atomize(BlockingClient client, AtomizeOptions options,
+                                     Function function) {
+  return detail::MakeAtomized(std::move(client), detail::FixedChannel{options.channel}, options,
+                              std::move(function));
+}
+
+template <class Channel, detail::DeclaredCoroutine Function>
+HOLDFAST_USE_CO_ATOMIZE auto Atomize(BlockingClient client, Channel channel, AtomizeLimits limits,
+                                     Function function) {
+  return detail::MakeAtomized(std::move(client), std::move(channel), limits, std::move(function));
 }
 
 }  // namespace holdfast
+
+#undef HOLDFAST_USE_CO_ATOMIZE
 
 #endif  // HOLDFAST_SYNC_ATOMIZE_H_

@@ -68,6 +68,17 @@ inline AcquireOptions ToAcquire(const RunOnceOptions& options) {
           .firing = ToFiring(options)};
 }
 
+template <class Function>
+auto RunJobOnce(const BlockingClient& client, std::string_view job, const RunOnceOptions& options,
+                Function function, const std::stop_token& cancel) {
+  AdminCalls::SyncJob(client, job);
+  const Decoration<BlockingClient, FixedChannel, Function> run = {
+      client, ToAcquire(options), {Names(job)}, std::move(function)};
+  auto result = detail::CallUnderLock(run, cancel);
+  AdminCalls::RecordIfRefused(client, job, ToFiring(options), detail::StatusOf(result));
+  return result;
+}
+
 }  // namespace detail
 
 // Calls `function`, with a `const Held&` if it takes one, unless another client has started or will
@@ -86,13 +97,17 @@ inline AcquireOptions ToAcquire(const RunOnceOptions& options) {
 template <class Function>
 auto RunOnce(const BlockingClient& client, std::string_view job, RunOnceOptions options,
              Function function, std::stop_token cancel = {}) {
-  detail::AdminCalls::SyncJob(client, job);
-  const Atomized<Function, detail::FixedChannel> run(
-      client, {Names(job)}, detail::ToAcquire(options), std::move(function));
-  auto result = run.CancelledBy(std::move(cancel))();
-  detail::AdminCalls::RecordIfRefused(client, job, detail::ToFiring(options),
-                                      detail::StatusOf(result));
-  return result;
+  return detail::RunJobOnce(client, job, options, std::move(function), cancel);
+}
+
+// This overload only adds a warning, as those of Atomize do.
+template <detail::CallsCoroutine Function>
+[[deprecated(
+    "RunOnce records success and releases the lock before a coroutine has run: use "
+    "holdfast::CoRunOnce from holdfast/co_schedule.h")]] auto
+RunOnce(const BlockingClient& client, std::string_view job, RunOnceOptions options,
+        Function function, std::stop_token cancel = {}) {
+  return detail::RunJobOnce(client, job, options, std::move(function), cancel);
 }
 
 }  // namespace holdfast

@@ -103,7 +103,8 @@ class Lock {
   //   - when the lock is released, detached or destroyed.
   // The margin is for stopping the work. It is too late for an extension then: extend the lock at a
   // third of its ttl, or set `AcquireOptions::auto_extend`. The validity of an attached lock is not
-  // watched before its first extension.
+  // watched before its first extension. Each call reads the clock, so for an expired lock it
+  // returns a stopped token even if the executor is blocked. The call itself runs no callbacks.
   // Callbacks: run on the client's executor. If the executor is busy for a quarter of the margin,
   //   callbacks run on a thread of the library, possibly in parallel with your handlers, even if
   //   the executor has only one thread: set a flag, or post the rest of the work. Callbacks must be

@@ -19,10 +19,18 @@ LeaseTerm::~LeaseTerm() {
   delete listeners;
 }
 
+std::stop_token StoppedToken() {
+  std::stop_source source;
+  source.request_stop();
+  return source.get_token();
+}
+
 // Another thread may end the lock, or move its deadline, during this call. No change is missed:
 // this function publishes `listeners_` before it reads the state, and the other thread writes the
 // state before it reads `listeners_`.
 std::stop_token LeaseTerm::ListenForLoss(std::weak_ptr<net::LossWatch::Target> self) {
+  // The watch thread may not have run yet. Stopping the listeners' token here would run callbacks.
+  if (EndIfOverdue(net::Now())) return StoppedToken();
   Listeners* listeners = listeners_.load();
   if (listeners == nullptr) {
     auto created = std::make_unique<Listeners>();
@@ -52,24 +60,26 @@ bool LeaseTerm::NotifyListeners() {
   return listeners->stop.request_stop();
 }
 
-std::chrono::nanoseconds LeaseTerm::remaining_validity() {
-  if (is_given_up()) return std::chrono::nanoseconds(0);
+bool LeaseTerm::EndIfOverdue(core::TimePoint now) {
   core::TimePoint valid_until = valid_until_.load();
-  const core::TimePoint now = net::Now();
-  if (valid_until <= now) return std::chrono::nanoseconds(0);
-  if (now < overdue_at_.load() || listeners_.load() != nullptr) return valid_until - now;
-
-  // The loss is overdue, and a lock without listeners is not watched. So this call ends the lock.
-  const bool has_ended_here = valid_until_.compare_exchange_strong(valid_until, kEnded);
-  if (!has_ended_here) {
-    return remaining_validity();  // Another thread has just extended or ended the lock.
-  }
-  // A listener may have been added meanwhile. The watch thread notifies it, because its callbacks
-  // must not run inside this call.
+  // The exchange fails if another thread has just extended or ended the lock.
+  do {
+    if (now < overdue_at_.load()) return false;
+    if (valid_until == kEnded) return true;
+  } while (!valid_until_.compare_exchange_weak(valid_until, kEnded));
   if (const Listeners* const listeners = listeners_.load()) {
     loss_watch_.Move(listeners->ticket, now);
   }
-  return std::chrono::nanoseconds(0);
+  return true;
+}
+
+std::chrono::nanoseconds LeaseTerm::remaining_validity() {
+  if (is_given_up()) return std::chrono::nanoseconds(0);
+  const core::TimePoint now = net::Now();
+  // A lock without listeners is not watched, so this call must end it.
+  if (listeners_.load() == nullptr) EndIfOverdue(now);
+  const core::TimePoint valid_until = valid_until_.load();
+  return valid_until <= now ? std::chrono::nanoseconds(0) : valid_until - now;
 }
 
 void LeaseTerm::SetFirstValidity(core::TimePoint valid_until, core::TimePoint lost_at) {

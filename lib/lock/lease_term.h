@@ -16,9 +16,12 @@
 
 namespace holdfast::detail {
 
+// Returns a token that is already stopped.
+std::stop_token StoppedToken();
+
 // Normally the strand reports a loss, when the safety margin begins. If it has not done so after a
 // quarter of the margin, the watch thread does. A lock without listeners is not watched, and
-// remaining_validity() detects its loss instead.
+// remaining_validity() or ListenForLoss() detects its loss instead.
 class LeaseTerm final : public net::LossWatch::Target {
  public:
   explicit LeaseTerm(net::LossWatch& watch) : loss_watch_(watch) {}
@@ -37,7 +40,7 @@ class LeaseTerm final : public net::LossWatch::Target {
 
   // Thread-safe. Returns a token that is stopped when the lock is lost or given up. `self` must
   // point to this object, and share ownership with the object that contains it. The watch thread
-  // may become its last owner.
+  // may become its last owner. Ends a lock whose loss is overdue, but never runs a callback.
   std::stop_token ListenForLoss(std::weak_ptr<net::LossWatch::Target> self);
 
   // Sets the first validity. A cheaper form of SetValidity(), for use before other threads know
@@ -68,6 +71,9 @@ class LeaseTerm final : public net::LossWatch::Target {
     return lost_at + (valid_until - lost_at) / 4;
   }
   bool HasEnded() const;
+  // Returns whether the loss is overdue, and then ends the lock. Leaves it to the watch thread to
+  // notify the listeners.
+  bool EndIfOverdue(core::TimePoint now);
   void OnDeadline() noexcept override;
   // Returns false if there are no listeners, or if they were notified before.
   bool NotifyListeners();

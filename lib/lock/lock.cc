@@ -243,12 +243,8 @@ std::chrono::nanoseconds Lock::valid_for() const {
 }
 
 std::stop_token Lock::lost() const {
-  if (parts_.state->client().CheckProcess().ok()) {
-    return detail::LockState::LossTokenOf(parts_.state);
-  }
-  std::stop_source already_lost;
-  already_lost.request_stop();
-  return already_lost.get_token();
+  if (!parts_.state->client().CheckProcess().ok()) return detail::StoppedToken();
+  return detail::LockState::LossTokenOf(parts_.state);
 }
 
 const asio::any_io_executor& Lock::ExecutorOf(const Parts& lock) {

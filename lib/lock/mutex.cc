@@ -16,6 +16,7 @@
 #include "holdfast/errors.h"
 #include "holdfast/shared_mutex.h"
 #include "lock/core/failure.h"
+#include "lock/lease_term.h"
 
 namespace holdfast {
 namespace {
@@ -168,10 +169,7 @@ absl::Status Mutex::status() const {
 
 std::stop_token Mutex::lost() const {
   const detail::MutexLock guard(guard_);
-  if (lock_) return lock_->lost();
-  std::stop_source already_lost;
-  already_lost.request_stop();
-  return already_lost.get_token();
+  return lock_ ? lock_->lost() : detail::StoppedToken();
 }
 
 std::uint64_t Mutex::fence() const {

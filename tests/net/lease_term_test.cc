@@ -1,6 +1,8 @@
 // The end of a lock is reported once, by the first thread to notice, and is final.
 #include "lock/lease_term.h"
 
+#include <future>
+
 #include "net/suite.h"
 
 namespace holdfast::detail::lease_term_test {
@@ -127,6 +129,34 @@ TEST_F(LeaseTermTest, IsOverForWhoAsksAfterTheDeadlineWhereNobodyListens) {
   EXPECT_FALSE(term->SetValidity(end + 1h, end + 1h));
   EXPECT_EQ(term->remaining_validity(), 0s);
   EXPECT_TRUE(LossOf(term).stop_requested());
+}
+
+TEST_F(LeaseTermTest, TheFirstListenerFindsAnOverdueLockEnded) {
+  for (const std::chrono::seconds validity : {-1s, 10s}) {
+    const auto term = MakeTerm();
+    const TimePoint now = net::Now();
+    term->SetFirstValidity(now + validity, now - 1min);
+    EXPECT_TRUE(LossOf(term).stop_requested());
+    EXPECT_EQ(term->remaining_validity(), 0s);
+  }
+}
+
+TEST_F(LeaseTermTest, ALaterListenerDoesNotWaitForTheWatchThreadAndRunsNoCallback) {
+  std::promise<void> is_watch_busy;
+  std::promise<void> may_watch_go_on;
+  const auto other = MakeTerm();
+  const std::stop_callback keep_watch_busy(LossOf(other), [&] {
+    is_watch_busy.set_value();
+    may_watch_go_on.get_future().wait();
+  });
+  ASSERT_TRUE(other->SetValidity(net::Now(), net::Now()));
+  is_watch_busy.get_future().wait();
+
+  EXPECT_TRUE(HoldFor(0s));
+  EXPECT_TRUE(LossOf(term_).stop_requested());
+  EXPECT_EQ(told_, 0);
+  may_watch_go_on.set_value();
+  EXPECT_TRUE(Eventually([this] { return told_ == 1; }));
 }
 
 // A caller that asks for the stop token just as the lock ends is still notified.

@@ -90,6 +90,12 @@ test('extend prolongs a lock, also with the arguments of node-redlock', async (t
   assert.equal(await locks.using(['extend'], 5000, { wait }, (signal) => signal.aborted), false);
 });
 
+test('the first signal of an expired lock is aborted, even in a blocked event loop', async (t) => {
+  const lock = await client(t, config).acquire('late signal', brief);
+  block(brief.ttl);
+  assert.ok(lock.signal.reason instanceof LostError);
+});
+
 test('a block releases its lock when it throws', async (t) => {
   const locks = client(t, config);
   await assert.rejects(

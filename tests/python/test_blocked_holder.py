@@ -57,6 +57,18 @@ def test_the_waiter_enters_only_after_the_blocked_holder_has_left(spawn, locks, 
     assert in_order == names
 
 
+def test_the_first_check_after_an_expiry_reports_the_loss(spawn):
+    code = """
+        import ctypes
+
+        sys.setswitchinterval(60)  # The thread that reports losses does not get the GIL.
+        lock = locks.lock(name, ttl=1, wait=60, auto_extend=False).acquire()
+        ctypes.PyDLL(None).sleep(2)
+        print("lost", lock.wait_lost(0))
+    """
+    assert spawn(code).expect("lost").strip() == "True"
+
+
 BLOCKED_AT_RANDOM = """
     import collections, ctypes, json, random
 

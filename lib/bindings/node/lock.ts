@@ -124,7 +124,7 @@ export class LockImpl {
 
   /** Aborts with a LostError when the lock is lost, or before it expires or the client ends. */
   get signal(): AbortSignal {
-    this.#controller ??= new AbortController();
+    this.#controller ??= this.#newController();
     if (this.#stopReason) this.#controller.abort(this.#stopReason);
     return this.#controller.signal;
   }
@@ -236,6 +236,13 @@ export class LockImpl {
     } catch {
       // The lock's owner has already started a release, or has detached the lock.
     }
+  }
+
+  /** A blocked event loop delays the report of a loss. A new signal has no listeners to run. */
+  #newController(): AbortController {
+    const controller = new AbortController();
+    if (!this.#released && !this.held) controller.abort(this.#whyNotHeld());
+    return controller;
   }
 
   #kind(): BlockLock['kind'] {

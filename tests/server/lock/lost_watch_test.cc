@@ -96,6 +96,13 @@ TEST_F(LostWatchTest, LossIsToldInTimeWithTheExecutorBlocked) {
   EXPECT_EQ(listener.calls(), 1);
 }
 
+TEST_F(LostWatchTest, TheFirstCheckFindsAnExpiredLockLost) {
+  const TimePoint end = Acquire();
+  Block();
+  ASSERT_TRUE(Eventually([&] { return net::Now() > end; }));
+  EXPECT_TRUE(lock_->lost().stop_requested());
+}
+
 // The nodes extended the lock, but the loss was reported before their answers were read.
 TEST_F(LostWatchTest, ExtensionReadTooLateDoesNotBringALockBack) {
   Acquire();
@@ -178,7 +185,7 @@ void HoldInChild(const Nodes& nodes, const Pipe& turn, const Pipe& findings) {
   TimePoint continued;
   if (!findings.Write(getpid()) || !turn.Read(continued)) _exit(2);
   Finding finding = {.valid = lock->valid_for() > 0s};
-  finding.told = Eventually([&] { return lock->lost().stop_requested(); });
+  finding.told = lock->lost().stop_requested();
   finding.after = net::Now() - continued;
   _exit(findings.Write(finding) ? 0 : 3);
 }

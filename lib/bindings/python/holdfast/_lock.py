@@ -69,13 +69,19 @@ class Lock:
         claim = self._claim
         claim.notice_fork()
         claim.ended.wait(_seconds(timeout), poll=claim.session.deliver_events)
-        return claim.ended.error is not None
+        return self._is_lost()
 
     async def wait_lost_async(self, timeout: Time | None = None) -> bool:
         claim = self._claim
         claim.notice_fork()
         await claim.ended.wait_async(_seconds(timeout))
-        return claim.ended.error is not None
+        return self._is_lost()
+
+    def _is_lost(self) -> bool:
+        """Also reads the clock, because the thread that reports a loss may not have run yet."""
+        if self._claim.ended.error:
+            return True
+        return not self.held and not self._claim.is_released
 
     def extend(self, ttl: Time) -> None:
         """Makes the lock last for `ttl` from now. Never shortens it."""

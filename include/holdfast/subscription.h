@@ -23,7 +23,8 @@
 //
 // Slow handlers delay reading, and the commands of their client. Messages then wait in the server,
 // which closes the connection of a reader that is too far behind (client-output-buffer-limit). That
-// is a gap, too.
+// is a gap, too. With the redis() of a lock client, locks are extended between two messages, but
+// not while a handler runs. So give slow handlers a separate BlockingRedis.
 #ifndef HOLDFAST_SUBSCRIPTION_H_
 #define HOLDFAST_SUBSCRIPTION_H_
 

@@ -23,6 +23,13 @@ class Ring {
     while (size > slots_.size()) Grow();
   }
 
+  void shrink_to_fit() {
+    Ring smaller;
+    smaller.reserve(size_);
+    while (!empty()) smaller.push_back(pop_front());
+    *this = std::move(smaller);
+  }
+
   void push_back(T value) {
     reserve(size_ + 1);
     slots_[PlaceOf(size_)] = std::move(value);

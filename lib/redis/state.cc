@@ -15,6 +15,10 @@
 namespace holdfast::detail {
 namespace {
 
+// One read can bring hundreds of messages, and their handlers may share a thread with the
+// extensions of locks.
+constexpr core::milliseconds kPushTimeSlice{5};
+
 wire::SessionOptions MakeSessionOptions(const RedisOptions& options) {
   wire::SessionOptions session;
   session.link.connect_timeout = options.connect_timeout;
@@ -23,6 +27,7 @@ wire::SessionOptions MakeSessionOptions(const RedisOptions& options) {
   session.link.no_delay = options.no_delay;
   session.link.reply_limits = {.bytes = options.max_reply_bytes,
                                .elements = options.max_reply_elements};
+  session.link.push_time_slice = kPushTimeSlice;
   session.login.client_name = options.client_name;
   session.reconnect = options.reconnect ? options.reconnect : ReconnectWithBackoff();
   session.offline_queue = options.offline_queue;

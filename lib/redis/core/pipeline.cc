@@ -1,5 +1,8 @@
 #include "redis/core/pipeline.h"
 
+#include <algorithm>
+#include <utility>
+
 namespace holdfast::core {
 
 void Pipeline::Command(Tag tag, std::span<const std::string_view> words, TimePoint deadline) {
@@ -28,6 +31,7 @@ std::string_view Pipeline::StartWrite() {
   Assert(writing_.empty(), "no byte is written twice");
   write_under_way_ = true;
   writing_.swap(outgoing_);
+  RecordMessageSize(writing_.size());
   return writing_;
 }
 
@@ -40,14 +44,18 @@ void Pipeline::FinishWrite() {
 
 bool Pipeline::Receive(std::string_view bytes, Receiver& receiver) {
   reader_.Feed(bytes);
+  bytes_since_reply_ += bytes.size();
+  RecordMessageSize(bytes_since_reply_);
   while (true) {
     const ReplyReader::Result result = reader_.Next();
     if (result == ReplyReader::Result::kError) return false;
     if (result == ReplyReader::Result::kNeedMore) return true;
+    bytes_since_reply_ = 0;
     if (!replies_.empty()) {
       Deliver(reader_.reply().root(), receiver);
     } else if (expects_pushes_) {
       receiver.OnPush(reader_.reply().root());
+      if (receiver.ShouldPausePushes()) return true;
     } else {
       error_ = "protocol error: a reply to no command";
       return false;
@@ -62,6 +70,26 @@ void Pipeline::Deliver(ReplyView reply, Receiver& receiver) {
   if (answers_left_ == 1) return receiver.OnReply(tags_.pop_front(), reply);
   Answers all(*this, reply);
   receiver.OnAnswers(all);
+}
+
+void Pipeline::RecordMessageSize(std::size_t bytes) {
+  largest_message_ = std::max(largest_message_, bytes);
+  largest_recent_message_ = std::max(largest_recent_message_, bytes);
+}
+
+bool Pipeline::FreeIdleBuffers() {
+  constexpr std::size_t kToleratedOversize = 4;
+  const std::size_t needed_bytes = std::exchange(largest_recent_message_, 0);
+  const bool were_needed = needed_bytes * kToleratedOversize >= largest_message_;
+  if (were_needed || write_under_way_) return false;
+  if (!reader_.FreeBuffers()) return false;
+  Assert(writing_.empty(), "only a write that is under way has bytes");
+  writing_.shrink_to_fit();
+  outgoing_.shrink_to_fit();
+  replies_.shrink_to_fit();
+  tags_.shrink_to_fit();
+  largest_message_ = 0;
+  return true;
 }
 
 void Pipeline::SkipCommand() {

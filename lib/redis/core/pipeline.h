@@ -34,6 +34,8 @@ class Pipeline {
     virtual void OnAnswers(Answers& answers);
     // Gets messages that are no reply to a command, after ExpectPushes().
     virtual void OnPush(ReplyView) {}
+    // Called after each push. If it returns true, the next Receive() delivers the remaining ones.
+    virtual bool ShouldPausePushes() { return false; }
     // The connection ended before the reply came. The command may have been executed.
     virtual void OnNoReply(Tag tag) = 0;
 
@@ -74,6 +76,12 @@ class Pipeline {
   const std::string& error() const { return error_.empty() ? reader_.error() : error_; }
   bool is_other_protocol() const { return error_.empty() && reader_.is_other_protocol(); }
 
+  // Whether a large write or reply has grown the buffers.
+  bool has_large_buffers() const { return largest_message_ >= kLargeMessageBytes; }
+  // Frees the buffers, unless a message is partly written or read, or they were needed since the
+  // last call. So a stream of large values keeps its buffers. Returns whether they were freed.
+  bool FreeIdleBuffers();
+
   // Forgets the oldest unanswered command, which must have one tag and will get no reply.
   void SkipCommand();
 
@@ -91,7 +99,10 @@ class Pipeline {
     std::size_t answers = 1;  // The number of tags that it answers.
   };
 
+  static constexpr std::size_t kLargeMessageBytes = std::size_t{256} * 1024;
+
   void Deliver(ReplyView reply, Receiver& receiver);
+  void RecordMessageSize(std::size_t bytes);
 
   ReplyReader reader_;
   Ring<AwaitedReply> replies_;
@@ -102,6 +113,10 @@ class Pipeline {
   bool write_under_way_ = false;
   bool expects_pushes_ = false;
   std::string error_;
+
+  std::size_t bytes_since_reply_ = 0;
+  std::size_t largest_message_ = 0;  // The largest write or reply since the buffers were freed.
+  std::size_t largest_recent_message_ = 0;  // Likewise, since the last FreeIdleBuffers().
 };
 
 class Pipeline::Answers {

@@ -314,8 +314,10 @@ struct ReplyReader::Builder {
   std::string problem;
 };
 
-ReplyReader::ReplyReader(ReplyLimits limits)
-    : limits_(limits), builder_(std::make_unique<Builder>(limits)) {
+ReplyReader::ReplyReader(ReplyLimits limits) : limits_(limits) { StartAfresh(); }
+
+// Creates the builder and the reader of hiredis, which has no function to free only its buffer.
+void ReplyReader::StartAfresh() {
   static constinit redisReplyObjectFunctions functions = [] {
     redisReplyObjectFunctions f = {};
     f.createString = &Builder::Text;
@@ -331,6 +333,8 @@ ReplyReader::ReplyReader(ReplyLimits limits)
     f.freeObject = [](void*) {};
     return f;
   }();
+  builder_ = std::make_unique<Builder>(limits_);
+  if (reader_ != nullptr) redisReaderFree(reader_);
   reader_ = redisReaderCreateWithFunctions(&functions);
   if (reader_ == nullptr) {
     Fail("out of memory");
@@ -350,6 +354,13 @@ void ReplyReader::set_limits(ReplyLimits limits) {
 
 // Whether hiredis has the beginning of a reply.
 bool ReplyReader::IsPartial() const { return reader_->ridx != -1 || reader_->pos < reader_->len; }
+
+bool ReplyReader::FreeBuffers() {
+  if (!error_.empty() || !fed_.empty() || IsPartial()) return false;
+  fed_.shrink_to_fit();
+  StartAfresh();
+  return true;
+}
 
 void ReplyReader::Feed(std::string_view bytes) {
   if (!error_.empty()) return;
@@ -379,6 +390,8 @@ ReplyReader::Result ReplyReader::Next() {
 }
 
 ReplyReader::Result ReplyReader::NextByParts() {
+  // Without this check, hiredis would begin a reply of which it has no byte, and seem partial.
+  if (!IsPartial()) return Result::kNeedMore;
   // hiredis keeps the tasks of an unfinished reply; only a finished one is followed by a new one.
   if (reader_->ridx == -1) builder_->Start();
   void* reply = nullptr;

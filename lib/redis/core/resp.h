@@ -109,6 +109,10 @@ class ReplyReader {
 
   const Reply& reply() const;
 
+  // Frees the memory that earlier replies have needed, which invalidates reply(). Returns false,
+  // and does nothing, if there are unread bytes.
+  bool FreeBuffers();
+
   // Returns the error message after kError.
   const std::string& error() const;
   // After an error: whether the peer does not speak RESP at all.
@@ -116,6 +120,7 @@ class ReplyReader {
 
  private:
   struct Builder;
+  void StartAfresh();
   bool IsPartial() const;
   Result NextByParts();
   Result Fail(std::string error);
@@ -123,7 +128,7 @@ class ReplyReader {
 
   ReplyLimits limits_;
   std::unique_ptr<Builder> builder_;
-  redisReader* reader_;
+  redisReader* reader_ = nullptr;
   std::string fed_;  // The input while no reply is partial. `read_` is the read position.
   std::size_t read_ = 0;
   std::string start_;  // The first bytes of the stream, to recognise another protocol.

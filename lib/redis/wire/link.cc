@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <asio/error.hpp>
+#include <asio/post.hpp>
 #include <span>
 #include <utility>
 
@@ -28,6 +29,9 @@ constexpr char kSpeaksTls[] = "it speaks TLS: its URL must start with rediss://"
 constexpr char kNoPasswordYet[] =
     "still connecting: the password is being fetched; allow more time with a wait";
 constexpr char kNoAnswerYet[] = "still connecting: no answer to the handshake";
+
+// Large buffers are freed once they have been idle for a whole such period.
+constexpr core::milliseconds kBufferIdlePeriod{1'000};
 
 // The largest value of TCP_KEEPIDLE.
 constexpr std::int64_t kMaxKeepIdle = 32'767;
@@ -58,7 +62,8 @@ Link::Link(const asio::any_io_executor& executor, LinkOptions options, Owner& ow
       options_(std::move(options)),
       owner_(&owner),
       polls_(options_.polls ? options_.polls : std::make_shared<net::PollSet>(executor)),
-      timer_(executor) {
+      timer_(executor),
+      buffer_timer_(executor) {
   command_timeout_ = options_.command_timeout;
 }
 
@@ -205,6 +210,7 @@ void Link::Flush() {
   while (phase_ != Phase::kDialing && phase_ != Phase::kEnded && unwritten_.empty()) {
     const std::string_view bytes = NextPiece();
     if (bytes.empty()) return;
+    WatchLargeBuffers();
     if (!Write(bytes)) return;
   }
 }
@@ -254,7 +260,8 @@ void Link::OnWritable() {
 }
 
 void Link::OnReadable() {
-  if (phase_ == Phase::kEnded) return;
+  // During a pause, further pushes wait in the server, so that they cannot fill the memory here.
+  if (phase_ == Phase::kEnded || are_pushes_paused_) return;
   asio::error_code error;
   const std::size_t size = ReadSome(socket_.get(), received_, error);
   if (error == asio::error::would_block) return;
@@ -280,7 +287,12 @@ void Link::OnEncryptedBytes(std::string_view bytes) {
     if (phase_ == Phase::kEnded) return;
   } while (size > 0);
   Flush();  // TLS alerts are sent before the connection ends.
-  if (phase_ == Phase::kEnded) return;
+  FailIfTlsHasEnded();
+}
+
+// The pushes that came before the end are delivered first.
+void Link::FailIfTlsHasEnded() {
+  if (!tls_ || phase_ == Phase::kEnded || are_pushes_paused_) return;
   if (tls_->state() == net::TlsSession::State::kFailed) {
     Fail({Vote::kError, TlsReason(), tls_->cause()});
   }
@@ -296,10 +308,51 @@ void Link::Receive(std::string_view bytes) {
     // A server that turns the connection away says so before any command.
     return Fail(core::ProblemOf(bytes.substr(1, bytes.find('\r') - 1)));
   }
+  DeliverReplies(bytes);
+}
+
+// Delivers the replies that the pipeline has kept, and those in `bytes`.
+void Link::DeliverReplies(std::string_view bytes) {
+  if (pipeline_.expects_pushes() && options_.push_time_slice) {
+    pause_pushes_at_ = net::Now() + *options_.push_time_slice;
+  }
   const bool ok = pipeline_.Receive(bytes, *this);
-  if (ok || phase_ == Phase::kEnded) return;
+  if (phase_ == Phase::kEnded) return;
+  if (ok) return WatchLargeBuffers();
   const NodeCause cause = pipeline_.is_other_protocol() ? NodeCause::kNotRedis : NodeCause::kOther;
   Fail({Vote::kError, pipeline_.error(), cause});
+}
+
+bool Link::ShouldPausePushes() {
+  if (!options_.push_time_slice || net::Now() < pause_pushes_at_) return false;
+  if (are_pushes_paused_) return true;
+  are_pushes_paused_ = true;
+  asio::post(executor_, [self = shared_from_this()] {
+    self->are_pushes_paused_ = false;
+    if (self->phase_ == Phase::kEnded) return;
+    self->DeliverReplies({});
+    self->FailIfTlsHasEnded();
+  });
+  return true;
+}
+
+void Link::WatchLargeBuffers() {
+  if (is_buffer_timer_set_ || !pipeline_.has_large_buffers()) return;
+  is_buffer_timer_set_ = true;
+  buffer_timer_.expires_after(kBufferIdlePeriod);
+  buffer_timer_.async_wait([self = shared_from_this()](asio::error_code error) {
+    if (error || self->phase_ == Phase::kEnded) return;
+    self->is_buffer_timer_set_ = false;
+    self->FreeIdleBuffers();
+    self->WatchLargeBuffers();
+  });
+}
+
+void Link::FreeIdleBuffers() {
+  if (!unwritten_.empty()) return;  // It points into one of the buffers.
+  if (!pipeline_.FreeIdleBuffers()) return;
+  encrypted_.shrink_to_fit();
+  encrypted_writing_.shrink_to_fit();
 }
 
 // Replies that were received together with the bytes that ended the connection are dropped.
@@ -463,6 +516,7 @@ void Link::Close() {
   if (socket_) polls_->Remove(socket_.get());
   socket_.Reset();
   timer_.cancel();
+  buffer_timer_.cancel();
 }
 
 }  // namespace holdfast::wire

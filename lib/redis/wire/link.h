@@ -38,6 +38,9 @@ struct LinkOptions {
   net::AddressChoice addresses = {};
   std::shared_ptr<LoginSource> logins = {};  // Null: the endpoint has the login.
   net::Shortcut shortcut = {};               // Only for in-memory nodes.
+  // How long the owner may handle pushes before other handlers get a turn. Without it, the owner
+  // gets all pushes of a read together, which the notifications of locks rely on.
+  std::optional<core::milliseconds> push_time_slice = {};
 };
 
 // A link on a socket: connects, sets up TLS if the endpoint asks for it, and logs in. Lives on one
@@ -96,7 +99,11 @@ class Link final : public core::LinkBase,
   bool Write(std::string_view bytes);
   void OnBytes(std::string_view bytes);
   void OnEncryptedBytes(std::string_view bytes);
+  void FailIfTlsHasEnded();
   void Receive(std::string_view bytes);
+  void DeliverReplies(std::string_view bytes);
+  void WatchLargeBuffers();
+  void FreeIdleBuffers();
 
   void SetTimer(core::nanoseconds pause);
   void OnTimer();
@@ -118,6 +125,7 @@ class Link final : public core::LinkBase,
   void OnReply(core::Tag tag, core::ReplyView reply) override;
   void OnAnswers(core::Pipeline::Answers& answers) override;
   void OnPush(core::ReplyView reply) override;
+  bool ShouldPausePushes() override;
   void OnNoReply(core::Tag tag) override;
 
   const asio::any_io_executor executor_;
@@ -133,6 +141,7 @@ class Link final : public core::LinkBase,
   const std::shared_ptr<net::PollSet> polls_;
   net::UniqueFd socket_;
   asio::steady_timer timer_;
+  asio::steady_timer buffer_timer_;
   std::optional<net::TlsSession> tls_;
   std::string encrypted_;          // Encrypted bytes that are to be written.
   std::string encrypted_writing_;  // Those of the write that is under way.
@@ -140,6 +149,9 @@ class Link final : public core::LinkBase,
   bool has_received_ = false;      // The server has sent something, with TLS: within TLS.
   bool flush_scheduled_ = false;
   bool overdue_ = false;  // A reply was overdue when the timer last fired.
+  bool is_buffer_timer_set_ = false;
+  core::TimePoint pause_pushes_at_;
+  bool are_pushes_paused_ = false;  // The pipeline may have pushes that are not delivered yet.
   std::array<char, 16 * 1024> received_;
 };
 

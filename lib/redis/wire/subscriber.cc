@@ -159,6 +159,7 @@ void Subscriber::BeforeWrite() {
 
 void Subscriber::OnPush(core::ReplyView view) {
   const auto self = shared_from_this();
+  overdue_ = false;
   const Push push = subscriptions_.OnPush(view, net::Now());
   switch (push.kind) {
     case Push::Kind::kMessage:

@@ -14,12 +14,14 @@ class Recorder : public Pipeline::Receiver {
  public:
   std::vector<std::string> heard;
   std::function<void(Tag)> then = [](Tag) {};
+  bool pauses_pushes = false;
 
   void OnReply(Tag tag, ReplyView reply) override {
     heard.push_back(std::to_string(tag) + " " + Show(reply));
     then(tag);
   }
   void OnPush(ReplyView push) override { heard.push_back("push " + Show(push)); }
+  bool ShouldPausePushes() override { return pauses_pushes; }
   void OnNoReply(Tag tag) override {
     heard.push_back(std::to_string(tag) + " no reply");
     then(tag);
@@ -53,6 +55,64 @@ TEST_F(PipelineTest, RepliesAnswerCommandsInTheOrderTheyWereSent) {
   EXPECT_TRUE(Receive("c\r\n"));
   EXPECT_THAT(recorder_.heard, ElementsAre("7 +a", "3 +b", "9 +c"));
   EXPECT_EQ(pipeline_.unanswered(), 0U);
+}
+
+TEST_F(PipelineTest, PausedPushesFollowInTheirOrder) {
+  pipeline_.ExpectPushes();
+  recorder_.pauses_pushes = true;
+  EXPECT_TRUE(Receive("+a\r\n+b\r\n+c\r\n+"));
+  EXPECT_THAT(recorder_.heard, ElementsAre("push +a"));
+  EXPECT_TRUE(Receive(""));
+  EXPECT_THAT(recorder_.heard, ElementsAre("push +a", "push +b"));
+  recorder_.pauses_pushes = false;
+  EXPECT_TRUE(Receive("d\r\n"));
+  EXPECT_THAT(recorder_.heard, ElementsAre("push +a", "push +b", "push +c", "push +d"));
+}
+
+class PipelineBuffersTest : public PipelineTest {
+ protected:
+  static constexpr std::size_t kLarge = 1'000'000;
+
+  PipelineBuffersTest() { pipeline_.set_limits({.bytes = 2 * kLarge}); }
+
+  void Exchange(std::size_t command_bytes, std::size_t reply_bytes) {
+    Push(std::string(command_bytes, 'c'), 1);
+    pipeline_.StartWrite();
+    pipeline_.FinishWrite();
+    EXPECT_TRUE(Receive("+" + std::string(reply_bytes, 'r') + "\r\n"));
+  }
+};
+
+TEST_F(PipelineBuffersTest, LargeMessagesKeepThemAndSmallOnesDoNot) {
+  for (const auto& [command_bytes, reply_bytes] :
+       {std::pair<std::size_t, std::size_t>(kLarge, 1), {1, kLarge}}) {
+    for (int period = 0; period < 3; ++period) {
+      Exchange(command_bytes, reply_bytes);
+      EXPECT_FALSE(pipeline_.FreeIdleBuffers());
+    }
+    Exchange(100, 100);
+    EXPECT_TRUE(pipeline_.has_large_buffers());
+    EXPECT_TRUE(pipeline_.FreeIdleBuffers());
+    EXPECT_FALSE(pipeline_.has_large_buffers());
+  }
+}
+
+TEST_F(PipelineBuffersTest, FreeingThemLosesNoByteAndNoCommand) {
+  Exchange(kLarge, 1);
+  recorder_.heard.clear();
+  EXPECT_FALSE(pipeline_.FreeIdleBuffers());
+  Push("first", 2);
+  pipeline_.StartWrite();
+  EXPECT_FALSE(pipeline_.FreeIdleBuffers()) << "a write is under way";
+  pipeline_.FinishWrite();
+  EXPECT_TRUE(Receive("+par"));
+  EXPECT_FALSE(pipeline_.FreeIdleBuffers()) << "a reply is partly read";
+  EXPECT_TRUE(Receive("t\r\n"));
+  Push("second", 3);
+  EXPECT_TRUE(pipeline_.FreeIdleBuffers());
+  EXPECT_EQ(pipeline_.StartWrite(), "second");
+  EXPECT_TRUE(Receive("+ok\r\n"));
+  EXPECT_THAT(recorder_.heard, ElementsAre("2 +part", "3 +ok"));
 }
 
 TEST_F(PipelineTest, WritesInOnePieceWhatWasPushed) {

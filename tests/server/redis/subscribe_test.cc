@@ -37,6 +37,42 @@ TEST_F(SubscribeTest, HearsWhatIsPublishedInOrder) {
   EXPECT_EQ(ear.gaps(), 0);
 }
 
+// The burst arrives in one read, and its handlers take longer than the TTL.
+TEST_F(SubscribeTest, LocksAreExtendedDuringABurstOfMessages) {
+  constexpr int kMessages = 300;
+  const BlockingClient client = NewClient({.nodes = {server_.url()}, .new_installation = true});
+  std::atomic<int> heard = 0;
+  const auto work = [&](const Message& message) {
+    EXPECT_EQ(message.payload, std::to_string(heard));
+    std::this_thread::sleep_for(20ms);
+    ++heard;
+  };
+  const BlockingSubscription subscription = client.redis()->Subscribe("a", work).value();
+  auto lock = client.Acquire("a", {.ttl = 4s, .wait = kPatience, .auto_extend = true}).value();
+  server_.Command({"EVAL", "for i = 1, ARGV[1] do redis.call('PUBLISH', 'a', i - 1) end", "0",
+                   std::to_string(kMessages)});
+  EXPECT_TRUE(Eventually([&] { return heard == kMessages; }));
+  EXPECT_THAT(lock.Release(), IsOk());
+}
+
+TEST_F(SubscribeTest, ABurstIsDeliveredBeforeTheEndOfItsConnection) {
+  constexpr int kMessages = 50;
+  std::atomic<int> heard = 0;
+  std::atomic<int> heard_before_gap = -1;
+  const auto work = [&](const Message&) {
+    std::this_thread::sleep_for(10ms);
+    ++heard;
+  };
+  const SubscriptionHandler handler(work, [&] { heard_before_gap = heard.load(); });
+  const Subscription subscription = redis_.Subscribe("a", handler).value();
+  server_.Command({"EVAL", "for i = 1, ARGV[1] do redis.call('PUBLISH', 'a', i) end", "0",
+                   std::to_string(kMessages)});
+  ASSERT_TRUE(Eventually([&] { return heard > 0; }));
+  server_.Command({"CLIENT", "KILL", "TYPE", "pubsub"});
+  ASSERT_TRUE(Eventually([&] { return heard_before_gap >= 0; }));
+  EXPECT_EQ(heard_before_gap, kMessages);
+}
+
 TEST_F(SubscribeTest, HearsSeveralChannels) {
   const Ear ear;
   const Subscription subscription = Subscribe({"a", "b", "a"}, ear);

@@ -295,8 +295,12 @@ class Cache {
   // Removes all keys below the prefix, of any type, and returns their number. Clear finds the keys
   // as Scan does, but scans twice: the first pass keeps running computations from storing a value.
   // Signature: void(absl::StatusOr<std::int64_t>).
-  // Errors: kInvalidArgument if the cache has no prefix and `whole_database` is not set. After any
-  //   other error, some keys may be left.
+  // Locks: if the cache uses a server and database of its lock client, Clear skips Holdfast's own
+  //   keys, and all keys under a longer `ClientOptions::key_prefix`, such as "shop:lock:" under
+  //   "shop:". It cannot detect every overlap (docs/reference/cpp.md, Clearing a cache). Without a
+  //   prefix, it skips nothing.
+  // Errors: kInvalidArgument if the cache has no prefix and `whole_database` is not set, or if the
+  //   locks on its server have the same prefix. After any other error, some keys may be left.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::int64_t>)) CompletionToken>
   auto Clear(ClearOptions options, CompletionToken&& completion_token) const {
     return Start(MakeClear(options), std::forward<CompletionToken>(completion_token));

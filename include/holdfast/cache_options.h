@@ -62,9 +62,10 @@ struct CacheOptions {
   //   - The client is making its first attempt to connect: the call waits for that attempt.
   //   - A login, a certificate or the server list is wrong, or a lock server is a replica: the call
   //     still fails. A wrong host or port looks like an outage, so alert on connection errors.
-  // Callers that share a computation get the same value or error. After a cancellation, an
-  // exception or `max_hold`, they compute for themselves. A write through this cache makes later
-  // callers start a new computation, but a write by another process does not.
+  // Callers that share a computation get the same value or error. After an exception, they all
+  // compute for themselves at once. After a cancellation or `max_hold`, one of them computes for
+  // the others, but callers whose `wait` is over compute for themselves. A write through this cache
+  // makes later callers start a new computation, but a write by another process does not.
   bool compute_when_unavailable = false;
 };
 
@@ -151,6 +152,8 @@ struct ComputeOptions {
   // again. These errors are never shared: that of a cancelled call, an exception, and that of a
   // computation during which the lock was lost, or whose claim (holdfast/cache.h) shows a write of
   // the key.
+  // Do not combine this option with `stale_for`: a waiting caller then gets the shared error, even
+  // if there is a stale value.
   bool share_errors = false;
 };
 static_assert(std::is_trivially_destructible_v<ComputeOptions>);

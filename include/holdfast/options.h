@@ -131,8 +131,8 @@ struct ClientOptions {
   // defaults of RedisOptions, also `command_timeout` (5 s). If RedisOptions are given here, they
   // inherit nothing.
   //
-  // A cache on a server with locks needs a prefix other than `key_prefix` and `holdfast:`, and must
-  // not clear the whole database.
+  // A cache on a server with locks needs a prefix that overlaps neither `key_prefix` nor
+  // `holdfast:`, and must not clear the whole database.
   std::optional<RedisOptions> cache = {};
 
   // The prefix of the locks' keys, at most 1 KiB. If it is empty, the keys are equal to the names,

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "base/status.h"
+#include "cache/state.h"
 #include "holdfast/blocking_cache.h"
 #include "net/io_thread.h"
 
@@ -39,7 +40,7 @@ ComputeResult Computed(BlockingCache::Compute& compute, std::exception_ptr& thro
     return compute();
   } catch (...) {
     thrown = std::current_exception();
-    return absl::CancelledError("the computation threw");  // Other callers never get this code.
+    return detail::ThrownError();
   }
 }
 

@@ -226,7 +226,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
     ended_wait_early_ = false;
     PeekLater();
     cache_->locks->Acquire(
-        "compute:" + cache_->KeyOf(key_),
+        detail::kComputeLockPrefix + cache_->KeyOf(key_),
         {.ttl = options_.lock_ttl,
          .wait = attempts_.NextWait(),
          .retry_delay = kRetryDelay,
@@ -308,36 +308,45 @@ class Computation : public std::enable_shared_from_this<Computation> {
 
   void FollowOrLead() {
     const auto own = NewFlight();
+    if (!may_follow_) {
+      cache_->flights->Lead(own);
+      return LeadWithoutLock(own);
+    }
     const auto overdue_at =
         cache_->flights->FollowOrLead(own, [weak = weak_from_this()](const Result& result) {
           const auto self = weak.lock();
           if (self) asio::post(self->strand_, [self, result] { self->OnShared(result); });
         });
-    if (!overdue_at) {
-      flight_ = own;
-      if (found_.kind == Lookup::Kind::kAway) {
-        Compute();
-      } else {
-        TakeClaim();
-      }
-      return;
-    }
+    if (!overdue_at) return LeadWithoutLock(own);
     const auto until = std::min(*overdue_at, has_stale() ? attempts_.deadline() : core::kNever);
     shared_.reset();
     follow_timer_.expires_after(std::min<core::nanoseconds>(until - net::Now(), kWaitForever));
     follow_timer_.async_wait(Then(&Computation::OnFollowed));
   }
 
-  // The cancellation of another caller is no result for this one.
+  void LeadWithoutLock(std::shared_ptr<detail::Flight> flight) {
+    flight_ = std::move(flight);
+    if (found_.kind == Lookup::Kind::kAway) {
+      Compute();
+    } else {
+      TakeClaim();
+    }
+  }
+
+  // The cancellation or exception of another caller is no result for this one. After an exception,
+  // the next computation probably throws too, so the followers must not take turns.
   void OnShared(const Result& result) {
     if (!absl::IsCancelled(result.status())) shared_ = result;
+    if (detail::IsThrown(result.status())) may_follow_ = false;
     follow_timer_.cancel();
   }
 
   void OnFollowed(const asio::error_code&) {
     if (shared_) return Finish(*std::move(shared_));
     if (cancelled_) return Finish(CancelledEarly());
-    if (has_stale() && net::Now() >= attempts_.deadline()) return Finish(std::move(found_.value));
+    const bool is_wait_over = net::Now() >= attempts_.deadline();
+    if (is_wait_over && has_stale()) return Finish(std::move(found_.value));
+    if (is_wait_over) may_follow_ = false;
     Look();
   }
 
@@ -402,6 +411,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
     // A computation that throws also drops its answer, which comes here as a second result.
     if (computed_) return;
     computed_.emplace(std::move(value));
+    if (detail::IsThrown(computed_->status())) threw_ = true;
     claim_timer_.cancel();
     // The list is taken before the claim ends. So if one of these callers wrote the key before its
     // call, the claim shows that.
@@ -424,8 +434,13 @@ class Computation : public std::enable_shared_from_this<Computation> {
     if (!claim_ || !claim_->was_revoked()) {
       for (const auto& listener : waiting_callers_) listener(computed_->status());
     }
-    if (flight_) cache_->flights->End(flight_, HasPersonalError() ? CancelledEarly() : *computed_);
+    if (flight_) cache_->flights->End(flight_, ResultForFollowers());
     Finish(*std::move(computed_));
+  }
+
+  Result ResultForFollowers() const {
+    if (threw_) return detail::ThrownError();
+    return HasPersonalError() ? CancelledEarly() : *computed_;
   }
 
   void Finish(Result result) {
@@ -460,6 +475,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
   std::shared_ptr<detail::Claim> claim_;
   std::shared_ptr<detail::Flight> flight_;  // Set if this caller leads.
   std::optional<Result> shared_;            // The result of the flight that this caller follows.
+  bool may_follow_ = true;
   std::optional<Result> computed_;
   bool threw_ = false;
   std::optional<detail::ErrorListeners::Entry> listener_;  // Set if this caller accepts errors.

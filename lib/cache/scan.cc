@@ -15,6 +15,7 @@
 #include "base/status.h"
 #include "base/text.h"
 #include "cache/claim.h"
+#include "cache/lock_keys.h"
 #include "cache/state.h"
 #include "holdfast/cache.h"
 #include "holdfast/redis.h"
@@ -151,6 +152,38 @@ void RemovePage(const Redis& redis, const std::vector<std::string>& keys,
                 });
 }
 
+void RemoveAllValues(const Redis& redis, const std::string& prefix,
+                     const detail::LockKeys& lock_keys, int page,
+                     detail::Completion<absl::StatusOr<std::int64_t>> done) {
+  if (lock_keys.HaveCachePrefix()) {
+    return done(core::InvalidArgument(
+        "cannot clear the cache, because the locks on its server have the same prefix, \"" +
+        core::Printable(prefix) + "\", and would be removed too: give the cache another prefix"));
+  }
+  const auto remove = [&](ScanWalk::Of of, const char* pattern,
+                          const std::shared_ptr<std::int64_t>& count) {
+    auto on_page = [redis, lock_keys, count](std::vector<std::string> keys, ScanWalk::Next next) {
+      std::erase_if(keys, [&](const std::string& key) { return lock_keys.Contains(key); });
+      RemovePage(redis, keys, count, std::move(next));
+    };
+    return std::make_shared<ScanWalk>(redis, of, EscapedPattern(prefix) + pattern, page,
+                                      std::move(on_page));
+  };
+  const auto removed = std::make_shared<std::int64_t>(0);
+  const auto values = remove(ScanWalk::Of::kValues, "*", removed);
+  const auto claims =
+      remove(ScanWalk::Of::kClaims, detail::kClaimPattern, std::make_shared<std::int64_t>(0));
+  // Claims go first. In a single pass, a computation could store its value behind the cursor while
+  // its claim is still ahead of the cursor.
+  claims->Start([values, removed, done = std::move(done)](const absl::Status& revoked) mutable {
+    if (!revoked.ok()) return done(revoked);
+    values->Start([removed, done = std::move(done)](const absl::Status& end) mutable {
+      if (!end.ok()) return done(end);
+      done(*removed);
+    });
+  });
+}
+
 }  // namespace
 
 Cache::Call<std::vector<std::string>> Cache::MakeScan(std::string_view pattern,
@@ -181,28 +214,14 @@ Cache::Call<std::int64_t> Cache::MakeClear(const ClearOptions& options) const {
         "a cache without a prefix is the whole database: clearing it needs whole_database");
   }
   if (!status.ok()) return detail::Answered<Result>(status);
-  const auto remove = [&](ScanWalk::Of of, const char* pattern,
-                          std::shared_ptr<std::int64_t> count) {
-    return std::make_shared<ScanWalk>(
-        state_->redis, of, EscapedPattern(state_->options.prefix) + pattern, options.page,
-        [redis = state_->redis, count](const std::vector<std::string>& keys, ScanWalk::Next next) {
-          RemovePage(redis, keys, count, std::move(next));
-        });
-  };
-  const auto removed = std::make_shared<std::int64_t>(0);
-  // Claims go first. In a single pass, a computation could store its value behind the cursor while
-  // its claim is still ahead of the cursor.
-  return [claims = remove(ScanWalk::Of::kClaims, detail::kClaimPattern,
-                          std::make_shared<std::int64_t>(0)),
-          values = remove(ScanWalk::Of::kValues, "*", removed), removed,
-          flights = state_->flights](detail::Completion<Result> done) {
-    if (flights) flights->ForgetAll();
-    claims->Start([values, removed, done = std::move(done)](const absl::Status& revoked) mutable {
-      if (!revoked.ok()) return done(revoked);
-      values->Start([removed, done = std::move(done)](const absl::Status& end) mutable {
-        done(end.ok() ? Result(*removed) : Result(end));
-      });
-    });
+  return [cache = state_, page = options.page](detail::Completion<Result> done) {
+    if (cache->flights) cache->flights->ForgetAll();
+    // The lock client keeps this callback, which therefore must not own that client.
+    auto remove = [redis = cache->redis, prefix = cache->options.prefix, page,
+                   done = std::move(done)](const detail::LockKeys& lock_keys) mutable {
+      RemoveAllValues(redis, prefix, lock_keys, page, std::move(done));
+    };
+    detail::FindLockKeys(*cache, std::move(remove));
   };
 }
 

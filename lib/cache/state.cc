@@ -2,7 +2,22 @@
 
 #include <utility>
 
+#include "absl/strings/cord.h"
+
 namespace holdfast::detail {
+namespace {
+
+constexpr char kThrownPayload[] = "holdfast.cache/thrown";
+
+}  // namespace
+
+absl::Status ThrownError() {
+  absl::Status error = absl::CancelledError("the computation threw");
+  error.SetPayload(kThrownPayload, absl::Cord());
+  return error;
+}
+
+bool IsThrown(const absl::Status& status) { return status.GetPayload(kThrownPayload).has_value(); }
 
 void Flights::Lead(const std::shared_ptr<Flight>& flight) {
   const MutexLock lock(mutex_);

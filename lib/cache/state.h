@@ -27,6 +27,13 @@
 
 namespace holdfast::detail {
 
+// The lock of a computation has this prefix, followed by the value's key.
+inline constexpr char kComputeLockPrefix[] = "compute:";
+
+// Stands for the exception of a computation. Its code is kCancelled, which is never shared.
+absl::Status ThrownError();
+bool IsThrown(const absl::Status& status);
+
 // One computation, owned by the caller that runs it.
 struct Flight {
   using Follower = std::function<void(const absl::StatusOr<std::string>&)>;

@@ -57,6 +57,7 @@ absl::StatusOr<Client> Client::Create(asio::any_io_executor executor, ClientOpti
   RETURN_IF_ERROR(state->Start());
   auto handle = std::make_shared<detail::ClientHandle>(std::move(state));
   handle->state().SetHandle(handle);
+  if (const auto& redis_handle = handle->state().redis()) redis_handle->SetLockClient(handle);
   if (const auto& connector = handle->state().options().connector) {
     connector->OnClient(handle, /*has_thread=*/false);
   }

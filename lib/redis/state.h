@@ -23,6 +23,8 @@
 
 namespace holdfast::detail {
 
+class ClientHandle;
+
 class RedisState final : public std::enable_shared_from_this<RedisState> {
  public:
   // Checks the options, and reads the files that they name. `logins`, if not null, takes the place
@@ -97,8 +99,16 @@ class RedisHandle {
   RedisState& state() const { return *state_; }
   static const RedisState& StateOf(const Redis& client) { return client.handle_->state(); }
 
+  // The lock client whose redis() returns this client, if any. Set it before other threads know
+  // this object.
+  void SetLockClient(std::weak_ptr<ClientHandle> client) { lock_client_ = std::move(client); }
+  static std::shared_ptr<ClientHandle> LockClientOf(const Redis& client) {
+    return client.handle_->lock_client_.lock();
+  }
+
  private:
   std::shared_ptr<RedisState> state_;
+  std::weak_ptr<ClientHandle> lock_client_;
 };
 
 }  // namespace holdfast::detail

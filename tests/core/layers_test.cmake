@@ -21,7 +21,7 @@ set(folders
   "lock/core/engine: base metrics redis/core lock/core"
   "lock: base metrics net redis/core redis/core/cluster redis/wire redis/cluster redis lock/core lock/core/engine"
   "lock/admin: base net redis/core lock/core lock"
-  "cache: base net redis/core redis"
+  "cache: base net redis/core redis lock/core lock"
   "jobs/core: base lock/core"
   "jobs/cron: base net"
   "jobs/admin: base net lock/core lock lock/admin jobs/core"

@@ -18,17 +18,6 @@
 namespace holdfast::admin {
 namespace {
 
-// Whether `key` is one of Holdfast's auxiliary keys, such as a fencing counter or a queue. With an
-// empty key prefix, a scan for locks finds these keys too.
-bool IsProtocolKey(std::string_view key) {
-  return key == core::kGuardKey || key == core::kRecentWaitersKey ||
-         key.starts_with(core::kTombstonePrefix) || key.starts_with(core::kCounterPrefix) ||
-         key.starts_with(core::kRunRecordsPrefix) || key.starts_with(core::kJobPrefix) ||
-         key.starts_with(core::kQueuePrefix) || key.starts_with(core::kClientKeyPrefix) ||
-         key.starts_with(core::kPausePrefix) || key.starts_with(core::kPermitLimitPrefix) ||
-         key.starts_with(core::kReaderBlockPrefix);
-}
-
 // The reply of list.lua has a pair of elements (KeyReply) for each lock that fitted into it, and
 // one last element with the lengths of these locks' queues.
 std::size_t LockCountIn(const Reply& reply) { return reply.size() / KeyReply::kSize; }
@@ -123,7 +112,7 @@ class Lister final : public Operation {
       } else {
         is_duplicate = name_hashes_.contains(hash);
       }
-      return is_duplicate || IsProtocolKey(key_prefix() + name);
+      return is_duplicate || core::IsProtocolKey(key_prefix() + name);
     });
     if (!page.names.empty()) {
       unread_batches_.push_back({.page = std::move(page), .is_deduplicated = has_room});

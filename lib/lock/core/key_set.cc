@@ -1,6 +1,17 @@
 #include "lock/core/key_set.h"
 
+#include <algorithm>
+
 namespace holdfast::core {
+
+bool IsProtocolKey(std::string_view key) {
+  constexpr std::string_view kPrefixes[] = {
+      kTombstonePrefix, kCounterPrefix, kRunRecordsPrefix,  kJobPrefix,        kQueuePrefix,
+      kClientKeyPrefix, kPausePrefix,   kPermitLimitPrefix, kReaderBlockPrefix};
+  if (key == kGuardKey || key == kRecentWaitersKey) return true;
+  return std::ranges::any_of(kPrefixes,
+                             [key](std::string_view prefix) { return key.starts_with(prefix); });
+}
 
 std::string RunRecordsKeyOf(std::string_view counter) {
   std::string key(counter);

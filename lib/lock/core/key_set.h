@@ -45,6 +45,10 @@ inline constexpr std::string_view kTombstonePrefix = "holdfast:guard:revoked:";
 inline constexpr std::string_view kPermitLimitPrefix = "holdfast:limit:";
 inline constexpr std::string_view kReaderBlockPrefix = "holdfast:wanted:";
 
+// Whether `key`, without its hash tag, is one of Holdfast's auxiliary keys, such as a fencing
+// counter or a queue. A scan for locks or cached values may find these keys too.
+bool IsProtocolKey(std::string_view key);
+
 // These derive the key of a job's run records, and that of a lock's queue, from `counter`, the key
 // of the lock's fencing counter.
 std::string RunRecordsKeyOf(std::string_view counter);

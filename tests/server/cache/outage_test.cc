@@ -1,4 +1,6 @@
 // GetOrCompute with CacheOptions::compute_when_unavailable.
+#include <list>
+
 #include "server/cache/harness.h"
 
 namespace holdfast::testing::outage_test {
@@ -195,6 +197,43 @@ TEST_F(CacheOutageTest, FollowersShareErrorsButNotCancellations) {
     Check(follower.Waits(1s), "follower");
     leader.End();
     Same(follower.End(), absl::IsCancelled(error) ? "own" : "NOT_FOUND");
+  }
+}
+
+TEST_F(CacheOutageTest, AfterAnExceptionAllFollowersComputeAtOnce) {
+  for (RedisServer* const server : {&locks_, &data_}) {
+    server->Kill();
+    const BlockingCache cache = New();
+    const std::string key = server->address();
+    std::list<Call> followers;
+    const auto throw_with_followers = [&]() -> Result {
+      for (int i = 0; i < 5; ++i) {
+        followers.emplace_back(cache, absl::NotFoundError(""), ComputeOptions{.wait = kNever}, key);
+      }
+      Check(followers.back().Waits(2s), "followers");
+      throw std::runtime_error("statement timeout");
+    };
+    EXPECT_THROW(cache.GetOrCompute(key, {}, throw_with_followers).IgnoreError(),
+                 std::runtime_error);
+    for (const Call& follower : followers) ASSERT_TRUE(follower.Computes());
+  }
+}
+
+TEST_F(CacheOutageTest, AfterACancellationOnlyFollowersWithTimeLeftFollowAgain) {
+  data_.Kill();
+  const BlockingCache cache = New();
+  for (const std::chrono::milliseconds wait : {0ms, kNever}) {
+    Call leader(cache, absl::CancelledError());
+    Check(leader.Computes(), "leader");
+    Call first(cache, "1", {.wait = wait}), second(cache, "2", {.wait = wait});
+    Check(first.Waits(1s) && second.Waits(), "followers");
+    leader.End();
+    if (wait == 0ms) {
+      Check(first.Computes() && second.Computes(), "both compute");
+    } else {
+      Check(Eventually([&] { return !first.Waits(0ms) || !second.Waits(0ms); }), "one computes");
+      Check(first.Waits() || second.Waits(), "the other one follows");
+    }
   }
 }
 

@@ -2,15 +2,18 @@
 -- lock two holders (rule 18). admit.lua explains the fields of the guard, and runs after this script in any case.
 --
 -- KEYS  the guard
--- ARGV  client_now  the client's time, in Unix ms
---       was_open    '1' if this script answered OPEN just before the call of admit.lua that began the quarantine
+-- ARGV  client_now   the client's time, in Unix ms
+--       was_open     '1' if this script answered OPEN just before the call of admit.lua that began the quarantine
+--       fingerprint  describes the client's configuration, as for admit.lua
 --
--- Returns one of these answers:
---   {'OPEN'}        The guard has no quarantine, or has none any more.
---   {'STAYS'}       The quarantine has another cause, or may continue one that had.
---   {'EMPTY'}       There is no guard.
---   {'UNSURE'}      The guard has no quarantine, but its server had a replica. So only admit.lua can tell.
---   {'UNFIT', why}  The server may be one of production.
+-- Returns one of these answers. Only with OPEN may anything have changed.
+--   {'OPEN'}                   The guard has no quarantine, or has none any more.
+--   {'STAYS'}                  The quarantine has another cause, or may continue one that had.
+--   {'EMPTY'}                  There is no guard.
+--   {'MISMATCH', fingerprint}  The node is set up for this other configuration.
+--   {'HAS_REPLICA'}            The server has a replica, or the guard records one. So it may be one of production.
+--   {'WAS_REPLICA'}            Likewise, the server is a replica, or was one.
+--   {'UNFIT', why}             The server does not show whether it has or was a replica.
 
 local NO_PASS = ''
 local NO_CAUSE = ''
@@ -18,6 +21,7 @@ local NO_CAUSE = ''
 local guard_key = KEYS[1]
 local client_now = tonumber(ARGV[1])
 local was_open = ARGV[2] == '1'
+local fingerprint = ARGV[3]
 
 local info = redis.pcall('INFO')
 if type(info) ~= 'string' then
@@ -35,11 +39,17 @@ if not role or not replicas or not promotion_offset then
   return {'UNFIT', 'its INFO lacks the replication fields'}
 end
 if replicas ~= '0' then
-  return {'UNFIT', 'it has a replica'}
+  return {'HAS_REPLICA'}
 end
 local has_replicated = (info_text('total_net_repl_input_bytes') or '0') ~= '0'
 if role ~= 'master' or promotion_offset ~= '-1' or has_replicated then
-  return {'UNFIT', 'it is or was a replica'}
+  return {'WAS_REPLICA'}
+end
+
+-- A client that admit.lua rejects must not open the node for the clients that it accepts.
+local stored_fingerprint = redis.call('HGET', guard_key, 'fingerprint')
+if stored_fingerprint and stored_fingerprint ~= fingerprint then
+  return {'MISMATCH', stored_fingerprint}
 end
 
 local admitted_id, pass, cause, till, loss_record, too_new_till, max_ttl_ms, largest_counter, copied =
@@ -69,7 +79,7 @@ loss_time = quarantine_end == till and tonumber(loss_time)
 
 if pass ~= NO_PASS then
   if copied == '1' then
-    return {'UNSURE'}
+    return {'HAS_REPLICA'}
   end
   -- Ordinary clients have waited after a loss, but jobs are refused for longer.
   if loss_time and loss_time > 0 and info_text('evicted_keys') == '0' then

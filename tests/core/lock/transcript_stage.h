@@ -84,8 +84,8 @@ inline Texts ArgumentNames(const Script& script) {
       {"repair",
        "ttl deadline pass config retention owner locks nonce next_fence limit slot entry pause "
        "fence"},
-      {"wait",
-       "nonce ttl deadline pass fence retention owner client ticket previous_entry polled"}};
+      {"wait", "nonce ttl deadline pass fence retention owner client ticket previous_entry polled"},
+      {"waive", "client_now was_open fingerprint"}};
   return absl::StrSplit(names.at(script.name), ' ');
 }
 
@@ -227,9 +227,13 @@ class Stage {
   int node_count() const { return static_cast<int>(nodes_.size()); }
   Player& player(const std::string& name) { return players_.at(name); }
 
-  void Connect(const std::string& name) {
-    Player& player = players_.try_emplace(name, name, options_, now_, log_).first->second;
-    for (int node = 0; node < node_count(); ++node) ConnectTo(node, player);
+  void Connect(const std::string& name) { Connect(name, options_); }
+
+  void ConnectDisposable(const std::string& name, const std::string& fingerprint) {
+    EngineOptions options = options_;
+    options.admission.disposability = Disposability::kDeclared;
+    options.admission.fingerprint = fingerprint;
+    Connect(name, options);
   }
 
   // Lets the node execute what the player has sent so far. Returns false if that is nothing.
@@ -298,6 +302,11 @@ class Stage {
     std::string text;
   };
 
+  void Connect(const std::string& name, const EngineOptions& options) {
+    Player& player = players_.try_emplace(name, name, options, now_, log_).first->second;
+    for (int node = 0; node < node_count(); ++node) ConnectTo(node, player);
+  }
+
   void NameServer(int node) {
     ++server_count_;
     log_.SetAlias(nodes_[node].redis().run_id(), absl::StrCat("run", server_count_));
@@ -310,6 +319,7 @@ class Stage {
     handshake.info.run_id = redis.run_id();
     handshake.info.uptime_s = (MicrosOf(now_) - redis.start_time_us()) / 1'000'000;
     handshake.info.maxmemory_policy = "noeviction";
+    handshake.info.shows_promotions = true;
     player.engine().OnNodeReady(node, handshake, now_);
   }
 

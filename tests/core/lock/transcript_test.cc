@@ -6,6 +6,7 @@
 //
 //   nodes COUNT                    The first command. The nodes are set up, and have no locks.
 //   connect CLIENT                 Its requests are on their way from then on.
+//   disposable CLIENT FINGERPRINT  Connects with `disposable=true`. The nodes' fingerprint is F.
 //   start CLIENT...                Connects and settles, without output.
 //   acquire CLIENT LOCK [WAIT]     For 10 s. WAIT is a time such as 5s.
 //   extend CLIENT, release CLIENT
@@ -24,6 +25,8 @@ int NodeNumber(const std::string& name) { return std::stoi(name.substr(1)) - 1; 
 void Play(Stage& stage, const std::string& command, const Texts& words) {
   if (command == "connect") {
     stage.Connect(words.at(0));
+  } else if (command == "disposable") {
+    stage.ConnectDisposable(words.at(0), words.at(1));
   } else if (command == "start") {
     for (const std::string& client : words) stage.Connect(client);
     stage.Settle();

@@ -462,7 +462,7 @@ void Admission::WriteRequest(int index, Request request, std::int64_t unix_ms, T
   const bool reconfigures = request == Request::kReconfigure;
   call.Key(guard_keys_[index]);
   if (request == Request::kWaive) {
-    waiver_.WriteArguments(unix_ms, call);
+    waiver_.WriteArguments(unix_ms, fingerprint_, call);
     return;
   }
   // admit.lua and open.lua have the same first two arguments.
@@ -551,27 +551,21 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
   const Request request = std::exchange(node.pending_request, Request::kNone);
   const bool is_outdated = node.request_sent_at == kLongAgo;
   if (is_outdated) return;
+  const std::string_view kind = answer.at(GuardReply::kKind).text();
+  if (kind == "MISMATCH" && AdoptStoredAddress(answer.at(GuardReply::kStoredFingerprint).text())) {
+    OnNotOpen(index);  // Repeats the request, with the stored address.
+    return;
+  }
   if (request == Request::kWaive) {
     waiver_.OnAnswer(node, answer);
     node.is_guard_info_current = false;
     return;
   }
-  const std::string_view kind = answer.at(GuardReply::kKind).text();
   if (kind == "SHUT") {
     // open.lua could not end the quarantine, because the server has restarted or lost its data.
     node.is_guard_info_current = false;
     node.retry_at = now + kGuardPollInterval;
   } else if (kind == "MISMATCH") {
-    const std::string_view stored = answer.at(GuardReply::kStoredFingerprint).text();
-    std::string adapted = WithStoredAddress(stored, options_.fingerprint);
-    if (adapted != fingerprint_) {
-      // With only one node, the configuration includes the server's address, but clients may reach
-      // that server under different addresses. So the check is repeated with the stored address
-      // (rule 15).
-      fingerprint_ = std::move(adapted);
-      OnNotOpen(index);
-      return;
-    }
     ReadMismatchAnswer(index, answer, now);
   } else if (kind == "STATE" && IsValidStateAnswer(answer)) {
     // Only admit.lua reports whether the guard has shadows. Another client may have turned them on
@@ -595,6 +589,15 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
   }
   UpdateClusterAgreement();
   UpdateRefusals();
+}
+
+// With only one node, the configuration includes the server's address, but clients may reach that
+// server under different addresses (rule 15).
+bool Admission::AdoptStoredAddress(std::string_view stored) {
+  std::string adapted = WithStoredAddress(stored, options_.fingerprint);
+  if (adapted == fingerprint_) return false;
+  fingerprint_ = std::move(adapted);
+  return true;
 }
 
 void Admission::ReadMismatchAnswer(int index, ReplyView answer, TimePoint now) {

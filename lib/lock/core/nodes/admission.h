@@ -245,6 +245,8 @@ class Admission {
                            ScriptCall& call) const;
   // Handles STATE, the answer that says whether the node is in quarantine.
   void ReadStateAnswer(Node& node, ReplyView answer, TimePoint now);
+  // Takes the server's address from the `stored` configuration. Returns whether ours has changed.
+  bool AdoptStoredAddress(std::string_view stored);
   // Handles MISMATCH, the answer of a node that stores another configuration.
   void ReadMismatchAnswer(int node, ReplyView answer, TimePoint now);
 

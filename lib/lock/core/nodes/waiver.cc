@@ -1,7 +1,6 @@
 #include "lock/core/nodes/waiver.h"
 
 #include <algorithm>
-#include <string_view>
 
 #include "base/assert.h"
 #include "base/text.h"
@@ -13,18 +12,31 @@ Waiver::Waiver(Disposability disposability)
       obstacle_(disposability == Disposability::kDeclaredWithTls ? "it uses TLS" : "") {}
 
 std::string Waiver::Warning() const {
+  const std::string no_effect = "disposable=true has no effect, because ";
+  if (replication_ == Replication::kHasReplica) {
+    return no_effect +
+           "it has a replica, or had one. Remove it from the URL: new clients ignore it only while "
+           "a replica is connected, so a restart can give a lock two holders";
+  }
+  if (replication_ == Replication::kWasReplica) {
+    return no_effect +
+           "it is or was a replica. Remove it from the URL: new clients ignore it only until the "
+           "server restarts as a master";
+  }
   if (obstacle_.empty()) return "";
-  return "disposable=true has no effect, because " + obstacle_ + ": remove it from the URL";
+  return no_effect + obstacle_ + ": remove it from the URL";
 }
 
 bool Waiver::MayRun(TimePoint now) const {
-  return is_declared_ && shows_replication_ && now >= suspended_until_;
+  return is_declared_ && shows_replication_ && !has_seen_replication() && now >= suspended_until_;
 }
 
 void Waiver::OnConnected(const ServerInfo& info, TimePoint now) {
   if (!is_declared_) return;
   shows_replication_ = info.shows_promotions;
   obstacle_ = shows_replication_ ? "" : "its INFO lacks the replication fields";
+  if (info.replica || info.was_replica()) replication_ = Replication::kWasReplica;
+  if (info.replicas > 0) replication_ = Replication::kHasReplica;
   is_due_ = MayRun(now);
   was_open_ = false;
   known_quarantine_end_.clear();
@@ -45,10 +57,13 @@ void Waiver::OnGuardRead(const GuardState& node, TimePoint now) {
   if (is_open) was_open_ = false;
 }
 
-void Waiver::WriteArguments(std::int64_t unix_ms, ScriptCall& call) const {
+void Waiver::WriteArguments(std::int64_t unix_ms, std::string_view fingerprint,
+                            ScriptCall& call) const {
   Assert(is_declared_, "only a disposable server's quarantine is waived");
+  Assert(!has_seen_replication(), "a client that has seen replication never waives");
   call.Argument(unix_ms);
   call.Argument(was_open_ ? "1" : "0");
+  call.Argument(fingerprint);
 }
 
 void Waiver::OnAnswer(const GuardState& node, ReplyView answer) {
@@ -56,8 +71,10 @@ void Waiver::OnAnswer(const GuardState& node, ReplyView answer) {
   is_due_ = false;
   was_open_ = kind == "OPEN";
   obstacle_ = kind == "UNFIT" ? Printable(answer.at(1).text()) : "";
+  if (kind == "HAS_REPLICA") replication_ = Replication::kHasReplica;
+  if (kind == "WAS_REPLICA") replication_ = Replication::kWasReplica;
   // Two quarantines that begin within one millisecond have the same end.
-  if (kind == "OPEN" || kind == "EMPTY") known_quarantine_end_.clear();
+  if (kind == "OPEN" || kind == "EMPTY" || kind == "MISMATCH") known_quarantine_end_.clear();
   const bool knows_its_end = !known_quarantine_end_.empty();
   if (kind == "STAYS" && knows_its_end) SuspendUntil(node.quarantine_ends_at);
 }

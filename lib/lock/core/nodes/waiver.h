@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "base/time.h"
 #include "lock/core/nodes/guard_state.h"
@@ -28,7 +29,7 @@ class Waiver {
   explicit Waiver(Disposability disposability);
 
   // Whether the user has declared the server disposable, and nothing is known to speak against it.
-  bool applies() const { return is_declared_ && obstacle_.empty(); }
+  bool applies() const { return is_declared_ && obstacle_.empty() && !has_seen_replication(); }
   bool MayEndQuarantine(TimePoint now) const { return applies() && MayRun(now); }
   // Whether waive.lua must run, or has not answered yet.
   bool is_due() const { return is_due_; }
@@ -41,16 +42,21 @@ class Waiver {
   // `node` has just got an answer of admit.lua or open.lua.
   void OnGuardRead(const GuardState& node, TimePoint now);
 
-  void WriteArguments(std::int64_t unix_ms, ScriptCall& call) const;
+  void WriteArguments(std::int64_t unix_ms, std::string_view fingerprint, ScriptCall& call) const;
   void OnAnswer(const GuardState& node, ReplyView answer);
   void OnError(const std::string& reason);
 
  private:
+  enum class Replication { kNotSeen, kHasReplica, kWasReplica };
+
+  bool has_seen_replication() const { return replication_ != Replication::kNotSeen; }
   bool MayRun(TimePoint now) const;
 
   const bool is_declared_;          // False with TLS.
-  std::string obstacle_;            // Why the server is not fit, by the last answer.
+  std::string obstacle_;            // Why the script cannot judge the server, by the last answer.
   bool shows_replication_ = false;  // A proxy can hide what the script would see.
+  // Outlasts the connection, because a restarted server shows no replica until that reconnects.
+  Replication replication_ = Replication::kNotSeen;
   bool is_due_ = false;
   // The last answer was OPEN, and admit.lua has not found the node open since.
   bool was_open_ = false;

@@ -1,14 +1,16 @@
 // Rule 18: when a client runs waive.lua, and how calls wait for it.
 #include "core/lock/engine/engine_harness.h"
 #include "core/suite.h"
+#include "lock/core/nodes/fingerprint.h"
 
 namespace holdfast::core::disposable_test {
 namespace {
 
 class Declared : public EngineHarness {
  public:
-  explicit Declared(Disposability disposability = Disposability::kDeclared)
-      : EngineHarness(OptionsWith(disposability)) {}
+  explicit Declared(Disposability disposability = Disposability::kDeclared,
+                    std::string fingerprint = "F")
+      : EngineHarness(OptionsWith(disposability, std::move(fingerprint))) {}
 
   void Greet(const std::string& run_id = "first", std::int64_t uptime_s = 0) {
     HandshakeResult greeting = GreetingOf(0);
@@ -33,9 +35,10 @@ class Declared : public EngineHarness {
   }
 
  private:
-  static EngineOptions OptionsWith(Disposability disposability) {
+  static EngineOptions OptionsWith(Disposability disposability, std::string fingerprint) {
     EngineOptions options = OptionsFor(1);
     options.admission.disposability = disposability;
+    options.admission.fingerprint = std::move(fingerprint);
     return options;
   }
 };
@@ -205,6 +208,52 @@ TEST(DisposableTest, NothingIsWaivedIfTheAddressHasMovedToAnEmptyServer) {
   EXPECT_EQ(h.Waiting(0), "");
 }
 
+TEST(DisposableTest, NothingIsWaivedOnceTheScriptHasSeenReplication) {
+  for (const auto& [answer, warning] :
+       {std::pair("HAS_REPLICA", "only while a replica is connected"),
+        std::pair("WAS_REPLICA", "it is or was a replica")}) {
+    Declared h;
+    h.Greet();
+    h.Answer(0, {answer});
+    h.ReportOpenSince("1");
+    h.Down(0);
+    h.Greet("second");
+    h.ReportQuarantine("empty");
+    EXPECT_EQ(h.Waiting(0), "");
+    EXPECT_THAT(h.Status().warning, HasSubstr(warning));
+  }
+}
+
+TEST(DisposableTest, NothingIsWaivedOnceAHandshakeHasShownReplication) {
+  const ServerInfo replicated[] = {
+      {.run_id = "a", .shows_promotions = true, .replicas = 1},
+      {.run_id = "a", .replica = true, .shows_promotions = true},
+      {.run_id = "a", .has_replicated = true, .shows_promotions = true}};
+  for (const ServerInfo& info : replicated) {
+    Declared h;
+    h.engine()->OnNodeReady(0, {.info = info}, h.now());
+    h.Down(0);
+    h.Greet("second");
+    ASSERT_EQ(h.Waiting(0), "admit");
+    h.ReportQuarantine("empty");
+    EXPECT_EQ(h.Waiting(0), "");
+  }
+}
+
+TEST(DisposableTest, TheScriptIsRepeatedOnlyForAnotherAddressOfTheSameServer) {
+  const auto fingerprint_with = [](milliseconds max_ttl, std::string_view address) {
+    return MakeFingerprint(1, 1, max_ttl, address);
+  };
+  Declared h(Disposability::kDeclared, fingerprint_with(30s, "localhost:1"));
+  h.Greet();
+  EXPECT_EQ(h.At(0).arguments.at(2), fingerprint_with(30s, "localhost:1"));
+  h.Answer(0, {"MISMATCH", fingerprint_with(60s, "127.0.0.1:1")});
+  ASSERT_EQ(h.Waiting(0), "waive");
+  EXPECT_EQ(h.At(0).arguments.at(2), fingerprint_with(30s, "127.0.0.1:1"));
+  h.Answer(0, {"MISMATCH", fingerprint_with(60s, "127.0.0.1:1")});
+  EXPECT_EQ(h.Waiting(0), "admit");
+}
+
 TEST(DisposableTest, EachObstacleIsNamed) {
   Declared with_tls(Disposability::kDeclaredWithTls);
   with_tls.Greet();
@@ -220,11 +269,11 @@ TEST(DisposableTest, EachObstacleIsNamed) {
 
   Declared unfit;
   unfit.Greet();
-  unfit.Answer(0, {"UNFIT", "it has a replica"});
+  unfit.Answer(0, {"UNFIT", "its scripts cannot call INFO"});
   unfit.Admit(0);
-  unfit.Answer(0, {"UNFIT", "it has a replica"});
+  unfit.Answer(0, {"UNFIT", "its scripts cannot call INFO"});
   unfit.Admit(0);
-  EXPECT_THAT(unfit.Status().warning, HasSubstr("because it has a replica"));
+  EXPECT_THAT(unfit.Status().warning, HasSubstr("because its scripts cannot call INFO"));
 
   Declared failing;
   failing.Greet();

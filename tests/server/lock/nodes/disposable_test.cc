@@ -186,18 +186,53 @@ TEST_F(DisposableServerTest, HasNoEffectOnAServerThatHasOrWasAReplica) {
               HasSubstr("no effect, because it is or was a replica"));
 }
 
-TEST_F(DisposableServerTest, TheScriptHasNoEffectWithoutTheReplicationFields) {
+TEST_F(DisposableServerTest, AClientThatHasSeenAReplicaNeverWaives) {
+  RedisServer replica(Durability::kNone);
+  replica.Command({"REPLICAOF", "127.0.0.1", std::to_string(server_.port())});
+  ASSERT_TRUE(
+      Eventually([&] { return FieldOf(replica.Command({"INFO"}), "master_link_status") == "up"; }));
+  const BlockingClient client = ClientOf(url());
+  RefusalOf(client);
+  replica.Kill();
+  RestartEmpty();
+  EXPECT_TRUE(Eventually([&] {
+    EXPECT_FALSE(client.Acquire("refused").ok());
+    return server_.Command({"EXISTS", kGuard}) == "1";
+  }));
+  EXPECT_THAT(RefusalOf(client), HasSubstr("only while a replica is connected"));
+}
+
+TEST_F(DisposableServerTest, ARejectedClientEndsNoQuarantine) {
   RefusalOf(ClientOf(server_.url()));
-  const auto answer_if_info_is = [&](const std::string& info) {
-    const std::string script =
-        absl::StrCat("local redis = {call = redis.call, pcall = function() return ", info,
-                     " end}\n", std::string(core::kWaiveScript.text));
-    return server_.Command({"EVAL", script, "1", kGuard, "0", "0"});
-  };
-  EXPECT_THAT(answer_if_info_is("{err = 'NOPERM'}"), HasSubstr("cannot call INFO"));
-  EXPECT_THAT(answer_if_info_is("'\\nrole:master\\nconnected_slaves:0'"),
-              HasSubstr("lacks the replication fields"));
-  EXPECT_EQ(server_.Command({"HGET", kGuard, "pass"}), "");
+  const ClientOptions others[] = {{.nodes = {url()}, .max_ttl = 1min},
+                                  {.nodes = {url()}, .max_ttl = 1min, .read_only = true},
+                                  {.nodes = {url()}, .max_ttl = 1h, .membership = "other"}};
+  for (const ClientOptions& options : others) {
+    const BlockingClient rejected = NewClient(options);
+    EXPECT_TRUE(Eventually([&] { return rejected.Nodes()->at(0).vote == Vote::kRefused; }));
+    EXPECT_EQ(server_.Command({"HGET", kGuard, "pass"}), "");
+  }
+}
+
+TEST(DisposableOneOfThreeTest, ARejectedClientEndsNoQuarantine) {
+  Nodes nodes(3, Durability::kNone);
+  const BlockingClient production = NewClient({.nodes = nodes.urls(), .max_ttl = 1h});
+  ASSERT_TRUE(Eventually([&] { return nodes.CountWith(kGuard) == 3; }));
+  const BlockingClient rejected = ClientOf(nodes[0].url() + kParameter);
+  EXPECT_THAT(rejected.Acquire("a", {.wait = kPatience}), FailsAs(IsMisconfigured));
+  EXPECT_EQ(nodes[0].Command({"HGET", kGuard, "pass"}), "");
+}
+
+// Without an OPEN from before the first admit.lua, this restart's quarantine would stay.
+TEST_F(DisposableServerTest, AnotherAddressIsNoOtherConfigurationAfterARestartFromASnapshot) {
+  const std::string by_name = absl::StrCat("redis://localhost:", server_.port(), kParameter);
+  EXPECT_THAT(ClientOf(url()).Acquire("a"), IsOk());
+  RestartFromSnapshot();
+  server_.Command({"EVAL", "redis.call('SELECT', 1) redis.call('FLUSHDB')", "0"});
+  EXPECT_THAT(RunDailyJob(ClientOf(by_name)), IsOk());
+  RestartFromSnapshot();
+  EXPECT_THAT(ClientOf(by_name).Acquire("b"), IsOk());
+  EXPECT_THAT(server_.Command({"HGET", kGuard, "fingerprint"}), HasSubstr(server_.address()));
 }
 
 TEST(DisposableTlsServerTest, HasNoEffect) {

@@ -131,6 +131,19 @@ def test_the_fake_url_needs_no_library_and_warns_once(python, tmp_path, platform
     assert "use the server fake://" in child.lines[-1]
 
 
+@pytest.mark.parametrize("disables_loggers", [True, False])
+def test_the_fake_url_warns_once_after_logging_is_configured(python, disables_loggers):
+    settings = {"version": 1, "disable_existing_loggers": disables_loggers}
+    code = (
+        "import logging.config, holdfast\n"
+        f"logging.config.dictConfig({settings!r})\n"
+        "holdfast.Client(); holdfast.Client()"
+    )
+    child = python("-c", code, HOLDFAST_NODES="fake://")
+    child.finish()
+    assert len(child.lines) == 1 and "the server is fake://" in child.lines[0]
+
+
 def test_a_forked_child_is_told_that_it_shares_no_lock(spawn):
     code = """
         with locks.lock(name) as lock:

@@ -5,12 +5,14 @@ import json
 import math
 import os
 import re
+import sys
+from contextlib import suppress
 from typing import Any
 
 from .._errors import InvalidArgumentError
 from .._native import WAIT_FOREVER
 from .._session import Listener
-from .._threads import warn
+from .._threads import log, warn
 from .session import FakeSession
 from .store import FakeStore
 from .terms import DAY_MS, SHORTEST_TTL_MS, Settings, check_range, check_ttl
@@ -78,8 +80,17 @@ def _store_of_this_process(uses_environment: bool) -> FakeStore:
     message += ". Name a real server wherever several processes run"
     if uses_environment and os.environ.get("HOLDFAST_CONFIG"):
         message += ". The file in HOLDFAST_CONFIG is not read"
-    warn(message)
+    _warn_even_without_logger(message)
     return store
+
+
+def _warn_even_without_logger(message: str) -> None:
+    """By default, logging.config disables the loggers of modules that are already imported."""
+    if not log.disabled:
+        warn(message)
+        return
+    with suppress(Exception):  # A daemon may have closed stderr.
+        sys.stderr.write(f"holdfast: {message}\n")
 
 
 def _read_environment() -> dict[str, Any]:

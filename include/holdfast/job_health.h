@@ -79,7 +79,8 @@ struct JobCheckOptions {
   // JobList::schedulers. Without them, a failed reload is not found.
   std::vector<SchedulerRecord> schedulers = {};
   // A job is stale if its last successful run ended longer ago, or if it has none. Only this finds
-  // a job of RunOnce that nobody starts. Paused, disabled and certainly retired jobs are exempt.
+  // a job of RunOnce that nobody starts. Paused jobs are exempt. So are disabled and certainly
+  // retired jobs, but only until they run again.
   std::optional<std::chrono::milliseconds> max_age = {};
 };
 

@@ -233,8 +233,7 @@ std::string AdviceForStaleJob(const JobRecord& job) {
 
 std::optional<JobProblem> ProblemOfAge(const JobRecord& job, std::chrono::milliseconds max_age) {
   const bool is_certainly_retired = IsRetiredJob(job) && !job.is_retirement_guessed;
-  const bool is_exempt = job.paused_since || job.is_disabled || is_certainly_retired;
-  if (is_exempt || !IsKnownJob(job)) return std::nullopt;
+  if (job.paused_since || is_certainly_retired || !IsKnownJob(job)) return std::nullopt;
   const std::optional<JobRecord::Time> success = EndOfLastSuccess(job);
   if (!success) {
     return JobProblem{ProblemKind::kStale, job.name,

@@ -86,7 +86,9 @@ TEST(JobHealth, AJobThatIsSwitchedOffIsNotStale) {
   retired.runs = {Ended(60, "ok")};
   EXPECT_EQ(Found({retired}, options), "stale") << "cron has run it since";
   retired.is_disabled = true;
-  EXPECT_EQ(Found({retired}, options), "");
+  EXPECT_EQ(Found({retired}, options), "stale") << "also if a scheduler has disabled it";
+  retired.retired_since = At(120);
+  EXPECT_EQ(Found({retired}, options), "") << "it has not run since";
 }
 
 TEST(JobHealth, AGuessedRetirementSilencesNeitherANameNorAnAge) {

@@ -191,21 +191,41 @@ bool NamesRedis(const ConfigValue& part) {
              : connector->text.ends_with("redis");
 }
 
-// Returns the part of `file` that has the options: all of it, or a section that names a Redis
-// server, as a data source of LoopBack does. `choice` is the name of the section.
+// Whether a part of a file lists servers, as Holdfast's own format does.
+bool ListsServers(const ConfigValue& part) {
+  return !part.Has("connector") &&
+         HasAny(part, {"nodes", "cluster", "clusters", "sentinel", "rootNodes"});
+}
+
+// Holdfast's own files have these sections, which name servers too.
+bool IsOwnSection(const ConfigValue& section) {
+  return section.key == "cache" || (section.key == "sentinel" && section.Has("sentinels"));
+}
+
+// Whether `#NAME` may choose this section of `file`. Keys such as `port` or `password` alone are no
+// sign of Redis, and would silently select localhost.
+bool MayBeChosen(const ConfigValue& section, const ConfigValue& file) {
+  if (section.kind != ConfigValue::kMap) return false;
+  if (IsOwnSection(section) && ListsServers(file)) return false;
+  return NamesRedis(section) || ListsServers(section) ||
+         GuessFormat(section) == ConfigFormat::kHoldfast;
+}
+
+// Returns the part of `file` that has the options: the section `choice`, the only Redis data source
+// of a LoopBack file, or all of the file.
 absl::StatusOr<const ConfigValue*> FindOptions(const ConfigValue& file, const std::string& name,
                                                const std::string& choice, ConfigFormat format) {
+  const ConfigValue* const chosen = choice.empty() ? nullptr : file.Find(choice);
+  if (chosen != nullptr && MayBeChosen(*chosen, file)) return chosen;
+  const bool has_connectors = std::ranges::any_of(
+      file.children, [](const ConfigValue& section) { return section.Has("connector"); });
   const ConfigValue* found = nullptr;
   std::vector<std::string> names;
-  bool has_connectors = false;
   for (const ConfigValue& section : file.children) {
-    has_connectors = has_connectors || section.Has("connector");
-    // Holdfast's own files have these sections.
-    const bool own =
-        section.key == "cache" || (section.key == "sentinel" && section.Has("sentinels"));
-    if (own || !NamesRedis(section)) continue;
+    const bool has_servers = NamesRedis(section) || (!has_connectors && ListsServers(section));
+    if (IsOwnSection(section) || !has_servers) continue;
     names.push_back("'" + ShownKey(section.key) + "'");
-    if (section.key == choice || (choice.empty() && has_connectors)) found = &section;
+    found = &section;
   }
   // Any other file belongs to an application, and may have a section for Redis.
   const bool is_ours = file.Has("nodes") || file.Has("cluster") ||
@@ -213,10 +233,16 @@ absl::StatusOr<const ConfigValue*> FindOptions(const ConfigValue& file, const st
                        format == ConfigFormat::kHoldfast ||
                        GuessFormat(file) != ConfigFormat::kHoldfast;
   if (choice.empty() && !has_connectors && (names.empty() || is_ours)) return &file;
-  if (names.empty()) return ConfigError(name, "no data source with the connector redis", file.line);
-  if (found != nullptr && (!choice.empty() || names.size() == 1)) return found;
+  if (choice.empty() && has_connectors && names.size() == 1) return found;
   std::string problem = "no section is chosen";
-  if (!choice.empty()) problem = "no Redis server in '" + ShownKey(choice) + "'";
+  if (chosen != nullptr) {
+    problem = "no Redis server for locks in '" + ShownKey(choice) + "'";
+  } else if (!choice.empty()) {
+    problem = "there is no section '" + ShownKey(choice) + "'";
+  } else if (names.empty()) {
+    problem = "no data source with the connector redis";
+  }
+  if (names.empty()) return ConfigError(name, problem, file.line);
   return ConfigError(name, problem + "; " + name + "#NAME chooses one of " + core::Joined(names));
 }
 

@@ -43,6 +43,54 @@ TEST(ConfigSectionsTest, AnApplicationsOwnFileHasASectionForRedis) {
   EXPECT_EQ(HostOf(ParseConfig(kSettings, "app.yaml#redis")), "a");
 }
 
+TEST(ConfigSectionsTest, ASectionIsReadLikeAWholeFile) {
+  for (const std::string section :
+       {"{nodes: [redis://a, redis://b, redis://c], keyPrefix: 'shop:'}", "{cluster: [redis://a]}",
+        "{sentinel: {name: main, sentinels: ['redis://a:26379']}}", "{maxTtl: 1m}",
+        "{rootNodes: [{url: redis://a}]}", "{nodes: [{host: a}], options: {}}"}) {
+    const auto whole = ParseConfig(section, "app.yaml");
+    ASSERT_THAT(whole, IsOk()) << section;
+    for (const std::string name : {"locks", "cache"}) {
+      const auto chosen =
+          ParseConfig("http: {threads: 4}\n" + name + ": " + section, "app.yaml#" + name);
+      ASSERT_THAT(chosen, IsOk()) << section;
+      EXPECT_EQ(chosen->locks.nodes, whole->locks.nodes) << section;
+      EXPECT_EQ(chosen->locks.clusters, whole->locks.clusters) << section;
+      EXPECT_EQ(chosen->locks.sentinel_groups.size(), whole->locks.sentinel_groups.size());
+      EXPECT_EQ(chosen->locks.key_prefix, whole->locks.key_prefix) << section;
+      EXPECT_EQ(chosen->locks.max_ttl, whole->locks.max_ttl) << section;
+    }
+  }
+}
+
+TEST(ConfigSectionsTest, ErrorsNameASectionInOurOwnFormat) {
+  constexpr char kSettings[] = "name: shop\nhttp: {threads: 4}\nlocks: {nodes: [redis://a]}\n";
+  const auto error_for = [&](const std::string& path) {
+    return std::string(ParseConfig(kSettings, path).status().message());
+  };
+  EXPECT_EQ(error_for("f"), "f: no section is chosen; f#NAME chooses one of 'locks'");
+  EXPECT_EQ(error_for("f#lock"), "f: there is no section 'lock'; f#NAME chooses one of 'locks'");
+  EXPECT_EQ(error_for("f#name"),
+            "f: no Redis server for locks in 'name'; f#NAME chooses one of 'locks'");
+  EXPECT_THAT(error_for("f#http"), HasSubstr("f:2: unknown key 'threads'"));
+}
+
+TEST(ConfigSectionsTest, AWrongNameSelectsNoOtherServer) {
+  for (const char* const text :
+       {"a: {port: 8080}", "a: {username: app, password: secret}", "a: {path: /var/log/app}"}) {
+    EXPECT_THAT(ParseConfig(text, "f#a"),
+                StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("no Redis server")));
+  }
+  EXPECT_THAT(ParseConfig("nodes: [redis://a]\ncache: {url: redis://d}", "f#cache"),
+              StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("no Redis server")));
+}
+
+TEST(ConfigSectionsTest, OurSectionDoesNotCompeteWithTheOnlyDataSource) {
+  constexpr char kBoth[] = "carts: {connector: redis, host: a}\nlocks: {nodes: [redis://b]}\n";
+  EXPECT_EQ(HostOf(ParseConfig(kBoth, "f")), "a");
+  EXPECT_THAT(ParseConfig(kBoth, "f#locks")->locks.nodes, ElementsAre(HasSubstr("//b")));
+}
+
 TEST(ConfigSectionsTest, ATypoInOurOwnFileIsNoSectionToChoose) {
   EXPECT_EQ(testing::ErrorOf("nodes: [redis://a]\ncahce: {host: b}\n"),
             "test.yaml:2: unknown key 'cahce' (did you mean 'cache'?)");

@@ -3,11 +3,15 @@
 //
 //   asio::io_context io;
 //   absl::StatusOr<Client> client = Client::Create(io.get_executor(), {.nodes = {…}});
-//   client->Acquire("order:42", {.ttl = 10s}, [&](absl::StatusOr<Lock> lock) {
+//   client->Acquire("order:42", {.auto_extend = true}, [&](absl::StatusOr<Lock> lock) {
 //     if (lock.ok()) …                         // The destructor of `lock` releases it.
 //     client->Close();                         // So that io.run() returns.
 //   });
 //   io.run();
+//
+// Without `auto_extend`, the lock expires after its TTL, by default 10 s, even during your work.
+// Extensions run on the executor, so do not block it. For blocking work, use BlockingClient
+// (holdfast/sync/client.h).
 #ifndef HOLDFAST_CLIENT_H_
 #define HOLDFAST_CLIENT_H_
 
@@ -330,6 +334,8 @@ class Client {
   // `ClientOptions::cache`, or else the only node or cluster of the locks. All calls return the
   // same client. The first call opens the client's connections, which the locks do not share.
   // Errors: kFailedPrecondition if there are several nodes or clusters, and no `cache`.
+  // Limits: that client shares the executor that extends the locks. For slow Pub/Sub handlers or
+  //   very large batches, create a separate BlockingRedis, or a Redis on another executor.
   absl::StatusOr<Redis> redis() const;
 
   // Closes the client and all its copies, without blocking. Calls that wait for a lock, and all

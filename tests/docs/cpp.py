@@ -19,6 +19,11 @@ CHECKS = Checks(
         ),
         ".node_filter =": "EXPECT(written.ok());",
         "shipped = ship(42);": "EXPECT(*shipped);",
+        "placed = place();": (
+            'EXPECT(placed.ok()); auto stock = client->Acquire("stock", {.ttl = 30s, .wait = 5s});'
+            "EXPECT(absl::IsInternal(placed = place())); EXPECT(charges == 2);"
+            "EXPECT(!holdfast::IsHeldByOther(placed));"
+        ),
         'cache->Get("USD");': 'EXPECT(dollar.value() == "0.93"); EXPECT(euro.value() == "1 EUR");',
         'nodes.Hold("cart");': "EXPECT(holdfast::IsHeldByOther(refused.status()));",
         "std::scoped_lock both(from, to);": (
@@ -48,6 +53,7 @@ CHECKS = Checks(
             'EXPECT(cache->GetOrCompute("EUR", {}, [] { return AskTheBank("EUR"); }).ok());'
             "EXPECT(asked == 1);"
         ),
+        "holdfast::BlockingCache::Create(": "ExpectToServeThroughFlushes(*cache);",
         # Configuration files.
         "atomize: {channel: orders, wait: 5s}": (
             'EXPECT(config->locks.tls.ca_file == "/etc/ca.pem");'
@@ -152,6 +158,8 @@ class Program:
     def run(self, world: World, block: Block) -> None:
         if "RunOnce(" in block.text:
             world.grow_old()
+        if ".seats = 5" in block.text:
+            world.renew_cluster(seats=5)
         if has_main(block):
             write(world.folder / "app.cc", block.text)
             end = world.run(["sh", "-ec", f"{self.command.text}./app"], {"HOLDFAST_NODES": NODES})

@@ -7,6 +7,7 @@
 #include <holdfast/blocking.h>
 #include <holdfast/config.h>
 #include <holdfast/sync.h>
+#include <holdfast/sync/cache.h>
 
 #include <array>
 #include <asio/awaitable.hpp>
@@ -99,6 +100,23 @@ inline std::string AskTheBank(const std::string& currency) {
   ++asked;
   return "1 " + currency;
 }
+
+// After a flush, the servers grant no lock for longer than these calls wait.
+inline void ExpectToServeThroughFlushes(const holdfast::BlockingCache& cache) {
+  for (const char* const host : {"a", "b", "c", "d"}) {
+    redisContext* const server = redisConnect(host, 6379);
+    EXPECT(Ask(server, "FLUSHALL") == "OK");
+    redisFree(server);
+    for (int i = 0; i < 10; ++i) {
+      const std::string key = host + std::to_string(i);
+      EXPECT(cache.GetOrCompute(key, {}, [&] { return std::string(key); }).value_or("") == key);
+    }
+  }
+}
+
+inline int charges = 0;
+inline void ChargeCard() { ++charges; }
+inline void ReserveStock() {}
 
 inline int imports = 0;
 inline asio::awaitable<void> Import(std::uint64_t fence) {

@@ -71,7 +71,8 @@ absl::Status Serve(const char* host, const char* port) {
   if (!config.ok()) return config.status();
   const auto client = holdfast::BlockingClient::Create(WithServerLog(config->locks));
   if (!client.ok()) return client.status();
-  const auto cache = holdfast::BlockingCache::Create(*client, {.prefix = "site:"});
+  const auto cache = holdfast::BlockingCache::Create(
+      *client, {.prefix = "site:", .compute_when_unavailable = true});
   if (!cache.ok()) return cache.status();
 
   const Site site(*client, *cache);

@@ -10,9 +10,13 @@
 // Computing a value in one process at a time, under a lock:
 //
 //   auto client = BlockingClient::Create({.nodes = {"redis://localhost"}});
-//   auto rates = BlockingCache::Create(*client, {.prefix = "rates:"});
+//   auto rates =
+//       BlockingCache::Create(*client, {.prefix = "rates:", .compute_when_unavailable = true});
 //   auto today = rates->GetOrCompute("today", {.ttl = 1h, .share_errors = true},
 //                                    [&] { return Download(url); });
+//
+// With `compute_when_unavailable`, a miss also succeeds while no lock is available, as after a
+// flush or a failover. All processes may then compute the value at once.
 #ifndef HOLDFAST_SYNC_CACHE_H_
 #define HOLDFAST_SYNC_CACHE_H_
 

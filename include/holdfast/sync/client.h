@@ -2,9 +2,11 @@
 //
 //   auto client = BlockingClient::Create({.nodes = {"redis://a", "redis://b", "redis://c:6380"}});
 //   if (!client.ok()) return client.status();
-//   auto lock = client->Acquire("order:42", {.ttl = 10s, .wait = 5s});
+//   auto lock = client->Acquire("order:42", {.wait = 5s, .auto_extend = true});
 //   if (!lock.ok()) return lock.status();
 //   …                                       // The destructor of `lock` releases it.
+//
+// Without `auto_extend`, the lock expires after its TTL, by default 10 s, even during your work.
 #ifndef HOLDFAST_SYNC_CLIENT_H_
 #define HOLDFAST_SYNC_CLIENT_H_
 
@@ -145,8 +147,13 @@ class BlockingClient {
   absl::StatusOr<Stats> GetStats() const;
   absl::StatusOr<std::vector<NodeStatus>> Reconfigure() const;
   absl::StatusOr<RestartCheck> CheckRestart(const RestartCheckOptions& options = {}) const;
-  absl::StatusOr<BlockingRedis> redis() const;  // Needs holdfast/sync/redis.h.
   void Close() const;
+
+  // Returns a client for ordinary Redis commands, as `Client::redis` does. It needs
+  // holdfast/sync/redis.h.
+  // Limits: that client shares the thread that extends the locks, so a slow Pub/Sub handler or a
+  //   very large batch can make them expire. For such work, create a separate BlockingRedis.
+  absl::StatusOr<BlockingRedis> redis() const;
 
  private:
   friend class BlockingCache;

@@ -128,6 +128,44 @@ TEST_F(ClusterFilterTest, AFilterIsShownTheMastersAsTheirClusterKnowsThem) {
   }
 }
 
+// Excludes the first master. A short max_ttl shortens the quarantine of each new master.
+ClientOptions OptionsForFailovers(RedisCluster& cluster, int seats) {
+  ClientOptions options = LockOptions(cluster);
+  options.seats = seats;
+  options.max_ttl = 2s;
+  options.node_filter = Without(cluster[0].address());
+  return options;
+}
+
+// The filter of the C++ guide.
+TEST(ClusterFilterFailoverTest, FiveSeatsWithOneExcludedServerSurviveEachFailover) {
+  RedisCluster cluster(5, 1);
+  const BlockingClient client = NewLockClient(OptionsForFailovers(cluster, 5), 4);
+  const auto report = Atomize(client, {.channel = "report", .ttl = 2s, .wait = kPatience}, [] {});
+  for (const int master : {4, 3, 2, 1, 0}) {
+    const int replica = cluster.ReplicaOf(master);
+    cluster.Failover(replica);
+    EXPECT_THAT(report(), IsOk()) << master;
+    EXPECT_TRUE(Eventually([&] {
+      const NodeStatus seat = client.Nodes().value().at(master);
+      return seat.ready && seat.server == cluster[replica].address();
+    })) << master;
+  }
+}
+
+TEST(ClusterFilterFailoverTest, WithThreeSeatsOnlyAClientWithoutTheFilterEndsAQuarantine) {
+  RedisCluster cluster(3, 1);
+  ClientOptions options = OptionsForFailovers(cluster, 3);
+  const BlockingClient client = NewLockClient(options, 2);
+  cluster.Failover(cluster.ReplicaOf(2));
+  ASSERT_TRUE(Eventually([&] {
+    return client.Nodes().value().at(2).reason.find("whose counters it needs") != std::string::npos;
+  }));
+  options.node_filter = nullptr;
+  NewLockClient(options);
+  EXPECT_THAT(client.Acquire("a", {.ttl = 2s, .wait = kPatience}), IsOk());
+}
+
 class ServerFilterTest : public ::testing::Test {
  protected:
   ClientOptions Options(NodeFilter filter) {

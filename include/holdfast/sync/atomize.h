@@ -10,9 +10,9 @@
 //       client, [](int order) { return "order:" + std::to_string(order); }, {.ttl = 10s},
 //       [&](int order) { … });
 //
-// For coroutines, use holdfast/co_atomize.h: Atomize would release the lock before their body runs.
-// The compiler warns of that, unless the function is a generic lambda or a result of std::bind that
-// only a library such as std::async calls.
+// For a coroutine, use CoAtomize (holdfast/co_atomize.h), because Atomize would release the lock
+// before the coroutine runs. The compiler warns of this mistake. For a generic lambda or a result
+// of std::bind, it warns only where your own code makes the call, and not if std::async makes it.
 #ifndef HOLDFAST_SYNC_ATOMIZE_H_
 #define HOLDFAST_SYNC_ATOMIZE_H_
 

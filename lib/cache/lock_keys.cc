@@ -126,7 +126,7 @@ void FindLockKeys(const CacheState& cache, absl::AnyInvocable<void(LockKeys)> do
                       done = std::move(done)](const std::vector<NodeStatus>& statuses) mutable {
     const bool is_sharded = node < statuses.size() && IsKnownToBeSharded(statuses[node]);
     if (!is_sharded) tags.emplace_back("");
-    done(LockKeys(std::move(tags), std::move(key_prefix), std::move(cache_prefix)));
+    done(LockKeys(std::move(tags), std::move(key_prefix), cache_prefix));
   };
   if (!client->state().CheckOpen().ok()) return on_statuses({});
   client->state().AfterStartup(std::move(on_statuses));

@@ -219,13 +219,14 @@ absl::StatusOr<const ConfigValue*> FindOptions(const ConfigValue& file, const st
   if (chosen != nullptr && MayBeChosen(*chosen, file)) return chosen;
   const bool has_connectors = std::ranges::any_of(
       file.children, [](const ConfigValue& section) { return section.Has("connector"); });
-  const ConfigValue* found = nullptr;
+  std::vector<const ConfigValue*> sources;
   std::vector<std::string> names;
   for (const ConfigValue& section : file.children) {
-    const bool has_servers = NamesRedis(section) || (!has_connectors && ListsServers(section));
-    if (IsOwnSection(section) || !has_servers) continue;
-    names.push_back("'" + ShownKey(section.key) + "'");
-    found = &section;
+    if (IsOwnSection(section)) continue;
+    if (NamesRedis(section)) sources.push_back(&section);
+    if (NamesRedis(section) || ListsServers(section)) {
+      names.push_back("'" + ShownKey(section.key) + "'");
+    }
   }
   // Any other file belongs to an application, and may have a section for Redis.
   const bool is_ours = file.Has("nodes") || file.Has("cluster") ||
@@ -233,7 +234,7 @@ absl::StatusOr<const ConfigValue*> FindOptions(const ConfigValue& file, const st
                        format == ConfigFormat::kHoldfast ||
                        GuessFormat(file) != ConfigFormat::kHoldfast;
   if (choice.empty() && !has_connectors && (names.empty() || is_ours)) return &file;
-  if (choice.empty() && has_connectors && names.size() == 1) return found;
+  if (choice.empty() && has_connectors && sources.size() == 1) return sources.front();
   std::string problem = "no section is chosen";
   if (chosen != nullptr) {
     problem = "no Redis server for locks in '" + ShownKey(choice) + "'";

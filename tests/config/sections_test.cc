@@ -89,6 +89,8 @@ TEST(ConfigSectionsTest, OurSectionDoesNotCompeteWithTheOnlyDataSource) {
   constexpr char kBoth[] = "carts: {connector: redis, host: a}\nlocks: {nodes: [redis://b]}\n";
   EXPECT_EQ(HostOf(ParseConfig(kBoth, "f")), "a");
   EXPECT_THAT(ParseConfig(kBoth, "f#locks")->locks.nodes, ElementsAre(HasSubstr("//b")));
+  EXPECT_THAT(ParseConfig(kBoth, "f#none"),
+              StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("'carts', 'locks'")));
 }
 
 TEST(ConfigSectionsTest, ATypoInOurOwnFileIsNoSectionToChoose) {

@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <asio/error.hpp>
-#include <asio/post.hpp>
 #include <span>
 #include <utility>
 
@@ -29,6 +28,10 @@ constexpr char kSpeaksTls[] = "it speaks TLS: its URL must start with rediss://"
 constexpr char kNoPasswordYet[] =
     "still connecting: the password is being fetched; allow more time with a wait";
 constexpr char kNoAnswerYet[] = "still connecting: no answer to the handshake";
+
+// Pushes pause for a hundredth of the time that their handlers have taken, up to this limit.
+constexpr int kHandlerTimePerPause = 100;
+constexpr core::milliseconds kLongestPushPause{10};
 
 // Large buffers are freed once they have been idle for a whole such period.
 constexpr core::milliseconds kBufferIdlePeriod{1'000};
@@ -63,7 +66,8 @@ Link::Link(const asio::any_io_executor& executor, LinkOptions options, Owner& ow
       owner_(&owner),
       polls_(options_.polls ? options_.polls : std::make_shared<net::PollSet>(executor)),
       timer_(executor),
-      buffer_timer_(executor) {
+      buffer_timer_(executor),
+      push_timer_(executor) {
   command_timeout_ = options_.command_timeout;
 }
 
@@ -313,9 +317,7 @@ void Link::Receive(std::string_view bytes) {
 
 // Delivers the replies that the pipeline has kept, and those in `bytes`.
 void Link::DeliverReplies(std::string_view bytes) {
-  if (pipeline_.expects_pushes() && options_.push_time_slice) {
-    pause_pushes_at_ = net::Now() + *options_.push_time_slice;
-  }
+  if (pipeline_.expects_pushes() && options_.push_time_slice) delivery_began_at_ = net::Now();
   const bool ok = pipeline_.Receive(bytes, *this);
   if (phase_ == Phase::kEnded) return;
   if (ok) return WatchLargeBuffers();
@@ -324,12 +326,17 @@ void Link::DeliverReplies(std::string_view bytes) {
 }
 
 bool Link::ShouldPausePushes() {
-  if (!options_.push_time_slice || net::Now() < pause_pushes_at_) return false;
+  if (!options_.push_time_slice) return false;
+  const core::nanoseconds time_in_handlers = net::Now() - delivery_began_at_;
+  if (time_in_handlers < *options_.push_time_slice) return false;
   if (are_pushes_paused_) return true;
   are_pushes_paused_ = true;
-  asio::post(executor_, [self = shared_from_this()] {
+  // One turn of the loop would be too short, because an extension takes several.
+  push_timer_.expires_after(
+      std::min<core::nanoseconds>(time_in_handlers / kHandlerTimePerPause, kLongestPushPause));
+  push_timer_.async_wait([self = shared_from_this()](asio::error_code error) {
+    if (error || self->phase_ == Phase::kEnded) return;
     self->are_pushes_paused_ = false;
-    if (self->phase_ == Phase::kEnded) return;
     self->DeliverReplies({});
     self->FailIfTlsHasEnded();
   });
@@ -517,6 +524,7 @@ void Link::Close() {
   socket_.Reset();
   timer_.cancel();
   buffer_timer_.cancel();
+  push_timer_.cancel();
 }
 
 }  // namespace holdfast::wire

@@ -142,6 +142,7 @@ class Link final : public core::LinkBase,
   net::UniqueFd socket_;
   asio::steady_timer timer_;
   asio::steady_timer buffer_timer_;
+  asio::steady_timer push_timer_;
   std::optional<net::TlsSession> tls_;
   std::string encrypted_;          // Encrypted bytes that are to be written.
   std::string encrypted_writing_;  // Those of the write that is under way.
@@ -150,7 +151,7 @@ class Link final : public core::LinkBase,
   bool flush_scheduled_ = false;
   bool overdue_ = false;  // A reply was overdue when the timer last fired.
   bool is_buffer_timer_set_ = false;
-  core::TimePoint pause_pushes_at_;
+  core::TimePoint delivery_began_at_;
   bool are_pushes_paused_ = false;  // The pipeline may have pushes that are not delivered yet.
   std::array<char, 16 * 1024> received_;
 };

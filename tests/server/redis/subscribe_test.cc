@@ -37,22 +37,24 @@ TEST_F(SubscribeTest, HearsWhatIsPublishedInOrder) {
   EXPECT_EQ(ear.gaps(), 0);
 }
 
-// The burst arrives in one read, and its handlers take longer than the TTL.
+// Each burst arrives in one read, and its handlers take longer than the TTL.
 TEST_F(SubscribeTest, LocksAreExtendedDuringABurstOfMessages) {
-  constexpr int kMessages = 300;
   const BlockingClient client = NewClient({.nodes = {server_.url()}, .new_installation = true});
-  std::atomic<int> heard = 0;
-  const auto work = [&](const Message& message) {
-    EXPECT_EQ(message.payload, std::to_string(heard));
-    std::this_thread::sleep_for(20ms);
-    ++heard;
-  };
-  const BlockingSubscription subscription = client.redis()->Subscribe("a", work).value();
-  auto lock = client.Acquire("a", {.ttl = 4s, .wait = kPatience, .auto_extend = true}).value();
-  server_.Command({"EVAL", "for i = 1, ARGV[1] do redis.call('PUBLISH', 'a', i - 1) end", "0",
-                   std::to_string(kMessages)});
-  EXPECT_TRUE(Eventually([&] { return heard == kMessages; }));
-  EXPECT_THAT(lock.Release(), IsOk());
+  for (const std::chrono::milliseconds time_per_message : {20ms, 750ms}) {
+    const auto count = 6s / time_per_message;
+    std::atomic<int> heard = 0;
+    const auto work = [&](const Message& message) {
+      EXPECT_EQ(message.payload, std::to_string(heard));
+      std::this_thread::sleep_for(time_per_message);
+      ++heard;
+    };
+    const BlockingSubscription subscription = client.redis()->Subscribe("a", work).value();
+    auto lock = client.Acquire("a", {.ttl = 5s, .wait = kPatience, .auto_extend = true}).value();
+    server_.Command({"EVAL", "for i = 1, ARGV[1] do redis.call('PUBLISH', 'a', i - 1) end", "0",
+                     std::to_string(count)});
+    EXPECT_TRUE(Eventually([&] { return heard == count; }));
+    EXPECT_THAT(lock.Release(), IsOk()) << count;
+  }
 }
 
 TEST_F(SubscribeTest, ABurstIsDeliveredBeforeTheEndOfItsConnection) {

@@ -64,9 +64,9 @@ def test_the_first_check_after_an_expiry_reports_the_loss(spawn):
         sys.setswitchinterval(60)  # The thread that reports losses does not get the GIL.
         lock = locks.lock(name, ttl=1, wait=60, auto_extend=False).acquire()
         ctypes.PyDLL(None).sleep(2)
-        print("lost", lock.wait_lost(0))
+        assert lock.wait_lost(0)
     """
-    assert spawn(code).expect("lost").strip() == "True"
+    spawn(code).finish()
 
 
 BLOCKED_AT_RANDOM = """

@@ -60,6 +60,8 @@ class Link final : public core::LinkBase,
 
   // Whether the peer has closed the connection, although that has not been read yet.
   bool IsClosedByPeer() const;
+  // Whether the link reads nothing for a moment: see `LinkOptions::push_time_slice`.
+  bool are_pushes_paused() const { return are_pushes_paused_; }
   void Fail(core::NodeProblem problem) override;
   void Detach() override;
   std::string address() const override { return dialer_->dialed().address; }

@@ -159,7 +159,6 @@ void Subscriber::BeforeWrite() {
 
 void Subscriber::OnPush(core::ReplyView view) {
   const auto self = shared_from_this();
-  overdue_ = false;
   const Push push = subscriptions_.OnPush(view, net::Now());
   switch (push.kind) {
     case Push::Kind::kMessage:
@@ -240,6 +239,10 @@ void Subscriber::WatchServer(TimePoint now) {
 }
 
 void Subscriber::WatchForAnswer(TimePoint now) {
+  if (link_->are_pushes_paused()) {
+    overdue_ = false;  // The link does not read, so the server may have answered.
+    return WatchDeadline(now + core::milliseconds(1));
+  }
   const core::milliseconds timeout = options_.link.command_timeout;
   const TimePoint due = subscriptions_.quiet_since() + timeout;
   const bool overdue = due <= now;

@@ -150,8 +150,8 @@ template <class Function>
 [[nodiscard("call the result to run the function")]] auto Atomize(BlockingClient client,
                                                                   AtomizeOptions options,
                                                                   Function function) {
-  return detail::MakeAtomized(std::move(client), detail::FixedChannel{options.channel}, options,
-                              std::move(function));
+  return detail::MakeAtomized(std::move(client), detail::FixedChannel{std::move(options.channel)},
+                              options, std::move(function));
 }
 
 // Like the overload above, but `channel` computes the lock's names for each call from the call's
@@ -170,8 +170,8 @@ template <class Channel, class Function>
 template <detail::DeclaredCoroutine Function>
 HOLDFAST_USE_CO_ATOMIZE auto Atomize(BlockingClient client, AtomizeOptions options,
                                      Function function) {
-  return detail::MakeAtomized(std::move(client), detail::FixedChannel{options.channel}, options,
-                              std::move(function));
+  return detail::MakeAtomized(std::move(client), detail::FixedChannel{std::move(options.channel)},
+                              options, std::move(function));
 }
 
 template <class Channel, detail::DeclaredCoroutine Function>

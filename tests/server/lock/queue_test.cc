@@ -242,12 +242,16 @@ TEST_F(QueueTest, AClientStillQueuesAfterOneNameWasDenied) {
   for (int turn = 0; turn < 2; ++turn) {
     auto lock = holder_.Acquire("a", {.ttl = 20s, .wait = 20s});
     ASSERT_THAT(lock, IsOk());
+    // A node that the waiter reaches before the holder would grant the lock, and get no queue.
+    ASSERT_TRUE(Eventually([&] { return nodes_.CountWith("lock:a") == 3; }));
     auto waits = std::async(std::launch::async, [&] { return other.Acquire("a", {.wait = 20s}); });
     EXPECT_TRUE(Eventually([&] { return nodes_.CountWith("holdfast:wait:lock:a") == 3; }));
     ASSERT_THAT(lock->Release(), IsOk());
     EXPECT_THAT(waits.get(), IsOk());
     EXPECT_THAT(other.Acquire("b", {.wait = 20s}), StatusIs(absl::StatusCode::kPermissionDenied));
     ASSERT_TRUE(Eventually([&] { return nodes_.CountWith("holdfast:wait:lock:a") == 0; }));
+    // A node that has not seen the release would refuse the next holder, and so get no queue.
+    ASSERT_TRUE(Eventually([&] { return nodes_.CountWith("lock:a") == 0; }));
   }
 }
 

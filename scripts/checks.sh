@@ -42,6 +42,7 @@ define services   soak   waiting  lib include tests/{long,released}
 define kept       soak   waiting  lib include tests/{long,released}
 define failovers  soak   waiting  lib include tests
 define trust      soak   idle     lib include tests/{long,released}
+define accuracy   soak   idle     lib include tests/long
 define bench      soak   idle     lib include tests bench
 
 release=$(build_dir release)
@@ -67,7 +68,7 @@ run_ctest() { ctest --test-dir "$release" --output-on-failure --no-tests=error "
 
 needs_release_build() {
   is_chosen bursts unskipped bindings examples chaos restarts eviction servers fleet mutants simulator models package \
-    services kept failovers trust
+    services kept failovers trust accuracy
 }
 
 can_cross_build() { has_apt && [[ $(os_release ID) == debian && $(uname -m) == x86_64 ]]; }
@@ -437,6 +438,12 @@ part_trust() {
   check '20 that lose a lock' "${trusted[@]}" lossy --strict
   check_mixed 'what trust must not shorten' with_old_option "${trusted[@]}" limits --strict
   check_on_newest_servers '20 planned and trusted' "${trusted[@]}" planned --strict
+}
+
+part_accuracy() {
+  check 'cycles and rates of holdfast bench' "$long_test" benchmark/workloads "$bin/holdfast" cycles
+  check 'its shared connections' "$long_test" benchmark/workloads "$bin/holdfast" connections
+  check 'its outages' "$long_test" failover/benchmark_outages "$bin/holdfast"
 }
 
 part_bench() { check 'bounds' scripts/bench --check; }

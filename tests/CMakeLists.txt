@@ -75,7 +75,8 @@ if(TARGET config_test)
     HOLDFAST_CONFIG_FILES="${CMAKE_CURRENT_SOURCE_DIR}/config/files")
 endif()
 if(TARGET cli_test)
-  target_sources(cli_test PRIVATE ${PROJECT_SOURCE_DIR}/lib/cli/common/signals.cc)
+  set(cli ${PROJECT_SOURCE_DIR}/lib/cli)
+  target_sources(cli_test PRIVATE ${cli}/common/signals.cc ${cli}/bench/plan.cc ${cli}/bench/tally.cc)
   target_compile_definitions(cli_test PRIVATE HOLDFAST_PROGRAM="$<TARGET_FILE:holdfast_program>"
     HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   add_dependencies(cli_test holdfast_program)
@@ -109,8 +110,9 @@ if(NOT HOLDFAST_SANITIZE AND NOT HOLDFAST_QUICK_TESTS)
   add_test(NAME failover_lossy COMMAND ${long_test} failover/trusted $<TARGET_FILE:holdfast_program>
     lossy --failovers 2)
   add_test(NAME failover_limits COMMAND ${long_test} failover/trusted $<TARGET_FILE:holdfast_program> limits)
+  add_test(NAME benchmark_no_lock COMMAND ${long_test} benchmark/workloads $<TARGET_FILE:holdfast_program> no_lock)
   set_tests_properties(eviction eviction_judge services_judge kept_survival kept_throttle kept_spread kept_failures
-    failover_planned failover_lossy failover_limits
+    failover_planned failover_lossy failover_limits benchmark_no_lock
     PROPERTIES LABELS chaos TIMEOUT ${test_timeout} COST 20)
   if(NOT CMAKE_CROSSCOMPILING)
     holdfast_tests(examples holdfast holdfast_test_support)

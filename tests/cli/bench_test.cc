@@ -21,10 +21,31 @@ class BenchTest : public ProgramTest {
         .Wait();
   }
 
-  std::string Page() const {
+  static std::string Read(const std::string& file) {
     std::ostringstream text;
-    text << std::ifstream(page_).rdbuf();
+    text << std::ifstream(file).rdbuf();
     return text.str();
+  }
+  std::string Page() const { return Read(page_); }
+
+  // Flushes the servers after a second of the first run. They grant no locks for the next 30 s.
+  Finished BenchThroughFlush(const std::string& options) {
+    const std::string line = "cd \"$1\" && exec \"$0\" bench --progress --duration 8s " + options;
+    Process bench({"sh", "-c", line + " 2>&1 >out", HOLDFAST_PROGRAM, dir_.path()}, Env());
+    EXPECT_TRUE(bench.WaitForOutput("locks after 1"));
+    for (const auto& node : nodes_) node->Command({"FLUSHALL"});
+    Finished end = bench.Wait();
+    end.err = std::exchange(end.out, Read(dir_.File("out")));
+    return end;
+  }
+
+  // Returns the file of an earlier result, whose only run has the keys of `run`.
+  std::string EarlierResult(Json run) const {
+    run["name"] = "one_client";
+    run["acquire_ms"] = {{"p50", 1}, {"p95", 1}, {"p99", 1}, {"p999", 1}, {"max", 1}};
+    std::string file = dir_.File("earlier.json");
+    std::ofstream(file) << Json{{"runs", {run}}};
+    return file;
   }
 
   TempDir dir_;
@@ -89,6 +110,117 @@ TEST_F(BenchTest, ARateCountsFromWhenACallWasDue) {
   EXPECT_LE(run["acquired"], 21);
 }
 
+TEST_F(BenchTest, AnUnreachableRateOnlyWarns) {
+  // By their end, calls would be 3 s late.
+  const Finished end = Run({"bench", "--duration", "3s", "--clients", "1", "--rate", "5000",
+                            "--hold", "20ms", "--check", "p50=1s", "--json"});
+  ASSERT_EQ(end.exit_status, 0) << end;
+  EXPECT_EQ(Json::parse(end.out)["runs"][0]["reached_rate"], false);
+  EXPECT_THAT(end.err, AllOf(HasSubstr("did not reach --rate 5000"), HasSubstr("at most 50 ")));
+}
+
+TEST_F(BenchTest, AHoldThatOutlastsTheTtlKeepsItsLock) {
+  const Finished end =
+      Run({"bench", "--duration", "5s", "--clients", "1", "--hold", "4s", "--ttl", "3s", "--json"});
+  ASSERT_EQ(end.exit_status, 0) << end;
+  EXPECT_THAT(Json::parse(end.out)["runs"][0]["errors"], IsEmpty());
+}
+
+TEST_F(BenchTest, ItReportsOnlyTheNamesThatItHasUsed) {
+  const Finished end = Run({"bench", "--clients", "3", "--names", "1000", "--hold", "50ms",
+                            "--duration", "1s", "--json", "--report", page_});
+  ASSERT_EQ(end.exit_status, 0) << end;
+  const Json run = Json::parse(end.out)["runs"][1];
+  EXPECT_EQ(run["names_requested"], 1000);
+  EXPECT_GE(run["names"], run["acquired"]) << "each cycle has another name";
+  EXPECT_LE(run["names"], run["acquired"].get<int>() + 3);
+  EXPECT_THAT(Page(), HasSubstr("3 clients, " + run["names"].dump() + " of 1,000 locks"));
+}
+
+TEST_F(BenchTest, ClientsShareConnections) {
+  const auto accepted = [this] {
+    std::smatch count;
+    const std::string info = nodes_[0].Command({"INFO", "stats"});
+    std::regex_search(info, count, std::regex("total_connections_received:([0-9]+)"));
+    return std::stoi(count[1]);
+  };
+  const int before = accepted();
+  const Finished end =
+      Run({"bench", "--duration", "1s", "--clients", "100", "--connections", "2", "--json"});
+  ASSERT_EQ(end.exit_status, 0) << end;
+  EXPECT_LT(accepted() - before, 50);
+  const Json runs = Json::parse(end.out)["runs"];
+  EXPECT_EQ(runs[0]["connections"], 1);
+  EXPECT_EQ(runs[1]["connections"], 2);
+  EXPECT_EQ(runs[1]["clients"], 100);
+  EXPECT_GT(runs[0]["server_cpu_ms_per_cycle"], 0);
+}
+
+TEST_F(BenchTest, AnUnfinishedOutageFailsTheCheckOfTheLongestWait) {
+  const Finished end = BenchThroughFlush("--clients 1 --check max=1s --report page.html");
+  EXPECT_EQ(end.exit_status, 1) << end;
+  EXPECT_THAT(end.err, HasSubstr("--check: max of 1 client is "));
+  for (const std::string& report : {end.out, Page().substr(0, Page().find("<h2>"))}) {
+    EXPECT_THAT(report, AllOf(HasSubstr("1 client: no lock was granted for at least "),
+                              ContainsRegex("errors by cause: [a-z0-9, ]*quarantine [0-9]+"),
+                              HasSubstr("The servers fsync each write")));
+  }
+  EXPECT_THAT(Page(), HasSubstr("<path class=\"outage\""));
+}
+
+TEST_F(BenchTest, TheFinishedRunsAreReportedIfALaterOneCannotStart) {
+  const Finished end = BenchThroughFlush("--json --check max=1s --report page.html");
+  EXPECT_EQ(end.exit_status, 69) << end;
+  const Json result = Json::parse(end.out);
+  EXPECT_EQ(result["error"]["code"], 69);
+  EXPECT_EQ(result["error"]["kind"], "no_quorum");
+  ASSERT_EQ(result["runs"].size(), 1U);
+  const Json run = result["runs"][0];
+  EXPECT_GT(run["acquired"], 0);
+  EXPECT_GT(run["errors_by_cause"]["quarantine"], 0);
+  ASSERT_THAT(run["outages"], Not(IsEmpty()));
+  EXPECT_EQ(run["outages"].back()["unfinished"], true);
+  EXPECT_THAT(end.err, HasSubstr("--check: max of 1 client is "));
+  EXPECT_THAT(Page(), AllOf(HasSubstr("<h2>1 client: "),
+                            HasSubstr("8 clients, each its own lock: could not run")));
+}
+
+// The run itself is too short for a variation of its own. Its rate is from 0 to 10.
+TEST_F(BenchTest, AChangeWithinTheVariationIsMarkedAsNoise) {
+  const auto compare = [this](const Json& run) {
+    return Run({"bench", "--duration", "1s", "--clients", "1", "--rate", "10", "--compare",
+                EarlierResult(run)})
+        .out;
+  };
+  EXPECT_THAT(compare({{"per_second", 20}, {"seconds", 3}, {"by_second", {60, 0, 0}}}),
+              HasSubstr("% (noise)"));
+  const Json outage = {{"length_ms", 2000}};
+  EXPECT_THAT(compare({{"per_second", 20}, {"by_second", {60, 0, 0}}, {"outages", {outage}}}),
+              HasSubstr("% (outage)"));
+  // Neither the incomplete last second nor the pauses between bursts are variation.
+  EXPECT_THAT(compare({{"per_second", 20}, {"seconds", 2.1}, {"by_second", {21, 19, 0}}}),
+              AllOf(HasSubstr("Change since"), Not(HasSubstr("noise"))));
+  EXPECT_THAT(
+      compare({{"per_second", 20}, {"burst_period_ms", 2000}, {"by_second", {4, 0, 4, 0, 4}}}),
+      AllOf(HasSubstr("Change since"), Not(HasSubstr("noise"))));
+}
+
+TEST_F(BenchTest, AComparisonWarnsOfAnotherWorkload) {
+  const std::string before = dir_.File("before.json");
+  std::ofstream(before) << Bench({"--json"}).out;
+  EXPECT_THAT(Bench({"--compare", before}).err, Not(HasSubstr("differ")));
+  const Finished end = Bench({"--compare", before, "--hold", "1ms", "--connections", "1"});
+  EXPECT_EQ(end.exit_status, 0) << end;
+  EXPECT_THAT(end.out, HasSubstr("(not comparable)"));
+  EXPECT_THAT(end.err, AllOf(HasSubstr("1 client: the workloads differ: --hold was 0ms and is 1ms"),
+                             HasSubstr("--connections was 3 and is 1")));
+
+  // As version 1.3 wrote it, which used one name for each client.
+  const Json old = {{"per_second", 1}, {"clients", 1}, {"names", 5}, {"hold_ms", 0}, {"rate", 7}};
+  EXPECT_THAT(Bench({"--compare", EarlierResult(old)}).err,
+              HasSubstr("the workloads differ: --rate was 7 and is not set\n"));
+}
+
 TEST_F(BenchTest, ComparesAndReports) {
   const std::string before = dir_.File("before.json");
   std::ofstream(before) << Bench({"--json"}).out;
@@ -146,7 +278,8 @@ TEST_F(BenchTest, WhatCannotWorkIsSaidAtOnce) {
   for (const Words& words :
        {Words{"--check", "p98=1s"}, Words{"--check", "p99"},
         Words{"--compare", dir_.File("nothing")}, Words{"--clients", "0"}, Words{"--names", "0"},
-        Words{"--rate", "nan"}, Words{"--private", "--nodes", nodes_.urls()[0]}}) {
+        Words{"--rate", "nan"}, Words{"--connections", "0"}, Words{"--connections", "9"},
+        Words{"--private", "--nodes", nodes_.urls()[0]}}) {
     Words all = {"bench", "--duration", "1h"};
     all.insert(all.end(), words.begin(), words.end());
     const Finished end = Run(all);
@@ -228,7 +361,7 @@ TEST_F(BenchTest, ASignalEndsItWithWhatWasMeasured) {
   bench.Signal(SIGINT);
   const Finished end = bench.Wait();
   EXPECT_EQ(end.signal, SIGINT) << end;
-  EXPECT_THAT(end.out, HasSubstr("1 client: "));
+  EXPECT_THAT(end.out, AllOf(HasSubstr("1 client: "), HasSubstr("this host's disk")));
   EXPECT_TRUE(std::filesystem::is_empty(dir_.path())) << "its servers are gone";
 }
 

@@ -14,6 +14,8 @@ const Masks kUsual = {{"127\\.0\\.0\\.1:[0-9]+", "NODE"},
                       {"  +", "  "}};
 const Masks kFigures = {{"127\\.0\\.0\\.1:[0-9]+", "NODE"},
                         {"(redis|valkey) [0-9.]+", "SERVER"},
+                        // A busy host causes these.
+                        {"\n(warning: .*\n)+|at least ", ""},
                         // Small samples have no 99.9th percentile.
                         {"[0-9.]+ m?s\\b|-(?=  )", "TIME"},
                         {"[0-9][0-9.,]*[0-9]|[0-9]", "#"},
@@ -129,7 +131,8 @@ TEST_F(ScreensTest, Bench) {
   EXPECT_EQ(Masked(screen, kFigures), R"(
 # client: # acquire/release cycles per second. Acquiring takes TIME (median).
 # clients, each its own lock: # acquire/release cycles per second. Acquiring takes TIME (median). (The rate excludes pauses; --full runs without them.)
-# clients, the same lock: # acquire/release cycles per second. The lock reaches the next holder in TIME (median), and nobody waited longer than TIME.
+# clients, the same lock: # acquire/release cycles per second. The lock reaches the next holder in TIME (median). The longest wait was TIME.
+The servers fsync each write (appendfsync always), so disk speed limits these figures.
 
 Cycles, and the time to acquire a lock:
   WORKLOAD  CYCLES  PER SECOND  P#  P#  P#  P#  MAX
@@ -137,6 +140,15 @@ Cycles, and the time to acquire a lock:
   # clients, each its own lock  #  #  TIME  TIME  TIME  TIME  TIME
   # clients, the same lock  #  #  TIME  TIME  TIME  TIME  TIME
   -: too few samples for this percentile; use a longer --duration
+
+Server load and availability:
+  WORKLOAD  SERVER CPU PER CYCLE  LONGEST GAP  ERRORS
+  # client  TIME  TIME  #
+  # clients, each its own lock  TIME  TIME  #
+  # clients, the same lock  TIME  TIME  #
+  The CPU time is that of the busiest server, and includes all its other traffic.
+  A gap is a time in which clients waited for the servers, and no lock was granted.
+  Errors include failed attempts that were retried.
 
 # clients, the same lock: fairness # (# is fair); # % of the locks went to the previous holder.
 No two clients held a lock at once, and fencing tokens always increased (# locks checked).

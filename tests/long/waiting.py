@@ -14,6 +14,11 @@ class Stuck(Exception):
     """The trial cannot go on."""
 
 
+def expect(condition: object, problem: str) -> None:
+    if not condition:
+        raise Stuck(problem)
+
+
 def end_waits_on_signals() -> None:
     """Lets SIGINT and SIGTERM end all waits, so that the test cleans up before it exits."""
     for number in (signal.SIGINT, signal.SIGTERM):

@@ -1,11 +1,9 @@
 // `holdfast bench`: how long locks take on one's own servers.
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <chrono>
 #include <cmath>
@@ -27,9 +25,11 @@
 #include "base/status.h"
 #include "base/time.h"
 #include "cli/bench/benchmark.h"
-#include "cli/bench/load.h"
+#include "cli/bench/compare.h"
 #include "cli/bench/page.h"
+#include "cli/bench/resources.h"
 #include "cli/bench/result.h"
+#include "cli/bench/text.h"
 #include "cli/common/app.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/process.h"
@@ -57,49 +57,8 @@ class PageFile {
   net::UniqueFd fd_;  // Stays open if the file exists, because the reader of a pipe would end.
 };
 
-constexpr std::size_t kMaxResultMiB = 4;
-constexpr std::chrono::seconds kPipePatience{5};
-
 // Without O_NONBLOCK, opening a named pipe waits for its other end.
 constexpr int kOpenAtOnce = O_NONBLOCK | O_NOCTTY | O_CLOEXEC;
-
-absl::StatusOr<std::string> ReadResultFile(const std::string& file) {
-  const net::UniqueFd fd(open(file.c_str(), O_RDONLY | kOpenAtOnce));
-  if (!fd) return absl::UnknownError(ErrnoText(errno));
-  const auto deadline = std::chrono::steady_clock::now() + kPipePatience;
-  std::string text;
-  std::array<char, 16'384> block{};
-  while (text.size() <= kMaxResultMiB << 20U) {
-    const ssize_t bytes = read(fd.get(), block.data(), block.size());
-    if (bytes == 0) return text;
-    if (bytes > 0) {
-      text.append(block.data(), static_cast<std::size_t>(bytes));
-      continue;
-    }
-    if (errno != EAGAIN) return absl::UnknownError(ErrnoText(errno));
-    const auto left =
-        std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
-    pollfd readable = {.fd = fd.get(), .events = POLLIN, .revents = 0};
-    if (left.count() <= 0 || poll(&readable, 1, static_cast<int>(left.count())) == 0) {
-      return absl::UnknownError(absl::StrCat("it did not end within ", kPipePatience.count(),
-                                             " s; save the result to a file first"));
-    }
-  }
-  return absl::UnknownError(absl::StrCat("it is larger than ", kMaxResultMiB, " MiB"));
-}
-
-// Reads the file of --compare: at most 4 MiB, and from a pipe for at most 5 s.
-absl::StatusOr<std::vector<EarlierRun>> ReadEarlierRuns(const std::string& file) {
-  const auto text = ReadResultFile(file);
-  if (!text.ok()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("--compare: cannot read ", file, ": ", text.status().message()));
-  }
-  auto runs = ParseEarlierRuns(*text);
-  if (runs.ok()) return runs;
-  return absl::InvalidArgumentError(absl::StrCat(
-      "--compare: ", file, " is not a result of holdfast bench --json: ", runs.status().message()));
-}
 
 absl::Status PageFile::Open(const std::string& file) {
   file_ = file;
@@ -180,6 +139,11 @@ absl::Status CheckFlags(const BenchCommand& command) {
     return absl::InvalidArgumentError("--duration: must be longer than 0s");
   }
   if (std::isnan(command.plan.rate)) return absl::InvalidArgumentError("--rate: must be a number");
+  if (command.plan.connections > command.plan.clients) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("--connections ", command.plan.connections, " exceeds the number of clients, ",
+                     command.plan.clients, "; lower it, or raise --clients"));
+  }
   if (command.private_servers && command.common.flags.FlagsNameServers()) {
     return absl::InvalidArgumentError(
         "--private starts its own servers, and --nodes, --cluster or --sentinel names others: "
@@ -205,6 +169,12 @@ bool KeepsBounds(const BenchCommand& command, const BenchResult& result) {
   bool kept = true;
   for (const auto& [quantile, limit] : command.bounds) {
     const std::string what = absl::StrCat("--check: ", quantile.name, " of ", run.title);
+    if (run.result.acquired == 0) {
+      PrintStderr(absl::StrCat(what, " is unknown, because no lock was granted in ",
+                               InMs(run.result.took)));
+      kept = false;
+      continue;
+    }
     if (run.result.acquire.count() < quantile.least_samples) {
       PrintStderr(absl::StrCat(what, " is uncertain: it needs ", quantile.least_samples,
                                " locks and has ", run.result.acquire.count(),
@@ -220,13 +190,42 @@ bool KeepsBounds(const BenchCommand& command, const BenchResult& result) {
   return kept;
 }
 
+// Prints the finished runs, and `error` if it has ended the benchmark. JSON is one line.
+bool PrintResult(const BenchResult& result, const absl::Status& error, bool json) {
+  if (!json) {
+    const bool printed = Print(BenchAsText(result));
+    if (!error.ok()) ReportError(error, false);
+    return printed;
+  }
+  for (const std::string& warning : BenchWarnings(result)) PrintStderr("warning: " + warning);
+  nlohmann::ordered_json object = BenchAsJson(result);
+  if (!error.ok()) object.update(ErrorAsJson(error));
+  return PrintJson(object);
+}
+
+// Returns false if an output has failed. The figures are printed even if the page fails.
+bool ReportResult(const BenchCommand& command, PageFile& page,
+                  const std::vector<RunSummary>& before, const BenchResult& result,
+                  const absl::Status& error) {
+  const bool json = command.common.json;
+  const absl::Status written = command.page.empty() ? absl::OkStatus() : page.Write(AsPage(result));
+  if (!PrintResult(result, error, json)) return false;
+  if (!before.empty()) {
+    const Comparison comparison = CompareRuns(before, result);
+    for (const std::string& warning : comparison.warnings) PrintStderr("warning: " + warning);
+    std::fputs(comparison.table.c_str(), json ? stderr : stdout);
+  }
+  if (!written.ok()) ReportError(written, false);
+  return written.ok();
+}
+
 ExitStatus Bench(BenchCommand& command) {
   // If nobody reads the result, the program must survive to end its servers and remove its keys.
-  signal(SIGPIPE, SIG_IGN);
+  ::signal(SIGPIPE, SIG_IGN);
   const bool json = command.common.json;
   absl::Status status = CheckFlags(command);
   if (!status.ok()) return ReportError(status, json);
-  std::vector<EarlierRun> before;
+  std::vector<RunSummary> before;
   if (!command.before.empty()) {
     auto read = ReadEarlierRuns(command.before);
     if (!read.ok()) return ReportError(read.status(), json);
@@ -243,16 +242,20 @@ ExitStatus Bench(BenchCommand& command) {
   command.plan.full |= command.private_servers;
   Benchmark benchmark(command.common, command.plan);
   if (status.ok()) status = benchmark.Run();
-  if (!status.ok()) return ReportError(status, json);
   const BenchResult& result = benchmark.result();
-  if (result.runs.empty()) return {kExitSignal + benchmark.signal(), benchmark.signal()};
-  if (!command.page.empty()) status = page.Write(AsPage(result));
-  // The figures are printed even if the page has failed. The output of --json stays one line.
-  if (!Print(json ? JsonLine(BenchAsJson(result)) : BenchAsText(result))) return kExitSystem;
-  if (!before.empty()) std::fputs(Changes(before, result).c_str(), json ? stderr : stdout);
-  if (!status.ok()) return ReportError(status, false);
-  if (benchmark.signal() != 0) return {kExitSignal + benchmark.signal(), benchmark.signal()};
-  return result.is_sound() && KeepsBounds(command, result) ? kExitOk : kExitFlaws;
+  const int signal = benchmark.signal();
+  const ExitStatus interrupted = {kExitSignal + signal, signal};
+  if (result.runs.empty()) return status.ok() ? interrupted : ReportError(status, json);
+  if (status.ok() && signal == 0 && result.acquired() == 0 && command.bounds.empty()) {
+    status = absl::DeadlineExceededError("no lock was acquired in time; use a longer --duration");
+  }
+
+  const bool is_reported = ReportResult(command, page, before, result, status);
+  const bool keeps_bounds = signal != 0 || KeepsBounds(command, result);
+  if (!status.ok()) return ExitCodeOf(status);
+  if (!is_reported) return kExitSystem;
+  if (signal != 0) return interrupted;
+  return result.is_sound() && keeps_bounds ? kExitOk : kExitFlaws;
 }
 
 Bound ParseBound(const std::string& text) {
@@ -271,19 +274,28 @@ Bound ParseBound(const std::string& text) {
 }
 
 void AddLoadOptions(CLI::App& app, BenchCommand& command) {
-  app.add_option("--clients", command.plan.clients, "Number of clients, 1 to 10000 (default: 8)")
+  app.add_option("--clients", command.plan.clients,
+                 "Number of concurrent callers, 1 to 10000 (default: 8)")
       ->type_name("N")
       ->check(CLI::Range(1, 10'000).description(""));
-  app.add_option("--threads", command.plan.threads,
-                 "Number of threads, 1 to 1000 (default: one per CPU)")
+  app.add_option("--connections", command.plan.connections,
+                 "Number of library clients that the --clients share, as the callers in a service "
+                 "do (default: one each)")
+      ->type_name("N")
+      ->check(CLI::Range(1, 10'000).description(""));
+  app.add_option(
+         "--threads", command.plan.threads,
+         "Number of threads, 1 to 1000, and at most one per connection (default: one per CPU)")
       ->type_name("N")
       ->check(CLI::Range(1, 1'000).description(""));
-  app.add_option("--names", command.plan.names, "Locks in the second run (default: one per client)")
+  app.add_option("--names", command.plan.names,
+                 "Number of lock names in the second run, 1 to 10000 (default: one per client)")
       ->type_name("N")
       ->check(CLI::Range(1, 10'000).description(""));
   AddDuration(app, "--duration", command.plan.duration, "Length of each run (default: 10s)");
   AddDuration(app, "--hold", command.plan.hold, "How long a client holds each lock (default: 0s)");
-  AddDuration(app, "--ttl", command.plan.ttl, "TTL of the locks (default: 10s)");
+  AddDuration(app, "--ttl", command.plan.ttl,
+              "TTL of the locks, which are extended during a long --hold (default: 10s)");
   app.add_option("--rate", command.plan.rate, "Total locks per second (default: no limit)")
       ->type_name("R")
       ->check(CLI::Range(0.01, 1e7).description(""));

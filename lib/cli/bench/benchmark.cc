@@ -3,6 +3,8 @@
 #include <signal.h>
 
 #include <algorithm>
+#include <cstddef>
+#include <memory>
 #include <random>
 #include <string>
 #include <thread>
@@ -14,7 +16,10 @@
 #include "base/status.h"
 #include "base/time.h"
 #include "cli/bench/load.h"
+#include "cli/bench/resources.h"
 #include "cli/bench/result.h"
+#include "cli/bench/servers.h"
+#include "cli/bench/text.h"
 #include "cli/common/admin_client.h"
 #include "cli/common/connect.h"
 #include "cli/common/exit_codes.h"
@@ -34,35 +39,42 @@ std::vector<std::string> NamesFor(const std::string& name, int count) {
   return names;
 }
 
+LoadPlan LoadOf(const BenchPlan& bench, milliseconds ttl, int clients,
+                std::vector<std::string> names) {
+  const int cores = static_cast<int>(std::max(std::thread::hardware_concurrency(), 1U));
+  const int connections = bench.connections == 0 ? clients : std::min(bench.connections, clients);
+  return {.clients = clients,
+          .connections = connections,
+          .threads = std::min(bench.threads == 0 ? cores : bench.threads, connections),
+          .names = std::move(names),
+          .duration = bench.duration,
+          .ttl = ttl,
+          .hold = bench.hold,
+          .rate = bench.rate,
+          .sharing = bench.sharing};
+}
+
+// Returns "8 clients", or "64 readers on 2 connections".
+std::string ClientsText(const LoadPlan& plan) {
+  const std::string clients = CountOf(plan.clients, plan.sharing.shared ? "reader" : "client");
+  if (plan.connections == plan.clients) return clients;
+  return absl::StrCat(clients, " on ", CountOf(plan.connections, "connection"));
+}
+
 std::vector<BenchRun> RunsOf(const BenchPlan& bench, milliseconds max_ttl) {
   const milliseconds ttl = bench.ttl.value_or(std::min(AcquireOptions().ttl, max_ttl));
-  const int cores = static_cast<int>(std::max(std::thread::hardware_concurrency(), 1U));
-  const auto plan = [&](int clients, std::vector<std::string> names) {
-    const int threads = bench.threads == 0 ? cores : bench.threads;
-    return LoadPlan{.clients = clients,
-                    .threads = std::min(threads, clients),
-                    .names = std::move(names),
-                    .ttl = ttl,
-                    .hold = bench.hold,
-                    .rate = bench.rate,
-                    .in_bursts = false,
-                    .sharing = bench.sharing};
-  };
-  const std::string who = bench.sharing.shared ? " reader" : " client";
-  std::vector<BenchRun> runs = {{"one_client", "1" + who, plan(1, {"one"})}};
+  const LoadPlan alone = LoadOf(bench, ttl, 1, {"one"});
+  std::vector<BenchRun> runs = {{"one_client", ClientsText(alone), alone}};
   if (bench.clients == 1) return runs;
+
   const int names = bench.names == 0 ? bench.clients : bench.names;
-  const std::string all = absl::StrCat(bench.clients, who, "s, ");
-  runs.push_back({"own_locks",
-                  all + (bench.names == 0 ? "each its own lock"
-                                          : absl::StrCat(names, names == 1 ? " lock" : " locks")),
-                  plan(bench.clients, NamesFor("own", names))});
-  // One client alone, or one holder at a time, is little work for a server.
-  const bool spares = !bench.full && bench.rate == 0;
-  runs.back().plan.in_bursts = spares && names > 1;
+  const LoadPlan own = LoadOf(bench, ttl, bench.clients, NamesFor("own", names));
+  const std::string all = ClientsText(own) + ", ";
+  const std::string locks = bench.names == 0 ? "each its own lock" : CountOf(names, "lock");
+  runs.push_back({"own_locks", all + locks, own});
+
+  BenchRun same = {"same_lock", all + "the same lock", LoadOf(bench, ttl, bench.clients, {"same"})};
   const int permits = bench.sharing.max_holders;
-  BenchRun same = {"same_lock", all + "the same lock", plan(bench.clients, {"same"})};
-  same.plan.in_bursts = spares && (bench.sharing.shared || permits > 1);
   if (permits > 1) same.title = absl::StrCat(all, "the same ", permits, " permits");
   if (bench.sharing.shared) {
     runs.push_back({"readers", same.title, same.plan});
@@ -72,12 +84,24 @@ std::vector<BenchRun> RunsOf(const BenchPlan& bench, milliseconds max_ttl) {
     same.plan.with_writer = true;
   }
   runs.push_back(std::move(same));
+
+  const bool may_pause = !bench.full && bench.rate == 0;
+  for (BenchRun& run : runs) run.plan.in_bursts = may_pause && run.plan.IsHeavy();
   return runs;
+}
+
+// A short or slow run does not get to all the names of --names, and its title must not claim so.
+void NameUsedLocks(BenchRun& run) {
+  const std::size_t names = run.plan.names.size();
+  if (names == 1 || run.result.names_used == names) return;
+  run.title =
+      absl::StrCat(ClientsText(run.plan), ", ", Grouped(static_cast<double>(run.result.names_used)),
+                   " of ", CountOf(names, "lock"), " used");
 }
 
 // Finds out before the first run whether the system grants what the largest run needs.
 absl::Status CheckResources(const LoadPlan& plan, std::size_t nodes) {
-  const absl::Status status = ReserveDescriptors(plan.clients, plan.threads, nodes);
+  const absl::Status status = ReserveDescriptors(plan.connections, plan.threads, nodes);
   return status.ok() ? Load(plan).StartThreads() : status;
 }
 
@@ -138,45 +162,56 @@ absl::Status Benchmark::Run() {
   result_.nodes = AskFacts(admin);
   result_.quorum = admin.quorum();
   result_.cores = std::thread::hardware_concurrency();
+  result_.has_private_servers = options_.private_servers;
   result_.started = std::chrono::system_clock::now();
   const auto start = std::chrono::steady_clock::now();
   for (BenchRun& run : runs) {
     if (!status.ok() || stopwatch_.signal() != 0) break;
     try {
-      status = Measure(made, run);
+      status = Measure(admin, made, run);
     } catch (...) {  // The keys must be removed all the same.
       status = StatusOfException();
     }
     detail::AdminCalls::Purge(admin.client, made.key_prefix, run.plan.names);
-    if (run.result.acquired > 0) result_.runs.push_back(std::move(run));
+    if (!status.ok()) {
+      result_.failed_run = run.title;
+      result_.failure = Brief(status);
+    } else if (run.result.measured.count() > 0) {  // A signal may come during the first warm-up.
+      NameUsedLocks(run);
+      result_.runs.push_back(std::move(run));
+    }
   }
   result_.took = std::chrono::steady_clock::now() - start;
-  if (status.ok() && stopwatch_.signal() == 0 && result_.runs.empty()) {
-    return absl::DeadlineExceededError("no lock was acquired in time; use a longer --duration");
-  }
   return status;
 }
 
-absl::Status Benchmark::Measure(const ClientOptions& options, BenchRun& run) {
+absl::Status Benchmark::Measure(const AdminClient& admin, const ClientOptions& options,
+                                BenchRun& run) {
   ClientOptions shared = options;
   ShareLogins(shared);
-  auto load = Load::Connect(run.plan, [&](asio::any_io_executor executor) {
-    return OpenClient(std::move(executor), options_, shared);
-  });
-  if (!load.ok()) return load.status();
-  const auto start = std::chrono::steady_clock::now(), end = start + plan_.duration;
-  (*load)->Start();
-  for (auto next = start; next < end && stopwatch_.signal() == 0 && (*load)->status().ok();) {
+  const auto open_client = [&](asio::any_io_executor executor, std::shared_ptr<Observer> observer) {
+    ClientOptions observed = shared;
+    observed.observer = std::move(observer);
+    return OpenClient(std::move(executor), options_, std::move(observed));
+  };
+  ASSIGN_OR_RETURN(const auto load, Load::Connect(run.plan, open_client));
+  const CpuTimes cpu_before = AskCpuTimes(admin);
+  const auto start = load->Start();
+  const auto end = start + plan_.duration;
+  for (auto next = start; next < end && stopwatch_.signal() == 0 && load->status().ok();) {
     next = std::min<std::chrono::steady_clock::time_point>(next + std::chrono::seconds(1), end);
     stopwatch_.Wait(next);
     if (plan_.progress) {
       PrintStderr(
-          absl::StrCat(run.title, ": ", (*load)->acquired(), " locks after ",
+          absl::StrCat(run.title, ": ", load->acquired(), " locks after ",
                        core::FormatDuration(std::chrono::round<milliseconds>(next - start))));
     }
   }
-  run.result = (*load)->Finish();
-  return (*load)->status();
+  RETURN_IF_ERROR(load->status());
+  run.result = load->Finish();
+  // Read before the connections close, which is work for the servers too.
+  run.server_cpu = CpuTimeBetween(cpu_before, AskCpuTimes(admin));
+  return load->status();
 }
 
 }  // namespace holdfast::cli

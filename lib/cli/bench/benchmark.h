@@ -9,6 +9,7 @@
 #include "asio/io_context.hpp"
 #include "asio/steady_timer.hpp"
 #include "cli/bench/result.h"
+#include "cli/common/admin_client.h"
 #include "cli/common/app.h"
 #include "cli/common/signals.h"
 #include "holdfast/options.h"
@@ -17,7 +18,8 @@ namespace holdfast::cli {
 
 struct BenchPlan {
   int clients = 8;
-  int threads = 0;  // 0: as many as there are processors, at most one for each client.
+  int connections = 0;  // 0: one for each client.
+  int threads = 0;  // 0: as many as there are processors. At most one for each connection is used.
   int names = 0;    // 0: one for each client.
   double rate = 0;
   std::chrono::milliseconds duration{10'000};  // Of each run.
@@ -46,14 +48,14 @@ class Benchmark {
  public:
   Benchmark(const CommonOptions& options, const BenchPlan& plan) : options_(options), plan_(plan) {}
 
-  // After a signal, the result has what was measured until then.
+  // After a signal or an error, the result has what was measured until then.
   absl::Status Run();
 
   const BenchResult& result() const { return result_; }
   int signal() const { return stopwatch_.signal(); }
 
  private:
-  absl::Status Measure(const ClientOptions& options, BenchRun& run);
+  absl::Status Measure(const AdminClient& admin, const ClientOptions& options, BenchRun& run);
 
   const CommonOptions& options_;
   const BenchPlan& plan_;

@@ -9,18 +9,15 @@
 #include <set>
 #include <utility>
 
-#include "holdfast/detail/checked_mutex.h"
-
 namespace holdfast::cli {
 
-// Each slot of permits is checked as a lock of its own. Readers and writers share the slot 0. All
-// members may be called from any thread.
+// Each slot of permits is checked as a lock of its own. Readers and writers share the slot 0.
 class Contest {
  public:
-  using Time = std::chrono::steady_clock::time_point;
+  using Time = std::chrono::nanoseconds;  // Since the start of the run.
 
   struct Lease {
-    const void* client = nullptr;
+    int client = 0;
     bool shared = false;
     int slot = 0;
     std::uint64_t fence = 0;
@@ -38,7 +35,6 @@ class Contest {
   explicit Contest(int max_holders) : max_holders_(max_holders) {}
 
   Entry Enter(const Lease& lease, Time now) {
-    const detail::MutexLock guard(mutex_);
     Slot& slot = slots_[lease.slot];
     Entry entry = {.overlaps = lease.slot < std::min(max_holders_, 1) || lease.slot > max_holders_,
                    .again = std::exchange(slot.last, lease.client) == lease.client};
@@ -55,33 +51,41 @@ class Contest {
     return entry;
   }
 
+  void Extend(Lease& lease, Time until) {
+    Forget(lease);
+    lease.until = until;
+    SideOf(lease).until.insert(until);
+  }
+
   void Leave(const Lease& lease, Time now) {
-    const detail::MutexLock guard(mutex_);
-    Side& own = SideOf(lease);
-    if (const auto it = own.until.find(lease.until); it != own.until.end()) own.until.erase(it);
-    own.let_go = now;
+    Forget(lease);
+    SideOf(lease).let_go = now;
   }
 
  private:
   struct Side {
     std::multiset<Time> until;
     std::uint64_t fence = 0;
-    Time let_go;
+    Time let_go = {};
   };
   struct Slot {
     Side readers;
     Side writers;
-    const void* last = nullptr;
+    int last = -1;
   };
 
-  Side& SideOf(const Lease& lease) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  Side& SideOf(const Lease& lease) {
     Slot& slot = slots_[lease.slot];
     return lease.shared ? slot.readers : slot.writers;
   }
 
-  const int max_holders_;
-  detail::CheckedMutex mutex_;
-  std::map<int, Slot> slots_ ABSL_GUARDED_BY(mutex_);
+  void Forget(const Lease& lease) {
+    Side& own = SideOf(lease);
+    if (const auto it = own.until.find(lease.until); it != own.until.end()) own.until.erase(it);
+  }
+
+  int max_holders_;
+  std::map<int, Slot> slots_;
 };
 
 }  // namespace holdfast::cli

@@ -1,15 +1,14 @@
 #include "cli/bench/load.h"
 
-#include <sys/mman.h>
-#include <sys/resource.h>
-
 #include <algorithm>
 #include <atomic>
 #include <cstddef>
-#include <filesystem>
 #include <iterator>
+#include <map>
 #include <new>
+#include <string>
 #include <system_error>
+#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -18,94 +17,78 @@
 #include "asio/io_context.hpp"
 #include "asio/post.hpp"
 #include "asio/steady_timer.hpp"
-#include "asio/use_future.hpp"
 #include "base/status.h"
+#include "cli/bench/resources.h"
 #include "cli/common/exit_codes.h"
-#include "cli/common/process.h"
 #include "cli/common/report.h"
-#include "holdfast/detail/checked_mutex.h"
+#include "holdfast/errors.h"
 #include "holdfast/lock.h"
 #include "holdfast/options.h"
 
 namespace holdfast::cli {
 namespace {
 
-// Less than the 64 MiB of an arena of malloc, so that a single thread cannot take all of it.
-constexpr std::size_t kReserveBytes = std::size_t{32} << 20U;
+// A client whose call for a lock has failed tries again after this pause.
+constexpr std::chrono::milliseconds kAfterError{100};
 
-detail::CheckedMutex reserve_mutex;
-void* reserve_pages ABSL_GUARDED_BY(reserve_mutex) = MAP_FAILED;
-std::atomic<bool> reserve_was_needed = false;
-
-// Each thread gets a second try, because another thread may have freed the reserve meanwhile.
-void OnFailedAllocation() {
-  thread_local bool retried = false;
-  if (std::exchange(retried, true)) throw std::bad_alloc();
-  RecordLackOfMemory();
-}
-
-rlim_t OpenDescriptors() {
-  std::error_code ignored;
-  return static_cast<rlim_t>(
-      std::distance(std::filesystem::directory_iterator("/proc/self/fd", ignored), {}));
-}
-
-using Clock = std::chrono::steady_clock;
-
-// A client that got an error asks again after this pause.
-constexpr std::chrono::milliseconds kAfterError{10};
-
-// How long a client waits for its lock before it counts an error.
+// A call fails once it has waited this much longer than the other clients can hold its lock.
 constexpr std::chrono::minutes kLongestWait{1};
 
-// Bursts begin at the same time for all clients.
-constexpr std::chrono::milliseconds kBurst{50};
-constexpr std::chrono::milliseconds kBetweenBursts{500};  // From one start to the next.
+// Returns nullptr for a node that has done its work.
+const char* ErrorCauseOf(const NodeVote& node) {
+  if (node.cause == NodeCause::kReplica) return "replica";
+  if (node.cause == NodeCause::kOutOfMemory) return "out_of_memory";
+  if (node.cause == NodeCause::kTooFewReplicas) return "too_few_replicas";
+  switch (node.vote) {
+    case Vote::kDown:
+      return "unreachable";
+    case Vote::kLate:
+    case Vote::kNoAnswer:
+      return "timeout";
+    case Vote::kQuarantined:
+      return "quarantine";
+    case Vote::kDenied:
+      return "denied";
+    case Vote::kRefused:
+      return "misconfigured";
+    case Vote::kError:
+      return "server_error";
+    case Vote::kPending:
+    case Vote::kGranted:
+    case Vote::kHeld:
+    case Vote::kAbsent:
+      break;
+  }
+  return nullptr;
+}
 
-double PerSecond(std::uint64_t count, std::chrono::nanoseconds time) {
-  return time.count() == 0
-             ? 0
-             : static_cast<double>(count) / std::chrono::duration<double>(time).count();
+// Returns the most frequent reason why nodes have failed, or "" if none has.
+std::string CauseAmongNodes(const absl::Status& status) {
+  std::map<std::string, int> nodes_by_cause;
+  for (const NodeVote& node : GetFailure(status).value_or(Failure()).votes) {
+    if (const char* const cause = ErrorCauseOf(node)) ++nodes_by_cause[cause];
+  }
+  if (nodes_by_cause.empty()) return "";
+  const auto count = [](const auto& entry) { return entry.second; };
+  return std::ranges::max_element(nodes_by_cause, {}, count)->first;
+}
+
+std::string ErrorCauseOf(const absl::Status& status) {
+  if (IsLost(status)) return "lost";
+  if (IsHeldByOther(status)) return "held";
+  const std::string cause = CauseAmongNodes(status);
+  return cause.empty() ? "other" : cause;
+}
+
+AcquireOptions WaitingOptionsOf(const LoadPlan& plan) {
+  const std::chrono::milliseconds queue = plan.hold * plan.clients;
+  return {.ttl = plan.ttl,
+          .wait = std::min<std::chrono::milliseconds>(kLongestWait + queue, kWaitForever),
+          // Otherwise a long hold would lose its lock. The first extension is due after a third.
+          .auto_extend = plan.hold > plan.ttl / 3};
 }
 
 }  // namespace
-
-absl::Status ReserveDescriptors(int clients, int threads, std::size_t nodes) {
-  // A client has an epoll set, a timer, and for each node a connection and a subscription. A thread
-  // has an epoll set, a timer and an eventfd. The rest is for name lookups and files.
-  const rlim_t needed = OpenDescriptors() + static_cast<rlim_t>(clients) * (2 + 2 * nodes) +
-                        static_cast<rlim_t>(threads) * 3 + 16;
-  rlimit limit{};
-  getrlimit(RLIMIT_NOFILE, &limit);
-  if (needed > limit.rlim_max) {
-    return absl::ResourceExhaustedError(
-        absl::StrCat("too many open files: the benchmark needs ", needed, ", and the limit is ",
-                     limit.rlim_max, "; use fewer --clients, or raise the limit (ulimit -n)"));
-  }
-  limit.rlim_cur = std::max(limit.rlim_cur, std::min(2 * needed, limit.rlim_max));
-  if (setrlimit(RLIMIT_NOFILE, &limit) == 0) return absl::OkStatus();
-  return SystemError("cannot raise the limit on open files");
-}
-
-void ReserveMemory() {
-  const detail::MutexLock lock(reserve_mutex);
-  reserve_pages =
-      mmap(nullptr, kReserveBytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-  reserve_was_needed = reserve_pages == MAP_FAILED;
-  std::set_new_handler(OnFailedAllocation);
-}
-
-void RecordLackOfMemory() {
-  const detail::MutexLock lock(reserve_mutex);
-  if (reserve_pages != MAP_FAILED) munmap(std::exchange(reserve_pages, MAP_FAILED), kReserveBytes);
-  reserve_was_needed = true;
-}
-
-absl::Status CheckMemory() {
-  if (!reserve_was_needed) return absl::OkStatus();
-  return absl::ResourceExhaustedError(
-      "out of memory; use fewer --clients or --threads, or raise the limit (ulimit -v)");
-}
 
 class Load::Thread {
  public:
@@ -132,15 +115,14 @@ void Load::Run(asio::io_context& io) {
     } catch (const std::bad_alloc&) {
       RecordLackOfMemory();
     } catch (...) {
-      const detail::MutexLock lock(failure_mutex_);
+      const detail::MutexLock lock(mutex_);
       if (!failure_) failure_ = std::current_exception();
     }
   }
 }
 
 // An operation that an exception has interrupted may never complete.
-template <class Result>
-Result Load::Await(std::future<Result> result) const {
+absl::Status Load::Await(std::future<absl::Status> result) const {
   for (;;) {
     const bool ready = result.wait_for(std::chrono::seconds(1)) == std::future_status::ready;
     RETURN_IF_ERROR(status());
@@ -148,153 +130,155 @@ Result Load::Await(std::future<Result> result) const {
   }
 }
 
-// Works on the thread of its client.
-class Load::Worker {
+// The clock is read under the mutex, so that the events of all threads are in the order of time.
+template <class Event>
+Tally::Time Load::Record(const Event& event) {
+  const detail::MutexLock lock(mutex_);
+  const Tally::Time now = Now();
+  if (tally_) event(*tally_, now);
+  return now;
+}
+
+// A waiting call outlasts most outages, so only its attempts show their cause.
+class Load::AttemptObserver final : public Observer {
  public:
-  Worker(Load& load, asio::io_context& io, Client client, std::size_t number)
-      : load_(load),
-        plan_(load.plan_),
-        io_(io),
-        client_(std::move(client)),
-        name_(plan_.names[number % plan_.names.size()]),
-        contest_(*load.contests_[number % plan_.names.size()]),
-        sharing_(plan_.with_writer && number == 0 ? Sharing() : plan_.sharing),
-        timer_(io) {
-    if (plan_.rate > 0) {
-      const double share = static_cast<double>(plan_.clients) / plan_.rate;
-      pause_ = std::chrono::duration_cast<Clock::duration>(std::chrono::duration<double>(share));
-      offset_ = pause_ * static_cast<std::int64_t>(number) / plan_.clients;
-    }
+  explicit AttemptObserver(Load& load) : load_(load) {}
+
+  void OnAttemptFailed(const LockEvent& /*lock*/, const absl::Status& why) override {
+    if (absl::IsAborted(why)) return;  // Another client has the lock.
+    const std::string cause = CauseAmongNodes(why);
+    if (cause.empty()) return;  // Competing clients have split the votes.
+    load_.Record([&](Tally& tally, Tally::Time now) { tally.OnFailedAttempt(cause, now); });
   }
 
-  absl::Status Connect() {
-    auto lock = load_.Await(
-        client_.Acquire(name_, sharing_.AppliedTo({.ttl = plan_.ttl}), asio::use_future));
-    if (!lock.ok()) return About(name_, lock.status());
-    Enter(*lock, Clock::now());
-    contest_.Leave(lease_, Clock::now());
-    return load_.Await(lock->Release(asio::use_future));
+ private:
+  Load& load_;
+};
+
+// One client of the plan. It works on the thread of its connection.
+class Load::Worker {
+ public:
+  Worker(Load& load, const Client& client, int number)
+      : load_(load),
+        plan_(load.plan_),
+        client_(client),
+        number_(number),
+        sharing_(plan_.with_writer && number == 0 ? Sharing() : plan_.sharing),
+        options_(sharing_.AppliedTo(WaitingOptionsOf(plan_))),
+        timer_(client.get_executor()) {}
+
+  // Acquires and releases the first lock, without waiting for it and without counting it.
+  std::future<absl::Status> TryCycle() {
+    const auto done = std::make_shared<std::promise<absl::Status>>();
+    std::future<absl::Status> result = done->get_future();
+    client_.Acquire(Name(), sharing_.AppliedTo({.ttl = plan_.ttl}),
+                    [name = Name(), done](absl::StatusOr<Lock> lock) {
+                      if (!lock.ok()) return done->set_value(About(name, lock.status()));
+                      lock->Release([done](const absl::Status& end) { done->set_value(end); });
+                    });
+    return result;
   }
 
   void Start() {
-    asio::post(io_, [this] {
-      due_ = load_.started_ + offset_;
-      Next();
-    });
+    asio::post(timer_.get_executor(), [this] { Next(Tally::Time::zero()); });
   }
 
   // May be called from any thread. The worker lets its lock go at once, and asks no more.
   void Stop() {
     stopped_ = true;
-    asio::post(io_, [this] { timer_.cancel(); });
-    client_.Close();
+    asio::post(timer_.get_executor(), [this] { timer_.cancel(); });
   }
 
-  const LoadResult& result() const { return result_; }
-  // Without the pauses between bursts.
-  Clock::duration worked() const { return worked_; }
-
  private:
+  const std::string& Name() const { return plan_.names[plan_.NameOf(number_, cycles_)]; }
+  bool IsOver() const { return stopped_ || load_.finished_ || load_.Now() >= plan_.duration; }
+
   template <class Do>
-  void At(Clock::time_point time, Do then) {
-    if (time <= Clock::now()) return then();
-    timer_.expires_at(time);
+  void At(Tally::Time time, Do then) {
+    if (stopped_ || time <= load_.Now()) return then();
+    timer_.expires_at(load_.started_ + time);
     timer_.async_wait([then = std::move(then)](const asio::error_code&) mutable { then(); });
   }
 
-  void Next() {
-    if (stopped_) return;
-    if (pause_.count() == 0) return At(NextTurn(Clock::now()), [this] { Ask(Clock::now()); });
-    const Clock::time_point due = std::exchange(due_, due_ + pause_);
-    At(due, [this, due] { Ask(due); });
-  }
-
-  // Returns `now`, or the start of the next burst.
-  Clock::time_point NextTurn(Clock::time_point now) const {
-    const Clock::duration into = (now - load_.started_) % kBetweenBursts;
-    return plan_.in_bursts && into >= kBurst ? now + kBetweenBursts - into : now;
-  }
-
-  void Ask(Clock::time_point due) {
-    if (stopped_) return;
-    asked_ = Clock::now();
-    client_.Acquire(name_, sharing_.AppliedTo({.ttl = plan_.ttl, .wait = kLongestWait}),
-                    [this, due](absl::StatusOr<Lock> lock) { OnLock(due, std::move(lock)); });
-  }
-
-  void OnLock(Clock::time_point due, absl::StatusOr<Lock> lock) {
-    if (!lock.ok()) return OnError(lock.status());
-    const Clock::time_point now = Clock::now();
-    Count(due, now, *lock);
-    lock_ = std::make_unique<Lock>(*std::move(lock));
-    At(now + plan_.hold, [this] { Release(); });
-  }
-
-  Contest::Entry Enter(const Lock& lock, Clock::time_point now) {
-    lease_ = {this, sharing_.shared, lock.slot(), lock.fence(), now + lock.valid_for()};
-    const Contest::Entry entry = contest_.Enter(lease_, now);
-    if (entry.overlaps) ++result_.overlaps;
-    if (entry.stale_fence) ++result_.stale_fences;
-    return entry;
-  }
-
-  void Count(Clock::time_point due, Clock::time_point now, const Lock& lock) {
-    ++load_.acquired_;
-    ++result_.acquired;
-    const auto second = static_cast<std::size_t>((now - load_.started_) / std::chrono::seconds(1));
-    if (result_.by_second.size() <= second) result_.by_second.resize(second + 1);
-    ++result_.by_second[second];
-    result_.acquire.Record(now - due);
-    const Contest::Entry entry = Enter(lock, now);
-    if (entry.let_go > due) result_.hand_over.Record(now - entry.let_go);
-    if (entry.again) ++result_.again;
-  }
-
-  void Release() {
-    const Clock::time_point now = Clock::now();
-    contest_.Leave(lease_, now);
-    lock_->Release([this, now](const absl::Status& status) {
-      result_.release.Record(Clock::now() - now);
-      worked_ += Clock::now() - asked_;
-      lock_ = nullptr;
-      if (status.ok()) {
-        Next();
-      } else {
-        OnError(status);
-      }
+  // A client that lets a lock go during a burst makes another call, even if the burst ends during
+  // the release. Otherwise the end of the burst would belong to no cycle.
+  void Next(Tally::Time let_go) {
+    At(plan_.rate > 0 ? plan_.DueAt(number_, cycles_) : load_.bursts_.NextTurn(let_go), [this] {
+      if (IsOver()) return;
+      load_.Record([this](Tally& tally, Tally::Time now) { tally.OnAsk(number_, now); });
+      Ask();
     });
   }
 
-  void OnError(const absl::Status& status) {
-    if (stopped_) return;
-    ++result_.errors[ExitKind(ExitCodeOf(status))];
-    At(Clock::now() + kAfterError, [this] { Next(); });
+  void Ask() {
+    client_.Acquire(Name(), options_, [this](absl::StatusOr<Lock> lock) {
+      if (lock.ok()) return Hold(*std::move(lock));
+      RecordError(lock.status());
+      At(load_.Now() + kAfterError, [this] {
+        if (!IsOver()) Ask();
+      });
+    });
+  }
+
+  void Hold(Lock lock) {
+    lock_.emplace(std::move(lock));
+    const Contest::Lease lease = {.client = number_,
+                                  .shared = sharing_.shared,
+                                  .slot = lock_->slot(),
+                                  .fence = lock_->fence(),
+                                  .until = ValidUntil()};
+    const Tally::Time granted =
+        load_.Record([&](Tally& tally, Tally::Time now) { tally.OnGrant(lease, now); });
+    HoldUntil(granted + plan_.hold);
+  }
+
+  // During a long hold, the check of mutual exclusion must learn of the extensions.
+  void HoldUntil(Tally::Time end) {
+    const Tally::Time next_look = load_.Now() + plan_.ttl / 3;
+    if (stopped_ || end <= next_look) return At(end, [this] { Release(); });
+    At(next_look, [this, end] {
+      const Tally::Time until = ValidUntil();
+      load_.Record([&](Tally& tally, Tally::Time now) { tally.OnExtended(number_, until, now); });
+      HoldUntil(end);
+    });
+  }
+
+  Tally::Time ValidUntil() const {
+    const Tally::Time now = load_.Now();  // Read first, so that the validity is not overstated.
+    return now + lock_->valid_for();
+  }
+
+  void Release() {
+    const Tally::Time let_go =
+        load_.Record([this](Tally& tally, Tally::Time now) { tally.OnLetGo(number_, now); });
+    lock_->Release([this, let_go](const absl::Status& status) {
+      if (!status.ok()) RecordError(status);
+      load_.Record([this](Tally& tally, Tally::Time now) { tally.OnReleased(number_, now); });
+      lock_.reset();
+      ++cycles_;
+      Next(let_go);
+    });
+  }
+
+  void RecordError(const absl::Status& status) {
+    const std::string kind = ExitKind(ExitCodeOf(status));
+    const std::string cause = ErrorCauseOf(status);
+    load_.Record([&](Tally& tally, Tally::Time now) { tally.OnFailedCall(kind, cause, now); });
   }
 
   Load& load_;
   const LoadPlan& plan_;
-  asio::io_context& io_;
   const Client client_;
-  const std::string name_;
-  Contest& contest_;
+  const int number_;
   const Sharing sharing_;
-  Contest::Lease lease_;
+  const AcquireOptions options_;
   asio::steady_timer timer_;
-  Clock::duration pause_{};   // Between the times when two calls are due; 0: there is no rate.
-  Clock::duration offset_{};  // So that not all clients begin at once.
-  Clock::time_point due_;
-  Clock::time_point asked_;
-  Clock::duration worked_{};
-  std::unique_ptr<Lock> lock_;
+  std::uint64_t cycles_ = 0;  // Completed ones.
+  std::optional<Lock> lock_;
   std::atomic<bool> stopped_ = false;
-  LoadResult result_;
 };
 
-Load::Load(const LoadPlan& plan) : plan_(plan) {
-  for (std::size_t i = 0; i < plan_.names.size(); ++i) {
-    contests_.push_back(std::make_unique<Contest>(plan_.sharing.max_holders));
-  }
-}
+Load::Load(const LoadPlan& plan) : plan_(plan) {}
 
 absl::Status Load::StartThreads() {
   // Reserved first, because a failing push_back() would destroy a running thread.
@@ -312,7 +296,7 @@ absl::Status Load::StartThreads() {
 }
 
 absl::Status Load::status() const {
-  const detail::MutexLock lock(failure_mutex_);
+  const detail::MutexLock lock(mutex_);
   try {
     if (failure_) std::rethrow_exception(failure_);
   } catch (...) {
@@ -321,55 +305,83 @@ absl::Status Load::status() const {
   return CheckMemory();
 }
 
-Load::~Load() { End(); }
+Load::~Load() {
+  for (const auto& worker : workers_) worker->Stop();
+  for (const Client& client : connections_) client.Close();
+  for (const auto& thread : threads_) thread->Join();
+}
 
 absl::StatusOr<std::unique_ptr<Load>> Load::Connect(const LoadPlan& plan,
                                                     const MakeClient& make_client) {
   auto load = std::make_unique<Load>(plan);
   RETURN_IF_ERROR(load->StartThreads());
-  for (std::size_t i = 0; i < static_cast<std::size_t>(plan.clients); ++i) {
-    asio::io_context& io = load->threads_[i % load->threads_.size()]->io();
-    ASSIGN_OR_RETURN(auto client, make_client(io.get_executor()));
-    load->workers_.push_back(std::make_unique<Worker>(*load, io, std::move(client), i));
-    RETURN_IF_ERROR(load->workers_.back()->Connect());
+  const auto observer = std::make_shared<AttemptObserver>(*load);
+  for (int number = 0; number < plan.clients; ++number) {
+    const bool needs_connection = number < plan.connections;
+    if (needs_connection) {
+      asio::io_context& io = load->threads_[number % plan.threads]->io();
+      ASSIGN_OR_RETURN(auto client, make_client(io.get_executor(), observer));
+      load->connections_.push_back(std::move(client));
+    }
+    const Client& client = load->connections_[number % plan.connections];
+    load->workers_.push_back(std::make_unique<Worker>(*load, client, number));
+    if (needs_connection) RETURN_IF_ERROR(load->Await(load->workers_.back()->TryCycle()));
+  }
+  if (plan.in_bursts) {
+    ASSIGN_OR_RETURN(const Tally::Time cycle, load->TimeOfOneCycle());
+    load->bursts_ = Bursts(plan, cycle);
   }
   return load;
 }
 
-void Load::Start() {
-  started_ = Clock::now();
-  for (const auto& worker : workers_) worker->Start();
+// Lets as many clients work together as will in the run. They are the last ones, because the first
+// may be the writer. The shortest of several trials counts, so that a hiccup cannot prolong the
+// bursts. Clients that compete for permits may fail, so one lock is enough for a trial to count.
+absl::StatusOr<Tally::Time> Load::TimeOfOneCycle() {
+  constexpr int kTrials = 3;
+  std::optional<Tally::Time> shortest;
+  absl::Status error;
+  for (int trial = 0; trial < kTrials; ++trial) {
+    const auto start = std::chrono::steady_clock::now();
+    std::vector<std::future<absl::Status>> cycles;
+    for (int number = plan_.clients - plan_.MostHolders(); number < plan_.clients; ++number) {
+      cycles.push_back(workers_[number]->TryCycle());
+    }
+    bool has_locked = false;
+    for (auto& cycle : cycles) {
+      const absl::Status result = Await(std::move(cycle));
+      RETURN_IF_ERROR(status());
+      has_locked |= result.ok();
+      error.Update(result);
+    }
+    const Tally::Time took = std::chrono::steady_clock::now() - start;
+    if (has_locked) shortest = std::min(shortest.value_or(took), took);
+  }
+  if (!shortest) return error;
+  return *shortest;
 }
 
-void Load::End() {
-  for (const auto& worker : workers_) worker->Stop();
-  for (const auto& thread : threads_) thread->Join();
+std::chrono::steady_clock::time_point Load::Start() {
+  {
+    const detail::MutexLock lock(mutex_);
+    tally_.emplace(plan_, bursts_);
+    started_ = std::chrono::steady_clock::now();
+  }
+  for (const auto& worker : workers_) worker->Start();
+  return started_;
+}
+
+std::uint64_t Load::acquired() const {
+  const detail::MutexLock lock(mutex_);
+  return tally_ ? tally_->acquired() : 0;
 }
 
 LoadResult Load::Finish() {
-  LoadResult sum;
-  sum.took = Clock::now() - started_;
-  End();
-  double squares = 0;
-  for (const auto& worker : workers_) {
-    const LoadResult& one = worker->result();
-    const auto acquired = static_cast<double>(one.acquired);
-    squares += acquired * acquired;
-    sum.acquired += one.acquired;
-    sum.per_second += PerSecond(one.acquired, plan_.in_bursts ? worker->worked() : sum.took);
-    sum.by_second.resize(std::max(sum.by_second.size(), one.by_second.size()));
-    for (std::size_t i = 0; i < one.by_second.size(); ++i) sum.by_second[i] += one.by_second[i];
-    sum.acquire.Add(one.acquire);
-    sum.release.Add(one.release);
-    sum.hand_over.Add(one.hand_over);
-    sum.again += one.again;
-    for (const auto& [kind, count] : one.errors) sum.errors[kind] += count;
-    sum.overlaps += one.overlaps;
-    sum.stale_fences += one.stale_fences;
-  }
-  const auto all = static_cast<double>(sum.acquired);
-  if (squares > 0) sum.fairness = all * all / (squares * static_cast<double>(workers_.size()));
-  return sum;
+  finished_ = true;
+  const detail::MutexLock lock(mutex_);
+  LoadResult result = tally_ ? tally_->Finish(Now()) : LoadResult();
+  tally_.reset();
+  return result;
 }
 
 }  // namespace holdfast::cli

@@ -9,9 +9,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "base/time.h"
 #include "cli/bench/result.h"
+#include "cli/bench/text.h"
 #include "cli/common/report.h"
 #include "holdfast/version.h"
 
@@ -19,7 +21,7 @@ namespace holdfast::cli {
 namespace {
 
 // The plot area, in the units of the SVG.
-constexpr double kPlotLeft = 150;
+constexpr double kPlotLeft = 200;
 constexpr double kPlotRight = 860;
 constexpr double kPlotTop = 10;
 
@@ -56,10 +58,12 @@ double Log10OfMs(std::chrono::nanoseconds time) {
   return std::log10(static_cast<double>(std::max<std::int64_t>(time.count(), 1))) - 6;
 }
 
-// Draws the quantiles that have enough samples. `times` must not be empty.
-// The scale is logarithmic, because the slowest lock often takes 100 times the median.
-std::string QuantileChart(const core::Histogram& times) {
+// Draws the quantiles that have enough samples. The scale is logarithmic, because the slowest lock
+// often takes 100 times the median.
+std::string QuantileChart(const LoadResult& result) {
   constexpr double kRow = 24;
+  const core::Histogram& times = result.acquire;
+  if (times.count() == 0) return "";
   std::vector<BenchQuantile> shown(kBenchQuantiles.begin(), kBenchQuantiles.end());
   std::erase_if(shown, [&](const BenchQuantile& one) { return times.count() < one.least_samples; });
   const int low = static_cast<int>(std::floor(Log10OfMs(times.Quantile(shown.front().share))));
@@ -75,16 +79,17 @@ std::string QuantileChart(const core::Histogram& times) {
   double y = kPlotTop + kRow / 2;
   for (const BenchQuantile& quantile : shown) {
     const std::chrono::nanoseconds time = times.Quantile(quantile.share);
-    absl::StrAppend(
-        &svg, SvgText(kPlotLeft - 12, y, "end", absl::StrCat(quantile.label, ": ", InMs(time))),
-        SvgGridLine(kPlotLeft, y, kPlotRight, y), "<circle r=\"6\" cx=\"", x_of(Log10OfMs(time)),
-        "\" cy=\"", y, "\"/>\n");
+    const std::string label = absl::StrCat(quantile.label, ": ", WaitText(result, quantile));
+    absl::StrAppend(&svg, SvgText(kPlotLeft - 12, y, "end", label),
+                    SvgGridLine(kPlotLeft, y, kPlotRight, y), "<circle r=\"6\" cx=\"",
+                    x_of(Log10OfMs(time)), "\" cy=\"", y, "\"/>\n");
     y += kRow;
   }
   return SvgChart(bottom, "time to acquire (ms, logarithmic)", svg);
 }
 
-// Draws the locks of each full second. Returns "" for fewer than two seconds, or for bursts.
+// Draws the locks of each full second, and shades the outages. Returns "" for fewer than two
+// seconds, or for bursts.
 std::string RateChart(const BenchRun& run) {
   constexpr double kBottom = 150;
   std::vector<std::uint64_t> locks = run.result.by_second;
@@ -92,15 +97,16 @@ std::string RateChart(const BenchRun& run) {
   if (locks.size() < 2 || run.plan.in_bursts) return "";
   const std::uint64_t most = *std::max_element(locks.begin(), locks.end());
   const std::uint64_t step = TickStep(most), top = (most / step + 1) * step;
-  const auto x_of = [&](std::size_t second) {
-    return kPlotLeft + (kPlotRight - kPlotLeft) * static_cast<double>(second) /
-                           static_cast<double>(locks.size());
+  const auto x_at = [&](std::chrono::duration<double> time) {
+    const double share = time.count() / static_cast<double>(locks.size());
+    return kPlotLeft + (kPlotRight - kPlotLeft) * std::min(share, 1.0);
   };
+  const auto x_of = [&](std::size_t second) { return x_at(std::chrono::seconds(second)); };
   const auto y_of = [&](std::uint64_t count) {
     return kBottom - (kBottom - kPlotTop) * static_cast<double>(count) / static_cast<double>(top);
   };
   std::string svg =
-      absl::StrCat("<g transform=\"translate(70 ", (kPlotTop + kBottom) / 2, ") rotate(-90)\">",
+      absl::StrCat("<g transform=\"translate(120 ", (kPlotTop + kBottom) / 2, ") rotate(-90)\">",
                    SvgText(0, 0, "middle", "cycles per second"), "</g>\n");
   for (std::uint64_t count = 0; count <= top; count += step) {
     svg += SvgGridLine(kPlotLeft, y_of(count), kPlotRight, y_of(count));
@@ -114,6 +120,11 @@ std::string RateChart(const BenchRun& run) {
     absl::StrAppend(&svg, "V", y_of(locks[second]), "H", x_of(second + 1));
   }
   absl::StrAppend(&svg, "V", kBottom, "\"/>\n");
+  for (const Gap& outage : run.result.outages) {
+    absl::StrAppend(&svg, "<path class=\"outage\" d=\"M", x_at(outage.start), " ", kBottom, "V",
+                    kPlotTop, "H", x_at(outage.start + outage.length), "V", kBottom,
+                    "\"><title>outage</title></path>\n");
+  }
   return SvgChart(kBottom, "time since the start of the run (s)", svg);
 }
 
@@ -134,7 +145,9 @@ h1 { font-size: 1.5rem } h2 { font-size: 1.1rem; margin-top: 2.5rem }
 .figures b { display: block; font-size: 1.5rem; color: var(--ink) }
 table { border-collapse: collapse; width: 100% } td, th { text-align: left; padding: .2rem .8rem .2rem 0 }
 svg { display: block; width: 100%; fill: var(--bar) } svg text { font-size: 13px; fill: var(--ink) }
-svg .grid { stroke: var(--line) } svg .rate { opacity: .6 }
+svg .grid { stroke: var(--line) } svg .rate { opacity: .6 } svg .outage { fill: #d33; opacity: .2 }
+.warnings { border-left: 4px solid #d33; margin: 1rem 0; padding: 0 1rem } .warnings p { margin: .4rem 0 }
+.wide { overflow-x: auto; margin: 1.5rem 0 .5rem } .wide th { font-size: .8rem; color: var(--soft) }
 .bad { color: #d33; font-weight: bold } .note { color: var(--soft) }
 </style></head><body>
 <h1>How fast locks are on these servers</h1>
@@ -154,7 +167,7 @@ std::string SamplesNote(const BenchRun& run) {
   for (const BenchQuantile& quantile : kBenchQuantiles) {
     if (run.result.acquire.count() >= quantile.least_samples) continue;
     absl::StrAppend(&html, " The ", quantile.label, " needs ",
-                    Grouped(static_cast<double>(quantile.least_samples)), " cycles.");
+                    CountOf(quantile.least_samples, "cycle"), ".");
   }
   return html + "</p>\n";
 }
@@ -173,57 +186,101 @@ std::string QuantileTile(const core::Histogram& times, const BenchQuantile& quan
 
 std::string TilesOf(const BenchRun& run) {
   const core::Histogram& times = run.result.acquire;
+  if (run.result.acquired == 0) return "";
   if (run.name == "one_client") {
     return QuantileTile(times, kBenchMedian, "to acquire an uncontended lock") +
            QuantileTile(times, kBenchP99, "to acquire an uncontended lock");
   }
   if (run.name == "own_locks") {
     return Tile(
-        Grouped(run.result.per_second),
+        RateText(run.result.per_second),
         absl::StrCat("acquire/release cycles per second for ", run.plan.clients, " clients"));
   }
   // Nobody has to wait in these runs.
-  if (run.name == "readers" || run.plan.sharing.max_holders >= run.plan.clients) {
-    return Tile(Grouped(run.result.per_second),
+  if (!run.plan.IsContended()) {
+    return Tile(RateText(run.result.per_second),
                 "acquire/release cycles per second on one shared lock");
   }
   return QuantileTile(run.result.hand_over, kBenchMedian,
                       "from one holder of a contended lock to the next") +
-         Tile(InMs(times.max()), "the longest wait for that lock");
+         Tile(WaitText(run.result, kBenchMax), "the longest wait for that lock");
+}
+
+std::string WarningsBox(const BenchResult& result) {
+  std::string html;
+  for (const std::string& warning : BenchWarnings(result)) {
+    absl::StrAppend(&html, "<p>", EscapedHtml(warning), "</p>\n");
+  }
+  return html.empty() ? "" : absl::StrCat("<div class=\"warnings\">\n", html, "</div>\n");
+}
+
+// The first row is the heading.
+std::string HtmlTable(const Rows& rows) {
+  std::string html = "<div class=\"wide\"><table>\n";
+  const char* tag = "th";
+  for (const std::vector<std::string>& row : rows) {
+    html += "<tr>";
+    for (const std::string& cell : row) {
+      absl::StrAppend(&html, "<", tag, ">", EscapedHtml(cell), "</", tag, ">");
+    }
+    html += "</tr>\n";
+    tag = "td";
+  }
+  return html + "</table></div>\n";
+}
+
+std::string WorkloadTable(const BenchResult& result) {
+  const auto exactly = [](std::chrono::milliseconds time) {
+    return Grouped(static_cast<double>(time.count())) + " ms";
+  };
+  Rows rows = {
+      {"WORKLOAD", "CONNECTIONS", "NAMES", "HOLD", "TTL", "TARGET RATE", "DURATION", "PAUSES"}};
+  for (const BenchRun& run : result.runs) {
+    const LoadPlan& plan = run.plan;
+    rows.push_back({run.title, Grouped(plan.connections),
+                    Grouped(static_cast<double>(run.result.names_used)), exactly(plan.hold),
+                    exactly(plan.ttl), plan.rate > 0 ? RateText(plan.rate) + "/s" : "none",
+                    core::FormatDuration(run.result.took), plan.in_bursts ? "yes" : "no"});
+  }
+  return HtmlTable(rows);
+}
+
+std::string CostTable(const BenchResult& result) {
+  return absl::StrCat(HtmlTable(CostRows(result)), "<p class=\"note\">",
+                      absl::StrJoin(CostNotes(result), " "), "</p>\n");
 }
 
 std::string PageSummary(const BenchResult& result) {
-  const BenchRun& first = result.runs.front();
-  std::string html = absl::StrCat(
-      "<p class=\"note\">", WhenText(result), "</p>\n<p>One client acquires and releases ",
-      Grouped(first.result.per_second), " uncontended locks per second.");
+  std::string html =
+      absl::StrCat("<p class=\"note\">", WhenText(result), "</p>\n", WarningsBox(result), "<p>",
+                   EscapedHtml(Headline(result.runs.front())));
+  if (const std::string fsync = FsyncText(result); !fsync.empty()) {
+    absl::StrAppend(&html, " <b>", fsync, "</b>");
+  }
   html += result.is_sound()
               ? " " + CheckedText(result) + ".</p>\n"
               : "</p>\n<p class=\"bad\">Two clients held a lock at once, or a fencing "
                 "token did not increase. This is a safety violation.</p>\n";
   html += "<div class=\"figures\">\n";
   for (const BenchRun& run : result.runs) html += TilesOf(run);
-  return html + "</div>\n";
+  return absl::StrCat(html, "</div>\n", WorkloadTable(result), CostTable(result));
 }
 
 std::string NodesTable(const BenchResult& result) {
-  std::string html =
-      "<h2>Measured on</h2>\n<table><tr><th>address</th><th>server</th><th>persistence</th>"
-      "<th>PING (median)</th><th>lock request (median)</th><th>requests granted</th></tr>\n";
+  Rows rows = {{"ADDRESS", "SERVER", "PERSISTENCE", "PING (MEDIAN)", "LOCK REQUEST (MEDIAN)",
+                "REQUESTS GRANTED"}};
   for (const NodeFacts& node : result.nodes) {
-    absl::StrAppend(&html, "<tr><td>", EscapedHtml(node.node), "</td><td>",
-                    EscapedHtml(node.server), "</td><td>", EscapedHtml(node.persistence),
-                    "</td><td>", InMs(node.ping), "</td><td>", VoteText(node), "</td><td>",
-                    node.votes, " of ", kVotes, "</td></tr>\n");
+    rows.push_back({node.node, node.server, node.persistence, InMs(node.ping), VoteText(node),
+                    absl::StrCat(node.votes, " of ", kVotes)});
   }
   std::string quorum;
   if (result.nodes.size() > 1) {
     quorum =
         absl::StrCat("A lock needs ", result.quorum, " of ", result.nodes.size(), " servers. ");
   }
-  return absl::StrCat(html, "</table>\n<p class=\"note\">", quorum, "The clients had ",
-                      result.cores, result.cores == 1 ? " CPU" : " CPUs", ". holdfast ",
-                      HOLDFAST_VERSION, "</p>\n");
+  return absl::StrCat("<h2>Measured on</h2>\n", HtmlTable(rows), "<p class=\"note\">", quorum,
+                      "The clients had ", result.cores, result.cores == 1 ? " CPU" : " CPUs",
+                      ". holdfast ", HOLDFAST_VERSION, "</p>\n");
 }
 
 }  // namespace
@@ -232,7 +289,7 @@ std::string AsPage(const BenchResult& result) {
   std::string html = kHead + PageSummary(result);
   for (const BenchRun& run : result.runs) {
     absl::StrAppend(&html, "<h2>", EscapedHtml(run.title), ": time to acquire a lock</h2>\n",
-                    SamplesNote(run), QuantileChart(run.result.acquire), RateChart(run));
+                    SamplesNote(run), QuantileChart(run.result), RateChart(run));
   }
   html +=
       "<p class=\"note\">A percentile is shown only if at least 10 samples lie above it. A longer "

@@ -94,6 +94,14 @@ Json ErrorAsJson(const absl::Status& status, const std::string& message, int exi
   return {{"error", error}};
 }
 
+std::string MessageWithoutSecrets(const absl::Status& status, int exit_code) {
+  const bool mistake =
+      !GetFailure(status) &&
+      (exit_code == kExitUsage || exit_code == kExitConfig || exit_code == kExitSystem);
+  return HideSecrets(std::string(status.message()),
+                     mistake ? Secrecy::kMistake : Secrecy::kMessage);
+}
+
 // Returns the rows, whose last column has the reasons of nodes, and then each hint once.
 std::string WithHints(Rows rows, const std::vector<NodeCause>& causes, const std::string& indent) {
   std::set<std::string> hints;
@@ -301,12 +309,13 @@ void PrintErrorsOfNodes(const absl::Status& status) {
   }
 }
 
+Json ErrorAsJson(const absl::Status& status) {
+  const int exit_code = ExitCodeOf(status);
+  return ErrorAsJson(status, MessageWithoutSecrets(status, exit_code), exit_code);
+}
+
 int ReportError(const absl::Status& status, int exit_code, bool json) {
-  const bool mistake =
-      !GetFailure(status) &&
-      (exit_code == kExitUsage || exit_code == kExitConfig || exit_code == kExitSystem);
-  const std::string message =
-      HideSecrets(std::string(status.message()), mistake ? Secrecy::kMistake : Secrecy::kMessage);
+  const std::string message = MessageWithoutSecrets(status, exit_code);
   if (json) {
     PrintJson(ErrorAsJson(status, message, exit_code));
     return exit_code;

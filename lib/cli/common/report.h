@@ -88,6 +88,9 @@ void PrintErrorsOfNodes(const absl::Status& status);
 int ReportError(const absl::Status& status, int exit_code, bool json);
 int ReportError(const absl::Status& status, bool json);
 
+// Returns the object that ReportError() prints, for a command that adds keys to it.
+nlohmann::ordered_json ErrorAsJson(const absl::Status& status);
+
 // As ReportError(), for the errors of one or more files, by path. In JSON, the first is the error,
 // and its key `files` lists all.
 int ReportFileErrors(const std::map<std::string, absl::Status>& errors, int exit_code, bool json);

@@ -25,17 +25,12 @@ import waiting
 from neighbor import GUARD
 from servers import default_server, find_program
 from service import Call, Service, follow, output_of
-from waiting import PATIENCE_S, Stuck, wait_for
+from waiting import PATIENCE_S, Stuck, expect, wait_for
 
 DEFAULT_TTL_S = 10
 PAUSE_MS = 2000
 TICK_S = 2
 ADDRESS_DELAYS_S = [0, 0.2, 1.5]  # From the promotion until the address has switched.
-
-
-def expect(condition: object, problem: str) -> None:
-    if not condition:
-        raise Stuck(problem)
 
 
 def cuts_connections(number: int) -> bool:

@@ -1,0 +1,78 @@
+// What the clients of one benchmark run do, and when. All times count from the start of the run.
+#ifndef HOLDFAST_CLI_BENCH_PLAN_H_
+#define HOLDFAST_CLI_BENCH_PLAN_H_
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cli/common/sharing.h"
+
+namespace holdfast::cli {
+
+// A client is one caller, which acquires a lock, holds it, releases it, and begins again.
+struct LoadPlan {
+  int clients = 1;
+  int connections = 1;  // The number of library clients, which the callers share.
+  int threads = 1;      // Each connection runs on one of them.
+  std::vector<std::string> names = {};
+  std::chrono::milliseconds duration{};
+  std::chrono::milliseconds ttl{};
+  std::chrono::milliseconds hold{};
+  // How many locks all clients together take in a second. If it is 0, each client takes the next
+  // one at once.
+  double rate = 0;
+  bool in_bursts = false;  // See Bursts.
+  Sharing sharing = {};
+  bool with_writer = false;  // The first client takes the lock exclusively all the same.
+
+  int HoldersPerName() const;
+  // How many clients can hold a lock at the same time.
+  int MostHolders() const;
+  // Whether some clients have to wait for others.
+  bool IsContended() const { return MostHolders() < clients; }
+  // The rate that the hold time allows. It is infinite without a hold time.
+  double MostPerSecond() const;
+  // Whether the clients could overload a server if they neither paused nor had a rate.
+  bool IsHeavy() const;
+
+  // Returns the index of the name for a client's call, of which the first has the number 0. Clients
+  // share a name only if there are fewer names than clients.
+  std::size_t NameOf(int client, std::uint64_t call) const;
+  // Returns when that call is due. Requires a rate.
+  std::chrono::nanoseconds DueAt(int client, std::uint64_t call) const;
+};
+
+// To leave the servers to their other users, the clients of a heavy run work together for a tenth
+// of the time, and pause for the rest. The start of each burst is a warm-up that is not measured:
+// queues are still empty then, and all clients call at the same moment.
+class Bursts {
+ public:
+  using Time = std::chrono::nanoseconds;
+
+  // For a run that never pauses, and is measured from its start.
+  Bursts() = default;
+  // `cycle` is how long it takes MostHolders() clients to acquire and release a lock together.
+  Bursts(const LoadPlan& plan, Time cycle);
+
+  Time length() const { return length_; }
+  // From the start of one burst to the next: half a second or whole seconds. 0 without bursts.
+  Time period() const;
+
+  // Returns `time`, or the start of the next burst if `time` is in a pause.
+  Time NextTurn(Time time) const;
+  // Returns how much of the time up to `time` is neither a pause nor a warm-up.
+  Time MeasuredUntil(Time time) const;
+  // Whether a wait that has lasted for `wait` at `time` lies within one warm-up.
+  bool IsWarmUp(Time wait, Time time) const;
+
+ private:
+  Time length_{};
+  Time warm_up_{};
+};
+
+}  // namespace holdfast::cli
+
+#endif  // HOLDFAST_CLI_BENCH_PLAN_H_

@@ -1,0 +1,261 @@
+#include "cli/bench/tally.h"
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+namespace holdfast::cli {
+namespace {
+
+// A paced run that gets less than this share of its locks has missed its rate.
+constexpr double kEnoughOfRate = 0.99;
+
+double InSeconds(Tally::Time time) { return std::chrono::duration<double>(time).count(); }
+
+}  // namespace
+
+void Tally::Waits::Record(Time wait, bool is_unfinished) {
+  times.Record(wait);
+  if (!is_unfinished) return;
+  ++unfinished;
+  longest_unfinished = std::max(longest_unfinished, wait);
+}
+
+Tally::Tally(const LoadPlan& plan, const Bursts& bursts)
+    : plan_(plan),
+      bursts_(bursts),
+      callers_(static_cast<std::size_t>(plan.clients)),
+      names_(plan.names.size(), Name{.contest = Contest(plan.sharing.max_holders)}),
+      end_(plan.duration) {}
+
+void Tally::OnAsk(int client, Time now) {
+  if (!AdvanceTo(now)) return;
+  Caller& caller = Move(client, Step::kIdle, Step::kWaiting);
+  caller.since = now;
+  caller.name = plan_.NameOf(client, caller.calls);
+  ++caller.calls;
+  names_[caller.name].used = true;
+  ChangeName(caller.name, /*waiters=*/+1, /*holders=*/0);
+}
+
+void Tally::OnGrant(const Contest::Lease& lease, Time now) {
+  if (!AdvanceTo(now)) return;
+  EndGap();
+  RecordWait(lease.client, /*is_unfinished=*/false);
+  Caller& caller = Move(lease.client, Step::kWaiting, Step::kHolding);
+  ChangeName(caller.name, /*waiters=*/-1, /*holders=*/+1);
+
+  const Contest::Entry entry = names_[caller.name].contest.Enter(lease, now);
+  if (entry.overlaps) ++result_.overlaps;
+  if (entry.stale_fence) ++result_.stale_fences;
+  if (entry.again) ++result_.again;
+  if (entry.let_go > caller.since) result_.hand_over.Record(now - entry.let_go);
+
+  ++caller.grants;
+  ++result_.acquired;
+  const auto second = static_cast<std::size_t>(now / std::chrono::seconds(1));
+  result_.by_second.resize(second + 1);
+  ++result_.by_second[second];
+
+  caller.cycle_start = std::max(caller.since - caller.last_release, entry.let_go);
+  caller.lease = lease;
+  caller.since = now;
+}
+
+void Tally::OnExtended(int client, Time valid_until, Time now) {
+  if (!AdvanceTo(now)) return;
+  Caller& caller = callers_[client];
+  assert(caller.step == Step::kHolding);
+  names_[caller.name].contest.Extend(caller.lease, valid_until);
+}
+
+void Tally::OnLetGo(int client, Time now) {
+  if (!AdvanceTo(now)) return;
+  Caller& caller = Move(client, Step::kHolding, Step::kReleasing);
+  ChangeName(caller.name, /*waiters=*/0, /*holders=*/-1);
+  names_[caller.name].contest.Leave(caller.lease, now);
+  CountCycle(caller.cycle_start, now);
+  ++releases_;
+  caller.since = now;
+}
+
+void Tally::OnReleased(int client, Time now) {
+  if (!AdvanceTo(now)) return;
+  Caller& caller = Move(client, Step::kReleasing, Step::kIdle);
+  --releases_;
+  caller.last_release = now - caller.since;
+  caller.held_up = HeldUpByRelease(caller);
+  result_.release.Record(caller.last_release);
+  caller.since = now;
+}
+
+void Tally::OnFailedAttempt(const std::string& cause, Time now) {
+  if (!AdvanceTo(now)) return;
+  ++result_.errors_by_cause[cause];
+  if (std::ranges::count(gap_.causes, cause) == 0) gap_.causes.push_back(cause);
+}
+
+void Tally::OnFailedCall(const std::string& kind, const std::string& cause, Time now) {
+  if (!AdvanceTo(now)) return;
+  ++result_.errors[kind];
+  OnFailedAttempt(cause, now);
+}
+
+LoadResult Tally::Finish(Time now) {
+  end_ = std::min(end_, now);
+  AdvanceTo(end_);
+  gap_.unfinished = IsWaiting();
+  EndGap();
+  EndSteps();
+
+  result_.took = end_;
+  result_.measured = bursts_.MeasuredUntil(end_);
+  result_.bursts = bursts_;
+  if (result_.measured > Time::zero()) {
+    result_.per_second = measured_cycles_ / InSeconds(result_.measured);
+  }
+  result_.by_second.resize(std::chrono::ceil<std::chrono::seconds>(end_).count());
+  result_.names_used = std::ranges::count(names_, true, &Name::used);
+
+  double squares = 0;
+  for (const Caller& caller : callers_) {
+    const auto grants = static_cast<double>(caller.grants);
+    squares += grants * grants;
+  }
+  const auto all = static_cast<double>(result_.acquired);
+  if (squares > 0) result_.fairness = all * all / (squares * plan_.clients);
+
+  result_.pace = JudgePace();
+  const bool is_paced = result_.pace == Pace::kReached || result_.pace == Pace::kInterrupted;
+  if (is_paced) EndPacedRun();
+  const Waits& waits = is_paced ? from_due_time_ : from_call_;
+  result_.acquire = waits.times;
+  result_.unfinished_waits = waits.unfinished;
+  result_.longest_wait_is_unfinished =
+      waits.unfinished > 0 && waits.longest_unfinished == waits.times.max();
+  return result_;
+}
+
+// Returns false if the run is over.
+bool Tally::AdvanceTo(Time now) {
+  assert(now >= now_);
+  const Time until = std::min(now, end_);
+  if (IsWaiting()) {
+    // A gap may begin with an ordinary release, long before the outage that follows a hold or a
+    // pause. So its start is fixed only once it has become an outage.
+    if (gap_.length < kShortestOutage) gap_.start = now_ - gap_.length;
+    gap_.length += until - now_;
+  }
+  now_ = until;
+  return now < end_;
+}
+
+Tally::Caller& Tally::Move(int client, [[maybe_unused]] Step from, Step to) {
+  Caller& caller = callers_[client];
+  assert(caller.step == from);
+  caller.step = to;
+  return caller;
+}
+
+void Tally::ChangeName(std::size_t index, int waiters, int holders) {
+  Name& name = names_[index];
+  // One reader keeps the writer waiting, and the waiting writer keeps further readers out.
+  const int full = plan_.with_writer ? 1 : plan_.HoldersPerName();
+  const auto is_awaited = [&] { return name.waiters > 0 && name.holders < full; };
+  if (is_awaited()) --awaited_names_;
+  name.waiters += waiters;
+  name.holders += holders;
+  if (is_awaited()) ++awaited_names_;
+  assert(name.waiters >= 0 && name.holders >= 0 && awaited_names_ >= 0);
+}
+
+// A release that hangs in an outage keeps its client from calling for the next lock. That counts as
+// waiting, or else it would be a matter of chance whether a short outage shows in the waits.
+Tally::Time Tally::HeldUpByRelease(const Caller& caller) const {
+  const bool met_outage = gap_.length >= kShortestOutage || last_outage_end_ > caller.since;
+  return met_outage ? now_ - caller.since : Time::zero();
+}
+
+void Tally::RecordWait(int client, bool is_unfinished) {
+  const Caller& caller = callers_[client];
+  const Time wait = now_ - caller.since + caller.held_up;
+  if (!bursts_.IsWarmUp(wait, now_)) from_call_.Record(wait, is_unfinished);
+  if (plan_.rate == 0) return;
+  from_due_time_.Record(now_ - plan_.DueAt(client, caller.calls - 1), is_unfinished);
+}
+
+// A cycle lasts until its holder lets the lock go, from the moment when this client or the previous
+// holder last did so. It counts with the share of that time that is measured. The cycles of one
+// lock do not overlap, so the rate is right even if only a few of them fit into a run or a burst.
+void Tally::CountCycle(Time start, Time end) {
+  assert(start <= end);
+  const Time measured = bursts_.MeasuredUntil(std::min(end, end_)) - bursts_.MeasuredUntil(start);
+  if (measured > Time::zero()) measured_cycles_ += InSeconds(measured) / InSeconds(end - start);
+}
+
+void Tally::EndGap() {
+  result_.longest_gap = std::max(result_.longest_gap, gap_.length);
+  if (gap_.length >= kShortestOutage) {
+    result_.outages.push_back(gap_);
+    last_outage_end_ = now_;
+  } else {
+    longest_stall_ = std::max(longest_stall_, gap_.length);
+  }
+  gap_ = {};
+}
+
+// Counts what each client is doing at the end of the run, with the time that it has lasted.
+void Tally::EndSteps() {
+  for (int client = 0; client < plan_.clients; ++client) {
+    const Caller& caller = callers_[client];
+    switch (caller.step) {
+      case Step::kIdle:
+        break;
+      case Step::kWaiting:
+        RecordWait(client, /*is_unfinished=*/true);
+        break;
+      case Step::kHolding:
+        CountCycle(caller.cycle_start, std::max<Time>(end_, caller.since + plan_.hold));
+        break;
+      case Step::kReleasing: {
+        result_.release.Record(end_ - caller.since);
+        const Time wait = HeldUpByRelease(caller);
+        if (wait > Time::zero()) from_call_.Record(wait, /*is_unfinished=*/true);
+        break;
+      }
+    }
+  }
+}
+
+// Whether the run has acquired clearly fewer locks than its rate asks for in `time`. The last call,
+// and those of the last two round trips, may still be under way.
+bool Tally::FallsShortOf(Time time) const {
+  const Time round_trip = result_.release.Quantile(0.5);
+  const double expected = kEnoughOfRate * plan_.rate * InSeconds(time - 2 * round_trip);
+  return static_cast<double>(result_.acquired + 1) < expected;
+}
+
+Pace Tally::JudgePace() const {
+  if (plan_.rate == 0) return Pace::kNoRate;
+  Time available = end_ - longest_stall_;
+  for (const Gap& outage : result_.outages) available -= outage.length;
+  if (plan_.rate > plan_.MostPerSecond() || FallsShortOf(available)) return Pace::kUnreachable;
+  return FallsShortOf(end_) ? Pace::kInterrupted : Pace::kReached;
+}
+
+// Calls that were due but never began have waited too.
+void Tally::EndPacedRun() {
+  std::uint64_t due_calls = 0;
+  for (int client = 0; client < plan_.clients; ++client) {
+    std::uint64_t call = callers_[client].calls;
+    for (; plan_.DueAt(client, call) < end_; ++call) {
+      from_due_time_.Record(end_ - plan_.DueAt(client, call), /*is_unfinished=*/true);
+    }
+    due_calls += call;
+  }
+  // Here the calls arrive evenly, so a lock that is still held at the end counts in full.
+  const double served = static_cast<double>(result_.acquired) / static_cast<double>(due_calls);
+  result_.per_second = served * plan_.rate;
+}
+
+}  // namespace holdfast::cli

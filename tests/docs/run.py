@@ -14,6 +14,7 @@ from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
+import benchmarks
 import builds
 import c
 import cmake
@@ -106,6 +107,8 @@ def runner_of(block: Block, program: cpp.Program) -> Runner:
         return cmake.run_project
     if block.cannot_run:
         return check_syntax
+    if block.page == benchmarks.PAGE and block.language == "console":
+        return benchmarks.run
     if block.text.startswith(("# /etc/holdfast-jobs.yaml", "# /etc/holdfast.crontab")):
         return check_jobs
     if shell.is_only(block, ("scripts/demo", "scripts/test")):

@@ -121,9 +121,14 @@ std::string RateChart(const BenchRun& run) {
   }
   absl::StrAppend(&svg, "V", kBottom, "\"/>\n");
   for (const Gap& outage : run.result.outages) {
-    absl::StrAppend(&svg, "<path class=\"outage\" d=\"M", x_at(outage.start), " ", kBottom, "V",
-                    kPlotTop, "H", x_at(outage.start + outage.length), "V", kBottom,
-                    "\"><title>outage</title></path>\n");
+    constexpr double kLabelWidth = 50;
+    const double left = x_at(outage.start);
+    const double right = x_at(outage.start + outage.length);
+    absl::StrAppend(&svg, "<path class=\"outage\" d=\"M", left, " ", kBottom, "V", kPlotTop, "H",
+                    right, "V", kBottom, "\"/>\n");
+    if (right - left > kLabelWidth) {
+      svg += SvgText((left + right) / 2, kPlotTop + 14, "middle", "outage");
+    }
   }
   return SvgChart(kBottom, "time since the start of the run (s)", svg);
 }
@@ -163,7 +168,8 @@ std::string SamplesNote(const BenchRun& run) {
   const auto took = std::chrono::round<std::chrono::milliseconds>(run.result.took);
   std::string html = absl::StrCat("<p class=\"note\">Acquire/release cycles: ",
                                   Grouped(static_cast<double>(run.result.acquired)), " in ",
-                                  core::FormatDuration(took), ".");
+                                  core::FormatDuration(took),
+                                  run.plan.in_bursts ? ", including the pauses." : ".");
   for (const BenchQuantile& quantile : kBenchQuantiles) {
     if (run.result.acquire.count() >= quantile.least_samples) continue;
     absl::StrAppend(&html, " The ", quantile.label, " needs ",

@@ -41,7 +41,9 @@ std::string PersistenceOf(const BlockingRedis& redis, const std::string& info) {
     return settings.ok() && settings->contains(name) ? settings->at(name) : "unknown";
   };
   if (ValueOf(info, "aof_enabled") == "1") return "fsync " + setting("appendfsync");
-  return setting("save").empty() ? "none" : "snapshots";
+  const std::string save = setting("save");
+  if (save == "unknown") return save;
+  return save.empty() ? "none" : "snapshots";
 }
 
 // A refusal takes as long as a PONG, so the right to PING is not needed.

@@ -16,7 +16,7 @@ namespace holdfast::cli {
 struct NodeFacts {
   std::string node;
   std::string server;       // "redis 7.0.15"
-  std::string persistence;  // "none", "snapshots", or for the append-only file "fsync everysec".
+  std::string persistence;  // "none", "snapshots", "unknown", or for the AOF "fsync everysec".
   std::chrono::nanoseconds ping{};  // The median round trip of a bare PING.
   std::chrono::nanoseconds vote{};  // The same for a vote on a lock; 0 if it never voted.
   int votes = 0;                    // Of kVotes.

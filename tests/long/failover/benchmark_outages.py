@@ -21,6 +21,7 @@ MAX_TTL_S = 8
 DURATION_S = 18
 ADDRESS_DELAY_S = 3  # From the promotion until the address has switched.
 PROBE_INTERVAL_S = 0.02
+WORKLOADS = ["--hold=0s", "--hold=5ms --rate=100"]
 
 
 def fail_over(service: Service) -> None:
@@ -63,7 +64,7 @@ def try_outage(service: Service, cause: Callable[[Service], None], *workload: st
 
     run = json.loads(output_of(benchmark))["runs"][0]
     expect(run["outages"], f"no outage is reported: {run}")
-    outage = max(run["outages"], key=lambda outage: outage["length_ms"])
+    outage = max(run["outages"], key=lambda outage: float(outage["length_ms"]))
     reported_s = outage["length_ms"] / 1000
     print(
         f"{cause.__name__} {' '.join(workload)}: {reported_s:.2f} s, and {true_s:.2f} s for the"
@@ -85,12 +86,12 @@ def main() -> int:
 
     try:
         for cause in (fail_over, flush):
-            for workload in ([], ["--rate=100", "--hold=5ms"]):
+            for workload in WORKLOADS:
                 with ExitStack() as cleanup:
                     service = Service(
                         arguments.program, arguments.server, MAX_TTL_S, cleanup, is_patient=False
                     )
-                    try_outage(service, cause, *workload)
+                    try_outage(service, cause, *workload.split())
     except Stuck as problem:
         print(f"FAILED: {problem}")
         return 1

@@ -93,11 +93,11 @@ TEST_F(BenchTest, RemovesAQueueThatGivesWay) {
 
 // Bursts leave the servers to other users most of the time.
 TEST_F(BenchTest, OnSharedServersManyClientsWorkInBursts) {
-  const Json shared = Json::parse(Run({"bench", "--json", "--duration", "1s"}).out)["runs"];
+  const Json shared = Json::parse(Run({"bench", "--json", "--duration", "3s"}).out)["runs"];
   const Json full = Json::parse(Run({"bench", "--json", "--duration", "1s", "--full"}).out)["runs"];
   EXPECT_EQ(shared[1]["in_bursts"], true);
   EXPECT_EQ(full[1]["in_bursts"], false);
-  EXPECT_LT(shared[1]["acquired"], shared[1]["per_second"].get<double>() / 2);
+  EXPECT_LT(shared[1]["acquired"], 3 * shared[1]["per_second"].get<double>() / 2);
   EXPECT_GT(full[1]["acquired"], full[1]["per_second"].get<double>() / 2);
 }
 
@@ -116,7 +116,7 @@ TEST_F(BenchTest, AnUnreachableRateOnlyWarns) {
                             "--hold", "20ms", "--check", "p50=1s", "--json"});
   ASSERT_EQ(end.exit_status, 0) << end;
   EXPECT_EQ(Json::parse(end.out)["runs"][0]["reached_rate"], false);
-  EXPECT_THAT(end.err, AllOf(HasSubstr("did not reach --rate 5000"), HasSubstr("at most 50 ")));
+  EXPECT_THAT(end.err, AllOf(HasSubstr("did not reach --rate 5,000"), HasSubstr("at most 50 ")));
 }
 
 TEST_F(BenchTest, AHoldThatOutlastsTheTtlKeepsItsLock) {
@@ -168,6 +168,22 @@ TEST_F(BenchTest, AnUnfinishedOutageFailsTheCheckOfTheLongestWait) {
   EXPECT_THAT(Page(), HasSubstr("<path class=\"outage\""));
 }
 
+TEST_F(BenchTest, ALockThatIsLostInTheLastHoldIsAnError) {
+  const Finished end = BenchThroughFlush("--clients 1 --hold 1m --ttl 3s --json");
+  EXPECT_EQ(Json::parse(end.out)["runs"][0]["errors_by_cause"]["lost"], 1) << end;
+}
+
+TEST_F(BenchTest, AServerThatIsDownIsNamedAlthoughTheOthersGrantLocks) {
+  const std::string before = dir_.File("before.json");
+  std::ofstream(before) << Bench({"--json"}).out;
+  nodes_[2].Kill();
+  const Finished end = Bench({"--json", "--compare", before});
+  ASSERT_EQ(end.exit_status, 0) << end;
+  EXPECT_TRUE(Json::parse(end.out)["runs"][0]["unavailable_nodes"].contains(nodes_[2].address()));
+  EXPECT_THAT(end.err, AllOf(HasSubstr(nodes_[2].address() + " was unavailable"),
+                             HasSubstr("the number of available servers was 3 and is 2")));
+}
+
 TEST_F(BenchTest, TheFinishedRunsAreReportedIfALaterOneCannotStart) {
   const Finished end = BenchThroughFlush("--json --check max=1s --report page.html");
   EXPECT_EQ(end.exit_status, 69) << end;
@@ -185,10 +201,10 @@ TEST_F(BenchTest, TheFinishedRunsAreReportedIfALaterOneCannotStart) {
                             HasSubstr("8 clients, each its own lock: could not run")));
 }
 
-// The run itself is too short for a variation of its own. Its rate is from 0 to 10.
+// The run itself is too short for a variation or an outage of its own. Its rate is from 0 to 10.
 TEST_F(BenchTest, AChangeWithinTheVariationIsMarkedAsNoise) {
   const auto compare = [this](const Json& run) {
-    return Run({"bench", "--duration", "1s", "--clients", "1", "--rate", "10", "--compare",
+    return Run({"bench", "--duration", "400ms", "--clients", "1", "--rate", "10", "--compare",
                 EarlierResult(run)})
         .out;
   };
@@ -208,7 +224,9 @@ TEST_F(BenchTest, AChangeWithinTheVariationIsMarkedAsNoise) {
 TEST_F(BenchTest, AComparisonWarnsOfAnotherWorkload) {
   const std::string before = dir_.File("before.json");
   std::ofstream(before) << Bench({"--json"}).out;
-  EXPECT_THAT(Bench({"--compare", before}).err, Not(HasSubstr("differ")));
+  const Finished same = Bench({"--compare", before});
+  EXPECT_THAT(same.err, Not(HasSubstr("differ")));
+  EXPECT_THAT(same.out, HasSubstr("(short runs)"));
   const Finished end = Bench({"--compare", before, "--hold", "1ms", "--connections", "1"});
   EXPECT_EQ(end.exit_status, 0) << end;
   EXPECT_THAT(end.out, HasSubstr("(not comparable)"));
@@ -261,9 +279,9 @@ TEST_F(BenchTest, AFewLocksGiveNoMedianInTheTextOrTheComparison) {
   const Finished end =
       Run({"bench", "--duration", "1s", "--clients", "1", "--rate", "10", "--compare", before});
   ASSERT_EQ(end.exit_status, 0) << end;
-  EXPECT_THAT(end.out,
-              AllOf(Not(HasSubstr("median")), HasSubstr("too few samples"), HasSubstr(" UTC, for "),
-                    ContainsRegex("[0-9]( +-){4} +[0-9]"), ContainsRegex("%( +-){4} +[-+0-9]+ %")));
+  EXPECT_THAT(end.out, AllOf(Not(HasSubstr("median")), HasSubstr("too few samples"),
+                             HasSubstr(" UTC, for "), ContainsRegex("[0-9]( +-){4} +[0-9]"),
+                             ContainsRegex("%[ (a-z)]*( +-){4} +[-+0-9]+ %")));
 }
 
 TEST_F(BenchTest, BoundsDecideTheExitStatus) {
@@ -361,7 +379,8 @@ TEST_F(BenchTest, ASignalEndsItWithWhatWasMeasured) {
   bench.Signal(SIGINT);
   const Finished end = bench.Wait();
   EXPECT_EQ(end.signal, SIGINT) << end;
-  EXPECT_THAT(end.out, AllOf(HasSubstr("1 client: "), HasSubstr("this host's disk")));
+  EXPECT_THAT(end.out, AllOf(HasSubstr("1 client: "), HasSubstr("this host's disk"),
+                             HasSubstr("ended the benchmark early")));
   EXPECT_TRUE(std::filesystem::is_empty(dir_.path())) << "its servers are gone";
 }
 

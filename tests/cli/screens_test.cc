@@ -132,7 +132,7 @@ TEST_F(ScreensTest, Bench) {
 # client: # acquire/release cycles per second. Acquiring takes TIME (median).
 # clients, each its own lock: # acquire/release cycles per second. Acquiring takes TIME (median). (The rate excludes pauses; --full runs without them.)
 # clients, the same lock: # acquire/release cycles per second. The lock reaches the next holder in TIME (median). The longest wait was TIME.
-The servers fsync each write (appendfsync always), so disk speed limits these figures.
+The servers fsync each write (appendfsync always), so requests wait for the disk.
 
 Cycles, and the time to acquire a lock:
   WORKLOAD  CYCLES  PER SECOND  P#  P#  P#  P#  MAX

@@ -176,11 +176,13 @@ absl::Status Benchmark::Run() {
     if (!status.ok()) {
       result_.failed_run = run.title;
       result_.failure = Brief(status);
+      status = About(run.title, status);
     } else if (run.result.measured.count() > 0) {  // A signal may come during the first warm-up.
       NameUsedLocks(run);
       result_.runs.push_back(std::move(run));
     }
   }
+  result_.was_interrupted = stopwatch_.signal() != 0;
   result_.took = std::chrono::steady_clock::now() - start;
   return status;
 }
@@ -194,6 +196,7 @@ absl::Status Benchmark::Measure(const AdminClient& admin, const ClientOptions& o
     observed.observer = std::move(observer);
     return OpenClient(std::move(executor), options_, std::move(observed));
   };
+  if (plan_.progress) PrintStderr(run.title + ": connecting");
   ASSIGN_OR_RETURN(const auto load, Load::Connect(run.plan, open_client));
   const CpuTimes cpu_before = AskCpuTimes(admin);
   const auto start = load->Start();
@@ -209,6 +212,7 @@ absl::Status Benchmark::Measure(const AdminClient& admin, const ClientOptions& o
   }
   RETURN_IF_ERROR(load->status());
   run.result = load->Finish();
+  run.unavailable_nodes = load->unavailable_nodes();
   // Read before the connections close, which is work for the servers too.
   run.server_cpu = CpuTimeBetween(cpu_before, AskCpuTimes(admin));
   return load->status();

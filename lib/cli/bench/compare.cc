@@ -24,6 +24,8 @@
 namespace holdfast::cli {
 namespace {
 
+constexpr char kServerCount[] = "the number of available servers";
+
 constexpr std::size_t kMaxResultMiB = 4;
 constexpr std::chrono::seconds kPipePatience{5};
 
@@ -166,6 +168,9 @@ absl::StatusOr<std::vector<RunSummary>> ParseRuns(const std::string& text) {
       return absl::InvalidArgumentError(
           absl::StrCat("run ", runs.size() + 1, " has no valid ", run.status().message()));
     }
+    if (const nlohmann::json& nodes = MemberOf(json, "nodes"); nodes.is_array()) {
+      run->workload[kServerCount] = absl::StrCat(nodes.size());
+    }
     runs.push_back(*std::move(run));
   }
   return runs;
@@ -190,7 +195,6 @@ std::string WorkloadChanges(const RunSummary& before, const RunSummary& now) {
 }
 
 bool IsWithinNoise(const RunSummary& before, const RunSummary& now) {
-  if (!before.deviation && !now.deviation) return false;
   const double noise = before.deviation.value_or(0) + now.deviation.value_or(0);
   return std::abs(now.per_second - before.per_second) <= noise;
 }
@@ -216,7 +220,8 @@ Comparison CompareRuns(const std::vector<RunSummary>& earlier, const BenchResult
   const nlohmann::json runs = BenchAsJson(result).at("runs");
   for (std::size_t i = 0; i < runs.size(); ++i) {
     const std::string& title = result.runs[i].title;
-    const RunSummary now = ParseRun(runs[i]).value();
+    RunSummary now = ParseRun(runs[i]).value();
+    now.workload[kServerCount] = absl::StrCat(result.nodes.size());
     const auto before = std::ranges::find(earlier, now.name, &RunSummary::name);
     if (before == earlier.end()) continue;
 
@@ -227,6 +232,8 @@ Comparison CompareRuns(const std::vector<RunSummary>& earlier, const BenchResult
           absl::StrCat("--compare: ", title, ": the workloads differ: ", changes));
     } else if (before->had_outage || now.had_outage) {
       rate += " (outage)";  // It would pass for noise, because it makes the seconds vary.
+    } else if (!before->deviation && !now.deviation) {
+      rate += " (short runs)";
     } else if (IsWithinNoise(*before, now)) {
       rate += " (noise)";
       note = "  noise: the change is within the variation between the runs' own seconds\n";

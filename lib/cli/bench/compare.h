@@ -15,7 +15,7 @@ namespace holdfast::cli {
 // What a comparison needs of a run.
 struct RunSummary {
   std::string name;
-  // The value of each flag that shapes the load. Earlier versions did not record all of them.
+  // The flags that shape the load, and the number of servers. Earlier versions recorded fewer.
   std::map<std::string, std::string> workload = {};
   double per_second = 0;
   // The standard deviation of the rate between the run's seconds, if it has at least two.

@@ -7,6 +7,7 @@
 #include <map>
 #include <new>
 #include <string>
+#include <string_view>
 #include <system_error>
 #include <thread>
 #include <utility>
@@ -20,7 +21,6 @@
 #include "base/status.h"
 #include "cli/bench/resources.h"
 #include "cli/common/exit_codes.h"
-#include "cli/common/report.h"
 #include "holdfast/errors.h"
 #include "holdfast/lock.h"
 #include "holdfast/options.h"
@@ -139,10 +139,11 @@ Tally::Time Load::Record(const Event& event) {
   return now;
 }
 
-// A waiting call outlasts most outages, so only its attempts show their cause.
-class Load::AttemptObserver final : public Observer {
+// Reports the failures that no call returns. A waiting call outlasts most outages, and a quorum
+// hides the loss of a node.
+class Load::FailureObserver final : public Observer {
  public:
-  explicit AttemptObserver(Load& load) : load_(load) {}
+  explicit FailureObserver(Load& load) : load_(load) {}
 
   void OnAttemptFailed(const LockEvent& /*lock*/, const absl::Status& why) override {
     if (absl::IsAborted(why)) return;  // Another client has the lock.
@@ -151,7 +152,19 @@ class Load::AttemptObserver final : public Observer {
     load_.Record([&](Tally& tally, Tally::Time now) { tally.OnFailedAttempt(cause, now); });
   }
 
+  void OnNodeDown(std::string_view node, std::string_view why) override { Note(node, why); }
+  void OnNodeRefused(std::string_view node, std::string_view why) override { Note(node, why); }
+  void OnNodeQuarantined(std::string_view node, std::string_view why,
+                         std::chrono::milliseconds /*votes_in*/) override {
+    Note(node, why);
+  }
+
  private:
+  void Note(std::string_view node, std::string_view why) {
+    const detail::MutexLock lock(load_.mutex_);
+    load_.unavailable_nodes_.emplace(node, why);
+  }
+
   Load& load_;
 };
 
@@ -167,15 +180,15 @@ class Load::Worker {
         options_(sharing_.AppliedTo(WaitingOptionsOf(plan_))),
         timer_(client.get_executor()) {}
 
-  // Acquires and releases the first lock, without waiting for it and without counting it.
-  std::future<absl::Status> TryCycle() {
+  // Acquires and releases the first lock, without counting it.
+  std::future<absl::Status> TryCycle(std::chrono::milliseconds wait = {}) {
     const auto done = std::make_shared<std::promise<absl::Status>>();
     std::future<absl::Status> result = done->get_future();
-    client_.Acquire(Name(), sharing_.AppliedTo({.ttl = plan_.ttl}),
-                    [name = Name(), done](absl::StatusOr<Lock> lock) {
-                      if (!lock.ok()) return done->set_value(About(name, lock.status()));
-                      lock->Release([done](const absl::Status& end) { done->set_value(end); });
-                    });
+    const AcquireOptions options = sharing_.AppliedTo({.ttl = plan_.ttl, .wait = wait});
+    client_.Acquire(Name(), options, [done](absl::StatusOr<Lock> lock) {
+      if (!lock.ok()) return done->set_value(lock.status());
+      lock->Release([done](const absl::Status& end) { done->set_value(end); });
+    });
     return result;
   }
 
@@ -222,6 +235,7 @@ class Load::Worker {
 
   void Hold(Lock lock) {
     lock_.emplace(std::move(lock));
+    is_loss_recorded_ = false;
     const Contest::Lease lease = {.client = number_,
                                   .shared = sharing_.shared,
                                   .slot = lock_->slot(),
@@ -239,6 +253,7 @@ class Load::Worker {
     At(next_look, [this, end] {
       const Tally::Time until = ValidUntil();
       load_.Record([&](Tally& tally, Tally::Time now) { tally.OnExtended(number_, until, now); });
+      if (lock_->lost().stop_requested()) RecordLoss();  // The run may end before the release.
       HoldUntil(end);
     });
   }
@@ -252,12 +267,20 @@ class Load::Worker {
     const Tally::Time let_go =
         load_.Record([this](Tally& tally, Tally::Time now) { tally.OnLetGo(number_, now); });
     lock_->Release([this, let_go](const absl::Status& status) {
-      if (!status.ok()) RecordError(status);
+      if (IsLost(status)) {
+        RecordLoss();
+      } else if (!status.ok()) {
+        RecordError(status);
+      }
       load_.Record([this](Tally& tally, Tally::Time now) { tally.OnReleased(number_, now); });
       lock_.reset();
       ++cycles_;
       Next(let_go);
     });
+  }
+
+  void RecordLoss() {
+    if (!std::exchange(is_loss_recorded_, true)) RecordError(LostError(Name()));
   }
 
   void RecordError(const absl::Status& status) {
@@ -275,6 +298,7 @@ class Load::Worker {
   asio::steady_timer timer_;
   std::uint64_t cycles_ = 0;  // Completed ones.
   std::optional<Lock> lock_;
+  bool is_loss_recorded_ = false;
   std::atomic<bool> stopped_ = false;
 };
 
@@ -315,7 +339,7 @@ absl::StatusOr<std::unique_ptr<Load>> Load::Connect(const LoadPlan& plan,
                                                     const MakeClient& make_client) {
   auto load = std::make_unique<Load>(plan);
   RETURN_IF_ERROR(load->StartThreads());
-  const auto observer = std::make_shared<AttemptObserver>(*load);
+  const auto observer = std::make_shared<FailureObserver>(*load);
   for (int number = 0; number < plan.clients; ++number) {
     const bool needs_connection = number < plan.connections;
     if (needs_connection) {
@@ -327,11 +351,25 @@ absl::StatusOr<std::unique_ptr<Load>> Load::Connect(const LoadPlan& plan,
     load->workers_.push_back(std::make_unique<Worker>(*load, client, number));
     if (needs_connection) RETURN_IF_ERROR(load->Await(load->workers_.back()->TryCycle()));
   }
+  if (plan.IsContended()) RETURN_IF_ERROR(load->QueueOnce());
   if (plan.in_bursts) {
     ASSIGN_OR_RETURN(const Tally::Time cycle, load->TimeOfOneCycle());
     load->bursts_ = Bursts(plan, cycle);
   }
   return load;
+}
+
+// A library client opens a further connection when it first waits for a lock. Thousands of them
+// would spoil the run's first seconds. Errors of locks are ignored, because the run will show them.
+absl::Status Load::QueueOnce() {
+  constexpr std::chrono::seconds kPatience{5};
+  std::vector<std::future<absl::Status>> cycles;
+  for (const auto& worker : workers_) cycles.push_back(worker->TryCycle(kPatience));
+  for (auto& cycle : cycles) {
+    Await(std::move(cycle)).IgnoreError();
+    RETURN_IF_ERROR(status());
+  }
+  return absl::OkStatus();
 }
 
 // Lets as many clients work together as will in the run. They are the last ones, because the first
@@ -374,6 +412,11 @@ std::chrono::steady_clock::time_point Load::Start() {
 std::uint64_t Load::acquired() const {
   const detail::MutexLock lock(mutex_);
   return tally_ ? tally_->acquired() : 0;
+}
+
+std::map<std::string, std::string> Load::unavailable_nodes() const {
+  const detail::MutexLock lock(mutex_);
+  return unavailable_nodes_;
 }
 
 LoadResult Load::Finish() {

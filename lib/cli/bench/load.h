@@ -8,8 +8,10 @@
 #include <exception>
 #include <functional>
 #include <future>
+#include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -49,19 +51,22 @@ class Load {
   // Returns the start of the run. The clients call for locks until the plan's duration is over.
   std::chrono::steady_clock::time_point Start();
   std::uint64_t acquired() const;
+  // The nodes that some client has found unable to grant locks, each with the first reason.
+  std::map<std::string, std::string> unavailable_nodes() const;
   // Ends the run. The clients stay connected, but call for no more locks.
   LoadResult Finish();
 
  private:
   class Thread;
   class Worker;
-  class AttemptObserver;
+  class FailureObserver;
 
   Tally::Time Now() const { return std::chrono::steady_clock::now() - started_; }
   // Calls `event(tally, now)` while the run lasts, and returns `now`.
   template <class Event>
   Tally::Time Record(const Event& event);
 
+  absl::Status QueueOnce();
   absl::StatusOr<Tally::Time> TimeOfOneCycle();
   void Run(asio::io_context& io);
   absl::Status Await(std::future<absl::Status> result) const;
@@ -72,6 +77,7 @@ class Load {
   std::atomic<bool> finished_ = false;
   mutable detail::CheckedMutex mutex_;
   std::optional<Tally> tally_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, std::string> unavailable_nodes_ ABSL_GUARDED_BY(mutex_);
   std::exception_ptr failure_ ABSL_GUARDED_BY(mutex_);  // The first exception on a thread.
   std::vector<std::unique_ptr<Thread>> threads_;
   std::vector<Client> connections_;

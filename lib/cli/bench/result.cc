@@ -79,6 +79,7 @@ Json RunAsJson(const BenchRun& run) {
           {"outages", OutagesAsJson(result.outages)},
           {"errors", result.errors},
           {"errors_by_cause", result.errors_by_cause},
+          {"unavailable_nodes", run.unavailable_nodes},
           {"overlaps", result.overlaps},
           {"stale_fences", result.stale_fences},
           {"by_second", result.by_second}};
@@ -119,6 +120,7 @@ Json BenchAsJson(const BenchResult& result) {
           {"started", absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", started, absl::UTCTimeZone())},
           {"seconds", std::chrono::duration<double>(result.took).count()},
           {"sound", result.is_sound()},
+          {"interrupted", result.was_interrupted},
           {"quorum", result.quorum},
           {"cores", result.cores},
           {"nodes", nodes},

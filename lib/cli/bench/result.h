@@ -5,6 +5,7 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -37,7 +38,8 @@ struct BenchRun {
   std::string title;  // "8 clients, the same lock"
   LoadPlan plan;
   LoadResult result = {};
-  std::optional<std::chrono::nanoseconds> server_cpu = {};  // Of the busiest server, in this run.
+  std::optional<std::chrono::nanoseconds> server_cpu = {};    // Of the busiest server, in this run.
+  std::map<std::string, std::string> unavailable_nodes = {};  // With the reason for each.
 
   std::optional<std::chrono::nanoseconds> ServerCpuPerCycle() const;
 };
@@ -50,6 +52,7 @@ struct BenchResult {
   std::chrono::system_clock::time_point started;
   std::chrono::nanoseconds took{};  // From the start of the first run to the end of the last.
   std::vector<BenchRun> runs;
+  bool was_interrupted = false;
   std::string failed_run;  // The title of the run whose error has ended the benchmark, if any.
   std::string failure;     // That error.
 

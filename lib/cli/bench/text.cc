@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
+#include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -77,7 +78,8 @@ std::string WhyUnreachable(const BenchRun& run) {
 }
 
 std::string RateWarning(const BenchRun& run) {
-  const std::string missed = absl::StrCat("did not reach --rate ", run.plan.rate, ", because ");
+  const std::string missed =
+      absl::StrCat("did not reach --rate ", RateText(run.plan.rate), ", because ");
   switch (run.result.pace) {
     case Pace::kNoRate:
     case Pace::kReached:
@@ -104,8 +106,23 @@ std::string ShortRunWarning(const BenchRun& run) {
 
 std::string NoPauseWarning(const BenchRun& run) {
   if (run.result.bursts.length() < run.plan.duration) return "";
-  return absl::StrCat("did not pause, because this workload needs bursts of ",
-                      InMs(run.result.bursts.length()), ", and the run was no longer.");
+  return absl::StrCat(
+      "did not pause, because the run ended within its first burst. This workload "
+      "needs bursts of ",
+      InMs(run.result.bursts.length()), ".");
+}
+
+// The loss of a quorum shows as an outage, but that of a single node would go unnoticed.
+void AddNodeWarnings(const BenchResult& result, std::vector<std::string>& warnings) {
+  if (result.quorum == 1) return;
+  std::map<std::string, std::string> nodes;
+  for (const BenchRun& run : result.runs) {
+    nodes.insert(run.unavailable_nodes.begin(), run.unavailable_nodes.end());
+  }
+  for (const auto& [node, reason] : nodes) {
+    warnings.push_back(Printable(
+        absl::StrCat(node, " was unavailable for some or all of the benchmark: ", reason)));
+  }
 }
 
 std::string WaitsTable(const BenchResult& result) {
@@ -250,13 +267,13 @@ std::string FsyncText(const BenchResult& result) {
   const auto syncing = std::ranges::count_if(result.nodes, &NodeFacts::syncs_each_write);
   if (syncing == 0) return "";
   if (result.has_private_servers) {
-    return "The temporary servers fsync each write, so this host's disk limits these figures.";
+    return "The temporary servers fsync each write, so every request waits for this host's disk.";
   }
   std::string servers = result.nodes.size() == 1 ? "The server fsyncs" : "The servers fsync";
   if (syncing < std::ssize(result.nodes)) {
     servers = absl::StrCat(syncing, " of ", result.nodes.size(), " servers fsync");
   }
-  return servers + " each write (appendfsync always), so disk speed limits these figures.";
+  return servers + " each write (appendfsync always), so requests wait for the disk.";
 }
 
 std::vector<std::string> BenchWarnings(const BenchResult& result) {
@@ -267,6 +284,8 @@ std::vector<std::string> BenchWarnings(const BenchResult& result) {
       if (!text.empty()) warnings.push_back(absl::StrCat(run.title, ": ", text));
     }
   }
+  AddNodeWarnings(result, warnings);
+  if (result.was_interrupted) warnings.emplace_back("a signal has ended the benchmark early.");
   if (!result.failed_run.empty()) {
     warnings.push_back(absl::StrCat(result.failed_run, ": could not run: ", result.failure));
   }

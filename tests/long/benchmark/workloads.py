@@ -91,7 +91,8 @@ def check_counts(run: Run, grants: Counter[str]) -> int:
     names = [name for name in grants if name.startswith(NAME_PREFIXES[run["name"]])]
     counted = sum(grants[name] for name in names)
     # The benchmark omits its trials, and the locks that it gets after the end of the run.
-    omitted = run["connections"] + run["clients"] * (1 + TRIALS * run["in_bursts"])
+    is_contended = run["names_requested"] < run["clients"]
+    omitted = run["connections"] + run["clients"] * (1 + is_contended + TRIALS * run["in_bursts"])
     expect(0 <= counted - run["acquired"] <= omitted, f"the server has counted {counted}: {run}")
     expect(0 <= len(names) - run["names"] <= run["clients"], f"{len(names)} names were used: {run}")
     expect(sum(run["by_second"]) == run["acquired"], f"the seconds do not add up: {run}")

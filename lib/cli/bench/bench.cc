@@ -288,14 +288,12 @@ void AddLoadOptions(CLI::App& app, BenchCommand& command) {
          "Number of threads, 1 to 1000, and at most one per connection (default: one per CPU)")
       ->type_name("N")
       ->check(CLI::Range(1, 1'000).description(""));
-  app.add_option("--names", command.plan.names,
-                 "Number of lock names in the second run, 1 to 10000 (default: one per client)")
+  app.add_option("--names", command.plan.names, "Locks in the second run (default: one per client)")
       ->type_name("N")
       ->check(CLI::Range(1, 10'000).description(""));
   AddDuration(app, "--duration", command.plan.duration, "Length of each run (default: 10s)");
   AddDuration(app, "--hold", command.plan.hold, "How long a client holds each lock (default: 0s)");
-  AddDuration(app, "--ttl", command.plan.ttl,
-              "TTL of the locks, which are extended during a long --hold (default: 10s)");
+  AddDuration(app, "--ttl", command.plan.ttl, "TTL, extended during a long --hold (default: 10s)");
   app.add_option("--rate", command.plan.rate, "Total locks per second (default: no limit)")
       ->type_name("R")
       ->check(CLI::Range(0.01, 1e7).description(""));

@@ -1,9 +1,10 @@
 #include "cli/bench/plan.h"
 
 #include <algorithm>
-#include <cassert>
 #include <limits>
 #include <ratio>
+
+#include "base/assert.h"
 
 namespace holdfast::cli {
 namespace {
@@ -43,7 +44,7 @@ std::size_t LoadPlan::NameOf(int client, std::uint64_t call) const {
 }
 
 std::chrono::nanoseconds LoadPlan::DueAt(int client, std::uint64_t call) const {
-  assert(rate > 0);
+  core::Assert(rate > 0, "only calls with a rate are due");
   const double earlier_calls = static_cast<double>(call) * clients + client;
   return std::chrono::round<std::chrono::nanoseconds>(
       std::chrono::duration<double>(earlier_calls / rate));
@@ -67,7 +68,7 @@ Bursts::Time Bursts::NextTurn(Time time) const {
 }
 
 Bursts::Time Bursts::MeasuredUntil(Time time) const {
-  assert(time >= Time::zero());
+  core::Assert(time >= Time::zero(), "times count from the start of the run");
   if (length_ == Time::zero()) return time;
   const Time in_earlier_bursts = time / period() * (length_ - warm_up_);
   return in_earlier_bursts + std::clamp(time % period(), warm_up_, length_) - warm_up_;

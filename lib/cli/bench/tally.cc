@@ -1,8 +1,8 @@
 #include "cli/bench/tally.h"
 
 #include <algorithm>
-#include <cassert>
-#include <utility>
+
+#include "base/assert.h"
 
 namespace holdfast::cli {
 namespace {
@@ -65,7 +65,7 @@ void Tally::OnGrant(const Contest::Lease& lease, Time now) {
 void Tally::OnExtended(int client, Time valid_until, Time now) {
   if (!AdvanceTo(now)) return;
   Caller& caller = callers_[client];
-  assert(caller.step == Step::kHolding);
+  core::Assert(caller.step == Step::kHolding, "only a held lock is extended");
   names_[caller.name].contest.Extend(caller.lease, valid_until);
 }
 
@@ -138,7 +138,7 @@ LoadResult Tally::Finish(Time now) {
 
 // Returns false if the run is over.
 bool Tally::AdvanceTo(Time now) {
-  assert(now >= now_);
+  core::Assert(now >= now_, "events come in the order of time");
   const Time until = std::min(now, end_);
   if (IsWaiting()) {
     // A gap may begin with an ordinary release, long before the outage that follows a hold or a
@@ -150,9 +150,9 @@ bool Tally::AdvanceTo(Time now) {
   return now < end_;
 }
 
-Tally::Caller& Tally::Move(int client, [[maybe_unused]] Step from, Step to) {
+Tally::Caller& Tally::Move(int client, Step from, Step to) {
   Caller& caller = callers_[client];
-  assert(caller.step == from);
+  core::Assert(caller.step == from, "a client takes its steps in order");
   caller.step = to;
   return caller;
 }
@@ -166,7 +166,7 @@ void Tally::ChangeName(std::size_t index, int waiters, int holders) {
   name.waiters += waiters;
   name.holders += holders;
   if (is_awaited()) ++awaited_names_;
-  assert(name.waiters >= 0 && name.holders >= 0 && awaited_names_ >= 0);
+  core::Assert(name.waiters >= 0 && name.holders >= 0, "a client leaves only what it has joined");
 }
 
 // A release that hangs in an outage keeps its client from calling for the next lock. That counts as
@@ -188,7 +188,7 @@ void Tally::RecordWait(int client, bool is_unfinished) {
 // holder last did so. It counts with the share of that time that is measured. The cycles of one
 // lock do not overlap, so the rate is right even if only a few of them fit into a run or a burst.
 void Tally::CountCycle(Time start, Time end) {
-  assert(start <= end);
+  core::Assert(start <= end, "a cycle ends after its start");
   const Time measured = bursts_.MeasuredUntil(std::min(end, end_)) - bursts_.MeasuredUntil(start);
   if (measured > Time::zero()) measured_cycles_ += InSeconds(measured) / InSeconds(end - start);
 }

@@ -127,6 +127,9 @@ void Limit::Join(Node& node, const Expected& call) {
 
 void Limit::EndJoined(Node& node) {
   if (node.joining.empty()) return;
+  for (const Expected& call : node.joining) {
+    node.keys += slots_[call.slot].commands[call.step % 2].queue_key;
+  }
   const Expected& first = node.joining.front();
   AppendCall(node.out, slots_[first.slot].commands[first.step % 2], node.joining.size(), node.keys,
              node.arguments);

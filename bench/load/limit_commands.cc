@@ -21,7 +21,8 @@ constexpr std::string_view kNonce = "00000000000000000000000000000000";
 constexpr std::string_view kPass = "pass56789012345*";
 static_assert(kPass.size() == kPassSize);
 constexpr std::string_view kFence = "1000000000000000";  // As many digits as Unix time in µs.
-constexpr std::string_view kRetention = "604800000";
+constexpr std::string_view kCounterRule = "if-overtaken";
+constexpr std::string_view kUsualRelease = "usual";
 constexpr std::string_view kAcquired = ":";
 constexpr std::string_view kReleased = ":-1\r\n";
 constexpr std::string_view kCompareAndDelete =
@@ -87,11 +88,14 @@ std::array<LimitCommand, 2> MakeLimitCommands(int number, bool fencing) {
   const std::string counter = "holdfast:fence:" + key;
   const std::string deadline = DeadlineInAnHour();
   const std::string_view fence = fencing ? kFence : "0";
+  LimitCommand release =
+      MakeCommand(core::kReleaseScript, {key, counter}, {kNonce, kUsualRelease, fence}, fence,
+                  kReleased, kReleased.size());
+  release.queue_key = EncodeArguments({"holdfast:wait:" + key});
   return {MakeCommand(core::kAcquireScript, {key, counter},
-                      {kNonce, "10000", deadline, kPass, fence, kRetention, "host:12345"}, fence,
+                      {kNonce, "10000", deadline, kPass, fence, kCounterRule, "host:12345"}, fence,
                       kAcquired, kAcquired.size() + fence.size() + 2),
-          MakeCommand(core::kReleaseScript, {key, counter}, {kNonce, kRetention, fence}, fence,
-                      kReleased, kReleased.size())};
+          std::move(release)};
 }
 
 std::array<LimitCommand, 2> MakePlainCommands(int number) {
@@ -106,7 +110,8 @@ std::size_t ArgumentsOf(const LimitCommand& command) {
 
 void AppendCall(std::string& out, const LimitCommand& command, std::size_t calls,
                 std::string_view keys, std::string_view arguments) {
-  const std::size_t key_count = 1 + 2 * calls;
+  const std::size_t keys_of_each = command.queue_key.empty() ? 2 : 3;
+  const std::size_t key_count = 1 + keys_of_each * calls;
   const core::Digits digits(static_cast<std::int64_t>(key_count));
   const std::string_view head[] = {"EVALSHA", command.script, digits.view(), "holdfast:guard"};
   const std::size_t argument_count = ArgumentsOf(command) + kOwnArguments * (calls - 1);

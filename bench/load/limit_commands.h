@@ -19,12 +19,13 @@ struct LimitCommand {
   std::string_view script;
   std::string keys;
   std::string arguments;
-  std::string own;         // The nonce, and the hint of an acquire or the token of a release.
-  std::size_t nonce_at;    // Offset in the arguments.
-  std::size_t pass_at;     // Offset in the arguments; npos for a release.
-  std::size_t fence_at;    // Offset in the arguments; npos without fencing.
-  std::string_view reply;  // The prefix of a successful reply.
-  std::size_t reply_size;  // The full length of a successful reply.
+  std::string own;             // The nonce, and the hint of an acquire or the token of a release.
+  std::size_t nonce_at;        // Offset in the arguments.
+  std::size_t pass_at;         // Offset in the arguments; npos for a release.
+  std::size_t fence_at;        // Offset in the arguments; npos without fencing.
+  std::string_view reply;      // The prefix of a successful reply.
+  std::size_t reply_size;      // The full length of a successful reply.
+  std::string queue_key = {};  // Only for a release. These keys follow those of all calls.
 };
 
 // How many arguments a call has, and how many of them are its own.

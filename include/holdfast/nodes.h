@@ -92,10 +92,12 @@ struct NodeView {
   State state = State::kUnreachable;
   std::string holder;                            // kHeld: the `ClientOptions::owner` of the holder.
   std::optional<std::chrono::milliseconds> ttl;  // nullopt if free, unknown, or never expiring.
-  std::uint64_t counter = 0;                     // The name's fencing counter; 0 if there is none.
-  std::string reason;                            // kUnreachable: why. kForeign: the type of value.
-  bool denied = false;                           // kUnreachable: the server denies permission.
-  std::string admission;                         // Why a node that answers does not vote.
+  // The name's fencing counter. If the node keeps none, this is the fencing token that it has given
+  // to the present holder, or 0.
+  std::uint64_t counter = 0;
+  std::string reason;     // kUnreachable: why. kForeign: the type of value.
+  bool denied = false;    // kUnreachable: the server denies permission.
+  std::string admission;  // Why a node that answers does not vote.
   // The number of callers in the lock's queue. Also 0 if the user has no right to queues.
   int queue_length = 0;
 

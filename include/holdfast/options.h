@@ -166,9 +166,9 @@ struct ClientOptions {
   // must be up.
   int tolerate_forgetful = 0;
 
-  // Whether locks get fences (`Lock::fence`). Fencing costs the nodes a second key for each name,
-  // until an hour after the name's last use. Without fencing, fences are 0. If the fences of a lock
-  // are used, all clients that take this lock must have this option.
+  // Whether locks get fences (`Lock::fence`). For some names, such as contended ones, fencing costs
+  // the nodes a second key until an hour after the name's last use. Without fencing, fences are 0.
+  // If the fences of a lock are used, all clients that take this lock must have this option.
   bool fencing = true;
 
   // Whether a node that forgets nothing may vote right after a restart. The node must report

@@ -51,7 +51,8 @@ struct LockVerdict {
   // kHeld: the `ClientOptions::owner` of the holder, or a text for people such as "3 readers".
   std::string holder = {};
   // kHeld: the holder's wall clock at the grant; for readers and permits, at the oldest grant.
-  // nullopt if unknown, as without fencing.
+  // nullopt if unknown, as without fencing. It is derived from the fencing token, so another client
+  // whose clock is fast can make it too late.
   std::optional<std::chrono::sys_time<std::chrono::microseconds>> since = {};
   // kHeld, kForeign: the time until fewer than a quorum of the keys are left. Otherwise the time
   // until all keys have expired. nullopt if the keys never expire.

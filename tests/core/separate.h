@@ -45,16 +45,20 @@ inline std::size_t KeysOfLocks(const ScriptCall& call, const std::vector<std::st
   return count;
 }
 
-// Returns the argument with the buckets of the locks, which only joined calls have, or "".
-inline std::string BucketsArgumentOf(const ScriptCall& call, std::size_t calls) {
-  if (calls == 1) return "";
-  std::string last_word = WordsOf(call).back();
-  return last_word.starts_with("buckets:") ? last_word : "";
+// Returns the last arguments of the call, with the buckets of its locks, if it has them.
+inline std::vector<std::string> BucketArgumentsOf(const ScriptCall& call, std::size_t calls) {
+  if (!call.is_wrapped()) return {};
+  const std::vector<std::string> words = WordsOf(call);
+  const std::size_t first_argument = 3 + std::stoul(words.at(2));
+  const bool is_usual_release =
+      &call.script() == &kReleaseScript && words.at(first_argument + 1) == "usual";
+  if (&call.script() != &kAcquireScript && !is_usual_release) return {};
+  return {words.end() - static_cast<std::ptrdiff_t>(calls + 1), words.end()};
 }
 
 inline std::vector<AskedAlone> Separate(const ScriptCall& call, std::size_t calls) {
   std::vector<std::string> words = WordsOf(call);
-  if (!BucketsArgumentOf(call, calls).empty()) words.pop_back();
+  words.resize(words.size() - BucketArgumentsOf(call, calls).size());
   const std::size_t key_count = std::stoul(words.at(2));
   const auto keys = words.begin() + 3;
   const auto arguments = keys + static_cast<std::ptrdiff_t>(key_count);

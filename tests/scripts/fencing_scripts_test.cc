@@ -38,6 +38,25 @@ TEST_F(CounterTest, IsKeptForItsRetention) {
   EXPECT_THAT(node_.Pttl("holdfast:fence:lock:a"), AllOf(Gt(604'700'000), Le(604'800'000)));
 }
 
+TEST_F(CounterTest, IsCreatedOnlyAsItsRuleSays) {
+  node_.Acquire({.names = {"won"}, .hint = "70", .retention = "if-overtaken"});
+  node_.Acquire({.names = {"overtaken"}, .hint = "60", .retention = "if-overtaken"});
+  EXPECT_EQ(node_.Acquire({.names = {"alone"}, .hint = "60", .retention = "never"}), "72");
+  EXPECT_EQ(node_.Command({"KEYS", "holdfast:fence:*"}), CounterKey("overtaken") + "\n");
+  EXPECT_EQ(node_.Counter("overtaken"), "71");
+  EXPECT_THAT(node_.Pttl(CounterKey("overtaken")), AllOf(Gt(3'500'000), Le(3'600'000)));
+  EXPECT_EQ(node_.Guard("hwm"), "72");
+}
+
+TEST_F(CounterTest, ARepeatedRequestStoresTheFenceThatItsFirstExecutionCouldNot) {
+  node_.Command({"ACL", "SETUSER", "default", "-hset"});
+  EXPECT_THAT(node_.Acquire({.hint = "70", .retention = "never"}), HasSubstr("ERR"));
+  EXPECT_THAT(node_.Acquire({.hint = "70", .retention = "never"}), HasSubstr("ERR"));
+  node_.Command({"ACL", "SETUSER", "default", "+hset"});
+  EXPECT_EQ(node_.Acquire({.hint = "70", .retention = "never"}), "OWN\n70\n");
+  EXPECT_EQ(node_.Guard("hwm"), "70");
+}
+
 TEST_F(CounterTest, JumpsToTheHint) {
   const std::string hint = std::to_string(node_.NowUs());
   EXPECT_EQ(Turn(hint), hint);

@@ -192,17 +192,17 @@ class QueuedLockTest : public ScriptsTest {
   }
 
   std::string AcquireBoth(bool can_queue) {
-    Words keys = keys_;
-    if (!can_queue) keys.pop_back();
+    const Words keys = can_queue ? keys_ : Words(keys_.begin(), keys_.begin() + kKeysOfLocks);
     return node_.Run(core::kAcquireScript, keys,
-                     {kAlice, "20000", "99999999999999", kPass, "5", "1000", "alice", kBob, "6"});
+                     {kAlice, "20000", "99999999999999", kPass, "5", "never", "alice", kBob, "6"});
   }
   std::string ReleaseBoth() {
-    return node_.Run(core::kReleaseScript, keys_, {kAlice, "1000", "5", kBob, "6"});
+    return node_.Run(core::kReleaseScript, keys_, {kAlice, "usual", "5", kBob, "6"});
   }
 
-  const Words keys_ = {kGuard,       LockKey("a"),    CounterKey("a"),
-                       LockKey("b"), CounterKey("b"), kWaitsKey};
+  static constexpr int kKeysOfLocks = 5;
+  Words keys_ = {kGuard,          LockKey("a"),           CounterKey("a"),       LockKey("b"),
+                 CounterKey("b"), "holdfast:wait:lock:a", "holdfast:wait:lock:b"};
 };
 
 TEST_F(QueuedLockTest, IsRefusedToACallerThatCanQueue) {
@@ -219,22 +219,33 @@ TEST_F(QueuedLockTest, StaysTheLockOfAnAttemptThatIsRepeated) {
   EXPECT_EQ(AcquireBoth(/*can_queue=*/true), "OWN\n5\n\nOWN\n6\n\n");
 }
 
-TEST_F(QueuedLockTest, IsFoundWithoutThePermissionForExists) {
+TEST_F(QueuedLockTest, IsFoundAfterThePermissionForExistsWasWithdrawn) {
   node_.Command({"ACL", "SETUSER", "default", "-exists"});
   EXPECT_THAT(AcquireBoth(/*can_queue=*/true), StartsWith("BUSY"));
   AcquireBoth(/*can_queue=*/false);
   EXPECT_EQ(ReleaseBoth(), "-2\n-1\n");
 }
 
-TEST_F(QueuedLockTest, OnceItsQueueIsGoneACallLooksForAllQueuesWithOneCommand) {
+TEST_F(QueuedLockTest, IsFoundWithoutADenialByAClientThatLacksExists) {
+  node_.Command({"ACL", "SETUSER", "default", "-exists"});
+  keys_.resize(kKeysOfLocks);
+  keys_.emplace_back(kWaitsKey);
+  EXPECT_THAT(AcquireBoth(/*can_queue=*/true), StartsWith("BUSY"));
+  AcquireBoth(/*can_queue=*/false);
+  EXPECT_EQ(ReleaseBoth(), "-2\n-1\n");
+  EXPECT_EQ(node_.Command({"ACL", "LOG"}), "");
+}
+
+TEST_F(QueuedLockTest, ACycleOfNewNamesReadsEachKeyOnce) {
   node_.Command({"DEL", "holdfast:wait:lock:a"});
+  node_.Command({"CONFIG", "RESETSTAT"});
   EXPECT_EQ(AcquireBoth(/*can_queue=*/true), "5\n6\n");
   EXPECT_EQ(ReleaseBoth(), "-1\n-1\n");
-  node_.Command({"UNLINK", kWaitsKey});
-  AcquireBoth(/*can_queue=*/true);
-  ReleaseBoth();
   const std::string statistics = node_.Command({"INFO", "commandstats"});
   EXPECT_THAT(statistics, HasSubstr("cmdstat_exists:calls=2,"));
+  EXPECT_THAT(statistics, HasSubstr("cmdstat_mget:calls=1,"));
+  EXPECT_THAT(statistics, HasSubstr("cmdstat_set:calls=2,"));
+  EXPECT_THAT(statistics, Not(HasSubstr("cmdstat_get")));
   EXPECT_THAT(statistics, Not(HasSubstr("cmdstat_zrange")));
 }
 

@@ -33,36 +33,21 @@ struct Shortcut {
 void PrintTo(const Shortcut& shortcut, std::ostream* out) { *out << shortcut.name; }
 
 const Shortcut kShortcuts[] = {
-    {"GrantOne",
+    {"Grant",
      &core::kAcquireScript,
      true,
-     {"answer, is_sweep_due = grant_one(KEYS[4])", ""},
-     {"if find_queues(1) then", "if false then"}},
-    {"GrantMany",
-     &core::kAcquireScript,
-     true,
-     {"answer, is_sweep_due = grant_many()", ""},
-     {"value .. (new_buckets[field] or old_bucket)", "value .. old_bucket"}},
-    {"ReleaseOne",
+     {"= grant_usual(lock_count, can_queue, ARGV[#ARGV])", ""},
+     {"new_buckets[field] = new_bucket", ""}},
+    {"Release",
      &core::kReleaseScript,
      false,
-     {"if #ARGV == 3 and #KEYS == 4 then", "if false then"},
-     {"if is_ours and not (anybody_waits and find_queues(1))", "if is_ours"}},
-    {"ReleaseMany",
-     &core::kReleaseScript,
-     false,
-     {"if locks_per_lease == 1 and lease_count > 1", "if false"},
-     {"find(value, nonce .. ':' .. fence .. ':', 1, true) ~= 1 then\nbreak", "false then\nbreak"}},
-    {"WrappedReleaseOne",
+     {"local usual_answers = is_usual_call and", "local usual_answers = false and"},
+     {"is_usual_call and not queues and", "is_usual_call and"}},
+    {"WrappedRelease",
      &core::kReleaseScript,
      true,
-     {"if is_one_lock then", "if false then"},
-     {"header_end > MAX_HEADER_LENGTH", "false"}},
-    {"WrappedReleaseMany",
-     &core::kReleaseScript,
-     true,
-     {"local answer = release_many()", "local answer"},
-     {"new_buckets[field] or old_buckets[i]", "old_buckets[i]"}},
+     {"if usual_lock_count then", "if false then"},
+     {"new_buckets[field] = new_bucket", ""}},
     {"HandOver",
      &core::kLeaveScript,
      false,
@@ -72,7 +57,7 @@ const Shortcut kShortcuts[] = {
      &core::kLeaveScript,
      true,
      {"if is_one_handover then", "if false then"},
-     {"now_ms + ttl_ms) .. older_shadows", "now_ms + ttl_ms)"}},
+     {"shadow .. older_shadows", "shadow"}},
     {"WaitForHeldLock",
      &core::kWaitScript,
      true,
@@ -98,7 +83,10 @@ const Shortcut kShortcuts[] = {
 std::string Edited(std::string_view text, const Edit& edit) {
   std::string result(text);
   const int count = absl::StrReplaceAll({{edit.before, edit.after}}, &result);
-  if (count != 1) throw std::logic_error(absl::StrCat(count, " places have: ", edit.before));
+  // A part that a wrapper shares with its script stands twice in the text.
+  if (count != 1 && count != 2) {
+    throw std::logic_error(absl::StrCat(count, " places have: ", edit.before));
+  }
   return result;
 }
 
@@ -171,6 +159,7 @@ class Callers {
   }
   std::string Ttl() { return Pick({"10000", "10000", "30000"}); }
   std::string Pass() { return IsOdd() ? Pick({"", "1"}) : kPass; }
+  std::string CounterRule() { return Pick({"never", "if-overtaken", kRetentionMs}); }
   std::string Client() { return IsOdd() ? kDeadClient : Pick(kListeningClients); }
   std::string Deadline() { return absl::StrCat(server_.now_us() / 1000 - (IsOdd() ? 1 : 0)); }
 
@@ -205,45 +194,62 @@ class Callers {
       const std::string fence = is_fenced ? ProposedFence() : "0";
       call.keys.insert(call.keys.end(), {LockKey(name), CounterKey(name)});
       if (call.arguments.empty()) {
-        call.arguments = {NewNonce(), Ttl(), Deadline(), Pass(), fence, kRetentionMs, "alice"};
+        call.arguments = {NewNonce(), Ttl(), Deadline(), Pass(), fence, CounterRule(), "alice"};
       } else {
         call.arguments.insert(call.arguments.end(), {NewNonce(), fence});
       }
     }
     AddBuckets(call);
-    if (random_.Chance(70)) call.keys.emplace_back(kWaitsKey);
+    if (random_.Chance(70)) AddKeysToFindQueues(call);
     return call;
   }
 
   Call Release() {
+    const bool is_usual = !IsOdd();
     Call call = {&core::kReleaseScript, {kGuard}, {}};
     for (int count = Count(); count > 0; --count) {
       const std::string name = Pick(kNames);
       const Holder holder = HolderOf(name);
+      if (is_usual && std::ranges::count(call.arguments, holder.nonce) > 0) continue;
       call.keys.insert(call.keys.end(), {LockKey(name), CounterKey(name)});
       call.arguments.push_back(holder.nonce);
-      if (call.arguments.size() == 1) call.arguments.emplace_back(kRetentionMs);
+      if (call.arguments.size() == 1)
+        call.arguments.emplace_back(is_usual ? "usual" : kRetentionMs);
       call.arguments.push_back(IsOdd() ? "polls" : holder.fence);
     }
+    if (!is_usual) {
+      call.keys.emplace_back(kWaitsKey);
+      return call;
+    }
     AddBuckets(call);
-    call.keys.emplace_back(kWaitsKey);
+    AddKeysToFindQueues(call);
     return call;
   }
 
-  // Mostly adds the last argument of a joined call. An odd one is for keys that a proxy has
-  // changed.
-  void AddBuckets(Call& call) {
-    const bool is_joined = call.keys.size() > 3;
-    if (!has_shadows_ || !is_joined || IsOdd()) return;
-    const std::string key_start = IsOdd() ? "other" : "";
-    std::string hashes;
-    std::string fields;
-    for (std::size_t i = 1; i < call.keys.size(); i += 2) {
-      const std::string hash(net::Sha1Hex(key_start, call.keys[i]).data(), 7);
-      hashes += hash;
-      absl::StrAppend(&fields, "l", std::stoi(hash, nullptr, 16) % 256);
+  // Adds the queue of each lock, or the key that a client sends if its ACL lacks EXISTS.
+  void AddKeysToFindQueues(Call& call) {
+    if (random_.Chance(25)) {
+      call.keys.emplace_back(kWaitsKey);
+      return;
     }
-    call.arguments.push_back("buckets:" + hashes + fields);
+    const std::size_t key_count = call.keys.size();
+    for (std::size_t i = 1; i < key_count; i += 2) {
+      call.keys.push_back("holdfast:wait:" + call.keys[i]);
+    }
+  }
+
+  // Adds the last arguments of a wrapped call. In odd ones, a proxy has since put "hold" in front
+  // of the guard's key, and changed the other keys too.
+  void AddBuckets(Call& call) {
+    if (!has_shadows_) return;
+    const bool are_keys_changed = IsOdd();
+    std::string hashes = are_keys_changed ? "fast:guard" : kGuard;
+    for (std::size_t i = 1; i < call.keys.size(); i += 2) {
+      const std::string hash(net::Sha1Hex(are_keys_changed ? "other" : "", call.keys[i]).data(), 7);
+      hashes += hash;
+      call.arguments.push_back(absl::StrCat("l", std::stoi(hash, nullptr, 16) % 256));
+    }
+    call.arguments.push_back(hashes);
   }
 
   // The number of requests in a joined call.
@@ -255,7 +261,7 @@ class Callers {
     const std::string previous_entry = random_.Chance(10) ? HolderOf(name).nonce + ":gone" : "";
     return {&core::kWaitScript,
             {kGuard, LockKey(name), CounterKey(name), QueueKey(name)},
-            {NewNonce(), Ttl(), Deadline(), Pass(), ProposedFence(), kRetentionMs, "bob", Client(),
+            {NewNonce(), Ttl(), Deadline(), Pass(), ProposedFence(), CounterRule(), "bob", Client(),
              NowUs(), previous_entry}};
   }
 

@@ -41,6 +41,8 @@ void DescribeKey(const LockKey& key, NodeView& view) {
   view.state = NodeView::State::kHeld;
   view.holder =
       key.is_shared() ? core::HoldersText(key.holder_count, key.max_holders) : key.holder.owner;
+  // An uncontended lock has no counter (rule 19).
+  if (view.counter == 0) view.counter = key.holder.counter;
   view.holders = key.holder_count;
   for (const KeyHolder& holder : key.holders) {
     view.leases.push_back({holder.owner, holder.slot, holder.ttl});

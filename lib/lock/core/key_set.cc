@@ -18,11 +18,6 @@ std::string RunRecordsKeyOf(std::string_view counter) {
   return key.replace(key.find(kCounterPrefix), kCounterPrefix.size(), kRunRecordsPrefix);
 }
 
-std::string QueueKeyOf(std::string_view counter) {
-  std::string key(counter);
-  return key.replace(key.find(kCounterPrefix), kCounterPrefix.size(), kQueuePrefix);
-}
-
 void KeySet::Assign(std::span<const std::string> names, std::string_view prefix,
                     std::span<const std::string> tags) {
   text_.Clear();

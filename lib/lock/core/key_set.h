@@ -49,10 +49,8 @@ inline constexpr std::string_view kReaderBlockPrefix = "holdfast:wanted:";
 // counter or a queue. A scan for locks or cached values may find these keys too.
 bool IsProtocolKey(std::string_view key);
 
-// These derive the key of a job's run records, and that of a lock's queue, from `counter`, the key
-// of the lock's fencing counter.
+// Derives the key of a job's run records from `counter`, the key of its lock's fencing counter.
 std::string RunRecordsKeyOf(std::string_view counter);
-std::string QueueKeyOf(std::string_view counter);
 
 // The Redis keys of one or more locks that are acquired together. Each lock has its own key and
 // that of its fencing counter. They are already encoded as arguments of a Redis command. A KeySet

@@ -16,11 +16,6 @@ void ScriptCall::Clear(const Script& script, bool with_text) {
   of_server_at_ = 0;
 }
 
-void ScriptCall::Key(std::string_view tag, std::string_view key) {
-  ++key_count_;
-  keys_.Add(tag, key);
-}
-
 void ScriptCall::Keys(std::size_t count, std::string_view written) {
   key_count_ += count;
   keys_.AddWritten(written);

@@ -40,8 +40,12 @@ class ScriptCall {
   void Clear(const Script& script, bool with_text);
   bool empty() const { return key_count_ == 0; }
 
-  void Key(std::string_view key) { Key({}, key); }
-  void Key(std::string_view tag, std::string_view key);  // In two pieces.
+  // Adds one key, the concatenation of `parts`.
+  template <class... Parts>
+  void Key(const Parts&... parts) {
+    ++key_count_;
+    keys_.Add(std::string_view(parts)...);
+  }
   // So many, as they are written in a command.
   void Keys(std::size_t count, std::string_view written);
 

@@ -24,14 +24,14 @@ end
 
 local guard_key = KEYS[1]
 -- include count_locks
---   brings: lock_count
+--   brings: count_locks()
 -- include shadows
 --   brings: run_protected()
 -- include limit_keys
 --   brings: limit_keys_of()
 
 local lock_keys = {}
-for i = 1, lock_count do
+for i = 1, count_locks() do
   lock_keys[i] = KEYS[2 * i]
 end
 return run_protected({locks = lock_keys, limits = limit_keys_of(lock_keys)})

@@ -48,7 +48,8 @@ local nonce, retention_ms, pass, proposed_fence, entry_tail, mode, first_fence =
 --           fence_floor_text, max_proposed_fence, hash_tag, lock_key, counter_key, lock_name, queue_key, lock_cache,
 --           select_lock()
 -- include count_locks
---   brings: lock_count
+--   brings: count_locks()
+local lock_count = count_locks()
 -- include queue
 --   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_pause(), is_listening(),
 --           extend_queue_ttl()

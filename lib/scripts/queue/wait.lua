@@ -7,7 +7,7 @@
 --       deadline_ms     in Unix time, by this server's clock
 --       pass            what admit.lua gave the client when it connected. It must equal the pass in the guard.
 --       proposed_fence  the client's time in µs, proposed as the fence, or fencing token. NO_FENCE turns fencing off.
---       retention_ms    how long counters are kept
+--       counter_rule    when a missing counter is created, and how long it is kept (parts/counter_rule.lua)
 --       owner           free text, which refused callers see
 --       client          the ID under which the caller listens for notifications. With '', it is not queued.
 --       ticket          the time in µs at which the caller began to wait
@@ -20,7 +20,7 @@
 --   {'SHUT'}       The server does not accept this pass.
 --   {'LATE', now}  The deadline has passed.
 
-local nonce, ttl_ms, deadline_ms, pass, proposed_fence, retention_ms, owner, client, ticket, previous_entry,
+local nonce, ttl_ms, deadline_ms, pass, proposed_fence, counter_rule, owner, client, ticket, previous_entry,
       knows_of_pollers = unpack(ARGV)
 local LOCK_POSITION = 1  -- BUSY says which of an attempt's locks is held. Here, there is only one.
 
@@ -94,6 +94,8 @@ end
 -- Redis pays for each function definition in each call. Most calls have ended by now, and need no further parts.
 -- include notify
 --   brings: notify(), notify_first_waiters(), announce_expiry()
+-- include counter_rule
+--   brings: creates_all_counters, creates_overtaken_counters, retention_ms
 -- include counter
 --   brings: read_counter(), write_counter(), next_fence()
 -- include shares
@@ -123,7 +125,10 @@ end
 if not has_queue then
   -- include grant_exclusive
   --   brings: grant_exclusive()
-  local fence, set_error = grant_exclusive(nonce, owner, ttl_ms, proposed_fence)
+  local function creates_counter(fence)
+    return creates_all_counters or (creates_overtaken_counters and fence ~= proposed_fence)
+  end
+  local fence, set_error = grant_exclusive(nonce, owner, ttl_ms, proposed_fence, creates_counter)
   if fence then
     return tonumber(fence)
   end

@@ -70,7 +70,7 @@ struct Request {
 // Returns the names of the script's arguments, as its first comment explains them.
 inline Texts ArgumentNames(const Script& script) {
   const std::map<std::string_view, std::string> names = {
-      {"acquire", "nonce ttl deadline pass fence retention owner"},
+      {"acquire", "nonce ttl deadline pass fence new_counter owner"},
       {"admit",
        "run_id fingerprint max_ttl uptime trusts_disk is_declared_new saw_data_loss reconfigures "
        "durability seen_counter client_now waited_till other_leases overlap is_overlap_exact "
@@ -80,11 +80,12 @@ inline Texts ArgumentNames(const Script& script) {
       {"leave", "nonce retention pass next_fence entry mode fence"},
       {"open", "run_id fingerprint seen_till floor young"},
       {"present", "client owner"},
-      {"release", "nonce retention fence"},
+      {"release", "nonce call fence"},
       {"repair",
        "ttl deadline pass config retention owner locks nonce next_fence limit slot entry pause "
        "fence"},
-      {"wait", "nonce ttl deadline pass fence retention owner client ticket previous_entry polled"},
+      {"wait",
+       "nonce ttl deadline pass fence new_counter owner client ticket previous_entry polled"},
       {"waive", "client_now was_open fingerprint"}};
   return absl::StrSplit(names.at(script.name), ' ');
 }
@@ -281,6 +282,17 @@ class Stage {
     for (auto& [name, player] : players_) {
       player.engine().OnNodeDown(node, {.reason = "connection reset", .reconnects = true}, now_);
       ConnectTo(node, player);
+    }
+  }
+
+  void ShowCounters() {
+    for (int node = 0; node < node_count(); ++node) {
+      std::string text;
+      for (const auto& [key, entry] : nodes_[node].redis().Live(MicrosOf(now_))) {
+        if (!key.starts_with("holdfast:fence:")) continue;
+        absl::StrAppend(&text, " ", key, " = ", std::get<std::string>(entry.value));
+      }
+      log_.Add(NodeName(node) + (text.empty() ? " has no counter" : " has" + text));
     }
   }
 

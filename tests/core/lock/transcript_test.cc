@@ -15,6 +15,7 @@
 //   advance TIME                   Lets time pass, and settles after each timer.
 //   restart NODE                   The server loses its data, and the clients reconnect.
 //   locks                          Shows the locks on each node.
+//   counters                       Shows the fencing counters on each node.
 #include "core/lock/transcript_stage.h"
 
 namespace holdfast::core::transcript {
@@ -51,6 +52,8 @@ void Play(Stage& stage, const std::string& command, const Texts& words) {
     stage.Restart(NodeNumber(words.at(0)));
   } else if (command == "locks") {
     stage.ShowLocks();
+  } else if (command == "counters") {
+    stage.ShowCounters();
   } else {
     throw std::invalid_argument("unknown command: " + command);
   }

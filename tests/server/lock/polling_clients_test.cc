@@ -85,6 +85,19 @@ TEST_F(PollingClientsScriptTest, WaitersAreToldWhenTheWayIsOpenedAgain) {
   EXPECT_THAT(notice.get(), ::testing::StartsWith(kBob + ":way:"));
 }
 
+// A poller's grant creates no counter, so the pause must, or it would not notice that grant.
+TEST_F(PollingClientsScriptTest, APauseNoticesAPollerOfALockThatHadNoCounter) {
+  node_.SetGuard("pass", kPass);
+  ASSERT_EQ(node_.Acquire({.hint = "70", .retention = "never"}), "70");
+  node_.Acquire({.names = {"b"}, .hint = "90", .retention = "never"});
+  node_.Command({"ZADD", kQueue, "100", kBob + ":feed:20000:" + kPass});
+  ASSERT_EQ(Leave("300:50:1", "70"), "-1");
+  EXPECT_THAT(node_.Command({"ZRANGE", kQueue, "0", "0"}), ::testing::EndsWith(":300:90:1\n"));
+  EXPECT_EQ(node_.Counter(), "90");
+  EXPECT_EQ(node_.Acquire({.retention = "never"}), "91");
+  EXPECT_EQ(node_.Counter(), "91");
+}
+
 TEST(PollingClientsErrorTest, TheWayIsNoWaiter) {
   RedisServer server;
   const BlockingClient client = NewClient({.nodes = {server.url()}});

@@ -30,6 +30,10 @@ Query AsSent(Query query, bool is_wrapped) {
     if (is_wrapped) query.keys.emplace_back(kGuardKey);
     query.arguments.emplace_back();  // The hash tag.
   }
+  if (is_wrapped && query.script == &kAcquireScript) {
+    query.arguments.insert(query.arguments.end(),
+                           {"", ""});  // The wrapper finds the bucket itself.
+  }
   if (is_wrapped) query.script = query.script->wrapped;
   return query;
 }

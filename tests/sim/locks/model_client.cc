@@ -28,14 +28,34 @@ std::vector<AskedAlone> SeparateShares(const ScriptCall& call, std::size_t calls
   return each;
 }
 
-// Some scripts and wrappers read keys only if the call declares them.
-std::vector<std::string> DeclaredKeys(const ScriptCall& call) {
+// Some scripts and wrappers read keys only if the call declares them. Each request keeps its own
+// queue, because a broken connection may deliver only some requests of a call.
+void AddDeclaredKeys(const ScriptCall& call, std::span<Request> requests) {
   const Script* const declaring[] = {&kAcquireScript, &kReleaseScript, &kWaitScript, &kLeaveScript};
-  if (std::ranges::count(declaring, &call.script()) == 0) return {};
+  if (std::ranges::count(declaring, &call.script()) == 0) return;
   const std::vector<std::string> words = WordsOf(call);
   const auto keys = std::span(words).subspan(3, std::stoul(words.at(2)));
   const auto declared = keys.subspan(KeysOfLocks(call, words));
-  return {declared.begin(), declared.end()};
+  const bool has_queue_keys =
+      !declared.empty() && declared.front().find(kQueuePrefix) != std::string::npos;
+  for (std::size_t i = 0; i < requests.size(); ++i) {
+    if (has_queue_keys) {
+      requests[i].queue_key = declared[i];
+    } else {
+      requests[i].declared.assign(declared.begin(), declared.end());
+    }
+  }
+}
+
+void AddBuckets(const ScriptCall& call, std::span<Request> requests) {
+  constexpr std::size_t kHashDigits = 7;
+  const std::vector<std::string> buckets = BucketArgumentsOf(call, requests.size());
+  if (buckets.empty()) return;
+  const std::string hashes = buckets.back().substr(requests.front().keys.front().size());
+  for (std::size_t i = 0; i < requests.size(); ++i) {
+    requests[i].bucket_field = buckets[i];
+    requests[i].bucket_hash = hashes.substr(i * kHashDigits, kHashDigits);
+  }
 }
 
 }  // namespace
@@ -271,8 +291,6 @@ std::vector<Request> ModelClient::RequestsOf(std::span<const Tag> tags,
                                              const ScriptCall& call) const {
   std::vector<Request> requests;
   const auto separate = IsShareCall(&call.script()) ? SeparateShares : Separate;
-  const std::vector<std::string> declared = DeclaredKeys(call);
-  const std::string buckets = BucketsArgumentOf(call, tags.size());
   for (AskedAlone& asked : separate(call, tags.size())) {
     requests.push_back({.tag = tags[requests.size()],
                         .script = &call.script(),
@@ -283,11 +301,11 @@ std::vector<Request> ModelClient::RequestsOf(std::span<const Tag> tags,
                         .deadline = world_.now() + ModelLink::kCommandTimeout + KeyWatch::kSlack,
                         .own = std::move(asked.own),
                         .joined = !requests.empty(),
-                        .declared = declared,
-                        .is_wrapped = call.is_wrapped(),
-                        .buckets = buckets});
+                        .is_wrapped = call.is_wrapped()});
     ShortenRetention(requests.back());
   }
+  AddDeclaredKeys(call, requests);
+  AddBuckets(call, requests);
   return requests;
 }
 
@@ -343,14 +361,16 @@ void ModelClient::HoldUpTheOpening(int node) {
   links_[node]->HoldUp(world_.random().Between(milliseconds(900), milliseconds(1'500)));
 }
 
-// As if counters were left alone for an hour.
+// As if counters were left alone for an hour. Calls that send no retention keep the usual one.
 void ModelClient::ShortenRetention(Request& request) const {
   if (stage_.shape.retention.count() == 0) return;
-  const std::string retention = std::to_string(stage_.shape.retention.count());
-  if (IsPlainAcquire(request.script)) request.arguments.at(5) = retention;
-  if (IsShareCall(request.script)) request.arguments.at(4) = retention;
-  if (request.script == &kFinaliseScript) request.arguments.at(1) = retention;
-  if (request.script == &kReleaseScript) request.arguments.at(1) = retention;
+  const auto shorten = [&](std::size_t argument) {
+    std::string& retention = request.arguments.at(argument);
+    if (NumberAt(retention, 0) > 0) retention = std::to_string(stage_.shape.retention.count());
+  };
+  if (IsPlainAcquire(request.script)) shorten(5);
+  if (IsShareCall(request.script)) shorten(4);
+  if (request.script == &kFinaliseScript || request.script == &kReleaseScript) shorten(1);
 }
 
 }  // namespace holdfast::core

@@ -139,15 +139,18 @@ HandshakeResult ModelNode::Greet(TimePoint sent, unsigned life) {
   if (is_restarted_) greeting.info.has_replicated = false;
   greeting.info.replica = replica_;
   greeting.durable = durable_;
+  greeting.denies_exists = life % 2 == 1;  // So that clients use both ways to find queues.
   greeting.min_replicas = 1;
   const bool shorter = life > 0 && stage_.shape.successor == Successor::kShorterLag;
   greeting.overlap = stage_.shape.overlap() / (shorter ? 100 : 1);
   return greeting;
 }
 
-Reply ModelNode::RunScript(std::span<const Request> joined, Words keys, Words arguments,
-                           LuaNode& server) {
+Reply ModelNode::RunScript(std::span<const Request> joined, LuaNode& server) {
   const Request& first = joined.front();
+  const std::vector<std::string_view> keys = KeysOfCall(joined);
+  std::string hashes;
+  const std::vector<std::string_view> arguments = ArgumentsOfCall(joined, hashes);
   const Shadowed before = NoteShadowed(server);
   const bool may_get_small_table = stage_.shape.evictions.has_small_tables &&
                                    first.script == &kAdmitScript && !ShadowsOn(server).are_on();
@@ -169,15 +172,13 @@ Reply ModelNode::Execute(const Request& request, bool connected, unsigned life) 
   LuaNode& server = ServerOf(life);
   ++calls_;
   if (AnswersErrors()) return Error();
-  std::vector<std::string_view> keys(request.keys.begin(), request.keys.end());
-  keys.insert(keys.end(), request.declared.begin(), request.declared.end());
-  const std::vector<std::string_view> arguments(request.arguments.begin(), request.arguments.end());
   const bool opens = request.script == &kOpenScript && &server == &node_ && IsClosed();
   EvictSome(server);
   const Before before = NoteBefore(request, server);
-  Reply reply = RunScript({&request, 1}, keys, arguments, server);
+  Reply reply = RunScript({&request, 1}, server);
   CheckEvictedLock(request, reply.root(), before, server);
   Check(request, reply.root(), connected, server);
+  CheckCounter(request, reply.root(), before, server);
   CheckRepair(request, reply.root(), before, server);
   NoteRemoval(request, before, server);
   if (request.script == &kLeaveScript && reply.root().text().find(':') == kNonceDigits) {
@@ -193,23 +194,14 @@ Reply ModelNode::Execute(const Request& request, bool connected, unsigned life) 
 
 std::vector<Reply> ModelNode::Execute(std::span<const Request> joined, bool connected,
                                       unsigned life) {
-  const Request& first = joined.front();
-  if (joined.size() == 1) return {Execute(first, connected, life)};
+  if (joined.size() == 1) return {Execute(joined.front(), connected, life)};
   ++calls_;
   if (AnswersErrors()) return std::vector<Reply>(joined.size(), Error());
   LuaNode& server = ServerOf(life);
-  std::vector<std::string_view> keys(first.keys.begin(), first.keys.end());
-  std::vector<std::string_view> arguments(first.arguments.begin(), first.arguments.end());
-  for (const Request& request : joined.subspan(1)) {
-    keys.insert(keys.end(), request.keys.begin() + 1, request.keys.end());
-    arguments.insert(arguments.end(), request.own.begin(), request.own.end());
-  }
-  keys.insert(keys.end(), first.declared.begin(), first.declared.end());
-  if (!first.buckets.empty()) arguments.push_back(first.buckets);
   EvictSome(server);
   std::vector<Before> before;
   for (const Request& request : joined) before.push_back(NoteBefore(request, server));
-  const Reply reply = RunScript(joined, keys, arguments, server);
+  const Reply reply = RunScript(joined, server);
   notices_.clear();  // A later joined call may have undone what a notice announced.
   const ReplyView all = reply.root();
   std::vector<Reply> replies(joined.size());
@@ -217,6 +209,7 @@ std::vector<Reply> ModelNode::Execute(std::span<const Request> joined, bool conn
     AddCopy(replies[i], Reply::kNone, all.is_error() ? all : all.at(i));
     CheckEvictedLock(joined[i], replies[i].root(), before[i], server);
     Check(joined[i], replies[i].root(), connected, server);
+    CheckCounter(joined[i], replies[i].root(), before[i], server);
     CheckRepair(joined[i], replies[i].root(), before[i], server);
     NoteRemoval(joined[i], before[i], server);
   }

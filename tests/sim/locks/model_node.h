@@ -207,6 +207,8 @@ class ModelNode {
     std::set<std::pair<std::string, std::string>> holders;  // Keys and nonces.
     std::vector<std::int64_t> counters;                     // One for each name of the lease.
     int own = 0;                                            // The number of the lease's keys.
+    bool has_counter = false;                               // Of the first lock, for an attempt.
+    std::string first_entry;  // Of that lock's queue, for an attempt or a handover.
     // The rest is only for wrapped scripts.
     bool is_taken = false;    // Anybody holds one of the request's locks.
     bool is_whole = false;    // The lease holds all of them.
@@ -228,7 +230,7 @@ class ModelNode {
   Reply Error() const;
   bool IsRefusing() const { return world_.now() < refuses_until_ && !world_.healed(); }
   std::string_view RefusalOf(std::string_view command, Words arguments);
-  Reply RunScript(std::span<const Request> joined, Words keys, Words arguments, LuaNode& server);
+  Reply RunScript(std::span<const Request> joined, LuaNode& server);
   void SetStartTime(std::int64_t unix_us);
   void NextLife();
   std::int64_t Publish(std::string_view channel, std::string_view text);
@@ -257,12 +259,21 @@ class ModelNode {
   int LocksOf(const Request& request, LuaNode& server) const;
   void Fail(std::string_view what, const Request& request) const;
 
+  // model_node_counters.cc
+  // Returns the text of the reply, or of its first element.
+  std::string AskOn(LuaNode& server, const std::vector<std::string_view>& command) const;
+  std::int64_t CounterOn(LuaNode& server, std::string_view key) const;
+  std::int64_t LargestCounterOn(LuaNode& server) const;
+  void NoteCounter(const Request& request, LuaNode& server, Before& before) const;
+  void CheckCounter(const Request& request, ReplyView reply, const Before& before,
+                    LuaNode& server) const;
+  void CheckNewPause(const Request& request, const Before& before, LuaNode& server) const;
+
   // model_node_failovers.cc
   void CheckTrust(const Request& request, ReplyView reply);
 
   // model_node_repairs.cc
   Before NoteBefore(const Request& request, LuaNode& server) const;
-  std::int64_t CounterOn(LuaNode& server, std::string_view key) const;
   void CheckRepair(const Request& request, ReplyView reply, const Before& before, LuaNode& server);
   void CheckRepairedLease(const Request& request) const;
   void NoteRemoval(const Request& request, const Before& before, LuaNode& server);

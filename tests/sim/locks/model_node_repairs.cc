@@ -6,6 +6,7 @@ namespace holdfast::core {
 ModelNode::Before ModelNode::NoteBefore(const Request& request, LuaNode& server) const {
   Before before;
   NoteEvictedLock(request, server, before);
+  NoteCounter(request, server, before);
   if (request.releases() && stage_.breaker != nullptr) before.own = LocksOf(request, server);
   if (!request.repairs()) return before;
   for (const Lock& lock : LocksOn(server)) before.holders.emplace(lock.key, lock.nonce);
@@ -31,18 +32,6 @@ const ModelNode::Removal* ModelNode::RemovalOf(const std::string& nonce) const {
   if (released_unwrapped_.contains(nonce)) return nullptr;
   const auto found = removals_.find(nonce);
   return found == removals_.end() ? nullptr : &found->second;
-}
-
-// An absent counter stands at the high-water mark.
-std::int64_t ModelNode::CounterOn(LuaNode& server, std::string_view key) const {
-  Reply reply;
-  server.redis().Execute(std::vector<std::string_view>{"GET", key}, UnixUs(), reply);
-  if (reply.root().text().empty()) {
-    const std::string guard = GuardKeyOf(tag_);
-    reply.Clear();
-    server.redis().Execute(std::vector<std::string_view>{"HGET", guard, "hwm"}, UnixUs(), reply);
-  }
-  return NumberAt(reply.root().text(), 0);
 }
 
 void ModelNode::CheckRepair(const Request& request, ReplyView reply, const Before& before,

@@ -50,8 +50,11 @@ struct Request {
   bool joined = false;
   // The keys that a request declares behind those of its locks, for the whole script call.
   std::vector<std::string> declared = {};
-  bool is_wrapped = false;   // The script is sent inside its wrapper against eviction.
-  std::string buckets = {};  // The last argument of the whole script call, or "" for none.
+  bool is_wrapped = false;     // The script is sent inside its wrapper against eviction.
+  std::string queue_key = {};  // If the call has the queue of each lock in place of `declared`.
+  // This request's part of the arguments that parts/given_buckets.lua lists, if the call has them.
+  std::optional<std::string> bucket_field = {};
+  std::string bucket_hash = {};
 
   const Script& sent_script() const { return is_wrapped ? *script->wrapped : *script; }
   const std::string& nonce() const {
@@ -96,6 +99,38 @@ struct Request {
            script == &kShareReleaseScript || (script == &kLeaveScript && arguments.at(5) != "keep");
   }
 };
+
+// Returns the keys of the script call that carries these requests.
+inline std::vector<std::string_view> KeysOfCall(std::span<const Request> joined) {
+  const Request& first = joined.front();
+  std::vector<std::string_view> keys(first.keys.begin(), first.keys.end());
+  for (const Request& request : joined.subspan(1)) {
+    keys.insert(keys.end(), request.keys.begin() + 1, request.keys.end());
+  }
+  keys.insert(keys.end(), first.declared.begin(), first.declared.end());
+  for (const Request& request : joined) {
+    if (!request.queue_key.empty()) keys.push_back(request.queue_key);
+  }
+  return keys;
+}
+
+// Returns its arguments. One of them may be stored in `hashes`.
+inline std::vector<std::string_view> ArgumentsOfCall(std::span<const Request> joined,
+                                                     std::string& hashes) {
+  const Request& first = joined.front();
+  std::vector<std::string_view> arguments(first.arguments.begin(), first.arguments.end());
+  for (const Request& request : joined.subspan(1)) {
+    arguments.insert(arguments.end(), request.own.begin(), request.own.end());
+  }
+  if (!first.bucket_field) return arguments;
+  hashes = first.keys.front();
+  for (const Request& request : joined) {
+    arguments.push_back(request.bucket_field.value());
+    hashes += request.bucket_hash;
+  }
+  arguments.push_back(hashes);
+  return arguments;
+}
 
 // Short descriptions for traces.
 std::string TextOf(ReplyView reply);

@@ -130,19 +130,22 @@ std::size_t Outbox::CountJoinableRequests() const {
 const ScriptCall& Outbox::CallFor(const Recipient& to) {
   const ScriptEncoder& encoder = *call_join_criteria_.encoder;
   const Round& first = *rounds_.front();
-  const bool has_same_keys = !has_seats_ && in_one_slot_ == to.needs_one_slot;
   // Each node gets the deadline of a release by its own clock (T4).
   const bool has_release_deadline = first.lease().takeover.release_by != kNever;
-  const bool is_wrapped = to.needs_wrappers || std::ranges::any_of(rounds_, AlwaysNeedsWrapper);
-  const bool is_written = !call_.empty() && has_same_keys && call_.is_wrapped() == is_wrapped;
+  const CallVariant variant = {
+      .needs_one_slot = to.needs_one_slot,
+      .is_wrapped = to.needs_wrappers || std::ranges::any_of(rounds_, AlwaysNeedsWrapper),
+      .denies_exists = to.denies_exists,
+      .counter_creation = to.counter_creation};
+  const bool is_written = !call_.empty() && !has_seats_ && variant == call_variant_;
   if (encoder.is_same_for_all_nodes && is_written && !has_release_deadline) {
     WriteNodeArguments(first, to, call_);
     return call_;
   }
-  in_one_slot_ = to.needs_one_slot;
+  call_variant_ = variant;
   const Script& script = encoder.script != nullptr ? *encoder.script : *first.query->query.script;
   call_.Clear(script, call_join_criteria_.with_text);
-  call_.SetWrapped(is_wrapped);
+  call_.SetWrapped(variant.is_wrapped);
   encoder.write(rounds_, to, call_);
   return call_;
 }

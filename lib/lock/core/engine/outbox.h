@@ -86,6 +86,15 @@ class Outbox {
   // Returns how many of the next requests can be sent in one call.
   std::size_t CountJoinableRequests() const;
 
+  // The properties of a node that decide how a call is written for it.
+  struct CallVariant {
+    bool needs_one_slot = false;  // The keys begin with kOneSlotTag.
+    bool is_wrapped = false;
+    bool denies_exists = false;
+    CounterCreation counter_creation = CounterCreation::kAlways;
+    bool operator==(const CallVariant&) const = default;
+  };
+
   Context& context_;
   // Whether the nodes are seats: hash slots of one Redis Cluster that vote like servers. Each seat
   // has keys of its own.
@@ -101,8 +110,7 @@ class Outbox {
   std::vector<Round*> rounds_;
   std::vector<Tag> tags_;  // For each of `rounds_`: the ID that comes back with its reply.
   ScriptCall call_{kAcquireScript, false};
-  // Whether the keys in `call_` begin with kOneSlotTag, which puts them into one hash slot.
-  bool in_one_slot_ = false;
+  CallVariant call_variant_;
 };
 
 }  // namespace holdfast::core

@@ -165,6 +165,9 @@ class Admission {
   bool MayHaveShadows(int node) const {
     return nodes_[node].has_shadows || nodes_[node].handshake.info.may_evict_keys();
   }
+  bool MayEvictGuard(int node) const {
+    return nodes_[node].handshake.info.may_evict_keys_without_ttl();
+  }
   // Returns the nodes that count towards the quorum for extending a lock: all voters, and the
   // quarantined nodes with at most max_ttl of their quarantine left.
   NodeSet voters_for_extension(TimePoint now) const;

@@ -38,7 +38,7 @@ struct HandshakeStep {
     kGetMinReplicas,      // CONFIG GET min-replicas-*
     kGetIoThreads,        // CONFIG GET io-threads
     kGetNodeTimeout,      // CONFIG GET cluster-node-timeout
-    kCrossSlotTest,       // An empty script with keys in three hash slots.
+    kTestScript,          // A script with keys in three hash slots.
     kCheckScriptsCached,  // EVALSHA of the script that is loaded last, to see if all are cached.
     kSetClientName,       // CLIENT SETNAME
     // SCRIPT LOAD of the *marker*. It stays in the script cache, as a sign that a client that takes
@@ -76,6 +76,17 @@ const Script& ScriptLoadedBy(Tag tag, const ServerInfo& info) {
   return needs_wrapper ? *script.wrapped : script;
 }
 
+// Sends a script that tests two things. If the server requires one hash slot, the answer is an
+// error for which IsCrossSlot() is true. Any other error shows that scripts cannot use EXISTS. The
+// three keys are in slots that are a third of the slot range apart, because some services only
+// check whether the keys are on different servers.
+void PushTestScript(Pipeline& pipeline, TimePoint deadline) {
+  std::string keys[kWitnessCount];
+  for (int i = 0; i < kWitnessCount; ++i) keys[i] = "holdfast:" + std::string(kWitnessTags[i]);
+  PushCommand(pipeline, HandshakeStep::kTestScript, deadline,
+              {"EVAL", "return redis.pcall('EXISTS', KEYS[1])", "3", keys[0], keys[1], keys[2]});
+}
+
 // Returns the value of `name` in a reply to CONFIG GET, or an empty text.
 std::string_view ConfigValue(ReplyView reply, std::string_view name) {
   for (std::size_t i = 0; i + 1 < reply.size(); i += 2) {
@@ -89,14 +100,6 @@ std::string_view ConfigValue(ReplyView reply, std::string_view name) {
 // Redis and most services answer CROSSSLOT; other proxies only say "keys must be in same slot".
 bool IsCrossSlot(std::string_view error_reply) {
   return error_reply.starts_with("CROSSSLOT") || error_reply.find("same slot") != error_reply.npos;
-}
-
-// The three keys are in slots that are a third of the slot range apart, because some services only
-// check whether the keys are on different servers.
-void PushCrossSlotTest(Pipeline& pipeline, Tag tag, TimePoint deadline) {
-  std::string keys[kWitnessCount];
-  for (int i = 0; i < kWitnessCount; ++i) keys[i] = "holdfast:" + std::string(kWitnessTags[i]);
-  PushCommand(pipeline, tag, deadline, {"EVAL", "return 0", "3", keys[0], keys[1], keys[2]});
 }
 
 void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bool is_seat,
@@ -118,7 +121,7 @@ void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bo
     PushCommand(pipeline, HandshakeStep::kGetMinReplicas, deadline,
                 {"CONFIG", "GET", "min-replicas-*"});
     PushCommand(pipeline, HandshakeStep::kGetIoThreads, deadline, {"CONFIG", "GET", "io-threads"});
-    PushCrossSlotTest(pipeline, HandshakeStep::kCrossSlotTest, deadline);
+    PushTestScript(pipeline, deadline);
   }
   PushCommand(pipeline, HandshakeStep::kCheckScriptsCached, deadline,
               {"EVALSHA", kReceiptScript.sha1, "0"});
@@ -186,8 +189,9 @@ void Handshake::ReadReply(Tag tag, ReplyView reply) {
     ReadIoThreads(reply);
   } else if (tag == HandshakeStep::kGetNodeTimeout) {
     ReadClusterNodeTimeout(reply);
-  } else if (tag == HandshakeStep::kCrossSlotTest) {
+  } else if (tag == HandshakeStep::kTestScript) {
     result_.needs_one_slot = reply.is_error() && IsCrossSlot(reply.text());
+    result_.denies_exists = reply.is_error() && !result_.needs_one_slot;
   } else if (tag == HandshakeStep::kCheckScriptsCached) {
     has_scripts_ = reply.integer() == 1;
   } else if (tag >= HandshakeStep::kLoadMarkerScript &&

@@ -27,10 +27,6 @@ inline constexpr std::string_view kOneSlotTag = "{holdfast}";
 // Whether an error reply says that the keys of a script must all be in one hash slot.
 bool IsCrossSlot(std::string_view error_reply);
 
-// Tests whether the server requires one hash slot, by sending an empty script with keys in three
-// slots. It does if the answer is an error for which IsCrossSlot() is true.
-void PushCrossSlotTest(Pipeline& pipeline, Tag tag, TimePoint deadline);
-
 // The default cluster-node-timeout of Redis, for servers that do not report theirs.
 inline constexpr milliseconds kDefaultNodeTimeout{15'000};
 
@@ -62,6 +58,8 @@ struct HandshakeResult {
   // What the Sentinels report about the server's group, if it has one. NodeConnection fills it in.
   std::optional<GroupView> group = {};
   std::int64_t unix_ms = 0;  // The node's time during the handshake.
+  // Scripts may not run EXISTS, which the documented ACLs of earlier versions did not require.
+  bool denies_exists = false;
 };
 
 // Sends AUTH, CLIENT SETNAME, SELECT, TIME, INFO and CONFIG GET in one round trip, and loads

@@ -77,6 +77,7 @@ void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint no
   expected_back_.set(node);
   nodes_lacking_command_.reset(node);
   nodes_needing_one_slot_.SetMembership(NodeSet().set(node), handshake.needs_one_slot);
+  nodes_denying_exists_.SetMembership(NodeSet().set(node), handshake.denies_exists);
   // In a process restored from a VM snapshot, the boot clock may have missed some time, so the
   // node's last vote seems more recent than it was. A restarted server would then seem to have been
   // running already at that vote, and be mistaken for a different server. The missed time is
@@ -439,7 +440,18 @@ Recipient NodeTable::PrepareRequest(int node, bool joins_queue, TimePoint now) {
           .subscriber = nodes_[node].subscriber,
           .queue_pass = nodes_[node].queue_pass,
           .now = now,
-          .can_be_notified = can_be_notified};
+          .can_be_notified = can_be_notified,
+          .denies_exists = nodes_denying_exists_.test(node),
+          .counter_creation = CounterCreationOn(node)};
+}
+
+CounterCreation NodeTable::CounterCreationOn(int node) const {
+  // An evicted guard takes the largest counter with it. Then the counters keep the tokens rising.
+  if (admission_.MayEvictGuard(node)) return CounterCreation::kAlways;
+  if (context_.node_count() == 1) return CounterCreation::kNever;
+  // The largest counters differ between nodes. Without a counter of its own, a name that is often
+  // overtaken would need a second round trip each time.
+  return CounterCreation::kIfOvertaken;
 }
 
 bool NodeTable::Send(int node, std::span<const Tag> tags, const ScriptCall& call, bool urgent,

@@ -64,6 +64,14 @@ inline constexpr Tag kFirstGuardRequestTag = 0x8000'0000;
 // Formats the random ID under which a client waits in queues, as the nodes store it.
 std::string SubscriberText(std::uint64_t subscriber);
 
+// When the grant of one exclusive lock creates a fencing counter that the node lacks. Without one,
+// the next grant starts from the node's largest counter (rule 19).
+enum class CounterCreation : std::uint8_t {
+  kAlways,
+  kIfOvertaken,  // Only if the node cannot use the client's proposal as the fencing token.
+  kNever,
+};
+
 // The node to which a request goes, with the values that are needed to write the request for it.
 struct Recipient {
   int node = 0;
@@ -85,6 +93,8 @@ struct Recipient {
   // When the request is sent, by this client's clock.
   TimePoint now;
   bool can_be_notified = false;  // The request joins a queue, and the node can notify this client.
+  bool denies_exists = false;    // Scripts may not run EXISTS.
+  CounterCreation counter_creation = CounterCreation::kAlways;
 };
 
 // Tracks each node's connection, clock and right to vote, and sends the engine's requests.
@@ -254,6 +264,7 @@ class NodeTable {
   // Sends a script that checks or changes the node's right to vote: by EVAL if `with_text` is set,
   // and otherwise by EVALSHA.
   void SendGuardRequest(int node, Admission::Request request, bool with_text, TimePoint now);
+  CounterCreation CounterCreationOn(int node) const;
   // Whether the node refuses this client or its login, for a reason that is not `tolerable`.
   bool IsRefusing(int node, TolerableProblems tolerable) const;
   // Returns nullopt if no failover is expected.
@@ -292,6 +303,7 @@ class NodeTable {
   NodeSet expected_back_;  // The nodes that were ever connected, and so should return if down.
   NodeSet reconnecting_;   // The voters that are making their first attempt to reconnect.
   NodeSet nodes_needing_one_slot_;  // The nodes that need all keys of a script in one hash slot.
+  NodeSet nodes_denying_exists_;    // The nodes on which scripts may not run EXISTS.
   NodeSet listening_;               // The nodes on which our Pub/Sub subscription works.
   NodeSet nodes_with_old_clients_;  // The nodes that an older version of Holdfast uses.
   NodeSet nodes_lacking_command_;   // The nodes that lack a Redis command that locks need.

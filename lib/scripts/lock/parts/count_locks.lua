@@ -1,19 +1,15 @@
--- Counts the locks in KEYS. KEYS has the guard, pairs of a lock and its counter, and then `waits_key`. Any further keys
--- are listed only for proxies that forbid a script to use undeclared keys. The script derives their names itself.
---
 -- Takes:   guard_key
--- Defines: waits_key, lock_count
+-- Defines: count_locks()
 
-local waits_key = guard_key .. ':waits'  -- Exists for 10 minutes after anybody has waited on this server.
-
--- KEYS is {guard, lock, counter, lock, counter, ..., waits_key, ...}, and may end before `waits_key`. Search for that
--- key to find where the pairs of a lock and its counter end.
-local MIN_WAITS_KEY_INDEX = 4  -- The lowest index of `waits_key` in KEYS: after the guard, a lock and its counter.
-local last_counter_index = #KEYS
-for index = #KEYS, MIN_WAITS_KEY_INDEX, -1 do
-  if KEYS[index] == waits_key then
-    last_counter_index = index - 1
-    break
+-- Counts the locks in KEYS, which has the guard, pairs of a lock and its counter, and then holdfast:guard:waits. Any
+-- further keys are listed only for proxies that forbid a script to use undeclared keys.
+local function count_locks()
+  local MIN_WAITS_KEY_INDEX = 4  -- After the guard, a lock and its counter.
+  local waits_key = guard_key .. ':waits'
+  for index = #KEYS, MIN_WAITS_KEY_INDEX, -1 do
+    if KEYS[index] == waits_key then
+      return (index - 2) / 2
+    end
   end
+  return (#KEYS - 1) / 2  -- KEYS may end with the last counter.
 end
-local lock_count = (last_counter_index - 1) / 2

@@ -17,9 +17,14 @@ local function read_counter(default)
   return default or tonumber(largest_counter_text) or 0
 end
 
--- Sets the counter to the fence. Also records the fence in the guard hash if it is the server's largest so far.
-local function write_counter(fence_text)
-  redis.call('SET', counter_key, fence_text, 'PX', retention_ms)
+-- Sets the counter to the fence. Also records the fence in the guard hash if it is the server's largest so far. With
+-- `is_only_raised`, a counter that is missing stays so.
+local function write_counter(fence_text, is_only_raised)
+  if is_only_raised then
+    redis.call('SET', counter_key, fence_text, 'XX', 'PX', retention_ms)
+  else
+    redis.call('SET', counter_key, fence_text, 'PX', retention_ms)
+  end
   local largest_counter = tonumber(largest_counter_text) or 0
   if fence_text + 0 > largest_counter then
     redis.call('HSET', guard_key, 'hwm', fence_text)

@@ -4,29 +4,34 @@
 -- Takes:   guard_key
 -- Defines: find_queues()
 
--- Returns nil if none of the first `count` locks has a queue. Otherwise returns ZRANGE's reply by the position of
--- each lock that has one: a list with the queue's first entry, or an error if the ACL forbids reading it.
-local function find_queues(count)
-  local KEYS, sub = KEYS, string.sub  -- Locals are faster than globals.
-  local tag_length = #guard_key - #'holdfast:guard'  -- On a cluster, all keys begin with a hash tag.
-  local prefix = sub(guard_key, 1, tag_length) .. 'holdfast:wait:'
-  local queue_keys = {}
-  for position = 1, count do
-    local lock_name = KEYS[2 * position]
-    if tag_length > 0 then
-      lock_name = sub(lock_name, tag_length + 1)
+-- Returns nil if none of the `count` locks has a queue. Otherwise returns ZRANGE's reply by the position of each lock
+-- that has one: a list with the queue's first entry, or an error if the ACL forbids reading it.
+-- `has_queue_keys` says that KEYS ends with the queue of each lock.
+local function find_queues(count, has_queue_keys, may_use_exists)
+  if has_queue_keys then
+    if redis.pcall('EXISTS', unpack(KEYS, 2 * count + 2)) == 0 then
+      return nil
     end
-    queue_keys[position] = prefix .. lock_name
+  elseif not redis.pcall('GET', guard_key .. ':waits') then  -- It exists for 10 minutes after anybody has waited.
+    return nil
   end
 
-  local unfound_count = redis.pcall('EXISTS', unpack(queue_keys))
-  if unfound_count == 0 then
-    return nil
-  elseif type(unfound_count) ~= 'number' then
-    unfound_count = count  -- The ACL need not allow EXISTS.
+  local tag_length = #guard_key - #'holdfast:guard'  -- On a cluster, all keys begin with a hash tag.
+  local prefix = string.sub(guard_key, 1, tag_length) .. 'holdfast:wait:'
+  local queue_keys = {}
+  for position = 1, count do
+    queue_keys[position] = prefix .. string.sub(KEYS[2 * position], tag_length + 1)
+  end
+
+  local unfound_count = may_use_exists and redis.pcall('EXISTS', unpack(queue_keys))
+  if type(unfound_count) ~= 'number' then
+    unfound_count = count
   end
   local queues
   for position = 1, count do
+    if unfound_count == 0 then
+      break
+    end
     local reply = redis.pcall('ZRANGE', queue_keys[position], '0', '0')
     if next(reply) then
       queues = queues or {}
@@ -34,9 +39,6 @@ local function find_queues(count)
     end
     if reply[1] then
       unfound_count = unfound_count - 1
-    end
-    if unfound_count == 0 then
-      break
     end
   end
   return queues

@@ -3,7 +3,8 @@
 
 -- Sets the lock if it is free, and returns its fencing token as text. Returns nil if the lock is held, or if its
 -- counter is at the end of its range. If the server refuses to write, returns nil and the server's error.
-local function grant_exclusive(nonce, owner, ttl_ms, proposed_fence)
+-- creates_counter(fence) is optional. It says whether the grant creates a counter that is missing.
+local function grant_exclusive(nonce, owner, ttl_ms, proposed_fence, creates_counter)
   local fence = next_fence(proposed_fence)
   if not fence then
     return nil
@@ -14,7 +15,8 @@ local function grant_exclusive(nonce, owner, ttl_ms, proposed_fence)
   end
   lock_cache.holders = nil
   if proposed_fence ~= NO_FENCE then
-    write_counter(fence)
+    local is_only_raised = creates_counter and not creates_counter(fence)
+    write_counter(fence, is_only_raised)
   end
   return fence
 end

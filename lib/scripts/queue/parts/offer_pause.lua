@@ -1,7 +1,7 @@
 -- Lets a release pause the queue for clients that poll (parts/pause.lua), in place of a handover.
 --
 -- Takes:   now_ms, hash_tag, lock_name, queue_key, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_pause(),
---          notify_first_waiters(), read_counter(), first_entry(), put_entry(), hand_over()
+--          notify_first_waiters(), read_counter(), write_counter(), first_entry(), put_entry(), hand_over()
 -- Defines: pause_or_hand_over()
 
 -- Returns whether clients are known to poll for the lock. Most of them set a flag. A job's scheduler sets none, because

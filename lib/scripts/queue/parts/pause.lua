@@ -4,14 +4,21 @@
 --   counter  the fencing counter when the pause began. If it has changed, a poller has had the lock.
 --   number   counts the pauses in a row, from 1 to MAX_PAUSES_IN_A_ROW
 --
--- Takes:   now_ms, queue_key, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, notify_first_waiters(), read_counter(), put_entry()
+-- Takes:   now_ms, queue_key, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, notify_first_waiters(), read_counter(),
+--          write_counter(), put_entry()
 -- Defines: pause_queue(), update_pause()
 
 -- Suspends handovers for `length_ms`, so that clients that poll can take the free lock. `number` says which pause of a
 -- series this is, from 1. No script runs when the pause ends, so the first waiters are notified to ask again then.
 local function pause_queue(length_ms, number)
   local NEWS_FOR_FIRST, NEWS_FOR_OTHERS = 'way', 'behind'
-  local pause = string.format('way:%.0f:%d:%.0f:%d', now_ms + length_ms, length_ms, read_counter(0), number)
+  local counter = read_counter(0)
+  if counter == 0 and read_counter() > 0 then
+    -- A poller's grant raises a counter that exists, but may not create one.
+    counter = read_counter()
+    write_counter(string.format('%.0f', counter))
+  end
+  local pause = string.format('way:%.0f:%d:%.0f:%d', now_ms + length_ms, length_ms, counter, number)
   put_entry(pause, PAUSE_TICKET)
   notify_first_waiters(NEWS_FOR_FIRST, NEWS_FOR_OTHERS)
 end

@@ -27,6 +27,22 @@ TEST(EvictionTest, OnlyNodesThatMayHaveShadowsGetWrappers) {
   for (int node = 0; node < 4; ++node) EXPECT_EQ(h.At(node).is_wrapped, node > 0) << node;
 }
 
+TEST(EvictionTest, NodesThatMayEvictTheirGuardCreateAllCounters) {
+  constexpr int kCounterRule = 5;  // In the arguments of an attempt.
+  EngineHarness h(4);
+  const std::string policies[] = {"noeviction", "volatile-lru", "allkeys-lru", ""};
+  for (int node = 0; node < 4; ++node) {
+    HandshakeResult handshake = h.GreetingOf(node);
+    handshake.info.maxmemory_policy = policies[node];
+    h.engine()->OnNodeReady(node, handshake, h.now());
+    AnswerAdmit(h, node, /*has_shadows=*/node > 0);
+  }
+  h.Acquire();
+  std::vector<std::string> rules;
+  for (int node = 0; node < 4; ++node) rules.push_back(h.At(node).arguments.at(kCounterRule));
+  EXPECT_THAT(rules, ElementsAre("if-overtaken", "if-overtaken", "3600000", "3600000"));
+}
+
 TEST(EvictionTest, AReleaseThatPrecedesTheAdmissionIsWrappedToo) {
   EngineHarness h(1);
   h.Connect(0);

@@ -26,6 +26,13 @@ TEST(FencingTest, CounterThatAQuorumAgreesOnIsTheTokenAtOnce) {
   EXPECT_EQ(h.engine()->GetStats().finalised, 0U);
 }
 
+TEST(FencingTest, ASingleNodeCreatesNoCounter) {
+  constexpr int kCounterRule = 5;  // In the arguments of an attempt.
+  Connected h(1);
+  h.Acquire();
+  EXPECT_EQ(h.At(0).arguments.at(kCounterRule), "never");
+}
+
 TEST(FencingTest, LateGrantWithALargerCounterDoesNotChangeTheToken) {
   Connected h(3);
   h.Acquire();
@@ -44,7 +51,7 @@ TEST(FencingTest, ReleaseCarriesTheTokenToTheNodes) {
   h.Release(h.id());
   for (int node = 0; node < 3; ++node) {
     EXPECT_THAT(h.At(node).keys, ElementsAre("holdfast:guard", "lock:a", "holdfast:fence:lock:a"));
-    EXPECT_THAT(h.At(node).arguments, ElementsAre(h.At(0).nonce(), "3600000", "70"));
+    EXPECT_THAT(h.At(node).arguments, ElementsAre(h.At(0).nonce(), "usual", "70"));
   }
 }
 
@@ -148,11 +155,10 @@ TEST(FencingTest, SwitchedOffTakesNoCounterForAGrant) {
   EXPECT_TRUE(h.acquired());
 }
 
-TEST(FencingTest, AcquireShowsTheNodesPassAndTheRetention) {
+TEST(FencingTest, AcquireShowsTheNodesPass) {
   Connected h(1);
   h.Acquire();
   EXPECT_EQ(h.At(0).arguments.at(3), EngineHarness::kPass);
-  EXPECT_EQ(h.At(0).arguments.at(5), "3600000") << "an hour";
 }
 
 TEST(FencingTest, TokenOfALockTakenOverIsUnknown) {

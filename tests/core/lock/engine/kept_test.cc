@@ -45,7 +45,7 @@ TEST_F(KeptTest, ALockWithoutTheOptionsMakesNoFurtherRequest) {
   h_.AnswerAll("EXTENDED");
   Finish(id);
   EXPECT_EQ(h_.Waiting(0), "release");
-  EXPECT_THAT(h_.At(0).arguments, ElementsAre(token, "3600000", "1"));
+  EXPECT_THAT(h_.At(0).arguments, ElementsAre(token, "usual", "1"));
   h_.Deleted(0);
   h_.Deleted(1);
   ASSERT_TRUE(finished_) << "a quorum is enough";

@@ -113,8 +113,8 @@ TEST_F(JoinedCallsTest, EachHasItsOwnArguments) {
   InOneTurn([&] {
     for (const auto& result : results_) h_.engine()->Release(*result, {}, h_.now());
   });
-  EXPECT_THAT(h_.sent()[0].arguments, ElementsAre(tokens[0], "3600000", "70"));
-  EXPECT_THAT(h_.sent()[1].arguments, ElementsAre(tokens[1], "3600000", "80"));
+  EXPECT_THAT(h_.sent()[0].arguments, ElementsAre(tokens[0], "usual", "70"));
+  EXPECT_THAT(h_.sent()[1].arguments, ElementsAre(tokens[1], "usual", "80"));
 }
 
 TEST_F(JoinedCallsTest, ReleasesPassTheAttemptsOfOtherLeases) {

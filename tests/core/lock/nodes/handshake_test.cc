@@ -44,8 +44,8 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
     EXPECT_EQ(commands.back(), "['EVALSHA' '" + std::string(kReceiptScript.sha1) + "' '0']");
     commands.pop_back();
     EXPECT_EQ(commands.back(), seat_ ? "['CONFIG' 'GET' 'cluster-node-timeout']"
-                                     : "['EVAL' 'return 0' '3' 'holdfast:{54h}' 'holdfast:{fjl}' "
-                                       "'holdfast:{1x3}']");
+                                     : "['EVAL' 'return redis.pcall('EXISTS', KEYS[1])' '3' "
+                                       "'holdfast:{54h}' 'holdfast:{fjl}' 'holdfast:{1x3}']");
     commands.pop_back();
     if (!seat_) {
       for (const std::string setting : {"io-threads", "min-replicas-*"}) {
@@ -163,6 +163,23 @@ TEST_F(HandshakeTest, FailsIfALoadIsRefused) {
   ReceiveHashes("-NOSCRIPT No matching script.\r\n");
   EXPECT_EQ(Receive("-NOPERM no permissions to run 'script|load'\r\n"), State::kFailed);
   EXPECT_EQ(handshake_.problem().vote, Vote::kDenied);
+}
+
+TEST_F(HandshakeTest, NoticesThatScriptsMayNotRunExists) {
+  for (const auto& [answer, denies_exists] : std::map<std::string, bool>{
+           {":0\r\n", false},
+           {"-ERR The user executing the script can't run this command\r\n", true},
+           {"-CROSSSLOT Keys in request don't hash to the same slot\r\n", false}}) {
+    slots_ = answer;
+    Start();
+    Commands();
+    Receive(kTime);
+    ReceiveInfo();
+    EXPECT_EQ(ReceiveHashes(), State::kDone) << answer;
+    EXPECT_EQ(handshake_.result().denies_exists, denies_exists) << answer;
+    pipeline_.FinishWrite();
+    handshake_ = {};
+  }
 }
 
 TEST_F(HandshakeTest, NoticesThatAllKeysOfAScriptMustBeInOneSlot) {

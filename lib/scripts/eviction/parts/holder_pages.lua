@@ -2,7 +2,7 @@
 -- shadows, its pages, and a call writes only the pages of the holders that it changes (E14). A page has a line for each
 -- nonce, and one for its holder.
 --
--- Takes:   guard_key, load_buckets(), find_shadow()
+-- Takes:   guard_key, find_shadow()
 -- Defines: PAGE_COUNT, page_key(), all_page_keys(), read_pages()
 
 local PAGE_COUNT = 64
@@ -22,10 +22,9 @@ end
 
 -- Returns what a single shadow of the lock's hash would have as its value.
 local function read_pages(lookup)
-  local shadows, keys = lookup.shadow_table, all_page_keys(lookup.key)
   local texts = {'holders\n' .. lookup.shadow.value .. '\n'}
-  for i, field in ipairs(load_buckets(shadows, keys)) do
-    local page = find_shadow(shadows.buckets[field], keys[i])
+  for _, key in ipairs(all_page_keys(lookup.key)) do
+    local page = find_shadow(lookup.shadow_table, key)
     texts[#texts + 1] = page and page.value
   end
   return table.concat(texts)

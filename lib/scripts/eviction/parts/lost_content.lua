@@ -1,6 +1,6 @@
 -- Decides what takes the place of a key that is missing, but has a shadow.
 --
--- Takes:   guard_key, NONCE_LENGTH, NONCE_MARK, STRING_SHADOW, BLOCKER_SHADOW, load_buckets(), find_shadow()
+-- Takes:   guard_key, NONCE_LENGTH, NONCE_MARK, STRING_SHADOW, BLOCKER_SHADOW, find_shadow()
 -- Defines: lost_content()
 
 -- Returns whether version 1.0.0 or earlier has released all these holders by their tokens, as `holdfast break` does.

@@ -1,7 +1,7 @@
 -- Runs a script so that eviction cannot take a key from it (E3, E4).
 --
 -- Takes:   guard_key, run_script(), STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW, LOCK_TABLE, JOB_TABLE, open_table(),
---          load_buckets(), find_shadow(), format_shadow(), replace_shadow(), save_table(), read_clock_ms()
+--          find_shadow(), format_shadow(), replace_shadow(), save_table(), read_clock_ms()
 -- Defines: run_protected(), sweep(), look_up_keys(), update_shadows()
 
 -- include look_up_keys
@@ -77,14 +77,18 @@ local function run_protected(keys)
 
   -- Redis replaces pcall() with a version that turns the server's errors into text. xpcall() keeps them.
   local has_succeeded, result = xpcall(function() return run_script(server) end, function(failure) return failure end)
+  local now_ms
   if has_succeeded then
-    update_shadows(lookups)
+    now_ms = update_shadows(lookups)
   else
     pcall(update_shadows, lookups)
   end
   -- The sweep comes last, because it would let the script write on a full server.
   local shadows = lookups[#lookups].shadow_table  -- That of jobs, if the script uses both.
-  sweep(shadows.name, shadows.swept_second)
+  local is_swept = now_ms and shadows.swept_second == math.floor(now_ms / 1000)
+  if not is_swept then
+    sweep(shadows.name, shadows.swept_second)
+  end
   if not has_succeeded then
     error(result, 0)
   end

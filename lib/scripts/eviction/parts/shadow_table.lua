@@ -1,33 +1,24 @@
 -- Reads and changes the buckets of a table of shadows (parts/shadow_format.lua).
 --
 -- Takes:   guard_key, MAX_SHADOWS_PER_BUCKET, bucket_field(), parse_shadow()
--- Defines: load_buckets(), find_shadow(), format_shadow(), replace_shadow(), save_table()
+-- Defines: find_shadow(), format_shadow(), replace_shadow(), save_table()
 
--- Reads the buckets of these keys into shadows.buckets, unless they are there. Returns the field of each key's bucket.
-local function load_buckets(shadows, keys)
-  local fields = {}
-  for i, key in ipairs(keys) do
-    fields[i] = bucket_field(key, shadows.field_format, shadows.bucket_count)
-  end
-  local texts = redis.call('HMGET', guard_key, unpack(fields))
-  local buckets = shadows.buckets
-  for i = 1, #fields do
-    buckets[fields[i]] = buckets[fields[i]] or texts[i] or ''
-  end
-  return fields
-end
-
--- Returns the key's shadow in this bucket as a table {expiry_ms, type, value}, or nil. It may have expired.
-local function find_shadow(bucket, key)
+-- Loads the key's bucket into shadows.buckets, unless it is there. Returns the key's shadow as a table
+-- {expiry_ms, type, value} or nil, and the bucket's field. The shadow may have expired.
+local function find_shadow(shadows, key)
+  local field = bucket_field(key, shadows.field_format, shadows.bucket_count)
+  local bucket = shadows.buckets[field] or redis.call('HGET', guard_key, field) or ''
+  shadows.buckets[field] = bucket
   local start = 1
   while start <= #bucket do
     local next_start, other_key, expiry_ms, shadow_type, value_start = parse_shadow(bucket, start)
     if other_key == key then
-      return {expiry_ms = expiry_ms, type = shadow_type, value = string.sub(bucket, value_start, next_start - 1)}
+      local value = string.sub(bucket, value_start, next_start - 1)
+      return {expiry_ms = expiry_ms, type = shadow_type, value = value}, field
     end
     start = next_start
   end
-  return nil
+  return nil, field
 end
 
 local function format_shadow(key, expiry_ms, shadow_type, value)

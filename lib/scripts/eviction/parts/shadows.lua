@@ -8,6 +8,6 @@
 -- include shadow_format
 --   brings: LOCK_TABLE, JOB_TABLE, STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW, open_table(), parse_shadow()
 -- include shadow_table
---   brings: load_buckets(), find_shadow(), format_shadow(), replace_shadow(), save_table()
+--   brings: find_shadow(), format_shadow(), replace_shadow(), save_table()
 -- include run_protected
 --   brings: run_protected(), sweep(), look_up_keys(), update_shadows()

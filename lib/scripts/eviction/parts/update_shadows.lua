@@ -1,7 +1,7 @@
 -- Makes shadows match their keys (E4).
 --
--- Takes:   guard_key, NONCE_LENGTH, STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW, is_marked(), load_buckets(),
---          find_shadow(), format_shadow(), replace_shadow(), save_table(), read_clock_ms()
+-- Takes:   guard_key, NONCE_LENGTH, STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW, is_marked(), find_shadow(),
+--          format_shadow(), replace_shadow(), save_table(), read_clock_ms()
 -- Defines: update_shadows()
 
 -- include read_any_type
@@ -29,11 +29,11 @@ end
 
 -- Adds the key's present state to a lookup. A key without TTL is not ours, and gets no shadow.
 local function read_key_state(lookup, lookup_count)
-  lookup.left_ms = redis.call('PTTL', lookup.key)
-  if lookup.left_ms >= 0 then
+  local left_ms = redis.call('PTTL', lookup.key)
+  if left_ms >= 0 then
     lookup.new_type, lookup.new_value = shadow_of(lookup, lookup_count)
   end
-  lookup.is_read = true
+  lookup.left_ms = left_ms  -- It is set last, and so shows that no read has failed.
 end
 
 -- Changes the shadow in the loaded table, if it differs from the state that read_key_state() has found.
@@ -64,32 +64,31 @@ local function update_shadow(lookup, now_ms)
   replace_shadow(lookup.shadow_table, lookup.field, lookup.key, new_shadow, now_ms)
 end
 
--- Updates the shadows of these lookups. If a key cannot be read, updates the others, and then raises
--- the error: one of them may have been granted to a waiter.
+-- Updates the shadows of these lookups, and returns the server's time in ms. If a key cannot be read, updates the
+-- others, and then raises the error: one of them may have been granted to a waiter.
 local function update_shadows(lookups)
   local unread_lookup
-  for _, lookup in ipairs(lookups) do
-    if not pcall(read_key_state, lookup, #lookups) then
-      unread_lookup = lookup
+  for i = 1, #lookups do
+    if not pcall(read_key_state, lookups[i], #lookups) then
+      unread_lookup = lookups[i]
     end
   end
 
   local now_ms = read_clock_ms()  -- The clock is read after the TTLs, so that their sums are not too early.
-  local tables = {}
-  for _, lookup in ipairs(lookups) do
-    if lookup.is_read then
+  for i = 1, #lookups do
+    local lookup, next_lookup = lookups[i], lookups[i + 1]
+    if lookup.left_ms then
       update_shadow(lookup, now_ms)
     end
-    if lookup.shadow_table ~= tables[#tables] then
-      tables[#tables + 1] = lookup.shadow_table
+    local is_last_of_table = not next_lookup or next_lookup.shadow_table ~= lookup.shadow_table
+    if is_last_of_table then
+      save_table(lookup.shadow_table)
     end
-  end
-  for _, shadows in ipairs(tables) do
-    save_table(shadows)
   end
 
   if unread_lookup then
     read_key_state(unread_lookup, #lookups)  -- Raises the server's own error.
     error({err = 'ERR a key could not be read'})
   end
+  return now_ms
 end

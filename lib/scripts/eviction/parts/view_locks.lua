@@ -8,7 +8,7 @@
 -- include shadow_format
 --   brings: LOCK_TABLE, JOB_TABLE, STRING_SHADOW, BLOCKER_SHADOW, open_table(), parse_shadow()
 -- include shadow_table
---   brings: load_buckets(), find_shadow()
+--   brings: find_shadow()
 -- include look_up_keys
 --   brings: look_up_keys()
 -- include view_shadows

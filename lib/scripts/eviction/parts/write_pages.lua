@@ -1,4 +1,4 @@
--- Takes:   guard_key, HASH_SHADOW, load_buckets(), find_shadow(), format_shadow(), replace_shadow()
+-- Takes:   guard_key, HASH_SHADOW, find_shadow(), format_shadow(), replace_shadow()
 -- Defines: write_pages()
 
 -- include holder_pages
@@ -26,11 +26,10 @@ local function write_pages(lookup, expiry_ms, now_ms)
   local function drop_if_changed(nonce)
     return new_holders[nonce] ~= nil and ''  -- With false, string.gsub() keeps the lines.
   end
-  for i, field in ipairs(load_buckets(shadows, keys)) do
-    local key = keys[i]
+  for _, key in ipairs(keys) do
     local lines = new_lines[key] or ''
-    local old_page = not lookup.has_all_holders and find_shadow(shadows.buckets[field], key)
-    if old_page then
+    local old_page, field = find_shadow(shadows, key)
+    if old_page and not lookup.has_all_holders then
       lines = lines .. string.gsub(old_page.value, '(%x+)\n[^\n]*\n', drop_if_changed)
     end
     local new_page = lines ~= '' and format_shadow(key, expiry_ms, HASH_SHADOW, lines) or ''

@@ -1,7 +1,7 @@
 -- Protects the locks of a script whose KEYS are the guard, pairs of a lock and its counter, and any further keys. Also
 -- protects the locks' numbers of permits, because each handover may grant a permit.
 --
--- Wraps: acquire_all, finalise, finish, repair, share_acquire, share_extend, share_release, share_resize
+-- Wraps: acquire_all, finalise, finish, repair, share_resize
 
 local function run_script(redis)
   -- include WRAPPED_SCRIPT

@@ -1,21 +1,13 @@
 -- Gives a shadow to the kept locks and the numbers of permits that have none, because they were written before shadows
 -- were turned on. No other script may touch them for days (E11).
 --
--- Takes:   guard_key
+-- Takes:   guard_key, run_script()
 -- Defines: copy_idle_keys()
 
--- include clock
---   brings: read_clock_ms()
 -- include bucket_field
 --   brings: LOCK_BUCKET_FORMAT, MAX_SHADOWS_PER_BUCKET, bucket_field()
--- include shadow_format
---   brings: LOCK_TABLE, JOB_TABLE, STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW, open_table(), parse_shadow()
--- include shadow_table
---   brings: find_shadow(), format_shadow(), replace_shadow(), save_table()
--- include look_up_keys
---   brings: NONCE_LENGTH, is_marked(), look_up_keys()
--- include update_shadows
---   brings: update_shadows()
+-- include shadows
+--   brings: NONCE_LENGTH, look_up_keys(), update_shadows()
 -- include kept_nonce
 --   brings: is_kept_nonce()
 

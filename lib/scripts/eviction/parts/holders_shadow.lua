@@ -1,6 +1,6 @@
 -- Decides how the readers or permits of a lock are copied (E6, E14).
 --
--- Takes:   HASH_SHADOW, BLOCKER_SHADOW, is_marked(), read_any_type()
+-- Takes:   HASH_SHADOW, BLOCKER_SHADOW, is_marked()
 -- Defines: shadow_of_holders()
 
 -- Returns whether the clients of all these holders can restore them from pages. `holders` maps nonces to their holders,
@@ -28,10 +28,10 @@ end
 
 -- Returns the type and the value of the shadow of a lock that is no string, or nil if it needs none. If the holders
 -- belong on pages, also sets the members of the lookup that parts/write_pages.lua takes.
-local function shadow_of_holders(lookup, may_write_all_pages)
+-- `summary` is the server's reply for the field `holders`, which begins with "count:" (parts/holders.lua).
+local function shadow_of_holders(lookup, summary, may_write_all_pages)
   local MAX_HOLDERS_WITHOUT_PAGES = 8
   local MAX_LISTED_HOLDERS = 256
-  local summary = read_any_type('HGET', lookup.key, 'holders')  -- It begins with "count:" (parts/holders.lua).
   local count = type(summary) == 'string' and tonumber(string.match(summary, '^(%d+):'))
   if not count then
     return nil

@@ -12,7 +12,7 @@ local PTTL_NO_KEY = -2  -- What PTTL answers for a missing key.
 
 -- Looks up the shadows of some keys. `keys` has three optional lists: `locks`, `limits` and `job_keys`. It may also
 -- have a function is_close_enough(shadow, value, expiry_ms), which says whether a shadow that differs may stay (E12).
--- Returns a list with a lookup for each key. The list is empty if the guard has no shadows. A lookup has these members:
+-- Returns a list with a lookup for each key, locks first. It is empty if the guard has no shadows. A lookup's members:
 --   key
 --   kind                 'lock', 'limit' or 'job'
 --   shadow_table, field  the table and the bucket of the key's shadow
@@ -22,8 +22,7 @@ local PTTL_NO_KEY = -2  -- What PTTL answers for a missing key.
 --   lost                 only if the key was evicted: {left_ms, text} for a string, or {left_ms, hash} with fields and
 --                        values in turn
 local function look_up_keys(keys)
-  local lookups, is_listed = {}, {}
-  local missing = {}
+  local lookups, is_listed, missing = {}, {}, {}
 
   local function add_lookups(shadows, kind, keys_of_kind)
     for i = 1, #keys_of_kind do
@@ -35,23 +34,20 @@ local function look_up_keys(keys)
         local shadow, field = find_shadow(shadows, key)
         local lookup = {key = key, kind = kind, shadow_table = shadows, field = field, shadow = shadow}
         lookups[#lookups + 1] = lookup
-        if shadow and shadow.type == BLOCKER_SHADOW and shadow.value ~= '' then
-          lookup.has_pages = true
-        end
-        if shadow and keys.is_close_enough then
+        if shadow then
+          lookup.has_pages = shadow.type == BLOCKER_SHADOW and shadow.value ~= ''
           lookup.is_close_enough = keys.is_close_enough
-        end
-        if shadow and redis.call('PTTL', key) == PTTL_NO_KEY then
-          missing[#missing + 1] = lookup
+          if redis.call('PTTL', key) == PTTL_NO_KEY then
+            missing[#missing + 1] = lookup
+          end
         end
       end
     end
   end
 
-  -- Without shadows, the wrapper reads no key that its script may not have declared.
-  local NO_KEYS = {}
-  local lock_keys, limit_keys, job_keys = keys.locks or NO_KEYS, keys.limits or NO_KEYS, keys.job_keys or NO_KEYS
+  local lock_keys, limit_keys, job_keys = keys.locks or {}, keys.limits or {}, keys.job_keys or {}
   local lock_table = #lock_keys + #limit_keys > 0 and open_table(LOCK_TABLE)
+  -- Without shadows, this reads no key that the script may not have declared.
   if lock_table then
     add_lookups(lock_table, 'lock', lock_keys)
     add_lookups(lock_table, 'limit', limit_keys)

@@ -1,15 +1,9 @@
 -- Takes:   guard_key, run_script()
 -- Defines: run_on_job_keys()
 
--- include clock
---   brings: read_clock_ms()
 -- include bucket_field
 --   brings: LOCK_BUCKET_FORMAT, MAX_SHADOWS_PER_BUCKET, bucket_field()
--- include shadow_format
---   brings: LOCK_TABLE, JOB_TABLE, STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW, open_table(), parse_shadow()
--- include shadow_table
---   brings: find_shadow(), format_shadow(), replace_shadow(), save_table()
--- include run_protected
+-- include shadows
 --   brings: run_protected(), look_up_keys(), update_shadows()
 -- include view_shadows
 --   brings: redis_with_evicted_keys()

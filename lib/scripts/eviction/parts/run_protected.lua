@@ -2,10 +2,10 @@
 --
 -- Takes:   guard_key, run_script(), STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW, LOCK_TABLE, JOB_TABLE, open_table(),
 --          find_shadow(), format_shadow(), replace_shadow(), save_table(), read_clock_ms()
--- Defines: run_protected(), sweep(), look_up_keys(), update_shadows()
+-- Defines: NONCE_LENGTH, PTTL_NO_KEY, run_protected(), sweep(), look_up_keys(), update_shadows()
 
 -- include look_up_keys
---   brings: NONCE_LENGTH, is_marked(), look_up_keys()
+--   brings: NONCE_LENGTH, PTTL_NO_KEY, is_marked(), look_up_keys()
 -- include update_shadows
 --   brings: update_shadows()
 
@@ -49,7 +49,7 @@ local function sweep(table_name, swept_second)
 end
 
 -- Restores the evicted ones among `keys`, runs the script, and updates their shadows. Returns the script's answer.
--- look_up_keys() explains `keys`.
+-- look_up_keys() explains `keys`, and update_shadows() its optional member `are_shared`.
 local function run_protected(keys)
   local lookups = look_up_keys(keys)
   if #lookups == 0 then
@@ -79,7 +79,7 @@ local function run_protected(keys)
   local has_succeeded, result = xpcall(function() return run_script(server) end, function(failure) return failure end)
   local now_ms
   if has_succeeded then
-    now_ms = update_shadows(lookups)
+    now_ms = update_shadows(lookups, keys.are_shared)
   else
     pcall(update_shadows, lookups)
   end

@@ -1,7 +1,7 @@
 -- Brings all further parts that a wrapper needs to run a script that writes.
 --
 -- Takes:   guard_key, run_script(), LOCK_BUCKET_FORMAT, MAX_SHADOWS_PER_BUCKET, bucket_field()
--- Defines: LOCK_TABLE, run_protected(), sweep(), look_up_keys(), update_shadows()
+-- Defines: LOCK_TABLE, NONCE_LENGTH, PTTL_NO_KEY, run_protected(), sweep(), look_up_keys(), update_shadows()
 
 -- include clock
 --   brings: read_clock_ms()
@@ -10,4 +10,4 @@
 -- include shadow_table
 --   brings: find_shadow(), format_shadow(), replace_shadow(), save_table()
 -- include run_protected
---   brings: run_protected(), sweep(), look_up_keys(), update_shadows()
+--   brings: NONCE_LENGTH, PTTL_NO_KEY, run_protected(), sweep(), look_up_keys(), update_shadows()

@@ -8,17 +8,23 @@
 --   brings: read_any_type()
 
 -- Returns the type and the value of the shadow of a key that exists, or nil if it needs none.
-local function shadow_of(lookup, lookup_count)
-  local value = read_any_type('GET', lookup.key)
-  local is_string = type(value) == 'string'
+local function shadow_of(lookup, lookups, are_shared)
+  local key = lookup.key
   if lookup.kind ~= 'lock' then
-    return is_string and STRING_SHADOW or nil, value
+    local text = read_any_type('GET', key)
+    return type(text) == 'string' and STRING_SHADOW or nil, text
   end
-  if not is_string then
+  -- A read of the wrong type takes several times as long as one that succeeds, so the likely type is tried first.
+  local was_exclusive = lookup.shadow and lookup.shadow.type == STRING_SHADOW
+  local summary = are_shared and not was_exclusive and read_any_type('HGET', key, 'holders')
+  local value = type(summary) ~= 'string' and read_any_type('GET', key)
+  if type(value) ~= 'string' then
     -- include holders_shadow
     --   brings: shadow_of_holders()
-    local FEW_LOOKUPS = 16  -- Those of 8 locks and their limits. The pages of many locks would stall the server.
-    return shadow_of_holders(lookup, lookup_count <= FEW_LOOKUPS)
+    local FEW_LOCKS = 8  -- Writing all pages of more locks would stall the server.
+    local further_lookup = lookups[FEW_LOCKS + 1]  -- Locks come before all other keys.
+    local has_few_locks = not further_lookup or further_lookup.kind ~= 'lock'
+    return shadow_of_holders(lookup, summary or read_any_type('HGET', key, 'holders'), has_few_locks)
   end
   -- Older versions and other libraries would release their lock without removing its shadow (E7).
   if is_marked(value) and string.find(value, '^:%d+:', NONCE_LENGTH + 1) then
@@ -28,10 +34,10 @@ local function shadow_of(lookup, lookup_count)
 end
 
 -- Adds the key's present state to a lookup. A key without TTL is not ours, and gets no shadow.
-local function read_key_state(lookup, lookup_count)
+local function read_key_state(lookup, lookups, are_shared)
   local left_ms = redis.call('PTTL', lookup.key)
   if left_ms >= 0 then
-    lookup.new_type, lookup.new_value = shadow_of(lookup, lookup_count)
+    lookup.new_type, lookup.new_value = shadow_of(lookup, lookups, are_shared)
   end
   lookup.left_ms = left_ms  -- It is set last, and so shows that no read has failed.
 end
@@ -66,10 +72,11 @@ end
 
 -- Updates the shadows of these lookups, and returns the server's time in ms. If a key cannot be read, updates the
 -- others, and then raises the error: one of them may have been granted to a waiter.
-local function update_shadows(lookups)
+-- The optional `are_shared` says that the locks probably have readers or permits. It only saves time.
+local function update_shadows(lookups, are_shared)
   local unread_lookup
   for i = 1, #lookups do
-    if not pcall(read_key_state, lookups[i], #lookups) then
+    if not pcall(read_key_state, lookups[i], lookups, are_shared) then
       unread_lookup = lookups[i]
     end
   end
@@ -87,7 +94,7 @@ local function update_shadows(lookups)
   end
 
   if unread_lookup then
-    read_key_state(unread_lookup, #lookups)  -- Raises the server's own error.
+    read_key_state(unread_lookup, lookups, are_shared)  -- Raises the server's own error.
     error({err = 'ERR a key could not be read'})
   end
   return now_ms

@@ -23,15 +23,9 @@ local NO_ENTRY = '0'  -- In place of the queue entry of a previous attempt: ther
 --           select_lock()
 -- include share_call
 --   brings: ttl_ms, deadline_ms, retention_ms, owner, locks_per_lease, is_open, leases
--- include queue
---   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_pause(), is_listening(),
---           extend_queue_ttl()
--- include refusal
---   brings: enqueue(), busy_answer()
 
 -- Shortcut: if other callers hold all permits, none has expired, and the stored limit is the caller's, queue the caller
--- and answer BUSY at once. That is the usual case when permits are scarce, and saves a third of the time. The shortcut
--- defines no function, because each definition takes time in each call.
+-- and answer BUSY at once. That is the usual case when permits are scarce, and saves a third of the time.
 local first_lease = leases[1]  -- A lease with a queue entry is always the only one of its call.
 local waits_for_permit = first_lease.entry and first_lease.limit ~= 0
 if waits_for_permit and is_open and now_ms <= deadline_ms then
@@ -49,6 +43,10 @@ if waits_for_permit and is_open and now_ms <= deadline_ms then
     local limit_record = redis.call('GET', hash_tag .. 'holdfast:limit:' .. lock_name)
     local knows_other_limit = limit_record and string.match(limit_record, '^%d+') ~= limit_text
     if not knows_other_limit then
+      -- include queue
+      --   brings: is_pause(), is_listening(), extend_queue_ttl()
+      -- include refusal
+      --   brings: enqueue(), busy_answer()
       local ticket, client = first_lease.time, string.match(entry, '^:(%x+):', #nonce + 1)
       enqueue(entry, ticket, client, owner, left_ms)
       if previous_entry ~= NO_ENTRY then
@@ -64,18 +62,12 @@ end
 -- Redis pays for each function definition in each call, so parts are included only where they are needed.
 -- include read_any_type
 --   brings: read_any_type()
--- include notify
---   brings: notify(), notify_first_waiters(), announce_expiry()
 -- include counter
 --   brings: read_counter(), write_counter(), next_fence()
 -- include shares
 --   brings: get_holders(), is_held_by_other_kind(), read_permit_limit(), writer_block_ms(), expires_in_ms()
--- include entries
---   brings: first_entry(), put_entry()
 -- include grant_share
 --   brings: find_free_slots(), add_holder(), grant_text()
--- include describe_holder
---   brings: describe_holder()
 -- include share_permissions
 --   brings: permission_error()
 
@@ -102,16 +94,13 @@ end
 -- Serves the waiters that came before the caller, since nobody may overtake them (S3). Returns whether it is then the
 -- caller's turn. A caller that polls comes after all waiters, but may go first while the queue pauses.
 local function serve_earlier_waiters(lease)
+  -- include waiters
+  --   brings: PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, notify_first_waiters(), first_entry(), put_entry(), hand_over()
   local caller_polls = lease.time == POLLS
   local ticket = math.huge
   if not caller_polls then
     ticket = tonumber(lease.time)
   end
-  if not first_entry(ticket) then
-    return true
-  end
-  -- include hand_over
-  --   brings: hand_over()
   hand_over(lease.proposed_fence, nil, ticket)
   local entry_ahead = first_entry(ticket)
   if not entry_ahead then
@@ -122,22 +111,21 @@ local function serve_earlier_waiters(lease)
   return caller_polls and update_pause(entry_ahead) > 0
 end
 
--- Serves earlier waiters first, and then returns the numbers (slots) of the permits that are free for the caller.
--- Returns nil if the caller must wait. A reader needs no number, and gets the list {0}.
-local function free_slots_after_waiters(lease)
-  if not find_free_slots(lease.limit, lease.slot) then
-    return nil
+-- Returns the BUSY answer for the lock at `lock_key`. Also queues the caller, or notes that it polls (Q1), unless
+-- `is_repeated` says that this request has been granted before.
+local function refuse_lease(lease, lock_position, is_repeated)
+  -- include queue
+  --   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_pause(), is_listening(),
+  --           extend_queue_ttl()
+  -- include refusal
+  --   brings: enqueue(), busy_answer()
+  -- include describe_holder
+  --   brings: describe_holder()
+  if is_repeated then
+    return busy_answer(lock_position, ttl_ms, describe_holder(nil))
   end
-  local is_our_turn = serve_earlier_waiters(lease)
-  if not is_our_turn then
-    return nil
-  end
-  return find_free_slots(lease.limit, lease.slot)  -- The earlier waiters may have used up the room.
-end
 
--- Returns when a refused caller should ask again, in ms from now.
-local function retry_after_ms(lease)
-  local left_ms
+  local left_ms  -- When the caller should ask again.
   if lease.limit > 0 then
     left_ms = expires_in_ms()
   else
@@ -145,19 +133,18 @@ local function retry_after_ms(lease)
   end
   local block_ms = lock_cache.holders and writer_block_ms()
   if left_ms == PTTL_NO_KEY then
+    -- include notify
+    --   brings: notify_first_waiters()
+    -- include entries
+    --   brings: first_entry(), put_entry()
     -- include pause
     --   brings: update_pause()
     left_ms = math.max(update_pause(first_entry()), 1)
   end
   if block_ms and block_ms >= 0 then
-    return block_ms
+    left_ms = block_ms
   end
-  return left_ms
-end
 
--- Queues the caller for the lock at `lock_key`, or notes that it polls (Q1). Returns the BUSY answer.
-local function refuse_lease(lease, lock_position)
-  local left_ms = retry_after_ms(lease)
   if lease.entry then
     local ticket, client = lease.time, string.match(lease.entry, '^:(%x+):', #lease.nonce + 1)
     enqueue(lease.entry, ticket, client, owner, left_ms)
@@ -191,6 +178,7 @@ local function acquire(lease)
 
   -- Step 1: all locks must have room.
   local free_slots
+  local has_any_queue = false
   for i = 1, locks_per_lease do
     select_lock(lease.locks_before + i)
     local previous_entry = lease.fences[i]
@@ -201,14 +189,16 @@ local function acquire(lease)
     if known_limit and known_limit ~= lease.limit then
       return {'LIMIT', known_limit}
     end
-    free_slots = free_slots_after_waiters(lease)
+    free_slots = find_free_slots(lease.limit, lease.slot)
+    if free_slots and redis.pcall('PTTL', queue_key) ~= PTTL_NO_KEY then
+      has_any_queue = true
+      local is_our_turn = serve_earlier_waiters(lease)
+      free_slots = is_our_turn and find_free_slots(lease.limit, lease.slot)  -- The waiters may have used up the room.
+    end
     -- If the nonce already holds the lock, a proxy has repeated the request. It must not be granted twice.
     local is_repeated = lock_cache.holders and lock_cache.holders.find(lease.nonce)
-    if is_repeated then
-      return busy_answer(i, ttl_ms, describe_holder(nil))
-    end
-    if not free_slots then
-      return refuse_lease(lease, i)
+    if is_repeated or not free_slots then
+      return refuse_lease(lease, i, is_repeated)
     end
   end
 
@@ -221,7 +211,13 @@ local function acquire(lease)
       redis.call('ZREM', queue_key, lease.entry)
     end
     local fence = add_holder(lease.nonce, owner, ttl_ms, lease.proposed_fence, lease.limit, free_slots[1])
-    announce_expiry(ttl_ms)
+    if has_any_queue then
+      -- include queue
+      --   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, is_listening()
+      -- include notify
+      --   brings: announce_expiry()
+      announce_expiry(ttl_ms)
+    end
     if is_permit then
       return {'SLOT', grant_text(fence, free_slots)}
     end

@@ -147,16 +147,9 @@ local function extend(lease)
     end
     if may_have_room and is_open then
       -- Redis pays for each function definition in each call, and few extensions need these parts.
-      -- include queue
-      --   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_listening(),
-      --           extend_queue_ttl()
-      -- include notify
-      --   brings: notify(), notify_first_waiters(), announce_expiry()
       -- include counter
       --   brings: read_counter(), write_counter(), next_fence()
-      -- include entries
-      --   brings: first_entry(), put_entry()
-      -- include hand_over
+      -- include waiters
       --   brings: hand_over()
       pcall(hand_over, lease.proposed_fence)
     end

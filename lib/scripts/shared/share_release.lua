@@ -25,11 +25,6 @@ end
 --           select_lock()
 -- include share_call
 --   brings: deadline_ms, retention_ms, locks_per_lease, is_open, leases
--- include queue
---   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_pause(), is_listening(),
---           extend_queue_ttl()
--- include notify
---   brings: notify(), notify_first_waiters(), announce_expiry()
 
 -- Shortcut for the usual handover of one permit: the next waiter takes the holder's place, and keeps the permit's
 -- number (`slot`). It comes before most includes, because their function definitions take time in each call.
@@ -66,6 +61,10 @@ if is_one_permit and is_open then
 
   local first_expiry_ms, last_expiry_ms, slots = read_expiries_if_all_held()
   if first_expiry_ms and may_pass_permit_on() then
+    -- include queue
+    --   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, is_listening()
+    -- include notify
+    --   brings: notify(), announce_expiry()
     -- include successor
     --   brings: dequeue_successor()
     -- Matches a queue entry that ends in "/limit/slot" with this limit. A waiter that insists on one permit number
@@ -98,8 +97,6 @@ end
 --   brings: read_counter(), write_counter(), next_fence()
 -- include shares
 --   brings: get_holders(), is_held_by_other_kind(), read_permit_limit(), writer_block_ms(), expires_in_ms()
--- include entries
---   brings: first_entry(), put_entry(), leave_queue()
 -- include revoke
 --   brings: leave_tombstone()
 
@@ -135,17 +132,22 @@ local function release(lease)
     local fence = lease.fences[i]
     local granted_fence = remove_holder(lease.nonce)
     local had_lock = granted_fence ~= nil
-    if lease.entry and not had_lock then
-      leave_queue(lease.entry)
-    end
     if had_lock then
       deleted_count = deleted_count + 1
-    end
-    if not had_lock and fence ~= NO_FENCE then
-      -- include repair_pause
-      --   brings: end_repair_pause()
-      -- The lease had a fence, so it was held on other servers. A refused repair may have paused the queue here (R6).
-      end_repair_pause()
+    else
+      -- include queue
+      --   brings: PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_pause(), extend_queue_ttl()
+      -- include entries
+      --   brings: first_entry(), put_entry(), leave_queue()
+      if lease.entry then
+        leave_queue(lease.entry)
+      end
+      if fence ~= NO_FENCE then
+        -- include repair_pause
+        --   brings: end_repair_pause()
+        -- The lease had a fence, so it was held on other servers. A refused repair may have paused the queue here (R6).
+        end_repair_pause()
+      end
     end
 
     -- The steps below use pcall, because their failure must not fail the release.
@@ -161,8 +163,8 @@ local function release(lease)
       pcall(store_limit_if_newer, lease)
     end
     local may_have_room = had_lock or lock_cache.holders ~= nil
-    if may_have_room and is_open then
-      -- include hand_over
+    if may_have_room and is_open and redis.pcall('PTTL', queue_key) ~= PTTL_NO_KEY then
+      -- include waiters
       --   brings: hand_over()
       pcall(hand_over, lease.proposed_fence)
     end

@@ -15,18 +15,11 @@ local SHUT = 'SHUT'        -- Returned as {SHUT}. The server has another configu
 --   brings: deadline_ms, config, retention_ms, is_open, leases
 -- include read_any_type
 --   brings: read_any_type()
--- include queue
---   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_listening(),
---           extend_queue_ttl()
--- include notify
---   brings: notify(), notify_first_waiters(), announce_expiry()
 -- include counter
 --   brings: read_counter(), write_counter(), next_fence()
 -- include shares
 --   brings: get_holders(), is_held_by_other_kind(), read_permit_limit(), writer_block_ms(), expires_in_ms()
--- include entries
---   brings: first_entry(), put_entry()
--- include hand_over
+-- include waiters
 --   brings: hand_over()
 -- include store_limit
 --   brings: write_permit_limit()

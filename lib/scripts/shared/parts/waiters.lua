@@ -1,0 +1,16 @@
+-- Brings the parts that a handover to waiters needs. Their definitions take time, so include it only where needed.
+--
+-- Takes:   PTTL_NO_KEY, NO_FENCE, now_ms, current_pass, hash_tag, lock_key, queue_key, lock_cache, read_counter(),
+--          write_counter(), next_fence(), get_holders(), is_held_by_other_kind(), read_permit_limit(),
+--          writer_block_ms(), expires_in_ms()
+-- Defines: PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, notify_first_waiters(), first_entry(), put_entry(), hand_over()
+
+-- include queue
+--   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_listening(),
+--           extend_queue_ttl()
+-- include notify
+--   brings: notify(), notify_first_waiters(), announce_expiry()
+-- include entries
+--   brings: first_entry(), put_entry()
+-- include hand_over
+--   brings: hand_over()

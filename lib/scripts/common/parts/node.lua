@@ -7,7 +7,7 @@
 
 local NONCE_LENGTH = 32  -- A nonce is the hexadecimal ID of one attempt, and of the lease that it wins.
 local PTTL_NO_KEY = -2   -- What PTTL answers for a missing key.
-local NO_FENCE = '0'     -- A client proposes it to turn fencing off: the fence is 0, and no counter is touched.
+local NO_FENCE = '0'     -- A client proposes it to turn fencing off: the fence is 0, and no counter is raised.
 
 local time = redis.call('TIME')
 local seconds, microseconds = time[1], time[2]

@@ -10,7 +10,7 @@ end
 local values = redis.call('MGET', unpack(lock_keys))  -- False for a key that is missing, or is no string.
 
 local has_queue_keys = is_usual_call and KEYS[2 * lock_count + 2] ~= guard_key .. ':waits'
-local may_use_exists = has_queue_keys or not is_usual_call
+local may_try_exists = not is_usual_call  -- A usual call lacks the keys of its queues only if the ACL lacks EXISTS.
 -- include find_queues
 --   brings: find_queues()
-local queues = find_queues(lock_count, has_queue_keys, may_use_exists)
+local queues = find_queues(lock_count, has_queue_keys, may_try_exists)

@@ -6,13 +6,14 @@
 
 -- Returns nil if none of the `count` locks has a queue. Otherwise returns ZRANGE's reply by the position of each lock
 -- that has one: a list with the queue's first entry, or an error if the ACL forbids reading it.
--- `has_queue_keys` says that KEYS ends with the queue of each lock.
-local function find_queues(count, has_queue_keys, may_use_exists)
-  if has_queue_keys then
-    if redis.pcall('EXISTS', unpack(KEYS, 2 * count + 2)) == 0 then
-      return nil
-    end
-  elseif not redis.pcall('GET', guard_key .. ':waits') then  -- It exists for 10 minutes after anybody has waited.
+-- `has_queue_keys` says that KEYS ends with the queue of each lock. Without these keys, the function looks for queues
+-- only if somebody has waited recently, and uses EXISTS only with `may_try_exists`.
+local function find_queues(count, has_queue_keys, may_try_exists)
+  local unfound_count = has_queue_keys and redis.pcall('EXISTS', unpack(KEYS, 2 * count + 2))
+  if unfound_count == 0 then
+    return nil
+  end
+  if not has_queue_keys and not redis.pcall('GET', guard_key .. ':waits') then
     return nil
   end
 
@@ -23,8 +24,10 @@ local function find_queues(count, has_queue_keys, may_use_exists)
     queue_keys[position] = prefix .. string.sub(KEYS[2 * position], tag_length + 1)
   end
 
-  local unfound_count = may_use_exists and redis.pcall('EXISTS', unpack(queue_keys))
-  if type(unfound_count) ~= 'number' then
+  if may_try_exists then
+    unfound_count = redis.pcall('EXISTS', unpack(queue_keys))
+  end
+  if type(unfound_count) ~= 'number' then  -- The ACL need not allow EXISTS.
     unfound_count = count
   end
   local queues

@@ -14,7 +14,7 @@ local function pause_queue(length_ms, number)
   local NEWS_FOR_FIRST, NEWS_FOR_OTHERS = 'way', 'behind'
   local counter = read_counter(0)
   if counter == 0 and read_counter() > 0 then
-    -- A poller's grant raises a counter that exists, but may not create one.
+    -- A poller's grant raises a counter that exists, but does not always create one.
     counter = read_counter()
     write_counter(string.format('%.0f', counter))
   end

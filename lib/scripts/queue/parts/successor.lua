@@ -20,7 +20,8 @@ local function dequeue_successor(kind_pattern, least_ttl_ms, proposed_fence, own
   end
 
   local found = redis.pcall('MGET', hash_tag .. 'holdfast:client:' .. client, counter_key)
-  local owner, counter_text = found[1], found[2]
+  local owner = found[1]
+  local counter_text = found[2] or largest_counter_text  -- An uncontended grant has created no counter.
   local counter = string.match(counter_text or '', '^%d+$')
   local fence = proposed_fence + 0  -- Parses in half the time of tonumber().
   local fence_floor = tonumber(fence_floor_text) or 0

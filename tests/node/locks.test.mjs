@@ -221,6 +221,43 @@ test('a call that its block does not await is logged, and waits', async (t) => {
   assert.ok((await later).held);
 });
 
+test('a block whose release is under way is not mistaken for the next block', async (t) => {
+  const locks = client(t, config),
+    unrelated = client(t, 'fake://');
+  const tellServers = (...words) =>
+    Promise.all(nodes.map((url) => withRedis(url, (redis) => redis.call('CLIENT', ...words))));
+  t.after(() => tellServers('UNPAUSE'));
+
+  let later, lock;
+  const releasing = locks.using('ending', { wait }, async (held) => {
+    await tellServers('PAUSE', PATIENCE, 'WRITE');
+    lock = held;
+    later = locks.acquire('ending', { wait });
+  });
+  await until(() => lock && !lock.held);
+  const awaiting = unrelated.using('next', async () => (await later).held);
+  await Promise.race([awaiting, until(() => /possible deadlock/.test(locks.logged))]);
+  await tellServers('UNPAUSE');
+  await releasing;
+  assert.ok(await awaiting);
+});
+
+test('among many blocks at once, only those that await their own lock get an error', async (t) => {
+  const locks = client(t, config);
+  const awaitOwnLock = (name) => locks.using(name, { wait }, () => locks.acquire(name, { wait }));
+  const names = Array.from({ length: 300 }, (_, index) => `many:${index}`);
+  // The first blocks end at once, and leave their frames to the others.
+  await Promise.all(names.map((name) => locks.using(name, { wait }, () => {})));
+  let later;
+  const innocent = locks.using('innocent', { wait }, () => {
+    later = locks.using('outside', { wait }, () => locks.acquire('innocent', { wait }));
+    return until(() => /possible deadlock/.test(locks.logged));
+  });
+  await Promise.all(names.map((name) => assert.rejects(awaitOwnLock(name), DeadlockError)));
+  await innocent;
+  assert.ok((await later).held);
+});
+
 test('work that outlives a block, and other callers, may wait for its lock', async (t) => {
   const locks = client(t, config),
     entered = [];

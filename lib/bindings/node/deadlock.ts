@@ -40,7 +40,7 @@ function isOnAsyncStack(block: Block): boolean {
   Error.stackTraceLimit = Infinity;
   const { stack } = new Error();
   Error.stackTraceLimit = limit;
-  return String(stack).includes(block.frameName);
+  return block.appearsIn(String(stack));
 }
 
 /**

@@ -12,6 +12,7 @@ typedef struct Client {
   napi_env env;
   holdfast_client* library;  // The client of the C library.
   napi_ref event_handlers;   // The NativeEvents of native.ts.
+  napi_ref on_done;          // Their method onDone, because a look-up by name is slow.
 
   // Gets the requests for passwords, and the notices for holders. Its events call `waker`.
   holdfast_queue* waking_queue;

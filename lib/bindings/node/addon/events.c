@@ -6,7 +6,7 @@
 
 typedef struct Handlers {
   napi_value object;   // The NativeEvents.
-  napi_value on_done;  // Its method onDone, which most events need. A look-up by name is slow.
+  napi_value on_done;  // Its method onDone, which most events need.
 } Handlers;
 
 static void CallHandler(napi_env env, Handlers handlers, napi_value method, size_t count,
@@ -104,7 +104,7 @@ static void DeliverFromQueue(napi_env env, Handlers handlers, holdfast_queue* qu
 void DeliverEvents(Client* client, size_t count) {
   Handlers handlers;
   napi_get_reference_value(client->env, client->event_handlers, &handlers.object);
-  handlers.on_done = GetField(client->env, handlers.object, "onDone");
+  napi_get_reference_value(client->env, client->on_done, &handlers.on_done);
   // This queue comes first, so that the notice of a loss precedes the loss.
   DeliverFromQueue(client->env, handlers, client->waking_queue, SIZE_MAX);
   DeliverFromQueue(client->env, handlers, client->call_queue, count);

@@ -104,6 +104,7 @@ static void DestroyClient(void* data) {
   }
   FreeWakingQueue(client);
   napi_delete_reference(client->env, client->event_handlers);
+  napi_delete_reference(client->env, client->on_done);
   // If the JavaScript thread ends during close(), the thread pool still uses the rest. It is
   // leaked.
   if (client->closing) return;
@@ -213,7 +214,9 @@ static napi_value Open(napi_env env, napi_callback_info call) {
   if (ReadFlag(env, GetField(env, request, "listens"))) {
     holdfast_listen(client->library, client->call_queue);
   }
-  napi_create_reference(env, GetField(env, request, "events"), 1, &client->event_handlers);
+  napi_value handlers = GetField(env, request, "events");
+  napi_create_reference(env, handlers, 1, &client->event_handlers);
+  napi_create_reference(env, GetField(env, handlers, "onDone"), 1, &client->on_done);
   AddToAllClients(client);
   napi_add_env_cleanup_hook(env, DestroyClient, client);
   return MakeNativeClient(client);

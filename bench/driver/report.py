@@ -14,6 +14,7 @@ TITLES = {
     "server": "What a script costs a server",
     "peers": "Beside the lock libraries of Node",
     "packages": "Python beside redis-py, and C beside C++",
+    "background": "Releases in the background",
     "service": "Clients that have waited, with new names",
     "others": "Beside other lock services",
     "faults": "One of five nodes stopped, or slow",

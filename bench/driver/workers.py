@@ -19,6 +19,17 @@ PACKAGES = {
 }
 
 
+def in_background(name: str) -> str:
+    """Returns the name of the worker that does the same, but does not wait for its releases."""
+    return f"{name}, background release"
+
+
+def configuration_for(url: str, busy_poll: bool) -> str:
+    return json.dumps(
+        {"nodes": [url], "membership": "bench", "newInstallation": True, "busyPoll": busy_poll}
+    )
+
+
 class Pairs(TypedDict):
     """What a worker measured while it ran pairs of acquire and release."""
 
@@ -131,14 +142,26 @@ class Workers:
         if package == "Node":
             library = "holdfast" if busy_poll else "holdfast-sleeping"
             return self._node_command(library, [url], pipelining=False)
-        configuration = json.dumps(
-            {"nodes": [url], "membership": "bench", "newInstallation": True, "busyPoll": busy_poll}
-        )
+        configuration = configuration_for(url, busy_poll)
         if package == "C":
             return [self.bench.c_worker, configuration]
+        return [*self._with_blocks(python), "holdfast", package, configuration]
+
+    def start_background(self, package: str, url: str) -> Worker:
+        """Starts Holdfast in one of the PACKAGES, with releases in the background."""
+        library = "holdfast-background"
+        configuration = configuration_for(url, busy_poll=True)
+        if package == "Node":
+            command = self._node_command(library, [url], pipelining=False)
+        elif package == "C":
+            command = [self.bench.c_worker, configuration, "background"]
+        else:
+            command = [*self._with_blocks(self.bench.python), library, package, configuration]
+        return self.start(in_background(PACKAGES[package]), command)
+
+    def _with_blocks(self, python: str) -> list[str]:
         site = os.path.join(self.bench.modules, "python")
-        interpreter = ["env", f"PYTHONPATH={site}", python, "-B"]
-        return [*interpreter, WITH_BLOCKS, "holdfast", package, configuration]
+        return ["env", f"PYTHONPATH={site}", python, "-B", WITH_BLOCKS]
 
     def start_redis_py(self, callers: str, url: str) -> Worker:
         """Starts redis-py with `callers`, which are "threads" or "asyncio"."""

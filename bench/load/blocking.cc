@@ -92,7 +92,7 @@ class Blocking final : public Contestant {
         absl::StatusOr<BlockingLock> lock = client_->Acquire(name, options_);
         MustBeOk(lock.status());
         acquired = Clock::now();
-        MustBeOk(lock->Release());
+        if (calls_ != Calls::kScoped) MustBeOk(lock->Release());
       }
       times_->acquires[i] = acquired - start;
       times_->pairs[i] = Clock::now() - start;

@@ -1,13 +1,14 @@
 // The blocking calls of the C interface, as a worker that takes `pairs` and `drain` (worker.h).
 // It works as blocking.cc does: each caller has a thread, and all share one client. That client has
-// waited before, and each call has a new name.
-//   holdfast_bench_c CONFIGURATION
+// waited before, and each call has a new name. With `background`, no caller waits for its release.
+//   holdfast_bench_c CONFIGURATION [background]
 #define _POSIX_C_SOURCE 200809L  // NOLINT(bugprone-reserved-identifier)
 
 #include <holdfast/c.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +16,8 @@
 #include <unistd.h>
 
 enum { kMaxCallers = 64 };
+
+static bool releases_in_background = false;
 
 // The work of one order. Times are nanoseconds.
 typedef struct {
@@ -45,6 +48,30 @@ static double SecondsSince(clockid_t clock, int64_t start) {
   return (double)(Nanoseconds(clock) - start) / 1e9;
 }
 
+// The releases of one caller that go on in the background.
+typedef struct {
+  holdfast_queue* queue;
+  int unfinished;
+} Releases;
+
+// Takes the results that have arrived, or with a `timeout_ms` of -1, all results.
+static void CheckReleases(Releases* releases, int timeout_ms) {
+  while (releases->unfinished > 0) {
+    holdfast_event event;
+    MustBeOk(holdfast_queue_next(releases->queue, timeout_ms, &event));
+    if (event.type == HOLDFAST_EVENT_NONE) return;
+    MustBeOk(event.error);
+    releases->unfinished -= 1;
+  }
+}
+
+// With a driving queue, the request goes out together with the next acquire.
+static void StartRelease(holdfast_client* client, holdfast_lock lock, Releases* releases) {
+  CheckReleases(releases, /*timeout_ms=*/0);
+  MustBeOk(holdfast_start_release(client, lock, NULL, releases->queue, /*tag=*/0));
+  releases->unfinished += 1;
+}
+
 static void RunPairs(Slice* slice) {
   static atomic_int next_name;
   const int process = getpid();
@@ -52,15 +79,23 @@ static void RunPairs(Slice* slice) {
   options.wait_ms = 60000;
   char text[32];
   const char* name = text;
+  Releases releases = {0};
+  MustBeOk(holdfast_queue_new_driving(slice->client, &releases.queue));
   for (int i = slice->next++; i < slice->count; i = slice->next++) {
     snprintf(text, sizeof text, "new:%d:%d", process, next_name++);
     const int64_t start = Nanoseconds(CLOCK_MONOTONIC);
     holdfast_lock lock = 0;
     MustBeOk(holdfast_acquire(slice->client, &name, NULL, 1, &options, &lock));
     slice->acquires[i] = Nanoseconds(CLOCK_MONOTONIC) - start;
-    MustBeOk(holdfast_release(slice->client, lock, NULL));
+    if (releases_in_background) {
+      StartRelease(slice->client, lock, &releases);
+    } else {
+      MustBeOk(holdfast_release(slice->client, lock, NULL));
+    }
     slice->pairs[i] = Nanoseconds(CLOCK_MONOTONIC) - start;
   }
+  CheckReleases(&releases, /*timeout_ms=*/-1);
+  holdfast_queue_free(releases.queue);
 }
 
 static void* RunCaller(void* argument) {
@@ -142,7 +177,10 @@ static void WaitOnce(holdfast_client* client) {
 }
 
 int main(int argc, char** argv) {
-  if (argc != 2) Die("usage: holdfast_bench_c CONFIGURATION");
+  releases_in_background = argc == 3 && strcmp(argv[2], "background") == 0;
+  if (argc != 2 && !releases_in_background) {
+    Die("usage: holdfast_bench_c CONFIGURATION [background]");
+  }
   holdfast_client* client = NULL;
   MustBeOk(holdfast_open(argv[1], &client));
   WaitOnce(client);

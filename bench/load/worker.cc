@@ -196,6 +196,7 @@ Handler MakeHandler(std::string_view kind, const Setup& setup) {
   if (kind == "async") return HandlerOf(MakeAsync(setup));
   if (kind == "blocking") return HandlerOf(MakeBlocking(setup, Calls::kOwnName));
   if (kind == "extending") return HandlerOf(MakeBlocking(setup, Calls::kAutoExtend));
+  if (kind == "scoped") return HandlerOf(MakeBlocking(setup, Calls::kScoped));
   if (kind == "hot") return HandlerOf(MakeBlocking(setup, Calls::kOneName));
   if (kind == "atomize") return HandlerOf(MakeBlocking(setup, Calls::kAtomize));
   if (kind == "background") return HandlerOf(MakeBlocking(setup, Calls::kAtomizeInBackground));

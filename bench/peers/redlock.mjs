@@ -30,12 +30,13 @@ function usingRedlock(redlock, release) {
   });
 }
 
-async function usingHoldfast(settings, hasWaited = true) {
+async function usingHoldfast({ settings = {}, options = {}, hasWaited = true }) {
   const config = { nodes: urls, membership: 'bench', newInstallation: true, ...settings };
   const locks = require('./package/').open(config, { log() {} });
   await locks.ready();
   drain = () => locks.inspect('free:0');
-  const withLock = (name, work) => locks.using(name, { wait: 60_000 }, work); // As in the manual.
+  const waitingOptions = { wait: 60_000, ...options }; // As in the manual.
+  const withLock = (name, work) => locks.using(name, waitingOptions, work);
   const holdBusyLock = () => withLock(`busy:${process.pid}`, () => sleep(200));
   if (hasWaited) await Promise.all([holdBusyLock(), holdBusyLock()]);
   return withLock;
@@ -45,9 +46,11 @@ async function usingHoldfast(settings, hasWaited = true) {
 const libraries = {
   holdfast: () => usingHoldfast({}),
 
-  'holdfast-sleeping': () => usingHoldfast({ busyPoll: false }),
+  'holdfast-sleeping': () => usingHoldfast({ settings: { busyPoll: false } }),
 
-  'holdfast-fresh': () => usingHoldfast({}, false),
+  'holdfast-fresh': () => usingHoldfast({ hasWaited: false }),
+
+  'holdfast-background': () => usingHoldfast({ options: { releaseInBackground: true } }),
 
   'redlock-4'() {
     const Redlock = require('redlock-4');

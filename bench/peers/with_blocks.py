@@ -1,5 +1,5 @@
 """Runs empty `with` blocks on the locks of Holdfast or redis-py, as a worker (../load/worker.h).
-  with_blocks.py holdfast threads|asyncio CONFIGURATION
+  with_blocks.py holdfast|holdfast-background threads|asyncio CONFIGURATION
   with_blocks.py redis-py threads|asyncio URL
 All callers share one client. Both libraries would wait for a held lock, and have the same ttl.
 Each call has a new name, and Holdfast's client has waited before.
@@ -98,12 +98,12 @@ def wait_once(lock: MakeLock) -> None:
 
 
 # Each library is imported by its own function, because the other one may not be installed.
-def serve_holdfast(callers: str, configuration: str) -> None:
+def serve_holdfast(callers: str, configuration: str, in_background: bool = False) -> None:
     import holdfast
 
     locks = holdfast.Client(configuration)
     locks.ready()
-    lock = functools.partial(locks.lock, wait=60)
+    lock = functools.partial(locks.lock, wait=60, release_in_background=in_background)
     wait_once(lock)
     if callers == "threads":
         serve_threads(lock)
@@ -122,8 +122,12 @@ def serve_redis_py(callers: str, url: str) -> None:
 
 
 def main(library: str, callers: str, server: str) -> None:
-    serve = {"holdfast": serve_holdfast, "redis-py": serve_redis_py}[library]
-    serve(callers, server)
+    libraries: dict[str, Callable[[str, str], None]] = {
+        "holdfast": serve_holdfast,
+        "holdfast-background": functools.partial(serve_holdfast, in_background=True),
+        "redis-py": serve_redis_py,
+    }
+    libraries[library](callers, server)
 
 
 main(*sys.argv[1:])

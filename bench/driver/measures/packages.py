@@ -1,5 +1,6 @@
 """The C, Node and Python interfaces, beside what their users would otherwise use. The one server
-evicts keys, as a cache does. It is measured on loopback, and at the distance of a managed one."""
+evicts keys, as a cache does. It is measured on loopback, and at the distance of a managed one.
+At that distance, a single caller is also measured with releases in the background."""
 import contextlib
 import math
 import socket
@@ -12,7 +13,7 @@ from driver.measures import peers
 from driver.measures.free_locks import by_turns, cpu_per_pair, rates
 from driver.options import Bench
 from driver.servers import server_with
-from driver.workers import PACKAGES, Worker, Workers
+from driver.workers import PACKAGES, Worker, Workers, in_background
 
 TURNS = 11
 LOOPBACK, DISTANT = "loopback", "0.5 ms away"
@@ -61,24 +62,47 @@ class Contest:
         progress(f"Python with {callers}, beside redis-py, {self.distance}")
         with self._server() as (workers, url):
             ours = workers.start_package(callers, url)
-            self._compare(callers, ours, workers.start_redis_py(callers, url))
+            other = workers.start_redis_py(callers, url)
+            self._compare(callers, ours, other)
+            if self.distance == DISTANT:
+                background = workers.start_background(callers, url)
+                self._compare_background(background, {other.name: other, ours.name: ours})
 
     def c(self) -> None:
         progress(f"C, beside C++, {self.distance}")
         with self._server() as (workers, url):
             ours = workers.start_package("C", url)
-            self._compare(
-                "C", ours, workers.start_ours("extending", [url], "waited", name=peers.CPP)
+            cpp = workers.start_ours("extending", [url], "waited", name=peers.CPP)
+            self._compare("C", ours, cpp)
+            if self.distance == DISTANT:
+                background = workers.start_background("C", url)
+                plain = workers.ours(peers.PLAIN, [url])
+                self._compare_background(background, {peers.PLAIN: plain, ours.name: ours})
+
+    def cpp_in_background(self) -> None:
+        progress(f"C++ with releases in the background, {self.distance}")
+        with self._server() as (workers, url):
+            ours = workers.start_ours("blocking", [url], "waited", name=peers.CPP).ready()
+            background = workers.start_ours(
+                "scoped", [url], "waited", name=in_background(ours.name)
             )
+            plain = workers.ours(peers.PLAIN, [url])
+            self._compare_background(background, {peers.PLAIN: plain, ours.name: ours})
 
     def node(self) -> None:
         """The contestants include C++ and the plain client."""
         progress(f"Node, beside its lock libraries, {self.distance}")
         with self._server() as (workers, url):
             clients = peers.start(workers, [url])
+            fastest = {}
             for in_flight in GOALS["Node"]:
                 rate = self._measure(clients, in_flight, peers.PLAIN)
-                self._show_ratio("Node", in_flight, rate, peers.fastest(rate))
+                fastest[in_flight] = peers.fastest(rate)
+                self._show_ratio("Node", in_flight, rate, fastest[in_flight])
+            if self.distance == DISTANT:
+                background = workers.start_background("Node", url)
+                waiting = {name: clients[name] for name in (fastest[1], peers.NODE)}
+                self._compare_background(background, waiting)
 
     @contextlib.contextmanager
     def _server(self) -> Iterator[tuple[Workers, str]]:
@@ -95,17 +119,26 @@ class Contest:
             rate = self._measure(clients, in_flight, other.name)
             self._show_ratio(package, in_flight, rate, other.name)
 
+    def _compare_background(self, background: Worker, waiting: Mapping[str, Worker]) -> None:
+        """`background` has just started. `waiting` has the other library, and then Holdfast."""
+        other, _ = waiting
+        background.ready().pairs(64, peers.WARM_UP)
+        clients = {**waiting, background.name: background}
+        rate = self._measure(clients, in_flight=1, base=other, section="background")
+        text = f"{self.distance}, 1 in flight, {background.name} / {other}"
+        self.figures.ratio(text, rate[background.name], rate[other])
+
     def _measure(
-        self, clients: Mapping[str, Worker], in_flight: int, base: str
+        self, clients: Mapping[str, Worker], in_flight: int, base: str, section: str = "packages"
     ) -> Mapping[str, Sequence[float]]:
         """Adds the figures of all clients, and returns their rates."""
         measured = by_turns(clients, in_flight, self.bench.slice_seconds, self.bench.rounds(TURNS))
         rate = rates(measured)
         case: Case = {"server": self.distance, "in flight": in_flight}
         peers.report_failed(self.figures, case, measured)
-        self.figures.add("packages", case, "throughput", "pairs/s", rate, base)
+        self.figures.add(section, case, "throughput", "pairs/s", rate, base)
         cpu = cpu_per_pair(measured)
-        self.figures.add("packages", case, "client CPU per pair", "µs", cpu, base)
+        self.figures.add(section, case, "client CPU per pair", "µs", cpu, base)
         return rate
 
     def _show_ratio(
@@ -131,3 +164,5 @@ def run(bench: Bench, figures: Figures) -> None:
         if bench.modules:
             contest.node()
         contest.c()
+        if distance == DISTANT:
+            contest.cpp_in_background()

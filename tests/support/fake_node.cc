@@ -62,14 +62,19 @@ std::vector<Argv> CallsOf(const Argv& argv) {
   constexpr std::size_t kKeys = 3;  // The index of the first key.
   std::size_t keys = std::stoul(argv[kKeys - 1]);
   const std::size_t start = kKeys + keys;
-  // The last keys of a release are only declared.
-  while (name == "release" && argv[kKeys + keys - 1].find("holdfast:fence:") == std::string::npos) {
+  // The last keys of an acquire or a release are only declared.
+  while (name != "extend" && argv[kKeys + keys - 1].find("holdfast:fence:") == std::string::npos) {
     --keys;
   }
-  const std::size_t arguments = argv.size() - start;
+  std::size_t arguments = argv.size() - start;
+  const bool has_buckets =
+      IsCallOf(argv, core::kAcquireScript.wrapped) ||
+      (IsCallOf(argv, core::kReleaseScript.wrapped) && argv[start + 1] == "usual");
+  const std::size_t lock_count = (keys - 1) / 2;
+  if (has_buckets) arguments -= lock_count + 1;
   const std::size_t calls = name == "acquire"  ? (arguments - 5) / 2
                             : name == "extend" ? arguments - 3
-                                               : arguments - 1 - (keys - 1) / 2;
+                                               : arguments - 1 - lock_count;
   const std::size_t keys_of_each = (keys - 1) / calls;
   // The positions of the arguments that differ between joined calls.
   std::vector<std::size_t> own = {0};

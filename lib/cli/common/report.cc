@@ -75,7 +75,7 @@ Json VotesAsJson(const Failure& failure) {
   return votes;
 }
 
-Json ErrorAsJson(const absl::Status& status, const std::string& message, int exit_code) {
+Json ErrorObject(const absl::Status& status, const std::string& message, int exit_code) {
   const Failure failure = GetFailure(status).value_or(Failure{});
   Json error = {{"code", exit_code},
                 {"kind", KindName(status, exit_code)},
@@ -311,13 +311,13 @@ void PrintErrorsOfNodes(const absl::Status& status) {
 
 Json ErrorAsJson(const absl::Status& status) {
   const int exit_code = ExitCodeOf(status);
-  return ErrorAsJson(status, MessageWithoutSecrets(status, exit_code), exit_code);
+  return ErrorObject(status, MessageWithoutSecrets(status, exit_code), exit_code);
 }
 
 int ReportError(const absl::Status& status, int exit_code, bool json) {
   const std::string message = MessageWithoutSecrets(status, exit_code);
   if (json) {
-    PrintJson(ErrorAsJson(status, message, exit_code));
+    PrintJson(ErrorObject(status, message, exit_code));
     return exit_code;
   }
   PrintStderr(Printable(message));
@@ -339,7 +339,7 @@ int ReportFileErrors(const std::map<std::string, absl::Status>& errors, int exit
     if (!json) PrintStderr(Printable(message));
   }
   if (!json) return exit_code;
-  Json report = ErrorAsJson(errors.begin()->second, files.front()["message"], exit_code);
+  Json report = ErrorObject(errors.begin()->second, files.front()["message"], exit_code);
   report["error"]["files"] = std::move(files);
   PrintJson(report);
   return exit_code;

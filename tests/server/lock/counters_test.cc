@@ -92,7 +92,7 @@ TEST_P(OneServerTest, InspectReportsTheHoldersTokenAsTheCounter) {
   EXPECT_EQ(client.Inspect("a")->nodes.at(0).counter, 0U);
 }
 
-TEST_P(OneServerTest, AnAclWithoutExistsIsDeniedItOnlyWhileItConnects) {
+TEST_P(OneServerTest, AnAclWithoutExistsIsNotDeniedItInEachCall) {
   server().Command({"ACL", "SETUSER", "default", "-exists"});
   server().Command({"SET", "holdfast:guard:waits", "1"});
   const BlockingClient client = NewClient(nodes_, "alice");

@@ -299,7 +299,7 @@ TEST(KeptLocksOnACacheTest, AMissingKeyReturnsWithItsOwnValue) {
 }
 
 // The soak sets HOLDFAST_TEST_NAMES.
-TEST(ThrottleTest, ThrottledNamesLeaveOnlyTheirKeysAndCounters) {
+TEST(ThrottleTest, ThrottledNamesLeaveOnlyTheirKeys) {
   const char* const wanted = std::getenv("HOLDFAST_TEST_NAMES");
   const int name_count = wanted == nullptr ? 200 : std::stoi(wanted);
   Nodes nodes(1, Durability::kNone);
@@ -310,9 +310,8 @@ TEST(ThrottleTest, ThrottledNamesLeaveOnlyTheirKeysAndCounters) {
     ASSERT_THAT(client.Acquire(name, kKeptForAnHour).value().Finish(), IsOk());
     ASSERT_THAT(client.Acquire(name, kKeptForAnHour), FailsAs(IsHeldByOther));
   }
-  const int expiring_keys = 2 * name_count;
   EXPECT_THAT(nodes[0].Command({"INFO", "keyspace"}),
-              HasSubstr(absl::StrCat("keys=", expiring_keys + 1, ",expires=", expiring_keys, ",")))
+              HasSubstr(absl::StrCat("keys=", name_count + 1, ",expires=", name_count, ",")))
       << "the one key without an expiry is the guard";
 }
 

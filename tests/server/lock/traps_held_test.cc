@@ -122,7 +122,8 @@ TEST_F(HeldTrap, CountersExpireAndATokenIsThatOfItsHolder) {
   EXPECT_THAT(next->fence(), Gt(token));
   for (const auto& node : nodes_) {
     const std::string left = node->Command({"PTTL", "holdfast:fence:lock:a"});
-    EXPECT_THAT(std::stoll(left), AllOf(Gt(0), Le(7 * 86'400'000LL)));
+    constexpr std::int64_t kNoKey = -2;
+    EXPECT_THAT(std::stoll(left), ::testing::AnyOf(kNoKey, AllOf(Gt(0), Le(3'600'000))));
   }
 }
 

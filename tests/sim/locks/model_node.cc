@@ -139,7 +139,8 @@ HandshakeResult ModelNode::Greet(TimePoint sent, unsigned life) {
   if (is_restarted_) greeting.info.has_replicated = false;
   greeting.info.replica = replica_;
   greeting.durable = durable_;
-  greeting.denies_exists = life % 2 == 1;  // So that clients use both ways to find queues.
+  // Clients use both ways to find queues. A random number of its own would change all other ones.
+  greeting.denies_exists = (stage_.shape.max_ttl.count() + life) % 3 == 0;
   greeting.min_replicas = 1;
   const bool shorter = life > 0 && stage_.shape.successor == Successor::kShorterLag;
   greeting.overlap = stage_.shape.overlap() / (shorter ? 100 : 1);

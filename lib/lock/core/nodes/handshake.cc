@@ -77,14 +77,18 @@ const Script& ScriptLoadedBy(Tag tag, const ServerInfo& info) {
 }
 
 // Sends a script that tests two things. If the server requires one hash slot, the answer is an
-// error for which IsCrossSlot() is true. Any other error shows that scripts cannot use EXISTS. The
-// three keys are in slots that are a third of the slot range apart, because some services only
-// check whether the keys are on different servers.
+// error for which IsCrossSlot() is true. Any other error shows that scripts cannot use EXISTS.
+// Redis 7 can be asked about that, which keeps a denial out of its ACL log. The three keys are in
+// slots that are a third of the slot range apart, because some services only check whether the keys
+// are on different servers.
 void PushTestScript(Pipeline& pipeline, TimePoint deadline) {
+  constexpr std::string_view kScript =
+      "if redis.acl_check_cmd and not redis.acl_check_cmd('EXISTS', KEYS[1]) then "
+      "return {err = 'ERR denied'} end return redis.pcall('EXISTS', KEYS[1])";
   std::string keys[kWitnessCount];
   for (int i = 0; i < kWitnessCount; ++i) keys[i] = "holdfast:" + std::string(kWitnessTags[i]);
   PushCommand(pipeline, HandshakeStep::kTestScript, deadline,
-              {"EVAL", "return redis.pcall('EXISTS', KEYS[1])", "3", keys[0], keys[1], keys[2]});
+              {"EVAL", kScript, "3", keys[0], keys[1], keys[2]});
 }
 
 // Returns the value of `name` in a reply to CONFIG GET, or an empty text.

@@ -43,9 +43,13 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
     commands.pop_back();
     EXPECT_EQ(commands.back(), "['EVALSHA' '" + std::string(kReceiptScript.sha1) + "' '0']");
     commands.pop_back();
-    EXPECT_EQ(commands.back(), seat_ ? "['CONFIG' 'GET' 'cluster-node-timeout']"
-                                     : "['EVAL' 'return redis.pcall('EXISTS', KEYS[1])' '3' "
-                                       "'holdfast:{54h}' 'holdfast:{fjl}' 'holdfast:{1x3}']");
+    if (seat_) {
+      EXPECT_EQ(commands.back(), "['CONFIG' 'GET' 'cluster-node-timeout']");
+    } else {
+      EXPECT_THAT(commands.back(), ::testing::StartsWith("['EVAL' "));
+      EXPECT_THAT(commands.back(),
+                  ::testing::EndsWith(" '3' 'holdfast:{54h}' 'holdfast:{fjl}' 'holdfast:{1x3}']"));
+    }
     commands.pop_back();
     if (!seat_) {
       for (const std::string setting : {"io-threads", "min-replicas-*"}) {

@@ -45,7 +45,7 @@ class PagesTest : public EvictionTest {
   // 1.1.0.
   std::string RunWithoutPages(const core::Script& script, const std::string& nonce) {
     std::string text(script.wrapped->text);
-    EXPECT_EQ(absl::StrReplaceAll({{"has_pages = shadow and", "has_pages = false and"},
+    EXPECT_EQ(absl::StrReplaceAll({{"has_pages = shadow.", "has_pages = false and shadow."},
                                    {"WITHOUT_PAGES = 8", "WITHOUT_PAGES = 256"}},
                                   &text),
               2);

@@ -239,5 +239,17 @@ TEST(ClusterEvictionTest, ShadowsMoveWithTheirSlot) {
   EXPECT_THAT(lock.Extend(30s), IsOk());
 }
 
+// A reader's call leaves the limit out, unless it may hand a permit to a waiter (E3).
+TEST_F(EvictionTest, AReaderRestoresTheLimitBeforeItHandsOverAPermit) {
+  constexpr char kLimit[] = "holdfast:limit:lock:a";
+  ASSERT_THAT(alice_.Resize("a", 2), IsOk());
+  BlockingLock reader = alice_.Acquire("a", kReader).value();
+  // An entry of a client that has died shows the wrapper a queue, and makes no call itself.
+  server().Command({"ZADD", "holdfast:wait:lock:a", "1", "dead"});
+  server().Command({"DEL", kLimit});
+  ASSERT_THAT(reader.Release(), IsOk());
+  EXPECT_THAT(server().Command({"GET", kLimit}), ::testing::StartsWith("2:"));
+}
+
 }  // namespace
 }  // namespace holdfast::testing::eviction::shadows_test

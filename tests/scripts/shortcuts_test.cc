@@ -213,8 +213,9 @@ class Callers {
       if (is_usual && std::ranges::count(call.arguments, holder.nonce) > 0) continue;
       call.keys.insert(call.keys.end(), {LockKey(name), CounterKey(name)});
       call.arguments.push_back(holder.nonce);
-      if (call.arguments.size() == 1)
+      if (call.arguments.size() == 1) {
         call.arguments.emplace_back(is_usual ? "usual" : kRetentionMs);
+      }
       call.arguments.push_back(IsOdd() ? "polls" : holder.fence);
     }
     if (!is_usual) {

@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "net/poll_set.h"
 
 namespace holdfast::detail {
 namespace {
@@ -102,8 +101,7 @@ void IoLoop::EndVisit(Call& call) {
   if (may_be_driving && !io_.get_executor().running_in_this_thread()) asio::post(io_, [] {});
 }
 
-bool IoLoop::TryTurn(absl::AnyInvocable<void()> on_driver_left,
-                     absl::FunctionRef<bool()> has_answers) noexcept {
+bool IoLoop::TryTurn(absl::AnyInvocable<void()> on_driver_left) noexcept {
   MutexLock lock(mutex_);
   if (refuses_visitors_) return false;
   if (driver_ != Driver::kNobody) {
@@ -113,7 +111,7 @@ bool IoLoop::TryTurn(absl::AnyInvocable<void()> on_driver_left,
   ++visitors_;
   StartDriving();
   lock.unlock();
-  RunReadyHandlers(has_answers);
+  RunReadyHandlers();
   lock.lock();
   StopDriving();
   OnVisitorLeft();
@@ -200,7 +198,6 @@ void IoLoop::StopHoldingBack() {
 
 void IoLoop::StartQueued() {
   core::Assert(starting_.empty(), "handlers of the loop do not nest");
-  bool is_caller_alone = false;
   {
     const MutexLock lock(mutex_);
     core::Assert(start_posted_, "StartQueued() runs once for each post");
@@ -208,22 +205,14 @@ void IoLoop::StartQueued() {
     starting_.swap(queued_releases_);
     for (Start& start : queued_others_) starting_.push_back(std::move(start));
     queued_others_.clear();
-    is_caller_alone = driver_ == Driver::kCaller && waiting_callers_ == 0 && waking_callers_ == 0;
   }
   if (woken_at_ != core::kNever) {
     // Callers may work for any time, which says nothing about the host.
     caller_waits_.OnWait(woken_at_, std::min(net::Now(), woken_at_ + kPollWindowForNextCall));
     woken_at_ = core::kNever;
   }
-  const auto start_all = [this] {
-    for (Start& start : starting_) start();
-    starting_.clear();
-  };
-  if (is_caller_alone) {
-    net::PollSet::StartAndFlush(start_all);
-  } else {
-    start_all();
-  }
+  for (Start& start : starting_) start();
+  starting_.clear();
 }
 
 void IoLoop::WakeAnswered() {
@@ -268,11 +257,10 @@ std::size_t IoLoop::RunOne(Clock::time_point deadline) {
   return 1;
 }
 
-void IoLoop::RunReadyHandlers(absl::FunctionRef<bool()> has_answers) {
+void IoLoop::RunReadyHandlers() {
   net::NoBusyPolling no_polling;  // Polling for a reply would be a wait.
   for (int count = 0; count < kMostHandlersInTurn; ++count) {
     if (io_.poll_one() == 0) return;
-    if (has_answers()) return;
   }
   RequestTurn();
 }
@@ -409,7 +397,7 @@ void IoLoop::DriveAsThread(bool waits) {
   if (!on_driver_left_.empty()) {
     // The requests of the visitor that wants the loop are sent now, because it may be busy.
     mutex_.unlock();
-    RunReadyHandlers(/*has_answers=*/[] { return false; });
+    RunReadyHandlers();
     mutex_.lock();
   }
   LeaveLoop();

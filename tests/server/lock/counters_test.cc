@@ -1,4 +1,4 @@
-// Which locks leave a fencing counter behind (docs/internals/locks.md, rule 19).
+// Tests when a grant creates a fencing counter (docs/internals/locks.md, rule 19).
 #include "server/suite.h"
 
 namespace holdfast::testing::counters_test {

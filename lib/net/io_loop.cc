@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "net/poll_set.h"
 
 namespace holdfast::detail {
 namespace {
@@ -101,7 +102,8 @@ void IoLoop::EndVisit(Call& call) {
   if (may_be_driving && !io_.get_executor().running_in_this_thread()) asio::post(io_, [] {});
 }
 
-bool IoLoop::TryTurn(absl::AnyInvocable<void()> on_driver_left) noexcept {
+bool IoLoop::TryTurn(absl::AnyInvocable<void()> on_driver_left,
+                     absl::FunctionRef<bool()> has_answers) noexcept {
   MutexLock lock(mutex_);
   if (refuses_visitors_) return false;
   if (driver_ != Driver::kNobody) {
@@ -111,7 +113,7 @@ bool IoLoop::TryTurn(absl::AnyInvocable<void()> on_driver_left) noexcept {
   ++visitors_;
   StartDriving();
   lock.unlock();
-  RunReadyHandlers();
+  RunReadyHandlers(has_answers);
   lock.lock();
   StopDriving();
   OnVisitorLeft();
@@ -198,6 +200,7 @@ void IoLoop::StopHoldingBack() {
 
 void IoLoop::StartQueued() {
   core::Assert(starting_.empty(), "handlers of the loop do not nest");
+  bool is_caller_alone = false;
   {
     const MutexLock lock(mutex_);
     core::Assert(start_posted_, "StartQueued() runs once for each post");
@@ -205,14 +208,22 @@ void IoLoop::StartQueued() {
     starting_.swap(queued_releases_);
     for (Start& start : queued_others_) starting_.push_back(std::move(start));
     queued_others_.clear();
+    is_caller_alone = driver_ == Driver::kCaller && waiting_callers_ == 0 && waking_callers_ == 0;
   }
   if (woken_at_ != core::kNever) {
     // Callers may work for any time, which says nothing about the host.
     caller_waits_.OnWait(woken_at_, std::min(net::Now(), woken_at_ + kPollWindowForNextCall));
     woken_at_ = core::kNever;
   }
-  for (Start& start : starting_) start();
-  starting_.clear();
+  const auto start_all = [this] {
+    for (Start& start : starting_) start();
+    starting_.clear();
+  };
+  if (is_caller_alone) {
+    net::PollSet::StartAndFlush(start_all);
+  } else {
+    start_all();
+  }
 }
 
 void IoLoop::WakeAnswered() {
@@ -257,10 +268,11 @@ std::size_t IoLoop::RunOne(Clock::time_point deadline) {
   return 1;
 }
 
-void IoLoop::RunReadyHandlers() {
+void IoLoop::RunReadyHandlers(absl::FunctionRef<bool()> has_answers) {
   net::NoBusyPolling no_polling;  // Polling for a reply would be a wait.
   for (int count = 0; count < kMostHandlersInTurn; ++count) {
     if (io_.poll_one() == 0) return;
+    if (has_answers()) return;
   }
   RequestTurn();
 }
@@ -397,7 +409,7 @@ void IoLoop::DriveAsThread(bool waits) {
   if (!on_driver_left_.empty()) {
     // The requests of the visitor that wants the loop are sent now, because it may be busy.
     mutex_.unlock();
-    RunReadyHandlers();
+    RunReadyHandlers(/*has_answers=*/[] { return false; });
     mutex_.lock();
   }
   LeaveLoop();

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
 #include "holdfast/detail/checked_mutex.h"
 #include "net/busy_poll.h"
 #include "net/clock.h"
@@ -27,7 +28,8 @@ namespace holdfast::detail {
 // a moment without calls. Until then, work that no caller waits for needs a RequestTurn().
 //
 // Callers that are woken together usually make their next calls together. So new calls are held
-// back until these callers run again, and then share their writes and scripts.
+// back until these callers run again, and then share their writes and scripts. A caller that drives
+// and is alone has nobody to share with, so one handler starts its calls and sends their requests.
 //
 // A *visitor* is a caller that must not keep the loop, because it has other work: a signal to
 // handle, or an event loop of its own. It submits its calls, and then waits or drives for a limited
@@ -124,8 +126,11 @@ class IoLoop {
   // A visit that never waits: runs the handlers that are ready. Returns false after End(), and if
   // another thread drives. Unless `on_driver_left` is null or the client's thread must stay, that
   // thread is then asked to leave the loop. Whoever drives calls `on_driver_left` as it leaves,
-  // with the mutex.
-  bool TryTurn(absl::AnyInvocable<void()> on_driver_left) noexcept;
+  // with the mutex. The turn ends early if `has_answers()` is true after a handler. That saves
+  // asking the kernel for further handlers, which the next driver then runs.
+  bool TryTurn(
+      absl::AnyInvocable<void()> on_driver_left,
+      absl::FunctionRef<bool()> has_answers = [] { return false; }) noexcept;
 
   // Makes the thread run the posted handlers, unless another thread runs the loop.
   void RequestTurn() noexcept;
@@ -162,7 +167,7 @@ class IoLoop {
   // These are for the driver, without the mutex. RunOne() waits for a handler, and runs it. It
   // returns 0 if no work is left, or at the deadline.
   std::size_t RunOne(Clock::time_point deadline);
-  void RunReadyHandlers();
+  void RunReadyHandlers(absl::FunctionRef<bool()> has_answers);
 
   void Enqueue(Kind kind, Start start) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void PostQueued() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

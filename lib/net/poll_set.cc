@@ -27,6 +27,9 @@ constexpr unsigned kSleepPeriod = 64;
 // With more time between two polls, the loop has run other handlers.
 constexpr std::chrono::microseconds kIdleIteration{10};
 
+// While StartAndFlush() calls its function, the first set that needs a turn is put here.
+thread_local std::shared_ptr<PollSet>* set_to_flush = nullptr;
+
 itimerspec Every(core::nanoseconds period) {
   const timespec time = {.tv_sec = 0, .tv_nsec = period.count()};
   return {.it_interval = time, .it_value = time};
@@ -196,7 +199,21 @@ void PollSet::PostTurn() {
   if (turn_posted_.load()) return;  // Cheaper than the exchange.
   const bool was_posted = turn_posted_.exchange(true);
   if (was_posted) return;
+  if (set_to_flush != nullptr && *set_to_flush == nullptr) {
+    *set_to_flush = shared_from_this();
+    return;
+  }
   PostOn(underlying_, PostedTurn(shared_from_this()));
+}
+
+void PollSet::StartAndFlush(absl::FunctionRef<void()> start) noexcept {
+  std::shared_ptr<PollSet> set;
+  std::shared_ptr<PollSet>* const outer = std::exchange(set_to_flush, &set);
+  start();
+  set_to_flush = outer;
+  if (set == nullptr) return;
+  PostedTurn turn(std::move(set));
+  turn();
 }
 
 void PollSet::RunPostedTurn() {

@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "base/time.h"
 #include "holdfast/detail/queued.h"
@@ -163,8 +164,8 @@ class TurnSlot {
 // to each socket once. If the loop waited for each socket by itself, there would be more waits, and
 // sockets would be written to before the others were read.
 //
-// All members except Call() and Push() must be used on the strand, `executor`. That is not
-// asserted, because the executor may be of any type, and cannot be asked.
+// All members except Call(), Push() and StartAndFlush() must be used on the strand, `executor`.
+// That is not asserted, because the executor may be of any type, and cannot be asked.
 class PollSet final : public std::enable_shared_from_this<PollSet> {
  public:
   // An object with requests that are best sent together.
@@ -240,6 +241,11 @@ class PollSet final : public std::enable_shared_from_this<PollSet> {
     calls_.Push(call, keep);
     if (self) self->PostTurn();
   }
+
+  // Calls `start()`. If that gives a poll set work, ends the set's turn right afterwards, instead
+  // of after the handlers that are ready, and another check of the loop's sockets. This is for a
+  // handler off the strand, whose requests no other handler will join.
+  static void StartAndFlush(absl::FunctionRef<void()> start) noexcept;
 
   // Returns the time, for code on the strand. The clock is read once for all data that is read from
   // a socket at one time, and once for all calls that run together.

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <csignal>
+#include <functional>
 #include <future>
 #include <random>
 #include <thread>
@@ -20,6 +21,14 @@ void BlockingHandler(int /*signal*/) {
   handler_runs = true;
   while (handler_blocks) poll(nullptr, 0, 1);
   handler_runs = false;
+}
+
+// Blocks or unblocks SIGUSR1 in the calling thread.
+void MaskSignal(int how) {
+  sigset_t signals;
+  sigemptyset(&signals);
+  sigaddset(&signals, SIGUSR1);
+  pthread_sigmask(how, &signals, nullptr);
 }
 
 class CDrivingTest : public CInterfaceTest {
@@ -65,6 +74,35 @@ class CDrivingTest : public CInterfaceTest {
     return has_read;
   }
 
+  // Stops a thread that repeats `cycle` at random moments, with a signal handler. A call of another
+  // thread ends only if the interrupted thread has left the loop, and its mutexes.
+  void ExpectCallsToEndDuringSignalHandlers(const std::function<void()>& cycle) {
+    ASSERT_THAT(Acquire({"held"}), Is(HOLDFAST_OK));
+    const holdfast_lock held = lock_;
+    std::atomic<bool> ends = false;
+    std::thread caller([&] {
+      while (!ends) cycle();
+    });
+    std::mt19937 random(1);
+    for (int moment = 0; moment < 100; ++moment) {
+      // The pause stands for no condition: it chooses the moment of the signal.
+      std::this_thread::sleep_for(std::chrono::microseconds(random() % 5'000));
+      handler_blocks = true;
+      pthread_kill(caller.native_handle(), SIGUSR1);
+      EXPECT_TRUE(Eventually([&] { return handler_runs.load(); }));
+      auto extension = std::async(std::launch::async,
+                                  [&] { return Result(holdfast_extend(client_, held, 10'000)); });
+      const bool has_ended = extension.wait_for(kPatience) == std::future_status::ready;
+      handler_blocks = false;
+      EXPECT_THAT(extension.get(), Is(HOLDFAST_OK));
+      EXPECT_TRUE(has_ended) << "at moment " << moment;
+      EXPECT_TRUE(Eventually([&] { return !handler_runs; }));
+      if (HasFailure()) break;
+    }
+    ends = true;
+    caller.join();
+  }
+
   struct sigaction earlier_action_ {};
 };
 
@@ -100,6 +138,46 @@ TEST_F(CDrivingTest, CallEndsAlthoughItsReaderNeverDrives) {
   ASSERT_TRUE(HasEvent(kPatience.count()));
   EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_OK));
   EXPECT_EQ(holdfast_queue_drive(queue_), 0U);
+}
+
+// A turn ends with its last result, and may leave handlers that wait for the next replies.
+TEST_F(CDrivingTest, LocksAreExtendedAfterTheReaderHasLeftWithItsResults) {
+  for (const int count : {1, 8}) {
+    ASSERT_TRUE(Eventually([&] { return ReadsRepliesItself(); }));
+    for (int call = 0; call < count; ++call) {
+      const std::string name = std::to_string(count) + ":" + std::to_string(call);
+      Start(name.c_str(), 2, {{&O::ttl_ms, 3'000}, {&O::wait_ms, 20'000}});
+    }
+    while (std::cmp_less(holdfast_queue_drive(queue_), count)) {
+      ASSERT_TRUE(HasEvent(kPatience.count()));
+    }
+    for (int call = 0; call < count; ++call) {
+      ASSERT_THAT(Next(HOLDFAST_EVENT_DONE, 2), Is(HOLDFAST_OK));
+    }
+    int64_t valid_ms = holdfast_valid_ms(client_, lock_);
+    EXPECT_TRUE(Eventually([&] {
+      const int64_t before = std::exchange(valid_ms, holdfast_valid_ms(client_, lock_));
+      return valid_ms > before;
+    }));
+  }
+}
+
+TEST_F(CDrivingTest, CancelledCallLeavesNoLockAlthoughTheReaderLeavesWithItsResult) {
+  for (int round = 0; round < 15; ++round) {
+    Start("a", 1, {{&O::ttl_ms, 30'000}, {&O::wait_ms, 20'000}});
+    for (int turn = 0; turn < round % 3; ++turn) holdfast_queue_drive(queue_);
+    holdfast_cancel(client_, lock_);
+    ASSERT_THAT(DriveUntilDone(1), Is(HOLDFAST_CANCELLED));
+
+    holdfast_client* other = nullptr;
+    ASSERT_EQ(holdfast_open(ConfigOf(nodes_).c_str(), &other), nullptr);
+    const char* name = "a";
+    const O options = OptionsOf({{&O::wait_ms, 20'000}});
+    holdfast_lock lock = 0;
+    const Result result(holdfast_acquire(other, &name, nullptr, 1, &options, &lock));
+    holdfast_free(other);
+    ASSERT_THAT(result, Is(HOLDFAST_OK));
+  }
 }
 
 TEST_F(CDrivingTest, DescriptorShowsAnEventThatCameBeforeIt) {
@@ -179,37 +257,30 @@ TEST_F(CDrivingTest, CloseEndsTheWaitOfAnotherThread) {
   EXPECT_THAT(waiting.get(), Is(HOLDFAST_CANCELLED));
 }
 
-// A call of another thread ends only if the interrupted thread has left the loop, and its mutexes.
 TEST_F(CDrivingTest, SignalHandlerInABlockingCallDoesNotStopTheLoop) {
-  ASSERT_THAT(Acquire({"held"}), Is(HOLDFAST_OK));
-  const holdfast_lock held = lock_;
-  std::atomic<bool> ends = false;
-  std::thread caller([&] {
+  ExpectCallsToEndDuringSignalHandlers([&] {
     const char* name = "busy";
-    while (!ends) {
-      holdfast_lock lock = 0;
-      holdfast_error_free(holdfast_acquire(client_, &name, nullptr, 1, nullptr, &lock));
-      holdfast_error_free(holdfast_release(client_, lock, nullptr));
-    }
+    holdfast_lock lock = 0;
+    holdfast_error_free(holdfast_acquire(client_, &name, nullptr, 1, nullptr, &lock));
+    holdfast_error_free(holdfast_release(client_, lock, nullptr));
   });
-  std::mt19937 random(1);
-  for (int moment = 0; moment < 100; ++moment) {
-    // The pause stands for no condition: it chooses the moment of the signal.
-    std::this_thread::sleep_for(std::chrono::microseconds(random() % 5'000));
-    handler_blocks = true;
-    pthread_kill(caller.native_handle(), SIGUSR1);
-    EXPECT_TRUE(Eventually([&] { return handler_runs.load(); }));
-    auto extension = std::async(std::launch::async,
-                                [&] { return Result(holdfast_extend(client_, held, 10'000)); });
-    const bool has_ended = extension.wait_for(kPatience) == std::future_status::ready;
-    handler_blocks = false;
-    EXPECT_THAT(extension.get(), Is(HOLDFAST_OK));
-    EXPECT_TRUE(has_ended) << "at moment " << moment;
-    EXPECT_TRUE(Eventually([&] { return !handler_runs; }));
-    if (HasFailure()) break;
-  }
-  ends = true;
-  caller.join();
+}
+
+// Only holdfast_queue_drive() runs the loop and blocks signals. The other functions hold a mutex
+// for a moment, so the test keeps its signal away from them.
+TEST_F(CDrivingTest, SignalHandlerInAnEventLoopDoesNotStopTheLoop) {
+  ExpectCallsToEndDuringSignalHandlers([&] {
+    MaskSignal(SIG_BLOCK);
+    ASSERT_EQ(holdfast_start_inspect(client_, "a", 1, queue_, 1), nullptr);
+    MaskSignal(SIG_UNBLOCK);
+    while (holdfast_queue_drive(queue_) == 0) std::this_thread::yield();
+    MaskSignal(SIG_BLOCK);
+    holdfast_event event;
+    do {
+      ASSERT_EQ(holdfast_queue_next(queue_, 0, &event), nullptr);
+      holdfast_error_free(event.error);
+    } while (event.type != HOLDFAST_EVENT_NONE);
+  });
 }
 
 TEST_F(CDrivingTest, ForkedChildLeavesTheParentsQueueAlone) {

@@ -30,6 +30,23 @@ class IoVisitTest : public ::testing::Test {
     ran.get_future().get();
   }
 
+  // Submits a call to a poll set, and tries a turn. Returns whether the handler that has started
+  // the call has also run it.
+  bool RunsCallInOneStep() {
+    const auto set = std::make_shared<net::PollSet>(loop_->io().get_executor());
+    bool has_run = false;
+    std::promise<bool> had_run;
+    loop_->Submit(kOther, [&] {
+      asio::post(loop_->io(), [&] {
+        // The answer waits for a turn that was posted, because that uses `has_run`.
+        asio::post(loop_->io(), [&, answer = has_run] { had_run.set_value(answer); });
+      });
+      set->Call([&] { has_run = true; });
+    });
+    loop_->TryTurn(nullptr);
+    return had_run.get_future().get();
+  }
+
   std::shared_ptr<IoThread> thread_ = IoThread::Start().value();
   std::shared_ptr<IoLoop> loop_ = thread_->loop();
   IoLoop::Call call_;
@@ -81,6 +98,36 @@ TEST_F(IoVisitTest, ThreadRunsWhatAVisitorLeaves) {
   std::promise<void> ran;
   loop_->Submit(kOther, [&] { ran.set_value(); });
   EXPECT_EQ(ran.get_future().wait_for(kPatience), std::future_status::ready);
+}
+
+TEST_F(IoVisitTest, LoneVisitorStartsAndFlushesInOneHandler) {
+  EXPECT_TRUE(Eventually([&] { return TakeLoop() && RunsCallInOneStep(); }));
+}
+
+// Other threads may be about to submit calls that could share the write.
+TEST_F(IoVisitTest, ThreadFlushesAfterTheReadyHandlers) {
+  KeepThread();
+  EXPECT_FALSE(RunsCallInOneStep());
+}
+
+TEST_F(IoVisitTest, TurnEndsWithItsAnswersAndTheThreadRunsTheRest) {
+  const std::thread::id here = std::this_thread::get_id();
+  std::thread::id answered_by;
+  while (answered_by != here) {  // The client's thread may get the loop first.
+    ASSERT_TRUE(TakeLoop());
+    std::atomic<bool> is_answered = false;
+    std::promise<std::thread::id> rest_run_by;
+    loop_->Submit(kOther, [&] {
+      answered_by = std::this_thread::get_id();
+      is_answered = true;
+      asio::post(loop_->io(), [&] { rest_run_by.set_value(std::this_thread::get_id()); });
+    });
+    loop_->TryTurn(nullptr, [&] { return is_answered.load(); });
+    const std::thread::id rest = rest_run_by.get_future().get();
+    if (answered_by == here) {
+      EXPECT_NE(rest, here);
+    }
+  }
 }
 
 TEST_F(IoVisitTest, TurnEndsAlthoughHandlersKeepComing) {

@@ -55,6 +55,59 @@ TEST_F(PollSetOnAStrandTest, HandlersThatATurnPostedWriteTogetherBeforeMoreIsRea
                                 "b reads more"));
 }
 
+TEST_F(PollSetOnAStrandTest, StartAndFlushWritesBeforeTheReadyHandlers) {
+  const auto a = std::make_shared<Member>(*set_, log_, "a");
+  asio::post(io_, [&] {
+    PollSet::StartAndFlush([&] {
+      set_->Call([&] {
+        EXPECT_TRUE(IsOnStrand(strand_));
+        set_->ScheduleFlush(a);
+      });
+      set_->Call([&] { log_.push_back("second call"); });
+      log_.push_back("started");
+    });
+    set_->Call([&] { log_.push_back("later call"); });
+  });
+  asio::post(io_, [&] { log_.push_back("another handler"); });
+  RunOut();
+  EXPECT_THAT(log_,
+              ElementsAre("started", "second call", "a flushes", "another handler", "later call"));
+}
+
+TEST_F(PollSetOnAStrandTest, StartAndFlushJoinsATurnThatIsPostedAlready) {
+  asio::post(io_, [&] {
+    set_->Call([&] { log_.push_back("first"); });
+    PollSet::StartAndFlush([&] { set_->Call([&] { log_.push_back("second"); }); });
+    log_.push_back("returned");
+  });
+  RunOut();
+  EXPECT_THAT(log_, ElementsAre("returned", "first", "second"));
+}
+
+TEST_F(PollSetOnAStrandTest, StartAndFlushOvertakesNoHandlerOfTheStrand) {
+  asio::post(io_, [&] {
+    PollSet::StartAndFlush([&] {
+      asio::post(strand_, [&] { log_.push_back("handler"); });
+      set_->Call([&] { log_.push_back("call"); });
+    });
+  });
+  RunOut();
+  EXPECT_THAT(log_, ElementsAre("handler", "call"));
+}
+
+TEST_F(PollSetOnAStrandTest, StartAndFlushPostsTheTurnOfASecondSet) {
+  const auto second_set = std::make_shared<PollSet>(MakeStrand(io_.get_executor()));
+  asio::post(io_, [&] {
+    PollSet::StartAndFlush([&] {
+      set_->Call([&] { log_.push_back("first set"); });
+      second_set->Call([&] { log_.push_back("second set"); });
+    });
+    log_.push_back("returned");
+  });
+  RunOut();
+  EXPECT_THAT(log_, ElementsAre("first set", "returned", "second set"));
+}
+
 TEST_F(PollSetOnAStrandTest, CallsRunInTheirOrderOnceTheReadyHandlersHaveRun) {
   const auto a = std::make_shared<Member>(*set_, log_, "a");
   asio::post(io_, [&] {

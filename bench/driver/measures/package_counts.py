@@ -32,10 +32,10 @@ class Requests(NamedTuple):
 
 # The bounds without busy polling; see Bounds in bench/README.md.
 MOST = {
-    "C": Counts(system_calls=19, wake_ups=3.5),
-    "threads": Counts(system_calls=20, wake_ups=3.5),
-    "asyncio": Counts(system_calls=38, wake_ups=3.5),
-    "Node": Counts(system_calls=33, wake_ups=3.5),
+    "C": Counts(system_calls=17, wake_ups=3.5),
+    "threads": Counts(system_calls=18, wake_ups=3.5),
+    "asyncio": Counts(system_calls=32, wake_ups=3.5),
+    "Node": Counts(system_calls=27, wake_ups=3.5),
 }
 SINGLE = Requests(script_calls=2.02, commands=16.1)
 # Thread scheduling decides how many requests share a script call.

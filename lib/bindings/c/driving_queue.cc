@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/assert.h"
 #include "net/busy_poll.h"
 
 namespace holdfast::c {
@@ -26,9 +27,15 @@ bool ChangeEpollSet(int set, int operation, int descriptor) {
 
 bool DrivingQueue::OnCallStarted(const IoLoop& loop, IoLoop::Kind kind) {
   if (client_.loop.lock().get() != &loop) return false;
+  ++unfinished_calls_;
   has_new_calls_ = true;
   last_call_ = kind;
   return true;
+}
+
+void DrivingQueue::OnCallFinished() {
+  const int unfinished = --unfinished_calls_;
+  core::Assert(unfinished >= 0, "a call finishes once, after it was started");
 }
 
 void DrivingQueue::OnPushed() {
@@ -144,7 +151,10 @@ void DrivingQueue::TryTurn(IoLoop& loop) {
   absl::AnyInvocable<void()> on_driver_left;
   if (wants_loop && flag_ != nullptr) on_driver_left = [flag = flag_] { flag->Raise(); };
   net::NoBusyPolling no_polling;
-  const bool has_driven = loop.TryTurn(std::move(on_driver_left));
+  // Without calls, the reader has come for other work, such as the release after a cancellation.
+  const bool awaits_results = unfinished_calls_ > 0;
+  const auto has_all_results = [&] { return awaits_results && unfinished_calls_ == 0; };
+  const bool has_driven = loop.TryTurn(std::move(on_driver_left), has_all_results);
   reply_expected_by_.reset();
   if (no_polling.skipped_until() != core::kLongAgo) {
     reply_expected_by_ = no_polling.skipped_until();

@@ -41,6 +41,7 @@ class DrivingQueue final : public Queue {
   std::size_t Drive() override;
   bool ExpectsReply() override;
   bool OnCallStarted(const detail::IoLoop& loop, detail::IoLoop::Kind kind) override;
+  void OnCallFinished() override;
 
   // Implements Queue::AwaitEvent() for a thread that has `blocked` signals. They are unblocked only
   // while it sleeps.
@@ -72,9 +73,10 @@ class DrivingQueue final : public Queue {
   const ClientLoop client_;
   detail::IoLoop::Call visit_;
   net::Wakeup wake_up_;
-  // Any thread that starts a call sets these two.
+  // Any thread that starts a call changes these three.
   std::atomic<bool> has_new_calls_ = false;
   std::atomic<detail::IoLoop::Kind> last_call_ = detail::IoLoop::Kind::kOther;
+  std::atomic<int> unfinished_calls_ = 0;  // Those for which the reader drives.
 
   Reader reader_ ABSL_GUARDED_BY(mutex()) = Reader::kAway;
   // The reader changes this with the mutex, and reads it without. Other threads need the mutex.

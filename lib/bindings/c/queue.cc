@@ -141,7 +141,11 @@ void Receiver::Begin(detail::IoLoop& loop, detail::IoLoop::Kind kind) {
 }
 
 void Receiver::Finish(Event event) const {
-  if (staying_loop_ != nullptr) staying_loop_->EndStay();
+  if (staying_loop_ != nullptr) {
+    staying_loop_->EndStay();
+  } else {
+    queue_->OnCallFinished();
+  }
   event.type = HOLDFAST_EVENT_DONE;
   event.tag = tag_;
   queue_->Push(std::move(event));

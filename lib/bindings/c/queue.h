@@ -85,6 +85,8 @@ class Queue {
   virtual bool OnCallStarted(const detail::IoLoop& /*loop*/, detail::IoLoop::Kind /*kind*/) {
     return false;
   }
+  // Announces the result of a call for which OnCallStarted() has returned true.
+  virtual void OnCallFinished() {}
 
  protected:
   // Waits until the queue may have an event. Returns false at the deadline, or if a signal handler

@@ -16,6 +16,7 @@ TITLES = {
     "packages": "Python beside redis-py, and C beside C++",
     "background": "Releases in the background",
     "service": "Clients that have waited, with new names",
+    "eviction": "Servers that evict keys",
     "others": "Beside other lock services",
     "faults": "One of five nodes stopped, or slow",
     "contention": "One lock, many processes",

@@ -25,13 +25,13 @@ METRICS = (
 )
 # The bounds of METRICS by nodes and load, without busy polling; see Bounds in bench/README.md.
 MOST = {
-    (1, Load("async", 1)): (29_500, 12.1, 2.1, 2.02, 12.1, 650, 25),
+    (1, Load("async", 1)): (29_500, 12.1, 2.1, 2.02, 10.1, 680, 25),
     # Three replies need one to three turns of the event loop, depending on the host's timing.
-    (3, Load("async", 1)): (43_000, 24, 6.1, 6.05, 36.2, 1_950, 75),
-    (1, Load("async", 64)): (13_000, 0.25, 0.08, 0.05, 2.25, 305, 25),
-    (1, Load("blocking", 1)): (40_500, 14.5, 3, 2.02, 12.1, 650, 25),
+    (3, Load("async", 1)): (43_000, 24, 6.1, 6.05, 30.2, 2_060, 75),
+    (1, Load("async", 64)): (13_000, 0.25, 0.08, 0.05, 1.25, 400, 25),
+    (1, Load("blocking", 1)): (39_000, 12.5, 3, 2.02, 10.1, 680, 25),
     # Thread scheduling decides how many calls share a batch, which moves the instructions by 3%.
-    (1, Load("blocking", 16)): (18_800, 6, 2.5, 0.4, 3.7, 355, 27),
+    (1, Load("blocking", 16)): (18_800, 6, 2.5, 0.4, 2.7, 440, 27),
     (1, Load("hot", 10)): (41_500, 15.5, 4.2, 2.05, 24.9, 760, 195),
 }
 

@@ -16,9 +16,12 @@ HELD_LOCKS = 50_000
 NAMES_USED_ONCE = 1_000_000
 # Relative to noeviction: the goal for the throughput, and the bound on the server's instructions.
 LEAST_THROUGHPUT = {Load("async", 1): 0.85, Load("async", 64): 0.68, Load("hot", 10): 0.7}
-MOST_INSTRUCTIONS = {Load("async", 1): 1.5, Load("async", 64): 1.7, Load("hot", 10): 1.4}
-# The bound on the Redis commands per pair, by the number of calls in flight.
-MOST_COMMANDS = {1: 14.1, 64: 2.3}
+MOST_INSTRUCTIONS = {Load("async", 1): 1.55, Load("async", 64): 1.6, Load("hot", 10): 1.35}
+# The bounds on the Redis commands per pair, by the number of calls in flight.
+MOST_COMMANDS = {
+    1: {"none held": 12.1, "many held": 14.1},
+    64: {"none held": 1.3, "many held": 1.3},
+}
 # Valgrind writes its counts to dump.1, dump.2 and so on, whenever the server runs ECHO.
 CALLGRIND = (
     "valgrind",
@@ -118,7 +121,7 @@ def with_held_locks(bench: Bench, figures: Figures, in_flight: int) -> None:
         figures.bound(
             f"{in_flight} in flight, {EVICTING}, {name}: Redis commands per pair",
             min(cost.executed for cost in turns) / pairs,
-            at_most=MOST_COMMANDS[in_flight],
+            at_most=MOST_COMMANDS[in_flight][name],
         )
 
 

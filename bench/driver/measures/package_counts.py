@@ -37,9 +37,9 @@ MOST = {
     "asyncio": Counts(system_calls=32, wake_ups=3.5),
     "Node": Counts(system_calls=27, wake_ups=3.5),
 }
-SINGLE = Requests(script_calls=2.02, commands=16.1)
+SINGLE = Requests(script_calls=2.02, commands=12.1)
 # Thread scheduling decides how many requests share a script call.
-JOINED = Requests(script_calls=0.75, commands=9)
+JOINED = Requests(script_calls=0.75, commands=6)
 # These two tables have a bound for each number of callers.
 MOST_REQUESTS = {
     "C": {1: SINGLE, 16: JOINED},

@@ -21,7 +21,7 @@ CALLERS = 16  # Of each client.
 HABITS = ("fresh", "waited", "service")  # See bench/load/setup.h.
 # The bounds on a service's cost per pair: script calls, and the server's instructions by policy.
 MOST_SCRIPT_CALLS = 0.45
-MOST_INSTRUCTIONS = {"noeviction": 100_000, EVICTING: 165_000}
+MOST_INSTRUCTIONS = {"noeviction": 75_000, EVICTING: 120_000}
 SCATTERED_CLIENTS, SCATTERED_NAMES = 8, 200
 
 

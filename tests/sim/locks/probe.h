@@ -13,10 +13,11 @@ inline void Probe(ModelClient& client, bool must_succeed) {
     std::vector<std::string> names;
     AcquireOptions options;
   };
-  // The quarantine of a seat includes the node timeout. Its end takes one more poll of the guards.
+  // The quarantine of a seat includes the node timeout. Its end takes one more poll of the guards,
+  // or two if the node's clock is slow, because the first poll then finds it still running.
   const milliseconds node_timeout = stage.shape.seats ? stage.shape.node_timeout : milliseconds(0);
   const milliseconds slack =
-      std::max(milliseconds(1'800), node_timeout + kGuardPollInterval + milliseconds(400));
+      std::max(milliseconds(1'800), node_timeout + 2 * kGuardPollInterval + milliseconds(400));
   const auto wanted = std::make_shared<Wanted>(Wanted{
       {"of " + client.name()},
       {.ttl = milliseconds(400), .wait = stage.shape.max_ttl + slack, .fair = stage.shape.queues}});

@@ -127,7 +127,7 @@ void Schedule::ComeToRest() {
   for (int i = first; i < (shape_.patient ? all : first + 1); ++i) {
     Probe(*clients_[i], must_succeed);
   }
-  if (!run_until(9s)) return;
+  if (!run_until(9'500ms)) return;
   if (stage_.last_run > 0) {
     const auto died = [](const auto& each) { return each->dead(); };
     ProbeJob(*clients_[first],

@@ -81,9 +81,8 @@ def versions(with_node: bool, python: str, with_others: bool) -> dict[str, str]:
     if python:
         found["python"] = redis_py_versions(python)
     if with_others:
-        packages = ("python3-redis", "etcd-server", "libzookeeper-java", "python3-kazoo")
-        found["others"] = ", ".join(
-            first_line("dpkg-query", "-W", "-f", "${Package} ${Version}", name) for name in packages
+        found["others"] = first_line(
+            "dpkg-query", "-W", "-f", "${Package} ${Version}", "python3-redis"
         )
     return found
 

@@ -17,7 +17,7 @@ TITLES = {
     "background": "Releases in the background",
     "service": "Clients that have waited, with new names",
     "eviction": "Servers that evict keys",
-    "others": "Beside other lock services",
+    "others": "Beside redis-py on one server",
     "faults": "One of five nodes stopped, or slow",
     "contention": "One lock, many processes",
     "pause": "The pause for polling clients",

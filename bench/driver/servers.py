@@ -60,14 +60,30 @@ def await_port(port: int, process: subprocess.Popen[bytes], what: str) -> None:
     raise RuntimeError(f"{what} does not listen on port {port}")
 
 
-class Group:
-    """Processes that serve together, and their folder. Both go with close() or at the end of a
-    `with`."""
+class Servers:
+    """redis-servers, which have started when the constructor returns. `under` is a command that
+    runs each of them, in a folder of its own. The servers and their folders are removed by close(),
+    or at the end of a `with`."""
 
-    def __init__(self) -> None:
+    def __init__(
+        self,
+        cores: Cores,
+        count: int,
+        appendfsync: str = "",
+        cluster: bool = False,
+        under: Sequence[str] = (),
+    ) -> None:
         self.folder = tempfile.mkdtemp(prefix="holdfast-bench.")
         self.ports: list[int] = []
         self.processes: list[subprocess.Popen[bytes]] = []
+        try:
+            for _ in range(count):
+                self._start(cores, appendfsync, cluster, under)
+            if cluster:
+                self._join()
+        except BaseException:
+            self.close()
+            raise
 
     def __enter__(self) -> Self:
         return self
@@ -82,36 +98,9 @@ class Group:
             process.wait()
         shutil.rmtree(self.folder, ignore_errors=True)
 
-
-def urls_of(servers: Group) -> list[str]:
-    return [f"redis://127.0.0.1:{port}" for port in servers.ports]
-
-
-class Servers(Group):
-    """redis-servers, which have started when the constructor returns. `under` is a command that
-    runs each of them, in a folder of its own."""
-
-    def __init__(
-        self,
-        cores: Cores,
-        count: int,
-        appendfsync: str = "",
-        cluster: bool = False,
-        under: Sequence[str] = (),
-    ) -> None:
-        super().__init__()
-        try:
-            for _ in range(count):
-                self._start(cores, appendfsync, cluster, under)
-            if cluster:
-                self._join()
-        except BaseException:
-            self.close()
-            raise
-
     @property
     def urls(self) -> list[str]:
-        return urls_of(self)
+        return [f"redis://127.0.0.1:{port}" for port in self.ports]
 
     def _start(self, cores: Cores, appendfsync: str, cluster: bool, under: Sequence[str]) -> None:
         port = free_port()
@@ -179,7 +168,7 @@ class Counters:
     executed: int = 0  # All commands, also those that scripts call.
 
     @classmethod
-    def of(cls, servers: Group, sent: Iterable[str] = SCRIPTS) -> Self:
+    def of(cls, servers: Servers, sent: Iterable[str] = SCRIPTS) -> Self:
         """Adds up what all of `servers` have done so far. Of the commands, only `sent` count."""
         total = cls()
         for port in servers.ports:

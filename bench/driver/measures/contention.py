@@ -9,7 +9,7 @@ from typing import NamedTuple, TypedDict
 from driver.figures import Figures, alternate, carries, jain, named, number, percentile, progress
 from driver.measures.others import PEERS, Peer
 from driver.options import Bench
-from driver.servers import SCRIPTS, Counters, Group, Servers, urls_of
+from driver.servers import SCRIPTS, Counters, Servers
 from driver.workers import Worker, Workers
 
 NODES = 3
@@ -60,10 +60,10 @@ def contend(workers: Sequence[Worker], seconds: int, hold_us: int) -> list[Conte
     return [worker.answer() for worker in workers]
 
 
-def one_run(peer: Peer, servers: Group, contending: Sequence[Worker], seconds: int) -> Summary:
-    before = Counters.of(servers, peer.sent) if peer.sent else None
+def one_run(peer: Peer, servers: Servers, contending: Sequence[Worker], seconds: int) -> Summary:
+    before = Counters.of(servers, peer.sent)
     results = contend(contending, seconds, HOLD_US)
-    commands = Counters.of(servers, peer.sent).since(before).commands if before else None
+    commands = Counters.of(servers, peer.sent).since(before).commands
     return summary(results, commands, seconds)
 
 
@@ -122,14 +122,14 @@ def summary(results: Sequence[Contention], commands: int | None, seconds: float)
     return found
 
 
-def redis_nodes(bench: Bench) -> Group:
+def redis_nodes(bench: Bench) -> Servers:
     return Servers(bench.cores, NODES)
 
 
 def ours(kind: str, nodes: int = NODES) -> Peer:
     return Peer(
         lambda bench: Servers(bench.cores, nodes),
-        lambda workers, servers: workers.start_ours(kind, urls_of(servers)),
+        lambda workers, servers: workers.start_ours(kind(servers)),
         SCRIPTS,
     )
 
@@ -137,7 +137,7 @@ def ours(kind: str, nodes: int = NODES) -> Peer:
 def of_node(library: str) -> Peer:
     return Peer(
         redis_nodes,
-        lambda workers, servers: workers.start_node(library, urls_of(servers)),
+        lambda workers, servers: workers.start_node(library(servers)),
         NODE_LIBRARIES[library],
     )
 

@@ -3,7 +3,7 @@ from typing import TypedDict
 
 from driver.figures import Figures, progress
 from driver.options import Bench
-from driver.servers import SCRIPTS, Counters, Group, Servers
+from driver.servers import SCRIPTS, Counters, Servers
 from driver.workers import Worker, Workers
 
 LOCKS = 10_000
@@ -46,7 +46,7 @@ def run(bench: Bench, figures: Figures) -> None:
     wait_for_one(bench, figures)
 
 
-def stay(servers: Group, waiting: Worker, seconds: int) -> tuple[Crowd, float]:
+def stay(servers: Servers, waiting: Worker, seconds: int) -> tuple[Crowd, float]:
     """Lets them wait. Returns also the commands that each node got per second."""
     sent = (*SCRIPTS, "ping")
     before = Counters.of(servers, sent)

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.22...3.25)
 file(STRINGS include/holdfast/version.h version REGEX "^#define HOLDFAST_VERSION ")
 string(REGEX MATCH "[0-9.]+" version "${version}")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS include/holdfast/version.h)
@@ -25,33 +25,7 @@ if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
 endif()
 
-# find_unless_defined(PACKAGE TARGET): a project that contains this one may have brought its own copy.
-macro(find_unless_defined package target)
-  if(NOT TARGET ${target} AND NOT TARGET ${package})
-    find_package(${package} REQUIRED)
-  endif()
-endmacro()
-
-# find_library_target(RESULT NAME...): the first of these names under which that project has a library, or nothing.
-function(find_library_target result)
-  set(${result} "" PARENT_SCOPE)
-  foreach(name IN LISTS ARGN)
-    if(TARGET ${name})
-      get_target_property(type ${name} TYPE)
-      if(type MATCHES "_LIBRARY$")
-        set(${result} ${name} PARENT_SCOPE)
-        return()
-      endif()
-    endif()
-  endforeach()
-endfunction()
-
-find_package(Threads REQUIRED)
-find_unless_defined(absl absl::status)
-find_package(OpenSSL REQUIRED)
-find_unless_defined(yaml-cpp yaml-cpp::yaml-cpp)
-# yaml-cpp 0.7 has the short name alone, and later versions may have the long one alone.
-set(yaml_cpp $<IF:$<TARGET_EXISTS:yaml-cpp::yaml-cpp>,yaml-cpp::yaml-cpp,yaml-cpp>)
+include(scripts/cmake/dependencies.cmake)
 if(HOLDFAST_PORTABLE OR PROJECT_IS_TOP_LEVEL AND NOT BUILD_SHARED_LIBS)
   include(scripts/package/static_libraries.cmake)
 endif()
@@ -73,8 +47,6 @@ add_custom_command(
 # Ninja starts targets in the order of their definitions, so those that take longest to compile come first.
 if(HOLDFAST_BUILD_PROGRAM)
   file(GLOB_RECURSE program_sources CONFIGURE_DEPENDS lib/cli/*.cc)
-  find_unless_defined(CLI11 CLI11::CLI11)
-  find_unless_defined(nlohmann_json nlohmann_json::nlohmann_json)
   add_executable(holdfast_program ${program_sources})
   set_target_properties(holdfast_program PROPERTIES OUTPUT_NAME holdfast)
   target_include_directories(holdfast_program PRIVATE lib)
@@ -98,6 +70,8 @@ target_link_libraries(holdfast_core PUBLIC absl::status absl::statusor absl::any
   PRIVATE holdfast_flags holdfast_hiredis)
 
 target_sources(holdfast PRIVATE $<TARGET_OBJECTS:holdfast_core> ${private_hiredis})
+# This also refuses an old Asio, which should happen before anything else compiles.
+add_dependencies(holdfast_core holdfast_asio_version)
 add_dependencies(holdfast holdfast_asio_version)
 add_library(holdfast::holdfast ALIAS holdfast)
 target_include_directories(holdfast PUBLIC $<INSTALL_INTERFACE:include>

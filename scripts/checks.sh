@@ -33,6 +33,8 @@ define models     soak   compiler tests/{model,support}
 define analyzer   soak   compiler .
 define package    builds compiler .
 define toolchains builds compiler lib include
+define oldest     builds compiler .
+define conda      builds compiler .
 define arm64      builds compiler lib include tests docs/internals/transcripts
 # This lane ends last, so it ends with parts that use all processors.
 define fuzz       soak   compiler lib include tests
@@ -88,6 +90,7 @@ install_packages_of_parts() {
   ! is_chosen sources || need $(packages_for dev all)
   ! is_chosen package || need $(packages_for release package) python3-venv
   ! is_chosen bench || need $(packages_for release bench) $(packages_for release bindings) valgrind strace
+  ! is_chosen oldest || ! has_apt || need $(packages_for quick quick) g++-11
   if is_chosen arm64 && can_cross_build; then
     need cmake ninja-build g++-aarch64-linux-gnu qemu-user-static 'redis-server|valkey-server'
   fi
@@ -338,7 +341,7 @@ take_lock() (
 check_toolchain() {
   local prefix=$root/build/toolchains/$1 package packages=("${@:2}") versions
   for package in $(packages_for release program) liblua5.1-0-dev; do
-    [[ $package == g++ ]] || packages+=("$(field_of "$package" 4)")
+    [[ $package == g++ ]] || packages+=("$(field_of "$package" "$conda_column")")
   done
   step "installing $1" install_newest "$prefix" "${packages[@]}" || return 0
   versions=$(ls "$prefix/conda-meta")
@@ -366,8 +369,43 @@ try_clang() {
 }
 
 part_toolchains() {
-  check_toolchain gcc "$(field_of g++ 4)"
+  check_toolchain gcc "$(field_of g++ "$conda_column")"
   check_toolchain clang clangxx libcxx-devel
+}
+
+# enter_copy NAME: changes to a new copy of the working tree, in which the scripts make builds of their own.
+enter_copy() {
+  local copy=$root/build/copies/$1
+  rm -rf "$copy" && mkdir -p "$copy" || return
+  git ls-files -z --cached --others --exclude-standard |
+    tar --create --null --files-from - --ignore-failed-read | tar --extract --directory "$copy" && cd "$copy" || return
+}
+
+# test_with_oldest CMAKE-PREFIX
+test_with_oldest() {
+  enter_copy oldest && CXX=g++-11 PATH=$1/bin:$PATH scripts/test
+}
+
+part_oldest() {
+  local prefix=$root/build/toolchains/oldest
+  has_program g++-11 || { cannot_run 'g++-11 is not installed'; return; }
+  step 'installing CMake 3.22' install_newest "$prefix" cmake=3.22 || return 0
+  check 'the quick tests with gcc 11 and CMake 3.22' test_with_oldest "$prefix"
+}
+
+# test_with_conda PREFIX
+test_with_conda() {
+  local activated=(micromamba run --prefix "$1")
+  enter_copy conda && "${activated[@]}" scripts/demo && "${activated[@]}" scripts/test &&
+    "${activated[@]}" tests/package/guide build/quick
+}
+
+part_conda() {
+  local prefix=$root/build/toolchains/conda versions
+  # shellcheck disable=SC2046  # Packages are words.
+  step 'installing the environment' install_newest "$prefix" $(conda_packages) || return 0
+  versions=$(ls "$prefix/conda-meta")
+  check "the README's commands, and the C++ guide" test_with_conda "$prefix"
 }
 
 # build_for_arm64 DIR SYSROOT TARGET

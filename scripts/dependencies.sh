@@ -1,7 +1,10 @@
 # shellcheck shell=bash
-# Finds what the scripts need. With apt it installs what is missing, and elsewhere it names the packages, which
+# Finds what the scripts need. With apt and root it installs what is missing, and otherwise it names the packages, which
 # dependencies.txt lists. A part of lib.sh.
 # shellcheck disable=SC2154  # lib.sh sets root and script.
+
+# The columns of dependencies.txt.
+readonly probe_column=1 fedora_column=2 arch_column=3 conda_column=4
 
 # packages_for CONFIG PART: the Debian packages that building and running this part takes.
 packages_for() {
@@ -29,12 +32,13 @@ need() {
   local package missing=()
   for package; do is_installed "$package" || is_found "$package" || missing+=("$package"); done
   (( ${#missing[@]} )) || return 0
-  if has_apt; then
-    install_packages "${missing[@]%|*}"
+  if can_install; then
+    install_packages "${missing[@]%|*}" && return
   else
     name_packages "${missing[@]}"
-    exit 1
   fi
+  offer_conda "${missing[@]}"
+  exit 1
 }
 
 # --- Finding ----------------------------------------------------------------------------------
@@ -47,6 +51,12 @@ is_installed() {
 
 # Other systems can have dpkg, too, as a tool that manages none of their packages.
 has_apt() { has_program apt-get && is_installed dpkg; }
+
+# This does not show whether sudo lets the user run apt, which only an attempt can tell.
+can_install() { has_apt && { is_root || has_program sudo; }; }
+
+# Whether the compiler is that of the active conda environment, which ignores the system's headers and libraries.
+uses_conda() { [[ -n ${CONDA_PREFIX-} && $(command -v "${CXX:-c++}") == "$CONDA_PREFIX"/* ]]; }
 
 # field_of PACKAGE COLUMN: from dependencies.txt, or `-`.
 field_of() {
@@ -86,7 +96,7 @@ has_header() {
 # is_found PACKAGE: whether its content is there, wherever that came from.
 is_found() {
   local probe name
-  probe=$(field_of "$1" 1)
+  probe=$(field_of "$1" "$probe_column")
   name=${probe#*:}
   case $probe in
     program:*) has_program "${name%,*}" || has_program "${name#*,}" ;;
@@ -101,28 +111,72 @@ is_found() {
       done
       return 1 ;;
     sanitizers) clang++ -xc++ -fsanitize=address -o /dev/null - <<<'int main() {}' 2>/dev/null ;;
-    optional) ! has_apt ;;
+    optional) ! can_install || uses_conda ;;
     *) return 1 ;;
   esac
 }
 
-# name_packages PACKAGE...: says how to install them on other systems than Debian.
-name_packages() {
-  local commands=('Fedora:       sudo dnf install' 'Arch:         sudo pacman -S'
-    'conda-forge:  conda install -c conda-forge') i package name names lacking
-  say "$script: these dependencies are missing, by their names on Debian: ${*%|*}"
-  say 'Install them, and run the script again:'
-  for i in "${!commands[@]}"; do
-    names='' lacking=''
-    for package; do
-      name=$(field_of "$package" $(( i + 2 )))
-      if [[ $name == - ]]; then lacking+=" $package"
-      elif [[ "$names " != *" $name "* ]]; then names+=" $name"; fi
-    done
-    if [[ -n $names ]]; then say "  ${commands[i]}$names${lacking:+  # and from elsewhere:$lacking}"
-    else say "  ${commands[i]::14}no package is known for$lacking"; fi
+# names_on COLUMN PACKAGE...: their names in this column of dependencies.txt, each only once.
+names_on() {
+  local package name names=''
+  for package in "${@:2}"; do
+    name=$(field_of "$package" "$1")
+    [[ $name == - || "$names " == *" $name "* ]] || names+=" $name"
   done
+  echo "${names# }"
+}
+
+# lacking_on COLUMN PACKAGE...: those that have no name in this column.
+lacking_on() {
+  local package lacking=()
+  for package in "${@:2}"; do [[ $(field_of "$package" "$1") != - ]] || lacking+=("$package"); done
+  echo "${lacking[*]}"
+}
+
+# show_command SYSTEM COLUMN COMMAND PACKAGE...
+show_command() {
+  local names lacking
+  names=$(names_on "$2" "${@:4}")
+  lacking=$(lacking_on "$2" "${@:4}")
+  if [[ -n $names ]]; then
+    say "  $1 $3 $names${lacking:+  # and from elsewhere: $lacking}"
+  else
+    say "  $1 no package is known for $lacking"
+  fi
+}
+
+# name_packages PACKAGE...: says how to install them with the system's package manager.
+name_packages() {
+  if has_apt; then
+    say "$script: dependencies are missing, and apt needs root or sudo to install them. As root, run:"
+    say "  apt-get install --no-install-recommends ${*%|*}"
+  else
+    say "$script: these dependencies are missing, by their names on Debian: ${*%|*}"
+    say 'Install them, and run the script again:'
+    show_command 'Fedora:' "$fedora_column" 'sudo dnf install' "$@"
+    show_command 'Arch:  ' "$arch_column" 'sudo pacman -S' "$@"
+  fi
   say 'If they are installed in another place, name it in CMAKE_PREFIX_PATH, PATH or CXX.'
+}
+
+# conda_packages [PACKAGE...]: these, and all that the README's commands and the C++ guide need. An environment must
+# have them all, because its compiler cannot use the system's libraries.
+conda_packages() {
+  # shellcheck disable=SC2046  # Packages are words.
+  names_on "$conda_column" make $(packages_for quick quick) "$@"
+}
+
+# offer_conda [MISSING-PACKAGE...]
+offer_conda() {
+  local lacking
+  lacking=$(lacking_on "$conda_column" "$@")
+  say ''
+  say "Without root, or if your system's versions are too old, get the compiler and all libraries from conda-forge."
+  say 'Run these commands, and then run the script again in the same shell:'
+  say "  micromamba create --yes --name holdfast --override-channels --channel conda-forge $(conda_packages "$@")"
+  # shellcheck disable=SC2016  # The user's shell expands it.
+  say '  eval "$(micromamba shell hook --shell bash)" && micromamba activate holdfast'
+  [[ -z $lacking ]] || say "These must still come from your system: $lacking"
 }
 
 # --- Installing with apt ----------------------------------------------------------------------
@@ -145,6 +199,7 @@ apt_get() {
 # In a subshell, so that its traps are its own.
 install_packages() (
   announce_sudo "to install these packages with apt-get, without starting their services: $*"
+  as_root true || die "could not use sudo to install: $*"
   say "Installing packages, which may take a minute: $*"
   apt_get update || say "The package lists could not be renewed; trying with the old ones."
   keep_services_down

@@ -91,6 +91,42 @@ targets_for() {
   esac
 }
 
+# forget_other_dependencies DIR: CMake would ignore these variables once it has found a compiler and the libraries.
+forget_other_dependencies() {
+  local chosen=${CXX:+CXX=$CXX }${CMAKE_PREFIX_PATH:+CMAKE_PREFIX_PATH=$CMAKE_PREFIX_PATH }
+  chosen+=${OPENSSL_ROOT_DIR:+OPENSSL_ROOT_DIR=$OPENSSL_ROOT_DIR}
+  [[ -n $chosen && $chosen != "$(cat "$1/chosen.txt" 2>/dev/null)" ]] || return 0
+  if [[ -e $1/CMakeCache.txt ]]; then
+    say "Configuring ${1#"$root/"} again, with $chosen"
+    rm -rf "$1/CMakeCache.txt" "$1/CMakeFiles"
+  fi
+  echo "$chosen" >"$1/chosen.txt"
+}
+
+# run_cmake DIR ARGUMENT...: shows its output only if it fails, and then exits.
+run_cmake() {
+  local log=$1/configure.log
+  ! cmake "${@:2}" &>"$log" || return 0
+  cat "$log" >&2
+  say "$script: CMake could not configure ${1#"$root/"}"
+  ! grep -qE 'Holdfast needs|CMake [0-9.]+ or higher is required' "$log" || offer_conda
+  exit 1
+}
+
+# check_static_openssl DIR: without this check, the build would fail only at its last step.
+check_static_openssl() {
+  local archives archive
+  IFS=';' read -ra archives <<<"$(sed -n 's/^HOLDFAST_STATIC_OPENSSL:INTERNAL=//p' "$1/CMakeCache.txt")"
+  for archive in "${archives[@]}"; do
+    [[ $archive == *.a && ! -e $archive ]] || continue
+    say "$script: the Node and Python packages need a static OpenSSL, but $archive does not exist."
+    say '  Build them in a Debian 12 container, or set OPENSSL_ROOT_DIR to an OpenSSL that has static libraries.'
+    say '  For Python, pip can also compile the package from a Git URL, with your shared OpenSSL (docs/install.md).'
+    say '  scripts/build program, scripts/demo and scripts/test do not need these packages.'
+    exit 1
+  done
+}
+
 # configure CONFIG PART: installs what is missing, too.
 configure() {
   local dir
@@ -98,12 +134,11 @@ configure() {
   # shellcheck disable=SC2046  # Packages and options are words.
   need $(packages_for "$1" "$2")
   mkdir -p "$dir"
+  forget_other_dependencies "$dir"
   # shellcheck disable=SC2046
-  cmake -S "$root" -B "$dir" -G Ninja $(options_for "$1") $(parts_for "$2") \
-    >"$dir/configure.log" 2>&1 || {
-    cat "$dir/configure.log" >&2
-    die "CMake could not configure the $1 build"
-  }
+  run_cmake "$dir" -S "$root" -B "$dir" -G Ninja $(options_for "$1") $(parts_for "$2")
+  ! has_bindings "$1" "$2" || check_static_openssl "$dir"
+  run_cmake "$dir" --build "$dir" --target holdfast_asio_version  # This refuses an old Asio.
 }
 
 # build CONFIG PART
@@ -124,7 +159,7 @@ compile() {
 # make_bindings DIR: the npm tarball and the wheel, in DIR/bindings.
 make_bindings() {
   cmake --build "$1" --target holdfast_c_bundled >&2 ||
-    die "the library of the Node and Python packages could not be built; it needs OpenSSL's static libraries"
+    die 'the library of the Node and Python packages could not be built'
   rm -rf "$1/bindings"
   { "$root/scripts/package/native.sh" "$1" && "$root/scripts/package/npm.sh" "$1/bindings" "$1" &&
     make_wheel "$1/bindings" "$1/bindings/native"; } >&2 || die 'the Node and Python packages could not be made'

@@ -7,7 +7,7 @@ trap 'rm -rf "$folder"' EXIT
 cd "$folder"
 mkdir scripts bin system
 cp "$scripts"/{build,demo,test,lib.sh,dependencies.*} scripts
-for tool in bash basename cat dirname grep mkdir nproc sed; do ln -s "$(command -v "$tool")" bin; done
+for tool in bash basename cat dirname grep mkdir nproc rm sed; do ln -s "$(command -v "$tool")" bin; done
 
 # program NAME [COMMANDS]
 program() { printf '#!/bin/sh\n%s\n' "${2-}" >"bin/$1" && chmod +x "bin/$1"; }
@@ -32,8 +32,7 @@ program c++ "printf '#include <...> search starts here:\n $folder/system\nEnd of
 expect 'with only a compiler' '*Debian: cmake ninja-build libasio-dev * redis-server
 *dnf install cmake ninja-build asio-devel * json-devel valkey
 *pacman -S cmake ninja asio * nlohmann-json valkey
-*conda-forge cmake ninja asio * nlohmann_json redis-server
-*' scripts/demo
+*conda-forge make cmake ninja gxx_linux-64 asio * redis-server gtest gmock * lua=5.1 *' scripts/demo
 
 # This CMake shows that a script went on, and ends it.
 # shellcheck disable=SC2016
@@ -45,8 +44,7 @@ headers 'other place/include' absl/status/status.h
 expect 'without Abseil' '*Debian: libabsl-dev
 *dnf install abseil-cpp-devel
 *pacman -S abseil-cpp
-*conda-forge libabseil
-*' scripts/demo
+*conda-forge * libabseil *' scripts/demo
 place="$folder/other place"
 expect 'with a prefix' "cmake in ?/none:$place? *" CMAKE_PREFIX_PATH="/none:$place" scripts/demo
 expect 'with conda' "cmake in ?$place? *" CONDA_PREFIX="$place" scripts/demo
@@ -71,10 +69,33 @@ expect 'with a dpkg that manages nothing' '*dnf install ninja-build valkey*' scr
 # shellcheck disable=SC2016
 program dpkg-query '[ "$4" = dpkg ] && echo installed'
 program id 'echo 1000'
-expect 'without sudo' '*root or sudo is needed to install *: ninja-build redis-server' scripts/demo
+expect 'without sudo' '*apt needs root or sudo*
+  apt-get install --no-install-recommends ninja-build redis-server
+*micromamba create * gxx_linux-64 * gtest *micromamba activate holdfast' scripts/demo
+program sudo 'echo "not in the sudoers file" >&2; exit 1'
+expect 'with a sudo that refuses' '*could not use sudo*micromamba create *' scripts/demo
 program sudo 'echo "sudo $*" >&2'
 expect 'with sudo' 'Using sudo to install *: ninja-build redis-server
 *sudo -- *apt-get * install -y --no-install-recommends ninja-build redis-server
 *cmake in *' scripts/demo
 program dpkg-query 'echo installed'
 expect 'with all packages' '*cmake in * -DHOLDFAST_BUILD_TESTS=ON*' scripts/test
+
+for refusal in 'Holdfast needs Abseil 20220623 or later' 'CMake 3.22 or higher is required'; do
+  program cmake "echo $refusal; exit 1"
+  expect 'with an old dependency' "$refusal*micromamba create *" scripts/demo
+done
+program cmake 'echo Parse error; exit 1'
+expect 'with another error of CMake' '*could not configure build/quick' scripts/demo
+
+# This CMake shows whether an earlier run's choices are still there.
+program cmake 'cat build/quick/CMakeCache.txt; exit 1'
+echo 'earlier choices' >build/quick/CMakeCache.txt
+expect 'with the same dependencies' 'earlier choices*' scripts/demo
+expect 'with another prefix' 'Configuring build/quick again*No such file*' CMAKE_PREFIX_PATH=/new scripts/demo
+echo 'earlier choices' >build/quick/CMakeCache.txt
+expect 'with that prefix again' 'earlier choices*' CMAKE_PREFIX_PATH=/new scripts/demo
+
+program cmake "echo 'HOLDFAST_STATIC_OPENSSL:INTERNAL=/none/libssl.a;/none/libcrypto.a' >build/release/CMakeCache.txt"
+expect 'without a static OpenSSL' '*/none/libssl.a does not exist*container*OPENSSL_ROOT_DIR*Git URL*' \
+  scripts/build bindings

@@ -1,16 +1,30 @@
 # holdfast::testing: in-memory nodes for users' unit tests. The simulator shares their model of Redis.
 
-function(holdfast_is_lua_51 result folder)
-  file(STRINGS ${folder}/lua.h version REGEX "define LUA_VERSION_NUM.*501")
-  if(NOT version)
-    set(${result} FALSE PARENT_SCOPE)
-  endif()
+# find_package(Lua) would replace the cache entries of a project that contains this one and uses another Lua.
+function(holdfast_find_lua_51)
+  set(names lua5.1 lua-5.1 lua51 lua)
+  while(NOT HOLDFAST_LUA_INCLUDE_DIR)
+    find_path(HOLDFAST_LUA_INCLUDE_DIR lua.h PATH_SUFFIXES ${names})
+    if(NOT HOLDFAST_LUA_INCLUDE_DIR)
+      return()
+    endif()
+    set(folder ${HOLDFAST_LUA_INCLUDE_DIR})
+    file(STRINGS ${folder}/lua.h is_version_51 REGEX "define LUA_VERSION_NUM.*501")
+    if(NOT is_version_51)
+      unset(HOLDFAST_LUA_INCLUDE_DIR CACHE)
+      if(folder IN_LIST CMAKE_IGNORE_PATH)
+        return()  # CMAKE_IGNORE_PATH has no effect within a sysroot.
+      endif()
+      list(APPEND CMAKE_IGNORE_PATH ${folder})
+    endif()
+  endwhile()
+  # Prefer the library that belongs to these headers, even if another copy has a more specific name.
+  library_folders_beside(folders "${HOLDFAST_LUA_INCLUDE_DIR}")
+  find_library(HOLDFAST_LUA_LIBRARY NAMES ${names} PATHS ${folders} NO_DEFAULT_PATH)
+  find_library(HOLDFAST_LUA_LIBRARY NAMES ${names})
 endfunction()
 
-# find_package(Lua) would replace the cache entries of a project that contains this one and uses another Lua.
-set(lua_names lua5.1 lua-5.1 lua51 lua)
-find_path(HOLDFAST_LUA_INCLUDE_DIR lua.h PATH_SUFFIXES ${lua_names} VALIDATOR holdfast_is_lua_51)
-find_library(HOLDFAST_LUA_LIBRARY NAMES ${lua_names})
+holdfast_find_lua_51()
 if(NOT HOLDFAST_LUA_INCLUDE_DIR OR NOT HOLDFAST_LUA_LIBRARY)
   message(STATUS "holdfast::testing is not built, because Lua 5.1 was not found")
   return()

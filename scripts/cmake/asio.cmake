@@ -7,7 +7,10 @@ find_library_target(parents_asio asio::asio Asio::Asio Asio::asio asio PkgConfig
 if(parents_asio)
   target_link_libraries(holdfast_asio INTERFACE ${parents_asio})
 else()
-  find_path(ASIO_INCLUDE_DIR asio.hpp REQUIRED)
+  find_path(ASIO_INCLUDE_DIR asio.hpp)
+  if(NOT ASIO_INCLUDE_DIR)
+    refuse_missing("Asio 1.19 or later (without Boost)" libasio-dev)
+  endif()
   target_include_directories(holdfast_asio INTERFACE ${ASIO_INCLUDE_DIR})
 endif()
 

@@ -4,11 +4,25 @@
 #   private_hiredis   the object file of that copy, or nothing
 #   hiredis_to_link   what the library's users link
 
-# make_private_hiredis(RESULT ARCHIVE): links the reader into one object file, whose only global symbols are these
-# functions under other names. RESULT is empty if the archive or a tool is missing, or the code is not PIC.
-function(make_private_hiredis result archive)
+# find_hiredis_header(RESULT FOLDER...): the path of hiredis.h, or nothing. A project that contains this one may have
+# set HIREDIS_INCLUDE_DIR for its own <hiredis.h>, and not for <hiredis/hiredis.h>.
+function(find_hiredis_header result)
   set(${result} "" PARENT_SCOPE)
-  if(NOT archive MATCHES "\\.a$" OR NOT EXISTS "${archive}")
+  foreach(folder IN LISTS ARGN)
+    foreach(header ${folder}/hiredis/hiredis.h ${folder}/hiredis.h)
+      if(EXISTS ${header})
+        set(${result} ${header} PARENT_SCOPE)
+        return()
+      endif()
+    endforeach()
+  endforeach()
+endfunction()
+
+# make_private_hiredis(RESULT ARCHIVE HEADER): links the reader into one object file, whose only global symbols are these
+# functions under other names. RESULT is empty if one of the files or a tool is missing, or the code is not PIC.
+function(make_private_hiredis result archive header)
+  set(${result} "" PARENT_SCOPE)
+  if(NOT archive MATCHES "\\.a$" OR NOT EXISTS "${archive}" OR NOT header)
     return()
   endif()
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${archive}")
@@ -43,7 +57,7 @@ function(make_private_hiredis result archive)
   file(COPY_FILE ${draft} ${object} ONLY_IF_DIFFERENT)
   # The path is absolute, because a project that contains this one may have put another hiredis first.
   file(CONFIGURE OUTPUT private/private_hiredis.h @ONLY
-    CONTENT "#pragma GCC system_header\n@macros@#include \"@HIREDIS_INCLUDE_DIR@/hiredis/hiredis.h\"\n")
+    CONTENT "#pragma GCC system_header\n@macros@#include \"@header@\"\n")
   target_include_directories(holdfast_hiredis INTERFACE ${PROJECT_BINARY_DIR}/private)
   set(${result} ${object} PARENT_SCOPE)
 endfunction()
@@ -58,15 +72,24 @@ if(parents_hiredis)
   return()
 endif()
 
-find_path(HIREDIS_INCLUDE_DIR hiredis/read.h REQUIRED)
-find_library(HIREDIS_LIBRARY NAMES hiredis hiredisd REQUIRED)  # The second one is for debugging.
+find_path(HIREDIS_INCLUDE_DIR hiredis/read.h)
+if(NOT HIREDIS_INCLUDE_DIR)
+  refuse_missing(hiredis libhiredis-dev)
+endif()
+# The library must belong to these headers. A debug build has the second name, and the system's copy has the first.
+library_folders_beside(hiredis_folders "${HIREDIS_INCLUDE_DIR}")
+find_library(HIREDIS_LIBRARY NAMES hiredis hiredisd NAMES_PER_DIR HINTS ${hiredis_folders})
+if(NOT HIREDIS_LIBRARY)
+  refuse_missing("the library of hiredis" libhiredis-dev)
+endif()
 if(HOLDFAST_PORTABLE)
   static_of(HIREDIS_LIBRARY "${HIREDIS_LIBRARY}")
 endif()
 target_include_directories(holdfast_hiredis INTERFACE ${HIREDIS_INCLUDE_DIR})
 
 string(REGEX REPLACE "\\.so[.0-9]*$" ".a" hiredis_archive "${HIREDIS_LIBRARY}")
-make_private_hiredis(private_hiredis "${hiredis_archive}")
+find_hiredis_header(hiredis_header ${HIREDIS_INCLUDE_DIR})
+make_private_hiredis(private_hiredis "${hiredis_archive}" "${hiredis_header}")
 if(private_hiredis)
   # For programs that call hiredis without linking it. Beside a program's own hiredis, it could come first.
   set(hiredis_to_link $<$<NOT:$<TARGET_EXISTS:hiredis::hiredis>>:${HIREDIS_LIBRARY}>)

@@ -36,8 +36,9 @@ add_dependencies(holdfast_static holdfast_program)
 
 # can_link_statically(RESULT): whether this host has all archives.
 function(can_link_statically result)
-  try_compile(linked SOURCE_FROM_CONTENT main.cc
-    "extern \"C\" void* SSL_CTX_new(void*); int main() { return !SSL_CTX_new(nullptr); }"
-    NO_CACHE LINK_OPTIONS -static-pie LINK_LIBRARIES ${archives})
-  set(${result} ${linked} PARENT_SCOPE)
+  set(source ${PROJECT_BINARY_DIR}/static_probe.cc)
+  file(WRITE ${source} "extern \"C\" void* SSL_CTX_new(void*); int main() { return !SSL_CTX_new(nullptr); }")
+  try_compile(HOLDFAST_LINKS_STATICALLY ${PROJECT_BINARY_DIR} ${source}
+    LINK_OPTIONS -static-pie LINK_LIBRARIES ${archives})
+  set(${result} ${HOLDFAST_LINKS_STATICALLY} PARENT_SCOPE)
 endfunction()

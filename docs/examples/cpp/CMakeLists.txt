@@ -1,7 +1,7 @@
 # Example programs. Install Holdfast, and then build and run them like this:
 #   cmake -S . -B build && cmake --build build
 #   eval "$(holdfast nodes up)" && build/first_lock
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.22)
 project(holdfast_examples CXX)
 
 if(NOT TARGET holdfast::holdfast)

@@ -35,6 +35,7 @@ set_target_properties(holdfast_c PROPERTIES EXPORT_NAME c INSTALL_RPATH_USE_LINK
 # The copy for the Node and Python packages, which scripts/package/native.sh completes. Its OpenSSL is linked
 # statically, because the executable of Node exports another one.
 string(REGEX REPLACE "\\.so[.0-9]*(;|$)" ".a\\1" openssl "${OPENSSL_SSL_LIBRARY};${OPENSSL_CRYPTO_LIBRARY}")
+set(HOLDFAST_STATIC_OPENSSL "${openssl}" CACHE INTERNAL "The scripts check that these files exist")
 # A static OpenSSL may need these libraries. Unused ones are not linked.
 foreach(name z zstd)
   find_library(HOLDFAST_LIB_${name} NAMES lib${name}.so.1)

@@ -33,7 +33,7 @@ void ScriptedPeer::OnAccepted(Fd client) {
 }
 
 void ScriptedPeer::Read(Connection& connection) {
-  std::array<char, 16 * 1024> buffer;
+  std::array<char, 16 * 1024> buffer = {};
   const ssize_t n = recv(connection.socket.get(), buffer.data(), buffer.size(), 0);
   if (n < 0 && errno == EAGAIN) return;
   if (n <= 0) return connection.socket.Close();

@@ -125,7 +125,7 @@ bool TcpClient::Send(std::string_view bytes, milliseconds deadline) const {
 }
 
 bool TcpClient::ReceiveSome(std::string& to, std::size_t most) {
-  std::array<char, 16 * 1024> buffer;
+  std::array<char, 16 * 1024> buffer = {};
   const ssize_t n = recv(socket_.get(), buffer.data(), std::min(most, buffer.size()), 0);
   if (n > 0) to.append(buffer.data(), static_cast<std::size_t>(n));
   if (n < 0 && errno == EAGAIN) return true;

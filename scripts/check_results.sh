@@ -43,22 +43,27 @@ with_log() {
 
 # record VERDICT SECONDS CPU-SECONDS TITLE
 record() {
-  printf '%-6s %5d s %5d s  %s\n' "$1" "$2" "$3" "$part: $4" >>"$run/results"
+  printf '%-7s %5d s %5d s  %s\n' "$1" "$2" "$3" "$part: $4" >>"$run/results"
   progress "$1" "$part: $4 ($2 s)"
 }
 
 # step TITLE COMMAND...: runs the command, and fails if it does. Unlike a check it is never skipped, so it suits builds.
+# If the caller sets `may_skip`, the exit status 77 means that the command could not run, and its last line says why.
 step() {
-  local log verdict=ok seconds user system TIMEFORMAT='%0R %0U %0S'
+  local log status=0 verdict=ok seconds user system TIMEFORMAT='%0R %0U %0S'
   log=$store/$(file_name "$1").log
   progress started "$part: $1"
-  { time with_log "$log" "${@:2}"; } 2>"$run/$lane.time" || verdict=FAILED
+  { time with_log "$log" "${@:2}"; } 2>"$run/$lane.time" || status=$?
+  (( status == 0 )) || verdict=FAILED
+  [[ $status != 77 || -z ${may_skip-} ]] || verdict=skipped
   # An interrupted command has neither passed nor failed.
   [[ ! -e $run/stopped ]] || exit 130
   read -r seconds user system < <(tail -n 1 "$run/$lane.time")
   record "$verdict" "$seconds" $(( user + system )) "$1"
-  [[ $verdict == ok ]] || echo "$log" >>"$run/failed"
+  [[ $verdict != FAILED ]] || echo "$log" >>"$run/failed"
+  [[ $verdict != skipped ]] || echo "Skipped: $part: $1 ($(tail -n 1 "$log"))" >>"$run/notes"
   [[ $lane != gate ]] || echo "$verdict $(tail -n 1 "$log")" >>"$run/gate"
+  [[ $verdict != skipped ]] || return 77
   [[ $verdict == ok ]]
 }
 
@@ -83,7 +88,7 @@ check() {
     ! grep -qsx "$HOLDFAST_TEST_SEED" "$failures/seed" || rm "$failures/seed"
     # After an edit, it is unknown which version the check has seen.
     [[ $(hash_inputs) != "${hash_at_start[$part]}" ]] || echo "$HOLDFAST_TEST_SEED" >>"$passes"
-  else
+  elif (( $? != 77 )); then
     rm -f "$passes"
     mkdir -p "$failures/$hash"
     echo "$HOLDFAST_TEST_SEED" >"$failures/seed"
@@ -103,11 +108,11 @@ report() {
     tail -n 60 "$log"
   done <"$run/failed"
   printf '\n=== Results after %d minutes, with HOLDFAST_TEST_SEED=%s\n' $(( SECONDS / 60 )) "$HOLDFAST_TEST_SEED"
-  printf '%14s %7s\n' time CPU
+  printf '%15s %7s\n' time CPU
   sort --stable --key 6b,6 "$run/results"
   ! grep -q '^stored' "$run/results" || echo 'Stored checks have passed before. To run them again, pass a new --seed.'
   cat "$run/notes"
-  passed=$(grep -cv '^FAILED' "$run/results" || true)
+  passed=$(grep -cEv '^(FAILED|skipped)' "$run/results" || true)
   failed=$(grep -c '^FAILED' "$run/results" || true)
   # In the gate, a check that counts its tests counts as that many.
   while read -r line; do

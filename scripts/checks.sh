@@ -83,7 +83,7 @@ install_packages_of_parts() {
   ! is_chosen tests || need $(packages_for release tests)
   ! is_chosen demo || need $(packages_for quick program)
   ! is_chosen quick || need $(packages_for quick quick)
-  ! is_chosen unskipped || need groff-base systemd
+  if is_chosen unskipped || { (( no_skips )) && is_chosen tests; }; then need groff-base iproute2 systemd; fi
   ! is_chosen coverage memory threads asan tsan fuzz || need $(packages_for asan tests)
   ! is_chosen lint analyzer ||
     need $(packages_for lint all) shellcheck lua-check flake8 mypy ca-certificates nodejs npm clang-tidy
@@ -122,12 +122,22 @@ sanitized_in_gate=net,config,jobs,c
 # The cache of scripts/lint does not notice new system headers.
 lint_afresh() { rm -rf "$(build_dir lint)/checked" && scripts/lint "$@"; }
 
+# run_tests ARGUMENT...: scripts/test, which follows the option --no-skips.
+run_tests() { if (( no_skips )); then scripts/test "$@" --no-skips; else scripts/test "$@"; fi; }
+
+test_without_skips() {
+  local promtool
+  promtool=$(promtool_program) && PATH=$PATH:${promtool%/*} scripts/test --all --no-skips "$@"
+}
+
+test_all() { if (( no_skips )); then test_without_skips; else scripts/test --all; fi; }
+
 part_format() { check 'all languages' scripts/format --check; }
 part_lint() { check 'scripts, and changed C++' lint_afresh "${linted[@]}"; }
-part_tests() { check 'all' scripts/test --all; }
+part_tests() { check 'all' test_all; }
 part_coverage() { check 'the core, with sanitizers' in_turn coverage scripts/coverage --check; }
-part_memory() { check 'memory errors' in_turn coverage scripts/test coverage --only "$sanitized_in_gate"; }
-part_threads() { check 'data races' in_turn tsan scripts/test tsan --only "$sanitized_in_gate"; }
+part_memory() { check 'memory errors' in_turn coverage run_tests coverage --only "$sanitized_in_gate"; }
+part_threads() { check 'data races' in_turn tsan run_tests tsan --only "$sanitized_in_gate"; }
 part_demo() { check 'on five servers' scripts/demo; }
 
 # --- Earlier releases -------------------------------------------------------------------------
@@ -179,11 +189,6 @@ part_bursts() {
   check '10,000 handovers' env HOLDFAST_TEST_NAMES=10000 "$bin/server_test" --gtest_filter='HandOverTest.ABurst*'
   check '10,000 repairs' env HOLDFAST_TEST_LOCKS=10000 "$bin/server_test" --gtest_filter='RepairManyTest.*'
   check '100,000 throttled names' env HOLDFAST_TEST_NAMES=100000 "$bin/server_test" --gtest_filter='ThrottleTest.*'
-}
-
-test_without_skips() {
-  local promtool
-  promtool=$(promtool_program) && PATH=$PATH:${promtool%/*} scripts/test --all --no-skips "$@"
 }
 
 part_unskipped() {
@@ -441,12 +446,15 @@ beside_newest_libraries() {
 }
 
 part_package() {
-  local environment=(env) versions
+  local environment=(env) versions tool
   versions=$(git rev-parse 'HEAD^{tree}')  # Some of these builds clone the repository.
   # This part builds the library nine times. A project that sets no build type takes this one, which does not optimize.
   (( long )) || environment+=(CMAKE_BUILD_TYPE=None)
   check 'projects that contain the library' "${environment[@]}" "$root/tests/package/run" "$release" source
   check 'the C++ guide, and the newest hiredis and Asio' beside_newest_libraries "${environment[@]}"
+  for tool in conan vcpkg buildah; do
+    may_skip=1 check "the recipe for $tool" "${environment[@]}" "$root/tests/package/manager" "$release" "$tool"
+  done
   is_root || sudo --non-interactive true 2>/dev/null || { cannot_run 'the installation needs root'; return; }
   check "the manual's installation" as_root "${environment[@]}" "$root/tests/docs/run.py" "$release" --builds
 }

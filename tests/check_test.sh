@@ -41,6 +41,7 @@ work() {
   [[ ! -e $part.once ]] || eval "$(cat "$part.once" && rm "$part.once")"
 }
 for name in "${all_parts[@]}"; do eval "part_$name() { check all work; }"; done
+part_arm() { may_skip=1 check all work; }
 for name in install_packages_of_parts build_{release,ahead_of_gate,ahead_of_soak}; do eval "$name() { :; }"; done
 END
 git add .
@@ -94,6 +95,14 @@ echo fix >lib/new.cc
 expect 'after a fix' 0 'locks' soak
 ! grep -q repeat output || fail 'a fixed check counts as repeated'
 
+echo 'echo no emulator; exit 77' >arm.once
+expect 'a check that may skip' 0 'arm' arm
+expect_line 'Skipped: arm: all (no emulator)'
+expect_line '0 passed, 0 failed'
+expect 'after the skip' 0 'arm' arm
+echo 'exit 77' >model.once
+expect 'a check that must not skip' 1 'model' --seed 8 model
+
 echo '! scripts/check soak' >lint.once
 expect 'two runs at once' 0 'lint' lint
 expect_line 'scripts/check: another run'
@@ -101,3 +110,8 @@ expect_line 'scripts/check: another run'
 gate=$(awk '$1 == "define" && $3 == "gate" { print $2 }' "$project/scripts/checks.sh" | xargs)
 workflow=$(sed -n 's/^ *parts: //p' "$project/.github/workflows/ci.yml" | tr -d '[],')
 [[ $workflow == "$gate" ]] || { echo "the workflow runs '$workflow', but the gate has '$gate'"; exit 1; }
+
+sorted() { xargs -n 1 | sort | xargs; }
+long_tiers=$(awk '$1 == "define" && $3 != "gate" && $4 != "idle" { print $2 }' "$project/scripts/checks.sh" | sorted)
+nightly=$(sed -n '/^ *parts:/,/^ *container:/s/^ *- //p' "$project/.github/workflows/nightly.yml" | sorted)
+[[ $nightly == "$long_tiers" ]] || { echo "the nightly workflow runs '$nightly', and not '$long_tiers'"; exit 1; }

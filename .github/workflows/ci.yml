@@ -34,4 +34,4 @@ jobs:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       # GITHUB_BASE_REF is set only for a pull request.
-      - run: scripts/check ${{ matrix.parts }} ${GITHUB_BASE_REF:+--since "origin/$GITHUB_BASE_REF"}
+      - run: scripts/check --no-skips ${{ matrix.parts }} ${GITHUB_BASE_REF:+--since "origin/$GITHUB_BASE_REF"}

@@ -1,9 +1,11 @@
-# Publishes the version that a tag names. docs/contributing.md lists the owner's one-time steps.
+# Publishes the version that a tag names. Started by hand, it only builds and tests the files, as a rehearsal.
+# docs/contributing.md lists the owner's one-time steps.
 name: Release
 
 on:
   push:
     tags: ['v[0-9]*']
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -29,11 +31,17 @@ jobs:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
       - uses: actions/checkout@v4
         with:
+          fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - name: Compare the tag with the version
+      - name: Check that the tag is on main, and names the version
+        if: github.event_name == 'push'
         run: |
           source scripts/lib.sh
+          if ! git merge-base --is-ancestor HEAD origin/main; then
+            echo "::error::The tag $GITHUB_REF_NAME is not on main. Delete the tag, merge the change, and tag it there."
+            exit 1
+          fi
           if [[ $GITHUB_REF_NAME != "$(release_tag)" ]]; then
             echo "::error::The tag is $GITHUB_REF_NAME, but include/holdfast/version.h has $(holdfast_version)." \
               "Delete the tag, and correct one of them."
@@ -55,6 +63,8 @@ jobs:
   # Only the jobs below may publish, and they run no code of the build or of its dependencies.
   release:
     needs: build
+    # A rehearsal ends here, even if it was started on a tag. The jobs that need this one are skipped too.
+    if: github.event_name == 'push'
     runs-on: ubuntu-24.04
     permissions:
       contents: write

@@ -1,6 +1,6 @@
 """Runs the blocks for docker, Conan and vcpkg, which few machines have, with others in their place.
 
-tests/package/recipes runs these commands with the tools themselves, where they are installed.
+tests/package/manager runs these commands with the tools themselves, where they are installed.
 """
 import shell
 from pages import Block

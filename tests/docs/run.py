@@ -10,7 +10,7 @@ import os
 import subprocess
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 
@@ -36,23 +36,26 @@ from world import World, mount, write
 ROOT = Path(__file__).resolve().parent.parent.parent
 # With --kill-child nothing outlives this program, however it ends.
 UNSHARE = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
-OWN_NETWORK = ["--user", "--map-root-user", "--net"]
+# A user namespace forbids an overlay on a folder with mounts, as /etc is in Docker. Root needs none.
+WITH_OWN_NETWORK = ([*UNSHARE, "--user", "--map-root-user", "--net"], [*UNSHARE, "--net"])
 # The first process collects those that others leave behind.
 FIRST_PROCESS = ["sh", "-c", '"$@" & wait $!', "sh"]
 
 Runner = Callable[[World, Block], None]
 
 
-def start_inside(namespaces: list[str]) -> None:
-    """Starts this program again in namespaces of its own, where it goes on."""
+def start_inside(choices: Sequence[list[str]]) -> None:
+    """Starts this program again, in the first of these sets of namespaces that the host permits."""
     overlay = ["mount", "-t", "overlay", "overlay", "-o", "lowerdir=/usr:/etc", "/mnt"]
-    probe = subprocess.run([*namespaces, *overlay], capture_output=True, text=True, check=False)
-    if probe.returncode:
-        print(f"skipped, since namespaces are not permitted here: {probe.stderr}")
-        sys.exit(77)
-    os.execvp(
-        namespaces[0], [*namespaces, *FIRST_PROCESS, sys.executable, "-B", *sys.argv, "--inside"]
-    )
+    program = [*FIRST_PROCESS, sys.executable, "-B", *sys.argv, "--inside"]
+    errors = ""
+    for unshare in choices:
+        probe = subprocess.run([*unshare, *overlay], capture_output=True, text=True, check=False)
+        if probe.returncode == 0:
+            os.execvp(unshare[0], [*unshare, *program])
+        errors += probe.stderr
+    print(f"skipped, since namespaces are not permitted here: {errors}")
+    sys.exit(77)
 
 
 def is_run_elsewhere(block: Block) -> bool:
@@ -225,7 +228,7 @@ def main() -> None:
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
     if not options.inside:
-        start_inside(UNSHARE if options.builds else [*UNSHARE, *OWN_NETWORK])
+        start_inside([UNSHARE] if options.builds else WITH_OWN_NETWORK)
     scratch = options.build.resolve() / "docs"
     scratch.mkdir(exist_ok=True)
     # What the blocks write ends with the namespaces.

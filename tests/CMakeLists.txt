@@ -143,8 +143,10 @@ if(NOT HOLDFAST_SANITIZE AND NOT HOLDFAST_QUICK_TESTS)
   endforeach()
   add_test(NAME lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.sh)
   add_test(NAME dependencies COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/dependencies_test.sh)
+  add_test(NAME cmake_dependencies COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/cmake_dependencies_test.sh)
   add_test(NAME check COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_test.sh)
-  set_tests_properties(lint dependencies check PROPERTIES LABELS tools TIMEOUT ${test_timeout} SKIP_RETURN_CODE 77)
+  set_tests_properties(lint dependencies cmake_dependencies check
+    PROPERTIES LABELS tools TIMEOUT ${test_timeout} SKIP_RETURN_CODE 77)
 endif()
 
 # The rest has one thread, of which ThreadSanitizer has nothing to say.

@@ -8,6 +8,7 @@ FENCE = re.compile(r"( *)(```+|~~~+) *(\S*)")
 # The blocks with these texts cannot run here.
 NOT_RUN = (
     "sudo systemctl enable",  # Needs systemd.
+    "micromamba create",  # Needs the network. scripts/check conda tests this environment.
     "SigV4QueryAuth(",  # Needs an AWS account.
 )
 

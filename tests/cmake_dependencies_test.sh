@@ -42,6 +42,9 @@ write new-asio/asio/version.hpp '#define ASIO_VERSION 200000'
 configure "$project" -DCMAKE_CXX_FLAGS="-I$folder/new-asio -isystem $folder/asio" -DASIO_INCLUDE_DIR="$folder/asio" ||
   fail 'a newer Asio is refused'
 
+configure "$project" -DHOLDFAST_LUA_INCLUDE_DIR= || fail 'CMake fails without Lua'
+grep -q 'holdfast::testing is not built' log || fail 'CMake does not say that Lua is missing'
+
 # A prefix whose libraries have less common names than those of the system, and one with another Lua.
 write own/include/hiredis/read.h
 write own/include/lua.h '#define LUA_VERSION_NUM 501'

@@ -14,7 +14,7 @@ install(TARGETS holdfast EXPORT holdfast
 install(EXPORT holdfast NAMESPACE holdfast:: FILE holdfastTargets.cmake DESTINATION ${cmake_dir}
   COMPONENT dev)
 
-cmake_path(GET HOLDFAST_LUA_LIBRARY FILENAME lua_file)
+get_filename_component(lua_file "${HOLDFAST_LUA_LIBRARY}" NAME)  # Empty without Lua.
 set(has_private_hiredis FALSE)
 if(private_hiredis)
   set(has_private_hiredis TRUE)

@@ -109,10 +109,21 @@ std::string OptionEntry(const CLI::Option& option) {
   return Entry(OptionNames(option, ",") + placeholder, OptionHelp(option));
 }
 
+// Newer versions of CLI11 also list the parent's options if a subcommand lets them fall through.
+std::vector<const CLI::Option*> OptionsDeclaredBy(const CLI::App& app) {
+  std::vector<const CLI::Option*> options = app.get_options();
+  if (const CLI::App* const parent = app.get_parent()) {
+    for (const CLI::Option* const inherited : parent->get_options()) std::erase(options, inherited);
+  }
+  return options;
+}
+
 template <class Filter>
 std::string OptionEntries(const CLI::App& app, Filter filter) {
   std::string entries;
-  for (const CLI::Option* const option : app.get_options(filter)) entries += OptionEntry(*option);
+  for (const CLI::Option* const option : OptionsDeclaredBy(app)) {
+    if (filter(option)) entries += OptionEntry(*option);
+  }
   return entries;
 }
 
@@ -302,7 +313,7 @@ std::string IndexOfValue(const std::string& value) {
 // `path` is the full name of the command, such as "nodes up".
 std::string IndexOfCommand(const CLI::App& app, const std::string& path) {
   std::string lines;
-  for (const CLI::Option* const option : app.get_options()) {
+  for (const CLI::Option* const option : OptionsDeclaredBy(app)) {
     if (IsArgument(option)) continue;
     const std::string names = OptionNames(*option, " ");
     std::string excluded = option->get_expected_max() > 1 ? "" : names;

@@ -62,8 +62,10 @@ TEST_F(DeployTest, JobsShowsTheSchedulerAndARestartRetiresWhatItDrops) {
   Process& host = StartHost();
   ASSERT_TRUE(Logs(host, "started (command: sh at "));
   ASSERT_TRUE(Eventually([&] { return Count(Run({"jobs", "--wide"}).out, " skipped") > 1; }));
-  EXPECT_THAT(Run({"jobs", "--wide"}).out,
-              ContainsRegex("s ago .* running for .*@every 1s +UTC .*/jobs.yaml:1\n.* active"));
+  const std::string table = Run({"jobs", "--wide"}).out;
+  EXPECT_THAT(table, ContainsRegex("s ago .*@every 1s +UTC .*/jobs.yaml:1\n.* active"));
+  // If the host has stalled for a second, the missed run takes the place of the current one.
+  EXPECT_THAT(table, AnyOf(HasSubstr(" running for "), HasSubstr("missed: no host started it")));
   EXPECT_EQ(Json::parse(Run({"jobs", "--schedulers", "--json"}).out)["pid"], host.pid());
   Go();
   Stop(host);

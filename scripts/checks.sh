@@ -130,11 +130,12 @@ test_without_skips() {
   promtool=$(promtool_program) && PATH=$PATH:${promtool%/*} scripts/test --all --no-skips "$@"
 }
 
-test_all() { if (( no_skips )); then test_without_skips; else scripts/test --all; fi; }
+part_tests() {
+  if (( no_skips )); then check 'all' test_without_skips; else check 'all' scripts/test --all; fi
+}
 
 part_format() { check 'all languages' scripts/format --check; }
 part_lint() { check 'scripts, and changed C++' lint_afresh "${linted[@]}"; }
-part_tests() { check 'all' test_all; }
 part_coverage() { check 'the core, with sanitizers' in_turn coverage scripts/coverage --check; }
 part_memory() { check 'memory errors' in_turn coverage run_tests coverage --only "$sanitized_in_gate"; }
 part_threads() { check 'data races' in_turn tsan run_tests tsan --only "$sanitized_in_gate"; }

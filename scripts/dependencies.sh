@@ -202,7 +202,7 @@ install_packages() (
   as_root true || die "could not use sudo to install: $*"
   say "Installing packages, which may take a minute: $*"
   apt_get update || say "The package lists could not be renewed; trying with the old ones."
-  keep_services_down
+  keep_services_down || exit
   apt_get install -y --no-install-recommends "$@" || die "could not install: $*"
   # A machine that ran no Redis does not begin to, at its next boot either.
   if [[ " $* " == *" redis-server "* && -d /run/systemd/system ]]; then

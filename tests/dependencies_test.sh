@@ -34,7 +34,8 @@ expect 'with only a compiler' '*Debian: cmake ninja-build libasio-dev * redis-se
 *pacman -S cmake ninja asio * nlohmann-json valkey
 *conda-forge make cmake ninja gxx_linux-64 asio * redis-server gtest gmock * lua=5.1 *' scripts/demo
 
-documented=$(sed -n '/^micromamba create/,/^eval/p' "$scripts/../docs/install.md" | sed -z 's/\\\n *//g; s/\neval/\n  eval/')
+documented=$(sed -n '/^micromamba create/,/^eval/p' "$scripts/../docs/install.md" |
+  sed -z 's/\\\n *//g; s/\neval/\n  eval/')
 expect 'as on the install page' "*  $documented" scripts/demo
 
 # This CMake shows that a script went on, and ends it.

@@ -18,8 +18,8 @@ function(find_hiredis_header result)
   endforeach()
 endfunction()
 
-# make_private_hiredis(RESULT ARCHIVE HEADER): links the reader into one object file, whose only global symbols are these
-# functions under other names. RESULT is empty if one of the files or a tool is missing, or the code is not PIC.
+# make_private_hiredis(RESULT ARCHIVE HEADER): links the reader into one object file, whose only global symbols are
+# these functions under other names. RESULT is empty if one of the files or a tool is missing, or the code is not PIC.
 function(make_private_hiredis result archive header)
   set(${result} "" PARENT_SCOPE)
   if(NOT archive MATCHES "\\.a$" OR NOT EXISTS "${archive}" OR NOT header)

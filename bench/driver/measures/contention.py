@@ -129,7 +129,7 @@ def redis_nodes(bench: Bench) -> Servers:
 def ours(kind: str, nodes: int = NODES) -> Peer:
     return Peer(
         lambda bench: Servers(bench.cores, nodes),
-        lambda workers, servers: workers.start_ours(kind(servers)),
+        lambda workers, servers: workers.start_ours(kind, servers.urls),
         SCRIPTS,
     )
 
@@ -137,7 +137,7 @@ def ours(kind: str, nodes: int = NODES) -> Peer:
 def of_node(library: str) -> Peer:
     return Peer(
         redis_nodes,
-        lambda workers, servers: workers.start_node(library(servers)),
+        lambda workers, servers: workers.start_node(library, servers.urls),
         NODE_LIBRARIES[library],
     )
 

@@ -22,7 +22,7 @@ class Peer(NamedTuple):
 
 
 def start_redis_py(workers: Workers, servers: Servers) -> Worker:
-    return workers.start_python(REDIS_PY, "redis_py.py"(servers)[0])
+    return workers.start_python(REDIS_PY, "redis_py.py", servers.urls[0])
 
 
 PEERS = {REDIS_PY: Peer(lambda bench: Servers(bench.cores, 1), start_redis_py, ("set", "evalsha"))}

@@ -36,7 +36,7 @@ from world import World, mount, write
 ROOT = Path(__file__).resolve().parent.parent.parent
 # With --kill-child nothing outlives this program, however it ends.
 UNSHARE = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
-# A user namespace forbids an overlay on a folder with mounts, as /etc is in Docker. Root needs none.
+# A user namespace forbids an overlay on a folder with mounts, like Docker's /etc. Root needs none.
 WITH_OWN_NETWORK = ([*UNSHARE, "--user", "--map-root-user", "--net"], [*UNSHARE, "--net"])
 # The first process collects those that others leave behind.
 FIRST_PROCESS = ["sh", "-c", '"$@" & wait $!', "sh"]

@@ -90,6 +90,7 @@ install_packages_of_parts() {
   ! is_chosen sources || need $(packages_for dev all)
   ! is_chosen package || need $(packages_for release package) python3-venv
   ! is_chosen bench || need $(packages_for release bench) $(packages_for release bindings) valgrind strace
+  ! is_chosen conda || need python3 tzdata
   ! is_chosen oldest || ! has_apt || need $(packages_for quick quick) g++-11
   if is_chosen arm64 && can_cross_build; then
     need cmake ninja-build g++-aarch64-linux-gnu qemu-user-static 'redis-server|valkey-server'

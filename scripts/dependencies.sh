@@ -162,8 +162,11 @@ name_packages() {
 # conda_packages [PACKAGE...]: these, and all that the README's commands and the C++ guide need. An environment must
 # have them all, because its compiler cannot use the system's libraries.
 conda_packages() {
+  local names
   # shellcheck disable=SC2046  # Packages are words.
-  names_on "$conda_column" make $(packages_for quick quick) "$@"
+  names=$(names_on "$conda_column" make $(packages_for quick quick) "$@")
+  [[ $HOSTTYPE != aarch64 ]] || names=${names/linux-64/linux-aarch64}
+  echo "$names"
 }
 
 # offer_conda [MISSING-PACKAGE...]
@@ -172,7 +175,8 @@ offer_conda() {
   lacking=$(lacking_on "$conda_column" "$@")
   say ''
   say "Without root, or if your system's versions are too old, get the compiler and all libraries from conda-forge."
-  say 'Run these commands, and then run the script again in the same shell:'
+  say 'That is enough for scripts/demo, scripts/test and scripts/build program, but not for the packages.'
+  say 'Install micromamba (see docs/install.md), run these commands, and continue in the same shell:'
   say "  micromamba create --yes --name holdfast --override-channels --channel conda-forge $(conda_packages "$@")"
   # shellcheck disable=SC2016  # The user's shell expands it.
   say '  eval "$(micromamba shell hook --shell bash)" && micromamba activate holdfast'

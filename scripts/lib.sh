@@ -95,9 +95,9 @@ targets_for() {
 forget_other_dependencies() {
   local chosen=${CXX:+CXX=$CXX }${CMAKE_PREFIX_PATH:+CMAKE_PREFIX_PATH=$CMAKE_PREFIX_PATH }
   chosen+=${OPENSSL_ROOT_DIR:+OPENSSL_ROOT_DIR=$OPENSSL_ROOT_DIR}
-  [[ -n $chosen && $chosen != "$(cat "$1/chosen.txt" 2>/dev/null)" ]] || return 0
+  [[ $chosen != "$(cat "$1/chosen.txt" 2>/dev/null)" ]] || return 0
   if [[ -e $1/CMakeCache.txt ]]; then
-    say "Configuring ${1#"$root/"} again, with $chosen"
+    say "Configuring ${1#"$root/"} again, with ${chosen:-the default compiler and libraries}"
     rm -rf "$1/CMakeCache.txt" "$1/CMakeFiles"
   fi
   echo "$chosen" >"$1/chosen.txt"
@@ -122,7 +122,7 @@ check_static_openssl() {
     say "$script: the Node and Python packages need a static OpenSSL, but $archive does not exist."
     say '  Build them in a Debian 12 container, or set OPENSSL_ROOT_DIR to an OpenSSL that has static libraries.'
     say '  For Python, pip can also compile the package from a Git URL, with your shared OpenSSL (docs/install.md).'
-    say '  scripts/build program, scripts/demo and scripts/test do not need these packages.'
+    say '  The demo, the quick tests and scripts/build program do not need these packages.'
     exit 1
   done
 }

@@ -52,10 +52,18 @@ write own/lib/libhiredisd.a
 write own/lib/liblua.so
 write newer/include/lua.h '#define LUA_VERSION_NUM 504'
 write newer/lib/liblua.so
-configure "$project" -DCMAKE_PREFIX_PATH="$folder/newer;$folder/own" || fail 'the prefixes are refused'
+configure "$project" -DCMAKE_{PREFIX,FIND_ROOT}_PATH="$folder/newer" || fail 'another Lua is refused'
+grep -q '^HOLDFAST_LUA_LIBRARY:.*=/' build/CMakeCache.txt || fail 'another Lua hides Lua 5.1'
+! grep "^HOLDFAST_LUA_.*=$folder/newer" build/CMakeCache.txt || fail 'Lua 5.4 is taken for Lua 5.1'
+configure "$project" -DCMAKE_PREFIX_PATH="$folder/own" || fail 'the prefix is refused'
 expect_chosen HIREDIS_LIBRARY "$folder/own/lib/libhiredisd.a"
 expect_chosen HOLDFAST_LUA_INCLUDE_DIR "$folder/own/include"
 expect_chosen HOLDFAST_LUA_LIBRARY "$folder/own/lib/liblua.so"
+
+write modules/FindOpenSSL.cmake 'set(OPENSSL_FOUND TRUE)' 'add_library(OpenSSL::SSL INTERFACE IMPORTED)' \
+  'add_library(OpenSSL::Crypto INTERFACE IMPORTED)'
+configure "$project" -DCMAKE_MODULE_PATH="$folder/modules" -DHOLDFAST_BUILD_{PROGRAM,C}=OFF ||
+  fail "a project's own OpenSSL is refused"
 
 write parent/CMakeLists.txt 'cmake_minimum_required(VERSION 3.22)' 'project(parent CXX)' \
   'find_path(HIREDIS_INCLUDE_DIR hiredis.h PATH_SUFFIXES hiredis REQUIRED)' "add_subdirectory(\"$project\" holdfast)"

@@ -32,11 +32,11 @@ program c++ "printf '#include <...> search starts here:\n $folder/system\nEnd of
 expect 'with only a compiler' '*Debian: cmake ninja-build libasio-dev * redis-server
 *dnf install cmake ninja-build asio-devel * json-devel valkey
 *pacman -S cmake ninja asio * nlohmann-json valkey
-*conda-forge make cmake ninja gxx_linux-64 asio * redis-server gtest gmock * lua=5.1 *' scripts/demo
+*conda-forge make cmake ninja gxx_linux-* asio * redis-server gtest gmock * lua=5.1 *' scripts/demo
 
 documented=$(sed -n '/^micromamba create/,/^eval/p' "$scripts/../docs/install.md" |
   sed -z 's/\\\n *//g; s/\neval/\n  eval/')
-expect 'as on the install page' "*  $documented" scripts/demo
+expect 'as on the install page' "*  ${documented/linux-64/linux-*}" scripts/demo
 
 # This CMake shows that a script went on, and ends it.
 # shellcheck disable=SC2016
@@ -75,7 +75,7 @@ program dpkg-query '[ "$4" = dpkg ] && echo installed'
 program id 'echo 1000'
 expect 'without sudo' '*apt needs root or sudo*
   apt-get install --no-install-recommends ninja-build redis-server
-*micromamba create * gxx_linux-64 * gtest *micromamba activate holdfast' scripts/demo
+*micromamba create * gxx_linux-* * gtest *micromamba activate holdfast' scripts/demo
 program sudo 'echo "not in the sudoers file" >&2; exit 1'
 expect 'with a sudo that refuses' '*could not use sudo*micromamba create *' scripts/demo
 program sudo 'echo "sudo $*" >&2'
@@ -99,6 +99,7 @@ expect 'with the same dependencies' 'earlier choices*' scripts/demo
 expect 'with another prefix' 'Configuring build/quick again*No such file*' CMAKE_PREFIX_PATH=/new scripts/demo
 echo 'earlier choices' >build/quick/CMakeCache.txt
 expect 'with that prefix again' 'earlier choices*' CMAKE_PREFIX_PATH=/new scripts/demo
+expect 'without that prefix' 'Configuring build/quick again, with the default *' scripts/demo
 
 program cmake "echo 'HOLDFAST_STATIC_OPENSSL:INTERNAL=/none/libssl.a;/none/libcrypto.a' >build/release/CMakeCache.txt"
 expect 'without a static OpenSSL' '*/none/libssl.a does not exist*container*OPENSSL_ROOT_DIR*Git URL*' \

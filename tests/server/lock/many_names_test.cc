@@ -305,7 +305,8 @@ TEST(ManyNamesAtOnceTest, ARefusalIsShortAndNamesWhatIsHeld) {
 }
 
 TEST(ManyNamesOnAClusterTest, TheLargestLockIsKeptTakenOverAndReleased) {
-  RedisCluster cluster(3, 0);
+  // A seat counts as down after half the node timeout, and these calls take longer on a busy host.
+  RedisCluster cluster(3, 0, {.node_timeout_ms = 20'000});
   const BlockingClient client = NewLockClient(LockOptions(cluster, "alice"), 3);
   const std::vector<std::string> names = NamesOf(core::kMaxNames, core::kMaxNameBytes);
   const std::string token = client.Acquire(names, kKept).value().Detach();

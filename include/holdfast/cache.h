@@ -226,7 +226,8 @@ class Cache {
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::string>)) CompletionToken>
   auto GetOrCompute(std::string_view key, ComputeOptions options, Compute compute,
                     CompletionToken&& completion_token) const {
-    auto [start, cancel] = MakeGetOrCompute(key, options, std::move(compute));
+    auto [start, cancel] =
+        MakeGetOrCompute(key, options, std::move(compute), /*lock_access=*/absl::OkStatus());
     return detail::Initiate<absl::StatusOr<std::string>>(
         std::forward<CompletionToken>(completion_token), get_executor(), std::move(start),
         std::move(cancel));
@@ -357,9 +358,11 @@ class Cache {
                                           const ScanOptions& options) const;
   Call<std::int64_t> MakeClear(const ClearOptions& options, bool may_await_lock_client) const;
   StatusCall MakePing() const;
-  // Also returns the function that cancels the operation.
+  // Also returns the function that cancels the operation. If `lock_access` is an error, the
+  // operation ends with it instead of acquiring the lock.
   std::pair<Call<std::string>, std::function<void()>> MakeGetOrCompute(
-      std::string_view key, const ComputeOptions& options, Compute compute) const;
+      std::string_view key, const ComputeOptions& options, Compute compute,
+      absl::Status lock_access) const;
 
   std::shared_ptr<const detail::CacheState> state_;
 };

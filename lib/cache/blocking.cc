@@ -30,6 +30,12 @@ Result Wait(detail::IoThread& thread, detail::CacheCall<Result> call) {
   return thread.Await<Result>([&call](auto handler) { call(std::move(handler)); });
 }
 
+// Fails in a callback of the lock client, which occupies the event loop that would have to answer.
+// `locks_thread` is null unless the cache has a connection and a loop of its own.
+absl::Status CheckLockAccess(const std::shared_ptr<detail::IoThread>& locks_thread) {
+  return locks_thread ? locks_thread->CheckCaller() : absl::OkStatus();
+}
+
 ComputeResult ToResult(ComputeEvent event) {
   if (auto* value = std::get_if<ComputeResult>(&event)) return std::move(*value);
   return std::get<absl::Status>(event);
@@ -128,7 +134,7 @@ absl::StatusOr<bool> BlockingCache::Persist(std::string_view key) const {
 // Computes outside of the loop, so that the client's thread goes on with connections and locks.
 ComputeResult BlockingCache::GetOrCompute(std::string_view key, ComputeOptions options,
                                           Compute compute, std::stop_token cancel) const {
-  if (locks_thread_) RETURN_IF_ERROR(locks_thread_->CheckCaller());
+  const absl::Status lock_access = CheckLockAccess(locks_thread_);
   const auto caller = std::make_shared<WaitingCaller>();
   const auto signal = std::make_shared<asio::cancellation_signal>();
   auto emit = [thread = thread_, signal] {
@@ -139,10 +145,12 @@ ComputeResult BlockingCache::GetOrCompute(std::string_view key, ComputeOptions o
   std::optional<std::stop_callback<decltype(emit)>> on_cancel;
   ComputeEvent event = thread_->Await<ComputeEvent>([&](auto handler) {
     caller->tell = std::move(handler);
-    cache_->GetOrCompute(
-        key, options, [caller](Cache::Done done) { caller->tell(std::move(done)); },
-        asio::bind_cancellation_slot(
-            signal->slot(), [caller](ComputeResult value) { caller->tell(std::move(value)); }));
+    auto ask_caller = [caller](Cache::Done done) { caller->tell(std::move(done)); };
+    auto on_result = [caller](ComputeResult value) { caller->tell(std::move(value)); };
+    auto [start, stop] = cache_->MakeGetOrCompute(key, options, std::move(ask_caller), lock_access);
+    detail::Initiate<ComputeResult>(
+        asio::bind_cancellation_slot(signal->slot(), std::move(on_result)), cache_->get_executor(),
+        std::move(start), std::move(stop));
     on_cancel.emplace(cancel, emit);
   });
   auto* done = std::get_if<Cache::Done>(&event);
@@ -192,8 +200,7 @@ absl::StatusOr<std::vector<std::string>> BlockingCache::Scan(std::string_view pa
 }
 
 absl::StatusOr<std::int64_t> BlockingCache::Clear(ClearOptions options) const {
-  // A callback of the lock client occupies the event loop that would have to answer.
-  const bool may_await_lock_client = !locks_thread_ || locks_thread_->CheckCaller().ok();
+  const bool may_await_lock_client = CheckLockAccess(locks_thread_).ok();
   return Wait(*thread_, cache_->MakeClear(options, may_await_lock_client));
 }
 

@@ -143,10 +143,11 @@ class Computation : public std::enable_shared_from_this<Computation> {
   using Result = absl::StatusOr<std::string>;
 
   Computation(detail::CachePointer cache, std::string_view key, ComputeOptions options,
-              Cache::Compute compute)
+              Cache::Compute compute, absl::Status lock_access)
       : cache_(std::move(cache)),
         key_(key),
         options_(options),
+        lock_access_(std::move(lock_access)),
         strand_(net::MakeStrand(cache_->redis.get_executor())),
         peek_timer_(strand_),
         claim_timer_(strand_),
@@ -221,6 +222,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
   bool has_stale() const { return found_.kind == Lookup::Kind::kStale; }
 
   void Acquire() {
+    if (!lock_access_.ok()) return Finish(lock_access_);
     if (options_.share_errors && !listener_) ListenForErrors();
     acquiring_ = true;
     ended_wait_early_ = false;
@@ -457,6 +459,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
   const detail::CachePointer cache_;
   const std::string key_;
   const ComputeOptions options_;
+  const absl::Status lock_access_;  // An error if the caller must not wait for the lock client.
   const asio::any_io_executor strand_;
   asio::steady_timer peek_timer_;
   asio::steady_timer claim_timer_;
@@ -486,8 +489,10 @@ class Computation : public std::enable_shared_from_this<Computation> {
 }  // namespace
 
 std::pair<Cache::Call<std::string>, std::function<void()>> Cache::MakeGetOrCompute(
-    std::string_view key, const ComputeOptions& options, Compute compute) const {
-  const auto computation = std::make_shared<Computation>(state_, key, options, std::move(compute));
+    std::string_view key, const ComputeOptions& options, Compute compute,
+    absl::Status lock_access) const {
+  const auto computation = std::make_shared<Computation>(state_, key, options, std::move(compute),
+                                                         std::move(lock_access));
   return {[computation](detail::Completion<absl::StatusOr<std::string>> done) {
             computation->Start(std::move(done));
           },

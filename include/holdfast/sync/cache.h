@@ -52,7 +52,9 @@ class IoThread;
 // It has the operations of `Cache` (holdfast/cache.h), which has the details of each member.
 //
 // Threads: all members may be called from any thread, and block it until the operation has ended.
-//   In a callback of the client they fail at once with kFailedPrecondition.
+//   In a callback of the client they fail at once with kFailedPrecondition. If the cache has a
+//   separate connection, a callback of the lock client may use the cache, but GetOrCompute fails
+//   there when it needs the lock.
 // Lifetime: a cache keeps its clients alive. The thread that destroys the last copy waits as the
 //   client's destructor does.
 class BlockingCache {

@@ -117,8 +117,11 @@ TEST_F(ClearBesideLocksTest, ACallbackOfTheLockClientDoesNotWaitForThatClient) {
   std::atomic<bool> has_returned = false;
   observer->call = [&] {
     EXPECT_EQ(ClearWithValue(cache), "1");
-    EXPECT_THAT(cache.GetOrCompute("value", {}, [] { return std::string("1"); }),
+    const auto compute = [] { return std::string("computed"); };
+    EXPECT_THAT(cache.GetOrCompute("value", {}, compute),
                 StatusIs(absl::StatusCode::kFailedPrecondition));
+    EXPECT_THAT(cache.Set("value", "cached"), IsOk());
+    EXPECT_EQ(cache.GetOrCompute("value", {}, compute).value_or("an error"), "cached");
     has_returned = true;
   };
   BlockingLock lock = Hold(client);

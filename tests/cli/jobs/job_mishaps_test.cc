@@ -78,6 +78,13 @@ TEST_F(JobMishapsTest, TheHistorySaysWhereAndWhyACommandCannotStart) {
   EXPECT_THAT(server_.Command({"GET", "holdfast:job:lock:job"}), Not(HasSubstr("hunter2")));
 }
 
+TEST_F(JobMishapsTest, TheRemedyForAMissingProgramIsLoggedButNotStored) {
+  WriteJobs("job: {every: 1s, command: [no-such-program]}");
+  EXPECT_TRUE(Logs(StartHost(), "Check the name and PATH"));
+  ASSERT_TRUE(Prints({"jobs", "history", "job"}, "cannot execute 'no-such-program'"));
+  EXPECT_THAT(server_.Command({"GET", "holdfast:job:lock:job"}), Not(HasSubstr("PATH")));
+}
+
 TEST_F(JobMishapsTest, AnErrorInTheConfigurationIsNotStored) {
   env_.push_back("HOLDFAST_CONFIG=" + folder_.Write("config.yaml", "maxTtl: 30s"));
   ASSERT_TRUE(Logs(Schedule("true"), "succeeded"));

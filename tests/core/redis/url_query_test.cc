@@ -56,7 +56,7 @@ TEST(UrlQueryTest, RefusesWithoutShowingValues) {
       {"redis://a?credential_provider=s3cret", "names Python code"},
       {"sentinel://a", kSentinel},
       {"redis://a?master_name=m&password=s3cret", kSentinel},
-      {"redis://a:1?token=s3cret", "parameter 'token' is not known"},
+      {"redis://a:1?token=s3cret", "parameter 'token' is not known: correct its spelling"},
       {"redis://a?password=x&db=s3cret", "'db' is not a number"},
       {"redis://a?s3cret", "a parameter is not known"},
       {"redis://a?password=x&s3cret=", "%26"},

@@ -260,6 +260,7 @@ TEST(DisposableTest, EachObstacleIsNamed) {
   with_tls.ReportQuarantine("empty");
   EXPECT_EQ(with_tls.Waiting(0), "");
   EXPECT_THAT(with_tls.Status().warning, HasSubstr("no effect, because it uses TLS"));
+  EXPECT_THAT(with_tls.Status().warning, HasSubstr("Remove disposable=true from the URL"));
 
   Declared hidden;
   hidden.Connect(0);

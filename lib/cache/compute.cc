@@ -478,7 +478,8 @@ class Computation : public std::enable_shared_from_this<Computation> {
   std::shared_ptr<detail::Claim> claim_;
   std::shared_ptr<detail::Flight> flight_;  // Set if this caller leads.
   std::optional<Result> shared_;            // The result of the flight that this caller follows.
-  bool may_follow_ = true;
+  // The leader of a flight may need the lock client, which a caller without access is blocking.
+  bool may_follow_ = lock_access_.ok();
   std::optional<Result> computed_;
   bool threw_ = false;
   std::optional<detail::ErrorListeners::Entry> listener_;  // Set if this caller accepts errors.

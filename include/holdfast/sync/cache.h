@@ -53,7 +53,7 @@ class IoThread;
 //
 // Threads: all members may be called from any thread, and block it until the operation has ended.
 //   In a callback of the client they fail at once with kFailedPrecondition. If the cache has a
-//   separate connection, a callback of the lock client may use the cache, but GetOrCompute fails
+//   separate connection, the lock client's `Observer` may use the cache, but GetOrCompute fails
 //   there when it needs the lock.
 // Lifetime: a cache keeps its clients alive. The thread that destroys the last copy waits as the
 //   client's destructor does.

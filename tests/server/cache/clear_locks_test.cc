@@ -102,10 +102,6 @@ TEST_F(ClearBesideLocksTest, RefusesAtOnceIfTheCacheHasItsOwnConnection) {
 }
 
 TEST_F(ClearBesideLocksTest, ACallbackOfTheLockClientDoesNotWaitForThatClient) {
-  struct CallOnAcquire : Observer {
-    void OnAcquired(const LockEvent&, std::chrono::nanoseconds, int) override { call(); }
-    std::function<void()> call;
-  };
   const auto observer = std::make_shared<CallOnAcquire>();
   ClientOptions options = OnServer();
   options.observer = observer;

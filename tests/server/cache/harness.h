@@ -32,6 +32,12 @@ inline BlockingCache NewLockingCache(RedisServer& server, CacheOptions options =
   return Must(BlockingCache::Create(client, std::move(options)));
 }
 
+// Runs `call` in a callback of the lock client, whenever it has acquired a lock.
+struct CallOnAcquire : Observer {
+  void OnAcquired(const LockEvent&, std::chrono::nanoseconds, int) override { call(); }
+  std::function<void()> call;
+};
+
 class CacheTest : public ::testing::Test {
  protected:
   std::string Command(const std::vector<std::string>& argv) { return server_.Command(argv); }

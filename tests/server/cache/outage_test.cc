@@ -107,6 +107,29 @@ TEST_F(CacheOutageTest, OnlyServerIsDownAndThenInQuarantine) {
   Check(Eventually([&] { return Call(cache, "5").End() == "4"; }), "reads again");
 }
 
+// The other computation may need the event loop that the callback occupies.
+TEST_F(CacheOutageTest, ACallbackOfTheLockClientDoesNotWaitForAnotherComputation) {
+  const auto observer = std::make_shared<CallOnAcquire>();
+  const BlockingClient client =
+      NewClient({.nodes = {locks_.url()}, .new_installation = true, .observer = observer});
+  data_.Kill();
+  const BlockingRedis separate = Must(BlockingRedis::Create({.url = data_.url()}));
+  const BlockingCache cache =
+      Must(BlockingCache::Create(client, separate, {.compute_when_unavailable = true}));
+  std::atomic<bool> has_own_value = false;
+  observer->call = [&] {
+    const Result value = cache.GetOrCompute("a", {}, [] { return std::string("own"); });
+    has_own_value = value.value_or("") == "own";
+  };
+  Call other(cache, "other");
+  ASSERT_TRUE(other.Computes());
+  auto acquired = std::async(std::launch::async,
+                             [&] { return client.Acquire("order", {.wait = kPatience}).status(); });
+  EXPECT_TRUE(Eventually([&] { return has_own_value.load(); }));
+  EXPECT_EQ(other.End(), "other");
+  EXPECT_THAT(acquired.get(), IsOk());
+}
+
 TEST_F(CacheOutageTest, DataServerHangs) {
   const BlockingCache cache = Over({.nodes = {locks_.url()}}, {.url = data_.url(),
                                                                .connect_timeout = kNever,

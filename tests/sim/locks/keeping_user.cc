@@ -55,7 +55,11 @@ KeepingUser::KeepingUser(ModelClient& client)
   client.AtDeath([this] { EndBelief(); });
   // Requests do not say which of several users has made them.
   if (stage_.shape.users == 1) {
-    client.AtExtension([this](const std::string& nonce) { extended_nonces_.insert(nonce); });
+    client.AtExtension([this](const std::string& nonce) {
+      // After NOSCRIPT, the extension of an earlier lock may be sent again during a later call.
+      const bool is_first_extension = all_extended_nonces_.insert(nonce).second;
+      if (is_first_extension) extended_nonces_.insert(nonce);
+    });
   }
   After(UpTo(50), &KeepingUser::Begin);
 }

@@ -61,6 +61,7 @@ class KeepingUser final : public LeaseObserver {
   AcquireOptions options_;
   std::string token_;
   LeaseId id_;
+  std::set<std::string> all_extended_nonces_;
   std::set<std::string> extended_nonces_;  // Those of the latest Acquire call.
   int earlier_spare_reports_ = 0;
   bool is_worker_ = false;

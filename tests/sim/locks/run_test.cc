@@ -73,6 +73,7 @@ constexpr Regression kKeptRegressions[] = {
     {90, "all nodes got the deadline of a release by the first node's clock"},
     {16777455, "a worker was told of a loss because its repeated proof took too long"},
     {33554493, "a finish that a node had refused was repeated long after its deadline"},
+    {340075913152133, "a check blamed a failed call for the repeated extension of an earlier lock"},
 };
 
 TEST(RunTest, BugsOfKeptLocksAreGone) {

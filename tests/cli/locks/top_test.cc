@@ -75,14 +75,15 @@ TEST_F(TopTest, WithoutATerminalItDoesNotDraw) {
 }
 
 TEST_F(TopTest, DrawsAnewUntilQIsTyped) {
-  const auto top = StartOnTerminal("$top", "xq");
+  // The remedies for the restarted node must leave room for the third lock.
+  const auto top = StartOnTerminal("stty rows 24; $top", "xq");
   ASSERT_TRUE(top->WaitForOutput("first"));
   EXPECT_THAT(top->out(), AllOf(HasSubstr("3 of 3 nodes vote (quorum:...\x1b[K"))) << "30 columns";
   nodes_[0].Kill();
   EXPECT_TRUE(top->WaitForOutput("2 of 3 nodes vote"));
   nodes_[0].Restart();
   EXPECT_EQ(Run({"acquire", "third"}).exit_status, 0);
-  EXPECT_TRUE(top->WaitForOutput("third"));
+  EXPECT_TRUE(top->WaitForOutput("third")) << top->out();
   Go();
   const Finished end = top->Wait();
   EXPECT_EQ(end.exit_status, 0) << end;

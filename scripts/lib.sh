@@ -9,7 +9,7 @@ script=${script#"$root"/}
 readonly script
 # The linter checks what has changed since this commit, and the soak runs its program beside today's.
 # shellcheck disable=SC2034  # Other scripts use it.
-readonly last_release=fe5c9f40
+readonly last_release=badb02ea
 
 say() { printf '%s\n' "$*" >&2; }
 die() { say "$script: $*"; exit 1; }

@@ -172,7 +172,9 @@ class Client {
   // Errors: kInvalidArgument for a `read_only` client. If the locks cannot be listed, the state is
   //   kUnknown.
   // Time: one listing. Further ones follow for `options.patience` if some holder has no spare node,
-  //   and for about the command timeout if some key may be a `RestartCheck::Leftover`.
+  //   and for about the command timeout if some key may be a `RestartCheck::Leftover`. A node that
+  //   has just left its quarantine still refuses the runs of jobs for up to 2 s, and the check
+  //   waits for that too.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<RestartCheck>)) CompletionToken>
   auto CheckRestart(const RestartCheckOptions& options, CompletionToken&& completion_token) const {
     return Administer<RestartCheck>(std::forward<CompletionToken>(completion_token),

@@ -29,6 +29,8 @@ struct FailoverCost {
   // new master started less than `ClientOptions::max_ttl` ago.
   bool is_trusted = false;
   // The warning "fail-over" applies: the user has neither trusted failovers nor acknowledged it.
+  // False on a cluster, whose failovers cannot be trusted. There, only `NodeStatus::warning` has
+  // it.
   bool needs_decision = false;
 };
 

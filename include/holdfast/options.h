@@ -24,8 +24,9 @@ namespace holdfast {
 class Observer;
 
 namespace detail {
+class ClusterHints;
 class Connector;
-}
+}  // namespace detail
 
 // A lock with queued waiters goes from one holder to the next, so a client that polls never finds
 // it free. For such clients, the queue can pause for 300 ms every 9 s (docs/internals/locks.md,
@@ -248,6 +249,10 @@ struct ClientOptions {
   // (docs/production.md, Failovers). Set this in all clients. It has no effect on
   // `clusters` and `sentinel_groups`.
   bool trust_failover = false;
+
+  // Passes on the servers that an earlier client has found in its clusters. Only the `holdfast`
+  // command sets this, because it creates a client for each run of a job.
+  std::shared_ptr<detail::ClusterHints> cluster_hints = {};
 };
 
 // The longest `AcquireOptions::wait`, a year. In practice it means no limit.

@@ -9,6 +9,7 @@
 #include "lock/lock_state.h"
 #include "lock/voters.h"
 #include "net/tls.h"
+#include "redis/cluster/hints.h"
 #include "redis/core/resp.h"
 #include "redis/state.h"
 
@@ -39,8 +40,9 @@ absl::StatusOr<std::shared_ptr<detail::RedisHandle>> MakeRedis(
   } else {
     return nullptr;
   }
-  ASSIGN_OR_RETURN(auto state, detail::RedisState::Make(executor, std::move(redis_options),
-                                                        std::move(logins), std::move(shortcut)));
+  ASSIGN_OR_RETURN(auto state,
+                   detail::RedisState::Make(executor, std::move(redis_options), std::move(logins),
+                                            std::move(shortcut), options.cluster_hints));
   return std::make_shared<detail::RedisHandle>(std::move(state));
 }
 
@@ -54,6 +56,8 @@ absl::StatusOr<Client> Client::Create(asio::any_io_executor executor, ClientOpti
   ASSIGN_OR_RETURN(auto tls, net::TlsContext::CreateIfNeeded(
                                  voters.uses_tls(), options.tls,
                                  uses_members ? net::kTlsFileMembers : net::kTlsFileKeys));
+  // The Redis client connects at its first use, when the configured servers may be gone.
+  if (!options.cluster_hints) options.cluster_hints = std::make_shared<detail::ClusterHints>();
   ASSIGN_OR_RETURN(auto redis, MakeRedis(executor, options, voters));
   auto state = std::make_shared<detail::ClientState>(executor, std::move(options), voters,
                                                      std::move(tls), std::move(redis));

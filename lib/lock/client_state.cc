@@ -137,6 +137,9 @@ ClusterSeats::Options MakeSeatsOptions(const ClientOptions& options,
   seats.client_name = options.client_name;
   seats.filter = options.node_filter;
   seats.zones = options.zones;
+  seats.max_ttl = options.max_ttl;
+  seats.node_timeout = options.cluster_node_timeout;
+  seats.hints = options.cluster_hints;
   return seats;
 }
 

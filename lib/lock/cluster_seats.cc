@@ -1,23 +1,35 @@
 #include "lock/cluster_seats.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 
 #include "base/status.h"
+#include "lock/core/nodes/handshake.h"
 #include "redis/core/slots.h"
 
 namespace holdfast::detail {
 namespace {
 
-cluster::TopologyReader::Options TopologyReaderOptions(const ClusterSeats::Options& options) {
+cluster::TopologyReader::Options TopologyReaderOptions(
+    const ClusterSeats::Options& options, std::shared_ptr<const std::vector<std::uint16_t>> seats) {
   constexpr core::milliseconds kPause{50};
   wire::SessionOptions session;
   session.link = options.link;
   session.login.client_name = options.client_name;
+  // If that master moves, the client needs the present address of some other server (C3).
+  auto are_seats_on_one_master = [seats = std::move(seats)](const core::Topology& topology) {
+    return std::ranges::all_of(*seats, [&](std::uint16_t slot) {
+      return topology.OwnerOf(slot) == topology.OwnerOf(seats->front());
+    });
+  };
   return {.session = std::move(session),
           .pause = kPause,
           .longest_pause = kPause,
-          .asks_replicas = false};
+          .asks_replicas_last = true,
+          .hints = options.hints,
+          .stores_hints = true,
+          .needs_polling = std::move(are_seats_on_one_master)};
 }
 
 }  // namespace
@@ -35,6 +47,9 @@ class ClusterSeats::SeatLocator final : public core::Locator,
     };
     seats_->reader_->Read({.lost = last_master_, .deadline = deadline, .done = std::move(on_read)});
   }
+
+  std::shared_ptr<core::ClusterCheck> cluster_check() const override { return seats_->known_; }
+  void OnNodeTimeout(core::milliseconds timeout) override { seats_->SetReplacementWait(timeout); }
 
  private:
   // Returns the master that owns the seat's slot, once the topology has been read.
@@ -71,12 +86,23 @@ class ClusterSeats::SeatLocator final : public core::Locator,
 ClusterSeats::ClusterSeats(const asio::any_io_executor& executor, const Options& options)
     : filter_(options.filter),
       zones_(options.zones),
+      max_ttl_(options.max_ttl),
+      configured_node_timeout_(options.node_timeout),
+      seat_slots_(std::make_shared<std::vector<std::uint16_t>>()),
       endpoints_(std::make_shared<cluster::ClusterEndpoints>(options.roots)),
-      reader_(std::make_shared<cluster::TopologyReader>(executor, TopologyReaderOptions(options),
-                                                        endpoints_)) {}
+      reader_(std::make_shared<cluster::TopologyReader>(
+          executor, TopologyReaderOptions(options, seat_slots_), endpoints_, known_)) {
+  SetReplacementWait(/*reported_node_timeout=*/core::milliseconds(0));
+}
+
+void ClusterSeats::SetReplacementWait(core::milliseconds reported_node_timeout) {
+  known_->set_replacement_wait(max_ttl_ +
+                               core::NodeTimeout(configured_node_timeout_, reported_node_timeout));
+}
 
 std::shared_ptr<core::Locator> ClusterSeats::LocatorFor(const std::string& tag) {
-  return std::make_shared<SeatLocator>(shared_from_this(), core::SlotOf(tag));
+  seat_slots_->push_back(core::SlotOf(tag));
+  return std::make_shared<SeatLocator>(shared_from_this(), seat_slots_->back());
 }
 
 void ClusterSeats::Stop() { reader_->Stop(absl::CancelledError("the client was closed")); }

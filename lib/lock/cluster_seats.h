@@ -6,6 +6,7 @@
 #define HOLDFAST_LOCK_CLUSTER_SEATS_H_
 
 #include <asio/any_io_executor.hpp>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
@@ -33,6 +34,9 @@ class ClusterSeats final : public std::enable_shared_from_this<ClusterSeats> {
     NodeFilter filter = {};        // If empty, all masters may be used.
     // The zone of each server, by "host:port". It is passed to `filter`.
     std::map<std::string, std::string> zones = {};
+    core::milliseconds max_ttl{0};
+    core::milliseconds node_timeout{0};        // As `ClientOptions::cluster_node_timeout`.
+    std::shared_ptr<ClusterHints> hints = {};  // May be null.
   };
 
   ClusterSeats(const asio::any_io_executor& executor, const Options& options);
@@ -47,11 +51,16 @@ class ClusterSeats final : public std::enable_shared_from_this<ClusterSeats> {
  private:
   class SeatLocator;
 
+  void SetReplacementWait(core::milliseconds reported_node_timeout);
   bool PassesFilter(int master) const;
 
   const NodeFilter filter_;
   const std::map<std::string, std::string> zones_;
+  const core::milliseconds max_ttl_;
+  const core::milliseconds configured_node_timeout_;
+  const std::shared_ptr<std::vector<std::uint16_t>> seat_slots_;  // Shared with the reader.
   const std::shared_ptr<cluster::ClusterEndpoints> endpoints_;
+  const std::shared_ptr<core::KnownCluster> known_ = std::make_shared<core::KnownCluster>();
   const std::shared_ptr<cluster::TopologyReader> reader_;
 };
 

@@ -205,6 +205,7 @@ core::AdmissionOptions AdmissionOfSeats(const ClientOptions& options, const Vote
                                         std::vector<std::string> tags) {
   core::AdmissionOptions admission = CommonAdmission(options);
   admission.is_single_cluster = true;
+  admission.seat_groups = options.groups;
   admission.quorum = core::QuorumSize(options.seats, options.tolerate_forgetful);
   admission.fingerprint =
       core::MakeClusterFingerprint(options.seats, options.groups, admission.quorum, options.max_ttl,

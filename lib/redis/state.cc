@@ -63,7 +63,8 @@ wire::SessionOptions OnStrand(wire::SessionOptions session, const asio::any_io_e
 
 absl::StatusOr<std::shared_ptr<RedisState>> RedisState::Make(
     const asio::any_io_executor& executor, RedisOptions options,
-    std::shared_ptr<wire::LoginSource> logins, net::Shortcut shortcut) {
+    std::shared_ptr<wire::LoginSource> logins, net::Shortcut shortcut,
+    std::shared_ptr<ClusterHints> hints) {
   RETURN_IF_ERROR(core::CheckRedisOptions(options));
   wire::SessionOptions session = MakeSessionOptions(options);
   ASSIGN_OR_RETURN(session.link.tls,
@@ -75,27 +76,29 @@ absl::StatusOr<std::shared_ptr<RedisState>> RedisState::Make(
     ASSIGN_OR_RETURN(sentinel, wire::SentinelSetup::Of(*options.sentinel, options.tls));
   }
   return std::make_shared<RedisState>(executor, std::move(options), std::move(session),
-                                      std::move(sentinel));
+                                      std::move(sentinel), std::move(hints));
 }
 
 RedisState::RedisState(const asio::any_io_executor& executor, RedisOptions options,
-                       wire::SessionOptions session, std::optional<wire::SentinelSetup> sentinel)
+                       wire::SessionOptions session, std::optional<wire::SentinelSetup> sentinel,
+                       std::shared_ptr<ClusterHints> hints)
     : executor_(executor),
       strand_(net::MakeStrand(executor)),
       options_(std::move(options)),
       session_(OnStrand(std::move(session), strand_)),
-      router_(MakeRouter(std::move(sentinel))),
+      router_(MakeRouter(std::move(sentinel), std::move(hints))),
       subscriber_(std::make_shared<wire::Subscriber>(strand_, session_, router_)) {}
 
-std::shared_ptr<wire::Router> RedisState::MakeRouter(
-    std::optional<wire::SentinelSetup> sentinel) const {
+std::shared_ptr<wire::Router> RedisState::MakeRouter(std::optional<wire::SentinelSetup> sentinel,
+                                                     std::shared_ptr<ClusterHints> hints) const {
   // Posted, so that no code of the user runs inside a call of the library.
   wire::EventSink sink = [strand = strand_, on_event = options_.on_event](ConnectionEvent event) {
     if (!on_event) return;
     asio::post(strand, [on_event, event = std::move(event)] { on_event(event); });
   };
   if (!options_.cluster.empty()) {
-    return std::make_shared<cluster::ClusterRouter>(strand_, session_, options_, std::move(sink));
+    return std::make_shared<cluster::ClusterRouter>(strand_, session_, options_, std::move(hints),
+                                                    std::move(sink));
   }
   std::shared_ptr<core::Locator> locator = std::make_shared<core::FixedLocator>(options_.server);
   if (sentinel) {

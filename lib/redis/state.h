@@ -24,18 +24,22 @@
 namespace holdfast::detail {
 
 class ClientHandle;
+class ClusterHints;
 
 class RedisState final : public std::enable_shared_from_this<RedisState> {
  public:
   // Checks the options, and reads the files that they name. `logins`, if not null, takes the place
-  // of `options.credentials`. `shortcut` is for in-memory nodes.
+  // of `options.credentials`. `shortcut` is for in-memory nodes. `hints` are those of a lock
+  // client.
   static absl::StatusOr<std::shared_ptr<RedisState>> Make(
       const asio::any_io_executor& executor, RedisOptions options,
-      std::shared_ptr<wire::LoginSource> logins = {}, net::Shortcut shortcut = {});
+      std::shared_ptr<wire::LoginSource> logins = {}, net::Shortcut shortcut = {},
+      std::shared_ptr<ClusterHints> hints = {});
 
   // Use Make() instead.
   RedisState(const asio::any_io_executor& executor, RedisOptions options,
-             wire::SessionOptions session, std::optional<wire::SentinelSetup> sentinel);
+             wire::SessionOptions session, std::optional<wire::SentinelSetup> sentinel,
+             std::shared_ptr<ClusterHints> hints);
 
   // Connects, unless that was done before. This function and all that follow may be called from any
   // thread.
@@ -75,7 +79,8 @@ class RedisState final : public std::enable_shared_from_this<RedisState> {
   const wire::SessionOptions& session_options() const { return session_; }
 
  private:
-  std::shared_ptr<wire::Router> MakeRouter(std::optional<wire::SentinelSetup> sentinel) const;
+  std::shared_ptr<wire::Router> MakeRouter(std::optional<wire::SentinelSetup> sentinel,
+                                           std::shared_ptr<ClusterHints> hints) const;
 
   const asio::any_io_executor executor_;
   const asio::any_io_executor strand_;

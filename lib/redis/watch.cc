@@ -51,9 +51,10 @@ class WatchHandle final {
     options.reconnect = NeverReconnect();
     options.offline_queue = true;  // Until the connection is ready.
     options.max_queued = 1;        // For WATCH itself.
-    return std::make_shared<wire::Session>(
-        state().strand(), std::move(options),
-        std::make_shared<core::FixedLocator>(std::move(endpoint)), [](const ConnectionEvent&) {});
+    const auto locator =
+        std::make_shared<core::FixedLocator>(std::move(endpoint), state().router().cluster_check());
+    return std::make_shared<wire::Session>(state().strand(), std::move(options), locator,
+                                           [](const ConnectionEvent&) {});
   }
 
   const std::shared_ptr<RedisHandle> client_;

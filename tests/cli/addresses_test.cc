@@ -67,6 +67,23 @@ TEST_F(AddressesTest, DoctorWarnsOfSeveralMasters) {
   EXPECT_EQ(Json::parse(Run({"doctor", "--json"}).out)["flawless"], false);
 }
 
+TEST_F(AddressesTest, AClusterIsFoundBehindAnAddressThatIsResetOrFrozen) {
+  RedisCluster cluster(1, 0);
+  RedisServer reset({.cluster = true});
+  const std::string port = std::to_string(cluster[0].port());
+  ASSERT_EQ(cluster[0].Command({"CONFIG", "SET", "bind", "127.0.0.7"}), "OK");
+  ASSERT_EQ(reset.Command({"CONFIG", "SET", "bind", "127.0.0.6", "port", port}), "OK");
+  NameLeadsTo({"127.0.0.4", "127.0.0.6", "127.0.0.7"});
+  const Words run = {
+      "run", "--new-installation", "--cluster", "redis://db:" + port, "-w", "20s", "a", "--",
+      "true"};
+  const Finished beside_reset = Run(run);
+  EXPECT_EQ(beside_reset.exit_status, 0) << beside_reset;
+  reset.Stop();
+  const Finished beside_frozen = Run(run);
+  EXPECT_EQ(beside_frozen.exit_status, 0) << beside_frozen;
+}
+
 TEST_F(AddressesTest, OneServerWithSeveralAddressesIsNoFlaw) {
   Move(first_, "127.0.0.2 127.0.0.5");
   NameLeadsTo({"127.0.0.2", "127.0.0.5"});

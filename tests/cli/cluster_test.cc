@@ -216,6 +216,65 @@ TEST_F(ClusterProgramTest, ReconfigureShowsTheServersOfTheSeats) {
   EXPECT_THAT(refused.err, HasSubstr("maxTtl of 20000 ms"));
 }
 
+TEST_F(ClusterProgramTest, DoctorNotesFullCoverageWithoutChangingItsExitStatus) {
+  EXPECT_THAT(Run({"doctor"}).out, Not(HasSubstr("coverage")));
+  ASSERT_EQ(cluster_[2].Command({"CONFIG", "SET", "cluster-require-full-coverage", "yes"}), "OK");
+  const Finished end = Run({"doctor"});
+  EXPECT_EQ(end.exit_status, 0) << end;
+  EXPECT_THAT(end.out, HasSubstr("note: cluster-require-full-coverage is yes on " +
+                                 cluster_[2].address() + ", so"));
+  EXPECT_EQ(Json::parse(Run({"doctor", "--json"}).out)["requires_full_coverage"], true);
+}
+
+TEST_F(ClusterProgramTest, DoctorAdvisesAnOddNumberOfGroups) {
+  EXPECT_THAT(Run({"doctor", "--groups", "2"}).out, HasSubstr("Choose an odd number of groups"));
+}
+
+TEST_F(ClusterProgramTest, TheAdviceToUseClusterModeMentionsKeptLocks) {
+  const Finished end = RunAlone({"acquire", "-n", "--nodes", cluster_[0].url(), "a"});
+  EXPECT_EQ(end.exit_status, 78) << end;
+  EXPECT_THAT(end.err, AllOf(HasSubstr("--cluster"), HasSubstr("kept locks")));
+}
+
+TEST(OneShardTest, DoctorAndInitWarnUntilTheReplicationSettingsStopTheOldMaster) {
+  RedisCluster cluster(1, 1, {.node_timeout_ms = 4000});
+  const Words env = {"HOLDFAST_CLUSTER=" + cluster[0].url(),
+                     "HOLDFAST_ACKNOWLEDGED_WARNINGS=shared-master"};
+  const auto warns = AllOf(HasSubstr("two holders"), HasSubstr("fail-over"),
+                           Not(HasSubstr("TRUST")), Not(HasSubstr("trust")));
+  EXPECT_THAT(RunAlone({"init", "--new-installation"}, env).err, warns);
+  for (const Words& doctor : {Words{"doctor"}, Words{"doctor", "--verbose"}}) {
+    const Finished end = RunAlone(doctor, env);
+    EXPECT_EQ(end.exit_status, 1) << end;
+    EXPECT_THAT(end.out, AllOf(warns, HasSubstr("second replica"), Not(HasSubstr("coverage"))));
+  }
+
+  ASSERT_EQ(cluster[0].Command({"CONFIG", "SET", "min-replicas-to-write", "1"}), "OK");
+  EXPECT_THAT(RunAlone({"doctor"}, env).out, AllOf(warns, HasSubstr("writes for 12 s")));
+  ASSERT_EQ(cluster[0].Command({"CONFIG", "SET", "min-replicas-max-lag", "2"}), "OK");
+  EXPECT_TRUE(Eventually([&] { return RunAlone({"doctor"}, env).exit_status == 0; }));
+  for (const std::string field : {"overlap", "checked"}) {
+    EXPECT_EQ(cluster[0].Command({"HEXISTS", GuardOf("{fjl}"), field}), "0") << field;
+  }
+}
+
+TEST(ClusterRestartTest, AfterTheCheckEverySeatAcceptsARunThatIsDue) {
+  RedisCluster cluster(3, 1, {.node_timeout_ms = 2000});
+  const Words env = {"HOLDFAST_CLUSTER=" + cluster[0].url(), "HOLDFAST_MAX_TTL=3s"};
+  ASSERT_EQ(RunAlone({"init", "--new-installation"}, env).exit_status, 0);
+  std::string due;
+  for (const int master : {0, 1}) {
+    const int replica = cluster.ReplicaOf(master);
+    const Finished check = RunAlone({"doctor", "--can-restart", "-w", "25s"}, env);
+    ASSERT_EQ(check.exit_status, 0) << check;
+    due = absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::Now(), absl::UTCTimeZone());
+    cluster.Failover(replica);
+  }
+  const Finished run =
+      RunAlone({"run", "-w", "20s", "--once-at", due, "a", "--", "echo", "ran"}, env);
+  EXPECT_EQ(run.out, "ran\n") << run;
+}
+
 // docs/advanced/security.md names these rights.
 TEST(ClusterRightsTest, LeastRightsAreEnough) {
   RedisCluster cluster(

@@ -60,7 +60,7 @@ void CheckRead(std::string_view text, const Redirect& redirect) {
   }
   const bool known = !redirect.host.empty() && redirect.host != core::kUnknownHost;
   Check(!known || core::CleanHost(redirect.host) == redirect.host, "a host that is none", text);
-  Check(redirect.slot < core::kSlots && redirect.port > 0, "no such slot or port", text);
+  Check(redirect.slot < core::kSlots, "no such slot", text);
   Check(Print(redirect) == InOneSpelling(text), "it is what the text says", text);
   Check(IsSame(core::ReadRedirect(Print(redirect)), redirect), "printed and read again", text);
 }
@@ -93,7 +93,8 @@ void CheckAction(const RouteAction& action, const core::Topology& topology) {
     CheckMessage(action.status);
   }
   if (action.step != Step::kSendTo) return;
-  Check(topology.Contains(action.address), "sent only to where the topology points");
+  Check(action.address.port > 0, "sent only to a port");
+  Check(action.asking || topology.Contains(action.address), "only ASK leads out of the topology");
 }
 
 // A command whose nodes answer nothing but these errors comes to an end.
@@ -123,7 +124,7 @@ void CheckWritten(std::string_view text) {
   const auto slot = static_cast<std::uint16_t>((TakeByte(text) * 256 + TakeByte(text)) % 16'384);
   const auto port = static_cast<std::uint16_t>(TakeByte(text) * 256 + TakeByte(text));
   const auto host = core::CleanHost(text);
-  if (!host || port == 0) return;
+  if (!host) return;
   const Redirect written = {.kind = Kind::kAsk, .slot = slot, .host = *host, .port = port};
   Check(IsSame(core::ReadRedirect(Print(written)), written), "what a node may say is read", text);
 }

@@ -1,10 +1,11 @@
 // Fuzzes topology replies. A parsed topology must be consistent, match the reply, and stay
 // consistent when changed.
 //
-// An input is 's' (CLUSTER SLOTS), 'h' (SHARDS) or 't' (SHARDS through TLS), a letter for what
-// MOVED says later, and the reply in the language of reply_text.h.
+// An input is a letter for what MOVED says later, and the reply to CLUSTER SLOTS in the language of
+// reply_text.h.
 #include "fuzz/check.h"
 #include "fuzz/reply_text.h"
+#include "redis/core/cluster/known_cluster.h"
 #include "redis/core/cluster/topology.h"
 
 namespace holdfast::fuzz::topology_fuzz {
@@ -32,10 +33,8 @@ const NodeAddress& Asked() {
   return asked;
 }
 
-absl::StatusOr<Topology> Read(unsigned char kind, ReplyView view) {
-  const holdfast::Reply reply = detail::ReplyAccess::Copy(view);
-  if (kind % 4 == 's' % 4) return core::ReadClusterSlots(reply, Asked());
-  return core::ReadClusterShards(reply, Asked(), kind % 2 == 't' % 2);
+absl::StatusOr<Topology> Read(ReplyView view) {
+  return core::ReadClusterSlots(detail::ReplyAccess::Copy(view), Asked());
 }
 
 // The slots at which the owner may change: those that the reply names, and those behind them. It
@@ -123,7 +122,7 @@ Reply Written(const Topology& topology, const std::vector<OwnedRange>& ranges) {
 // A round trip may renumber the nodes, but each slot keeps its owner.
 void CheckRoundTrip(const Topology& topology, const std::vector<OwnedRange>& ranges,
                     const std::vector<int>& edges) {
-  const auto again = Read('s', Written(topology, ranges).root());
+  const auto again = Read(Written(topology, ranges).root());
   Check(again.ok(), "what was written as servers write it can be read");
   std::vector<OwnedRange> read = RangesOf(*again, edges);
   for (OwnedRange& range : read) {
@@ -151,16 +150,10 @@ void CheckMoves(Topology topology, unsigned char what, std::vector<int> edges) {
   CheckTopology(topology, RangesOf(topology, edges));
 }
 
-void CheckLearn(const Topology& topology, const std::vector<int>& edges) {
-  Topology other;
-  other.AddMaster(Asked(), "asked");
-  other.Assign({.first = 0, .last = kSlots - 1}, 0);
-  other.Learn(topology);
-  CheckTopology(other, RangesOf(other, edges));
-  Check(RangesOf(other, edges).size() == 1, "who learns of nodes learns of no slots");
-  for (const TopologyNode& node : topology.nodes()) {
-    Check(other.Contains(node.address), "who learns knows each node");
-  }
+void CheckRecognition(const Topology& topology, ReplyView reply) {
+  core::KnownCluster known;
+  known.Accept(topology);
+  Check(!known.Check(reply).problem, "a cluster recognizes the reply that it was read from");
 }
 
 void CheckError(const absl::Status& status, ReplyView reply) {
@@ -176,11 +169,10 @@ void CheckError(const absl::Status& status, ReplyView reply) {
 }  // namespace
 
 void Run(std::string_view input) {
-  const unsigned char kind = TakeByte(input);
   const unsigned char move = TakeByte(input);
   Reply reply;
   if (!TakeElement(input, reply)) return;
-  const auto topology = Read(kind, reply.root());
+  const auto topology = Read(reply.root());
   if (!topology.ok()) return CheckError(topology.status(), reply.root());
   const std::vector<int> edges = EdgesOf(reply.root());
   const std::vector<OwnedRange> ranges = RangesOf(*topology, edges);
@@ -188,7 +180,7 @@ void Run(std::string_view input) {
   Check(ranges.size() > 1 || ranges.front().owner >= 0, "some slot has an owner");
   CheckRoundTrip(*topology, ranges, edges);
   CheckMoves(*topology, move, edges);
-  CheckLearn(*topology, edges);
+  CheckRecognition(*topology, reply.root());
 }
 
 }  // namespace holdfast::fuzz::topology_fuzz

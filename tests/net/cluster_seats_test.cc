@@ -22,6 +22,18 @@ std::string Slots(const std::vector<Owned>& all) {
   return reply;
 }
 
+// One shard whose master is the first of these ports. Each node's ID is made of its port.
+std::string Shard(const std::vector<std::uint16_t>& ports) {
+  std::string reply = "*1\r\n*" + std::to_string(2 + ports.size()) + "\r\n:0\r\n:16383\r\n";
+  for (const std::uint16_t port : ports) {
+    const std::string number = std::to_string(port);
+    reply += "*3\r\n" + Bulk("127.0.0.1") + ":" + number + "\r\n" + Bulk("node" + number);
+  }
+  return reply;
+}
+
+constexpr char kLoading[] = "-LOADING Redis is loading the dataset in memory\r\n";
+
 // A node that says of the slots what it is told to.
 class Node {
  public:
@@ -38,6 +50,7 @@ class Node {
   void Hold() { held_ = true; }  // The answer.
   void Go() { held_ = false; }
   int asked() const { return asked_; }
+  int connections() { return peer_.connections(); }
 
  private:
   Answer ReplyTo(const Argv& argv) {
@@ -261,6 +274,128 @@ TEST_F(ClusterSeatsTest, OtherRootsAreAskedWhenOneIsSilent) {
   root.Say(Slots({{0, kLast, 1001}}));
   Make({.roots = {*ParseUrl(hole.url()), root.endpoint()}});
   EXPECT_EQ(Find(0), "127.0.0.1:1001");
+}
+
+TEST_F(ClusterSeatsTest, ReplicasAreAskedOnlyAfterMastersAndRoots) {
+  Node root;
+  Node master;
+  Node replica;
+  root.Say(Shard({master.port(), replica.port()}));
+  master.Say(kLoading);
+  replica.Say(Shard({replica.port()}));
+  Make(root);
+  ASSERT_EQ(Find(0), master.address());
+  EXPECT_EQ(Find(1), master.address());
+  root.Say(kLoading);
+  EXPECT_EQ(Find(2), replica.address());
+}
+
+TEST_F(ClusterSeatsTest, AnotherClusterAtAKnownAddressIsNeverUsed) {
+  Node root;
+  Node master;
+  root.Say(Shard({master.port()}));
+  Make(root);
+  ASSERT_EQ(Find(0), master.address());
+  root.Say(kLoading);
+  master.Say(Shard({1001}));
+  EXPECT_THAT(Find(0), HasSubstr(master.address() + ": it belongs to another cluster"));
+  EXPECT_EQ(code_, absl::StatusCode::kUnavailable);
+}
+
+TEST_F(ClusterSeatsTest, AnotherClusterAtTheOnlyRootIsUsedOnceTheKnownOneIsSilent) {
+  Node root;
+  Node master;
+  root.Say(Shard({master.port()}));
+  master.Say(Shard({master.port()}));
+  Make({.roots = {root.endpoint()}, .link = {.command_timeout = 3s}, .max_ttl = 1h});
+  ASSERT_EQ(Find(0), master.address());
+  root.Say(Shard({1001}));
+  EXPECT_EQ(Find(0), master.address());
+  master.Hold();
+  // Each question gives up long before the silent master's timeout.
+  EXPECT_TRUE(Eventually([this] {
+    answers_.clear();
+    Ask(0, 500ms);
+    return Await(1) && answers_[0] == "0 127.0.0.1:1001";
+  }));
+  master.Go();
+}
+
+TEST_F(ClusterSeatsTest, AnotherClusterAtOneOfTwoRootsHasToWait) {
+  Node first;
+  Node second;
+  first.Say(Shard({first.port()}));
+  second.Say(kLoading);
+  Make({.roots = {first.endpoint(), second.endpoint()}, .max_ttl = 30s});
+  ASSERT_EQ(Find(0), first.address());
+  locators_[0]->OnNodeTimeout(20s);
+  first.Say(Shard({1001}));
+  EXPECT_THAT(Find(0), HasSubstr("moves to the one at " + first.address() + " in 50 s"));
+  second.Say(Shard({1001}));
+  EXPECT_EQ(Find(0), "127.0.0.1:1001");
+}
+
+TEST_F(ClusterSeatsTest, TheOnlyMasterIsPolledOnOneConnectionForNewReplicas) {
+  Node master;
+  Node replica;
+  master.Say(Shard({master.port()}));
+  replica.Say(Shard({replica.port()}));
+  const auto hints = std::make_shared<detail::ClusterHints>();
+  Make({.roots = {master.endpoint()}, .hints = hints});
+  ASSERT_EQ(Find(0), master.address());
+  master.Say(Shard({master.port(), replica.port()}));
+  ASSERT_TRUE(RunUntil(io_, [&] { return hints->Lines().size() == 2; }));
+  EXPECT_LT(master.connections(), master.asked());
+  master.Say(kLoading);
+  EXPECT_EQ(Find(0), replica.address());
+}
+
+TEST_F(ClusterSeatsTest, HintsLeadToTheClusterButAreNoRoots) {
+  Node root;
+  Node master;
+  root.Say(Shard({master.port()}));
+  master.Say(Shard({master.port()}));
+  const auto parent = std::make_shared<detail::ClusterHints>();
+  Make({.roots = {root.endpoint()}, .hints = parent});
+  ASSERT_EQ(Find(0), master.address());
+  const auto inherit = [&](const Node& its_root) {
+    const auto child = std::make_shared<detail::ClusterHints>();
+    child->AddLines(parent->Lines());
+    seats_->Stop();
+    locators_.clear();
+    Make({.roots = {its_root.endpoint()}, .hints = child});
+  };
+
+  root.Say(Shard({1001}));
+  inherit(root);
+  EXPECT_EQ(Find(0), master.address()) << "another cluster has the root's address";
+
+  Node other_root;
+  other_root.Say(Shard({1002}));
+  inherit(other_root);
+  EXPECT_EQ(Find(0), "127.0.0.1:1002") << "hints apply only to the same roots";
+
+  root.Say(kLoading);
+  master.Say(Shard({1003}));
+  inherit(root);
+  EXPECT_THAT(Find(0), HasSubstr("it belongs to another cluster"));
+}
+
+TEST(ClusterHintsTest, OfALargeClusterKeepSomeMasters) {
+  std::vector<core::KnownServer> servers;
+  for (std::uint16_t port = 1; port <= 1000; ++port) {
+    servers.push_back({.address = {"::1", port}, .is_master = port % 2 == 0});
+  }
+  const std::vector<Endpoint> roots = {*ParseUrl("redis://a"), *ParseUrl("redis://b")};
+  detail::ClusterHints parent;
+  parent.Store(roots, {"b:6379", servers});
+  detail::ClusterHints child;
+  child.AddLines(parent.Lines());
+  child.AddLines({"", "key a:1 host no-port id master"});
+  const detail::ClusterHints::Hint hint = child.Find({roots[1], roots[0]});
+  EXPECT_EQ(hint.trusted_root, "b:6379");
+  ASSERT_THAT(hint.servers, SizeIs(32));
+  EXPECT_EQ(hint.servers.back(), servers[63]);
 }
 
 TEST_F(ClusterSeatsTest, WhoStillAsksAtTheEndIsTold) {

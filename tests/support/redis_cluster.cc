@@ -69,20 +69,37 @@ std::vector<std::string> Lines(const std::string& text) {
 
 }  // namespace
 
-RedisCluster::RedisCluster(int masters, int replicas_per_master, const ClusterSetup& setup) {
+RedisCluster::RedisCluster(int masters, int replicas_per_master, const ClusterSetup& setup)
+    : masters_(masters), replicas_per_master_(replicas_per_master) {
   const ServerSetup node = NodeSetup(setup);
   for (int i = 0; i < masters * (1 + replicas_per_master); ++i) {
     servers_.push_back(std::make_unique<RedisServer>(node));
-    ids_.push_back(servers_.back()->Command({"CLUSTER", "MYID"}));
   }
-  Form(masters, replicas_per_master);
+  Form();
 }
 
-void RedisCluster::Form(int masters, int replicas_per_master) {
-  ShareSlots(masters);
+void RedisCluster::Recreate() {
+  for (const auto& server : servers_) server->Kill();
+  for (const auto& server : servers_) server->RestartAsNewNode();
+  Form();
+}
+
+void RedisCluster::Form() {
+  ids_.clear();
+  for (const auto& server : servers_) ids_.push_back(server->Command({"CLUSTER", "MYID"}));
+  ShareSlots(masters_);
   Introduce();
-  for (int i = masters; i < size(); ++i) Replicate(i, (i - masters) / replicas_per_master);
+  for (int i = masters_; i < size(); ++i) Replicate(i, (i - masters_) / replicas_per_master_);
   AwaitOk();
+}
+
+std::unique_ptr<RedisServer> OtherClusterAt(std::uint16_t port) {
+  auto server = std::make_unique<RedisServer>(NodeSetup({}));
+  server->Command({"CLUSTER", "ADDSLOTSRANGE", "0", std::to_string(kClusterSlots - 1)});
+  server->Command({"CLUSTER", "SAVECONFIG"});
+  server->Kill();
+  server->RestartElsewhere(port);
+  return server;
 }
 
 // Masters with different epochs from the start have nothing to settle among themselves.

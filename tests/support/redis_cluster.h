@@ -68,6 +68,9 @@ class RedisCluster {
 
   void Kill(int node) { (*this)[node].Kill(); }
 
+  // Replaces the cluster with an empty one of the same shape, on the same ports.
+  void Recreate();
+
   // CLUSTER FAILOVER: `replica` and its master, which must run, change their roles.
   void Failover(int replica);
 
@@ -96,7 +99,7 @@ class RedisCluster {
  private:
   using Condition = std::function<bool()>;
 
-  void Form(int masters, int replicas_per_master);
+  void Form();
   void ShareSlots(int masters);
   void Introduce();
   void Meet(RedisServer& server, const RedisServer& other) const;
@@ -114,9 +117,14 @@ class RedisCluster {
   std::string Must(int node, const std::vector<std::string>& argv);
   [[noreturn]] void GiveUp(const std::string& what);
 
+  const int masters_;
+  const int replicas_per_master_;
   std::vector<std::unique_ptr<RedisServer>> servers_;
   std::vector<std::string> ids_;
 };
+
+// Returns a cluster of one node with all slots, which has taken over the free port `port`.
+std::unique_ptr<RedisServer> OtherClusterAt(std::uint16_t port);
 
 // The seats of a three-seat cluster, defined independently of the library.
 inline const std::vector<std::string> kSeatTags = {"{54h}", "{fjl}", "{1x3}"};

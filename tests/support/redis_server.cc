@@ -96,6 +96,17 @@ void RedisServer::RestartEmpty() {
   Restart();
 }
 
+void RedisServer::RestartElsewhere(std::optional<std::uint16_t> port) {
+  ports_ = PortsFor(setup_);
+  if (port) ports_.plain = *port;
+  Restart();
+}
+
+void RedisServer::RestartAsNewNode() {
+  Forget("nodes.conf");
+  RestartEmpty();
+}
+
 void RedisServer::RestartFromSnapshot() {
   if (!TryStart()) GiveUp();
 }

@@ -51,6 +51,11 @@ class RedisServer {
   void Restart();       // After Kill: same ports, and the data if that is durable.
   void RestartEmpty();  // After Kill: same ports, no data.
 
+  // After Kill: as Restart, but on other ports. The client port is `port`, or else a free one.
+  void RestartElsewhere(std::optional<std::uint16_t> port = {});
+  // After Kill: same ports, but without data, and as a new node that knows no cluster.
+  void RestartAsNewNode();
+
   // After Kill: same ports, and the data of the last SAVE.
   void RestartFromSnapshot();
   // After Kill: as Restart, but returns while the server still loads its data, with a pause after

@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_DETAIL_ADMIN_CALLS_H_
 #define HOLDFAST_DETAIL_ADMIN_CALLS_H_
 
+#include <chrono>
 #include <memory>
 #include <optional>
 #include <string>
@@ -38,6 +39,9 @@ struct AdminCalls {
   static void SyncJobs(ClientState& client, Done<JobList> done);
   static void CheckRestart(const Client& client, const RestartCheckOptions& options,
                            Done<RestartCheck> done);
+
+  // Returns how long it takes until every voting node accepts a run that becomes due then.
+  static void TimeUntilNodesAcceptRuns(ClientState& client, Done<std::chrono::milliseconds> done);
 
   // Restores a job's record on nodes that have lost it, and adds `ran`, whose lock had `token`.
   // The blocking form ignores a failure, because the acquire that follows reports the same cause.

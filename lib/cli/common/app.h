@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -19,6 +20,7 @@
 #include "cli/common/sharing.h"
 #include "config/sources.h"
 #include "holdfast/options.h"
+#include "redis/cluster/hints.h"
 
 namespace holdfast::cli {
 
@@ -59,6 +61,8 @@ struct CommonOptions {
   pid_t process = 0;  // The process that holds the lock, if it is not this one.
   bool json = false;
   bool has_warned = false;  // Warnings about these settings were printed, or are not wanted.
+  // All clients of a command share these, and a scheduler passes them on to its runs.
+  std::shared_ptr<detail::ClusterHints> cluster_hints = std::make_shared<detail::ClusterHints>();
 };
 
 // How run and acquire take a lock.

@@ -235,6 +235,7 @@ absl::StatusOr<Settings> ReadSettings(const CommonOptions& options) {
   WarnOfIgnoredFlags(options, sources, *merged);
   WarnOfGuessedVariables(options, client);
   DescribeCaller(options, client);
+  client.cluster_hints = options.cluster_hints;
   PrefetchPasswords(client);
   FollowLogins(LoginFileOf(sources, *merged), client);
   const Config file = FileOfProgramSection(options, sources, *merged);

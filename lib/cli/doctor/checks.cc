@@ -185,6 +185,13 @@ RedisOptions OptionsForReplica(const ClientOptions& options, const SentinelGroup
                         group.credentials ? group.credentials : options.credentials, data);
 }
 
+// A server that does not allow CONFIG GET counts as not requiring it.
+bool RequiresFullCoverage(const BlockingRedisNode& server) {
+  const auto setting = server.client.Execute({"CONFIG", "GET", "cluster-require-full-coverage"});
+  constexpr std::size_t kValueField = 1;  // CONFIG GET answers with the name and the value.
+  return setting.ok() && (*setting)[kValueField].text() == "yes";
+}
+
 // The Redis client has no sharded subscriptions, so a script asks whether one would be allowed.
 constexpr char kMaySubscribe[] =
     "return redis.acl_check_cmd('SSUBSCRIBE', ARGV[1]) or "
@@ -286,6 +293,28 @@ AddressFinding CheckReplicas(const ClientOptions& options, const SentinelGroup& 
     finding.note = "the settings of some replicas could not be checked: " + core::Joined(unchecked);
   }
   return finding;
+}
+
+std::vector<std::string> MastersNeedingFullCoverage(const ClientOptions& options,
+                                                    std::span<const NodeStatus> nodes) {
+  std::vector<std::string> masters;
+  for (std::size_t cluster = 0; cluster < options.clusters.size(); ++cluster) {
+    const std::size_t index = options.nodes.size() + cluster;
+    const auto seats = core::IsOneCluster(options) ? nodes : nodes.subspan(index, 1);
+    // Asking a cluster that has not answered would only cost further timeouts.
+    if (std::ranges::all_of(seats, &std::string::empty, &NodeStatus::server)) continue;
+    const auto redis = BlockingRedis::Create(RedisOptionsOf(options, index));
+    const auto servers = redis.ok() ? redis->Nodes() : redis.status();
+    if (!servers.ok()) continue;
+    if (std::ranges::count(*servers, RedisNode::Role::kMaster, &BlockingRedisNode::role) < 2) {
+      continue;
+    }
+    for (const BlockingRedisNode& server : *servers) {
+      const bool has_seat = std::ranges::count(seats, server.address, &NodeStatus::server) > 0;
+      if (has_seat && RequiresFullCoverage(server)) masters.push_back(server.address);
+    }
+  }
+  return masters;
 }
 
 OptionalRights TryRights(const ClientOptions& options, std::size_t index, const std::string& node) {

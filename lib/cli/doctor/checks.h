@@ -1,14 +1,17 @@
 // The checks of `holdfast doctor` that need connections of their own: unused servers, the servers
-// behind a host name, the replicas of a Sentinel group, and optional ACL permissions.
+// behind a host name, the replicas of a Sentinel group, a cluster's settings, and optional ACL
+// permissions.
 #ifndef HOLDFAST_CLI_DOCTOR_CHECKS_H_
 #define HOLDFAST_CLI_DOCTOR_CHECKS_H_
 
 #include <cstddef>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "base/remedies.h"
+#include "holdfast/nodes.h"
 #include "holdfast/options.h"
 
 namespace holdfast::cli {
@@ -31,6 +34,11 @@ std::vector<AddressFinding> CompareAddresses(const ClientOptions& options);
 // Warns of Sentinels that fail, and of replicas that would be refused as masters. Notes the
 // replicas that cannot be checked.
 AddressFinding CheckReplicas(const ClientOptions& options, const SentinelGroup& group);
+
+// Returns the connected masters of `nodes` that stop serving when another master of their cluster
+// is lost, because they have `cluster-require-full-coverage yes`.
+std::vector<std::string> MastersNeedingFullCoverage(const ClientOptions& options,
+                                                    std::span<const NodeStatus> nodes);
 
 // The node's refusals.
 struct OptionalRights {

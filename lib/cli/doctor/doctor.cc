@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/remedies.h"
 #include "base/status.h"
+#include "base/text.h"
 #include "cli/common/admin_client.h"
 #include "cli/common/app.h"
 #include "cli/common/connect.h"
@@ -69,6 +70,7 @@ struct Finding {
   std::string brief_job_note;
   std::optional<FailoverForecast> failover;
   std::string limits_of_trust;
+  std::vector<std::string> masters_needing_full_coverage;
 };
 
 std::size_t CountVoting(const std::vector<NodeStatus>& nodes) {
@@ -167,6 +169,15 @@ std::string UncomparedAddresses(const Finding& finding) {
   return text;
 }
 
+// This is the default of Redis, and never causes a second holder, so it is no warning.
+std::string FullCoverageText(const Finding& finding) {
+  if (finding.masters_needing_full_coverage.empty()) return "";
+  return absl::StrCat("note: cluster-require-full-coverage is yes on ",
+                      Printable(core::Joined(finding.masters_needing_full_coverage)),
+                      ", so one lost master stops all locks until a replica takes over"
+                      "\n    Set cluster-require-full-coverage no on all servers.\n");
+}
+
 // Several prefixes may be intended, so this is no warning. Earlier releases do not record theirs.
 std::string PrefixText(const Finding& finding) {
   if (!finding.other_prefixes.empty()) {
@@ -215,7 +226,8 @@ std::string OneServerAsText(const NodeStatus& node) {
 std::string FindingAsText(const Finding& finding, bool verbose) {
   const std::string notes = MemoryNotes(finding, verbose) + UncomparedAddresses(finding) +
                             MissingQueues(finding) + MissingSharing(finding) + PrefixText(finding) +
-                            SkippedFileText(finding) + FailoverText(finding, verbose) +
+                            SkippedFileText(finding) + FullCoverageText(finding) +
+                            FailoverText(finding, verbose) +
                             (verbose ? finding.jobs.note : finding.brief_job_note);
   Rows rows = {{"NODE", "SERVER", "VOTES", "NOTE"}};
   std::vector<NodeVote> votes;
@@ -267,6 +279,7 @@ Json FindingAsJson(const Finding& finding) {
                {"version", HOLDFAST_VERSION}};
   if (const auto& time = finding.jobs.forgotten_up_to) json["jobs_refused_up_to"] = InUtc(*time);
   if (finding.failover) json["failover"] = FailoverAsJson(*finding.failover);
+  if (!finding.masters_needing_full_coverage.empty()) json["requires_full_coverage"] = true;
   return json;
 }
 
@@ -323,6 +336,7 @@ absl::StatusOr<Finding> Look(const CommonOptions& common) {
   const auto quorum = static_cast<std::size_t>(finding.quorum);
   finding.failover = ForecastFailover(finding.nodes, quorum, settings);
   finding.limits_of_trust = LimitsOfTrust(finding.nodes, options);
+  finding.masters_needing_full_coverage = MastersNeedingFullCoverage(options, finding.nodes);
   if (finding.short_groups == 0) finding.jobs = FindJobRefusal(client);
   if (!common.json && settings.jobs.unknown == Unknown::kSkip) {
     finding.brief_job_note = BriefJobNote(finding.jobs, options, finding.nodes);

@@ -100,6 +100,10 @@ nlohmann::ordered_json LocksAsJson(const std::vector<LockVerdict>& locks) {
 std::string RestartAdvice(const RestartCheck& check, bool with_nodes) {
   std::string text;
   if (check.state == RestartState::kSafe) return text;
+  if (check.state == RestartState::kNever && check.on_cluster) {
+    return "\n    Fail over at a quiet time, because locks pause afterwards "
+           "(docs/advanced/cluster.md, Restarting a cluster).";
+  }
   if (check.state == RestartState::kNever) {
     return "\n    Restart at a quiet time. Locks continue during a restart only with three or more "
            "servers, and a quorum that does not need all of them.";

@@ -263,8 +263,10 @@ CommandResult Init(const InitCommand& command) {
   ASSIGN_OR_RETURN(const Settings settings, ReadSettings(command.common));
   ClientOptions observed = settings.client;
   observed.observer = std::make_shared<Events>();  // Prints warnings about the servers.
-  // ReportCaveats() states that choice.
-  if (!observed.trust_failover) observed.acknowledged_warnings.emplace_back("fail-over");
+  // ReportCaveats() states that choice, which a cluster does not have.
+  if (!observed.trust_failover && observed.clusters.empty()) {
+    observed.acknowledged_warnings.emplace_back("fail-over");
+  }
   const absl::Status status =
       InitServers(std::move(observed),
                   {.wait = std::min(command.wait, kWaitForever), .on_progress = InitCountdown()});

@@ -18,6 +18,7 @@ namespace {
 
 // Has one field on each line. Parent and child are the same executable, so the format is private.
 constexpr char kParentVariable[] = "HOLDFAST_PARENT";
+constexpr char kClusterHintField[] = "cluster_hint";
 
 struct FieldWriter {
   void operator()(const char* key, const std::string& text) {
@@ -110,6 +111,7 @@ JobRecord::Time TimeOfTimerRun() {
 std::string OrderVariable(const JobOrder& order, const CommonOptions& options) {
   FieldWriter writer;
   VisitFields(order, options, writer);
+  writer(kClusterHintField, options.cluster_hints->Lines());
   return absl::StrCat(kParentVariable, "=", writer.lines);
 }
 
@@ -124,6 +126,7 @@ std::optional<JobOrder> InheritFromParent(CommonOptions& options) {
   unsetenv(kParentVariable);
   JobOrder order;
   VisitFields(order, options, reader);
+  options.cluster_hints->AddLines(reader.values[kClusterHintField]);
   return order;
 }
 

@@ -52,12 +52,13 @@ struct JobOrder {
 // schedulers of version 1.0.0 would take for a scheduled time (J18).
 JobRecord::Time TimeOfTimerRun();
 
-// Returns "NAME=value" for the environment of the child. It carries the order and the flags of the
-// settings, because every user can read arguments, and these may contain passwords.
+// Returns "NAME=value" for the environment of the child. It carries the order, the cluster hints
+// and the flags of the settings, because every user can read arguments, and these may contain
+// passwords.
 std::string OrderVariable(const JobOrder& order, const CommonOptions& options);
 
 // Takes that variable out of the environment, so that the job's command does not get it, and adds
-// the flags to `options`. Returns nullopt if a user has started this process.
+// the hints and the flags to `options`. Returns nullopt if a user has started this process.
 std::optional<JobOrder> InheritFromParent(CommonOptions& options);
 
 // The socket between the scheduler and the process of one attempt.

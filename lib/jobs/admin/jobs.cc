@@ -1,6 +1,7 @@
 // Client::ListJobs, InspectJob, SyncJobs, and the calls that change a job's record.
 #include "jobs/admin/jobs.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -70,6 +71,29 @@ class JobSyncer final : public JobOperation {
  private:
   const std::string name_;
   core::JobState record_;
+};
+
+// Finds out for how long some voting node, in any group, still refuses runs.
+class RefusalReader final : public JobOperation {
+ public:
+  RefusalReader(detail::ClientState& client, detail::AdminCalls::Done<core::milliseconds> done)
+      : JobOperation(client), done_(std::move(done)) {}
+
+  void Read(int group) {
+    if (group == client().group_count()) {
+      done_(longest_);
+      return;
+    }
+    // A node refuses the same times for all jobs, so any name shows them.
+    Send(group, core::ReadJobQuery(LockKeyOf("any")), [this, group](core::QueryResult result) {
+      longest_ = std::max(longest_, core::JobNodes(result).TimeUntilAllAcceptRuns());
+      Read(group + 1);
+    });
+  }
+
+ private:
+  detail::AdminCalls::Done<core::milliseconds> done_;
+  core::milliseconds longest_{0};
 };
 
 // Reads the records of several jobs. With `syncs`, it first syncs each job: it merges the nodes'
@@ -207,6 +231,15 @@ void AdminCalls::SyncJobs(ClientState& client, Done<JobList> done) {
     return;
   }
   std::make_shared<admin::JobReader>(client, /*syncs=*/true, std::move(done))->ReadAll();
+}
+
+void AdminCalls::TimeUntilNodesAcceptRuns(ClientState& client,
+                                          Done<std::chrono::milliseconds> done) {
+  if (absl::Status status = client.CheckOpen(); !status.ok()) {
+    done(std::move(status));
+    return;
+  }
+  std::make_shared<admin::RefusalReader>(client, std::move(done))->Read(/*group=*/0);
 }
 
 void AdminCalls::InspectJob(ClientState& client, const std::string& name,

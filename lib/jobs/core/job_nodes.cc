@@ -176,6 +176,18 @@ JobTime JobNodes::LatestTimeWithLostVotes() const {
       [](const JobNode& node) { return node.has_guard ? node.votes_lost_up_to : JobTime(); });
 }
 
+milliseconds JobNodes::TimeUntilAllAcceptRuns() const {
+  // Scheduled times are whole seconds, so the present one can be this old.
+  constexpr std::chrono::seconds kResolution{1};
+  milliseconds longest{0};
+  for (const JobNode& node : nodes_) {
+    if (!node.answered || !node.is_open) continue;
+    longest = std::max(longest, node.votes_lost_up_to + kResolution - node.now);
+  }
+  // The cap keeps a wrong clock from pushing the result far into the future.
+  return std::min(longest, 2 * kJobClockSlack + kResolution);
+}
+
 JobTime JobNodes::StartOfAcceptedTimes(Unknown lost_votes_policy) const {
   const auto refuses_up_to = [lost_votes_policy](const JobNode& node) {
     return node.is_open ? node.LatestRefusedTime(lost_votes_policy) : JobTime::max();

@@ -120,6 +120,9 @@ class JobNodes {
   // Returns the latest scheduled time for which too many nodes may have forgotten, in a loss of
   // data, whether they granted a run. Returns zero if there is none.
   JobTime LatestTimeWithLostVotes() const;
+  // A node that may have lost data refuses runs for a moment after its quarantine (J3). Returns how
+  // long it takes until every voting node accepts a run that becomes due then.
+  milliseconds TimeUntilAllAcceptRuns() const;
   // Returns the scheduled time after which a quorum remembers every run that it has granted. This
   // allows not only for losses of data, but also for the trimming of old entries.
   JobTime StartOfQuorumVoteHistory() const;

@@ -1,7 +1,9 @@
 // Client::CheckRestart: checks whether all locks would survive the stop of any one server.
 //
 // The check has three steps:
-//  1. It probes the nodes with a test lock. A quorum must remain without any one server.
+//  1. It probes the nodes with a test lock. A quorum must remain without any one server. If a node
+//     has just left its quarantine, the check then waits until that node accepts runs of jobs
+//     again.
 //  2. It lists all locks, and looks for holders at risk: those that have so few keys that one
 //     server's stop could take their quorum. It repeats the listing for a while, because
 //     living holders release their locks, or add keys on further nodes. A kept lock without a
@@ -142,7 +144,13 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
       Finish(State::kNodes, "stopping another server would leave no quorum");
       return;
     }
-    StartListing();
+    detail::AdminCalls::TimeUntilNodesAcceptRuns(detail::AdminCalls::StateOf(client_),
+                                                 Then(&RestartChecker::StartListingAfter));
+  }
+
+  void StartListingAfter(std::chrono::milliseconds pause) {
+    timer_.expires_after(pause);
+    timer_.async_wait([self = shared_from_this()](asio::error_code) { self->StartListing(); });
   }
 
   void FinishAsNeverSafe() {

@@ -12,10 +12,12 @@ namespace holdfast::cluster {
 ClusterNodes::ClusterNodes(const asio::any_io_executor& executor,
                            const wire::SessionOptions& session,
                            std::shared_ptr<const ClusterEndpoints> endpoints,
+                           std::shared_ptr<core::ClusterCheck> cluster_check,
                            wire::EventSink on_event, std::function<void()> on_failure)
     : executor_(executor),
       session_(session),
       endpoints_(std::move(endpoints)),
+      cluster_check_(std::move(cluster_check)),
       on_event_(std::move(on_event)),
       on_failure_(std::move(on_failure)) {}
 
@@ -50,7 +52,8 @@ wire::Session& ClusterNodes::At(const core::NodeAddress& node) {
   const std::string name = node.name();
   const auto found = sessions_.find(name);
   if (found != sessions_.end()) return *found->second;
-  const auto locator = std::make_shared<core::FixedLocator>(endpoints_->Reach(node));
+  const auto locator =
+      std::make_shared<core::FixedLocator>(endpoints_->Reach(node), cluster_check_);
   const auto session = std::make_shared<wire::Session>(executor_, session_, locator, SinkFor(name));
   // The address map of the user may have sent a command to the node meanwhile.
   const auto [entry, is_new] = sessions_.emplace(name, session);
@@ -82,6 +85,10 @@ void ClusterNodes::OnEvent(ConnectionEvent event) {
 bool ClusterNodes::AnyReady() const {
   return std::any_of(sessions_.begin(), sessions_.end(),
                      [](const auto& entry) { return entry.second->is_ready(); });
+}
+
+bool ClusterNodes::AnyOpen() const {
+  return std::ranges::any_of(sessions_, [](const auto& entry) { return entry.second->is_open(); });
 }
 
 void ClusterNodes::NoteOutages() {

@@ -25,7 +25,8 @@ class ClusterNodes final : public std::enable_shared_from_this<ClusterNodes> {
   // must not call this object. `on_failure` is called when a connection fails, since the cluster
   // may have changed.
   ClusterNodes(const asio::any_io_executor& executor, const wire::SessionOptions& session,
-               std::shared_ptr<const ClusterEndpoints> endpoints, wire::EventSink on_event,
+               std::shared_ptr<const ClusterEndpoints> endpoints,
+               std::shared_ptr<core::ClusterCheck> cluster_check, wire::EventSink on_event,
                std::function<void()> on_failure);
 
   // Connects to all masters, and ends the sessions of nodes that have left the cluster.
@@ -37,6 +38,7 @@ class ClusterNodes final : public std::enable_shared_from_this<ClusterNodes> {
   void Break(const core::NodeAddress& node, const std::string& why);
 
   bool IsReady(const core::NodeAddress& node) const;
+  bool AnyOpen() const;  // Whether some session is connected, or still tries to connect.
   bool any_ready() const { return any_ready_.load(std::memory_order_relaxed); }  // Any thread.
   // The earliest and the latest Session::away_from(). Any thread.
   core::TimePoint any_away_from() const { return any_away_from_.load(std::memory_order_relaxed); }
@@ -60,6 +62,7 @@ class ClusterNodes final : public std::enable_shared_from_this<ClusterNodes> {
   const asio::any_io_executor executor_;
   const wire::SessionOptions session_;
   const std::shared_ptr<const ClusterEndpoints> endpoints_;
+  const std::shared_ptr<core::ClusterCheck> cluster_check_;
   const wire::EventSink on_event_;
   const std::function<void()> on_failure_;
   std::unordered_map<std::string, SessionPtr> sessions_;  // By NodeAddress::name().

@@ -122,8 +122,24 @@ wire::SessionOptions ForNodes(wire::SessionOptions session, const RedisOptions& 
   return session;
 }
 
-// The topology is read this often, because no error shows that a replica has joined.
-constexpr core::milliseconds kReplicaPeriod{5'000};
+TopologyReader::Options ReaderOptions(const wire::SessionOptions& session,
+                                      const std::shared_ptr<ClusterNodes>& nodes,
+                                      std::shared_ptr<detail::ClusterHints> hints) {
+  // No error shows that a replica has joined, or has a new address. That matters if replicas serve
+  // reads, or if no other master could report it later (C3).
+  const auto needs_polling = [nodes, replica_reads = session.login.replica_reads](
+                                 const core::Topology& topology) {
+    const auto masters = std::ranges::count_if(topology.nodes(), &core::TopologyNode::is_master);
+    return (replica_reads || masters == 1) && nodes->AnyOpen();
+  };
+  return {.session = session,
+          .pause = core::milliseconds(100),
+          .longest_pause = core::milliseconds(1'000),
+          .hints = std::move(hints),
+          .needs_polling = needs_polling,
+          .is_ready = [nodes](const core::NodeAddress& node) { return nodes->IsReady(node); },
+          .on_read = [nodes](const core::Topology& topology) { nodes->Follow(topology); }};
+}
 
 absl::Status CrossSlot(std::string_view command, std::uint16_t slot, std::uint16_t other) {
   return core::InvalidArgument(
@@ -135,20 +151,24 @@ absl::Status CrossSlot(std::string_view command, std::uint16_t slot, std::uint16
 }  // namespace
 
 ClusterRouter::ClusterRouter(const asio::any_io_executor& executor, wire::SessionOptions session,
-                             const RedisOptions& options, wire::EventSink on_event)
+                             const RedisOptions& options,
+                             std::shared_ptr<detail::ClusterHints> hints, wire::EventSink on_event)
     : executor_(executor), cluster_(std::make_shared<ClusterState>()) {
   session = ForNodes(std::move(session), options);
   cluster_->executor = executor;
   cluster_->options = options;
   cluster_->endpoints = std::make_shared<ClusterEndpoints>(options);
+  cluster_->known = std::make_shared<core::KnownCluster>();
   auto on_failure = [weak = std::weak_ptr(cluster_)] {
     if (const auto cluster = weak.lock()) cluster->map->RefreshBehind();
   };
-  cluster_->nodes = std::make_shared<ClusterNodes>(executor, session, cluster_->endpoints,
-                                                   std::move(on_event), std::move(on_failure));
-  const auto period = options.read_from_replicas ? kReplicaPeriod : core::milliseconds(0);
-  cluster_->map =
-      std::make_shared<ClusterMap>(executor, session, cluster_->endpoints, cluster_->nodes, period);
+  cluster_->nodes =
+      std::make_shared<ClusterNodes>(executor, session, cluster_->endpoints, cluster_->known,
+                                     std::move(on_event), std::move(on_failure));
+  auto reader = std::make_shared<TopologyReader>(
+      executor, ReaderOptions(session, cluster_->nodes, std::move(hints)), cluster_->endpoints,
+      cluster_->known);
+  cluster_->map = std::make_shared<ClusterMap>(executor, session.reconnect, std::move(reader));
 }
 
 void ClusterRouter::Start() {

@@ -25,8 +25,10 @@ class ClusterRouter final : public wire::Router,
                             public std::enable_shared_from_this<ClusterRouter> {
  public:
   // `session`: the options for connections to nodes. `options` must be valid, and name a cluster.
+  // `hints` may be null.
   ClusterRouter(const asio::any_io_executor& executor, wire::SessionOptions session,
-                const RedisOptions& options, wire::EventSink on_event);
+                const RedisOptions& options, std::shared_ptr<detail::ClusterHints> hints,
+                wire::EventSink on_event);
 
   void Start() override;
   void Execute(wire::Request request) override;
@@ -39,6 +41,7 @@ class ClusterRouter final : public wire::Router,
   bool is_connected() const override { return is_ready(); }
   bool is_ready() const override;
   wire::Outage outage() const override;
+  std::shared_ptr<core::ClusterCheck> cluster_check() const override { return cluster_->known; }
 
  private:
   using Then = absl::AnyInvocable<void(const absl::Status&)>;

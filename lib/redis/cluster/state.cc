@@ -14,25 +14,13 @@ namespace {
 // The nodes could be reached, and refused the client. Waiting does not help.
 bool IsLasting(const absl::Status& problem) { return !problem.ok() && !IsUnavailable(problem); }
 
-TopologyReader::Options ReaderOptions(const wire::SessionOptions& session,
-                                      const std::shared_ptr<ClusterNodes>& nodes) {
-  return {.session = session,
-          .pause = core::milliseconds(100),
-          .longest_pause = core::milliseconds(1'000),
-          .is_ready = [nodes](const core::NodeAddress& node) { return nodes->IsReady(node); },
-          .on_read = [nodes](const core::Topology& topology) { nodes->Follow(topology); }};
-}
-
 }  // namespace
 
-ClusterMap::ClusterMap(const asio::any_io_executor& executor, const wire::SessionOptions& session,
-                       std::shared_ptr<ClusterEndpoints> endpoints,
-                       const std::shared_ptr<ClusterNodes>& nodes, core::milliseconds period)
+ClusterMap::ClusterMap(const asio::any_io_executor& executor, ReconnectStrategy reconnect,
+                       std::shared_ptr<TopologyReader> reader)
     : executor_(executor),
-      reconnect_(session.reconnect),
-      period_(period),
-      reader_(std::make_shared<TopologyReader>(executor, ReaderOptions(session, nodes),
-                                               std::move(endpoints))),
+      reconnect_(std::move(reconnect)),
+      reader_(std::move(reader)),
       timer_(executor) {}
 
 void ClusterMap::Start(Done on_give_up) {
@@ -78,7 +66,6 @@ void ClusterMap::OnFirstRead(const absl::Status& result) {
   unreachable_ = IsUnavailable(result);
   if (result.ok()) {
     known_ = true;
-    AwaitPeriod();
   } else {
     TryAgain(result);
   }
@@ -89,22 +76,9 @@ void ClusterMap::OnFirstRead(const absl::Status& result) {
 void ClusterMap::TryAgain(const absl::Status& problem) {
   const ReconnectDecision decision = reconnect_(retries_++, problem);
   if (!decision.pause()) return on_give_up_(decision.error().ok() ? problem : decision.error());
-  CallAfter(core::BoundedPause(*decision.pause()), &ClusterMap::ReadFirst);
-}
-
-void ClusterMap::AwaitPeriod() {
-  if (period_.count() > 0) CallAfter(period_, &ClusterMap::OnPeriod);
-}
-
-void ClusterMap::OnPeriod() {
-  RefreshBehind();
-  AwaitPeriod();
-}
-
-void ClusterMap::CallAfter(core::milliseconds pause, void (ClusterMap::*next)()) {
-  timer_.expires_after(pause);
-  timer_.async_wait([self = shared_from_this(), next](asio::error_code error) {
-    if (!error && !self->reader_->stopped()) (self.get()->*next)();
+  timer_.expires_after(core::BoundedPause(*decision.pause()));
+  timer_.async_wait([self = shared_from_this()](asio::error_code error) {
+    if (!error && !self->reader_->stopped()) self->ReadFirst();
   });
 }
 

@@ -32,10 +32,8 @@ class ClusterMap final : public std::enable_shared_from_this<ClusterMap> {
  public:
   using Done = absl::AnyInvocable<void(const absl::Status&)>;
 
-  // `period`: how often the topology is read although nothing seems to have changed; 0: never.
-  ClusterMap(const asio::any_io_executor& executor, const wire::SessionOptions& session,
-             std::shared_ptr<ClusterEndpoints> endpoints,
-             const std::shared_ptr<ClusterNodes>& nodes, core::milliseconds period);
+  ClusterMap(const asio::any_io_executor& executor, ReconnectStrategy reconnect,
+             std::shared_ptr<TopologyReader> reader);
 
   // Tries until the topology is known, as the reconnect strategy says. Calls `on_give_up` if the
   // strategy stops trying.
@@ -46,10 +44,9 @@ class ClusterMap final : public std::enable_shared_from_this<ClusterMap> {
   bool unreachable() const { return unreachable_.load(std::memory_order_relaxed); }
   core::Topology& topology() { return reader_->topology(); }
 
-  // Reads the topology again. If `first` has a port, that node is asked first, and is also asked
-  // for masters without slots. `done` gets the result, never inside this call, and has no deadline.
-  // If the topology is not known yet, `done` is called only on success, or on an error that waiting
-  // cannot fix.
+  // Reads the topology again. If `first` has a port, that node is asked first. `done` gets the
+  // result, never inside this call, and has no deadline. If the topology is not known yet, `done`
+  // is called only on success, or on an error that waiting cannot fix.
   void Refresh(const core::NodeAddress& first, Done done);
   // The same, if the topology is known, without a result.
   void RefreshBehind();
@@ -64,20 +61,16 @@ class ClusterMap final : public std::enable_shared_from_this<ClusterMap> {
   void ReadFirst();
   void OnFirstRead(const absl::Status& result);
   void TryAgain(const absl::Status& problem);
-  void AwaitPeriod();
-  void OnPeriod();
-  void CallAfter(core::milliseconds pause, void (ClusterMap::*next)());
 
   const asio::any_io_executor executor_;
   const ReconnectStrategy reconnect_;
-  const core::milliseconds period_;
   const std::shared_ptr<TopologyReader> reader_;
   std::atomic<bool> known_ = false;
   std::atomic<bool> unreachable_ = false;
   Done on_give_up_;
   std::vector<Done> waiting_;  // For the first topology.
   int retries_ = 0;
-  asio::steady_timer timer_;  // For the next try, or the next period.
+  asio::steady_timer timer_;  // For the next try.
 };
 
 class ClusterCommand;
@@ -87,6 +80,7 @@ struct ClusterState {
   asio::any_io_executor executor;
   RedisOptions options;
   std::shared_ptr<ClusterEndpoints> endpoints;
+  std::shared_ptr<core::KnownCluster> known;
   std::shared_ptr<ClusterNodes> nodes;
   std::shared_ptr<ClusterMap> map;
 

@@ -3,6 +3,7 @@
 #include <span>
 
 #include "base/text.h"
+#include "redis/core/cluster_check.h"
 #include "redis/core/errors.h"
 #include "redis/core/redirect.h"
 #include "redis/core/resp.h"
@@ -13,7 +14,7 @@ namespace {
 constexpr std::string_view kNeedsNoPassword = "ERR AUTH <password> called without";
 
 struct LoginStep {
-  enum : Tag { kAuth, kName, kSelect, kReadOnly, kPing };
+  enum : Tag { kAuth, kName, kSelect, kReadOnly, kClusterSlots, kPing };
 };
 
 bool IsTransient(std::string_view error) {
@@ -103,14 +104,18 @@ void Login::Start(const Endpoint& endpoint, const LoginOptions& options, Pipelin
   refused_for_now_ = false;
   only_user_ = HasOnlyUser(endpoint);
   sentinel_ = options.sentinel;
+  cluster_check_ = options.cluster_check;
   PushAuth(pipeline, LoginStep::kAuth, endpoint, deadline);
   PushName(pipeline, LoginStep::kName, options.client_name, deadline);
   PushSelect(pipeline, LoginStep::kSelect, endpoint, deadline);
   if (options.replica_reads) PushCommand(pipeline, LoginStep::kReadOnly, deadline, {"READONLY"});
+  if (cluster_check_) ClusterCheck::Ask(pipeline, LoginStep::kClusterSlots, deadline);
   PushCommand(pipeline, LoginStep::kPing, deadline, {"PING"});
 }
 
 Login::State Login::OnReply(Tag tag, ReplyView reply) {
+  const bool is_transient = reply.is_error() && IsTransient(reply.text());
+  if (tag == LoginStep::kClusterSlots && !is_transient) return OnClusterSlots(reply);
   if (reply.is_error()) return OnError(tag, reply.text());
   return tag == LoginStep::kPing ? OnPing(reply.text()) : State::kUnderWay;
 }
@@ -129,6 +134,13 @@ Login::State Login::OnError(Tag tag, std::string_view error) {
   problem_ = tag == LoginStep::kAuth ? AuthProblemOf(error, only_user_) : ProblemOf(error);
   // Waiting cannot help, and only a denial ends the wait for Sentinels.
   if (sentinel_ && error.starts_with(kNeedsNoPassword)) problem_.vote = Vote::kDenied;
+  return State::kFailed;
+}
+
+Login::State Login::OnClusterSlots(ReplyView reply) {
+  const ClusterCheck::Result checked = cluster_check_->Check(reply);
+  if (!checked.problem) return State::kUnderWay;
+  problem_ = *checked.problem;
   return State::kFailed;
 }
 

@@ -3,6 +3,7 @@
 #define HOLDFAST_REDIS_CORE_AUTH_H_
 
 #include <initializer_list>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -15,6 +16,8 @@
 #include "redis/core/reply.h"
 
 namespace holdfast::core {
+
+class ClusterCheck;
 
 // Why a server cannot be used now. The vote is the kind of problem.
 struct NodeProblem {
@@ -68,12 +71,13 @@ struct LoginOptions {
   bool replica_reads = false;    // Sends READONLY, so that a replica of a cluster serves reads.
   // The server may refuse the name, and a password that it does not need counts as denied.
   bool sentinel = false;
+  std::shared_ptr<const ClusterCheck> cluster_check = {};  // Set for a server of a cluster.
 };
 
 // The pause before logging in again to a server that is loading or busy.
 inline constexpr milliseconds kLoadingPause{50};
 
-// AUTH, CLIENT SETNAME, SELECT, READONLY and PING, sent in one piece.
+// AUTH, CLIENT SETNAME, SELECT, READONLY, CLUSTER SLOTS and PING, sent in one piece.
 class Login {
  public:
   enum class State {
@@ -95,11 +99,13 @@ class Login {
 
  private:
   State OnError(Tag tag, std::string_view error);
+  State OnClusterSlots(ReplyView reply);
   State OnPing(std::string_view answer);
 
   bool refused_for_now_ = false;
   bool only_user_ = false;
   bool sentinel_ = false;
+  std::shared_ptr<const ClusterCheck> cluster_check_;
   NodeProblem problem_;
 };
 

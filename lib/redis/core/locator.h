@@ -12,6 +12,7 @@
 #include "base/time.h"
 #include "holdfast/endpoint.h"
 #include "redis/core/auth.h"
+#include "redis/core/cluster_check.h"
 #include "redis/core/node_address.h"
 #include "redis/core/pipeline.h"
 
@@ -111,14 +112,25 @@ class Locator {
   // What messages call the server until it is found.
   virtual std::string name() const { return "the server"; }
 
+  // Ends `link`, which was started for an answer, when the client leaves that server: for the new
+  // master of a Sentinel group, or for another cluster.
+  virtual void Track(const std::shared_ptr<LinkBase>& link) {
+    if (const auto check = cluster_check()) check->Track(link);
+  }
+
+  // The next two are for clusters.
+
+  // What each new connection must pass; null if the server is not part of a cluster.
+  virtual std::shared_ptr<ClusterCheck> cluster_check() const { return nullptr; }
+  // Takes the cluster-node-timeout that a server has reported.
+  virtual void OnNodeTimeout(milliseconds /*timeout*/) {}
+
   // The rest is for Sentinel groups.
 
   // What messages say until the first Locate() has ended; empty: nothing special.
   virtual std::string pending() const { return ""; }
   // What the Sentinels said when the master was last located.
   virtual std::optional<GroupView> group() const { return std::nullopt; }
-  // Ends `link`, which was started for an answer, when another server becomes the master.
-  virtual void Track(const std::shared_ptr<LinkBase>& /*link*/) {}
   // Checks at once whether another server has become the master.
   virtual void Recheck() {}
   // Closes the locator's own connections, until the next Locate().
@@ -128,13 +140,16 @@ class Locator {
 // For a server whose address and login never change.
 class FixedLocator final : public Locator {
  public:
-  explicit FixedLocator(Endpoint endpoint) : endpoint_(std::move(endpoint)) {}
+  explicit FixedLocator(Endpoint endpoint, std::shared_ptr<ClusterCheck> cluster_check = nullptr)
+      : endpoint_(std::move(endpoint)), cluster_check_(std::move(cluster_check)) {}
 
   void Locate(TimePoint, Located done) override { done(endpoint_); }
   std::string name() const override { return endpoint_.name(); }
+  std::shared_ptr<ClusterCheck> cluster_check() const override { return cluster_check_; }
 
  private:
   const Endpoint endpoint_;
+  const std::shared_ptr<ClusterCheck> cluster_check_;
 };
 
 }  // namespace holdfast::core

@@ -48,7 +48,7 @@ std::optional<Redirect> ReadTarget(std::string_view text) {
   const auto slot = ParseNumber<std::uint16_t>(text.substr(0, space));
   auto host = ReadHost(text.substr(space + 1, colon - space - 1));
   const auto port = ParseNumber<std::uint16_t>(text.substr(colon + 1));
-  if (!slot || *slot >= kSlots || !host || !port || *port == 0) return std::nullopt;
+  if (!slot || *slot >= kSlots || !host || !port) return std::nullopt;
   return Redirect{.slot = *slot, .host = *std::move(host), .port = *port};
 }
 

@@ -24,8 +24,8 @@ struct Redirect {
 
   // Set for kMoved and kAsk only.
   std::uint16_t slot = 0;
-  std::string host = {};  // Lower case. Empty: the host of the node that answered. "?": unknown.
-  std::uint16_t port = 0;
+  std::string host = {};   // Lower case. Empty: the host of the node that answered. "?": unknown.
+  std::uint16_t port = 0;  // 0: the cluster has lost the address.
 };
 
 // Reads the text of an error reply. After all kinds but kNone the command was not executed.

@@ -38,6 +38,13 @@ struct SessionOptions {
 // Locates the server, connects and logs in. After a failure, the reconnect strategy decides whether
 // and when this is repeated. Must be created by std::make_shared.
 class ReconnectLoop : public std::enable_shared_from_this<ReconnectLoop>, protected Link::Owner {
+ public:
+  // The IP address of the present link, or else of the last one that has failed.
+  net::Dialed dialed() const {
+    if (!link_) return last_dialed_;
+    return {.address = link_->address(), .has_more = link_->has_more_addresses()};
+  }
+
  protected:
   // An attempt goes from kLocating to kReady. After a failure, the loop is kWaiting for the next
   // attempt. StopLoop() leads to kIdle or kEnded.
@@ -87,7 +94,9 @@ class ReconnectLoop : public std::enable_shared_from_this<ReconnectLoop>, protec
     link.addresses.last = std::move(last_addresses);
     link_ = std::make_shared<Link>(executor_, std::move(link), static_cast<Link::Owner&>(*this));
     locator_->Track(link_);
-    link_->Start(endpoint_, options_.login);
+    core::LoginOptions login = options_.login;
+    login.cluster_check = locator_->cluster_check();
+    link_->Start(endpoint_, std::move(login));
   }
 
   void RetryOrGiveUp() {
@@ -135,6 +144,7 @@ class ReconnectLoop : public std::enable_shared_from_this<ReconnectLoop>, protec
   }
   void OnEnd(core::NodeProblem problem) final {
     const auto self = shared_from_this();
+    last_dialed_ = dialed();
     link_ = nullptr;
     FailAttempt(core::StatusOf(endpoint_, problem));
   }
@@ -158,6 +168,7 @@ class ReconnectLoop : public std::enable_shared_from_this<ReconnectLoop>, protec
   }
 
   std::uint64_t epoch_ = 0;  // Each attempt and each stop makes earlier callbacks void.
+  net::Dialed last_dialed_;
   core::TimePoint watched_deadline_ = core::kNever;
   net::StrandAlarm retry_timer_{executor_};
   net::StrandAlarm deadline_timer_{executor_};

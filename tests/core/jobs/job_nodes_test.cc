@@ -18,6 +18,7 @@ struct Node {
   std::string record = {};
   std::string lock = {};
   std::string now = "25000";
+  std::string refused_up_to = "0";
   bool down = false;
 };
 const Node kDown = {.down = true};
@@ -27,7 +28,7 @@ QueryResult Answers(const std::vector<Node>& nodes) {
   for (const Node& node : nodes) {
     Reply reply;
     SetArray(reply, {node.lock, node.lock.empty() ? ":-2" : ":100", node.entries, node.record,
-                     node.now, "pass", "1", "0"});
+                     node.now, "pass", "1", node.refused_up_to});
     QueryAnswer& answer = result.nodes.emplace_back();
     answer.status.node = "a";
     answer.status.reason = "connection refused";
@@ -120,6 +121,17 @@ TEST(JobNodesTest, NodeWhoseAdmissionHasFailedNeitherVotesNorRemembers) {
   result.nodes[0].status.vote = Vote::kError;
   EXPECT_GT(JobNodes(result).StartOfQuorumVoteHistory(), At(25'000));
   EXPECT_EQ(JobNodes(result).Count(&JobNode::is_open), 0);
+}
+
+TEST(JobNodesTest, AllNodesAcceptRunsOnceThePresentSecondIsAfterTheirRefusals) {
+  const auto wait = [](const std::string& refused_up_to) {
+    return JobNodes(Answers({{}, {.refused_up_to = refused_up_to}, kDown}))
+        .TimeUntilAllAcceptRuns();
+  };
+  EXPECT_EQ(wait("0"), 0ms);
+  EXPECT_EQ(wait("24000"), 0ms);
+  EXPECT_EQ(wait("26001"), 2001ms);
+  EXPECT_EQ(wait("99000"), 3s) << "a wrong clock";
 }
 
 TEST(JobNodesTest, NodeRefusesWhatIs31DaysBehindItsOwnClock) {

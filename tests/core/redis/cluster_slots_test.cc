@@ -58,32 +58,42 @@ TEST(ClusterSlotsTest, SaysWhatIsMalformed) {
   EXPECT_EQ(Read("[7]"), at + "7 is no range with its nodes");
   EXPECT_EQ(Read("[[0 5 'a']]"), at + "'a' is no node");
   EXPECT_EQ(Read("[[0 5 ['a']]]"), at + "an array of 1 is no node");
-  EXPECT_EQ(Read("[[0 5 ['a' 0]]]"), at + "0 is no port");
   EXPECT_EQ(Read("[[0 5 ['a' 65536]]]"), at + "65536 is no port");
   EXPECT_EQ(Read("[[0 5 ['a' '1']]]"), at + "'1' is no port");
   EXPECT_EQ(Read("[[0 5 ['a b' 1]]]"), at + "'a b' is no host");
   EXPECT_EQ(Read("[[0 5 ['\x1b' 1]]]"), at + "'\\x1b' is no host");
   EXPECT_EQ(Read("[[0 5 [7 1]]]"), at + "7 is no host");
-  EXPECT_EQ(Read("[[0 5 ['a' 1 'b b']]]"), at + "'b b' is no node id");
-  EXPECT_EQ(Read("[[0 5 ['a' 1 []]]]"), at + "an array of 0 is no node id");
-  EXPECT_EQ(Read("[[0 5 ['a' 1] ['b' -1]]]"), at + "-1 is no port");
   EXPECT_EQ(Read("5"), "CLUSTER SLOTS of asked:7000: 5 is no array");
   EXPECT_EQ(Read("nil"), "CLUSTER SLOTS of asked:7000: nil is no array");
   EXPECT_EQ(CodeOf("nil"), absl::StatusCode::kInternal);
   EXPECT_EQ(CodeOf("[7]"), absl::StatusCode::kInternal);
 }
 
-TEST(ClusterSlotsTest, ASlotIsListedOnce) {
-  EXPECT_EQ(Read("[[0 5 ['a' 1]] [5 6 ['b' 2]]]"),
-            "CLUSTER SLOTS of asked:7000: entry 2: slots 5 to 6 are listed twice");
-  EXPECT_EQ(Read("[[0 5 ['?' 1]] [5 6 ['b' 2]]]"),
-            "CLUSTER SLOTS of asked:7000: entry 2: slots 5 to 6 are listed twice");
+TEST(ClusterSlotsTest, AnUnusableEntryCostsOnlyItsOwnSlots) {
+  for (const std::string entry : {"[0 5 ['' 0 'aa']]", "[0 5 ['a' 0 'aa'] ['c' 3 'cc']]",
+                                  "[0 5 ['a b' 1]]", "[0 5 ['a' nil]]", "[0 5 ['a' 65536]]",
+                                  "[0 5]", "[5 0 ['a' 1]]", "[0 16384 ['a' 1]]", "nil"}) {
+    EXPECT_EQ(Read("[" + entry + " [6 16383 ['b' 2 'bb']]]"), "b:2 6-16383; nobody 0-5") << entry;
+  }
+}
+
+TEST(ClusterSlotsTest, AnUnusableReplicaIsLeftOut) {
+  for (const std::string replica : {"['' 0 'bb']", "['b' -1]", "['b']", "7"}) {
+    EXPECT_EQ(Read("[[0 16383 ['a' 1] " + replica + " ['c' 3]]]"),
+              "a:1 0-16383; c:3 of a:1; nobody")
+        << replica;
+  }
+}
+
+TEST(ClusterSlotsTest, ASlotThatIsListedTwiceStaysWithItsFirstMaster) {
+  EXPECT_EQ(Read("[[0 16383 ['a' 1]] [5 6 ['b' 2]]]"), "a:1 0-16383; b:2; nobody");
 }
 
 TEST(ClusterSlotsTest, AServerThatKnowsNoOwnerIsOfNoUse) {
   EXPECT_EQ(Read("[]"), "asked:7000 knows no owner of any slot");
   EXPECT_EQ(CodeOf("[]"), absl::StatusCode::kUnavailable);
-  EXPECT_EQ(Read("[[0 16383 ['?' 1]]]"), "asked:7000 knows no host of any node");
+  EXPECT_EQ(Read("[[0 16383 ['?' 1]]]"), "asked:7000 knows no address of any master");
+  EXPECT_EQ(CodeOf("[[0 16383 ['' 0]]]"), absl::StatusCode::kUnavailable);
   EXPECT_EQ(CodeOf("[[0 16383 ['?' 1]]]"), absl::StatusCode::kUnavailable);
 }
 
@@ -108,7 +118,7 @@ TEST(ClusterSlotsTest, ErrorsOfTheServerKeepTheirSense) {
 TEST(ClusterSlotsTest, TooManyNodesAreRefused) {
   std::string text = "[[0 16383";
   for (int i = 0; i < 1001; ++i) text += " ['a' " + std::to_string(i + 1) + "]";
-  EXPECT_EQ(Read(text + "]]"), "CLUSTER SLOTS of asked:7000: entry 1: more than 1000 nodes");
+  EXPECT_EQ(Read(text + "]]"), "CLUSTER SLOTS of asked:7000: more than 1000 nodes");
 }
 
 TEST(ClusterSlotsTest, TheLargestTopologyIsRead) {
@@ -131,18 +141,18 @@ TEST(ClusterSlotsTest, TooManyMastersAreRefused) {
     const std::string number = std::to_string(i);
     text += "[" + number + " " + number + " ['a' " + std::to_string(i + 1) + "]]";
   }
-  EXPECT_EQ(Read(text + "]"), "CLUSTER SLOTS of asked:7000: entry 1001: more than 1000 nodes");
+  EXPECT_EQ(Read(text + "]"), "CLUSTER SLOTS of asked:7000: more than 1000 nodes");
 }
 
-TEST(ClusterSlotsTest, NodeIdsAreShortWords) {
-  EXPECT_EQ(Read("[[0 16383 ['a' 1 '09azAZ']]]"), "a:1 0-16383; nobody");
-  EXPECT_EQ(Read("[[0 16383 ['a' 1 '" + std::string(64, 'x') + "']]]"), "a:1 0-16383; nobody");
-  const std::string at = "CLUSTER SLOTS of asked:7000: entry 1: ";
-  EXPECT_EQ(Read("[[0 16383 ['a' 1 '" + std::string(65, 'x') + "']]]"),
-            at + "'" + std::string(60, 'x') + "...' is no node id");
-  for (const std::string id : {"/", ":", "@", "[", "`", "{"}) {
-    EXPECT_EQ(Read("[[0 5 ['a' 1 '" + id + "']]]"), at + "'" + id + "' is no node id");
-  }
+TEST(ClusterSlotsTest, AnIdThatIsNoShortWordIsIgnored) {
+  const auto id_of = [](const std::string& id) {
+    const auto topology = ReadClusterSlots(ReplyText("[[0 5 ['a' 1 " + id + "]]]").reply(), kAsked);
+    return topology.ok() ? topology->nodes().front().id : "(error)";
+  };
+  EXPECT_EQ(id_of("'node-09azAZ'"), "node-09azAZ");
+  EXPECT_EQ(id_of("'" + std::string(64, 'x') + "'"), std::string(64, 'x'));
+  EXPECT_EQ(id_of("'" + std::string(65, 'x') + "'"), "");
+  for (const std::string id : {"'b b'", "'\x1b'", "[]", "7"}) EXPECT_EQ(id_of(id), "") << id;
 }
 
 TEST(ClusterSlotsTest, StatusIsNoArray) {

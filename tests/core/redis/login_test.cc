@@ -1,5 +1,6 @@
 // What a client of commands says on a new connection.
 #include "core/suite.h"
+#include "redis/core/cluster/known_cluster.h"
 
 namespace holdfast::core::login_test {
 namespace {
@@ -39,6 +40,29 @@ class LoginTest : public ::testing::Test, public Pipeline::Receiver {
 TEST_F(LoginTest, PingAloneWhereNothingElseIsAsked) {
   EXPECT_THAT(Start(), ElementsAre("['PING']"));
   EXPECT_EQ(Receive("+PONG\r\n"), State::kDone);
+}
+
+TEST_F(LoginTest, AServerOfAClusterMustBeRecognized) {
+  const auto known = std::make_shared<KnownCluster>();
+  known->Inherit({{.address = {"a", 1}, .id = "aa"}});
+  const std::string before_id = "*1\r\n*3\r\n:0\r\n:16383\r\n*3\r\n" + Bulk("a") + ":1\r\n";
+  EXPECT_THAT(Start({}, {.cluster_check = known}), ElementsAre("['CLUSTER' 'SLOTS']", "['PING']"));
+  EXPECT_EQ(Receive(before_id + Bulk("aa") + "+PONG\r\n"), State::kDone);
+  Start({}, {.cluster_check = known});
+  EXPECT_EQ(Receive("-LOADING wait\r\n+PONG\r\n"), State::kNotYet);
+  Start({}, {.cluster_check = known});
+  EXPECT_EQ(Receive(before_id + Bulk("xx")), State::kFailed);
+  EXPECT_EQ(login_.problem().reason, "it belongs to another cluster");
+}
+
+TEST_F(LoginTest, TheReplyOfAFragmentedClusterFitsTheLimits) {
+  Start({}, {.cluster_check = std::make_shared<KnownCluster>()});
+  std::string slots = "*16384\r\n";
+  for (int slot = 0; slot < kSlots; ++slot) {
+    const std::string number = ":" + std::to_string(slot) + "\r\n";
+    slots += "*3\r\n" + number + number + "*3\r\n" + Bulk("a") + ":1\r\n" + Bulk("aa");
+  }
+  EXPECT_EQ(Receive(slots + "+PONG\r\n"), State::kDone);
 }
 
 TEST_F(LoginTest, AllStepsInOnePiece) {

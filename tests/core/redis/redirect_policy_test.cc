@@ -68,23 +68,32 @@ TEST_F(ClusterRouteTest, AnUnknownHostIsLookedUp) {
   EXPECT_EQ(Refreshed().step, Step::kSendToOwner);
 }
 
-TEST_F(ClusterRouteTest, AnAddressOutsideTheTopologyIsLookedUpFirst) {
-  for (const std::string code : {"MOVED", "ASK"}) {
-    ClusterRoute route(16, kNever);
-    Topology topology = topology_;
-    const RouteAction refresh = route.OnError(code + " 5 new:3", kA, topology, kNow);
-    EXPECT_EQ(refresh.step, Step::kRefresh);
-    EXPECT_EQ(refresh.address, kA);  // The redirecting node knows the target.
-    topology.AddMaster({"new", 3}, "");
-    const RouteAction follow = route.OnRefreshed(absl::OkStatus(), topology, kNow);
-    EXPECT_EQ(follow.step, Step::kSendTo);
-    EXPECT_EQ(follow.address, (NodeAddress{"new", 3}));
-    EXPECT_EQ(follow.asking, code == "ASK");
-  }
+TEST_F(ClusterRouteTest, AnAddressThatTheClusterHasLostIsLookedUp) {
+  EXPECT_EQ(Error("MOVED 5 :0").step, Step::kRefresh);
+  EXPECT_EQ(Error("ASK 5 b:0").step, Step::kRefresh);
+}
+
+TEST_F(ClusterRouteTest, MovedToAnAddressOutsideTheTopologyIsLookedUpFirst) {
+  const RouteAction refresh = Error("MOVED 5 new:3");
+  EXPECT_EQ(refresh.step, Step::kRefresh);
+  EXPECT_EQ(refresh.address, kA);  // The redirecting node knows the target.
+  topology_.AddMaster({"new", 3}, "");
+  const RouteAction follow = Refreshed();
+  EXPECT_EQ(follow.step, Step::kSendTo);
+  EXPECT_EQ(follow.address, (NodeAddress{"new", 3}));
+  EXPECT_FALSE(follow.asking);
+}
+
+TEST_F(ClusterRouteTest, AskIsFollowedToAMasterThatNoTopologyLists) {
+  const RouteAction follow = Error("ASK 5 new:3");
+  EXPECT_EQ(follow.step, Step::kSendTo);
+  EXPECT_EQ(follow.address, (NodeAddress{"new", 3}));
+  EXPECT_TRUE(follow.asking);
+  EXPECT_EQ(follow.moved_slot, std::nullopt);
 }
 
 TEST_F(ClusterRouteTest, AnAddressThatStaysOutsideIsAViolationOfTheProtocol) {
-  EXPECT_EQ(Error("ASK 5 evil:3").step, Step::kRefresh);
+  EXPECT_EQ(Error("MOVED 5 evil:3").step, Step::kRefresh);
   const RouteAction action = Refreshed();
   EXPECT_EQ(action.step, Step::kGiveUp);
   EXPECT_EQ(action.status.code(), absl::StatusCode::kInternal);
@@ -93,14 +102,14 @@ TEST_F(ClusterRouteTest, AnAddressThatStaysOutsideIsAViolationOfTheProtocol) {
 }
 
 TEST_F(ClusterRouteTest, AMalformedRedirectIsNeverFollowed) {
-  for (const std::string text : {"MOVED 5 b:0", "MOVED 16384 b:2", "ASK 5 b", "ASK 5 \x1b:2"}) {
+  for (const std::string text : {"MOVED 5 b:x", "MOVED 16384 b:2", "ASK 5 b", "ASK 5 \x1b:2"}) {
     const RouteAction action = Error(text);
     EXPECT_EQ(action.step, Step::kGiveUp) << text;
     EXPECT_EQ(action.status.code(), absl::StatusCode::kInternal) << text;
     EXPECT_EQ(MessageOf(action).find('\x1b'), std::string::npos);
   }
-  EXPECT_EQ(MessageOf(Error("MOVED 5 b:0")),
-            "protocol error from a:1: the redirection 'MOVED 5 b:0' is malformed");
+  EXPECT_EQ(MessageOf(Error("MOVED 5 b:x")),
+            "protocol error from a:1: the redirection 'MOVED 5 b:x' is malformed");
 }
 
 TEST_F(ClusterRouteTest, WhatIsNotReadyIsTriedAgainAfterAPauseThatGrows) {

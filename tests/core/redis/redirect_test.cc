@@ -64,7 +64,6 @@ TEST(RedirectTest, RefusesWhatNamesNoSlotOrNoAddress) {
                              " a:1",
                              " 1 a",
                              " 1 a:",
-                             " 1 a:0",
                              " 1 a:65536",
                              " 1 a:-1",
                              " 1 a:+1",

@@ -13,6 +13,7 @@ class ReplyText {
  public:
   explicit ReplyText(std::string_view text) : rest_(text) { Read(Reply::kNone); }
 
+  ReplyView view() const { return reply_.root(); }
   holdfast::Reply reply() const { return detail::ReplyAccess::Copy(reply_.root()); }
 
  private:

@@ -73,16 +73,6 @@ TEST(TopologyTest, ASlotIsAssignedOnce) {
   EXPECT_EQ(topology.OwnerOf(100), 0);
 }
 
-TEST(TopologyTest, LearnsOfNodesWithoutSlots) {
-  Topology topology = Three();
-  Topology other;
-  other.Assign({0, 16383}, other.AddMaster({"d", 4}, "idd"));
-  other.AddReplica(kB, "idb", 0);  // Is known already, and better.
-  other.AddReplica({"e", 5}, "ide", 0);
-  topology.Learn(other);
-  EXPECT_EQ(Show(topology), "a:1 0-8191; b:2 8192-16383; c:3 of a:1; d:4; e:5 of d:4; nobody");
-}
-
 TEST(TopologyTest, TheNumberOfNodesIsBounded) {
   Topology topology;
   for (std::uint16_t i = 0; i < kMaxClusterNodes; ++i) {
@@ -90,7 +80,6 @@ TEST(TopologyTest, TheNumberOfNodesIsBounded) {
   }
   EXPECT_EQ(topology.AddMaster(kB, ""), Topology::kNobody);
   EXPECT_EQ(topology.AddReplica(kB, "", 0), Topology::kNobody);
-  topology.Learn(Three());
   EXPECT_EQ(topology.nodes().size(), kMaxClusterNodes);
 }
 
@@ -99,18 +88,6 @@ TEST(TopologyTest, IsNotChangedByWhatHappensToItsCopy) {
   Topology copy = topology;
   copy.Move(0, kB);
   EXPECT_EQ(topology.OwnerOf(0), 0);
-}
-
-TEST(TopologyTest, LearnsNoReplicaOfAMasterForWhichThereWasNoRoom) {
-  Topology topology;
-  for (std::uint16_t i = 1; i < kMaxClusterNodes; ++i) topology.AddMaster({"x", i}, "");
-  Topology other;
-  other.AddMaster(kA, "ida");
-  other.AddReplica(kC, "idc", other.AddMaster(kB, "idb"));
-  topology.Learn(other);
-  EXPECT_TRUE(topology.Contains(kA));
-  EXPECT_FALSE(topology.Contains(kB));
-  EXPECT_FALSE(topology.Contains(kC));
 }
 
 // Addresses of a cluster's nodes, as servers tell them.

@@ -476,16 +476,13 @@ void Admission::WriteRequest(int index, Request request, std::int64_t unix_ms, T
 }
 
 // Returns how long a node must be quarantined. On a cluster, a master that is cut off may grant
-// locks for the cluster-node-timeout, and these must expire too. If the server and the options have
-// different timeouts, the longer one is used, which can only cost time.
+// locks for the cluster-node-timeout, and these must expire too.
 //
 // Outside a cluster, admit.lua adds the time for which a replaced master may still write, because
 // only the node's guard hash shows whether the server has replaced one (F2).
 milliseconds Admission::QuarantineLength(int index) const {
   if (!IsSeat(index)) return options_.max_ttl;
-  const milliseconds timeout =
-      std::max(options_.cluster_node_timeout, nodes_[index].handshake.cluster_node_timeout);
-  return options_.max_ttl + (timeout.count() > 0 ? timeout : kDefaultNodeTimeout);
+  return options_.max_ttl + NodeTimeoutOf(index);
 }
 
 void Admission::WriteOpenArguments(int index, ScriptCall& call) const {
@@ -528,8 +525,11 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
   arguments.client_unix_ms = unix_ms;
   if (node.quarantine_ends_at <= now) arguments.elapsed_quarantine_end = node.quarantine_end_text;
   if (reconfigures) arguments.replaced_max_ttl = reconfiguration_.replaced_max_ttl();
-  arguments.master_overlap = handshake.overlap;
-  arguments.was_overlap_just_read = handshake.min_replicas.has_value() && !node.was_guard_read;
+  // If a seat's guard had an overlap, earlier versions would restart its quarantine at every check.
+  if (!IsSeat(index)) {
+    arguments.master_overlap = handshake.overlap;
+    arguments.was_overlap_just_read = handshake.min_replicas.has_value() && !node.was_guard_read;
+  }
   if (info.is_redis_8_or_later()) arguments.has_io_threads = info.io_threads;
   arguments.is_read_only = !options_.sets_up_empty_nodes;
   arguments.open_node_quarantine_end = node.open_node_quarantine_end;

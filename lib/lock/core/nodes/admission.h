@@ -189,7 +189,7 @@ class Admission {
   // Whether the only node is a disposable server, which is soon open again after a loss (rule 18).
   bool is_disposable() const { return waiver_.applies(); }
   bool is_checking_disposable_server() const { return is_disposable() && !is_check_complete(0); }
-  // Whether the warning "fail-over" applies to the node.
+  // Whether the warning "fail-over" applies to the node, and trusting failovers would end it.
   bool NeedsFailoverDecision(int node) const;
   // How much a warning explains. An observer gets the brief form, and NodeStatus the full one.
   enum class Detail { kBrief, kFull, kWithoutFailover };
@@ -243,6 +243,9 @@ class Admission {
   Request ChooseRequest(int node, TimePoint now) const;
   // Returns when the node's right to vote is next checked as a matter of routine, or kNever.
   TimePoint NextPeriodicReadAt(int node) const;
+  milliseconds NodeTimeoutOf(int seat) const {
+    return NodeTimeout(options_.cluster_node_timeout, nodes_[seat].handshake.cluster_node_timeout);
+  }
   milliseconds QuarantineLength(int node) const;
   // Appends the arguments for open.lua, which ends a quarantine.
   void WriteOpenArguments(int node, ScriptCall& call) const;
@@ -294,8 +297,11 @@ class Admission {
   std::vector<Explanation> Warnings(int node, Detail detail) const;
   // Warns if the user trusts failovers, but the node is a seat or a Sentinel group.
   std::string UnusedTrustWarning(int node) const;
+  // Whether the node is the seat that carries the warnings about its server, to give them only
+  // once.
+  bool IsFirstSeatOnServer(int node) const;
   // Warns if other voting slots of the cluster are on the same master, and so would fail together.
-  std::string SharedMasterWarning(int node) const;
+  Explanation SharedMasterWarning(int node) const;
 
   const AdmissionOptions options_;
   // Our configuration as a text, which admit.lua compares with the stored one. It starts as

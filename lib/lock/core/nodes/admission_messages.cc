@@ -26,13 +26,19 @@ Explanation EvictionWarning(const ServerInfo& info) {
           {"Set maxmemory-policy to volatile-lru or noeviction"}};
 }
 
+// The min-replicas-to-write that requires a majority of a master and its replicas (F1).
+int NeededMinReplicas(int replicas) { return (replicas + 1) / 2; }
+
+// Without CONFIG GET, INFO shows only whether min-replicas-to-write is at least 1.
+int ConfiguredMinReplicas(const HandshakeResult& handshake) {
+  return handshake.info.needs_replicas ? handshake.min_replicas.value_or(1) : 0;
+}
+
 // Warns if the master could go on writing after a failover, because its min-replicas-to-write is
-// too low to require a majority of the servers (F1). Only connected replicas can be counted.
-Explanation FailOverWarning(const HandshakeResult& handshake) {
-  const int replicas = handshake.info.replicas;
-  const int needed = (replicas + 1) / 2;
-  const int configured = handshake.info.needs_replicas ? handshake.min_replicas.value_or(1) : 0;
-  if (configured >= needed) return {};
+// too low for this many replicas (F1).
+Explanation FailOverWarning(const HandshakeResult& handshake, int replicas) {
+  const int needed = NeededMinReplicas(replicas);
+  if (ConfiguredMinReplicas(handshake) >= needed) return {};
   const std::string has_replicas =
       "it has " + std::to_string(replicas) + (replicas == 1 ? " replica" : " replicas");
   const std::string setting = "min-replicas-to-write " + std::to_string(needed);
@@ -53,7 +59,31 @@ Explanation FailOverWarning(const HandshakeResult& handshake) {
   return warning;
 }
 
-// The same warning in brief, with the two choices that the user of a managed service has.
+// A cluster's only master is its own majority, so the cluster never stops it. F1 must do that, and
+// within the `node_timeout` that a seat's quarantine allows for (F11).
+Explanation OnlyMasterWarning(const HandshakeResult& handshake, milliseconds node_timeout) {
+  if (!handshake.replicas_of_only_master) return {};
+  const int replicas = std::max(*handshake.replicas_of_only_master, handshake.info.replicas);
+  if (replicas == 0) return {};
+  Explanation warning = FailOverWarning(handshake, replicas);
+  const bool stops_writing = warning.problem.empty();
+  const bool stops_in_time = handshake.overlap <= node_timeout;
+  if (stops_writing && stops_in_time) return {};
+  if (stops_writing) {
+    warning.problem = "it would keep accepting writes for " + FormatDuration(handshake.overlap) +
+                      " after a failover, which is longer than cluster-node-timeout (" +
+                      FormatDuration(node_timeout) + "), so a lock could have two holders";
+  }
+  warning.problem = "its server is the only master of its cluster; " + warning.problem;
+  if (!stops_in_time) {
+    warning.remedies.emplace_back(
+        "Keep min-replicas-max-lag at least 2 s below cluster-node-timeout");
+  }
+  return warning;
+}
+
+// The warning about a failover in brief, with the two choices that the user of a managed service
+// has.
 Explanation BriefFailOverWarning(milliseconds quarantine, SettingStyle style) {
   return {"a failover to its replica stops locks for " + FormatDuration(quarantine) +
               ", and may still allow two holders",
@@ -160,7 +190,9 @@ std::string Admission::HandshakeRefusal(int index) const {
   }
   if (!IsSeat(index) && node.handshake.info.cluster) {
     return "it is part of a Redis Cluster, so list it in " + kClusterSetting.ForStyle(style) +
-           ", not in " + kNodesSetting.ForStyle(style);
+           ", not in " + kNodesSetting.ForStyle(style) +
+           "; if cluster mode was turned on for a server in use, that change ends its kept locks "
+           "(docs/advanced/cluster.md, Turning on cluster mode)";
   }
   // Each voting slot of a single cluster has its own vote, even if several are on one server.
   if (options_.is_single_cluster) return "";
@@ -389,7 +421,7 @@ bool Admission::NeedsFailoverDecision(int index) const {
   const HandshakeResult& handshake = nodes_[index].handshake;
   if (handshake.info.cluster || TrustsFailover(index)) return false;
   return !IsAcknowledged(WarningKind::kFailOver, options_.acknowledged_warnings) &&
-         !FailOverWarning(handshake).problem.empty();
+         !FailOverWarning(handshake, handshake.info.replicas).problem.empty();
 }
 
 std::vector<Explanation> Admission::Warnings(int index, Detail detail) const {
@@ -402,9 +434,12 @@ std::vector<Explanation> Admission::Warnings(int index, Detail detail) const {
   };
   add(WarningKind::kEviction, EvictionWarning(handshake.info));
   if (NeedsFailoverDecision(index) && detail == Detail::kFull) {
-    add(WarningKind::kFailOver, FailOverWarning(handshake));
+    add(WarningKind::kFailOver, FailOverWarning(handshake, handshake.info.replicas));
   } else if (NeedsFailoverDecision(index) && detail == Detail::kBrief) {
     warnings.push_back(BriefFailOverWarning(handshake.overlap + options_.max_ttl, style));
+  }
+  if (IsFirstSeatOnServer(index)) {
+    add(WarningKind::kFailOver, OnlyMasterWarning(handshake, NodeTimeoutOf(index)));
   }
   warnings.push_back({UnusedTrustWarning(index)});
   warnings.push_back(waiver_.Warning());
@@ -415,7 +450,7 @@ std::vector<Explanation> Admission::Warnings(int index, Detail detail) const {
   if (handshake.acknowledges_before_fsync && options_.trust_persistence) {
     add(WarningKind::kIoThreads, IoThreadsWarning());
   }
-  add(WarningKind::kSharedMaster, {SharedMasterWarning(index)});
+  add(WarningKind::kSharedMaster, SharedMasterWarning(index));
   std::erase_if(warnings, [](const Explanation& warning) { return warning.problem.empty(); });
   return warnings;
 }
@@ -471,9 +506,16 @@ std::string Admission::UnusedTrustWarning(int index) const {
          ", whose failovers pause locks as usual";
 }
 
-std::string Admission::SharedMasterWarning(int index) const {
+bool Admission::IsFirstSeatOnServer(int index) const {
+  for (int i = 0; i < index; ++i) {
+    if (nodes_[i].connected && nodes_[i].run_id == nodes_[index].run_id) return false;
+  }
+  return IsSeat(index);
+}
+
+Explanation Admission::SharedMasterWarning(int index) const {
   const Node& node = nodes_[index];
-  if (!options_.is_single_cluster || !node.connected) return "";
+  if (!options_.is_single_cluster || !node.connected) return {};
   std::vector<std::string> others;
   for (int i = 0; i < node_count(); ++i) {
     const Node& other = nodes_[i];
@@ -481,9 +523,15 @@ std::string Admission::SharedMasterWarning(int index) const {
       others.push_back(options_.nodes[i]);
     }
   }
-  if (others.empty()) return "";
+  if (others.empty()) return {};
   const std::string server = node.server.empty() ? "" : " " + Printable(node.server);
-  return "it shares its master" + server + " with " + Joined(others);
+  Explanation warning = {"it shares its master" + server + " with " + Joined(others)};
+  if (options_.seat_groups % 2 == 0 && !node.handshake.replicas_of_only_master) {
+    warning.remedies.emplace_back(
+        "Choose an odd number of groups near a third of the masters, because an even number puts "
+        "seats on the boundaries between masters (docs/advanced/cluster.md, Seats and groups)");
+  }
+  return warning;
 }
 
 }  // namespace holdfast::core

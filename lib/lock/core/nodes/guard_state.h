@@ -68,6 +68,7 @@ struct AdmissionOptions {
   // no node is a seat.
   std::vector<std::string> tags = {};
   bool is_single_cluster = false;  // All nodes are slots of one cluster, so they may share servers.
+  int seat_groups = 1;             // The setting `groups` of a single cluster.
   // How this engine uses the *witnesses*, three fixed hash slots of a Redis Cluster that store the
   // configuration that all clients must share.
   WitnessRole witness_role = WitnessRole::kNone;

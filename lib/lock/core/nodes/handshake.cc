@@ -38,6 +38,7 @@ struct HandshakeStep {
     kGetMinReplicas,      // CONFIG GET min-replicas-*
     kGetIoThreads,        // CONFIG GET io-threads
     kGetNodeTimeout,      // CONFIG GET cluster-node-timeout
+    kClusterSlots,        // CLUSTER SLOTS
     kTestScript,          // A script with keys in three hash slots.
     kCheckScriptsCached,  // EVALSHA of the script that is loaded last, to see if all are cached.
     kSetClientName,       // CLIENT SETNAME
@@ -118,19 +119,27 @@ void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bo
   PushCommand(pipeline, HandshakeStep::kInfo, deadline, {"INFO"});
   PushCommand(pipeline, HandshakeStep::kCommandStats, deadline, {"INFO", "commandstats"});
   PushCommand(pipeline, HandshakeStep::kGetFsync, deadline, {"CONFIG", "GET", "*appendfsync*"});
+  PushCommand(pipeline, HandshakeStep::kGetMinReplicas, deadline,
+              {"CONFIG", "GET", "min-replicas-*"});
   if (is_seat) {
     PushCommand(pipeline, HandshakeStep::kGetNodeTimeout, deadline,
                 {"CONFIG", "GET", "cluster-node-timeout"});
   } else {
-    PushCommand(pipeline, HandshakeStep::kGetMinReplicas, deadline,
-                {"CONFIG", "GET", "min-replicas-*"});
     PushCommand(pipeline, HandshakeStep::kGetIoThreads, deadline, {"CONFIG", "GET", "io-threads"});
     PushTestScript(pipeline, deadline);
   }
-  PushCommand(pipeline, HandshakeStep::kCheckScriptsCached, deadline,
+  if (cluster_check_) {
+    ClusterCheck::Ask(pipeline, HandshakeStep::kClusterSlots, deadline);
+  } else {
+    AskForScripts(pipeline);
+  }
+}
+
+void Handshake::AskForScripts(Pipeline& pipeline) const {
+  PushCommand(pipeline, HandshakeStep::kCheckScriptsCached, deadline_,
               {"EVALSHA", kReceiptScript.sha1, "0"});
   if (!loads_marker_) return;
-  PushCommand(pipeline, HandshakeStep::kLoadMarkerScript, deadline,
+  PushCommand(pipeline, HandshakeStep::kLoadMarkerScript, deadline_,
               {"SCRIPT", "LOAD", kMarkerScript.text});
 }
 
@@ -144,6 +153,7 @@ Handshake::State Handshake::OnReply(Tag tag, ReplyView reply, Pipeline& pipeline
   }
   ReadReply(tag, reply);
   if (state_ != State::kUnderWay) return state_;
+  if (tag == HandshakeStep::kClusterSlots) AskForScripts(pipeline);
   const Tag first_trip_end =
       loads_marker_ ? HandshakeStep::kLoadMarkerScript : HandshakeStep::kCheckScriptsCached;
   const Tag last_step = has_scripts_ ? first_trip_end : HandshakeStep::kLoadLastScript;
@@ -194,6 +204,8 @@ void Handshake::ReadReply(Tag tag, ReplyView reply) {
     ReadIoThreads(reply);
   } else if (tag == HandshakeStep::kGetNodeTimeout) {
     ReadClusterNodeTimeout(reply);
+  } else if (tag == HandshakeStep::kClusterSlots) {
+    ReadClusterSlots(reply);
   } else if (tag == HandshakeStep::kTestScript) {
     result_.needs_one_slot = reply.is_error() && IsCrossSlot(reply.text());
     result_.denies_exists = reply.is_error();
@@ -236,6 +248,12 @@ void Handshake::ReadClusterNodeTimeout(ReplyView reply) {
   const auto timeout_ms = ParseNumber<std::int64_t>(reply.at(kValueField).text()).value_or(0);
   result_.cluster_node_timeout =
       milliseconds(std::clamp<std::int64_t>(timeout_ms, 0, kMaxSettingDurationMs));
+}
+
+void Handshake::ReadClusterSlots(ReplyView reply) {
+  const ClusterCheck::Result checked = cluster_check_->Check(reply);
+  if (checked.problem) Fail(*checked.problem);
+  result_.replicas_of_only_master = checked.replicas_of_only_master;
 }
 
 void Handshake::ReadInfo(ReplyView reply) {

@@ -3,10 +3,13 @@
 #ifndef HOLDFAST_LOCK_CORE_NODES_HANDSHAKE_H_
 #define HOLDFAST_LOCK_CORE_NODES_HANDSHAKE_H_
 
+#include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/time.h"
 #include "holdfast/endpoint.h"
@@ -29,6 +32,13 @@ bool IsCrossSlot(std::string_view error_reply);
 
 // The default cluster-node-timeout of Redis, for servers that do not report theirs.
 inline constexpr milliseconds kDefaultNodeTimeout{15'000};
+
+// Returns the cluster-node-timeout to rely on. Either value is 0 if it is unknown. If they differ,
+// the longer one is used, which can only cost time.
+inline milliseconds NodeTimeout(milliseconds configured, milliseconds reported) {
+  const milliseconds timeout = std::max(configured, reported);
+  return timeout.count() > 0 ? timeout : kDefaultNodeTimeout;
+}
 
 // The scripts that the handshake loads. Loading them on demand would delay a node, which could then
 // miss a lock that the others grant meanwhile. kReceiptScript does nothing, but its presence on a
@@ -53,7 +63,7 @@ struct HandshakeResult {
   // The value of min-replicas-to-write, or nullopt if the server does not show its configuration.
   std::optional<int> min_replicas = {};
   // How long the server still accepts writes after losing its replicas, and so may overlap with a
-  // new master (docs/internals/failover.md, F2). It is 0 for a server of a cluster.
+  // new master (docs/internals/failover.md, F2).
   milliseconds overlap{0};
   // What the Sentinels report about the server's group, if it has one. NodeConnection fills it in.
   std::optional<GroupView> group = {};
@@ -61,12 +71,16 @@ struct HandshakeResult {
   // Scripts may not run EXISTS, which the documented ACLs of earlier versions did not require.
   // This is also assumed of a sharded service, which refuses the script that would find out.
   bool denies_exists = false;
+  // Set if the server's cluster has only one master with slots: how many replicas it lists.
+  std::optional<int> replicas_of_only_master = {};
 };
 
 // Sends AUTH, CLIENT SETNAME, SELECT, TIME, INFO and CONFIG GET in one round trip, and loads
 // kHandshakeScripts in a second one if the server lacks them. Servers execute commands in order,
 // and refuse all commands after a failed AUTH, so the first error is reported as the problem. The
 // problem's `vote` is kRefused if the server can never hold locks.
+//
+// A server of a cluster must first pass the ClusterCheck, so its scripts need another round trip.
 class Handshake {
  public:
   enum class State { kUnderWay, kDone, kFailed };
@@ -75,7 +89,8 @@ class Handshake {
   // With `loads_marker`, the handshake leaves a *marker* script in the server's script cache.
   // `holdfast init` looks for it, to learn whether a client that takes locks has connected since
   // the server's start. So only a client that takes no locks may omit it (rule 14).
-  explicit Handshake(bool loads_marker) : loads_marker_(loads_marker) {}
+  explicit Handshake(bool loads_marker, std::shared_ptr<const ClusterCheck> cluster_check = nullptr)
+      : loads_marker_(loads_marker), cluster_check_(std::move(cluster_check)) {}
 
   // Appends the commands to `pipeline`, with tags that only this class knows. `is_seat` says that
   // the node is a hash slot of a cluster, whose server is also asked for its cluster-node-timeout.
@@ -93,6 +108,8 @@ class Handshake {
   const HandshakeResult& result() const { return result_; }
 
  private:
+  // Appends the commands that look for the scripts, and load the marker.
+  void AskForScripts(Pipeline& pipeline) const;
   // Passes the reply to one of the functions below, which store their findings in `result_`.
   void ReadReply(Tag tag, ReplyView reply);
   void ReadTime(ReplyView reply);
@@ -101,6 +118,7 @@ class Handshake {
   void ReadMinReplicas(ReplyView reply);
   void ReadIoThreads(ReplyView reply);
   void ReadClusterNodeTimeout(ReplyView reply);
+  void ReadClusterSlots(ReplyView reply);
   // Called after INFO. Fails the handshake if the server is a Sentinel, or if an earlier command
   // has failed.
   void FailOnSentinelOrDeferredError();
@@ -111,6 +129,7 @@ class Handshake {
   // Whether to leave the *marker* script in the server's script cache, as a sign that a client that
   // takes locks has connected.
   bool loads_marker_ = true;
+  std::shared_ptr<const ClusterCheck> cluster_check_;
   State state_ = State::kUnderWay;
   TimePoint started_at_;
   TimePoint deadline_;

@@ -142,7 +142,7 @@ void NodeConnection::Connect(Endpoint endpoint) {
     OnStillConnecting({Vote::kDown, "still connecting to the master " + endpoint_.name()});
   }
   should_retry_at_once_ = false;
-  handshake_ = Handshake(policy_.takes_locks);
+  handshake_ = Handshake(policy_.takes_locks, io_.locator->cluster_check());
   next_old_clients_check_at_ = kLongAgo;
   LinkBase::Owner& owner = *this;
   link_ = io_.make_link(owner, failed_addresses_);
@@ -232,6 +232,7 @@ void NodeConnection::BecomeReady(HandshakeResult handshake) {
   failed_addresses_.clear();
   if (is_seat()) {
     const milliseconds reported = handshake.cluster_node_timeout;
+    io_.locator->OnNodeTimeout(reported);
     silence_watch_.emplace(reported.count() > 0 ? reported : policy_.cluster_node_timeout,
                            opened_at_);
   } else if (group_) {
@@ -338,6 +339,12 @@ void NodeConnection::OnErrorReply(std::string_view error) {
     if (IsSlotUnavailableHere(kind)) {
       DisconnectSoon({Vote::kDown, Printable(error)},
                      /*retry_at_once=*/kind == Redirect::Kind::kMoved);
+    }
+    // A cluster's only master shows in no other way that it may have been replaced (F11). The next
+    // search for the seat's server asks the replicas first.
+    const bool is_only_master = handshake_.result().replicas_of_only_master.has_value();
+    if (is_only_master && LacksReplicas(error) && Now() >= opened_at_ + kMinStableConnectionAge) {
+      DisconnectSoon({Vote::kDown, Printable(error)}, /*retry_at_once=*/false);
     }
     return;
   }

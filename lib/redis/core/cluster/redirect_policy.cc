@@ -92,18 +92,21 @@ RouteAction ClusterRoute::OutOfTime() const {
 RouteAction ClusterRoute::Follow(const Redirect& redirect, const NodeAddress& from,
                                  const Topology& topology) {
   // The node knows the slot's new owner, but not where that is.
-  if (redirect.host == kUnknownHost) return Refresh(AfterRefresh::kSend);
+  if (redirect.host == kUnknownHost || redirect.port == 0) return Refresh(AfterRefresh::kSend);
   const bool moved = redirect.kind == Redirect::Kind::kMoved;
   follow_ = {.step = Step::kSendTo, .asking = !moved};
   follow_.address = {redirect.host.empty() ? from.host : redirect.host, redirect.port};
+  // ASK may lead to a master without slots, which no topology lists. The new connection checks that
+  // this server belongs to the cluster (C1).
+  if (!moved) return follow_;
   if (!topology.Contains(follow_.address)) {
     // The redirecting node must know the new address. `moved_slot` stays empty, since the new
     // topology is newer than the redirection.
     follow_from_ = from;
     return Refresh(AfterRefresh::kFollow, from);
   }
-  if (moved) follow_.moved_slot = redirect.slot;
-  follow_.refresh_behind = moved;
+  follow_.moved_slot = redirect.slot;
+  follow_.refresh_behind = true;
   return follow_;
 }
 

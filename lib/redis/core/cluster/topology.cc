@@ -27,167 +27,119 @@ std::string Describe(const Element& element) {
   return "'" + Printable(element.text(), 60) + "'";
 }
 
-// The value of `key` in a map, which is an array of alternating keys and values.
-Element Field(const Element& map, std::string_view key) {
-  for (std::size_t i = 0; i + 1 < map.size(); i += 2) {
-    if (map[i].text() == key) return map[i + 1];
-  }
-  return {};
+// The positions in an entry of CLUSTER SLOTS. The master's replicas follow it.
+struct SlotsEntry {
+  enum : std::size_t { kFirstSlot, kLastSlot, kMaster };
+};
+
+// The positions in a node of such an entry.
+struct ListedNode {
+  enum : std::size_t { kHost, kPort, kId };
+};
+
+// Returns an empty string if the node has no valid ID. Redis 3 sends none.
+std::string IdOfNode(const Element& node) {
+  const Element id = node[ListedNode::kId];
+  const std::string_view text = id.text();
+  const bool valid = text.size() <= kMaxIdBytes && std::ranges::all_of(text, absl::ascii_isgraph);
+  return valid ? std::string(text) : "";
 }
 
-// Builds a topology from the entries of a reply. After a problem the topology is of no use.
+// Builds a topology from the entries of a reply. It skips what it cannot use, because the rest of
+// the cluster may still serve.
 class Reader {
  public:
   explicit Reader(const NodeAddress& asked) : asked_(asked) {}
 
-  // [first, last, master, replica…], where a node is [host, port, id, [metadata…], …].
-  void ReadSlots(const Element& entry) {
-    if (entry.size() < 3) return Refuse(Describe(entry) + " is no range with its nodes");
-    const SlotRange range = ReadRange(entry[0], entry[1]);
-    int master = Topology::kNobody;
-    for (std::size_t i = 2; i < entry.size(); ++i) {
-      const Element node = entry[i];
-      if (node.size() < 2) return Refuse(Describe(node) + " is no node");
-      const Node listed = {.address = ReadAddress(node[0], node[1]), .id = ReadId(node[2])};
-      if (i == 2) {
-        master = AddMaster(listed);
-      } else {
-        AddReplica(listed, master);
-      }
+  void ReadEntry(const Element& entry) {
+    ++entry_number_;
+    if (entry.size() <= SlotsEntry::kMaster) {
+      return NoteMalformed(Describe(entry) + " is no range with its nodes");
     }
-    Assign(range, master);
-  }
-
-  // A map with the shard's nodes, which are maps, and its slots: [first, last, first, last, …].
-  void ReadShard(const Element& shard, bool tls) {
-    if (shard.empty() || shard.size() % 2 != 0) return Refuse(Describe(shard) + " is no shard");
-    int master = Topology::kNobody;
-    for (const Node& node : ReadShardNodes(Field(shard, "nodes"), tls)) {
-      if (node.master && master == Topology::kNobody) {
-        master = AddMaster(node);
-      } else if (!node.master && node.online) {
-        AddReplica(node, master);
-      }
-    }
-    const Element slots = Field(shard, "slots");
-    if (!slots.is_array() || slots.size() % 2 != 0) {
-      return Refuse(Describe(slots) + " are no ranges of slots");
-    }
-    for (std::size_t i = 0; i < slots.size(); i += 2) {
-      Assign(ReadRange(slots[i], slots[i + 1]), master);
+    const auto range = ReadRange(entry[SlotsEntry::kFirstSlot], entry[SlotsEntry::kLastSlot]);
+    if (!range) return;
+    const Element listed_master = entry[SlotsEntry::kMaster];
+    const std::optional<NodeAddress> address = ReadAddress(listed_master);
+    if (!address) return;
+    const int master = topology_.AddMaster(*address, IdOfNode(listed_master));
+    if (master == Topology::kNobody) return NoteTooManyNodes();
+    // If a slot is listed twice, the first entry counts, and MOVED corrects a wrong choice.
+    topology_.Assign(*range, master);
+    for (std::size_t i = SlotsEntry::kMaster + 1; i < entry.size(); ++i) {
+      ReadReplica(entry[i], master);
     }
   }
 
-  // The first problem; empty if there is none.
-  const std::string& problem() const { return problem_; }
-
-  absl::StatusOr<Topology> Finish() && {
-    if (has_owner_) return std::move(topology_);
-    return absl::UnavailableError(asked_.name() + (has_slots_ ? " knows no host of any node"
-                                                              : " knows no owner of any slot"));
+  // `where` is the beginning of the message about a malformed reply.
+  absl::StatusOr<Topology> Finish(const std::string& where) && {
+    if (has_too_many_nodes_) {
+      return absl::InternalError(where + "more than " + std::to_string(kMaxClusterNodes) +
+                                 " nodes");
+    }
+    if (!topology_.nodes().empty()) return std::move(topology_);
+    if (!first_problem_.empty()) return absl::InternalError(where + first_problem_);
+    const char* const lacks = entry_number_ > 0 ? "address of any master" : "owner of any slot";
+    return absl::UnavailableError(asked_.name() + " knows no " + lacks);
   }
 
  private:
-  struct Node {
-    std::optional<NodeAddress> address = {};  // Empty if the cluster does not know the host.
-    std::string id = {};
-    bool master = false;  // This and the next are set for nodes of shards.
-    bool online = false;
-  };
-
-  void Refuse(std::string problem) {
-    if (problem_.empty()) problem_ = std::move(problem);
+  void NoteMalformed(const std::string& problem) {
+    if (!first_problem_.empty()) return;
+    first_problem_ = "entry " + std::to_string(entry_number_) + ": " + problem;
   }
-  void RefuseMore() { Refuse("more than " + std::to_string(kMaxClusterNodes) + " nodes"); }
+  void NoteTooManyNodes() { has_too_many_nodes_ = true; }
 
-  std::uint16_t ReadSlot(const Element& slot) {
-    const bool valid = slot.is_integer() && slot.integer() >= 0 && slot.integer() < kSlots;
-    if (!valid) Refuse(Describe(slot) + " is no slot");
-    return valid ? static_cast<std::uint16_t>(slot.integer()) : 0;
+  std::optional<std::uint16_t> ReadSlot(const Element& slot) {
+    if (slot.is_integer() && slot.integer() >= 0 && slot.integer() < kSlots) {
+      return static_cast<std::uint16_t>(slot.integer());
+    }
+    NoteMalformed(Describe(slot) + " is no slot");
+    return std::nullopt;
   }
 
-  SlotRange ReadRange(const Element& first, const Element& last) {
-    const SlotRange range = {.first = ReadSlot(first), .last = ReadSlot(last)};
-    if (range.first > range.last) Refuse(RangeText(range) + " are no range");
-    return range;
+  std::optional<SlotRange> ReadRange(const Element& first_slot, const Element& last_slot) {
+    const std::optional<std::uint16_t> first = ReadSlot(first_slot);
+    const std::optional<std::uint16_t> last = ReadSlot(last_slot);
+    if (!first || !last) return std::nullopt;
+    if (*first <= *last) return SlotRange{.first = *first, .last = *last};
+    NoteMalformed("slots " + std::to_string(*first) + " to " + std::to_string(*last) +
+                  " are no range");
+    return std::nullopt;
   }
 
-  // An empty host stands for the host of the node that was asked.
-  std::optional<NodeAddress> ReadAddress(const Element& host, const Element& port) {
-    const std::string_view text = host.text();
-    if (host.is_string() && text == kUnknownHost) return std::nullopt;
-    const auto clean_host = text.empty() ? asked_.host : CleanHost(text);
+  // An empty host stands for the host of the node that was asked. A node has port 0 if another one
+  // has taken over its address, as after a restart without its files.
+  std::optional<NodeAddress> ReadAddress(const Element& node) {
+    if (node.size() <= ListedNode::kPort) {
+      NoteMalformed(Describe(node) + " is no node");
+      return std::nullopt;
+    }
+    const Element host = node[ListedNode::kHost];
+    const Element port = node[ListedNode::kPort];
+    if (host.text() == kUnknownHost || (port.is_integer() && port.integer() == 0)) {
+      return std::nullopt;
+    }
+    const auto clean_host = host.text().empty() ? asked_.host : CleanHost(host.text());
     const auto clean_port = CleanPort(port.integer());
     const bool has_host = clean_host && (host.is_string() || host.is_nil());
-    if (!has_host) Refuse(Describe(host) + " is no host");
-    if (!clean_port) Refuse(Describe(port) + " is no port");
+    if (!has_host) NoteMalformed(Describe(host) + " is no host");
+    if (!clean_port) NoteMalformed(Describe(port) + " is no port");
     if (!has_host || !clean_port) return std::nullopt;
     return NodeAddress{.host = *clean_host, .port = *clean_port};
   }
 
-  // Redis 3 sends no id; then the result is empty.
-  std::string ReadId(const Element& id) {
-    const std::string_view text = id.text();
-    const bool valid = (id.is_nil() || id.is_string()) && text.size() <= kMaxIdBytes &&
-                       std::all_of(text.begin(), text.end(), absl::ascii_isalnum);
-    if (!valid) Refuse(Describe(id) + " is no node id");
-    return std::string(text);
-  }
-
-  // Early in a fail-over the failed master may still be listed as a master, so it comes behind the
-  // master that is online.
-  std::vector<Node> ReadShardNodes(const Element& nodes, bool tls) {
-    std::vector<Node> read;
-    if (!nodes.is_array()) Refuse(Describe(nodes) + " are no nodes");
-    if (nodes.size() > kMaxClusterNodes) RefuseMore();
-    for (std::size_t i = 0; i < nodes.size() && problem_.empty(); ++i) {
-      const Element map = nodes[i];
-      const Element role = Field(map, "role");
-      read.push_back(
-          {.address = ReadAddress(Field(map, "endpoint"), Field(map, tls ? "tls-port" : "port")),
-           .id = ReadId(Field(map, "id")),
-           .master = role.text() == "master",
-           .online = Field(map, "health").text() == "online"});
-      const bool valid = read.back().master || role.text() == "replica" || role.text() == "slave";
-      if (!valid) Refuse(Describe(role) + " is no role of a node");
-    }
-    std::stable_sort(read.begin(), read.end(), [](const Node& a, const Node& b) {
-      return std::pair(!a.master, !a.online) < std::pair(!b.master, !b.online);
-    });
-    return read;
-  }
-
-  // The index of the master, or kNobody if it has no address.
-  int AddMaster(const Node& node) {
-    if (!node.address) return Topology::kNobody;
-    const int index = topology_.AddMaster(*node.address, node.id);
-    if (index == Topology::kNobody) RefuseMore();
-    return index;
-  }
-
-  void AddReplica(const Node& node, int master) {
-    if (!node.address || master == Topology::kNobody) return;
-    const int index = topology_.AddReplica(*node.address, node.id, master);
-    if (index == Topology::kNobody) RefuseMore();
-  }
-
-  void Assign(SlotRange range, int owner) {
-    if (!listed_.Assign(range, 0)) Refuse(RangeText(range) + " are listed twice");
-    topology_.Assign(range, owner);
-    has_owner_ = has_owner_ || owner != Topology::kNobody;
-    has_slots_ = true;
-  }
-
-  static std::string RangeText(SlotRange range) {
-    return "slots " + std::to_string(range.first) + " to " + std::to_string(range.last);
+  void ReadReplica(const Element& node, int master) {
+    const std::optional<NodeAddress> address = ReadAddress(node);
+    if (!address) return;
+    const int replica = topology_.AddReplica(*address, IdOfNode(node), master);
+    if (replica == Topology::kNobody) NoteTooManyNodes();
   }
 
   const NodeAddress& asked_;
-  std::string problem_;
   Topology topology_;
-  Topology listed_;  // Has an owner for each listed slot, even if the owner is unknown.
-  bool has_slots_ = false;
-  bool has_owner_ = false;
+  std::size_t entry_number_ = 0;  // Of the entry that is being read, counted from 1.
+  std::string first_problem_;
+  bool has_too_many_nodes_ = false;
 };
 
 absl::Status ErrorOf(const std::string& where, std::string_view error) {
@@ -200,23 +152,6 @@ absl::Status ErrorOf(const std::string& where, std::string_view error) {
         message + " (it is not a cluster, so for locks, list it in `nodes` or --nodes)");
   }
   return absl::UnavailableError(message);
-}
-
-// Calls `read` for each element of the reply. An error message names the element.
-template <class Read>
-absl::StatusOr<Topology> ReadTopology(std::string_view command, const Element& reply,
-                                      std::size_t most, const NodeAddress& asked, Read read) {
-  const std::string where = std::string(command) + " of " + asked.name() + ": ";
-  if (reply.is_error()) return ErrorOf(where, reply.text());
-  if (!reply.is_array()) return absl::InternalError(where + Describe(reply) + " is no array");
-  if (reply.size() > most) return absl::InternalError(where + Describe(reply) + " is too large");
-  Reader reader(asked);
-  for (std::size_t i = 0; i < reply.size(); ++i) {
-    read(reader, reply[i]);
-    if (reader.problem().empty()) continue;
-    return absl::InternalError(where + "entry " + std::to_string(i + 1) + ": " + reader.problem());
-  }
-  return std::move(reader).Finish();
 }
 
 }  // namespace
@@ -257,17 +192,6 @@ bool Topology::Move(std::uint16_t slot, const NodeAddress& address) {
   return true;
 }
 
-void Topology::Learn(const Topology& other) {
-  for (const TopologyNode& node : other.nodes_) {
-    if (node.is_master() && !Contains(node.address)) AddMaster(node.address, node.id);
-  }
-  for (const TopologyNode& node : other.nodes_) {
-    if (node.is_master()) continue;
-    const int master = Find(other.nodes_[static_cast<std::size_t>(node.master)].address);
-    if (master != kNobody) AddReplica(node.address, node.id, master);
-  }
-}
-
 int Topology::AddMaster(const NodeAddress& address, std::string_view id) {
   const int node = Add(address, id, kNobody);
   if (node != kNobody) nodes_[static_cast<std::size_t>(node)].master = kNobody;
@@ -298,15 +222,36 @@ int Topology::Add(const NodeAddress& address, std::string_view id, int master) {
 }
 
 absl::StatusOr<Topology> ReadClusterSlots(const holdfast::Reply& reply, const NodeAddress& asked) {
-  return ReadTopology("CLUSTER SLOTS", reply, kSlots, asked,
-                      [](Reader& reader, const Element& entry) { reader.ReadSlots(entry); });
+  const std::string where = "CLUSTER SLOTS of " + asked.name() + ": ";
+  if (reply.is_error()) return ErrorOf(where, reply.text());
+  if (!reply.is_array()) return absl::InternalError(where + Describe(reply) + " is no array");
+  if (reply.size() > kSlots) return absl::InternalError(where + Describe(reply) + " is too large");
+  Reader reader(asked);
+  for (const Element& entry : reply) reader.ReadEntry(entry);
+  return std::move(reader).Finish(where);
 }
 
-absl::StatusOr<Topology> ReadClusterShards(const holdfast::Reply& reply, const NodeAddress& asked,
-                                           bool tls) {
-  return ReadTopology(
-      "CLUSTER SHARDS", reply, kMaxClusterNodes, asked,
-      [tls](Reader& reader, const Element& shard) { reader.ReadShard(shard, tls); });
+std::set<std::string> ListedNodeIds(const holdfast::Reply& cluster_slots) {
+  std::set<std::string> ids;
+  for (const Element& entry : cluster_slots) {
+    for (std::size_t i = SlotsEntry::kMaster; i < entry.size(); ++i) ids.insert(IdOfNode(entry[i]));
+  }
+  ids.erase("");
+  return ids;
+}
+
+std::optional<int> ReplicasOfOnlyMaster(const holdfast::Reply& cluster_slots) {
+  const Element first_entry = cluster_slots[0];
+  if (first_entry.size() <= SlotsEntry::kMaster) return std::nullopt;
+  const Element master = first_entry[SlotsEntry::kMaster];
+  for (const Element& entry : cluster_slots) {
+    const Element other = entry[SlotsEntry::kMaster];
+    if (other[ListedNode::kHost].text() != master[ListedNode::kHost].text()) return std::nullopt;
+    if (other[ListedNode::kPort].integer() != master[ListedNode::kPort].integer()) {
+      return std::nullopt;
+    }
+  }
+  return static_cast<int>(first_entry.size() - SlotsEntry::kMaster - 1);
 }
 
 }  // namespace holdfast::core

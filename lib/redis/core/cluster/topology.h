@@ -4,6 +4,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -61,11 +63,6 @@ class Topology {
   // change, if there is no such node.
   bool Move(std::uint16_t slot, const NodeAddress& address);
 
-  // Adds the unknown nodes of `other`, up to the limit, without slots. Masters without slots are in
-  // CLUSTER SHARDS but not in CLUSTER SLOTS, and the first slot that is migrated to such a master
-  // leads to an ASK with its address.
-  void Learn(const Topology& other);
-
   // These add a node, or find it if it is known. They return its index, or kNobody if there would
   // be too many nodes.
   int AddMaster(const NodeAddress& address, std::string_view id);
@@ -84,18 +81,18 @@ class Topology {
 
 // Reads the reply of the node `asked` to CLUSTER SLOTS, in the forms of Redis 3 to 7. The ports fit
 // the connection that was used: with TLS or without. An empty host stands for the host of `asked`.
-// Nodes with an unknown host ("?") are left out, and their slots have no owner. Masters without
-// slots are not in this reply.
+// Unusable entries are left out, such as a node with an unknown host ("?") or with port 0, and
+// their slots have no owner. Masters without slots are not in this reply.
 //
-// Errors: kInternal for a malformed reply, which violates the protocol; kFailedPrecondition if the
-// server is not part of a cluster; kPermissionDenied; kUnavailable for other errors, and if no slot
-// has an owner.
+// Errors: kInternal for a malformed reply without any usable entry, which violates the protocol;
+// kFailedPrecondition if the server is not part of a cluster; kPermissionDenied; kUnavailable for
+// other errors, and if no slot has an owner.
 absl::StatusOr<Topology> ReadClusterSlots(const holdfast::Reply& reply, const NodeAddress& asked);
 
-// The same for CLUSTER SHARDS, which Redis 7.0 introduced. `tls` selects the port of each node.
-// Replicas that are not online are left out.
-absl::StatusOr<Topology> ReadClusterShards(const holdfast::Reply& reply, const NodeAddress& asked,
-                                           bool tls);
+// These also count the nodes of the reply that have no usable address.
+std::set<std::string> ListedNodeIds(const holdfast::Reply& cluster_slots);
+// Returns nullopt unless exactly one master has slots.
+std::optional<int> ReplicasOfOnlyMaster(const holdfast::Reply& cluster_slots);
 
 }  // namespace holdfast::core
 

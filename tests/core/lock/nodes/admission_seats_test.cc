@@ -169,6 +169,98 @@ TEST(SeatAdmissionTest, WarnsOfEvictionAndOfASharedServer) {
               HasSubstr("`; it shares its master 127.0.0.1:7000 with {fjl}, {1x3}"));
 }
 
+TEST(SeatAdmissionTest, AnEvenNumberOfGroupsIsBlamedForASharedMasterOfSeveral) {
+  const auto warning_for = [](int groups, std::optional<int> replicas_of_only_master) {
+    AdmissionOptions options = SeatOptions();
+    options.seat_groups = groups;
+    AdmissionHarness h(options);
+    HandshakeResult greeting = SeatGreeting(0);
+    greeting.replicas_of_only_master = replicas_of_only_master;
+    for (const int node : {0, 1}) h.Connect(node, greeting);
+    return h.admission.Warning(0);
+  };
+  EXPECT_THAT(warning_for(2, std::nullopt), HasSubstr("odd number of groups near a third"));
+  EXPECT_THAT(warning_for(3, std::nullopt), AllOf(HasSubstr("shares"), Not(HasSubstr("odd"))));
+  EXPECT_THAT(warning_for(2, 0), AllOf(HasSubstr("shares"), Not(HasSubstr("odd"))));
+}
+
+// The only master of a cluster, with replication settings that satisfy F11.
+class OnlyMasterTest : public ::testing::Test {
+ protected:
+  OnlyMasterTest() {
+    options_.acknowledged_warnings = {"shared-master"};
+    master_.replicas_of_only_master = 2;
+    master_.info.replicas = 2;
+    master_.info.needs_replicas = true;
+    master_.min_replicas = 1;
+    master_.overlap = 4s;
+    master_.cluster_node_timeout = 4s;
+  }
+
+  std::string Warning() const {
+    AdmissionHarness h(options_);
+    for (const int node : {0, 1, 2}) h.Connect(node, master_);
+    const std::string warning = h.admission.Warning(0);
+    EXPECT_EQ(h.admission.Warning(0, Admission::Detail::kBrief), warning);
+    EXPECT_EQ(h.admission.Warning(0, Admission::Detail::kWithoutFailover), warning);
+    EXPECT_EQ(h.admission.Warning(1), "") << "once is enough for all seats";
+    EXPECT_FALSE(h.admission.NeedsFailoverDecision(0)) << "there is no trust to offer";
+    return warning;
+  }
+
+  AdmissionOptions options_ = SeatOptions();
+  HandshakeResult master_ = SeatGreeting(0);
+};
+
+TEST_F(OnlyMasterTest, IsSafeIfItStopsWithinTheNodeTimeout) { EXPECT_EQ(Warning(), ""); }
+
+TEST_F(OnlyMasterTest, IsUnsafeIfItStopsLater) {
+  master_.overlap = 5s;
+  EXPECT_THAT(Warning(), AllOf(HasSubstr("for 5 s after a failover"), HasSubstr("(4 s)"),
+                               HasSubstr("min-replicas-max-lag"), HasSubstr("fail-over")));
+  options_.cluster_node_timeout = 5s;
+  EXPECT_EQ(Warning(), "") << "the quarantine allows for the longer timeout";
+}
+
+TEST_F(OnlyMasterTest, IsUnsafeIfItNeedsNoReplicas) {
+  master_.info.needs_replicas = false;
+  master_.replicas_of_only_master = 1;
+  master_.info.replicas = 1;
+  EXPECT_THAT(Warning(), AllOf(HasSubstr("only master"), HasSubstr("two holders"),
+                               HasSubstr("min-replicas-to-write 1"), HasSubstr("second replica"),
+                               Not(HasSubstr("trust"))));
+  options_.acknowledged_warnings.emplace_back("fail-over");
+  EXPECT_EQ(Warning(), "");
+}
+
+TEST_F(OnlyMasterTest, ReplicasCountWhetherListedOrConnected) {
+  master_.replicas_of_only_master = 3;
+  EXPECT_THAT(Warning(), HasSubstr("min-replicas-to-write 2"));
+  master_.replicas_of_only_master = 0;
+  master_.info.replicas = 3;
+  EXPECT_THAT(Warning(), HasSubstr("min-replicas-to-write 2"));
+}
+
+TEST_F(OnlyMasterTest, NeedsNoSettingsWithoutAReplicaOrBesideAnotherMaster) {
+  master_.info.needs_replicas = false;
+  master_.overlap = 12s;
+  master_.replicas_of_only_master.reset();
+  EXPECT_EQ(Warning(), "");
+  master_.replicas_of_only_master = 0;
+  master_.info.replicas = 0;
+  EXPECT_EQ(Warning(), "");
+}
+
+TEST_F(OnlyMasterTest, ItsReplicationSettingsDoNotReachTheGuard) {
+  AdmissionHarness h(options_);
+  h.Connect(0, master_);
+  master_.min_replicas.reset();
+  master_.overlap = 0s;
+  h.Connect(1, master_);
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit),
+            h.ArgumentsOf(1, Admission::Request::kAdmit));
+}
+
 TEST(SeatAdmissionTest, ServerOfTwoVotersHasOneVote) {
   AdmissionHarness h(OneOfThreeVoters());
   AdmitSeat(h, 1);

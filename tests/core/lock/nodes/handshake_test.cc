@@ -2,6 +2,7 @@
 #include "lock/core/nodes/handshake.h"
 
 #include "core/suite.h"
+#include "redis/core/cluster/known_cluster.h"
 
 namespace holdfast::core::handshake_test {
 namespace {
@@ -52,13 +53,12 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
     }
     commands.pop_back();
     if (!seat_) {
-      for (const std::string setting : {"io-threads", "min-replicas-*"}) {
-        EXPECT_EQ(commands.back(), "['CONFIG' 'GET' '" + setting + "']");
-        commands.pop_back();
-      }
+      EXPECT_EQ(commands.back(), "['CONFIG' 'GET' 'io-threads']");
+      commands.pop_back();
     }
     for (const char* question :
-         {"['CONFIG' 'GET' '*appendfsync*']", "['INFO' 'commandstats']", "['INFO']"}) {
+         {"['CONFIG' 'GET' 'min-replicas-*']", "['CONFIG' 'GET' '*appendfsync*']",
+          "['INFO' 'commandstats']", "['INFO']"}) {
       EXPECT_EQ(commands.back(), question);
       commands.pop_back();
     }
@@ -75,7 +75,8 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
     Receive(Bulk(info));
     Receive(Bulk(stats));
     Receive(fsync);
-    if (!seat_) Receive(min_replicas_ + threads_ + slots_);
+    Receive(min_replicas_);
+    if (!seat_) Receive(threads_ + slots_);
   }
   State ReceiveHashes(std::string_view receipt = ":1\r\n") {
     EXPECT_EQ(Receive(receipt), State::kUnderWay);
@@ -487,6 +488,39 @@ TEST_F(HandshakeTest, NodeTimeoutBeyondAllMeasureIsALongOne) {
   ReceiveInfo();
   Receive(NodeTimeout("9223372036854775807"));
   EXPECT_EQ(handshake_.result().cluster_node_timeout, 1'000'000s);
+}
+
+class ClusterHandshakeTest : public HandshakeTest {
+ protected:
+  // The client knows the node "aa". Returns the state after a reply that lists only the node `id`.
+  State ReceiveSlotsOf(const std::string& id) {
+    const auto known = std::make_shared<KnownCluster>();
+    known->Inherit({{.address = {"a", 1}, .id = "aa"}});
+    handshake_ = Handshake(/*loads_marker=*/true, known);
+    seat_ = true;
+    Start();
+    const std::string first_trip(pipeline_.StartWrite());
+    pipeline_.FinishWrite();
+    EXPECT_THAT(first_trip,
+                AllOf(HasSubstr("SLOTS"), Not(HasSubstr("SCRIPT")), Not(HasSubstr("EVAL"))));
+    Receive(kTime);
+    ReceiveInfo();
+    Receive(NodeTimeout("5000"));
+    return Receive("*1\r\n*3\r\n:0\r\n:16383\r\n*3\r\n" + Bulk("a") + ":1\r\n" + Bulk(id));
+  }
+};
+
+TEST_F(ClusterHandshakeTest, ScriptsFollowOnceTheClusterIsRecognized) {
+  EXPECT_EQ(ReceiveSlotsOf("aa"), State::kUnderWay);
+  EXPECT_EQ(ReceiveHashes(), State::kDone);
+  EXPECT_EQ(handshake_.result().replicas_of_only_master, 0);
+}
+
+TEST_F(ClusterHandshakeTest, AServerOfAnotherClusterGetsNoScript) {
+  EXPECT_EQ(ReceiveSlotsOf("xx"), State::kFailed);
+  EXPECT_EQ(handshake_.problem().reason, "it belongs to another cluster");
+  EXPECT_EQ(handshake_.problem().vote, Vote::kDown);
+  EXPECT_EQ(pipeline_.unwritten(), 0U);
 }
 
 TEST_F(HandshakeTest, TimeBeforeTheEpochIsAnError) {

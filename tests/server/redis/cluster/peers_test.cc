@@ -42,7 +42,6 @@ class FalseCluster {
   }
   std::string Reply(int node, const Argv& argv) {
     if (argv[0] == "PING") return "+PONG\r\n";
-    if (argv[0] == "CLUSTER" && argv[1] == "SHARDS") return "-ERR unknown subcommand\r\n";
     if (argv[0] == "CLUSTER") return Slots(Addresses());
     if (argv[0] != "GET") return "+OK\r\n";
     ++gets_;
@@ -92,10 +91,19 @@ TEST_P(HostileRedirectTest, IsNotFollowedAndClosesTheConnection) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Redirects, HostileRedirectTest,
-                         ::testing::Values("MOVED 5 127.0.0.1:0", "ASK 5 127.0.0.1:0",
-                                           "MOVED 16384 127.0.0.1:7000", "MOVED 5",
-                                           "MOVED 5 127.0.0.1:70000", "MOVED 15495 STRANGER",
-                                           "ASK 15495 STRANGER"));
+                         ::testing::Values("MOVED 16384 127.0.0.1:7000", "MOVED 5",
+                                           "MOVED 5 127.0.0.1:70000", "MOVED 15495 STRANGER"));
+
+TEST(FalseClusterTest, AskToAnotherClusterSendsNoCommandThere) {
+  FalseCluster cluster(1);
+  FalseCluster other(1);
+  cluster.AnswerGet(0, "ASK 15495 " + other.address(0));
+  RedisOptions options = ClusterOptions({"redis://" + cluster.address(0)});
+  options.max_redirections = 2;
+  EXPECT_THAT(NewRedis(options).Execute({"GET", "a"}), StatusIs(absl::StatusCode::kUnavailable));
+  EXPECT_GT(other[0].connections(), 0);
+  EXPECT_EQ(other.gets(), 0);
+}
 
 TEST(FalseClusterTest, NodesThatPointAtEachOtherAreLeft) {
   FalseCluster cluster(2);

@@ -158,9 +158,12 @@ TEST_F(SlotTest, AWatchedKeyThatMovesAwayStopsTheTransaction) {
   EXPECT_EQ(Do({"GET", Key("one")}), "2");
 }
 
-// CLUSTER SLOTS does not list a master without slots.
+// CLUSTER SLOTS does not list a master without slots, and ACLs need not allow CLUSTER SHARDS.
 TEST_F(SlotTest, ANewMasterIsFoundByItsFirstSlot) {
   SetKeys();
+  for (const int node : {0, 1}) {
+    cluster_[node].Command({"ACL", "SETUSER", "default", "-cluster|shards"});
+  }
   RedisServer fresh(cluster_[0].setup());
   fresh.Command({"CLUSTER", "MEET", "127.0.0.1", std::to_string(cluster_[0].port()),
                  std::to_string(cluster_[0].bus_port())});

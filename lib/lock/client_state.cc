@@ -9,6 +9,7 @@
 
 #include "base/status.h"
 #include "base/text.h"
+#include "holdfast/observer.h"
 #include "lock/connector.h"
 #include "lock/core/limits.h"
 #include "lock/core/nodes/seats.h"
@@ -170,8 +171,9 @@ void ClientState::MakeGroups(const Voters& voters, const ConnectionOptions& conn
     wire::LinkOptions link = connection.link;
     const std::size_t voter_index = voters.nodes.size() + clusters_.size();
     link.logins = voters.logins[voter_index];
-    clusters_.push_back(
-        std::make_shared<ClusterSeats>(strand_, MakeSeatsOptions(options_, roots, link)));
+    ClusterSeats::Options seats = MakeSeatsOptions(options_, roots, link);
+    seats.on_replaced = std::bind_front(&ClientState::WarnOfReplacedCluster, this);
+    clusters_.push_back(std::make_shared<ClusterSeats>(strand_, seats));
   }
   const auto labels = std::make_shared<core::LabelTable>(options_.metric_label);
   const auto make_group = [&](core::AdmissionOptions admission, Observer* observer) {
@@ -197,6 +199,17 @@ void ClientState::MakeGroups(const Voters& voters, const ConnectionOptions& conn
     // This group gets no observer, because it has no votes on locks to report.
     witness_only_group_ = make_group(*std::move(node_groups.witnesses), /*observer=*/nullptr);
   }
+}
+
+void ClientState::WarnOfReplacedCluster(const std::string& root) {
+  if (options_.observer == nullptr) return;
+  Run(0, [self = shared_from_this(), root](core::Engine&, core::TimePoint) {
+    self->options_.observer->OnNodeWarning(
+        root,
+        "no server of the previous cluster replies, so the client has moved to a different cluster "
+        "at this address, which lacks the previous locks. If you have not replaced the cluster, "
+        "correct the configured addresses and restart this process");
+  });
 }
 
 // Returns how to find, and log in to, each voter of one group. On a single cluster, the voters are

@@ -192,6 +192,7 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   void MakeGroups(const Voters& voters, const ConnectionOptions& connection);
   std::vector<wire::Route> RoutesOf(const Voters& voters, const std::vector<std::string>& tags,
                                     const ConnectionOptions& connection) const;
+  void WarnOfReplacedCluster(const std::string& root);
   void BroadcastWitnessState();
   core::Leftover WorstLeftover() const;
   void CloseAfterReleases(core::TimePoint shutdown_began_at);

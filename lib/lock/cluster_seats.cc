@@ -29,7 +29,8 @@ cluster::TopologyReader::Options TopologyReaderOptions(
           .asks_replicas_last = true,
           .hints = options.hints,
           .stores_hints = true,
-          .needs_polling = std::move(are_seats_on_one_master)};
+          .needs_polling = std::move(are_seats_on_one_master),
+          .on_replaced = options.on_replaced};
 }
 
 }  // namespace
@@ -49,7 +50,10 @@ class ClusterSeats::SeatLocator final : public core::Locator,
   }
 
   std::shared_ptr<core::ClusterCheck> cluster_check() const override { return seats_->known_; }
-  void OnNodeTimeout(core::milliseconds timeout) override { seats_->SetReplacementWait(timeout); }
+  void OnNodeTimeout(core::milliseconds timeout) override {
+    seats_->SetReplacementWait(timeout);
+    seats_->hints_->StoreNodeTimeout(seats_->endpoints_->roots(), timeout);
+  }
 
  private:
   // Returns the master that owns the seat's slot, once the topology has been read.
@@ -86,13 +90,14 @@ class ClusterSeats::SeatLocator final : public core::Locator,
 ClusterSeats::ClusterSeats(const asio::any_io_executor& executor, const Options& options)
     : filter_(options.filter),
       zones_(options.zones),
+      hints_(options.hints),
       max_ttl_(options.max_ttl),
       configured_node_timeout_(options.node_timeout),
       seat_slots_(std::make_shared<std::vector<std::uint16_t>>()),
       endpoints_(std::make_shared<cluster::ClusterEndpoints>(options.roots)),
       reader_(std::make_shared<cluster::TopologyReader>(
           executor, TopologyReaderOptions(options, seat_slots_), endpoints_, known_)) {
-  SetReplacementWait(/*reported_node_timeout=*/core::milliseconds(0));
+  SetReplacementWait(hints_->Find(options.roots).node_timeout);
 }
 
 void ClusterSeats::SetReplacementWait(core::milliseconds reported_node_timeout) {

@@ -7,6 +7,7 @@
 
 #include <asio/any_io_executor.hpp>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -35,8 +36,10 @@ class ClusterSeats final : public std::enable_shared_from_this<ClusterSeats> {
     // The zone of each server, by "host:port". It is passed to `filter`.
     std::map<std::string, std::string> zones = {};
     core::milliseconds max_ttl{0};
-    core::milliseconds node_timeout{0};        // As `ClientOptions::cluster_node_timeout`.
-    std::shared_ptr<ClusterHints> hints = {};  // May be null.
+    core::milliseconds node_timeout{0};  // As `ClientOptions::cluster_node_timeout`.
+    std::shared_ptr<ClusterHints> hints = std::make_shared<ClusterHints>();
+    // Is called when the client has moved to another cluster, which it has found at `root`.
+    std::function<void(const std::string& root)> on_replaced = {};
   };
 
   ClusterSeats(const asio::any_io_executor& executor, const Options& options);
@@ -56,6 +59,7 @@ class ClusterSeats final : public std::enable_shared_from_this<ClusterSeats> {
 
   const NodeFilter filter_;
   const std::map<std::string, std::string> zones_;
+  const std::shared_ptr<ClusterHints> hints_;
   const core::milliseconds max_ttl_;
   const core::milliseconds configured_node_timeout_;
   const std::shared_ptr<std::vector<std::uint16_t>> seat_slots_;  // Shared with the reader.

@@ -13,6 +13,7 @@
 #include <asio/post.hpp>
 #include <atomic>
 #include <cerrno>
+#include <span>
 #include <system_error>
 #include <utility>
 
@@ -239,8 +240,12 @@ void Dialer::Connect(std::size_t index) {
 void Dialer::OnConnect(std::size_t index, asio::error_code error) {
   if (!error) socket_.non_blocking(true, error);
   if (!error && !resolved_.empty()) {
-    dialed_ = {.address = resolved_[index].address().to_string(),
-               .has_more = index + 1 < resolved_.size() && IsPreferred(resolved_[index + 1])};
+    const asio::ip::tcp::endpoint& connected = resolved_[index];
+    const auto failed = std::span(resolved_).first(index);
+    dialed_ = {.address = connected.address().to_string(),
+               .has_more = index + 1 < resolved_.size() && IsPreferred(resolved_[index + 1]),
+               .has_skipped = std::ranges::count(failed, connected.protocol(),
+                                                 &asio::ip::tcp::endpoint::protocol) > 0};
   }
   if (!error) return Finish("");
   if (error == asio::error::no_buffer_space) return WaitForBacklog(index);

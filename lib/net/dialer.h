@@ -62,6 +62,9 @@ struct AddressChoice {
 struct Dialed {
   std::string address = {};
   bool has_more = false;  // The name has untried addresses besides those in `last`.
+  // An address of the same IP version was tried before, and has failed. Many servers listen on IPv4
+  // only, although their name has an IPv6 address too.
+  bool has_skipped = false;
 };
 
 // Returns a connected, non-blocking socket without the network.

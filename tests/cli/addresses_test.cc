@@ -84,6 +84,26 @@ TEST_F(AddressesTest, AClusterIsFoundBehindAnAddressThatIsResetOrFrozen) {
   EXPECT_EQ(beside_frozen.exit_status, 0) << beside_frozen;
 }
 
+TEST_F(AddressesTest, AnotherClusterAtOneAddressOfTheNameHasToWait) {
+  RedisCluster own(1, 0);
+  RedisCluster other(1, 0);
+  const std::string port = std::to_string(own[0].port());
+  ASSERT_EQ(own[0].Command({"CONFIG", "SET", "bind", "127.0.0.6"}), "OK");
+  NameLeadsTo({"127.0.0.6", "127.0.0.7"});
+  const auto with_cluster = [&port](Words words) {
+    words.insert(words.begin() + 1, {"--new-installation", "--cluster", "redis://db:" + port});
+    return words;
+  };
+  ASSERT_EQ(Run(with_cluster({"acquire", "--keep-for", "1h", "a"})).exit_status, 0);
+  const auto waiter = Start(with_cluster({"acquire", "-w", "8s", "a"}));
+  ASSERT_TRUE(Eventually([&] { return !own[0].Command({"KEYS", "*holdfast:wait:*"}).empty(); }));
+  ASSERT_EQ(other[0].Command({"CONFIG", "SET", "bind", "127.0.0.7", "port", port}), "OK");
+  own.Kill(0);
+  const Finished end = waiter->Wait();
+  EXPECT_EQ(end.exit_status, 69) << end;
+  EXPECT_THAT(end.err, HasSubstr("unless its own cluster returns"));
+}
+
 TEST_F(AddressesTest, OneServerWithSeveralAddressesIsNoFlaw) {
   Move(first_, "127.0.0.2 127.0.0.5");
   NameLeadsTo({"127.0.0.2", "127.0.0.5"});

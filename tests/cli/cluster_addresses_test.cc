@@ -20,6 +20,10 @@ class ClusterUsers {
 
   const BlockingClient& client() const { return client_; }
   void ReloadScheduler() { scheduler_->Signal(SIGHUP); }
+  Finished StopScheduler() {
+    scheduler_->Signal(SIGTERM);
+    return scheduler_->Wait();
+  }
 
   void ExpectLocksAndJobsWork() {
     EXPECT_TRUE(Eventually([this] {
@@ -133,6 +137,7 @@ TEST(ClusterAddressesTest, AllFindAClusterThatWasRecreatedOnTheSamePorts) {
   users.ExpectAllWork();
   cluster.Recreate();
   users.ExpectAllWork();
+  EXPECT_THAT(users.StopScheduler().err, HasSubstr("has moved to a different cluster"));
 }
 
 // The new node accepts connections before it has any slots.

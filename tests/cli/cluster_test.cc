@@ -227,6 +227,8 @@ TEST_F(ClusterProgramTest, DoctorNotesFullCoverageWithoutChangingItsExitStatus) 
 }
 
 TEST_F(ClusterProgramTest, DoctorAdvisesAnOddNumberOfGroups) {
+  // redis-cli puts this boundary between the masters one slot higher than the fixture.
+  cluster_.MigrateSlot(SlotOf("{bxv}"), 2, 1);
   EXPECT_THAT(Run({"doctor", "--groups", "2"}).out, HasSubstr("Choose an odd number of groups"));
 }
 

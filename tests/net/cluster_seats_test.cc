@@ -287,6 +287,9 @@ TEST_F(ClusterSeatsTest, ReplicasAreAskedOnlyAfterMastersAndRoots) {
   ASSERT_EQ(Find(0), master.address());
   EXPECT_EQ(Find(1), master.address());
   root.Say(kLoading);
+  master.Say(Shard({master.port(), replica.port()}));
+  EXPECT_EQ(Find(1), master.address()) << "even after the seat's previous master";
+  master.Say(kLoading);
   EXPECT_EQ(Find(2), replica.address());
 }
 
@@ -326,13 +329,24 @@ TEST_F(ClusterSeatsTest, AnotherClusterAtOneOfTwoRootsHasToWait) {
   Node second;
   first.Say(Shard({first.port()}));
   second.Say(kLoading);
-  Make({.roots = {first.endpoint(), second.endpoint()}, .max_ttl = 30s});
+  std::vector<std::string> replacements;
+  const detail::ClusterSeats::Options options = {
+      .roots = {first.endpoint(), second.endpoint()},
+      .max_ttl = 30s,
+      .on_replaced = [&](const std::string& root) { replacements.push_back(root); }};
+  Make(options);
   ASSERT_EQ(Find(0), first.address());
   locators_[0]->OnNodeTimeout(20s);
   first.Say(Shard({1001}));
   EXPECT_THAT(Find(0), HasSubstr("moves to the one at " + first.address() + " in 50 s"));
+  seats_->Stop();
+  locators_.clear();
+  Make(options);
+  EXPECT_THAT(Find(0), HasSubstr(" in 50 s")) << "a later client inherits the node timeout";
+  EXPECT_THAT(replacements, ElementsAre());
   second.Say(Shard({1001}));
   EXPECT_EQ(Find(0), "127.0.0.1:1001");
+  EXPECT_THAT(replacements, ElementsAre(first.address()));
 }
 
 TEST_F(ClusterSeatsTest, TheOnlyMasterIsPolledOnOneConnectionForNewReplicas) {
@@ -346,6 +360,9 @@ TEST_F(ClusterSeatsTest, TheOnlyMasterIsPolledOnOneConnectionForNewReplicas) {
   master.Say(Shard({master.port(), replica.port()}));
   ASSERT_TRUE(RunUntil(io_, [&] { return hints->Lines().size() == 2; }));
   EXPECT_LT(master.connections(), master.asked());
+  master.Say(Shard({master.port()}));  // As after a partition.
+  const int asked = master.asked();
+  ASSERT_TRUE(RunUntil(io_, [&] { return master.asked() >= asked + 2; }));
   master.Say(kLoading);
   EXPECT_EQ(Find(0), replica.address());
 }
@@ -366,6 +383,10 @@ TEST_F(ClusterSeatsTest, HintsLeadToTheClusterButAreNoRoots) {
     Make({.roots = {its_root.endpoint()}, .hints = child});
   };
 
+  root.Say(Shard({1004, master.port()}));
+  inherit(root);
+  EXPECT_EQ(Find(0), "127.0.0.1:1004") << "the root may know better";
+
   root.Say(Shard({1001}));
   inherit(root);
   EXPECT_EQ(Find(0), master.address()) << "another cluster has the root's address";
@@ -384,14 +405,16 @@ TEST_F(ClusterSeatsTest, HintsLeadToTheClusterButAreNoRoots) {
 TEST(ClusterHintsTest, OfALargeClusterKeepSomeMasters) {
   std::vector<core::KnownServer> servers;
   for (std::uint16_t port = 1; port <= 1000; ++port) {
-    servers.push_back({.address = {"::1", port}, .is_master = port % 2 == 0});
+    using Role = core::KnownServer::Role;
+    servers.push_back(
+        {.address = {"::1", port}, .role = port % 2 == 0 ? Role::kMaster : Role::kReplica});
   }
   const std::vector<Endpoint> roots = {*ParseUrl("redis://a"), *ParseUrl("redis://b")};
   detail::ClusterHints parent;
-  parent.Store(roots, {"b:6379", servers});
+  parent.StoreServers(roots, "b:6379", servers);
   detail::ClusterHints child;
   child.AddLines(parent.Lines());
-  child.AddLines({"", "key a:1 host no-port id master"});
+  child.AddLines({"", "key a:1 host no-port id 0"});
   const detail::ClusterHints::Hint hint = child.Find({roots[1], roots[0]});
   EXPECT_EQ(hint.trusted_root, "b:6379");
   ASSERT_THAT(hint.servers, SizeIs(32));

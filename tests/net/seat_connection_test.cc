@@ -1,6 +1,5 @@
 // The connection of a cluster's seat follows it from server to server.
 #include "net/suite.h"
-#include "redis/core/cluster/known_cluster.h"
 
 namespace holdfast::testing::seat_connection_test {
 namespace {
@@ -54,23 +53,6 @@ TEST(SeatConnection, EachErrorThatLeadsElsewhereEndsTheConnection) {
     EXPECT_EQ(seat.heard[1], "reply 1 " + error);
     EXPECT_EQ(seat.heard[2], "down " + peer.peer().address() + ": " + error);
   }
-}
-
-TEST(SeatConnection, TheOnlyMasterIsLeftIfItKeepsRefusingWritesForLackOfReplicas) {
-  FakePeer peer([](const Received& received) -> std::optional<Answer> {
-    if (received.argv[0] == "CLUSTER") {
-      return Answer{.bytes = "*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n" + Bulk("a") + ":1\r\n"};
-    }
-    if (NameOf(received.argv) != "inspect") return std::nullopt;
-    return Answer{.bytes = "-NOREPLICAS Not enough good replicas to write.\r\n"};
-  });
-  const auto locator = std::make_shared<core::FixedLocator>(*ParseUrl(peer.url()),
-                                                            std::make_shared<core::KnownCluster>());
-  Listened seat(locator, kSeatTag);
-  seat.on_ready = [&] { seat.Send(1); };
-  seat.on_reply = [&] { seat.Send(1); };
-  ASSERT_TRUE(seat.AwaitLine("down " + peer.peer().address() + ": NOREPLICAS"));
-  EXPECT_TRUE(seat.AwaitLine("ready", 2));
 }
 
 TEST(SeatConnection, SlotThatIsOnItsWayIsStillThere) {

@@ -84,6 +84,11 @@ void RedisCluster::Recreate() {
   Form();
 }
 
+void RedisCluster::ResetAndRecreate() {
+  for (int node = 0; node < size(); ++node) Must(node, {"CLUSTER", "RESET", "HARD"});
+  Form();
+}
+
 void RedisCluster::Form() {
   ids_.clear();
   for (const auto& server : servers_) ids_.push_back(server->Command({"CLUSTER", "MYID"}));

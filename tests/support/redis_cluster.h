@@ -70,6 +70,8 @@ class RedisCluster {
 
   // Replaces the cluster with an empty one of the same shape, on the same ports.
   void Recreate();
+  // The same by CLUSTER RESET HARD, which closes no connection. The servers must be empty.
+  void ResetAndRecreate();
 
   // CLUSTER FAILOVER: `replica` and its master, which must run, change their roles.
   void Failover(int replica);

@@ -151,6 +151,11 @@ void ClusterDiscovery::FinishWithoutKnownCluster() {
                        .membership = asked.membership,
                        .other_topology = asked.other_topology ? &*asked.other_topology : nullptr});
   }
+  // An IP address that could not be connected to is a configured address without an answer.
+  const auto has_skipped_address = [](const Asked& asked) {
+    return asked.candidate.root >= 0 && asked.candidate.session->dialed().has_skipped;
+  };
+  if (std::ranges::any_of(asked_, has_skipped_address)) answers.push_back({.is_configured = true});
   const auto replacement = known_->FindReplacement(answers, net::Now());
   if (!replacement) return Finish(problem());
   Asked& chosen = asked_[replacement->answer];

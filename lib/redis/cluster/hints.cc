@@ -32,18 +32,25 @@ std::string KeyOfRoots(const std::vector<Endpoint>& roots) {
 
 }  // namespace
 
-void ClusterHints::Store(const std::vector<Endpoint>& roots, Hint hint) {
-  std::ranges::stable_partition(hint.servers, &core::KnownServer::is_master);
-  if (hint.servers.size() > kMaxHintedServers) hint.servers.resize(kMaxHintedServers);
-  const std::string key = KeyOfRoots(roots);
+void ClusterHints::StoreServers(const std::vector<Endpoint>& roots, std::string trusted_root,
+                                std::vector<core::KnownServer> servers) {
+  std::ranges::stable_partition(servers, &core::KnownServer::is_master);
+  if (servers.size() > kMaxHintedServers) servers.resize(kMaxHintedServers);
   const MutexLock lock(mutex_);
-  hints_[key] = std::move(hint);
+  Hint& hint = hints_[KeyOfRoots(roots)];
+  hint.trusted_root = std::move(trusted_root);
+  hint.servers = std::move(servers);
+}
+
+void ClusterHints::StoreNodeTimeout(const std::vector<Endpoint>& roots,
+                                    core::milliseconds node_timeout) {
+  const MutexLock lock(mutex_);
+  hints_[KeyOfRoots(roots)].node_timeout = node_timeout;
 }
 
 ClusterHints::Hint ClusterHints::Find(const std::vector<Endpoint>& roots) const {
-  const std::string key = KeyOfRoots(roots);
   const MutexLock lock(mutex_);
-  const auto found = hints_.find(key);
+  const auto found = hints_.find(KeyOfRoots(roots));
   return found == hints_.end() ? Hint() : found->second;
 }
 
@@ -54,7 +61,7 @@ std::vector<std::string> ClusterHints::Lines() const {
     for (const core::KnownServer& server : hint.servers) {
       lines.push_back(absl::StrCat(key, " ", hint.trusted_root, " ", server.address.host, " ",
                                    server.address.port, " ", server.id, " ",
-                                   server.is_master ? "master" : "replica"));
+                                   static_cast<int>(server.role)));
     }
   }
   return lines;
@@ -66,12 +73,13 @@ void ClusterHints::AddLines(const std::vector<std::string>& lines) {
     const std::vector<std::string> words = absl::StrSplit(line, ' ');
     if (words.size() != HintField::kCount) continue;
     const auto port = core::ParseNumber<std::uint16_t>(words[HintField::kPort]);
-    if (!port) continue;
+    const auto role = core::ParseNumber<int>(words[HintField::kRole]);
+    if (!port || !role) continue;
     Hint& hint = hints_[words[HintField::kCluster]];
     hint.trusted_root = words[HintField::kTrustedRoot];
     hint.servers.push_back({.address = {.host = words[HintField::kHost], .port = *port},
                             .id = words[HintField::kId],
-                            .is_master = words[HintField::kRole] == "master"});
+                            .role = static_cast<core::KnownServer::Role>(*role)});
   }
 }
 

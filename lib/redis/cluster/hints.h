@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/time.h"
 #include "holdfast/detail/checked_mutex.h"
 #include "holdfast/endpoint.h"
 #include "redis/core/cluster/known_cluster.h"
@@ -19,13 +20,16 @@ class ClusterHints {
   struct Hint {
     std::string trusted_root = {};  // The name of the root whose login applies to all servers.
     std::vector<core::KnownServer> servers = {};
+    core::milliseconds node_timeout{0};  // As a server has reported it; 0 if none has.
   };
 
-  void Store(const std::vector<Endpoint>& roots, Hint hint);
+  void StoreServers(const std::vector<Endpoint>& roots, std::string trusted_root,
+                    std::vector<core::KnownServer> servers);
+  void StoreNodeTimeout(const std::vector<Endpoint>& roots, core::milliseconds node_timeout);
   // Returns a hint without servers if none is stored.
   Hint Find(const std::vector<Endpoint>& roots) const;
 
-  // These pass the hints on to a child process of the same program. They contain no credentials.
+  // These pass the servers on to a child process of the same program. They contain no credentials.
   std::vector<std::string> Lines() const;
   void AddLines(const std::vector<std::string>& lines);
 

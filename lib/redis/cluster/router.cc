@@ -162,6 +162,8 @@ ClusterRouter::ClusterRouter(const asio::any_io_executor& executor, wire::Sessio
   auto on_failure = [weak = std::weak_ptr(cluster_)] {
     if (const auto cluster = weak.lock()) cluster->map->RefreshBehind();
   };
+  // The connection may be one for WATCH or a subscription, whose failures `nodes` does not see.
+  cluster_->known->set_on_other_cluster(on_failure);
   cluster_->nodes =
       std::make_shared<ClusterNodes>(executor, session, cluster_->endpoints, cluster_->known,
                                      std::move(on_event), std::move(on_failure));

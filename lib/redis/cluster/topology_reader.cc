@@ -19,9 +19,9 @@ enum CandidateRank {
   kRequestedFirst,
   kConnected,
   kOrdinary,
-  kLateReplica,
   kLostByAnother,
   kLostByOldestQuestion,
+  kLateReplica,
 };
 
 }  // namespace
@@ -83,9 +83,8 @@ void TopologyReader::Begin() {
   questions_.front().is_oldest = true;
   if (known_->servers().empty()) InheritHints();
   std::deque<Candidate> candidates = Candidates();
-  if (kept_ && std::ranges::all_of(questions_, &Question::is_poll)) {
-    candidates.push_front(*std::exchange(kept_, std::nullopt));
-  }
+  is_poll_ = std::ranges::all_of(questions_, &Question::is_poll);
+  if (is_poll_ && kept_) candidates.push_front(*std::exchange(kept_, std::nullopt));
   DropKeptConnection();
   discovery_ = std::make_shared<ClusterDiscovery>(executor_, options_.session, known_,
                                                   std::move(candidates));
@@ -110,7 +109,7 @@ std::deque<TopologyReader::Candidate> TopologyReader::Candidates() {
   for (const core::KnownServer& server : known_->servers()) {
     candidates.push_back({.endpoint = endpoints_->Reach(server.address),
                           .address = server.address,
-                          .is_replica = !server.is_master});
+                          .is_replica = !server.is_master()});
   }
   if (!candidates.empty()) {
     const auto turn = static_cast<std::ptrdiff_t>(turn_++ % candidates.size());
@@ -131,6 +130,8 @@ int TopologyReader::Rank(const Candidate& candidate) const {
   const auto lost_it = [&](const Question& question) { return question.lost == candidate.address; };
   if (lost_it(questions_.front())) return kLostByOldestQuestion;
   if (std::any_of(questions_.begin(), questions_.end(), lost_it)) return kLostByAnother;
+  // A new client starts as it would without hints, which may be outdated.
+  if (candidate.root == 0 && topology_.nodes().empty()) return kRequestedFirst;
   if (candidate.root >= 0) return kOrdinary;
   if (candidate.address == first_) return kRequestedFirst;
   if (candidate.is_replica && options_.asks_replicas_last) return kLateReplica;
@@ -163,20 +164,31 @@ void TopologyReader::Accept(ClusterDiscovery::Found found) {
     endpoints_->Trust(root);
     trusted_root_ = root.name();
   }
-  kept_ = std::move(found.by);
-  kept_->root =
-      -1;  // The next reading asks the root itself, whose name may lead elsewhere by then.
   topology_ = std::move(found.topology);
+  KeepConnectionIfMaster(std::move(found.by));
   pause_ = options_.pause;
   if (found.is_replacement) {
     known_->Replace(topology_);
+    if (options_.on_replaced) options_.on_replaced(trusted_root_);
+  } else if (is_poll_) {
+    known_->AcceptPolled(topology_);
   } else {
     known_->Accept(topology_);
   }
   if (options_.hints && options_.stores_hints) {
-    options_.hints->Store(endpoints_->roots(), {trusted_root_, known_->servers()});
+    options_.hints->StoreServers(endpoints_->roots(), trusted_root_, known_->servers());
   }
   if (options_.on_read) options_.on_read(topology_);
+}
+
+// A replica is not polled, because it could leave for another cluster unnoticed.
+void TopologyReader::KeepConnectionIfMaster(Candidate asked) {
+  const bool is_master = std::ranges::any_of(topology_.nodes(), [&asked](const auto& node) {
+    return node.is_master() && node.address == asked.address;
+  });
+  asked.root = -1;  // Only a new connection shows where a root's address leads.
+  kept_ = std::move(asked);
+  if (!is_master) DropKeptConnection();
 }
 
 void TopologyReader::SchedulePoll() {

@@ -47,13 +47,15 @@ class TopologyReader final : public std::enable_shared_from_this<TopologyReader>
     std::function<bool(const core::NodeAddress&)> is_ready = {};
     // Is called after each successful reading, before the questions are answered. May be empty.
     std::function<void(const core::Topology&)> on_read = {};
+    // Is called when the reader has moved to the cluster at this root (C2). May be empty.
+    std::function<void(const std::string& root)> on_replaced = {};
   };
 
   struct Question {
     // If it has a port: this node is asked before all others.
     core::NodeAddress first = {};
     // A master that may have been stopped, and may wake up with an old topology; port 0: none. This
-    // master is asked last, and its answer counts only if no other node answers.
+    // master is asked after all other masters and the roots.
     core::NodeAddress lost = {};
     core::TimePoint deadline = core::kNever;
     // Gets OK when topology() is new, or the reason why not. May ask again.
@@ -93,6 +95,7 @@ class TopologyReader final : public std::enable_shared_from_this<TopologyReader>
   int Rank(const Candidate& candidate) const;
   void OnRead(absl::StatusOr<ClusterDiscovery::Found> found);
   void Accept(ClusterDiscovery::Found found);
+  void KeepConnectionIfMaster(Candidate asked);
   void SchedulePoll();
   void DropKeptConnection();
   void Answer(const absl::Status& result, absl::FunctionRef<bool(const Question&)> is_answered);
@@ -109,7 +112,8 @@ class TopologyReader final : public std::enable_shared_from_this<TopologyReader>
   std::vector<Question> questions_;  // The oldest first.
   std::shared_ptr<ClusterDiscovery> discovery_;
   core::NodeAddress first_;  // Question::first of the reading that is under way.
-  // The node that has sent the latest topology. Its connection stays open for the next poll.
+  bool is_poll_ = false;     // Whether nobody but the poll has asked for that reading.
+  // The master that has sent the latest topology. Its connection stays open for the next poll.
   std::optional<Candidate> kept_;
   std::string trusted_root_;  // The name of the root that has last sent a topology.
   bool scheduled_ = false;

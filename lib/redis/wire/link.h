@@ -64,8 +64,9 @@ class Link final : public core::LinkBase,
   bool are_pushes_paused() const { return are_pushes_paused_; }
   void Fail(core::NodeProblem problem) override;
   void Detach() override;
-  std::string address() const override { return dialer_->dialed().address; }
-  bool has_more_addresses() const override { return dialer_->dialed().has_more; }
+  const net::Dialed& dialed() const { return dialer_->dialed(); }
+  std::string address() const override { return dialed().address; }
+  bool has_more_addresses() const override { return dialed().has_more; }
 
   // As Detach(), but the server sees the connection open while the caller keeps the socket. The
   // link must be ready.

@@ -40,10 +40,7 @@ struct SessionOptions {
 class ReconnectLoop : public std::enable_shared_from_this<ReconnectLoop>, protected Link::Owner {
  public:
   // The IP address of the present link, or else of the last one that has failed.
-  net::Dialed dialed() const {
-    if (!link_) return last_dialed_;
-    return {.address = link_->address(), .has_more = link_->has_more_addresses()};
-  }
+  net::Dialed dialed() const { return link_ ? link_->dialed() : last_dialed_; }
 
  protected:
   // An attempt goes from kLocating to kReady. After a failure, the loop is kWaiting for the next
@@ -83,7 +80,7 @@ class ReconnectLoop : public std::enable_shared_from_this<ReconnectLoop>, protec
       self->state_ = State::kConnecting;
       self->endpoint_ = *std::move(found);
       self->server_ = self->endpoint_.name();
-      self->Dial({});
+      self->Dial(self->options_.link.addresses.last);
     };
     OnAttemptStarted();
     locator_->Locate(net::Now() + options_.link.connect_timeout, std::move(located));

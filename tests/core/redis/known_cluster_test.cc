@@ -11,6 +11,8 @@ using Answer = KnownCluster::Answer;
 using Membership = KnownCluster::Membership;
 
 constexpr char kOwn[] = "[[0 99 ['a' 1 'aa'] ['c' 3 'cc']] [100 16383 ['b' 2 'bb']]]";
+constexpr char kWithoutReplica[] = "[[0 16383 ['a' 1 'aa']]]";
+constexpr char kAfterTakeover[] = "[[0 16383 ['c' 3 'cc']]]";
 constexpr char kOther[] = "[[0 16383 ['a' 1 'xx'] ['b' 2 'yy']]]";
 constexpr char kThird[] = "[[0 16383 ['a' 1 'zz']]]";
 
@@ -96,14 +98,28 @@ TEST_F(KnownClusterTest, OnlyTheLatestTopologyCounts) {
   EXPECT_EQ(MembershipOf("[[0 16383 ['a' 1 'aa'] ['c' 3 'cc']]]"), Membership::kOther);
 }
 
-TEST_F(KnownClusterTest, AReplicaThatTheOnlyMasterDropsIsKnownUntilANewServerAppears) {
-  constexpr char kAfterTakeover[] = "[[0 16383 ['c' 3 'cc']]]";
-  for (int poll = 0; poll < 2; ++poll) known_.Accept(TopologyOf("[[0 16383 ['a' 1 'aa']]]"));
+TEST_F(KnownClusterTest, APollDoesNotForgetAReplicaThatMayBeTakingOver) {
+  for (int poll = 0; poll < 2; ++poll) known_.AcceptPolled(TopologyOf(kWithoutReplica));
   EXPECT_THAT(known_.servers(),
-              ElementsAre(KnownServer{{"a", 1}, "aa", true}, KnownServer{{"c", 3}, "cc", false}));
+              ElementsAre(KnownServer{{"a", 1}, "aa", KnownServer::Role::kMaster},
+                          KnownServer{{"c", 3}, "cc", KnownServer::Role::kOmittedReplica}));
   EXPECT_EQ(MembershipOf(kAfterTakeover), Membership::kOwn);
-  known_.Accept(TopologyOf("[[0 16383 ['a' 1 'aa'] ['d' 4 'dd']]]"));
+  known_.Accept(TopologyOf(kWithoutReplica));
   EXPECT_EQ(MembershipOf(kAfterTakeover), Membership::kOther);
+}
+
+TEST_F(KnownClusterTest, AnOmittedReplicaDoesNotVouchForTheClusterThatItHasJoined) {
+  known_.AcceptPolled(TopologyOf(kWithoutReplica));
+  EXPECT_EQ(MembershipOf("[[0 16383 ['x' 9 'xx'] ['c' 3 'cc']]]"), Membership::kOther);
+}
+
+TEST_F(KnownClusterTest, APollForgetsAReplicaIfThereIsANewServerOrAnotherMaster) {
+  for (const char* const slots : {"[[0 16383 ['a' 1 'aa'] ['d' 4 'dd']]]",
+                                  "[[0 99 ['a' 1 'aa']] [100 16383 ['b' 2 'bb']]]"}) {
+    known_.Accept(TopologyOf(kOwn));
+    known_.AcceptPolled(TopologyOf(slots));
+    EXPECT_EQ(MembershipOf(kAfterTakeover), Membership::kOther) << slots;
+  }
 }
 
 TEST_F(KnownClusterTest, TheCheckShowsWhetherOneMasterHasAllAssignedSlots) {

@@ -147,7 +147,7 @@ TEST_F(ClusterRouteTest, WhatWasNotWrittenIsSentAgain) {
 }
 
 TEST_F(ClusterRouteTest, ATopologyThatCannotBeReadIsTriedAgainLater) {
-  EXPECT_EQ(Error("ASK 5 new:3").step, Step::kRefresh);
+  EXPECT_EQ(Error("MOVED 5 new:3").step, Step::kRefresh);
   EXPECT_EQ(Refreshed(absl::UnavailableError("nobody answers")).step, Step::kWait);
   EXPECT_EQ(route_.OnWaited().step, Step::kSendToOwner);
 }

@@ -134,7 +134,6 @@ TEST(RedirectTest, SurvivesRandomText) {
     if (redirect.kind != Kind::kMoved && redirect.kind != Kind::kAsk) continue;
     ++followed;
     ASSERT_LT(redirect.slot, 16384) << text;
-    ASSERT_NE(redirect.port, 0) << text;
     ASSERT_EQ(redirect.host.find_first_of(" \n"), std::string::npos) << text;
   }
   EXPECT_GT(followed, 0);

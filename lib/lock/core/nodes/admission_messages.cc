@@ -77,7 +77,7 @@ Explanation OnlyMasterWarning(const HandshakeResult& handshake, milliseconds nod
   warning.problem = "its server is the only master of its cluster; " + warning.problem;
   if (!stops_in_time) {
     warning.remedies.emplace_back(
-        "Keep min-replicas-max-lag at least 2 s below cluster-node-timeout");
+        "Keep min-replicas-max-lag at least 2 s below cluster-node-timeout; a lag of 2 is usual");
   }
   return warning;
 }

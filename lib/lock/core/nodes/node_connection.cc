@@ -340,12 +340,6 @@ void NodeConnection::OnErrorReply(std::string_view error) {
       DisconnectSoon({Vote::kDown, Printable(error)},
                      /*retry_at_once=*/kind == Redirect::Kind::kMoved);
     }
-    // A cluster's only master shows in no other way that it may have been replaced (F11). The next
-    // search for the seat's server asks the replicas first.
-    const bool is_only_master = handshake_.result().replicas_of_only_master.has_value();
-    if (is_only_master && LacksReplicas(error) && Now() >= opened_at_ + kMinStableConnectionAge) {
-      DisconnectSoon({Vote::kDown, Printable(error)}, /*retry_at_once=*/false);
-    }
     return;
   }
   if (LacksReplicas(error)) io_.locator->Recheck();

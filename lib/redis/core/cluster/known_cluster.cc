@@ -13,7 +13,8 @@ namespace {
 std::vector<KnownServer> ServersOf(const Topology& topology) {
   std::vector<KnownServer> servers;
   for (const TopologyNode& node : topology.nodes()) {
-    servers.push_back({.address = node.address, .id = node.id, .is_master = node.is_master()});
+    const auto role = node.is_master() ? KnownServer::Role::kMaster : KnownServer::Role::kReplica;
+    servers.push_back({.address = node.address, .id = node.id, .role = role});
   }
   return servers;
 }
@@ -42,14 +43,15 @@ std::ptrdiff_t CountConfiguredAddresses(std::span<const KnownCluster::Answer> an
 }  // namespace
 
 KnownCluster::Membership KnownCluster::MembershipOf(const holdfast::Reply& cluster_slots) const {
-  const std::set<std::string> listed_ids = ListedNodeIds(cluster_slots);
-  if (listed_ids.empty()) return Membership::kUnknown;
-  Membership membership = Membership::kUnknown;
+  std::set<std::string> unknown_ids = ListedNodeIds(cluster_slots);
+  const auto has_id = [](const KnownServer& server) { return !server.id.empty(); };
+  if (unknown_ids.empty() || std::ranges::none_of(servers_, has_id)) return Membership::kUnknown;
   for (const KnownServer& server : servers_) {
-    if (listed_ids.contains(server.id)) return Membership::kOwn;
-    if (!server.id.empty()) membership = Membership::kOther;
+    const bool is_listed = unknown_ids.erase(server.id) > 0;
+    if (is_listed && server.role != KnownServer::Role::kOmittedReplica) return Membership::kOwn;
   }
-  return membership;
+  // An omitted replica may instead have been removed, and have joined another cluster with its ID.
+  return unknown_ids.empty() ? Membership::kOwn : Membership::kOther;
 }
 
 ClusterCheck::Result KnownCluster::Check(ReplyView reply) const {
@@ -63,6 +65,7 @@ ClusterCheck::Result KnownCluster::Check(ReplyView reply) const {
   if (reply.size() == 0) return {.problem = {{Vote::kDown, "it knows no owner of any slot"}}};
   const holdfast::Reply cluster_slots = detail::ReplyAccess::Copy(reply);
   if (MembershipOf(cluster_slots) == Membership::kOther) {
+    if (on_other_cluster_) on_other_cluster_();
     return {.problem = {{Vote::kDown, kOtherClusterReason}}};
   }
   return {.replicas_of_only_master = ReplicasOfOnlyMaster(cluster_slots)};
@@ -75,14 +78,18 @@ void KnownCluster::Track(const std::shared_ptr<LinkBase>& link) {
 
 void KnownCluster::Accept(const Topology& topology) {
   replaceable_since_.reset();
-  const std::vector<KnownServer> before = std::exchange(servers_, ServersOf(topology));
-  // The only master of a cluster stops listing a replica that it cannot reach. That replica may be
-  // about to replace it, so the client remembers the replica until a new server appears.
-  if (std::ranges::count(servers_, true, &KnownServer::is_master) != 1) return;
+  servers_ = ServersOf(topology);
+}
+
+void KnownCluster::AcceptPolled(const Topology& topology) {
+  const std::vector<KnownServer> before = servers_;
+  Accept(topology);
+  if (std::ranges::count_if(servers_, &KnownServer::is_master) != 1) return;
   const auto was_known = [&before](const KnownServer& each) { return ListsServer(before, each); };
   if (!std::ranges::all_of(servers_, was_known)) return;
   for (const KnownServer& server : before) {
-    if (!server.is_master && !ListsServer(servers_, server)) servers_.push_back(server);
+    if (server.is_master() || ListsServer(servers_, server)) continue;
+    servers_.push_back({server.address, server.id, KnownServer::Role::kOmittedReplica});
   }
 }
 
@@ -115,7 +122,6 @@ std::optional<KnownCluster::Replacement> KnownCluster::FindReplacement(
 // A connection to the old cluster may still work although new ones fail. It must end, or the client
 // would use two clusters at once.
 void KnownCluster::Replace(const Topology& topology) {
-  servers_.clear();
   Accept(topology);
   for (const std::weak_ptr<LinkBase>& tracked : std::exchange(links_, {})) {
     const std::shared_ptr<LinkBase> link = tracked.lock();

@@ -6,6 +6,7 @@
 #define HOLDFAST_REDIS_CORE_CLUSTER_KNOWN_CLUSTER_H_
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -24,9 +25,17 @@ namespace holdfast::core {
 inline constexpr char kOtherClusterReason[] = "it belongs to another cluster";
 
 struct KnownServer {
+  enum class Role {
+    kMaster,
+    kReplica,
+    kOmittedReplica,  // Only an earlier topology has listed it. See KnownCluster::AcceptPolled().
+  };
+
+  bool is_master() const { return role == Role::kMaster; }
+
   NodeAddress address = {};  // As the cluster announces it.
   std::string id = {};       // Empty if the cluster reports no IDs.
-  bool is_master = true;
+  Role role = Role::kMaster;
 
   friend bool operator==(const KnownServer&, const KnownServer&) = default;
 };
@@ -62,9 +71,15 @@ class KnownCluster final : public ClusterCheck {
   Membership MembershipOf(const holdfast::Reply& cluster_slots) const;
   Result Check(ReplyView reply) const override;
   void Track(const std::shared_ptr<LinkBase>& link) override;
+  // Sets a function that Check() calls for a server of another cluster.
+  void set_on_other_cluster(std::function<void()> call) { on_other_cluster_ = std::move(call); }
 
   // Takes a topology from a server whose membership is not kOther.
   void Accept(const Topology& topology);
+  // The same for a topology that was read as a matter of routine. The only master of a cluster
+  // stops listing a replica that it cannot reach, which may be about to take over. So such a
+  // replica stays known until a new server appears.
+  void AcceptPolled(const Topology& topology);
 
   // How long the known cluster must be missing before the client moves to one that only some of the
   // configured addresses lead to. It is 0 at first.
@@ -77,6 +92,7 @@ class KnownCluster final : public ClusterCheck {
  private:
   std::vector<KnownServer> servers_;
   std::vector<std::weak_ptr<LinkBase>> links_;
+  std::function<void()> on_other_cluster_;
   milliseconds replacement_wait_{0};
   // When a search first found a replacement. Cleared whenever the known cluster answers.
   std::optional<TimePoint> replaceable_since_;

@@ -29,6 +29,8 @@ struct Shape {
   bool pauses;  // That master has a majority of the seats.
 };
 
+void PrintTo(const Shape& shape, std::ostream* out) { *out << shape.name; }
+
 class ClusterShapeTest : public ::testing::TestWithParam<Shape> {
  protected:
   // What a client has seen that keeps taking one lock, and keeps trying to get a held one.
@@ -45,6 +47,18 @@ class ClusterShapeTest : public ::testing::TestWithParam<Shape> {
     BlockingClient client = NewImpatientClient(options);
     AwaitNodes(client, 3);
     return client;
+  }
+
+  // CLUSTER SLOTS lists a replica only after it has received a write.
+  void AwaitListedReplica() {
+    const int master = GetParam().failing_master;
+    cluster_[master].Command({"SET", kSeatTags[master] + "first", "1"});
+    for (int node = 0; node < cluster_.size(); ++node) {
+      ASSERT_TRUE(Eventually([&] {
+        return cluster_[node].Command({"CLUSTER", "SLOTS"}).find(cluster_.id(replica_)) !=
+               std::string::npos;
+      }));
+    }
   }
 
   // Returns after a grant at a time when all seats have come back from a quarantine.
@@ -72,12 +86,16 @@ class ClusterShapeTest : public ::testing::TestWithParam<Shape> {
   }
 
   void Measure(const std::function<void()>& failure) {
+    AwaitListedReplica();
     const BlockingClient holder = Client("holder");
     const BlockingClient observer = Client("observer");
     const auto held = holder.Acquire("held", {.ttl = times_.ttl, .auto_extend = true});
     ASSERT_THAT(held, IsOk());
     // A seat without its guard would count as a new installation.
-    ASSERT_TRUE(Eventually([this] { return cluster_[replica_].Command({"DBSIZE"}) != "0"; }));
+    ASSERT_TRUE(Eventually([this] {
+      return KeysOf(cluster_[replica_]).size() ==
+             KeysOf(cluster_[GetParam().failing_master]).size();
+    }));
 
     auto observing = std::async(std::launch::async, [&] { return Observe(observer, *held); });
     failure();
@@ -117,7 +135,7 @@ INSTANTIATE_TEST_SUITE_P(All, ClusterShapeTest,
                                            Shape{"TwoShardsMasterOfOneSeat", 2, 0, false},
                                            Shape{"TwoShardsMasterOfTwoSeats", 2, 1, true},
                                            Shape{"ThreeShards", 3, 0, false}),
-                         [](const auto& test) { return test.param.name; });
+                         ::testing::PrintToStringParamName());
 
 }  // namespace
 }  // namespace holdfast::testing::cluster_locks_shapes_test

@@ -70,6 +70,15 @@ TEST(ClusterRootsTest, ACommandWaitsForTheClusterBeyondItsTimeoutIfToldSo) {
   EXPECT_EQ(TextOf(NewRedis(options).Execute({"SET", "a", "1"})), "OK");
 }
 
+// The client's connections stay open, so only a new one shows the change.
+TEST(ClusterRootsTest, WatchFindsAClusterWhoseNodesHaveGotNewIds) {
+  RedisCluster cluster(2, 0);
+  const BlockingRedis redis = NewRedis(cluster);
+  for (const int slot : {0, 16383}) ASSERT_EQ(TextOf(redis.Execute({"GET", KeyIn(slot)})), "(nil)");
+  cluster.ResetAndRecreate();
+  EXPECT_TRUE(Eventually([&] { return redis.WatchKeys({"a"}).ok(); }));
+}
+
 TEST(ClusterRootsTest, AServerInNoClusterIsRefusedAtOnce) {
   RedisServer alone;
   EXPECT_THAT(NewRedis(ClusterOptions({alone.url()})).Execute({"GET", "a"}),

@@ -88,7 +88,8 @@ class Observer {
   // server that already votes under another name.
   virtual void OnNodeRefused(std::string_view /*node*/, std::string_view /*why*/) {}
   // The node votes, but it has a setting that can lose locks, such as an eviction policy, or it
-  // shares its server with another seat. Also reports other key prefixes (PrefixCheck).
+  // shares its server with another seat. Also reports other key prefixes (PrefixCheck), and that
+  // the client has moved to another cluster.
   virtual void OnNodeWarning(std::string_view /*node*/, std::string_view /*what*/) {}
 };
 

@@ -37,11 +37,11 @@ struct NodeInfo {
 };
 
 // Returns true for a server that may be used. A filter must not throw, block, or call the client.
-// Limits: on a cluster, use five `seats` on five masters, and let all excluded servers belong to
-//   one shard, a master and its replicas. Otherwise one failover can stop this client's locks
-//   indefinitely (docs/cpp.md, A cluster with a node filter).
+// Limits: on a cluster, a filter leaves fewer seats to spare in a failover
+//   (docs/advanced/cluster.md, Excluding servers).
 // Threads: the filter is called for independent servers inside `Client::Create`, and for masters of
-//   a cluster on the client's strand. Clients that share a filter may call it at the same time.
+//   a cluster on the client's strand, about once per second and seat. Clients that share a filter
+//   may call it at the same time.
 using NodeFilter = std::function<bool(const NodeInfo&)>;
 
 }  // namespace holdfast

@@ -82,6 +82,8 @@ struct NodeStatus {
   // The sentences in `reason`, and those in `warning`, that say what to do.
   std::vector<std::string> remedies = {};
   std::vector<std::string> warning_remedies = {};
+  // For a seat whose master the node filter excludes, host:port of that master. Otherwise empty.
+  std::string excluded_server = {};
 };
 
 // One node's view of a lock.

@@ -105,9 +105,8 @@ struct ClientOptions {
   //
   // With a cluster, the filter limits only this client. A seat whose master is left out does not
   // vote for this client, and the quorum stays the same. If too few seats remain, locks fail with
-  // IsMisconfigured, and the error names the masters that are left out. (With `seats` other than 3,
-  // or with several `groups`, a filter that leaves out two of the cluster's three witnesses causes
-  // IsNoQuorum.)
+  // IsMisconfigured, and the error names the masters that are left out. The client still connects
+  // to those masters, because it needs their fencing counters after a failover.
   NodeFilter node_filter = {};
 
   // The zones of servers, for the filter. The keys are `host:port`, as in the URLs or as the

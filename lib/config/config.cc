@@ -19,6 +19,7 @@
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "base/text.h"
+#include "config/exclude.h"
 #include "config/servers.h"
 #include "lock/core/limits.h"
 
@@ -283,6 +284,8 @@ absl::StatusOr<Config> Validated(const std::string& name, absl::StatusOr<FileCon
     locks.setting_style = SettingStyle::kKeys;
     const absl::Status checked = core::CheckClient(locks);
     if (!checked.ok()) return ConfigError(name, MessageOf(checked));
+    const absl::Status excluded = CheckExclude(file->config);
+    if (!excluded.ok()) return ConfigError(name, "exclude: " + MessageOf(excluded));
   }
   return std::move(file->config);
 }

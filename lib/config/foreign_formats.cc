@@ -493,7 +493,8 @@ void ReadAlova(const ConfigValue& file, ConfigReader& reader, Config& config) {
                          {"redlockOptions", redlock},
                          {"redlockTTL", &lock.ttl, core::kMinTtl.count(),
                           reader.overrides().TtlBound(config.locks.max_ttl)},
-                         {"redlockFilter", Refuse("a function must not change a quorum")},
+                         {"redlockFilter", Refuse("a function cannot be used here. To leave out "
+                                                  "servers of a cluster, list them in `exclude`")},
                          {"atomize", Table{{"channel", ToChannel(atomize)},
                                            {"timeout", &atomize.wait, 0, kWaitForever.count()},
                                            {"interval", &atomize.retry_delay, 1, kHour}}}};

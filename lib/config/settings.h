@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "config/exclude.h"
 #include "config/reader.h"
 #include "holdfast/options.h"
 
@@ -34,6 +35,7 @@ inline constexpr SettingNames kSentinelMaster = {"", "--sentinel-master",
 inline constexpr SettingNames kCache = {"cache", "", "HOLDFAST_CACHE"};
 inline constexpr SettingNames kSeats = {"seats", "--seats"};
 inline constexpr SettingNames kGroups = {"groups", "--groups"};
+inline constexpr SettingNames kExclude = {"exclude", "--exclude", "HOLDFAST_EXCLUDE"};
 inline constexpr SettingNames kPasswordFile = {"passwordFile", "--password-file",
                                                "HOLDFAST_PASSWORD_FILE"};
 inline constexpr SettingNames kPasswordCommand = {"passwordCommand", "--password-command",
@@ -84,7 +86,7 @@ inline auto SettingValuesOf(const ClientOptions& options) {
       options.owner, options.label, std::set(warnings.begin(), warnings.end()), options.client_name,
       options.connect_timeout, options.command_timeout, options.cluster_node_timeout,
       options.drift_factor, options.tolerate_forgetful, options.fencing, options.trust_persistence,
-      options.trust_failover, options.busy_poll);
+      options.trust_failover, options.busy_poll, ExcludedBy(options));
 }
 
 // Whether both have the same value for each setting that has a parser.

@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "base/remedies.h"
 #include "base/status.h"
+#include "config/exclude.h"
 #include "config/guessed_variables.h"
 #include "config/passwords.h"
 #include "config/sentinels.h"
@@ -33,9 +34,8 @@ absl::Status ApplySettings(const Sources& sources, ClientOptions& locks) {
   absl::Status status;
   for (const Setting& setting : AllSettings()) {
     const char* const source = sources.Winner(setting.names);
-    for (const std::string& text : sources.All(source)) {
-      status.Update(CausedBy(source, ParseSetting(setting, source, text, locks)));
-    }
+    if (!sources.Has(source)) continue;
+    status.Update(CausedBy(source, ParseSetting(setting, source, sources.Text(source), locks)));
   }
   return status;
 }
@@ -97,6 +97,7 @@ absl::Status ReadNamedServers(const Sources& sources, NamedServers& named) {
 
 // Replaces the file's lock servers, and forgets the sources of their own passwords.
 void ReplaceServers(const NamedServers& named, ClientOptions& locks) {
+  const bool was_one_cluster = core::IsOneCluster(locks);
   locks.nodes = named.nodes;
   locks.clusters.clear();
   for (const std::vector<Endpoint>& roots : named.clusters) locks.clusters.push_back(UrlsOf(roots));
@@ -106,6 +107,7 @@ void ReplaceServers(const NamedServers& named, ClientOptions& locks) {
   if (core::IsOneCluster(locks)) return;
   locks.seats = ClientOptions().seats;
   locks.groups = ClientOptions().groups;
+  if (was_one_cluster) locks.node_filter = nullptr;  // It was about the servers of that cluster.
 }
 
 // Returns the options for data without the file's servers, and without its login.
@@ -191,8 +193,14 @@ absl::StatusOr<FileConfig> ReadNamedFile(const Sources& sources, Consumer consum
   return LoadConfigFile(path, *format, overrides);
 }
 
-absl::Status CheckMerged(const Sources& sources, const ClientOptions& locks) {
+absl::Status CheckMerged(const Sources& sources, Config& config) {
+  const ClientOptions& locks = config.locks;
   if (core::CountListedVoters(locks) == 0) return absl::OkStatus();
+  if (const absl::Status excluded = CheckExclude(config); !excluded.ok()) {
+    const char* const source = sources.Winner(setting::kExclude);
+    if (sources.Has(source)) return SourceError(source, MessageOf(excluded));
+    return ConfigError(sources.Text(setting::kConfig), "exclude: " + MessageOf(excluded));
+  }
   for (const char* const flag : {setting::kSeats.flag, setting::kGroups.flag}) {
     if (!sources.Has(flag) || core::IsOneCluster(locks)) continue;
     return SourceError(flag, "only for one cluster without nodes");
@@ -254,7 +262,7 @@ absl::StatusOr<MergedConfig> MergeSources(const Sources& sources, Consumer consu
   if (consumer != Consumer::kProgram) status = ApplyCache(sources, config.locks);
   status.Update(ApplyPassword(sources, config.locks));
   status.Update(ApplySettings(sources, config.locks));
-  status.Update(CheckMerged(sources, config.locks));
+  status.Update(CheckMerged(sources, config));
   if (!status.ok()) return status;
   config.lock.ttl = std::min(config.lock.ttl, config.locks.max_ttl);
   config.atomize.ttl = std::min(config.atomize.ttl, config.locks.max_ttl);

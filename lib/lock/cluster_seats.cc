@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <utility>
 
 #include "base/status.h"
@@ -55,9 +56,18 @@ class ClusterSeats::SeatLocator final : public core::Locator,
     seats_->hints_->StoreNodeTimeout(seats_->endpoints_->roots(), timeout);
   }
 
+  bool has_filter() const override { return seats_->filter_ != nullptr; }
+  std::optional<Endpoint> excluded_server() const override { return excluded_server_; }
+  bool IsServerExcluded() const override {
+    const int owner = seats_->reader_->topology().OwnerOf(slot_);
+    if (owner == core::Topology::kNobody) return excluded_server_.has_value();
+    return !seats_->PassesFilter(owner);
+  }
+
  private:
   // Returns the master that owns the seat's slot, once the topology has been read.
   absl::StatusOr<Endpoint> MasterOfSlot(const absl::Status& read_status) {
+    excluded_server_.reset();
     // The code is changed because a Subscriber stops retrying after kPermissionDenied. The client
     // would then miss this seat's notifications that a lock was handed over.
     if (absl::IsPermissionDenied(read_status)) {
@@ -70,21 +80,23 @@ class ClusterSeats::SeatLocator final : public core::Locator,
     const int owner = topology.OwnerOf(slot_);
     if (owner == core::Topology::kNobody) return absl::UnavailableError("nobody owns its slot");
     const core::NodeAddress& address = topology.nodes()[static_cast<std::size_t>(owner)].address;
-    if (!seats_->PassesFilter(owner)) {
-      const auto zone = seats_->zones_.find(address.name());
-      const std::string where = zone == seats_->zones_.end() ? "" : " (zone " + zone->second + ")";
-      return absl::FailedPreconditionError("its master " + address.name() + where +
-                                           " is left out by the node filter");
-    }
     last_master_ = address;
-    return seats_->endpoints_->Reach(address);
+    Endpoint server = seats_->endpoints_->Reach(address);
+    if (seats_->PassesFilter(owner)) return server;
+    // This is an error, so that the client's subscriptions stay away from the server.
+    excluded_server_ = std::move(server);
+    const auto zone = seats_->zones_.find(address.name());
+    const std::string where = zone == seats_->zones_.end() ? "" : " (zone " + zone->second + ")";
+    return absl::FailedPreconditionError("its master " + address.name() + where +
+                                         " is left out by the node filter");
   }
 
   const std::shared_ptr<ClusterSeats> seats_;
   const std::uint16_t slot_;
-  // The master that Locate() last returned. The next lookup asks it last, because it may have been
+  // The master that Locate() last found. The next lookup asks it last, because it may have been
   // replaced and have an outdated view of the cluster.
   core::NodeAddress last_master_;
+  std::optional<Endpoint> excluded_server_;
 };
 
 ClusterSeats::ClusterSeats(const asio::any_io_executor& executor, const Options& options)

@@ -144,6 +144,12 @@ void LockGroup::OnConnecting(int node, core::NodeProblem missing) {
   engine_->OnNodeConnecting(node, std::move(missing));
 }
 
+void LockGroup::OnExclusionChanged(int node, const std::optional<core::Exclusion>& exclusion) {
+  Enter([&](core::Engine& engine, core::TimePoint now) {
+    engine.OnExclusionChanged(node, exclusion, now);
+  });
+}
+
 void LockGroup::OnReady(int node, const core::HandshakeResult& handshake) {
   Enter(
       [&](core::Engine& engine, core::TimePoint now) { engine.OnNodeReady(node, handshake, now); });

@@ -121,6 +121,7 @@ class LockGroup final : public core::Transport,
 
   // Implements core::NodeConnection::Listener.
   void OnConnecting(int node, core::NodeProblem missing) override;
+  void OnExclusionChanged(int node, const std::optional<core::Exclusion>& exclusion) override;
   void OnReady(int node, const core::HandshakeResult& handshake) override;
   void OnDown(int node, core::NodeProblem problem) override;
   void OnReply(int node, core::Tag tag, core::ReplyView reply) override;

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "lock/core/limits.h"
@@ -113,12 +114,11 @@ NodeInfo InfoOf(const Endpoint& endpoint, const ClientOptions& options) {
 
 absl::Status ReadNodeUrls(ClientOptions& options, DuplicateDetector& duplicates, Voters& voters) {
   std::vector<std::string> kept_urls;
-  std::string left_out;
   for (const std::string& url : options.nodes) {
     ASSIGN_OR_RETURN(Endpoint node, ParseUrl(url));
     RETURN_IF_ERROR(duplicates.Add(node, "nodes"));
     if (options.node_filter && !options.node_filter(InfoOf(node, options))) {
-      left_out += (left_out.empty() ? "" : ", ") + node.name();
+      voters.filtered_out.push_back(node.name());
       continue;
     }
     kept_urls.push_back(url);
@@ -126,8 +126,9 @@ absl::Status ReadNodeUrls(ClientOptions& options, DuplicateDetector& duplicates,
   }
   // The filter must leave a node even if the options also name a cluster. As the only voter left,
   // that cluster would vote by its seats instead of having one vote.
-  if (kept_urls.empty() && !left_out.empty()) {
-    return core::InvalidArgument("node_filter leaves out all nodes: " + left_out);
+  if (kept_urls.empty() && !voters.filtered_out.empty()) {
+    return core::InvalidArgument("node_filter leaves out all nodes: " +
+                                 absl::StrJoin(voters.filtered_out, ", "));
   }
   options.nodes = std::move(kept_urls);
   return absl::OkStatus();
@@ -178,6 +179,7 @@ core::AdmissionOptions CommonAdmission(const ClientOptions& options) {
 core::AdmissionOptions AdmissionOfWholeVoters(const ClientOptions& options, const Voters& voters) {
   core::AdmissionOptions admission = CommonAdmission(options);
   admission.nodes = NamesOf(voters.nodes);
+  admission.filtered_out = voters.filtered_out;
   if (voters.nodes.size() == 1 && core::CountListedVoters(options) == 1) {
     admission.disposability = core::DisposabilityOf(voters.nodes.front());
   }

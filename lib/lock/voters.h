@@ -26,6 +26,7 @@ struct Voters {
   // The source of credentials for each node, cluster and Sentinel group, in this order. An element
   // is null if that voter's credentials never change.
   std::vector<std::shared_ptr<wire::LoginSource>> logins = {};
+  std::vector<std::string> filtered_out = {};  // The listed nodes that the node filter rejects.
 
   // Whether the options name only one cluster, so that its seats are the voters.
   bool is_one_cluster() const {

@@ -113,6 +113,8 @@ TEST_F(PackageConfigTest, TheChangesCoverAllSettings) {
     });
   };
   for (const config::Setting& setting : config::AllSettings()) {
+    // It needs a cluster, so it has a test of its own.
+    if (std::string_view(setting.names.key) == config::setting::kExclude.key) continue;
     EXPECT_TRUE(changes.contains(setting.names.variable) || is_covered(setting.names.key))
         << setting.help;
   }
@@ -137,6 +139,16 @@ TEST_F(PackageConfigTest, EachVariableTakesEffectOrIsReported) {
       }
     }
   }
+}
+
+TEST_F(PackageConfigTest, ExcludeTakesEffectOrIsReported) {
+  const Variables variables = {{"HOLDFAST_CLUSTER", "redis://a:1"}, {"HOLDFAST_EXCLUDE", "b:1"}};
+  EXPECT_THAT(config::ExcludedBy(Read({}, variables).locks), ElementsAre("b:1"));
+  EXPECT_THAT(config::ExcludedBy(Read({.text = "{exclude: ['c:1']}"}, variables).locks),
+              ElementsAre("c:1"));
+  const Config own = Read({.text = "{cluster: ['redis://a:1']}"}, variables);
+  EXPECT_EQ(own.locks.node_filter, nullptr);
+  EXPECT_THAT(own.notices, ElementsAre(HasSubstr("HOLDFAST_EXCLUDE")));
 }
 
 TEST_F(PackageConfigTest, IgnoredVariablesShareALineThatNamesTheWayOut) {

@@ -162,8 +162,6 @@ class Program:
     def run(self, world: World, block: Block) -> None:
         if "RunOnce(" in block.text:
             world.grow_old()
-        if ".seats = 5" in block.text:
-            world.renew_cluster(seats=5)
         if has_main(block):
             write(world.folder / "app.cc", block.text)
             end = world.run(["sh", "-ec", f"{self.command.text}./app"], {"HOLDFAST_NODES": NODES})

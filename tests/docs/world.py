@@ -168,18 +168,6 @@ class World:
             lambda: self.run(["holdfast", "doctor", "--cluster", roots, "--new-installation"]),
         )
 
-    def renew_cluster(self, seats: int) -> None:
-        """Sets the cluster up again, with another number of seats."""
-        for server in CLUSTER:
-            ask(server, "FLUSHALL")
-            ask(server, "CONFIG RESETSTAT")
-        host, port = CLUSTER[0]
-        cluster = ["--cluster", f"redis://{host}:{port}", "--seats", str(seats)]
-        self._until(
-            "accept other seats",
-            lambda: self.run(["holdfast", "init", *cluster, "--new-installation"]),
-        )
-
     def await_group(self) -> None:
         """The same for the Sentinel group, and for the server with TLS."""
         sentinels = ",".join(f"redis://{host}:{port}" for host, port in SENTINELS)

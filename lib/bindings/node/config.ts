@@ -89,7 +89,7 @@ const REFUSED_FUNCTIONS = new Map([
   ],
   ['pskCallback', 'pre-shared keys are not supported. Use certificates: ca, cert and key'],
   ['Connector', 'Holdfast opens its own connections. Name the servers instead'],
-  ['redlockFilter', 'all clients must lock on the same servers. Name only those'],
+  ['redlockFilter', 'to leave out servers of a cluster, list them in `exclude`'],
 ]);
 
 /** Whether `value` is a function, or an object with a function at any depth. */

@@ -125,6 +125,7 @@ class PrivateServers {
     nodes_.emplace(std::move(nodes));
     absl::Status status = nodes_->Start(kPrivateServers);
     options.flags.Set(setting::kNodes.flag, {JoinUrls(nodes_->servers())});
+    options.flags.Set(setting::kExclude.flag, {""});  // Overrides the variable.
     options.private_servers = true;
     if (!status.ok()) nodes_.reset();  // Start() has cleaned up.
     return status;
@@ -336,6 +337,7 @@ Command AddBench(CLI::App& app) {
                 "Start and measure three temporary servers on this host");
   AddResultOptions(*sub, *command);
   AddCommonOptions(*sub, command->common);
+  command->common.uses_filter = true;
   sub->footer(
       "Makes three runs: one client, many clients with one lock each, and many clients that "
       "compete for one lock. Each run checks mutual exclusion and fencing tokens, and removes "

@@ -57,6 +57,7 @@ struct CommonOptions {
   config::Sources flags;         // Those of the table of settings.
   bool private_servers = false;  // The program has started the nodes, which have no password.
   bool takes_locks = false;      // Only such a command records its key prefix on the servers.
+  bool uses_filter = false;      // `exclude` applies, as it always does with `takes_locks`.
   std::string job;    // The command that runs under the lock. Others see its name beside the owner.
   pid_t process = 0;  // The process that holds the lock, if it is not this one.
   bool json = false;

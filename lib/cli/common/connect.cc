@@ -229,6 +229,7 @@ absl::StatusOr<Settings> ReadSettings(const CommonOptions& options) {
   for (const std::string& notice : merged->config.notices) Warn(options, notice);
   ClientOptions& client = merged->config.locks;
   if (options.private_servers) client.credentials = nullptr;
+  if (!options.takes_locks && !options.uses_filter) client.node_filter = nullptr;
   absl::Status status = CheckServersAreNamed(sources, *merged);
   status.Update(CheckPasswordFiles(client));
   if (!status.ok()) return WithExitCode(status, kExitConfig);

@@ -295,21 +295,30 @@ AddressFinding CheckReplicas(const ClientOptions& options, const SentinelGroup& 
   return finding;
 }
 
+std::vector<BlockingRedisNode> ServersOfCluster(const ClientOptions& options, std::size_t index,
+                                                std::span<const NodeStatus> seats) {
+  const auto was_located = [](const NodeStatus& seat) {
+    return !seat.server.empty() || !seat.excluded_server.empty();
+  };
+  // Asking a cluster that has not answered would only cost further timeouts.
+  if (std::ranges::none_of(seats, was_located)) return {};
+  const auto redis = BlockingRedis::Create(RedisOptionsOf(options, index));
+  auto servers = redis.ok() ? redis->Nodes() : redis.status();
+  if (!servers.ok()) return {};
+  return *std::move(servers);
+}
+
 std::vector<std::string> MastersNeedingFullCoverage(const ClientOptions& options,
                                                     std::span<const NodeStatus> nodes) {
   std::vector<std::string> masters;
   for (std::size_t cluster = 0; cluster < options.clusters.size(); ++cluster) {
     const std::size_t index = options.nodes.size() + cluster;
     const auto seats = core::IsOneCluster(options) ? nodes : nodes.subspan(index, 1);
-    // Asking a cluster that has not answered would only cost further timeouts.
-    if (std::ranges::all_of(seats, &std::string::empty, &NodeStatus::server)) continue;
-    const auto redis = BlockingRedis::Create(RedisOptionsOf(options, index));
-    const auto servers = redis.ok() ? redis->Nodes() : redis.status();
-    if (!servers.ok()) continue;
-    if (std::ranges::count(*servers, RedisNode::Role::kMaster, &BlockingRedisNode::role) < 2) {
+    const std::vector<BlockingRedisNode> servers = ServersOfCluster(options, index, seats);
+    if (std::ranges::count(servers, RedisNode::Role::kMaster, &BlockingRedisNode::role) < 2) {
       continue;
     }
-    for (const BlockingRedisNode& server : *servers) {
+    for (const BlockingRedisNode& server : servers) {
       const bool has_seat = std::ranges::count(seats, server.address, &NodeStatus::server) > 0;
       if (has_seat && RequiresFullCoverage(server)) masters.push_back(server.address);
     }

@@ -13,6 +13,7 @@
 #include "base/remedies.h"
 #include "holdfast/nodes.h"
 #include "holdfast/options.h"
+#include "holdfast/sync/redis.h"
 
 namespace holdfast::cli {
 
@@ -34,6 +35,11 @@ std::vector<AddressFinding> CompareAddresses(const ClientOptions& options);
 // Warns of Sentinels that fail, and of replicas that would be refused as masters. Notes the
 // replicas that cannot be checked.
 AddressFinding CheckReplicas(const ClientOptions& options, const SentinelGroup& group);
+
+// Returns the masters and replicas of the cluster that has these `seats`, or none if it does not
+// answer. `index` is the cluster's place among the voters of `options`.
+std::vector<BlockingRedisNode> ServersOfCluster(const ClientOptions& options, std::size_t index,
+                                                std::span<const NodeStatus> seats);
 
 // Returns the connected masters of `nodes` that stop serving when another master of their cluster
 // is lost, because they have `cluster-require-full-coverage yes`.

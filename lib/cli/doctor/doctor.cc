@@ -22,6 +22,7 @@
 #include "cli/common/failover_pause.h"
 #include "cli/common/report.h"
 #include "cli/doctor/checks.h"
+#include "cli/doctor/exclusion.h"
 #include "cli/doctor/failover.h"
 #include "cli/doctor/history.h"
 #include "cli/doctor/memory.h"
@@ -64,13 +65,14 @@ struct Finding {
   int groups = 1;
   int short_groups = 0;  // Groups without a quorum, whose locks cannot be taken.
   int exit_code = kExitOk;
-  bool flawless = true;  // All nodes vote, and there is no warning.
+  bool flawless = true;  // All nodes vote or are excluded, and there is no warning.
   RestartCheck restart;
   JobRefusal jobs;
   std::string brief_job_note;
   std::optional<FailoverForecast> failover;
   std::string limits_of_trust;
   std::vector<std::string> masters_needing_full_coverage;
+  std::optional<ExclusionFinding> exclusion;
 };
 
 std::size_t CountVoting(const std::vector<NodeStatus>& nodes) {
@@ -114,8 +116,10 @@ Finding Examine(std::vector<NodeStatus> nodes, const ClientOptions& options) {
     ++finding.short_groups;
   }
   for (const NodeStatus& node : nodes) {
+    if (!node.excluded_server.empty()) continue;
     if (!node.ready || !node.warning.empty()) finding.flawless = false;
   }
+  if (finding.short_groups > 0) finding.flawless = false;
   if (finding.short_groups == 0 && !finding.flawless) finding.exit_code = kExitFlaws;
   finding.nodes = std::move(nodes);
   return finding;
@@ -223,12 +227,23 @@ std::string OneServerAsText(const NodeStatus& node) {
   return server + " grants no locks: " + reason + "\n";
 }
 
+// An excluded seat is missing only for this client, so its check says nothing about the others.
+std::string RestartLine(const Finding& finding) {
+  const bool uses_all_seats =
+      std::ranges::all_of(finding.nodes, &std::string::empty, &NodeStatus::excluded_server);
+  if (uses_all_seats || finding.restart.state == RestartCheck::State::kSafe) {
+    return RestartText(finding.restart, false);
+  }
+  return "restart: may pause this client's locks"
+         "\n    For clients without a filter, run holdfast doctor --can-restart.";
+}
+
 std::string FindingAsText(const Finding& finding, bool verbose) {
-  const std::string notes = MemoryNotes(finding, verbose) + UncomparedAddresses(finding) +
-                            MissingQueues(finding) + MissingSharing(finding) + PrefixText(finding) +
-                            SkippedFileText(finding) + FullCoverageText(finding) +
-                            FailoverText(finding, verbose) +
-                            (verbose ? finding.jobs.note : finding.brief_job_note);
+  const std::string notes =
+      MemoryNotes(finding, verbose) + UncomparedAddresses(finding) + MissingQueues(finding) +
+      MissingSharing(finding) + PrefixText(finding) + SkippedFileText(finding) +
+      FullCoverageText(finding) + (finding.exclusion ? ExclusionNotes(*finding.exclusion) : "") +
+      FailoverText(finding, verbose) + (verbose ? finding.jobs.note : finding.brief_job_note);
   Rows rows = {{"NODE", "SERVER", "VOTES", "NOTE"}};
   std::vector<NodeVote> votes;
   std::string warnings;
@@ -244,7 +259,7 @@ std::string FindingAsText(const Finding& finding, bool verbose) {
   if (finding.nodes.size() == 1) return OneServerAsText(finding.nodes[0]) + warnings + notes;
   return absl::StrCat(FindingSummary(finding), " (quorum: ", finding.quorum, ")\n",
                       NodeTable(rows, NotesBelowNodes(votes)), warnings, notes,
-                      RestartText(finding.restart, false), "\n");
+                      RestartLine(finding), "\n");
 }
 
 Json NodeAsJson(const Finding& finding, std::size_t i) {
@@ -255,6 +270,7 @@ Json NodeAsJson(const Finding& finding, std::size_t i) {
                {"took_lock", nullptr},  {"queues", nullptr},      {"sharing", nullptr}};
   if (node.votes_in) json["votes_in_ms"] = node.votes_in->count();
   if (node.failover) json["failover"] = FailoverCostAsJson(*node.failover);
+  if (!node.excluded_server.empty()) json["excluded_server"] = node.excluded_server;
   if (node.hides_replication) json["hides_replication"] = true;
   if (const auto& bytes = finding.memory[i].guard_bytes) json["guard_bytes"] = *bytes;
   if (took_lock) json["took_lock"] = *took_lock;
@@ -280,6 +296,7 @@ Json FindingAsJson(const Finding& finding) {
   if (const auto& time = finding.jobs.forgotten_up_to) json["jobs_refused_up_to"] = InUtc(*time);
   if (finding.failover) json["failover"] = FailoverAsJson(*finding.failover);
   if (!finding.masters_needing_full_coverage.empty()) json["requires_full_coverage"] = true;
+  if (finding.exclusion) json["exclude"] = ExclusionAsJson(*finding.exclusion);
   return json;
 }
 
@@ -337,6 +354,7 @@ absl::StatusOr<Finding> Look(const CommonOptions& common) {
   finding.failover = ForecastFailover(finding.nodes, quorum, settings);
   finding.limits_of_trust = LimitsOfTrust(finding.nodes, options);
   finding.masters_needing_full_coverage = MastersNeedingFullCoverage(options, finding.nodes);
+  if (options.node_filter) finding.exclusion = CheckExclusion(options, finding.nodes, quorum);
   if (finding.short_groups == 0) finding.jobs = FindJobRefusal(client);
   if (!common.json && settings.jobs.unknown == Unknown::kSkip) {
     finding.brief_job_note = BriefJobNote(finding.jobs, options, finding.nodes);
@@ -383,6 +401,7 @@ Command AddDoctor(CLI::App& app) {
       "Example, to run before you restart each server:\n"
       "  holdfast doctor --can-restart -w 5m || exit");
   return {sub, [command] {
+            command->common.uses_filter = !command->can_restart;
             return command->can_restart ? AwaitRestart(command->common, command->wait)
                                         : Doctor(*command);
           }};

@@ -158,6 +158,7 @@ Command AddExtend(CLI::App& app) {
       *sub, "--ttl", command->ttl,
       "New TTL, counted from now, 10ms to --max-ttl. The lock is never shortened (default: 10s)");
   AddCommonOptions(*sub, command->common);
+  command->common.uses_filter = true;
   return {sub, [command] { return Extend(*command); }};
 }
 

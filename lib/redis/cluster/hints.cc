@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -34,7 +35,7 @@ std::string KeyOfRoots(const std::vector<Endpoint>& roots) {
 
 void ClusterHints::StoreServers(const std::vector<Endpoint>& roots, std::string trusted_root,
                                 std::vector<core::KnownServer> servers) {
-  std::ranges::stable_partition(servers, &core::KnownServer::is_master);
+  std::stable_partition(servers.begin(), servers.end(), std::mem_fn(&core::KnownServer::is_master));
   if (servers.size() > kMaxHintedServers) servers.resize(kMaxHintedServers);
   const MutexLock lock(mutex_);
   Hint& hint = hints_[KeyOfRoots(roots)];

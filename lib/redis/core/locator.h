@@ -118,12 +118,18 @@ class Locator {
     if (const auto check = cluster_check()) check->Track(link);
   }
 
-  // The next two are for clusters.
+  // The next functions are for clusters.
 
   // What each new connection must pass; null if the server is not part of a cluster.
   virtual std::shared_ptr<ClusterCheck> cluster_check() const { return nullptr; }
   // Takes the cluster-node-timeout that a server has reported.
   virtual void OnNodeTimeout(milliseconds /*timeout*/) {}
+  // Whether a node filter decides which servers may have locks.
+  virtual bool has_filter() const { return false; }
+  // Returns the server if Locate() has just failed only because the filter excludes it.
+  virtual std::optional<Endpoint> excluded_server() const { return std::nullopt; }
+  // Asks the filter again, and returns whether it excludes the present server.
+  virtual bool IsServerExcluded() const { return false; }
 
   // The rest is for Sentinel groups.
 

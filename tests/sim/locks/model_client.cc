@@ -102,6 +102,13 @@ void ModelClient::LeadNamesHome() {
   for (const bool given : {true, false}) MoveName(given, true);
 }
 
+void ModelClient::Exclude(int seat) {
+  excluded_ = seat;
+  Do([this, seat] {
+    engine_.OnExclusionChanged(seat, Exclusion{.server = "far", .reason = "excluded"}, now());
+  });
+}
+
 void ModelClient::Do(std::function<void()> what) {
   if (dead_) return;
   inbox_.push_back(std::move(what));
@@ -161,6 +168,7 @@ void ModelClient::OnConnected(int node, const HandshakeResult& greeting) {
   const std::string old_channel = channel();
   const int discards = discards_;
   engine_.OnNodeReady(node, greeting, now());
+  if (node == excluded_) return;
   stage_.findings.Expect(discards_ > discards && (!listens() || channel() != old_channel),
                          Checker::kExclusion, "a copy of this process would use the same names");
   engine_.SendPending(now());
@@ -222,7 +230,7 @@ void ModelClient::ExpectRest() {
       [this](const std::vector<NodeStatus>& nodes) {
         for (const NodeStatus& node : nodes) {
           const bool left_out = links_[&node - nodes.data()]->left_out();
-          if (node.ready || left_out) continue;
+          if (node.ready || left_out || !node.excluded_server.empty()) continue;
           stage_.findings.Add(Checker::kLiveness,
                               name_ + " still does without " + node.node + ": " + node.reason);
         }
@@ -317,6 +325,9 @@ bool ModelClient::Send(int node, std::span<const Tag> tags, const ScriptCall& ca
     Record("sent", name_, node, urgent, bytes);
   }
   const std::vector<Request> requests = RequestsOf(tags, call);
+  const bool is_about_guard = &call.script() == &kAdmitScript || &call.script() == &kOpenScript;
+  stage_.findings.Expect(node != excluded_ || is_about_guard, Checker::kExclusion,
+                         "a request about locks went to an excluded seat");
   const bool acquire = IsAcquire(&call.script());
   for (const Request& request : requests) {
     keys_.OnRequest(request);
@@ -351,7 +362,7 @@ void ModelClient::Listen(int node, const std::string& channel) {
   if (node == std::ssize(ears_)) {
     ears_.push_back(std::make_unique<ModelEar>(stage_, *this, links_[node]->node(), node));
   }
-  ears_[static_cast<std::size_t>(node)]->Listen(channel);
+  if (node != excluded_) ears_[static_cast<std::size_t>(node)]->Listen(channel);
 }
 
 // Delays the run's first open request, so that it arrives during a later quarantine of the node.

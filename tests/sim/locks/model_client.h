@@ -34,6 +34,8 @@ class ModelClient final : public Transport,
   void MoveName(bool given, bool home);
   // Each name leads to its own server.
   void LeadNamesHome();
+  // Gives the client a node filter that excludes this seat. It must not be connected yet.
+  void Exclude(int seat);
   KeyWatch& keys() { return keys_; }
   bool fencing() const { return fencing_; }
   milliseconds max_ttl() const { return max_ttl_; }
@@ -169,9 +171,10 @@ class ModelClient final : public Transport,
   std::uint64_t last_call_ = 0;
   std::map<std::uint64_t, Call> calls_;
   std::map<Tag, Votes> votes_;
-  std::optional<Tag> attempt_;  // The latest attempt since the last call began.
-  std::optional<int> doubled_;  // The node that is an alias of the next node.
-  int deciding_ = 0;            // Unanswered requests of attempts.
+  std::optional<Tag> attempt_;   // The latest attempt since the last call began.
+  std::optional<int> doubled_;   // The node that is an alias of the next node.
+  std::optional<int> excluded_;  // The seat that the client's node filter excludes.
+  int deciding_ = 0;             // Unanswered requests of attempts.
   int discards_ = 0;
   int keys_left_behind_ = 0;
   int kept_without_spare_ = 0;

@@ -253,6 +253,9 @@ void Schedule::AddClient() {
   for (int i = some; filtered && i < shape_.nodes; ++i) {
     clients_.back()->link((first + i) % shape_.nodes).LeaveOut();
   }
+  if (Random filter(shape_.filters + clients_.size()); shape_.filters != 0 && filter.Chance(80)) {
+    clients_.back()->Exclude(filter.Below(shape_.nodes));
+  }
   AddUsers(*clients_.back());
 }
 

@@ -149,6 +149,15 @@ void DrawEvictions(std::uint64_t seed, Shape& shape) {
   shape.evictions.resets_statistics = false;
 }
 
+// In some runs on a cluster, clients have node filters.
+void DrawFilters(std::uint64_t seed, Shape& shape) {
+  Random random(~seed * 59);
+  if (!shape.seats || shape.nodes < 3 || shape.scene != Scene::kNone || !random.Chance(20)) return;
+  shape.filters = random.Next();
+  // Otherwise tokens follow the clocks, and would rise even from a counter that is too low.
+  if (random.Chance(50)) shape.no_hints = true;
+}
+
 Shape DrawObstacle(Random& random) {
   Shape shape = {.keeps_locks = true, .is_faultless = true};
   shape.obstacle = static_cast<Obstacle>(1 + random.Below(kObstacles - 1));
@@ -176,6 +185,7 @@ Shape DrawShape(std::uint64_t seed, Random& random) {
   DrawSetUp(seed, shape);
   DrawResetReleases(seed, shape);
   DrawEvictions(seed, shape);
+  DrawFilters(seed, shape);
   return shape;
 }
 

@@ -58,6 +58,8 @@ struct Shape {
   bool handed_over = false;  // The cast gets the lock from the queue, while one node is slow.
   // The seed of the commands that nodes refuse amid the other faults; 0: they refuse none.
   std::uint64_t refusals = 0;
+  // The seed of the clients' node filters, which exclude one seat each; 0: they have none.
+  std::uint64_t filters = 0;
   Evictions evictions = {};
   bool keeps_locks = false;  // The callers keep locks, and take them over (keeping_user.h).
   // Locks are kept for long and handed on at once, and many workers with short ttls compete.

@@ -29,6 +29,7 @@ const SETTING_KEYS = new Set([
   'zones',
   'seats',
   'groups',
+  'exclude',
   'passwordFile',
   'maxTtl',
   'membership',

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cassert>
 #include <chrono>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -21,6 +22,7 @@
 #include "cli/common/report.h"
 #include "cli/jobs/daemon/run_words.h"
 #include "cli/jobs/file/files.h"
+#include "config/exclude.h"
 #include "lock/core/nodes/lock_timing.h"
 #include "net/system.h"
 
@@ -55,6 +57,12 @@ auto AccessOf(const SentinelGroup& group) {
                     group.node_address != nullptr);
 }
 
+// Without a filter, the zones have no effect.
+std::map<std::string, std::string> ZonesForFilter(const ClientOptions& options) {
+  if (!options.node_filter) return {};
+  return options.zones;
+}
+
 // The options that decide which keys a client reaches, and whether the nodes accept it.
 auto AccessOf(const ClientOptions& options) {
   std::vector<std::vector<std::string>> clusters;
@@ -66,7 +74,8 @@ auto AccessOf(const ClientOptions& options) {
   return std::tuple(WithoutLogins(options.nodes, options.credentials), clusters, groups,
                     options.credentials != nullptr, options.seats, options.groups,
                     options.key_prefix, options.max_ttl, options.membership, options.fencing,
-                    options.tolerate_forgetful, options.trust_failover, FieldsOf(options.tls));
+                    options.tolerate_forgetful, options.trust_failover, FieldsOf(options.tls),
+                    config::ExcludedBy(options), ZonesForFilter(options));
 }
 
 // Returns the jobs of this name. There are several if the crontabs of different users have one.

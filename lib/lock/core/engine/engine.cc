@@ -25,10 +25,16 @@ Engine::Engine(EngineOptions options, Transport& transport, Randomness& randomne
                WallClock& wall_clock, TimePoint now)
     : context_{std::move(options), randomness, wall_clock}, nodes_(context_, transport, now) {}
 
+void Engine::OnExclusionChanged(int node, const std::optional<Exclusion>& exclusion,
+                                TimePoint now) {
+  nodes_.OnExclusionChanged(node, exclusion, now);
+  OnVotersChanged(now);
+}
+
 void Engine::OnNodeReady(int node, const HandshakeResult& handshake, TimePoint now) {
   nodes_.OnReady(node, handshake, now);
   // Keys that the previous connection has left behind are released before new requests (rule 4).
-  rounds_.confirmations().ResendUnconfirmedTo(node, now);
+  if (nodes_.connected().test(node)) rounds_.confirmations().ResendUnconfirmedTo(node, now);
   nodes_.AdvanceAdmission(node, now);
   OnVotersChanged(now);
 }

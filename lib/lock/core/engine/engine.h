@@ -41,6 +41,8 @@ class Engine {
   void OnNodeConnecting(int node, NodeProblem missing) {
     nodes_.OnConnecting(node, std::move(missing));
   }
+  // Reports whether the node filter excludes the server of a node that is not connected (F12).
+  void OnExclusionChanged(int node, const std::optional<Exclusion>& exclusion, TimePoint now);
   // Reports that a connection to the node is established, and its handshake complete.
   void OnNodeReady(int node, const HandshakeResult& handshake, TimePoint now);
   // Reports a lost connection, or a failure to connect. It must precede the calls of

@@ -317,6 +317,8 @@ void Admission::OnDisconnected(int index) {
   history.other_max_ttl = node.other_max_ttl;
   history.quarantine_end_text = std::move(node.quarantine_end_text);
   history.quarantine_ends_at = node.quarantine_ends_at;
+  history.exclusion = std::move(node.exclusion);
+  history.why_unreachable = std::move(node.why_unreachable);
   node = std::move(history);
   reconfiguration_.Remove(index);
   UpdateRefusals();
@@ -753,7 +755,7 @@ bool Admission::MayExtendInQuarantine(int index, TimePoint now) const {
 }
 
 bool Admission::is_check_complete(int index) const {
-  if (voting_state(index) != VotingState::kUnknown) return true;
+  if (StateOfGuard(index) != VotingState::kUnknown) return true;
   if (WaitsForWitnesses()) return witness_state_.is_check_complete;
   if (waits_for_masters_) {
     const auto was_tried = [](const Node& node) {

@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/remedies.h"
@@ -59,7 +60,7 @@ class Admission {
  public:
   // Whether a node may take part in granting locks.
   enum class VotingState {
-    kDown,         // The node is not connected.
+    kDown,         // The node is not connected, or the node filter excludes it.
     kUnknown,      // The node is connected, but its admission check has no result yet.
     kVoting,       // The node may grant locks.
     kQuarantined,  // The node may release and extend locks, but not grant them.
@@ -74,6 +75,15 @@ class Admission {
 
   void OnConnected(int node, const HandshakeResult& handshake, TimePoint now);
   void OnDisconnected(int node);
+  // Sets whether the node filter excludes a seat, which must be disconnected. An excluded seat
+  // never votes, but its guard is checked, opened and counted like any other (F12).
+  void SetExclusion(int node, std::optional<Exclusion> exclusion) {
+    nodes_[node].exclusion = std::move(exclusion);
+  }
+  const std::optional<Exclusion>& exclusion(int node) const { return nodes_[node].exclusion; }
+  void OnExcludedSeatUnreachable(int node, std::string why) {
+    nodes_[node].why_unreachable = std::move(why);
+  }
   // The node has answered a lock request with SHUT, which means "not open for locks". Checks again
   // whether it may vote, because it has lost its data, or another client has changed its state.
   void OnNotOpen(int node);
@@ -126,14 +136,8 @@ class Admission {
   // Returns the earliest time at which TakeNextRequest() may have another request.
   TimePoint next_timer() const;
 
-  VotingState voting_state(int index) const {
-    const Node& node = nodes_[index];
-    if (!node.connected) return VotingState::kDown;
-    if (node.is_refused()) return VotingState::kRefused;
-    if (!node.is_guard_info_current || WaitsForWitnesses()) return VotingState::kUnknown;
-    if (waiver_.is_due()) return VotingState::kUnknown;
-    if (node.pass.empty() || has_conflicting_quorum_) return VotingState::kQuarantined;
-    return VotingState::kVoting;
+  VotingState voting_state(int node) const {
+    return nodes_[node].exclusion ? VotingState::kDown : StateOfGuard(node);
   }
   // The nodes that may grant locks.
   NodeSet voters() const { return voters_; }
@@ -214,6 +218,17 @@ class Admission {
 
   int node_count() const { return static_cast<int>(nodes_.size()); }
 
+  // Returns what voting_state() would be without the node filter.
+  VotingState StateOfGuard(int index) const {
+    const Node& node = nodes_[index];
+    if (!node.connected) return VotingState::kDown;
+    if (node.is_refused()) return VotingState::kRefused;
+    if (!node.is_guard_info_current || WaitsForWitnesses()) return VotingState::kUnknown;
+    if (waiver_.is_due()) return VotingState::kUnknown;
+    if (node.pass.empty() || has_conflicting_quorum_) return VotingState::kQuarantined;
+    return VotingState::kVoting;
+  }
+
   // Whether the node is a *seat*: a hash slot of a Redis Cluster that votes as one node.
   bool IsSeat(int node) const { return !options_.tags.empty() && !options_.tags[node].empty(); }
   // Whether this client adds its key prefix to each node's list of the prefixes in use.
@@ -283,6 +298,9 @@ class Admission {
   // Returns why a node without Holdfast's metadata does not vote. Only a read-only client has this
   // problem, because other clients create the metadata.
   NodeProblem ProblemOfEmptyNode(int node, QuarantineCause cause) const;
+  NodeProblem ProblemOfRefusedNode(int node) const;
+  // Returns why a node does not vote although the time of its quarantine is over.
+  NodeProblem ProblemAfterQuarantine(int node) const;
   std::string WhyQuarantined(int node, TimePoint now) const;
   // Whether the node could be a new server that has never had a lock. Only the user can know.
   bool MayBeNew(int node) const;
@@ -302,6 +320,8 @@ class Admission {
   bool IsFirstSeatOnServer(int node) const;
   // Warns if other voting slots of the cluster are on the same master, and so would fail together.
   Explanation SharedMasterWarning(int node) const;
+  // Warns if clients with the same list of servers and another filter could have a second quorum.
+  Explanation NodeFilterWarning() const;
 
   const AdmissionOptions options_;
   // Our configuration as a text, which admit.lua compares with the stored one. It starts as

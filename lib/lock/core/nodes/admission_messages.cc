@@ -162,6 +162,18 @@ std::string NewInstallationRemedy(SettingStyle style) {
          ", but never after a restart";
 }
 
+NodeCause CauseOfQuarantine(const GuardState& node) {
+  const bool is_trusted = node.quarantine_cause == QuarantineCause::kTrustedFailover;
+  return is_trusted ? NodeCause::kTrustedFailover : NodeCause::kOther;
+}
+
+// Returns why the guard of an excluded seat cannot be read. For other nodes the text is empty.
+std::string TroubleOfExcludedSeat(const GuardState& seat) {
+  if (!seat.exclusion) return "";
+  if (!seat.connected) return seat.why_unreachable;
+  return seat.is_refused() ? seat.refusal : seat.request_problem.reason;
+}
+
 }  // namespace
 
 Explanation ExplainFirstQuarantine(std::size_t nodes, milliseconds wait, InitAdvice advice,
@@ -237,7 +249,7 @@ std::string Admission::MismatchText(int index, std::string_view stored) const {
 
 NodeProblem Admission::Problem(int index, TimePoint now) const {
   const Node& node = nodes_[index];
-  if (node.is_refused()) return {Vote::kRefused, node.refusal, RefusalCause(index)};
+  if (node.is_refused()) return ProblemOfRefusedNode(index);
   if (WaitsForWitnesses()) {
     return {Vote::kQuarantined,
             "it waits for two of {54h}, {fjl} and {1x3} to "
@@ -253,19 +265,43 @@ NodeProblem Admission::Problem(int index, TimePoint now) const {
   }
   if (!node.is_guard_info_current) return {Vote::kQuarantined, "connected, but not admitted yet"};
   const std::optional<milliseconds> time_left = QuarantineTimeLeft(index, now);
-  const NodeCause cause =
-      IsPausedByTrustedFailover(index) ? NodeCause::kTrustedFailover : NodeCause::kOther;
-  if (!time_left) {
-    if (is_leaving_quarantine(index) || node_count() == 1) {
-      return {Vote::kQuarantined, "its wait is just ending, so try again", cause};
-    }
-    return {Vote::kQuarantined,
-            "it is waiting for the other nodes, whose fencing counters it needs"};
-  }
+  if (!time_left) return ProblemAfterQuarantine(index);
   if (DoAllNodesLookNew()) return QuarantineProblem(ExplainNewServers(now), NodeCause::kFirstWait);
   const std::string why =
       WhyQuarantined(index, now) + ", so it must wait another " + FormatDuration(*time_left);
-  return QuarantineProblem({why, QuarantineRemedies(index)}, cause);
+  return QuarantineProblem({why, QuarantineRemedies(index)}, CauseOfQuarantine(nodes_[index]));
+}
+
+NodeProblem Admission::ProblemOfRefusedNode(int index) const {
+  const Node& node = nodes_[index];
+  NodeProblem problem = {Vote::kRefused, node.refusal, RefusalCause(index)};
+  if (options_.filtered_out.empty() || node.is_refused_by_handshake) return problem;
+  if (!HaveDifferentNodes(node.other_fingerprint, fingerprint_)) return problem;
+  problem.reason += "; this client's node filter leaves out " + Joined(options_.filtered_out);
+  problem.Advise({"Use the same filter in all clients, or none",
+                  "To set the servers up for the filtered list, stop the other clients, and run "
+                  "`holdfast reconfigure` with only the servers that the filter keeps"});
+  return problem;
+}
+
+NodeProblem Admission::ProblemAfterQuarantine(int index) const {
+  const bool has_enough_counters = opening_policy_.HaveEnoughNodesAnswered(index);
+  for (int i = 0; i < node_count() && !has_enough_counters; ++i) {
+    const Node& seat = nodes_[i];
+    const std::string trouble = TroubleOfExcludedSeat(seat);
+    if (trouble.empty()) continue;
+    return AdvisedProblem(
+        Vote::kQuarantined,
+        "its quarantine cannot end without the fencing counters of " + options_.nodes[i] +
+            ", which the node filter excludes, and which this client cannot read (" + trouble + ")",
+        {"Let this client reach " + seat.exclusion->server +
+         " and log in there, or run `holdfast init` on a host that can"});
+  }
+  if (is_leaving_quarantine(index) || node_count() == 1) {
+    return {Vote::kQuarantined, "its wait is just ending, so try again",
+            CauseOfQuarantine(nodes_[index])};
+  }
+  return {Vote::kQuarantined, "it is waiting for the other nodes, whose fencing counters it needs"};
 }
 
 NodeProblem Admission::QuarantineProblem(Explanation explanation, NodeCause cause) const {
@@ -305,7 +341,7 @@ NodeProblem Admission::ProblemOfEmptyNode(int index, QuarantineCause cause) cons
 
 bool Admission::DoAllNodesLookNew() const {
   for (int i = 0; i < node_count(); ++i) {
-    if (!nodes_[i].connected || !nodes_[i].is_quarantined() || !MayBeNew(i)) return false;
+    if (nodes_[i].exclusion || !nodes_[i].is_quarantined() || !MayBeNew(i)) return false;
   }
   return true;
 }
@@ -407,12 +443,14 @@ std::string Admission::WhyQuarantined(int index, TimePoint now) const {
 
 std::optional<milliseconds> Admission::QuarantineTimeLeft(int index, TimePoint now) const {
   const Node& node = nodes_[index];
-  if (!node.is_quarantined() || node.quarantine_ends_at <= now) return std::nullopt;
+  if (node.exclusion || !node.is_quarantined()) return std::nullopt;
+  if (node.quarantine_ends_at <= now) return std::nullopt;
   return std::chrono::ceil<milliseconds>(node.quarantine_ends_at - now);
 }
 
 std::string Admission::server(int index) const {
   const Node& node = nodes_[index];
+  if (node.exclusion) return "";
   if (node.connected && !node.handshake.server.empty()) return node.handshake.server;
   return IsSeat(index) ? "" : options_.nodes[index];
 }
@@ -425,6 +463,7 @@ bool Admission::NeedsFailoverDecision(int index) const {
 }
 
 std::vector<Explanation> Admission::Warnings(int index, Detail detail) const {
+  if (nodes_[index].exclusion) return {};
   const HandshakeResult& handshake = nodes_[index].handshake;
   const SettingStyle style = options_.setting_style;
   std::vector<Explanation> warnings;
@@ -451,6 +490,7 @@ std::vector<Explanation> Admission::Warnings(int index, Detail detail) const {
     add(WarningKind::kIoThreads, IoThreadsWarning());
   }
   add(WarningKind::kSharedMaster, SharedMasterWarning(index));
+  if (nodes_[index].connected) add(WarningKind::kNodeFilter, NodeFilterWarning());
   std::erase_if(warnings, [](const Explanation& warning) { return warning.problem.empty(); });
   return warnings;
 }
@@ -489,6 +529,7 @@ std::optional<milliseconds> Admission::ExpectedOverlap(int index) const {
 std::string Admission::PrefixWarning(int index) const {
   const std::vector<std::string>& others = nodes_[index].other_prefixes;
   const std::optional<std::string>& own = options_.key_prefix;
+  if (nodes_[index].exclusion) return "";
   if (others.empty() || !own || own != options_.prefix_check.implied) return "";
   const Explanation warning = {
       PrefixConflictText(*own, others),
@@ -532,6 +573,16 @@ Explanation Admission::SharedMasterWarning(int index) const {
         "seats on the boundaries between masters (docs/advanced/cluster.md, Seats and groups)");
   }
   return warning;
+}
+
+Explanation Admission::NodeFilterWarning() const {
+  const int listed = node_count() + static_cast<int>(options_.filtered_out.size());
+  if (options_.filtered_out.empty() || 2 * options_.quorum > listed) return {};
+  return {"the node filter leaves out " + Joined(options_.filtered_out) + ", so " +
+              std::to_string(options_.quorum) + " of the " + std::to_string(listed) +
+              " listed servers can grant a lock, and a client with another filter could hold the "
+              "same lock",
+          {"List only the servers that all clients use, and remove the filter"}};
 }
 
 }  // namespace holdfast::core

@@ -169,6 +169,14 @@ bool HaveDifferentSeats(std::string_view stored, std::string_view ours) {
          theirs[kGroupCountIndex] != wanted[kGroupCountIndex];
 }
 
+bool HaveDifferentNodes(std::string_view stored, std::string_view ours) {
+  const FieldValues theirs = ParseFieldValues(stored, kNodeListFields);
+  const FieldValues wanted = ParseFieldValues(ours, kNodeListFields);
+  if (theirs.empty() || wanted.empty()) return false;
+  return theirs[kNodeCountIndex] != wanted[kNodeCountIndex] ||
+         MismatchCause(stored, ours) == NodeCause::kOtherMembers;
+}
+
 NodeCause MismatchCause(std::string_view stored, std::string_view ours) {
   if (HaveDifferentSeats(stored, ours)) return NodeCause::kOther;
   const auto membership_of = [](std::string_view text) {

@@ -40,6 +40,9 @@ int QuorumInFingerprint(std::string_view fingerprint);
 // configuration may replace the other.
 bool HaveDifferentSeats(std::string_view stored, std::string_view ours);
 
+// Whether both fingerprints are for lists of nodes, and differ in the number or the members.
+bool HaveDifferentNodes(std::string_view stored, std::string_view ours);
+
 // Returns how a node's fingerprint differs from ours, for people: "it is configured for quorum 2,
 // not 3; for other members (a:1,b:2), not (a:1,c:3)". The result is empty if they are equal.
 // `stored` may be any text.

@@ -95,6 +95,8 @@ struct AdmissionOptions {
   // Whether messages name a setting as a C++ member, a key of the configuration file, or a flag.
   SettingStyle setting_style = SettingStyle::kMembers;
   Disposability disposability = Disposability::kNotPossible;
+  // The independent servers that the options list, but the node filter has removed from `nodes`.
+  std::vector<std::string> filtered_out = {};
 };
 
 // The positions of the fields in the replies of admit.lua, which checks whether a node may vote,
@@ -219,6 +221,10 @@ struct GuardState {
   std::string quarantine_end_text;
   // The end of the latest quarantine by this machine's clock.
   TimePoint quarantine_ends_at;
+
+  // Set if the node is a seat that must not vote because of the node filter (F12).
+  std::optional<Exclusion> exclusion;
+  std::string why_unreachable;  // Why such a seat was last without a connection.
 
   // --- The present connection ---
 

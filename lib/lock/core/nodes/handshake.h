@@ -75,6 +75,15 @@ struct HandshakeResult {
   std::optional<int> replicas_of_only_master = {};
 };
 
+// Says that the node filter excludes the master of a seat. The client still connects to that server
+// to read and open the seat's guard, but takes no locks there (F12).
+struct Exclusion {
+  std::string server;  // host:port
+  std::string reason;  // For messages.
+
+  friend bool operator==(const Exclusion&, const Exclusion&) = default;
+};
+
 // Sends AUTH, CLIENT SETNAME, SELECT, TIME, INFO and CONFIG GET in one round trip, and loads
 // kHandshakeScripts in a second one if the server lacks them. Servers execute commands in order,
 // and refuse all commands after a failed AUTH, so the first error is reported as the problem. The

@@ -31,6 +31,9 @@ constexpr milliseconds kMaxBackoffWhileCallerWaits{50};
 // How often the guard is read on a server that may evict it. Redis notes a key's use in seconds.
 constexpr milliseconds kGuardTouchInterval{1'000};
 
+// How often the node filter is asked again about a connected server.
+constexpr milliseconds kFilterCheckInterval{1'000};
+
 // Older versions of Holdfast do not announce that they poll for a lock, but their scripts in the
 // server's cache reveal them. These are the hashes of acquire.lua in build 1f7ebf5, and of
 // acquire.lua, acquire_all.lua and share_acquire.lua in build 98848d2.
@@ -123,15 +126,28 @@ void NodeConnection::Locate() {
   CheckInvariants();
   auto on_located = [weak = weak_from_this()](absl::StatusOr<Endpoint> found) {
     const auto self = weak.lock();
-    if (!self || self->state_ != State::kLocating) return;
-    if (found.ok()) {
-      self->Connect(*std::move(found));
-      return;
-    }
-    self->OnFailure({VoteForLocatorError(found.status()), std::string(found.status().message()),
-                     detail::CauseOf(found.status())});
+    if (self && self->state_ == State::kLocating) self->OnLocated(std::move(found));
   };
   io_.locator->Locate(Now() + io_.locate_timeout, std::move(on_located));
+}
+
+void NodeConnection::OnLocated(absl::StatusOr<Endpoint> found) {
+  std::optional<Exclusion> exclusion;
+  if (std::optional<Endpoint> server = io_.locator->excluded_server()) {
+    exclusion = {.server = server->name(), .reason = std::string(found.status().message())};
+    found = *std::move(server);
+  }
+  if (exclusion != exclusion_) {
+    exclusion_ = std::move(exclusion);
+    listener_.OnExclusionChanged(node_, exclusion_);
+    if (state_ != State::kLocating) return;  // The listener has closed the connection.
+  }
+  if (found.ok()) {
+    Connect(*std::move(found));
+    return;
+  }
+  OnFailure({VoteForLocatorError(found.status()), std::string(found.status().message()),
+             detail::CauseOf(found.status())});
 }
 
 void NodeConnection::Connect(Endpoint endpoint) {
@@ -247,6 +263,7 @@ void NodeConnection::BecomeReady(HandshakeResult handshake) {
   }
   CheckInvariants();
   next_identity_check_at_ = opened_at_ + policy_.identity_interval;
+  if (io_.locator->has_filter()) next_filter_check_at_ = opened_at_ + kFilterCheckInterval;
   AdoptEvictionPolicy(handshake.info);
   ScheduleServerCheck();
   const milliseconds timeout = link_->command_timeout();
@@ -355,7 +372,7 @@ void NodeConnection::OnErrorReply(std::string_view error) {
 // --- Watching the server ------------------------------------------------------------------------
 
 void NodeConnection::ScheduleServerCheck() {
-  TimePoint due = std::min(next_identity_check_at_, next_guard_touch_at_);
+  TimePoint due = std::min({next_identity_check_at_, next_guard_touch_at_, next_filter_check_at_});
   if (silence_watch_) due = std::min(due, silence_watch_->next_due_at());
   io_.alarm->Set(due - Now(), [self = shared_from_this(), link = link_] {
     if (self->link_ == link && self->state_ == State::kReady) self->CheckServer();
@@ -365,6 +382,14 @@ void NodeConnection::ScheduleServerCheck() {
 void NodeConnection::CheckServer() {
   CheckInvariants();
   const TimePoint now = Now();
+  if (now >= next_filter_check_at_) {
+    next_filter_check_at_ = now + kFilterCheckInterval;
+    if (io_.locator->IsServerExcluded() != exclusion_.has_value()) {
+      DisconnectSoon({Vote::kDown, "the node filter has changed its answer"},
+                     /*retry_at_once=*/true);
+      return;
+    }
+  }
   if (silence_watch_ && now >= silence_watch_->next_due_at()) {
     if (EndIfStale()) return;
     SendPing(now);

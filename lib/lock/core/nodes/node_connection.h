@@ -56,6 +56,7 @@ struct ConnectionPolicy {
 //   - Its server becomes a replica, because the address may lead to another server by then.
 //   - Another server answers on it, which happens if a proxy has kept the connection open.
 //   - The master of a cluster slot or a Sentinel group has been silent too long (see SilenceWatch).
+//   - The node filter has changed its answer about the server.
 //
 // Invariants, which CheckInvariants() asserts:
 //   - There is a link exactly in the states kConnecting, kReady and kEnding.
@@ -68,6 +69,9 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
    public:
     // The first attempt to connect is still in progress. `progress` says what it is waiting for.
     virtual void OnConnecting(int /*node*/, NodeProblem /*progress*/) {}
+    // The node filter now excludes the node's server, or with nullopt, no longer does. This event
+    // comes only between two links, and applies to the following ones.
+    virtual void OnExclusionChanged(int /*node*/, const std::optional<Exclusion>& /*exclusion*/) {}
     // The handshake has succeeded, so the connection takes commands.
     virtual void OnReady(int node, const HandshakeResult& handshake) = 0;
     // The connection, or the attempt to connect, has failed. OnNoReply() follows for each of its
@@ -169,6 +173,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
 
   // Asks the locator for the address of the node's server, and then connects to it.
   void Locate();
+  void OnLocated(absl::StatusOr<Endpoint> found);
   void Connect(Endpoint endpoint);
   void OnHandshakeReply(Tag tag, ReplyView reply);
   // The server is a replica. Fails the attempt, unless the policy allows reading from one.
@@ -182,7 +187,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   void SendOwnCommand(Tag tag, std::span<const std::string_view> words, TimePoint now);
   // Sets the alarm that calls CheckServer() when its next command is due.
   void ScheduleServerCheck();
-  // Sends the periodic commands that are due: the ping, INFO, and the read of the guard.
+  // Makes the periodic checks that are due: the node filter, the ping, INFO, and the guard's read.
   void CheckServer();
   void SendPing(TimePoint now);
   // Reads the node's guard, its metadata hash, so that the server does not evict it as unused (E9).
@@ -238,6 +243,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   TimePoint short_backoff_until_ = kLongAgo;  // Until then, pauses between attempts stay short.
   // The host name's IP addresses at which no master answered.
   std::vector<std::string> failed_addresses_;
+  std::optional<Exclusion> exclusion_;  // What the listener was last told.
 
   // The remaining members describe the latest link, that is, socket.
   std::shared_ptr<LinkBase> link_;
@@ -252,6 +258,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   std::string eviction_policy_;                // The maxmemory-policy in the latest reply to INFO.
   TimePoint next_identity_check_at_ = kNever;  // When the next INFO is due.
   TimePoint next_guard_touch_at_ = kNever;
+  TimePoint next_filter_check_at_ = kNever;
 };
 
 }  // namespace holdfast::core

@@ -46,7 +46,31 @@ NodeTable::NodeTable(Context& context, Transport& transport, TimePoint now)
       nodes_(context.node_count()),
       backlogs_(nodes_.size()) {}
 
+// To callers, an excluded seat is down and refuses the client, whatever its connection does.
+void NodeTable::OnExclusionChanged(int node, const std::optional<Exclusion>& exclusion,
+                                   TimePoint now) {
+  admission_.SetExclusion(node, exclusion);
+  SetProblem(node, {Vote::kDown, kStillConnecting});
+  if (!exclusion) return;
+  nodes_[node].problem = {Vote::kRefused, exclusion->reason};
+  StopAwaitingReconnect(node);
+  ReportStateChange(node, now);
+  RecordFirstCheck(node, now);
+}
+
+void NodeTable::SetProblem(int node, NodeProblem problem) {
+  if (admission_.exclusion(node)) {
+    admission_.OnExcludedSeatUnreachable(node, std::move(problem.reason));
+  } else {
+    nodes_[node].problem = std::move(problem);
+  }
+}
+
 void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint now) {
+  if (admission_.exclusion(node)) {
+    admission_.OnConnected(node, handshake, now);
+    return;
+  }
   // Several processes may have been restored from one VM snapshot, and must not share random
   // values. So each connection gets new random bytes, and a new ID in the node's queues (rule 11).
   context_.randomness.Discard();
@@ -86,7 +110,7 @@ void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {
   if (!expected_back_.test(node) && problem.cause == NodeCause::kNotRedis) {
     problem.vote = Vote::kRefused;
   }
-  nodes_[node].problem = WithUsualRemedies(std::move(problem), style());
+  SetProblem(node, WithUsualRemedies(std::move(problem), style()));
   admission_.OnDisconnected(node);
   RecordFirstCheck(node, now);
   AdvanceAdmission(node, now);
@@ -351,6 +375,10 @@ std::vector<NodeStatus> NodeTable::Statuses(TimePoint now) const {
       status.reason = std::move(problem.reason);
       status.remedies = std::move(problem.remedies);
     }
+    if (const std::optional<Exclusion>& exclusion = admission_.exclusion(node)) {
+      status.excluded_server = exclusion->server;
+      continue;
+    }
     status.votes_in = admission_.QuarantineTimeLeft(node, now);
     status.warning = admission_.Warning(node);
     status.warning_remedies = admission_.RemediesForWarnings(node);
@@ -440,6 +468,7 @@ CounterCreation NodeTable::CounterCreationOn(int node) const {
 
 bool NodeTable::Send(int node, std::span<const Tag> tags, const ScriptCall& call, bool urgent,
                      TimePoint now) {
+  if (admission_.exclusion(node)) return false;
   if (!transport_.Send(node, tags, call, urgent, now)) return false;
   backlogs_.OnSent(node, tags.size(), now);
   return true;

@@ -104,7 +104,8 @@ class NodeTable {
 
   // The event handlers. After calling one that takes `now`, ask TakeConnectionProgressFlag()
   // whether requests that wait for connections may be able to go on.
-  void OnConnecting(int node, NodeProblem progress) { nodes_[node].problem = std::move(progress); }
+  void OnConnecting(int node, NodeProblem progress) { SetProblem(node, std::move(progress)); }
+  void OnExclusionChanged(int node, const std::optional<Exclusion>& exclusion, TimePoint now);
   void OnReady(int node, const HandshakeResult& handshake, TimePoint now);
   // Sends the due requests that check whether nodes may vote, and reports changes to the observer.
   // The caller of OnReady() must call this next, once it has queued the releases that it still owes
@@ -167,6 +168,7 @@ class NodeTable {
   // Under heavy load, predicts the node whose reply will complete the quorum of each unanswered
   // request, judging by how far behind each node is. Returns nullopt if few are unanswered.
   std::optional<int> QuorumCompletingNode() const;
+  // The nodes that take lock requests. An excluded seat is not among them, even if it is connected.
   NodeSet connected() const { return connected_; }
   // The nodes that were ever connected. If they are down, they are expected back.
   NodeSet expected_back() const { return expected_back_; }
@@ -238,6 +240,9 @@ class NodeTable {
   void RefineClockOffset(int node, std::int64_t node_us, TimePoint sent_at, TimePoint now);
 
  private:
+  static constexpr char kStillConnecting[] =
+      "still connecting: the server is unreachable or has not replied yet";
+
   struct Node {
     std::int64_t clock_offset_ms = 0;  // The node's Unix time minus this machine's boot clock.
     // This machine's wall clock minus its boot clock, at the node's last handshake.
@@ -255,11 +260,12 @@ class NodeTable {
     Admission::VotingState reported_state = Admission::VotingState::kUnknown;
     NodeStats event_counts;  // Only `ups`, `downs` and `quarantines` are set.
     // Why the node is not connected.
-    NodeProblem problem{Vote::kDown,
-                        "still connecting: the server is unreachable or has not replied yet"};
+    NodeProblem problem{Vote::kDown, kStillConnecting};
   };
 
   SettingStyle style() const { return context_.options.admission.setting_style; }
+  // Records why the node is not connected.
+  void SetProblem(int node, NodeProblem problem);
   // Sets this client's ID in the node's queues, and the Pub/Sub channel that follows from it.
   static void SetSubscriberId(Node& node, std::uint64_t subscriber);
   // Sends a script that checks or changes the node's right to vote: by EVAL if `with_text` is set,

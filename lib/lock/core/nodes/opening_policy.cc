@@ -14,6 +14,11 @@ bool OpeningPolicy::ShouldEndQuarantine(int index) const {
 bool OpeningPolicy::IsLeavingQuarantine(int index) const {
   const GuardState& node = nodes_[index];
   if (!MayEndQuarantines() || !node.is_quarantined() || !node.was_quarantine_over) return false;
+  // The startup does not wait for an excluded seat, except through a node that needs its counter.
+  const auto is_awaited_despite_filter = [](const GuardState& other) {
+    return other.exclusion && !other.has_first_check_ended;
+  };
+  if (std::ranges::any_of(nodes_, is_awaited_despite_filter)) return true;
   const bool are_answers_outstanding = node.has_pending_request() ||
                                        node.quarantine_ends_at > counter_reread_started_at_ ||
                                        !IsRereadComplete();

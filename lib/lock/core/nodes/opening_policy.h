@@ -40,6 +40,8 @@ class OpeningPolicy {
   bool ShouldEndQuarantine(int node) const;
   // Whether the node's quarantine time is over, and nothing is known that would delay open.lua.
   bool IsLeavingQuarantine(int node) const;
+  // Whether enough nodes have reported their fencing counters to end the quarantine of `node`.
+  bool HaveEnoughNodesAnswered(int node) const;
   // Whether CounterFloor() is sure to be at least as large as every fencing token issued so far. It
   // is if enough other nodes have kept all their data.
   bool IsCounterFloorCertain(int node) const;
@@ -59,8 +61,6 @@ class OpeningPolicy {
   // Whether each node that can answer has reported its fencing counter since
   // `counter_reread_started_at_`.
   bool IsRereadComplete() const;
-  // Whether enough nodes have reported their fencing counters to end the quarantine of `node`.
-  bool HaveEnoughNodesAnswered(int node) const;
 
   const AdmissionOptions& options_;
   const std::vector<GuardState>& nodes_;

@@ -70,6 +70,7 @@ enum class WarningKind {
   kHiddenFailOver,  // A proxy may be hiding restarts and fail-overs.
   kIoThreads,       // I/O threads may acknowledge a write before its fsync.
   kKeyPrefix,       // Other clients use another key prefix.
+  kNodeFilter,      // The filtered quorum is no majority of the listed servers.
   kSeveralMasters,  // One host name leads to several masters.
   // Cluster hash slots that act as separate Redlock nodes are on the same master.
   kSharedMaster

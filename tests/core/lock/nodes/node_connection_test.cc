@@ -52,6 +52,22 @@ struct Sentinels final : MasterLocator {
   std::vector<Answered> questions;
 };
 
+// Locates a seat on the server a:1.
+struct FilteringLocator final : Locator {
+  void Locate(TimePoint, Located done) override {
+    if (excludes) return done(absl::FailedPreconditionError("left out"));
+    done(server);
+  }
+  bool has_filter() const override { return true; }
+  std::optional<Endpoint> excluded_server() const override {
+    return excludes ? std::optional(server) : std::nullopt;
+  }
+  bool IsServerExcluded() const override { return excludes; }
+
+  Endpoint server = {.host = "a", .port = 1};
+  bool excludes = true;
+};
+
 class NodeConnectionTest : public ::testing::Test, public NodeConnection::Listener {
  protected:
   void Start(std::string_view tag = "") {
@@ -119,6 +135,10 @@ class NodeConnectionTest : public ::testing::Test, public NodeConnection::Listen
   std::vector<std::string> Heard() { return std::exchange(heard_, {}); }
 
   void OnConnecting(int, NodeProblem missing) override { problem_ = std::move(missing); }
+  void OnExclusionChanged(int, const std::optional<Exclusion>& exclusion) override {
+    heard_.push_back(exclusion ? exclusion->server + " is " + exclusion->reason : "accepted");
+    if (closes_on_exclusion_) connection_->Close({Vote::kDown, "closed"});
+  }
   void OnReady(int, const HandshakeResult& greeting) override {
     overlap_ = greeting.overlap;
     heard_.push_back("ready " + greeting.server);
@@ -154,7 +174,33 @@ class NodeConnectionTest : public ::testing::Test, public NodeConnection::Listen
   NodeProblem problem_;
   nanoseconds backoff_{0};
   milliseconds overlap_{0};
+  bool closes_on_exclusion_ = false;
 };
+
+TEST_F(NodeConnectionTest, ConnectsToAnExcludedSeatAndKeepsAskingTheFilter) {
+  const auto filter = std::make_shared<FilteringLocator>();
+  locator_ = filter;
+  Start("{54h}");
+  Greet();
+  EXPECT_THAT(Heard(), ElementsAre("a:1 is left out", "ready a:1"));
+  Pass(1s);
+  EXPECT_THAT(Heard(), IsEmpty());
+  for (const std::string answer : {"accepted", "a:1 is left out"}) {
+    filter->excludes = !filter->excludes;
+    Pass(1s);
+    Greet();
+    EXPECT_THAT(Heard(), ElementsAre("down a:1: the node filter has changed its answer", answer,
+                                     "ready a:1"));
+  }
+}
+
+TEST_F(NodeConnectionTest, MayBeClosedWhenItReportsAnExclusion) {
+  locator_ = std::make_shared<FilteringLocator>();
+  closes_on_exclusion_ = true;
+  Start("{54h}");
+  EXPECT_THAT(Heard(), ElementsAre("a:1 is left out", "down closed"));
+  EXPECT_THAT(links_, IsEmpty());
+}
 
 TEST_F(NodeConnectionTest, TakesCommandsUntilItIsClosed) {
   Connect();

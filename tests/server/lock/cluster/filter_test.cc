@@ -1,4 +1,5 @@
 // Node filters limit which nodes a client reaches, but never change the quorum.
+#include "absl/strings/match.h"
 #include "server/lock/cluster/cluster_locks.h"
 #include "server/suite.h"
 
@@ -137,7 +138,6 @@ ClientOptions OptionsForFailovers(RedisCluster& cluster, int seats) {
   return options;
 }
 
-// The filter of the C++ guide.
 TEST(ClusterFilterFailoverTest, FiveSeatsWithOneExcludedServerSurviveEachFailover) {
   RedisCluster cluster(5, 1);
   const BlockingClient client = NewLockClient(OptionsForFailovers(cluster, 5), 4);
@@ -153,18 +153,90 @@ TEST(ClusterFilterFailoverTest, FiveSeatsWithOneExcludedServerSurviveEachFailove
   }
 }
 
-TEST(ClusterFilterFailoverTest, WithThreeSeatsOnlyAClientWithoutTheFilterEndsAQuarantine) {
-  RedisCluster cluster(3, 1);
-  ClientOptions options = OptionsForFailovers(cluster, 3);
-  const BlockingClient client = NewLockClient(options, 2);
-  cluster.Failover(cluster.ReplicaOf(2));
+// Three masters with replicas. The only client excludes the first master.
+class ClusterFilterRecoveryTest : public ::testing::Test {
+ protected:
+  // Waits until the seat votes on this server, and returns the token of a lock after that.
+  std::uint64_t ExpectRecovery(std::size_t seat, int server) {
+    EXPECT_TRUE(Eventually([&] {
+      const NodeStatus status = client_.Nodes().value().at(seat);
+      return status.ready && status.server == cluster_[server].address();
+    })) << client_.Nodes().value().at(seat).reason;
+    auto lock = client_.Acquire("a", kWaiting);
+    EXPECT_THAT(lock, IsOk());
+    if (!lock.ok()) return 0;
+    EXPECT_THAT(client_.Acquire("a", {.ttl = 2s, .wait = 50ms}), FailsAs(IsHeldByOther));
+    return lock->fence();
+  }
+  void ExpectExcludedServerUnused() {
+    EXPECT_THAT(KeysOf(cluster_[0]), ElementsAre(kSeatTags[0] + "holdfast:guard"));
+    for (const std::string command : {"set", "zadd", "ssubscribe"}) {
+      EXPECT_EQ(cluster_[0].CallsOf(command), 0) << command;
+    }
+  }
+
+  static constexpr AcquireOptions kWaiting = {.ttl = 2s, .wait = kPatience};
+  RedisCluster cluster_{3, 1};
+  const BlockingClient client_ = NewLockClient(OptionsForFailovers(cluster_, 3), 2);
+};
+
+TEST_F(ClusterFilterRecoveryTest, FollowsAFailoverOfEachMaster) {
+  for (const int master : {2, 1, 0}) {
+    ExpectExcludedServerUnused();
+    const int replica = cluster_.ReplicaOf(master);
+    cluster_.Failover(replica);
+    ExpectRecovery(master, replica);
+  }
+}
+
+TEST_F(ClusterFilterRecoveryTest, FollowsACrashOfEachMaster) {
+  for (const int master : {2, 1, 0}) {
+    ExpectExcludedServerUnused();
+    const int replica = cluster_.ReplicaOf(master);
+    cluster_.Kill(master);
+    cluster_.AwaitPromoted(replica);
+    ExpectRecovery(master, replica);
+  }
+}
+
+TEST_F(ClusterFilterRecoveryTest, FollowsAMigratedSeat) {
+  cluster_.MigrateSlot(SlotOf(kSeatTags[2]), 2, 1);
+  ExpectRecovery(2, 1);
+  ExpectExcludedServerUnused();
+}
+
+TEST_F(ClusterFilterRecoveryTest, TheNextTokenExceedsTheCounterOfTheExcludedSeat) {
+  const std::uint64_t ahead = ExpectRecovery(2, 2) + std::chrono::microseconds(1h).count();
+  cluster_[0].Command({"HSET", kSeatTags[0] + "holdfast:guard", "hwm", std::to_string(ahead)});
+  const int replica = cluster_.ReplicaOf(2);
+  cluster_.Failover(replica);
+  EXPECT_GT(ExpectRecovery(2, replica), ahead);
+}
+
+TEST_F(ClusterFilterRecoveryTest, ANewClientRecoversAtItsFirstCall) {
+  const int replica = cluster_.ReplicaOf(2);
+  cluster_[0].Command({"ACL", "SETUSER", "default", "-evalsha", "-eval"});
+  cluster_.Failover(replica);
   ASSERT_TRUE(Eventually([&] {
-    return client.Nodes().value().at(2).reason.find("whose fencing counters it needs") !=
-           std::string::npos;
+    const absl::Status refused = client_.Acquire("a", {.ttl = 2s}).status();
+    return absl::StrContains(refused.message(), "cannot end without the fencing counters of {54h}");
   }));
-  options.node_filter = nullptr;
-  NewLockClient(options);
-  EXPECT_THAT(client.Acquire("a", {.ttl = 2s, .wait = kPatience}), IsOk());
+  client_.Close();
+  cluster_[0].Command({"ACL", "SETUSER", "default", "+@all"});
+  EXPECT_THAT(NewClient(OptionsForFailovers(cluster_, 3)).Acquire("a", {.ttl = 2s}), IsOk());
+}
+
+TEST_F(ClusterFilterTest, AChangedAnswerTakesEffect) {
+  std::atomic<bool> excludes = true;
+  const std::string address = AddressOf(0);
+  const auto filter = [&](const NodeInfo& node) { return !excludes || node.address != address; };
+  const BlockingClient client = NewLockClient(Options("alice", filter), 2);
+  excludes = false;
+  EXPECT_TRUE(Eventually([&] { return client.Nodes().value().at(0).ready; }));
+  excludes = true;
+  EXPECT_TRUE(Eventually([&] { return client.Nodes().value().at(0).excluded_server == address; }));
+  ASSERT_THAT(client.Acquire("a"), IsOk());
+  EXPECT_EQ(cluster_[0].CallsOf("set"), 0);
 }
 
 class ServerFilterTest : public ::testing::Test {

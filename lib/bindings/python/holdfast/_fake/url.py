@@ -30,6 +30,7 @@ _SETTING_KEYS = {
     "zones",
     "seats",
     "groups",
+    "exclude",
     "passwordFile",
     "maxTtl",
     "membership",

@@ -1,0 +1,89 @@
+#include "config/exclude.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "base/remedies.h"
+#include "base/status.h"
+#include "base/text.h"
+#include "config/servers.h"
+#include "lock/core/limits.h"
+
+namespace holdfast::config {
+namespace {
+
+// A named type, so that the list can be read back from the std::function.
+struct ExcludeFilter {
+  bool operator()(const NodeInfo& server) const {
+    return std::ranges::none_of(
+        entries, [&](const std::string& entry) { return ExcludesServer(entry, server); });
+  }
+
+  std::vector<std::string> entries;
+};
+
+bool LooksLikeUrl(const std::string& entry) {
+  return absl::StrContains(entry, "://") || absl::StrContains(entry, '@');
+}
+
+bool EndsWithPort(std::string_view entry) {
+  const std::size_t colon = entry.rfind(':');
+  if (colon == std::string_view::npos) return false;
+  return core::ParseNumber<std::uint16_t>(entry.substr(colon + 1)).has_value();
+}
+
+bool IsZone(const std::string& entry, const ClientOptions& options) {
+  return std::ranges::any_of(options.zones, [&](const auto& address_and_zone) {
+    const auto& [address, zone] = address_and_zone;
+    return zone == entry;
+  });
+}
+
+}  // namespace
+
+bool ExcludesServer(const std::string& entry, const NodeInfo& server) {
+  return entry == server.zone || absl::EqualsIgnoreCase(entry, server.address);
+}
+
+void ReadExclude(const ConfigValue& value, ConfigReader& reader, ClientOptions& options) {
+  std::vector<std::string> entries;
+  reader.Put(value.kind == ConfigValue::kText ? ListOfUrls(value.text) : value, {"", &entries});
+  std::erase(entries, "");
+  // A URL may contain a password, so it must not get into any message.
+  if (std::ranges::any_of(entries, LooksLikeUrl)) {
+    reader.Report(value, "takes addresses and names of zones, not URLs: write host:port");
+    return;
+  }
+  options.node_filter = nullptr;
+  if (!entries.empty()) options.node_filter = ExcludeFilter{std::move(entries)};
+}
+
+std::vector<std::string> ExcludedBy(const ClientOptions& options) {
+  const auto* const filter = options.node_filter.target<ExcludeFilter>();
+  return filter == nullptr ? std::vector<std::string>() : filter->entries;
+}
+
+absl::Status CheckExclude(Config& config) {
+  const std::vector<std::string> entries = ExcludedBy(config.locks);
+  if (entries.empty()) return absl::OkStatus();
+  if (!core::IsOneCluster(config.locks)) {
+    return absl::InvalidArgumentError(
+        "applies only to a single cluster. With independent servers, remove the server from the "
+        "list instead, in all clients");
+  }
+  for (const std::string& entry : entries) {
+    if (EndsWithPort(entry) || IsZone(entry, config.locks)) continue;
+    std::string notice =
+        absl::StrCat("exclude: \"", core::Printable(entry),
+                     "\" has no effect, because it is neither host:port nor a name in `zones`");
+    if (std::ranges::count(config.notices, notice) == 0)
+      config.notices.push_back(std::move(notice));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace holdfast::config

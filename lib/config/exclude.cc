@@ -7,6 +7,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "base/remedies.h"
 #include "base/status.h"
 #include "base/text.h"
@@ -30,7 +31,13 @@ bool LooksLikeUrl(const std::string& entry) {
   return absl::StrContains(entry, "://") || absl::StrContains(entry, '@');
 }
 
-bool EndsWithPort(std::string_view entry) {
+// An IPv6 address may be written with or without its brackets.
+std::string WithoutBrackets(const std::string& address) {
+  return absl::StrReplaceAll(address, {{"[", ""}, {"]", ""}});
+}
+
+bool IsAddress(std::string_view entry) {
+  if (entry.find(' ') != std::string_view::npos) return false;
   const std::size_t colon = entry.rfind(':');
   if (colon == std::string_view::npos) return false;
   return core::ParseNumber<std::uint16_t>(entry.substr(colon + 1)).has_value();
@@ -46,7 +53,8 @@ bool IsZone(const std::string& entry, const ClientOptions& options) {
 }  // namespace
 
 bool ExcludesServer(const std::string& entry, const NodeInfo& server) {
-  return entry == server.zone || absl::EqualsIgnoreCase(entry, server.address);
+  return entry == server.zone ||
+         absl::EqualsIgnoreCase(WithoutBrackets(entry), WithoutBrackets(server.address));
 }
 
 void ReadExclude(const ConfigValue& value, ConfigReader& reader, ClientOptions& options) {
@@ -55,7 +63,8 @@ void ReadExclude(const ConfigValue& value, ConfigReader& reader, ClientOptions& 
   std::erase(entries, "");
   // A URL may contain a password, so it must not get into any message.
   if (std::ranges::any_of(entries, LooksLikeUrl)) {
-    reader.Report(value, "takes addresses and names of zones, not URLs: write host:port");
+    reader.Report(value,
+                  "takes names of zones, and addresses without a scheme or @: write host:port");
     return;
   }
   options.node_filter = nullptr;
@@ -68,6 +77,10 @@ std::vector<std::string> ExcludedBy(const ClientOptions& options) {
 }
 
 absl::Status CheckExclude(Config& config) {
+  constexpr char kNoticeStart[] = "exclude: \"";
+  // A package's overlay may have added zones since the last check.
+  std::erase_if(config.notices,
+                [&](const std::string& notice) { return notice.starts_with(kNoticeStart); });
   const std::vector<std::string> entries = ExcludedBy(config.locks);
   if (entries.empty()) return absl::OkStatus();
   if (!core::IsOneCluster(config.locks)) {
@@ -76,12 +89,10 @@ absl::Status CheckExclude(Config& config) {
         "list instead, in all clients");
   }
   for (const std::string& entry : entries) {
-    if (EndsWithPort(entry) || IsZone(entry, config.locks)) continue;
-    std::string notice =
-        absl::StrCat("exclude: \"", core::Printable(entry),
-                     "\" has no effect, because it is neither host:port nor a name in `zones`");
-    if (std::ranges::count(config.notices, notice) == 0)
-      config.notices.push_back(std::move(notice));
+    if (IsAddress(entry) || IsZone(entry, config.locks)) continue;
+    config.notices.push_back(
+        absl::StrCat(kNoticeStart, core::Printable(entry),
+                     "\" has no effect, because it is neither host:port nor a name in `zones`"));
   }
   return absl::OkStatus();
 }

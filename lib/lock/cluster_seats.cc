@@ -83,8 +83,8 @@ class ClusterSeats::SeatLocator final : public core::Locator,
     last_master_ = address;
     Endpoint server = seats_->endpoints_->Reach(address);
     if (seats_->PassesFilter(owner)) return server;
+    excluded_server_ = seats_->logins_ ? seats_->logins_->WithAcceptedLogin(server) : server;
     // This is an error, so that the client's subscriptions stay away from the server.
-    excluded_server_ = std::move(server);
     const auto zone = seats_->zones_.find(address.name());
     const std::string where = zone == seats_->zones_.end() ? "" : " (zone " + zone->second + ")";
     return absl::FailedPreconditionError("its master " + address.name() + where +
@@ -102,6 +102,7 @@ class ClusterSeats::SeatLocator final : public core::Locator,
 ClusterSeats::ClusterSeats(const asio::any_io_executor& executor, const Options& options)
     : filter_(options.filter),
       zones_(options.zones),
+      logins_(options.link.logins),
       hints_(options.hints),
       max_ttl_(options.max_ttl),
       configured_node_timeout_(options.node_timeout),

@@ -59,6 +59,7 @@ class ClusterSeats final : public std::enable_shared_from_this<ClusterSeats> {
 
   const NodeFilter filter_;
   const std::map<std::string, std::string> zones_;
+  const std::shared_ptr<wire::LoginSource> logins_;  // Null if the URLs have the login.
   const std::shared_ptr<ClusterHints> hints_;
   const core::milliseconds max_ttl_;
   const core::milliseconds configured_node_timeout_;

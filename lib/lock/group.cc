@@ -14,8 +14,11 @@ std::shared_ptr<core::NodeConnection> MakeConnection(const asio::any_io_executor
                                                      std::string_view tag,
                                                      ConnectionOptions options,
                                                      core::NodeConnection::Listener& listener) {
-  auto make_link = [strand, link = options.link](wire::Link::Owner& owner,
-                                                 std::vector<std::string> tried_addresses) mutable {
+  auto make_link = [strand, locator, usual = options.link](
+                       wire::Link::Owner& owner, std::vector<std::string> tried_addresses) {
+    wire::LinkOptions link = usual;
+    // If an excluded server refuses the login, that must not make the client fetch a new one.
+    if (locator->excluded_server()) link.logins = nullptr;
     link.addresses.last = std::move(tried_addresses);
     return std::make_shared<wire::Link>(strand, link, owner);
   };
@@ -145,6 +148,7 @@ void LockGroup::OnConnecting(int node, core::NodeProblem missing) {
 }
 
 void LockGroup::OnExclusionChanged(int node, const std::optional<core::Exclusion>& exclusion) {
+  if (exclusion && notifications_ != nullptr) notifications_->StopListening(node);
   Enter([&](core::Engine& engine, core::TimePoint now) {
     engine.OnExclusionChanged(node, exclusion, now);
   });

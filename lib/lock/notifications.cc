@@ -32,18 +32,24 @@ void Notifications::Listen(int node, Source source) {
   if (owner_ == nullptr) return;
   NodeSubscription& subscription = subscriptions_[static_cast<std::size_t>(node)];
   if (subscription.channel == source.channel) return;
-  subscription.channel = source.channel;
   const bool replaces_connection = subscription.subscriber != nullptr;
-  if (replaces_connection) {
-    subscription.listener->closed = true;
-    const auto old_subscriber = std::exchange(subscription.subscriber, nullptr);
-    old_subscriber->End(absl::CancelledError("another connection takes its place"));
-  }
+  StopListening(node);
+  subscription.channel = source.channel;
   asio::post(executor_,
              [self = shared_from_this(), node, replaces_connection, source = std::move(source)] {
                if (replaces_connection) self->ReportListening(node, false);
                if (self->owner_ != nullptr) self->Subscribe(node, source);
              });
+}
+
+void Notifications::StopListening(int node) {
+  if (owner_ == nullptr) return;
+  NodeSubscription& subscription = subscriptions_[static_cast<std::size_t>(node)];
+  subscription.channel.clear();
+  if (subscription.subscriber == nullptr) return;
+  subscription.listener->closed = true;
+  const auto subscriber = std::exchange(subscription.subscriber, nullptr);
+  subscriber->End(absl::CancelledError("the client no longer uses this connection"));
 }
 
 void Notifications::Subscribe(int node, const Source& source) {

@@ -52,6 +52,8 @@ class Notifications final : public std::enable_shared_from_this<Notifications> {
   // channel gets a new connection, because the old one may lead to a server that has been replaced
   // as master without noticing.
   void Listen(int node, Source source);
+  // Ends the node's subscription, until the next Listen(). The owner is not notified.
+  void StopListening(int node);
   void Close();
 
  private:

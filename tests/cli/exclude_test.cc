@@ -46,6 +46,11 @@ TEST_F(ExcludeTest, LocksAndJobsAvoidTheServerAndOtherCommandsUseIt) {
 
 TEST_F(ExcludeTest, DoctorNotesWhatAFailoverCosts) {
   ASSERT_EQ(Run({"init"}).exit_status, 0);
+  // CLUSTER SLOTS lists a replica only once the cluster knows that it has replicated something.
+  ASSERT_TRUE(Eventually([&] {
+    const std::string slots = cluster_[1].Command({"CLUSTER", "SLOTS"});
+    return slots.find(cluster_.id(cluster_.ReplicaOf(1))) != std::string::npos;
+  }));
   const Finished text = Run({"doctor", "--exclude", "far", "--exclude", "gone:1"});
   EXPECT_EQ(text.exit_status, 0) << text;
   EXPECT_THAT(text.out, AllOf(HasSubstr("a failover of " + cluster_[1].address() + " pauses"),
@@ -54,6 +59,7 @@ TEST_F(ExcludeTest, DoctorNotesWhatAFailoverCosts) {
                               HasSubstr("entries of `exclude`: gone:1\n")));
   const Json json = Json::parse(Run({"doctor", "--json"}).out);
   EXPECT_EQ(json["flawless"], true);
+  EXPECT_TRUE(json.contains("failover")) << "either of the other masters is needed";
   EXPECT_EQ(json["nodes"][0]["excluded_server"], cluster_[0].address());
   EXPECT_EQ(json["exclude"]["stopping_replicas"], Json::array({far_replica_}));
 

@@ -22,6 +22,7 @@ TEST(ExcludeTest, ListsAddressesAndZones) {
   EXPECT_FALSE(may_use({.address = "b:7000"}));
   EXPECT_FALSE(may_use({.address = "c:7000", .zone = "far"}));
   EXPECT_FALSE(may_use({.address = "[::1]:7001"}));
+  EXPECT_TRUE(config::ExcludesServer("::1:7001", {.address = "[::1]:7001"}));
   EXPECT_THAT(config->notices, IsEmpty());
 }
 
@@ -30,8 +31,9 @@ TEST(ExcludeTest, AnEmptyListIsNoFilter) {
 }
 
 TEST(ExcludeTest, AnEntryThatCanNeverMatchGetsANotice) {
-  const auto config = Parse(std::string(kCluster) + "exclude: [10.0.2.1, 'b:7000']");
-  EXPECT_THAT(config.value().notices, ElementsAre(HasSubstr("\"10.0.2.1\" has no effect")));
+  const auto config = Parse(std::string(kCluster) + "exclude: [10.0.2.1, 'b:7000', 'c:1 d:1']");
+  EXPECT_THAT(config.value().notices,
+              ElementsAre(HasSubstr("\"10.0.2.1\" has no effect"), HasSubstr("c:1 d:1")));
 }
 
 TEST(ExcludeTest, AUrlIsRefusedWithoutBeingShown) {

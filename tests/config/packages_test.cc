@@ -146,6 +146,8 @@ TEST_F(PackageConfigTest, ExcludeTakesEffectOrIsReported) {
   EXPECT_THAT(config::ExcludedBy(Read({}, variables).locks), ElementsAre("b:1"));
   EXPECT_THAT(config::ExcludedBy(Read({.text = "{exclude: ['c:1']}"}, variables).locks),
               ElementsAre("c:1"));
+  const Variables by_zone = {{"HOLDFAST_CLUSTER", "redis://a:1"}, {"HOLDFAST_EXCLUDE", "far"}};
+  EXPECT_THAT(Read({.text = "{zones: {'b:1': far}}"}, by_zone).notices, IsEmpty());
   const Config own = Read({.text = "{cluster: ['redis://a:1']}"}, variables);
   EXPECT_EQ(own.locks.node_filter, nullptr);
   EXPECT_THAT(own.notices, ElementsAre(HasSubstr("HOLDFAST_EXCLUDE")));

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
 #include "cli/doctor/checks.h"
+#include "cli/doctor/failover.h"
 #include "config/exclude.h"
 #include "holdfast/node_filter.h"
 
@@ -26,11 +27,11 @@ void AddPausingMasters(std::span<const NodeStatus> group, std::size_t quorum,
     return;
   }
   for (const NodeStatus& seat : group) {
-    if (seat.server.empty() || std::ranges::count(finding.pausing_masters, seat.server) > 0)
-      continue;
-    const auto lost =
-        static_cast<std::size_t>(std::ranges::count(group, seat.server, &NodeStatus::server));
-    if (usable - lost < quorum) finding.pausing_masters.push_back(seat.server);
+    const bool is_listed = std::ranges::count(finding.pausing_masters, seat.server) > 0;
+    if (seat.server.empty() || is_listed) continue;
+    if (NeedsServerForQuorum(group, seat.server, quorum)) {
+      finding.pausing_masters.push_back(seat.server);
+    }
   }
 }
 
@@ -79,7 +80,7 @@ std::string ExclusionNotes(const ExclusionFinding& finding) {
   if (!finding.unmatched.empty()) {
     absl::StrAppend(&text, "note: no server of the cluster matches these entries of `exclude`: ",
                     core::Printable(core::Joined(finding.unmatched)),
-                    "\n    Write host:port as CLUSTER NODES shows it, or a name from `zones`.\n");
+                    "\n    Write host:port as the cluster announces it, or a name from `zones`.\n");
   }
   return text;
 }

@@ -16,13 +16,6 @@ namespace {
 // With trustFailover, this survives the 15 s that a managed service can take to fail over.
 constexpr std::chrono::seconds kTtlForSlowSwitch{30};
 
-// Several seats of a cluster can be on one server, and then fail over together.
-bool NeedsServerForQuorum(std::span<const NodeStatus> group, const std::string& server,
-                          std::size_t quorum) {
-  const auto on_server = std::ranges::count(group, server, &NodeStatus::server);
-  return group.size() - static_cast<std::size_t>(on_server) < quorum;
-}
-
 std::string TtlVerdict(const FailoverForecast& forecast) {
   const std::string ttl = "`holdfast run` has a TTL of " + core::FormatDuration(forecast.ttl);
   if (forecast.ttl_survives()) return ttl + ", which is enough for such a failover.";
@@ -71,6 +64,15 @@ std::string JobsNote(const FailoverForecast& forecast) {
 }
 
 }  // namespace
+
+// Several seats of a cluster can be on one server, and then fail over together.
+bool NeedsServerForQuorum(std::span<const NodeStatus> group, const std::string& server,
+                          std::size_t quorum) {
+  const auto on_server = std::ranges::count(group, server, &NodeStatus::server);
+  const auto usable =
+      std::ranges::count_if(group, &std::string::empty, &NodeStatus::excluded_server);
+  return static_cast<std::size_t>(usable - on_server) < quorum;
+}
 
 std::optional<FailoverForecast> ForecastFailover(std::span<const NodeStatus> nodes,
                                                  std::size_t quorum, const Settings& settings) {

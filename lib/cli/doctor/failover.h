@@ -15,6 +15,10 @@
 
 namespace holdfast::cli {
 
+// Whether this group of seats or nodes lacks a quorum without `server`, whatever else is down.
+bool NeedsServerForQuorum(std::span<const NodeStatus> group, const std::string& server,
+                          std::size_t quorum);
+
 // The cost of one server's failover, and the settings that decide who suffers from it.
 struct FailoverForecast {
   bool ttl_survives() const { return ttl >= cost.min_ttl; }

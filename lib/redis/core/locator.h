@@ -126,7 +126,7 @@ class Locator {
   virtual void OnNodeTimeout(milliseconds /*timeout*/) {}
   // Whether a node filter decides which servers may have locks.
   virtual bool has_filter() const { return false; }
-  // Returns the server if Locate() has just failed only because the filter excludes it.
+  // Returns the server, with its login, if Locate() has just failed only because of the filter.
   virtual std::optional<Endpoint> excluded_server() const { return std::nullopt; }
   // Asks the filter again, and returns whether it excludes the present server.
   virtual bool IsServerExcluded() const { return false; }

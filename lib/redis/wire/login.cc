@@ -202,6 +202,14 @@ absl::Status LoginSource::error() const {
   return shared_->error;
 }
 
+Endpoint LoginSource::WithAcceptedLogin(Endpoint server) const {
+  const detail::MutexLock lock(shared_->mutex);
+  if (!shared_->accepted) return server;
+  if (!shared_->accepted->username.empty()) server.username = shared_->accepted->username;
+  server.password = shared_->accepted->password;
+  return server;
+}
+
 void LoginSource::OnAccepted(const Login& login) {
   const detail::MutexLock lock(shared_->mutex);
   shared_->accepted = login;

@@ -59,6 +59,9 @@ class LoginSource {
   // The error of the last fetch.
   absl::Status error() const;
 
+  // Returns `server` with the login that was last accepted, if there is one.
+  Endpoint WithAcceptedLogin(Endpoint server) const;
+
   void OnAccepted(const Login& login);
   void OnRefused(const Login& login, core::TimePoint now);
 

@@ -28,6 +28,7 @@ Engine::Engine(EngineOptions options, Transport& transport, Randomness& randomne
 void Engine::OnExclusionChanged(int node, const std::optional<Exclusion>& exclusion,
                                 TimePoint now) {
   nodes_.OnExclusionChanged(node, exclusion, now);
+  if (exclusion && nodes_.listening().test(node)) OnListening(node, false, now);
   OnVotersChanged(now);
 }
 

@@ -294,8 +294,9 @@ NodeProblem Admission::ProblemAfterQuarantine(int index) const {
         Vote::kQuarantined,
         "its quarantine cannot end without the fencing counters of " + options_.nodes[i] +
             ", which the node filter excludes, and which this client cannot read (" + trouble + ")",
-        {"Let this client reach " + seat.exclusion->server +
-         " and log in there, or run `holdfast init` on a host that can"});
+        {"If " + seat.exclusion->server + " is down, start it or fail it over",
+         "Otherwise let this client reach it and log in there, or run `holdfast init` on a host "
+         "that can"});
   }
   if (is_leaving_quarantine(index) || node_count() == 1) {
     return {Vote::kQuarantined, "its wait is just ending, so try again",

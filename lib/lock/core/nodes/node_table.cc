@@ -53,6 +53,7 @@ void NodeTable::OnExclusionChanged(int node, const std::optional<Exclusion>& exc
   SetProblem(node, {Vote::kDown, kStillConnecting});
   if (!exclusion) return;
   nodes_[node].problem = {Vote::kRefused, exclusion->reason};
+  expected_back_.reset(node);
   StopAwaitingReconnect(node);
   ReportStateChange(node, now);
   RecordFirstCheck(node, now);

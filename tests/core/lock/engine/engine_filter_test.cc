@@ -111,7 +111,7 @@ TEST_F(ExcludedSeatTest, IsNamedByAQuarantineThatCannotEndWithoutIt) {
   h_.Down(0, "Connection refused");
   EXPECT_THAT(Statuses().at(2).reason,
               AllOf(HasSubstr("cannot end without the fencing counters of {54h}"),
-                    HasSubstr("Connection refused"), HasSubstr("reach far:7000")));
+                    HasSubstr("Connection refused"), HasSubstr("If far:7000 is down")));
   Connect(0);
   h_.Error(0, "NOPERM this user has no permissions");
   EXPECT_THAT(Statuses().at(2).reason, HasSubstr("no permissions"));
@@ -144,6 +144,19 @@ TEST_F(ExcludedSeatTest, VotesOnceTheFilterAcceptsIt) {
   EXPECT_THAT(Statuses().at(0).reason, HasSubstr("still connecting"));
   Up(0);
   EXPECT_TRUE(Statuses().at(0).ready);
+}
+
+TEST_F(ExcludedSeatTest, AVoterThatBecomesExcludedIsNotWaitedFor) {
+  h_.engine()->OnExclusionChanged(0, std::nullopt, h_.now());
+  for (const int seat : {0, 1, 2}) Up(seat);
+  const LeaseId lock = h_.Hold();
+  h_.engine()->OnListening(0, true, h_.now());
+  h_.Down(0);
+  h_.engine()->OnExclusionChanged(0, kFar, h_.now());
+  h_.Release(lock);
+  for (const int seat : {1, 2}) h_.Deleted(seat);
+  EXPECT_EQ(h_.released(), absl::OkStatus());
+  EXPECT_EQ(h_.engine()->leftover(), Leftover::kNothing);
 }
 
 AdmissionOptions FilteredList(int kept, std::vector<std::string> filtered_out) {

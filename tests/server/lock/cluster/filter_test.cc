@@ -233,10 +233,26 @@ TEST_F(ClusterFilterTest, AChangedAnswerTakesEffect) {
   const BlockingClient client = NewLockClient(Options("alice", filter), 2);
   excludes = false;
   EXPECT_TRUE(Eventually([&] { return client.Nodes().value().at(0).ready; }));
+  const auto subscriptions = [&] { return cluster_[0].Command({"PUBSUB", "SHARDCHANNELS"}); };
+  const auto held = client.Acquire("a", kContend);
+  ASSERT_FALSE(client.Acquire("a", {.wait = 100ms}).ok());
+  ASSERT_TRUE(Eventually([&] { return !subscriptions().empty(); }));
   excludes = true;
   EXPECT_TRUE(Eventually([&] { return client.Nodes().value().at(0).excluded_server == address; }));
-  ASSERT_THAT(client.Acquire("a"), IsOk());
-  EXPECT_EQ(cluster_[0].CallsOf("set"), 0);
+  EXPECT_TRUE(Eventually([&] { return subscriptions().empty(); }));
+  const auto lock = client.Acquire("b");
+  ASSERT_THAT(lock, IsOk());
+  EXPECT_EQ(SeatsWith(cluster_, "b"), 2);
+}
+
+TEST(ClusterFilterLoginTest, TheExcludedServerGetsTheProvidersPassword) {
+  RedisCluster cluster(3, 0, {.password = "right"});
+  ClientOptions options = LockOptions(cluster);
+  options.clusters = {{"redis://" + cluster[1].address()}};
+  options.node_filter = Without(cluster[0].address());
+  options.credentials = [](const Endpoint&) { return Credentials{.password = "right"}; };
+  const BlockingClient client = NewLockClient(options, 2);
+  EXPECT_TRUE(Eventually([&] { return !KeysOf(cluster[0]).empty(); })) << "it sets up the guard";
 }
 
 class ServerFilterTest : public ::testing::Test {

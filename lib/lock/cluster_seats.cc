@@ -87,8 +87,7 @@ class ClusterSeats::SeatLocator final : public core::Locator,
     // This is an error, so that the client's subscriptions stay away from the server.
     const auto zone = seats_->zones_.find(address.name());
     const std::string where = zone == seats_->zones_.end() ? "" : " (zone " + zone->second + ")";
-    return absl::FailedPreconditionError("its master " + address.name() + where +
-                                         " is left out by the node filter");
+    return absl::FailedPreconditionError("its master " + address.name() + where + kLeftOutByFilter);
   }
 
   const std::shared_ptr<ClusterSeats> seats_;

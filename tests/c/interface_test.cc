@@ -4,6 +4,7 @@
 
 #include "c/fixture.h"
 #include "support/process.h"
+#include "support/redis_cluster.h"
 
 namespace holdfast::testing::c_test {
 namespace {
@@ -205,6 +206,19 @@ TEST_F(CInterfaceTest, TellsAHolderOfAServerThatIsDown) {
   nodes_[0].Kill();
   EXPECT_THAT(Next(HOLDFAST_EVENT_NOTICE, 0).message,
               HasSubstr(nodes_[0].address() + " cannot be used"));
+}
+
+TEST_F(CInterfaceTest, AvoidsAnExcludedServerWithoutANotice) {
+  RedisCluster cluster(3, 0);
+  OpenWithQueue("{cluster: ['" + cluster[1].url() + "'], newInstallation: true, exclude: ['" +
+                    cluster[0].address() + "']}",
+                /*asks_password=*/false);
+  Start("a", 1, {{&O::wait_ms, 20'000}});
+  holdfast_event first;
+  ASSERT_EQ(holdfast_queue_next(queue_, kPatience.count(), &first), nullptr);
+  EXPECT_THAT(Result(first.error), Is(HOLDFAST_OK));
+  EXPECT_EQ(first.type, HOLDFAST_EVENT_DONE);
+  EXPECT_EQ(cluster[0].CallsOf("set"), 0);
 }
 
 TEST_F(CInterfaceTest, JobThatLostItsLockIsNoSuccess) {

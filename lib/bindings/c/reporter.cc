@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
 #include "holdfast/errors.h"
+#include "lock/cluster_seats.h"
 
 namespace holdfast::c {
 
@@ -70,6 +71,7 @@ void Reporter::OnNodeUp(std::string_view node) {
 }
 
 void Reporter::OnNodeDown(std::string_view node, std::string_view why) {
+  if (why.ends_with(detail::kLeftOutByFilter)) return;  // The user has asked for that.
   const bool was_usable = unusable_nodes_.emplace(node).second;
   if (was_usable) locks_->AddNotice(absl::StrCat(ToAbsl(node), " cannot be used: ", ToAbsl(why)));
 }

@@ -46,5 +46,20 @@ TEST(RedisLimitsTest, AClusterHasRootsAndOneDatabase) {
   EXPECT_THAT(ErrorOf(options), HasSubstr("database"));
 }
 
+TEST(ClusterOptionsTest, AProviderReplacesTheLoginsOfSingleNodes) {
+  RedisOptions options;
+  options.cluster = {"redis://a:7000"};
+  options.credentials = [](const Endpoint&) { return Credentials{.password = "secret"}; };
+  EXPECT_THAT(CheckRedisOptions(options), IsOk());
+  options.cluster_credentials["a:7000"] = {"user", "password"};
+  EXPECT_THAT(CheckRedisOptions(options).ToString(), HasSubstr("not together with cluster_cred"));
+}
+
+TEST(ClusterOptionsTest, ARootIsNoSocket) {
+  RedisOptions options;
+  options.cluster = {"unix:///run/redis.sock"};
+  EXPECT_THAT(CheckRedisOptions(options).ToString(), HasSubstr("a cluster's node has a host"));
+}
+
 }  // namespace
 }  // namespace holdfast::core::redis_limits_test

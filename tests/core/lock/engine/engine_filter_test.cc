@@ -200,5 +200,14 @@ TEST(FilteredListTest, IsBlamedIfTheServersStoreAnotherList) {
   EXPECT_THAT(refusal_for("nonsense"), Not(HasSubstr("filter")));
 }
 
+TEST(FilteredListTest, IsNotBlamedForAReplica) {
+  AdmissionHarness h(FilteredList(2, {"c:1"}));
+  HandshakeResult replica = AdmissionHarness::GreetingOf(0);
+  replica.info.replica = true;
+  h.Connect(0, replica);
+  EXPECT_EQ(h.admission.Problem(0, h.now).reason,
+            "it is a replica, and only masters can hold locks");
+}
+
 }  // namespace
 }  // namespace holdfast::core::engine_filter_test

@@ -114,8 +114,8 @@ constexpr Setting kSettingsTable[] = {
      "Spread the locks of a single cluster over this many groups of seats, 1 to 16. Must be the "
      "same for all clients (default: 1)",
      Into<&ClientOptions::groups, 1, core::kMaxSeatGroups>},
-    {setting::kExclude, "HOST:PORT,ZONE",
-     "Take no locks on these servers of a single cluster: addresses as the cluster announces them, "
+    {setting::kExclude, "ADDRESS,ZONE",
+     "Take no locks on these servers of a single cluster: host:port as the cluster announces it, "
      "or names from the file's zones. Commands that take no locks use all servers",
      Using<ReadExclude>, Setting::kRepeatable},
     {setting::kPasswordFile, "FILE",

@@ -6,12 +6,13 @@ namespace {
 
 class CommandOnlyTest : public SchedulerProgramTest {
  protected:
-  // The service starts a task that lasts until Go(), and exits at the second signal.
+  // The service starts a task that lasts until Go(), and exits at the second signal. It
+  // reports the first signal only when it is ready for the second.
   CommandOnlyTest() {
     folder_.Write("task", absl::StrCat("trap 'echo task was signalled; exit' TERM HUP INT\n",
                                        "echo task works\n", kAwaitGo, "\necho task is done\n"));
     folder_.Write("service",
-                  "trap 'echo first signal; trap \"echo second signal; exit 0\" TERM HUP INT' "
+                  "trap 'trap \"echo second signal; exit 0\" TERM HUP INT; echo first signal' "
                   "TERM HUP INT\n"
                   "env --default-signal=INT sh task &\n"
                   "while [ -e service ]; do sleep 0.05; done\n");

@@ -33,6 +33,7 @@ define models     soak   compiler tests/{model,support}
 define analyzer   soak   compiler .
 define package    builds compiler .
 define toolchains builds compiler lib include
+define boost      builds compiler lib include tests/{loops,support}
 define oldest     builds compiler .
 define conda      builds compiler .
 define arm64      builds compiler lib include tests docs/internals/transcripts
@@ -45,6 +46,7 @@ define kept       soak   waiting  lib include tests/{long,released}
 define failovers  soak   waiting  lib include tests
 define trust      soak   idle     lib include tests/{long,released}
 define accuracy   soak   idle     lib include tests/long
+define crowd      soak   idle     lib include tests/long docs/examples
 define bench      soak   idle     lib include tests bench
 
 release=$(build_dir release)
@@ -70,7 +72,7 @@ run_ctest() { ctest --test-dir "$release" --output-on-failure --no-tests=error "
 
 needs_release_build() {
   is_chosen bursts unskipped bindings examples chaos restarts eviction servers fleet mutants simulator models package \
-    services kept failovers trust accuracy
+    services kept failovers trust accuracy boost crowd
 }
 
 can_cross_build() { has_apt && [[ $(os_release ID) == debian && $(uname -m) == x86_64 ]]; }
@@ -91,6 +93,7 @@ install_packages_of_parts() {
   ! is_chosen sources || need $(packages_for dev all)
   ! is_chosen package || need $(packages_for release package) python3-venv
   ! is_chosen bench || need $(packages_for release bench) $(packages_for release bindings) valgrind strace
+  ! is_chosen boost || need clang libclang-rt-dev
   ! is_chosen conda || need python3 tzdata
   ! is_chosen oldest || ! has_apt || need $(packages_for quick quick) g++-11
   if is_chosen arm64 && can_cross_build; then
@@ -118,8 +121,9 @@ build_ahead_of_soak() {
 
 # --- The gate: what fails fast comes first ----------------------------------------------------
 
-# With tests/core, which scripts/coverage runs, these are the tests without servers, and those of the C interface.
-sanitized_in_gate=net,config,jobs,c
+# With tests/core, which scripts/coverage runs, these are the tests without servers, and those of the C interface and
+# of event loops.
+sanitized_in_gate=net,config,jobs,c,loops
 
 # The cache of scripts/lint does not notice new system headers.
 lint_afresh() { rm -rf "$(build_dir lint)/checked" && scripts/lint "$@"; }
@@ -261,7 +265,7 @@ part_servers() {
 sanitized_folders() {
   case $1 in
     asan) size server,cli tests ;;
-    tsan) size server,cli net,server,c,cli ;;
+    tsan) size server,cli net,server,loops,c,cli ;;
   esac
 }
 
@@ -384,6 +388,24 @@ part_toolchains() {
   check_toolchain clang clangxx libcxx-devel
 }
 
+# check_boost TITLE INCLUDE-DIRECTORY COMPILER...
+check_boost() {
+  local compiler versions
+  versions=$(grep 'define BOOST_VERSION' "$2/boost/version.hpp")
+  for compiler in "${@:3}"; do
+    check "$1, with $compiler" "$root/tests/loops/with_boost" "$release" "$compiler" "$2"
+  done
+}
+
+part_boost() {
+  local prefix=$root/build/boost
+  step 'installing the newest' install_newest "$prefix/newest" --no-deps libboost-headers &&
+    check_boost 'the newest' "$prefix/newest/include" g++ clang++
+  step 'installing the oldest' install_newest "$prefix/oldest" --no-deps boost-cpp=1.77 &&
+    check_boost 'the oldest' "$prefix/oldest/include" g++
+  check_boost "the system's" /usr/include g++
+}
+
 # enter_copy NAME: changes to a new copy of the working tree, in which the scripts make builds of their own.
 enter_copy() {
   local copy=$root/build/copies/$1
@@ -497,5 +519,7 @@ part_accuracy() {
   check 'its shared connections' "$long_test" benchmark/workloads "$bin/holdfast" connections
   check 'its outages' "$long_test" failover/benchmark_outages "$bin/holdfast"
 }
+
+part_crowd() { check 'a busy lock in the Beast example' "$long_test" loops/crowd "$bin/beast_service"; }
 
 part_bench() { check 'bounds' scripts/bench --check; }

@@ -17,7 +17,7 @@ packages_for() {
   [[ $1 != fuzz* ]] || echo clang libclang-rt-dev
   ! has_tests "$2" || echo libgtest-dev libgmock-dev libjemalloc-dev liblua5.1-0-dev pkgconf \
     jq openssl python3 tzdata universal-ctags zsh
-  ! has_tests "$2" || [[ $2 == quick ]] || echo libboost-dev
+  ! has_tests "$2" || [[ $2 == quick ]] || echo "$(boost_package)" libuv1-dev
   if [[ $2 == static ]] || has_interop "$1" "$2"; then echo zlib1g-dev libzstd-dev; fi
   ! has_interop "$1" "$2" || echo busybox-static
   ! has_bench "$2" || echo libbenchmark-dev
@@ -25,6 +25,12 @@ packages_for() {
   ! has_bindings "$1" "$2" || echo ca-certificates nodejs npm patchelf python3
   ! has_interop "$1" "$2" || echo python3-{redis,pip,pytest,apscheduler,celery,gunicorn,gevent,eventlet,freezegun,prometheus-client,yaml} mypy
   ! has_interop "$1" "$2" || echo python3-django python3-psycopg2 postgresql
+}
+
+# Debian 12's default Boost is too old for holdfast/sync/boost_asio.h. If it is installed, it stays, because the two
+# packages conflict. The tests of that header are then skipped.
+boost_package() {
+  if grep -qsx 'VERSION_CODENAME=bookworm' /etc/os-release; then echo libboost1.81-dev; else echo libboost-dev; fi
 }
 
 # need PACKAGE...: installs those that are missing, or names them and exits; silent when none is.

@@ -34,7 +34,7 @@ source "$root/scripts/dependencies.sh"
 export CMAKE_BUILD_PARALLEL_LEVEL=${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}
 
 is_config() { [[ $1 =~ ^(release|portable|debug|asan|tsan|dev)$ ]]; }
-is_folders() { [[ $1, =~ ^((core|net|config|jobs|scripts|server|in_memory|c|cli|sim),)+$ ]]; }
+is_folders() { [[ $1, =~ ^((core|net|config|jobs|scripts|server|loops|in_memory|c|cli|sim),)+$ ]]; }
 has_tests() { [[ $1 =~ ^(quick|tests|all)$ ]] || is_folders "$1"; }
 has_bench() { [[ $1 =~ ^(bench|all)$ ]]; }
 has_interop() { [[ $1 =~ ^(release|debug|dev)$ && $2 =~ ^(tests|all)$ ]]; }  # CONFIG PART

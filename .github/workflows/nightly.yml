@@ -26,7 +26,7 @@ jobs:
           - mutants models simulator fuzz
           - analyzer sources
           - package
-          - toolchains oldest conda arm64
+          - toolchains boost oldest conda arm64
     container:
       image: debian:12
       # The tests create namespaces, and need an init process that reaps orphans.

@@ -4,15 +4,12 @@
 //       [&](const Held& held, int order) -> asio::awaitable<int> { …; co_return id; });
 //   absl::StatusOr<int> id = co_await place(42);
 //
-// This is the only public header that includes Asio's coroutines.
+// This header is for standalone Asio. For Boost.Asio, include holdfast/sync/boost_asio.h instead.
 #ifndef HOLDFAST_CO_ATOMIZE_H_
 #define HOLDFAST_CO_ATOMIZE_H_
 
-#include <exception>
-#include <memory>
 #include <optional>
 #include <string>
-#include <type_traits>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -24,32 +21,11 @@
 #include "asio/use_awaitable.hpp"
 #include "holdfast/atomize.h"
 #include "holdfast/client.h"
+#include "holdfast/co_atomized.h"
 
 namespace holdfast {
 
 namespace detail {
-
-// The type that an awaitable yields.
-template <class Awaitable>
-struct Yields;
-template <class R>
-struct Yields<asio::awaitable<R>> {
-  using type = R;
-};
-
-template <class Function, class... Args>
-using CoHeldResult = ResultOf<typename Yields<CallReturns<Function, Args...>>::type>;
-
-template <class Result, class R>
-asio::awaitable<Result> AwaitForResult(asio::awaitable<R> running) {
-  if constexpr (std::is_void_v<R>) {
-    co_await std::move(running);
-    co_return absl::OkStatus();
-  } else {
-    R result = co_await std::move(running);
-    co_return Result(std::move(result));
-  }
-}
 
 inline asio::awaitable<absl::Status> SyncJob(const Client& client, const std::string& job) {
   return Initiate<absl::Status>(
@@ -68,110 +44,55 @@ inline asio::awaitable<absl::Status> RecordIfRefused(const Client& client, const
                                 });
 }
 
-// The coroutine of a call. All its state is in parameters. It awaits only named variables and
-// trivially destructible values, because gcc 12 destroys other temporaries twice.
-template <class State, class... Args>
-asio::awaitable<CoHeldResult<decltype(State::function), Args...>> RunHeld(
-    std::shared_ptr<const State> state, Args... args) {
-  using Result = CoHeldResult<decltype(State::function), Args...>;
-  Names names(state->channel(std::as_const(args)...));
-  const std::optional<Firing> run = state->options.firing;  // For CoRunOnce.
-  const std::string job = run ? names.list().front() : "";
-  if (run) {
-    auto sync = SyncJob(state->client, job);
-    const absl::Status synced = co_await std::move(sync);
-    synced.IgnoreError();  // The acquire reports the same cause.
-    const asio::cancellation_state so_far = co_await asio::this_coro::cancellation_state;
-    if (so_far.cancelled() != asio::cancellation_type::none) {
-      co_return absl::CancelledError("cancelled before the function was called");
-    }
-  }
-  absl::StatusOr<Lock> lock =
-      co_await state->client.Acquire(std::move(names), state->options, asio::use_awaitable);
-  asio::cancellation_state cancellation = co_await asio::this_coro::cancellation_state;
-  if (run && IsNoQuorum(lock.status()) &&
-      cancellation.cancelled() == asio::cancellation_type::none) {
-    auto record = RecordIfRefused(state->client, job, *run, lock.status());
+// Acquires the lock of a job, for CoRunOnce. It awaits only named variables, because of gcc 12.
+inline asio::awaitable<absl::StatusOr<Lock>> AcquireForRun(Client client, Names names,
+                                                           AcquireOptions options, Firing run) {
+  const std::string job = names.list().front();
+  auto sync = SyncJob(client, job);
+  const absl::Status synced = co_await std::move(sync);
+  synced.IgnoreError();  // The acquire reports the same cause.
+  const asio::cancellation_state before = co_await asio::this_coro::cancellation_state;
+  if (before.cancelled() != asio::cancellation_type::none) co_return CancelledBeforeCall();
+  auto acquire = client.Acquire(std::move(names), options, asio::use_awaitable);
+  absl::StatusOr<Lock> lock = co_await std::move(acquire);
+  const asio::cancellation_state after = co_await asio::this_coro::cancellation_state;
+  if (IsNoQuorum(lock.status()) && after.cancelled() == asio::cancellation_type::none) {
+    auto record = RecordIfRefused(client, job, run, lock.status());
     const absl::Status refusal = co_await std::move(record);
     co_return refusal;
   }
-  if (!lock.ok()) co_return lock.status();
-  if (cancellation.cancelled() != asio::cancellation_type::none) {
-    lock->NotRun();
-    co_return absl::CancelledError("cancelled before the function was called");
-  }
-  const Held held(*lock);
-  std::optional<Result> result;
-  std::exception_ptr error;
-  try {
-    auto running = AwaitForResult<Result>(CallHeld(state->function, held, std::move(args)...));
-    result.emplace(co_await std::move(running));
-  } catch (...) {
-    error = std::current_exception();
-  }
-  // Otherwise a coroutine that was cancelled meanwhile could not await the release.
-  const bool throws = co_await asio::this_coro::throw_if_cancelled();
-  co_await asio::this_coro::throw_if_cancelled(false);
-  if (state->options.firing) {
-    lock->SetOutcome(error == nullptr ? OutcomeOf(*result) : std::string("exception"));
-  }
-  absl::Status released;
-  if (state->release_in_background && lock->valid_for().count() > 0) {
-    // Unlike the destructor, this reports a failure to the observer.
-    lock->Finish(asio::detached);
-  } else {
-    released = co_await lock->Finish(asio::use_awaitable);
-  }
-  co_await asio::this_coro::throw_if_cancelled(throws);
-  if (error != nullptr) std::rethrow_exception(error);
-  co_return UnlessLost(LossOf(lock->name(), released), *std::move(result));
+  co_return lock;
 }
 
-}  // namespace detail
+template <>
+struct Awaiting<Client> {
+  template <class Result>
+  using Awaitable = asio::awaitable<Result>;
 
-// The result of CoAtomize. Copies are cheap and share the function.
-// Threads: several threads may call a CoAtomized at once, so the function must be callable as
-//   const.
-template <class Function, class Channel>
-class CoAtomized {
- public:
-  CoAtomized(Client client, Channel channel, const AcquireOptions& options, Function function,
-             bool release_in_background = false)
-      : state_(std::make_shared<const State>(State{std::move(client), options, std::move(channel),
-                                                   std::move(function), release_in_background})) {}
+  static constexpr asio::cancellation_type kNotCancelled = asio::cancellation_type::none;
+  static auto CancellationState() { return asio::this_coro::cancellation_state; }
+  static auto ThrowIfCancelled() { return asio::this_coro::throw_if_cancelled(); }
+  static auto ThrowIfCancelled(bool throws) { return asio::this_coro::throw_if_cancelled(throws); }
 
-  // Does the same as a call of `Atomized`, with the same results and errors. The arguments are
-  // copied or moved into the call, and the function gets them as rvalues (use std::ref to pass a
-  // reference).
-  // Cancellation: while the call waits for the lock, cancelling the awaiting coroutine ends the
-  //   call with kCancelled, and leaves no lock behind. A running function handles the cancellation
-  //   itself. When the function has ended, the lock is released, and then the call ends, within the
-  //   client's command timeout. If the coroutine is destroyed before that, the release goes on in
-  //   the background.
-  template <class... Args>
-  auto operator()(Args&&... args) const& {
-    return detail::RunHeld<State, std::decay_t<Args>...>(state_, std::forward<Args>(args)...);
+  static Awaitable<absl::StatusOr<Lock>> Acquire(const Client& client, Names names,
+                                                 const AcquireOptions& options) {
+    if (options.firing) return AcquireForRun(client, std::move(names), options, *options.firing);
+    return client.Acquire(std::move(names), options, asio::use_awaitable);
   }
-
-  // Call CoAtomize in a separate statement: gcc 12 miscompiles `co_await CoAtomize(…)(42)`. For
-  // arguments that own memory, see gcc 12 in holdfast/client.h.
-  template <class... Args>
-  void operator()(Args&&... args) const&& = delete;
-
- private:
-  using State = detail::Decoration<Client, Channel, Function>;
-
-  std::shared_ptr<const State> state_;
+  static Awaitable<absl::Status> Finish(const Client& /*client*/, Lock& lock) {
+    return lock.Finish(asio::use_awaitable);
+  }
+  static void FinishInBackground(Lock& lock) { lock.Finish(asio::detached); }
 };
+
+}  // namespace detail
 
 // Like Atomize, for a `function` that returns an asio::awaitable. Await each call of the result.
 template <class Function>
 [[nodiscard("call and await the result to run the function")]] auto CoAtomize(
     Client client, AtomizeOptions options, Function function) {
-  const AcquireOptions acquire = detail::ToAcquire(options);
-  return CoAtomized<Function, detail::FixedChannel>(std::move(client), {std::move(options.channel)},
-                                                    acquire, std::move(function),
-                                                    options.release_in_background);
+  return detail::MakeCoAtomized(std::move(client), detail::FixedChannel{std::move(options.channel)},
+                                options, std::move(function));
 }
 
 // `channel` is a plain function, as for Atomize.
@@ -180,9 +101,7 @@ template <class Channel, class Function>
                                                                               Channel channel,
                                                                               AtomizeLimits limits,
                                                                               Function function) {
-  return CoAtomized<Function, Channel>(std::move(client), std::move(channel),
-                                       detail::ToAcquire(limits), std::move(function),
-                                       limits.release_in_background);
+  return detail::MakeCoAtomized(std::move(client), std::move(channel), limits, std::move(function));
 }
 
 }  // namespace holdfast

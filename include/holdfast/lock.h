@@ -207,6 +207,8 @@ class Lock {
   static const asio::any_io_executor& ExecutorOf(const Parts& lock);
   // Whether the lock was released or detached. Then the destructor does nothing.
   bool ended() const noexcept;
+  // If the lock has expired on its way to the caller, calls NotRun, and returns the caller's error.
+  absl::Status CheckUnexpired();
   static void StartExtend(Parts lock, std::chrono::milliseconds ttl,
                           detail::Completion<absl::Status> done);
   static void StartDowngrade(Parts lock, detail::Completion<absl::Status> done);

@@ -7,6 +7,7 @@
 //   };
 //   auto client = BlockingClient::Create({.nodes = {…}, .observer = std::make_shared<Log>()});
 //
+// holdfast/log_observer.h has an observer that writes a log.
 // For counters and latencies see holdfast/stats.h, which needs no observer.
 #ifndef HOLDFAST_OBSERVER_H_
 #define HOLDFAST_OBSERVER_H_
@@ -34,7 +35,7 @@ struct LockEvent {
 //
 // Calls: the functions are called on the client's executor, one at a time, in the order of the
 //   events. The functions must be short, and must not block or throw. A function may start
-//   operations of an asynchronous client, but not of a BlockingClient.
+//   operations of an asynchronous client, but must not make a blocking call.
 // Exceptions: an exception leaves the run() of the executor. The client is then closed, all its
 //   locks are lost, and later calls fail.
 // Order: a lock ends with either OnLost or OnReleased, never both. A detached lock gets neither,

@@ -1,8 +1,9 @@
 // Locks for threads that block: mutexes, semaphores, Atomize, jobs, leader election and
 // configuration files. holdfast/sync/cache.h adds the cache and the Redis client.
 //
-// The headers in holdfast/sync include nothing of Asio but its version, so they compile quickly,
-// and in the same file as Boost.Asio. To compile even faster, include only those that you need.
+// These headers include nothing of Asio but its version, so they compile quickly, and in the same
+// file as Boost.Asio. To compile even faster, include only those that you need.
+// holdfast/sync/boost_asio.h adds calls for Boost.Asio, and holdfast/log_observer.h adds a log.
 #ifndef HOLDFAST_SYNC_H_
 #define HOLDFAST_SYNC_H_
 

@@ -129,7 +129,14 @@ absl::StatusOr<BlockingClient> BlockingClient::Create(ClientOptions options) {
   if (const auto& connector = state.options().connector) {
     connector->OnClient(state.handle(), /*has_thread=*/true);
   }
-  return BlockingClient(std::move(thread), std::make_shared<const Client>(std::move(client)));
+  // The copies of the BlockingClient share `client`, and each also owns the thread. So this runs in
+  // the destructor of the last copy, while the thread still exists.
+  const auto on_last_copy = [io_thread = thread.get()](const Client* last) {
+    io_thread->EndCallbackCalls();
+    delete last;
+  };
+  std::shared_ptr<const Client> shared(new Client(std::move(client)), on_last_copy);
+  return BlockingClient(std::move(thread), std::move(shared));
 }
 
 template <class Start>

@@ -334,7 +334,7 @@ void Lock::StartWaitLost(const Parts& lock, const std::stop_token& cancelled,
     if (state->ended()) {
       done(LostFailure(state->name(), "it was released or detached"));
     } else if (!lost.stop_requested()) {
-      done(absl::CancelledError("the wait for the loss of the lock was cancelled"));
+      done(absl::CancelledError(detail::kLossWaitCancelled));
     } else {
       done(LostFailure(state->name(), "it is about to expire, or is gone from Redis"));
     }
@@ -342,14 +342,20 @@ void Lock::StartWaitLost(const Parts& lock, const std::stop_token& cancelled,
   net::AwaitStop(net::MakeStrand(client.executor()), {lost, cancelled}, std::move(on_end));
 }
 
-void Recheck(absl::StatusOr<Lock>& result) {
-  if (!result.ok() || result->valid_for().count() > 0) return;
+absl::Status Lock::CheckUnexpired() {
+  if (valid_for().count() > 0) return absl::OkStatus();
   Failure failure;
   failure.kind = Failure::Kind::kUndecided;
   failure.summary = "its validity ran out before it could be handed over";
-  failure.may_stay_taken = result->kept() && !result->parts_.state->is_taken_over();
-  result->NotRun();
-  result = core::MakeFailure(result->name(), failure);
+  failure.may_stay_taken = kept() && !parts_.state->is_taken_over();
+  NotRun();
+  return core::MakeFailure(name(), failure);
+}
+
+void Recheck(absl::StatusOr<Lock>& result) {
+  if (!result.ok()) return;
+  absl::Status status = result->CheckUnexpired();
+  if (!status.ok()) result = std::move(status);
 }
 
 }  // namespace holdfast

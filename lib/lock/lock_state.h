@@ -30,6 +30,8 @@
 
 namespace holdfast::detail {
 
+inline constexpr char kLossWaitCancelled[] = "the wait for the loss of the lock was cancelled";
+
 // The engine updates this state on the strand, and a Lock reads it from any thread.
 //
 // The state refers to the client without owning it, so whoever uses the state must keep the client

@@ -28,6 +28,9 @@ IoThread::~IoThread() {
     // leaked.
     static_cast<void>(thread_.release());
     static_cast<void>(new std::shared_ptr<IoLoop>(std::move(loop_)));
+    // A thread of the parent may have waited on its condition variable, whose destructor would
+    // hang.
+    static_cast<void>(new std::shared_ptr<CallbackCalls>(callback_calls_));
     return;
   }
   loop_->End();
@@ -42,6 +45,12 @@ IoThread::~IoThread() {
 
 std::shared_ptr<IoThread> IoThread::NewHandle() {
   return {this, [self = shared_from_this()](IoThread* thread) { thread->RequestTurn(); }};
+}
+
+void IoThread::EndCallbackCalls() {
+  if (loop_->forked()) return;
+  callback_calls_->Close();
+  if (CheckCaller().ok()) callback_calls_->AwaitAll();
 }
 
 absl::Status IoThread::CheckCaller() const {

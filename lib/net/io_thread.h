@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "net/callback_calls.h"
 #include "net/io_loop.h"
 
 namespace holdfast::detail {
@@ -35,6 +36,10 @@ class IoThread : public std::enable_shared_from_this<IoThread> {
 
   const std::shared_ptr<IoLoop>& loop() const { return loop_; }
   asio::io_context& io() { return loop_->io(); }
+  const std::shared_ptr<CallbackCalls>& callback_calls() const { return callback_calls_; }
+
+  // Cancels the calls that take a callback, and waits for their callbacks if this thread may block.
+  void EndCallbackCalls();
 
   // See IoLoop.
   void RequestTurn() noexcept { loop_->RequestTurn(); }
@@ -93,6 +98,7 @@ class IoThread : public std::enable_shared_from_this<IoThread> {
   }
 
   std::shared_ptr<IoLoop> loop_;
+  const std::shared_ptr<CallbackCalls> callback_calls_ = std::make_shared<CallbackCalls>(*loop_);
   std::unique_ptr<std::thread> thread_;
 };
 

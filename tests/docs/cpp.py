@@ -21,6 +21,7 @@ CHECKS = Checks(
         "shipped = ship(42);": "EXPECT(*shipped);",
         "status = ship(42);": "EXPECT(status.ok()); EXPECT(shipments == 1);",
         "co_await ship(42);": "EXPECT(result.ok()); EXPECT(shipments == 1);",
+        "client->StartAcquire(": "EXPECT(reply_loop.Run().ok()); EXPECT(shipments == 1);",
         "placed = place();": (
             'EXPECT(placed.ok()); auto stock = client->Acquire("stock", {.ttl = 30s, .wait = 5s});'
             "EXPECT(absl::IsInternal(placed = place())); EXPECT(charges == 2);"
@@ -81,6 +82,15 @@ NODES = "redis://a,redis://b,redis://c"
 
 def has_main(block: Block) -> bool:
     return "int main(" in block.text
+
+
+def needs_newer_boost(block: Block) -> bool:
+    if "holdfast/sync/boost_asio.h" not in block.text:
+        return False
+    probe = "#include <boost/version.hpp>\nstatic_assert(BOOST_VERSION >= 107700);\n"
+    compiler = ["c++", "-fsyntax-only", "-xc++", "-"]
+    end = subprocess.run(compiler, input=probe, text=True, capture_output=True, check=False)
+    return end.returncode != 0
 
 
 def is_fragment(block: Block) -> bool:
@@ -160,6 +170,9 @@ class Program:
             )
 
     def run(self, world: World, block: Block) -> None:
+        if needs_newer_boost(block):
+            print(f"skipped  {block.where}, which needs Boost 1.77")
+            return
         if "RunOnce(" in block.text:
             world.grow_old()
         if has_main(block):

@@ -11,6 +11,9 @@
 
 #include <array>
 #include <asio/awaitable.hpp>
+#include <asio/executor_work_guard.hpp>
+#include <asio/io_context.hpp>
+#include <asio/post.hpp>
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
@@ -105,6 +108,28 @@ inline asio::awaitable<void> SendParcel(int what, std::uint64_t fence) {
   ++shipments;
   co_return;
 }
+
+// The reader's event loop, which has one reply to send.
+class ReplyLoop {
+ public:
+  void Post(absl::AnyInvocable<void()> handler) { asio::post(io_, std::move(handler)); }
+  void Reply(const absl::Status& status) {
+    reply_ = status;
+    io_.stop();
+  }
+  absl::Status Run() {
+    const auto work = asio::make_work_guard(io_);
+    io_.run();
+    return reply_;
+  }
+
+ private:
+  asio::io_context io_;
+  absl::Status reply_;
+};
+inline ReplyLoop& reply_loop = *new ReplyLoop;  // It must outlive `client`.
+inline void PostToLoop(absl::AnyInvocable<void()> handler) { reply_loop.Post(std::move(handler)); }
+inline void Reply(const absl::Status& status) { reply_loop.Reply(status); }
 
 inline int asked = 0;
 inline std::string AskTheBank(const std::string& currency) {

@@ -1,8 +1,11 @@
 # The programs of docs/examples/cpp, with this project's warnings.
-find_package(Boost CONFIG REQUIRED)
 link_libraries(holdfast_flags)
 add_subdirectory(${PROJECT_SOURCE_DIR}/docs/examples/cpp programs)
-add_dependencies(examples_test first_lock coroutine_service worker boost_service beast_service unit_test)
+add_dependencies(examples_test first_lock coroutine_service worker libuv_task unit_test)
+if(TARGET beast_service)
+  add_dependencies(examples_test beast_service)
+  target_compile_definitions(examples_test PRIVATE HOLDFAST_HAS_BEAST_SERVICE)
+endif()
 target_compile_definitions(examples_test PRIVATE HOLDFAST_EXAMPLES="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 
 # In a network without any interface, where the host permits that.

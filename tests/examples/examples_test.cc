@@ -38,23 +38,65 @@ TEST_F(CppExample, FirstLockSaysWhyItWaits) {
   EXPECT_TRUE(program.WaitForOutput("is empty"));
 }
 
-TEST_F(CppExample, BoostService) { ExpectToWaitForTheLock("boost_service"); }
+TEST_F(CppExample, LibuvTask) { ExpectToWaitForTheLock("libuv_task"); }
 
-TEST_F(CppExample, BeastServiceCountsAndCaches) {
-  RedisServer server;
-  const std::uint16_t port = FreePort();
-  Process service({HOLDFAST_EXAMPLES "/beast_service", "127.0.0.1", std::to_string(port)},
-                  {"HOLDFAST_NODES=" + server.url()});
-  ASSERT_TRUE(service.WaitForOutput("listening"));
-  const auto get = [&](const std::string& path) {
-    TcpClient browser(port);
+TEST_F(CppExample, LibuvTaskStopsWaitingAtCtrlC) {
+  const BlockingLock ours = client_.Acquire("order:42", {.auto_extend = true}).value();
+  Process program = Start("libuv_task");
+  ASSERT_TRUE(Eventually([&] { return client_.Inspect("order:42")->nodes[0].queue_length > 0; }));
+  program.Signal(SIGINT);
+  const Finished end = program.Wait();
+  EXPECT_EQ(end.exit_status, 1) << end;
+  EXPECT_THAT(end.err, HasSubstr("order:42: cancelled"));
+}
+
+class BeastService : public ::testing::Test {
+ protected:
+  void SetUp() override {
+#ifndef HOLDFAST_HAS_BEAST_SERVICE
+    GTEST_SKIP() << "the example needs Boost 1.77 or later";
+#endif
+    service_.emplace(std::vector<std::string>{HOLDFAST_EXAMPLES "/beast_service", "127.0.0.1",
+                                              std::to_string(port_)},
+                     std::vector<std::string>{"HOLDFAST_NODES=" + server_.url()});
+    ASSERT_TRUE(service_->WaitForOutput("listening"));
+  }
+
+  TcpClient Request(const std::string& path) const {
+    TcpClient browser(port_);
     EXPECT_TRUE(browser.AwaitConnected() && browser.Send("GET " + path + " HTTP/1.0\r\n\r\n"));
-    return browser.ReceiveAll();
-  };
-  EXPECT_THAT(get("/count"), ::testing::EndsWith("\r\n\r\n1"));
-  EXPECT_THAT(get("/count"), ::testing::EndsWith("\r\n\r\n2"));
-  EXPECT_THAT(get("/about"), ::testing::EndsWith("the page /about"));
-  EXPECT_EQ(server.Command({"GET", "site:/about"}), "the page /about");
+    return browser;
+  }
+
+  std::string Get(const std::string& path) const { return Request(path).ReceiveAll(); }
+
+  RedisServer server_;
+  const std::uint16_t port_ = FreePort();
+  std::optional<Process> service_;
+};
+
+TEST_F(BeastService, CountsAndCaches) {
+  EXPECT_THAT(Get("/count"), EndsWith("\r\n\r\n1"));
+  EXPECT_THAT(Get("/count"), EndsWith("\r\n\r\n2"));
+  EXPECT_THAT(Get("/about"), EndsWith("the page /about"));
+  EXPECT_EQ(server_.Command({"GET", "site:/about"}), "the page /about");
+}
+
+TEST_F(BeastService, ABusyLockDelaysNoOtherRequestAndAClosedConnectionLeavesItsQueue) {
+  const BlockingClient client = NewClient({.nodes = {server_.url()}});
+  BlockingLock ours = client.Acquire("count", {.wait = kPatience, .auto_extend = true}).value();
+  const auto has_waiters = [&] { return client.Inspect("count")->nodes[0].queue_length > 0; };
+  std::vector<TcpClient> crowd;
+  crowd.reserve(200);
+  for (int i = 0; i < 200; ++i) crowd.push_back(Request("/count"));
+  ASSERT_TRUE(Eventually(has_waiters));
+  EXPECT_THAT(Get("/ship/42"), EndsWith("shipped 42"));
+  EXPECT_THAT(Get("/about"), EndsWith("the page /about"));
+
+  crowd.clear();
+  EXPECT_TRUE(Eventually(std::not_fn(has_waiters)));
+  EXPECT_THAT(ours.Release(), IsOk());
+  EXPECT_THAT(Get("/count"), EndsWith("\r\n\r\n1"));
 }
 
 TEST_F(CppExample, CoroutineServiceHandlesLossAndShutdown) {

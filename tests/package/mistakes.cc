@@ -7,9 +7,15 @@
 #include <functional>
 #include <future>
 #include <memory>
+#include <optional>
 
 // The result of a coroutine of another library.
 struct Task {
+  struct promise_type;
+};
+
+// An optional value that coroutines can use, as folly::Optional is.
+struct OptionalSeat : std::optional<int> {
   struct promise_type;
 };
 
@@ -42,7 +48,9 @@ void PassCoroutines(const holdfast::BlockingClient& client) {
   const auto of_member = Atomize(client, {}, &Shop::Ship);             // warns: CoAtomize
   const auto of_mutable_member = Atomize(client, {}, &Shop::Restock);  // warns: CoAtomize
   const auto of_reference = Atomize(client, {}, std::ref(lambda));     // warns: CoAtomize
-  const auto with_channel = Atomize(client, kChannel, {}, Ship);       // warns: CoAtomize
+  const auto with_channel = Atomize(client, kChannel, {}, Ship);       // warns: boost_asio.h
+  const holdfast::AtomizeOptions section;
+  const auto with_section = Atomize(client, kChannel, section, Ship);  // warns: CoAtomize
 
   const auto generic = Atomize(client, {}, [](auto order) { return Ship(order); });
   generic(42).IgnoreError();  // warns: CoAtomize
@@ -76,10 +84,17 @@ asio::awaitable<void> MakeNoMistake(const holdfast::BlockingClient& client,
   Atomize(client, {}, &Shop::Count)(Shop()).IgnoreError();
   Atomize(client, {}, [owned = std::make_unique<int>()] { return *owned; })().IgnoreError();
   Atomize(client, {}, [] { return std::future<int>(); })().IgnoreError();
+  Atomize(client, {}, [] { return OptionalSeat(); })().IgnoreError();
+  Atomize(client, {}, [](auto) { return OptionalSeat(); })(42).IgnoreError();
+  Atomize(client, kChannel, holdfast::Config().atomize, kPlain)(42).IgnoreError();
+  RunOnce(client, "a", {}, [] { return OptionalSeat(); }).IgnoreError();
   RunOnce(client, "a", {}, kJob).IgnoreError();
   holdfast::Leader(client, "a").Run(kJob).IgnoreError();
   const auto ship = CoAtomize(async, {}, Ship);
   (co_await ship(42)).IgnoreError();
+  const holdfast::Config config;
+  const auto ship_each = CoAtomize(async, kChannel, config.atomize, Ship);
+  (co_await ship_each(42)).IgnoreError();
   (co_await CoRunOnce(async, "a", {}, Report)).IgnoreError();
 }
 

@@ -11,8 +11,16 @@
 namespace holdfast::detail {
 
 template <class Type>
+concept OptionalValue = requires(Type& value) {
+  value.has_value();
+};
+
+// Types such as folly::Optional have a promise_type too, but their functions run to the end at
+// once.
+template <class Type>
 concept HasPromiseType = requires {
   typename Type::promise_type;
+  requires !OptionalValue<Type>;
 };
 
 template <class Type>

@@ -96,6 +96,10 @@ std::string OutcomeOf(const absl::StatusOr<R>& result) {
 // says that the function did not run under the lock until its end. Otherwise returns OK.
 absl::Status LossOf(const std::string& name, const absl::Status& release);
 
+inline absl::Status CancelledBeforeCall() {
+  return absl::CancelledError("cancelled before the function was called");
+}
+
 struct FixedChannel {
   template <class... Args>
   const Names& operator()(const Args&...) const {

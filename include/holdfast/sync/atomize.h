@@ -10,9 +10,10 @@
 //       client, [](int order) { return "order:" + std::to_string(order); }, {.ttl = 10s},
 //       [&](int order) { … });
 //
-// For a coroutine, use CoAtomize (holdfast/co_atomize.h), because Atomize would release the lock
-// before the coroutine runs. The compiler warns of this mistake. For a generic lambda or a result
-// of std::bind, it warns only where your own code makes the call, and not if std::async makes it.
+// For a coroutine, use CoAtomize (holdfast/co_atomize.h, or holdfast/sync/boost_asio.h for
+// Boost.Asio), because Atomize would release the lock before the coroutine runs. The compiler warns
+// of this mistake. For a generic lambda or a result of std::bind, it warns only where your own code
+// makes the call, and not if std::async makes it.
 #ifndef HOLDFAST_SYNC_ATOMIZE_H_
 #define HOLDFAST_SYNC_ATOMIZE_H_
 
@@ -33,7 +34,7 @@
 #define HOLDFAST_USE_CO_ATOMIZE                                                        \
   [[deprecated(                                                                        \
       "Atomize releases the lock before a coroutine has run: use holdfast::CoAtomize " \
-      "from holdfast/co_atomize.h")]]
+      "from holdfast/co_atomize.h, or for Boost.Asio from holdfast/sync/boost_asio.h")]]
 
 namespace holdfast {
 
@@ -81,6 +82,20 @@ struct AtomizeOptions {
   int max_holders = 0;
   bool release_in_background = false;
   std::chrono::milliseconds keep_for{0};
+
+  // Returns all members but `channel`. So you can pass these options, such as `Config::atomize`, to
+  // an Atomize or CoAtomize that computes the lock's name, which then replaces `channel`.
+  operator AtomizeLimits() const {  // NOLINT(google-explicit-constructor)
+    return {.ttl = ttl,
+            .wait = wait,
+            .max_hold = max_hold,
+            .retry_delay = retry_delay,
+            .retry_jitter = retry_jitter,
+            .shared = shared,
+            .max_holders = max_holders,
+            .release_in_background = release_in_background,
+            .keep_for = keep_for};
+  }
 };
 
 // A function that runs under a lock, as Atomize returns it. Copies share the function.

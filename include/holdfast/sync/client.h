@@ -21,6 +21,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "holdfast/admin.h"
@@ -44,6 +45,13 @@ class IoThread;
 // Returns the result of Finish. With `in_background`, a lock that is still valid is left to its
 // destructor instead, which must follow. So is any lock if there is no memory to wait.
 absl::Status Finish(BlockingLock& lock, bool in_background) noexcept;
+// An adapter to an event loop calls this just before it passes a lock to the user's handler. If the
+// call was cancelled or the lock has expired, the lock is given back unused and becomes an error.
+void CheckHandOver(absl::StatusOr<BlockingLock>& lock, bool is_cancelled);
+// Calls `done` with IsLost when `lost` fires, or with kCancelled when `cancel` does. `done` runs on
+// the thread that fires the token, or inside this call.
+void StartWaitLost(std::span<const std::string> names, const std::stop_token& lost,
+                   const std::stop_token& cancel, absl::AnyInvocable<void(absl::Status) &&> done);
 }  // namespace detail
 
 // A lock that you hold, as `BlockingClient::Acquire` returns it. The destructor releases the lock.
@@ -53,10 +61,14 @@ absl::Status Finish(BlockingLock& lock, bool in_background) noexcept;
 // differences are:
 //   - Extend, Downgrade, Release and Finish block, for up to the client's command timeout.
 //   - In a callback of the client, such as one of `lost()`, these calls fail at once with
-//     kFailedPrecondition, and do nothing.
+//     kFailedPrecondition, and do nothing. Use StartExtend, StartRelease and StartFinish there.
 //   - If no BlockingClient is left, the destructor of the last lock waits (see BlockingClient).
 class BlockingLock {
  public:
+  // Receives the result of StartExtend, StartRelease or StartFinish. The rules of
+  // `BlockingClient::Callback` apply. It may be null if you do not need the result.
+  using Callback = absl::AnyInvocable<void(absl::Status) &&>;
+
   // Takes the lock from `other`, which may then only be destroyed or assigned to.
   BlockingLock(BlockingLock&& other) noexcept;
 
@@ -123,6 +135,15 @@ class BlockingLock {
   // here with `keep_for` stays taken for the rest of that time.
   absl::Status Finish();
 
+  // Starts Extend, and returns at once. You may move or destroy the lock before `done` is called.
+  void StartExtend(std::chrono::milliseconds ttl, Callback done);
+
+  // Starts Release, and returns at once. You may move or destroy the lock before `done` is called.
+  void StartRelease(Callback done);
+
+  // Starts Finish, and returns at once. You may move or destroy the lock before `done` is called.
+  void StartFinish(Callback done);
+
   // Records that no work was started under the lock, so that another client may run the job, and a
   // kept lock is released at once. Call it before Finish or the destructor.
   void NotRun() noexcept;
@@ -138,8 +159,13 @@ class BlockingLock {
  private:
   friend class BlockingClient;
   friend absl::Status detail::Finish(BlockingLock& lock, bool in_background) noexcept;
+  friend void detail::CheckHandOver(absl::StatusOr<BlockingLock>& lock, bool is_cancelled);
   BlockingLock(std::shared_ptr<detail::IoThread> thread, Lock&& lock);
 
+  // Calls `start(handler)`, and passes the result that the handler gets to `done`.
+  template <class Start>
+  void StartCall(Callback done, Start start);
+  absl::Status CheckUnexpired();
   void LetGo() noexcept;
   void TrackRelease();
 
@@ -154,18 +180,28 @@ class BlockingLock {
 // details of each member.
 //
 // Threads: any member may be called from any thread. Each call blocks its caller, at most until the
-//   deadline of the call.
-// Callbacks: those of `lost()` and of an observer run one at a time. They run on the client's
-//   thread, or on a thread that is blocked in a call of the client. So do not hold a mutex during a
-//   call if a callback locks the same mutex, and do not let a callback wait for a thread that may
-//   be in a call. In a callback, calls of the same client fail at once with kFailedPrecondition,
-//   except Attach, redis() and Close, which do not block.
+//   deadline of the call. For an event loop, StartAcquire takes a callback instead.
+// Callbacks: those of `lost()`, of an observer and of the Start calls run one at a time. They run
+// on
+//   the client's thread, or on a thread that is blocked in a call of the client. So do not hold a
+//   mutex during a call if a callback locks the same mutex, and do not let a callback wait for a
+//   thread that may be in a call. In a callback, calls of the same client fail at once with
+//   kFailedPrecondition, except the Start calls, Attach, redis() and Close, which do not block.
 // Destruction: the destructor of the last copy or BlockingLock waits for releases that are under
 //   way, for 200 ms, or for up to 1 s if a lock would stay taken otherwise. Locks that are not
 //   released by then expire with their ttl. After an unanswered acquire request, it waits for up to
 //   the command timeout plus 0.7 s.
 class BlockingClient {
  public:
+  // Receives the result of StartAcquire.
+  // Threads: it is called exactly once, as a callback of the client (see above). It is never called
+  //   inside the Start call, except in a forked child. It must not block, because the same thread
+  //   extends your locks, so pass the lock on to your event loop. An exception ends the process.
+  // Lifetime: the destructor of the client's last copy ends all waits with kCancelled, and returns
+  //   only after the callbacks of all Start calls have returned. A callback that captures a copy of
+  //   the client prevents that, so capture a reference.
+  using Callback = absl::AnyInvocable<void(absl::StatusOr<BlockingLock>) &&>;
+
   // Makes a copy that shares the same connections.
   BlockingClient(const BlockingClient&) = default;
 
@@ -180,7 +216,7 @@ class BlockingClient {
   }
 
   // Closes the connections if no copy and no lock is left, after a short wait for unfinished
-  // releases.
+  // releases. The last copy also waits for the callbacks of Start calls (see Callback).
   ~BlockingClient() = default;
 
   // Checks the options, and starts to connect. It does not wait for the connections, so the first
@@ -197,6 +233,15 @@ class BlockingClient {
   //   been acquired by then. Example: `client.Acquire("a", {}, stop)`.
   absl::StatusOr<BlockingLock> Acquire(const Names& names, AcquireOptions options = {},
                                        std::stop_token cancel = {}) const;
+
+  // Starts Acquire, and returns at once. No thread is occupied while the call waits, so this suits
+  // any event loop. For Boost.Asio, holdfast/sync/boost_asio.h builds on it.
+  // Cancellation: a stop request on `cancel` ends the call with kCancelled, and leaves no lock
+  //   behind. If the request comes too late, `done` gets the lock. If you then do not use it, call
+  //   NotRun before you destroy it. Do the same if `valid_for()` is 0 when the lock reaches your
+  //   loop.
+  void StartAcquire(Names names, AcquireOptions options, std::stop_token cancel,
+                    Callback done) const;
 
   // Continues with a lock that some process has detached. `token` is the result of
   // `BlockingLock::Detach`. If several workers have the token, only one at a time gets the lock.

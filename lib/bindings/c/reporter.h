@@ -4,22 +4,20 @@
 
 #include <chrono>
 #include <memory>
-#include <set>
-#include <string>
 #include <string_view>
 
 #include "bindings/c/lock_table.h"
 #include "bindings/c/queue.h"
 #include "holdfast/detail/checked_mutex.h"
-#include "holdfast/observer.h"
+#include "holdfast/log_observer.h"
 
 namespace holdfast::c {
 
 // Makes a notice for each change, and none for a state that lasts. `locks` passes the notices and
 // the losses on to the program.
-class Reporter final : public Observer {
+class Reporter final : public LogObserver {
  public:
-  explicit Reporter(std::shared_ptr<LockTable> locks) : locks_(std::move(locks)) {}
+  explicit Reporter(std::shared_ptr<LockTable> locks);
 
   // May be called from any thread. `queue` may be null.
   void SetListener(std::shared_ptr<Queue> queue);
@@ -27,21 +25,16 @@ class Reporter final : public Observer {
  private:
   void OnAcquired(const LockEvent& lock, std::chrono::nanoseconds took, int attempts) override;
   void OnAttemptFailed(const LockEvent& lock, const absl::Status& why) override;
-  void OnRepairEnded(const LockEvent& lock, std::string_view why) override;
   void OnLost(const LockEvent& lock, std::string_view why) override;
   void OnReleased(const LockEvent& lock, const absl::Status& status) override;
   void OnKeyLeftBehind(const LockEvent& lock, std::string_view node) override;
-  void OnKeptWithoutSpare(const LockEvent& lock, std::string_view why) override;
-  void OnNodeUp(std::string_view node) override;
-  void OnNodeDown(std::string_view node, std::string_view why) override;
-  void OnNodeRefused(std::string_view node, std::string_view why) override;
-  void OnNodeWarning(std::string_view node, std::string_view what) override;
+  // A quarantine gets a notice only if a call waits for it (OnAttemptFailed).
+  void OnNodeQuarantined(std::string_view, std::string_view, std::chrono::milliseconds) override {}
 
   void TellListener(holdfast_event_type type, std::string_view name, std::chrono::nanoseconds time);
 
   const std::shared_ptr<LockTable> locks_;
   bool has_reported_wait_ = false;  // Since the last grant, a notice has said that calls wait.
-  std::set<std::string> unusable_nodes_;
 
   detail::CheckedMutex listener_mutex_;
   std::shared_ptr<Queue> listener_ ABSL_GUARDED_BY(listener_mutex_);

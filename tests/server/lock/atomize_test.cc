@@ -85,6 +85,33 @@ TEST_F(AtomizeTest, FunctionGetsTheHeldLock) {
   EXPECT_TRUE(Freed());
 }
 
+TEST_F(AtomizeTest, AComputedNameReplacesOnlyTheChannelOfASection) {
+  const AtomizeOptions section = {.channel = "unused",
+                                  .ttl = kLong,
+                                  .wait = 61s,
+                                  .max_hold = 62s,
+                                  .retry_delay = 63ms,
+                                  .retry_jitter = 64ms,
+                                  .max_holders = 2,
+                                  .release_in_background = true};
+  const auto call = Atomize(client_, ChannelOf, section, [](const Held& held, int /*order*/) {
+    EXPECT_THAT(held.names(), ElementsAre("order:42"));
+    EXPECT_GT(held.valid_for(), AtomizeLimits().ttl);
+    EXPECT_GT(held.slot(), 0);
+  });
+  EXPECT_THAT(call(42), IsOk());
+
+  // A new member of AtomizeLimits stops this from compiling, so that the conversion gets it too.
+  const auto [ttl, wait, max_hold, retry_delay, retry_jitter, shared, max_holders, in_background,
+              keep_for] = AtomizeLimits(section);
+  EXPECT_EQ(std::tie(ttl, wait, max_hold), std::tuple(kLong, 61s, 62s));
+  EXPECT_EQ(std::tie(retry_delay, retry_jitter), std::tuple(63ms, 64ms));
+  EXPECT_EQ(std::tie(shared, max_holders, in_background, keep_for), std::tuple(false, 2, true, 0s));
+  const AtomizeLimits others = AtomizeOptions{.shared = true, .keep_for = 1h};
+  EXPECT_TRUE(others.shared);
+  EXPECT_EQ(others.keep_for, 1h);
+}
+
 TEST_F(AtomizeTest, FencesRise) {
   const auto fence = Atomize(client_, {}, [](const Held& held) { return held.fence(); });
   const auto theirs = Atomize(other_, {}, [](const Held& held) { return held.fence(); });

@@ -1,0 +1,138 @@
+// The function object that CoAtomize returns. To make one, include holdfast/co_atomize.h for
+// standalone Asio, or holdfast/sync/boost_asio.h for Boost.Asio. This header includes neither Asio.
+#ifndef HOLDFAST_CO_ATOMIZED_H_
+#define HOLDFAST_CO_ATOMIZED_H_
+
+#include <exception>
+#include <memory>
+#include <optional>
+#include <string>
+#include <type_traits>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "holdfast/detail/held_call.h"
+#include "holdfast/held.h"
+#include "holdfast/names.h"
+#include "holdfast/options.h"
+
+namespace holdfast {
+
+class Client;
+
+namespace detail {
+
+// What RunHeld needs of a client and of its Asio. Each of the two headers specializes it.
+template <class AnyClient>
+struct Awaiting;
+
+// The type that an awaitable of either Asio yields.
+template <class Awaitable>
+struct Yields;
+template <template <class, class> class Awaitable, class R, class Executor>
+struct Yields<Awaitable<R, Executor>> {
+  using type = R;
+};
+
+// The coroutine of a call. All its state is in parameters. It awaits only named variables and
+// trivially destructible values, because gcc 12 destroys other temporaries twice.
+template <class State, class... Args, class Asio = Awaiting<decltype(State::client)>,
+          class R = typename Yields<CallReturns<decltype(State::function), Args...>>::type>
+typename Asio::template Awaitable<ResultOf<R>> RunHeld(std::shared_ptr<const State> state,
+                                                       Args... args) {
+  Names names(state->channel(std::as_const(args)...));
+  auto acquire = Asio::Acquire(state->client, std::move(names), state->options);
+  auto lock = co_await std::move(acquire);
+  if (!lock.ok()) co_return lock.status();
+  const auto cancellation = co_await Asio::CancellationState();
+  if (cancellation.cancelled() != Asio::kNotCancelled) {
+    lock->NotRun();
+    co_return CancelledBeforeCall();
+  }
+  const Held held(*lock);
+  std::optional<ResultOf<R>> result;
+  std::exception_ptr error;
+  try {
+    auto running = CallHeld(state->function, held, std::move(args)...);
+    if constexpr (std::is_void_v<R>) {
+      co_await std::move(running);
+      result.emplace(absl::OkStatus());
+    } else {
+      R returned = co_await std::move(running);
+      result.emplace(std::move(returned));
+    }
+  } catch (...) {
+    error = std::current_exception();
+  }
+  // Otherwise a coroutine that was cancelled meanwhile could not await the release.
+  const bool throws = co_await Asio::ThrowIfCancelled();
+  co_await Asio::ThrowIfCancelled(false);
+  if (state->options.firing) {
+    lock->SetOutcome(error == nullptr ? OutcomeOf(*result) : std::string("exception"));
+  }
+  absl::Status released;
+  if (state->release_in_background && lock->valid_for().count() > 0) {
+    // Unlike the destructor, this reports a failure to the observer.
+    Asio::FinishInBackground(*lock);
+  } else {
+    auto finish = Asio::Finish(state->client, *lock);
+    released = co_await std::move(finish);
+  }
+  co_await Asio::ThrowIfCancelled(throws);
+  if (error != nullptr) std::rethrow_exception(error);
+  co_return UnlessLost(LossOf(lock->name(), released), *std::move(result));
+}
+
+}  // namespace detail
+
+// A coroutine that runs under a lock, as CoAtomize returns it. Copies are cheap and share the
+// function. `AnyClient` is Client or BoostClient.
+// Threads: several threads may call a CoAtomized at once, so the function must be callable as
+//   const.
+template <class Function, class Channel, class AnyClient = Client>
+class CoAtomized {
+ public:
+  // Wraps `function`. Call CoAtomize instead, which deduces the template arguments.
+  CoAtomized(std::type_identity_t<AnyClient> client, Channel channel, const AcquireOptions& options,
+             Function function, bool release_in_background = false)
+      : state_(std::make_shared<const State>(State{std::move(client), options, std::move(channel),
+                                                   std::move(function), release_in_background})) {}
+
+  // Does the same as a call of `Atomized`, with the same results and errors. The arguments are
+  // copied or moved into the call, and the function gets them as rvalues (use std::ref to pass a
+  // reference).
+  // Cancellation: while the call waits for the lock, cancelling the awaiting coroutine ends the
+  //   call with kCancelled, and leaves no lock behind. A running function handles the cancellation
+  //   itself. When the function has ended, the lock is released, and then the call ends, within the
+  //   client's command timeout. If the coroutine is destroyed before that, the release goes on in
+  //   the background.
+  template <class... Args>
+  auto operator()(Args&&... args) const& {
+    return detail::RunHeld<State, std::decay_t<Args>...>(state_, std::forward<Args>(args)...);
+  }
+
+  // Call CoAtomize in a separate statement: gcc 12 miscompiles `co_await CoAtomize(…)(42)`. For
+  // arguments that own memory, see gcc 12 in holdfast/client.h.
+  template <class... Args>
+  void operator()(Args&&... args) const&& = delete;
+
+ private:
+  using State = detail::Decoration<AnyClient, Channel, Function>;
+
+  std::shared_ptr<const State> state_;
+};
+
+namespace detail {
+
+template <class AnyClient, class Channel, class Limits, class Function>
+CoAtomized<Function, Channel, AnyClient> MakeCoAtomized(AnyClient client, Channel channel,
+                                                        const Limits& limits, Function function) {
+  return {std::move(client), std::move(channel), ToAcquire(limits), std::move(function),
+          limits.release_in_background};
+}
+
+}  // namespace detail
+}  // namespace holdfast
+
+#endif  // HOLDFAST_CO_ATOMIZED_H_

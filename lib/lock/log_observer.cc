@@ -1,0 +1,88 @@
+#include "holdfast/log_observer.h"
+
+#include <cstdio>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/text.h"
+#include "lock/cluster_seats.h"
+
+namespace holdfast {
+namespace {
+
+using core::ToAbsl;
+
+// A single write keeps the line apart from those of other threads.
+void LogToStderr(std::string_view line) {
+  const std::string text = absl::StrCat("holdfast: ", ToAbsl(line), "\n");
+  static_cast<void>(std::fwrite(text.data(), 1, text.size(), stderr));
+}
+
+std::string LineAbout(const LockEvent& lock, std::string_view text) {
+  return absl::StrCat(core::Printable(lock.name), ": ", ToAbsl(text));
+}
+
+}  // namespace
+
+LogObserver::LogObserver() : LogObserver(nullptr) {}
+
+LogObserver::LogObserver(Sink sink) : sink_(sink ? std::move(sink) : LogToStderr) {}
+
+void LogObserver::OnRepairEnded(const LockEvent& lock, std::string_view why) {
+  sink_(LineAbout(lock, why));
+}
+
+void LogObserver::OnLost(const LockEvent& lock, std::string_view why) {
+  sink_(LineAbout(lock, absl::StrCat("the lock was lost: ", ToAbsl(why))));
+}
+
+// A loss that only the release discovers is reported here, and not to OnLost.
+void LogObserver::OnReleased(const LockEvent& /*lock*/, const absl::Status& status) {
+  if (!status.ok()) sink_(absl::StrCat("a release has failed: ", status.message()));
+}
+
+void LogObserver::OnKeyLeftBehind(const LockEvent& lock, std::string_view node) {
+  sink_(LineAbout(
+      lock,
+      absl::StrCat(ToAbsl(node),
+                   " has not confirmed the release, so its key may stay there for the rest of the "
+                   "kept time. This client tries again for an hour while it is open. Otherwise, "
+                   "once the server is back, run `holdfast break` while nobody holds the lock")));
+}
+
+void LogObserver::OnKeptWithoutSpare(const LockEvent& lock, std::string_view why) {
+  sink_(LineAbout(lock, why));
+}
+
+void LogObserver::OnNodeUp(std::string_view node) {
+  detail::MutexLock guard(mutex_);
+  const bool was_unusable = unusable_nodes_.erase(std::string(node)) > 0;
+  guard.unlock();
+  if (was_unusable) sink_(absl::StrCat(ToAbsl(node), " grants locks again"));
+}
+
+void LogObserver::OnNodeDown(std::string_view node, std::string_view why) {
+  if (why.ends_with(detail::kLeftOutByFilter)) return;  // The user has asked for that.
+  LogProblem(node, absl::StrCat(ToAbsl(node), " cannot be used: ", ToAbsl(why)));
+}
+
+void LogObserver::OnNodeQuarantined(std::string_view node, std::string_view why,
+                                    std::chrono::milliseconds /*votes_in*/) {
+  LogProblem(node, absl::StrCat(ToAbsl(node), ": ", ToAbsl(why)));
+}
+
+void LogObserver::OnNodeRefused(std::string_view node, std::string_view why) {
+  LogObserver::OnNodeDown(node, why);
+}
+
+void LogObserver::OnNodeWarning(std::string_view node, std::string_view what) {
+  sink_(absl::StrCat(ToAbsl(node), ": ", ToAbsl(what)));
+}
+
+void LogObserver::LogProblem(std::string_view node, std::string_view line) {
+  sink_(line);
+  const detail::MutexLock guard(mutex_);
+  unusable_nodes_.emplace(node);
+}
+
+}  // namespace holdfast

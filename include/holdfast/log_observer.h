@@ -8,8 +8,8 @@
 
 #include <chrono>
 #include <functional>
+#include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -28,7 +28,8 @@ namespace holdfast {
 class LogObserver : public Observer {
  public:
   // Receives each line, without a newline. It is called on the thread that extends the client's
-  // locks, so it must not block or throw (see Observer).
+  // locks, so it must not block or throw (see Observer). If several clients share the observer,
+  // their threads may call it at the same time.
   using Sink = std::function<void(std::string_view line)>;
 
   // Logs to stderr, with "holdfast: " at the start of each line.
@@ -50,12 +51,14 @@ class LogObserver : public Observer {
   void OnNodeWarning(std::string_view node, std::string_view what) override;
 
  private:
-  void LogProblem(std::string_view node, std::string_view line);
+  enum class State { kUp, kUnusable, kQuarantined };
+
+  // Returns the state that was logged before.
+  State Record(std::string_view node, State state);
 
   const Sink sink_;
   detail::CheckedMutex mutex_;
-  // The servers whose last line in the log is a problem.
-  std::set<std::string> unusable_nodes_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, State> states_ ABSL_GUARDED_BY(mutex_);  // A missing server counts as up.
 };
 
 }  // namespace holdfast

@@ -33,19 +33,21 @@ class AcquireCancellation {
   asio::cancellation_slot slot() { return signal_->slot(); }
 
   // Call this after the operation has started, so that there is something to cancel.
-  void Listen(asio::io_context& io, const std::stop_token& cancel, const std::stop_token& closing) {
-    on_cancel_.emplace(cancel, Emit{.io = &io, .signal = signal_});
-    on_closing_.emplace(closing, Emit{.io = &io, .signal = signal_});
+  void Listen(detail::IoLoop& loop, const std::stop_token& cancel, const std::stop_token& closing) {
+    on_cancel_.emplace(cancel, Emit{.loop = &loop, .signal = signal_});
+    on_closing_.emplace(closing, Emit{.loop = &loop, .signal = signal_});
   }
 
  private:
   // The signal is not thread-safe, so it is emitted inside the loop.
   struct Emit {
     void operator()() const {
-      asio::post(*io, [emitted = signal] { emitted->emit(asio::cancellation_type::terminal); });
+      if (loop->forked()) return;
+      asio::post(loop->io(),
+                 [emitted = signal] { emitted->emit(asio::cancellation_type::terminal); });
     }
 
-    asio::io_context* io;
+    detail::IoLoop* loop;
     std::shared_ptr<asio::cancellation_signal> signal;
   };
 
@@ -148,7 +150,7 @@ void BlockingClient::StartAcquire(Names names, AcquireOptions options, std::stop
   calls->Begin();
   client.Acquire(std::move(names), options,
                  asio::bind_cancellation_slot(cancellation->slot(), std::move(on_end)));
-  cancellation->Listen(thread->io(), cancel, calls->closing());
+  cancellation->Listen(*thread->loop(), cancel, calls->closing());
 }
 
 absl::Status BlockingLock::CheckUnexpired() { return lock_->CheckUnexpired(); }

@@ -61,7 +61,7 @@ void LockGroup::Reconnect() {
 void LockGroup::Close() {
   if (notifications_ != nullptr) notifications_->Close();
   for (const auto& connection : connections_) {
-    connection->Close({Vote::kDown, "the client was closed"});
+    connection->Close({Vote::kDown, kClosedByUser});
   }
   is_closed_ = true;
   Enter([](core::Engine& engine, core::TimePoint now) { engine.Stop(now); });

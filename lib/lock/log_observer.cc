@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
 #include "lock/cluster_seats.h"
+#include "lock/group.h"
 
 namespace holdfast {
 namespace {
@@ -55,20 +56,22 @@ void LogObserver::OnKeptWithoutSpare(const LockEvent& lock, std::string_view why
 }
 
 void LogObserver::OnNodeUp(std::string_view node) {
-  detail::MutexLock guard(mutex_);
-  const bool was_unusable = unusable_nodes_.erase(std::string(node)) > 0;
-  guard.unlock();
-  if (was_unusable) sink_(absl::StrCat(ToAbsl(node), " grants locks again"));
+  const State before = Record(node, State::kUp);
+  if (before != State::kUp) sink_(absl::StrCat(ToAbsl(node), " grants locks again"));
 }
 
 void LogObserver::OnNodeDown(std::string_view node, std::string_view why) {
-  if (why.ends_with(detail::kLeftOutByFilter)) return;  // The user has asked for that.
-  LogProblem(node, absl::StrCat(ToAbsl(node), " cannot be used: ", ToAbsl(why)));
+  const bool is_intended = why == detail::kClosedByUser || why.ends_with(detail::kLeftOutByFilter);
+  if (is_intended) return;
+  const State before = Record(node, State::kUnusable);
+  if (before == State::kUnusable) return;
+  sink_(absl::StrCat(ToAbsl(node), " cannot be used: ", ToAbsl(why)));
 }
 
 void LogObserver::OnNodeQuarantined(std::string_view node, std::string_view why,
                                     std::chrono::milliseconds /*votes_in*/) {
-  LogProblem(node, absl::StrCat(ToAbsl(node), ": ", ToAbsl(why)));
+  Record(node, State::kQuarantined);
+  sink_(absl::StrCat(ToAbsl(node), ": ", ToAbsl(why)));
 }
 
 void LogObserver::OnNodeRefused(std::string_view node, std::string_view why) {
@@ -79,10 +82,10 @@ void LogObserver::OnNodeWarning(std::string_view node, std::string_view what) {
   sink_(absl::StrCat(ToAbsl(node), ": ", ToAbsl(what)));
 }
 
-void LogObserver::LogProblem(std::string_view node, std::string_view line) {
-  sink_(line);
+LogObserver::State LogObserver::Record(std::string_view node, State state) {
   const detail::MutexLock guard(mutex_);
-  unusable_nodes_.emplace(node);
+  State& logged = states_.try_emplace(std::string(node), State::kUp).first->second;
+  return std::exchange(logged, state);
 }
 
 }  // namespace holdfast

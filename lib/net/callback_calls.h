@@ -11,8 +11,7 @@
 namespace holdfast::detail {
 
 // Counts the calls whose callbacks have not returned yet, so that the client's destructor can wait
-// for them. The calls do not own the client or its thread, or that destructor would not be the
-// last.
+// for them. The calls must not own the client or its thread, or that destructor would return early.
 //
 // Threads: all members may be called from any thread.
 class CallbackCalls {

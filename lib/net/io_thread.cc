@@ -28,8 +28,7 @@ IoThread::~IoThread() {
     // leaked.
     static_cast<void>(thread_.release());
     static_cast<void>(new std::shared_ptr<IoLoop>(std::move(loop_)));
-    // A thread of the parent may have waited on its condition variable, whose destructor would
-    // hang.
+    // The destructor of its condition variable would hang if a thread of the parent was waiting.
     static_cast<void>(new std::shared_ptr<CallbackCalls>(callback_calls_));
     return;
   }

@@ -72,6 +72,26 @@ TEST_F(BoostClientTest, FuturesGetResultsAndErrors) {
   EXPECT_THAT(Await(std::move(busy)), FailsAs(IsHeldByOther));
 }
 
+TEST_F(BoostClientTest, TheWaitOfAFutureEndsWithTheLoop) {
+  const BlockingLock held = Hold("a");
+  auto waiting = Locks().Acquire("a", {.wait = kLongWait}, io::use_future);
+  ASSERT_TRUE(QueueBecomes("a", 1));
+  loop_.reset();
+  EXPECT_TRUE(QueueBecomes("a", 0));
+  EXPECT_THROW(Await(std::move(waiting)).IgnoreError(), std::future_error);
+}
+
+TEST_F(BoostClientTest, AHandlerMayBeBoundToTheOlderKindOfStrand) {
+  io::io_context::strand strand(*loop_);
+  const auto keep = [&](Acquired lock) {
+    EXPECT_TRUE(strand.running_in_this_thread());
+    result_ = std::move(lock);
+  };
+  Locks().Acquire("a", {.wait = kPatience}, io::bind_executor(strand, keep));
+  RunLoop();
+  EXPECT_THAT(result_, IsOk());
+}
+
 #if BOOST_VERSION >= 108600
 TEST_F(BoostClientTest, NewerTokensWork) {
   const BlockingLock held = Hold("a");
@@ -201,8 +221,8 @@ TEST_F(BoostClientTest, AResultMayArriveAfterTheLoopOfItsHandlerIsGone) {
 
 TEST_F(BoostClientTest, RacesOfAGrantWithTheEndOfTheLoopLeaveNoLockBehind) {
   for (int round = 0; round < 1'000; ++round) {
-    auto handler = io::bind_executor(io::make_strand(*loop_), [](const Acquired&) {});
-    Locks().Acquire("race:" + std::to_string(round), kKept, handler);
+    Locks().Acquire("race:" + std::to_string(round), kKept,
+                    io::bind_executor(io::make_strand(*loop_), [](const Acquired&) {}));
     Dawdle(round);
     loop_.emplace();
   }

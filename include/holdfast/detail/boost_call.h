@@ -12,9 +12,12 @@
 #include <boost/asio/execution/context.hpp>
 #include <boost/asio/execution/outstanding_work.hpp>
 #include <boost/asio/execution_context.hpp>
+#include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/prefer.hpp>
 #include <boost/asio/query.hpp>
+#include <boost/asio/require.hpp>
+#include <boost/asio/strand.hpp>
 #include <list>
 #include <memory>
 #include <optional>
@@ -103,9 +106,24 @@ class CallService final : public io::execution_context::service {
 inline void CheckHandOver(absl::Status& /*result*/, bool /*is_cancelled*/) {}
 using detail::CheckHandOver;
 
+// Whether an executor belongs to a context that the user runs, such as an io_context. That of a
+// future does not: a post to it would start Asio's global threads.
 template <class Executor>
-auto KeptBusy(const Executor& executor) {
-  return io::prefer(executor, io::execution::outstanding_work.tracked);
+inline constexpr bool kHasOwnLoop =
+    io::can_require<Executor, io::execution::outstanding_work_t::tracked_t>::value;
+template <>
+inline constexpr bool kHasOwnLoop<io::any_io_executor> = true;
+template <class Inner>
+inline constexpr bool kHasOwnLoop<io::strand<Inner>> = kHasOwnLoop<Inner>;
+
+// Returns the executor to which a result for `target` is posted first, and keeps it busy.
+template <class Executor>
+io::any_io_executor RouteTo(const Executor& target, const io::any_io_executor& fallback) {
+  if constexpr (kHasOwnLoop<Executor> && std::is_convertible_v<Executor, io::any_io_executor>) {
+    return io::prefer(target, io::execution::outstanding_work.tracked);
+  } else {
+    return io::prefer(fallback, io::execution::outstanding_work.tracked);
+  }
 }
 
 // A call that is under way, with its handler.
@@ -113,8 +131,8 @@ template <class Result, class Handler>
 class Call final : public CallList::Entry {
  public:
   Call(Handler handler, const io::any_io_executor& fallback)
-      : target_(KeptBusy(io::get_associated_executor(handler, fallback))),
-        route_(RouteTo(target_, fallback)),
+      : target_(io::get_associated_executor(handler, fallback)),
+        route_(RouteTo(target_.get_executor(), fallback)),
         handler_(std::move(handler)) {}
   Call(const Call&) = delete;
   Call& operator=(const Call&) = delete;
@@ -144,18 +162,7 @@ class Call final : public CallList::Entry {
   }
 
  private:
-  using Associated = io::associated_executor_t<Handler, io::any_io_executor>;
-  using Target = decltype(KeptBusy(std::declval<const Associated&>()));
-
-  // The executor of a future has no context in which the call could wait, and a post to it would
-  // start Asio's global threads. So such a result travels by way of `fallback`.
-  static io::any_io_executor RouteTo(const Target& target, const io::any_io_executor& fallback) {
-    if constexpr (std::is_convertible_v<Target, io::any_io_executor>) {
-      return target;
-    } else {
-      return KeptBusy(fallback);
-    }
-  }
+  using Target = io::associated_executor_t<Handler, io::any_io_executor>;
 
   void ConnectCancellationSlot() {
     auto slot = io::get_associated_cancellation_slot(handler_);
@@ -167,8 +174,7 @@ class Call final : public CallList::Entry {
 
   // `self` owns this object.
   void Dispatch(std::unique_ptr<Entry> self) {
-    const Target target = target_;
-    io::dispatch(target, [this, self = std::move(self)] { Deliver(); });
+    io::dispatch(target_.get_executor(), [this, self = std::move(self)] { Deliver(); });
   }
 
   // Runs on the handler's executor, so no cancellation can come between the check and the handler.
@@ -180,8 +186,8 @@ class Call final : public CallList::Entry {
     std::move(handler_)(std::move(result));
   }
 
-  const Target target_;              // The handler runs here.
-  const io::any_io_executor route_;  // The result is posted here first.
+  const io::executor_work_guard<Target> target_;  // The handler runs here.
+  const io::any_io_executor route_;               // The result is posted here first.
   Handler handler_;
   std::stop_source cancel_;
   std::optional<Result> result_;

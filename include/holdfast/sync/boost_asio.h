@@ -44,8 +44,8 @@ With an older Boost, call BlockingClient::StartAcquire, and post its result to y
 namespace holdfast {
 
 // A BlockingClient whose calls take a completion token of Boost.Asio, and occupy no thread while
-// they wait. Locks are extended on the client's own thread, so a handler that blocks cannot make
-// them expire. Copies are cheap.
+// they wait. Automatic extensions run on the client's own thread, so a handler that blocks does not
+// delay them. Copies are cheap.
 //
 // Handlers: a handler runs on its associated executor, or on the BoostClient's executor if it has
 //   none. It never runs inside the call that starts the operation. With `use_future`, some thread
@@ -67,14 +67,14 @@ class BoostClient {
   // Returns the executor on which handlers run by default.
   executor_type get_executor() const noexcept { return executor_; }
 
-  // Acquires a lock, as `BlockingClient::Acquire` does. The lock's getters and its destructor do
-  // not block. Its Extend, Release and Finish do, so call the members below instead.
+  // Acquires a lock, as `BlockingClient::Acquire` does. The lock's getters do not block, nor does
+  // its destructor while the client exists. Extend, Release and Finish do, so call those below.
   // Signature: void(absl::StatusOr<BlockingLock>).
   // Errors: those of `BlockingClient::Acquire`. IsUndecided if the lock has expired before the
   //   handler could run.
-  // Cancellation: any type of cancellation before the handler runs ends the call with kCancelled.
-  //   If a cancelled or expired call had been granted the lock, that lock is given back as after
-  //   `BlockingLock::NotRun`.
+  // Cancellation: after any type of cancellation, the handler gets no lock, but kCancelled or an
+  //   error that came first. If a cancelled or expired call had been granted the lock, that lock is
+  //   given back as after `BlockingLock::NotRun`.
   template <class CompletionToken>
   auto Acquire(Names names, AcquireOptions options, CompletionToken&& token) const {
     // Some tokens start the call later, when the text of `options.owner` may be gone.
@@ -90,7 +90,9 @@ class BoostClient {
   // Makes `lock` last for `ttl` from now, as `BlockingLock::Extend` does.
   // Signature: void(absl::Status).
   // Lifetime: `lock` must exist until the call has started, which a coroutine does at `co_await`.
-  // Cancellation: has no effect, because the call ends within the client's command timeout.
+  // Cancellation: has no effect on a call that has started, which ends within the client's command
+  //   timeout. But in a coroutine that was cancelled before, Asio's `co_await` throws and starts
+  //   nothing, unless you have called `this_coro::throw_if_cancelled(false)`.
   template <class CompletionToken>
   auto Extend(BlockingLock& lock, std::chrono::milliseconds ttl, CompletionToken&& token) const {
     return detail::boost_asio::Initiate<absl::Status>(
@@ -122,8 +124,7 @@ class BoostClient {
   //   auto first = co_await (work() || locks.WaitLost(held, boost::asio::use_awaitable));
   // Signature: void(absl::Status). The result is never OK:
   //   - IsLost: the lock is lost, released, detached or destroyed, or was so before the call.
-  //   - kCancelled: the wait was cancelled, with any type of cancellation. The lock is not
-  //   affected.
+  //   - kCancelled: the wait was cancelled, with any type of cancellation. The lock stays.
   // Limits: the handler is late if its executor is busy. If `work` throws, Asio's `||` goes on
   //   waiting for the loss, so let `work` return its errors as values.
   template <class CompletionToken>

@@ -181,11 +181,10 @@ class BlockingLock {
 //
 // Threads: any member may be called from any thread. Each call blocks its caller, at most until the
 //   deadline of the call. For an event loop, StartAcquire takes a callback instead.
-// Callbacks: those of `lost()`, of an observer and of the Start calls run one at a time. They run
-// on
-//   the client's thread, or on a thread that is blocked in a call of the client. So do not hold a
-//   mutex during a call if a callback locks the same mutex, and do not let a callback wait for a
-//   thread that may be in a call. In a callback, calls of the same client fail at once with
+// Callbacks: those of `lost()`, of an observer and of the Start calls run one at a time, on the
+//   client's thread or on a thread that is blocked in a call of the client. So do not hold a mutex
+//   during a call if a callback locks the same mutex, and do not let a callback wait for a thread
+//   that may be in a call. In a callback, calls of the same client fail at once with
 //   kFailedPrecondition, except the Start calls, Attach, redis() and Close, which do not block.
 // Destruction: the destructor of the last copy or BlockingLock waits for releases that are under
 //   way, for 200 ms, or for up to 1 s if a lock would stay taken otherwise. Locks that are not
@@ -198,8 +197,8 @@ class BlockingClient {
   //   inside the Start call, except in a forked child. It must not block, because the same thread
   //   extends your locks, so pass the lock on to your event loop. An exception ends the process.
   // Lifetime: the destructor of the client's last copy ends all waits with kCancelled, and returns
-  //   only after the callbacks of all Start calls have returned. A callback that captures a copy of
-  //   the client prevents that, so capture a reference.
+  //   only after the callbacks of all Start calls have returned. It cannot wait if it runs in a
+  //   callback itself, so let callbacks capture a reference to the client, and not a copy.
   using Callback = absl::AnyInvocable<void(absl::StatusOr<BlockingLock>) &&>;
 
   // Makes a copy that shares the same connections.
@@ -210,8 +209,9 @@ class BlockingClient {
 
   // Makes this object share the connections of `other`.
   BlockingClient& operator=(BlockingClient other) noexcept {
-    client_ = std::move(other.client_);  // First, because ~IoThread() waits for the last client.
-    thread_ = std::move(other.thread_);
+    // Both change before the old client is destroyed, because its callbacks may use this object.
+    client_.swap(other.client_);
+    thread_.swap(other.thread_);
     return *this;
   }
 
@@ -238,8 +238,9 @@ class BlockingClient {
   // any event loop. For Boost.Asio, holdfast/sync/boost_asio.h builds on it.
   // Cancellation: a stop request on `cancel` ends the call with kCancelled, and leaves no lock
   //   behind. If the request comes too late, `done` gets the lock. If you then do not use it, call
-  //   NotRun before you destroy it. Do the same if `valid_for()` is 0 when the lock reaches your
-  //   loop.
+  //   NotRun before you destroy it. Do the same if `valid_for()` has become 0 on the way to your
+  //   event loop.
+  // Limits: each waiting call takes about 2.5 kB of memory.
   void StartAcquire(Names names, AcquireOptions options, std::stop_token cancel,
                     Callback done) const;
 

@@ -51,7 +51,7 @@ TEST_F(LogObserverTest, LogsAnOutageItsEndAndAQuarantine) {
   EXPECT_TRUE(Logs(server.address() + " grants locks again"));
   server.Kill();
   server.RestartEmpty();
-  EXPECT_TRUE(Logs("empty")) << Log();
+  EXPECT_TRUE(Logs("it must wait another")) << Log();
 }
 
 TEST_F(LogObserverTest, LogsALostLockOnOneLineWhoeverNoticesTheLoss) {

@@ -259,6 +259,13 @@ part_eviction() {
 part_servers() {
   check_on_newest_servers 'tests' one_test_in "$(size 2 1)" run_ctest --parallel $(( 4 * $(nproc) )) \
     --label-regex '^(scripts|server|cli)(-slow)?$' --exclude-regex '^(docs|package)$'
+  local refusals=(run_ctest --parallel 6 --tests-regex '^(ServerRefusalTest|LargeReplyTest|UnfitServers)\.')
+  local prefix=$root/build/servers
+  check_on_newest_servers 'refusals' "${refusals[@]}"
+  step 'installing Redis 6.2' install_newest "$prefix/redis-6" redis-server=6.2 &&
+    check 'refusals, on Redis 6.2' on_server "$prefix/redis-6/bin/redis-server" "${refusals[@]}"
+  step 'installing Kvrocks' install_newest "$prefix/kvrocks" kvrocks &&
+    check 'a counter on Kvrocks' "$long_test" kvrocks/counter "$bin/holdfast" "$prefix/kvrocks/bin/kvrocks"
 }
 
 # sanitized_folders CONFIG: a PART of lib.sh. By default, the folders that the gate does not test with sanitizers.

@@ -252,6 +252,13 @@ struct ClientOptions {
   // Passes on the servers that an earlier client has found in its clusters. Only the `holdfast`
   // command sets this, because it creates a client for each run of a job.
   std::shared_ptr<detail::ClusterHints> cluster_hints = {};
+
+  // The shortest TTL of a lock that is extended automatically, up to `max_ttl`. 0: none. It raises
+  // the TTL of Atomize, mutexes, semaphores, leaders, jobs, GetOrCompute, and of Acquire and
+  // TakeOver with `auto_extend`, but not beyond their `max_hold`. With 30 s, holders survive a
+  // failover (docs/production.md, Failovers). In return, a crashed holder blocks others for that
+  // long.
+  std::chrono::milliseconds min_ttl{0};
 };
 
 // The longest `AcquireOptions::wait`, a year. In practice it means no limit.
@@ -340,6 +347,7 @@ struct Firing {
 // (holdfast/client.h).
 struct AcquireOptions {
   // How long the lock lasts unless it is extended: 10 ms to `ClientOptions::max_ttl` (30 s).
+  // With `auto_extend`, it is raised to `ClientOptions::min_ttl`.
   // The time counts from the last request to the nodes. After a wait in a queue, up to about a
   // quarter of the ttl may be over when Acquire completes: see `Lock::valid_for`.
   std::chrono::milliseconds ttl{10'000};

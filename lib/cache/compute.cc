@@ -29,6 +29,8 @@
 #include "holdfast/cache.h"
 #include "holdfast/errors.h"
 #include "holdfast/lock.h"
+#include "lock/client_state.h"
+#include "lock/core/limits.h"
 #include "net/async.h"
 #include "net/clock.h"
 #include "redis/core/errors.h"
@@ -360,11 +362,17 @@ class Computation : public std::enable_shared_from_this<Computation> {
     });
   }
 
+  // The claim must outlast every outage that the lock survives.
+  std::chrono::milliseconds ClaimInterval() const {
+    if (!cache_->locks) return options_.lock_ttl;
+    const ClientOptions& client = detail::AdminCalls::StateOf(*cache_->locks).options();
+    return core::RaisedTtl(options_.lock_ttl, client.min_ttl, options_.max_hold);
+  }
+
   void TakeClaim() {
-    claim_ =
-        std::make_shared<detail::Claim>(cache_->redis, cache_->KeyOf(key_),
-                                        has_stale() ? std::optional(found_.stored) : std::nullopt,
-                                        options_.lock_ttl + kClaimMargin);
+    claim_ = std::make_shared<detail::Claim>(
+        cache_->redis, cache_->KeyOf(key_),
+        has_stale() ? std::optional(found_.stored) : std::nullopt, ClaimInterval() + kClaimMargin);
     auto done = AfterClaim(&Computation::Compute);
     if (lock_) {
       claim_->Take(std::move(done));
@@ -374,7 +382,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
   }
 
   void RenewLater() {
-    claim_timer_.expires_after(options_.lock_ttl);
+    claim_timer_.expires_after(ClaimInterval());
     claim_timer_.async_wait(Then(&Computation::Renew));
   }
 

@@ -10,6 +10,7 @@
 #include "holdfast/errors.h"
 #include "holdfast/redis_errors.h"
 #include "net/clock.h"
+#include "redis/core/errors.h"
 #include "redis/state.h"
 
 namespace holdfast::detail {
@@ -68,9 +69,7 @@ class OutageWatch : public std::enable_shared_from_this<OutageWatch> {
 }  // namespace
 
 bool IsOutage(const absl::Status& error) {
-  if (const std::optional<RedisError> reply = GetRedisError(error)) {
-    return std::ranges::count(kOutageCodes, reply->code) > 0;
-  }
+  if (GetRedisError(error)) return std::ranges::count(kOutageCodes, ErrorCodeOf(error)) > 0;
   return IsUnreachable(error) || (WasNotSent(error) && absl::IsResourceExhausted(error));
 }
 

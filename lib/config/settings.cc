@@ -26,6 +26,10 @@ Row Using(ClientOptions& options) {
   return {"", [&options](const auto& value, auto& reader) { read(value, reader, options); }};
 }
 
+void ReadMinTtl(const ConfigValue& value, ConfigReader& reader, ClientOptions& options) {
+  WithUnit({"", &options.min_ttl, 0, kDay})(value, reader);
+}
+
 void ReadPause(const ConfigValue& value, ConfigReader& reader, ClientOptions& options) {
   if (value.text == "auto") {
     options.pause_for_pollers = PauseForPollers::kAuto;
@@ -132,6 +136,11 @@ constexpr Setting kSettingsTable[] = {
      "Longest TTL that a lock may have, 10ms to 24h. A server that may have lost locks grants none "
      "for this long. Must be the same for all clients (default: 30s)",
      Into<&ClientOptions::max_ttl, core::kMinTtl.count(), kDay>},
+    {{"minTtl", "", "HOLDFAST_MIN_TTL"},
+     "TIME",
+     "Shortest TTL of every lock that is extended automatically, up to maxTtl. With 30s, holders "
+     "survive a failover, but a crashed holder blocks others for that long (default: 0s)",
+     Using<ReadMinTtl>},
     {{"membership", "--membership", "HOLDFAST_MEMBERSHIP"},
      "TEXT",
      "Name for this set of servers. Set it if clients reach the servers under different addresses "

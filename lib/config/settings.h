@@ -80,13 +80,14 @@ absl::Status ParseSetting(const Setting& setting, const char* source, const std:
 // Returns what the settings' parsers set, as a tuple.
 inline auto SettingValuesOf(const ClientOptions& options) {
   const std::vector<std::string>& warnings = options.acknowledged_warnings;
-  return std::make_tuple(
-      options.seats, options.groups, options.tls.unsafe_skip_verification, options.max_ttl,
-      options.membership, options.pause_for_pollers, options.new_installation, options.key_prefix,
-      options.owner, options.label, std::set(warnings.begin(), warnings.end()), options.client_name,
-      options.connect_timeout, options.command_timeout, options.cluster_node_timeout,
-      options.drift_factor, options.tolerate_forgetful, options.fencing, options.trust_persistence,
-      options.trust_failover, options.busy_poll, ExcludedBy(options));
+  return std::make_tuple(options.seats, options.groups, options.tls.unsafe_skip_verification,
+                         options.max_ttl, options.min_ttl, options.membership,
+                         options.pause_for_pollers, options.new_installation, options.key_prefix,
+                         options.owner, options.label, std::set(warnings.begin(), warnings.end()),
+                         options.client_name, options.connect_timeout, options.command_timeout,
+                         options.cluster_node_timeout, options.drift_factor,
+                         options.tolerate_forgetful, options.fencing, options.trust_persistence,
+                         options.trust_failover, options.busy_poll, ExcludedBy(options));
 }
 
 // Whether both have the same value for each setting that has a parser.

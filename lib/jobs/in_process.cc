@@ -22,6 +22,7 @@
 #include "jobs/scheduler_io.h"
 #include "lock/client_state.h"
 #include "lock/core/failure.h"
+#include "lock/core/limits.h"
 #include "net/async.h"
 #include "net/background.h"
 
@@ -225,8 +226,10 @@ void InProcessRun::EndRun() {
   if (has_no_error_of_its_own() && held_->valid_for().count() == 0) {
     // A lock that reaches `max_run` is reported as lost up to one `ttl` before that limit.
     const JobOptions& options = entry_->options;
+    const ClientOptions& client = AdminCalls::StateOf(context_.setup.client).options();
+    const auto ttl = core::RaisedTtl(options.ttl, client.min_ttl, options.max_run);
     const bool has_reached_max_run =
-        options.max_run.count() > 0 && event_.took > options.max_run - options.ttl;
+        options.max_run.count() > 0 && event_.took > options.max_run - ttl;
     started_run_.run.outcome = has_reached_max_run ? "max hold" : "lost";
   }
   lock_->SetOutcome(started_run_.run.outcome);

@@ -16,6 +16,12 @@
 namespace holdfast {
 namespace {
 
+// Called after the options are checked, so that `min_ttl` hides no invalid TTL.
+void RaiseTtl(const ClientOptions& client, AcquireOptions& options) {
+  if (!options.auto_extend) return;
+  options.ttl = core::RaisedTtl(options.ttl, client.min_ttl, options.max_hold);
+}
+
 // Returns the client for ordinary Redis commands, which Client::redis() hands out. Returns null if
 // the options leave open which server such commands should go to.
 absl::StatusOr<std::shared_ptr<detail::RedisHandle>> MakeRedis(
@@ -166,6 +172,7 @@ void Client::StartAcquire(std::uint64_t call_id, Names&& names, const AcquireOpt
     done(group.status());
     return;
   }
+  RaiseTtl(client, options);
   auto lock = std::allocate_shared<detail::LockState>(
       detail::RecyclingAllocator<detail::LockState>(), handle_->state(), *group, std::move(names),
       std::move(done));
@@ -182,6 +189,7 @@ void Client::StartTakeOver(std::uint64_t call_id, Names&& names, std::string_vie
     done(group.status());
     return;
   }
+  RaiseTtl(state().options(), options);
   auto lock =
       std::make_shared<detail::LockState>(state(), *group, std::move(names), std::move(done));
   lock->SetToken(token, *core::ShareOfToken(token));

@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/ascii.h"
@@ -17,6 +18,20 @@
 
 namespace holdfast {
 namespace {
+
+bool IsPlainNameCharacter(char c) { return absl::ascii_isalnum(c) || c == '_' || c == ':'; }
+
+// Returns the name as a comment must have it: in quotes, unless it is valid without them.
+std::string QuotedIfNeeded(const std::string& name) {
+  const bool is_plain =
+      !absl::ascii_isdigit(name.front()) && std::ranges::all_of(name, IsPlainNameCharacter);
+  return is_plain ? name : absl::StrCat("\"", name, "\"");
+}
+
+struct MetricSeries {
+  std::string name;
+  std::string labels;  // In a form that is equal for equal series.
+};
 
 // Reads one line from left to right. Blanks may stand between all of its parts.
 class MetricLine {
@@ -34,38 +49,53 @@ class MetricLine {
     return true;
   }
 
-  // Empty if no name follows.
-  std::string Name() {
-    if (Rest().empty() || absl::ascii_isdigit(rest_[0])) return "";
-    const auto end = std::ranges::find_if_not(
-        rest_, [](char c) { return absl::ascii_isalnum(c) || c == '_' || c == ':'; });
-    return Take(static_cast<std::size_t>(end - rest_.begin()));
-  }
+  // Returns a name without its quotes, if it has any. Empty if no name follows.
+  std::string Name() { return Rest().starts_with('"') ? Quoted().value_or("") : PlainName(); }
 
   std::string TakeUntilBlank() {
     const std::string_view rest = Rest();
     return Take(std::min(rest.find_first_of(" \t"), rest.size()));
   }
 
-  // Returns the labels in a form that is equal for equal series, or nullopt if they are malformed.
-  std::optional<std::string> Labels() {
-    if (!Skip('{')) return "";
+  // Reads `name{label="value"}`, or `{"name",label="value"}`. Returns nullopt if it is malformed.
+  std::optional<MetricSeries> Series() {
+    MetricSeries series = {.name = PlainName(), .labels = ""};
     std::map<std::string, std::string> labels;
-    while (!Skip('}')) {
-      const std::string name = Name();
-      const auto value = !name.empty() && Skip('=') ? Quoted() : std::nullopt;
-      if (!value || !labels.emplace(name, *value).second) return std::nullopt;
+    const bool has_braces = Skip('{');
+    while (has_braces && !Skip('}')) {
+      if (!ReadItemInBraces(series.name, labels)) return std::nullopt;
       if (!Skip(',') && !Rest().starts_with('}')) return std::nullopt;
     }
-    std::string sorted;
+    if (series.name.empty()) return std::nullopt;
     for (const auto& [name, value] : labels) {
       // To Prometheus, an empty label is no label.
-      if (!value.empty()) absl::StrAppend(&sorted, name, "=\"", value, "\"");
+      if (!value.empty()) absl::StrAppend(&series.labels, "\"", name, "\"=\"", value, "\"");
     }
-    return sorted;
+    return series;
   }
 
  private:
+  std::string PlainName() {
+    if (Rest().empty() || absl::ascii_isdigit(rest_[0])) return "";
+    const auto end = std::ranges::find_if_not(rest_, IsPlainNameCharacter);
+    return Take(static_cast<std::size_t>(end - rest_.begin()));
+  }
+
+  // Reads a label, or the quoted name of a metric that has none yet. Returns false for anything
+  // else.
+  bool ReadItemInBraces(std::string& metric, std::map<std::string, std::string>& labels) {
+    const bool is_quoted = Rest().starts_with('"');
+    std::string name = Name();
+    if (name.empty()) return false;
+    if (Skip('=')) {
+      const std::optional<std::string> value = Quoted();
+      return value && labels.emplace(std::move(name), *value).second;
+    }
+    if (!is_quoted || !metric.empty()) return false;
+    metric = std::move(name);
+    return true;
+  }
+
   std::string Take(std::size_t bytes) {
     std::string taken(rest_.substr(0, bytes));
     rest_.remove_prefix(bytes);
@@ -99,8 +129,9 @@ class MetricPage {
     std::string text;
     for (const std::string& name : order_) {
       const Family& family = families_.at(name);
-      if (!family.help.empty()) absl::StrAppend(&text, "# HELP ", name, " ", family.help, "\n");
-      if (!family.type.empty()) absl::StrAppend(&text, "# TYPE ", name, " ", family.type, "\n");
+      const std::string shown = QuotedIfNeeded(name);
+      if (!family.help.empty()) absl::StrAppend(&text, "# HELP ", shown, " ", family.help, "\n");
+      if (!family.type.empty()) absl::StrAppend(&text, "# TYPE ", shown, " ", family.type, "\n");
       text += family.samples;
     }
     return text;
@@ -147,17 +178,16 @@ class MetricPage {
 
   const char* AddSample(MetricLine& line) {
     const std::string_view text = line.Rest();
-    const std::string name = line.Name();
-    const std::optional<std::string> labels = line.Labels();
+    const std::optional<MetricSeries> series = line.Series();
     double value = 0;
-    if (name.empty() || !labels || !absl::SimpleAtod(line.TakeUntilBlank(), &value)) {
+    if (!series || !absl::SimpleAtod(line.TakeUntilBlank(), &value)) {
       return R"(expected name{label="value",...} number, with no label twice, and with \, " and )"
              "newlines escaped in values";
     }
-    if (!series_.insert(absl::StrCat(name, " ", *labels)).second) {
+    if (!series_.insert(absl::StrCat("\"", series->name, "\"", series->labels)).second) {
       return R"(the series occurs twice; give each text its own labels, such as client="billing")";
     }
-    absl::StrAppend(&FamilyOf(name).samples, core::ToAbsl(text), "\n");
+    absl::StrAppend(&FamilyOf(series->name).samples, core::ToAbsl(text), "\n");
     return nullptr;
   }
 

@@ -1,7 +1,7 @@
 // The default of managed services: volatile-lru, one replica behind one address, and no CONFIG.
 // HOLDFAST_TEST_FAILOVERS is a number of failovers to run with the example file's real times.
 #include "cli/program.h"
-#include "support/proxy.h"
+#include "support/managed_service.h"
 #include "support/status_matchers.h"
 
 namespace holdfast::testing::managed_test {
@@ -18,52 +18,6 @@ std::string ReadFile(const std::string& path) {
   std::ifstream file(path);
   return {std::istreambuf_iterator<char>(file), {}};
 }
-
-class ManagedService {
- public:
-  explicit ManagedService(const Words& settings)
-      : servers_(2, SetupWith(settings)), address_(master_->port()) {
-    replica_->Command({"REPLICAOF", "127.0.0.1", std::to_string(master_->port())});
-    AwaitReplica();
-  }
-
-  RedisServer& master() { return *master_; }
-  const Proxy& address() const { return address_; }
-  std::int64_t evicted_keys() { return std::stoll(Info(*master_, "evicted_keys")); }
-  seconds replica_uptime() { return seconds(std::stoll(Info(*replica_, "uptime_in_seconds"))); }
-
-  // Swaps the roles without losing a write, and then moves the address.
-  void FailOver() {
-    ASSERT_EQ(master_->Command({"FAILOVER"}), "OK");
-    ASSERT_TRUE(Eventually([this] { return Info(*replica_, "role") == "master"; }));
-    std::swap(master_, replica_);
-    address_.LeadTo(master_->port());
-    AwaitReplica();
-  }
-
- private:
-  static ServerSetup SetupWith(Words settings) {
-    settings.insert(settings.end(), {"--maxmemory", "8mb", "--maxmemory-policy", "volatile-lru"});
-    // Valkey's default of 10 MB would fill the memory, and cannot be evicted.
-    settings.insert(settings.end(), {"--repl-backlog-size", "1mb"});
-    return {.durability = Durability::kNone, .more = std::move(settings)};
-  }
-  static std::string Info(RedisServer& server, const std::string& field) {
-    return FieldOf(server.Command({"INFO"}), field);
-  }
-  void AwaitReplica() {
-    EXPECT_TRUE(Eventually([this] {
-      return absl::StrContains(Info(*master_, "slave0"), "state=online") &&
-             Info(*replica_, "master_link_status") == "up" &&
-             Info(*replica_, "master_failover_state") == "no-failover";
-    }));
-  }
-
-  Nodes servers_;
-  RedisServer* master_ = &servers_[0];
-  RedisServer* replica_ = &servers_[1];
-  Proxy address_;
-};
 
 // Writes 3 MB of expiring keys per second, so that an idle key is evicted within seconds.
 class CacheLoad {
@@ -163,7 +117,7 @@ TEST_F(ManagedTest, DoctorSaysBeforehandWhatAFailoverCosts) {
   EXPECT_THAT(end.out, AllOf(HasSubstr("extended for 12 s, and none is granted for 42 s"),
                              HasSubstr("survives with a TTL of at least 26 s"),
                              HasSubstr("a TTL of 10 s, so a failover would stop its command"),
-                             HasSubstr("Use --ttl 26s"), Not(HasSubstr("maxTtl")),
+                             HasSubstr("Set HOLDFAST_MIN_TTL=26s"), Not(HasSubstr("maxTtl")),
                              HasSubstr("due in those 42 s are refused"), HasSubstr("1d: 12 h"),
                              HasSubstr("--unknown run")));
   Json expected = {

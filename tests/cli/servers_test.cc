@@ -19,13 +19,6 @@ ServerSetup Without(const std::string& command) {
   return {.more = {"--rename-command", command, ""}};
 }
 
-// The program finds a missing command by the SHA-1 of the failed script, which Valkey 9.1 omits.
-bool NamesFailedScripts(RedisServer& node) {
-  const std::string script = "return redis.call('NO-SUCH-COMMAND')";
-  const std::string sha1 = node.Command({"SCRIPT", "LOAD", script});
-  return node.Command({"EVALSHA", sha1, "0"}).find(sha1) != std::string::npos;
-}
-
 TEST(ProviderUrls, ReachTheServer) {
   const TempDir dir;
   const CertificateAuthority authority;
@@ -154,7 +147,7 @@ TEST(UnfitServers, EndAWaitAtOnce) {
     RedisServer node(Without(command));
     const auto run = RunOn(node.url());
     ExpectEnd(run, 78, "it lacks a command that locks need");
-    if (NamesFailedScripts(node)) ExpectEnd(run, 78, command);
+    ExpectEnd(run, 78, command);
   }
   const RedisServer node(Without("CLIENT"));
   ExpectEnd(RunOn(node.url("", "/99")), 78, "does not have this database");
@@ -167,7 +160,7 @@ TEST(UnfitServers, OfOtherKindsEndAWaitAtOnce) {
   const std::pair<std::string, std::string> answers[] = {
       {"-ERR unknown command 'INFO'\r\n", "lacks a command"},
       {"-unsupported command 'INFO'\r\n", "lacks a command"},
-      {"$8\r\n# Server\r\n", "no run_id"},
+      {"$8\r\n# Server\r\n", "HOLDFAST_ACKNOWLEDGED_WARNINGS=hidden-fail-over"},
       {"$68\r\nserver_mode:sentinel\nrun_id:" + std::string(40, 'a') + "\r\n", "--sentinel"},
       {"+OK\r\n", "not a Redis server"}};
   for (const auto& [answer, words] : answers) {
@@ -182,7 +175,7 @@ TEST(UnfitServers, ThatCannotReleaseNameTheCommand) {
   RedisServer node(Without("DEL"));
   const auto run = RunOn(node.url());
   ExpectEnd(run, 0, "it lacks a command that locks need");
-  if (NamesFailedScripts(node)) ExpectEnd(run, 0, "DEL inside scripts");
+  ExpectEnd(run, 0, "DEL inside scripts");
 }
 
 TEST(UnfitServers, ThatCloseTheConnectionMayBeProxies) {

@@ -57,6 +57,7 @@ class PackageConfigTest : public ::testing::Test {
             {"HOLDFAST_PASSWORD_COMMAND", "echo secret"},
             {"HOLDFAST_UNSAFE_SKIP_TLS_VERIFICATION", "true"},
             {"HOLDFAST_MAX_TTL", "1m"},
+            {"HOLDFAST_MIN_TTL", "20s"},
             {"HOLDFAST_MEMBERSHIP", "all"},
             {"HOLDFAST_PAUSE_FOR_POLLERS", "never"},
             {"HOLDFAST_ACKNOWLEDGED_WARNINGS", "fail-over"},

@@ -140,6 +140,22 @@ test('fake:// takes maxTtl and the section lock', async (t) => {
   }
 });
 
+test('fake:// takes minTtl', async (t) => {
+  const locks = client(t, { nodes: ['fake://'], maxTtl: '2h', minTtl: '1h' });
+  for (const [options, ttl] of [
+    [{}, 3_600_000],
+    [{ maxHold: 600_000 }, 600_000],
+    [{ autoExtend: false }, 10_000],
+  ]) {
+    const lock = await locks.acquire('raised', options);
+    assert.ok(lock.validFor > ttl / 2 && lock.validFor <= ttl);
+    await lock.release();
+  }
+  for (const minTtl of ['31s', 30]) {
+    assert.throws(() => open({ nodes: ['fake://'], minTtl }), /minTtl/);
+  }
+});
+
 test('fake:// never stands in for a real server', async (t) => {
   const real = `redis://127.0.0.1:${await freePort()}`;
   for (const config of [

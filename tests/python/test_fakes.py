@@ -84,6 +84,16 @@ def test_all_forms_of_the_fake_url_share_their_locks(name, monkeypatch):
                 assert locks.inspect(name).held and locks.metrics() == ""
 
 
+def test_the_fake_url_takes_min_ttl(name):
+    with holdfast.Client({"nodes": ["fake://"], "maxTtl": "2h", "minTtl": "1h"}) as locks:
+        for options, ttl in ({}, 3600), ({"max_hold": 600}, 600), ({"auto_extend": False}, 10):
+            with locks.lock(name, **options) as lock:
+                assert ttl / 2 < lock.remaining <= ttl
+    for bad in "31s", 30:
+        with pytest.raises(holdfast.InvalidArgumentError, match="minTtl"):
+            holdfast.Client({"nodes": ["fake://"], "minTtl": bad})
+
+
 def test_the_fake_url_takes_max_ttl_and_the_section_lock(name):
     section = {"ttl": timedelta(minutes=20), "wait": "1m"}
     with holdfast.Client({"nodes": ["fake://"], "maxTtl": "1h30m", "lock": section}) as locks:

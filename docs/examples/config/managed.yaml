@@ -1,6 +1,7 @@
 # Locks and jobs on a managed service: a master with a replica behind one address, which may also be your cache.
 # Save this file as /etc/holdfast.yaml on every host, or pass it with --config. Then run `holdfast init` once,
 # and `holdfast doctor`.
+# It needs Holdfast 1.5 or later, because earlier versions refuse the key minTtl.
 # The libraries do not read that path by default, so also set HOLDFAST_CONFIG=/etc/holdfast.yaml for them.
 
 # The service's primary endpoint. With TLS and a password: rediss://:PASSWORD@HOST:PORT
@@ -13,10 +14,13 @@ nodes: [redis://primary.example:6379]
 # acknowledgedWarnings: [fail-over]
 # trustFailover: true
 
-# These settings get holders and jobs through a failover. With trustFailover, you can delete `unknown` and `missed`.
+# Holders keep their locks, if the service switches within the time on that page. For each further second, add 1.5 s to
+# all TTLs in this file, and set maxTtl to the same value. That also lengthens the pause.
+minTtl: 30s
+
+# These settings get jobs through a failover. With trustFailover, you can delete `unknown` and `missed`.
 program:
-  # Commands and jobs keep their locks, if the service switches within the time on that page. For each further second,
-  # add 1.5 s to both TTLs in this file, and set maxTtl to the same value. That also lengthens the pause.
+  # minTtl applies only to locks that are extended automatically. This TTL is also for `acquire` and `extend`.
   ttl: 30s
   # Jobs start late instead of being refused. The new master cannot know whether they have run, so their history says
   # "may be a repeat". A job that must never run twice needs `--unknown skip`, or `unknown: skip` in its jobs file.
@@ -25,6 +29,6 @@ program:
   # if only the latest run matters.
   missed: all
 
-# The same TTL for the locks of C++, C, Node and Python. Their jobs set `unknown` in the code.
+# The same for the locks that C, Node and Python do not extend automatically. Their jobs set `unknown` in the code.
 lock:
   ttl: 30s

@@ -58,6 +58,7 @@ const VALUE_KEYS = new Set([
   'key',
   'servername',
   'maxTtl',
+  'minTtl',
   'membership',
   'trustFailover',
 ]);

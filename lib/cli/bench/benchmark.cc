@@ -64,8 +64,10 @@ std::string ClientsText(const LoadPlan& plan) {
   return absl::StrCat(clients, " on ", CountOf(plan.connections, "connection"));
 }
 
-std::vector<BenchRun> RunsOf(const BenchPlan& bench, milliseconds max_ttl) {
-  const milliseconds ttl = bench.ttl.value_or(std::min(AcquireOptions().ttl, max_ttl));
+std::vector<BenchRun> RunsOf(const BenchPlan& bench, const ClientOptions& client) {
+  milliseconds ttl = bench.ttl.value_or(std::min(AcquireOptions().ttl, client.max_ttl));
+  // A shorter hold is not extended automatically, and so is not subject to `minTtl`.
+  if (!bench.ttl && bench.hold > ttl / 3) ttl = std::max(ttl, client.min_ttl);
   LoadPlan alone = LoadOf(bench, ttl, 1, {"one"});
   alone.is_requested_workload = bench.clients == 1;
   std::vector<BenchRun> runs = {{"one_client", ClientsText(alone), alone}};
@@ -163,7 +165,7 @@ absl::Status Benchmark::Run() {
   ASSIGN_OR_RETURN(const auto admin, AdminClient::Open(options_, AdminClient::Access::kWrite));
   ClientOptions made = admin.options;
   made.key_prefix += absl::StrCat("bench-", absl::Hex(std::random_device()()), ":");
-  std::vector<BenchRun> runs = RunsOf(plan_, made.max_ttl);
+  std::vector<BenchRun> runs = RunsOf(plan_, made);
   absl::Status status = CheckResources(runs.back().plan, admin.Nodes().size());
   if (!status.ok()) return status;
   AwaitEndOfQuarantine(admin, stopwatch_);

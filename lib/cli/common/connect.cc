@@ -122,6 +122,7 @@ Config FileOfProgramSection(const CommonOptions& options, const config::Sources&
 
 JobDefaults JobDefaultsOf(const Config& file, const ClientOptions& client) {
   return {.max_ttl = client.max_ttl,
+          .min_ttl = client.min_ttl,
           .ttl = std::min(file.program.ttl, client.max_ttl),
           .unknown = file.program_unknown,
           .missed = file.program_missed};

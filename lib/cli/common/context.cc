@@ -38,6 +38,8 @@ absl::Status CommandContext::Open(const CommonOptions& options, Settings setting
   job_defaults_ = settings.jobs;
   if (!is_first_start) settings.client.new_installation = false;
   settings.client.observer = events_;
+  // The commands raise their TTLs themselves, because the client does not know of --max-hold.
+  settings.client.min_ttl = {};
   ASSIGN_OR_RETURN(client_, OpenClient(io_.get_executor(), options, settings.client));
   std::erase_if(watches_, std::mem_fn(&detail::ClosingWatch::is_closed));
   watches_.emplace_back(*client_);

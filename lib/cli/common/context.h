@@ -181,6 +181,8 @@ class CommandContext {
   const ClientOptions& options() const { return options_; }
   Events& events() { return *events_; }
   std::chrono::milliseconds max_ttl() const { return options_.max_ttl; }
+  // A command must apply this to each lock that it extends automatically (core::RaisedTtl).
+  std::chrono::milliseconds min_ttl() const { return job_defaults_.min_ttl; }
   // The holder of this client's locks, as others see it, if CommonOptions::process is set.
   const std::string& owner() const { return options_.owner; }
   // The ttl and the wait of locks for which no flags give them.

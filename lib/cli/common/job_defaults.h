@@ -10,6 +10,7 @@ namespace holdfast::cli {
 
 struct JobDefaults {
   std::chrono::milliseconds max_ttl = ClientOptions().max_ttl;  // The bound on a job's TTL.
+  std::chrono::milliseconds min_ttl{0};                         // It raises any TTL of a job.
   // A flag or a jobs file overrides these.
   std::chrono::milliseconds ttl = AcquireOptions().ttl;
   Unknown unknown = Unknown::kSkip;

@@ -22,9 +22,9 @@ std::string TtlVerdict(const FailoverForecast& forecast) {
   auto needed = std::chrono::ceil<std::chrono::seconds>(forecast.cost.min_ttl);
   if (forecast.cost.is_trusted) needed = std::max(needed, kTtlForSlowSwitch);
   const bool exceeds_max_ttl = needed > forecast.jobs.max_ttl;
-  return absl::StrCat(ttl, ", so a failover would stop its command.\n    Use --ttl ",
-                      needed.count(), "s, or program.ttl in the configuration",
-                      exceeds_max_ttl ? ", and raise maxTtl to allow that." : ".");
+  return absl::StrCat(
+      ttl, ", so a failover would stop its command.\n    Set HOLDFAST_MIN_TTL=", needed.count(),
+      "s for all clients", exceeds_max_ttl ? ", and raise maxTtl to allow that." : ".");
 }
 
 std::string PausesText(const FailoverForecast& forecast) {
@@ -85,7 +85,7 @@ std::optional<FailoverForecast> ForecastFailover(std::span<const NodeStatus> nod
       if (longest && longest->cost.grant_pause >= node.failover->grant_pause) continue;
       longest = FailoverForecast{.server = node.server,
                                  .cost = *node.failover,
-                                 .ttl = settings.lock.ttl,
+                                 .ttl = std::max(settings.lock.ttl, settings.client.min_ttl),
                                  .jobs = settings.jobs};
     }
   }
@@ -117,7 +117,7 @@ std::string LimitsOfTrust(std::span<const NodeStatus> nodes, const ClientOptions
                       "run for maxTtl (",
                       core::FormatDuration(options.max_ttl),
                       ")\n    A managed service can take 15 s to fail over. To keep locks through "
-                      "that, use a TTL of 30 s.\n");
+                      "that, set HOLDFAST_MIN_TTL=30s.\n");
 }
 
 std::string BriefFailoverChoice(std::span<const NodeStatus> nodes) {

@@ -187,6 +187,7 @@ ExitStatus AcquireHere(AcquireCommand& command, BackgroundHolder* holder) {
   if (holder != nullptr) {
     command.acquire.auto_extend = true;
     command.acquire.max_hold = {};
+    command.acquire.ttl = std::max(command.acquire.ttl, context.min_ttl());
   }
   if (opened.ok() && command.wait.ttl) {
     opened = CheckTtl(command.acquire.ttl, context.max_ttl(), RemediesForLongTtl(command.wait));

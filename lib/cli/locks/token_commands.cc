@@ -26,6 +26,7 @@
 #include "holdfast/names.h"
 #include "holdfast/observer.h"
 #include "holdfast/options.h"
+#include "lock/core/limits.h"
 #include "nlohmann/json.hpp"
 
 namespace holdfast::cli {
@@ -103,10 +104,21 @@ absl::StatusOr<std::string> TokenOf(const TokenCommand& command) {
   return ReadToken(command.names_and_token.back());
 }
 
+// A lock is never shortened, so the usual TTL would do nothing for one that has the longer TTL of
+// the configuration. A kept lock does not depend on that TTL, and a longer one could outlast its
+// time.
+milliseconds DefaultExtension(const Settings& settings, const std::string& token) {
+  const milliseconds usual = AcquireOptions().ttl;
+  const milliseconds ttl =
+      core::IsTokenOfKeptLock(token) ? usual : std::max(usual, settings.lock.ttl);
+  return std::min(ttl, settings.client.max_ttl);
+}
+
 CommandResult Extend(const TokenCommand& command) {
   ASSIGN_OR_RETURN(const auto token, TokenOf(command));
-  ASSIGN_OR_RETURN(auto made, MakeClientOptions(command.common));
-  const milliseconds ttl = command.ttl.value_or(std::min(AcquireOptions().ttl, made.max_ttl));
+  ASSIGN_OR_RETURN(auto settings, ReadSettings(command.common));
+  const milliseconds ttl = command.ttl.value_or(DefaultExtension(settings, token));
+  ClientOptions& made = settings.client;
   RETURN_IF_ERROR(CheckTtl(ttl, made.max_ttl,
                            {"For a lock that lasts longer, acquire it with --keep-for TIME"}));
   ASSIGN_OR_RETURN(const auto client, OpenBlockingClient(command.common, std::move(made)));
@@ -156,7 +168,8 @@ Command AddExtend(CLI::App& app) {
   CLI::App* const sub = AddTokenCommand(app, *command, "extend", "Extend a held lock");
   AddDuration(
       *sub, "--ttl", command->ttl,
-      "New TTL, counted from now, 10ms to --max-ttl. The lock is never shortened (default: 10s)");
+      "New TTL, counted from now, 10ms to --max-ttl. The lock is never shortened (default: 10s, "
+      "or a longer program.ttl of the configuration)");
   AddCommonOptions(*sub, command->common);
   command->common.uses_filter = true;
   return {sub, [command] { return Extend(*command); }};

@@ -38,6 +38,7 @@
 #include "cli/run/run_command.h"
 #include "cli/run/supervisor.h"
 #include "holdfast/options.h"
+#include "lock/core/limits.h"
 
 namespace holdfast::cli {
 namespace {
@@ -166,6 +167,7 @@ absl::Status OpenAndCheck(CommandContext& context, RunCommand& run, bool is_firs
   if (status.ok() && run.wait.ttl) {
     status = CheckTtl(run.acquire.ttl, context.max_ttl(), RemediesForLongRunTtl(run));
   }
+  run.acquire.ttl = core::RaisedTtl(run.acquire.ttl, context.min_ttl(), run.max_hold);
   if (status.ok()) status = CheckTimes(run);
   return status;
 }

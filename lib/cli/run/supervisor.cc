@@ -41,6 +41,8 @@ constexpr std::chrono::seconds kTimeToDie{1};
 // Processes that end this soon after the command's first one are not worth a message.
 constexpr std::chrono::seconds kQuietWaitForRest{1};
 
+constexpr char kEndedTooLate[] = "the command has ended, but may have run on without the lock";
+
 }  // namespace
 
 Supervisor::Supervisor(CommandContext& context, Lock& lock, const LossPolicy& policy,
@@ -71,6 +73,7 @@ RunResult Supervisor::Run(const ChildPlan& plan, const RunLimits& limits) {
 absl::Status Supervisor::Start(const ChildPlan& plan, const RunLimits& limits) {
   if (!HasProc()) PrintStderr("warning: mount /proc, or a lost lock stops only the process group");
   ASSIGN_OR_RETURN(auto child, Child::Prepare(plan));
+  RecordValidity();
   deadlines_ = LeaseDeadlines();
   ASSIGN_OR_RETURN(auto watchdog, Watchdog::Start(child, deadlines_));
   watchdog_.emplace(std::move(watchdog));
@@ -274,12 +277,17 @@ void Supervisor::OnExtension(const absl::Status& status) {
   votes_missing_ = false;
   if (ended_ || lock_.valid_for().count() <= 0) return;
   if (status.ok() && !report_.MaxHoldIsOver()) refusal_told_ = Refusal::kNone;
+  RecordValidity();
   Watch(LeaseDeadlines());
 }
 
+void Supervisor::RecordValidity() {
+  const auto now = net::Now();  // Read first, so that a delay makes the time earlier.
+  valid_until_ = now + lock_.valid_for();
+}
+
 Deadlines Supervisor::LeaseDeadlines() const {
-  const auto now = net::Now();  // Read first, so that a delay makes the deadline earlier.
-  return policy_.Before(std::min(now + lock_.valid_for(), report_.HoldEnd()));
+  return policy_.Before(std::min(valid_until_, report_.HoldEnd()));
 }
 
 void Supervisor::Watch(const Deadlines& deadlines) {
@@ -296,6 +304,7 @@ void Supervisor::OnLost() {
   if (ended_ || lost_) return;
   DetectSuspension();
   lost_ = true;
+  valid_until_ = std::min(valid_until_, net::Now());
   if (policy_.on_lost == OnLost::kIgnore) {
     return PrintStderr(
         absl::StrCat("warning: ", report_.Loss(), "; the command keeps running without the lock"));
@@ -363,6 +372,9 @@ void Supervisor::ReadWatchdog() {
 
 void Supervisor::OnReport(const WatchdogReport& report) {
   using Kind = WatchdogReport::Kind;
+  const bool ends_work =
+      report.kind == Kind::kEnded || (report.kind == Kind::kEmpty && awaits_rest_);
+  if (ends_work) CheckEndWasUnderLock(report.noticed_at);
   if (report.kind == Kind::kEnded) OnCommandEnded(EndingOf(report.value));
   if (report.kind == Kind::kSignalled) OnSignal(report.value, true);
   if (report.kind == Kind::kEmpty) ended_ = true;
@@ -370,6 +382,20 @@ void Supervisor::OnReport(const WatchdogReport& report) {
     OnDeadline(report.kind == Kind::kKill);
   }
   if (report.kind == Kind::kRefused && !HasWorkEnded() && !RecordTimeout()) OnRefused();
+}
+
+// If the whole host was paused, the command can resume first, work without the lock, and end before
+// the watchdog can stop it.
+void Supervisor::CheckEndWasUnderLock(core::TimePoint ended_by) {
+  const bool was_under_lock = ended_by <= valid_until_ || lock_.valid_for().count() > 0;
+  const bool is_loss_known = stopping_ || refusal_told_ == Refusal::kLostTheLock;
+  if (was_under_lock || is_loss_known) return;
+  if (policy_.on_lost != OnLost::kIgnore) {
+    stopping_ = true;
+    ended_too_late_ = true;
+  } else if (!std::exchange(lost_, true)) {
+    PrintStderr(absl::StrCat("warning: ", report_.Loss(), "; ", kEndedTooLate));
+  }
 }
 
 void Supervisor::OnDeadline(bool kills) {
@@ -434,6 +460,7 @@ void Supervisor::AwaitVotes() {
 
 // Returns what happened to a command that had to end because of the loss.
 std::string Supervisor::Outcome() const {
+  if (ended_too_late_) return kEndedTooLate;
   if (refusal_.empty()) return "the command was stopped";
   return absl::StrCat(stopping_ ? "the command was told to end, but not all of it: "
                                 : "the command ran on without the lock: ",

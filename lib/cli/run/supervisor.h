@@ -117,6 +117,7 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   void OnCommandEnded(const ExitStatus& ending);
   bool HasEndedOnRequest(const ExitStatus& ending) const;
   bool HasWorkEnded() const { return ending_ && !awaits_rest_; }
+  void CheckEndWasUnderLock(core::TimePoint ended_by);
   void OnDeadline(bool kills);
   void OnRefused();
   void OnWatchdogGone();
@@ -130,6 +131,7 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   void SayWhatIsAwaited();
   bool EndsUsToo(int signal) const;
   Deadlines LeaseDeadlines() const;
+  void RecordValidity();
   void Watch(const Deadlines& deadlines);
   void Order(const WatchdogOrder& order);
   void AwaitVotes();
@@ -146,7 +148,8 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   asio::posix::stream_descriptor watchdog_events_;
   asio::steady_timer beat_;
   core::TimePoint last_beat_;
-  Deadlines deadlines_;  // Those of the lease.
+  core::TimePoint valid_until_;  // The lock is known to be held up to this time.
+  Deadlines deadlines_;          // Those of the lease.
   // Those of the timeout, and then of the processes that outlive the command's first one.
   Deadlines own_deadlines_;
   Leftovers leftovers_ = Leftovers::kKeep;
@@ -160,8 +163,9 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   bool stop_requested_ = false;  // A signal has come that may have asked the command to end.
   bool awaits_rest_ = false;     // The first process has ended, and the others finish their work.
   bool remains_told_ = false;
-  bool votes_missing_ = false;  // The running extension will say why the lock is lost.
-  bool stopping_ = false;       // The command was signalled because of a loss.
+  bool votes_missing_ = false;   // The running extension will say why the lock is lost.
+  bool stopping_ = false;        // The command was signalled because of a loss.
+  bool ended_too_late_ = false;  // The command ended by itself, but perhaps without the lock.
   bool timed_out_ = false;
   bool interrupted_ = false;
   bool is_final_ = false;

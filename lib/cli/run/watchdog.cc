@@ -76,7 +76,9 @@ class WatchdogProcess {
  private:
   using Kind = WatchdogReport::Kind;
 
-  static void Report(Kind kind, int value = 0) { SendReport(kWrapperSocket, {kind, value}); }
+  static void Report(Kind kind, int value = 0) {
+    SendReport(kWrapperSocket, {.kind = kind, .value = value, .noticed_at = net::Now()});
+  }
 
   // For reports that can repeat. While the wrapper does not read, they leave room for the others.
   static void ReportIfRoom(Kind kind, int value) {

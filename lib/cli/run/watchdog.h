@@ -47,6 +47,8 @@ struct WatchdogReport {
   };
   Kind kind = Kind::kStarted;
   int value = 0;
+  // When the watchdog noticed the event. If it was suspended, the event may be much older.
+  core::TimePoint noticed_at = {};
 };
 
 // Blocks all signals during the fork, because the handlers write to a pipe that the child shares.

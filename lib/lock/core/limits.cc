@@ -215,6 +215,11 @@ absl::Status CheckNameCount(std::size_t names, const AcquireOptions& options, Se
       {"Acquire each name by itself"});
 }
 
+milliseconds RaisedTtl(milliseconds ttl, milliseconds min_ttl, milliseconds max_hold) {
+  const bool has_limit = max_hold.count() > 0;
+  return std::max(ttl, has_limit ? std::min(min_ttl, max_hold) : min_ttl);
+}
+
 absl::Status CheckAcquire(const AcquireOptions& options, milliseconds max_ttl, SettingStyle style) {
   const milliseconds hour = std::chrono::hours(1);
   RETURN_IF_ERROR(CheckTtl(options.ttl, max_ttl, style));
@@ -280,6 +285,19 @@ absl::Status CheckDisposable(const ClientOptions& options) {
   return absl::OkStatus();
 }
 
+absl::Status CheckMinTtl(const ClientOptions& options) {
+  const std::string name = kMinTtlSetting.ForStyle(options.setting_style);
+  if (options.min_ttl.count() < 0) return InvalidArgument(name + " is negative");
+  if (options.min_ttl <= options.max_ttl) return absl::OkStatus();
+  const std::string limit = kMaxTtlSetting.ForStyle(options.setting_style);
+  return InvalidArgument(
+      name + " of " + FormatDuration(options.min_ttl) + " exceeds " + limit + " of " +
+          FormatDuration(options.max_ttl),
+      {"Lower " + name,
+       "Otherwise, raise " + limit +
+           " in the configuration of all clients, and run `holdfast reconfigure`"});
+}
+
 absl::Status CheckClient(const ClientOptions& options) {
   const milliseconds hour = std::chrono::hours(1);
   RETURN_IF_ERROR(CheckVoters(options));
@@ -290,6 +308,7 @@ absl::Status CheckClient(const ClientOptions& options) {
   RETURN_IF_ERROR(CheckWarningNames(options.acknowledged_warnings));
   RETURN_IF_ERROR(CheckText("membership", options.membership, kMaxMembershipBytes));
   RETURN_IF_ERROR(CheckRange("max_ttl", options.max_ttl, kMinTtl, 24 * hour));
+  RETURN_IF_ERROR(CheckMinTtl(options));
   RETURN_IF_ERROR(CheckRange("connect_timeout", options.connect_timeout, milliseconds(1), hour));
   RETURN_IF_ERROR(CheckRange("command_timeout", options.command_timeout, milliseconds(1), hour));
   // Both comparisons are false for NaN, so it is refused, too.

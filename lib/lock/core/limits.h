@@ -38,6 +38,10 @@ inline constexpr std::string_view kTakeoverLockPrefix = "holdfast:takeover:";
 // and control characters.
 std::string StorableOutcome(std::string_view how);
 
+// Returns the TTL of a lock that is extended automatically, under `ClientOptions::min_ttl`. A
+// `max_hold` of 0 is no limit.
+milliseconds RaisedTtl(milliseconds ttl, milliseconds min_ttl, milliseconds max_hold);
+
 absl::Status CheckName(std::string_view name);
 absl::Status CheckNames(std::span<const std::string> names);
 absl::Status CheckToken(std::string_view token);  // Checks the format of a release token.

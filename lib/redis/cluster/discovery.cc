@@ -20,8 +20,8 @@ constexpr core::milliseconds kSlow{300};
 
 wire::SessionOptions ForQuestions(wire::SessionOptions options) {
   core::ReplyLimits& limits = options.link.reply_limits;
-  limits.bytes = std::max(limits.bytes, core::kTopologyLimits.bytes);
-  limits.elements = std::max(limits.elements, core::kTopologyLimits.elements);
+  limits.bytes = std::max(limits.bytes, core::kOwnReplyLimits.bytes);
+  limits.elements = std::max(limits.elements, core::kOwnReplyLimits.elements);
   options.login.replica_reads = false;
   options.reconnect = NeverReconnect();
   options.offline_queue = true;

@@ -127,8 +127,10 @@ Login::State Login::OnError(Tag tag, std::string_view error) {
     problem_ = {Vote::kDown, Printable(error)};
     return tag == LoginStep::kPing ? State::kNotYet : State::kUnderWay;
   }
-  // A user without the right to PING may have the right to other commands.
-  if (tag == LoginStep::kPing && error.starts_with("NOPERM")) return OnPing("PONG");
+  // A user without the right to PING may have the right to other commands. A server that cannot
+  // save its data refuses PING along with all writes, but it serves reads.
+  const bool allows_other_commands = error.starts_with("NOPERM") || error.starts_with("MISCONF");
+  if (tag == LoginStep::kPing && allows_other_commands) return OnPing("PONG");
   // The documented ACL for Sentinels lacks CLIENT SETNAME.
   if (sentinel_ && tag == LoginStep::kName && error.starts_with("NOPERM")) return State::kUnderWay;
   problem_ = tag == LoginStep::kAuth ? AuthProblemOf(error, only_user_) : ProblemOf(error);

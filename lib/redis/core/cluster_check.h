@@ -16,10 +16,6 @@ namespace holdfast::core {
 
 class LinkBase;
 
-// Enough for the largest reply to CLUSTER SLOTS that is read, which has a range for each slot.
-inline constexpr ReplyLimits kTopologyLimits = {.bytes = std::size_t{16} << 20,
-                                                .elements = std::size_t{1} << 20};
-
 // Lives on the strand of the connections that share it.
 class ClusterCheck {
  public:
@@ -31,9 +27,8 @@ class ClusterCheck {
 
   virtual ~ClusterCheck() = default;
 
-  // Appends the command whose reply Check() needs. The connection must not be ready yet.
+  // Appends the command whose reply Check() needs.
   static void Ask(Pipeline& pipeline, Tag tag, TimePoint deadline) {
-    pipeline.set_limits(kTopologyLimits);
     PushCommand(pipeline, tag, deadline, {"CLUSTER", "SLOTS"});
   }
   virtual Result Check(ReplyView reply) const = 0;

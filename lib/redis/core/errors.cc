@@ -32,27 +32,34 @@ constexpr std::string_view kLackingWords[] = {"unknown command",
                                               "is disabled",
                                               "db index"};
 
-std::string_view CodeOf(std::string_view error_reply) {
+std::string_view FirstWordOf(std::string_view error_reply) {
   return error_reply.substr(0, error_reply.find(' '));
 }
 
-constexpr std::string_view kReplicaCodes[] = {"READONLY ", "MASTERDOWN ", "LOADING "};
+constexpr std::string_view kReplicaCodes[] = {"READONLY", "MASTERDOWN", "LOADING"};
 
 constexpr milliseconds kFirstSearch{1'000};
 constexpr milliseconds kRarestSearch{10'000};
 // After this time without such a reply, the next one counts as a new fail-over.
 constexpr milliseconds kCalm{60'000};
 
-// Servers before Redis 7 wrap the error of a command into the error of its script.
-bool IsQuoted(std::string_view error_reply, std::string_view code) {
-  return error_reply.starts_with("ERR Error running script") &&
-         error_reply.find("-" + std::string(code)) != error_reply.npos;
-}
-
 }  // namespace
 
+// Before Redis 7, an error that a script raises or returns has one of these forms:
+//   ERR Error running script (call to f_SHA1): @user_script:2: @user_script: 2: -OOM command not …
+//   @user_script: 2: -OOM command not …
+std::string_view ErrorCodeOf(std::string_view error_reply) {
+  constexpr std::string_view kPlace = "@user_script:";
+  const bool is_wrapped =
+      error_reply.starts_with("ERR Error running script") || error_reply.starts_with(kPlace);
+  const std::size_t place = error_reply.rfind(kPlace);
+  if (!is_wrapped || place == error_reply.npos) return FirstWordOf(error_reply);
+  const std::size_t start = error_reply.find_first_not_of(" 0123456789:-", place + kPlace.size());
+  return FirstWordOf(error_reply.substr(std::min(start, error_reply.size())));
+}
+
 bool IsDenial(std::string_view error_reply) {
-  const std::string_view code = CodeOf(error_reply);
+  const std::string_view code = ErrorCodeOf(error_reply);
   const auto is_code = [&](std::string_view denial) { return code == denial; };
   // Before Redis 7 the message starts with the script's name and line.
   const auto is_said = [&](std::string_view denial) {
@@ -63,14 +70,14 @@ bool IsDenial(std::string_view error_reply) {
 }
 
 bool IsTurnedAway(std::string_view error_reply) {
-  return error_reply.starts_with("ERR max number of clients") || CodeOf(error_reply) == "DENIED";
+  return error_reply.starts_with("ERR max number of clients") ||
+         FirstWordOf(error_reply) == "DENIED";
 }
 
 bool LacksCommand(std::string_view error_reply) {
   // Errors with a code of their own, such as OOM and MISCONF, have some of the words, but end.
-  const std::string_view code = CodeOf(error_reply);
+  const std::string_view code = ErrorCodeOf(error_reply);
   if (code != "ERR" && std::ranges::all_of(code, absl::ascii_isupper)) return false;
-  if (IsQuoted(error_reply, "OOM ") || IsQuoted(error_reply, "MISCONF ")) return false;
   const std::string lower = absl::AsciiStrToLower(ToAbsl(error_reply));
   return std::ranges::any_of(
       kLackingWords, [&](std::string_view words) { return lower.find(words) != lower.npos; });
@@ -83,20 +90,17 @@ bool IsLoading(std::string_view error_reply) {
 }
 
 bool ShowsReplica(std::string_view error_reply) {
-  return std::any_of(std::begin(kReplicaCodes), std::end(kReplicaCodes),
-                     [&](std::string_view code) {
-                       return error_reply.starts_with(code) || IsQuoted(error_reply, code);
-                     });
+  return std::ranges::count(kReplicaCodes, ErrorCodeOf(error_reply)) > 0;
 }
 
 bool LacksReplicas(std::string_view error_reply) {
-  return CodeOf(error_reply) == "NOREPLICAS" || IsQuoted(error_reply, "NOREPLICAS ");
+  return ErrorCodeOf(error_reply) == "NOREPLICAS";
 }
 
 NodeCause CauseOfReply(std::string_view error_reply) {
-  const std::string_view code = CodeOf(error_reply);
+  const std::string_view code = ErrorCodeOf(error_reply);
   if (code == "NOAUTH") return NodeCause::kNeedsPassword;
-  if (code == "OOM" || IsQuoted(error_reply, "OOM ")) return NodeCause::kOutOfMemory;
+  if (code == "OOM") return NodeCause::kOutOfMemory;
   if (LacksReplicas(error_reply)) return NodeCause::kTooFewReplicas;
   const bool is_about_login = code == "WRONGPASS" || code == "DENIED";
   return IsDenial(error_reply) && !is_about_login ? NodeCause::kLacksPermission : NodeCause::kOther;
@@ -234,6 +238,11 @@ bool IsUnreachable(const absl::Status& status) {
 }
 
 namespace detail {
+
+std::string ErrorCodeOf(const absl::Status& status) {
+  const std::string text(status.GetPayload(kErrorUrl).value_or(absl::Cord()));
+  return std::string(core::ErrorCodeOf(text));
+}
 
 absl::Status ErrorReplyStatus(std::string_view error_reply) {
   const std::string text = Clean(error_reply);

@@ -17,6 +17,10 @@ namespace holdfast::core {
 // Recognises errors by their words where the error code does not tell enough, for Redis 6.0 to 8
 // and Valkey 7.2 to 9.
 
+// Returns the first word of the error, such as OOM. If a command has failed inside a script, that
+// is the code of the command's error, which servers before Redis 7 do not put first.
+std::string_view ErrorCodeOf(std::string_view error_reply);
+
 // The server refuses the user name, the password, or a command that the user has no right to, also
 // within a script.
 bool IsDenial(std::string_view error_reply);
@@ -56,6 +60,9 @@ class SearchForMaster {
 }  // namespace holdfast::core
 
 namespace holdfast::detail {
+
+// Returns core::ErrorCodeOf() for the error reply behind `status`, or "" if there is none.
+std::string ErrorCodeOf(const absl::Status& status);
 
 // The status for an error reply. The message is the text of the reply: printable, at most 500
 // bytes, and without quoted arguments, since an unknown command may have been AUTH with a password.

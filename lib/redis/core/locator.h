@@ -80,8 +80,7 @@ class LinkBase {
  protected:
   ~LinkBase() = default;
 
-  // The reply to INFO in the handshake is large on servers with many features and databases.
-  Pipeline pipeline_{{.bytes = 4 * 1024 * 1024}};
+  Pipeline pipeline_{kOwnReplyLimits};
   Endpoint endpoint_;
   TimePoint connect_deadline_;
   milliseconds command_timeout_{0};

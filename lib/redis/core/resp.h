@@ -86,6 +86,11 @@ struct ReplyLimits {
   static constexpr int kDepth = 7;  // Arrays within arrays; the limit of hiredis 0.14.
 };
 
+// For the replies to Holdfast's own commands. The largest are CLUSTER SLOTS with a range for each
+// slot, INFO with many databases or modules, and the replicas that a Sentinel has ever seen.
+inline constexpr ReplyLimits kOwnReplyLimits = {.bytes = std::size_t{16} << 20,
+                                                .elements = std::size_t{1} << 20};
+
 // Splits a stream of bytes into replies. Partial and malformed replies go to the reader of hiredis.
 // After an error the stream cannot be trusted, so the ReplyReader is unusable, and a new connection
 // needs a new reader.

@@ -30,9 +30,9 @@ namespace holdfast::wire {
 struct LinkOptions {
   core::milliseconds connect_timeout{5'000};  // Until the link is ready.
   core::milliseconds command_timeout{5'000};
-  core::ReplyLimits reply_limits = {};  // Once the link is ready.
-  bool no_delay = true;                 // TCP_NODELAY.
-  core::milliseconds keep_alive{0};     // Idle time before TCP probes the connection; 0: never.
+  core::ReplyLimits reply_limits = core::kOwnReplyLimits;  // Once the link is ready.
+  bool no_delay = true;                                    // TCP_NODELAY.
+  core::milliseconds keep_alive{0};  // Idle time before TCP probes the connection; 0: never.
   std::shared_ptr<const net::TlsContext> tls = {};  // For endpoints with `tls`.
   std::shared_ptr<net::PollSet> polls = {};  // The set of the strand; null: the link makes its own.
   net::AddressChoice addresses = {};

@@ -176,7 +176,7 @@ std::shared_ptr<core::Locator> MakeSentinelLocator(const asio::any_io_executor& 
       .max_queued = kMaxSentinelRequests};
   options.link.tls = setup.sentinel_tls;
   options.link.logins = setup.sentinel_logins;
-  options.link.reply_limits = {};
+  options.link.reply_limits = core::kOwnReplyLimits;
   return std::make_shared<SentinelLocator>(executor, std::move(setup), std::move(options));
 }
 

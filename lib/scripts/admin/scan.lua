@@ -10,7 +10,7 @@
 -- out.
 
 local MAX_KEY_LENGTH = 3000
--- A reply that is too large would end the client's connection. So it has a budget of bytes, from which each key takes
+-- A large reply would delay the locks on the same connection. So it has a budget of bytes, from which each key takes
 -- its length plus a fixed amount. That also limits the number of elements.
 local MAX_REPLY_BYTES = 62000
 local BYTES_PER_ELEMENT = 64

@@ -59,6 +59,9 @@ local function has_run(command)
 end
 
 local run_id = info_text('run_id')
+if run_id == '' then
+  return {'DOUBT', 'it shows no run_id'}
+end
 if admitted_id and admitted_id ~= run_id then
   return {'DOUBT', 'it was restarted with its data'}
 end
@@ -102,8 +105,8 @@ local function why_server_is_suspect()
     end
   end
   -- This script has just run INFO, so statistics that lack it are incomplete.
-  if not has_run('info') or run_id == '' then
-    return 'it hides its command statistics or its run_id'
+  if not has_run('info') then
+    return 'it hides its command statistics'
   end
   return find_suspect_command('config|resetstat', 'replicaof', 'slaveof', 'failover')
 end

@@ -315,5 +315,21 @@ TEST(LimitsTest, ATakeoverChoosesNeitherModeNorKeptTime) {
   EXPECT_THAT(check({.firing = Firing()}), IsRefusedFor("or a job"));
 }
 
+TEST(LimitsTest, MinTtlIsAtMostMaxTtl) {
+  EXPECT_THAT(CheckWith([](ClientOptions& options) { options.min_ttl = 30s; }), IsOk());
+  EXPECT_THAT(CheckWith([](ClientOptions& options) { options.min_ttl = 31s; }),
+              IsRefusedFor("`min_ttl` of 31 s exceeds `max_ttl` of 30 s"));
+  EXPECT_THAT(CheckWith([](ClientOptions& options) { options.min_ttl = -1s; }),
+              IsRefusedFor("`min_ttl` is negative"));
+}
+
+TEST(LimitsTest, MinTtlNeitherLowersATtlNorExceedsMaxHold) {
+  EXPECT_EQ(RaisedTtl(10s, 0s, 0s), 10s);
+  EXPECT_EQ(RaisedTtl(10s, 30s, 0s), 30s);
+  EXPECT_EQ(RaisedTtl(10s, 30s, 20s), 20s);
+  EXPECT_EQ(RaisedTtl(10s, 30s, 1h), 30s);
+  EXPECT_EQ(RaisedTtl(10s, 5s, 20s), 10s);
+}
+
 }  // namespace
 }  // namespace holdfast::core::limits_test

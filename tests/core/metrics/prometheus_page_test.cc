@@ -47,6 +47,12 @@ TEST(PrometheusPage, RefusesWhatAScrapeWouldRefuse) {
       {{R"(x{a="\)"}, "expected"},
       {{R"(x{a="1" b="2"} 1)"}, "expected"},
       {{"x{"}, "expected"},
+      {{"x 1", R"({"x"} 2)"}, "occurs twice"},
+      {{R"(x{a="1"} 1)", R"(x{"a"="1"} 2)"}, "occurs twice"},
+      {{R"(x{"y"} 1)"}, "expected"},
+      {{R"({x} 1)"}, "expected"},
+      {{R"({a="1"} 1)"}, "expected"},
+      {{R"({"x","y"} 1)"}, "expected"},
       {{"x"}, "expected"},
       {{"<html>"}, "expected"}};
   for (const auto& [texts, problem] : cases) {
@@ -54,6 +60,15 @@ TEST(PrometheusPage, RefusesWhatAScrapeWouldRefuse) {
     EXPECT_TRUE(absl::IsInvalidArgument(status)) << texts[0];
     EXPECT_THAT(std::string(status.message()), HasSubstr(problem));
   }
+}
+
+TEST(PrometheusPage, NamesMayBeInQuotes) {
+  const std::string comments = "# HELP \"shop.time\" Of orders.\n# TYPE \"shop.time\" summary\n";
+  const std::string first = "{\"shop.time_sum\",\"shop.region\"=\"eu\"} 3\n";
+  const std::string second = "{region=\"us\", \"shop.time_count\"} 4\n";
+  const std::string other = "# TYPE \"1st\" gauge\n{\"1st\"} 1\n";
+  EXPECT_EQ(JoinPrometheusTexts({comments + first + other, comments + second}).value(),
+            comments + first + second + other);
 }
 
 }  // namespace

@@ -117,8 +117,8 @@ TEST(ClusterSlotsTest, ErrorsOfTheServerKeepTheirSense) {
 
 TEST(ClusterSlotsTest, TooManyNodesAreRefused) {
   std::string text = "[[0 16383";
-  for (int i = 0; i < 1001; ++i) text += " ['a' " + std::to_string(i + 1) + "]";
-  EXPECT_EQ(Read(text + "]]"), "CLUSTER SLOTS of asked:7000: more than 1000 nodes");
+  for (int i = 0; i < 4001; ++i) text += " ['a' " + std::to_string(i + 1) + "]";
+  EXPECT_EQ(Read(text + "]]"), "CLUSTER SLOTS of asked:7000: more than 4000 nodes");
 }
 
 TEST(ClusterSlotsTest, TheLargestTopologyIsRead) {
@@ -137,11 +137,11 @@ TEST(ClusterSlotsTest, TheLargestTopologyIsRead) {
 
 TEST(ClusterSlotsTest, TooManyMastersAreRefused) {
   std::string text = "[";
-  for (int i = 0; i < 1001; ++i) {
+  for (int i = 0; i < 4001; ++i) {
     const std::string number = std::to_string(i);
     text += "[" + number + " " + number + " ['a' " + std::to_string(i + 1) + "]]";
   }
-  EXPECT_EQ(Read(text + "]"), "CLUSTER SLOTS of asked:7000: more than 1000 nodes");
+  EXPECT_EQ(Read(text + "]"), "CLUSTER SLOTS of asked:7000: more than 4000 nodes");
 }
 
 TEST(ClusterSlotsTest, AnIdThatIsNoShortWordIsIgnored) {

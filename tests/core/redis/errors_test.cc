@@ -138,7 +138,8 @@ TEST(CauseTest, FollowsFromAnErrorReplyAndSurvivesRewording) {
   const std::pair<const char*, NodeCause> cases[] = {
       {"NOAUTH Authentication required.", NodeCause::kNeedsPassword},
       {"NOPERM no permissions", NodeCause::kLacksPermission},
-      {"ERR Error running script (f_1): -OOM command not allowed", NodeCause::kOutOfMemory},
+      {"ERR Error running script (call to f_1): @user_script:1: -OOM command not allowed",
+       NodeCause::kOutOfMemory},
       {"OOM command not allowed", NodeCause::kOutOfMemory},
       {"NOREPLICAS Not enough good replicas to write.", NodeCause::kTooFewReplicas},
       {"WRONGPASS invalid username-password pair", NodeCause::kOther}};

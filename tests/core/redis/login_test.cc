@@ -32,7 +32,7 @@ class LoginTest : public ::testing::Test, public Pipeline::Receiver {
   void OnReply(Tag tag, ReplyView reply) override { state_ = login_.OnReply(tag, reply); }
   void OnNoReply(Tag) override {}
 
-  Pipeline pipeline_;
+  Pipeline pipeline_{kOwnReplyLimits};
   Login login_;
   State state_ = State::kUnderWay;
 };
@@ -171,6 +171,11 @@ TEST(StatusOfTest, NamesTheServerAndSaysWhetherTimeMayMendIt) {
   EXPECT_EQ(StatusOf(server, {Vote::kDown, "no"}), absl::UnavailableError("a:6379: no"));
   EXPECT_EQ(StatusOf(server, {Vote::kDenied, "no"}), absl::PermissionDeniedError("a:6379: no"));
   EXPECT_EQ(StatusOf(server, {Vote::kError, "no"}), absl::InternalError("a:6379: no"));
+}
+
+TEST_F(LoginTest, AServerThatCannotSaveIsReadyForReads) {
+  Start();
+  EXPECT_EQ(Receive("-MISCONF Redis is configured to save RDB snapshots\r\n"), State::kDone);
 }
 
 }  // namespace

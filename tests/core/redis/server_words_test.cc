@@ -55,5 +55,25 @@ TEST(ServerWordsTest, AServerLoadsItsDataWhateverItsName) {
   EXPECT_FALSE(IsLoading("ERR Redis is loading the dataset in memory"));
 }
 
+TEST(ServerWordsTest, TheCodeOfACommandIsFoundInTheErrorsOfRedis6) {
+  const std::string raised = "ERR Error running script (call to f_ab23): @user_script:2: ";
+  for (const std::string& start :
+       {raised + "@user_script: 2: -", std::string("@user_script: 221: -")}) {
+    const std::string full = start + "OOM command not allowed when used memory > 'maxmemory'.";
+    EXPECT_EQ(CauseOfReply(full), NodeCause::kOutOfMemory);
+    EXPECT_FALSE(LacksCommand(full));
+    EXPECT_EQ(detail::ErrorCodeOf(detail::ErrorReplyStatus(full)), "OOM");
+    EXPECT_FALSE(
+        LacksCommand(start + "MISCONF Commands that may modify the data set are disabled"));
+    EXPECT_TRUE(ShowsReplica(start + "READONLY You can't write against a read only replica."));
+    EXPECT_TRUE(LacksReplicas(start + "NOREPLICAS Not enough good replicas to write."));
+  }
+  EXPECT_TRUE(LacksCommand("@user_script: 2: Unknown Redis command called from Lua script"));
+  EXPECT_EQ(ErrorCodeOf(raised + "WRONGTYPE Operation against a key"), "WRONGTYPE");
+  EXPECT_EQ(ErrorCodeOf("OOM command not allowed script: on @user_script:2."), "OOM");
+  EXPECT_EQ(ErrorCodeOf("ERR Error running script"), "ERR");
+  EXPECT_EQ(ErrorCodeOf("@user_script: 2:"), "");
+}
+
 }  // namespace
 }  // namespace holdfast::core::server_words_test

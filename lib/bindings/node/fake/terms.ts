@@ -19,9 +19,10 @@ const LONGEST_OWNER_BYTES = 256;
 const LONGEST_KEEP_FOR = 30 * DAY;
 const RELEASE_TOKEN = /^[0-9a-f]{32}(-(\d{1,3}|1000))?$/;
 
-/** What a fake client takes from a configuration: `maxTtl`, and the section `lock`. */
+/** What a fake client takes from a configuration: `maxTtl`, `minTtl`, and the section `lock`. */
 export interface Settings {
   maxTtl: number;
+  minTtl?: number;
   ttl?: number;
   wait?: number;
   maxHold?: number;
@@ -171,12 +172,14 @@ export function toTerms(
 ): Terms {
   const names = namesOf(givenNames);
   const ttl = ttlOf(options, settings);
+  const maxHold = maxHoldOf(options, settings, ttl);
+  const minTtl = maxHold === undefined ? 0 : Math.min(settings.minTtl ?? 0, maxHold);
   const run = runOf(options, names);
   return {
     names,
-    ttl,
+    ttl: Math.max(ttl, minTtl),
     wait: waitOf(options, run ? DEFAULT_JOB_WAIT : (settings.wait ?? 0)),
-    maxHold: maxHoldOf(options, settings, ttl),
+    maxHold,
     shared: options.shared ?? false,
     permits: permitsOf(options, names),
     run,

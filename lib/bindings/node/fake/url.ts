@@ -32,6 +32,7 @@ const SETTING_KEYS = new Set([
   'exclude',
   'passwordFile',
   'maxTtl',
+  'minTtl',
   'membership',
   'pauseForPollers',
   'newInstallation',
@@ -90,16 +91,23 @@ function toDurationOrForever(key: string, value: unknown): number | undefined {
   return duration;
 }
 
+function toMinTtl(value: unknown): number {
+  demand(!/^\d+$/.test(String(value)), 'minTtl needs a unit, such as 30s or 5m');
+  return toDuration('minTtl', value) ?? 0;
+}
+
 function toSettings(config: Config): Settings {
   const lock = config.lock ?? {};
   demand(isMap(lock), "lock in the configuration must be an object, such as { wait: '5s' }");
   const settings = {
     maxTtl: toDuration('maxTtl', config.maxTtl) ?? DEFAULT_MAX_TTL,
+    minTtl: toMinTtl(config.minTtl),
     ttl: toDuration('ttl', lock.ttl),
     wait: toDurationOrForever('wait', lock.wait),
     maxHold: toDurationOrForever('maxHold', lock.maxHold),
   };
   checkRange('maxTtl', settings.maxTtl, SHORTEST_TTL, DAY);
+  checkRange('minTtl', settings.minTtl, 0, settings.maxTtl);
   if (settings.ttl !== undefined) checkTtlLimits(settings.ttl, settings);
   demand(
     !settings.maxHold || settings.maxHold >= (settings.ttl ?? SHORTEST_TTL),
@@ -128,9 +136,9 @@ export function hasOnlySettings(config: object): boolean {
 }
 
 function configOfEnvironment(): Config {
-  const { HOLDFAST_NODES, HOLDFAST_MAX_TTL, HOLDFAST_CONFIG } = process.env;
+  const { HOLDFAST_NODES, HOLDFAST_MAX_TTL, HOLDFAST_MIN_TTL, HOLDFAST_CONFIG } = process.env;
   const maxTtlOfFile = HOLDFAST_CONFIG ? DAY : undefined; // The file may allow any ttl.
-  return { nodes: HOLDFAST_NODES, maxTtl: HOLDFAST_MAX_TTL || maxTtlOfFile };
+  return { nodes: HOLDFAST_NODES, maxTtl: HOLDFAST_MAX_TTL || maxTtlOfFile, minTtl: HOLDFAST_MIN_TTL || undefined };
 }
 
 function configOfText(text: string): Config | undefined {

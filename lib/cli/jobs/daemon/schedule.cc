@@ -106,7 +106,7 @@ nlohmann::ordered_json PreviewAsJson(const Job& job, sys_seconds now) {
           {"missed", MissedWord(options.missed)},
           {"unknown", options.unknown == Unknown::kRun ? "run" : "skip"},
           {"spread_ms", milliseconds(options.spread).count()},
-          {"ttl_ms", time(options.ttl)},
+          {"ttl_ms", time(std::max(options.ttl, job.raised_ttl))},
           {"max_hold_ms", time(options.max_run)},
           {"timeout_ms", time(settings.timeout)},
           {"retries", options.retries},

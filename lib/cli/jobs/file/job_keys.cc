@@ -217,13 +217,25 @@ milliseconds TtlOfJob(const ConfigValue& map, const JobOptions& options) {
   return detail::DefaultTtlWithin(AcquireOptions().ttl, options.max_run);
 }
 
+// Returns the TTL to which `minTtl` raises the job's, or 0 if it does not.
+milliseconds RaisedTtlOfJob(const JobEntry& entry) {
+  const JobOptions& options = entry.options;
+  const milliseconds usual = options.ttl.count() > 0
+                                 ? options.ttl
+                                 : detail::DefaultTtlWithin(entry.configured.ttl, options.max_run);
+  const milliseconds raised = core::RaisedTtl(usual, entry.configured.min_ttl, options.max_run);
+  return raised > usual ? raised : milliseconds(0);
+}
+
 // This is no error, because the configuration can change, and can differ between hosts.
 void WarnOfConfiguredTtl(const ConfigValue& map, const JobEntry& entry, ConfigReader& reader) {
   const auto& grace = entry.settings.grace;
-  if (entry.options.ttl.count() > 0 || !grace || *grace * 2 < entry.configured_ttl) return;
+  const milliseconds ttl =
+      core::RaisedTtl(entry.configured.ttl, entry.configured.min_ttl, entry.options.max_run);
+  if (entry.options.ttl.count() > 0 || !grace || *grace * 2 < ttl) return;
   reader.Notice(map, absl::StrCat("every run will fail, because grace is not under half of the "
                                   "configuration's ttl (",
-                                  WithUnit(entry.configured_ttl), "); give the job a longer ttl"));
+                                  WithUnit(ttl), "); give the job a longer ttl"));
 }
 
 void CheckJobEntry(const ConfigValue& map, const JobEntry& entry, ConfigReader& reader) {
@@ -322,7 +334,7 @@ JobEntry InitialEntry(const JobDefaults& configured) {
   JobEntry entry;
   entry.options.unknown = configured.unknown;
   entry.options.missed = configured.missed;
-  entry.configured_ttl = configured.ttl;
+  entry.configured = configured;
   return entry;
 }
 
@@ -383,7 +395,8 @@ void AddJob(const ConfigValue& map, JobEntry entry, ConfigReader& reader, std::v
                   .options = entry.options,
                   .settings = std::move(entry.settings),
                   .enabled = entry.enabled && !times->never,
-                  .line = map.line});
+                  .line = map.line,
+                  .raised_ttl = RaisedTtlOfJob(entry)});
   jobs.back().text_size = CheckJobTexts(map, jobs.back(), reader);
   total_size += jobs.back().text_size;
   if (jobs.size() > kMostJobs || total_size > kMostTotalSize) {

@@ -40,7 +40,7 @@ struct JobEntry {
   JobCommand command = {};
   JobCommand on_failure = {};
   JobOptions options = {.ttl = std::chrono::milliseconds(0)};
-  std::chrono::milliseconds configured_ttl = JobDefaults().ttl;  // Applies if `options` has none.
+  JobDefaults configured = {};  // Its TTL applies if `options` has none.
   JobSettings settings = {};
   bool enabled = true;
 

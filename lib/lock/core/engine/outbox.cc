@@ -143,8 +143,7 @@ const ScriptCall& Outbox::CallFor(const Recipient& to) {
     return call_;
   }
   call_variant_ = variant;
-  const Script& script = encoder.script != nullptr ? *encoder.script : *first.query->query.script;
-  call_.Clear(script, call_join_criteria_.with_text);
+  call_.Clear(ScriptOf(encoder, first), call_join_criteria_.with_text);
   call_.SetWrapped(variant.is_wrapped);
   encoder.write(rounds_, to, call_);
   return call_;

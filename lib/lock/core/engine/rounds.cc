@@ -306,14 +306,15 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
     AddRequest(round, this_node, with_text, now);
     return;
   }
-  NodeProblem problem = nodes_.ProblemOfReply(node, error);
+  const Script& script = ScriptOf(ScriptEncoderOf(round), round);
+  NodeProblem problem = nodes_.ProblemOfReply(node, script, error);
   const bool lacks_command = problem.vote == Vote::kError && LacksCommand(error);
   if (round.kind() == RequestKind::kWait) {
     // The error may concern only the commands or keys of queues, so polling may still work.
     if (lacks_command || problem.vote == Vote::kDenied) round.queue.denied.set(node);
   } else if (lacks_command && traits.decider == RequestTraits::kAcquirer) {
     nodes_.OnMissingCommand(node);
-    problem = MissingCommandProblem(error);
+    problem = MissingCommandProblem(error, &script);
   }
   if (IsRefusedForKeys(error)) {
     const bool is_own_denial = Confirmations::WasSentAlone(round) && problem.vote == Vote::kDenied;

@@ -14,6 +14,8 @@
 namespace holdfast::core {
 namespace {
 
+constexpr char kIdOfUnknownServer[] = "0000000000000000000000000000000000000000";
+
 // How often a node that stores another configuration is checked again.
 constexpr milliseconds kMismatchPollInterval{5'000};
 
@@ -235,7 +237,8 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
 
   node.run_id = handshake.info.run_id;
   node.server = handshake.server;
-  node.server_identity = node.run_id;
+  // A server without a run_id always counts as the same process (see MissingRunIdRefusal).
+  node.server_identity = node.run_id.empty() ? kIdOfUnknownServer : node.run_id;
   // A server that became a replica and then a master again has the data of another server, but
   // still its own run_id. The replication offset makes it count as a different server.
   if (!handshake.info.promotion_offset.empty()) {

@@ -117,6 +117,18 @@ Explanation HiddenInfoWarning() {
       {"Allow +info, connect without the proxy, or use three independent servers"}};
 }
 
+// Without a run_id, a restart or failover is noticed only if the guard is lost. A user may accept
+// that of a single server. Among several, one server could also vote under two names.
+std::string MissingRunIdRefusal(bool is_only_server, const AdmissionOptions& options) {
+  const std::string problem =
+      "its INFO shows no run_id, so Holdfast cannot notice a failover or a restart with old data, "
+      "after which a lock could have two holders; ";
+  if (!is_only_server) return problem + "such a server can only be used as a client's only server";
+  if (IsAcknowledged(WarningKind::kHiddenFailOver, options.acknowledged_warnings)) return "";
+  return problem + "use another server, or to accept this risk, set " +
+         AcknowledgementOf(WarningKind::kHiddenFailOver, options.setting_style);
+}
+
 constexpr char kForcedQuarantineText[] = "an operator has put it into quarantine";
 
 // A running server can lose its data by a flush or by evictions.
@@ -196,6 +208,11 @@ std::string Admission::HandshakeRefusal(int index) const {
   if (!node.connected) return "";
   if (node.handshake.info.replica) return "it is a replica, and only masters can hold locks";
   const SettingStyle style = options_.setting_style;
+  if (node.run_id.empty()) {
+    const bool is_only_server = node_count() == 1 && !IsSeat(index) && !node.handshake.group;
+    std::string refusal = MissingRunIdRefusal(is_only_server, options_);
+    if (!refusal.empty()) return refusal;
+  }
   if (IsSeat(index) && !node.handshake.info.cluster) {
     return "it is not part of a Redis Cluster, so list it in " + kNodesSetting.ForStyle(style) +
            ", not in " + kClusterSetting.ForStyle(style);

@@ -4,16 +4,21 @@
 
 namespace holdfast::core {
 
-// Acquire attempts with the same `now` share one reading of the wall clock, but each proposes a
-// larger fencing token than the one before. For a lock without a counter, a node picks the proposal
-// or its own largest counter plus one, whichever is larger. A repeated proposal would lose to that
-// counter, which can differ between nodes, and so they would disagree on the token.
+// Each acquire attempt proposes a larger fencing token than the one before, even within the same
+// microsecond. For a lock without a counter, a node picks the proposal or its own largest counter
+// plus one, whichever is larger. A repeated proposal would lose to that counter, which can differ
+// between nodes, and so they would disagree on the token. Attempts with the same `now` share one
+// reading of the wall clock.
 std::int64_t FenceProposer::Propose(TimePoint now) {
+  // A longer lead of the last proposal means that the clock was set back.
+  constexpr std::int64_t kLongestLeadUs = 1'000'000;
   if (!is_enabled_) return 0;
   const bool is_same_moment = proposed_at_ == now;
   proposed_at_ = now;
   const std::int64_t by_clock = is_same_moment ? last_proposal_ + 1 : wall_clock_.UnixMicros();
-  return std::max(by_clock, largest_counter_ + 1);
+  const std::int64_t least = std::max(by_clock, largest_counter_ + 1);
+  if (last_proposal_ - least >= kLongestLeadUs) return least;
+  return std::max(least, last_proposal_ + 1);
 }
 
 // Fencing counters are Unix times in microseconds, and one that is over a day ahead is ignored.

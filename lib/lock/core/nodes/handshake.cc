@@ -187,7 +187,7 @@ NodeProblem Handshake::ProblemOfStep(Tag tag, std::string_view error) const {
     return AdvisedProblem(Vote::kRefused, "it cannot name connections: " + problem.reason,
                           {"Remove the client name"});
   }
-  return MissingCommandProblem(error);
+  return MissingCommandProblem(error, /*script=*/nullptr);
 }
 
 void Handshake::ReadReply(Tag tag, ReplyView reply) {
@@ -259,12 +259,7 @@ void Handshake::ReadClusterSlots(ReplyView reply) {
 void Handshake::ReadInfo(ReplyView reply) {
   if (!ParseInfo(reply.text(), result_.info)) {
     Fail({Vote::kError, "not a Redis server: its reply to INFO is invalid", NodeCause::kNotRedis});
-    return;
   }
-  if (!result_.info.run_id.empty()) return;
-  Fail({Vote::kRefused,
-        "its INFO shows no run_id, so Holdfast could not notice a restart that loses locks; "
-        "use another server"});
 }
 
 void Handshake::FailOnSentinelOrDeferredError() {

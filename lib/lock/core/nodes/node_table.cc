@@ -203,6 +203,7 @@ void NodeTable::SendGuardRequest(int node, Admission::Request request, bool with
 }
 
 void NodeTable::OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now) {
+  const auto request = static_cast<Admission::Request>(tag % kWithScriptTextBit);
   if (!reply.is_error()) {
     admission_.OnAnswer(node, reply, now);
     // The handshake overestimates the clock offset if the server was slow then. The time in this
@@ -213,23 +214,23 @@ void NodeTable::OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now) 
       offset_ms = std::min(offset_ms, node_ms + 1 - FloorMs(nodes_[node].guard_request_sent_at));
     }
   } else if (reply.text().starts_with("NOSCRIPT") && (tag & kWithScriptTextBit) == 0) {
-    const auto request = static_cast<Admission::Request>(tag % kWithScriptTextBit);
     SendGuardRequest(node, request, /*with_text=*/true, now);
     return;
   } else if (LacksCommand(reply.text())) {
     OnMissingCommand(node);
-    admission_.OnNoAnswer(node, MissingCommandProblem(reply.text()), now);
+    admission_.OnNoAnswer(node, MissingCommandProblem(reply.text(), &ScriptOf(request)), now);
   } else {
-    admission_.OnNoAnswer(node, ProblemOfReply(node, reply.text()), now);
+    admission_.OnNoAnswer(node, ProblemOfReply(node, ScriptOf(request), reply.text()), now);
   }
   AdvanceAdmission(node, now);
   WarnAboutPrefixes(node);
 }
 
-NodeProblem NodeTable::ProblemOfReply(int node, std::string_view error_reply) const {
+NodeProblem NodeTable::ProblemOfReply(int node, const Script& script,
+                                      std::string_view error_reply) const {
   std::string_view hash_tag = admission_.guard_key(node);
   hash_tag.remove_suffix(kGuardKey.size());
-  NodeProblem problem = ProblemOfScript(error_reply, hash_tag, context_.options.key_prefix);
+  NodeProblem problem = ProblemOfScript(error_reply, script, hash_tag, context_.options.key_prefix);
   return WithUsualRemedies(std::move(problem), style());
 }
 

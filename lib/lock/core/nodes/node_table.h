@@ -180,7 +180,7 @@ class NodeTable {
   // Returns why the node does not vote.
   NodeProblem ProblemOf(int node, TimePoint now) const;
   // Returns the problem behind the node's error reply to a script.
-  NodeProblem ProblemOfReply(int node, std::string_view error_reply) const;
+  NodeProblem ProblemOfReply(int node, const Script& script, std::string_view error_reply) const;
   // Returns why the last connection ended.
   const NodeProblem& last_problem(int node) const { return nodes_[node].problem; }
   std::vector<NodeStatus> Statuses(TimePoint now) const;

@@ -10,7 +10,6 @@
 #include "absl/strings/str_split.h"
 #include "base/text.h"
 #include "redis/core/errors.h"
-#include "scripts/scripts.h"
 
 namespace holdfast::core {
 namespace {
@@ -23,31 +22,38 @@ std::string_view WordAfter(std::string_view start, std::string_view text) {
   return {text.begin(), std::ranges::find_if_not(text, absl::ascii_isalnum)};
 }
 
-// Returns the command that a script was refused, or "". The error has only the script's SHA-1 and
-// the number of the line.
-std::string CommandAtFailedLine(std::string_view error_reply) {
-  // Scripts return the refusal of SET instead of raising it, so it has no line.
-  if (error_reply.ends_with("script") || error_reply.ends_with("subcommand")) return "SET";
-  const std::size_t number =
-      ParseNumber<std::size_t>(WordAfter("@user_script:", error_reply)).value_or(0);
-  for (const Script* const script : AllScripts()) {
-    if (error_reply.find(script->sha1) == error_reply.npos) continue;
-    const std::vector<std::string> lines = absl::StrSplit(ToAbsl(script->text), '\n');
-    if (number == 0 || number > lines.size()) break;
-    const std::string& line = lines[number - 1];
-    const bool is_repeated_write = line.ends_with("return call(...)");  // See allow_writes.lua.
-    if (is_repeated_write) return std::string(WordAfter("_when_full(redis.call, '", script->text));
-    return std::string(WordAfter("redis.call('", line));
+// Returns the command that the script calls in this line, or "".
+std::string CommandInLine(const Script& script, std::size_t number) {
+  const std::vector<std::string> lines = absl::StrSplit(ToAbsl(script.text), '\n');
+  if (number == 0 || number > lines.size()) return "";
+  const std::string& line = lines[number - 1];
+  const bool is_repeated_write = line.ends_with("return call(...)");  // See allow_writes.lua.
+  if (is_repeated_write) return std::string(WordAfter("_when_full(redis.call, '", script.text));
+  return std::string(WordAfter("redis.call('", line));
+}
+
+// Returns the command that `script` was refused, or "". The error has only the number of the line.
+std::string RefusedCommand(std::string_view error_reply, const Script& script) {
+  const auto number = ParseNumber<std::size_t>(WordAfter("@user_script:", error_reply));
+  if (!number) {
+    // Scripts return the refusal of SET instead of raising it, so the server adds no line.
+    const bool is_bare = error_reply.ends_with("script") || error_reply.ends_with("subcommand");
+    return is_bare ? "SET" : "";
   }
-  return "";
+  std::string plain = CommandInLine(script, *number);
+  if (script.wrapped == nullptr || error_reply.find(script.sha1) != error_reply.npos) return plain;
+  std::string wrapped = CommandInLine(*script.wrapped, *number);
+  if (plain.empty() || error_reply.find(script.wrapped->sha1) != error_reply.npos) return wrapped;
+  // Valkey 9.1 leaves out the SHA-1, which would show whether the script ran inside its wrapper.
+  return wrapped.empty() || wrapped == plain ? plain : plain + " or " + wrapped;
 }
 
 }  // namespace
 
-NodeProblem MissingCommandProblem(std::string_view error_reply) {
+NodeProblem MissingCommandProblem(std::string_view error_reply, const Script* script) {
   // Leaves out the arguments that the error quotes, which may be a script or a lock's token.
   const std::string_view words = error_reply.substr(0, error_reply.find(", with args beginning"));
-  std::string command = CommandAtFailedLine(error_reply);
+  std::string command = script == nullptr ? "" : RefusedCommand(error_reply, *script);
   if (!command.empty()) command += " inside scripts: ";
   NodeProblem problem = {
       Vote::kRefused,
@@ -57,11 +63,11 @@ NodeProblem MissingCommandProblem(std::string_view error_reply) {
   return problem;
 }
 
-NodeProblem ProblemOfScript(std::string_view error_reply, std::string_view hash_tag,
-                            std::string_view key_prefix) {
+NodeProblem ProblemOfScript(std::string_view error_reply, const Script& script,
+                            std::string_view hash_tag, std::string_view key_prefix) {
   NodeProblem problem = ProblemOf(error_reply);
   if (problem.vote == Vote::kError && LacksCommand(error_reply)) {
-    const NodeProblem missing = MissingCommandProblem(error_reply);
+    const NodeProblem missing = MissingCommandProblem(error_reply, &script);
     problem.reason = missing.reason;
     problem.remedies = missing.remedies;
   }
@@ -74,7 +80,7 @@ NodeProblem ProblemOfScript(std::string_view error_reply, std::string_view hash_
     absl::StrAppend(&problem.reason, "; the ACL must allow the keys ", any_tag, "holdfast:* and ",
                     any_tag, Printable(key_prefix), "*");
   } else if (mentions(" command")) {
-    const std::string command = CommandAtFailedLine(error_reply);
+    const std::string command = RefusedCommand(error_reply, script);
     if (!command.empty()) absl::StrAppend(&problem.reason, "; the ACL must allow ", command);
   }
   return problem;

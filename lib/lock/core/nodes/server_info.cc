@@ -84,6 +84,23 @@ bool IsRdbBackupClient(const Line& line) {
          line.value.find(",state=online") == line.value.npos;
 }
 
+// With dual-channel replication, Valkey lists a replica twice while it receives its first copy of
+// the data. Before and after that, it has only one of the two channels, and then counts as it is.
+class SyncChannels {
+ public:
+  void Count(const Line& line) {
+    if (!line.key.starts_with("slave") || IsRdbBackupClient(line)) return;
+    if (line.value.find(",type=rdb-channel") != line.value.npos) ++for_snapshots_;
+    if (line.value.find(",type=main-channel") != line.value.npos) ++for_changes_;
+  }
+
+  int replicas_listed_twice() const { return std::min(for_snapshots_, for_changes_); }
+
+ private:
+  int for_snapshots_ = 0;
+  int for_changes_ = 0;
+};
+
 // Copies the line's value to `into`, if it is one of the fields that matter.
 void ApplyInfoLine(const Line& line, ServerInfo& into) {
   if (line.key == "run_id") {
@@ -144,13 +161,16 @@ constexpr const char* kWarningNames[] = {
 
 bool ParseInfo(std::string_view text, ServerInfo& into) {
   bool is_info = false;
+  SyncChannels channels;
   while (!text.empty()) {
     const std::string_view text_line = TakeLine(text);
     const Line line = ParseLine(text_line);
     ApplyInfoLine(line, into);
+    channels.Count(line);
     // A section may consist of its heading only.
     if (!line.key.empty() || text_line.starts_with("# ")) is_info = true;
   }
+  into.replicas = std::max(into.replicas - channels.replicas_listed_twice(), 0);
   return is_info;
 }
 

@@ -67,7 +67,7 @@ enum class WarningKind {
   kFailOver,        // The master would go on writing after a fail-over.
   kFewSentinels,    // The client's options list only some of the Sentinels.
   kGuardSize,       // The copies of keys in the guard take much of maxmemory.
-  kHiddenFailOver,  // A proxy may be hiding restarts and fail-overs.
+  kHiddenFailOver,  // A proxy, or the lack of a run_id, may be hiding restarts and fail-overs.
   kIoThreads,       // I/O threads may acknowledge a write before its fsync.
   kKeyPrefix,       // Other clients use another key prefix.
   kNodeFilter,      // The filtered quorum is no majority of the listed servers.

@@ -19,7 +19,7 @@
 namespace holdfast::core {
 
 // A larger topology is refused.
-inline constexpr std::size_t kMaxClusterNodes = 1000;
+inline constexpr std::size_t kMaxClusterNodes = 4000;  // Valkey 9 supports 2,000.
 
 struct SlotRange {
   std::uint16_t first = 0;

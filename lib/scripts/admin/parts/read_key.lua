@@ -3,8 +3,8 @@
 -- Takes:   hash_tag, read_any_type()
 -- Defines: read_key(), stored_permit_limit(), reserve_reply_bytes(), reply_bytes_left, BYTES_PER_ELEMENT
 
--- A reply with more than 64 KiB of text or 1,024 elements would end the client's connection. One budget covers both
--- limits: each element of the reply takes its length plus BYTES_PER_ELEMENT from reply_bytes_left.
+-- A large reply would delay the locks on the same connection. So each element of the reply takes its length
+-- plus BYTES_PER_ELEMENT from a budget.
 local reply_bytes_left = 62000
 local BYTES_PER_ELEMENT = 64
 

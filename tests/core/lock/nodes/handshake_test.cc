@@ -438,14 +438,6 @@ TEST_F(HandshakeTest, OverlapIsTheLagAndTwoSeconds) {
   }
 }
 
-TEST_F(HandshakeTest, ServerWithoutARunIdIsNoRedis) {
-  Start();
-  Receive(kTime);
-  EXPECT_EQ(Receive(Bulk("# Server\r\nuptime_in_seconds:77\r\n")), State::kFailed);
-  EXPECT_EQ(handshake_.problem().vote, Vote::kRefused);
-  EXPECT_THAT(handshake_.problem().reason, HasSubstr("run_id"));
-}
-
 TEST(ProblemTest, ErrorReplyIsShownPrintable) {
   EXPECT_EQ(ProblemOf("NOPERM\x1b[2J").reason, "NOPERM\\x1b[2J");
   EXPECT_EQ(ProblemOf("ERR x").vote, Vote::kError);

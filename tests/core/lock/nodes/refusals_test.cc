@@ -25,7 +25,7 @@ std::string ErrorAt(const char* error, const Script& script, std::string_view co
 }
 
 std::string ReasonOf(const std::string& error, std::string_view hash_tag = "") {
-  return ProblemOfScript(error, hash_tag, "app:").reason;
+  return ProblemOfScript(error, kAdmitScript, hash_tag, "app:").reason;
 }
 
 TEST(RefusalsTest, TheFailedLineNamesTheCommand) {
@@ -45,7 +45,7 @@ TEST(RefusalsTest, WritesAreNamedWithoutALineOfTheirOwn) {
 TEST(RefusalsTest, AnUnknownLineNamesNoCommand) {
   for (const std::string& error :
        {ErrorAt(kDenied, kAdmitScript, 0), ErrorAt(kDenied, kAdmitScript, 1'000'000),
-        ErrorAt(kDenied, kMarkerScript, 1), absl::StrCat(kDenied, ".")}) {
+        ErrorAt(kDenied, kAdmitScript, 1), absl::StrCat(kDenied, ".")}) {
     EXPECT_THAT(ReasonOf(error), Not(HasSubstr("must allow"))) << error;
   }
 }
@@ -60,6 +60,36 @@ TEST(RefusalsTest, ADeniedKeyNamesBothPatterns) {
 TEST(RefusalsTest, OtherErrorsStayAsTheyAre) {
   for (const std::string error : {"OOM out of memory", "NOPERM no access to the channel"}) {
     EXPECT_EQ(ReasonOf(error), error);
+  }
+}
+
+TEST(RefusalsTest, TheLineIsFoundInTheWordsOfEachServer) {
+  const auto line_of = [](const Script& script, std::string_view code) {
+    return 1 + std::ranges::count(script.text.substr(0, script.text.find(code)), '\n');
+  };
+  for (const Script* const script : {&kExtendScript, kExtendScript.wrapped}) {
+    const auto line = line_of(*script, "redis.call('PEXPIRE'");
+    const std::string sha1(script->sha1);
+    const std::string errors[] = {
+        ErrorAt(kUnknown, *script, line),
+        absl::StrCat("ERR Error running script (call to f_", sha1, "): @user_script:", line,
+                     ": @user_script: ", line, ": Unknown Redis command called from Lua script"),
+        absl::StrCat("ERR Unknown command called from script script: on @user_script:", line, ".")};
+    for (const std::string& error : errors) {
+      EXPECT_THAT(MissingCommandProblem(error, &kExtendScript).reason,
+                  ::testing::ContainsRegex("PEXPIRE( or [A-Z]+)? inside scripts"));
+    }
+  }
+}
+
+TEST(RefusalsTest, WithoutTheHashOfTheScriptBothOfItsFormsAreConsidered) {
+  const Script wrapped = {"wrapped", "2222", "redis.call('HGET')\nredis.call('SET')\n\n"};
+  const Script plain = {"plain", "1111", "redis.call('GET')\nredis.call('SET')\nredis.call('DEL')",
+                        &wrapped};
+  const std::pair<int, std::string> lines[] = {{1, "GET or HGET"}, {2, "SET"}, {3, "DEL"}};
+  for (const auto& [line, command] : lines) {
+    const std::string error = absl::StrCat(kUnknown, " script: on @user_script:", line, ".");
+    EXPECT_THAT(MissingCommandProblem(error, &plain).reason, HasSubstr(": " + command + " inside"));
   }
 }
 

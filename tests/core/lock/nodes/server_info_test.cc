@@ -177,5 +177,19 @@ TEST(ServerInfoTest, AReplicaShowsItsMasterAndItsMemoryLimit) {
   EXPECT_EQ(info.replication_id, id);
 }
 
+TEST(ServerInfoTest, AReplicaWithTwoChannelsCountsOnce) {
+  const std::string online = "slave0:ip=a,port=1,state=online,offset=9,lag=0,type=replica\r\n";
+  const std::string snapshot =
+      "slave1:ip=b,port=2,state=wait_bgsave,offset=0,lag=0,type=rdb-channel\r\n";
+  const std::string changes =
+      "slave2:ip=b,port=2,state=bg_transfer,offset=0,lag=0,type=main-channel\r\n";
+  const std::string backup =
+      "slave3:ip=c,port=0,state=wait_bgsave,offset=0,lag=0,type=rdb-channel\r\n";
+  EXPECT_EQ(Read("connected_slaves:3\r\n" + online + snapshot + changes).replicas, 2);
+  EXPECT_EQ(Read("connected_slaves:2\r\n" + online + snapshot).replicas, 2);
+  EXPECT_EQ(Read("connected_slaves:2\r\n" + online + changes).replicas, 2);
+  EXPECT_EQ(Read("connected_slaves:3\r\n" + online + changes + backup).replicas, 2);
+}
+
 }  // namespace
 }  // namespace holdfast::core::server_info_test

@@ -129,5 +129,23 @@ TEST(WarningsTest, InfoShowsEvictionsAndReplicasButNoBackups) {
   EXPECT_EQ(info.replicas, 1);
 }
 
+TEST(WarningsTest, AServerWithoutARunIdMustBeAcknowledgedAndTheOnlyOne) {
+  const auto refusal_of = [](int nodes, bool is_acknowledged, bool is_in_group = false) {
+    AdmissionOptions options = AdmissionHarness::OptionsFor(nodes, nodes / 2 + 1);
+    if (is_acknowledged) options.acknowledged_warnings = {"hidden-fail-over"};
+    AdmissionHarness h(options);
+    HandshakeResult greeting = AdmissionHarness::GreetingOf(0);
+    greeting.info.run_id = "";
+    if (is_in_group) greeting.group.emplace();
+    h.Connect(0, greeting);
+    const bool is_refused = h.admission.voting_state(0) == VotingState::kRefused;
+    return is_refused ? h.admission.Problem(0, TimePoint()).reason : "";
+  };
+  EXPECT_THAT(refusal_of(1, false), HasSubstr("acknowledged_warnings = {\"hidden-fail-over\"}"));
+  EXPECT_EQ(refusal_of(1, true), "");
+  EXPECT_THAT(refusal_of(3, true), HasSubstr("a client's only server"));
+  EXPECT_THAT(refusal_of(1, true, /*is_in_group=*/true), HasSubstr("a client's only server"));
+}
+
 }  // namespace
 }  // namespace holdfast::core::warnings_test

@@ -25,9 +25,10 @@ _RELEASE_TOKEN = re.compile(rb"[0-9a-f]{32}(-(\d{1,3}|1000))?")
 
 
 class Settings(NamedTuple):
-    """What a fake client takes from a configuration: `maxTtl`, and the section `lock`."""
+    """What a fake client takes from a configuration: `maxTtl`, `minTtl`, and the section `lock`."""
 
     max_ttl_ms: float
+    min_ttl_ms: float = 0
     ttl_ms: float | None = None
     wait_ms: float | None = None
     max_hold_ms: float | None = None
@@ -55,11 +56,14 @@ class Terms(NamedTuple):
 def to_terms(names: list[bytes], options: Options, settings: Settings) -> Terms:
     """Raises InvalidArgumentError for a call that a real client would refuse."""
     ttl_ms = _ttl_ms(options, settings)
+    max_hold_ms = _max_hold_ms(options, settings, ttl_ms)
+    if max_hold_ms is not None:
+        ttl_ms = max(ttl_ms, min(settings.min_ttl_ms, max_hold_ms))
     terms = Terms(
         names=_decode_names(names),
         ttl_ms=ttl_ms,
         wait_ms=_wait_ms(options, settings),
-        max_hold_ms=_max_hold_ms(options, settings, ttl_ms),
+        max_hold_ms=max_hold_ms,
         is_shared=options.shared == 1,
         permits=0 if options.max_holders == DEFAULT else options.max_holders,
         run=_scheduled_run(options) if options.is_job else None,

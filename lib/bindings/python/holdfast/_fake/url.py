@@ -33,6 +33,7 @@ _SETTING_KEYS = {
     "exclude",
     "passwordFile",
     "maxTtl",
+    "minTtl",
     "membership",
     "pauseForPollers",
     "newInstallation",
@@ -100,6 +101,8 @@ def _read_environment() -> dict[str, Any]:
         config["maxTtl"] = os.environ["HOLDFAST_MAX_TTL"]
     elif os.environ.get("HOLDFAST_CONFIG"):
         config["maxTtl"] = "24h"  # The file may allow any ttl.
+    if os.environ.get("HOLDFAST_MIN_TTL"):
+        config["minTtl"] = os.environ["HOLDFAST_MIN_TTL"]
     return config
 
 
@@ -144,16 +147,24 @@ def _to_settings(config: dict[str, Any]) -> Settings:
     max_ttl_ms = _duration_ms("maxTtl", config.get("maxTtl"))
     settings = Settings(
         max_ttl_ms=_DEFAULT_MAX_TTL_MS if max_ttl_ms is None else max_ttl_ms,
+        min_ttl_ms=_min_ttl_ms(config.get("minTtl")),
         ttl_ms=_duration_ms("ttl", lock.get("ttl")),
         wait_ms=_duration_or_forever_ms("wait", lock.get("wait")),
         max_hold_ms=_duration_or_forever_ms("maxHold", lock.get("maxHold")),
     )
     check_range("maxTtl", settings.max_ttl_ms, SHORTEST_TTL_MS, DAY_MS)
+    check_range("minTtl", settings.min_ttl_ms, 0, settings.max_ttl_ms)
     if settings.ttl_ms is not None:
         check_ttl(settings.ttl_ms, settings)
     if settings.max_hold_ms and settings.max_hold_ms < (settings.ttl_ms or SHORTEST_TTL_MS):
         raise InvalidArgumentError("maxHold in the configuration is shorter than the ttl")
     return settings
+
+
+def _min_ttl_ms(value: object) -> float:
+    if str(value).isdigit():
+        raise InvalidArgumentError("minTtl needs a unit, such as 30s or 5m")
+    return _duration_ms("minTtl", value) or 0
 
 
 def _duration_or_forever_ms(key: str, value: object) -> float | None:

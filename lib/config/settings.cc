@@ -136,8 +136,7 @@ constexpr Setting kSettingsTable[] = {
      "Longest TTL that a lock may have, 10ms to 24h. A server that may have lost locks grants none "
      "for this long. Must be the same for all clients (default: 30s)",
      Into<&ClientOptions::max_ttl, core::kMinTtl.count(), kDay>},
-    {{"minTtl", "", "HOLDFAST_MIN_TTL"},
-     "TIME",
+    {setting::kMinTtl, "TIME",
      "Shortest TTL of every lock that is extended automatically, up to maxTtl. With 30s, holders "
      "survive a failover, but a crashed holder blocks others for that long (default: 0s)",
      Using<ReadMinTtl>},

@@ -43,6 +43,7 @@ inline constexpr SettingNames kPasswordCommand = {"passwordCommand", "--password
 inline constexpr SettingNames kSkipVerification = {"", "--unsafe-skip-tls-verification",
                                                    "HOLDFAST_UNSAFE_SKIP_TLS_VERIFICATION"};
 inline constexpr SettingNames kMaxTtl = {"maxTtl", "--max-ttl", "HOLDFAST_MAX_TTL"};
+inline constexpr SettingNames kMinTtl = {"minTtl", "", "HOLDFAST_MIN_TTL"};
 inline constexpr SettingNames kNewInstallation = {"newInstallation", "--new-installation"};
 inline constexpr SettingNames kTrustFailover = {"trustFailover", "", "HOLDFAST_TRUST_FAILOVER"};
 inline constexpr SettingNames kAcknowledgedWarnings = {"acknowledgedWarnings", "",

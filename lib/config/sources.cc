@@ -201,6 +201,11 @@ absl::Status CheckMerged(const Sources& sources, Config& config) {
     if (sources.Has(source)) return SourceError(source, MessageOf(excluded));
     return ConfigError(sources.Text(setting::kConfig), "exclude: " + MessageOf(excluded));
   }
+  if (const absl::Status ttl = core::CheckMinTtl(locks, SettingStyle::kKeys); !ttl.ok()) {
+    const char* const source = setting::kMinTtl.variable;
+    if (sources.Has(source)) return SourceError(source, MessageOf(ttl));
+    return ConfigError(sources.Text(setting::kConfig), MessageOf(ttl));
+  }
   for (const char* const flag : {setting::kSeats.flag, setting::kGroups.flag}) {
     if (!sources.Has(flag) || core::IsOneCluster(locks)) continue;
     return SourceError(flag, "only for one cluster without nodes");

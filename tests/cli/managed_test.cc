@@ -332,7 +332,8 @@ class ManagedFailoverTest : public ManagedTest {
       folder_.Write("holdfast.yaml", ExampleFile());
     } else {
       StartService(kShortLag);
-      const std::string text = absl::StrReplaceAll(ExampleFile(), {{"ttl: 30s", "ttl: 12s"}});
+      const std::string text = absl::StrReplaceAll(
+          ExampleFile(), {{"ttl: 30s", "ttl: 12s"}, {"minTtl: 30s", "minTtl: 12s"}});
       folder_.Write("holdfast.yaml", text + "maxTtl: 12s\n");
     }
     folder_.Write("jobs.yaml",

@@ -64,7 +64,7 @@ TEST_F(ProgramTtlTest, MinTtlRaisesTheTtlsOfJobs) {
 
 TEST_F(ProgramTtlTest, AnInvalidMinTtlIsRefused) {
   const std::pair<std::string, std::string> refusals[] = {
-      {"3h", "`minTtl` (HOLDFAST_MIN_TTL) of 3 h exceeds"}, {"30", "needs a unit"}};
+      {"3h", "HOLDFAST_MIN_TTL: `minTtl` of 3 h 0 min exceeds `maxTtl`"}, {"30", "needs a unit"}};
   for (const auto& [value, words] : refusals) {
     env_.back() = "HOLDFAST_MIN_TTL=" + value;
     const Finished end = Run({"run", "a", "--", "true"});

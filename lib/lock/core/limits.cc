@@ -285,11 +285,11 @@ absl::Status CheckDisposable(const ClientOptions& options) {
   return absl::OkStatus();
 }
 
-absl::Status CheckMinTtl(const ClientOptions& options) {
-  const std::string name = kMinTtlSetting.ForStyle(options.setting_style);
+absl::Status CheckMinTtl(const ClientOptions& options, SettingStyle style) {
+  const std::string name = kMinTtlSetting.ForStyle(style);
   if (options.min_ttl.count() < 0) return InvalidArgument(name + " is negative");
   if (options.min_ttl <= options.max_ttl) return absl::OkStatus();
-  const std::string limit = kMaxTtlSetting.ForStyle(options.setting_style);
+  const std::string limit = kMaxTtlSetting.ForStyle(style);
   return InvalidArgument(
       name + " of " + FormatDuration(options.min_ttl) + " exceeds " + limit + " of " +
           FormatDuration(options.max_ttl),
@@ -308,7 +308,7 @@ absl::Status CheckClient(const ClientOptions& options) {
   RETURN_IF_ERROR(CheckWarningNames(options.acknowledged_warnings));
   RETURN_IF_ERROR(CheckText("membership", options.membership, kMaxMembershipBytes));
   RETURN_IF_ERROR(CheckRange("max_ttl", options.max_ttl, kMinTtl, 24 * hour));
-  RETURN_IF_ERROR(CheckMinTtl(options));
+  RETURN_IF_ERROR(CheckMinTtl(options, options.setting_style));
   RETURN_IF_ERROR(CheckRange("connect_timeout", options.connect_timeout, milliseconds(1), hour));
   RETURN_IF_ERROR(CheckRange("command_timeout", options.command_timeout, milliseconds(1), hour));
   // Both comparisons are false for NaN, so it is refused, too.

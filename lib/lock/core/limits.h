@@ -56,6 +56,9 @@ absl::Status CheckAcquire(const AcquireOptions& options, milliseconds max_ttl,
                           SettingStyle style = SettingStyle::kMembers);
 // Checks the options with which a lock is taken over by its release token.
 absl::Status CheckTakeOver(const AcquireOptions& options, milliseconds max_ttl, SettingStyle style);
+// Checks that `min_ttl` is within `max_ttl`. Part of CheckClient.
+absl::Status CheckMinTtl(const ClientOptions& options, SettingStyle style);
+
 // Checks that no URL has `disposable=true`, unless it names the only server. Part of CheckClient.
 absl::Status CheckDisposable(const ClientOptions& options);
 

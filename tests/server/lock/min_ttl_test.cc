@@ -1,6 +1,7 @@
 // ClientOptions::min_ttl raises the TTL of each lock that is extended automatically.
 #include <shared_mutex>
 
+#include "absl/strings/str_split.h"
 #include "holdfast/semaphore.h"
 #include "holdfast/shared_mutex.h"
 #include "server/suite.h"
@@ -12,6 +13,10 @@ class MinTtlTest : public ::testing::Test {
  protected:
   std::chrono::milliseconds TtlOf(const std::string& key) {
     return std::chrono::milliseconds(std::stoll(server_.Command({"PTTL", key})));
+  }
+
+  std::vector<std::string> KeysLike(const std::string& pattern) {
+    return absl::StrSplit(server_.Command({"KEYS", pattern}), '\n', absl::SkipEmpty());
   }
 
   // The TTLs of the tests are so far apart that a slow host cannot confuse them.
@@ -39,7 +44,7 @@ TEST_F(MinTtlTest, RaisesBothLocksOfATakeover) {
   const std::string token = client_.Acquire("a", {.ttl = 30s, .wait = kPatience})->Detach();
   const auto taken = client_.TakeOver("a", token, {.auto_extend = true});
   ASSERT_THAT(taken, IsOk());
-  const std::vector<std::string> keys = absl::StrSplit(server_.Command({"KEYS", "lock:*"}), '\n');
+  const std::vector<std::string> keys = KeysLike("lock:*");
   ASSERT_THAT(keys, SizeIs(2));
   for (const std::string& key : keys) EXPECT_THAT(TtlOf(key), IsRaised()) << key;
 }
@@ -77,7 +82,7 @@ TEST_F(MinTtlTest, RaisesTheLocksOfAllWrappers) {
 TEST_F(MinTtlTest, RaisesTheLockAndTheClaimOfAComputation) {
   const BlockingCache cache = BlockingCache::Create(client_, {.prefix = "price:"}).value();
   const auto compute = [&] {
-    const std::vector<std::string> keys = absl::StrSplit(server_.Command({"KEYS", "*EUR*"}), '\n');
+    const std::vector<std::string> keys = KeysLike("*EUR*");
     EXPECT_THAT(keys, SizeIs(Ge(2)));
     for (const std::string& key : keys) EXPECT_THAT(TtlOf(key), IsRaised()) << key;
     return std::string("1");

@@ -143,7 +143,7 @@ const ScriptCall& Outbox::CallFor(const Recipient& to) {
     return call_;
   }
   call_variant_ = variant;
-  call_.Clear(ScriptOf(encoder, first), call_join_criteria_.with_text);
+  call_.Clear(ScriptToSend(encoder, first), call_join_criteria_.with_text);
   call_.SetWrapped(variant.is_wrapped);
   encoder.write(rounds_, to, call_);
   return call_;

@@ -103,7 +103,7 @@ inline bool CreatesKeys(const Round& round) {
 // Returns the script for the round's request, which depends on the current state of its lease.
 const ScriptEncoder& ScriptEncoderOf(const Round& round);
 
-inline const Script& ScriptOf(const ScriptEncoder& encoder, const Round& round) {
+inline const Script& ScriptToSend(const ScriptEncoder& encoder, const Round& round) {
   return encoder.script != nullptr ? *encoder.script : *round.query->query.script;
 }
 // Whether the request needs its wrapper against eviction even on a node that seems to evict no

@@ -306,7 +306,7 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
     AddRequest(round, this_node, with_text, now);
     return;
   }
-  const Script& script = ScriptOf(ScriptEncoderOf(round), round);
+  const Script& script = ScriptToSend(ScriptEncoderOf(round), round);
   NodeProblem problem = nodes_.ProblemOfReply(node, script, error);
   const bool lacks_command = problem.vote == Vote::kError && LacksCommand(error);
   if (round.kind() == RequestKind::kWait) {

@@ -44,8 +44,7 @@ inline constexpr SettingName kNodesSetting = {"`nodes`", "`nodes` or HOLDFAST_NO
 inline constexpr SettingName kClusterSetting = {"`clusters`", "`cluster` or HOLDFAST_CLUSTER",
                                                 "--cluster or HOLDFAST_CLUSTER"};
 inline constexpr SettingName kMaxTtlSetting = {"`max_ttl`", "`maxTtl`", "--max-ttl"};
-inline constexpr SettingName kMinTtlSetting = {"`min_ttl`", "`minTtl` (HOLDFAST_MIN_TTL)",
-                                               "`minTtl` (HOLDFAST_MIN_TTL)"};
+inline constexpr SettingName kMinTtlSetting = {"`min_ttl`", "`minTtl`", "`minTtl`"};
 inline constexpr SettingName kMembershipSetting = {"`membership`", "`membership`", "--membership"};
 inline constexpr SettingName kPasswordFileSetting = {
     "`credentials`", "`passwordFile` in the configuration", "--password-file"};

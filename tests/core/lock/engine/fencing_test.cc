@@ -104,7 +104,7 @@ TEST(FencingTest, HintsOfOneMomentRise) {
 
 TEST(FencingTest, HintsFollowAClockThatIsSetBack) {
   Connected h(1);
-  h.SetUnixMicros(9'000);
+  h.SetUnixMicros(9'000'000);
   h.Acquire();
   h.Cancel();
   h.Advance(1ms);

@@ -187,7 +187,7 @@ TEST_F(KeptTest, ReleaseWaitsForAllNodesAndReportsThoseThatItMisses) {
   h_.Deleted(0);
   h_.Deleted(1);
   EXPECT_FALSE(h_.released());
-  h_.Error(2, "LOADING");
+  h_.Error(2, "BUSY Redis is busy running a script");
   ASSERT_TRUE(h_.released());
   EXPECT_THAT(*h_.released(), IsOk());
   EXPECT_THAT(log_.Take(), ElementsAre("key left behind a/1: n2", "released a/1: ok"));

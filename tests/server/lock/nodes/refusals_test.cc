@@ -18,7 +18,8 @@ class ServerRefusalTest : public ::testing::Test {
 
   // The server cannot rename its snapshot to the name of a directory.
   void FailSnapshot() {
-    const std::string dir = server_.Command({"CONFIG", "GET", "dir"}).substr(sizeof("dir"));
+    std::string name, dir;
+    std::istringstream(server_.Command({"CONFIG", "GET", "dir"})) >> name >> dir;
     std::filesystem::create_directory(dir + "/dump.rdb");
     Configure("save", "3600 1");
     server_.Command({"BGSAVE"});

@@ -206,7 +206,7 @@ class Cache {
   // Claims: to detect writes, the call first creates the key KEY:holdfast-compute:XXXX, and for a
   //   stale value also KEY:holdfast-refresh:XXXX, in the slot of the value. Each write deletes the
   //   claim in the same round trip, and a script stores the value only if the claim still exists.
-  //   Scan and Clear do not report claims. After a crash, they expire within `lock_ttl` plus a
+  //   Scan and Clear do not report claims. After a crash, they expire within the lock's TTL plus a
   //   minute. While the slot migrates, the call waits, and stores nothing if the command times out.
   // ACL permissions: +get +set +del +pexpire +eval +evalsha on all keys with the prefix. With
   //   fewer, the value is still stored, but may overwrite some later writes:

@@ -99,6 +99,7 @@ class IgnoredVariables {
     }
     if (variable == setting::kCache.variable) return false;  // It has a notice of its own.
     if (variable == setting::kAcknowledgedWarnings.variable) return false;  // It applies.
+    if (variable == setting::kMinTtl.variable) return false;                // It applies.
     if (variable == setting::kSkipVerification.variable && !UsesTls(config_.locks)) return false;
     if (setting.parser == nullptr) return ServersWouldMatter();
     return WouldChange(setting, text, config_.locks);
@@ -163,13 +164,19 @@ void AddAcknowledgedWarnings(Config& config) {
 }
 
 absl::StatusOr<Config> ReadArgument(const PackageArguments& arguments) {
-  // Unlike the others, this variable applies in any case. One client without it would bring the
-  // full pause back for all.
-  ASSIGN_OR_RETURN(const bool trusts_failover, TrustsFailoverByVariable());
+  // Unlike the others, the variables for failovers apply in any case. One client that does not
+  // trust failovers would bring the full pause back for all.
+  ASSIGN_OR_RETURN(const ClientOptions by_variables, ReadFailoverVariables());
+  const bool trusts_failover = by_variables.trust_failover;
   ASSIGN_OR_RETURN(Config config, arguments.path != nullptr
                                       ? ReadConfigFileInCode(arguments.path, trusts_failover)
                                       : ParseConfigInCode(arguments.text, trusts_failover));
   AddAcknowledgedWarnings(config);
+  if (by_variables.min_ttl > config.locks.min_ttl) {
+    config.locks.min_ttl = by_variables.min_ttl;
+    const absl::Status fits = core::CheckMinTtl(config.locks, SettingStyle::kKeys);
+    if (!fits.ok()) return ConfigError(setting::kMinTtl.variable, MessageOf(fits));
+  }
   const std::vector<std::string> ignored =
       IgnoredVariables(config, arguments.has_password_function).Find();
   if (!ignored.empty()) config.notices.push_back(NoticeOfIgnored(ignored));

@@ -295,14 +295,15 @@ absl::Status NoServersError(std::string_view other_ways) {
   return core::InvalidArgument("no servers given", {by_variable, std::string(other_ways)});
 }
 
-absl::StatusOr<bool> TrustsFailoverByVariable() {
-  const char* const variable = setting::kTrustFailover.variable;
-  const std::string text = GetVariable(variable);
+absl::StatusOr<ClientOptions> ReadFailoverVariables() {
   Sources sources;
-  if (!text.empty()) sources.Set(variable, {text});
+  for (const char* const variable : {setting::kTrustFailover.variable, setting::kMinTtl.variable}) {
+    const std::string text = GetVariable(variable);
+    if (!text.empty()) sources.Set(variable, {text});
+  }
   ClientOptions options;
   RETURN_IF_ERROR(ApplySettings(sources, options));
-  return options.trust_failover;
+  return options;
 }
 
 absl::Status BlameSources(const absl::Status& status, const Sources& sources) {

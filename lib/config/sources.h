@@ -56,8 +56,8 @@ bool HaveSameServers(const ClientOptions& one, const ClientOptions& other);
 // `other_ways` is a sentence on how else the caller can name servers.
 absl::Status NoServersError(std::string_view other_ways);
 
-// Returns the value of HOLDFAST_TRUST_FAILOVER, or false.
-absl::StatusOr<bool> TrustsFailoverByVariable();
+// Returns the default options, changed only by HOLDFAST_TRUST_FAILOVER and HOLDFAST_MIN_TTL.
+absl::StatusOr<ClientOptions> ReadFailoverVariables();
 
 // Adds the name of the file, or else of the servers' variable, to an error about the whole result.
 absl::Status BlameSources(const absl::Status& status, const Sources& sources);

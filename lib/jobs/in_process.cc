@@ -224,12 +224,13 @@ void InProcessRun::EndRun() {
   started_run_.run.ended = UnixNow();
   started_run_.run.outcome = OutcomeOf(event_.status);
   if (has_no_error_of_its_own() && held_->valid_for().count() == 0) {
-    // A lock that reaches `max_run` is reported as lost up to one `ttl` before that limit.
+    // A lock that reaches `max_run` is reported as lost a little before that limit: by less than
+    // `ttl`, or than a tenth of a `min_ttl` that has replaced it.
     const JobOptions& options = entry_->options;
     const ClientOptions& client = AdminCalls::StateOf(context_.setup.client).options();
-    const auto ttl = core::RaisedTtl(options.ttl, client.min_ttl, options.max_run);
-    const bool has_reached_max_run =
-        options.max_run.count() > 0 && event_.took > options.max_run - ttl;
+    const auto raised_ttl = core::RaisedTtl(options.ttl, client.min_ttl, options.max_run);
+    const auto earliest_end = options.max_run - std::max(options.ttl, raised_ttl / 10);
+    const bool has_reached_max_run = options.max_run.count() > 0 && event_.took > earliest_end;
     started_run_.run.outcome = has_reached_max_run ? "max hold" : "lost";
   }
   lock_->SetOutcome(started_run_.run.outcome);

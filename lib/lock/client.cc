@@ -16,7 +16,6 @@
 namespace holdfast {
 namespace {
 
-// Called after the options are checked, so that `min_ttl` hides no invalid TTL.
 void RaiseTtl(const ClientOptions& client, AcquireOptions& options) {
   if (!options.auto_extend) return;
   options.ttl = core::RaisedTtl(options.ttl, client.min_ttl, options.max_hold);

@@ -134,12 +134,21 @@ TEST_F(PackageConfigTest, EachVariableTakesEffectOrIsReported) {
         EXPECT_THAT(config.notices, ElementsAre(AllOf(HasSubstr(name), Not(HasSubstr("secret")))));
       } else {
         EXPECT_THAT(config.notices, IsEmpty());
-        const bool applies_always =
-            name == "HOLDFAST_TRUST_FAILOVER" || name == "HOLDFAST_ACKNOWLEDGED_WARNINGS";
+        const bool applies_always = name == "HOLDFAST_TRUST_FAILOVER" ||
+                                    name == "HOLDFAST_MIN_TTL" ||
+                                    name == "HOLDFAST_ACKNOWLEDGED_WARNINGS";
         EXPECT_TRUE(way == Way::kVariables || way == Way::kOverlay || applies_always);
       }
     }
   }
+}
+
+TEST_F(PackageConfigTest, MinTtlOfTheVariableRaisesThatOfAnyConfiguration) {
+  const Variables variables = {{"HOLDFAST_MIN_TTL", "20s"}};
+  for (const Way way : kWays)
+    EXPECT_EQ(Open(way, variables).locks.min_ttl, std::chrono::seconds(20));
+  EXPECT_EQ(Read({.text = "{nodes: ['redis://a'], minTtl: 25s}"}, variables).locks.min_ttl,
+            std::chrono::seconds(25));
 }
 
 TEST_F(PackageConfigTest, ExcludeTakesEffectOrIsReported) {

@@ -94,6 +94,12 @@ def test_the_fake_url_takes_min_ttl(name):
             holdfast.Client({"nodes": ["fake://"], "minTtl": bad})
 
 
+def test_the_variable_for_min_ttl_applies_beside_a_url(name, monkeypatch):
+    monkeypatch.setenv("HOLDFAST_MIN_TTL", "30s")
+    with holdfast.Client("fake://") as locks, locks.lock(name) as lock:
+        assert lock.remaining > 15
+
+
 def test_the_fake_url_takes_max_ttl_and_the_section_lock(name):
     section = {"ttl": timedelta(minutes=20), "wait": "1m"}
     with holdfast.Client({"nodes": ["fake://"], "maxTtl": "1h30m", "lock": section}) as locks:

@@ -88,7 +88,12 @@ TEST(ShareScriptsTest, RunOnTheModelAsOnRedis) {
 // Repairs a writer, a reader or a permit, or releases it by its token.
 void CallRepair(unsigned limit, RandomWords& random, Twins& twins) {
   const std::string& nonce = random.Of(kNonces);
-  if (random.OneIn(15)) return twins.Eval(kReleaseScript, kKeys, {nonce, "604800000", "-400000"});
+  if (random.OneIn(15)) {
+    // A handover would leave a key for 500 ms, which makes the speed of the test matter.
+    twins.Command({"DEL", "holdfast:wait:lock:a"});
+    twins.Eval(kReleaseScript, kKeys, {nonce, "604800000", "-400000"});
+    return;
+  }
   const bool several = limit == 0 && random.OneIn(3);
   Texts keys = kKeys;
   Texts arguments = {kTtls[1],

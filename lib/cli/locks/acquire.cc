@@ -30,6 +30,7 @@
 #include "cli/locks/background_holder.h"
 #include "holdfast/lock.h"
 #include "holdfast/options.h"
+#include "lock/core/limits.h"
 #include "nlohmann/json.hpp"
 
 namespace holdfast::cli {
@@ -187,7 +188,7 @@ ExitStatus AcquireHere(AcquireCommand& command, BackgroundHolder* holder) {
   if (holder != nullptr) {
     command.acquire.auto_extend = true;
     command.acquire.max_hold = {};
-    command.acquire.ttl = std::max(command.acquire.ttl, context.min_ttl());
+    command.acquire.ttl = core::RaisedTtl(command.acquire.ttl, context.min_ttl(), /*max_hold=*/{});
   }
   if (opened.ok() && command.wait.ttl) {
     opened = CheckTtl(command.acquire.ttl, context.max_ttl(), RemediesForLongTtl(command.wait));

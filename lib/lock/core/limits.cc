@@ -216,6 +216,7 @@ absl::Status CheckNameCount(std::size_t names, const AcquireOptions& options, Se
 }
 
 milliseconds RaisedTtl(milliseconds ttl, milliseconds min_ttl, milliseconds max_hold) {
+  if (ttl < kMinTtl) return ttl;  // It must still be refused.
   const bool has_limit = max_hold.count() > 0;
   return std::max(ttl, has_limit ? std::min(min_ttl, max_hold) : min_ttl);
 }

@@ -52,7 +52,7 @@ NodeProblem ProblemOf(std::string_view error_reply) {
     case Redirect::Kind::kClusterDown:
       return {Vote::kError, "its cluster is down, or does not serve its slot"};
     default:
-      return {Vote::kError, Printable(error_reply), cause};
+      return {Vote::kError, Printable(WithoutScriptPrefix(error_reply)), cause};
   }
 }
 

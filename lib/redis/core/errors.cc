@@ -48,14 +48,18 @@ constexpr milliseconds kCalm{60'000};
 // Before Redis 7, an error that a script raises or returns has one of these forms:
 //   ERR Error running script (call to f_SHA1): @user_script:2: @user_script: 2: -OOM command not …
 //   @user_script: 2: -OOM command not …
-std::string_view ErrorCodeOf(std::string_view error_reply) {
+std::string_view WithoutScriptPrefix(std::string_view error_reply) {
   constexpr std::string_view kPlace = "@user_script:";
   const bool is_wrapped =
       error_reply.starts_with("ERR Error running script") || error_reply.starts_with(kPlace);
   const std::size_t place = error_reply.rfind(kPlace);
-  if (!is_wrapped || place == error_reply.npos) return FirstWordOf(error_reply);
+  if (!is_wrapped || place == error_reply.npos) return error_reply;
   const std::size_t start = error_reply.find_first_not_of(" 0123456789:-", place + kPlace.size());
-  return FirstWordOf(error_reply.substr(std::min(start, error_reply.size())));
+  return error_reply.substr(std::min(start, error_reply.size()));
+}
+
+std::string_view ErrorCodeOf(std::string_view error_reply) {
+  return FirstWordOf(WithoutScriptPrefix(error_reply));
 }
 
 bool IsDenial(std::string_view error_reply) {
@@ -187,10 +191,10 @@ RedisError ParseError(std::string_view text) {
 
 absl::StatusCode StatusCodeOf(const std::string& text) {
   if (core::IsDenial(text)) return absl::StatusCode::kPermissionDenied;
-  const RedisError error = ParseError(text);
   for (const Meaning& meaning : kCodes) {
-    if (error.code == meaning.start) return meaning.code;
+    if (core::ErrorCodeOf(text) == meaning.start) return meaning.code;
   }
+  const RedisError error = ParseError(text);
   if (error.code != "ERR") return absl::StatusCode::kUnknown;
   for (const Meaning& meaning : kPlainErrors) {
     if (error.message.starts_with(meaning.start)) return meaning.code;

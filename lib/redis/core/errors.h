@@ -17,8 +17,10 @@ namespace holdfast::core {
 // Recognises errors by their words where the error code does not tell enough, for Redis 6.0 to 8
 // and Valkey 7.2 to 9.
 
-// Returns the first word of the error, such as OOM. If a command has failed inside a script, that
-// is the code of the command's error, which servers before Redis 7 do not put first.
+// Removes the name and the line of a script, which servers before Redis 7 put before its error.
+std::string_view WithoutScriptPrefix(std::string_view error_reply);
+
+// Returns the first word of the error after any such prefix, such as OOM.
 std::string_view ErrorCodeOf(std::string_view error_reply);
 
 // The server refuses the user name, the password, or a command that the user has no right to, also

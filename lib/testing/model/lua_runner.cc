@@ -266,6 +266,8 @@ void LuaRunner::AddRedis() {
   lua_setfield(lua_.get(), -2, "acl_check_cmd");
   lua_pushcfunction(lua_.get(), &MakeErrorReply);
   lua_setfield(lua_.get(), -2, "error_reply");
+  lua_pushboolean(lua_.get(), 1);  // Scripts recognize Redis by this member, but never call it.
+  lua_setfield(lua_.get(), -2, "breakpoint");
   lua_setglobal(lua_.get(), "redis");
 }
 

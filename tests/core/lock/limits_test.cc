@@ -329,6 +329,7 @@ TEST(LimitsTest, MinTtlNeitherLowersATtlNorExceedsMaxHold) {
   EXPECT_EQ(RaisedTtl(10s, 30s, 20s), 20s);
   EXPECT_EQ(RaisedTtl(10s, 30s, 1h), 30s);
   EXPECT_EQ(RaisedTtl(10s, 5s, 20s), 10s);
+  EXPECT_EQ(RaisedTtl(5ms, 30s, 0s), 5ms);
 }
 
 }  // namespace

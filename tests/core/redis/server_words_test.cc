@@ -63,6 +63,8 @@ TEST(ServerWordsTest, TheCodeOfACommandIsFoundInTheErrorsOfRedis6) {
     EXPECT_EQ(CauseOfReply(full), NodeCause::kOutOfMemory);
     EXPECT_FALSE(LacksCommand(full));
     EXPECT_EQ(detail::ErrorCodeOf(detail::ErrorReplyStatus(full)), "OOM");
+    EXPECT_TRUE(absl::IsResourceExhausted(detail::ErrorReplyStatus(full)));
+    EXPECT_TRUE(WithoutScriptPrefix(full).starts_with("OOM command"));
     EXPECT_FALSE(
         LacksCommand(start + "MISCONF Commands that may modify the data set are disabled"));
     EXPECT_TRUE(ShowsReplica(start + "READONLY You can't write against a read only replica."));

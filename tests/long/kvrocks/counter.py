@@ -2,7 +2,8 @@
 
 The server is refused until `hidden-fail-over` is acknowledged. Then four processes increment a
 counter that only their lock protects, through an empty restart and a flush. No update may be lost,
-and the fencing tokens must rise. Read locks, permits and `list` must work too.
+and the fencing tokens must rise. Read locks and permits must keep exclusive locks out, and `list`
+must show them.
 """
 import argparse
 import os
@@ -77,7 +78,9 @@ class Trial:
 
     def check_acknowledgement(self) -> None:
         refusal = self._run("run", "a", "--", "true")
-        is_refused = refusal.returncode == exit_codes.MISCONFIGURED and "hidden-fail-over" in refusal.stderr
+        is_refused = (
+            refusal.returncode == exit_codes.MISCONFIGURED and "hidden-fail-over" in refusal.stderr
+        )
         expect(is_refused, f"the server was not refused: {refusal}")
         self._env["HOLDFAST_ACKNOWLEDGED_WARNINGS"] = "hidden-fail-over"
         for command in ("init", "doctor"):
@@ -86,9 +89,13 @@ class Trial:
 
     def check_other_locks(self) -> None:
         for kind in (["--shared"], ["--max-holders", "2"]):
-            hold = ["run", "-n", *kind, kind[0].strip("-"), "--"]
+            name = kind[0].strip("-")
+            hold = ["run", "-n", *kind, name, "--"]
             end = self._run(*hold, self._program, *hold, self._program, "list")
             expect(end.returncode == 0 and " 2 " in end.stdout, f"{kind} lacks two holders: {end}")
+            for writer in (["-n"], ["-w", "200ms"], ["-n", "another"]):
+                end = self._run(*hold, self._program, "run", *writer, name, "--", "true")
+                expect(end.returncode == exit_codes.HELD, f"{writer} ran beside {kind}: {end}")
 
     def count_through_losses(self, cleanup: ExitStack) -> None:
         (self._folder / "ledger").write_text("0 0\n")

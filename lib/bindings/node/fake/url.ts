@@ -101,7 +101,7 @@ function toSettings(config: Config): Settings {
   demand(isMap(lock), "lock in the configuration must be an object, such as { wait: '5s' }");
   const settings = {
     maxTtl: toDuration('maxTtl', config.maxTtl) ?? DEFAULT_MAX_TTL,
-    minTtl: toMinTtl(config.minTtl),
+    minTtl: Math.max(toMinTtl(config.minTtl), toMinTtl(process.env.HOLDFAST_MIN_TTL || undefined)),
     ttl: toDuration('ttl', lock.ttl),
     wait: toDurationOrForever('wait', lock.wait),
     maxHold: toDurationOrForever('maxHold', lock.maxHold),
@@ -136,9 +136,9 @@ export function hasOnlySettings(config: object): boolean {
 }
 
 function configOfEnvironment(): Config {
-  const { HOLDFAST_NODES, HOLDFAST_MAX_TTL, HOLDFAST_MIN_TTL, HOLDFAST_CONFIG } = process.env;
+  const { HOLDFAST_NODES, HOLDFAST_MAX_TTL, HOLDFAST_CONFIG } = process.env;
   const maxTtlOfFile = HOLDFAST_CONFIG ? DAY : undefined; // The file may allow any ttl.
-  return { nodes: HOLDFAST_NODES, maxTtl: HOLDFAST_MAX_TTL || maxTtlOfFile, minTtl: HOLDFAST_MIN_TTL || undefined };
+  return { nodes: HOLDFAST_NODES, maxTtl: HOLDFAST_MAX_TTL || maxTtlOfFile };
 }
 
 function configOfText(text: string): Config | undefined {

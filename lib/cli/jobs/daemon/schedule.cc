@@ -165,7 +165,7 @@ std::vector<std::string> ChangedSettings(const Job& job) {
   if (options.missed != usual.missed) add("missed", MissedWord(options.missed));
   if (options.unknown == Unknown::kRun) add("unknown", "run");
   add_time("spread", options.spread);
-  add_time("ttl", options.ttl);
+  add_time("ttl", std::max(options.ttl, job.raised_ttl));
   add_time("maxHold", options.max_run);
   add_time("timeout", settings.timeout);
   if (options.retries != usual.retries) add("retries", absl::StrCat(options.retries));

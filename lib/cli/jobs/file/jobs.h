@@ -30,8 +30,8 @@ struct Job {
   bool has_generated_name = false;
   std::string spool_user = {};  // The user whose crontab has the job. Empty for a system file.
   std::size_t text_size = 0;    // The memory of its command and variables, which is limited.
-  std::chrono::milliseconds raised_ttl{
-      0};  // What `minTtl` makes of the TTL; 0 if it has no effect.
+  // What `minTtl` makes of the TTL; 0 if it has no effect.
+  std::chrono::milliseconds raised_ttl{0};
 };
 
 // By path: a text that changes whenever the file does.

@@ -476,6 +476,7 @@ std::string Admission::server(int index) const {
 bool Admission::NeedsFailoverDecision(int index) const {
   const HandshakeResult& handshake = nodes_[index].handshake;
   if (handshake.info.cluster || TrustsFailover(index)) return false;
+  if (handshake.info.run_id.empty()) return false;  // Its failovers go unnoticed in any case.
   return !IsAcknowledged(WarningKind::kFailOver, options_.acknowledged_warnings) &&
          !FailOverWarning(handshake, handshake.info.replicas).problem.empty();
 }
@@ -532,7 +533,7 @@ Remedies Admission::RemediesForWarnings(int index) const {
 
 std::optional<milliseconds> Admission::ExpectedOverlap(int index) const {
   const Node& node = nodes_[index];
-  if (!node.connected) return std::nullopt;
+  if (!node.connected || node.run_id.empty()) return std::nullopt;
   const ServerInfo& info = node.handshake.info;
   // Just after a failover, the old master is not a replica yet.
   const bool was_promoted = !info.promotion_offset.empty();

@@ -38,7 +38,8 @@ std::string RefusedCommand(std::string_view error_reply, const Script& script) {
   if (!number) {
     // Scripts return the refusal of SET instead of raising it, so the server adds no line.
     const bool is_bare = error_reply.ends_with("script") || error_reply.ends_with("subcommand");
-    return is_bare ? "SET" : "";
+    const bool names_command = error_reply.find("run the '") != error_reply.npos;
+    return is_bare && !names_command ? "SET" : "";
   }
   std::string plain = CommandInLine(script, *number);
   if (script.wrapped == nullptr || error_reply.find(script.sha1) != error_reply.npos) return plain;

@@ -6,7 +6,9 @@
 -- creates_counter(fence) is optional. It says whether the grant creates a counter that is missing.
 local function grant_exclusive(nonce, owner, ttl_ms, proposed_fence, creates_counter)
   local fence = next_fence(proposed_fence)
-  if not fence then
+  -- include precheck_taken
+  --   brings: is_known_taken
+  if is_known_taken or not fence then
     return nil
   end
   local reply = redis.pcall('SET', lock_key, nonce .. ':' .. fence .. ':' .. owner, 'NX', 'PX', ttl_ms)

@@ -45,7 +45,8 @@ TEST(RefusalsTest, WritesAreNamedWithoutALineOfTheirOwn) {
 TEST(RefusalsTest, AnUnknownLineNamesNoCommand) {
   for (const std::string& error :
        {ErrorAt(kDenied, kAdmitScript, 0), ErrorAt(kDenied, kAdmitScript, 1'000'000),
-        ErrorAt(kDenied, kAdmitScript, 1), absl::StrCat(kDenied, ".")}) {
+        ErrorAt(kDenied, kAdmitScript, 1), absl::StrCat(kDenied, "."),
+        std::string("NOPERM no permissions to run the 'evalsha' command or its subcommand")}) {
     EXPECT_THAT(ReasonOf(error), Not(HasSubstr("must allow"))) << error;
   }
 }

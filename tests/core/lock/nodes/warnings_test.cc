@@ -147,5 +147,17 @@ TEST(WarningsTest, AServerWithoutARunIdMustBeAcknowledgedAndTheOnlyOne) {
   EXPECT_THAT(refusal_of(1, true, /*is_in_group=*/true), HasSubstr("a client's only server"));
 }
 
+TEST(WarningsTest, AServerWithoutARunIdIsPromisedNoQuarantineAfterAFailover) {
+  AdmissionOptions options = AdmissionHarness::OptionsFor(1, 1);
+  options.acknowledged_warnings = {"hidden-fail-over"};
+  AdmissionHarness h(options);
+  HandshakeResult greeting = AdmissionHarness::GreetingOf(0);
+  greeting.info.run_id = "";
+  greeting.info.replicas = 1;
+  h.Connect(0, greeting);
+  EXPECT_FALSE(h.admission.NeedsFailoverDecision(0));
+  EXPECT_EQ(h.admission.ExpectedOverlap(0), std::nullopt);
+}
+
 }  // namespace
 }  // namespace holdfast::core::warnings_test

@@ -101,8 +101,6 @@ def _read_environment() -> dict[str, Any]:
         config["maxTtl"] = os.environ["HOLDFAST_MAX_TTL"]
     elif os.environ.get("HOLDFAST_CONFIG"):
         config["maxTtl"] = "24h"  # The file may allow any ttl.
-    if os.environ.get("HOLDFAST_MIN_TTL"):
-        config["minTtl"] = os.environ["HOLDFAST_MIN_TTL"]
     return config
 
 
@@ -145,9 +143,10 @@ def _to_settings(config: dict[str, Any]) -> Settings:
     if not isinstance(lock, dict):
         raise InvalidArgumentError("lock in the configuration must be a map, such as {wait: 5s}")
     max_ttl_ms = _duration_ms("maxTtl", config.get("maxTtl"))
+    min_ttl_of_variable = os.environ.get("HOLDFAST_MIN_TTL") or None
     settings = Settings(
         max_ttl_ms=_DEFAULT_MAX_TTL_MS if max_ttl_ms is None else max_ttl_ms,
-        min_ttl_ms=_min_ttl_ms(config.get("minTtl")),
+        min_ttl_ms=max(_min_ttl_ms(config.get("minTtl")), _min_ttl_ms(min_ttl_of_variable)),
         ttl_ms=_duration_ms("ttl", lock.get("ttl")),
         wait_ms=_duration_or_forever_ms("wait", lock.get("wait")),
         max_hold_ms=_duration_or_forever_ms("maxHold", lock.get("maxHold")),

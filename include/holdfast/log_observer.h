@@ -21,8 +21,8 @@
 namespace holdfast {
 
 // Writes one line when a server stops granting locks, is in quarantine, grants locks again or has a
-// risky setting, and when a lock is lost or at risk. A healthy client logs nothing. The wording of
-// the lines may change, so do not parse them.
+// risky setting, when a lock is lost or at risk, and when waiters cannot queue. A healthy client
+// logs nothing. The wording of the lines may change, so do not parse them.
 //
 // To handle further events, derive a class from this one. Several clients may share one observer.
 class LogObserver : public Observer {
@@ -49,6 +49,7 @@ class LogObserver : public Observer {
                          std::chrono::milliseconds votes_in) override;
   void OnNodeRefused(std::string_view node, std::string_view why) override;
   void OnNodeWarning(std::string_view node, std::string_view what) override;
+  void OnQueueUnavailable(std::string_view node, std::string_view why) override;
 
  private:
   enum class State { kUp, kUnusable, kQuarantined };

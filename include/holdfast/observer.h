@@ -92,6 +92,12 @@ class Observer {
   // shares its server with another seat. Also reports other key prefixes (PrefixCheck), and that
   // the client has moved to another cluster.
   virtual void OnNodeWarning(std::string_view /*node*/, std::string_view /*what*/) {}
+
+  // Waiting calls have to poll, because `node` does not let this client subscribe or queue. For
+  // example, the server is at `maxclients`, or the ACL forbids channels. Locks stay exclusive, but
+  // waiters lose their order and take longer. The client goes on trying, and reports this only once
+  // (on a cluster with `groups`, once for each group).
+  virtual void OnQueueUnavailable(std::string_view /*node*/, std::string_view /*why*/) {}
 };
 
 }  // namespace holdfast

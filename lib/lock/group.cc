@@ -129,6 +129,10 @@ void LockGroup::Listen(int node, const std::string& channel) {
                                 .logins = routes_[node].logins});
 }
 
+void LockGroup::OnSubscriptionFailed(int node, std::string_view why) {
+  Enter([&](core::Engine& engine, core::TimePoint) { engine.OnSubscriptionFailed(node, why); });
+}
+
 void LockGroup::OnListening(int node, bool listening) {
   Enter(
       [&](core::Engine& engine, core::TimePoint now) { engine.OnListening(node, listening, now); });

@@ -120,6 +120,7 @@ class LockGroup final : public core::Transport,
 
   // Implements Notifications::Owner.
   void OnListening(int node, bool listening) override;
+  void OnSubscriptionFailed(int node, std::string_view why) override;
   void OnNotification(int node, std::string_view text, bool persisted) override;
 
   // Implements core::NodeConnection::Listener.

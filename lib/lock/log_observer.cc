@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
 #include "lock/cluster_seats.h"
+#include "lock/core/failure.h"
 #include "lock/group.h"
 
 namespace holdfast {
@@ -80,6 +81,10 @@ void LogObserver::OnNodeRefused(std::string_view node, std::string_view why) {
 
 void LogObserver::OnNodeWarning(std::string_view node, std::string_view what) {
   sink_(absl::StrCat(ToAbsl(node), ": ", ToAbsl(what)));
+}
+
+void LogObserver::OnQueueUnavailable(std::string_view node, std::string_view why) {
+  sink_(core::QueueUnavailableText(node, why));
 }
 
 LogObserver::State LogObserver::Record(std::string_view node, State state) {

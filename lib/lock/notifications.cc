@@ -3,6 +3,7 @@
 #include <asio/post.hpp>
 #include <utility>
 
+#include "base/text.h"
 #include "holdfast/redis_options.h"
 #include "holdfast/subscription.h"
 
@@ -10,6 +11,9 @@ namespace holdfast::detail {
 namespace {
 
 constexpr core::milliseconds kSubscriptionPingInterval{10'000};
+
+// A server's restart also fails a subscription, perhaps before the client has noticed it.
+constexpr int kQuietRetries = 2;
 
 // A server with `appendfsync always` sends a notification only after it has written the grant to
 // disk, except when its output had to wait for the client to read. A crash may then lose the grant.
@@ -68,10 +72,16 @@ void Notifications::Subscribe(int node, const Source& source) {
         self->ReportListening(node, false);
         self->ReportListening(node, true);
       },
-      [weak, node](const absl::Status& /*why*/) {
-        if (const auto self = weak.lock()) self->OnRefused(node);
+      [weak, node](const absl::Status& why) {
+        if (const auto self = weak.lock()) self->OnRefused(node, why);
       });
   wire::SessionOptions options = options_;
+  options.reconnect = [weak, node, backoff = options_.reconnect](int retries,
+                                                                 const absl::Status& why) {
+    const auto self = weak.lock();
+    if (self && retries >= kQuietRetries) self->ReportFailure(node, why);
+    return backoff(retries, why);
+  };
   options.link.addresses.only = source.address;
   options.link.logins = source.logins;
   subscription.subscriber = std::make_shared<wire::Subscriber>(executor_, std::move(options),
@@ -85,17 +95,22 @@ void Notifications::Subscribe(int node, const Source& source) {
         if (status.ok()) {
           self->ReportListening(node, true);
         } else {
-          self->OnRefused(node);
+          self->OnRefused(node, status);
         }
       });
 }
 
 // Called when the server has refused the subscription. Callers then poll for their locks instead of
 // queuing, and the engine calls Listen() again later.
-void Notifications::OnRefused(int node) {
+void Notifications::OnRefused(int node, const absl::Status& why) {
   if (owner_ == nullptr) return;
   subscriptions_[static_cast<std::size_t>(node)].channel.clear();
   ReportListening(node, false);
+  ReportFailure(node, why);
+}
+
+void Notifications::ReportFailure(int node, const absl::Status& why) const {
+  if (owner_ != nullptr) owner_->OnSubscriptionFailed(node, core::ToStd(why.message()));
 }
 
 void Notifications::OnMessage(int node, std::string_view text) {

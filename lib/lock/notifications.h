@@ -25,6 +25,8 @@ class Notifications final : public std::enable_shared_from_this<Notifications> {
    public:
     // Called when the subscription on `node` begins or ends.
     virtual void OnListening(int node, bool listening) = 0;
+    // Called when `node` refuses the subscription, and when its connection fails again and again.
+    virtual void OnSubscriptionFailed(int node, std::string_view why) = 0;
     // Called for each message. `persisted` is false if the server may have sent the message before
     // it wrote the grant to its disk.
     virtual void OnNotification(int node, std::string_view text, bool persisted) = 0;
@@ -69,7 +71,8 @@ class Notifications final : public std::enable_shared_from_this<Notifications> {
   };
 
   void Subscribe(int node, const Source& source);
-  void OnRefused(int node);
+  void OnRefused(int node, const absl::Status& why);
+  void ReportFailure(int node, const absl::Status& why) const;
   void OnMessage(int node, std::string_view text);
   void OnIterationEnd(int node);
   void ReportListening(int node, bool listening) const {

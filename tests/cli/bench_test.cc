@@ -126,6 +126,75 @@ TEST_F(BenchTest, CallsThatStartLateFailTheCheckIfTheServersAreTooSlow) {
   EXPECT_THAT(end.err, HasSubstr("--check: max of 1 client is "));
 }
 
+TEST_F(BenchTest, TheFirstRunsLateCallsCountIfTheServersAreTooSlowForTheSecondRunToo) {
+  const Words overload = {"bench", "--duration", "3s", "--rate", "1000000", "--check", "p95=2s"};
+  const Finished end = Run(overload);
+  EXPECT_EQ(end.exit_status, 1) << end;
+  EXPECT_THAT(end.err, HasSubstr("did not reach --rate either"));
+
+  Words impossible = overload;
+  impossible.insert(impossible.end(), {"--hold", "20ms"});
+  EXPECT_EQ(Run(impossible).exit_status, 0) << "no server could reach this rate";
+}
+
+TEST_F(BenchTest, LimitsMayBeBelowAMillisecond) {
+  const Finished end = Bench({"--check", "p99.9=0.001ms", "--check", "p50=2us"});
+  EXPECT_EQ(end.exit_status, 1) << end;
+  EXPECT_THAT(end.err, AllOf(HasSubstr("limit of 0.001 ms"), HasSubstr("limit of 0.002 ms")));
+  EXPECT_EQ(Bench({"--check", "max=60000.5ms"}).exit_status, 0);
+  EXPECT_EQ(Bench({"--hold", "500us"}).exit_status, 64) << "it would be rounded to 0";
+}
+
+TEST_F(BenchTest, LostLocksFailALimitOnErrors) {
+  const auto check = [this](const std::string& limit) {
+    return Run({"bench", "--duration", "1s", "--clients", "1", "--hold", "400ms", "--ttl", "200ms",
+                "--check", limit});
+  };
+  const Finished end = check("errors=0");
+  EXPECT_EQ(end.exit_status, 1) << end;
+  EXPECT_THAT(end.err, HasSubstr("returned an error, above the limit of 0"));
+  EXPECT_EQ(check("errors=1000").exit_status, 0);
+}
+
+TEST_F(BenchTest, AComparisonWarnsOfOtherArrivals) {
+  const Finished random = Bench({"--json", "--rate", "50", "--arrivals", "random"});
+  EXPECT_EQ(Json::parse(random.out)["runs"][0]["arrivals"], "random") << random;
+  const std::string before = dir_.File("before.json");
+  std::ofstream(before) << random.out;
+  EXPECT_THAT(Bench({"--rate", "50", "--compare", before}).err,
+              HasSubstr("--arrivals was random and is even"));
+}
+
+TEST_F(BenchTest, WaitersThatCannotSubscribeAreReportedOnlyWhereItWasAskedFor) {
+  for (const auto& node : nodes_) node->Command({"ACL", "SETUSER", "default", "resetchannels"});
+  const Finished end = Bench({"--json", "--hold", "5ms"});
+  ASSERT_EQ(end.exit_status, 0) << end;
+  EXPECT_THAT(end.err, AllOf(HasSubstr("waiters poll"), HasSubstr("NOPERM")));
+  EXPECT_TRUE(Json::parse(end.out)["runs"][2]["polling_cause"].is_string());
+
+  ASSERT_EQ(Run({"acquire", "--ttl", "30s", "a"}).exit_status, 0);
+  EXPECT_THAT(Run({"run", "-w", "1s", "a", "--", "true"}).err, Not(HasSubstr("waiters poll")));
+  EXPECT_THAT(Run({"run", "--verbose", "-w", "1s", "a", "--", "true"}).err,
+              HasSubstr("waiters poll"));
+}
+
+TEST_F(BenchTest, AnUnresponsiveServerIsNamedAfterAShortRun) {
+  nodes_[2].Stop();
+  const Finished end = Run({"bench", "--duration", "100ms", "--clients", "1"});
+  nodes_[2].Continue();
+  EXPECT_THAT(end.out, HasSubstr(nodes_[2].address() + " was unavailable")) << end;
+}
+
+TEST_F(BenchTest, ASignalEndsItWhileTheClientsConnect) {
+  const std::string command = "exec \"$0\" bench --progress --duration 100ms --clients 300 2>&1";
+  Process bench({"sh", "-c", command, HOLDFAST_PROGRAM}, Env());
+  ASSERT_TRUE(bench.WaitForOutput("each its own lock: connecting"));
+  bench.Signal(SIGTERM);
+  const Finished end = bench.Wait();
+  EXPECT_EQ(end.signal, SIGTERM) << end;
+  EXPECT_THAT(end.out, HasSubstr("ended the benchmark early"));
+}
+
 // The run ends before the release, which therefore cannot report the loss.
 TEST_F(BenchTest, AHoldThatOutlastsAGivenTtlLosesItsLock) {
   const Finished end =
@@ -224,6 +293,11 @@ TEST_F(BenchTest, AChangeWithinTheVariationIsMarkedAsNoise) {
   const Json outage = {{"length_ms", 2000}};
   EXPECT_THAT(compare({{"per_second", 20}, {"by_second", {60, 0, 0}}, {"outages", {outage}}}),
               HasSubstr("% (outage)"));
+  // The mark would seem to say that the latencies have not changed.
+  const Json reached = {{"per_second", 10}, {"by_second", {30, 0, 0}}, {"reached_rate", true}};
+  const Finished fixed = Run({"bench", "--duration", "100ms", "--clients", "1", "--rate", "1",
+                              "--compare", EarlierResult(reached)});
+  EXPECT_THAT(fixed.out, AllOf(HasSubstr("Change since"), Not(HasSubstr("noise"))));
   // Neither the incomplete last second nor the pauses between bursts are variation.
   EXPECT_THAT(compare({{"per_second", 20}, {"seconds", 2.1}, {"by_second", {21, 19, 0}}}),
               AllOf(HasSubstr("Change since"), Not(HasSubstr("noise"))));
@@ -305,9 +379,11 @@ TEST_F(BenchTest, BoundsDecideTheExitStatus) {
 
 TEST_F(BenchTest, WhatCannotWorkIsSaidAtOnce) {
   for (const Words& words :
-       {Words{"--check", "p98=1s"}, Words{"--check", "p99"},
-        Words{"--compare", dir_.File("nothing")}, Words{"--clients", "0"}, Words{"--names", "0"},
-        Words{"--rate", "nan"}, Words{"--connections", "0"}, Words{"--connections", "9"},
+       {Words{"--check", "p98=1s"}, Words{"--check", "p99"}, Words{"--check", "p99=0.5"},
+        Words{"--check", "p99=-1us"}, Words{"--check", "errors=-1"}, Words{"--arrivals", "poisson"},
+        Words{"--arrivals", "random"}, Words{"--compare", dir_.File("nothing")},
+        Words{"--clients", "0"}, Words{"--names", "0"}, Words{"--rate", "nan"},
+        Words{"--connections", "0"}, Words{"--connections", "9"},
         Words{"--private", "--nodes", nodes_.urls()[0]}}) {
     Words all = {"bench", "--duration", "1h"};
     all.insert(all.end(), words.begin(), words.end());

@@ -60,8 +60,8 @@ class Model {
   std::deque<int>& QueueOf(int client) { return queues_[plan_.NameOf(client, cycles_[client])]; }
 
   void Next(int client, Time let_go, Time now) {
-    const Time due =
-        plan_.rate > 0 ? plan_.DueAt(client, cycles_[client]) : bursts_.NextTurn(let_go);
+    const Time due = plan_.rate > 0 ? tally_.arrivals().DueAt(client, cycles_[client])
+                                    : bursts_.NextTurn(let_go);
     events_.emplace(std::max(due, now), [this, client](Time asked) {
       tally_.OnAsk(client, asked);
       QueueOf(client).push_back(client);
@@ -334,6 +334,50 @@ TEST(BenchTally, ARateIsUnreachableIfTheQueueOfOneLockKeepsGrowing) {
         WithNames({.clients = 8, .duration = 10s, .hold = 100ms, .rate = 60}, 7)}) {
     EXPECT_EQ(Model::Run(plan, {}).pace, Pace::kUnreachable) << plan.clients;
   }
+}
+
+TEST(BenchArrivals, RandomGapsAreExponentialIndependentAndAlwaysTheSame) {
+  constexpr int kCalls = 100'000;
+  const LoadPlan plan = {.rate = 1'000, .has_random_arrivals = true};
+  cli::Arrivals arrivals(plan);
+  std::vector<double> gaps_ms;
+  gaps_ms.reserve(kCalls);
+  for (int call = 0; call < kCalls; ++call) {
+    gaps_ms.push_back(Ms(arrivals.DueAt(0, call + 1) - arrivals.DueAt(0, call)));
+  }
+  for (const double limit_ms : {0.0, 0.1, 0.5, 1.0, 2.0, 5.0}) {
+    const auto longer = std::ranges::count_if(gaps_ms, [&](double gap) { return gap >= limit_ms; });
+    EXPECT_NEAR(static_cast<double>(longer) / kCalls, std::exp(-limit_ms), 0.005) << limit_ms;
+  }
+  const double products =
+      std::inner_product(gaps_ms.begin() + 1, gaps_ms.end(), gaps_ms.begin(), 0.0);
+  EXPECT_NEAR(products / kCalls, 1, 0.03) << "a gap says nothing about the next one";
+
+  const LoadPlan many = {.clients = 8, .rate = 1'000, .has_random_arrivals = true};
+  EXPECT_EQ(cli::Arrivals(many).DueAt(3, 1'000), arrivals.DueAt(0, 8'003));
+}
+
+// Queueing theory (M/D/1) says that a lock which is busy for 70 % of the time makes a call wait for
+// 7/6 of a turn on average. Here, a turn takes 10 ms, and a request 1 ms.
+TEST(BenchTally, OnlyRandomArrivalsShowTheWaitForABusyLock) {
+  LoadPlan plan = WithNames({.clients = 64, .duration = 600s, .hold = 9ms, .rate = 70}, 1);
+  EXPECT_EQ(Model::Run(plan, {}).acquire.max(), 1ms);
+  plan.has_random_arrivals = true;
+  const LoadResult result = Model::Run(plan, {});
+  EXPECT_EQ(result.pace, Pace::kReached);
+  double mean_ms = 0;
+  for (int i = 0; i < 1'000; ++i) mean_ms += Ms(result.acquire.Quantile((i + 0.5) / 1'000)) / 1'000;
+  EXPECT_NEAR(mean_ms, 1 + 10 * 7.0 / 6, 1);
+}
+
+TEST(BenchTally, ARateIsJudgedByTheRandomCallsThatWereDue) {
+  LoadPlan plan = WithNames({.clients = 8, .duration = 2s, .has_random_arrivals = true}, 8);
+  for (int rate = 1; rate <= 200; ++rate) {
+    plan.rate = rate;
+    EXPECT_EQ(Model::Run(plan, {}).pace, Pace::kReached) << rate;
+  }
+  plan.rate = 5'000;
+  EXPECT_EQ(Model::Run(plan, {}).pace, Pace::kUnreachable);
 }
 
 TEST(BenchTally, CallsThatAreUnderWayAtTheEndDoNotMissTheRate) {

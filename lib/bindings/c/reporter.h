@@ -30,6 +30,8 @@ class Reporter final : public LogObserver {
   void OnKeyLeftBehind(const LockEvent& lock, std::string_view node) override;
   // A quarantine gets a notice only if a call waits for it (OnAttemptFailed).
   void OnNodeQuarantined(std::string_view, std::string_view, std::chrono::milliseconds) override {}
+  // The documented basic ACL has no channels, so a notice would reach many healthy setups.
+  void OnQueueUnavailable(std::string_view, std::string_view) override {}
 
   void TellListener(holdfast_event_type type, std::string_view name, std::chrono::nanoseconds time);
 

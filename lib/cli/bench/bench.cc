@@ -3,7 +3,6 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <cmath>
@@ -25,6 +24,7 @@
 #include "base/status.h"
 #include "base/time.h"
 #include "cli/bench/benchmark.h"
+#include "cli/bench/check.h"
 #include "cli/bench/compare.h"
 #include "cli/bench/page.h"
 #include "cli/bench/resources.h"
@@ -40,8 +40,6 @@
 
 namespace holdfast::cli {
 namespace {
-
-using std::chrono::milliseconds;
 
 // The file of --report.
 class PageFile {
@@ -89,19 +87,13 @@ absl::Status PageFile::Error() const {
   return SystemError(absl::StrCat("--report: cannot write ", file_, note), error);
 }
 
-// A bound on a time of the first run, such as p99=5ms.
-struct Bound {
-  BenchQuantile quantile;
-  milliseconds time{};
-};
-
 struct BenchCommand {
   CommonOptions common;
   BenchPlan plan;
   bool private_servers = false;
   std::string page;
   std::string before;
-  std::vector<Bound> bounds;
+  BenchCheck check;
 };
 
 constexpr int kPrivateServers = 3;
@@ -140,6 +132,9 @@ absl::Status CheckFlags(const BenchCommand& command) {
     return absl::InvalidArgumentError("--duration: must be longer than 0s");
   }
   if (std::isnan(command.plan.rate)) return absl::InvalidArgumentError("--rate: must be a number");
+  if (command.plan.has_random_arrivals && command.plan.rate == 0) {
+    return absl::InvalidArgumentError("--arrivals random needs --rate, such as --rate 100");
+  }
   if (command.plan.connections > command.plan.clients) {
     return absl::InvalidArgumentError(
         absl::StrCat("--connections ", command.plan.connections, " exceeds the number of clients, ",
@@ -164,33 +159,6 @@ absl::Status CheckStdout() {
   return SystemError("cannot write to stdout", EBADF);
 }
 
-// Says which bounds of --check are exceeded, and which rest on too few samples.
-bool KeepsBounds(const BenchCommand& command, const BenchResult& result) {
-  const BenchRun& run = result.runs.front();
-  bool kept = true;
-  for (const auto& [quantile, limit] : command.bounds) {
-    const std::string what = absl::StrCat("--check: ", quantile.name, " of ", run.title);
-    if (run.result.acquired == 0) {
-      PrintStderr(absl::StrCat(what, " is unknown, because no lock was granted in ",
-                               InMs(run.result.took)));
-      kept = false;
-      continue;
-    }
-    if (run.result.acquire.count() < quantile.least_samples) {
-      PrintStderr(absl::StrCat(what, " is uncertain: it needs ", quantile.least_samples,
-                               " locks and has ", run.result.acquire.count(),
-                               "; use a longer --duration"));
-    }
-    const std::chrono::duration<double, std::milli> time =
-        run.result.acquire.Quantile(quantile.share);
-    if (time <= limit) continue;
-    kept = false;
-    PrintStderr(
-        absl::StrCat(what, " is ", time.count(), " ms, above the limit of ", limit.count(), " ms"));
-  }
-  return kept;
-}
-
 // Prints the finished runs, and `error` if it has ended the benchmark. JSON is one line.
 bool PrintResult(const BenchResult& result, const absl::Status& error, bool json) {
   if (!json) {
@@ -199,6 +167,7 @@ bool PrintResult(const BenchResult& result, const absl::Status& error, bool json
     return printed;
   }
   for (const std::string& warning : BenchWarnings(result)) PrintStderr("warning: " + warning);
+  if (const std::string note = ArrivalsNote(result); !note.empty()) PrintStderr("note: " + note);
   nlohmann::ordered_json object = BenchAsJson(result);
   if (!error.ok()) {
     object.update(ErrorAsJson(error));
@@ -256,26 +225,11 @@ ExitStatus Bench(BenchCommand& command) {
   }
 
   const bool is_reported = ReportResult(command, page, before, result, status);
-  const bool keeps_bounds = signal != 0 || KeepsBounds(command, result);
+  const bool passes_check = signal != 0 || command.check.Passes(result);
   if (!status.ok()) return ExitCodeOf(status);
   if (!is_reported) return kExitSystem;
   if (signal != 0) return interrupted;
-  return result.is_sound() && keeps_bounds ? kExitOk : kExitFlaws;
-}
-
-Bound ParseBound(const std::string& text) {
-  const std::size_t sign = text.find('=');
-  const std::string name = text.substr(0, sign);
-  const auto* const quantile =
-      std::find_if(kBenchQuantiles.begin(), kBenchQuantiles.end(),
-                   [&](const BenchQuantile& one) { return one.name == name; });
-  const auto time = core::ParseDuration(sign == text.npos ? "" : text.substr(sign + 1));
-  if (quantile == kBenchQuantiles.end() || !time.ok()) {
-    throw CLI::ValidationError("--check", absl::StrCat("'", Printable(text),
-                                                       "' is not one of p50, p95, p99, p999 and "
-                                                       "max with a time, such as p99=5ms"));
-  }
-  return {*quantile, *time};
+  return result.is_sound() && passes_check ? kExitOk : kExitFlaws;
 }
 
 void AddLoadOptions(CLI::App& app, BenchCommand& command) {
@@ -288,9 +242,8 @@ void AddLoadOptions(CLI::App& app, BenchCommand& command) {
                  "do (default: one each)")
       ->type_name("N")
       ->check(CLI::Range(1, 10'000).description(""));
-  app.add_option(
-         "--threads", command.plan.threads,
-         "Number of threads, 1 to 1000, and at most one per connection (default: one per CPU)")
+  app.add_option("--threads", command.plan.threads,
+                 "Number of threads, 1 to 1000 (default: one per CPU)")
       ->type_name("N")
       ->check(CLI::Range(1, 1'000).description(""));
   app.add_option("--names", command.plan.names, "Locks in the second run (default: one per client)")
@@ -303,6 +256,15 @@ void AddLoadOptions(CLI::App& app, BenchCommand& command) {
   app.add_option("--rate", command.plan.rate, "Total locks per second (default: no limit)")
       ->type_name("R")
       ->check(CLI::Range(0.01, 1e7).description(""));
+  const auto read_arrivals = [&command](const std::string& word) {
+    if (word != "even" && word != "random") {
+      throw CLI::ValidationError("--arrivals", "must be even or random");
+    }
+    command.plan.has_random_arrivals = word == "random";
+  };
+  app.add_option_function<std::string>("--arrivals", read_arrivals,
+                                       "Spacing of --rate: even or random (default: even)")
+      ->type_name("HOW");
 }
 
 void AddResultOptions(CLI::App& app, BenchCommand& command) {
@@ -315,10 +277,13 @@ void AddResultOptions(CLI::App& app, BenchCommand& command) {
   app.add_option_function<std::vector<std::string>>(
          "--check",
          [&command](const std::vector<std::string>& texts) {
-           for (const std::string& text : texts) command.bounds.push_back(ParseBound(text));
+           for (const std::string& text : texts) {
+             const absl::Status added = command.check.Add(text);
+             if (!added.ok()) throw CLI::ValidationError("--check", std::string(added.message()));
+           }
          },
-         "Exit with 1 if this latency of the first run exceeds TIME. You can check p50, p95, p99, "
-         "p999 and max")
+         "Exit with 1 above this latency in the first run (p50, p95, p99, p99.9 or max), or above "
+         "errors=N in total")
       ->type_name("p99=TIME")
       ->allow_extra_args(false);
 }

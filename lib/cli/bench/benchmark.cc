@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <map>
 #include <memory>
 #include <random>
 #include <string>
@@ -54,6 +55,7 @@ LoadPlan LoadOf(const BenchPlan& bench, milliseconds ttl, int clients,
           .may_extend = !bench.ttl,
           .hold = bench.hold,
           .rate = bench.rate,
+          .has_random_arrivals = bench.has_random_arrivals,
           .sharing = bench.sharing};
 }
 
@@ -161,6 +163,11 @@ void Stopwatch::Wait(std::chrono::steady_clock::time_point until) {
   while (!over) io_.run_one();
 }
 
+bool Stopwatch::IsInterrupted() {
+  io_.poll();
+  return signal_ != 0;
+}
+
 absl::Status Benchmark::Run() {
   ASSIGN_OR_RETURN(const auto admin, AdminClient::Open(options_, AdminClient::Access::kWrite));
   ClientOptions made = admin.options;
@@ -169,14 +176,14 @@ absl::Status Benchmark::Run() {
   absl::Status status = CheckResources(runs.back().plan, admin.Nodes().size());
   if (!status.ok()) return status;
   AwaitEndOfQuarantine(admin, stopwatch_);
-  result_.nodes = AskFacts(admin);
+  result_.nodes = AskFacts(admin, [this] { return stopwatch_.IsInterrupted(); });
   result_.quorum = admin.quorum();
   result_.cores = std::thread::hardware_concurrency();
   result_.has_private_servers = options_.private_servers;
   result_.started = std::chrono::system_clock::now();
   const auto start = std::chrono::steady_clock::now();
   for (BenchRun& run : runs) {
-    if (!status.ok() || stopwatch_.signal() != 0) break;
+    if (!status.ok() || stopwatch_.IsInterrupted()) break;
     try {
       status = Measure(admin, made, run);
     } catch (...) {  // The keys must be removed all the same.
@@ -207,7 +214,11 @@ absl::Status Benchmark::Measure(const AdminClient& admin, const ClientOptions& o
     return OpenClient(std::move(executor), options_, std::move(observed));
   };
   if (plan_.progress) PrintStderr(run.title + ": connecting");
-  ASSIGN_OR_RETURN(const auto load, Load::Connect(run.plan, open_client));
+  const auto is_interrupted = [this] { return stopwatch_.IsInterrupted(); };
+  auto connected = Load::Connect(run.plan, open_client, is_interrupted);
+  if (is_interrupted()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto load, std::move(connected));
+  std::map<std::string, std::string> unresponsive = AskUnresponsiveNodes(admin);
   const CpuTimes cpu_before = AskCpuTimes(admin);
   const auto start = load->Start();
   const auto end = start + plan_.duration;
@@ -223,8 +234,12 @@ absl::Status Benchmark::Measure(const AdminClient& admin, const ClientOptions& o
   RETURN_IF_ERROR(load->status());
   run.result = load->Finish();
   run.unavailable_nodes = load->unavailable_nodes();
+  run.polling_cause = load->polling_cause();
   // Read before the connections close, which is work for the servers too.
   run.server_cpu = CpuTimeBetween(cpu_before, AskCpuTimes(admin));
+  // The clients report a silent server only after a timeout, which a short run does not reach.
+  if (!is_interrupted()) unresponsive.merge(AskUnresponsiveNodes(admin));
+  run.unavailable_nodes.merge(unresponsive);
   return load->status();
 }
 

@@ -22,6 +22,7 @@ struct BenchPlan {
   int threads = 0;  // 0: as many as there are processors. At most one for each connection is used.
   int names = 0;    // 0: one for each client.
   double rate = 0;
+  bool has_random_arrivals = false;
   std::chrono::milliseconds duration{10'000};  // Of each run.
   std::chrono::milliseconds hold{0};
   std::optional<std::chrono::milliseconds> ttl = {};
@@ -35,7 +36,9 @@ class Stopwatch {
  public:
   Stopwatch();
   void Wait(std::chrono::steady_clock::time_point until);
-  int signal() const { return signal_; }  // 0 if there was none.
+  // Looks for a signal without waiting.
+  bool IsInterrupted();
+  int signal() const { return signal_; }  // 0 if Wait() and IsInterrupted() have seen none.
 
  private:
   asio::io_context io_;

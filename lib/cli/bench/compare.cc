@@ -85,6 +85,10 @@ std::map<std::string, std::string> WorkloadOf(const nlohmann::json& run) {
   for (const char* const flag : {"--rate", "--max-holders"}) {
     if (flags.contains(flag) && flags[flag] == "0") flags[flag] = "not set";
   }
+  if (FigureOf(run, "rate") > 0) {
+    // Versions before 1.5 lack the key, and spaced all calls evenly.
+    flags["--arrivals"] = MemberOf(run, "arrivals") == "random" ? "random" : "even";
+  }
   if (run.contains("connections")) {
     add("--connections", FigureOf(run, "connections"));
     add("--names", FigureOf(run, "names_requested"));
@@ -144,7 +148,8 @@ absl::StatusOr<RunSummary> ParseRun(const nlohmann::json& run) {
                         .workload = WorkloadOf(run),
                         .per_second = *per_second,
                         .deviation = DeviationOf(CountsPerPeriod(run), *per_second),
-                        .had_outage = !MemberOf(run, "outages").empty()};
+                        .had_outage = !MemberOf(run, "outages").empty(),
+                        .has_reached_rate = MemberOf(run, "reached_rate") == true};
   for (const BenchQuantile& quantile : kBenchQuantiles) {
     const auto time = FigureOf(MemberOf(run, "acquire_ms"), quantile.name);
     if (!time) return absl::UnknownError(absl::StrCat("acquire_ms.", quantile.name));
@@ -232,6 +237,8 @@ Comparison CompareRuns(const std::vector<RunSummary>& earlier, const BenchResult
           absl::StrCat("--compare: ", title, ": the workloads differ: ", changes));
     } else if (before->had_outage || now.had_outage) {
       rate += " (outage)";  // It would pass for noise, because it makes the seconds vary.
+    } else if (before->has_reached_rate && now.has_reached_rate) {
+      // The rate is fixed, so a mark would seem to judge the latencies beside it.
     } else if (!before->deviation && !now.deviation) {
       rate += " (short runs)";
     } else if (IsWithinNoise(*before, now)) {

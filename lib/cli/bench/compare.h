@@ -21,6 +21,7 @@ struct RunSummary {
   // The standard deviation of the rate between the run's seconds, if it has at least two.
   std::optional<double> deviation = {};
   bool had_outage = false;
+  bool has_reached_rate = false;        // The run had a --rate, and kept up with it.
   std::vector<double> acquire_ms = {};  // From p50 to max; 0 where there were too few samples.
 };
 

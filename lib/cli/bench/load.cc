@@ -24,6 +24,7 @@
 #include "holdfast/errors.h"
 #include "holdfast/lock.h"
 #include "holdfast/options.h"
+#include "lock/core/failure.h"
 
 namespace holdfast::cli {
 namespace {
@@ -33,6 +34,9 @@ constexpr std::chrono::milliseconds kAfterError{100};
 
 // A call fails once it has waited this much longer than the other clients can hold its lock.
 constexpr std::chrono::minutes kLongestWait{1};
+
+// So many clients connect at once. More could overflow a server's backlog, or time out in TLS.
+constexpr int kConnectionsPerBatch = 32;
 
 // Returns nullptr for a node that has done its work.
 const char* ErrorCauseOf(const NodeVote& node) {
@@ -123,11 +127,17 @@ void Load::Run(asio::io_context& io) {
 
 // An operation that an exception has interrupted may never complete.
 absl::Status Load::Await(std::future<absl::Status> result) const {
+  constexpr std::chrono::milliseconds kLookInterval{50};
   for (;;) {
-    const bool ready = result.wait_for(std::chrono::seconds(1)) == std::future_status::ready;
-    RETURN_IF_ERROR(status());
+    const bool ready = result.wait_for(kLookInterval) == std::future_status::ready;
+    RETURN_IF_ERROR(CheckMayGoOn());
     if (ready) return result.get();
   }
+}
+
+absl::Status Load::CheckMayGoOn() const {
+  if (is_interrupted_()) return absl::CancelledError("the benchmark was interrupted");
+  return status();
 }
 
 // The clock is read under the mutex, so that the events of all threads are in the order of time.
@@ -157,6 +167,11 @@ class Load::FailureObserver final : public Observer {
   void OnNodeQuarantined(std::string_view node, std::string_view why,
                          std::chrono::milliseconds /*votes_in*/) override {
     Note(node, why);
+  }
+
+  void OnQueueUnavailable(std::string_view node, std::string_view why) override {
+    const detail::MutexLock lock(load_.mutex_);
+    if (load_.polling_cause_.empty()) load_.polling_cause_ = core::QueueUnavailableText(node, why);
   }
 
  private:
@@ -216,11 +231,18 @@ class Load::Worker {
   // A client that lets a lock go during a burst makes another call, even if the burst ends during
   // the release. Otherwise the end of the burst would belong to no cycle.
   void Next(Tally::Time let_go) {
-    At(plan_.rate > 0 ? plan_.DueAt(number_, cycles_) : load_.bursts_.NextTurn(let_go), [this] {
+    At(plan_.rate > 0 ? NextDueTime() : load_.bursts_.NextTurn(let_go), [this] {
       if (IsOver()) return;
       load_.Record([this](Tally& tally, Tally::Time now) { tally.OnAsk(number_, now); });
       Ask();
     });
+  }
+
+  Tally::Time NextDueTime() {
+    Tally::Time due{};
+    load_.Record(
+        [&](Tally& tally, Tally::Time) { due = tally.arrivals().DueAt(number_, cycles_); });
+    return due;
   }
 
   void Ask() {
@@ -336,10 +358,13 @@ Load::~Load() {
 }
 
 absl::StatusOr<std::unique_ptr<Load>> Load::Connect(const LoadPlan& plan,
-                                                    const MakeClient& make_client) {
+                                                    const MakeClient& make_client,
+                                                    std::function<bool()> is_interrupted) {
   auto load = std::make_unique<Load>(plan);
+  load->is_interrupted_ = std::move(is_interrupted);
   RETURN_IF_ERROR(load->StartThreads());
   const auto observer = std::make_shared<FailureObserver>(*load);
+  std::vector<std::future<absl::Status>> batch;
   for (int number = 0; number < plan.clients; ++number) {
     const bool needs_connection = number < plan.connections;
     if (needs_connection) {
@@ -349,7 +374,10 @@ absl::StatusOr<std::unique_ptr<Load>> Load::Connect(const LoadPlan& plan,
     }
     const Client& client = load->connections_[number % plan.connections];
     load->workers_.push_back(std::make_unique<Worker>(*load, client, number));
-    if (needs_connection) RETURN_IF_ERROR(load->Await(load->workers_.back()->TryCycle()));
+    if (needs_connection) batch.push_back(load->workers_.back()->TryCycle());
+    // The first client is alone, so that it shows whether the servers grant locks at all.
+    const bool ends_batch = number % kConnectionsPerBatch == 0 || number + 1 == plan.clients;
+    if (ends_batch) RETURN_IF_ERROR(load->AwaitConnections(std::exchange(batch, {})));
   }
   if (plan.IsContended()) RETURN_IF_ERROR(load->QueueOnce());
   if (plan.in_bursts) {
@@ -357,6 +385,17 @@ absl::StatusOr<std::unique_ptr<Load>> Load::Connect(const LoadPlan& plan,
     load->bursts_ = Bursts(plan, cycle);
   }
   return load;
+}
+
+// The clients of a batch may want the same lock. One that has lost the race is connected too.
+absl::Status Load::AwaitConnections(std::vector<std::future<absl::Status>> cycles) const {
+  const bool may_compete = cycles.size() > 1;
+  for (auto& cycle : cycles) {
+    absl::Status result = Await(std::move(cycle));
+    const bool has_lost_race = may_compete && (IsHeldByOther(result) || IsUndecided(result));
+    if (!result.ok() && !has_lost_race) return result;
+  }
+  return absl::OkStatus();
 }
 
 // A library client opens a further connection when it first waits for a lock. Thousands of them
@@ -367,7 +406,7 @@ absl::Status Load::QueueOnce() {
   for (const auto& worker : workers_) cycles.push_back(worker->TryCycle(kPatience));
   for (auto& cycle : cycles) {
     Await(std::move(cycle)).IgnoreError();
-    RETURN_IF_ERROR(status());
+    RETURN_IF_ERROR(CheckMayGoOn());
   }
   return absl::OkStatus();
 }
@@ -388,7 +427,7 @@ absl::StatusOr<Tally::Time> Load::TimeOfOneCycle() {
     bool has_locked = false;
     for (auto& cycle : cycles) {
       const absl::Status result = Await(std::move(cycle));
-      RETURN_IF_ERROR(status());
+      RETURN_IF_ERROR(CheckMayGoOn());
       has_locked |= result.ok();
       error.Update(result);
     }
@@ -417,6 +456,11 @@ std::uint64_t Load::acquired() const {
 std::map<std::string, std::string> Load::unavailable_nodes() const {
   const detail::MutexLock lock(mutex_);
   return unavailable_nodes_;
+}
+
+std::string Load::polling_cause() const {
+  const detail::MutexLock lock(mutex_);
+  return polling_cause_;
 }
 
 LoadResult Load::Finish() {

@@ -31,10 +31,12 @@ class Load {
   using MakeClient =
       std::function<absl::StatusOr<Client>(asio::any_io_executor, std::shared_ptr<Observer>)>;
 
-  // Takes and releases a lock on each connection, so that all are connected.
-  // Errors: the first client that cannot be made, or does not get its lock.
+  // Asks for a lock on each connection, so that all are connected.
+  // Errors: the first client that cannot be made, or that the servers do not serve. kCancelled soon
+  //   after `is_interrupted` has returned true.
   static absl::StatusOr<std::unique_ptr<Load>> Connect(const LoadPlan& plan,
-                                                       const MakeClient& make_client);
+                                                       const MakeClient& make_client,
+                                                       std::function<bool()> is_interrupted);
 
   explicit Load(const LoadPlan& plan);
   Load(const Load&) = delete;
@@ -53,6 +55,8 @@ class Load {
   std::uint64_t acquired() const;
   // The nodes that some client has found unable to grant locks, each with the first reason.
   std::map<std::string, std::string> unavailable_nodes() const;
+  // Why some client polls instead of queueing, or "" if none has reported that.
+  std::string polling_cause() const;
   // Ends the run. The clients stay connected, but call for no more locks.
   LoadResult Finish();
 
@@ -66,18 +70,23 @@ class Load {
   template <class Event>
   Tally::Time Record(const Event& event);
 
+  absl::Status AwaitConnections(std::vector<std::future<absl::Status>> cycles) const;
   absl::Status QueueOnce();
   absl::StatusOr<Tally::Time> TimeOfOneCycle();
   void Run(asio::io_context& io);
   absl::Status Await(std::future<absl::Status> result) const;
+  // Fails as status() does, and if Connect() is interrupted.
+  absl::Status CheckMayGoOn() const;
 
   const LoadPlan plan_;
+  std::function<bool()> is_interrupted_;  // Only for the thread that calls Connect().
   Bursts bursts_;
   std::chrono::steady_clock::time_point started_;
   std::atomic<bool> finished_ = false;
   mutable detail::CheckedMutex mutex_;
   std::optional<Tally> tally_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, std::string> unavailable_nodes_ ABSL_GUARDED_BY(mutex_);
+  std::string polling_cause_ ABSL_GUARDED_BY(mutex_);
   std::exception_ptr failure_ ABSL_GUARDED_BY(mutex_);  // The first exception on a thread.
   std::vector<std::unique_ptr<Thread>> threads_;
   std::vector<Client> connections_;

@@ -212,10 +212,18 @@ std::string TilesOf(const BenchRun& run) {
          Tile(WaitText(run.result, kBenchMax), "the longest wait for that lock");
 }
 
+std::string RequestedRateText(const LoadPlan& plan) {
+  if (plan.rate == 0) return "none";
+  return RateText(plan.rate) + (plan.has_random_arrivals ? "/s, at random" : "/s");
+}
+
 std::string WarningsBox(const BenchResult& result) {
   std::string html;
   for (const std::string& warning : BenchWarnings(result)) {
     absl::StrAppend(&html, "<p>", EscapedHtml(warning), "</p>\n");
+  }
+  if (const std::string note = ArrivalsNote(result); !note.empty()) {
+    absl::StrAppend(&html, "<p>", EscapedHtml(note), "</p>\n");
   }
   return html.empty() ? "" : absl::StrCat("<div class=\"warnings\">\n", html, "</div>\n");
 }
@@ -245,7 +253,7 @@ std::string WorkloadTable(const BenchResult& result) {
     const LoadPlan& plan = run.plan;
     rows.push_back({run.title, Grouped(plan.connections),
                     Grouped(static_cast<double>(run.result.names_used)), exactly(plan.hold),
-                    exactly(plan.ttl), plan.rate > 0 ? RateText(plan.rate) + "/s" : "none",
+                    exactly(plan.ttl), RequestedRateText(plan),
                     core::FormatDuration(run.result.took), plan.in_bursts ? "yes" : "no"});
   }
   return HtmlTable(rows);

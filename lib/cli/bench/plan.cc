@@ -1,6 +1,7 @@
 #include "cli/bench/plan.h"
 
 #include <algorithm>
+#include <cmath>
 #include <limits>
 #include <ratio>
 
@@ -16,6 +17,26 @@ constexpr std::chrono::milliseconds kShortestBurst{50};
 constexpr int kBurstsPerPeriod = 10;
 // In a round, each client gets its lock once. The first round of a burst is its warm-up.
 constexpr int kRoundsPerBurst = 5;
+
+constexpr std::uint64_t kCallsPerCheckpoint = 64;
+
+// Returns the exponentially distributed gap after a call, whose mean is 1. The generator is
+// SplitMix64, because it can compute any of its numbers without the earlier ones.
+double RandomGapAfter(std::uint64_t index) {
+  constexpr std::uint64_t kSeed = 1;
+  std::uint64_t bits = kSeed + (index + 1) * 0x9e3779b97f4a7c15U;
+  bits = (bits ^ (bits >> 30U)) * 0xbf58476d1ce4e5b9U;
+  bits = (bits ^ (bits >> 27U)) * 0x94d049bb133111ebU;
+  bits ^= bits >> 31U;
+  const double below_one = std::ldexp(static_cast<double>(bits >> 11U), -53);
+  return -std::log1p(-below_one);
+}
+
+double SumOfRandomGaps(std::uint64_t first, std::uint64_t end) {
+  double sum = 0;
+  for (std::uint64_t index = first; index < end; ++index) sum += RandomGapAfter(index);
+  return sum;
+}
 
 }  // namespace
 
@@ -46,11 +67,27 @@ std::size_t LoadPlan::NameOf(int client, std::uint64_t call) const {
   return first + call % own_names * step;
 }
 
-std::chrono::nanoseconds LoadPlan::DueAt(int client, std::uint64_t call) const {
-  core::Assert(rate > 0, "only calls with a rate are due");
-  const double earlier_calls = static_cast<double>(call) * clients + client;
-  return std::chrono::round<std::chrono::nanoseconds>(
-      std::chrono::duration<double>(earlier_calls / rate));
+Arrivals::Arrivals(const LoadPlan& plan)
+    : clients_(plan.clients), rate_(plan.rate), is_random_(plan.has_random_arrivals) {}
+
+Arrivals::Time Arrivals::DueAt(int client, std::uint64_t call) {
+  return DueAfter(static_cast<double>(call) * clients_ + client);
+}
+
+Arrivals::Time Arrivals::DueAfter(double earlier_calls) {
+  core::Assert(rate_ > 0, "only calls with a rate are due");
+  const double gaps =
+      is_random_ ? RandomGapsBefore(static_cast<std::uint64_t>(earlier_calls)) : earlier_calls;
+  return std::chrono::round<Time>(std::chrono::duration<double>(gaps / rate_));
+}
+
+double Arrivals::RandomGapsBefore(std::uint64_t index) {
+  const std::uint64_t checkpoint = index / kCallsPerCheckpoint;
+  while (checkpoints_.size() <= checkpoint) {
+    const std::uint64_t end = checkpoints_.size() * kCallsPerCheckpoint;
+    checkpoints_.push_back(checkpoints_.back() + SumOfRandomGaps(end - kCallsPerCheckpoint, end));
+  }
+  return checkpoints_[checkpoint] + SumOfRandomGaps(checkpoint * kCallsPerCheckpoint, index);
 }
 
 Bursts::Bursts(const LoadPlan& plan, Time cycle) {

@@ -25,6 +25,7 @@ struct LoadPlan {
   // How many locks all clients together take in a second. If it is 0, each client takes the next
   // one at once.
   double rate = 0;
+  bool has_random_arrivals = false;  // See Arrivals.
   // Whether this run has the clients and names for which the user has chosen that rate.
   bool is_requested_workload = false;
   bool in_bursts = false;  // See Bursts.
@@ -44,8 +45,30 @@ struct LoadPlan {
   // Returns the index of the name for a client's call, of which the first has the number 0. Clients
   // share a name only if there are fewer names than clients.
   std::size_t NameOf(int client, std::uint64_t call) const;
-  // Returns when that call is due. Requires a rate.
-  std::chrono::nanoseconds DueAt(int client, std::uint64_t call) const;
+};
+
+// When the calls of a run with a rate are due. The first is due at once, and the clients take the
+// calls in turn. The gaps between calls are either equal, or exponentially distributed, as those of
+// independent callers are. Every run has the same random gaps, so that results can be compared.
+class Arrivals {
+ public:
+  using Time = std::chrono::nanoseconds;
+
+  explicit Arrivals(const LoadPlan& plan);
+
+  // Returns when a client's call is due, of which the first has the number 0. Requires a rate.
+  Time DueAt(int client, std::uint64_t call);
+  // Returns when the call is due that has so many earlier ones, among those of all clients.
+  Time DueAfter(double earlier_calls);
+
+ private:
+  double RandomGapsBefore(std::uint64_t index);
+
+  const int clients_;
+  const double rate_;
+  const bool is_random_;
+  // The sums of the gaps before every few calls. Storing each time would take too much memory.
+  std::vector<double> checkpoints_ = {0};
 };
 
 // To leave the servers to their other users, the clients of a heavy run work together for a tenth

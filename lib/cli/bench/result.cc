@@ -47,6 +47,7 @@ Json OutagesAsJson(const std::vector<Gap>& outages) {
 Json RunAsJson(const BenchRun& run) {
   const LoadResult& result = run.result;
   const std::optional<nanoseconds> cpu = run.ServerCpuPerCycle();
+  const char* const arrivals = run.plan.has_random_arrivals ? "random" : "even";
   return {{"name", run.name},
           {"clients", run.plan.clients},
           {"connections", run.plan.connections},
@@ -58,6 +59,7 @@ Json RunAsJson(const BenchRun& run) {
           {"hold_ms", run.plan.hold.count()},
           {"ttl_ms", run.plan.ttl.count()},
           {"rate", run.plan.rate},
+          {"arrivals", run.plan.rate > 0 ? Json(arrivals) : Json()},
           {"reached_rate", run.plan.rate > 0 ? Json(result.pace == Pace::kReached) : Json()},
           {"in_bursts", run.plan.in_bursts},
           {"burst_period_ms", Ms(result.bursts.period())},
@@ -80,6 +82,7 @@ Json RunAsJson(const BenchRun& run) {
           {"errors", result.errors},
           {"errors_by_cause", result.errors_by_cause},
           {"unavailable_nodes", run.unavailable_nodes},
+          {"polling_cause", run.polling_cause.empty() ? Json() : Json(run.polling_cause)},
           {"overlaps", result.overlaps},
           {"stale_fences", result.stale_fences},
           {"by_second", result.by_second}};

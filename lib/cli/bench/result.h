@@ -40,6 +40,7 @@ struct BenchRun {
   LoadResult result = {};
   std::optional<std::chrono::nanoseconds> server_cpu = {};    // Of the busiest server, in this run.
   std::map<std::string, std::string> unavailable_nodes = {};  // With the reason for each.
+  std::string polling_cause = {};  // Why some waiters could not queue, or empty.
 
   std::optional<std::chrono::nanoseconds> ServerCpuPerCycle() const;
 };

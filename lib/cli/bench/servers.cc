@@ -47,9 +47,10 @@ std::string PersistenceOf(const BlockingRedis& redis, const std::string& info) {
 }
 
 // A refusal takes as long as a PONG, so the right to PING is not needed.
-std::chrono::nanoseconds PingOf(const BlockingRedis& redis) {
+std::chrono::nanoseconds PingOf(const BlockingRedis& redis,
+                                const std::function<bool()>& is_interrupted) {
   core::Histogram times;
-  for (int i = 0; i < kPings; ++i) {
+  for (int i = 0; i < kPings && !is_interrupted(); ++i) {
     const auto start = std::chrono::steady_clock::now();
     redis.Execute({"PING"}).IgnoreError();
     times.Record(std::chrono::steady_clock::now() - start);
@@ -57,9 +58,10 @@ std::chrono::nanoseconds PingOf(const BlockingRedis& redis) {
   return times.Quantile(0.5);
 }
 
-void AskForVotes(const BlockingClient& client, std::vector<NodeFacts>& facts) {
+void AskForVotes(const BlockingClient& client, std::vector<NodeFacts>& facts,
+                 const std::function<bool()>& is_interrupted) {
   std::map<std::string, core::Histogram> times;
-  for (int i = 0; i < kVotes; ++i) {
+  for (int i = 0; i < kVotes && !is_interrupted(); ++i) {
     const auto votes = client.Probe();
     if (!votes.ok()) return;
     for (const NodeVote& vote : *votes) {
@@ -97,17 +99,28 @@ std::string InfoOf(const absl::StatusOr<BlockingRedis>& redis) {
 
 }  // namespace
 
-std::vector<NodeFacts> AskFacts(const AdminClient& admin) {
+std::vector<NodeFacts> AskFacts(const AdminClient& admin,
+                                const std::function<bool()>& is_interrupted) {
   std::vector<NodeFacts> facts;
   const std::vector<NodeStatus> nodes = admin.Nodes();
-  for (std::size_t i = 0; i < nodes.size(); ++i) {
+  for (std::size_t i = 0; i < nodes.size() && !is_interrupted(); ++i) {
     const auto redis = ConnectToServer(admin, i, nodes[i]);
     const std::string info = InfoOf(redis);
     if (info.empty()) continue;
-    facts.push_back({nodes[i].node, ServerOf(info), PersistenceOf(*redis, info), PingOf(*redis)});
+    facts.push_back({nodes[i].node, ServerOf(info), PersistenceOf(*redis, info),
+                     PingOf(*redis, is_interrupted)});
   }
-  AskForVotes(admin.client, facts);
+  AskForVotes(admin.client, facts, is_interrupted);
   return facts;
+}
+
+std::map<std::string, std::string> AskUnresponsiveNodes(const AdminClient& admin) {
+  std::map<std::string, std::string> reasons;
+  for (const NodeVote& vote : admin.client.Probe().value_or(std::vector<NodeVote>())) {
+    if (vote.vote != Vote::kDown && vote.vote != Vote::kNoAnswer) continue;
+    reasons[vote.node] = vote.reason.empty() ? "it did not reply in time" : vote.reason;
+  }
+  return reasons;
 }
 
 CpuTimes AskCpuTimes(const AdminClient& admin) {

@@ -3,6 +3,7 @@
 #define HOLDFAST_CLI_BENCH_SERVERS_H_
 
 #include <chrono>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -28,7 +29,12 @@ struct NodeFacts {
 inline constexpr int kVotes = 21;
 
 // Nodes that do not answer are left out.
-std::vector<NodeFacts> AskFacts(const AdminClient& admin);
+// The facts are incomplete if `is_interrupted` returns true meanwhile.
+std::vector<NodeFacts> AskFacts(const AdminClient& admin,
+                                const std::function<bool()>& is_interrupted);
+
+// Returns the nodes that do not reply to a lock request now, each with the reason.
+std::map<std::string, std::string> AskUnresponsiveNodes(const AdminClient& admin);
 
 // The CPU time that each server process has used so far, by its run ID.
 using CpuTimes = std::map<std::string, std::chrono::duration<double>>;

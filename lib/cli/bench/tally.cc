@@ -1,6 +1,7 @@
 #include "cli/bench/tally.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include "base/assert.h"
 
@@ -24,6 +25,7 @@ void Tally::Waits::Record(Time wait, bool is_unfinished) {
 Tally::Tally(const LoadPlan& plan, const Bursts& bursts)
     : plan_(plan),
       bursts_(bursts),
+      arrivals_(plan),
       callers_(static_cast<std::size_t>(plan.clients)),
       names_(plan.names.size(), Name{.contest = Contest(plan.sharing.max_holders)}),
       end_(plan.duration) {}
@@ -134,6 +136,7 @@ LoadResult Tally::Finish(Time now) {
   result_.counts_from_due_time = is_paced || should_reach_rate;
   const Waits& waits = result_.counts_from_due_time ? from_due_time_ : from_call_;
   result_.acquire = waits.times;
+  result_.from_due_time = from_due_time_.times;
   result_.median_call = from_call_.times.Quantile(0.5);
   result_.unfinished_waits = waits.unfinished;
   result_.longest_wait_is_unfinished =
@@ -186,7 +189,7 @@ void Tally::RecordWait(int client, bool is_unfinished) {
   const Time wait = now_ - caller.since + caller.held_up;
   if (!bursts_.IsWarmUp(wait, now_)) from_call_.Record(wait, is_unfinished);
   if (plan_.rate == 0) return;
-  from_due_time_.Record(now_ - plan_.DueAt(client, caller.calls - 1), is_unfinished);
+  from_due_time_.Record(now_ - arrivals_.DueAt(client, caller.calls - 1), is_unfinished);
 }
 
 // A cycle lasts until its holder lets the lock go, from the moment when this client or the previous
@@ -232,15 +235,17 @@ void Tally::EndSteps() {
   }
 }
 
-// Whether the run has acquired clearly fewer locks than its rate asks for in `time`. The last call,
-// and those of the last two round trips, may still be under way.
-bool Tally::FallsShortOf(Time time) const {
+// Whether the run has acquired clearly fewer locks than were due in `time`. The last call, and
+// those of the last two round trips, may still be under way. Random arrivals also form a queue by
+// chance, which stays below the square root of their number while the lock can keep up.
+bool Tally::FallsShortOf(Time time) {
   const Time round_trip = result_.release.Quantile(0.5);
-  const double expected = kEnoughOfRate * plan_.rate * InSeconds(time - 2 * round_trip);
-  return static_cast<double>(result_.acquired + 1) < expected;
+  const auto acquired = static_cast<double>(result_.acquired);
+  const double under_way = 1 + (plan_.has_random_arrivals ? std::sqrt(acquired) : 0);
+  return arrivals_.DueAfter((acquired + under_way) / kEnoughOfRate) < time - 2 * round_trip;
 }
 
-Pace Tally::JudgePace() const {
+Pace Tally::JudgePace() {
   if (plan_.rate == 0) return Pace::kNoRate;
   Time available = end_ - longest_stall_;
   for (const Gap& outage : result_.outages) available -= outage.length;
@@ -252,7 +257,7 @@ Pace Tally::JudgePace() const {
 // oldest one counts, so that the longest wait includes an outage that has held up its last release.
 void Tally::CountNextLateCalls() {
   for (int client = 0; client < plan_.clients; ++client) {
-    const Time due = plan_.DueAt(client, callers_[client].calls);
+    const Time due = arrivals_.DueAt(client, callers_[client].calls);
     if (due < end_) from_due_time_.Record(end_ - due, /*is_unfinished=*/true);
   }
 }
@@ -262,14 +267,15 @@ void Tally::EndPacedRun() {
   std::uint64_t due_calls = 0;
   for (int client = 0; client < plan_.clients; ++client) {
     std::uint64_t call = callers_[client].calls;
-    for (; plan_.DueAt(client, call) < end_; ++call) {
-      from_due_time_.Record(end_ - plan_.DueAt(client, call), /*is_unfinished=*/true);
+    for (; arrivals_.DueAt(client, call) < end_; ++call) {
+      from_due_time_.Record(end_ - arrivals_.DueAt(client, call), /*is_unfinished=*/true);
     }
     due_calls += call;
   }
-  // Here the calls arrive evenly, so a lock that is still held at the end counts in full.
-  const double served = static_cast<double>(result_.acquired) / static_cast<double>(due_calls);
-  result_.per_second = served * plan_.rate;
+  // Here the arrivals set the pace, so a lock that is still held at the end counts in full.
+  const auto acquired = static_cast<double>(result_.acquired);
+  const double served = acquired / static_cast<double>(due_calls);
+  result_.per_second = plan_.has_random_arrivals ? acquired / InSeconds(end_) : served * plan_.rate;
 }
 
 }  // namespace holdfast::cli

@@ -50,6 +50,7 @@ struct LoadResult {
   // is late for its next calls too. But a rate that is too high for the hold time, or was chosen
   // for more clients or names, says nothing about the servers if the run cannot reach it.
   bool counts_from_due_time = false;
+  core::Histogram from_due_time;           // The waits in that sense, whatever `acquire` has.
   std::chrono::nanoseconds median_call{};  // The median wait without any late start.
   std::uint64_t unfinished_waits = 0;
   bool longest_wait_is_unfinished = false;
@@ -89,6 +90,7 @@ class Tally {
   void OnFailedCall(const std::string& kind, const std::string& cause, Time now);
 
   std::uint64_t acquired() const { return result_.acquired; }
+  Arrivals& arrivals() { return arrivals_; }
 
   // Ends the run, at its planned duration or earlier. Must be called only once.
   LoadResult Finish(Time now);
@@ -132,13 +134,14 @@ class Tally {
   void CountCycle(Time start, Time end);
   void EndGap();
   void EndSteps();
-  bool FallsShortOf(Time time) const;
-  Pace JudgePace() const;
+  bool FallsShortOf(Time time);
+  Pace JudgePace();
   void CountNextLateCalls();
   void EndPacedRun();
 
   const LoadPlan& plan_;
   const Bursts bursts_;
+  Arrivals arrivals_;
   std::vector<Caller> callers_;
   std::vector<Name> names_;
   Time now_{};

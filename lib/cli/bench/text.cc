@@ -129,6 +129,15 @@ void AddNodeWarnings(const BenchResult& result, std::vector<std::string>& warnin
   }
 }
 
+// Most runs would repeat the same cause.
+void AddPollingWarning(const BenchResult& result, std::vector<std::string>& warnings) {
+  for (const BenchRun& run : result.runs) {
+    if (run.polling_cause.empty()) continue;
+    warnings.push_back(Printable(absl::StrCat(run.title, ": ", run.polling_cause, ".")));
+    return;
+  }
+}
+
 std::string WaitsTable(const BenchResult& result) {
   Rows rows = {{"WORKLOAD", "CYCLES", "PER SECOND", "P50", "P95", "P99", "P99.9", "MAX"}};
   bool omits = false;
@@ -289,11 +298,30 @@ std::vector<std::string> BenchWarnings(const BenchResult& result) {
     }
   }
   AddNodeWarnings(result, warnings);
+  AddPollingWarning(result, warnings);
   if (result.was_interrupted) warnings.emplace_back("a signal has ended the benchmark early.");
   if (!result.failed_run.empty()) {
     warnings.push_back(absl::StrCat(result.failed_run, ": could not run: ", result.failure));
   }
   return warnings;
+}
+
+std::string ArrivalsNote(const BenchResult& result) {
+  constexpr double kNoticeableShare = 0.25;
+  for (const BenchRun& run : result.runs) {
+    const LoadPlan& plan = run.plan;
+    const bool is_even = run.result.pace == Pace::kReached && !plan.has_random_arrivals;
+    if (!is_even || !plan.IsContended()) continue;
+    const std::chrono::duration<double> turn =
+        plan.hold + run.result.release.Quantile(kBenchMedian.share);
+    const double busy_share = std::min(plan.rate * turn.count() / plan.MostHolders(), 1.0);
+    if (busy_share < kNoticeableShare) continue;
+    return absl::StrCat(
+        run.title, ": a lock was busy for about ", std::lround(100 * busy_share),
+        " % of the time, but --rate spaces calls evenly, so they seldom had to wait for it. "
+        "Independent callers would wait longer; to measure that, add --arrivals random.");
+  }
+  return "";
 }
 
 Rows CostRows(const BenchResult& result) {
@@ -326,6 +354,9 @@ std::string BenchAsText(const BenchResult& result) {
   const std::vector<std::string> warnings = BenchWarnings(result);
   if (!warnings.empty()) text += "\n";
   for (const std::string& warning : warnings) absl::StrAppend(&text, "warning: ", warning, "\n");
+  if (const std::string note = ArrivalsNote(result); !note.empty()) {
+    absl::StrAppend(&text, "\nnote: ", note, "\n");
+  }
 
   absl::StrAppend(&text, "\nCycles, and the time to acquire a lock:\n", WaitsTable(result));
   absl::StrAppend(&text, "\nServer load and availability:\n", Table(CostRows(result), "  "));

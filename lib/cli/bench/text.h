@@ -46,6 +46,9 @@ std::string FsyncText(const BenchResult& result);
 // Returns sentences on what went wrong: outages, errors, missed rates, and a run that has failed.
 std::vector<std::string> BenchWarnings(const BenchResult& result);
 
+// Returns a sentence if evenly spaced calls have hidden the waiting for a busy lock, or else "".
+std::string ArrivalsNote(const BenchResult& result);
+
 // Returns a heading, and for each run the server's CPU time, the longest gap and the errors.
 Rows CostRows(const BenchResult& result);
 // Returns the sentences that explain those columns.

@@ -25,6 +25,7 @@
 #include "holdfast/detail/admin_calls.h"
 #include "holdfast/observer.h"
 #include "holdfast/options.h"
+#include "lock/core/failure.h"
 
 namespace holdfast::cli {
 
@@ -129,6 +130,9 @@ class Events final : public Observer {
     } else {
       PrintWarning(node, what);
     }
+  }
+  void OnQueueUnavailable(std::string_view node, std::string_view why) override {
+    if (prints_all_) PrintStderr(Printable(core::QueueUnavailableText(node, why)));
   }
 
  private:

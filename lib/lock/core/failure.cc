@@ -264,6 +264,11 @@ absl::Status MakeError(std::string_view name, const Failure& failure) {
 
 namespace core {
 
+std::string QueueUnavailableText(std::string_view node, std::string_view why) {
+  return "waiters poll, which is slower and unfair, because they cannot subscribe or queue on " +
+         std::string(node) + ": " + std::string(why);
+}
+
 Explanation ExplainFirstWait(const std::vector<NodeVote>& votes) {
   const auto vote = std::ranges::find(votes, NodeCause::kFirstWait, &NodeVote::cause);
   if (vote == votes.end()) return {};

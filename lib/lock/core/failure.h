@@ -43,6 +43,9 @@ Remedies RemediesOf(const std::vector<NodeVote>& votes);
 // the summary, so that messages need not repeat it for each node.
 bool IsFirstWait(const Failure& failure);
 
+// Returns the line that logs and the program show for Observer::OnQueueUnavailable.
+std::string QueueUnavailableText(std::string_view node, std::string_view why);
+
 }  // namespace holdfast::core
 
 #endif  // HOLDFAST_LOCK_CORE_FAILURE_H_

@@ -54,6 +54,20 @@ TEST_F(LogObserverTest, LogsAnOutageItsEndAndAQuarantine) {
   EXPECT_TRUE(Logs("it must wait another")) << Log();
 }
 
+TEST_F(LogObserverTest, LogsOnceThatWaitersPollBecauseTheServerIsFullOfClients) {
+  RedisServer server;
+  const BlockingClient client = Connect(server);
+  const BlockingLock lock = client.Acquire("a", {.ttl = 30s, .wait = kPatience}).value();
+  server.Command({"CONFIG", "SET", "maxclients", "1"});
+  EXPECT_TRUE(Eventually([&] {
+    client.Acquire("a", {.wait = 100ms}).IgnoreError();
+    return !Log().empty();
+  }));
+  EXPECT_THAT(client.Acquire("a", {.wait = 300ms}), FailsAs(IsHeldByOther));
+  EXPECT_THAT(Log(), AllOf(HasSubstr("waiters poll"), HasSubstr("max number of clients")));
+  EXPECT_EQ(std::ranges::count(Log(), '\n'), 1) << Log();
+}
+
 TEST_F(LogObserverTest, LogsALostLockOnOneLineWhoeverNoticesTheLoss) {
   RedisServer server;
   const BlockingClient client = Connect(server);

@@ -34,11 +34,13 @@ class NotificationsTest : public ::testing::Test, public detail::Notifications::
 
   asio::io_context io_;
   std::vector<std::string> said_;
+  std::string failure_;
 
  private:
   void OnListening(int /*node*/, bool listening) override {
     said_.emplace_back(listening ? "listens" : "lost");
   }
+  void OnSubscriptionFailed(int /*node*/, std::string_view why) override { failure_ = why; }
   void OnNotification(int /*node*/, std::string_view text, bool persisted) override {
     said_.emplace_back(persisted ? text : "unproven");
   }
@@ -65,6 +67,7 @@ TEST_F(NotificationsTest, ARefusedSubscriptionCanBeRepeatedButNotDoubled) {
   Publish(1, "turn");
   RunUntil([this] { return said_.back() == "turn"; });
   EXPECT_THAT(said_, ElementsAre("listens", "lost", "lost", "listens", "turn"));
+  EXPECT_THAT(failure_, HasSubstr("NOPERM"));
 }
 
 // A durable server may have sent the notices before persisting the hand-over.

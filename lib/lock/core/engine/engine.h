@@ -66,6 +66,10 @@ class Engine {
 
   // Reports that the Pub/Sub subscription (Transport::Listen()) has begun or ended on a node.
   void OnListening(int node, bool listening, TimePoint now);
+  // Reports that the node has refused the subscription, or its connection. `why` is printable.
+  void OnSubscriptionFailed(int node, std::string_view why) {
+    queue_.OnSubscriptionFailed(node, why);
+  }
   // Delivers a Pub/Sub message from a node, such as the grant of a queued attempt. `persisted` is
   // false if a durable server may have sent it before writing the grant to its disk.
   void OnNotification(int node, std::string_view text, TimePoint now, bool persisted = true);

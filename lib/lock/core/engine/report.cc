@@ -149,6 +149,11 @@ void EventReporter::OnTakeoverLockDenied(std::string_view node, std::string_view
                 "Allow these keys to prevent that");
 }
 
+void EventReporter::OnQueueUnavailable(std::string_view node, std::string_view why) {
+  if (observer_ == nullptr || std::exchange(has_reported_polling_, true)) return;
+  observer_->OnQueueUnavailable(node, why);
+}
+
 void EventReporter::OnRepairsAbandoned(const Lease& lease, std::string_view node) {
   if (observer_ == nullptr || !IsReported(lease)) return;
   const std::string name = lease.keys.Text();

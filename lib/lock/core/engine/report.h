@@ -75,6 +75,8 @@ class EventReporter {
   void OnKeptWithoutSpare(const Lease& lease, std::span<const std::string> lacking);
   // Reports, only once, that a lock was attached although `node` denies its takeover lock.
   void OnTakeoverLockDenied(std::string_view node, std::string_view key_prefix);
+  // Reports, only once, that waiters poll, and one of the nodes that cause that.
+  void OnQueueUnavailable(std::string_view node, std::string_view why);
   void RecordReleaseTime(nanoseconds took) { release_times_.Record(took); }
   // Reports that the lock's missing keys will not be restored any more, because somebody has
   // deleted its key on `node`.
@@ -97,6 +99,7 @@ class EventReporter {
   Histogram release_times_;
   Histogram queue_wait_times_;
   bool has_reported_denied_takeover_lock_ = false;
+  bool has_reported_polling_ = false;
 };
 
 }  // namespace holdfast::core

@@ -63,6 +63,16 @@ WaitQueue::WaitQueue(Context& context, EventReporter& report, NodeTable& nodes, 
       releases_(releases),
       permits_(permits) {}
 
+// A node that is down fails to subscribe too, but that is reported as an outage.
+void WaitQueue::OnSubscriptionFailed(int node, std::string_view why) {
+  if (!nodes_.connected().test(node)) return;
+  failed_subscriptions_.set(node);
+  const NodeSet lacking = failed_subscriptions_ - nodes_.listening();
+  const bool rules_out_quorum = (nodes_.connected() - lacking).count() < context_.quorum();
+  if (!rules_out_quorum) return;
+  event_reporter_.OnQueueUnavailable(context_.options.admission.nodes[node], why);
+}
+
 bool WaitQueue::MayQueue(const Acquisition& call) const {
   const AcquireOptions& options = *call.options;
   return options.fair && options.wait.count() > 0 && options.max_attempts == 0 && !options.firing &&
@@ -237,6 +247,9 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
     // Some nodes do not permit queuing. That may concern only one lock, or end soon, so only this
     // call polls (rule 12).
     call.waiting.avoids_queue_until = now + kPollTimeAfterDenial;
+    const int denying_node = *round.queue.denied.begin();
+    event_reporter_.OnQueueUnavailable(context_.options.admission.nodes[denying_node],
+                                       votes.reason(denying_node));
     return {NextAction::Step::kRequeue};
   }
   if (round.lease().share.needs_preferred_slot) {

@@ -33,6 +33,9 @@ class WaitQueue {
   // Whether this client is subscribed to notifications on a quorum of nodes.
   bool IsListening() const { return nodes_.listening().count() >= context_.quorum(); }
 
+  // Tells the observer if so many subscriptions have failed that calls must poll.
+  void OnSubscriptionFailed(int node, std::string_view why);
+
   // Whether the call retries on a timer, because it has no queue entry and expects none.
   bool IsPolling(const Acquisition& call, TimePoint now) const;
 
@@ -113,7 +116,8 @@ class WaitQueue {
   absl::flat_hash_map<std::string, TimePoint> found_busy_at_;
   // When this client last showed the nodes that it is alive; kLongAgo if no refresh is planned.
   TimePoint presence_refreshed_at_ = kLongAgo;
-  bool has_attempted_ = false;  // Whether this client has made any attempt.
+  NodeSet failed_subscriptions_;  // The nodes that have ever failed to subscribe while connected.
+  bool has_attempted_ = false;    // Whether this client has made any attempt.
 };
 
 }  // namespace holdfast::core

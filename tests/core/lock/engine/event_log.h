@@ -57,6 +57,9 @@ class EventLog : public Observer {
   void OnNodeWarning(std::string_view node, std::string_view what) override {
     Add("warning", node, what);
   }
+  void OnQueueUnavailable(std::string_view node, std::string_view why) override {
+    Add("polling", node, why);
+  }
 
  private:
   static std::string Summary(const absl::Status& status) {

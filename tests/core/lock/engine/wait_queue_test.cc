@@ -1,5 +1,6 @@
 // Waiting in the queue of a lock (docs/internals/locks.md, Queues).
 #include "core/suite.h"
+#include "lock/core/failure.h"
 
 namespace holdfast::core::wait_queue_test {
 namespace {
@@ -524,6 +525,46 @@ TEST_F(QueueTest, ARefusedSubscriptionIsTriedAgainFromTimeToTime) {
   h_.subscribed().clear();
   CallsIn10s();
   EXPECT_THAT(h_.subscribed(), AllOf(::testing::Each(2), ::testing::SizeIs(AnyOf(1, 2))));
+}
+
+class PollingReportTest : public ::testing::Test {
+ protected:
+  PollingReportTest() { log_.Take(); }
+
+  EngineOptions Options() {
+    EngineOptions options = EngineHarness::OptionsFor(kNodes);
+    options.observer = &log_;
+    return options;
+  }
+
+  EventLog log_;
+  Connected h_{Options()};
+};
+
+TEST_F(PollingReportTest, ComesOnceWhenTooFewNodesCanNotify) {
+  h_.engine()->OnSubscriptionFailed(0, "full");
+  EXPECT_THAT(log_.Take(), IsEmpty()) << "the other two are a quorum";
+  h_.engine()->OnListening(0, true, h_.now());
+  h_.engine()->OnSubscriptionFailed(1, "full");
+  EXPECT_THAT(log_.Take(), IsEmpty()) << "the first has recovered";
+  h_.engine()->OnSubscriptionFailed(2, "full");
+  EXPECT_THAT(log_.Take(), ElementsAre(AllOf(StartsWith("polling "), HasSubstr(": full"))));
+  h_.engine()->OnSubscriptionFailed(1, "full");
+  EXPECT_THAT(log_.Take(), IsEmpty());
+}
+
+TEST_F(PollingReportTest, DoesNotRepeatAnOutage) {
+  for (const int node : {0, 1}) h_.Down(node);
+  log_.Take();
+  for (const int node : {0, 1}) h_.engine()->OnSubscriptionFailed(node, "connection refused");
+  EXPECT_THAT(log_.Take(), IsEmpty());
+}
+
+TEST_F(PollingReportTest, ComesIfTheAclDeniesTheQueue) {
+  h_.Acquire({.wait = 60s});
+  for (int node = 0; node < kNodes; ++node) h_.Error(node, "NOPERM No permissions to access a key");
+  EXPECT_THAT(log_.Take(), ElementsAre(AllOf(StartsWith("polling "), HasSubstr("NOPERM"))));
+  EXPECT_THAT(QueueUnavailableText("a:1", "full"), HasSubstr("on a:1: full"));
 }
 
 TEST_F(QueueTest, ANewConnectionGetsNewRandomBytesAndANewNameInQueues) {

@@ -1,0 +1,111 @@
+#include "cli/bench/check.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "cli/bench/text.h"
+#include "cli/common/report.h"
+
+namespace holdfast::cli {
+namespace {
+
+// Also accepts 0.5ms and 500us. Other flags do not, because they count in whole milliseconds.
+std::optional<std::chrono::nanoseconds> ParseTimeLimit(const std::string& text) {
+  if (const auto whole = core::ParseDuration(text); whole.ok()) return *whole;
+  absl::Duration time;
+  const bool has_unit = text.ends_with('s') || text.ends_with('m') || text.ends_with('h');
+  if (!has_unit || !absl::ParseDuration(text, &time)) return std::nullopt;
+  if (time < absl::ZeroDuration() || time > absl::FromChrono(kWaitForever)) return std::nullopt;
+  return absl::ToChronoNanoseconds(time);
+}
+
+// A single client can miss a rate that was chosen for many, even on a fast server. But if the
+// requested workload misses it too, the server is overloaded. Returns that workload, or null.
+const BenchRun* OverloadedRun(const BenchResult& result) {
+  const auto found = std::ranges::find_if(result.runs, [](const BenchRun& run) {
+    return run.result.pace == Pace::kUnreachable && run.result.counts_from_due_time;
+  });
+  return found == result.runs.end() ? nullptr : &*found;
+}
+
+bool KeepsErrorLimit(std::uint64_t limit, const BenchResult& result) {
+  std::uint64_t errors = 0;
+  for (const BenchRun& run : result.runs) {
+    for (const auto& [kind, count] : run.result.errors) errors += count;
+  }
+  if (errors <= limit) return true;
+  PrintStderr(absl::StrCat("--check: ", CountOf(errors, "call"),
+                           " returned an error, above the limit of ", limit));
+  return false;
+}
+
+}  // namespace
+
+absl::Status BenchCheck::Add(const std::string& text) {
+  const std::size_t sign = std::min(text.find('='), text.size());
+  const std::string name = text.substr(0, sign);
+  const std::string value = text.substr(std::min(sign + 1, text.size()));
+  if (name == "errors") {
+    const auto count = core::ParseNumber<std::uint64_t>(value);
+    if (!count) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("'", Printable(text), "' needs a whole number, such as errors=0"));
+    }
+    most_errors_ = std::min(*count, most_errors_.value_or(*count));
+    return absl::OkStatus();
+  }
+  const std::string_view key = name == "p99.9" ? std::string_view("p999") : name;
+  const auto* const quantile = std::ranges::find(kBenchQuantiles, key, &BenchQuantile::name);
+  const auto time = ParseTimeLimit(value);
+  if (quantile == kBenchQuantiles.end() || !time) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("'", Printable(text),
+                     "' is neither errors=N, nor one of p50, p95, p99, p99.9 and max with a time, "
+                     "such as p99=5ms or p50=0.5ms"));
+  }
+  time_limits_.push_back({.quantile = *quantile, .time = *time});
+  return absl::OkStatus();
+}
+
+bool BenchCheck::Passes(const BenchResult& result) const {
+  bool passes = true;
+  for (const TimeLimit& limit : time_limits_) passes &= Keeps(limit, result);
+  if (most_errors_) passes &= KeepsErrorLimit(*most_errors_, result);
+  return passes;
+}
+
+bool BenchCheck::Keeps(const TimeLimit& limit, const BenchResult& result) {
+  using Milliseconds = std::chrono::duration<double, std::milli>;
+  const BenchRun& run = result.runs.front();
+  const std::string what = absl::StrCat("--check: ", limit.quantile.name, " of ", run.title);
+  if (run.result.acquired == 0) {
+    PrintStderr(
+        absl::StrCat(what, " is unknown, because no lock was granted in ", InMs(run.result.took)));
+    return false;
+  }
+  const BenchRun* const overloaded =
+      run.result.counts_from_due_time ? nullptr : OverloadedRun(result);
+  const core::Histogram& waits =
+      overloaded != nullptr ? run.result.from_due_time : run.result.acquire;
+  if (waits.count() < limit.quantile.least_samples) {
+    PrintStderr(absl::StrCat(what, " is uncertain: it needs ", limit.quantile.least_samples,
+                             " locks and has ", waits.count(), "; use a longer --duration"));
+  }
+  const std::chrono::nanoseconds time = waits.Quantile(limit.quantile.share);
+  if (time <= limit.time) return true;
+  std::string message =
+      absl::StrCat(what, " is ", Milliseconds(time).count(), " ms, above the limit of ",
+                   Milliseconds(limit.time).count(), " ms");
+  if (overloaded != nullptr) {
+    absl::StrAppend(&message, ". This includes the delay of late calls, because the run with ",
+                    overloaded->title, " did not reach --rate either");
+  }
+  PrintStderr(message);
+  return false;
+}
+
+}  // namespace holdfast::cli

@@ -186,13 +186,19 @@ TEST_F(BenchTest, AnUnresponsiveServerIsNamedAfterAShortRun) {
 }
 
 TEST_F(BenchTest, ASignalEndsItWhileTheClientsConnect) {
-  const std::string command = "exec \"$0\" bench --progress --duration 100ms --clients 300 2>&1";
+  const auto connections = [this] {
+    const std::string stats = nodes_[0].Command({"INFO", "stats"});
+    const std::string field = "total_connections_received:";
+    return std::stoi(stats.substr(stats.find(field) + field.size()));
+  };
+  const std::string command = "exec \"$0\" bench --progress --duration 2s --clients 300 2>&1";
   Process bench({"sh", "-c", command, HOLDFAST_PROGRAM}, Env());
   ASSERT_TRUE(bench.WaitForOutput("each its own lock: connecting"));
   bench.Signal(SIGTERM);
+  const int at_signal = connections();
   const Finished end = bench.Wait();
   EXPECT_EQ(end.signal, SIGTERM) << end;
-  EXPECT_THAT(end.out, HasSubstr("ended the benchmark early"));
+  EXPECT_LT(connections(), at_signal + 100) << "only the batches that had begun";
 }
 
 // The run ends before the release, which therefore cannot report the loss.

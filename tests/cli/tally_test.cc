@@ -360,14 +360,31 @@ TEST(BenchArrivals, RandomGapsAreExponentialIndependentAndAlwaysTheSame) {
 // Queueing theory (M/D/1) says that a lock which is busy for 70 % of the time makes a call wait for
 // 7/6 of a turn on average. Here, a turn takes 10 ms, and a request 1 ms.
 TEST(BenchTally, OnlyRandomArrivalsShowTheWaitForABusyLock) {
-  LoadPlan plan = WithNames({.clients = 64, .duration = 600s, .hold = 9ms, .rate = 70}, 1);
-  EXPECT_EQ(Model::Run(plan, {}).acquire.max(), 1ms);
-  plan.has_random_arrivals = true;
-  const LoadResult result = Model::Run(plan, {});
-  EXPECT_EQ(result.pace, Pace::kReached);
-  double mean_ms = 0;
-  for (int i = 0; i < 1'000; ++i) mean_ms += Ms(result.acquire.Quantile((i + 0.5) / 1'000)) / 1'000;
-  EXPECT_NEAR(mean_ms, 1 + 10 * 7.0 / 6, 1);
+  for (const int names : {1, 8}) {
+    LoadPlan plan =
+        WithNames({.clients = 256, .duration = 600s, .hold = 9ms, .rate = 70.0 * names}, names);
+    EXPECT_EQ(Model::Run(plan, {}).acquire.max(), 1ms);
+    plan.has_random_arrivals = true;
+    const LoadResult result = Model::Run(plan, {});
+    EXPECT_EQ(result.pace, Pace::kReached);
+    double sum_ms = 0;
+    for (int i = 0; i < 1'000; ++i) sum_ms += Ms(result.acquire.Quantile((i + 0.5) / 1'000));
+    EXPECT_NEAR(sum_ms / 1'000, 1 + 10 * 7.0 / 6, 1) << names;
+  }
+}
+
+TEST(BenchTally, ARateThatIsMissedBecauseOfTheHoldTimeIsNoOverload) {
+  LoadPlan plan =
+      WithNames({.clients = 8, .duration = 10s, .hold = 10ms, .is_requested_workload = true}, 8);
+  const auto is_overloaded = [&plan](double rate, Time latency) {
+    plan.rate = rate;
+    return Model::Run(plan, {.latency = latency}).is_overloaded;
+  };
+  EXPECT_FALSE(is_overloaded(790, 500us));
+  EXPECT_FALSE(is_overloaded(300, 500us));
+  EXPECT_TRUE(is_overloaded(790, 50ms));
+  EXPECT_TRUE(is_overloaded(300, 50ms));
+  EXPECT_FALSE(is_overloaded(900, 50ms)) << "no server could reach this rate";
 }
 
 TEST(BenchTally, ARateIsJudgedByTheRandomCallsThatWereDue) {

@@ -145,8 +145,9 @@ TEST_F(PackageConfigTest, EachVariableTakesEffectOrIsReported) {
 
 TEST_F(PackageConfigTest, MinTtlOfTheVariableRaisesThatOfAnyConfiguration) {
   const Variables variables = {{"HOLDFAST_MIN_TTL", "20s"}};
-  for (const Way way : kWays)
+  for (const Way way : kWays) {
     EXPECT_EQ(Open(way, variables).locks.min_ttl, std::chrono::seconds(20));
+  }
   EXPECT_EQ(Read({.text = "{nodes: ['redis://a'], minTtl: 25s}"}, variables).locks.min_ttl,
             std::chrono::seconds(25));
 }

@@ -218,7 +218,8 @@ absl::Status Benchmark::Measure(const AdminClient& admin, const ClientOptions& o
   auto connected = Load::Connect(run.plan, open_client, is_interrupted);
   if (is_interrupted()) return absl::OkStatus();
   ASSIGN_OR_RETURN(const auto load, std::move(connected));
-  std::map<std::string, std::string> unresponsive = AskUnresponsiveNodes(admin);
+  std::map<std::string, std::string> unresponsive = AskUnresponsiveNodes(admin, is_interrupted);
+  if (is_interrupted()) return absl::OkStatus();
   const CpuTimes cpu_before = AskCpuTimes(admin);
   const auto start = load->Start();
   const auto end = start + plan_.duration;
@@ -238,7 +239,7 @@ absl::Status Benchmark::Measure(const AdminClient& admin, const ClientOptions& o
   // Read before the connections close, which is work for the servers too.
   run.server_cpu = CpuTimeBetween(cpu_before, AskCpuTimes(admin));
   // The clients report a silent server only after a timeout, which a short run does not reach.
-  if (!is_interrupted()) unresponsive.merge(AskUnresponsiveNodes(admin));
+  if (!is_interrupted()) unresponsive.merge(AskUnresponsiveNodes(admin, is_interrupted));
   run.unavailable_nodes.merge(unresponsive);
   return load->status();
 }

@@ -26,9 +26,8 @@ std::optional<std::chrono::nanoseconds> ParseTimeLimit(const std::string& text) 
 // A single client can miss a rate that was chosen for many, even on a fast server. But if the
 // requested workload misses it too, the server is overloaded. Returns that workload, or null.
 const BenchRun* OverloadedRun(const BenchResult& result) {
-  const auto found = std::ranges::find_if(result.runs, [](const BenchRun& run) {
-    return run.result.pace == Pace::kUnreachable && run.result.counts_from_due_time;
-  });
+  const auto found = std::ranges::find_if(
+      result.runs, [](const BenchRun& run) { return run.result.is_overloaded; });
   return found == result.runs.end() ? nullptr : &*found;
 }
 

@@ -389,7 +389,7 @@ absl::StatusOr<std::unique_ptr<Load>> Load::Connect(const LoadPlan& plan,
 
 // The clients of a batch may want the same lock. One that has lost the race is connected too.
 absl::Status Load::AwaitConnections(std::vector<std::future<absl::Status>> cycles) const {
-  const bool may_compete = cycles.size() > 1;
+  const bool may_compete = workers_.size() > 1 && std::ssize(plan_.names) < plan_.clients;
   for (auto& cycle : cycles) {
     absl::Status result = Await(std::move(cycle));
     const bool has_lost_race = may_compete && (IsHeldByOther(result) || IsUndecided(result));

@@ -19,15 +19,20 @@ constexpr int kBurstsPerPeriod = 10;
 constexpr int kRoundsPerBurst = 5;
 
 constexpr std::uint64_t kCallsPerCheckpoint = 64;
+constexpr std::uint64_t kSeedOfGaps = 1;
+constexpr std::uint64_t kSeedOfNames = 2;
 
-// Returns the exponentially distributed gap after a call, whose mean is 1. The generator is
-// SplitMix64, because it can compute any of its numbers without the earlier ones.
-double RandomGapAfter(std::uint64_t index) {
-  constexpr std::uint64_t kSeed = 1;
-  std::uint64_t bits = kSeed + (index + 1) * 0x9e3779b97f4a7c15U;
+// The generator is SplitMix64, because it can compute any of its numbers without the earlier ones.
+std::uint64_t RandomBits(std::uint64_t seed, std::uint64_t index) {
+  std::uint64_t bits = seed + (index + 1) * 0x9e3779b97f4a7c15U;
   bits = (bits ^ (bits >> 30U)) * 0xbf58476d1ce4e5b9U;
   bits = (bits ^ (bits >> 27U)) * 0x94d049bb133111ebU;
-  bits ^= bits >> 31U;
+  return bits ^ (bits >> 31U);
+}
+
+// Returns the exponentially distributed gap after a call, whose mean is 1.
+double RandomGapAfter(std::uint64_t index) {
+  const std::uint64_t bits = RandomBits(kSeedOfGaps, index);
   const double below_one = std::ldexp(static_cast<double>(bits >> 11U), -53);
   return -std::log1p(-below_one);
 }
@@ -62,6 +67,10 @@ bool LoadPlan::IsHeavy() const { return MostHolders() > 1 && MostPerSecond() > k
 
 std::size_t LoadPlan::NameOf(int client, std::uint64_t call) const {
   const auto step = static_cast<std::size_t>(clients);
+  if (has_random_arrivals && names.size() < step) {
+    // If the names took turns, the calls for each of them would be almost evenly spaced.
+    return RandomBits(kSeedOfNames, call * step + static_cast<std::size_t>(client)) % names.size();
+  }
   const std::size_t first = static_cast<std::size_t>(client) % names.size();
   const std::size_t own_names = (names.size() - first + step - 1) / step;
   return first + call % own_names * step;

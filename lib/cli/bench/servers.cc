@@ -3,14 +3,18 @@
 #include <algorithm>
 #include <cmath>
 #include <cstddef>
+#include <future>
 #include <set>
 #include <utility>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/numbers.h"
+#include "asio/use_future.hpp"
 #include "base/status.h"
 #include "holdfast/blocking_redis.h"
+#include "holdfast/client.h"
 #include "holdfast/command.h"
+#include "holdfast/detail/admin_calls.h"
 #include "holdfast/errors.h"
 #include "holdfast/reply.h"
 #include "metrics/histogram.h"
@@ -114,9 +118,15 @@ std::vector<NodeFacts> AskFacts(const AdminClient& admin,
   return facts;
 }
 
-std::map<std::string, std::string> AskUnresponsiveNodes(const AdminClient& admin) {
+std::map<std::string, std::string> AskUnresponsiveNodes(
+    const AdminClient& admin, const std::function<bool()>& is_interrupted) {
+  constexpr std::chrono::milliseconds kLookInterval{50};
+  auto votes = detail::AdminCalls::Async(admin.client).Probe(asio::use_future);
+  while (votes.wait_for(kLookInterval) != std::future_status::ready) {
+    if (is_interrupted()) return {};
+  }
   std::map<std::string, std::string> reasons;
-  for (const NodeVote& vote : admin.client.Probe().value_or(std::vector<NodeVote>())) {
+  for (const NodeVote& vote : votes.get().value_or(std::vector<NodeVote>())) {
     if (vote.vote != Vote::kDown && vote.vote != Vote::kNoAnswer) continue;
     reasons[vote.node] = vote.reason.empty() ? "it did not reply in time" : vote.reason;
   }

@@ -34,7 +34,8 @@ std::vector<NodeFacts> AskFacts(const AdminClient& admin,
                                 const std::function<bool()>& is_interrupted);
 
 // Returns the nodes that do not reply to a lock request now, each with the reason.
-std::map<std::string, std::string> AskUnresponsiveNodes(const AdminClient& admin);
+std::map<std::string, std::string> AskUnresponsiveNodes(
+    const AdminClient& admin, const std::function<bool()>& is_interrupted);
 
 // The CPU time that each server process has used so far, by its run ID.
 using CpuTimes = std::map<std::string, std::chrono::duration<double>>;

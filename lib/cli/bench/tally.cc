@@ -10,6 +10,7 @@ namespace {
 
 // A paced run that gets less than this share of its locks has missed its rate.
 constexpr double kEnoughOfRate = 0.99;
+constexpr double kShareThatHoldExplains = 0.8;
 
 double InSeconds(Tally::Time time) { return std::chrono::duration<double>(time).count(); }
 
@@ -134,6 +135,10 @@ LoadResult Tally::Finish(Time now) {
   const bool should_reach_rate =
       plan_.is_requested_workload && plan_.rate > 0 && plan_.rate <= plan_.MostPerSecond();
   result_.counts_from_due_time = is_paced || should_reach_rate;
+  // Just below the rate that the hold time allows, even the fastest server would miss it.
+  const bool is_limited_by_hold =
+      result_.per_second >= kShareThatHoldExplains * plan_.MostPerSecond();
+  result_.is_overloaded = should_reach_rate && !is_paced && !is_limited_by_hold;
   const Waits& waits = result_.counts_from_due_time ? from_due_time_ : from_call_;
   result_.acquire = waits.times;
   result_.from_due_time = from_due_time_.times;

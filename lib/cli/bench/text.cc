@@ -116,11 +116,11 @@ std::string NoPauseWarning(const BenchRun& run) {
       InMs(run.result.bursts.length()), ".");
 }
 
-// The loss of a quorum shows as an outage, but that of a single node would go unnoticed.
+// The loss of one of several nodes, or a short loss of the only one, does not show as an outage.
 void AddNodeWarnings(const BenchResult& result, std::vector<std::string>& warnings) {
-  if (result.quorum == 1) return;
   std::map<std::string, std::string> nodes;
   for (const BenchRun& run : result.runs) {
+    if (result.quorum == 1 && !run.result.outages.empty()) continue;
     nodes.insert(run.unavailable_nodes.begin(), run.unavailable_nodes.end());
   }
   for (const auto& [node, reason] : nodes) {

@@ -61,7 +61,7 @@ def time_beside_crowd(service: Service, server: Server, order: str) -> float:
         wait_for("the crowd's queue", lambda: server.client.keys(queue), interval_s=0.01)
         median = service.time_free_orders(f"beside-{order}")
         expect(server.client.keys(queue), "the crowd was served before the measurement ended")
-        return median
+    return median
 
 
 def measure(service: Service, server: Server) -> None:

@@ -209,6 +209,7 @@ void Engine::OnListening(int node, bool listening, TimePoint now) {
     queue_.ForgetEntries(node);
     return;
   }
+  queue_.OnSubscribed(node);
   // Pending rounds are decided first. Otherwise a call whose attempt is about to fail would miss
   // WakeWaiters(), and wait for its whole retry delay.
   DecidePendingRounds(now);

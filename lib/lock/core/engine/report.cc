@@ -151,6 +151,8 @@ void EventReporter::OnTakeoverLockDenied(std::string_view node, std::string_view
 
 void EventReporter::OnQueueUnavailable(std::string_view node, std::string_view why) {
   if (observer_ == nullptr || std::exchange(has_reported_polling_, true)) return;
+  const std::string context = std::string(node) + ": ";
+  if (why.starts_with(context)) why.remove_prefix(context.size());
   observer_->OnQueueUnavailable(node, why);
 }
 

@@ -67,10 +67,17 @@ WaitQueue::WaitQueue(Context& context, EventReporter& report, NodeTable& nodes, 
 void WaitQueue::OnSubscriptionFailed(int node, std::string_view why) {
   if (!nodes_.connected().test(node)) return;
   failed_subscriptions_.set(node);
-  const NodeSet lacking = failed_subscriptions_ - nodes_.listening();
-  const bool rules_out_quorum = (nodes_.connected() - lacking).count() < context_.quorum();
-  if (!rules_out_quorum) return;
+  if ((nodes_.connected() - failed_subscriptions_).count() >= context_.quorum()) return;
   event_reporter_.OnQueueUnavailable(context_.options.admission.nodes[node], why);
+}
+
+// A denied key is more likely the lock's own, in which case the call fails instead of polling.
+void WaitQueue::ReportDenial(const Round& round) {
+  const int node = *round.queue.denied.begin();
+  const std::string reason = round.votes.reason(node);
+  const std::string server_words = reason.substr(0, reason.find(';'));  // Advice follows them.
+  if (server_words.find(" key") != server_words.npos) return;
+  event_reporter_.OnQueueUnavailable(context_.options.admission.nodes[node], reason);
 }
 
 bool WaitQueue::MayQueue(const Acquisition& call) const {
@@ -247,9 +254,7 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
     // Some nodes do not permit queuing. That may concern only one lock, or end soon, so only this
     // call polls (rule 12).
     call.waiting.avoids_queue_until = now + kPollTimeAfterDenial;
-    const int denying_node = *round.queue.denied.begin();
-    event_reporter_.OnQueueUnavailable(context_.options.admission.nodes[denying_node],
-                                       votes.reason(denying_node));
+    ReportDenial(round);
     return {NextAction::Step::kRequeue};
   }
   if (round.lease().share.needs_preferred_slot) {

@@ -35,6 +35,7 @@ class WaitQueue {
 
   // Tells the observer if so many subscriptions have failed that calls must poll.
   void OnSubscriptionFailed(int node, std::string_view why);
+  void OnSubscribed(int node) { failed_subscriptions_.reset(node); }
 
   // Whether the call retries on a timer, because it has no queue entry and expects none.
   bool IsPolling(const Acquisition& call, TimePoint now) const;
@@ -85,6 +86,7 @@ class WaitQueue {
   void OnPresenceTimer(TimePoint now);
 
  private:
+  void ReportDenial(const Round& round);
   // This client's calls that wait for one lock, ordered by when they began to wait.
   using Waiters = std::map<std::pair<std::int64_t, AcquisitionNumber>, Acquisition*>;
 
@@ -116,7 +118,7 @@ class WaitQueue {
   absl::flat_hash_map<std::string, TimePoint> found_busy_at_;
   // When this client last showed the nodes that it is alive; kLongAgo if no refresh is planned.
   TimePoint presence_refreshed_at_ = kLongAgo;
-  NodeSet failed_subscriptions_;  // The nodes that have ever failed to subscribe while connected.
+  NodeSet failed_subscriptions_;  // Nodes whose last attempt to subscribe has failed.
   bool has_attempted_ = false;    // Whether this client has made any attempt.
 };
 

@@ -560,10 +560,25 @@ TEST_F(PollingReportTest, DoesNotRepeatAnOutage) {
   EXPECT_THAT(log_.Take(), IsEmpty());
 }
 
-TEST_F(PollingReportTest, ComesIfTheAclDeniesTheQueue) {
+TEST_F(PollingReportTest, ComesIfASubscriptionCannotBeRenewed) {
+  const std::string node = Options().admission.nodes[1];
+  for (const int index : {0, 1}) h_.engine()->OnListening(index, true, h_.now());
+  for (const int index : {0, 1}) h_.engine()->OnSubscriptionFailed(index, node + ": full");
+  EXPECT_THAT(log_.Take(), ElementsAre("polling " + node + ": full"));
+}
+
+TEST_F(PollingReportTest, DoesNotComeIfTheAclMayHaveDeniedTheLockItself) {
   h_.Acquire({.wait = 60s});
   for (int node = 0; node < kNodes; ++node) h_.Error(node, "NOPERM No permissions to access a key");
-  EXPECT_THAT(log_.Take(), ElementsAre(AllOf(StartsWith("polling "), HasSubstr("NOPERM"))));
+  EXPECT_THAT(log_.Take(), IsEmpty());
+}
+
+TEST_F(PollingReportTest, ComesIfTheAclDeniesTheQueue) {
+  h_.Acquire({.wait = 60s});
+  for (int node = 0; node < kNodes; ++node) {
+    h_.Error(node, "ERR The user executing the script can't run this command or subcommand");
+  }
+  EXPECT_THAT(log_.Take(), ElementsAre(AllOf(StartsWith("polling "), HasSubstr("can't run"))));
   EXPECT_THAT(QueueUnavailableText("a:1", "full"), HasSubstr("on a:1: full"));
 }
 

@@ -1,5 +1,6 @@
 // Peers that are no Redis, or a broken one: an error that says so, in time, and no memory spent.
 #include "net/suite.h"
+#include "redis/core/resp.h"
 
 namespace holdfast::testing::not_redis_test {
 namespace {
@@ -89,7 +90,8 @@ INSTANTIATE_TEST_SUITE_P(
                       BadReply{"HugeNestedArray", "*2\r\n*2147483647\r\n", "2147483647 elements"},
                       BadReply{"HugeString", "$536870912\r\n" + std::string(200'000, 'x'),
                                "more than [0-9]+ bytes"},
-                      BadReply{"EndlessLine", "+" + std::string(5'000'000, 'x'),
+                      BadReply{"EndlessLine",
+                               "+" + std::string(core::kOwnReplyLimits.bytes + 1'000, 'x'),
                                "more than [0-9]+ bytes"},
                       BadReply{"DeepNesting", Repeated("*1\r\n", 20), "protocol error"},
                       BadReply{"UnknownType", "*1\r\n?what\r\n", "protocol error"},

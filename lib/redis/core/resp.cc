@@ -312,6 +312,8 @@ struct ReplyReader::Builder {
   Reply reply;
   std::size_t announced = 0;  // Elements of the reply's arrays so far.
   std::string problem;
+  // Whether a long line has not ended yet. hiredis would search all of it again after each read.
+  bool awaits_line_end = false;
 };
 
 ReplyReader::ReplyReader(ReplyLimits limits) : limits_(limits) { StartAfresh(); }
@@ -365,6 +367,7 @@ bool ReplyReader::FreeBuffers() {
 void ReplyReader::Feed(std::string_view bytes) {
   if (!error_.empty()) return;
   if (start_.size() < kStartBytes) start_.append(bytes.substr(0, kStartBytes - start_.size()));
+  if (builder_->awaits_line_end) builder_->awaits_line_end = bytes.find('\n') == bytes.npos;
   if (!IsPartial()) {
     fed_.append(bytes);
   } else if (redisReaderFeed(reader_, bytes.data(), bytes.size()) != REDIS_OK) {
@@ -395,7 +398,9 @@ ReplyReader::Result ReplyReader::NextByParts() {
   // hiredis keeps the tasks of an unfinished reply; only a finished one is followed by a new one.
   if (reader_->ridx == -1) builder_->Start();
   void* reply = nullptr;
-  if (redisReaderGetReply(reader_, &reply) != REDIS_OK) return Fail(Explain());
+  if (!builder_->awaits_line_end && redisReaderGetReply(reader_, &reply) != REDIS_OK) {
+    return Fail(Explain());
+  }
   if (reply != nullptr) return Result::kReply;
   // The remaining bytes are the start of one reply. This check stops a line that never ends.
   const std::size_t left = reader_->len - reader_->pos;
@@ -403,6 +408,8 @@ ReplyReader::Result ReplyReader::NextByParts() {
     builder_->TooLong();
     return Fail(Explain());
   }
+  constexpr std::size_t kLongLine = 4096;
+  builder_->awaits_line_end = left > kLongLine && AnnouncedBytes(*reader_) == 0;
   return Result::kNeedMore;
 }
 

@@ -77,6 +77,13 @@ TEST(ReplyReaderTest, ReadsNoNumberWhereAnyCharacterIsNoDigit) {
   }
 }
 
+TEST(ReplyReaderTest, ReadsALongLineThatComesInPieces) {
+  const std::string piece(5'000, 'x');
+  EXPECT_THAT(
+      ReadPieces({"+", piece, piece, piece, "\r", "\n:1\r\n"}),
+      ::testing::ElementsAreArray(ReadPieces({"+" + piece + piece + piece + "\r\n:1\r\n"})));
+}
+
 TEST(ReplyReaderTest, IncompleteReplyIsNoReply) {
   for (const Example& example : Examples()) {
     for (std::size_t cut = 0; cut < example.bytes.size(); ++cut) {

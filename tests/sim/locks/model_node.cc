@@ -173,7 +173,8 @@ Reply ModelNode::Execute(const Request& request, bool connected, unsigned life) 
   LuaNode& server = ServerOf(life);
   ++calls_;
   if (AnswersErrors()) return Error();
-  const bool opens = request.script == &kOpenScript && &server == &node_ && IsClosed();
+  const bool may_shut_or_open = request.script == &kAdmitScript || request.script == &kOpenScript;
+  const bool was_closed = may_shut_or_open && IsClosed();
   EvictSome(server);
   const Before before = NoteBefore(request, server);
   Reply reply = RunScript({&request, 1}, server);
@@ -188,7 +189,10 @@ Reply ModelNode::Execute(const Request& request, bool connected, unsigned life) 
     if (!connected) told_[notices_.back().substr(0, kNonceDigits)] = world_.now();
   }
   CheckNotices(request, server);
-  if (opens && !IsClosed()) CheckOpening(request);
+  if (may_shut_or_open && &server == &node_ && was_closed != IsClosed()) {
+    if (!was_closed) tokens_when_shut_ = {stage_.tokens.history(), stage_.tokens.largest()};
+    if (was_closed && request.script == &kOpenScript) CheckOpening(request);
+  }
   EvictSome(server);
   return reply;
 }

@@ -219,6 +219,10 @@ class ModelNode {
     RedisModel::Entries keys;
     std::vector<std::string> live_shadows;
   };
+  struct IssuedTokens {
+    std::uint64_t history = 0;
+    Tokens::Largest largest;
+  };
   enum class KeyKind { kGuard, kShadowed, kCounter, kTombstone, kForWaiters };
   struct Old {
     LuaNode node;
@@ -343,6 +347,7 @@ class ModelNode {
   unsigned life_ = 0;
   std::int64_t started_us_ = 0;
   RedisModel::Entries saved_;
+  IssuedTokens tokens_when_shut_;  // At the start of the latest quarantine.
   std::vector<Subscriber*> subscribers_;
   std::map<std::string, TimePoint, std::less<>> told_;  // By nonce.
   std::vector<std::string> notices_;                    // Published by the running script.

@@ -276,6 +276,11 @@ void ModelNode::CheckOpening(const Request& request) {
   if (grown < stage_.shape.nodes - stage_.shape.quorum + 1) {
     Fail("opened as one with a history, on too few words", request);
   }
+  // Others will rely on this node. Checking that here finds far more than waiting for a low token.
+  if (tokens_when_shut_.history != stage_.tokens.history()) return;
+  for (const auto& [name, token] : tokens_when_shut_.largest) {
+    if (Knows(name) < token) Fail("opened as one with a history, but lacks a token", request);
+  }
 }
 
 void ModelNode::CheckInTime(const Request& request) const {

@@ -2,7 +2,7 @@ find_package(benchmark REQUIRED)
 
 file(GLOB bench_sources CONFIGURE_DEPENDS *.cc load/*.cc micro/*.cc)
 add_executable(holdfast_bench ${bench_sources})
-target_include_directories(holdfast_bench PRIVATE . ../lib)
+target_include_directories(holdfast_bench PRIVATE . ../lib ../docs/examples/cpp)
 target_link_libraries(holdfast_bench PRIVATE holdfast holdfast_flags benchmark::benchmark)
 
 # The worker in C is a program of its own, so that the C++ workers do not load a second copy of the library.

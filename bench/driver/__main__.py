@@ -11,12 +11,14 @@ from driver import report
 from driver.figures import Figures, progress
 from driver.machine import describe, stolen_seconds
 from driver.measures import (
+    busy_lock,
     busy_poll,
     callers,
     contention,
     counts,
     data,
     earlier,
+    earlier_speed,
     eviction,
     faults,
     free_locks,
@@ -53,10 +55,12 @@ MEASURES: dict[str, Callable[[Bench, Figures], None]] = {
     "micro": micro.run,
     "data": data.run,
     "contention": contention.run,
+    "busy_lock": busy_lock.run,
     "pause": pause.run,
     "waiting": waiting.run,
     "permits": permits.run,
     "earlier": earlier.run,
+    "earlier_speed": earlier_speed.run,
     "eviction": eviction.run,
     "seats": seats.run,
     "fsync": fsync.run,
@@ -73,6 +77,7 @@ def parse(arguments: Sequence[str]) -> Options:
     parser.add_argument("--modules", default="")
     parser.add_argument("--python", default="")
     parser.add_argument("--against", default="")
+    parser.add_argument("--against-modules", default="")
     parser.add_argument("--check", action="store_true")
     parser.add_argument("--peers", action="store_true")
     parser.add_argument("--quick", action="store_true")
@@ -87,8 +92,9 @@ def parse(arguments: Sequence[str]) -> Options:
             f"scripts/bench: --only does not know {', '.join(sorted(unknown))}; it "
             f"knows {', '.join(MEASURES)}\n",
         )
-    if "earlier" in options.only.split(",") and not options.against:
-        parser.exit(64, "scripts/bench: --only earlier needs --against COMMIT\n")
+    for name in options.only.split(","):
+        if name.startswith("earlier") and not options.against:
+            parser.exit(64, f"scripts/bench: --only {name} needs --against COMMIT\n")
     return options
 
 

@@ -1,5 +1,6 @@
 """The options of scripts/bench, and what they mean for the measures."""
 import argparse
+import copy
 import os
 import time
 
@@ -15,6 +16,7 @@ class Options(argparse.Namespace):
     modules: str
     python: str
     against: str
+    against_modules: str
     check: bool
     peers: bool
     quick: bool
@@ -27,6 +29,7 @@ class Bench:
     """How the measures are to be taken."""
 
     def __init__(self, options: Options) -> None:
+        self.options = options
         self.program = options.program
         self.holdfast = os.path.join(os.path.dirname(options.program), "holdfast")
         self.c_worker = os.path.join(os.path.dirname(options.program), "holdfast_bench_c")
@@ -42,6 +45,13 @@ class Bench:
         self.cores = Cores()
         self.start = time.monotonic()
         self.slice_seconds = 0.1 if self.short else 0.3
+
+    def earlier(self) -> "Bench":
+        """Returns the same, with the programs and packages of the earlier commit."""
+        options = copy.copy(self.options)
+        options.program = os.path.join(self.against, "holdfast_bench")
+        options.modules = options.against_modules
+        return Bench(options)
 
     def elapsed(self) -> float:
         return time.monotonic() - self.start

@@ -118,13 +118,19 @@ class Workers:
     def ours(self, kind: str, urls: Iterable[str], how: str = "fenced") -> Worker:
         return self.start_ours(kind, urls, how).ready()
 
-    def start_node(self, library: str, urls: Iterable[str], pipelining: bool = False) -> Worker:
+    def start_node(
+        self, library: str, urls: Iterable[str], pipelining: bool = False, retry_ms: int = 0
+    ) -> Worker:
+        """With `retry_ms`, another library polls at this interval until it has the lock."""
         name = library + (" auto-pipelining" if pipelining else "")
-        return self.start(name, self._node_command(library, urls, pipelining))
+        return self.start(name, self._node_command(library, urls, pipelining, retry_ms))
 
-    def _node_command(self, library: str, urls: Iterable[str], pipelining: bool) -> list[str]:
+    def _node_command(
+        self, library: str, urls: Iterable[str], pipelining: bool, retry_ms: int = 0
+    ) -> list[str]:
         script = os.path.join(PEERS, "redlock.mjs")
-        return ["node", script, self.bench.modules, library, str(int(pipelining)), *urls]
+        settings = [str(int(pipelining)), str(retry_ms)]
+        return ["node", script, self.bench.modules, library, *settings, *urls]
 
     def start_package(
         self,
@@ -163,9 +169,9 @@ class Workers:
         site = os.path.join(self.bench.modules, "python")
         return ["env", f"PYTHONPATH={site}", python, "-B", WITH_BLOCKS]
 
-    def start_redis_py(self, callers: str, url: str) -> Worker:
+    def start_redis_py(self, callers: str, url: str, retry_ms: int = 100) -> Worker:
         """Starts redis-py with `callers`, which are "threads" or "asyncio"."""
-        command = [self.bench.python, "-B", WITH_BLOCKS, "redis-py", callers, url]
+        command = [self.bench.python, "-B", WITH_BLOCKS, "redis-py", callers, url, str(retry_ms)]
         return self.start(f"redis-py ({callers})", command)
 
     def start_python(self, name: str, script: str, *arguments: str | int) -> Worker:

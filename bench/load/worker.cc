@@ -10,6 +10,7 @@
 #include <string>
 
 #include "load/allocations.h"
+#include "load/busy_lock.h"
 #include "load/contender.h"
 #include "load/contestant.h"
 #include "load/data_load.h"
@@ -139,6 +140,18 @@ Handler ScatteredHandler(const Setup& setup) {
   };
 }
 
+Handler BusyLockHandler(const Setup& setup, BusyLock::Calls calls) {
+  auto lock = std::make_shared<BusyLock>(setup, calls);
+  return [lock](const std::string& word, std::istream& order, std::ostream& answer) {
+    if (word != "compete") return false;
+    const int threads = ReadNumber(order);
+    const std::chrono::seconds seconds(ReadNumber(order));
+    const std::chrono::microseconds hold(ReadNumber(order));
+    WriteContention(answer, lock->Compete(threads, Clock::now() + seconds, hold));
+    return true;
+  };
+}
+
 Handler HolderHandler(const Setup& setup) {
   return [setup, crowd = std::shared_ptr<Crowd>(), hoard = std::shared_ptr<Hoard>()](
              const std::string& word, std::istream& order, std::ostream& answer) mutable {
@@ -209,6 +222,8 @@ Handler MakeHandler(std::string_view kind, const Setup& setup) {
   if (kind == "permit") return contender({.max_holders = 4});
   if (kind == "polling") return contender({.fair = false});
   if (kind == "scattered") return ScatteredHandler(setup);
+  if (kind == "busy") return BusyLockHandler(setup, BusyLock::Calls::kAtomize);
+  if (kind == "sharing") return BusyLockHandler(setup, BusyLock::Calls::kSharedGrant);
   if (kind == "ring") return ContenderHandler(std::make_shared<Ring>(setup));
   if (kind == "holder") return HolderHandler(setup);
   if (kind == "data") return DataHandler(setup);

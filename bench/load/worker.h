@@ -17,6 +17,7 @@ namespace holdfast::bench {
 //   contender, polling, pausing, permit, ring
 //                            contend SECONDS HOLD_US: holds, failed
 //   scattered                contend SECONDS HOLD_US NAMES: holds, failed
+//   busy, sharing            compete CALLERS SECONDS HOLD_US: holds, failed
 //   holder                   hold LOCKS SECONDS: cpu_share, lost, bytes_per_lock
 //                            wait CALLS: bytes_per_waiter
 //                            hoard LOCKS, once LOCKS: {}

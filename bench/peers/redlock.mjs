@@ -1,18 +1,24 @@
 // A Node lock library with its default settings, as a worker process (../load/worker.h).
-//   node redlock.mjs MODULES LIBRARY PIPELINING(0|1) URL...
+//   node redlock.mjs MODULES LIBRARY PIPELINING(0|1) RETRY_MS URL...
 // MODULES is the folder with node_modules, and with Holdfast's unpacked tarball in `package`.
-// PIPELINING is ioredis' enableAutoPipelining.
+// PIPELINING is ioredis' enableAutoPipelining. Unless RETRY_MS is 0, another library polls a held
+// lock at this interval, and does not give up.
 import { createRequire } from 'node:module';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-const [modules, library, pipelining, ...urls] = process.argv.slice(2);
+const [modules, library, pipelining, retryMs, ...urls] = process.argv.slice(2);
 const require = createRequire(`${modules}/package.json`);
 const { Redis } = require('ioredis');
 const servers = urls.map((url) => new Redis(url, { enableAutoPipelining: pipelining === '1' }));
 const ttl = 10_000;
 const single = servers.length === 1;
 let drain = () => Promise.all(servers.map((server) => server.ping()));
+
+const retryDelay = Number(retryMs);
+const endless = 1_000_000; // As many attempts, or milliseconds.
+const polling = (settings) => (retryDelay > 0 ? settings : {});
+const redlockSettings = polling({ retryCount: endless, retryDelay, retryJitter: retryDelay / 2 });
 
 /** `acquire` takes a name, and resolves to the function that releases it. */
 function around(acquire) {
@@ -55,7 +61,7 @@ const libraries = {
   'redlock-4'() {
     const Redlock = require('redlock-4');
     return usingRedlock(
-      new Redlock(servers).on('clientError', () => {}),
+      new Redlock(servers, redlockSettings).on('clientError', () => {}),
       'unlock',
     );
   },
@@ -63,22 +69,24 @@ const libraries = {
   'redlock-5'() {
     const Redlock = require('redlock-5').default;
     return usingRedlock(
-      new Redlock(servers).on('error', () => {}),
+      new Redlock(servers, redlockSettings).on('error', () => {}),
       'release',
     );
   },
 
   sesamecare() {
     const { Redlock } = require('@sesamecare-oss/redlock');
-    return usingRedlock(new Redlock(servers), 'release');
+    return usingRedlock(new Redlock(servers, redlockSettings), 'release');
   },
 
   'redis-semaphore'() {
     const { Mutex, RedlockMutex } = require('redis-semaphore');
+    const retries = polling({ acquireTimeout: endless, retryInterval: retryDelay });
+    const settings = { lockTimeout: ttl, ...retries };
     return around(async (name) => {
       const mutex = single
-        ? new Mutex(servers[0], name, { lockTimeout: ttl })
-        : new RedlockMutex(servers, name, { lockTimeout: ttl });
+        ? new Mutex(servers[0], name, settings)
+        : new RedlockMutex(servers, name, settings);
       await mutex.acquire();
       return () => mutex.release();
     });
@@ -87,10 +95,11 @@ const libraries = {
   'redlock-universal'() {
     const { createLock, createRedlock, IoredisAdapter } = require('redlock-universal');
     const adapters = servers.map((server) => new IoredisAdapter(server));
+    const retries = polling({ retryAttempts: endless, retryDelay });
     return around(async (key) => {
       const lock = single
-        ? createLock({ adapter: adapters[0], key, ttl })
-        : createRedlock({ adapters, key, ttl });
+        ? createLock({ adapter: adapters[0], key, ttl, ...retries })
+        : createRedlock({ adapters, key, ttl, ...retries });
       const handle = await lock.acquire();
       return async () => {
         if (!(await lock.release(handle))) throw new Error('no quorum released the lock');
@@ -124,6 +133,21 @@ async function runPairs(inFlight, count) {
   return measured;
 }
 
+/** Calls `hold(acquired)` under the contended lock, again and again, and adds to `result`. */
+async function runSections(end, hold, result) {
+  for (let asked = now(); asked < end; asked = now()) {
+    try {
+      await withLock('contended', async () => {
+        const acquired = now();
+        await hold(acquired);
+        result.holds.push([asked, acquired, now()]);
+      });
+    } catch {
+      ++result.failed;
+    }
+  }
+}
+
 const orders = {
   async pairs(inFlight, count) {
     const cpu = process.cpuUsage();
@@ -139,19 +163,18 @@ const orders = {
   },
 
   async contend(seconds, holdUs) {
+    const result = { holds: [], failed: 0 };
+    await runSections(now() + seconds * 1e9, () => sleep(holdUs / 1000), result);
+    return result;
+  },
+
+  async compete(callers, seconds, holdUs) {
     const end = now() + seconds * 1e9;
     const result = { holds: [], failed: 0 };
-    for (let asked = now(); asked < end; asked = now()) {
-      try {
-        await withLock('contended', async () => {
-          const acquired = now();
-          await sleep(holdUs / 1000);
-          result.holds.push([asked, acquired, now()]);
-        });
-      } catch {
-        ++result.failed;
-      }
-    }
+    const compute = (acquired) => {
+      while (now() < acquired + holdUs * 1000) continue;
+    };
+    await Promise.all(Array.from({ length: callers }, () => runSections(end, compute, result)));
     return result;
   },
 };

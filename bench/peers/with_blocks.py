@@ -1,6 +1,6 @@
 """Runs empty `with` blocks on the locks of Holdfast or redis-py, as a worker (../load/worker.h).
   with_blocks.py holdfast|holdfast-background threads|asyncio CONFIGURATION
-  with_blocks.py redis-py threads|asyncio URL
+  with_blocks.py redis-py threads|asyncio URL RETRY_MS
 All callers share one client. Both libraries would wait for a held lock, and have the same ttl.
 Each call has a new name, and Holdfast's client has waited before.
 """
@@ -14,7 +14,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 
-from orders import TTL_S, Pairs, answer_orders
+from orders import TTL_S, Contention, Pairs, answer_orders
 
 MakeLock = Callable[[str], contextlib.AbstractContextManager[object]]
 MakeAsyncLock = Callable[[str], contextlib.AbstractAsyncContextManager[object]]
@@ -58,6 +58,18 @@ class Slice:
         }
 
 
+def run_sections(lock: MakeLock, end: int, hold_us: int) -> list[tuple[int, int, int]]:
+    """Computes for `hold_us` under the contended lock, again and again."""
+    holds = []
+    while (asked := time.monotonic_ns()) < end:
+        with lock("contended"):
+            acquired = time.monotonic_ns()
+            while time.monotonic_ns() < acquired + hold_us * 1000:
+                pass
+            holds.append((asked, acquired, time.monotonic_ns()))
+    return holds
+
+
 def serve_threads(lock: MakeLock) -> None:
     # The threads outlive a slice, as those of a server do. The first caller is the main thread.
     pool = concurrent.futures.ThreadPoolExecutor(max_workers=64)
@@ -70,7 +82,12 @@ def serve_threads(lock: MakeLock) -> None:
             other.result()
         return work.result()
 
-    answer_orders({"pairs": pairs, "drain": dict})
+    def compete(callers: int, seconds: int, hold_us: int) -> Contention:
+        end = time.monotonic_ns() + seconds * 10**9
+        running = [pool.submit(run_sections, lock, end, hold_us) for _ in range(callers)]
+        return {"holds": [hold for caller in running for hold in caller.result()], "failed": 0}
+
+    answer_orders({"pairs": pairs, "compete": compete, "drain": dict})
 
 
 def serve_tasks(lock: MakeAsyncLock) -> None:
@@ -111,23 +128,26 @@ def serve_holdfast(callers: str, configuration: str, in_background: bool = False
         serve_tasks(lock)
 
 
-def serve_redis_py(callers: str, url: str) -> None:
+def serve_redis_py(callers: str, url: str, retry_ms: str) -> None:
     import redis
     import redis.asyncio
 
+    sleep = int(retry_ms) / 1000
     if callers == "threads":
-        serve_threads(functools.partial(redis.Redis.from_url(url).lock, timeout=TTL_S))
+        make_lock = redis.Redis.from_url(url).lock
+        serve_threads(functools.partial(make_lock, timeout=TTL_S, sleep=sleep))
     else:
-        serve_tasks(functools.partial(redis.asyncio.Redis.from_url(url).lock, timeout=TTL_S))
+        make_async_lock = redis.asyncio.Redis.from_url(url).lock
+        serve_tasks(functools.partial(make_async_lock, timeout=TTL_S, sleep=sleep))
 
 
-def main(library: str, callers: str, server: str) -> None:
-    libraries: dict[str, Callable[[str, str], None]] = {
+def main(library: str, *arguments: str) -> None:
+    libraries: dict[str, Callable[..., None]] = {
         "holdfast": serve_holdfast,
         "holdfast-background": functools.partial(serve_holdfast, in_background=True),
         "redis-py": serve_redis_py,
     }
-    libraries[library](callers, server)
+    libraries[library](*arguments)
 
 
 main(*sys.argv[1:])

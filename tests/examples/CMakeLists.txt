@@ -6,6 +6,7 @@ if(TARGET beast_service)
   add_dependencies(examples_test beast_service)
   target_compile_definitions(examples_test PRIVATE HOLDFAST_HAS_BEAST_SERVICE)
 endif()
+target_include_directories(examples_test PRIVATE ${PROJECT_SOURCE_DIR}/docs/examples/cpp)
 target_compile_definitions(examples_test PRIVATE HOLDFAST_EXAMPLES="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 
 # In a network without any interface, where the host permits that.

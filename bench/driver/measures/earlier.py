@@ -1,51 +1,24 @@
-"""This version beside the earlier commit that `--against` names."""
+"""A contended lock in this version, in the earlier commit that `--against` names, and in both."""
 import os
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 from driver.figures import Case, Figures, progress
-from driver.machine import Cores
 from driver.measures.contention import HOLD_US, NODES, contend, holds_of, summary
-from driver.measures.free_locks import HOWS, by_turns, cpu_per_pair, rates
 from driver.measures.pause import MOST_PERIODS, PAUSE_S, PERIOD_S
 from driver.measures.program import seconds_of
 from driver.measures.waiting import CONTENDERS, Scene
 from driver.options import Bench
 from driver.servers import Servers
-from driver.workers import Pairs, Workers
+from driver.workers import Workers
 
 OLD_PROGRAMS = 4
 OLD_HOLD_S = 1.2
 
 
-def free_locks(bench: Bench, figures: Figures, in_flight: int, how: str) -> None:
-    """Two processes of the same program differ by some percent, so each round starts new ones."""
-    cores = Cores(least=2) if in_flight == 1 else bench.cores
-    programs = {"before": os.path.join(bench.against, "holdfast_bench"), "now": bench.program}
-    measured: dict[str, list[Pairs]] = {name: [] for name in programs}
-    for _ in range(bench.rounds(24)):
-        with Servers(cores, NODES) as servers, Workers(bench, cores) as workers:
-            words = ["worker", "async", ",".join(servers.urls), how]
-            contestants = {
-                name: workers.start(name, [program, *words]).ready()
-                for name, program in programs.items()
-            }
-            for name, slices in by_turns(contestants, in_flight, 0.05, 10).items():
-                measured[name] += slices
-    case: Case = {"nodes": NODES, "in flight": in_flight, "script": how}
-    figures.add("earlier", case, "throughput", "pairs/s", rates(measured), "before")
-    figures.add("earlier", case, "client CPU per pair", "µs", cpu_per_pair(measured), "before")
-    figures.ratio(
-        f"{in_flight} in flight, {how}: time for a free lock, now / before",
-        rates(measured)["before"],
-        rates(measured)["now"],
-        at_most=1.03,
-    )
-
-
 def contended_lock(bench: Bench, figures: Figures) -> None:
-    programs = {"before": os.path.join(bench.against, "holdfast_bench"), "now": bench.program}
+    programs = {"before": bench.earlier().program, "now": bench.program}
     measured: dict[str, list[float]] = {name: [] for name in programs}
     for _ in range(bench.rounds(12)):
         for name, program in programs.items():
@@ -66,7 +39,7 @@ def contended_lock(bench: Bench, figures: Figures) -> None:
 
 def old_run(bench: Bench, servers: Servers, *command: str) -> list[str]:
     return [
-        os.path.join(bench.against, "holdfast"),
+        bench.earlier().holdfast,
         "run",
         "--nodes",
         ",".join(servers.urls),
@@ -133,9 +106,6 @@ def run(bench: Bench, figures: Figures) -> None:
     if not bench.against:
         return
     progress("beside the earlier commit")
-    for in_flight in (1, 64):
-        for how in HOWS:
-            free_locks(bench, figures, in_flight, how)
     contended_lock(bench, figures)
     programs_beside_queue(bench, figures)
     old_holder(bench, figures)

@@ -50,6 +50,16 @@ def start_distant_proxy(workers: Workers, server_port: int) -> int:
     return port
 
 
+@contextlib.contextmanager
+def one_server(bench: Bench, distance: str) -> Iterator[tuple[Workers, str]]:
+    """Starts a server that evicts keys, and yields its URL at that distance."""
+    with server_with("volatile-lru", bench.cores) as servers, Workers(bench) as workers:
+        port = servers.ports[0]
+        if distance == DISTANT:
+            port = start_distant_proxy(workers, port)
+        yield workers, f"redis://127.0.0.1:{port}"
+
+
 class Contest:
     """Measures the packages with the server at one distance."""
 
@@ -60,7 +70,7 @@ class Contest:
 
     def python(self, callers: str) -> None:
         progress(f"Python with {callers}, beside redis-py, {self.distance}")
-        with self._server() as (workers, url):
+        with one_server(self.bench, self.distance) as (workers, url):
             ours = workers.start_package(callers, url)
             other = workers.start_redis_py(callers, url)
             self._compare(callers, ours, other)
@@ -70,7 +80,7 @@ class Contest:
 
     def c(self) -> None:
         progress(f"C, beside C++, {self.distance}")
-        with self._server() as (workers, url):
+        with one_server(self.bench, self.distance) as (workers, url):
             ours = workers.start_package("C", url)
             cpp = workers.start_ours("extending", [url], "waited", name=peers.CPP)
             self._compare("C", ours, cpp)
@@ -81,7 +91,7 @@ class Contest:
 
     def cpp_in_background(self) -> None:
         progress(f"C++ with releases in the background, {self.distance}")
-        with self._server() as (workers, url):
+        with one_server(self.bench, self.distance) as (workers, url):
             ours = workers.start_ours("blocking", [url], "waited", name=peers.CPP).ready()
             background = workers.start_ours(
                 "scoped", [url], "waited", name=in_background(ours.name)
@@ -92,7 +102,7 @@ class Contest:
     def node(self) -> None:
         """The contestants include C++ and the plain client."""
         progress(f"Node, beside its lock libraries, {self.distance}")
-        with self._server() as (workers, url):
+        with one_server(self.bench, self.distance) as (workers, url):
             clients = peers.start(workers, [url])
             fastest = {}
             for in_flight in GOALS["Node"]:
@@ -103,15 +113,6 @@ class Contest:
                 background = workers.start_background("Node", url)
                 waiting = {name: clients[name] for name in (fastest[1], peers.NODE)}
                 self._compare_background(background, waiting)
-
-    @contextlib.contextmanager
-    def _server(self) -> Iterator[tuple[Workers, str]]:
-        with server_with("volatile-lru", self.bench.cores) as servers:
-            with Workers(self.bench) as workers:
-                port = servers.ports[0]
-                if self.distance == DISTANT:
-                    port = start_distant_proxy(workers, port)
-                yield workers, f"redis://127.0.0.1:{port}"
 
     def _compare(self, package: str, ours: Worker, other: Worker) -> None:
         clients = {other.name: other.ready(), ours.name: ours.ready()}

@@ -22,6 +22,6 @@ def check(root: Path) -> None:
     if not stated:
         raise Wrong("README.md has no performance table")
     for row, figures in stated.items():
-        on_loopback = measured.get(row, [])[:2]
-        if figures != on_loopback:
-            raise Wrong(f"for '{row}', README.md has {figures}, but the manual has {on_loopback}")
+        original = measured.get(row)
+        if figures != original:
+            raise Wrong(f"for '{row}', README.md has {figures}, but the manual has {original}")

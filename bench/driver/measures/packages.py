@@ -26,6 +26,8 @@ GOALS: dict[str, Mapping[int, float]] = {
     "Node": {1: 0.41, 64: 0.62},
     "C": {1: 0.69, 16: 0.57},
 }
+# The goals for 64 calls in C++ over the plain client. They are missed if batches are not split.
+OVERLAP_GOALS = {LOOPBACK: 0.49, DISTANT: 0.85}
 
 
 def round_trip_us(port: int) -> float:
@@ -109,6 +111,8 @@ class Contest:
                 rate = self._measure(clients, in_flight, peers.PLAIN)
                 fastest[in_flight] = peers.fastest(rate)
                 self._show_ratio("Node", in_flight, rate, fastest[in_flight])
+                if in_flight > 1:
+                    self._show_overlap(in_flight, rate)
             if self.distance == DISTANT:
                 background = workers.start_background("Node", url)
                 waiting = {name: clients[name] for name in (fastest[1], peers.NODE)}
@@ -150,13 +154,18 @@ class Contest:
         goal = GOALS[package][in_flight] if self.distance == LOOPBACK else -math.inf
         self.figures.ratio(text, rate[ours], rate[other], at_least=goal)
 
+    def _show_overlap(self, in_flight: int, rate: Mapping[str, Sequence[float]]) -> None:
+        text = f"{self.distance}, {in_flight} in flight, {peers.CPP} / {peers.PLAIN}"
+        goal = OVERLAP_GOALS[self.distance]
+        self.figures.ratio(text, rate[peers.CPP], rate[peers.PLAIN], at_least=goal)
+
 
 def run(bench: Bench, figures: Figures) -> None:
     if not (bench.modules and bench.has_redis_py):
         figures.show("Python was not measured: run scripts/bench --only packages, with micromamba")
     if not bench.modules:
         figures.show("Node was not measured: run scripts/bench --only packages")
-    # At a distance, the network hides most of a slowdown, so there are no goals to report.
+    # At a distance, the network hides most of a slowdown, so a check leaves it out.
     for distance in (LOOPBACK,) if bench.check else (LOOPBACK, DISTANT):
         contest = Contest(bench, figures, distance)
         if bench.modules and bench.has_redis_py:

@@ -9,7 +9,7 @@ import console
 from pages import Block, Wrong
 from world import World
 
-PAGE = "docs/advanced/benchmarking.md"
+PAGE = "docs/advanced/performance.md"
 
 
 def headings_of(output: str) -> set[str]:

@@ -20,7 +20,8 @@ import yaml
 from pages import Block, Wrong
 from world import HOSTS, LOCKS, PATIENCE_S, World, ask, write
 
-PAGE = "docs/recipes/deployments.md"
+# Apart from Python and JavaScript, all blocks of this page are excerpts of the recipes.
+PAGE = "docs/advanced/integrations.md"
 EXAMPLES = "docs/examples/"
 PASSWORD = "PASSWORD"
 PROGRAMS = ("migrate", "report", "cleanup", "worker", "train", "deploy.sh")

@@ -1,4 +1,5 @@
-// Runs the recipe of a unique task in docs/recipes/bullmq.md with real BullMQ, through its faults.
+// Runs the recipe of a unique task in docs/advanced/integrations.md with real BullMQ, through its
+// faults.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';

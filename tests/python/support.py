@@ -18,6 +18,7 @@ from pathlib import Path
 import redis
 
 ROOT = Path(__file__).resolve().parents[2]
+INTEGRATIONS = "docs/advanced/integrations.md"
 PATIENCE = 60  # Seconds. Only a test that fails waits this long.
 # The command timeout of the fixtures. On a busy machine, a server can miss the default.
 PATIENT_TIMEOUT = "10s"
@@ -59,8 +60,13 @@ def program(*arguments):
     ).stdout
 
 
-def blocks_of(page, language="python"):
+def blocks_of(page, language="python", section=None):
+    """Returns the code blocks of a page, or only those of the section with this `##` heading."""
     text = (ROOT / page).read_text("utf-8")
+    if section:
+        _, found, rest = text.partition(f"\n## {section}\n")
+        assert found, f"{page} has no section {section}"
+        text = rest.partition("\n## ")[0]
     return re.findall(rf"^```{language}\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
 
 

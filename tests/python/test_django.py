@@ -7,9 +7,9 @@ import subprocess
 import tempfile
 
 import pytest
-from support import PATIENCE, blocks_of, until
+from support import INTEGRATIONS, PATIENCE, blocks_of, until
 
-[RECIPE] = blocks_of("docs/recipes/django.md")
+[RECIPE] = blocks_of(INTEGRATIONS, section="Django")
 THREADS = 4
 DEPOSITS = 10
 

@@ -13,13 +13,13 @@ import celery
 import holdfast
 import pytest
 from prometheus_client import generate_latest
-from support import PATIENCE, ROOT, blocks_of, until
+from support import INTEGRATIONS, PATIENCE, ROOT, blocks_of, until
 
 EXAMPLES = ROOT / "docs/examples/python"
 
 
 FIRST_EXAMPLE = blocks_of("docs/python.md")[0]
-EXCERPTS = blocks_of("docs/recipes/celery.md")
+EXCERPTS = blocks_of(INTEGRATIONS, section="Celery")
 BLOCKS = [
     code for page in ROOT.glob("docs/**/*.md") for code in blocks_of(page) if code not in EXCERPTS
 ]
@@ -113,7 +113,8 @@ CHECKS = {
 
 def test_each_block_is_known():
     # test_django.py and test_restarts.py run the blocks for Django and redis-py.
-    elsewhere = blocks_of("docs/recipes/django.md") + blocks_of("docs/recipes/redis-py.md")
+    elsewhere = blocks_of(INTEGRATIONS, section="Django")
+    elsewhere += blocks_of(INTEGRATIONS, section="Moving from redis-py")
     blocks = [code for code in BLOCKS if code not in (FIRST_EXAMPLE, *elsewhere)]
     marks = [[mark for mark in CHECKS if mark in code] for code in blocks]
     assert sorted(marks) == sorted([mark] for mark in CHECKS)
@@ -126,7 +127,7 @@ def test_block(locks, mark):
     CHECKS[mark](page)
 
 
-def test_the_celery_page_quotes_its_examples():
+def test_the_celery_section_quotes_its_examples():
     sources = "".join(path.read_text() for path in EXAMPLES.glob("celery_*.py"))
     parts = [part for code in EXCERPTS for part in re.split(r"(?m)^ *\.\.\.\n", code)]
     assert parts

@@ -12,18 +12,19 @@ from types import SimpleNamespace
 import holdfast
 import pytest
 from prometheus_client import CollectorRegistry, generate_latest
-from support import PATIENCE, ROOT, SHORT_MAX_TTL, blocks_of, until
+from support import INTEGRATIONS, PATIENCE, ROOT, SHORT_MAX_TTL, blocks_of, until
 
+LOCKS = "docs/advanced/locks.md"
 DAY = 86_400
 LOST = 74  # The program's exit status.
 
 pytestmark = pytest.mark.usefixtures("lock_server")
 
 
-def paste(recipe, locks, **names):
+def paste(path, section, locks, **names):
     """Runs the Python block of a recipe, and returns what it has defined."""
     page = SimpleNamespace(holdfast=holdfast, locks=locks, logger=logging.getLogger(), **names)
-    [code] = blocks_of(f"docs/recipes/{recipe}.md")
+    [code] = blocks_of(path, section=section)
     exec(code, vars(page))
     return page
 
@@ -54,7 +55,7 @@ def test_a_python_leader_returns(locks, lock_server):
             finally:
                 working.remove(fence)
 
-        campaign = asyncio.create_task(paste("leader", locks).campaign(work))
+        campaign = asyncio.create_task(paste(LOCKS, "Elect a leader", locks).campaign(work))
         first = await fences.get()
         lock_server.restart()
         assert await fences.get() > first
@@ -75,7 +76,7 @@ def test_a_python_leader_logs_a_failure_and_returns(locks, caplog):
             raise ConnectionError("no database")
         locks.close()
 
-    asyncio.run(asyncio.wait_for(paste("leader", locks).campaign(work), PATIENCE))
+    asyncio.run(asyncio.wait_for(paste(LOCKS, "Elect a leader", locks).campaign(work), PATIENCE))
     assert len(terms) == 2
     assert "no database" in caplog.text
 
@@ -90,7 +91,7 @@ def test_a_command_leads_again(python, lock_server):
 
 
 def test_a_deploy_fails_if_its_freeze_is_lost(locks, lock_server, tmp_path, monkeypatch):
-    [code] = blocks_of("docs/recipes/freeze.md", "sh")
+    [code] = blocks_of(LOCKS, "sh", section="Freeze deploys")
     freeze, deploy, _ = code.split("\n\n")
     log = write_command(tmp_path / "deploy.sh")
     assert bash(f"{freeze}\nprintf %s $FREEZE >token", tmp_path) == 0
@@ -102,7 +103,7 @@ def test_a_deploy_fails_if_its_freeze_is_lost(locks, lock_server, tmp_path, monk
 
 
 def test_a_throttled_command_runs_or_fails(locks, lock_server, tmp_path):
-    [code] = blocks_of("docs/recipes/throttle.md", "sh")
+    [code] = blocks_of(LOCKS, "sh", section="Throttle")
     log = write_command(tmp_path / "report.sh")
     until(lambda: bash(code, tmp_path) == 0)
     lock_server.restart()
@@ -112,7 +113,8 @@ def test_a_throttled_command_runs_or_fails(locks, lock_server, tmp_path):
 
 def test_a_throttled_function_runs_or_fails(locks, lock_server):
     alerts = []
-    page = paste("throttle", locks, store=SimpleNamespace(write=lambda *row: alerts.append(row)))
+    store = SimpleNamespace(write=lambda *row: alerts.append(row))
+    page = paste(LOCKS, "Throttle", locks, store=store)
 
     def returns():
         try:
@@ -128,7 +130,7 @@ def test_a_throttled_function_runs_or_fails(locks, lock_server):
 
 
 def test_the_redis_py_recipe_shares_its_locks_and_reports_a_loss(lock_server):
-    [code] = blocks_of("docs/recipes/redis-py.md")
+    [code] = blocks_of(INTEGRATIONS, section="Moving from redis-py")
     # The recipe's TTL would make the server wait for 30 s.
     code = code.replace('"keyPrefix"', f'"maxTtl": "{SHORT_MAX_TTL}", "keyPrefix"')
     code = code.replace("ttl=30, wait=5", f"wait={PATIENCE}")
@@ -151,7 +153,7 @@ def test_the_redis_py_recipe_shares_its_locks_and_reports_a_loss(lock_server):
 def test_scrapes_succeed_across_a_restart_and_during_close(lock_server, monkeypatch):
     registry = CollectorRegistry()
     monkeypatch.setattr("prometheus_client.REGISTRY", registry)
-    locks = paste("metrics", None).locks
+    locks = paste(INTEGRATIONS, "Metrics and tracing", None).locks
     with locks:
         locks.ready()
         lock_server.restart()

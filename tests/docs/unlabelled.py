@@ -159,7 +159,8 @@ def compare_job_problem(world: World, block: Block) -> None:
 
 def find_job_metrics(world: World, block: Block) -> None:
     """tests/cli/jobs/listen_test.cc gives this expression to Prometheus."""
-    reference = (world.root / "docs/reference/job-metrics.md").read_text()
+    page = (world.root / "docs/reference/monitoring.md").read_text()
+    reference = page.partition("\n## Job metrics\n")[2].partition("\n## ")[0]
     for name in re.findall(r"holdfast_\w+", block.text):
         if f"`{name}`" not in reference:
             raise Wrong(f"there is no metric {name}")

@@ -20,9 +20,10 @@ def keys_in_table(page: Path, heading: str) -> set[str]:
 
 
 def keys_of_library(root: Path) -> set[str]:
-    """settings.md is generated from the library's table, and another test keeps it current."""
-    settings = keys_in_table(root / "docs/reference/settings.md", "key")
-    sections = keys_in_table(root / "docs/reference/configuration.md", "section")
+    """The table of settings is generated from the library's, and another test keeps it current."""
+    page = root / "docs/reference/configuration.md"
+    settings = keys_in_table(page, "key")
+    sections = keys_in_table(page, "section")
     return (settings | sections) - SERVER_KEYS - ONLY_IN_FILES
 
 

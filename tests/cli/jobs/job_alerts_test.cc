@@ -315,7 +315,9 @@ TEST_F(JobAlertsTest, TheRulesAndThePageHaveOnlyMetricsThatExist) {
   const manual::Set used = manual::Matches(manual::Read(kRules), name);
   EXPECT_FALSE(used.empty());
   EXPECT_THAT(metrics, IsSupersetOf(used));
-  EXPECT_EQ(manual::Matches(manual::Read("docs/reference/job-metrics.md"), name), metrics);
+  const std::string reference =
+      manual::Part(manual::Read("docs/reference/monitoring.md"), "\n## Job metrics\n", "\n## ");
+  EXPECT_EQ(manual::Matches(reference, name), metrics);
 }
 
 TEST_F(JobAlertsTest, PromtoolAcceptsTheMetricsAndTheRules) {

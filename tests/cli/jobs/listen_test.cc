@@ -129,7 +129,9 @@ TEST_F(ListenTest, HasTheSeriesOfAllJobsAndThoseOfTheReference) {
             manual::Matches(Run({"jobs", "--prometheus"}).out, job_series));
   const std::string own_name = "(holdfast_scheduler[a-z_]+)";
   const manual::Set own = manual::Matches(page, own_name);
-  EXPECT_EQ(own, manual::Matches(manual::Read("docs/reference/job-metrics.md"), own_name));
+  const std::string reference =
+      manual::Part(manual::Read("docs/reference/monitoring.md"), "\n## Job metrics\n", "\n## ");
+  EXPECT_EQ(own, manual::Matches(reference, own_name));
   EXPECT_THAT(
       own, IsSupersetOf(manual::Matches(manual::Read("docs/examples/job-alerts.yaml"), own_name)));
 }

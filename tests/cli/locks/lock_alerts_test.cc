@@ -7,7 +7,10 @@ namespace {
 
 constexpr char kRules[] = "docs/examples/lock-alerts.yaml";
 
-constexpr char kReference[] = "docs/reference/client-metrics.md";
+std::string Reference() {
+  return manual::Part(manual::Read("docs/reference/monitoring.md"), "\n## Client metrics\n",
+                      "\n## ");
+}
 
 struct MetricShape {
   std::string type;
@@ -43,7 +46,7 @@ ShapesByName ShapesInText(const std::string& text) {
 ShapesByName ShapesInReference() {
   const std::regex row(R"(\| `(holdfast_\w+)` \| (\w+) \|([^|]*)\| [^|]+\. \|)");
   ShapesByName shapes;
-  std::istringstream lines(manual::Read(kReference));
+  std::istringstream lines(Reference());
   for (std::string line; std::getline(lines, line);) {
     std::smatch match;
     if (!std::regex_match(line, match, row)) continue;
@@ -110,10 +113,12 @@ TEST_F(LockAlertsTest, AJobThatHasRunOrIsPausedIsNoOtherRefusal) {
 
 TEST_F(LockAlertsTest, TheRulesAndThePageHaveOnlyMetricsThatExist) {
   const manual::Set metrics = manual::Matches(Page(), "\n(holdfast_[a-z_]+)");
-  for (const char* const file : {kRules, "docs/recipes/metrics.md"}) {
-    const manual::Set used = manual::Matches(manual::Read(file), "(holdfast_[a-z_]+)");
-    EXPECT_TRUE(used.contains("holdfast_nodes_voting")) << file;
-    EXPECT_THAT(metrics, IsSupersetOf(used)) << file;
+  const std::string recipe = manual::Part(manual::Read("docs/advanced/integrations.md"),
+                                          "## Metrics and tracing\n", "\n## ");
+  for (const std::string& text : {manual::Read(kRules), recipe}) {
+    const manual::Set used = manual::Matches(text, "(holdfast_[a-z_]+)");
+    EXPECT_TRUE(used.contains("holdfast_nodes_voting")) << text;
+    EXPECT_THAT(metrics, IsSupersetOf(used)) << text;
   }
 }
 
@@ -129,9 +134,8 @@ TEST_F(LockAlertsTest, TheReferenceHasEveryMetricWithItsTypeAndLabels) {
   for (const auto& [name, shape] : exported) {
     labels.insert(shape.labels.begin(), shape.labels.end());
   }
-  const std::string reference = manual::Read(kReference);
-  EXPECT_EQ(manual::Matches(reference.substr(reference.find("## Labels")), "\n\\| `(\\w+)`"),
-            labels);
+  const std::string table = manual::Part(Reference(), "\n### Labels\n", "\n#");
+  EXPECT_EQ(manual::Matches(table, "\n\\| `(\\w+)`"), labels);
 }
 
 TEST_F(LockAlertsTest, PromtoolAcceptsAJoinedPageAndTheRules) {

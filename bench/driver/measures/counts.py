@@ -27,8 +27,9 @@ METRICS = (
 MOST = {
     (1, Load("async", 1)): (29_500, 12.1, 2.1, 2.02, 10.1, 680, 25),
     # Three replies need one to three turns of the event loop, depending on the host's timing.
-    (3, Load("async", 1)): (43_000, 24, 6.1, 6.05, 30.2, 2_060, 75),
-    (1, Load("async", 64)): (13_000, 0.25, 0.08, 0.05, 1.25, 400, 25),
+    (3, Load("async", 1)): (45_000, 24, 6.1, 6.05, 30.2, 2_060, 75),
+    # The calls travel in one batch or in two halves, depending on how long the replies take.
+    (1, Load("async", 64)): (13_800, 0.42, 0.14, 0.07, 1.35, 400, 25),
     (1, Load("blocking", 1)): (39_000, 12.5, 3, 2.02, 10.1, 680, 25),
     # Thread scheduling decides how many calls share a batch, which moves the instructions by 3%.
     (1, Load("blocking", 16)): (18_800, 6, 2.5, 0.4, 2.7, 440, 27),

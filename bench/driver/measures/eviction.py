@@ -20,7 +20,7 @@ MOST_INSTRUCTIONS = {Load("async", 1): 1.55, Load("async", 64): 1.6, Load("hot",
 # The bounds on the Redis commands per pair, by the number of calls in flight.
 MOST_COMMANDS = {
     1: {"none held": 12.1, "many held": 14.1},
-    64: {"none held": 1.3, "many held": 1.3},
+    64: {"none held": 1.42, "many held": 1.48},  # With two halves of 32 calls.
 }
 # Valgrind writes its counts to dump.1, dump.2 and so on, whenever the server runs ECHO.
 CALLGRIND = (

@@ -1,5 +1,4 @@
-// A client for locks. A client connects to all nodes, or to the seats of a cluster. (A seat is a
-// fixed slot whose master casts one vote: see `ClientOptions::seats`.)
+// The asynchronous lock client, for standalone Asio.
 //
 //   asio::io_context io;
 //   absl::StatusOr<Client> client = Client::Create(io.get_executor(), {.nodes = {…}});
@@ -43,7 +42,11 @@ class ClientState;
 class ClientHandle;
 }  // namespace detail
 
-// The client for one set of locks. Copies are cheap and share the connections to the nodes.
+// Acquires locks asynchronously, on an Asio executor. Create one client and share it: copies are
+// cheap, and use the same connections.
+//
+// A client holds a lock once a quorum of the servers, normally a majority, has granted it. On a
+// Redis Cluster, a few fixed hash slots take the place of the servers (`ClientOptions::seats`).
 //
 // Completion: the last argument may be a callback, use_awaitable, use_future and so on. Errors are
 //   values, not exceptions: `co_await` and futures yield the Status, and for `||` and `&&` a
@@ -51,8 +54,13 @@ class ClientHandle;
 //   the client's, but never inside the call that started them.
 // Time: operations end within the command timeout, unless their comments say otherwise.
 // Cancellation: only Acquire and TakeOver can be cancelled, by the handler's cancellation slot,
-// with any type. A cancelled coroutine throws at its next co_await, by Asio's rules: leave the
-//   release of its lock to the destructor, or reset the coroutine's cancellation state first.
+//   with any type of cancellation. By Asio's rules, a cancelled coroutine throws at its next
+//   co_await. So leave the release of its lock to the destructor, or reset the coroutine's
+//   cancellation state first.
+// Administration: ListLocks, CheckRestart, PrepareBreak, Break and the calls for jobs send several
+//   short requests on the connections of the locks. Each request ends within the command timeout,
+//   and a server that has failed is not asked again in the same call or listing. holdfast/admin.h
+//   describes the results, and the errors if servers are missing.
 // Threads: any member may be called from any thread, and the executor may have many threads.
 //   Arguments are copied before a call returns.
 // Lifetime: a Client or a Lock keeps the context of its executor busy until Close(), and must not
@@ -60,80 +68,84 @@ class ClientHandle;
 //   cancelled and the connections are closed. Releases that are under way get 200 ms before that,
 //   or up to 1 s if a lock would stay taken otherwise. An unanswered acquire request gets longer:
 //   see Close(). If the context is stopped or destroyed earlier, locks are not released, and expire
-//   with their ttl, or at the end of their `keep_for`.
+//   with their TTL, or at the end of their `keep_for`.
 // fork(2): in the child, operations of the parent's client fail with kFailedPrecondition. The child
-//   must create its own client. So that the child inherits no lock, fork() waits for Holdfast's
-//   calls of OpenSSL (5 s at most, after which the child cannot use TLS) and DNS look-ups (1 s).
+//   must create its own client. So that the child inherits no locked mutex, fork() waits for
+//   Holdfast's calls of OpenSSL (5 s at most, after which the child cannot use TLS) and DNS
+//   look-ups (1 s).
 // gcc 12: in an expression with a `co_await`, this compiler destroys a temporary twice if it is a
 //   braced struct or a lambda that owns memory, such as a captured string. Put it in a variable
 //   first. The library's own arguments are safe in braces: the options of single calls own no
 //   memory, and classes such as Names and Command have constructors.
 class Client {
  public:
-  // Checks the options and starts to connect. Does not block: the first operations wait for the
-  // connections, within their own deadlines.
+  // Creates a client, after checking the options, and starts to connect. Does not block: the first
+  // operations wait for the connections, within their own deadlines.
   // Errors: kInvalidArgument names the invalid option. kResourceExhausted: no thread or file
   //   descriptor is available. An empty executor throws asio::execution::bad_executor.
   static absl::StatusOr<Client> Create(asio::any_io_executor executor, ClientOptions options);
 
   // Acquires the lock of one name ("order:42") or of several names ({"from", "to"}). Several names
-  // are locked together by one request to each node: all or none.
+  // are locked together by one request to each server, so you get all of them or none.
   // Signature: void(absl::StatusOr<Lock>).
   // Errors: IsHeldByOther, IsUndecided, IsNoQuorum, IsMisconfigured, kCancelled, kInvalidArgument,
   //   kPermissionDenied. With `options.firing`, also IsAlreadyRun.
   // Cancellation: completes with kCancelled, unless the lock has been acquired by then.
   // Time: at most `options.wait`, or the command timeout if `wait` is 0.
-  // Waiting: see AcquireOptions::fair. The client also waits while too few nodes can be reached.
-  // Failure: a failed or cancelled attempt is released on all nodes that were asked. A node that
-  //   cannot be reached keeps its part of the lock until the ttl is over. With `keep_for`, it may
+  // Waiting: see AcquireOptions::fair. The client also waits while too few servers can be reached.
+  // Failure: a failed or cancelled attempt is released on all servers that were asked. A server
+  //   that cannot be reached keeps the lock's key until the TTL is over. With `keep_for`, it may
   //   keep it for that whole time: see Failure::may_stay_taken and Observer::OnKeyLeftBehind.
   // Limits: 1 to 256 names, each of 1 byte to 1 KiB, with any bytes. On a cluster with several
-  //   `ClientOptions::groups`, all names must be of one group.
+  //   `ClientOptions::groups`, all names must belong to the same group.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Lock>)) CompletionToken>
   auto Acquire(Names names, AcquireOptions options, CompletionToken&& completion_token) const;
 
-  // Continues with a lock that some process acquired and then detached. `token` is the result of
-  // Lock::Detach(), and `names` are all names of the lock. If several workers have the token, only
-  // one at a time gets the lock: until it releases or detaches it, or for one ttl after its crash.
-  // Signature: void(absl::StatusOr<Lock>). The lock is valid for `options.ttl`. Its fence is 0, so
-  //   pass the original fence along with the token. Finish and the destructor release the lock,
-  //   even a kept one. If it was lost, they and Release leave it to the next worker.
-  // Options: those for waiting and automatic extension, and `owner`, which refused workers see.
+  // Continues with a lock that some process acquired and then detached. `token` is the release
+  // token that Lock::Detach() returned, and `names` are all names of the lock. If several workers
+  // have the token, only one at a time gets the lock. The others are refused until that worker
+  // releases or detaches it, or for one TTL after that worker has crashed.
+  // Signature: void(absl::StatusOr<Lock>). The lock is valid for `options.ttl`. Its fencing token
+  //   is 0, so send the worker the original fencing token too. Finish and the destructor release
+  //   the lock, even if it was acquired with `keep_for`. If this worker has lost the lock, Finish,
+  //   Release and the destructor leave it to the next worker.
+  // Options: the options for waiting and automatic extension apply, and so does `owner`, which
+  //   refused workers see.
   // Errors: those of Acquire. IsHeldByOther: another worker has the lock. IsLost: the lock has
-  //   ended, or the token is not its own. A failed or cancelled call leaves the lock as it is.
+  //   ended, or the token does not match it. A failed or cancelled call leaves the lock as it is.
   // Time: as Acquire, plus the command timeout. A call waits for 0.5 s before it is refused,
   //   because the previous worker may just have detached the lock.
-  // Limits: the lock is not repaired on nodes that lack it, as with Attach.
+  // Limits: as with Attach, extensions do not restore the lock on servers that have lost it.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Lock>)) CompletionToken>
   auto TakeOver(Names names, std::string_view token, AcquireOptions options,
                 CompletionToken&& completion_token) const;
 
-  // Returns a Lock with which you can extend or release a lock by its token, even while another
-  // process uses it. To work under the lock, call TakeOver instead.
-  // Sends nothing. `valid_for()` is 0 until an extension has succeeded, but Release works at once.
-  // The result owns the lock: its destructor releases the lock, unless Detach() was called.
-  // Limits: an attached lock is not repaired on nodes that lack it, so a rolling restart of servers
-  //   without persistence ends it.
+  // Returns a Lock with which you can extend or release a lock by its release token, even while
+  // another process uses it. To work under the lock, call TakeOver instead.
+  // Does not contact Redis. `valid_for()` is 0 until an extension has succeeded, but Release works
+  // at once. The result owns the lock: its destructor releases the lock, unless Detach() was
+  // called.
+  // Limits: extensions do not restore an attached lock on servers that have lost it, so a rolling
+  //   restart of servers without persistence ends it.
   // Errors: kInvalidArgument for an invalid name or a malformed token.
   absl::StatusOr<Lock> Attach(Names names, std::string_view token) const;
 
-  // Changes the number of permits that the nodes store for `name`. From then on, callers with a
-  // different `AcquireOptions::max_holders` fail with IsMisconfigured, including waiting callers.
-  // Holders keep and extend their permits. If the number is lowered, each node grants a permit only
-  // while it has fewer holders than the new number. A node may not know all older holders, so the
-  // new number is a strict bound only once those holders are gone.
-  // Signature: void(absl::Status). Succeeds if a quorum of nodes has stored the number. The other
-  //   nodes learn the number from later holders.
+  // Changes the number of permits of the semaphore `name`. From then on, callers with a different
+  // `AcquireOptions::max_holders` fail with IsMisconfigured, including waiting callers. Holders
+  // keep and extend their permits. If the number is lowered, each server grants a permit only while
+  // it has fewer holders than the new number. A server may not know all older holders, so the new
+  // number is a strict bound only once those holders are gone.
+  // Signature: void(absl::Status). Succeeds if a quorum of the servers has stored the number. The
+  //   other servers learn the number from later holders.
   // Errors: IsNoQuorum, IsUndecided, IsMisconfigured, kInvalidArgument, kPermissionDenied. After an
-  //   error, some nodes may have the new number anyway, so repeat the call.
+  //   error, some servers may have the new number anyway, so repeat the call.
   // Limits: `max_holders` is 1 to kMaxPermits.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Resize(std::string_view name, int max_holders, CompletionToken&& completion_token) const;
 
-  // Asks all nodes, or the seats of the name's group, who holds `name`. The answer is
-  // `Inspection::verdict`.
-  // Signature: void(absl::StatusOr<Inspection>). A node that does not answer is part of the result,
-  //   not an error.
+  // Asks the servers who holds the lock `name`. The answer is in `Inspection::verdict`.
+  // Signature: void(absl::StatusOr<Inspection>). A server that does not reply is part of the
+  //   result, not an error.
   // Errors: kInvalidArgument for an invalid name.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Inspection>)) CompletionToken>
   auto Inspect(std::string_view name, CompletionToken&& completion_token) const {
@@ -142,21 +154,18 @@ class Client {
                                     detail::AdminCalls::Inspect(state, name, std::move(done));
                                   });
   }
-  // This overload is deleted because std::string_view would mistake two names in braces for a pair
-  // of iterators.
+
+  // Deleted, because only one name can be inspected at a time. Without this overload,
+  // std::string_view would mistake two names in braces for a pair of iterators.
   template <class CompletionToken>
   void Inspect(std::initializer_list<const char*>, CompletionToken&&) const = delete;
 
-  // Administration. holdfast/admin.h describes the results, and the errors if nodes are missing.
-  // These calls send several short requests on the connections of the locks. Each request ends
-  // within the command timeout, and a node that has failed is not asked again in the same call or
-  // listing.
-
-  // Returns the next page of the locks that match the cursor's pattern and have a key on any node.
-  // A lock that is taken or released during the listing may be missing. Among more than 900,000
-  // locks, one may come twice. Memory is bounded, and usually below 15 MB.
+  // Returns the next page of the locks that match the cursor's pattern and have a key on any
+  // server. A lock that is taken or released during the listing may be missing. If there are more
+  // than 900,000 locks, a lock may be listed twice. Memory is bounded, and usually below 15 MB.
   // Signature: void(absl::StatusOr<LockPage>).
-  // Errors: too few answers are reported in place of the last page.
+  // Errors: if too few servers have replied, the call that would return the last page fails
+  //   instead.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<LockPage>)) CompletionToken>
   auto ListLocks(const LockCursor& cursor, CompletionToken&& completion_token) const {
     return Administer<LockPage>(std::forward<CompletionToken>(completion_token),
@@ -165,16 +174,17 @@ class Client {
                                 });
   }
 
-  // Tells whether one more server may be restarted now: whichever single server stops, a quorum of
-  // nodes still votes, and every holder keeps a quorum. Probes the nodes, lists all locks under
-  // `key_prefix`, and probes again. Locks that are acquired during the check are not considered.
+  // Checks whether one more server can be restarted now without interrupting locks. That is so if,
+  // whichever single server stops, a quorum of the servers still grants locks, and every holder
+  // keeps its lock on a quorum. The check probes the servers, lists all locks under `key_prefix`,
+  // and probes again. It does not consider locks that are acquired meanwhile.
   // Signature: void(absl::StatusOr<RestartCheck>).
-  // Errors: kInvalidArgument for a `read_only` client. If the locks cannot be listed, the state is
-  //   kUnknown.
-  // Time: one listing. Further ones follow for `options.patience` if some holder has no spare node,
-  //   and for about the command timeout if some key may be a `RestartCheck::Leftover`. A node that
-  //   has just left its quarantine still refuses the runs of jobs for up to 2 s, and the check
-  //   waits for that too.
+  // Errors: kInvalidArgument for a `read_only` client. If the locks cannot be listed, the result's
+  //   state is kUnknown.
+  // Time: normally as long as it takes to list the locks once. The check lists them again for up to
+  //   `options.patience` while some holder would lose its lock, and for about the command timeout
+  //   if some key may be a `RestartCheck::Leftover`. A server that has just left its quarantine
+  //   still refuses the runs of jobs for up to 2 s, and the check waits for that too.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<RestartCheck>)) CompletionToken>
   auto CheckRestart(const RestartCheckOptions& options, CompletionToken&& completion_token) const {
     return Administer<RestartCheck>(std::forward<CompletionToken>(completion_token),
@@ -184,9 +194,10 @@ class Client {
                                     });
   }
 
-  // Reads the lock `name` for Break. Changes nothing.
+  // Reads who holds the lock `name`, and returns the plan that Break needs. Changes nothing.
   // Signature: void(absl::StatusOr<BreakPlan>).
-  // Errors: kPermissionDenied also if the user may not list the lock's readers or permits.
+  // Errors: among other cases, kPermissionDenied if the Redis user may not list the lock's readers
+  //   or permits.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<BreakPlan>)) CompletionToken>
   auto PrepareBreak(std::string_view name, CompletionToken&& completion_token) const {
     return Administer<BreakPlan>(std::forward<CompletionToken>(completion_token),
@@ -195,17 +206,22 @@ class Client {
                                  });
   }
 
-  // Removes the holders that `plan` has seen: the exclusive holder, all readers or permits, or the
-  // key of another program. If nobody held the lock, removes the keys of dead attempts that `plan`
-  // has seen. To tell them from live ones, waits until the plan is 500 ms older than
-  // `command_timeout` or its default, whichever is longer. Later holders, and the other names of a
-  // lock on several names, stay. First make sure that the holder is gone: a holder that still runs
-  // may continue its work until it finds its lock lost. Fences keep rising, and the number of
-  // permits stays. A release is repeated, up to 8 times in all, until no node that answers has the
-  // key. A node in `BreakResult::missing` that did not answer may keep the key until it expires.
-  // Limits: the servers' work grows with the square of the number of readers above 400.
+  // Removes by force the holders that PrepareBreak has seen. First make sure that they are gone,
+  // because a running holder may continue its work until it notices the loss.
+  //
+  // It removes the exclusive holder, all readers or permits, or the key of another program. Later
+  // holders stay, and so do the other names of a lock on several names. Fencing tokens keep
+  // increasing, and a semaphore keeps its number of permits.
+  //
+  // If nobody held the lock, it removes the keys that abandoned attempts to acquire it have left,
+  // as far as `plan` has seen them. To tell these from attempts in progress, it waits until the
+  // plan is 500 ms older than `command_timeout` or its default, whichever is longer.
+  //
+  // The removal is tried up to 8 times, until no server that replies has the key. A server in
+  // `BreakResult::missing` that did not reply may keep the key until it expires.
+  // Limits: above 400 readers, the servers' work grows with the square of their number.
   // Signature: void(absl::StatusOr<BreakResult>).
-  // Errors: kUnavailable, or the error of a release, if a node that answers keeps its key.
+  // Errors: kUnavailable, or the error of the removal, if a server replies but keeps its key.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<BreakResult>)) CompletionToken>
   auto Break(const BreakPlan& plan, CompletionToken&& completion_token) const {
     return Administer<BreakResult>(std::forward<CompletionToken>(completion_token),
@@ -233,8 +249,9 @@ class Client {
                                      });
   }
 
-  // As ListJobs, but also copies the pauses, schedules and histories to nodes that have lost them.
-  // Schedulers do that for their own jobs. For other jobs, call it after each restart of a server.
+  // Returns all jobs as ListJobs does, and also copies their pauses, schedules and histories to
+  // servers that have lost them. Schedulers do that for their own jobs. For other jobs, call it
+  // after each restart of a server.
   // Signature: void(absl::StatusOr<JobList>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<JobList>)) CompletionToken>
   auto SyncJobs(CompletionToken&& completion_token) const {
@@ -255,7 +272,7 @@ class Client {
                      std::forward<CompletionToken>(completion_token));
   }
 
-  // The opposite of PauseJob. Runs that were due during the pause are not caught up.
+  // Lets a paused job run again. Runs that were due during the pause are not caught up.
   // Signature: void(absl::StatusOr<bool>), false if the job was not paused.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<bool>)) CompletionToken>
   auto ResumeJob(std::string_view name, std::string_view by,
@@ -264,8 +281,9 @@ class Client {
                      std::forward<CompletionToken>(completion_token));
   }
 
-  // Unblocks a job that has run for a future time, because clocks were ahead. The job forgets these
-  // runs, so it runs again for their times. Check the clocks of the servers first.
+  // Unblocks a job that has run for a time in the future, because clocks were ahead. The records of
+  // these runs are removed, so the job runs again for those times. Check the clocks of the servers
+  // first.
   // Signature: void(absl::StatusOr<bool>), false if the job was not blocked.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<bool>)) CompletionToken>
   auto ResetJob(std::string_view name, CompletionToken&& completion_token) const {
@@ -273,8 +291,9 @@ class Client {
                      std::forward<CompletionToken>(completion_token));
   }
 
-  // Removes the schedule of a job that is no longer wanted, so that it is not overdue. Its history
-  // stays. Schedulers that still have the job stand by, until they add it again or restart.
+  // Removes the schedule of a job that is no longer wanted, so that it is not reported as overdue.
+  // Its history stays. Schedulers that still have the job stop running it, until they add it again
+  // or restart.
   // Signature: void(absl::StatusOr<bool>), false if the job was retired already, or is unknown.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<bool>)) CompletionToken>
   auto RetireJob(std::string_view name, CompletionToken&& completion_token) const {
@@ -283,8 +302,9 @@ class Client {
   }
 
   // Makes the health check ignore the job's failed, missed and unknown runs so far. They stay in
-  // the history, with the first 100 bytes of `by`, which is one line. A run in progress, later
-  // outcomes and other problems, such as an overdue run, are still reported.
+  // the history, with the first 100 bytes of `by`, a line that tells others who acknowledged them.
+  // A run in progress, later outcomes and other problems, such as an overdue run, are still
+  // reported.
   // Signature: void(absl::StatusOr<bool>), false if there was nothing to acknowledge.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<bool>)) CompletionToken>
   auto AcknowledgeJob(std::string_view name, std::string_view by,
@@ -293,49 +313,50 @@ class Client {
                      std::forward<CompletionToken>(completion_token));
   }
 
-  // Returns which nodes vote, and why the others do not. For a cluster, returns the seats of all
-  // groups, one group after the other.
+  // Returns for each server whether it grants locks, and the reason if it does not. For a cluster,
+  // there is one entry for each seat (`ClientOptions::seats`), one group after the other.
   // Signature: void(absl::StatusOr<std::vector<NodeStatus>>).
-  // Time: a new client waits until the first try to connect to each node has ended, for at most
-  //   three quarters of the command timeout.
+  // Time: a new client waits until its first attempt to connect to each server has ended, for at
+  //   most three quarters of the command timeout.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<NodeStatus>>))
                 CompletionToken>
   auto Nodes(CompletionToken&& completion_token) const;
 
-  // Tests whether each node, or each seat of all groups, can do what locks need. Each node
-  // takes, extends and releases a lock under `key_prefix` that nobody else uses. The test fails if
-  // a server is out of memory or denies a command, for example.
-  // Signature: void(absl::StatusOr<std::vector<NodeVote>>), in the order of Nodes(). The vote is
-  //   kGranted, or the first failure with its reason. A node that does not vote yet says so, and is
-  //   not tested.
+  // Acquires, extends and releases a test lock on each server, or on each seat of a cluster. The
+  // lock is under `key_prefix`, and has a name that nobody else uses. The test fails if a server is
+  // out of memory or denies a command, for example.
+  // Signature: void(absl::StatusOr<std::vector<NodeVote>>), in the order of Nodes(). Each `vote` is
+  //   kGranted, or the first failure with its reason. A server that does not grant locks yet is
+  //   reported as such, and is not tested.
   // Time: up to three times the command timeout.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<NodeVote>>)) CompletionToken>
   auto Probe(CompletionToken&& completion_token) const;
 
-  // Returns what this client has done since it was created. Sends nothing.
+  // Returns the counters and latencies of this client since its creation. Does not contact Redis.
   // Signature: void(absl::StatusOr<Stats>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Stats>)) CompletionToken>
   auto GetStats(CompletionToken&& completion_token) const;
 
-  // Makes the nodes accept this client's configuration (`nodes`, `tolerate_forgetful`, `max_ttl`,
-  // `membership`) instead of another one. Stop the clients of the old configuration first, because
-  // their locks can no longer be extended. A node with another configuration does not vote again
-  // until all locks under that configuration have expired. That does not cover `keep_for`: a kept
-  // lock may be left without a quorum of the new nodes.
-  // Signature: void(absl::StatusOr<std::vector<NodeStatus>>), the state of the nodes afterwards.
-  //   Nodes that could not be reached keep the old configuration.
+  // Makes the servers accept this client's configuration (`nodes`, `tolerate_forgetful`, `max_ttl`,
+  // `membership`) instead of the one that they have stored. Stop the clients of the old
+  // configuration first, because their locks can no longer be extended. A server whose
+  // configuration changes grants no locks until all locks of the old configuration have expired. It
+  // does not wait for locks with `keep_for`, so such a lock may be left without a quorum of the new
+  // servers.
+  // Signature: void(absl::StatusOr<std::vector<NodeStatus>>), the state of the servers afterwards.
+  //   Servers that could not be reached keep the old configuration.
   // Time: up to the command timeout. On a single cluster with several `groups`, or with `seats`
   //   other than 3, up to twice that.
   // Limits: the `seats` and `groups` of a cluster cannot be changed like this
-  //   (docs/internals/failover.md, Clusters).
+  //   (docs/advanced/cluster.md, Seats and groups).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<NodeStatus>>))
                 CompletionToken>
   auto Reconfigure(CompletionToken&& completion_token) const;
 
   // Returns a client for ordinary Redis commands. That client uses the server or cluster of
-  // `ClientOptions::cache`, or else the only node or cluster of the locks. All calls return the
-  // same client. The first call opens the client's connections, which the locks do not share.
-  // Errors: kFailedPrecondition if there are several nodes or clusters, and no `cache`.
+  // `ClientOptions::cache`, or else that of the locks, if they have only one. All calls return the
+  // same client. The first call opens its connections, which the locks do not share.
+  // Errors: kFailedPrecondition if there are several servers or clusters, and no `cache`.
   // Limits: that client shares the executor that extends the locks. For slow Pub/Sub handlers or
   //   very large batches, create a separate BlockingRedis, or a Redis on another executor.
   absl::StatusOr<Redis> redis() const;
@@ -344,11 +365,14 @@ class Client {
   // later calls except GetStats, fail with kCancelled. Held locks stay valid, and can be extended
   // and released. Once the last Lock is released or destroyed, all connections are closed,
   // including the connections of redis(). The client then no longer keeps the executor busy.
-  // Time: if an acquire request is unanswered, they stay open until that request cannot take
-  //   the lock any more: for up to the command timeout plus 0.7 s from the request.
+  // Time: if an acquire request is unanswered, the connections stay open until that request can no
+  //   longer take the lock, which is for up to the command timeout plus 0.7 s from the request.
   void Close() const;
 
+  // The type of the client's executor, as Asio expects of an I/O object.
   using executor_type = asio::any_io_executor;
+
+  // Returns the executor that was passed to Create.
   executor_type get_executor() const;
 
  private:
@@ -379,6 +403,7 @@ class Client {
   detail::ClientState& state() const;
   const asio::any_io_executor& executor() const;
   std::uint64_t NextCallId() const;
+
   // Returns the ID by which `handler` can cancel its call, or 0 if it cannot.
   template <class Handler>
   std::uint64_t CallIdFor(Handler& handler) const {

@@ -9,15 +9,15 @@
 //
 //   kAborted             IsHeldByOther: at the last attempt, the lock was held, or was reserved
 //                        for callers in its queue. The holder may be this same client.
-//   kDeadlineExceeded    IsUndecided: the time was over before the votes decided.
-//   kUnavailable         IsNoQuorum: too few nodes could be reached.
+//   kDeadlineExceeded    IsUndecided: the time ran out before enough servers had replied.
+//   kUnavailable         IsNoQuorum: too few servers can grant locks.
 //   kFailedPrecondition  IsLost: the lock was lost, released or detached.
-//                        IsMisconfigured: the nodes are set up for other clients, or know
-//                        another number of permits.
+//                        IsMisconfigured: the servers are set up for another configuration, or
+//                        store another number of permits.
 //                        Without a payload: the call would block in a callback of its own client,
 //                        or the client was created before fork(2).
-//   kAlreadyExists       IsAlreadyRun: the job was started for this instant or a later one, or
-//                        is paused.
+//   kAlreadyExists       IsAlreadyRun: the job was started for this scheduled time or a later
+//                        one, or is paused.
 //   kCancelled           The caller cancelled the operation, or the client was closed.
 //   kInvalidArgument     A name or an option is invalid. The message says which.
 //   kPermissionDenied    The servers refuse the credentials or a command (ACL).
@@ -38,145 +38,197 @@
 
 namespace holdfast {
 
-// The answer of one node in the round that decided.
+// How one server responded to a request to acquire, extend or release a lock.
 enum class Vote : std::uint8_t {
-  kPending,   // The other nodes had decided before this node answered.
-  kGranted,   // The node did what was asked.
-  kHeld,      // Acquire: another client holds the lock there.
-  kAbsent,    // Extend, release: the node does not have the lock any more.
-  kLate,      // The node got the request after its deadline, and changed nothing.
-  kDown,      // Not connected; `reason` says why.
-  kNoAnswer,  // The node is connected, but did not answer in time.
+  kPending,   // The other servers had settled the result before this one replied.
+  kGranted,   // The server did what was asked.
+  kHeld,      // The server refused to grant the lock, because another client holds it.
+  kAbsent,    // The server could not extend or release the lock, because it no longer has it.
+  kLate,      // The server got the request after its deadline, and changed nothing.
+  kDown,      // The client is not connected to the server. `NodeVote::reason` says why.
+  kNoAnswer,  // The server is connected, but did not reply in time.
   kDenied,    // The server refuses the credentials, or the user lacks ACL permissions.
-  kError,     // The server answered with another error.
-  // The node is connected, but does not vote yet: it may have forgotten locks that are still held
-  // (docs/internals/locks.md, Admission).
+  kError,     // The server replied with an error that no other value covers.
+  // The server is connected, but grants no locks yet, because it may have lost locks that are still
+  // in use (docs/how-it-works.md, Quarantine).
   kQuarantined,
-  // The node must not vote: it has another configuration, is a replica, or is a server that already
-  // votes under another name.
+  // The server cannot be used for locks. It is set up for another configuration, is a replica, or
+  // is already in the client's list under another address.
   kRefused,
 };
 
-// "granted", "held", "absent", …
+// Returns a short name of `vote` for logs, such as "granted", "held" or "absent".
 const char* VoteName(Vote vote);
 
-// Why a node does not vote, for the cases that have a usual remedy. Later versions may add values.
+// Why a server does not grant locks, for the problems that have a usual remedy. Later versions may
+// add values.
 enum class NodeCause : std::uint8_t {
-  kOther,
-  kFirstWait,      // All servers look new, and wait once.
-  kNotSetUp,       // The server is empty, and a `read_only` client does not set it up.
-  kOtherMembers,   // It is set up for another list of servers.
-  kOtherSettings,  // It is set up for another `max_ttl` or quorum.
-  kReplica,
-  kNotRedis,
-  kNeedsPassword,
-  kOnlyUserName,            // It refuses a login that has a user name but no password.
-  kSentinelLogin,           // Its Sentinels refuse the login.
-  kLacksPermission,         // The user lacks an ACL permission.
+  kOther,  // There is no problem, or none of the other values describes it.
+  // All servers look new. They wait once before granting locks, in case they have lost data.
+  kFirstWait,
+  kNotSetUp,                // The server is empty, and a `read_only` client does not set it up.
+  kOtherMembers,            // The server is set up for another list of servers.
+  kOtherSettings,           // The server is set up for another `max_ttl` or quorum.
+  kReplica,                 // The server is a replica, and only masters can grant locks.
+  kNotRedis,                // Something other than Redis replies at this address.
+  kNeedsPassword,           // The server requires a password, and the client has none.
+  kOnlyUserName,            // The server refuses credentials that have a user name but no password.
+  kSentinelLogin,           // The server's Sentinels refuse the client's credentials.
+  kLacksPermission,         // The Redis user lacks an ACL permission.
   kUnknownAuthority,        // The client does not know the CA of the server's certificate.
   kNeedsClientCertificate,  // The client has no certificate that the server accepts.
-  kOutOfMemory,
-  kTooFewReplicas,        // It refuses writes because of `min-replicas-to-write`.
-  kWrongCertificateName,  // The server's certificate is for another host.
-  kInvalidCertificate,    // The server's certificate has expired, or has another lasting defect.
-  kTrustedFailover,       // It pauses after a failover (`ClientOptions::trust_failover`).
+  kOutOfMemory,             // The server refuses writes because it has reached `maxmemory`.
+  kTooFewReplicas,          // The server refuses writes because of `min-replicas-to-write`.
+  kWrongCertificateName,    // The server's certificate is for another host.
+  kInvalidCertificate,      // The server's certificate has expired, or has another lasting defect.
+  // The server briefly grants no locks after a failover (`ClientOptions::trust_failover`).
+  kTrustedFailover,
 };
 
-// What one node has replied to a request, or why it could not.
+// What one server replied to a request, or why it could not reply.
 struct NodeVote {
-  std::string node = {};  // As NodeStatus::node: host:port, or a seat's hash tag.
+  // The server's `host:port`, or on a cluster the hash tag of the seat, as in `NodeStatus::node`.
+  std::string node = {};
+
+  // Whether the server did what was asked, and if not, the kind of failure.
   Vote vote = Vote::kPending;
-  std::string reason = {};  // For people; may be empty. Never contains a password.
-  // The time from sending the request to the answer; nullopt without an answer.
+
+  // An explanation of `vote` for people, which may be empty. It never contains a password.
+  std::string reason = {};
+
+  // The time from sending the request to receiving the reply, or nullopt if there was no reply.
   std::optional<std::chrono::nanoseconds> round_trip = {};
+
+  // The server's problem as a value that programs can test, if it has a usual remedy.
   NodeCause cause = NodeCause::kOther;
-  // The sentences at the end of `reason` that say what to do, for programs that show them apart.
+
+  // Advice on how to fix the problem, one sentence for each remedy. `reason` ends with the same
+  // sentences, so you need this field only to display them separately.
   std::vector<std::string> remedies = {};
 };
 
-// The payload of an error.
+// The details of a failed lock operation, which GetFailure reads from an `absl::Status`.
 struct Failure {
-  // The reason. kOther means that the servers deny permission (kPermissionDenied).
+  // The reasons why a lock operation can fail.
   enum class Kind {
-    kOther,
-    kHeld,
-    kUndecided,
-    kNoQuorum,
-    kLost,
-    kCancelled,
-    kMisconfigured,
-    kAlreadyRun
+    kOther,          // The servers refuse the credentials or a command (kPermissionDenied).
+    kHeld,           // Another caller holds the lock, or is ahead in its queue (IsHeldByOther).
+    kUndecided,      // The time ran out before enough servers had replied (IsUndecided).
+    kNoQuorum,       // Too few servers can grant locks (IsNoQuorum).
+    kLost,           // The lock was lost, released or detached (IsLost).
+    kCancelled,      // The caller cancelled the operation, or the client was closed.
+    kMisconfigured,  // The client's configuration does not fit the servers (IsMisconfigured).
+    kAlreadyRun      // The job was already started for this time, or is paused (IsAlreadyRun).
   };
+
+  // Why the operation failed. It determines which of the other fields are set.
   Kind kind = Kind::kOther;
 
-  // A short text without the lock's name and the votes, which are also in the message.
+  // A short description of the failure. Unlike the status message, it does not include the lock's
+  // name or the replies of the servers.
   std::string summary = {};
 
-  // kHeld, kAlreadyRun: the `ClientOptions::owner` of the holder. Empty if another library holds
-  // the lock. A text for people, such as "3 readers", if the lock is shared, or is free but
-  // reserved for its queue.
+  // Who holds the lock (kHeld) or has run the job (kAlreadyRun), as given by that client's
+  // `ClientOptions::owner`. It is empty if another lock library holds the lock. If the lock is
+  // shared, or is free but reserved for its queue, it is a description such as "3 readers".
   std::string holder = {};
-  // kHeld: the time that the holder's lease had left when the nodes last answered, or nullopt if
-  // unknown. The holder may extend the lock, and queued callers get the lock next.
-  // After a wait in a queue, `remaining` and `holder` may be as old as the whole wait.
+
+  // For kHeld, the time until the holder's lock expires, as of the servers' last reply, or nullopt
+  // if unknown. You may not get the lock then, because the holder may extend it, and queued callers
+  // come first. If the call waited in the queue, `remaining` and `holder` may date from the start
+  // of that wait.
   std::optional<std::chrono::milliseconds> remaining = {};
-  // The votes of the nodes of the lock's group, in the order of `Client::Nodes`. Empty if no node
-  // was asked.
+
+  // The reply of each server, in the order of `Client::Nodes`, or empty if no server was asked. On
+  // a cluster with several `ClientOptions::groups`, it covers only the group of this lock.
   std::vector<NodeVote> votes = {};
 
-  // kHeld, if the caller waited in the lock's queue: its last known position, where 1 is the next
-  // to get the lock, and the length of the queue. Otherwise both are 0.
+  // For kHeld, the caller's last known position in the lock's queue, where 1 is the next to get the
+  // lock. It is 0 if the caller did not wait in the queue.
   int queue_position = 0;
+
+  // For kHeld, the last known number of callers in the lock's queue. It is 0 if the caller did not
+  // wait in the queue.
   int queue_length = 0;
 
-  // kHeld: the number of readers or permits that hold the lock. 0 for an exclusive lock.
+  // For kHeld, the number of readers or semaphore permits that hold the lock. It is 0 for an
+  // exclusive lock.
   int holders = 0;
-  // kHeld, kMisconfigured: the number of permits that the nodes know for the name, or 0.
+
+  // For kHeld and kMisconfigured, the number of semaphore permits that the servers store for this
+  // name, or 0 if they store none.
   int max_holders = 0;
 
-  // kAlreadyRun: whether the job is paused.
+  // For kAlreadyRun, whether the run was refused because the job is paused.
   bool paused = false;
-  // Set if too many nodes may have forgotten whether a job has run. They refuse runs up to then.
+
+  // The latest scheduled time for which the servers refuse to run the job. It is set only if too
+  // many of them may have lost the job's run records, as in a restart or failover.
   std::optional<std::chrono::sys_time<std::chrono::milliseconds>> refused_up_to = {};
 
-  // kHeld, if the holder has `AcquireOptions::keep_for`: when `remaining` ends, by this host's
-  // clock. During the holder's own call, and once it extends the lock beyond its kept time, that is
-  // only the end of its ttl.
+  // For kHeld, when a lock that was acquired with `AcquireOptions::keep_for` expires, by this
+  // host's clock. This is the end of `remaining`. While the holder's Acquire call is still in
+  // progress, or once the holder has extended the lock beyond `keep_for`, it is only the end of the
+  // current TTL.
   std::optional<std::chrono::sys_time<std::chrono::milliseconds>> kept_until = {};
-  // The call had `keep_for`, and the nodes may keep the lock although the call has failed. The
-  // client is releasing it. If that fails too, the name is blocked until somebody breaks the lock.
+
+  // Whether a failed call with `AcquireOptions::keep_for` may have left the lock taken in Redis.
+  // The client is trying to release it. If that fails too, the name stays blocked until `keep_for`
+  // is over or somebody breaks the lock.
   bool may_stay_taken = false;
 };
 
-// Returns the Failure in `status`, or nullopt if there is none. A status has a Failure whenever a
-// function below returns true. OK, kInvalidArgument and errors of other libraries have none.
+// Returns the details of a lock error, or nullopt if `status` has none. There are always details if
+// a predicate such as IsHeldByOther or IsLost returns true. There are none for OK, kInvalidArgument
+// and the errors of other libraries.
 std::optional<Failure> GetFailure(const absl::Status& status);
 
-// The lock is held by another caller, or is reserved for the callers in its queue.
+// Returns whether the call failed because another caller holds the lock, or the lock is reserved
+// for the callers in its queue.
 bool IsHeldByOther(const absl::Status& status);
-// The time was over before enough servers had replied.
+
+// Returns whether the call failed because its time ran out before enough servers had replied.
 bool IsUndecided(const absl::Status& status);
-// Too few servers can grant locks, because they are unreachable or in quarantine.
+
+// Returns whether the call failed because too few servers can grant locks. They are unreachable, or
+// in quarantine after a restart or failover.
 bool IsNoQuorum(const absl::Status& status);
-// The lock was lost, released or detached.
+
+// Returns whether the call failed because the lock was already lost, released or detached.
 bool IsLost(const absl::Status& status);
-// No quorum is possible, because too many nodes refuse this client's configuration, are replicas,
-// are left out by the client's filter, or store a different `AcquireOptions::max_holders`.
+
+// Returns whether the call failed because the client's configuration does not fit the servers. Too
+// many of them are set up for another configuration, are replicas, are excluded by the client's
+// node filter, or store a different `AcquireOptions::max_holders`.
 bool IsMisconfigured(const absl::Status& status);
-// Another client has started the job for `Firing::instant` or a later one, or the job is paused.
+
+// Returns whether a run of a job was refused because the job is paused, or another client has
+// started it for this scheduled time (`Firing::instant`) or a later one.
 bool IsAlreadyRun(const absl::Status& status);
 
-// These functions make the errors above, for mocks and tests. `name` is the name of the lock.
+// Returns an error for the lock `name` that satisfies IsHeldByOther, for mocks and tests.
 absl::Status HeldByOtherError(std::string_view name, std::string_view holder = "another process");
+
+// Returns an error for the lock `name` that satisfies IsUndecided, for mocks and tests.
 absl::Status UndecidedError(std::string_view name);
+
+// Returns an error for the lock `name` that satisfies IsNoQuorum, for mocks and tests.
 absl::Status NoQuorumError(std::string_view name);
+
+// Returns an error for the lock `name` that satisfies IsLost, for mocks and tests.
 absl::Status LostError(std::string_view name);
+
+// Returns an error for the lock `name` that satisfies IsMisconfigured, for mocks and tests.
 absl::Status MisconfiguredError(std::string_view name);
+
+// Returns an error for the job `name` that satisfies IsAlreadyRun, for mocks and tests.
 absl::Status AlreadyRunError(std::string_view name, std::string_view holder = "another process");
-// Returns the error whose GetFailure() is `failure`. The status code follows from `failure.kind`.
+
+// Returns an error for the lock `name` with the given details, for mocks and tests. GetFailure
+// returns `failure` for it, and the status code follows from `failure.kind`.
 absl::Status MakeError(std::string_view name, const Failure& failure);
 
-// Deprecated: use IsHeldByOther().
+// A deprecated name for IsHeldByOther().
 inline bool IsHeld(const absl::Status& status) { return IsHeldByOther(status); }
 
 }  // namespace holdfast

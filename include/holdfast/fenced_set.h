@@ -1,9 +1,10 @@
 // Fenced writes: only the newest holder of a lock can change the data.
 //
-// A holder may be stopped for longer than the ttl, and then go on writing when another client has
-// the lock already. So each holder gets a fence (`fence()` of the lock), a number that is larger
-// than those of all earlier holders, and writes it along with the data. The store refuses a write
-// whose fence is smaller than one that it has seen. For data in Redis, with any client library:
+// A holder may be paused for longer than the TTL, and then go on writing when another client has
+// the lock already. So each holder gets a fencing token (`fence()` of the lock), a number that is
+// larger than those of all earlier holders, and writes it along with the data. The store refuses a
+// write whose token is smaller than one that it has seen. For data in Redis, with any client
+// library:
 //
 //   const auto words = FencedSetCommand({.key = "report", .value = text, .fence = lock->fence()});
 //   auto* reply = static_cast<redisReply*>(                                        // hiredis
@@ -12,24 +13,24 @@
 //   if (reply == nullptr || reply->type != REDIS_REPLY_ARRAY) return Failed(reply);
 //   if (reply->element[0]->integer == 0) return Stale();     // We are not the holder any more.
 //
-// Reply: an array of two integers. These are 1 and the given fence if the value was written, or 0
-//   and the newest fence if the given fence is older and nothing was changed.
-// Errors: nothing is changed if the fence is 0 (a lock without fencing) or not below 2^53, if the
-//   ttl is not positive, or if another program wrote to the fence's key.
-// Retries: a fence may be used for many writes. The fence does not put the writes of one holder in
+// Reply: an array of two integers. These are 1 and the given fencing token if the value was
+//   written, or 0 and the newest token if the given one is older and nothing was changed.
+// Errors: nothing is changed if the fencing token is 0 (a lock without fencing) or not below 2^53,
+//   if the TTL is not positive, or if another program wrote to the key `<key>:fence`.
+// Retries: a fencing token may be used for many writes. It does not put the writes of one holder in
 //   order, so repeat only the last write.
-// Keys: the newest fence is in the key `<key>:fence`, so that the data stays a plain string for its
-//   readers, and may expire. That key has no expiry, and must be neither deleted nor evicted (no
-//   `allkeys-…` policy), because a store that forgets the newest fence accepts all old holders. The
-//   data may be deleted. On a Redis Cluster, give the key a hash tag (`{report}` or `report:{7}`),
-//   so that both keys are in one slot.
+// Keys: the newest fencing token is in the key `<key>:fence`, so that the data stays a plain string
+//   for its readers, and may expire. That key has no expiry, and must be neither deleted nor
+//   evicted (no `allkeys-…` policy), because a store that loses the newest token accepts all old
+//   holders. The data may be deleted. On a Redis Cluster, give the key a hash tag (`{report}` or
+//   `report:{7}`), so that both keys are in one slot.
 // Limits: writes by other commands are not checked. All writers of a key must use the same lock,
-//   because the fences of two locks cannot be compared. Reads are not checked either: the previous
-//   holder can still write until your first write. If the new value depends on the old one, store
-//   your fence before you read (docs/guarantees.md, Fencing tokens).
+//   because the fencing tokens of two locks cannot be compared. Reads are not checked either: the
+//   previous holder can still write until your first write. If the new value depends on the old
+//   one, store your token before you read (docs/guarantees.md, Fencing tokens).
 //
-// In SQL, the newest fence is a column, `fence bigint NOT NULL DEFAULT 0`, and the check is a
-// condition. If no row was updated, the fence is too old, or there is no such row:
+// In SQL, the newest fencing token is a column, `fence bigint NOT NULL DEFAULT 0`, and the check is
+// a condition. If no row was updated, the token is too old, or there is no such row:
 //
 //   UPDATE report SET value = :value, fence = :fence WHERE id = :id AND fence <= :fence;
 //
@@ -39,7 +40,7 @@
 //     ON CONFLICT (id) DO UPDATE SET value = EXCLUDED.value, fence = EXCLUDED.fence
 //     WHERE report.fence <= EXCLUDED.fence;
 //
-// Do not delete rows, because the fence would be deleted as well. Mark them as deleted by such an
+// Do not delete rows, because the token would be deleted as well. Mark them as deleted by such an
 // UPDATE.
 #ifndef HOLDFAST_FENCED_SET_H_
 #define HOLDFAST_FENCED_SET_H_
@@ -53,29 +54,39 @@
 
 namespace holdfast {
 
-// A write. The key and the value may have any bytes.
+// A SET that Redis refuses if a newer holder of the lock has already written the key. Pass it to
+// FencedSetCommand.
 struct FencedSet {
+  // The Redis key to set, which may contain any bytes. On a cluster, it needs a hash tag.
   std::string key = {};
+
+  // The string to store, which may contain any bytes.
   std::string value = {};
-  std::uint64_t fence = 0;  // `fence()` of the lock.
-  // The ttl of the value, as with SET … PX. Without a ttl the value does not expire.
+
+  // The fencing token of your lock, from its `fence()`. It must not be 0.
+  std::uint64_t fence = 0;
+
+  // The TTL of the value, as with SET … PX. With nullopt, the value does not expire.
   std::optional<std::chrono::milliseconds> ttl = {};
 };
 
-// Returns the command for the write, as words for any Redis client. It is an EVAL with the whole
-// script (2 KB), so it always works.
+// Returns the Redis command for a fenced write, as a list of arguments for any Redis client. It is
+// an EVAL with the whole script (2 KB), so it works even if the server has not cached the script.
 std::vector<std::string> FencedSetCommand(const FencedSet& write);
 
-// Returns the same command as an EVALSHA, with the SHA-1 of the script only. If the server does not
-// know the script (at the first use, and after a restart), its error begins with NOSCRIPT. Then
-// send FencedSetCommand once.
+// Returns the command of FencedSetCommand as a shorter EVALSHA, which has only the script's SHA-1.
+// If the server does not know the script (at the first use, and after a restart), its error begins
+// with NOSCRIPT. Then send FencedSetCommand once.
 std::vector<std::string> FencedSetShaCommand(const FencedSet& write);
 
-// Returns `<key>:fence`, the key of the newest fence.
+// Returns `<key>:fence`, the Redis key that stores the newest fencing token for `key`.
 std::string FenceKey(const std::string& key);
 
-// Return the words as arguments for hiredis. The pointers point into `words`.
+// Returns a pointer to each string of `words`, as the `argv` of hiredis's redisCommandArgv. The
+// pointers are valid only as long as `words` is.
 std::vector<const char*> WordPointers(const std::vector<std::string>& words);
+
+// Returns the length of each string of `words`, as the `argvlen` of hiredis's redisCommandArgv.
 std::vector<std::size_t> WordSizes(const std::vector<std::string>& words);
 
 }  // namespace holdfast

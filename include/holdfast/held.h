@@ -13,12 +13,14 @@
 
 namespace holdfast {
 
-// A view of a lock that the caller of the function holds. The members are described in Lock. The
-// view is valid until the function returns. Threads: as for Lock.
+// A view of the lock under which your function runs, as Atomize and CoAtomize pass it. The view is
+// valid until your function returns. Lock has the details of each member, and the same rules for
+// threads.
 class Held {
  public:
-  // `lock` is a Lock, a BlockingLock, or any type with their members names(), fences(), fence(),
-  // lost() and valid_for(), such as a test double. If the type has no slot(), the slot is 0.
+  // Creates a view of `lock`, which must outlive the view. `lock` is a Lock, a BlockingLock, or any
+  // type with their members names(), fences(), fence(), lost() and valid_for(), such as a test
+  // double. If the type has no slot(), the slot is 0.
   template <class AnyLock>
   explicit Held(const AnyLock& lock)
       : names_(lock.names()),
@@ -32,15 +34,20 @@ class Held {
 
   // Returns all names of the lock, sorted and without duplicates.
   std::span<const std::string> names() const { return names_; }
+
   // Returns the fencing token. Send it with each write, so that your database can reject a former
   // holder.
   std::uint64_t fence() const { return fence_; }
+
   // Returns one fencing token for each of names(), in the same order.
   std::span<const std::uint64_t> fences() const { return fences_; }
+
   // Returns the number of this semaphore permit, starting at 1, or 0 if the lock is not a permit.
   int slot() const { return slot_; }
+
   // Returns how much longer the lock is certain to be held, or 0 if it is lost.
   std::chrono::nanoseconds valid_for() const { return valid_for_(lock_); }
+
   // Returns a stop token that fires when you should stop working, because the lock is lost or is
   // about to expire.
   std::stop_token lost() const { return lost_; }

@@ -17,21 +17,25 @@
 
 namespace holdfast {
 
-// One or several names, sorted and without duplicates, so that {"a", "b"} and {"b", "a", "b"} are
-// equal. Functions that take Names also accept a string or a list in braces:
+// The name of a lock, or several names that are locked together. They are sorted and without
+// duplicates, so that {"a", "b"} and {"b", "a", "b"} are equal. Functions that take Names also
+// accept a string or a list in braces:
 //
 //   client.Acquire("order:42", …)
 //   client.Acquire({"account:1", "account:2"}, …)
 class Names {
  public:
+  // Takes one or more names as strings, and copies them.
   template <std::convertible_to<std::string_view> First,
             std::convertible_to<std::string_view>... More>
   Names(const First& first, const More&... more) {  // NOLINT(google-explicit-constructor)
     Assign({std::string_view(first), std::string_view(more)...});
   }
 
+  // Takes a list of names whose length is known only at run time.
   Names(std::vector<std::string> names);  // NOLINT(google-explicit-constructor)
 
+  // Returns the names, sorted and without duplicates.
   std::span<const std::string> list() const { return names_; }
 
  private:

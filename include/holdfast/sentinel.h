@@ -17,30 +17,46 @@
 
 namespace holdfast {
 
-// A client connects to the master that a majority of `sentinels` names. It asks them again every
-// 2 s, and follows a fail-over. docs/advanced/failover.md has the settings that locks need, and
-// what a fail-over costs.
+// A master and its replicas, which the client finds through their Sentinels. The client connects to
+// the master that a majority of `sentinels` reports. It asks them again every 2 s, and so follows a
+// failover. For the settings that locks need, and for what a failover costs, see
+// docs/advanced/servers.md, Sentinel.
 struct SentinelGroup {
-  // The name in `sentinel monitor`: 1 to 256 printable ASCII characters without spaces.
+  // The master's name as given to `sentinel monitor`, in 1 to 256 printable ASCII characters
+  // without spaces.
   std::string name = {};
 
   // The URLs of all Sentinels of the group, 1 to 50. Write the port, which is usually 26379. The
-  // login and `rediss://` in a URL are those of the Sentinel, not of the data servers.
+  // credentials and `rediss://` in a URL apply to the Sentinel, not to the Redis servers.
   std::vector<std::string> sentinels = {};
 
-  // For the data servers. With `tls` they use the client's TlsOptions.
+  // The ACL user for the Redis servers (not the Sentinels), or empty for the default user.
   std::string username = {};
-  std::string password = {};
-  int database = 0;
-  bool tls = false;
-  CredentialsProvider credentials = {};  // Empty: the client's `credentials`.
 
-  // For the Sentinels. The client's `credentials` are never sent to them. The provider is called
-  // with the first of `sentinels`, and its result serves all of them.
-  std::optional<TlsOptions> sentinel_tls = {};  // nullopt: the client's TlsOptions.
+  // The password for the Redis servers (not the Sentinels), or empty if they need none.
+  std::string password = {};
+
+  // The number of the database to select on the master.
+  int database = 0;
+
+  // Whether connections to the Redis servers use TLS, with the client's TlsOptions.
+  bool tls = false;
+
+  // A function that supplies changing credentials for the Redis servers. If it is empty, the
+  // client's `credentials` apply.
+  CredentialsProvider credentials = {};
+
+  // The TLS settings for Sentinels whose URL begins with `rediss://`. With nullopt, the client's
+  // TlsOptions apply.
+  std::optional<TlsOptions> sentinel_tls = {};
+
+  // A function that supplies changing credentials for the Sentinels. It is called with the first of
+  // `sentinels`, and its result is used for all of them. The client's `credentials` are never sent
+  // to Sentinels.
   CredentialsProvider sentinel_credentials = {};
 
-  // For masters that the client reaches at another address than the Sentinels do. May be empty.
+  // A function that translates the master's address as the Sentinels report it into an address that
+  // this client can reach, for example behind NAT. If it is empty, the address is used as reported.
   NodeAddressMap node_address = {};
 };
 

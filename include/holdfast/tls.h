@@ -6,37 +6,47 @@
 
 namespace holdfast {
 
-// These options apply to endpoints whose `tls` is set, for example by `rediss://`. They do not turn
-// TLS on. Connections use TLS 1.2 or later, and never fall back to plain text.
+// The certificates and checks for TLS connections. These options apply to endpoints whose `tls` is
+// set, for example by `rediss://`. They do not turn TLS on. Connections use TLS 1.2 or later, and
+// never fall back to plain text.
 //
-// All files and texts are in PEM form. When the client is created, a certificate or key that is
-// invalid, or is given both as a file and as text, is kInvalidArgument.
+// All files and strings are in PEM form. Creating a client fails with kInvalidArgument if a
+// certificate or key is invalid, or is given both as a file and as a string.
 //
 // The files are read again for each new connection. While they are missing, incomplete or do not
-// match, the last usable set stays in use, and the message of a failed handshake says so. The
-// client's executor reads the files, so keep them on a local file system. The system's authorities
-// are read once.
+// match, the client keeps using their last valid contents, and the message of a failed handshake
+// says so. The client's executor reads the files, so keep them on a local file system. The system's
+// authorities are read once.
 struct TlsOptions {
-  // The certificates of one or more trusted authorities. Without them, the system's authorities are
-  // trusted.
+  // The path of a PEM file with the certificates of one or more trusted authorities (CAs). If
+  // neither this nor `ca` is set, the system's authorities are trusted.
   std::string ca_file = {};
+
+  // The certificates of the trusted authorities as a PEM string, instead of `ca_file`.
   std::string ca = {};
 
-  // The client's certificate, for servers that demand one, followed by any intermediate
-  // certificates. A certificate needs a key.
+  // The path of a PEM file with the client's certificate, followed by any intermediate
+  // certificates. Set it for servers that demand a client certificate, together with `key_file` or
+  // `key`.
   std::string certificate_file = {};
+
+  // The client's certificate and any intermediate certificates as a PEM string, instead of
+  // `certificate_file`.
   std::string certificate = {};
 
-  // The private key of the client's certificate, without a passphrase.
+  // The path of a PEM file with the private key of the client's certificate, without a passphrase.
   std::string key_file = {};
+
+  // The private key of the client's certificate as a PEM string, instead of `key_file`.
   std::string key = {};
 
-  // The name, or the IP address, that the server's certificate must be for, instead of the
-  // endpoint's host. A name is also sent to the server (SNI).
+  // The host name or IP address that the server's certificate must be valid for. If it is empty,
+  // the host in the server's URL applies. A host name is also sent to the server (SNI).
   std::string server_name = {};
 
-  // Accepts any server, so that anybody on the network path can read and change all data. Only for
-  // tests, and for services whose certificates cannot be verified.
+  // Turns off the verification of the server's certificate. Anybody on the network path can then
+  // read and change all data. Use it only for tests, and for services whose certificates cannot be
+  // verified.
   bool unsafe_skip_verification = false;
 };
 

@@ -1,4 +1,4 @@
-// Who holds a lock, judged from the keys on all nodes.
+// Who holds a lock, judged from its keys on all servers.
 #ifndef HOLDFAST_VERDICT_H_
 #define HOLDFAST_VERDICT_H_
 
@@ -12,85 +12,157 @@
 
 namespace holdfast {
 
-// Use a verdict only for diagnosis, because the lock may have changed since. A verdict contains no
-// release token.
+// Who holds a lock, as Inspect and ListLocks conclude from its keys on all servers. Use it only for
+// diagnosis, because the lock may have changed since. It contains no release token.
 struct LockVerdict {
+  // Whether a lock is held, judged by what a quorum (normally a majority) of the servers has.
   enum class State {
-    kFree,     // A quorum of nodes has no key. Others may have keys of an attempt or a lost lock.
-    kHeld,     // A quorum has the same grant: exclusive, or of at least one reader or permit.
-    kForeign,  // A quorum has a key of another program, which counts as held.
-    kSplit,    // Nobody holds the lock, but too few nodes are free.
-    kUnknown,  // The answer depends on the silent nodes.
+    // The lock is free, because a quorum of the servers has no key for it. The other servers may
+    // still have keys from an attempt to acquire it, or from a lost lock.
+    kFree,
+    // The lock is held, because a quorum of the servers has the same exclusive holder, reader or
+    // permit.
+    kHeld,
+    // A quorum of the servers has a key that another program wrote under the lock's name, so the
+    // lock counts as held.
+    kForeign,
+    // Nobody holds the lock, but nobody can acquire it either, because too many servers still have
+    // a key for it.
+    kSplit,
+    // The state cannot be determined, because it depends on servers that did not reply or may have
+    // lost the key.
+    kUnknown,
   };
 
-  // The keys of one exclusive grant, of all readers, of all permits, or of all other programs.
+  // A summary of the lock's keys that belong together, across all servers. There is one Claim for
+  // each exclusive acquisition that has keys, one for all readers, one for all permits, and one for
+  // all keys of other programs.
   struct Claim {
-    enum class Kind { kExclusive, kReaders, kPermits, kForeign };
+    // Who can have written a lock's key.
+    enum class Kind {
+      kExclusive,  // One caller that holds the lock exclusively, or has tried to acquire it.
+      kReaders,    // The holders of a read lock.
+      kPermits,    // The holders of a semaphore's permits.
+      kForeign     // A program other than Holdfast.
+    };
+
+    // Who has written these keys.
     Kind kind = Kind::kExclusive;
-    std::string owner = {};  // kExclusive: its `ClientOptions::owner`. kForeign: the Redis type.
-    int nodes = 0;           // How many nodes have such a key.
-    std::uint64_t id = 0;    // kExclusive: tells grants apart, within this process.
-    // Bit i is set if the i-th node has such a key, in the order of `Inspection::nodes`.
-    std::uint32_t node_mask = 0;
-    // The time until all these keys have expired. nullopt if they never do.
-    std::optional<std::chrono::milliseconds> remaining = {};
-    bool is_kept = false;  // kExclusive: it was requested with `AcquireOptions::keep_for`.
-  };
 
-  // One reader or permit.
-  struct Lease {
+    // For kExclusive, the caller's `ClientOptions::owner`. For kForeign, the Redis type of the key.
     std::string owner = {};
-    int slot = 0;  // As Lock::slot.
-    std::chrono::milliseconds remaining{0};
-    std::uint64_t id = 0;        // As Claim::id.
-    bool without_spare = false;  // As LockVerdict::without_spare, for this holder.
+
+    // The number of servers that have one of these keys.
+    int nodes = 0;
+
+    // For kExclusive, a number that tells different acquisitions of the lock apart. It can be
+    // compared only within this process.
+    std::uint64_t id = 0;
+
+    // The servers that have one of these keys. Bit i stands for entry i of `Inspection::nodes`.
+    std::uint32_t node_mask = 0;
+
+    // The time until all these keys have expired, or nullopt if they never expire.
+    std::optional<std::chrono::milliseconds> remaining = {};
+
+    // For kExclusive, whether the caller requested the lock with `AcquireOptions::keep_for`.
+    bool is_kept = false;
   };
 
+  // One holder of a read lock or of a semaphore's permit.
+  struct Lease {
+    // The holder's `ClientOptions::owner`.
+    std::string owner = {};
+
+    // The number of the holder's permit, starting at 1, or 0 for a reader.
+    int slot = 0;
+
+    // The time until this holder's lock expires, unless it is extended.
+    std::chrono::milliseconds remaining{0};
+
+    // A number that tells holders apart. It can be compared only within this process.
+    std::uint64_t id = 0;
+
+    // Whether this holder would lose the lock if one more server stopped. See
+    // `LockVerdict::without_spare`.
+    bool without_spare = false;
+  };
+
+  // The lock's name, without the key prefix.
   std::string name = {};
+
+  // Whether the lock is free or held. It determines which of the other fields are set.
   State state = State::kUnknown;
-  // kHeld: the `ClientOptions::owner` of the holder, or a text for people such as "3 readers".
+
+  // For kHeld, the holder's `ClientOptions::owner`, or a description such as "3 readers".
   std::string holder = {};
-  // kHeld: the holder's wall clock at the grant; for readers and permits, at the oldest grant.
-  // nullopt if unknown, as without fencing. It is derived from the fencing token, so another client
-  // whose clock is fast can make it too late.
+
+  // For kHeld, when the lock was acquired, by the holder's clock. With several readers or permits,
+  // it is the time of the oldest one. It is derived from the fencing token, so it is nullopt
+  // without fencing, and can be too late if another client's clock is ahead.
   std::optional<std::chrono::sys_time<std::chrono::microseconds>> since = {};
-  // kHeld, kForeign: the time until fewer than a quorum of the keys are left. Otherwise the time
-  // until all keys have expired. nullopt if the keys never expire.
+
+  // The time until the lock expires unless it is extended, or nullopt if its keys never expire. For
+  // kHeld and kForeign, the lock expires when fewer than a quorum of the servers have its key. In
+  // the other states, this is the time until all its keys have expired.
   std::optional<std::chrono::milliseconds> remaining = {};
-  std::uint64_t fence = 0;  // Of an exclusive holder; 0 if unknown.
 
-  // The readers or permits that a quorum of nodes has. Above 100 holders, `holders` is the highest
-  // count that a quorum reports, and `leases` has only some of them, or none.
+  // The fencing token of an exclusive holder, or 0 if it is unknown.
+  std::uint64_t fence = 0;
+
+  // The number of readers or permits that hold the lock on a quorum of the servers. Above 100
+  // holders, it is the highest count that a quorum reports.
   int holders = 0;
-  int max_holders = 0;  // The number of permits; 0 for readers. Inspect also sets it for kFree.
-  std::vector<Lease> leases = {};  // By slot and owner.
 
-  // The basis of the verdict.
-  std::vector<Claim> claims = {};  // Empty if no node has a key.
-  int nodes = 0;                   // All nodes that vote on this name.
+  // The number of permits of a semaphore, or 0 for a read lock. Inspect also sets it for a
+  // semaphore that is free.
+  int max_holders = 0;
+
+  // The readers or permits that hold the lock, sorted by slot and owner. Above 100 holders, the
+  // list has only some of them, or none.
+  std::vector<Lease> leases = {};
+
+  // The keys that were found on the servers, grouped by who wrote them. The verdict is based on
+  // them. The list is empty if no server has a key.
+  std::vector<Claim> claims = {};
+
+  // The number of servers that take part in granting this lock. On a cluster, it counts seats.
+  int nodes = 0;
+
+  // The number of servers that can grant locks and have no key for this lock.
   int free_nodes = 0;
-  // Nodes that did not answer, or that have no key but do not vote, and so may have lost the key.
+
+  // The number of servers that cannot tell whether the lock is held. They did not reply, or they
+  // have no key but are not granting locks, and so may have lost the key.
   int silent_nodes = 0;
 
-  // kHeld: the holder, or at least one reader or permit, would lose the lock if one more server
-  // stopped. Only nodes that answer and have the holder's key count. Always false if even a lock
-  // on all nodes would be lost, as with a single server.
+  // For kHeld, whether the holder would lose the lock if one more server stopped. With readers or
+  // permits, it is true if at least one of them would. Only servers that reply and have the
+  // holder's key count. It is always false if no lock could survive the loss of a server, as with a
+  // single server.
   bool without_spare = false;
 
-  // Set by Inspect and ListLocks: the largest `NodeView::queue_length`.
+  // The number of callers that wait for the lock, which is the largest `NodeView::queue_length` of
+  // all servers. Only Inspect and ListLocks set it.
   int queue_length = 0;
 
-  // kHeld, with `AcquireOptions::keep_for`: when the lock expires, by this host's clock. While a
-  // holder extends the lock beyond its kept time, this is the end of that extension.
+  // When a held lock that was acquired with `AcquireOptions::keep_for` expires, by this host's
+  // clock. While the holder extends the lock beyond that time, this is the end of the extension.
   std::optional<std::chrono::sys_time<std::chrono::milliseconds>> kept_until = {};
 
-  // Set for a kept lock by Inspect and PrepareBreak: the owner of the worker that has taken the
-  // lock over with its release token (`Client::TakeOver`), if there is one.
+  // The owner of the worker that has taken the lock over with its release token
+  // (`Client::TakeOver`), if there is one. Only Inspect and PrepareBreak set it, and only for a
+  // lock with `AcquireOptions::keep_for`.
   std::optional<std::string> worker = {};
-  // The nodes do not tell whether there is a worker, as when the ACL denies the takeover lock.
+
+  // Whether `worker` could not be determined, for example because the ACL denies access to the key
+  // that records the worker.
   bool is_worker_unknown = false;
-  // Set by ListLocks for a takeover lock, "holdfast:takeover:...": the name of the lock that its
-  // holder works under, or one of its names. Empty if that lock has ended, or cannot be read.
+
+  // If this is a helper lock named "holdfast:takeover:...", the name of the lock that was taken
+  // over, or one of its names. `Client::TakeOver` holds such a helper lock to keep other workers
+  // out. Only ListLocks sets this field. It is empty if the lock that was taken over has ended, or
+  // cannot be read.
   std::string takeover_of = {};
 };
 

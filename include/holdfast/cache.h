@@ -1,4 +1,4 @@
-// A cache: bytes under keys, which may expire, in a Redis server or a cluster.
+// An asynchronous cache that stores bytes under keys in a Redis server or cluster.
 //
 //   asio::io_context io;
 //   auto cache = Cache::Create(*Redis::Create(io.get_executor(), {}), {.prefix = "price:"});
@@ -10,7 +10,7 @@
 //   });
 //   io.run();
 //
-// For threads that block see holdfast/sync/cache.h.
+// For threads that block, use BlockingCache (holdfast/sync/cache.h).
 #ifndef HOLDFAST_CACHE_H_
 #define HOLDFAST_CACHE_H_
 
@@ -44,36 +44,43 @@ template <class Result>
 using CacheCall = absl::AnyInvocable<void(Completion<Result>)>;
 }  // namespace detail
 
-// Keys and values are arbitrary bytes; a value may be empty. Copies are cheap and share the Redis
-// client, which may have other users.
+// A cache in Redis, with asynchronous calls. Keys and values are arbitrary bytes, and a value may
+// be empty. Copies of a Cache are cheap, and share one Redis client, which other code may use too.
 //
-// Results: a missing key is nullopt, false or 0. A server that does not answer is an error.
+// Results: a missing key is reported as nullopt, false or 0. A server that does not reply is an
+//   error, and not a cache miss.
 //
-// Errors of all operations:
+// Errors: every operation can fail with
 //   - the errors of holdfast/redis_errors.h, such as kFailedPrecondition (WRONGTYPE) for a key of
 //     another type;
-//   - kInvalidArgument for options that contradict each other or are out of bounds;
-//   - the errors of the codec's `decode`.
+//   - kInvalidArgument for options that contradict each other or are out of range;
+//   - the errors of `CacheCodec::decode`.
 //
 // Time: each operation ends within the command timeout, unless its comment says otherwise.
 // Cancellation: only GetOrCompute can be cancelled.
-// Threads: all members may be called from any thread. Arguments are copied, and values are encoded,
-// before a call returns.
-// Completion, lifetime, fork(2) and gcc 12: as for `Client` (holdfast/client.h).
+// Threads: any member may be called from any thread. Arguments are copied, and values are encoded,
+//   before a call returns.
+//
+// The rules of `Client` (holdfast/client.h) on completion tokens, lifetime, fork(2) and gcc 12
+// apply here too.
 class Cache {
  public:
-  // Creates a cache on `redis`. GetOrCompute needs a lock client, so on this cache it fails with
-  // kFailedPrecondition.
+  // Creates a cache that stores its data through `redis`. This cache has no lock client, so
+  // GetOrCompute fails with kFailedPrecondition.
   // Errors: kInvalidArgument for invalid options.
   static absl::StatusOr<Cache> Create(Redis redis, CacheOptions options = {});
 
-  // Creates a cache that supports GetOrCompute. The data is stored through `redis` if given, or
-  // else through `locks.redis()`.
-  // Errors: kInvalidArgument for invalid options; without `redis`, the errors of `Client::redis`.
+  // Creates a cache that stores its data through `locks.redis()`, and uses `locks` for the locks of
+  // GetOrCompute.
+  // Errors: kInvalidArgument for invalid options, and the errors of `Client::redis`.
   static absl::StatusOr<Cache> Create(Client locks, CacheOptions options = {});
+
+  // Creates a cache that stores its data through `redis`, and uses `locks` for the locks of
+  // GetOrCompute.
+  // Errors: kInvalidArgument for invalid options.
   static absl::StatusOr<Cache> Create(Client locks, Redis redis, CacheOptions options = {});
 
-  // Returns the value, or nullopt if there is no such key.
+  // Returns the value of a key, or nullopt if there is no such key.
   // Signature: void(absl::StatusOr<std::optional<std::string>>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::optional<std::string>>))
                 CompletionToken>
@@ -81,7 +88,8 @@ class Cache {
     return Start(MakeGet(key), std::forward<CompletionToken>(completion_token));
   }
 
-  // Returns the values in the order of their keys (MGET). A key of another type counts as missing.
+  // Returns the values of several keys, in the order of `keys` (MGET). A key that is missing, or
+  // has another Redis type, gives nullopt.
   // Signature: void(absl::StatusOr<std::vector<std::optional<std::string>>>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<std::optional<std::string>>>))
                 CompletionToken>
@@ -89,9 +97,10 @@ class Cache {
     return Start(MakeGetMany(keys), std::forward<CompletionToken>(completion_token));
   }
 
-  // Stores a value, and replaces a value of any type. Returns whether the value was stored: false
-  // if a condition was not met, or if the expiry is in the past. An expiry in the past removes the
-  // key, or does nothing if `only_if_absent` is set.
+  // Stores a value, replacing any existing key of that name, whatever its Redis type. Returns false
+  // if the value was not stored, because `only_if_absent` or `only_if_present` prevented it, or
+  // because the expiry is in the past. An expiry in the past removes the key, unless
+  // `only_if_absent` is set.
   // Signature: void(absl::StatusOr<bool>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<bool>)) CompletionToken>
   auto Set(std::string_view key, std::string_view value, SetOptions options,
@@ -99,9 +108,10 @@ class Cache {
     return Start(MakeSet(key, value, options), std::forward<CompletionToken>(completion_token));
   }
 
-  // Stores several values. Values that do not expire are stored atomically (MSET; on a cluster,
-  // for the keys of each slot). With a ttl, from `options` or from `CacheOptions::ttl`, each value
-  // is stored by itself, and an error has the number of failures and the reason for the first.
+  // Stores several values in one call. Values that do not expire are stored atomically with MSET,
+  // which on a cluster is atomic only for the keys of each slot. If `options` or
+  // `CacheOptions::ttl` gives a TTL, each value is stored separately. An error then reports how
+  // many values failed, and the reason for the first failure.
   // Signature: void(absl::Status).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto SetMany(const Entries& entries, SetManyOptions options,
@@ -123,22 +133,22 @@ class Cache {
     return Start(MakeRemoveMany(keys), std::forward<CompletionToken>(completion_token));
   }
 
-  // Returns whether there is a key of any type.
+  // Returns whether the key exists, whatever its Redis type.
   // Signature: void(absl::StatusOr<bool>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<bool>)) CompletionToken>
   auto Exists(std::string_view key, CompletionToken&& completion_token) const {
     return Start(MakeExists(key), std::forward<CompletionToken>(completion_token));
   }
 
-  // Returns for each key whether it exists.
+  // Returns for each key whether it exists, in the order of `keys`.
   // Signature: void(absl::StatusOr<std::vector<bool>>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<bool>>)) CompletionToken>
   auto ExistsMany(const Keys& keys, CompletionToken&& completion_token) const {
     return Start(MakeExistsMany(keys), std::forward<CompletionToken>(completion_token));
   }
 
-  // Returns the time until the key expires, rounded down; kNoExpiry if it does not expire; nullopt
-  // if there is no such key.
+  // Returns the time until the key expires, rounded down to milliseconds. The result is kNoExpiry
+  // if the key does not expire, and nullopt if there is no such key.
   // Signature: void(absl::StatusOr<std::optional<std::chrono::milliseconds>>).
   template <ASIO_COMPLETION_TOKEN_FOR(
       void(absl::StatusOr<std::optional<std::chrono::milliseconds>>)) CompletionToken>
@@ -146,9 +156,8 @@ class Cache {
     return Start(MakeTtl(key), std::forward<CompletionToken>(completion_token));
   }
 
-  // Sets when a key of any type expires: after `ttl`, or at `when` by the server's clock. `when`
-  // is rounded down to milliseconds. An expiry in the past removes the key. Returns whether the
-  // key existed.
+  // Makes a key of any type expire after `ttl`, and returns whether the key existed. A `ttl` of 0
+  // or less removes the key.
   // Signature: void(absl::StatusOr<bool>).
   // Errors: kInvalidArgument if `ttl` is kNoExpiry. Use Persist instead.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<bool>)) CompletionToken>
@@ -156,73 +165,89 @@ class Cache {
               CompletionToken&& completion_token) const {
     return Start(MakeExpire(key, ttl), std::forward<CompletionToken>(completion_token));
   }
+
+  // Makes a key of any type expire at `when`, and returns whether the key existed. The time is
+  // rounded down to milliseconds, and is measured by the server's clock. A time in the past removes
+  // the key.
+  // Errors: kInvalidArgument if `when` is more than kLongestTtl from now.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<bool>)) CompletionToken>
   auto ExpireAt(std::string_view key, std::chrono::system_clock::time_point when,
                 CompletionToken&& completion_token) const {
     return Start(MakeExpireAt(key, when), std::forward<CompletionToken>(completion_token));
   }
 
-  // Removes the expiry of a key. Returns whether the key existed and had one.
+  // Removes the expiry of a key, so that it stays until it is deleted. Returns whether the key
+  // existed and had an expiry.
   // Signature: void(absl::StatusOr<bool>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<bool>)) CompletionToken>
   auto Persist(std::string_view key, CompletionToken&& completion_token) const {
     return Start(MakePersist(key), std::forward<CompletionToken>(completion_token));
   }
 
-  // The callback for the result of a computation. Call a Done once, on any thread. If a Done is
-  // destroyed without a call, the computation counts as kCancelled.
+  // The callback to which a Compute function passes its value or error. Call it once, on any
+  // thread. If it is destroyed without a call, the computation fails with kCancelled.
   using Done = absl::AnyInvocable<void(absl::StatusOr<std::string>)>;
-  // A function that starts a computation. The function is called on the cache's executor and must
-  // not block. If the function throws, the computation fails with kInternal.
+
+  // Your function that starts to compute a value for GetOrCompute, and later passes the result to
+  // its Done argument. It is called on the cache's executor, and must not block. If it throws, the
+  // computation fails with kInternal.
   using Compute = absl::AnyInvocable<void(Done)>;
 
-  // Returns the value if it is fresh. Otherwise calls `compute` under a lock, so that only one
-  // caller computes at a time, and stores the result for `ttl` plus `stale_for`. The result is a
-  // plain value, so Get returns it too, even when it is stale.
-  // Waiting: other callers wait in the lock's queue, and read the cache every 100 ms. A caller
-  //   that finds a fresh value leaves the queue, and counts in `Stats::cancelled`.
+  // Returns the cached value, or computes and stores it if it is missing or stale. `compute` runs
+  // under a lock, so only one caller in all processes computes a key at a time.
   //
-  // Limits: the lock's name is "compute:", the prefix and the key, at most 1 KiB together. A longer
-  //   name, or an invalid `lock_ttl` or `max_hold`, is kInvalidArgument, but only when the value is
-  //   missing or stale.
+  // A computed value is fresh for `ComputeOptions::ttl`, and then stays in the cache as a stale
+  // value for `ComputeOptions::stale_for`. It is stored like any other value, so Get returns it
+  // too, even when it is stale.
   //
   // Signature: void(absl::StatusOr<std::string>).
-  // Errors:
-  //   - The cache cannot be read: the call returns that error, and computes nothing.
-  //   - `compute` fails: the call returns that error, and stores nothing. Callers that wait then
-  //     compute in turn, unless they have set `ComputeOptions::share_errors`.
-  //   - `wait` ends before the call has the lock: the call returns the stale value, or if there is
-  //     none, the error of `Client::Acquire`, such as IsHeldByOther.
-  //   - The value cannot be stored: the call returns it all the same.
-  // Outages: with `CacheOptions::compute_when_unavailable`, an unavailable server or lock is no
-  //   error and causes no wait. Refused logins and IsMisconfigured stay errors. A caller without
-  //   the lock may get the result of another caller's `compute`. Unless there is a stale value, it
-  //   waits for that result beyond `wait`, up to `max_hold`. So `compute` must not ask for its own
-  //   key. A wait for the lock is made of several calls of Acquire, which all count in `Stats`.
-  // Later writes win: if any process sets, removes or clears the key through a Cache while
+  // Waiting: other callers wait in the lock's queue, and read the cache every 100 ms. A caller that
+  //   finds a fresh value leaves the queue, which is counted in `Stats::cancelled`.
+  // Limits: the lock's name consists of "compute:", the prefix and the key, and may have at most 1
+  //   KiB. A longer name, or an invalid `lock_ttl` or `max_hold`, fails with kInvalidArgument, but
+  //   only when the value is missing or stale.
+  // Errors: the result depends on the step that fails.
+  //   - If the cache cannot be read, the call returns that error, and computes nothing.
+  //   - If `compute` fails, the call returns that error, and stores nothing. The waiting callers
+  //     then compute in turn, unless they have set `ComputeOptions::share_errors`.
+  //   - If `wait` ends before the call has the lock, the call returns the stale value. If there is
+  //     none, it returns the error of `Client::Acquire`, such as IsHeldByOther.
+  //   - If the computed value cannot be stored, the call still returns it.
+  // Outages: with `CacheOptions::compute_when_unavailable`, the call neither fails nor waits when
+  //   the cache's server or the lock is unavailable, but computes without the lock. Rejected
+  //   credentials and IsMisconfigured are still errors. A caller without the lock may get the
+  //   result of another caller's `compute`. Unless there is a stale value, it waits for that result
+  //   even beyond `wait`, up to `max_hold`, so `compute` must not ask for its own key. With this
+  //   option, one wait for the lock consists of several calls of Acquire, which are all counted in
+  //   `Stats`.
+  // Concurrent writes: if any process sets, removes or clears the key through a Cache while
   //   `compute` runs, or changes the expiry of its stale value, the computed value is returned but
-  //   not stored. That includes a Remove of a missing key, and a Set whose condition is not met.
-  //   Of a program that writes to Redis directly, a SET is respected, but a DEL goes unnoticed.
-  // Claims: to detect writes, the call first creates the key KEY:holdfast-compute:XXXX, and for a
-  //   stale value also KEY:holdfast-refresh:XXXX, in the slot of the value. Each write deletes the
-  //   claim in the same round trip, and a script stores the value only if the claim still exists.
-  //   Scan and Clear do not report claims. After a crash, they expire within the lock's TTL plus a
-  //   minute. While the slot migrates, the call waits, and stores nothing if the command times out.
-  // ACL permissions: +get +set +del +pexpire +eval +evalsha on all keys with the prefix. With
-  //   fewer, the value is still stored, but may overwrite some later writes:
-  //   - Without scripts: a write in the last round trip, or a direct write over a stale value.
-  //   - Without +del for the writer: a change of the ttl, or a Set of the same value. If scripts
-  //     are forbidden too, any Set over a stale value.
-  //   - Without access to the claims: as without +del, and a removed key may be created again.
-  //   Without +pexpire, the claim is not extended. If it expires, the value is not stored.
-  // Lost lock: the value is returned but not stored, because another process may have stored a
-  //   newer one.
+  //   not stored. That includes a Remove of a missing key, and a Set whose condition is not met. If
+  //   a program writes to Redis directly, its SET is respected too, but its DEL goes unnoticed.
+  // Claims: to detect concurrent writes, the call first creates a marker key, called a claim, in
+  //   the slot of the value. The claim is KEY:holdfast-compute:XXXX, and for a stale value there is
+  //   also KEY:holdfast-refresh:XXXX. Each write deletes the claim in the same round trip, and a
+  //   script stores the computed value only if the claim still exists. Scan and Clear do not report
+  //   claims. After a crash, claims expire within the lock's TTL plus a minute. While the slot is
+  //   migrating, the call waits, and stores nothing if the command times out.
+  // Permissions: the ACL should allow +get +set +del +pexpire +eval +evalsha on all keys with the
+  //   prefix. With fewer permissions, the value is still stored, but can overwrite concurrent
+  //   writes.
+  //   - Without scripts, it can overwrite a write that arrives during the last round trip, or a
+  //     direct write over a stale value.
+  //   - If the writer lacks +del, it can overwrite a change of the TTL, or a Set of the same value.
+  //     If scripts are forbidden too, it can overwrite any Set over a stale value.
+  //   - Without access to the claims, it can overwrite the same writes as without +del, and can
+  //     also create a removed key again.
+  //   - Without +pexpire, the claim is not extended. If it expires, the value is not stored.
+  // Lost lock: if the lock is lost while `compute` runs, the value is returned but not stored,
+  //   because another process may have stored a newer value.
   // Time: up to `wait`, plus the duration of `compute`, plus a few command timeouts. The call
   //   releases the lock before it completes.
   // Cancellation: completes with kCancelled, unless the call has found a fresh value or `compute`
   //   has begun. A computation is not interrupted, and the call returns its result.
-  // gcc 12: with `co_await`, a `compute` that captures objects with memory must be a variable (see
-  //   `Client`).
+  // Compilers: with gcc 12 and `co_await`, put `compute` in a variable first if it captures an
+  //   object that owns memory, such as a string (see `Client`).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::string>)) CompletionToken>
   auto GetOrCompute(std::string_view key, ComputeOptions options, Compute compute,
                     CompletionToken&& completion_token) const {
@@ -233,7 +258,7 @@ class Cache {
         std::move(cancel));
   }
 
-  // Adds to a counter and returns its new value. A missing counter starts at 0.
+  // Adds `options.by` to a counter, and returns its new value. A missing counter starts at 0.
   // Limits: a counter is stored as a decimal number, without the codec. Get applies the codec, so
   //   use Get for counters only in a cache without a codec.
   // Signature: void(absl::StatusOr<std::int64_t>).
@@ -243,10 +268,8 @@ class Cache {
     return Start(MakeIncrement(key, options), std::forward<CompletionToken>(completion_token));
   }
 
-  // Hashes have fields with values under one key. The names of fields have no prefix. A hash
-  // without fields does not exist.
-
-  // Sets fields and returns how many of them are new. A ttl in the past removes the hash.
+  // Sets fields of the Redis hash `key`, and returns how many of them are new. The cache's prefix
+  // applies to `key`, but not to the names of the fields. A TTL of 0 or less removes the hash.
   // Signature: void(absl::StatusOr<std::int64_t>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::int64_t>)) CompletionToken>
   auto SetFields(std::string_view key, const Entries& fields, SetFieldsOptions options,
@@ -255,7 +278,7 @@ class Cache {
                  std::forward<CompletionToken>(completion_token));
   }
 
-  // Returns the value of a field, or nullopt if there is no such field or key.
+  // Returns the value of one field of the hash `key`, or nullopt if there is no such field or key.
   // Signature: void(absl::StatusOr<std::optional<std::string>>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::optional<std::string>>))
                 CompletionToken>
@@ -264,7 +287,8 @@ class Cache {
     return Start(MakeGetField(key, field), std::forward<CompletionToken>(completion_token));
   }
 
-  // Returns all fields; none if there is no such key.
+  // Returns all fields of the hash `key` with their values, or an empty map if there is no such
+  // key.
   // Signature: void(absl::StatusOr<std::map<std::string, std::string>>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::map<std::string, std::string>>))
                 CompletionToken>
@@ -272,7 +296,8 @@ class Cache {
     return Start(MakeGetAll(key), std::forward<CompletionToken>(completion_token));
   }
 
-  // Removes fields and returns how many of them existed.
+  // Removes fields from the hash `key`, and returns how many of them existed. When its last field
+  // is removed, the hash no longer exists.
   // Signature: void(absl::StatusOr<std::int64_t>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::int64_t>)) CompletionToken>
   auto RemoveFields(std::string_view key, const Keys& fields,
@@ -280,12 +305,13 @@ class Cache {
     return Start(MakeRemoveFields(key, fields), std::forward<CompletionToken>(completion_token));
   }
 
-  // Returns the keys below the prefix that match a pattern, sorted and without duplicates. `*`, `?`
-  // and `[a-c]` are wildcards; `\` escapes them.
+  // Returns the keys of this cache that match a glob pattern, sorted and without duplicates. `*`,
+  // `?` and `[a-c]` are wildcards, and a backslash escapes them. Neither the pattern nor the
+  // returned keys include the cache's prefix.
   // Signature: void(absl::StatusOr<std::vector<std::string>>).
-  // Time: many command timeouts, because each master is scanned page by page.
-  // Limits: keys that are added or removed during the scan may be missing or included; so may, on a
-  //   cluster, keys of slots that move.
+  // Time: the call can take many command timeouts, because it scans each master page by page.
+  // Limits: a key that is added or removed during the scan may or may not be returned. On a
+  //   cluster, the same applies to a key whose slot moves during the scan.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<std::string>>))
                 CompletionToken>
   auto Scan(std::string_view pattern, ScanOptions options,
@@ -293,13 +319,14 @@ class Cache {
     return Start(MakeScan(pattern, options), std::forward<CompletionToken>(completion_token));
   }
 
-  // Removes all keys below the prefix, of any type, and returns their number. Clear finds the keys
-  // as Scan does, but scans twice: the first pass keeps running computations from storing a value.
+  // Removes all keys that start with the cache's prefix, whatever their type, and returns their
+  // number. Clear finds the keys as Scan does, but scans twice. The first pass keeps running
+  // GetOrCompute calls from storing their values.
   // Signature: void(absl::StatusOr<std::int64_t>).
-  // Locks: if the cache uses a server and database of its lock client, Clear skips Holdfast's own
-  //   keys, and all keys under a longer `ClientOptions::key_prefix`, such as "shop:lock:" under
-  //   "shop:". It cannot detect every overlap (docs/reference/cpp.md, Clearing a cache). Without a
-  //   prefix, it skips nothing.
+  // Locks: if the cache shares a server and database with its lock client, Clear skips Holdfast's
+  //   own keys. It also skips the lock keys if `ClientOptions::key_prefix` extends the cache's
+  //   prefix, as "shop:lock:" extends "shop:". It cannot detect every overlap
+  //   (docs/reference/cpp.md, Clearing a cache). If the cache has no prefix, Clear skips nothing.
   // Errors: kInvalidArgument if the cache has no prefix and `whole_database` is not set, or if the
   //   locks on its server have the same prefix. After any other error, some keys may be left.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::int64_t>)) CompletionToken>
@@ -308,18 +335,24 @@ class Cache {
                  std::forward<CompletionToken>(completion_token));
   }
 
-  // Returns OK if a server answers.
+  // Sends a PING, and returns OK if a server of the cache replies.
   // Signature: void(absl::Status).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Ping(CompletionToken&& completion_token) const {
     return Start(MakePing(), std::forward<CompletionToken>(completion_token));
   }
 
-  // Returns the Redis client, for other commands. The client applies neither prefix nor codec.
+  // Returns the cache's Redis client, for other commands. That client applies neither the cache's
+  // prefix nor its codec.
   const Redis& redis() const;
+
+  // Returns `CacheOptions::prefix`, which the cache puts before every key.
   const std::string& prefix() const;
 
+  // The type of the cache's Asio executor.
   using executor_type = asio::any_io_executor;
+
+  // Returns the executor on which the cache runs, which is that of its Redis client.
   executor_type get_executor() const;
 
  private:

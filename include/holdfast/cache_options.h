@@ -1,4 +1,7 @@
-// Options and arguments of holdfast/cache.h.
+// The options and argument types of Cache (holdfast/cache.h) and BlockingCache.
+//
+// The options of single calls own no memory, so that gcc 12 compiles them correctly in a `co_await`
+// expression (see holdfast/client.h).
 #ifndef HOLDFAST_CACHE_OPTIONS_H_
 #define HOLDFAST_CACHE_OPTIONS_H_
 
@@ -20,190 +23,244 @@
 
 namespace holdfast {
 
-// The ttl of a key that does not expire.
+// The TTL of a cache key that never expires.
 inline constexpr std::chrono::milliseconds kNoExpiry = std::chrono::milliseconds::max();
 
-// The longest ttl other than kNoExpiry. An absolute time must not be further away.
+// The longest TTL that the cache accepts apart from kNoExpiry, which is 100 years. An absolute
+// expiry time must not be further in the future either.
 inline constexpr std::chrono::milliseconds kLongestTtl = std::chrono::hours(24 * 365 * 100);
 
-// Converts values to the bytes that are stored, and back, for example to compress them. Set both
-// functions or none.
+// Converts cached values to the bytes that are stored in Redis, and back, for example to compress
+// them. Set both functions or neither.
 // Errors: an error of `decode` becomes the error of the operation, with the key in its message.
 // Threads: the functions are called on the threads that call the cache and on the threads of its
 //   executor, several at a time. The functions must not block or throw.
 struct CacheCodec {
+  // Returns the bytes to store in Redis for `value`.
   std::function<std::string(std::string_view value)> encode = {};
+
+  // Returns the value for the bytes that were read from Redis, or an error if they are invalid.
   std::function<absl::StatusOr<std::string>(std::string_view stored)> decode = {};
 };
 
-// `Cache::Create` returns kInvalidArgument for values that are out of bounds.
+// The settings of a cache. `Cache::Create` fails with kInvalidArgument if one is out of range.
 struct CacheOptions {
-  // Arbitrary bytes before every key. Results have the keys without the prefix.
+  // The string that the cache puts before every key in Redis, such as "price:". It may have any
+  // bytes. The keys in results do not include it.
   std::string prefix = {};
 
-  // The ttl of values that are stored without one. 0 means that they do not expire. (In the options
-  // of a call, 0 is in the past and removes the key; kNoExpiry means that it does not expire.)
+  // The TTL of values that are stored without a TTL of their own. Here, 0 means that they never
+  // expire. In the options of a single call, however, 0 removes the key, and kNoExpiry means that
+  // it never expires.
   std::chrono::milliseconds ttl{0};
 
-  // Used for all values, including those of fields, but not for counters and names of fields.
+  // Converts values before they are stored and after they are read, for example to compress them.
+  // It applies to the values of hash fields too, but not to their names, and not to counters.
   CacheCodec codec = {};
 
-  // Whether GetOrCompute returns the computed value when the cache's server or the lock is
-  // unavailable, instead of an error. It then computes without the lock and without waiting, and
-  // callers of one key in this cache and its copies share one computation. So all processes may
-  // compute the same value at once.
-  //   - The cache's server is down or loading: nothing is stored. If it hangs, the call first waits
-  //     for one command timeout. If the key's master in a cluster is down, it waits for 500 ms.
-  //   - That server rejects writes (READONLY, NOREPLICAS, OOM): the call computes under the lock,
-  //     and stores nothing.
-  //   - Too many lock servers are down, reject writes or are in quarantine: only the process with
-  //     the first claim stores its value, unless the key was written. That needs +eval +evalsha.
-  //   - A server fails during the call: any wait ends within about a second.
-  //   - The client is making its first attempt to connect: the call waits for that attempt.
-  //   - A login, a certificate or the server list is wrong, or a lock server is a replica: the call
-  //     still fails. A wrong host or port looks like an outage, so alert on connection errors.
-  // Callers that share a computation get the same value or error. After an exception, they all
-  // compute for themselves at once. After a cancellation or `max_hold`, one of them computes for
-  // the others, but callers whose `wait` is over compute for themselves. A write through this cache
-  // makes later callers start a new computation, but a write by another process does not.
+  // Whether GetOrCompute computes the value instead of failing when the cache's server or the lock
+  // is unavailable. It then computes without the lock, and without waiting for it. Callers of one
+  // key in this cache and its copies share one computation, but all processes may compute the same
+  // value at once.
+  //   - If the cache's server is down or loading, nothing is stored. If the server hangs, the call
+  //     first waits for one command timeout. If the key's master in a cluster is down, it waits for
+  //     500 ms.
+  //   - If the cache's server rejects writes (READONLY, NOREPLICAS, OOM), the call computes under
+  //     the lock, and stores nothing.
+  //   - If too many lock servers are down, reject writes or are in quarantine, only the process
+  //     that first claimed the key (see `Cache::GetOrCompute`) stores its value, unless the key was
+  //     written meanwhile. That needs the ACL permissions +eval +evalsha.
+  //   - If a server fails during the call, any wait ends within about a second.
+  //   - If the client is making its first attempt to connect, the call waits for that attempt.
+  //   - If the credentials, a certificate or the server list are wrong, or a lock server is a
+  //     replica, the call still fails. A wrong host or port looks like an outage, so alert on
+  //     connection errors.
+  //
+  // Callers that share a computation get the same value or error. If the computation throws, they
+  // all compute for themselves at once. If it is cancelled or exceeds `max_hold`, one of them
+  // computes for the others, but callers whose `wait` is over compute for themselves. A write
+  // through this cache makes later callers start a new computation, but a write by another process
+  // does not.
   bool compute_when_unavailable = false;
 };
 
-// The options of single calls own no memory, because of gcc 12 (holdfast/client.h).
-
-// At most one of `ttl`, `expires_at` and `keep_ttl`, and at most one of the conditions may be set.
+// The options of `Cache::Set`. Set at most one of `ttl`, `expires_at` and `keep_ttl`, and at most
+// one of `only_if_absent` and `only_if_present`.
 struct SetOptions {
-  // The default is `CacheOptions::ttl`. 0 or less is in the past.
+  // How long until the value expires. The default is `CacheOptions::ttl`. With kNoExpiry, the value
+  // never expires. A TTL of 0 or less removes the key instead of storing the value.
   std::optional<std::chrono::milliseconds> ttl = {};
-  // In whole milliseconds, rounded down, by the server's clock. Needs Redis 6.2. If the time is in
-  // the past by this machine's clock, the key is removed.
+
+  // The time at which the value expires, by the server's clock. It is rounded down to milliseconds,
+  // and needs Redis 6.2. If the time is in the past by this machine's clock, the key is removed.
   std::optional<std::chrono::system_clock::time_point> expires_at = {};
-  // An existing key keeps its expiry; a new key does not expire.
+
+  // Whether an existing key keeps its expiry (KEEPTTL). A new key then never expires.
   bool keep_ttl = false;
 
+  // Whether to store the value only if the key does not exist yet (NX).
   bool only_if_absent = false;
+
+  // Whether to store the value only if the key already exists (XX).
   bool only_if_present = false;
 };
 static_assert(std::is_trivially_destructible_v<SetOptions>);
 
+// The options of `Cache::SetMany`.
 struct SetManyOptions {
-  std::optional<std::chrono::milliseconds> ttl = {};  // As in SetOptions.
+  // How long until each value expires. The default is `CacheOptions::ttl`. With kNoExpiry, the
+  // values never expire. A TTL of 0 or less removes the keys.
+  std::optional<std::chrono::milliseconds> ttl = {};
 };
 static_assert(std::is_trivially_destructible_v<SetManyOptions>);
 
+// The options of `Cache::SetFields`.
 struct SetFieldsOptions {
-  // The ttl of the whole hash. The default is `CacheOptions::ttl`; if that is 0, the hash keeps its
-  // expiry.
+  // How long until the whole hash expires. The default is `CacheOptions::ttl`. If this option is
+  // not set and `CacheOptions::ttl` is 0, the hash keeps its present expiry.
   std::optional<std::chrono::milliseconds> ttl = {};
 };
 static_assert(std::is_trivially_destructible_v<SetFieldsOptions>);
 
+// The options of `Cache::Increment`.
 struct IncrementOptions {
-  std::int64_t by = 1;  // May be negative.
-  // The ttl of a new counter, more than 0. An existing counter keeps its expiry. The default is
-  // `CacheOptions::ttl`.
+  // The amount to add to the counter, which may be negative.
+  std::int64_t by = 1;
+
+  // The TTL that the counter gets if this call creates it. An existing counter keeps its expiry.
+  // The TTL must be more than 0, and the default is `CacheOptions::ttl`.
   std::optional<std::chrono::milliseconds> ttl = {};
 };
 static_assert(std::is_trivially_destructible_v<IncrementOptions>);
 
+// The options of `Cache::Scan`.
 struct ScanOptions {
-  // How many keys the server examines for one reply, 1 to 100,000. The server serves no other
-  // client meanwhile.
+  // How many keys the server examines for each SCAN command (COUNT), from 1 to 100,000. The server
+  // serves no other client during that command.
   int page = 1'000;
-  // If there are more keys, Scan fails with kResourceExhausted.
+
+  // The most keys that Scan may return. If more keys match, it fails with kResourceExhausted.
   std::size_t max_keys = 1'000'000;
 };
 static_assert(std::is_trivially_destructible_v<ScanOptions>);
 
+// The options of `Cache::Clear`.
 struct ClearOptions {
-  // Must be set to clear a cache without a prefix, because that removes all keys of the database.
-  // Never do this where there are locks: their keys and fencing counters would be removed, too.
+  // Allows Clear on a cache without a prefix, which removes all keys of the database. Never do this
+  // in a database that has locks, because their keys and fencing counters would be removed too.
   bool whole_database = false;
-  int page = 1'000;  // As in ScanOptions.
+
+  // How many keys the server examines for each SCAN command (COUNT), from 1 to 100,000.
+  int page = 1'000;
 };
 static_assert(std::is_trivially_destructible_v<ClearOptions>);
 
+// The options of `Cache::GetOrCompute`.
 struct ComputeOptions {
-  // How long a computed value is fresh, more than 0. The default is `CacheOptions::ttl`.
+  // How long a computed value is fresh. It must be more than 0, and the default is
+  // `CacheOptions::ttl`.
   std::optional<std::chrono::milliseconds> ttl = {};
 
-  // How long the value is kept after `ttl`, as a stale value. Needs a ttl. A caller gets the stale
-  // value only if its `wait` ends before it has the lock. To get the stale value at once while
-  // another caller computes, set `wait` to 0.
-  // Errors: a stale value does not hide a failed computation, kPermissionDenied or IsMisconfigured.
+  // How long the value stays in the cache after `ttl`, as a stale value that callers can fall back
+  // on. This option needs a TTL. A caller gets the stale value only if its `wait` ends before it
+  // has the lock. To get the stale value at once while another caller computes, set `wait` to 0.
   //
-  // A value counts as stale if it expires within `stale_for`. So all users of a key must have the
-  // same `stale_for`, and a value that Set stored with a shorter ttl is stale from the start.
+  // A value counts as stale if it expires within `stale_for`. All users of a key must therefore
+  // have the same `stale_for`, and a value that Set has stored with a shorter TTL is stale from the
+  // start.
+  // Errors: even if there is a stale value, the call fails if its computation fails, and with
+  //   kPermissionDenied or IsMisconfigured.
   std::chrono::milliseconds stale_for{0};
 
-  // How long to wait for the computation of another process, 0 to kWaitForever.
+  // How long to wait while another caller computes the value, from 0 to kWaitForever.
   std::chrono::milliseconds wait{5'000};
 
-  // Options of the lock that guards the computation; see AcquireOptions. The lock is extended until
-  // the computation ends, but not beyond `max_hold`, after which another process may compute. A
-  // `max_hold` of 0 means no limit, so a computation that hangs keeps the lock from all other
-  // processes.
+  // The TTL of the lock that is held during the computation. The lock is extended automatically
+  // until the computation ends, so this TTL is how long a crashed process can block the others.
   std::chrono::milliseconds lock_ttl{10'000};
+
+  // The longest time for which the computation's lock is extended, after which another process may
+  // compute the value. 0 means no limit, so a computation that hangs blocks all other processes.
   std::chrono::milliseconds max_hold{0};
 
-  // Whether this call returns the error of a computation that it waits for, if that runs in this
-  // cache or a copy of it. Otherwise the waiting callers compute one after another, and the last
-  // ones may run out of `wait`. Errors are not stored, so other processes and later calls compute
-  // again. These errors are never shared: that of a cancelled call, an exception, and that of a
-  // computation during which the lock was lost, or whose claim (holdfast/cache.h) shows a write of
-  // the key.
-  // Do not combine this option with `stale_for`: a waiting caller then gets the shared error, even
-  // if there is a stale value.
+  // Whether this call fails too if the computation that it waits for fails. This applies only to a
+  // computation in this cache or a copy of it. Without the option, the waiting callers compute one
+  // after another, and the last of them may run out of `wait`.
+  //
+  // Errors are not stored, so other processes and later calls compute again. An error is never
+  // shared if the computing call was cancelled, threw an exception or lost its lock, or if it
+  // detected that the key was written meanwhile (see `Cache::GetOrCompute`).
+  //
+  // Do not combine this option with `stale_for`, because a waiting caller then gets the shared
+  // error even if there is a stale value.
   bool share_errors = false;
 };
 static_assert(std::is_trivially_destructible_v<ComputeOptions>);
 
-// Several keys, or names of fields, in their order: `{"EUR", "GBP"}`, or a vector.
+// An ordered list of cache keys, or of the field names of a hash. Functions that take Keys accept
+// strings in braces, such as `{"EUR", "GBP"}`, or a vector of strings.
 class Keys {
  public:
+  // Makes an empty list.
   Keys() = default;
+
+  // Makes a list from copies of one or more strings.
   template <std::convertible_to<std::string_view> First,
             std::convertible_to<std::string_view>... More>
   Keys(const First& first, const More&... more)  // NOLINT(google-explicit-constructor)
       : list_{std::string(std::string_view(first)), std::string(std::string_view(more))...} {}
-  // A template, because the compiler could take words in braces for arguments of a vector.
+
+  // Makes a list from a vector of strings. This is a template so that the compiler cannot mistake
+  // strings in braces for the arguments of a vector's constructor.
   template <std::same_as<std::vector<std::string>> Strings>
   Keys(Strings keys)  // NOLINT(google-explicit-constructor)
       : list_(std::move(keys)) {}
 
+  // Returns the keys in the order in which they were given.
   const std::vector<std::string>& list() const { return list_; }
 
  private:
   std::vector<std::string> list_;
 };
 
-// Keys, or names of fields, with their values. If a key is given twice, the last value counts.
-// Functions that take Entries accept a map, a vector of pairs, and these:
+// A list of cache keys with their values, or of hash fields with their values. If a key is given
+// twice, its last value counts. Functions that take Entries accept a map, a vector of pairs, and
+// these forms:
 //
 //   {{"EUR", "1.08"}, {"GBP", "0.86"}}     // With `co_await`, gcc 12 does not compile this.
 //   Entries().Add("EUR", "1.08")
 class Entries {
  public:
+  // A key or field name, and its value.
   using Entry = std::pair<std::string, std::string>;
 
+  // Makes an empty list, which you can fill with Add.
   Entries() = default;
+
+  // Makes a list from pairs in braces, such as `{{"EUR", "1.08"}, {"GBP", "0.86"}}`.
   Entries(std::initializer_list<std::pair<std::string_view, std::string_view>> entries) {
     AddAll(entries);
   }
+
+  // Makes a list from copies of the elements of a map, or of another container of pairs.
   template <class Range>
   requires requires(const Range& range) { Entry(*range.begin()); }
   Entries(const Range& entries) {  // NOLINT(google-explicit-constructor)
     AddAll(entries);
   }
 
+  // Appends a key and its value, and returns this list so that calls can be chained.
   Entries& Add(std::string_view key, std::string_view value) & {
     list_.emplace_back(key, value);
     return *this;
   }
+
+  // Appends a key and its value to a temporary list, as in `Entries().Add("EUR", "1.08")`.
   Entries&& Add(std::string_view key, std::string_view value) && {
     return std::move(Add(key, value));
   }
 
+  // Returns the entries in the order in which they were added, including repeated keys.
   const std::vector<Entry>& list() const { return list_; }
 
  private:

@@ -55,57 +55,71 @@ class CommandWord {
 
 }  // namespace detail
 
-// The name of a command and its arguments, which are arbitrary bytes. Functions that take a Command
-// accept its words in braces:
+// A Redis command, which consists of words: its name, and arguments of arbitrary bytes. Functions
+// that take a Command accept the words in braces:
 //
 //   client.Execute({"SET", key, value, "PX", 1500})
 //   client.Execute(Command("MGET").AddAll(keys))
 //   client.Execute(Command(words))                    // a std::vector<std::string>
 //
-// Numbers become decimal text; a floating-point number becomes the shortest text with the same
-// value. Text in char arrays ends at the first zero byte. A Command copies its words. An empty
-// Command is valid, but cannot be executed.
+// Numbers become decimal text, and a floating-point number becomes the shortest text with the same
+// value. Text in a char array ends at the first zero byte. A Command copies its words.
 class Command {
  public:
+  // Makes an empty command, which cannot be executed until you add words to it.
   Command() = default;
 
+  // Makes a command from its name and arguments, which may be strings or numbers.
   template <detail::CommandArgument First, detail::CommandArgument... More>
   Command(const First& first, const More&... more) {  // NOLINT(google-explicit-constructor)
     const detail::CommandWord words[] = {detail::CommandWord(first), detail::CommandWord(more)...};
     AddWords(words);
   }
+
+  // Makes a command from a list of words, of which the first is the command's name.
   explicit Command(std::span<const std::string_view> words) { AddWords(words); }
-  // A template, so that `Command({"GET", key})` does not create a vector from two iterators.
+
+  // Makes a command from a vector of strings, of which the first is the command's name. This is a
+  // template so that `Command({"GET", key})` does not create a vector from two iterators.
   template <std::same_as<std::vector<std::string>> Words>
   explicit Command(const Words& words) {
     AddWords(words);
   }
 
+  // Makes an independent copy of all words.
   Command(const Command&) = default;
+
+  // Replaces the words with copies of those of another command.
   Command& operator=(const Command&) = default;
-  // A moved-from command has no words.
+
+  // Takes the words of `other`, which becomes empty.
   Command(Command&& other) noexcept
       : body_(std::exchange(other.body_, {})), size_(std::exchange(other.size_, 0)) {}
+
+  // Replaces the words with those of `other`, which becomes empty.
   Command& operator=(Command&& other) noexcept {
     body_ = std::exchange(other.body_, {});
     size_ = std::exchange(other.size_, 0);
     return *this;
   }
 
-  // Appends arguments, which may be words of this command.
+  // Appends strings or numbers as arguments, and returns this command. It is safe to pass a view of
+  // one of this command's own words.
   template <detail::CommandArgument... Arguments>
   Command& Add(const Arguments&... arguments) & {
     // A copy, since a word of this command moves when the command grows.
     (AddWord(std::string(std::string_view(detail::CommandWord(arguments)))), ...);
     return *this;
   }
+
+  // Appends strings or numbers to a temporary command, as in `Command("GET").Add(key)`.
   template <detail::CommandArgument... Arguments>
   Command&& Add(const Arguments&... arguments) && {
     return std::move(Add(arguments...));
   }
 
-  // Appends each element of a container, or each key and value of a map. The elements must not be
-  // words of this command.
+  // Appends each element of a container, or each key and value of a map, and returns this command.
+  // The elements must not be views of this command's own words.
   template <class Range>
   Command& AddAll(const Range& arguments) & {
     for (const auto& argument : arguments) {
@@ -119,28 +133,41 @@ class Command {
     }
     return *this;
   }
+
+  // Appends the elements of a container to a temporary command, as in
+  // `Command("MGET").AddAll(keys)`.
   template <class Range>
   Command&& AddAll(const Range& arguments) && {
     return std::move(AddAll(arguments));
   }
 
-  std::size_t size() const { return size_; }  // The number of words: the name and the arguments.
+  // Returns the number of words, which counts the name as well as the arguments.
+  std::size_t size() const { return size_; }
+
+  // Returns whether the command has no words, not even a name.
   bool empty() const { return size_ == 0; }
 
-  // Returns the i-th word, where word 0 is the name, or "" if there is none. Takes O(i) time. Views
-  // are valid until the command is changed.
+  // Returns word `i`, where word 0 is the command's name, or "" if there is no such word. This
+  // takes O(i) time. The view is valid until the command is changed.
   std::string_view word(std::size_t i) const;
+
+  // Returns the name and all arguments. The views are valid until the command is changed.
   std::vector<std::string_view> words() const;
 
-  std::string name() const;  // The first word in upper case; "" for an empty command.
+  // Returns the command's name in upper case, or "" if the command is empty.
+  std::string name() const;
 
-  // For messages: the name and the number of arguments, without their values.
+  // Returns the command's name and its number of arguments, for messages and logs. The values of
+  // the arguments are left out.
   std::string Describe() const;
 
-  // AppendTo appends the RESP encoding to `out`. encoded_size returns the encoding's size in bytes.
+  // Appends the command to `out` in the wire format of Redis (RESP).
   void AppendTo(std::string& out) const;
+
+  // Returns the size of the command in the wire format of Redis (RESP), in bytes.
   std::size_t encoded_size() const;
 
+  // Returns whether both commands have the same words, byte for byte.
   friend bool operator==(const Command&, const Command&) = default;
 
  private:

@@ -16,13 +16,18 @@
 
 namespace holdfast {
 
-// Holds the options, which gcc 12 would destroy twice inside a `co_await` (see Client).
+// Prepares new servers for locks, as InitServers does, but asynchronously. It is a class that holds
+// the options because gcc 12 would destroy them twice if they were temporaries in a `co_await`
+// expression (see Client).
 class Initializer {
  public:
+  // Stores the executor and the options for Run. It does not contact the servers yet.
   Initializer(asio::any_io_executor executor, ClientOptions client, InitOptions options = {})
       : executor_(std::move(executor)), client_(std::move(client)), options_(std::move(options)) {}
 
-  // As InitServers, but callbacks run on the executor. This object need not outlive the call.
+  // Sets up empty servers, and completes with OK once it has acquired and released a test lock.
+  // InitServers has the details and the errors. Callbacks run on the executor, and this object need
+  // not outlive the call.
   // Signature: void(absl::Status).
   // Cancellation: completes with kCancelled.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>

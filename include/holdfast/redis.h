@@ -1,4 +1,4 @@
-// A Redis client: any command, on one server or on a cluster.
+// An asynchronous client for any Redis command, on one server or on a cluster.
 //
 //   asio::io_context io;
 //   absl::StatusOr<Redis> redis = Redis::Create(io.get_executor(), {.url = "redis://localhost"});
@@ -39,94 +39,104 @@ class Redis;
 struct RedisNode;
 class Watch;
 
-// A client of one Redis server, or of a cluster. Copies are cheap, and share the connections. The
-// connections are closed when the last copy, Watch and Subscription are destroyed; unfinished
-// commands then fail. Use Quit() to let commands finish.
+// An asynchronous client for ordinary commands to one Redis server or a cluster. Copies are cheap,
+// and share the connections. The connections close when the last copy, Watch and Subscription have
+// been destroyed, and unfinished commands then fail. Call Quit() to let them finish first.
 //
-// Connections: one connection to each server carries the commands of all copies. Commands that are
-// given in one turn of the executor are sent in one write, in their order. When a connection
-// breaks, commands that were sent fail at once (MayHaveBeenExecuted), since nobody knows whether
-// they were executed. The others wait for the next connection, each until its deadline. The client
-// never sends a command twice by itself.
+// Connections: all copies share one connection to each server. Commands that you start in the same
+//   turn of the executor are sent in order, in a single write. If a connection breaks, the commands
+//   that were already sent fail at once with MayHaveBeenExecuted, because nobody knows whether they
+//   were executed. Unsent commands wait for the next connection, each until its deadline. The
+//   client never sends a command twice by itself.
 //
-// Clusters: a command goes to the node that has its keys, and follows redirections. MGET, MSET,
-// DEL, EXISTS, UNLINK and TOUCH with keys in several slots are split, and are then not atomic.
-// Other commands with keys in several slots fail with kInvalidArgument (CROSSSLOT). A command
-// without a key goes to any master; use Nodes() to send it to each node.
+// Clusters: a command goes to the server that has its keys, and follows redirections. If the keys
+//   of MGET, MSET, DEL, EXISTS, UNLINK or TOUCH are in several slots, the command is split, and is
+//   then not atomic. Other commands with keys in several slots fail with kInvalidArgument
+//   (CROSSSLOT). A command without a key goes to any master. To send it to every server, use
+//   Nodes().
 //
-// Errors of all operations: see holdfast/redis_errors.h. An error reply becomes a status.
-// kInvalidArgument: an empty command, or one that would change the shared connection, such as
-// SUBSCRIBE, MULTI, SELECT and AUTH.
+// Errors: an error reply becomes a status, as holdfast/redis_errors.h describes. A call fails with
+//   kInvalidArgument if its command is empty, or would change the state of the shared connection,
+//   as SUBSCRIBE, MULTI, SELECT and AUTH do.
 //
 // Time: each operation ends within the command timeout, plus `offline_timeout` if that is set.
 // Cancellation: no operation can be cancelled.
-// Threads: all members may be called from any thread. The executor may have many threads.
-// Completion, lifetime, fork(2) and gcc 12: as for `Client` (holdfast/client.h). Handlers of
-// Execute() without an associated executor are called one after another, so a handler that blocks
-// holds up the client.
+// Threads: any member may be called from any thread, and the executor may have many threads.
+//   Handlers of Execute() that have no associated executor are called one after another, so a
+//   handler that blocks holds up the client.
+//
+// The rules of `Client` (holdfast/client.h) on completion tokens, lifetime, fork(2) and gcc 12
+// apply here too.
 class Redis {
  public:
-  // Checks the options, reads certificates, and starts to connect. Does not wait for the
-  // connection; to wait, send a PING.
-  // Errors: kInvalidArgument names the wrong option.
+  // Checks the options, reads the TLS certificates, and starts to connect. It does not wait for the
+  // connection. If you need to wait, send a PING.
+  // Errors: kInvalidArgument names the invalid option.
   static absl::StatusOr<Redis> Create(asio::any_io_executor executor, RedisOptions options);
 
-  // Sends one command.
+  // Sends one command, such as `{"GET", key}`, and returns its reply.
   // Signature: void(absl::StatusOr<Reply>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Reply>)) CompletionToken>
   auto Execute(Command command, CompletionToken&& completion_token) const;
 
-  // Sends all commands without waiting for replies in between. Each command has its own result, in
-  // the order of the batch.
+  // Sends several commands without waiting for the replies in between. Each command gets its own
+  // result, in the order of the batch.
   // Signature: void(std::vector<absl::StatusOr<Reply>>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(std::vector<absl::StatusOr<Reply>>)) CompletionToken>
   auto Pipeline(Batch batch, CompletionToken&& completion_token) const;
 
-  // Executes all commands, without commands of others in between, or none of them (MULTI and EXEC).
+  // Executes a batch as a transaction (MULTI and EXEC). The server executes all of the commands or
+  // none, with no commands of other clients in between.
   // Signature: void(absl::StatusOr<std::vector<Reply>>).
-  // Results: Redis does not roll back. If a command fails while the others are executed, the call
-  //   still succeeds, and the reply to that command is an error. So check each reply's status().
-  // Errors: kAborted if the server refused a command beforehand, and executed none.
-  //   MayHaveBeenExecuted if the user has no right to MULTI: the server then executes the commands
-  //   one by one, without a transaction.
-  // Limits: in a cluster all keys must be in one slot.
+  // Results: Redis does not roll back. If one command fails during the execution, the others still
+  //   take effect and the call succeeds, so check the status() of each reply.
+  // Errors: kAborted if the server rejected a command before the execution, and so executed none.
+  //   MayHaveBeenExecuted if the ACL does not allow MULTI, because the server then executes the
+  //   commands one by one, without a transaction.
+  // Limits: on a cluster, all keys must be in one slot.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<Reply>>)) CompletionToken>
   auto Transaction(Batch batch, CompletionToken&& completion_token) const;
 
-  // Watches keys for a later transaction, on a separate connection.
+  // Sends WATCH on a separate connection, and returns a Watch whose transaction is executed only if
+  // the keys have not changed.
   // Signature: void(absl::StatusOr<Watch>).
-  // Limits: in a cluster all keys must be in one slot.
+  // Limits: on a cluster, all keys must be in one slot.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Watch>)) CompletionToken>
   auto WatchKeys(Arguments keys, CompletionToken&& completion_token) const;
 
-  // Runs a script by its SHA-1 digest. A server that does not know the script gets its text.
+  // Runs a Lua script, and returns its reply. The client sends the script's SHA-1 digest, and sends
+  // its text only if the server does not know the script.
   // Signature: void(absl::StatusOr<Reply>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Reply>)) CompletionToken>
   auto Run(const Script& script, const Arguments& keys, const Arguments& arguments,
            CompletionToken&& completion_token) const;
 
-  // Subscribes to channels, on a separate connection that all subscriptions share. Completes when
-  // the server has confirmed all channels.
+  // Subscribes to Pub/Sub channels, and completes when the server has confirmed all of them. All
+  // subscriptions of the client share one separate connection. The functions of `handler` are
+  // called on the client's executor, one at a time, until the Subscription is destroyed. The first
+  // message may arrive before this call completes.
   // Signature: void(absl::StatusOr<Subscription>).
-  // The functions of `handler` are called on the client's executor, one at a time, until the
-  // Subscription is destroyed. The first call may come before the completion.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Subscription>)) CompletionToken>
   auto Subscribe(Channels channels, SubscriptionHandler handler,
                  CompletionToken&& completion_token) const;
 
-  // Lists the server, or all nodes that the cluster has now.
+  // Lists the servers that the cluster has now, or the only server if there is no cluster. Each
+  // entry has a client that sends commands to just that server.
   // Signature: void(absl::StatusOr<std::vector<RedisNode>>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<RedisNode>>)) CompletionToken>
   auto Nodes(CompletionToken&& completion_token) const;
 
-  // Returns whether the client is connected or tries to connect. node-redis documents an `isOpen`
-  // that is false while the client connects: use is_connected() for that.
+  // Returns whether the client is connected or is trying to connect. This differs from `isOpen` in
+  // node-redis, which is documented as false while the client connects. The equivalent of `isOpen`
+  // is is_connected().
   bool is_open() const;
-  // Returns whether the socket is open, even if the client is still logging in. For a cluster this
+
+  // Returns whether the socket is open, even if the client is still logging in. On a cluster, this
   // is the same as is_ready().
   bool is_connected() const;
-  // Returns whether commands are sent at once. A cluster is ready when its topology is known and
-  // at least one node is ready.
+
+  // Returns whether a command would be sent at once, without waiting for a connection. A cluster is
+  // ready when its topology is known and at least one of its servers is ready.
   bool is_ready() const;
 
   // Refuses new commands, waits for pending commands, and closes the connections.
@@ -137,7 +147,10 @@ class Redis {
   // Closes the connections at once. Unfinished commands fail with kCancelled.
   void Disconnect() const;
 
+  // The type of the client's Asio executor.
   using executor_type = asio::any_io_executor;
+
+  // Returns the executor on which the client runs.
   executor_type get_executor() const;
 
  private:
@@ -167,33 +180,52 @@ class Redis {
   std::string node_;  // The node that gets all commands; empty: the owner of the keys.
 };
 
-// A server, and a client that sends all commands to it, whatever their keys.
+// One server as `Redis::Nodes` lists it, with a client for that server.
 struct RedisNode {
+  // Whether a server is a master or a replica.
   using Role = RedisRole;
-  std::string address = {};  // As Endpoint::name().
-  std::string id = {};       // Set for nodes of a cluster.
+
+  // The server's address, as host:port or unix:/path (see `Endpoint::name`).
+  std::string address = {};
+
+  // The server's node ID in its cluster. Empty if it is not part of a cluster.
+  std::string id = {};
+
+  // Whether this server is a master or a replica.
   Role role = Role::kMaster;
-  std::string master = {};  // The address of a replica's master.
+
+  // The address of this server's master, if this server is a replica.
+  std::string master = {};
+
+  // A client that sends every command to this server, whatever the command's keys are.
   Redis client;
 };
 
-// Watched keys: a transaction is executed only if none of the keys has changed. A Watch has its own
-// connection and does not reconnect: once the connection breaks, all calls fail. The keys are
-// watched until the transaction ends or the Watch is destroyed; for another attempt, watch them
-// again. A Watch is movable.
-// Errors, time, cancellation and threads: as for `Redis`.
+// A set of watched keys, with a transaction that is executed only if none of them has changed. The
+// keys are watched until the transaction ends or the Watch is destroyed. For another attempt, call
+// `Redis::WatchKeys` again.
+//
+// A Watch has its own connection, and does not reconnect. If the connection breaks, all further
+// calls fail. The rules of `Redis` on errors, time, cancellation and threads apply here too.
 class Watch {
  public:
+  // Takes over the connection and the watched keys of another Watch.
   Watch(Watch&&) noexcept = default;
+
+  // Stops watching this object's keys, and takes over those of another Watch.
   Watch& operator=(Watch&&) noexcept = default;
+
+  // Stops watching the keys, and closes the connection that was opened for them.
   ~Watch() = default;
 
-  // Sends one command, for example to read the watched keys. Refuses the same commands as `Redis`.
+  // Sends one command on this Watch's connection, for example to read the watched keys. It rejects
+  // the same commands as `Redis::Execute`.
   // Signature: void(absl::StatusOr<Reply>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Reply>)) CompletionToken>
   auto Execute(Command command, CompletionToken&& completion_token) const;
 
-  // As Redis::Transaction(). The result is nullopt if a key has changed: then nothing was executed.
+  // Executes a batch as `Redis::Transaction` does, unless a watched key has changed. In that case,
+  // nothing is executed, and the result is nullopt.
   // Signature: void(absl::StatusOr<std::optional<std::vector<Reply>>>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::optional<std::vector<Reply>>>))
                 CompletionToken>

@@ -1,4 +1,4 @@
-// Functions that read the `absl::Status` of a failed command.
+// Functions that read the `absl::Status` of a failed Redis command.
 //
 //   absl::StatusOr<Reply> reply = client.Execute({"INCR", "orders"});
 //   if (MayHaveBeenExecuted(reply.status())) …  // Do not just send it again.
@@ -10,9 +10,9 @@
 //   MayHaveBeenExecuted  The command was sent, but no reply came.
 //   WasNotSent           The command was not executed, and can be sent again.
 //
-// None of them applies if the client refuses a command as invalid, for example an empty one.
+// None of them applies if the client itself rejects a command as invalid, such as an empty command.
 //
-// Codes of error replies:
+// An error reply of the server gets one of these status codes:
 //
 //   kPermissionDenied    NOAUTH, WRONGPASS, NOPERM
 //   kUnavailable         LOADING, BUSY, CLUSTERDOWN, MASTERDOWN, TRYAGAIN, NOREPLICAS, and too
@@ -26,7 +26,7 @@
 //   kInvalidArgument     CROSSSLOT, and every other ERR
 //   kUnknown             any other code, such as one that a script made up
 //
-// Do not parse the message, which is for people.
+// Do not parse the message of a status, because it is meant for people.
 #ifndef HOLDFAST_REDIS_ERRORS_H_
 #define HOLDFAST_REDIS_ERRORS_H_
 
@@ -37,25 +37,31 @@
 
 namespace holdfast {
 
-// An error reply, without the arguments that the server may have quoted.
+// An error reply of a Redis server. If the server quoted the command's arguments, they are left
+// out.
 struct RedisError {
-  std::string code = {};     // "WRONGTYPE", "ERR", "NOSCRIPT"; empty if the server gave none.
-  std::string message = {};  // What follows the code. Printable, and cut at 500 bytes.
+  // The error code, such as "WRONGTYPE", "ERR" or "NOSCRIPT". Empty if the server gave none.
+  std::string code = {};
+
+  // The text after the error code. It has only printable characters, and is cut at 500 bytes.
+  std::string message = {};
 };
 
-// The error reply behind a status; nullopt if there was none.
+// Returns the server's error reply that caused `status`, or nullopt if there was no such reply.
 std::optional<RedisError> GetRedisError(const absl::Status& status);
 
-// The command was sent, at least in part, and no reply came: the connection was lost, the time ran
-// out, or the client was disconnected. The server may have executed the command.
+// Returns whether the server may have executed the command although the call failed. The command
+// was sent, at least in part, but no reply came, because the connection was lost, the time ran out,
+// or the client was disconnected.
 bool MayHaveBeenExecuted(const absl::Status& status);
 
-// The command was certainly not executed: it was not sent, or the nodes of a cluster refused or
-// redirected it. Sending it again is safe.
+// Returns whether the command was certainly not executed, so that it is safe to send it again.
+// Either it was never sent, or the servers of a cluster refused or redirected it.
 bool WasNotSent(const absl::Status& status);
 
-// No server replied, because it could not be reached, the connection was lost, or the time ran out.
-// True only together with one of the two functions above. False for error replies such as LOADING.
+// Returns whether the command failed because no server replied: the server could not be reached,
+// the connection was lost, or the time ran out. In that case, MayHaveBeenExecuted or WasNotSent is
+// true as well. The result is false for error replies such as LOADING.
 bool IsUnreachable(const absl::Status& status);
 
 }  // namespace holdfast

@@ -1,4 +1,4 @@
-// The options of a Redis client.
+// The options of Redis and BlockingRedis, the clients for ordinary commands.
 #ifndef HOLDFAST_REDIS_OPTIONS_H_
 #define HOLDFAST_REDIS_OPTIONS_H_
 
@@ -20,20 +20,26 @@
 
 namespace holdfast {
 
-// The decision of a ReconnectStrategy after a failed connection.
+// What a ReconnectStrategy returns after a connection has failed: try again, or give up.
 class ReconnectDecision {
  public:
-  // Try again after this pause. A negative pause counts as none, and a pause of more than a year as
-  // a year.
+  // Returns the decision to try again after `pause`. A negative pause counts as 0, and a pause of
+  // more than a year counts as a year.
   static ReconnectDecision After(std::chrono::milliseconds pause) {
     return {pause, absl::OkStatus()};
   }
-  // Give up for good. Later commands fail with the cause of the last failure.
+
+  // Returns the decision to stop reconnecting for good. Later commands fail with the error of the
+  // last attempt.
   static ReconnectDecision Stop() { return {std::nullopt, absl::OkStatus()}; }
-  // Give up for good. Later commands fail with `error`.
+
+  // Returns the decision to stop reconnecting for good, and to fail later commands with `error`.
   static ReconnectDecision Fail(absl::Status error) { return {std::nullopt, std::move(error)}; }
 
+  // Returns the time until the next attempt, or nullopt if the decision is to give up.
   const std::optional<std::chrono::milliseconds>& pause() const { return pause_; }
+
+  // Returns the error that was passed to Fail, or OK for any other decision.
   const absl::Status& error() const { return error_; }
 
  private:
@@ -44,129 +50,186 @@ class ReconnectDecision {
   absl::Status error_;
 };
 
-// Decides what to do after a failed connection, including the first one. It is also called when
-// the server has become a replica; giving up then keeps the connection. `retries` is 0 at the
-// first failure since the connection was last ready. `cause` is the present failure. The function
-// runs on the client's executor, one call at a time, and must not block or throw.
+// A function that decides whether and when to reconnect after a connection, or an attempt to
+// connect, has failed. That includes the very first attempt. `retries` is 0 at the first failure
+// since the connection was last ready, and `cause` is the present failure.
+//
+// The function is also called when the server has become a replica. If it gives up then, the client
+// keeps that connection.
+// Threads: it runs on the client's executor, one call at a time, and must not block or throw.
 using ReconnectStrategy = std::function<ReconnectDecision(int retries, const absl::Status& cause)>;
 
+// Returns a strategy that gives up at the first failure, even that of the first attempt to connect.
 ReconnectStrategy NeverReconnect();
+
+// Returns a strategy that always tries again after the same `pause`, and never gives up.
 ReconnectStrategy ReconnectAfter(std::chrono::milliseconds pause);
-// Doubles the pause from `least` up to `most` (at most a day). A random part of up to a half is
-// subtracted, so that clients which lost a server together do not come back together.
+
+// Returns a strategy that doubles its pause after each failure, from `least` up to `most`, and
+// never gives up. `most` is capped at a day. Each pause is shortened at random by up to a half, so
+// that clients that lost a server together do not all reconnect at once.
 ReconnectStrategy ReconnectWithBackoff(
     std::chrono::milliseconds least = std::chrono::milliseconds(50),
     std::chrono::milliseconds most = std::chrono::milliseconds(2'000));
 
-// An event of a connection. The order is
+// A change in the state of a connection, as `RedisOptions::on_event` receives it. The order is
 //
 //   connect, ready [, error, reconnecting, connect, ready]… , end
 //
 // where an error may come instead of any connect or ready. `end` comes once for each server: after
-// Quit(), Disconnect(), the destruction of the last copy, or a strategy that gave up.
+// Quit() or Disconnect(), when the last copy of the client is destroyed, or when the reconnect
+// strategy gives up.
 struct ConnectionEvent {
+  // The things that can happen to a connection.
   enum class Kind {
-    kConnect,       // The socket is open, TLS done; logging in begins. See connect_event_at_start.
-    kReady,         // Logged in, and the server has its data: commands are sent.
-    kError,         // The connection failed, or could not be made; `error` says why.
-    kReconnecting,  // Trying again after `pause`, for the `retries`-th time, from 1.
-    kEnd,           // No connection any more, and no further try.
+    // The socket is open and any TLS handshake is done, so the client starts to log in. With
+    // `RedisOptions::connect_event_at_start`, this event comes when the attempt begins instead.
+    kConnect,
+    // The client has logged in and the server has loaded its data, so commands are sent.
+    kReady,
+    // The connection has failed, or could not be made. `error` has the reason.
+    kError,
+    // The client will try to connect again after `pause`.
+    kReconnecting,
+    // The connection is closed, and the client will not try again.
+    kEnd,
   };
+
+  // What has happened to the connection.
   Kind kind = Kind::kConnect;
-  std::string server = {};  // As Endpoint::name().
+
+  // The server's address, as host:port or unix:/path (see `Endpoint::name`).
+  std::string server = {};
+
+  // Why the connection failed or ended. It is OK for kConnect and kReady.
   absl::Status error = {};
+
+  // For kReconnecting, the number of the coming attempt. It starts at 1 again each time that the
+  // connection has been ready.
   int retries = 0;
+
+  // For kReconnecting, the time until the next attempt. Otherwise 0.
   std::chrono::milliseconds pause{0};
 };
 
-// Returns "connect", "ready", "error", "reconnecting" or "end".
+// Returns the name of an event for logs: "connect", "ready", "error", "reconnecting" or "end".
 const char* EventName(ConnectionEvent::Kind kind);
 
-// The options for Redis::Create(), which fails with kInvalidArgument if a value is out of bounds.
+// The options of a client for ordinary Redis commands. `Redis::Create` fails with kInvalidArgument
+// if one is out of range.
 struct RedisOptions {
-  // One server: a URL (holdfast/endpoint.h) or, if that is empty, the fields of `server`. A URL
-  // overrides all fields of `server`, also those that it does not mention.
+  // The URL of a single server, such as "redis://localhost" (see holdfast/endpoint.h). If it is
+  // set, it overrides all fields of `server`, even those that the URL does not mention.
   std::string url = {};
+
+  // The address and credentials of a single server, which are used if `url` is empty. With
+  // `cluster`, it supplies the default credentials and TLS setting.
   Endpoint server = {};
 
-  // Or a cluster: URLs of at most 100 of its nodes, which are asked for the topology one after the
-  // other. `url` must be empty then. All nodes get the user, the password and the TLS setting of
-  // `server`, unless `cluster_credentials` or the URL of the root node has others.
+  // The URLs of up to 100 servers of a Redis Cluster, which the client asks for the topology one
+  // after another. If you set this, leave `url` empty. All servers get the user, the password and
+  // the TLS setting of `server`, unless `cluster_credentials` or the listed URL through which the
+  // cluster was found has others.
   std::vector<std::string> cluster = {};
-  // User and password by "host:port", as the cluster announces it.
+
+  // The user and password for individual servers of a cluster. Each key is a server's "host:port"
+  // as the cluster announces it.
   std::map<std::string, std::pair<std::string, std::string>> cluster_credentials = {};
-  NodeAddressMap node_address = {};  // May be empty.
-  // How often one command follows MOVED and ASK: 0 to 1000. Other refusals of a changing cluster
-  // (TRYAGAIN, CLUSTERDOWN, a node that is gone) are retried until the deadline of the command.
+
+  // Translates the address that a cluster announces for a server into one that this client can
+  // reach, for example behind NAT. If it is empty, the announced addresses are used.
+  NodeAddressMap node_address = {};
+
+  // How many MOVED and ASK redirections one command may follow, from 0 to 1000. Other failures in a
+  // changing cluster (TRYAGAIN, CLUSTERDOWN, or a server that is gone) are retried until the
+  // command's deadline.
   int max_redirections = 16;
-  // Sends commands that only read to the master and the replicas of their slot in turn. Replicas
-  // may return older data.
+
+  // Whether read-only commands on a cluster go to the master and the replicas of their slot in
+  // turn. Replicas may return older data.
   bool read_from_replicas = false;
 
-  // Settings for connections with TLS. TLS itself is turned on by `rediss://` or Endpoint::tls.
+  // The certificates and other settings for TLS connections. They do not turn TLS on, which takes a
+  // `rediss://` URL or `Endpoint::tls`.
   TlsOptions tls = {};
 
-  // The name in CLIENT LIST: printable ASCII without spaces. Empty: none.
+  // The name under which the connections appear in CLIENT LIST, or empty for none. It must be
+  // printable ASCII without spaces.
   std::string client_name = {};
 
-  // The time limit for each attempt to resolve the name, connect and log in. 1 ms to 1 h.
+  // The time limit for each attempt to resolve the host name, connect and log in, from 1 ms to 1 h.
   std::chrono::milliseconds connect_timeout{5'000};
 
-  // The time limit for each command, from the call to its result: 1 ms to 1 h. If a server leaves a
-  // command unanswered for this time, its connection is closed and opened again. A command that
-  // waits in the server, as BLPOP does, must wait for a shorter time. It also holds up all other
-  // commands on the connection, so use a separate client for it.
+  // The time limit for each command, from the call to its result, between 1 ms and 1 h. If a server
+  // does not reply to a command within this time, the client closes the connection and opens it
+  // again. A blocking command such as BLPOP must therefore have a shorter timeout. It also holds up
+  // all other commands on the connection, so use a separate client for it.
   std::chrono::milliseconds command_timeout{5'000};
 
-  // After this idle time a PING tests the connection. The result is known after the command
-  // timeout. 0: never. Else 10 ms to 24 h.
+  // How long a connection may be idle before the client tests it with a PING, from 10 ms to 24 h. 0
+  // turns the test off. A dead connection is noticed when the PING reaches the command timeout.
   std::chrono::milliseconds ping_interval{0};
 
-  // After this idle time the kernel tests the connection (TCP keep-alive). 0: never. At most 24 h.
-  // The time is rounded down to whole seconds, but is at least 1 s. Linux allows at most 9 h, so a
-  // longer time counts as 9 h.
+  // How long a connection may be idle before the kernel tests it with TCP keep-alive, up to 24 h. 0
+  // turns the test off. The time is rounded down to whole seconds, but is at least 1 s. Linux
+  // allows at most 9 h, so a longer time counts as 9 h.
   std::chrono::milliseconds keep_alive{5'000};
-  bool no_delay = true;  // TCP_NODELAY: small commands are not held back.
 
-  ReconnectStrategy reconnect = {};  // Empty: ReconnectWithBackoff(), which never gives up.
+  // Whether to set TCP_NODELAY, so that the kernel sends small commands without delay.
+  bool no_delay = true;
 
-  // Whether commands wait for a connection that is not ready, each until its own deadline. At most
-  // `max_queued` commands wait; more fail with kResourceExhausted. If false, commands fail at once,
-  // also before the first connection.
+  // Decides whether and when to reconnect after a failure. If it is empty, the client uses
+  // ReconnectWithBackoff(), which never gives up.
+  ReconnectStrategy reconnect = {};
+
+  // Whether commands wait while the connection is not ready, each until its own deadline. If this
+  // is false, such commands fail at once, even before the first connection has been made.
   bool offline_queue = true;
+
+  // The most commands that may wait for a connection. Further commands fail with
+  // kResourceExhausted.
   std::size_t max_queued = 100'000;
 
-  // How much longer than `command_timeout` a command may wait for a connection: 0 to 24 h. With 0
-  // a command fails after `command_timeout` if there is no server. With a long time it waits for
-  // the next connection, as in node-redis.
+  // How much longer than `command_timeout` a command may wait for a connection, from 0 to 24 h.
+  // With 0, a command fails after `command_timeout` if the server is down. With a long time, it
+  // waits for the next connection, as in node-redis.
   std::chrono::milliseconds offline_timeout{0};
 
-  // The largest reply that is accepted: the bytes of all its texts (1 KiB to 512 MiB), and the
-  // elements of all its arrays (1 to 16 Mi). A larger reply is a protocol error, which closes the
-  // connection, and all commands on it fail.
+  // The most bytes that all strings of one reply may have together, from 1 KiB to 512 MiB. A larger
+  // reply is a protocol error, which closes the connection and fails all commands on it.
   std::size_t max_reply_bytes = std::size_t{64} << 20;
+
+  // The most elements that all arrays of one reply may have together, from 1 to 16,777,216. A
+  // larger reply is a protocol error, which closes the connection and fails all commands on it.
   std::size_t max_reply_elements = std::size_t{1} << 20;
 
-  // The callback for each event of a connection. The callback runs on the client's executor, one
-  // call at a time, never inside a call of the user, and with no mutex held. The callback must not
-  // throw, and must not own a copy of the client, because the client would then never be destroyed.
+  // A callback that is notified when a connection opens, becomes ready, fails or ends. It runs on
+  // the client's executor, one call at a time, with no mutex held, and never inside one of your
+  // calls to the client. It must not throw. It must not own a copy of the client either, because
+  // the client would then never be destroyed.
   std::function<void(const ConnectionEvent&)> on_event = {};
 
-  // Whether kConnect is reported when an attempt to connect starts, as node-redis documents its
-  // event `connect`. If false, it is reported when the socket is open.
+  // Whether `on_event` gets kConnect as soon as an attempt to connect starts, which is how
+  // node-redis documents its event `connect`. If this is false, kConnect comes when the socket is
+  // open.
   bool connect_event_at_start = false;
 
-  // The master of a Sentinel group, in place of `url`, `server` or `cluster`. A fail-over may lose
-  // the last writes, and fails the commands that are under way.
+  // A Sentinel group whose master the client uses, instead of `url`, `server` or `cluster`. A
+  // failover can lose the last writes, and fails the commands that are in progress.
   std::optional<SentinelGroup> sentinel = {};
 
-  // The source of a login that changes (holdfast/credentials.h). It replaces the passwords in all
-  // other options. Not together with `cluster_credentials`.
+  // A provider of credentials that change over time (holdfast/credentials.h). It replaces the
+  // passwords in all other options, and cannot be combined with `cluster_credentials`.
   CredentialsProvider credentials = {};
 };
 
 // The role of a server that `Redis::Nodes` lists.
-enum class RedisRole { kMaster, kReplica };
+enum class RedisRole {
+  // The server is a master, which accepts writes.
+  kMaster,
+  // The server replicates a master.
+  kReplica
+};
 
 }  // namespace holdfast
 

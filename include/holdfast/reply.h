@@ -24,25 +24,48 @@ template <class T>
 struct ReplyConverter;
 }  // namespace detail
 
-// A reply, or an element of one. Immutable and cheap to copy: copies and elements share their
-// memory. Each function is safe for all types of replies; for a wrong type it returns "", 0, no
-// elements, or nil. Several threads may read a reply at once.
+// The reply to a Redis command, or an element of an array reply. It is immutable, and cheap to
+// copy, because copies and elements share their memory. Several threads may read it at once. Every
+// accessor is safe on every type of reply: on the wrong type, it returns "", 0, no elements, or
+// nil.
 //
 //   for (const Reply& name : reply) std::cout << name.text();
 //   auto fields = reply.As<std::map<std::string, std::string>>();
 class Reply {
  public:
-  enum class Type : std::uint8_t { kNil, kInteger, kString, kStatus, kError, kArray };
+  // The types of reply in the Redis protocol.
+  enum class Type : std::uint8_t {
+    // No value, as GET returns for a missing key.
+    kNil,
+    // A signed 64-bit integer, as INCR returns.
+    kInteger,
+    // A bulk string, which may have any bytes.
+    kString,
+    // A simple string, such as OK or PONG.
+    kStatus,
+    // An error, such as that of one command in a transaction.
+    kError,
+    // A list of replies, which may be arrays themselves.
+    kArray
+  };
   class Iterator;
 
-  Reply() = default;  // Nil.
+  // Makes a nil reply.
+  Reply() = default;
+
+  // Makes a copy that shares the memory of the original.
   Reply(const Reply&) = default;
+
+  // Makes this reply a copy of another, with which it shares the memory.
   Reply& operator=(const Reply&) = default;
-  // A moved-from reply is nil.
+
+  // Takes the contents of `other`, which becomes nil.
   Reply(Reply&& other) noexcept
       : owner_(std::move(other.owner_)),
         node_(std::exchange(other.node_, {})),
         small_(other.small_) {}
+
+  // Replaces this reply with the contents of `other`, which becomes nil.
   Reply& operator=(Reply&& other) noexcept {
     owner_ = std::move(other.owner_);
     node_ = std::exchange(other.node_, {});
@@ -50,57 +73,84 @@ class Reply {
     return *this;
   }
 
+  // Returns which of the Redis protocol's types this reply has.
   Type type() const { return node_.type; }
+
+  // Returns whether the reply is nil, as that of GET is for a missing key.
   bool is_nil() const { return type() == Type::kNil; }
+
+  // Returns whether the reply is an integer. A string of digits does not count.
   bool is_integer() const { return type() == Type::kInteger; }
+
+  // Returns whether the reply is a bulk string. A status such as OK does not count.
   bool is_string() const { return type() == Type::kString; }
+
+  // Returns whether the reply is a simple string, such as OK or PONG.
   bool is_status() const { return type() == Type::kStatus; }
+
+  // Returns whether the reply is an error, which status() converts to an `absl::Status`.
   bool is_error() const { return type() == Type::kError; }
+
+  // Returns whether the reply is an array, even an empty one.
   bool is_array() const { return type() == Type::kArray; }
+
+  // Returns whether the reply is the status OK, as that of a successful SET is.
   bool is_ok() const { return is_status() && text() == "OK"; }
 
-  // Returns the text of a string, a status or an error. The text is valid until this object is
-  // changed or destroyed. The text of an element is valid as long as its array.
+  // Returns the text of a string, a status or an error, and "" for any other reply. The view is
+  // valid until this object is changed or destroyed. If this reply is an element of an array, the
+  // view is valid as long as that array.
   std::string_view text() const;
-  // Returns the value of an integer.
+
+  // Returns the value of an integer reply, and 0 for any other reply.
   std::int64_t integer() const { return is_integer() ? node_.integer : 0; }
 
-  // Return the elements of an array. An element that does not exist is nil.
+  // Returns the number of elements of an array, and 0 for any other reply.
   std::size_t size() const { return is_array() ? node_.size : 0; }
+
+  // Returns whether the reply has no elements. That is true of every reply that is not an array.
   bool empty() const { return size() == 0; }
+
+  // Returns element `i` of an array, counted from 0, or nil if there is no such element.
   Reply operator[](std::size_t i) const;
+
+  // Returns an iterator to the first element of an array, or end() if there are no elements.
   Iterator begin() const;
+
+  // Returns the iterator that follows the last element of an array.
   Iterator end() const;
 
-  // The value of the first field with this name in an array of alternating fields and values, as
-  // HGETALL returns it.
+  // Looks up `field` in an array of alternating fields and values, such as the reply of HGETALL.
+  // Returns the value of the first match, or nullopt if there is none.
   std::optional<Reply> Find(std::string_view field) const;
 
-  // Returns the status of an error reply (see redis_errors.h), or OK for any other reply.
+  // Converts an error reply to a status (see holdfast/redis_errors.h). Returns OK for any other
+  // reply.
   absl::Status status() const;
 
-  // Converts the reply to a T:
+  // Converts the reply to the C++ type T. This table shows the replies that each type accepts:
+  //
   //   std::string                    a string or a status
-  //   integers                       an integer, or a string in decimal
-  //   double                         a string ("inf" and "nan" too), or an integer
+  //   integers                       an integer, or a string with a decimal number
+  //   double                         a string (including "inf" and "nan"), or an integer
   //   bool                           the integers 1 and 0, the status OK, and nil as false
-  //   std::optional<T>               nil as nullopt
+  //   std::optional<T>               what T accepts, and nil as nullopt
   //   std::vector<T>                 an array
-  //   std::pair, std::tuple          an array of that size
-  //   std::map, std::unordered_map,  an array of keys and values by turns, or of arrays of two; the
-  //   std::vector<std::pair<K, V>>   last of equal keys counts in a map
-  //   Reply                          as it is, even an error
-  // Errors:
-  //   - An error reply, even within an array, becomes its status.
-  //   - kOutOfRange: T cannot hold the number.
-  //   - kInvalidArgument: the reply cannot be converted to T. The message shows the reply.
+  //   std::pair, std::tuple          an array of the same size
+  //   std::map, std::unordered_map,  an array of alternating keys and values, or of arrays of two;
+  //   std::vector<std::pair<K, V>>   in a map, the last value of a repeated key counts
+  //   Reply                          any reply, even an error
+  //
+  // Errors: an error reply, even within an array, becomes its status. kOutOfRange if T cannot hold
+  //   the number. kInvalidArgument if the reply cannot be converted to T, with the reply in the
+  //   message.
   template <class T>
   absl::StatusOr<T> As() const {
     return detail::ReplyConverter<T>::Convert(*this);
   }
 
-  // The reply for people, much as redis-cli prints it. Unprintable bytes appear as \xNN. Longer
-  // texts are cut at about 4 KiB.
+  // Formats the reply for logs, much as redis-cli prints it. Unprintable bytes appear as \xNN, and
+  // long output is cut at about 4 KiB.
   std::string ToString() const;
 
  private:
@@ -128,23 +178,41 @@ class Reply {
 // Iterates over the elements of an array, which must outlive the iterator.
 class Reply::Iterator {
  public:
+  // Marks this class as an input iterator for the standard algorithms.
   using iterator_category = std::input_iterator_tag;
+
+  // The type of an array's elements.
   using value_type = Reply;
+
+  // The type of the distance between two iterators.
   using difference_type = std::ptrdiff_t;
+
+  // The pointer type, which is void because elements are returned by value.
   using pointer = void;
+
+  // The result of dereferencing, which is a cheap copy of the element.
   using reference = Reply;
 
+  // Makes an iterator that belongs to no array, and must not be dereferenced.
   Iterator() = default;
+
+  // Returns the current element, which shares the array's memory.
   Reply operator*() const { return (*array_)[index_]; }
+
+  // Advances to the next element, and returns this iterator.
   Iterator& operator++() {
     ++index_;
     return *this;
   }
+
+  // Advances to the next element, and returns the previous position.
   Iterator operator++(int) {
     Iterator before = *this;
     ++index_;
     return before;
   }
+
+  // Returns whether both iterators are at the same position of the same Reply object.
   friend bool operator==(const Iterator&, const Iterator&) = default;
 
  private:

@@ -8,17 +8,23 @@
 
 namespace holdfast {
 
-// The keys or the arguments of a script, or the keys of WatchKeys(). Arguments are made like a
-// Command, but have no name in front. `{}` is an empty list.
+// A list of strings and numbers, such as the keys or the arguments of a script, or the keys for
+// `Redis::WatchKeys`. It is written like a Command, but without a command name in front. `{}` is an
+// empty list.
 using Arguments = Command;
 
-// Create a script once and use it often. Several threads may use it at once.
+// A Lua script and its SHA-1 digest, for `Redis::Run`. Create it once and reuse it. Several threads
+// may use it at once.
 class Script {
  public:
+  // Stores the Lua source `text`, and computes its digest. Nothing is sent to a server yet.
   explicit Script(std::string text);
 
+  // Returns the script's Lua source.
   const std::string& text() const { return text_; }
-  const std::string& sha1() const { return sha1_; }  // 40 hexadecimal digits.
+
+  // Returns the SHA-1 digest by which EVALSHA identifies the script, as 40 hexadecimal digits.
+  const std::string& sha1() const { return sha1_; }
 
  private:
   std::string text_;

@@ -1,4 +1,4 @@
-// Subscriptions to published messages.
+// Subscriptions to Redis Pub/Sub channels.
 //
 //   SubscriptionHandler handler([](const Message& message) { Show(message.payload); },
 //                               [] { ReadAllAgain(); });     // After a gap.
@@ -7,24 +7,25 @@
 //   });
 //
 // Connection: all subscriptions of a client and its copies share one connection, which carries no
-//   other commands. The connection is opened for the first subscription, and closed after the last
-//   one. `RedisOptions::on_event` and `offline_queue` do not apply to this connection. In a cluster
-//   the connection goes to any master, and receives all messages sent with PUBLISH, but only that
-//   master's keyspace events.
+//   other commands. It is opened for the first subscription, and closed after the last.
+//   `RedisOptions::on_event` and `offline_queue` do not apply to it. On a cluster, the connection
+//   goes to any master. It receives all messages that are sent with PUBLISH, but only that master's
+//   keyspace events.
 //
-// Gaps: Redis does not store messages. Messages that are published while the connection is down are
-// missed, and `on_gap` is called. A lost connection is made again as `RedisOptions::reconnect`
-// says, after a new look-up of the server.
+// Gaps: Redis does not store messages, so you miss those that are published while the connection is
+//   down. The handler's `on_gap` notifies you of such a gap. The client looks up the server again,
+//   and reconnects according to `RedisOptions::reconnect`.
 //
-// Silence: a silent connection is tested with a PING after `ping_interval`, or, if that is 0, after
-// the longer of 1 s and half the command timeout. The connection is lost if no reply comes within
-// the command timeout. It is also lost if the server violates the protocol, or sends a message
-// larger than `max_reply_bytes`.
+// Idle connections: the client tests an idle connection with a PING after `ping_interval`. If that
+//   option is 0, it does so after 1 s or half the command timeout, whichever is longer. The
+//   connection counts as lost if no reply comes within the command timeout, if the server violates
+//   the protocol, or if it sends a message that is larger than `max_reply_bytes`.
 //
-// Slow handlers delay reading, and the commands of their client. Messages then wait in the server,
-// which closes the connection of a reader that is too far behind (client-output-buffer-limit). That
-// is a gap, too. With the redis() of a lock client, locks are extended between two messages, but
-// not while a handler runs. So give slow handlers a separate BlockingRedis.
+// Slow handlers: a slow handler delays further messages, and the commands of its client. Messages
+//   then pile up in the server, which closes the connection if the client falls too far behind
+//   (client-output-buffer-limit). That causes a gap too. If you subscribe through the redis() of a
+//   lock client, its locks are extended between two messages, but not while a handler runs. So give
+//   slow handlers a separate BlockingRedis.
 #ifndef HOLDFAST_SUBSCRIPTION_H_
 #define HOLDFAST_SUBSCRIPTION_H_
 
@@ -45,27 +46,34 @@ namespace detail {
 class SubscriptionHandle;
 }
 
-// The channels of a subscription: names, or patterns as PSUBSCRIBE takes them ("news.*"), of any
-// bytes. A name that is given twice counts once. Functions that take Channels accept `"news"`,
+// The Pub/Sub channels to subscribe to, as names or as patterns such as "news.*". They may have any
+// bytes, and a name that is given twice counts once. Functions that take Channels accept `"news"`,
 // `{"news", "weather"}` and a vector of strings.
 class Channels {
  public:
+  // Makes a list of one or more channel names. For patterns, use Patterns().
   template <std::convertible_to<std::string_view> First,
             std::convertible_to<std::string_view>... More>
   Channels(const First& first, const More&... more)  // NOLINT(google-explicit-constructor)
       : names_{std::string(std::string_view(first)), std::string(std::string_view(more))...} {}
-  // A template, so that `Channels({"a", "b"})` does not create a vector from two iterators.
+
+  // Makes a list of channel names from a vector. This is a template so that `Channels({"a", "b"})`
+  // does not create a vector from two iterators.
   template <std::same_as<std::vector<std::string>> Strings>
   Channels(Strings names)  // NOLINT(google-explicit-constructor)
       : names_(std::move(names)) {}
 
-  // Examples: Patterns("news.*"), Patterns({"a?", "b?"}).
+  // Returns a list whose entries are glob patterns, as PSUBSCRIBE takes them. Examples are
+  // `Patterns("news.*")` and `Patterns({"a?", "b?"})`.
   static Channels Patterns(Channels patterns) {
     patterns.patterns_ = true;
     return patterns;
   }
 
+  // Returns the channel names or patterns, as they were given.
   const std::vector<std::string>& names() const { return names_; }
+
+  // Returns whether names() holds glob patterns instead of exact channel names.
   bool patterns() const { return patterns_; }
 
  private:
@@ -73,28 +81,34 @@ class Channels {
   bool patterns_ = false;
 };
 
-// A published message. If several patterns of a subscription match the channel, there is a message
-// for each of them.
+// A Pub/Sub message that a subscription has received. If several patterns of the subscription match
+// the channel, the message is delivered once for each of them.
 struct Message {
+  // The channel on which the message was published.
   std::string channel = {};
-  // The pattern that matched. Empty for a subscription to the channel itself.
+
+  // The pattern that matched the channel. Empty if you subscribed to the channel by its name.
   std::string pattern = {};
-  std::string payload = {};  // Any bytes.
+
+  // The published data, which may have any bytes.
+  std::string payload = {};
 };
 
-// The callbacks of a subscription. Callbacks run on the client's executor, one at a time, never
-// inside a call of the user, and with no mutex held. A callback must not throw, or block for long.
-// A callback may subscribe, and may destroy any Subscription.
-//
-// on_message: gets each message once, in the order of the server.
-// on_gap: may be empty. Called when the connection was lost and all channels are subscribed again:
-//   messages in between were missed. Messages of the new connection may come before this call.
-// on_end: may be empty. Called when no more messages will come. The status has the reason: the
-//   reconnect strategy gave up (a new subscription tries again), the server now refuses a channel
-//   (kPermissionDenied), or Quit() or Disconnect() was called (kCancelled). Not called after the
-//   Subscription was destroyed.
+// The callbacks that receive the messages of a subscription, and learn of its interruptions. They
+// run on the client's executor, one at a time, with no mutex held, and never inside one of your
+// calls to the client. A callback must not throw, or block for long. It may subscribe, and may
+// destroy any Subscription.
 class SubscriptionHandler {
  public:
+  // Makes a handler from up to three callbacks, of which only `on_message` is required.
+  //   - `on_message` gets each message once, in the order in which the server sent them.
+  //   - `on_gap` is called when the client has subscribed to all channels again after a lost
+  //     connection. The messages in between were missed. Messages of the new connection may arrive
+  //     before this call.
+  //   - `on_end` is called when no more messages will come, unless the Subscription has been
+  //     destroyed. Its status has the reason: the reconnect strategy gave up (a new subscription
+  //     tries again), the server now refuses a channel (kPermissionDenied), or Quit() or
+  //     Disconnect() was called (kCancelled).
   template <std::invocable<const Message&> OnMessage>
   SubscriptionHandler(OnMessage on_message,  // NOLINT(google-explicit-constructor)
                       std::function<void()> on_gap = {},
@@ -103,13 +117,18 @@ class SubscriptionHandler {
         on_gap_(std::move(on_gap)),
         on_end_(std::move(on_end)) {}
 
-  // Whether on_message is an empty std::function.
+  // Returns whether `on_message` is an empty std::function. Subscribe rejects such a handler.
   bool empty() const { return !on_message_; }
 
+  // Calls `on_message`. The client does this for each message that arrives.
   void OnMessage(const Message& message) const { on_message_(message); }
+
+  // Calls `on_gap` if it is set. The client does this when messages may have been missed.
   void OnGap() const {
     if (on_gap_) on_gap_();
   }
+
+  // Calls `on_end` if it is set. The client does this when no more messages will come.
   void OnEnd(const absl::Status& why) const {
     if (on_end_) on_end_(why);
   }
@@ -120,15 +139,21 @@ class SubscriptionHandler {
   std::function<void(const absl::Status&)> on_end_;
 };
 
-// A movable handle that keeps a subscription and its client's connections alive.
+// A Pub/Sub subscription, which lasts until you destroy this object. It also keeps the connections
+// of its client open.
 // Destruction: the destructor may run on any thread, and unsubscribes in the background. After the
 //   destructor has returned, no new call of the handler begins. An earlier call may still be
 //   running on another thread, unless the destructor runs in a handler or on the executor's only
 //   thread.
 class Subscription {
  public:
+  // Takes over the subscription of another object, without interrupting it.
   Subscription(Subscription&&) noexcept = default;
+
+  // Ends this object's subscription, and takes over that of another object.
   Subscription& operator=(Subscription&&) noexcept = default;
+
+  // Unsubscribes in the background. No new call of the handler begins after this returns.
   ~Subscription() = default;
 
  private:

@@ -1,5 +1,5 @@
-// Atomize, together with the asynchronous client and Asio.
-// holdfast/sync/atomize.h has the declarations, and includes no Asio.
+// Includes Atomize, together with the asynchronous client and Asio. If you do not need Asio,
+// include holdfast/sync/atomize.h instead, which compiles faster.
 #ifndef HOLDFAST_ATOMIZE_H_
 #define HOLDFAST_ATOMIZE_H_
 

@@ -1,5 +1,5 @@
-// BlockingClient and BlockingLock, together with the asynchronous client and Asio.
-// holdfast/sync/client.h has the declarations, and includes no Asio.
+// Includes BlockingClient and BlockingLock, together with the asynchronous client and Asio. If you
+// do not need Asio, include holdfast/sync/client.h instead, which compiles faster.
 #ifndef HOLDFAST_BLOCKING_H_
 #define HOLDFAST_BLOCKING_H_
 

@@ -1,5 +1,5 @@
-// BlockingCache, together with the asynchronous cache and Asio.
-// holdfast/sync/cache.h has the declarations, and includes no Asio.
+// Includes BlockingCache, together with the asynchronous cache and Asio. If you do not need Asio,
+// include holdfast/sync/cache.h instead, which compiles faster.
 #ifndef HOLDFAST_BLOCKING_CACHE_H_
 #define HOLDFAST_BLOCKING_CACHE_H_
 

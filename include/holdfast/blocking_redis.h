@@ -1,5 +1,5 @@
-// BlockingRedis, together with the asynchronous Redis client and Asio.
-// holdfast/sync/redis.h has the declarations, and includes no Asio.
+// Includes BlockingRedis, together with the asynchronous Redis client and Asio. If you do not need
+// Asio, include holdfast/sync/redis.h instead, which compiles faster.
 #ifndef HOLDFAST_BLOCKING_REDIS_H_
 #define HOLDFAST_BLOCKING_REDIS_H_
 

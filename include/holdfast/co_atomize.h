@@ -1,4 +1,4 @@
-// A coroutine that runs under a lock: decorated once, awaited many times.
+// Wraps a coroutine so that each of its calls runs under a lock.
 //
 //   auto place = holdfast::CoAtomize(client, {.channel = "orders", .wait = 5s},
 //       [&](const Held& held, int order) -> asio::awaitable<int> { …; co_return id; });
@@ -87,7 +87,9 @@ struct Awaiting<Client> {
 
 }  // namespace detail
 
-// Like Atomize, for a `function` that returns an asio::awaitable. Await each call of the result.
+// Returns a function that runs the coroutine `function` under the lock named `options.channel`.
+// `function` must return an asio::awaitable. Await each call of the result. See CoAtomized for
+// results, errors and cancellation.
 template <class Function>
 [[nodiscard("call and await the result to run the function")]] auto CoAtomize(
     Client client, AtomizeOptions options, Function function) {
@@ -95,7 +97,9 @@ template <class Function>
                                 options, std::move(function));
 }
 
-// `channel` is a plain function, as for Atomize.
+// Returns a function that runs the coroutine `function` under a lock whose name depends on the
+// call. `channel` is an ordinary function that computes that name from the call's arguments, as for
+// Atomize. See CoAtomized for results, errors and cancellation.
 template <class Channel, class Function>
 [[nodiscard("call and await the result to run the function")]] auto CoAtomize(Client client,
                                                                               Channel channel,

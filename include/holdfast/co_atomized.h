@@ -99,9 +99,9 @@ class CoAtomized {
       : state_(std::make_shared<const State>(State{std::move(client), options, std::move(channel),
                                                    std::move(function), release_in_background})) {}
 
-  // Does the same as a call of `Atomized`, with the same results and errors. The arguments are
-  // copied or moved into the call, and the function gets them as rvalues (use std::ref to pass a
-  // reference).
+  // Returns an awaitable that acquires the lock, awaits the function with `args`, and releases the
+  // lock. The results and errors are those of `Atomized`. The arguments are copied or moved into
+  // the call, and the function gets them as rvalues (use std::ref to pass a reference).
   // Cancellation: while the call waits for the lock, cancelling the awaiting coroutine ends the
   //   call with kCancelled, and leaves no lock behind. A running function handles the cancellation
   //   itself. When the function has ended, the lock is released, and then the call ends, within the
@@ -112,8 +112,9 @@ class CoAtomized {
     return detail::RunHeld<State, std::decay_t<Args>...>(state_, std::forward<Args>(args)...);
   }
 
-  // Call CoAtomize in a separate statement: gcc 12 miscompiles `co_await CoAtomize(…)(42)`. For
-  // arguments that own memory, see gcc 12 in holdfast/client.h.
+  // Deleted, because gcc 12 miscompiles `co_await CoAtomize(…)(42)`. Store the result of CoAtomize
+  // in a variable, and call that. Do the same with a lambda or a braced struct that owns memory and
+  // that you pass as an argument (see the note on gcc 12 in holdfast/client.h).
   template <class... Args>
   void operator()(Args&&... args) const&& = delete;
 

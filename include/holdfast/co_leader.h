@@ -1,4 +1,4 @@
-// A coroutine that runs on one of several machines, for as long as that machine leads.
+// Leader election: runs a coroutine on one of several hosts, for as long as that host leads.
 //
 //   holdfast::CoLeader leader(client, "relay",
 //       [&](const holdfast::Term& term) -> asio::awaitable<void> {
@@ -22,8 +22,9 @@
 
 namespace holdfast {
 
-// `Leader` (holdfast/sync/leader.h) for a coroutine, on the executor of a Client. It starts no
-// thread. Both kinds of leader can take part in one election.
+// Takes part in a leader election, and runs a coroutine for as long as this process leads. This is
+// `Leader` (holdfast/sync/leader.h) on the executor of a Client, so it starts no thread. A Leader
+// and a CoLeader can take part in the same election.
 //
 // Threads: all members may be called from any thread, and the executor may have many threads. The
 //   coroutine runs on a strand of its own.
@@ -32,28 +33,35 @@ namespace holdfast {
 //   live until Run has completed.
 class CoLeader {
  public:
-  // `function` takes a `const Term&` or nothing, and returns asio::awaitable<void> or
+  // Creates a candidate for the election `name`, which does nothing until Run. `function` takes a
+  // `const Term&` or no arguments, and returns asio::awaitable<void> or
   // asio::awaitable<absl::Status>. The leader keeps the function, so a lambda may have captures.
-  // The function is not an argument of Run, because gcc 12 miscompiles captures in a co_await.
+  // (The function is not an argument of Run, because gcc 12 miscompiles captures in a co_await.)
   // Cancellation: when Term::stop() fires, the coroutine is cancelled: the operation that it awaits
-  //   is aborted, and a later co_await throws. This exception counts as a return with OK. To await
-  //   something after that, first call asio::this_coro::reset_cancellation_state.
+  //   is aborted, and a later co_await throws. If that exception ends the function, it counts as a
+  //   return with OK. To await something after the cancellation, first call
+  //   asio::this_coro::reset_cancellation_state.
   template <class Function>
   CoLeader(Client client, std::string name, Function function, LeaderOptions options = {})
       : parts_(MakeParts(std::move(client), std::move(name),
                          detail::ToAsyncCall<Term>(std::move(function)), options)) {}
+
+  // Asks Run to stop, but does not wait for it. Everything that the function refers to must live
+  // until Run has completed.
   ~CoLeader();
+
+  // A CoLeader cannot be copied.
   CoLeader(const CoLeader&) = delete;
+  // A CoLeader cannot be assigned to.
   CoLeader& operator=(const CoLeader&) = delete;
 
-  // Waits until this machine leads, and runs the function. If leadership is lost, Run waits to lead
+  // Waits until this host leads, and runs the function. If leadership is lost, Run waits to lead
   // again, and runs the function again. When the function ends for another reason, Run completes,
-  // and another machine may lead at once.
+  // and another host may lead at once.
   // Signature: void(absl::Status), with the result of the function.
-  // Errors: those of Leader::Run, and kUnknown with the text of an exception of the function.
+  // Errors: those of Leader::Run, and kUnknown with the exception's message if the function threw.
   // Cancellation: after a cancellation or a stop request on `stop`, Run completes as soon as the
-  //   function has ended and the lock is released, or at once with OK if this machine does not
-  //   lead.
+  //   function has ended and the lock is released, or at once with OK if this host does not lead.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Run(std::stop_token stop, CompletionToken&& completion_token) {
     return detail::InitiateStoppable(
@@ -63,13 +71,19 @@ class CoLeader {
           StartRun(parts, stop, cancelled, std::move(done));
         });
   }
+
+  // Takes part in the election as the other Run does, but without a stop token. To stop it, cancel
+  // the operation or destroy the CoLeader.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Run(CompletionToken&& completion_token) {
     return Run(std::stop_token(), std::forward<CompletionToken>(completion_token));
   }
 
-  // As in Leader.
+  // Returns the fencing token of the current term if this host leads, and 0 otherwise. The result
+  // is always 0 if `ClientOptions::fencing` is off.
   std::uint64_t term() const;
+
+  // Returns the counters of this candidate, without contacting Redis, as `Leader::GetStats` does.
   LeaderStats GetStats() const;
 
  private:

@@ -1,4 +1,4 @@
-// Runs a coroutine on only one of the machines that start it.
+// Runs a coroutine on only one of the hosts that start it.
 //
 //   absl::Status done = co_await holdfast::CoRunOnce(client, "report", {.instant = due}, report);
 #ifndef HOLDFAST_CO_SCHEDULE_H_
@@ -16,9 +16,10 @@
 
 namespace holdfast {
 
-// Does the same as RunOnce, for a `function` that returns an asio::awaitable, with the same results
-// and errors. If `function` owns memory, such as a captured string, put it into a variable first
-// (see gcc 12 in holdfast/client.h).
+// Runs the coroutine `function`, unless another client has started or will start this job for the
+// same scheduled time. This is RunOnce for a function that returns an asio::awaitable, and has the
+// same results and errors. If `function` owns memory, such as a captured string, put it into a
+// variable first, because gcc 12 would destroy a temporary twice (see holdfast/client.h).
 // Cancellation: as for CoAtomized. If the function was not called, another client may run the job.
 template <class Function>
 auto CoRunOnce(const Client& client, std::string_view job, RunOnceOptions options,

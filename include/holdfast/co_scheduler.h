@@ -1,5 +1,5 @@
 // Runs coroutines on a schedule, on the executor of a Client. Each run takes place on only one
-// machine.
+// host.
 //
 //   holdfast::CoScheduler scheduler(client);
 //   absl::Status added = scheduler.Add("sweep", *CronTimes::Every(30s),
@@ -28,8 +28,9 @@ namespace detail {
 class JobTable;
 }  // namespace detail
 
-// `Scheduler` (holdfast/sync/scheduler.h) for coroutines, with the same options, events and
-// counters. It starts no thread. Both kinds of scheduler can share a job.
+// Runs coroutines on a schedule, so that each run takes place on only one host. This is `Scheduler`
+// (holdfast/sync/scheduler.h) on the executor of a Client, with the same options, events and
+// counters. It starts no thread. A Scheduler and a CoScheduler can share a job.
 //
 // Threads: all members may be called from any thread, and the executor may have many threads. Each
 //   run has a strand of its own. The callbacks of SchedulerOptions run on the executor, and must
@@ -39,26 +40,36 @@ class JobTable;
 //   to must live until Run has completed.
 class CoScheduler {
  public:
+  // Creates a scheduler without jobs. Add them, and then call Run.
   explicit CoScheduler(Client client, SchedulerOptions options = {});
+
+  // Asks Run to stop, but does not wait for it. Everything that the jobs and callbacks refer to
+  // must live until Run has completed.
   ~CoScheduler();
+
+  // A CoScheduler cannot be copied.
   CoScheduler(const CoScheduler&) = delete;
+  // A CoScheduler cannot be assigned to.
   CoScheduler& operator=(const CoScheduler&) = delete;
 
-  // As Scheduler::Add. `function` takes a `const JobRun&` or nothing, and returns
-  // asio::awaitable<void> or asio::awaitable<absl::Status>. The scheduler keeps the function, so a
-  // lambda may have captures.
+  // Adds a job that runs the coroutine `function` at the given times, as `Scheduler::Add` does.
+  // `function` takes a `const JobRun&` or no arguments, and returns asio::awaitable<void> or
+  // asio::awaitable<absl::Status>. The scheduler keeps the function, so a lambda may have captures.
   // Cancellation: when JobRun::stop() fires, the coroutine is cancelled: the operation that it
-  //   awaits is aborted, and a later co_await throws. A run that ends by this exception is kLost if
-  //   its lock was lost, and otherwise kFailed with kCancelled. To await something after that,
-  //   first call asio::this_coro::reset_cancellation_state.
+  //   awaits is aborted, and a later co_await throws. If that exception ends the run, its event is
+  //   kLost if the lock was lost, and otherwise kFailed with kCancelled. To await something after
+  //   the cancellation, first call asio::this_coro::reset_cancellation_state.
   template <class Function>
   absl::Status Add(const std::string& job, CronTimes times, Function function,
                    JobOptions options = {}) {
     return AddJob(job, std::move(times), detail::ToAsyncCall<JobRun>(std::move(function)), options);
   }
 
-  // As in Scheduler.
+  // Removes a job from this scheduler, as `Scheduler::Remove` does, and returns false if there is
+  // no such job. A run in progress continues.
   bool Remove(std::string_view job);
+
+  // Returns the counters of all jobs, in the order in which the jobs were added.
   std::vector<JobStats> GetStats() const;
 
   // Runs the jobs until the operation is cancelled, or until a stop request on `stop`.
@@ -77,6 +88,9 @@ class CoScheduler {
           StartRun(parts, stop, cancelled, std::move(done));
         });
   }
+
+  // Runs the jobs as the other Run does, but without a stop token. To stop it, cancel the operation
+  // or destroy the CoScheduler.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Run(CompletionToken&& completion_token) {
     return Run(std::stop_token(), std::forward<CompletionToken>(completion_token));

@@ -1,5 +1,5 @@
-// Configuration files, together with the asynchronous client and Asio.
-// holdfast/sync/config.h has the declarations, and includes no Asio.
+// Includes the functions that read configuration files, together with the asynchronous client and
+// Asio. If you do not need Asio, include holdfast/sync/config.h instead, which compiles faster.
 #ifndef HOLDFAST_CONFIG_H_
 #define HOLDFAST_CONFIG_H_
 

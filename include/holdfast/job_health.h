@@ -1,12 +1,12 @@
-// Judges the records of scheduled jobs, as `holdfast jobs --check` and `--prometheus` do.
+// Checks the health of scheduled jobs, as `holdfast jobs --check` and `--prometheus` do.
 //
 //   absl::StatusOr<JobList> list = blocking_client.ListJobs();
 //   if (!list.ok()) return list.status();
 //   const auto problems = CheckJobs(list->jobs, {.schedulers = list->schedulers});
 //   for (const JobProblem& problem : problems) Alert(problem.job, problem.text);
 //
-// These functions send no requests, and any thread may call them. "Now" is `JobRecord::read_at`.
-// docs/reference/jobs.md, The health check, explains the rules.
+// These functions send no requests, and any thread may call them. They take `JobRecord::read_at` as
+// the current time. The rules are in docs/reference/jobs.md, The health check.
 #ifndef HOLDFAST_JOB_HEALTH_H_
 #define HOLDFAST_JOB_HEALTH_H_
 
@@ -24,111 +24,171 @@
 
 namespace holdfast {
 
-// A run or a gap of a JobRecord.
+// One entry in a job's history: either a run, or a gap. A gap is a series of scheduled times for
+// which no run is recorded.
 struct JobOutcome {
+  // The results that a run or a gap can have.
   enum class Kind : std::uint8_t {
-    kSucceeded,  // The run has ended with "ok", or without an outcome (see Lock::SetOutcome).
-    kFailed,     // The run has ended with any other outcome.
-    kRunning,    // The run has no end, and holds the lock or needs none (Overlap::kAllow).
+    // The run ended with the outcome "ok", or without an outcome (see `Lock::SetOutcome`).
+    kSucceeded,
+    // The run ended with an outcome other than "ok", such as "exit 3".
+    kFailed,
+    // The run has not ended, and either holds the job's lock or needs none (Overlap::kAllow).
+    kRunning,
+    // No run started, because the job was paused or its previous run was still in progress.
     kSkipped,
+    // The job should have run, but no host started it.
     kMissed,
-    kUnknown,  // A gap of that kind, or a run without an end that has lost its lock.
+    // It is unknown whether the job ran, or how it ended. Either Redis may have lost the record of
+    // the run, or the run's host died or lost the lock before it recorded an end.
+    kUnknown,
   };
 
+  // The result of the run, or the reason for the gap.
   Kind kind = Kind::kUnknown;
-  JobRecord::Time first{};  // The scheduled times. Equal for a run.
+  // The first scheduled time that this entry covers. For a run, it equals `last`.
+  JobRecord::Time first{};
+  // The last scheduled time that this entry covers. For a run, it equals `first`.
   JobRecord::Time last{};
-  std::optional<JobRecord::Run> run = {};  // Either `run` or `gap` is set.
+  // The details of the run, or nullopt if this entry is a gap.
+  std::optional<JobRecord::Run> run = {};
+  // The details of the gap, or nullopt if this entry is a run.
   std::optional<JobRecord::Gap> gap = {};
-  // Only for kFailed, kMissed and kUnknown. See Client::AcknowledgeJob.
+  // Who told the health check to ignore this outcome, and when (see `Client::AcknowledgeJob`). Only
+  // an outcome of the kind kFailed, kMissed or kUnknown can have an acknowledgement.
   std::optional<JobRecord::Acknowledgement> acknowledgement = {};
 };
 
 // Returns the runs and gaps of `job`, the latest first.
 std::vector<JobOutcome> JobOutcomes(const JobRecord& job);
 
-// Returns the outcome by which `job` is judged: the latest that is neither kRunning nor kSkipped.
-// Outcomes from before a retirement, and gaps in the current pause, do not count. Nor does a run
-// without an end in its first second, in which it may not have reported that it `overlaps`, or a
-// successful repeat of a time before the outcome that it would hide. Returns nullopt if the outcome
-// that would decide is acknowledged.
+// Returns the outcome by which the health check judges `job`, which is normally the latest one.
+// Returns nullopt if there is none, or if somebody has acknowledged it. These outcomes are ignored:
+//   - Runs in progress (kRunning) and skipped runs (kSkipped).
+//   - Outcomes from before the job was retired, and gaps during its current pause.
+//   - A run that began less than a second ago and has not ended. It may not yet have reported that
+//     it needs no lock (`JobRecord::Run::overlaps`), and would look as if its host had died.
+//   - A successful manual repeat of an old run, if it would hide the outcome of a later scheduled
+//     time.
 std::optional<JobOutcome> DecisiveOutcome(const JobRecord& job);
 
-// Returns when the next `count` runs of `job.schedule` start, including the delay of `spread`, as
-// if the job were not paused. Empty without a schedule, or if this process cannot parse it.
+// Returns the start times of the job's next `count` runs. They include the delay from
+// `JobOptions::spread`, and ignore whether the job is paused. The result is empty if the job has no
+// schedule, or if this process cannot parse the schedule.
 std::vector<JobRecord::Time> NextJobStarts(const JobRecord& job, std::size_t count);
 
-// Whether the job has ever been scheduled or run. A misspelt name has at most a pause.
+// Returns whether the job has ever been scheduled or run. Use it to detect a misspelt name. A pause
+// does not count, because any name can be paused.
 bool IsKnownJob(const JobRecord& job);
 
-// Whether the job is retired, and has not run since.
+// Returns whether the job is retired, which means that it was deleted or disabled, and has not run
+// since.
 bool IsRetiredJob(const JobRecord& job);
 
+// The options of CheckJob, CheckJobs and JobMetricsText.
 struct JobCheckOptions {
-  // How long a scheduled time may be due without an outcome before the job is overdue. A run is not
-  // stuck before it has lasted half of this time. A scheduler may stand by for this time, and for
-  // at least 30 s.
+  // How late a run may be before the job is reported as kOverdue. This time also delays other
+  // reports: kStuck requires a run to have lasted half as long, and kStandby and kShared require
+  // the disagreement to have lasted this long, and at least 30 s.
   std::chrono::milliseconds overdue_after{60'000};
-  // The jobs that a scheduler must have registered, such as the enabled jobs of a jobs file.
+  // The names of the jobs that a scheduler must have registered, such as the enabled jobs of a jobs
+  // file. If one of them has no schedule in Redis, it is reported as kUnregistered.
   std::set<std::string> scheduled = {};
-  // Further jobs that the nodes must know (see IsKnownJob), such as those of RunOnce. One of
-  // these with JobRecord::is_retirement_guessed is reported as kUnattended.
+  // The names of further jobs that must exist, such as those that RunOnce starts. One that has
+  // never been scheduled or run is reported as kNotFound. One that was retired only provisionally
+  // (`JobRecord::is_retirement_guessed`) is reported as kUnattended.
   std::set<std::string> known = {};
-  // The result of Client::Nodes. JobMetricsText has a gauge for each.
+  // The state of the servers, as `Client::Nodes` returns it. JobMetricsText adds a gauge for each
+  // server.
   std::vector<NodeStatus> servers = {};
-  // JobList::schedulers. Without them, a failed reload is not found.
+  // The schedulers, from `JobList::schedulers`. Without them, CheckJobs cannot report that a
+  // scheduler has failed to reload its jobs file.
   std::vector<SchedulerRecord> schedulers = {};
-  // A job is stale if its last successful run ended longer ago, or if it has none. Only this finds
-  // a job of RunOnce that nobody starts. Paused jobs are exempt. So are disabled and certainly
-  // retired jobs, but only until they run again.
+  // If set, a job is reported as kStale if its last successful run ended longer ago than this, or
+  // if it has never succeeded. A job that RunOnce starts has no schedule in Redis, so only this
+  // option detects that nobody starts it any more. Paused jobs are exempt. So are disabled and
+  // retired jobs until they run again, unless the retirement is only provisional
+  // (`JobRecord::is_retirement_guessed`).
   std::optional<std::chrono::milliseconds> max_age = {};
 };
 
+// A problem that the health check has found.
 struct JobProblem {
+  // The problems that the health check can find (docs/reference/jobs.md, The health check).
   enum class Kind : std::uint8_t {
-    kFailed,  // These three are the kind of the DecisiveOutcome.
+    // The job's latest run failed. DecisiveOutcome says which run counts as the latest.
+    kFailed,
+    // The job's latest scheduled run was missed, because no host started it.
     kMissed,
+    // It is unknown whether the job's latest scheduled run took place, or how it ended.
     kUnknown,
-    kOverdue,       // No scheduler has dealt with a scheduled time. Never for a paused job.
-    kBlocked,       // See JobRecord::blocked_until.
-    kUnreadable,    // This process cannot parse the schedule, so the job may be overdue.
-    kUnregistered,  // A job of `JobCheckOptions::scheduled` has no schedule.
-    kNotFound,      // A job of `JobCheckOptions::known` is unknown.
-    kNoJobs,        // The nodes know no job at all. `job` is empty.
-    kUnattended,    // See JobRecord::Schedule::unattended_since. Never for a paused job.
-    kStuck,         // The run in progress has held up three later ones, and is past any timeout.
-    kConflict,      // See JobRecord::conflict.
-    kStandby,       // JobRecord::standby has lasted too long. Never for a paused job.
-    kUnmonitored,   // See JobRecord::Schedule::unmonitored_since. Never for a paused job.
-    kShared,        // JobRecord::sharing has lasted as long as for kStandby. Never if paused.
-    kReloadFailed,  // A live scheduler has SchedulerRecord::reload_failed_since. `job` is empty.
-    kStale,         // See JobCheckOptions::max_age.
+    // A run is later than `JobCheckOptions::overdue_after`, and no scheduler has started or skipped
+    // it. This is never reported for a paused job.
+    kOverdue,
+    // The job cannot run, because a wrong clock caused a run to be recorded for a time in the
+    // future (`JobRecord::blocked_until`).
+    kBlocked,
+    // This process cannot parse the job's schedule, so it cannot tell whether the job is overdue.
+    kUnreadable,
+    // The job is listed in `JobCheckOptions::scheduled`, but Redis has no schedule for it.
+    kUnregistered,
+    // The job is listed in `JobCheckOptions::known`, but Redis has no schedule and no run of it.
+    kNotFound,
+    // Redis has no record of any job, and so may have lost its data. `JobProblem::job` is empty.
+    kNoJobs,
+    // No running scheduler has the job any more (`JobRecord::Schedule::unattended_since`). This is
+    // never reported for a paused job.
+    kUnattended,
+    // The run in progress has kept three later runs from starting, and has exceeded the job's time
+    // limit if there is one.
+    kStuck,
+    // A user's crontab has a job whose name belongs to a system file or to another user
+    // (`JobRecord::conflict`).
+    kConflict,
+    // Schedulers have disagreed for longer than a deploy takes about the job's schedule, or about
+    // whether it is enabled (`JobRecord::standby`). This is never reported for a paused job.
+    kStandby,
+    // There are too many schedulers to track, so it is unknown whether one still has the job
+    // (`JobRecord::Schedule::unmonitored_since`). This is never reported for a paused job.
+    kUnmonitored,
+    // Schedulers of different groups have had this job for longer than a deploy takes, so each run
+    // goes to only one group (`JobRecord::sharing`). This is never reported for a paused job.
+    kShared,
+    // A running scheduler has failed to reload its jobs file
+    // (`SchedulerRecord::reload_failed_since`). `JobProblem::job` is empty.
+    kReloadFailed,
+    // The job has not succeeded within `JobCheckOptions::max_age`.
+    kStale,
   };
 
+  // Which problem was found.
   Kind kind = Kind::kFailed;
+  // The job's name. It is empty for kNoJobs and kReloadFailed, which concern no single job.
   std::string job = {};
-  // For people: what is wrong, and the way out. It may quote any bytes from the record.
+  // A message for people that describes the problem and its remedy. It may quote arbitrary bytes
+  // from the job's record in Redis.
   std::string text = {};
 };
 
+// Returns the name of a kind of problem, as `holdfast jobs --check` prints it. The names are
 // "failed", "missed", "unknown", "overdue", "blocked", "unreadable", "unregistered", "not_found",
-// "no_jobs", "unattended", "stuck", "conflict", "standby", "unmonitored", "shared",
-// "reload_failed" or "stale".
+// "no_jobs", "unattended", "stuck", "conflict", "standby", "unmonitored", "shared", "reload_failed"
+// and "stale".
 const char* JobProblemName(JobProblem::Kind kind);
 
 // Returns the problems of one job. A healthy job has none.
 std::vector<JobProblem> CheckJob(const JobRecord& job, const JobCheckOptions& options = {});
 
-// Returns the problems of `jobs`, and of the jobs in `options` that `jobs` lacks, sorted by job.
-// Those of `options.schedulers` follow. The result is never empty if `jobs` has no known job,
-// because the nodes may have lost their data.
+// Returns the problems of all `jobs`, sorted by job. It also checks the jobs that `options` names
+// but `jobs` lacks. The problems of `options.schedulers` come last. If none of `jobs` has ever been
+// scheduled or run, the result is never empty, because Redis may have lost its data.
 std::vector<JobProblem> CheckJobs(const std::vector<JobRecord>& jobs,
                                   const JobCheckOptions& options = {});
 
-// Returns the gauges, which alerts use, for the same jobs as CheckJobs, in Prometheus' text
-// exposition format. Retired jobs without a problem are left out. `labels` is as for PrometheusText
-// (holdfast/stats.h). In the label `job_name`, invalid UTF-8 and invisible characters other than
-// the newline become \xNN, and a literal \x becomes \x5cx.
+// Returns gauges for alerts about jobs, in Prometheus' text exposition format. It covers the same
+// jobs as CheckJobs, except retired jobs that have no problem. `labels` is added to each sample, as
+// in PrometheusText (holdfast/stats.h). In the label `job_name`, invalid UTF-8 and invisible
+// characters other than the newline become \xNN, and a literal \x becomes \x5cx.
 std::string JobMetricsText(const std::vector<JobRecord>& jobs, const JobCheckOptions& options = {},
                            std::string_view labels = {});
 

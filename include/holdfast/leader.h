@@ -1,5 +1,5 @@
-// Leader, together with the asynchronous client and Asio.
-// holdfast/sync/leader.h has the declarations, and includes no Asio.
+// Includes Leader, together with the asynchronous client and Asio. If you do not need Asio, include
+// holdfast/sync/leader.h instead, which compiles faster.
 #ifndef HOLDFAST_LEADER_H_
 #define HOLDFAST_LEADER_H_
 

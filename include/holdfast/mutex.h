@@ -1,5 +1,5 @@
-// Mutex, together with the asynchronous client and Asio.
-// holdfast/sync/mutex.h has the declarations, and includes no Asio.
+// Includes Mutex, together with the asynchronous client and Asio. If you do not need Asio, include
+// holdfast/sync/mutex.h instead, which compiles faster.
 #ifndef HOLDFAST_MUTEX_H_
 #define HOLDFAST_MUTEX_H_
 

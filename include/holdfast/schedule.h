@@ -1,5 +1,5 @@
-// RunOnce, together with the asynchronous client and Asio.
-// holdfast/sync/run_once.h has the declarations, and includes no Asio.
+// Includes RunOnce, together with the asynchronous client and Asio. If you do not need Asio,
+// include holdfast/sync/run_once.h instead, which compiles faster.
 #ifndef HOLDFAST_SCHEDULE_H_
 #define HOLDFAST_SCHEDULE_H_
 

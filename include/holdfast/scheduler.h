@@ -1,5 +1,5 @@
-// Scheduler, together with the asynchronous client and Asio.
-// holdfast/sync/scheduler.h has the declarations, and includes no Asio.
+// Includes Scheduler, together with the asynchronous client and Asio. If you do not need Asio,
+// include holdfast/sync/scheduler.h instead, which compiles faster.
 #ifndef HOLDFAST_SCHEDULER_H_
 #define HOLDFAST_SCHEDULER_H_
 

@@ -1,5 +1,5 @@
-// Semaphore, together with the asynchronous client and Asio.
-// holdfast/sync/semaphore.h has the declarations, and includes no Asio.
+// Includes Semaphore, together with the asynchronous client and Asio. If you do not need Asio,
+// include holdfast/sync/semaphore.h instead, which compiles faster.
 #ifndef HOLDFAST_SEMAPHORE_H_
 #define HOLDFAST_SEMAPHORE_H_
 

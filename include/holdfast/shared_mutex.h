@@ -1,5 +1,5 @@
-// SharedMutex, together with the asynchronous client and Asio.
-// holdfast/sync/shared_mutex.h has the declarations, and includes no Asio.
+// Includes SharedMutex, together with the asynchronous client and Asio. If you do not need Asio,
+// include holdfast/sync/shared_mutex.h instead, which compiles faster.
 #ifndef HOLDFAST_SHARED_MUTEX_H_
 #define HOLDFAST_SHARED_MUTEX_H_
 

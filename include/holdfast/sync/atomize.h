@@ -1,10 +1,11 @@
-// A function that runs under a lock: decorated once, called many times.
+// Wraps a function so that each of its calls runs under a lock.
 //
 //   auto place = holdfast::Atomize(client, {.channel = "orders", .wait = 5s},
 //                                  [&](const holdfast::Held& held, int order) { …; return id; });
 //   absl::StatusOr<int> placed = place(42);
 //
-// The name of the lock can depend on the arguments. Then a function returns the channel:
+// `channel` is the lock's name. If the name depends on the arguments, pass a function that returns
+// it:
 //
 //   auto ship = holdfast::Atomize(
 //       client, [](int order) { return "order:" + std::to_string(order); }, {.ttl = 10s},
@@ -43,48 +44,85 @@ namespace holdfast {
 // They mean the same as in AcquireOptions, but `ttl` and `wait` are 5 s by default. The lock is
 // extended automatically while the function runs, up to `max_hold`.
 struct AtomizeLimits {
+  // The lock's TTL, which is how long it outlives a process that crashes: 10 ms to
+  // `ClientOptions::max_ttl`. The function may run longer, because the lock is extended
+  // automatically.
   std::chrono::milliseconds ttl{5'000};
+  // How long each call waits for the lock, up to kWaitForever. If the lock stays busy, the call
+  // fails with IsHeldByOther. With 0, the call tries only once.
   std::chrono::milliseconds wait{5'000};
-  // 0: no limit, so a function that hangs locks out all other processes.
+  // The longest time for which one call holds the lock. After that, the lock is lost even if the
+  // function is still running. 0 means no limit, so a function that hangs locks out all other
+  // processes.
   std::chrono::milliseconds max_hold{0};
+  // The pause between two attempts to acquire the lock, 1 ms to 1 h. It applies only while too few
+  // servers reply, or if the call cannot wait in the lock's queue (see `AcquireOptions::fair`).
   std::chrono::milliseconds retry_delay = AcquireOptions{}.retry_delay;
+  // The largest random time that is added to or subtracted from each `retry_delay`.
   std::chrono::milliseconds retry_jitter = AcquireOptions{}.retry_jitter;
-  // As in AcquireOptions: each call is a reader, or takes one of `max_holders` permits.
+  // Whether each call takes a read lock, which other readers may hold at the same time. It cannot
+  // be combined with `max_holders`.
   bool shared = false;
+  // If not 0, the lock is a semaphore with this many permits, and each call takes one permit. All
+  // users of the name must pass the same number, which is at most kMaxPermits.
   int max_holders = 0;
-  // Whether a call returns without waiting for its release, which saves a round trip. IsLost then
-  // reports only a loss that the client already knows, and `lost()` may fire after the call. The
-  // release's result goes to `Observer::OnReleased` and `Stats::release_failed`.
-  // See docs/advanced/locks.md, Background release.
+  // Whether a call returns without waiting for Redis to confirm the release, which saves a round
+  // trip. The call then fails with IsLost only if the client already knows that the lock was lost,
+  // and `Held::lost()` may fire after the call has returned. The result of the release goes to
+  // `Observer::OnReleased` and `Stats::release_failed`. See docs/advanced/locks.md, Background
+  // release.
   bool release_in_background = false;
-  // As in AcquireOptions. With `wait = 0ms`, the function runs at most once in this time.
+  // If not 0, the lock stays taken for this long after it was acquired, even if the function
+  // returns earlier. Together with `wait = 0ms`, this runs the function at most once in that time.
+  // `AcquireOptions::keep_for` has the limits.
   std::chrono::milliseconds keep_for{0};
 };
 static_assert(std::is_trivially_destructible_v<AtomizeLimits>);
 
-// The options of an Atomize with a fixed lock name, `channel`. The other members are those of
-// AtomizeLimits.
-//
-// `.channel = {"stock", "orders"}` locks both names or neither. All calls without a channel share
-// the lock "default".
-// Limits: locks are not recursive. A nested call on the same channel waits for `wait`, and then
-//   fails with IsHeldByOther (unless the calls are readers or take permits).
+// The options of an Atomize that locks the same name, `channel`, in every call. The other members
+// are the same as in AtomizeLimits.
+// Limits: locks are not recursive. If the function makes a nested call that locks the same name,
+//   that call waits for `wait`, and then fails with IsHeldByOther (unless the calls are readers or
+//   take permits).
 struct AtomizeOptions {
+  // The name of the lock. With several names, as in `.channel = {"stock", "orders"}`, a call locks
+  // all of them or none. If you set no name, the function shares the lock "default" with all other
+  // functions that have none.
   Names channel = "default";
+  // The lock's TTL, which is how long it outlives a process that crashes: 10 ms to
+  // `ClientOptions::max_ttl`. The function may run longer, because the lock is extended
+  // automatically.
   std::chrono::milliseconds ttl = AtomizeLimits{}.ttl;
+  // How long each call waits for the lock, up to kWaitForever. If the lock stays busy, the call
+  // fails with IsHeldByOther. With 0, the call tries only once.
   std::chrono::milliseconds wait = AtomizeLimits{}.wait;
-  // 0: no limit, so a function that hangs locks out all other processes.
+  // The longest time for which one call holds the lock. After that, the lock is lost even if the
+  // function is still running. 0 means no limit, so a function that hangs locks out all other
+  // processes.
   std::chrono::milliseconds max_hold{0};
+  // The pause between two attempts to acquire the lock, 1 ms to 1 h. It applies only while too few
+  // servers reply, or if the call cannot wait in the lock's queue (see `AcquireOptions::fair`).
   std::chrono::milliseconds retry_delay = AtomizeLimits{}.retry_delay;
+  // The largest random time that is added to or subtracted from each `retry_delay`.
   std::chrono::milliseconds retry_jitter = AtomizeLimits{}.retry_jitter;
-  // As in AcquireOptions: each call is a reader, or takes one of `max_holders` permits.
+  // Whether each call takes a read lock, which other readers may hold at the same time. It cannot
+  // be combined with `max_holders`.
   bool shared = false;
+  // If not 0, the lock is a semaphore with this many permits, and each call takes one permit. All
+  // users of the name must pass the same number, which is at most kMaxPermits.
   int max_holders = 0;
+  // Whether a call returns without waiting for Redis to confirm the release, which saves a round
+  // trip. The call may then succeed although its lock was lost: see
+  // `AtomizeLimits::release_in_background`.
   bool release_in_background = false;
+  // If not 0, the lock stays taken for this long after it was acquired, even if the function
+  // returns earlier. Together with `wait = 0ms`, this runs the function at most once in that time.
+  // `AcquireOptions::keep_for` has the limits.
   std::chrono::milliseconds keep_for{0};
 
-  // Returns all members but `channel`. So you can pass these options, such as `Config::atomize`, to
-  // an Atomize or CoAtomize that computes the lock's name, which then replaces `channel`.
+  // Converts to AtomizeLimits, which has all members except `channel`. This lets you pass these
+  // options, such as `Config::atomize`, to an Atomize or CoAtomize that computes the lock's name
+  // for each call. `channel` is then ignored.
   operator AtomizeLimits() const {  // NOLINT(google-explicit-constructor)
     return {.ttl = ttl,
             .wait = wait,
@@ -99,7 +137,7 @@ struct AtomizeOptions {
 };
 
 // A function that runs under a lock, as Atomize returns it. Copies share the function.
-// Threads: several threads may call an Atomized at once. Calls with different channels run in
+// Threads: several threads may call an Atomized at once. Calls that lock different names run in
 //   parallel, so the function must be callable as const.
 template <class Function, class Channel>
 class Atomized {
@@ -166,7 +204,7 @@ Atomized<Function, Channel> MakeAtomized(BlockingClient client, Channel channel,
 
 }  // namespace detail
 
-// Returns a function that runs `function` under the lock of `options.channel`. See Atomized for
+// Returns a function that runs `function` under the lock named `options.channel`. See Atomized for
 // its results and errors. Invalid options are reported by each call, not here.
 template <class Function>
 [[nodiscard("call the result to run the function")]] auto Atomize(BlockingClient client,

@@ -27,7 +27,7 @@ With an older Boost, call BlockingClient::StartAcquire, and post its result to y
 #include <utility>
 #include <vector>
 
-// Boost 1.77 uses std::exchange here without including <utility>.
+// Boost 1.77 uses std::exchange here without including `<utility>`.
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/this_coro.hpp>
@@ -67,14 +67,15 @@ class BoostClient {
   // Returns the executor on which handlers run by default.
   executor_type get_executor() const noexcept { return executor_; }
 
-  // Acquires a lock, as `BlockingClient::Acquire` does. The lock's getters do not block, nor does
-  // its destructor while the client exists. Extend, Release and Finish do, so call those below.
+  // Acquires a lock, as `BlockingClient::Acquire` does. The getters of the returned lock do not
+  // block, nor does its destructor while the client exists. Its Extend, Release and Finish do
+  // block, so call the BoostClient's members of the same names instead.
   // Signature: void(absl::StatusOr<BlockingLock>).
   // Errors: those of `BlockingClient::Acquire`. IsUndecided if the lock has expired before the
   //   handler could run.
-  // Cancellation: after any type of cancellation, the handler gets no lock, but kCancelled or an
-  //   error that came first. If a cancelled or expired call had been granted the lock, that lock is
-  //   given back as after `BlockingLock::NotRun`.
+  // Cancellation: after any type of cancellation, the handler gets kCancelled or an error that came
+  //   first, and never a lock. If a cancelled or expired call had been granted the lock, that lock
+  //   is given back unused, as after `BlockingLock::NotRun`.
   template <class CompletionToken>
   auto Acquire(Names names, AcquireOptions options, CompletionToken&& token) const {
     // Some tokens start the call later, when the text of `options.owner` may be gone.
@@ -120,8 +121,11 @@ class BoostClient {
         [&lock](const std::stop_token&, auto done) { lock.StartFinish(std::move(done)); });
   }
 
-  // Waits until `held.lost()` fires. Sends nothing. This stops `work` when the lock is lost:
+  // Waits until the lock is lost or ends, which is when `held.lost()` fires. It does not contact
+  // Redis. For example, this stops the coroutine `work` when the lock is lost:
+  //
   //   auto first = co_await (work() || locks.WaitLost(held, boost::asio::use_awaitable));
+  //
   // Signature: void(absl::Status). The result is never OK:
   //   - IsLost: the lock is lost, released, detached or destroyed, or was so before the call.
   //   - kCancelled: the wait was cancelled, with any type of cancellation. The lock stays.
@@ -137,7 +141,8 @@ class BoostClient {
                                                       executor_, std::move(start));
   }
 
-  // Waits until `lock.lost()` fires, in the same way. The wait does not keep the lock held.
+  // Waits until `lock` is lost or ends, which is when `lock.lost()` fires. The wait does not keep
+  // the lock held. The results and limits are those of the overload that takes a Held.
   template <class CompletionToken>
   auto WaitLost(const BlockingLock& lock, CompletionToken&& token) const {
     return WaitLost(Held(lock), std::forward<CompletionToken>(token));
@@ -177,8 +182,9 @@ struct Awaiting<BoostClient> {
 
 }  // namespace detail
 
-// Like Atomize, for a `function` that returns a boost::asio::awaitable. Await each call of the
-// result. See CoAtomized for results, errors and cancellation.
+// Returns a function that runs the coroutine `function` under the lock named `options.channel`.
+// `function` must return a boost::asio::awaitable. Await each call of the result. See CoAtomized
+// for results, errors and cancellation.
 template <class Function>
 [[nodiscard("call and await the result to run the function")]] auto CoAtomize(
     BoostClient client, AtomizeOptions options, Function function) {
@@ -186,8 +192,9 @@ template <class Function>
                                 options, std::move(function));
 }
 
-// The same, for a lock whose name depends on the call. `channel` is a plain function, as for
-// Atomize.
+// Returns a function that runs the Boost.Asio coroutine `function` under a lock whose name depends
+// on the call. `channel` is an ordinary function that computes that name from the call's arguments,
+// as for Atomize. See CoAtomized for results, errors and cancellation.
 template <class Channel, class Function>
 [[nodiscard("call and await the result to run the function")]] auto CoAtomize(BoostClient client,
                                                                               Channel channel,

@@ -4,7 +4,7 @@
 //   auto cache = BlockingCache::Create(*redis, {.prefix = "price:"});
 //   cache->Set("EUR", "1.08", {.ttl = 30s});
 //   absl::StatusOr<std::optional<std::string>> price = cache->Get("EUR");
-//   if (!price.ok()) return price.status();           // The server does not answer.
+//   if (!price.ok()) return price.status();           // The server does not reply.
 //   if (!*price) …                                    // There is no such key.
 //
 // Computing a value in one process at a time, under a lock:
@@ -46,23 +46,23 @@ namespace detail {
 class IoThread;
 }
 
-// A cache of byte strings in Redis, for threads that block. Copies are cheap. A missing key is
-// nullopt, false or 0, and an unreachable server is an error.
+// A cache of byte strings in Redis, for threads that block. Copies are cheap. For a missing key,
+// calls return nullopt, false or 0. They return an error if the server cannot be reached.
 //
-// It has the operations of `Cache` (holdfast/cache.h), which has the details of each member.
+// This is `Cache` (holdfast/cache.h) with blocking calls. Cache has the details of each member.
 //
-// Threads: all members may be called from any thread, and block it until the operation has ended.
-//   In a callback of the client they fail at once with kFailedPrecondition. If the cache has a
-//   separate connection, the lock client's `Observer` may use the cache, but GetOrCompute fails
-//   there when it needs the lock.
-// Lifetime: a cache keeps its clients alive. The thread that destroys the last copy waits as the
-//   client's destructor does.
+// Threads: any member may be called from any thread, and blocks it until the operation has ended.
+//   In a callback of the client that the cache uses, calls fail at once with kFailedPrecondition.
+//   If you gave the cache a separate BlockingRedis, the lock client's `Observer` may use the cache,
+//   but GetOrCompute fails there when it needs the lock.
+// Lifetime: a cache keeps its clients alive. If it is their last user, the destructor of its last
+//   copy waits as the clients' destructors do.
 class BlockingCache {
  public:
   // Makes a copy that shares the same connections and options.
   BlockingCache(const BlockingCache&) = default;
 
-  // Takes over from another object, which may then only be destroyed or assigned to.
+  // Moves the cache from another object, which may then only be destroyed or assigned to.
   BlockingCache(BlockingCache&&) noexcept = default;
 
   // Makes this object share the connections and options of `other`.
@@ -180,8 +180,8 @@ class BlockingCache {
   // Returns the prefix that this cache puts before each key.
   const std::string& prefix() const;
 
-  // Returns the asynchronous cache, which needs holdfast/cache.h and must not outlive this object.
-  // The rules of BlockingRedis::async() apply.
+  // Returns the underlying asynchronous cache, which must not outlive this object. To use it,
+  // include holdfast/cache.h. Its handlers must follow the rules of `BlockingRedis::async`.
   const Cache& async() const;
 
  private:

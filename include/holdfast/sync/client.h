@@ -188,7 +188,7 @@ class BlockingLock {
 //   kFailedPrecondition, except the Start calls, Attach, redis() and Close, which do not block.
 // Destruction: the destructor of the last copy or BlockingLock waits for releases that are under
 //   way, for 200 ms, or for up to 1 s if a lock would stay taken otherwise. Locks that are not
-//   released by then expire with their ttl. After an unanswered acquire request, it waits for up to
+//   released by then expire with their TTL. After an unanswered acquire request, it waits for up to
 //   the command timeout plus 0.7 s.
 class BlockingClient {
  public:
@@ -204,7 +204,7 @@ class BlockingClient {
   // Makes a copy that shares the same connections.
   BlockingClient(const BlockingClient&) = default;
 
-  // Takes over from another object, which may then only be destroyed or assigned to.
+  // Moves the client from another object, which may then only be destroyed or assigned to.
   BlockingClient(BlockingClient&&) noexcept = default;
 
   // Makes this object share the connections of `other`.
@@ -253,7 +253,8 @@ class BlockingClient {
                                         const std::stop_token& cancel = {}) const;
 
   // Returns an object with which you can extend or release a lock by its release token. Its
-  // destructor releases the lock, unless you call Detach. To work under the lock, use TakeOver.
+  // destructor releases the lock, unless you call Detach. Several processes can attach the same
+  // lock at once, so use TakeOver if you want to work under the lock.
   absl::StatusOr<BlockingLock> Attach(const Names& names, std::string_view token) const;
 
   // Changes the number of permits of the semaphore `name`. Holders keep their permits, and callers
@@ -292,8 +293,9 @@ class BlockingClient {
   // false if the job was not paused.
   absl::StatusOr<bool> ResumeJob(std::string_view name, std::string_view by) const;
 
-  // Unblocks a job that has run for a time in the future, because clocks were ahead. The job then
-  // runs again for those times. Returns false if it was not blocked.
+  // Unblocks a job whose last run was recorded for a time in the future, because a clock was ahead.
+  // The job can then run again at the scheduled times up to that one. Returns false if the job was
+  // not blocked.
   absl::StatusOr<bool> ResetJob(std::string_view name) const;
 
   // Removes the schedule of a job that is no longer wanted, so that it is not reported as overdue.

@@ -1,11 +1,11 @@
-// A function that runs on one of several machines, for as long as that machine leads.
+// Leader election: runs a function on one of several hosts, for as long as that host leads.
 //
 //   holdfast::Leader leader(client, "scheduler");
 //   absl::Status end = leader.Run([&](const holdfast::Term& term) {
 //     while (!term.stop().stop_requested()) store.Write(NextStep(), term.fence());
 //   }, stop);
 //
-// All machines run this program. When the leader stops or dies, another one leads. The program
+// All hosts run this code. When the leader stops or dies, another host becomes the leader.
 // `holdfast elect` does the same for commands, and holdfast/co_leader.h for coroutines.
 #ifndef HOLDFAST_SYNC_LEADER_H_
 #define HOLDFAST_SYNC_LEADER_H_
@@ -33,10 +33,12 @@ class Candidate;
 
 // The options of a Leader.
 struct LeaderOptions {
-  // The ttl of the leader's lock. If the leader dies, another machine leads within `ttl` plus 50
-  // ms, or within `ttl` plus `retry_delay` if the candidates poll.
+  // The TTL of the leader's lock, which decides how soon a dead leader is replaced. Another host
+  // leads within `ttl` plus 50 ms, or within `ttl` plus `retry_delay` if the candidates have to
+  // poll for the lock.
   std::chrono::milliseconds ttl = AcquireOptions{}.ttl;
-  // The pause between attempts of a candidate that has to poll (see AcquireOptions::fair).
+  // The pause between a candidate's attempts to become the leader. Candidates normally wait in the
+  // lock's queue, so this matters only if they have to poll (see `AcquireOptions::fair`).
   std::chrono::milliseconds retry_delay{50};
 };
 
@@ -46,12 +48,12 @@ class Term {
   // Creates a term. Leader does that, so you need it only to test a leader's function.
   Term(std::uint64_t fence, std::stop_token stop) : fence_(fence), stop_(std::move(stop)) {}
 
-  // Returns the number of the term, which is larger than the numbers of all earlier terms. Pass the
-  // number to every resource that the leader changes (see Lock::fence).
+  // Returns the term's fencing token, a number that is larger than those of all earlier terms. Send
+  // it with each write, so that your database can reject a former leader (see `Lock::fence`).
   std::uint64_t fence() const { return fence_; }
 
-  // Returns a stop token that fires when the function should return: shortly before another
-  // machine may lead, or on the stop request to Leader::Run().
+  // Returns a stop token that fires when the leader's function should return: shortly before
+  // another host may become the leader, or when Leader::Run() is asked to stop.
   std::stop_token stop() const { return stop_; }
 
  private:
@@ -77,14 +79,14 @@ class Leader {
   // A Leader cannot be assigned to.
   Leader& operator=(const Leader&) = delete;
 
-  // Waits until this machine leads, and calls `function` with a `const Term&` or without arguments.
+  // Waits until this host leads, and calls `function` with a `const Term&` or without arguments.
   // If leadership is lost, Run waits to lead again, and calls the function again. When the function
-  // returns for another reason, Run returns, and another machine may lead at once.
+  // returns for another reason, Run returns, and another host may lead at once.
   // Result: the result of the function, which returns void or absl::Status.
   // Errors: the errors of `Client::Acquire` that waiting cannot fix, such as kPermissionDenied.
   //   kFailedPrecondition if this Leader is already running.
   // Cancellation: after a stop request on `stop`, Run returns as soon as the function does, or at
-  //   once with OK if this machine does not lead.
+  //   once with OK if this host does not lead.
   // Exceptions: if the function throws, Run gives up leadership and rethrows.
   template <class Function>
   absl::Status Run(Function function, const std::stop_token& stop = {}) {
@@ -102,19 +104,21 @@ class Leader {
     return StandInBackground(detail::ToStatusCall<Term>(std::move(function)));
   }
 
-  // Ends what Start() began, as a stop request to Run() does, and waits for the function. Returns
-  // the result of Run(), or OK if the Leader was not started. Start() may follow again.
-  // Errors: kUnknown with the text of an exception of the function. kFailedPrecondition in the
-  //   function, which cannot wait for itself. Term::stop() fires all the same. Do not call Stop()
-  //   in a callback of the client.
+  // Ends the candidacy that Start() began, and waits for the leader's function to return. This has
+  // the same effect as a stop request to Run(). Returns the result of Run(), or OK if the Leader
+  // was not started. You may call Start() again afterwards.
+  // Errors: kUnknown with the exception's message if the function threw. kFailedPrecondition if the
+  //   function itself calls Stop(), because it cannot wait for itself. Term::stop() fires even
+  //   then.
+  // Threads: do not call Stop() in a callback of the client.
   absl::Status Stop();
 
-  // Returns whether this machine leads or waits to lead. After Start(), false means that the
-  // function has returned or an error has ended the candidacy: Stop() returns the reason.
+  // Returns whether this host leads or waits to lead. After Start(), false means that the function
+  // has returned or an error has ended the candidacy: Stop() returns the reason.
   bool running() const;
 
-  // Returns the fence of the current term if this machine leads, else 0. Without
-  // `ClientOptions::fencing`, the result is always 0.
+  // Returns the fencing token of the current term if this host leads, and 0 otherwise. The result
+  // is always 0 if `ClientOptions::fencing` is off.
   std::uint64_t term() const;
 
   // Returns the counters of this candidate, without contacting Redis. `leading` is true from the

@@ -1,7 +1,7 @@
 // A lock with the interface of std::timed_mutex.
 //
 //   holdfast::Mutex from(client, "account:1"), to(client, "account:2");
-//   std::scoped_lock both(from, to);  // Excludes all other threads, processes and machines.
+//   std::scoped_lock both(from, to);  // Excludes all other threads, processes and hosts.
 #ifndef HOLDFAST_SYNC_MUTEX_H_
 #define HOLDFAST_SYNC_MUTEX_H_
 
@@ -43,7 +43,8 @@ std::chrono::milliseconds ToWait(std::chrono::duration<double, std::milli> wait)
 
 }  // namespace detail
 
-// The exception that `Mutex::lock()` throws if waiting cannot help.
+// The exception that `Mutex::lock()` throws for an error that waiting cannot fix, such as missing
+// ACL permissions.
 class LockError : public std::runtime_error {
  public:
   // Creates an exception whose what() describes `status`.
@@ -58,25 +59,28 @@ class LockError : public std::runtime_error {
 
 // The options of a Mutex or a SharedMutex.
 struct MutexOptions {
-  // The ttl of the lock, which is extended automatically while the Mutex is locked.
+  // The lock's TTL, which is how long it outlives a process that crashes. The lock is extended
+  // automatically while the Mutex is locked.
   std::chrono::milliseconds ttl{10'000};
-  // The longest time that the lock is held. The lock is then lost, even if the Mutex is still
-  // locked. 0: no limit, so a thread that hangs locks out all other processes.
+  // The longest time for which the lock is held. After that, the lock is lost even if the Mutex is
+  // still locked. 0 means no limit, so a thread that hangs locks out all other processes.
   std::chrono::milliseconds max_hold{0};
-  // Whether unlocking returns without waiting for the nodes, as in AtomizeLimits. `status()` then
-  // reports only a loss that the client already knows.
+  // Whether unlock() returns without waiting for Redis to confirm the release, which saves a round
+  // trip. `status()` then reports a lost lock only if the client already knows of the loss. See
+  // docs/advanced/locks.md, Background release.
   bool release_in_background = false;
 };
 static_assert(std::is_trivially_destructible_v<MutexOptions>);
 
-// The lock of one name, or of several names (`Mutex both(client, {"account:1", "account:2"})`), as
-// a C++ Lockable and TimedLockable for std::scoped_lock, std::unique_lock and std::lock_guard. The
-// lock is still a lease, which can be lost while it is held: see `lost()` and `fence()`.
+// A distributed lock that works with std::scoped_lock, std::unique_lock and std::lock_guard. It
+// meets the C++ requirements Lockable and TimedLockable, and locks one name or several (`Mutex
+// both(client, {"account:1", "account:2"})`). Unlike a std::mutex, it can be lost while you hold
+// it: see `lost()` and `fence()`.
 //
 // Threads: any member except the destructor may be called from any thread. Threads that lock the
-//   same object wait for each other inside the process, so that only one of them asks the nodes.
-// Order: the thread that asks the nodes waits in the lock's queue (`AcquireOptions::fair`). The
-//   threads of one object have no order among themselves.
+//   same object wait for each other inside the process, so that only one of them contacts Redis.
+// Order: the thread that contacts Redis waits in the lock's queue (`AcquireOptions::fair`). The
+//   threads that share one object get it in no particular order.
 // Limits: a Mutex is not recursive. If its holder calls lock() again, that call never returns.
 // Exceptions: only LockError from lock(), and std::bad_alloc.
 class Mutex {
@@ -124,14 +128,14 @@ class Mutex {
     return deadline > now ? try_lock_for(deadline - now) : try_lock();
   }
 
-  // Releases the lock, and waits until the lock is free or the command timeout is over. `status()`
-  // returns the result. Does nothing if the Mutex is not held. In a callback of the client, which
-  // must not wait, and with `release_in_background`, the release goes on in the background.
+  // Releases the lock, and waits until Redis has confirmed that or the client's command timeout is
+  // over. `status()` returns the result. Does nothing if the Mutex is not held. With
+  // `release_in_background`, or in a callback of the client, it returns without waiting.
   void unlock() noexcept;
 
-  // Returns the result of the last lock(), try_lock…() or unlock() of any thread, with the errors
-  // of `Client::Acquire` and `Lock::Release`. After unlock(), IsLost means that the lock was lost
-  // before.
+  // Returns the result of the most recent call that locked or unlocked this Mutex, or tried to, on
+  // any thread. The errors are those of `Client::Acquire` and `Lock::Release`. After unlock(),
+  // IsLost means that the lock had already been lost.
   absl::Status status() const;
 
   // Returns a stop token that fires when the held lock is lost or about to expire. If the Mutex is

@@ -35,8 +35,8 @@ struct BlockingRedisNode;
 class Redis;
 class Watch;
 
-// Keys that are watched for a transaction, on a connection of their own. This is `Watch` for
-// threads that block, as `BlockingRedis::WatchKeys` returns it.
+// A set of keys that are watched (WATCH) for a transaction, on a separate connection.
+// `BlockingRedis::WatchKeys` returns it. This is `Watch` for threads that block.
 class BlockingWatch {
  public:
   // Takes the watch from `other`, which may then only be destroyed or assigned to.
@@ -92,20 +92,18 @@ class BlockingSubscription {
 // Sends any Redis command to one server or a cluster, for threads that block. This is `Redis`
 // (holdfast/redis.h) with its own thread for the connections, and has the same errors and limits.
 //
-// Callbacks (`on_event`, and handlers of subscriptions) run one at a time: on the thread of the
-// client, or on a thread that waits in a call of the client and does the work of that thread
-// meanwhile. So do not hold a mutex during a call if a callback takes it, too, and do not let a
-// callback wait for a thread that may be in a call. Calls of the same client within a callback fail
-// at once with kFailedPrecondition.
-//
-// The destructor of the last copy, BlockingWatch or BlockingSubscription waits for the thread to
-// end, which takes no longer than a running callback.
+// Callbacks: `on_event` and the handlers of subscriptions run one at a time, on the client's thread
+//   or on a thread that is blocked in a call of the client. So do not hold a mutex during a call if
+//   a callback locks the same mutex, and do not let a callback wait for a thread that may be in a
+//   call. In a callback, calls of the same client fail at once with kFailedPrecondition.
+// Destruction: the destructor of the last copy, BlockingWatch or BlockingSubscription waits for the
+//   client's thread to end, which takes only as long as a callback that is still running.
 class BlockingRedis {
  public:
   // Makes a copy that shares the same connections.
   BlockingRedis(const BlockingRedis&) = default;
 
-  // Takes over from another object, which may then only be destroyed or assigned to.
+  // Moves the client from another object, which may then only be destroyed or assigned to.
   BlockingRedis(BlockingRedis&&) noexcept = default;
 
   // Makes this object share the connections of `other`.
@@ -148,7 +146,8 @@ class BlockingRedis {
   absl::StatusOr<BlockingSubscription> Subscribe(Channels channels,
                                                  SubscriptionHandler handler) const;
 
-  // Returns the server, or all present nodes of the cluster, each with a client for it alone.
+  // Returns the server, or all current servers of the cluster, each with a client that sends
+  // commands only to that server.
   absl::StatusOr<std::vector<BlockingRedisNode>> Nodes() const;
 
   // Returns whether the client is connected or is trying to connect.
@@ -167,9 +166,10 @@ class BlockingRedis {
   // Closes the connections at once. Unfinished commands fail with kCancelled.
   void Disconnect() const;
 
-  // Returns the underlying asynchronous client, which must not outlive this object. The rules for
-  // callbacks above apply to that client's handlers. After this call, blocked callers no longer do
-  // the work of the client's thread, so blocking calls cost a little more.
+  // Returns the underlying asynchronous client, which must not outlive this object. Its handlers
+  // count as callbacks, so the rules in the description of BlockingRedis apply to them. After this
+  // call, all network I/O happens on the client's thread instead of the caller's, so blocking calls
+  // become slightly slower.
   const Redis& async() const;
 
  private:
@@ -184,10 +184,15 @@ class BlockingRedis {
 
 // A server, and a client that sends all commands to it. This is RedisNode for threads that block.
 struct BlockingRedisNode {
+  // The server's address, in the form that `Endpoint::name` returns, such as "10.0.0.1:6379".
   std::string address = {};
+  // The server's node ID in its cluster. It is empty for a server that is not part of a cluster.
   std::string id = {};
+  // Whether the server is a master or a replica.
   RedisRole role = RedisRole::kMaster;
+  // For a replica, the address of its master. It is empty for a master.
   std::string master = {};
+  // A client that sends every command to this server, whatever the command's keys.
   BlockingRedis client;
 };
 

@@ -1,4 +1,4 @@
-// Runs functions on a schedule. Each run takes place on only one machine.
+// Runs functions on a schedule. Each run takes place on only one host.
 //
 //   holdfast::Scheduler scheduler(client);
 //   scheduler.Add("nightly-report", *CronTimes::Parse("30 2 * * *", "Europe/Berlin"), WriteReport);
@@ -7,9 +7,10 @@
 //   });
 //   scheduler.Run(stop);  // Until a stop request on `stop`. Or Start(), and later Stop().
 //
-// All machines run this program, and one of them runs each job each time. The program `holdfast
-// schedule` does the same for commands, and holdfast/co_scheduler.h for coroutines.
-// docs/internals/jobs.md, Job records, has the rules.
+// All hosts run this code, and each time that a job is due, one of them runs it.
+// `holdfast schedule` does the same for commands, and holdfast/co_scheduler.h for coroutines.
+// docs/advanced/scheduler.md explains failures and deploys, and the exact rules are in
+// docs/internals/jobs.md, Job records.
 #ifndef HOLDFAST_SYNC_SCHEDULER_H_
 #define HOLDFAST_SYNC_SCHEDULER_H_
 
@@ -38,31 +39,40 @@ namespace detail {
 class SchedulerState;
 }  // namespace detail
 
-// The options of one job. All machines must have the same options for a job, except `ttl` and
-// `max_run`.
+// The options of one job of a Scheduler. All hosts must have the same options for a job, except
+// `ttl` and `max_run`.
 struct JobOptions {
+  // What happens if a run is due while the job's previous run is still in progress, on any host. By
+  // default, the new run is skipped.
   Overlap overlap = Overlap::kSkip;
+  // Which of the runs that were due during an outage start when the outage is over. By default,
+  // only the most recent run starts.
   Missed missed = Missed::kLatest;
-  // The upper bound of a delay that is derived from the job's name, at most a day. The delay keeps
-  // jobs that are due at the same time from all starting at once. The planned time stays the same.
+  // The maximum start delay, at most a day. Each job gets a fixed delay that is derived from its
+  // name, so that jobs with the same schedule do not all start at once. The delay does not change
+  // `JobRun::planned`.
   std::chrono::seconds spread{0};
-  // The lock of the job is extended while the function runs, up to `max_run`. 0: no limit, so a
-  // function that hangs blocks the job on all machines.
-  // With Overlap::kAllow the lock is not kept, and `max_run` only says when the function should
-  // end.
+  // The TTL of the job's lock, which is how long the lock outlives a host that crashes. The lock is
+  // extended automatically while the function runs, up to `max_run`.
   std::chrono::milliseconds ttl = AcquireOptions{}.ttl;
+  // The longest time for which a run holds the job's lock. 0 means no limit, so a function that
+  // hangs blocks the job on all hosts. With Overlap::kAllow, a run holds no lock, so this only sets
+  // the time after which `JobRun::stop()` tells the function to end.
   std::chrono::milliseconds max_run{0};
-  // How often a failed run is repeated, at most 100 times, and the pause before each repetition, at
-  // most a day. The same host repeats the run, and keeps the lock meanwhile.
+  // How many times a failed run is retried, at most 100. The same host makes all attempts, and
+  // holds the job's lock between them.
   int retries = 0;
+  // The pause before each retry of a failed run, at most a day.
   std::chrono::milliseconds retry_delay{10'000};
+  // Whether to run the job if Redis cannot tell whether it has already run, because a restart or
+  // failover may have lost the record. By default, the run is skipped.
   Unknown unknown = Unknown::kSkip;
 };
 
-// The view of a run that the job's function gets. A JobRun is valid until the function returns.
+// Describes the current run to a job's function. A JobRun is valid until the function returns.
 class JobRun {
  public:
-  // Creates the view of a run. The scheduler does that, so you need it only to test a job.
+  // Creates a JobRun. The scheduler does that, so you need it only to test a job.
   JobRun(std::chrono::sys_seconds planned, const Held& held, std::stop_token stop)
       : planned_(planned), held_(held), stop_(std::move(stop)) {}
 
@@ -73,7 +83,7 @@ class JobRun {
   // reject an earlier run.
   std::uint64_t fence() const { return held_.fence(); }
 
-  // Returns the view of the job's lock, with its remaining time.
+  // Returns a read-only view of the job's lock, which tells how much longer the lock is valid.
   const Held& held() const { return held_; }
 
   // Returns a stop token that fires when the job should end: its lock is about to be lost, or the
@@ -86,25 +96,34 @@ class JobRun {
   std::stop_token stop_;
 };
 
-// The outcome of a scheduled time, as this host has seen it.
+// What happened to one scheduled run of a job, as this host saw it. A Scheduler passes it to
+// `SchedulerOptions::on_event`.
 struct JobEvent {
-  // The result of the run on this host.
+  // The ways in which a scheduled run can end on this host.
   enum class Kind : std::uint8_t {
     kRan,        // The function returned success.
     kFailed,     // The function returned an error, or threw an exception.
     kLost,       // The function ran, but its lock was lost before it returned.
-    kElsewhere,  // Another machine has run the job, or the job is paused.
+    kElsewhere,  // Another host has run the job, or the job is paused.
     kSkipped,    // The previous run of the job is still in progress.
-    kNotRun,     // The time was missed, or nobody knows whether the job has run: see `gap`.
+    kNotRun,     // The run was missed, or it is unknown whether it took place: see `gap`.
   };
+  // Whether this host ran the job, and with what result.
   Kind kind = Kind::kRan;
-  std::string_view job = {};  // Valid until the notification returns.
+  // The job's name. The string is valid only until `on_event` returns.
+  std::string_view job = {};
+  // The time for which the run was scheduled.
   std::chrono::sys_seconds planned{};
-  bool late = false;                 // The run catches up on a missed time.
-  absl::Status status = {};          // OK for kRan, else the reason.
-  std::uint64_t fence = 0;           // 0 if the function did not run.
-  std::chrono::nanoseconds took{0};  // How long the function ran.
-  // Set if no run is recorded. One event stands for all times of a gap, and `planned` is the last.
+  // Whether the run was catching up on a scheduled time that had been missed.
+  bool late = false;
+  // OK if `kind` is kRan. Otherwise, the reason why the run failed or did not take place here.
+  absl::Status status = {};
+  // The fencing token of the run, or 0 if the function did not run on this host.
+  std::uint64_t fence = 0;
+  // How long the function ran.
+  std::chrono::nanoseconds took{0};
+  // The consecutive scheduled times for which no run is recorded, if the event reports such a gap.
+  // One event covers the whole gap, and `planned` is its last time.
   std::optional<JobRecord::Gap> gap = {};
 };
 
@@ -114,51 +133,63 @@ const char* JobEventName(JobEvent::Kind kind);
 
 // The options of a Scheduler.
 struct SchedulerOptions {
-  // How long running functions may continue after the stop request to Run(), before JobRun::stop()
-  // fires. The default is below the 30 s after which Kubernetes kills a pod.
+  // How long running jobs may continue after the scheduler is asked to stop, before JobRun::stop()
+  // tells them to end. The default is below the 30 s after which Kubernetes kills a pod.
   std::chrono::milliseconds patience{25'000};
-  // The callback for the outcome of each scheduled time. It runs on the thread of the run, or else
-  // on the thread of Run(), which it should not block. Calls may overlap, and must not throw.
+  // A callback that receives the outcome of each scheduled run. If the job ran on this host, it is
+  // called on the job's thread. Otherwise it is called on the thread of Run(), which it should not
+  // block. Calls may overlap, and must not throw.
   std::function<void(const JobEvent&)> on_event = {};
-  // The callback for lines that belong in a log: a run has to wait, a schedule was registered, this
-  // host stands by, or a job is blocked. `job` is empty if the line concerns all jobs. It runs on
-  // the thread of Run(), which it should not block, and must not throw.
+  // A callback that receives messages for your log. They say that a run has to wait, that a
+  // schedule was registered, that a job is blocked, or that this host does not run a job because
+  // another host has registered a different schedule. `job` is empty if the message concerns all
+  // jobs. The callback runs on the thread of Run(), which it should not block, and must not throw.
   std::function<void(std::string_view job, std::string_view text)> on_notice = {};
-  // How many functions may run at the same time on this host. Further runs wait, unless another
-  // host takes them. 0: no limit.
+  // How many jobs may run at the same time on this host, or 0 for no limit. Further runs wait,
+  // unless another host takes them.
   std::size_t max_running = 0;
-  // Where the jobs are defined. It acts as the path of a jobs file: a job retires itself after
-  // Remove(), or if the next scheduler of this source on this host lacks it but has another job in
-  // common. A retired job catches up nothing when it returns. So add all jobs before Run().
+  // A name for the place where the jobs are defined, which lets Holdfast recognize deleted jobs. It
+  // plays the role of the path of a jobs file. If it is set, a job is retired, so that it causes no
+  // more alerts, in two cases:
+  //   - You call Remove().
+  //   - The next scheduler with this `source` on this host lacks the job, but has another job in
+  //     common with this scheduler.
+  //
+  // A retired job does not catch up on missed runs if it is added again, so add all jobs before you
+  // call Run().
   std::string source = {};
-  // A name for all schedulers that should have the same jobs, such as that of the service, of up to
-  // 64 bytes. With it, a job also retires if its successors run on other hosts. Without `source`
-  // and `group`, jobs never retire themselves.
+  // A name that is shared by all schedulers that should have the same jobs, such as the name of
+  // your service, of up to 64 bytes. With it, a deleted job is retired, and so causes no alerts,
+  // even if the new version of your service runs on other hosts. Without `source` and `group`, jobs
+  // are never retired automatically.
   std::string group = {};
 };
 
-// The events of a job since the scheduler was created.
+// Counts the outcomes of one job on this host, since the scheduler was created.
 struct JobStats {
-  std::string job;
-  std::uint64_t ran = 0;
-  std::uint64_t failed = 0;
-  std::uint64_t lost = 0;
-  std::uint64_t elsewhere = 0;
-  std::uint64_t skipped = 0;
-  std::uint64_t not_run = 0;
-  std::uint64_t late = 0;  // The catch-up runs among `ran`, `failed` and `lost`.
+  std::string job;              // The job's name.
+  std::uint64_t ran = 0;        // The runs whose function returned success.
+  std::uint64_t failed = 0;     // The runs whose function returned an error or threw.
+  std::uint64_t lost = 0;       // The runs that lost their lock before the function returned.
+  std::uint64_t elsewhere = 0;  // The runs that another host took, or that fell into a pause.
+  std::uint64_t skipped = 0;    // The runs skipped because the previous one was in progress.
+  std::uint64_t not_run = 0;    // The events that reported missed runs or an unknown outcome.
+  std::uint64_t late = 0;       // The catch-up runs among `ran`, `failed` and `lost`.
 };
 
-// Returns `stats` in Prometheus' text exposition format: holdfast_scheduler_runs_total with the
-// labels `job_name` and `result`, and holdfast_scheduler_late_total with `job_name`. The deprecated
-// holdfast_job_runs_total and holdfast_job_late_total have the same numbers with the label `job`,
-// which Prometheus renames to `exported_job`. `labels` is as for the other PrometheusText
-// (holdfast/stats.h). In a job's name, invalid UTF-8 becomes \xNN, and a literal \x becomes \x5cx.
+// Returns a scheduler's counters in Prometheus' text exposition format. The metrics are
+// holdfast_scheduler_runs_total, with the labels `job_name` and `result`, and
+// holdfast_scheduler_late_total, with `job_name`. The deprecated holdfast_job_runs_total and
+// holdfast_job_late_total have the same numbers with the label `job`, which Prometheus renames to
+// `exported_job`.
+//
+// `labels` is added to each sample, as in the PrometheusText of holdfast/stats.h. In a job's name,
+// invalid UTF-8 becomes \xNN, and a literal \x becomes \x5cx.
 std::string PrometheusText(const std::vector<JobStats>& stats, std::string_view labels = {});
 
-// Starts each function on a thread of its own when it is due, unless another host runs it. The
-// schedulers store each job's schedule on the nodes. If their schedules differ, that of the last
-// Add() is in force, and the other hosts stand by.
+// Runs functions on a schedule, so that each run takes place on only one host. Each run gets a
+// thread of its own. The schedulers store each job's schedule in Redis. If hosts have different
+// schedules for a job, the one that was added last applies, and the other hosts do not run the job.
 //
 // Threads: all members may be called from any thread.
 // Signals: the thread of a run has the signal mask of the thread that called Run() or Start(), so
@@ -177,12 +208,14 @@ class Scheduler {
   // A Scheduler cannot be assigned to.
   Scheduler& operator=(const Scheduler&) = delete;
 
-  // Adds a job, also while Run() runs. `function` is called with a `const JobRun&` or without
-  // arguments, and returns void or absl::Status. An exception counts as a failure of the job. Two
-  // calls never overlap, unless a lock was lost or JobOptions::overlap allows it.
+  // Adds a job that calls `function` at the given times. You may add jobs while the scheduler is
+  // running. `function` takes a `const JobRun&` or no arguments, and returns void or absl::Status.
+  // An exception counts as a failure of the job. Two runs never overlap, unless a lock was lost or
+  // JobOptions::overlap allows it.
   // Errors: kInvalidArgument if the name is invalid or taken, or an option is out of bounds.
-  // A job whose `ttl` is above the client's `max_ttl` is accepted, but each of its runs ends as
-  // kNotRun. `on_notice` gets one warning. Without that callback, Add prints it on stderr.
+  // Limits: a job whose `ttl` is above the client's `max_ttl` is accepted, but each of its runs
+  //   ends as kNotRun. `on_notice` gets one warning about that. Without that callback, Add prints
+  //   the warning on stderr.
   template <class Function>
   absl::Status Add(const std::string& job, CronTimes times, Function function,
                    JobOptions options = {}) {
@@ -190,9 +223,9 @@ class Scheduler {
                   options);
   }
 
-  // Takes a job out of this scheduler. A run in progress continues. To change a job, remove it and
-  // add it again. If no other host has it, see SchedulerOptions::source and Client::RetireJob.
-  // Returns false if there is no such job.
+  // Removes a job from this scheduler, and returns false if there is no such job. A run in progress
+  // continues. To change a job, remove it and add it again. If no other host has the job, it must
+  // be retired so that it causes no alerts: see `SchedulerOptions::source` and `Client::RetireJob`.
   bool Remove(std::string_view job);
 
   // Runs the jobs, and blocks until a stop request on `stop`.
@@ -202,14 +235,16 @@ class Scheduler {
   //   and returns OK. A function that ignores JobRun::stop() delays the return.
   absl::Status Run(std::stop_token stop);
 
-  // Calls Run() on a background thread, which blocks signals, and returns at once.
+  // Calls Run() on a background thread, and returns at once. That thread has all signals blocked.
   // Errors: those of Run(), and kResourceExhausted if no thread is available.
   absl::Status Start();
 
-  // Ends what Start() began, as a stop request to Run() does, and waits for the running functions.
-  // Returns the result of Run(), or OK if the scheduler was not started. Start() may follow again.
-  // Errors: kFailedPrecondition in a job or a callback of a started scheduler, which cannot wait
-  //   for itself. The scheduler stops anyway. Do not call Stop() in a callback of the client.
+  // Stops the scheduler that Start() started, and waits for the running jobs. This has the same
+  // effect as a stop request to Run(). Returns the result of Run(), or OK if the scheduler was not
+  // started. You may call Start() again afterwards.
+  // Errors: kFailedPrecondition if a job or a callback of the started scheduler calls Stop(),
+  //   because it cannot wait for itself. The scheduler stops even then.
+  // Threads: do not call Stop() in a callback of the client.
   absl::Status Stop();
 
   // Returns the counters of all jobs, in the order in which the jobs were added.

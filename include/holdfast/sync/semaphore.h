@@ -1,4 +1,4 @@
-// A semaphore, which limits the number of concurrent holders across processes and machines.
+// A semaphore, which limits the number of concurrent holders across processes and hosts.
 //
 //   holdfast::Semaphore workers(client, "encoder", 5);
 //   absl::StatusOr<holdfast::BlockingLock> permit = workers.Acquire(30s);
@@ -25,15 +25,18 @@ namespace holdfast {
 
 // The options of a Semaphore.
 struct SemaphoreOptions {
-  // The ttl of a permit, which is extended automatically until it is released.
+  // The TTL of a permit, which is how long it outlives a process that crashes. A permit is extended
+  // automatically until it is released.
   std::chrono::milliseconds ttl{10'000};
-  // The longest time that a permit is held. The permit is then lost. 0: no limit.
+  // The longest time for which a permit is held, after which it is lost. 0 means no limit.
   std::chrono::milliseconds max_hold{0};
 };
 
-// A limited number of permits under one name. A permit is the lock of one slot: a lease that can be
-// lost, with a larger fence than all earlier holders of that slot had. Only the holder can release
-// a permit, unlike with std::counting_semaphore. If the holder dies, the permit expires.
+// Limits how many callers on all hosts can work at once, by handing out a fixed number of permits.
+// Each permit has a number (`BlockingLock::slot`), and behaves like a lock: it can be lost while
+// you hold it, and its fencing token is larger than those of all earlier holders of that number.
+// Unlike with std::counting_semaphore, only the holder can release a permit. If the holder dies,
+// the permit expires.
 //
 // Threads: any member except the destructor may be called from any thread.
 // Lifetime: permits may outlive the Semaphore.
@@ -47,8 +50,8 @@ class Semaphore {
   // Waits for a permit. Callers are served in order, as `AcquireOptions::fair` describes.
   // Errors: as for `Client::Acquire`.
   //   - IsHeldByOther: no permit was free in time.
-  //   - IsMisconfigured: the nodes may store a different number of permits
-  //     (`Failure::max_holders`).
+  //   - IsMisconfigured: one possible cause is that Redis stores a different number of permits for
+  //     this name. `Failure::max_holders` then has that number.
   // Cancellation: as in `BlockingClient::Acquire`.
   absl::StatusOr<BlockingLock> Acquire(std::chrono::milliseconds wait = kWaitForever,
                                        std::stop_token cancel = {}) const;
@@ -58,7 +61,7 @@ class Semaphore {
   //   IsUndecided.
   absl::StatusOr<BlockingLock> TryAcquire() const { return Acquire(std::chrono::milliseconds(0)); }
 
-  // Changes the number of permits on the nodes. On success, this object uses the new number, and
+  // Changes the number of permits in Redis. On success, this object uses the new number, and
   // its waiting callers move to the end of the queue. Other users of the name are refused until
   // they create a Semaphore with the new number.
   // Errors and limits: as for `Client::Resize`.

@@ -1,7 +1,7 @@
 // A lock with the interface of std::shared_timed_mutex.
 //
 //   holdfast::SharedMutex prices(client, "prices");
-//   { std::shared_lock reading(prices); … }  // Beside other readers, on any machine.
+//   { std::shared_lock reading(prices); … }  // Beside other readers, on any host.
 //   { std::unique_lock writing(prices); … }  // Alone.
 #ifndef HOLDFAST_SYNC_SHARED_MUTEX_H_
 #define HOLDFAST_SYNC_SHARED_MUTEX_H_
@@ -22,14 +22,17 @@
 
 namespace holdfast {
 
-// The lock of one name or of several names, for many readers or one writer. A Mutex of the same
-// name is a writer. While a writer waits, new readers wait behind it. Each reading thread has its
-// own lease, which can be lost while it is held: see `lost()` and `fence()`.
+// A distributed read-write lock that works with std::shared_lock and std::unique_lock. It locks one
+// name or several, for many readers or one writer. A Mutex of the same name counts as a writer.
+// While a writer waits, new readers wait behind it. Each reading thread has its own read lock,
+// which can be lost while it is held: see `lost()` and `fence()`.
 //
-// Threads: any member except the destructor may be called from any thread. As in the standard, a
-//   thread must unlock what it has locked itself. A SharedMutex is not recursive: a thread
-//   that holds it and locks it again, in either way, fails with kFailedPrecondition. Only one
-//   writer of an object queues on the nodes, so readers may overtake its other writers.
+// Threads: any member except the destructor may be called from any thread. As with
+//   std::shared_mutex, a thread must itself unlock what it has locked.
+// Order: if several threads want to write through the same object, only one of them waits in the
+//   lock's queue in Redis, so readers may overtake the others.
+// Limits: a SharedMutex is not recursive. A thread that holds it and locks it again, as a reader or
+//   a writer, fails with kFailedPrecondition.
 // Destruction: as for Mutex.
 // Exceptions: only LockError from lock() and lock_shared(), and std::bad_alloc.
 class SharedMutex {
@@ -100,16 +103,17 @@ class SharedMutex {
   // that result, so threads that share the object should check `lost()` before unlocking instead.
   absl::Status status() const { return writer_.status(); }
 
-  // Returns a stop token that fires when the calling thread's read lock, or else the writer's lock,
-  // is lost or about to expire. If neither is held, the token has already fired.
+  // Returns a stop token that fires when the lock is lost or about to expire. It refers to the
+  // calling thread's read lock if there is one, and otherwise to the writer's lock. If neither is
+  // held, the token has already fired.
   std::stop_token lost() const;
 
-  // Returns the fencing token of the calling thread's read lock, or else of the writer's lock, or 0
-  // if neither is held.
+  // Returns the fencing token of the calling thread's read lock if there is one, and otherwise that
+  // of the writer's lock. Returns 0 if neither is held.
   std::uint64_t fence() const;
 
-  // Returns how much longer the calling thread's read lock, or else the writer's lock, is certain
-  // to be held, or 0 if neither is held.
+  // Returns how much longer the lock is certain to be held. It refers to the calling thread's read
+  // lock if there is one, and otherwise to the writer's lock. Returns 0 if neither is held.
   std::chrono::nanoseconds valid_for() const;
 
  private:

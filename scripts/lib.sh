@@ -181,15 +181,17 @@ make_packages() {
   rm -rf "$packages/_CPack_Packages"
 }
 
-# make_api_reference: the C++ API reference, in build/docs/html. Each function in holdfast/sync must be described.
+# make_api_reference: the C++ API reference, in build/docs/html. Fails if a public declaration has no description, or if
+# Doxygen warns. Its links to the manual lead to REPOSITORY_URL or, without it, to copies of the pages.
 make_api_reference() {
-  local warnings=$root/build/docs/warnings.txt
-  need doxygen
+  need doxygen python3
   rm -rf "$root/build/docs"
   mkdir -p "$root/build/docs"
-  (cd "$root" && HOLDFAST_VERSION=$(holdfast_version) doxygen scripts/api_reference/Doxyfile) >&2 || die 'Doxygen failed'
-  ! grep -E 'holdfast/sync/.*(Compound .*|\(function\) .*) is not documented' "$warnings" >&2 ||
-    die 'these declarations need a comment whose first sentence is their summary'
+  (cd "$root" && HOLDFAST_VERSION=$(holdfast_version) RELEASE_TAG=$(release_tag) \
+    doxygen scripts/api_reference/Doxyfile) >&2 || die 'Doxygen failed'
+  (cd "$root" && python3 -B -m scripts.api_reference.manual build/docs/html) || die 'the manual could not be copied'
+  (cd "$root" && python3 -B -m scripts.api_reference.gaps build/docs) ||
+    die 'fix the comments listed above. Each public declaration needs its own, whose first sentence is a summary'
 }
 
 # install_modules FROM TO: modules of Node into the folder TO, just as FROM's lock file names them.

@@ -30,7 +30,7 @@ def undescribed_items(xml: Path, warnings: str) -> Iterator[str]:
     for item in public_items(xml):
         location = item.findall("location")[0].attrib
         where = f"include/{location['file']}:{location['line']}:"
-        name = item.findtext("name") or item.findtext("compoundname", "")
+        name = item.findtext("name") or item.findtext("compoundname") or ""
         is_unnamed = name.startswith("@")  # An anonymous union or enum. Its members are checked.
         if not is_described(item) and not is_unnamed and where not in warnings:
             yield f"{where} {name} has no description"

@@ -3,7 +3,8 @@ services:
   app:
     build: .
     environment:
-      # The parameter skips the safety wait of an empty server. redis-py and Holdfast 1.2 reject it.
+      # Holdfast normally waits 30 s before it uses an empty server. This parameter skips that wait, so use it only in
+      # development. redis-py rejects it.
       HOLDFAST_NODES: redis://redis?disposable=true
     depends_on: [redis]
 

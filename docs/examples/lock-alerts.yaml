@@ -1,4 +1,4 @@
-# Prometheus alert rules for the metrics of the libraries, which docs/reference/client-metrics.md lists.
+# Prometheus alert rules for the metrics of the libraries, which docs/reference/monitoring.md lists.
 # Each client reports its own view, so the rules also detect a host that cannot reach the servers.
 # The durations assume the default max_ttl of 30 s. `for` must be longer than the quarantine, which
 # is the time that a restarted server waits before it votes again.

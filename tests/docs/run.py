@@ -27,6 +27,7 @@ import manifests
 import mentions
 import messages
 import packagers
+import references
 import shell
 import sql
 import unlabelled
@@ -194,6 +195,7 @@ def run_blocks(blocks: list[Block], spans: list[Block], world: World, only: list
         cpp.CHECKS.expect_used()
         c.CHECKS.expect_used()
         links.check(ROOT)
+        references.check(ROOT)
         messages.check(ROOT)
         figures.check(ROOT)
     return all(passed)

@@ -44,11 +44,11 @@ std::optional<std::uint64_t> MeasureGuard(const ClientOptions& options, std::siz
 
 std::string PolicyNote(const NodeStatus& node) {
   if (!node.memory->policy.empty()) return "";
-  return absl::StrCat(
-      "note: ", node.server,
-      " does not report its maxmemory-policy, so Holdfast protects locks against "
-      "eviction, but cannot warn of an allkeys-* policy"
-      "\n    Check the policy in your provider's settings (docs/advanced/eviction.md).\n");
+  return absl::StrCat("note: ", node.server,
+                      " does not report its maxmemory-policy, so Holdfast protects locks against "
+                      "eviction, but cannot warn of an allkeys-* policy"
+                      "\n    Check the policy in your provider's settings "
+                      "(docs/advanced/maintenance.md, Eviction).\n");
 }
 
 std::string GuardSizeNote(const NodeStatus& node, std::uint64_t bytes) {

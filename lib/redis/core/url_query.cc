@@ -170,7 +170,7 @@ constexpr ParameterKind kParameterKinds[] = {
      "write_timeout"},
     {"master_name name sentinels sentinelUsername sentinelPassword", nullptr,
      "belongs to a Sentinel group, which one URL cannot name: use --sentinel URL,URL "
-     "--sentinel-master NAME, or see docs/advanced/failover.md"},
+     "--sentinel-master NAME, or see docs/advanced/servers.md"},
     {"timeout connect_timeout", nullptr,
      "has different meanings and units in different libraries: write dial_timeout=5s for "
      "connecting, or read_timeout=5s for commands"},
@@ -235,7 +235,8 @@ std::string UnknownParameter(std::string_view name, bool has_value, bool behind_
   }
   const bool shown = has_value && name.size() <= 40 && std::ranges::all_of(name, is_plain);
   return (shown ? "parameter '" + std::string(name) + "'" : "a parameter") +
-         " is not known: correct its spelling, or remove it. docs/reference/servers.md lists the "
+         " is not known: correct its spelling, or remove it. docs/reference/configuration.md lists "
+         "the "
          "known ones, such as disposable and ssl_ca_certs";
 }
 

@@ -1,5 +1,5 @@
 // The query of a URL, with the parameters of redis-py, ioredis and go-redis
-// (docs/reference/servers.md).
+// (docs/reference/configuration.md).
 #ifndef HOLDFAST_REDIS_CORE_URL_QUERY_H_
 #define HOLDFAST_REDIS_CORE_URL_QUERY_H_
 
@@ -14,7 +14,7 @@ namespace holdfast::core {
 inline constexpr char kSentinelUrlProblem[] =
     "one URL cannot name a Sentinel group: set `sentinel` in the configuration, "
     "write --sentinel redis://a:26379,redis://b:26379 "
-    "--sentinel-master NAME, or see docs/advanced/failover.md";
+    "--sentinel-master NAME, or see docs/advanced/servers.md";
 
 // Returns why ParseUrl refuses `url`, for a text that may have a secret in any place.
 std::string UnquotedUrlProblem(std::string_view url);

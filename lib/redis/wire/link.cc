@@ -488,7 +488,7 @@ void Link::FailBroken(const asio::error_code& error) {
   if (was_greeting) {
     remedies.emplace_back(
         "If it is a proxy, check that its server is up, and that it supports the commands in "
-        "docs/reference/servers.md");
+        "docs/advanced/servers.md");
   }
   Fail(core::AdvisedProblem(Vote::kDown, net::ErrorText(error), std::move(remedies)));
 }

@@ -193,7 +193,8 @@ local old_overlap_ms = tonumber(guard.overlap)     -- How long the last master m
 local was_durable = guard.durable ~= '0'           -- A missing field counts as yes, for clients that do not write it.
 local was_copied = guard.copied == '1'             -- Another server may have had a copy of the data.
 local had_io_threads = guard.threads == '1'
-local is_forced = guard.run_id == 'quarantine'  -- An operator has ordered a quarantine (docs/advanced/restarts.md).
+-- An operator has ordered a quarantine (docs/advanced/maintenance.md, Backups and moved addresses).
+local is_forced = guard.run_id == 'quarantine'
 
 -- The node's state. The next steps change it, and step 8 stores it.
 local pass = guard.pass or NO_PASS

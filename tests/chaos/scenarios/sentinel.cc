@@ -4,7 +4,7 @@
 //   chaos sentinel FAILOVERS [--seed S] [--advised]
 //
 // The kinds of fail-over take turns: cut, frozen, crash, planned. The settings are short, or with
-// --advised those of docs/advanced/failover.md. The exit status is 0 if there was no violation, and
+// --advised those of docs/advanced/servers.md. The exit status is 0 if there was no violation, and
 // 77 if the machine does not permit network namespaces.
 #include "chaos/sentinel_worker.h"
 #include "chaos/suite.h"

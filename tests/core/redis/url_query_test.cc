@@ -41,7 +41,7 @@ TEST(UrlQueryTest, HonoursParametersAndWritesThemBack) {
 
 TEST(UrlQueryTest, RefusesWithoutShowingValues) {
   constexpr char kOff[] = "`unsafe_skip_verification` (unsafeSkipVerification)";
-  constexpr char kSentinel[] = "--sentinel-master NAME, or see docs/advanced/failover.md";
+  constexpr char kSentinel[] = "--sentinel-master NAME, or see docs/advanced/servers.md";
   const Case cases[] = {
       {"rediss://a?ssl_cert_reqs=none", kOff},
       {"rediss://a?ssl_cert_reqs=CERT_NONE", kOff},

@@ -268,7 +268,7 @@ void Handshake::FailOnSentinelOrDeferredError() {
     Fail(AdvisedProblem(
         Vote::kRefused, "it is a Sentinel, which stores no locks",
         {"List it with --sentinel and --sentinel-master, or as `sentinel` in the configuration "
-         "(docs/advanced/failover.md)",
+         "(docs/advanced/servers.md, Sentinel)",
          "SENTINEL MASTERS lists the names of the masters"}));
   } else if (first_error_) {
     Fail(*first_error_);

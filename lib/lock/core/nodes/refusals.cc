@@ -60,7 +60,7 @@ NodeProblem MissingCommandProblem(std::string_view error_reply, const Script* sc
       Vote::kRefused,
       absl::StrCat("it lacks a command that locks need: ", command, Printable(words))};
   problem.Advise({"If the server's configuration has a rename-command for it, remove that line",
-                  "Otherwise use another server; docs/reference/servers.md lists those that work"});
+                  "Otherwise use another server; docs/advanced/servers.md lists those that work"});
   return problem;
 }
 

@@ -1,5 +1,5 @@
 // Parses the parts of INFO that show whether a server can be trusted. Also has the names by which
-// users acknowledge warnings (docs/reference/servers.md, Warnings).
+// users acknowledge warnings (docs/reference/configuration.md, Warnings).
 #ifndef HOLDFAST_LOCK_CORE_NODES_SERVER_INFO_H_
 #define HOLDFAST_LOCK_CORE_NODES_SERVER_INFO_H_
 

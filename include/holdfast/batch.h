@@ -12,7 +12,8 @@
 namespace holdfast {
 
 // A list of commands for `Redis::Pipeline` or `Redis::Transaction`. The commands are executed in
-// the order in which they were added. The result of an empty batch is empty.
+// the order in which they were added. An empty batch is allowed, and gives an empty list of
+// replies.
 //
 //   redis.Transaction(Batch().Add({"DECR", "stock"}).Add({"RPUSH", "orders", order}), …)
 class Batch {
@@ -20,8 +21,8 @@ class Batch {
   // Makes an empty batch, which you can fill with Add.
   Batch() = default;
 
-  // Makes a batch from a vector of commands. This is a template so that the words of one command in
-  // braces are not mistaken for several commands.
+  // Makes a batch from a vector of commands. The constructor is a template only to keep the
+  // compiler from mistaking one command in braces, such as `{"GET", key}`, for a list of commands.
   template <std::same_as<std::vector<Command>> Commands>
   Batch(Commands commands)  // NOLINT(google-explicit-constructor)
       : commands_(std::move(commands)) {}

@@ -51,28 +51,37 @@ using CacheCall = absl::AnyInvocable<void(Completion<Result>)>;
 //   error, and not a cache miss.
 //
 // Errors: every operation can fail with
-//   - the errors of holdfast/redis_errors.h, such as kFailedPrecondition (WRONGTYPE) for a key of
-//     another type;
+//   - the error of a Redis command (holdfast/redis_errors.h), such as kFailedPrecondition
+//     (WRONGTYPE) for a key of another type;
 //   - kInvalidArgument for options that contradict each other or are out of range;
-//   - the errors of `CacheCodec::decode`.
+//   - the error that your `CacheCodec::decode` function returns for a stored value.
 //
-// Time: each operation ends within the command timeout, unless its comment says otherwise.
+// Time: each operation ends within the Redis client's `command_timeout`, unless its comment says
+//   otherwise.
 // Cancellation: only GetOrCompute can be cancelled.
 // Threads: any member may be called from any thread. Arguments are copied, and values are encoded,
 //   before a call returns.
 //
+// Completion: the last argument of an operation is an Asio completion token, such as a callback or
+//   use_awaitable. Errors are returned as values, and are not thrown.
+// Lifetime: a Cache must not outlive the context of its executor. A child of fork(2) must create
+//   its own, because operations on the parent's object fail with kFailedPrecondition.
+// Compilers: with gcc 12 and `co_await`, put a lambda or a braced struct in a variable first if it
+//   owns memory.
+//
 // The rules of `Client` (holdfast/client.h) on completion tokens, lifetime, fork(2) and gcc 12
-// apply here too.
+// apply here in full.
 class Cache {
  public:
-  // Creates a cache that stores its data through `redis`. This cache has no lock client, so
-  // GetOrCompute fails with kFailedPrecondition.
+  // Creates a cache that stores its data through `redis`. All operations work except GetOrCompute,
+  // which needs a lock client and fails with kFailedPrecondition.
   // Errors: kInvalidArgument for invalid options.
   static absl::StatusOr<Cache> Create(Redis redis, CacheOptions options = {});
 
   // Creates a cache that stores its data through `locks.redis()`, and uses `locks` for the locks of
   // GetOrCompute.
-  // Errors: kInvalidArgument for invalid options, and the errors of `Client::redis`.
+  // Errors: kInvalidArgument for invalid options, and kFailedPrecondition if `locks` has several
+  //   servers or clusters, but no `ClientOptions::cache` that says where to store the data.
   static absl::StatusOr<Cache> Create(Client locks, CacheOptions options = {});
 
   // Creates a cache that stores its data through `redis`, and uses `locks` for the locks of
@@ -108,10 +117,10 @@ class Cache {
     return Start(MakeSet(key, value, options), std::forward<CompletionToken>(completion_token));
   }
 
-  // Stores several values in one call. Values that do not expire are stored atomically with MSET,
-  // which on a cluster is atomic only for the keys of each slot. If `options` or
-  // `CacheOptions::ttl` gives a TTL, each value is stored separately. An error then reports how
-  // many values failed, and the reason for the first failure.
+  // Stores several values in one call. Without a TTL, the values are stored atomically with MSET,
+  // although on a cluster that is atomic only for the keys of each slot. With a TTL, from `options`
+  // or `CacheOptions::ttl`, each value gets its own SET, so some may be stored while others fail.
+  // The error then says how many failed, and why the first one did.
   // Signature: void(absl::Status).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto SetMany(const Entries& entries, SetManyOptions options,
@@ -169,7 +178,8 @@ class Cache {
   // Makes a key of any type expire at `when`, and returns whether the key existed. The time is
   // rounded down to milliseconds, and is measured by the server's clock. A time in the past removes
   // the key.
-  // Errors: kInvalidArgument if `when` is more than kLongestTtl from now.
+  // Signature: void(absl::StatusOr<bool>).
+  // Errors: kInvalidArgument if `when` is more than 100 years (kLongestTtl) from now.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<bool>)) CompletionToken>
   auto ExpireAt(std::string_view key, std::chrono::system_clock::time_point when,
                 CompletionToken&& completion_token) const {
@@ -184,8 +194,9 @@ class Cache {
     return Start(MakePersist(key), std::forward<CompletionToken>(completion_token));
   }
 
-  // The callback to which a Compute function passes its value or error. Call it once, on any
-  // thread. If it is destroyed without a call, the computation fails with kCancelled.
+  // The callback through which your Compute function hands its value or error to GetOrCompute. Call
+  // it once, on any thread. If you destroy the callback without calling it, the computation fails
+  // with kCancelled.
   using Done = absl::AnyInvocable<void(absl::StatusOr<std::string>)>;
 
   // Your function that starts to compute a value for GetOrCompute, and later passes the result to
@@ -201,29 +212,35 @@ class Cache {
   // too, even when it is stale.
   //
   // Signature: void(absl::StatusOr<std::string>).
-  // Waiting: other callers wait in the lock's queue, and read the cache every 100 ms. A caller that
-  //   finds a fresh value leaves the queue, which is counted in `Stats::cancelled`.
-  // Limits: the lock's name consists of "compute:", the prefix and the key, and may have at most 1
-  //   KiB. A longer name, or an invalid `lock_ttl` or `max_hold`, fails with kInvalidArgument, but
-  //   only when the value is missing or stale.
+  // Waiting: while one caller computes, the other callers wait in the lock's queue, and read the
+  //   cache every 100 ms. A caller that finds a fresh value stops waiting and returns the value.
+  //   The lock client counts the abandoned wait in `Stats::cancelled`.
+  // Limits: the lock's name may have at most 1 KiB, and consists of "compute:", the prefix and the
+  //   key. If the name is too long, or `lock_ttl` or `max_hold` is invalid, the call fails with
+  //   kInvalidArgument. These are checked only when the value is missing or stale.
   // Errors: the result depends on the step that fails.
   //   - If the cache cannot be read, the call returns that error, and computes nothing.
   //   - If `compute` fails, the call returns that error, and stores nothing. The waiting callers
   //     then compute in turn, unless they have set `ComputeOptions::share_errors`.
   //   - If `wait` ends before the call has the lock, the call returns the stale value. If there is
-  //     none, it returns the error of `Client::Acquire`, such as IsHeldByOther.
+  //     none, it returns the error of `Client::Acquire`. For example, IsHeldByOther(status) is true
+  //     if another caller is still computing.
   //   - If the computed value cannot be stored, the call still returns it.
   // Outages: with `CacheOptions::compute_when_unavailable`, the call neither fails nor waits when
-  //   the cache's server or the lock is unavailable, but computes without the lock. Rejected
-  //   credentials and IsMisconfigured are still errors. A caller without the lock may get the
-  //   result of another caller's `compute`. Unless there is a stale value, it waits for that result
-  //   even beyond `wait`, up to `max_hold`, so `compute` must not ask for its own key. With this
-  //   option, one wait for the lock consists of several calls of Acquire, which are all counted in
-  //   `Stats`.
-  // Concurrent writes: if any process sets, removes or clears the key through a Cache while
-  //   `compute` runs, or changes the expiry of its stale value, the computed value is returned but
-  //   not stored. That includes a Remove of a missing key, and a Set whose condition is not met. If
-  //   a program writes to Redis directly, its SET is respected too, but its DEL goes unnoticed.
+  //   the cache's server or the lock is unavailable, but computes without the lock. It still fails
+  //   if the credentials are rejected, or if the lock client's configuration does not fit the
+  //   servers.
+  //   - During an outage, callers of one key in this cache and its copies share one computation, so
+  //     you may get the result of another caller's `compute`.
+  //   - Unless there is a stale value, a caller waits for the shared result even beyond `wait`, up
+  //     to `max_hold`. So `compute` must not call GetOrCompute for its own key.
+  //   - With this option, the call waits for the lock by calling Acquire repeatedly, and `Stats`
+  //     counts each Acquire.
+  // Concurrent writes: if the key is written while `compute` runs, the computed value is returned
+  //   but not stored. A write is any call of a Cache, in any process, that sets, removes or clears
+  //   the key, or changes the expiry of its stale value. Even a Remove of a missing key counts, and
+  //   so does a Set whose condition is not met. If a program writes to Redis directly, its SET
+  //   counts too, but its DEL goes unnoticed.
   // Claims: to detect concurrent writes, the call first creates a marker key, called a claim, in
   //   the slot of the value. The claim is KEY:holdfast-compute:XXXX, and for a stale value there is
   //   also KEY:holdfast-refresh:XXXX. Each write deletes the claim in the same round trip, and a
@@ -231,15 +248,17 @@ class Cache {
   //   claims. After a crash, claims expire within the lock's TTL plus a minute. While the slot is
   //   migrating, the call waits, and stores nothing if the command times out.
   // Permissions: the ACL should allow +get +set +del +pexpire +eval +evalsha on all keys with the
-  //   prefix. With fewer permissions, the value is still stored, but can overwrite concurrent
-  //   writes.
-  //   - Without scripts, it can overwrite a write that arrives during the last round trip, or a
-  //     direct write over a stale value.
-  //   - If the writer lacks +del, it can overwrite a change of the TTL, or a Set of the same value.
-  //     If scripts are forbidden too, it can overwrite any Set over a stale value.
-  //   - Without access to the claims, it can overwrite the same writes as without +del, and can
-  //     also create a removed key again.
-  //   - Without +pexpire, the claim is not extended. If it expires, the value is not stored.
+  //   prefix. With fewer permissions, GetOrCompute still stores the computed value, but misses some
+  //   concurrent writes and overwrites them:
+  //   - Without +eval and +evalsha, it misses a write that arrives during its last round trip, and
+  //     a direct write to Redis that replaces a stale value.
+  //   - If the client that makes the concurrent write lacks +del, GetOrCompute misses a change of
+  //     the TTL, and a Set of the same value. If scripts are forbidden too, it misses any Set that
+  //     replaces a stale value.
+  //   - If the ACL's key patterns exclude the claims, it misses the same writes as without +del,
+  //     and can also bring back a key that was removed.
+  //   - Without +pexpire, the claim is not extended. If a long computation outlasts the claim, the
+  //     value is not stored.
   // Lost lock: if the lock is lost while `compute` runs, the value is returned but not stored,
   //   because another process may have stored a newer value.
   // Time: up to `wait`, plus the duration of `compute`, plus a few command timeouts. The call
@@ -247,7 +266,8 @@ class Cache {
   // Cancellation: completes with kCancelled, unless the call has found a fresh value or `compute`
   //   has begun. A computation is not interrupted, and the call returns its result.
   // Compilers: with gcc 12 and `co_await`, put `compute` in a variable first if it captures an
-  //   object that owns memory, such as a string (see `Client`).
+  //   object that owns memory, such as a string. That compiler would destroy a temporary lambda
+  //   twice.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::string>)) CompletionToken>
   auto GetOrCompute(std::string_view key, ComputeOptions options, Compute compute,
                     CompletionToken&& completion_token) const {
@@ -259,8 +279,9 @@ class Cache {
   }
 
   // Adds `options.by` to a counter, and returns its new value. A missing counter starts at 0.
-  // Limits: a counter is stored as a decimal number, without the codec. Get applies the codec, so
-  //   use Get for counters only in a cache without a codec.
+  // Limits: a counter is stored as a plain decimal number, even if the cache has a codec
+  //   (`CacheOptions::codec`). Get would try to decode that number, so read counters with Get only
+  //   if the cache has no codec.
   // Signature: void(absl::StatusOr<std::int64_t>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::int64_t>)) CompletionToken>
   auto Increment(std::string_view key, IncrementOptions options,
@@ -269,7 +290,8 @@ class Cache {
   }
 
   // Sets fields of the Redis hash `key`, and returns how many of them are new. The cache's prefix
-  // applies to `key`, but not to the names of the fields. A TTL of 0 or less removes the hash.
+  // applies to `key`, but not to the names of the fields. If `options.ttl` is 0 or less, the call
+  // removes the whole hash instead.
   // Signature: void(absl::StatusOr<std::int64_t>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::int64_t>)) CompletionToken>
   auto SetFields(std::string_view key, const Entries& fields, SetFieldsOptions options,
@@ -320,15 +342,20 @@ class Cache {
   }
 
   // Removes all keys that start with the cache's prefix, whatever their type, and returns their
-  // number. Clear finds the keys as Scan does, but scans twice. The first pass keeps running
-  // GetOrCompute calls from storing their values.
+  // number. Clear scans the keys twice. The first pass ensures that GetOrCompute calls that are in
+  // progress do not store their values afterwards, and the second pass removes the keys. Like Scan,
+  // it can take many command timeouts, and may miss keys that are added meanwhile.
   // Signature: void(absl::StatusOr<std::int64_t>).
-  // Locks: if the cache shares a server and database with its lock client, Clear skips Holdfast's
-  //   own keys. It also skips the lock keys if `ClientOptions::key_prefix` extends the cache's
-  //   prefix, as "shop:lock:" extends "shop:". It cannot detect every overlap
-  //   (docs/reference/cpp.md, Clearing a cache). If the cache has no prefix, Clear skips nothing.
+  // Locks: deleting the key of a held lock lets a second client acquire the lock. So give the cache
+  //   its own database, or a prefix that does not overlap with the locks'
+  //   `ClientOptions::key_prefix`. If the cache shares a server and database with its lock client,
+  //   Clear skips Holdfast's internal keys. It also skips the lock keys if their prefix extends the
+  //   cache's prefix, as "shop:lock:" extends "shop:". Clear cannot detect every overlap, and so it
+  //   does delete locks, for example if the cache's prefix extends theirs (docs/reference/cpp.md,
+  //   Clearing a cache). If the cache has no prefix, Clear skips nothing.
   // Errors: kInvalidArgument if the cache has no prefix and `whole_database` is not set, or if the
-  //   locks on its server have the same prefix. After any other error, some keys may be left.
+  //   cache and the locks on its server have the same prefix. After any other error, some keys may
+  //   be left.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::int64_t>)) CompletionToken>
   auto Clear(ClearOptions options, CompletionToken&& completion_token) const {
     return Start(MakeClear(options, /*may_await_lock_client=*/true),
@@ -342,8 +369,8 @@ class Cache {
     return Start(MakePing(), std::forward<CompletionToken>(completion_token));
   }
 
-  // Returns the cache's Redis client, for other commands. That client applies neither the cache's
-  // prefix nor its codec.
+  // Returns the cache's Redis client, with which you can send any other command. Commands that you
+  // send this way get no key prefix, and their values bypass `CacheOptions::codec`.
   const Redis& redis() const;
 
   // Returns `CacheOptions::prefix`, which the cache puts before every key.

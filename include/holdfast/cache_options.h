@@ -26,15 +26,16 @@ namespace holdfast {
 // The TTL of a cache key that never expires.
 inline constexpr std::chrono::milliseconds kNoExpiry = std::chrono::milliseconds::max();
 
-// The longest TTL that the cache accepts apart from kNoExpiry, which is 100 years. An absolute
-// expiry time must not be further in the future either.
+// The longest finite TTL that the cache accepts, 100 years. An absolute expiry time may be at most
+// this far in the future. For a key that never expires, use kNoExpiry.
 inline constexpr std::chrono::milliseconds kLongestTtl = std::chrono::hours(24 * 365 * 100);
 
 // Converts cached values to the bytes that are stored in Redis, and back, for example to compress
 // them. Set both functions or neither.
-// Errors: an error of `decode` becomes the error of the operation, with the key in its message.
-// Threads: the functions are called on the threads that call the cache and on the threads of its
-//   executor, several at a time. The functions must not block or throw.
+// Errors: if `decode` returns an error, the cache operation that read the value fails with that
+//   error, and adds the key to the message.
+// Threads: both functions must be thread-safe, and must not block or throw. They are called
+//   concurrently, on the threads that call the cache and on the threads of its executor.
 struct CacheCodec {
   // Returns the bytes to store in Redis for `value`.
   std::function<std::string(std::string_view value)> encode = {};
@@ -49,9 +50,9 @@ struct CacheOptions {
   // bytes. The keys in results do not include it.
   std::string prefix = {};
 
-  // The TTL of values that are stored without a TTL of their own. Here, 0 means that they never
-  // expire. In the options of a single call, however, 0 removes the key, and kNoExpiry means that
-  // it never expires.
+  // The default TTL, for values whose call gives no `ttl`. 0 means that these values never expire.
+  // Note that 0 has a different meaning in the options of a call such as Set, where it removes the
+  // key. There, use kNoExpiry for a value that never expires.
   std::chrono::milliseconds ttl{0};
 
   // Converts values before they are stored and after they are read, for example to compress them.
@@ -59,28 +60,29 @@ struct CacheOptions {
   CacheCodec codec = {};
 
   // Whether GetOrCompute computes the value instead of failing when the cache's server or the lock
-  // is unavailable. It then computes without the lock, and without waiting for it. Callers of one
-  // key in this cache and its copies share one computation, but all processes may compute the same
-  // value at once.
+  // is unavailable. It then computes without the lock, so all processes may compute the same value
+  // at once. Only the callers of one key in this Cache object and its copies still share one
+  // computation. The details depend on what has failed:
   //   - If the cache's server is down or loading, nothing is stored. If the server hangs, the call
-  //     first waits for one command timeout. If the key's master in a cluster is down, it waits for
-  //     500 ms.
+  //     first waits for one command timeout. If the key's master in a cluster is down, the call
+  //     first waits for 500 ms.
   //   - If the cache's server rejects writes (READONLY, NOREPLICAS, OOM), the call computes under
   //     the lock, and stores nothing.
-  //   - If too many lock servers are down, reject writes or are in quarantine, only the process
-  //     that first claimed the key (see `Cache::GetOrCompute`) stores its value, unless the key was
-  //     written meanwhile. That needs the ACL permissions +eval +evalsha.
+  //   - If too few servers can grant the lock, only the first process that began to compute the key
+  //     stores its value, and only if nobody has written the key meanwhile. Storing needs the ACL
+  //     permissions +eval +evalsha. A server cannot grant locks while it is down, rejects writes,
+  //     or is in quarantine (a waiting period for a server that may have lost its locks).
   //   - If a server fails during the call, any wait ends within about a second.
   //   - If the client is making its first attempt to connect, the call waits for that attempt.
   //   - If the credentials, a certificate or the server list are wrong, or a lock server is a
   //     replica, the call still fails. A wrong host or port looks like an outage, so alert on
   //     connection errors.
   //
-  // Callers that share a computation get the same value or error. If the computation throws, they
-  // all compute for themselves at once. If it is cancelled or exceeds `max_hold`, one of them
-  // computes for the others, but callers whose `wait` is over compute for themselves. A write
-  // through this cache makes later callers start a new computation, but a write by another process
-  // does not.
+  // Callers that share a computation get the same value or error, with these exceptions. If the
+  // computation throws, each of the other callers starts its own at once. If the computation is
+  // cancelled or exceeds `max_hold`, one caller starts a new shared computation, but callers whose
+  // `wait` is over start their own. After a write to the key through this cache, later callers do
+  // not join the running computation. A write by another process does not have that effect.
   bool compute_when_unavailable = false;
 };
 
@@ -91,11 +93,13 @@ struct SetOptions {
   // never expires. A TTL of 0 or less removes the key instead of storing the value.
   std::optional<std::chrono::milliseconds> ttl = {};
 
-  // The time at which the value expires, by the server's clock. It is rounded down to milliseconds,
-  // and needs Redis 6.2. If the time is in the past by this machine's clock, the key is removed.
+  // The time at which the value expires, by the server's clock. It is rounded down to milliseconds.
+  // This option needs Redis 6.2 or later. If the time is in the past by this machine's clock, the
+  // key is removed.
   std::optional<std::chrono::system_clock::time_point> expires_at = {};
 
-  // Whether an existing key keeps its expiry (KEEPTTL). A new key then never expires.
+  // Whether to keep the key's present expiry when its value is replaced (KEEPTTL). If the key does
+  // not exist yet, it is created without an expiry.
   bool keep_ttl = false;
 
   // Whether to store the value only if the key does not exist yet (NX).
@@ -146,8 +150,9 @@ static_assert(std::is_trivially_destructible_v<ScanOptions>);
 
 // The options of `Cache::Clear`.
 struct ClearOptions {
-  // Allows Clear on a cache without a prefix, which removes all keys of the database. Never do this
-  // in a database that has locks, because their keys and fencing counters would be removed too.
+  // Whether Clear may run on a cache without a prefix, where it removes all keys of the database.
+  // Never set this for a database that has locks, because Clear would also remove the locks and the
+  // counters of their fencing tokens.
   bool whole_database = false;
 
   // How many keys the server examines for each SCAN command (COUNT), from 1 to 100,000.
@@ -157,39 +162,44 @@ static_assert(std::is_trivially_destructible_v<ClearOptions>);
 
 // The options of `Cache::GetOrCompute`.
 struct ComputeOptions {
-  // How long a computed value is fresh. It must be more than 0, and the default is
-  // `CacheOptions::ttl`.
+  // How long a computed value is fresh, which means that GetOrCompute returns it without computing
+  // again. It must be more than 0, and the default is `CacheOptions::ttl`.
   std::optional<std::chrono::milliseconds> ttl = {};
 
   // How long the value stays in the cache after `ttl`, as a stale value that callers can fall back
-  // on. This option needs a TTL. A caller gets the stale value only if its `wait` ends before it
-  // has the lock. To get the stale value at once while another caller computes, set `wait` to 0.
+  // on. This option needs a finite `ttl`, here or in CacheOptions. A caller gets the stale value
+  // only if its `wait` ends before it has the lock. To get the stale value at once while another
+  // caller computes, set `wait` to 0.
   //
-  // A value counts as stale if it expires within `stale_for`. All users of a key must therefore
-  // have the same `stale_for`, and a value that Set has stored with a shorter TTL is stale from the
-  // start.
-  // Errors: even if there is a stale value, the call fails if its computation fails, and with
-  //   kPermissionDenied or IsMisconfigured.
+  // GetOrCompute treats a value as stale if its remaining TTL in Redis is within `stale_for`. All
+  // callers must therefore use the same `stale_for` for a key. If you store a value with Set and a
+  // TTL of at most `stale_for`, that value is stale from the start.
+  // Errors: the stale value does not hide every error. The call still fails if its own computation
+  //   fails, if Redis denies access (kPermissionDenied), or if the lock client's configuration does
+  //   not fit the servers (IsMisconfigured(status) is true).
   std::chrono::milliseconds stale_for{0};
 
-  // How long to wait while another caller computes the value, from 0 to kWaitForever.
+  // How long GetOrCompute waits while another caller computes the value, from 0 to kWaitForever.
+  // When the time runs out, the call returns the stale value if there is one, and fails otherwise.
   std::chrono::milliseconds wait{5'000};
 
   // The TTL of the lock that is held during the computation. The lock is extended automatically
   // until the computation ends, so this TTL is how long a crashed process can block the others.
   std::chrono::milliseconds lock_ttl{10'000};
 
-  // The longest time for which the computation's lock is extended, after which another process may
-  // compute the value. 0 means no limit, so a computation that hangs blocks all other processes.
+  // How long a computation may keep extending its lock. After that, the lock expires, and another
+  // process may compute the value. 0 means no limit, so a computation that hangs blocks the key in
+  // all other processes.
   std::chrono::milliseconds max_hold{0};
 
-  // Whether this call fails too if the computation that it waits for fails. This applies only to a
-  // computation in this cache or a copy of it. Without the option, the waiting callers compute one
-  // after another, and the last of them may run out of `wait`.
+  // Whether a call that is waiting for another caller's computation returns that computation's
+  // error, instead of computing the value itself. Errors are shared only within one Cache object
+  // and its copies. Without this option, the waiting callers compute one after another, and the
+  // last of them may run out of `wait`.
   //
   // Errors are not stored, so other processes and later calls compute again. An error is never
   // shared if the computing call was cancelled, threw an exception or lost its lock, or if it
-  // detected that the key was written meanwhile (see `Cache::GetOrCompute`).
+  // detected that the key was written during the computation.
   //
   // Do not combine this option with `stale_for`, because a waiting caller then gets the shared
   // error even if there is a stale value.

@@ -55,8 +55,8 @@ class CommandWord {
 
 }  // namespace detail
 
-// A Redis command, which consists of words: its name, and arguments of arbitrary bytes. Functions
-// that take a Command accept the words in braces:
+// A Redis command with its arguments, which may have any bytes. The command's name and each
+// argument are called its words. Functions that take a Command accept the words in braces:
 //
 //   client.Execute({"SET", key, value, "PX", 1500})
 //   client.Execute(Command("MGET").AddAll(keys))
@@ -66,7 +66,7 @@ class CommandWord {
 // value. Text in a char array ends at the first zero byte. A Command copies its words.
 class Command {
  public:
-  // Makes an empty command, which cannot be executed until you add words to it.
+  // Makes an empty command, which cannot be executed until you give it a name with Add.
   Command() = default;
 
   // Makes a command from its name and arguments, which may be strings or numbers.
@@ -76,35 +76,36 @@ class Command {
     AddWords(words);
   }
 
-  // Makes a command from a list of words, of which the first is the command's name.
+  // Makes a command from a list of strings, which are its name followed by its arguments.
   explicit Command(std::span<const std::string_view> words) { AddWords(words); }
 
-  // Makes a command from a vector of strings, of which the first is the command's name. This is a
-  // template so that `Command({"GET", key})` does not create a vector from two iterators.
+  // Makes a command from a vector of strings, which are its name followed by its arguments. The
+  // constructor is a template only to keep the compiler from converting braces, as in
+  // `Command({"GET", key})`, to a vector.
   template <std::same_as<std::vector<std::string>> Words>
   explicit Command(const Words& words) {
     AddWords(words);
   }
 
-  // Makes an independent copy of all words.
+  // Makes an independent copy of another command, with all its arguments.
   Command(const Command&) = default;
 
-  // Replaces the words with copies of those of another command.
+  // Replaces this command with an independent copy of another command.
   Command& operator=(const Command&) = default;
 
-  // Takes the words of `other`, which becomes empty.
+  // Takes the name and arguments of `other`, which becomes empty.
   Command(Command&& other) noexcept
       : body_(std::exchange(other.body_, {})), size_(std::exchange(other.size_, 0)) {}
 
-  // Replaces the words with those of `other`, which becomes empty.
+  // Replaces this command with the name and arguments of `other`, which becomes empty.
   Command& operator=(Command&& other) noexcept {
     body_ = std::exchange(other.body_, {});
     size_ = std::exchange(other.size_, 0);
     return *this;
   }
 
-  // Appends strings or numbers as arguments, and returns this command. It is safe to pass a view of
-  // one of this command's own words.
+  // Appends strings or numbers as arguments, and returns this command. It is safe to pass a
+  // string_view that points into this command, such as the result of word().
   template <detail::CommandArgument... Arguments>
   Command& Add(const Arguments&... arguments) & {
     // A copy, since a word of this command moves when the command grows.
@@ -119,7 +120,7 @@ class Command {
   }
 
   // Appends each element of a container, or each key and value of a map, and returns this command.
-  // The elements must not be views of this command's own words.
+  // The elements must not point into this command, so do not pass the result of its own words().
   template <class Range>
   Command& AddAll(const Range& arguments) & {
     for (const auto& argument : arguments) {
@@ -141,14 +142,14 @@ class Command {
     return std::move(AddAll(arguments));
   }
 
-  // Returns the number of words, which counts the name as well as the arguments.
+  // Returns the number of arguments, plus 1 for the command's name. An empty command has size 0.
   std::size_t size() const { return size_; }
 
-  // Returns whether the command has no words, not even a name.
+  // Returns whether the command has neither a name nor arguments.
   bool empty() const { return size_ == 0; }
 
-  // Returns word `i`, where word 0 is the command's name, or "" if there is no such word. This
-  // takes O(i) time. The view is valid until the command is changed.
+  // Returns the command's name if `i` is 0, and otherwise argument `i`, or "" if there is no such
+  // argument. This takes O(i) time. The view is valid until the command is changed.
   std::string_view word(std::size_t i) const;
 
   // Returns the name and all arguments. The views are valid until the command is changed.
@@ -167,7 +168,7 @@ class Command {
   // Returns the size of the command in the wire format of Redis (RESP), in bytes.
   std::size_t encoded_size() const;
 
-  // Returns whether both commands have the same words, byte for byte.
+  // Returns whether both commands have the same name and arguments, byte for byte.
   friend bool operator==(const Command&, const Command&) = default;
 
  private:

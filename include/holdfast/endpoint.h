@@ -13,10 +13,11 @@
 
 namespace holdfast {
 
-// The client options that the query parameters of a URL can set. A field that is empty or 0 is not
-// set. The other fields replace the client's options, for all its servers. Creating a client fails
-// with kInvalidArgument if two URLs have different values, or if a URL and the client's TlsOptions
-// name different files.
+// The client options that a URL sets through query parameters, such as `?socket_timeout=0.5`. A
+// field is empty or 0 if the URL lacks the parameter. A parameter overrides the corresponding
+// option of the client for all its servers, not only for the server in that URL. Creating a client
+// therefore fails with kInvalidArgument if two of its URLs give one setting different values. It
+// also fails if a URL and the client's TlsOptions name different files for the same purpose.
 struct UrlSettings {
   // The name that CLIENT LIST shows for the connections, from a parameter such as `client_name`.
   std::string client_name = {};
@@ -37,9 +38,10 @@ struct UrlSettings {
   std::string key_file = {};
 
   // For development only: lets an empty, flushed or restarted server grant locks at once. Normally,
-  // locks and jobs first wait, because such a server may have lost locks that are still in use.
-  // With this setting, a flush or restart can give a lock two holders, among all clients of the
-  // server. A lock client accepts it only if it has a single, independent server.
+  // Holdfast waits before it uses a server in that state, because the server may have lost locks
+  // that are still in use. With this setting (`?disposable=true`), two clients can hold the same
+  // lock after a flush or restart, even clients that do not use the setting. It is allowed only if
+  // the lock client has exactly one server, and no cluster or Sentinel group.
   bool disposable = false;
 
   // Returns whether all fields are equal.
@@ -64,7 +66,8 @@ struct Endpoint {
   // The ACL user, or empty for the server's default user.
   std::string username = {};
 
-  // The user's password. If it and `username` are both empty, the client sends no AUTH command.
+  // The user's password. If the password and `username` are both empty, the client sends no AUTH
+  // command.
   std::string password = {};
 
   // The number of the database to select.
@@ -73,9 +76,10 @@ struct Endpoint {
   // The client options that the URL's query parameters set.
   UrlSettings settings = {};
 
-  // For a server that the client has discovered in a TLS cluster, the host name in the URL that led
-  // to it. If `host` is an IP address, the server's certificate may be for this name instead. The
-  // client sets this field itself, and it is not part of a URL.
+  // Leave this field empty, because the client sets it itself for the servers of a TLS cluster. It
+  // is the host name in the cluster URL that you configured, and through which the client
+  // discovered this server. If the cluster announces this server by IP address, the client also
+  // accepts a certificate for `seed_host`. The field is not part of a URL.
   std::string seed_host = {};
 
   // Returns the address for messages: host:port, with an IPv6 address in brackets, or unix:/path.
@@ -85,9 +89,10 @@ struct Endpoint {
   friend bool operator==(const Endpoint&, const Endpoint&) = default;
 };
 
-// A function that translates the address that a cluster or a Sentinel announces for a server into
-// an address that the client can reach. Use it behind NAT or a tunnel. It is called on the client's
-// executor, and must not block, throw, or use the client.
+// A function that translates server addresses, for a cluster or Sentinel group behind NAT or a
+// tunnel. It gets the address that the cluster or a Sentinel announces for a server, and returns an
+// address that the client can reach. The function is called on the client's executor, and must not
+// block, throw, or use the client.
 using NodeAddressMap = std::function<Endpoint(const Endpoint& announced)>;
 
 // Parses the URL of a Redis server. It must have one of these forms:
@@ -108,11 +113,12 @@ using NodeAddressMap = std::function<Endpoint(const Endpoint& announced)>;
 //   in the path       `@`, `%` and `?` (%3F)
 //   in a parameter    `@`, `%`, `&` (%26), `+` (%2B) and `#` (%23)
 //
-// Errors: kInvalidArgument names the invalid part and the problem, and never shows the password.
+// Errors: kInvalidArgument for an invalid URL. The message names the invalid part and the problem,
+//   and never shows the password.
 absl::StatusOr<Endpoint> ParseUrl(std::string_view url);
 
-// Returns the URL that ParseUrl reads as `endpoint`. The URL contains the password, so do not log
-// it.
+// Formats `endpoint` as a URL, which ParseUrl can read back. The URL contains the password, so do
+// not log it.
 std::string FormatUrl(const Endpoint& endpoint);
 
 // Returns `url` in a form that is safe to log, with `***` in place of the password. The URL may be

@@ -15,10 +15,12 @@
 //
 // Reply: an array of two integers. These are 1 and the given fencing token if the value was
 //   written, or 0 and the newest token if the given one is older and nothing was changed.
-// Errors: nothing is changed if the fencing token is 0 (a lock without fencing) or not below 2^53,
-//   if the TTL is not positive, or if another program wrote to the key `<key>:fence`.
-// Retries: a fencing token may be used for many writes. It does not put the writes of one holder in
-//   order, so repeat only the last write.
+// Errors: Redis replies with an error, and changes nothing, if the fencing token is 0 (a lock
+//   without fencing) or not below 2^53, if the TTL is not positive, or if another program wrote to
+//   the key `<key>:fence`.
+// Retries: a fencing token may be used for many writes. The check cannot tell in which order one
+//   holder made its writes, so retry only your latest write. A retry of an earlier write would
+//   overwrite the later value.
 // Keys: the newest fencing token is in the key `<key>:fence`, so that the data stays a plain string
 //   for its readers, and may expire. That key has no expiry, and must be neither deleted nor
 //   evicted (no `allkeys-…` policy), because a store that loses the newest token accepts all old
@@ -40,8 +42,8 @@
 //     ON CONFLICT (id) DO UPDATE SET value = EXCLUDED.value, fence = EXCLUDED.fence
 //     WHERE report.fence <= EXCLUDED.fence;
 //
-// Do not delete rows, because the token would be deleted as well. Mark them as deleted by such an
-// UPDATE.
+// Do not delete rows, because the token would be deleted as well. Instead, mark a row as deleted
+// with the UPDATE above.
 #ifndef HOLDFAST_FENCED_SET_H_
 #define HOLDFAST_FENCED_SET_H_
 
@@ -57,7 +59,8 @@ namespace holdfast {
 // A SET that Redis refuses if a newer holder of the lock has already written the key. Pass it to
 // FencedSetCommand.
 struct FencedSet {
-  // The Redis key to set, which may contain any bytes. On a cluster, it needs a hash tag.
+  // The Redis key to set, which may contain any bytes. On a cluster, give it a hash tag, as in
+  // `{report}`, because the write also uses the key `<key>:fence`, which must be in the same slot.
   std::string key = {};
 
   // The string to store, which may contain any bytes.
@@ -70,13 +73,17 @@ struct FencedSet {
   std::optional<std::chrono::milliseconds> ttl = {};
 };
 
-// Returns the Redis command for a fenced write, as a list of arguments for any Redis client. It is
-// an EVAL with the whole script (2 KB), so it works even if the server has not cached the script.
+// Returns a Redis command that sets a key, unless a newer holder of the lock has already written
+// it. The command is a list of arguments, which you can send with any Redis client. It is an EVAL
+// with the whole script (2 KB), so it works even if the server has not cached the script.
+// Reply: an array of two integers. The first is 1 if the value was written, and 0 if your fencing
+//   token was too old. The second is the newest fencing token of the key.
 std::vector<std::string> FencedSetCommand(const FencedSet& write);
 
-// Returns the command of FencedSetCommand as a shorter EVALSHA, which has only the script's SHA-1.
-// If the server does not know the script (at the first use, and after a restart), its error begins
-// with NOSCRIPT. Then send FencedSetCommand once.
+// Returns a shorter form of FencedSetCommand's command, an EVALSHA that has only the script's
+// SHA-1. If the server has not cached the script, as at the first use and after a restart, it
+// replies with a NOSCRIPT error. In that case, send the command of FencedSetCommand, which also
+// caches the script.
 std::vector<std::string> FencedSetShaCommand(const FencedSet& write);
 
 // Returns `<key>:fence`, the Redis key that stores the newest fencing token for `key`.

@@ -40,14 +40,15 @@ struct RedisNode;
 class Watch;
 
 // An asynchronous client for ordinary commands to one Redis server or a cluster. Copies are cheap,
-// and share the connections. The connections close when the last copy, Watch and Subscription have
-// been destroyed, and unfinished commands then fail. Call Quit() to let them finish first.
+// and share the connections. The connections close when you have destroyed all copies of the
+// client, and all its Watch and Subscription objects. Unfinished commands then fail, so call Quit()
+// first to let them finish.
 //
-// Connections: all copies share one connection to each server. Commands that you start in the same
-//   turn of the executor are sent in order, in a single write. If a connection breaks, the commands
-//   that were already sent fail at once with MayHaveBeenExecuted, because nobody knows whether they
-//   were executed. Unsent commands wait for the next connection, each until its deadline. The
-//   client never sends a command twice by itself.
+// Connections: all copies share one connection to each server. Commands that you start in a row,
+//   before the executor gets to send them, are sent in order and in a single write. If a connection
+//   breaks, the commands that were already sent fail at once. Nobody knows whether the server
+//   executed them, so MayHaveBeenExecuted(status) is true. Unsent commands wait for the next
+//   connection, each until its time limit. The client never sends a command twice by itself.
 //
 // Clusters: a command goes to the server that has its keys, and follows redirections. If the keys
 //   of MGET, MSET, DEL, EXISTS, UNLINK or TOUCH are in several slots, the command is split, and is
@@ -55,23 +56,32 @@ class Watch;
 //   (CROSSSLOT). A command without a key goes to any master. To send it to every server, use
 //   Nodes().
 //
-// Errors: an error reply becomes a status, as holdfast/redis_errors.h describes. A call fails with
+// Errors: if the server replies with an error, the call fails, and GetRedisError(status) returns
+//   the server's error (holdfast/redis_errors.h lists the status codes). A call fails with
 //   kInvalidArgument if its command is empty, or would change the state of the shared connection,
 //   as SUBSCRIBE, MULTI, SELECT and AUTH do.
 //
-// Time: each operation ends within the command timeout, plus `offline_timeout` if that is set.
+// Time: each operation ends within `RedisOptions::command_timeout`, plus `offline_timeout` if that
+//   is set.
 // Cancellation: no operation can be cancelled.
-// Threads: any member may be called from any thread, and the executor may have many threads.
-//   Handlers of Execute() that have no associated executor are called one after another, so a
-//   handler that blocks holds up the client.
+// Threads: any member may be called from any thread, and the executor may have many threads. The
+//   callbacks of Execute() run one after another, unless you bind them to another executor, so a
+//   callback that blocks holds up the client.
+//
+// Completion: the last argument of an operation is an Asio completion token, such as a callback or
+//   use_awaitable. Errors are returned as values, and are not thrown.
+// Lifetime: a client must not outlive the context of its executor. A child of fork(2) must create
+//   its own, because operations on the parent's object fail with kFailedPrecondition.
+// Compilers: with gcc 12 and `co_await`, put a lambda or a braced struct in a variable first if it
+//   owns memory.
 //
 // The rules of `Client` (holdfast/client.h) on completion tokens, lifetime, fork(2) and gcc 12
-// apply here too.
+// apply here in full.
 class Redis {
  public:
-  // Checks the options, reads the TLS certificates, and starts to connect. It does not wait for the
-  // connection. If you need to wait, send a PING.
-  // Errors: kInvalidArgument names the invalid option.
+  // Creates a client, and starts to connect in the background. It checks the options and reads the
+  // TLS certificates first. If you need to wait for the connection, send a PING.
+  // Errors: kInvalidArgument if an option is invalid. The message names the option.
   static absl::StatusOr<Redis> Create(asio::any_io_executor executor, RedisOptions options);
 
   // Sends one command, such as `{"GET", key}`, and returns its reply.
@@ -85,20 +95,23 @@ class Redis {
   template <ASIO_COMPLETION_TOKEN_FOR(void(std::vector<absl::StatusOr<Reply>>)) CompletionToken>
   auto Pipeline(Batch batch, CompletionToken&& completion_token) const;
 
-  // Executes a batch as a transaction (MULTI and EXEC). The server executes all of the commands or
-  // none, with no commands of other clients in between.
+  // Sends a batch between MULTI and EXEC, so that the server executes it with no commands of other
+  // clients in between. Returns one reply for each command.
   // Signature: void(absl::StatusOr<std::vector<Reply>>).
-  // Results: Redis does not roll back. If one command fails during the execution, the others still
-  //   take effect and the call succeeds, so check the status() of each reply.
-  // Errors: kAborted if the server rejected a command before the execution, and so executed none.
-  //   MayHaveBeenExecuted if the ACL does not allow MULTI, because the server then executes the
-  //   commands one by one, without a transaction.
+  // Results: check the status() of each reply, even if the call succeeds. Redis does not roll back,
+  //   so if one command fails while it runs (WRONGTYPE, for example), the others still take effect.
+  // Errors:
+  //   - If the server refuses to queue a command, such as an unknown one, it executes none of them,
+  //     and the call fails with kAborted.
+  //   - If the user lacks the ACL permission for MULTI, the server executes the commands one by
+  //     one, without a transaction. The call then fails, and MayHaveBeenExecuted(status) is true.
   // Limits: on a cluster, all keys must be in one slot.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<Reply>>)) CompletionToken>
   auto Transaction(Batch batch, CompletionToken&& completion_token) const;
 
-  // Sends WATCH on a separate connection, and returns a Watch whose transaction is executed only if
-  // the keys have not changed.
+  // Starts to watch keys for an optimistic transaction (WATCH), on a separate connection. Read the
+  // keys through the returned Watch, and then call its Transaction, which is executed only if none
+  // of the keys has changed meanwhile.
   // Signature: void(absl::StatusOr<Watch>).
   // Limits: on a cluster, all keys must be in one slot.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Watch>)) CompletionToken>
@@ -126,9 +139,9 @@ class Redis {
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<RedisNode>>)) CompletionToken>
   auto Nodes(CompletionToken&& completion_token) const;
 
-  // Returns whether the client is connected or is trying to connect. This differs from `isOpen` in
-  // node-redis, which is documented as false while the client connects. The equivalent of `isOpen`
-  // is is_connected().
+  // Returns whether the client is connected or is trying to connect. If you come from node-redis,
+  // note that its `isOpen` is documented as false while the client connects, and so corresponds to
+  // is_connected() instead.
   bool is_open() const;
 
   // Returns whether the socket is open, even if the client is still logging in. On a cluster, this
@@ -139,7 +152,8 @@ class Redis {
   // ready when its topology is known and at least one of its servers is ready.
   bool is_ready() const;
 
-  // Refuses new commands, waits for pending commands, and closes the connections.
+  // Closes the client gracefully. It refuses new commands, waits for the pending commands, and then
+  // closes the connections.
   // Signature: void(absl::Status).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Quit(CompletionToken&& completion_token) const;
@@ -185,7 +199,7 @@ struct RedisNode {
   // Whether a server is a master or a replica.
   using Role = RedisRole;
 
-  // The server's address, as host:port or unix:/path (see `Endpoint::name`).
+  // The server's address, as host:port or unix:/path.
   std::string address = {};
 
   // The server's node ID in its cluster. Empty if it is not part of a cluster.
@@ -206,7 +220,8 @@ struct RedisNode {
 // `Redis::WatchKeys` again.
 //
 // A Watch has its own connection, and does not reconnect. If the connection breaks, all further
-// calls fail. The rules of `Redis` on errors, time, cancellation and threads apply here too.
+// calls fail. As with `Redis`, calls may come from any thread, end within the same time limit,
+// report errors in the same way, and cannot be cancelled.
 class Watch {
  public:
   // Takes over the connection and the watched keys of another Watch.
@@ -218,14 +233,16 @@ class Watch {
   // Stops watching the keys, and closes the connection that was opened for them.
   ~Watch() = default;
 
-  // Sends one command on this Watch's connection, for example to read the watched keys. It rejects
-  // the same commands as `Redis::Execute`.
+  // Sends one command on this Watch's connection, for example to read the watched keys. Like
+  // `Redis::Execute`, it fails with kInvalidArgument for a command that would change the
+  // connection's state, such as MULTI, SELECT or SUBSCRIBE.
   // Signature: void(absl::StatusOr<Reply>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Reply>)) CompletionToken>
   auto Execute(Command command, CompletionToken&& completion_token) const;
 
-  // Executes a batch as `Redis::Transaction` does, unless a watched key has changed. In that case,
-  // nothing is executed, and the result is nullopt.
+  // Executes a batch between MULTI and EXEC, and returns one reply for each command. If a watched
+  // key has changed, nothing is executed, and the result is nullopt. As with `Redis::Transaction`,
+  // a command that fails does not undo the others, so check the status() of each reply.
   // Signature: void(absl::StatusOr<std::optional<std::vector<Reply>>>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::optional<std::vector<Reply>>>))
                 CompletionToken>

@@ -37,8 +37,8 @@
 
 namespace holdfast {
 
-// An error reply of a Redis server. If the server quoted the command's arguments, they are left
-// out.
+// An error reply of a Redis server. Some errors of Redis quote the command's arguments, and the
+// client removes those arguments from the text.
 struct RedisError {
   // The error code, such as "WRONGTYPE", "ERR" or "NOSCRIPT". Empty if the server gave none.
   std::string code = {};
@@ -50,9 +50,10 @@ struct RedisError {
 // Returns the server's error reply that caused `status`, or nullopt if there was no such reply.
 std::optional<RedisError> GetRedisError(const absl::Status& status);
 
-// Returns whether the server may have executed the command although the call failed. The command
-// was sent, at least in part, but no reply came, because the connection was lost, the time ran out,
-// or the client was disconnected.
+// Returns whether the server may have executed the command although the call failed, so that
+// sending it again could execute it twice. This is the case if the command was sent, at least in
+// part, but no reply came: the connection was lost, the time ran out, or the client was
+// disconnected.
 bool MayHaveBeenExecuted(const absl::Status& status);
 
 // Returns whether the command was certainly not executed, so that it is safe to send it again.
@@ -60,8 +61,9 @@ bool MayHaveBeenExecuted(const absl::Status& status);
 bool WasNotSent(const absl::Status& status);
 
 // Returns whether the command failed because no server replied: the server could not be reached,
-// the connection was lost, or the time ran out. In that case, MayHaveBeenExecuted or WasNotSent is
-// true as well. The result is false for error replies such as LOADING.
+// the connection was lost, or the time ran out. One of the functions MayHaveBeenExecuted and
+// WasNotSent then returns true as well, and tells you whether a retry is safe. The result is false
+// for error replies such as LOADING.
 bool IsUnreachable(const absl::Status& status);
 
 }  // namespace holdfast

@@ -50,35 +50,38 @@ class ReconnectDecision {
   absl::Status error_;
 };
 
-// A function that decides whether and when to reconnect after a connection, or an attempt to
-// connect, has failed. That includes the very first attempt. `retries` is 0 at the first failure
-// since the connection was last ready, and `cause` is the present failure.
+// A function that decides whether and when to reconnect. The client calls it when a connection
+// breaks or an attempt to connect fails, including the very first attempt. `cause` is the error,
+// and `retries` is the number of retries so far, which returns to 0 whenever the connection is
+// ready.
 //
-// The function is also called when the server has become a replica. If it gives up then, the client
-// keeps that connection.
+// The client also calls it when the connected server has become a replica, in order to reconnect to
+// the new master. If the function gives up in that case, the client stays connected to the replica.
 // Threads: it runs on the client's executor, one call at a time, and must not block or throw.
 using ReconnectStrategy = std::function<ReconnectDecision(int retries, const absl::Status& cause)>;
 
-// Returns a strategy that gives up at the first failure, even that of the first attempt to connect.
+// Returns a reconnect strategy that never retries. The client gives up when its connection breaks,
+// and also if its first attempt to connect fails.
 ReconnectStrategy NeverReconnect();
 
-// Returns a strategy that always tries again after the same `pause`, and never gives up.
+// Returns a reconnect strategy that always tries again after the same `pause`, and never gives up.
 ReconnectStrategy ReconnectAfter(std::chrono::milliseconds pause);
 
-// Returns a strategy that doubles its pause after each failure, from `least` up to `most`, and
-// never gives up. `most` is capped at a day. Each pause is shortened at random by up to a half, so
-// that clients that lost a server together do not all reconnect at once.
+// Returns a reconnect strategy that doubles its pause after each failure, from `least` up to
+// `most`, and never gives up. `most` is capped at a day. Each pause is shortened at random by up to
+// a half, so that clients that lost a server together do not all reconnect at once.
 ReconnectStrategy ReconnectWithBackoff(
     std::chrono::milliseconds least = std::chrono::milliseconds(50),
     std::chrono::milliseconds most = std::chrono::milliseconds(2'000));
 
-// A change in the state of a connection, as `RedisOptions::on_event` receives it. The order is
+// A change in the state of a connection, as `RedisOptions::on_event` receives it. The events of a
+// server come in this order, where the part in brackets repeats for each reconnection:
 //
 //   connect, ready [, error, reconnecting, connect, ready]… , end
 //
-// where an error may come instead of any connect or ready. `end` comes once for each server: after
-// Quit() or Disconnect(), when the last copy of the client is destroyed, or when the reconnect
-// strategy gives up.
+// If an attempt fails, `error` comes in place of its `connect` or `ready`. `end` comes once for
+// each server: after Quit() or Disconnect(), when the last copy of the client is destroyed, or when
+// the reconnect strategy gives up.
 struct ConnectionEvent {
   // The things that can happen to a connection.
   enum class Kind {
@@ -98,14 +101,14 @@ struct ConnectionEvent {
   // What has happened to the connection.
   Kind kind = Kind::kConnect;
 
-  // The server's address, as host:port or unix:/path (see `Endpoint::name`).
+  // The server's address, as host:port or unix:/path.
   std::string server = {};
 
   // Why the connection failed or ended. It is OK for kConnect and kReady.
   absl::Status error = {};
 
-  // For kReconnecting, the number of the coming attempt. It starts at 1 again each time that the
-  // connection has been ready.
+  // For kReconnecting, the number of the coming attempt, counted from 1. The count starts again
+  // after each successful connection.
   int retries = 0;
 
   // For kReconnecting, the time until the next attempt. Otherwise 0.
@@ -118,18 +121,22 @@ const char* EventName(ConnectionEvent::Kind kind);
 // The options of a client for ordinary Redis commands. `Redis::Create` fails with kInvalidArgument
 // if one is out of range.
 struct RedisOptions {
-  // The URL of a single server, such as "redis://localhost" (see holdfast/endpoint.h). If it is
-  // set, it overrides all fields of `server`, even those that the URL does not mention.
+  // The URL of a single server, such as "redis://user:password@host:6379/0", in any form that
+  // ParseUrl accepts. If it is set, it overrides all fields of `server`, even those that the URL
+  // does not mention.
   std::string url = {};
 
-  // The address and credentials of a single server, which are used if `url` is empty. With
-  // `cluster`, it supplies the default credentials and TLS setting.
+  // The address and credentials of a single server, which are used if `url` is empty. If you set
+  // `cluster`, this field only supplies the default credentials and TLS setting for the cluster's
+  // servers.
   Endpoint server = {};
 
   // The URLs of up to 100 servers of a Redis Cluster, which the client asks for the topology one
-  // after another. If you set this, leave `url` empty. All servers get the user, the password and
-  // the TLS setting of `server`, unless `cluster_credentials` or the listed URL through which the
-  // cluster was found has others.
+  // after another. If you set this, leave `url` empty.
+  //
+  // The client logs in to all servers with the credentials in the URL whose server supplied the
+  // topology, or with those of `server` if that URL has none. `cluster_credentials` overrides both.
+  // All connections use TLS if `server` or any of these URLs does.
   std::vector<std::string> cluster = {};
 
   // The user and password for individual servers of a cluster. Each key is a server's "host:port"
@@ -140,17 +147,17 @@ struct RedisOptions {
   // reach, for example behind NAT. If it is empty, the announced addresses are used.
   NodeAddressMap node_address = {};
 
-  // How many MOVED and ASK redirections one command may follow, from 0 to 1000. Other failures in a
-  // changing cluster (TRYAGAIN, CLUSTERDOWN, or a server that is gone) are retried until the
-  // command's deadline.
+  // How many MOVED and ASK redirections one command may follow, from 0 to 1000. This limit does not
+  // apply to other temporary failures of a cluster (TRYAGAIN, CLUSTERDOWN, or a server that is
+  // gone), which the client retries until the command times out.
   int max_redirections = 16;
 
-  // Whether read-only commands on a cluster go to the master and the replicas of their slot in
-  // turn. Replicas may return older data.
+  // Whether to spread read-only commands on a cluster over the master and the replicas of the key's
+  // slot, in rotation. Replicas may return older data. If this is false, only masters get commands.
   bool read_from_replicas = false;
 
-  // The certificates and other settings for TLS connections. They do not turn TLS on, which takes a
-  // `rediss://` URL or `Endpoint::tls`.
+  // The certificates and other settings for TLS connections. Setting them does not turn TLS on. For
+  // that, use a `rediss://` URL or set `server.tls`.
   TlsOptions tls = {};
 
   // The name under which the connections appear in CLIENT LIST, or empty for none. It must be
@@ -162,12 +169,14 @@ struct RedisOptions {
 
   // The time limit for each command, from the call to its result, between 1 ms and 1 h. If a server
   // does not reply to a command within this time, the client closes the connection and opens it
-  // again. A blocking command such as BLPOP must therefore have a shorter timeout. It also holds up
-  // all other commands on the connection, so use a separate client for it.
+  // again. If you send a blocking command such as BLPOP, its own timeout must therefore be shorter
+  // than this limit. Use a separate client for blocking commands, because they hold up all other
+  // commands on the connection.
   std::chrono::milliseconds command_timeout{5'000};
 
   // How long a connection may be idle before the client tests it with a PING, from 10 ms to 24 h. 0
-  // turns the test off. A dead connection is noticed when the PING reaches the command timeout.
+  // turns the test off. If the PING gets no reply within `command_timeout`, the client treats the
+  // connection as broken.
   std::chrono::milliseconds ping_interval{0};
 
   // How long a connection may be idle before the kernel tests it with TCP keep-alive, up to 24 h. 0
@@ -182,8 +191,9 @@ struct RedisOptions {
   // ReconnectWithBackoff(), which never gives up.
   ReconnectStrategy reconnect = {};
 
-  // Whether commands wait while the connection is not ready, each until its own deadline. If this
-  // is false, such commands fail at once, even before the first connection has been made.
+  // Whether commands wait while the connection is not ready, each until it times out. If this is
+  // false, a command fails at once unless the connection is ready. That includes commands that you
+  // send just after creating the client.
   bool offline_queue = true;
 
   // The most commands that may wait for a connection. Further commands fail with
@@ -191,8 +201,8 @@ struct RedisOptions {
   std::size_t max_queued = 100'000;
 
   // How much longer than `command_timeout` a command may wait for a connection, from 0 to 24 h.
-  // With 0, a command fails after `command_timeout` if the server is down. With a long time, it
-  // waits for the next connection, as in node-redis.
+  // With 0, a command fails after `command_timeout` if the server is down. Set a long time if
+  // commands should wait out an outage, as they do in node-redis.
   std::chrono::milliseconds offline_timeout{0};
 
   // The most bytes that all strings of one reply may have together, from 1 KiB to 512 MiB. A larger
@@ -204,9 +214,9 @@ struct RedisOptions {
   std::size_t max_reply_elements = std::size_t{1} << 20;
 
   // A callback that is notified when a connection opens, becomes ready, fails or ends. It runs on
-  // the client's executor, one call at a time, with no mutex held, and never inside one of your
-  // calls to the client. It must not throw. It must not own a copy of the client either, because
-  // the client would then never be destroyed.
+  // the client's executor, one call at a time. It may call the client, because it never runs inside
+  // one of your calls or with a mutex held. The callback must not throw. It must not own a copy of
+  // the client either, because the client would then never be destroyed.
   std::function<void(const ConnectionEvent&)> on_event = {};
 
   // Whether `on_event` gets kConnect as soon as an attempt to connect starts, which is how
@@ -218,8 +228,9 @@ struct RedisOptions {
   // failover can lose the last writes, and fails the commands that are in progress.
   std::optional<SentinelGroup> sentinel = {};
 
-  // A provider of credentials that change over time (holdfast/credentials.h). It replaces the
-  // passwords in all other options, and cannot be combined with `cluster_credentials`.
+  // A function that supplies credentials that change over time, such as `PasswordFromFile(path)`
+  // for a rotated password. If you set it, it replaces the Redis servers' passwords in all other
+  // options, and `cluster_credentials` must be empty.
   CredentialsProvider credentials = {};
 };
 

@@ -26,8 +26,8 @@ struct ReplyConverter;
 
 // The reply to a Redis command, or an element of an array reply. It is immutable, and cheap to
 // copy, because copies and elements share their memory. Several threads may read it at once. Every
-// accessor is safe on every type of reply: on the wrong type, it returns "", 0, no elements, or
-// nil.
+// accessor is safe on every type of reply: for example, text() of an integer is "", integer() of a
+// string is 0, and a reply that is not an array has no elements.
 //
 //   for (const Reply& name : reply) std::cout << name.text();
 //   auto fields = reply.As<std::map<std::string, std::string>>();
@@ -76,7 +76,7 @@ class Reply {
   // Returns which of the Redis protocol's types this reply has.
   Type type() const { return node_.type; }
 
-  // Returns whether the reply is nil, as that of GET is for a missing key.
+  // Returns whether the reply is nil, which GET returns for a missing key, for example.
   bool is_nil() const { return type() == Type::kNil; }
 
   // Returns whether the reply is an integer. A string of digits does not count.
@@ -94,7 +94,7 @@ class Reply {
   // Returns whether the reply is an array, even an empty one.
   bool is_array() const { return type() == Type::kArray; }
 
-  // Returns whether the reply is the status OK, as that of a successful SET is.
+  // Returns whether the reply is the simple string OK, which a successful SET returns, for example.
   bool is_ok() const { return is_status() && text() == "OK"; }
 
   // Returns the text of a string, a status or an error, and "" for any other reply. The view is
@@ -124,8 +124,8 @@ class Reply {
   // Returns the value of the first match, or nullopt if there is none.
   std::optional<Reply> Find(std::string_view field) const;
 
-  // Converts an error reply to a status (see holdfast/redis_errors.h). Returns OK for any other
-  // reply.
+  // Returns an error status if this is an error reply, and OK for any other reply. GetRedisError
+  // reads the server's error code, such as WRONGTYPE, from that status.
   absl::Status status() const;
 
   // Converts the reply to the C++ type T. This table shows the replies that each type accepts:
@@ -141,9 +141,10 @@ class Reply {
   //   std::vector<std::pair<K, V>>   in a map, the last value of a repeated key counts
   //   Reply                          any reply, even an error
   //
-  // Errors: an error reply, even within an array, becomes its status. kOutOfRange if T cannot hold
-  //   the number. kInvalidArgument if the reply cannot be converted to T, with the reply in the
-  //   message.
+  // Errors:
+  //   - If the reply or one of its elements is an error reply, the result is that reply's status().
+  //   - kOutOfRange if a number does not fit into T.
+  //   - kInvalidArgument if the reply cannot be converted to T. The message shows the reply.
   template <class T>
   absl::StatusOr<T> As() const {
     return detail::ReplyConverter<T>::Convert(*this);
@@ -187,7 +188,7 @@ class Reply::Iterator {
   // The type of the distance between two iterators.
   using difference_type = std::ptrdiff_t;
 
-  // The pointer type, which is void because elements are returned by value.
+  // The iterator's pointer type, which is void because elements are returned by value.
   using pointer = void;
 
   // The result of dereferencing, which is a cheap copy of the element.

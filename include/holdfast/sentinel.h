@@ -19,15 +19,16 @@ namespace holdfast {
 
 // A master and its replicas, which the client finds through their Sentinels. The client connects to
 // the master that a majority of `sentinels` reports. It asks them again every 2 s, and so follows a
-// failover. For the settings that locks need, and for what a failover costs, see
-// docs/advanced/servers.md, Sentinel.
+// failover. Redis replicates asynchronously, so a failover can lose recent writes, including locks.
+// For the server settings that locks need, see docs/advanced/servers.md, Sentinel.
 struct SentinelGroup {
   // The master's name as given to `sentinel monitor`, in 1 to 256 printable ASCII characters
   // without spaces.
   std::string name = {};
 
-  // The URLs of all Sentinels of the group, 1 to 50. Write the port, which is usually 26379. The
-  // credentials and `rediss://` in a URL apply to the Sentinel, not to the Redis servers.
+  // The URLs of all Sentinels of the group, of which there may be 1 to 50. Include the port in each
+  // URL, as in "redis://host:26379". The credentials and `rediss://` in a URL apply to the
+  // Sentinel, not to the Redis servers.
   std::vector<std::string> sentinels = {};
 
   // The ACL user for the Redis servers (not the Sentinels), or empty for the default user.
@@ -39,24 +40,27 @@ struct SentinelGroup {
   // The number of the database to select on the master.
   int database = 0;
 
-  // Whether connections to the Redis servers use TLS, with the client's TlsOptions.
+  // Whether connections to the Redis servers (not the Sentinels) use TLS. The certificates come
+  // from the `tls` field of the client's options.
   bool tls = false;
 
-  // A function that supplies changing credentials for the Redis servers. If it is empty, the
-  // client's `credentials` apply.
+  // A function that supplies changing credentials for the Redis servers. If it is empty, the client
+  // uses the `credentials` function in its own options, or else `username` and `password`.
   CredentialsProvider credentials = {};
 
-  // The TLS settings for Sentinels whose URL begins with `rediss://`. With nullopt, the client's
-  // TlsOptions apply.
+  // The TLS settings for Sentinels whose URL begins with `rediss://`. With nullopt, the `tls` field
+  // of the client's options applies to the Sentinels too.
   std::optional<TlsOptions> sentinel_tls = {};
 
-  // A function that supplies changing credentials for the Sentinels. It is called with the first of
-  // `sentinels`, and its result is used for all of them. The client's `credentials` are never sent
-  // to Sentinels.
+  // A function that supplies changing credentials for the Sentinels. Its argument is always the
+  // first Sentinel in `sentinels`, and its result is used for all Sentinels. If it is empty, the
+  // credentials in their URLs apply. The `credentials` function in the client's own options is
+  // never used for Sentinels.
   CredentialsProvider sentinel_credentials = {};
 
-  // A function that translates the master's address as the Sentinels report it into an address that
-  // this client can reach, for example behind NAT. If it is empty, the address is used as reported.
+  // A function that translates the master's address, for example if the master is behind NAT. It
+  // gets the address that the Sentinels report, and returns an address that this client can reach.
+  // If the function is empty, the client uses the reported address.
   NodeAddressMap node_address = {};
 };
 

@@ -24,8 +24,8 @@
 // Slow handlers: a slow handler delays further messages, and the commands of its client. Messages
 //   then pile up in the server, which closes the connection if the client falls too far behind
 //   (client-output-buffer-limit). That causes a gap too. If you subscribe through the redis() of a
-//   lock client, its locks are extended between two messages, but not while a handler runs. So give
-//   slow handlers a separate BlockingRedis.
+//   lock client, a slow handler also delays the extension of that client's locks, which can happen
+//   only between two messages. So give slow handlers a separate BlockingRedis.
 #ifndef HOLDFAST_SUBSCRIPTION_H_
 #define HOLDFAST_SUBSCRIPTION_H_
 
@@ -57,14 +57,14 @@ class Channels {
   Channels(const First& first, const More&... more)  // NOLINT(google-explicit-constructor)
       : names_{std::string(std::string_view(first)), std::string(std::string_view(more))...} {}
 
-  // Makes a list of channel names from a vector. This is a template so that `Channels({"a", "b"})`
-  // does not create a vector from two iterators.
+  // Makes a list of channel names from a vector. The constructor is a template only to keep the
+  // compiler from converting braces, as in `Channels({"a", "b"})`, to a vector.
   template <std::same_as<std::vector<std::string>> Strings>
   Channels(Strings names)  // NOLINT(google-explicit-constructor)
       : names_(std::move(names)) {}
 
-  // Returns a list whose entries are glob patterns, as PSUBSCRIBE takes them. Examples are
-  // `Patterns("news.*")` and `Patterns({"a?", "b?"})`.
+  // Makes a list of glob patterns, to subscribe to all channels that match (PSUBSCRIBE). Examples
+  // are `Patterns("news.*")` and `Patterns({"a?", "b?"})`.
   static Channels Patterns(Channels patterns) {
     patterns.patterns_ = true;
     return patterns;
@@ -105,10 +105,10 @@ class SubscriptionHandler {
   //   - `on_gap` is called when the client has subscribed to all channels again after a lost
   //     connection. The messages in between were missed. Messages of the new connection may arrive
   //     before this call.
-  //   - `on_end` is called when no more messages will come, unless the Subscription has been
-  //     destroyed. Its status has the reason: the reconnect strategy gave up (a new subscription
-  //     tries again), the server now refuses a channel (kPermissionDenied), or Quit() or
-  //     Disconnect() was called (kCancelled).
+  //   - `on_end` is called when the subscription ends for any reason other than your destroying the
+  //     Subscription. Its status is kPermissionDenied if the server now refuses a channel, and
+  //     kCancelled after Quit() or Disconnect(). If the reconnect strategy has given up, the status
+  //     is the error with which it gave up, and subscribing again starts a new attempt to connect.
   template <std::invocable<const Message&> OnMessage>
   SubscriptionHandler(OnMessage on_message,  // NOLINT(google-explicit-constructor)
                       std::function<void()> on_gap = {},
@@ -117,18 +117,22 @@ class SubscriptionHandler {
         on_gap_(std::move(on_gap)),
         on_end_(std::move(on_end)) {}
 
-  // Returns whether `on_message` is an empty std::function. Subscribe rejects such a handler.
+  // Returns whether the handler has no message callback, because `on_message` was an empty
+  // std::function. `Redis::Subscribe` rejects an empty handler.
   bool empty() const { return !on_message_; }
 
-  // Calls `on_message`. The client does this for each message that arrives.
+  // Calls the `on_message` callback that you gave the constructor. The client does this for each
+  // message that arrives.
   void OnMessage(const Message& message) const { on_message_(message); }
 
-  // Calls `on_gap` if it is set. The client does this when messages may have been missed.
+  // Calls the `on_gap` callback, if you gave the constructor one. The client does this when it has
+  // subscribed again after a lost connection, so messages may have been missed.
   void OnGap() const {
     if (on_gap_) on_gap_();
   }
 
-  // Calls `on_end` if it is set. The client does this when no more messages will come.
+  // Calls the `on_end` callback, if you gave the constructor one. The client does this when no more
+  // messages will come.
   void OnEnd(const absl::Status& why) const {
     if (on_end_) on_end_(why);
   }
@@ -139,12 +143,13 @@ class SubscriptionHandler {
   std::function<void(const absl::Status&)> on_end_;
 };
 
-// A Pub/Sub subscription, which lasts until you destroy this object. It also keeps the connections
-// of its client open.
+// A Pub/Sub subscription, which lasts until you destroy this object. While it exists, the client's
+// connections stay open, even if you destroy all copies of the client.
 // Destruction: the destructor may run on any thread, and unsubscribes in the background. After the
-//   destructor has returned, no new call of the handler begins. An earlier call may still be
-//   running on another thread, unless the destructor runs in a handler or on the executor's only
-//   thread.
+//   destructor has returned, no new callback of the SubscriptionHandler begins. However, a callback
+//   that began earlier may still be running on another thread, so keep its data alive until it
+//   returns. That cannot happen if you destroy the Subscription inside a subscription callback of
+//   the same client, or on the executor's only thread.
 class Subscription {
  public:
   // Takes over the subscription of another object, without interrupting it.
@@ -153,7 +158,8 @@ class Subscription {
   // Ends this object's subscription, and takes over that of another object.
   Subscription& operator=(Subscription&&) noexcept = default;
 
-  // Unsubscribes in the background. No new call of the handler begins after this returns.
+  // Unsubscribes in the background. After this returns, no new callback of the SubscriptionHandler
+  // begins.
   ~Subscription() = default;
 
  private:

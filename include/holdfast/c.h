@@ -41,8 +41,8 @@ const char* holdfast_version(void);
 
 // An error that a function has returned, or that an event carries. Read it with functions such as
 // holdfast_error_code and holdfast_error_message, and free it with holdfast_error_free. The strings
-// that these functions return are valid until then. They are never NULL, and may contain bytes that
-// are not UTF-8.
+// that you read from an error are valid until you free the error. They are never NULL, and may
+// contain bytes that are not UTF-8.
 typedef struct holdfast_error holdfast_error;
 
 // The kind of an error, as holdfast_error_code returns it. Later versions may add codes, so treat
@@ -53,7 +53,7 @@ typedef enum holdfast_code {
   HOLDFAST_UNDECIDED = 2,          // The time ran out before enough servers had replied.
   HOLDFAST_NO_QUORUM = 3,          // Too few servers are reachable and able to grant locks.
   HOLDFAST_LOST = 4,               // The lock was lost or released.
-  HOLDFAST_MISCONFIGURED = 5,      // The servers have another configuration or `max_holders`.
+  HOLDFAST_MISCONFIGURED = 5,      // The configuration or `max_holders` does not fit the servers.
   HOLDFAST_ALREADY_RUN = 6,        // The job was already started for this time, or is paused.
   HOLDFAST_CANCELLED = 7,          // The call was cancelled, or the client was closed.
   HOLDFAST_INVALID_ARGUMENT = 8,   // A name, an option or the configuration is invalid.
@@ -76,11 +76,14 @@ const char* holdfast_error_holder(const holdfast_error* error);
 // if that is unknown. Accepts NULL.
 int64_t holdfast_error_remaining_ms(const holdfast_error* error);
 
-// For HOLDFAST_ALREADY_RUN, returns how the other caller's run for the same scheduled time has
-// ended. That is "ok", or the description of a failure that was passed to holdfast_release. It is
-// "" if no end was recorded when your call began, because the run is still in progress, its process
-// has died, the job is paused, or the scheduled time was skipped. Accepts NULL. The string is valid
-// until the error is freed.
+// If your run of a job was refused with HOLDFAST_ALREADY_RUN, returns the outcome of the run that
+// another caller made for the same scheduled time. The result is one of these:
+//   - "ok", if that run has succeeded.
+//   - The description of the failure that the other caller passed to holdfast_release.
+//   - "", if no outcome was recorded when your call began. The run is still in progress, its
+//     process has died, the job is paused, or the scheduled time was skipped.
+//
+// Accepts NULL. The string is valid until the error is freed.
 const char* holdfast_error_outcome(const holdfast_error* error);
 
 // Frees an error and the strings that were read from it. Accepts NULL.
@@ -93,24 +96,34 @@ void holdfast_error_free(holdfast_error* error);
 typedef struct holdfast_client holdfast_client;
 
 // Creates a client and starts to connect, without waiting for the servers. `config` is a URL, or
-// YAML or JSON as in docs/reference/configuration.md, such as "nodes: [redis://a, redis://b,
-// redis://c]". If `config` is NULL, the environment variables apply: HOLDFAST_NODES,
-// HOLDFAST_CONFIG and so on. Otherwise only HOLDFAST_TRUST_FAILOVER does, unless the configuration
-// sets `trustFailover`. If other variables are set that would have changed something, a notice (see
-// HOLDFAST_EVENT_NOTICE) names them.
+// YAML or JSON as in docs/reference/configuration.md, such as "nodes: [redis://a, redis://b]".
+//
+// If `config` is NULL, the client is configured by environment variables, such as HOLDFAST_NODES
+// and HOLDFAST_CONFIG. If `config` names no servers, it overrides only the settings that it
+// contains, and the rest comes from these variables.
+//
+// If `config` names servers, only three variables apply:
+//   - HOLDFAST_TRUST_FAILOVER, unless `config` sets `trustFailover`.
+//   - HOLDFAST_MIN_TTL, unless `config` has a longer `minTtl`.
+//   - HOLDFAST_ACKNOWLEDGED_WARNINGS, which adds to `acknowledgedWarnings`.
+//
+// If the client ignores a variable that would have changed a setting, it reports that in a line for
+// your log (HOLDFAST_EVENT_NOTICE).
 holdfast_error* holdfast_open(const char* config, holdfast_client** client);
 
 // Creates a client as holdfast_open does, but reads the configuration from the file at `path`. Only
 // a configuration from a file may have a `passwordCommand`.
 holdfast_error* holdfast_open_file(const char* path, holdfast_client** client);
 
-// Cancels all waiting calls, releases all locks, and ends the client's thread. Finish the work
-// under the locks first. When this function returns, all events are in their queues, including
-// HOLDFAST_EVENT_LOST for each lock that was held. Later acquires fail with HOLDFAST_CANCELLED.
-// Time: a round trip, or about a second if servers do not reply. After an unanswered acquire
-// request, up to `commandTimeout` plus 0.7 s.
-// If a cancelled call with `keep_for_ms` may have left its lock taken, a warning is written to
-// stderr.
+// Closes the client: cancels all waiting calls, releases all locks, and ends the client's thread.
+// Call it only after your code has stopped working under the locks. Later attempts to acquire a
+// lock fail with HOLDFAST_CANCELLED. When this function returns, all events are in their queues,
+// including HOLDFAST_EVENT_LOST for each lock that was held.
+//
+// A lock that you have acquired with `keep_for_ms` stays taken for the rest of that time. If a
+// cancelled call with `keep_for_ms` may have left its lock taken, a warning is written to stderr.
+// Time: a round trip, or about a second if servers do not reply. If a server has not replied to a
+//   request to acquire a lock, up to the setting `commandTimeout` plus 0.7 s.
 void holdfast_close(holdfast_client* client);
 
 // Closes the client if it is open, and frees it. Accepts NULL.
@@ -118,13 +131,14 @@ void holdfast_free(holdfast_client* client);
 
 // --- Locks --------------------------------------------------------------------------------------
 
-// The number that identifies a lock within one client. It is never 0 and is never reused, so a call
-// with the number of a released lock is safe, and fails with HOLDFAST_LOST. Release each lock that
-// you have acquired, even if it was lost, because the client keeps it in memory until then. Locks
-// are not re-entrant.
+// The handle of a lock, which is a number that is unique within one client. It is never 0 and is
+// never reused, so a call with the handle of a released lock is safe, and fails with HOLDFAST_LOST.
+// Release each lock that you have acquired, even if it was lost, because the client keeps it in
+// memory until then. Locks are not re-entrant.
 typedef uint64_t holdfast_lock;
 
-// A value for any numeric field of holdfast_options except `size`.
+// The value that leaves a field of holdfast_options unset. All numeric fields except `size` accept
+// it.
 enum {
   HOLDFAST_DEFAULT = -1  // The field is not set, so its default applies.
 };
@@ -136,7 +150,8 @@ enum {
   HOLDFAST_OVERLAP_ALLOW = 2   // The new run starts beside the previous one.
 };
 
-// The values of `unknown` in holdfast_options, for a run whose record Redis may have lost.
+// The values of `unknown` in holdfast_options. They say what happens if Redis cannot tell whether a
+// job has already run, because it may have lost data in a restart or failover.
 enum {
   HOLDFAST_UNKNOWN_SKIP = 0,  // The call fails with HOLDFAST_NO_QUORUM, so the job may not run.
   HOLDFAST_UNKNOWN_RUN = 1    // One caller runs the job, so it may run twice.
@@ -146,8 +161,9 @@ enum {
 #define HOLDFAST_WAIT_FOREVER INT64_C(31536000000)
 
 // The options of one call that acquires a lock. Initialize them with HOLDFAST_OPTIONS_INIT, which
-// sets each field to HOLDFAST_DEFAULT.
-// The `lock` section of the configuration changes the defaults, except that of `auto_extend`.
+// leaves each option at its default, and then set the fields that you need. You can change the
+// defaults for a whole client in the `lock` section of its configuration, except the default of
+// `auto_extend`.
 typedef struct holdfast_options {
   // The size of this struct, which HOLDFAST_OPTIONS_INIT sets. It lets later versions add fields.
   int64_t size;
@@ -156,9 +172,10 @@ typedef struct holdfast_options {
   // 30 s). The default is 10 s.
   int64_t ttl_ms;
 
-  // How long to wait for the lock. With 0, the call makes a single attempt. The default is 0,
-  // except for a job, where it is 10 s. A job first reads its run record, which adds up to
-  // `commandTimeout` if servers do not reply.
+  // How long to wait for the lock. With 0, the call makes a single attempt. The default is 0, or
+  // 10 s for a scheduled job (a call with `once_at_ms` or `once_per_ms`). For a job, the client
+  // first reads the job's past runs from Redis. If servers do not reply, that adds up to the
+  // setting `commandTimeout` to the wait.
   int64_t wait_ms;
 
   // Whether the client extends the lock in the background, after each third of the TTL: 1 (the
@@ -166,8 +183,10 @@ typedef struct holdfast_options {
   int64_t auto_extend;
 
   // The longest time for which the client extends the lock automatically, so that a process that
-  // hangs loses its lock. 0 means no limit. The default is 1 hour, or the TTL if that is longer. A
-  // value below the default TTL lowers that TTL, but it must not be below a TTL that you have set.
+  // hangs loses its lock. 0 means no limit. The default is 1 hour, or the TTL if that is longer.
+  //
+  // If you have set a TTL, this time must be at least as long. If you have not, the default TTL is
+  // lowered to this time where necessary.
   int64_t max_hold_ms;
 
   // Whether a waiting caller joins the lock's queue, which serves callers in order of arrival: 1
@@ -181,10 +200,10 @@ typedef struct holdfast_options {
   // one of the permits.
   int64_t max_holders;
 
-  // The scheduled time of a job's run, in ms since 1970. It may be at most 31 days in the past and
-  // 1 s in the future. If this field or `once_per_ms` is set, only one caller gets the lock for
-  // each scheduled time, and the others fail with HOLDFAST_ALREADY_RUN. With only `once_per_ms`,
-  // the scheduled time is now.
+  // Set this to run a scheduled job on only one host. It is the scheduled time of the run, in ms
+  // since 1970, at most 31 days in the past and 1 s in the future. Only one caller gets the lock
+  // for each scheduled time, and the others fail with HOLDFAST_ALREADY_RUN. If you set
+  // `once_per_ms` but not this field, the current time is used.
   int64_t once_at_ms;
 
   // The period of a job that many hosts start but only one may run. Starts that are less than half
@@ -197,37 +216,45 @@ typedef struct holdfast_options {
   // same value.
   int64_t overlap;
 
-  // What happens if Redis may have lost the record of this run in a restart or failover. With
-  // HOLDFAST_UNKNOWN_SKIP (the default), the call fails with HOLDFAST_NO_QUORUM. With
-  // HOLDFAST_UNKNOWN_RUN, one caller runs the job, perhaps for the second time. The default
-  // `wait_ms` then counts from the moment at which the servers grant locks again.
+  // What happens if Redis cannot tell whether this run of a job has already taken place, because it
+  // may have lost data in a restart or failover:
+  //   - HOLDFAST_UNKNOWN_SKIP (the default): the call fails with HOLDFAST_NO_QUORUM.
+  //   - HOLDFAST_UNKNOWN_RUN: one caller runs the job, perhaps for the second time. Unless you have
+  //     set `wait_ms`, the call waits until the servers grant locks again, and then for the default
+  //     `wait_ms`.
   int64_t unknown;
 
-  // Set this to 1 if the client should give the lock up unless you call holdfast_confirm within one
-  // TTL. It is meant for language bindings, whose tasks may never resume. The default is 0.
+  // Set this to 1 if the client should release the lock again unless you call holdfast_confirm
+  // within one TTL of the grant. The default is 0. It is meant for bindings to languages with
+  // asynchronous tasks. If the task that asked for the lock never resumes, the client would
+  // otherwise keep extending a lock that nobody uses.
   int64_t needs_confirmation;
 
   // How long the lock stays taken after it was acquired, even if its holder exits: 10 ms to 30
-  // days. The default is 0, an ordinary lock. It is only for exclusive locks. End your work with
-  // holdfast_finish, because holdfast_release ends the lock at once.
+  // days. The default is 0, which means an ordinary lock. It is only for exclusive locks. When your
+  // work is done, call holdfast_finish, which leaves the lock taken for the rest of this time.
+  // holdfast_release would end the lock at once.
   //
-  // A notice warns if the lock is stored on so few of several servers that one more failure would
-  // lose it. Even a failed call may leave the lock taken for this long, in which case its error or
-  // a notice says so.
+  // Even a call that fails may leave the lock taken for this long. Its error or a line for your log
+  // (HOLDFAST_EVENT_NOTICE) then says so. With several servers, such a line also warns you if the
+  // lock is stored on so few of them that one more failure would lose it.
   int64_t keep_for_ms;
   __extension__ union {
-    // For internal use: lets HOLDFAST_OPTIONS_INIT leave `owner` unset in a way that version 1.0.0
-    // of the library accepts too.
+    // For internal use; do not set it. HOLDFAST_OPTIONS_INIT writes -1 here to mark `owner` as
+    // unset, because version 1.0.0 of the library would not accept NULL.
     int64_t unset_owner;
 
-    // The description of the holder that other callers see, of up to 256 bytes. If it is unset or
-    // NULL, they see the client's `owner`. Do not read this field unless you have set it.
+    // The name under which other callers see the holder of this lock, of up to 256 bytes. If it is
+    // unset or NULL, they see the `owner` from the client's configuration. Do not read this field
+    // unless you have set it, because HOLDFAST_OPTIONS_INIT does not leave a valid pointer here.
     const char* owner;
   };
 
-  // Set this to 1 to leave a lock that you take over by its release token to the next worker if
-  // your work fails. holdfast_finish and holdfast_close then detach the lock instead of releasing
-  // it, so call holdfast_release once the work has succeeded. The default is 0.
+  // Set this to 1 so that another worker can retry if your work fails. It applies only when you
+  // take over a lock from another process, by passing the lock's release token to
+  // holdfast_start_acquire_with. holdfast_finish and holdfast_close then leave the lock in Redis
+  // for the next worker instead of releasing it. Call holdfast_release once your work has
+  // succeeded. The default is 0.
   int64_t detach_on_failure;
 } holdfast_options;
 
@@ -238,39 +265,47 @@ typedef struct holdfast_options {
   { sizeof(holdfast_options), -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, {-1}, -1 }
 // clang-format on
 
-// Acquires a lock on `count` names together, and sets `*lock`. You get all of the names or none.
-// There may be 1 to 256 names of 1 to 1,024 bytes. `lengths` has their lengths, or is NULL if the
-// names end with a null byte. `options` may be NULL. Blocks for up to `wait_ms`, and writes notices
-// (see HOLDFAST_EVENT_NOTICE) to stderr. To cancel a wait, use holdfast_start_acquire.
+// Acquires one lock on all `count` strings in `names`, and sets `*lock` to its handle. You get all
+// of the names or none. There may be 1 to 256 names of 1 to 1,024 bytes. `lengths` has their
+// lengths, or is NULL if the names end with a null byte. `options` may be NULL for the defaults.
+//
+// The call blocks for up to `wait_ms`, and writes warnings about the servers or lost locks to
+// stderr. It cannot be cancelled. If you need that, use holdfast_start_acquire and holdfast_cancel.
 holdfast_error* holdfast_acquire(holdfast_client* client, const char* const* names,
                                  const size_t* lengths, size_t count,
                                  const holdfast_options* options, holdfast_lock* lock);
 
-// Makes the lock last for `ttl_ms` from now. Never shortens it. After any error but HOLDFAST_LOST,
-// the lock is still held for the time that holdfast_valid_ms returns. Blocks for up to
+// Makes the lock last for `ttl_ms` from now, but never shortens it. Blocks for up to the setting
 // `commandTimeout`.
+// Errors: HOLDFAST_LOST means that you no longer hold the lock. After any other error, you still
+//   hold it for the time that holdfast_valid_ms returns.
 holdfast_error* holdfast_extend(holdfast_client* client, holdfast_lock lock, int64_t ttl_ms);
 
-// Releases the lock, and frees it whatever the result. Blocks for up to `commandTimeout`.
+// Releases the lock. The handle `lock` is freed even if the call fails. Blocks for up to the
+// setting `commandTimeout`.
 //
-// For a job, `outcome` tells `holdfast jobs` how the run has ended: "ok", or a description of the
-// failure in up to 64 bytes. NULL records only that the run has ended, which counts as a success.
-// If the lock is known to be lost, "lock lost" is recorded instead of a success. Other locks ignore
-// `outcome`.
+// `outcome` may be NULL, and is ignored unless the lock belongs to a scheduled job (`once_at_ms` or
+// `once_per_ms`). For a job, it is the result of the run that `holdfast jobs` shows: "ok", or a
+// description of the failure in up to 64 bytes. NULL counts as a success. If the client knows that
+// the lock was lost, it records "lock lost" instead of a success.
 // Errors: HOLDFAST_LOST means that the lock was lost before, so another holder may have worked at
 //   the same time. After other errors, the lock expires at the end of its TTL or its `keep_for_ms`.
 holdfast_error* holdfast_release(holdfast_client* client, holdfast_lock lock, const char* outcome);
 
-// Ends the work under the lock, which normally releases it. This is the same as holdfast_release,
-// except that a lock that you have acquired with `keep_for_ms` stays taken for the rest of that
-// time, and no longer. If that time is already over, the lock is released. holdfast_close ends such
-// locks in the same way.
+// Releases the lock as holdfast_release does, unless you have acquired it with `keep_for_ms` and
+// that time is not over yet. In that case, the lock stays taken in Redis, and expires at the end of
+// `keep_for_ms`. Call this function when your work is done. It frees the handle `lock` in either
+// case. holdfast_close does the same for each lock that you still hold.
+//
+// `outcome` is ignored unless the lock belongs to a scheduled job. For a job, it is the result of
+// the run: "ok" or NULL for a success, or a description of the failure in up to 64 bytes.
 holdfast_error* holdfast_finish(holdfast_client* client, holdfast_lock lock, const char* outcome);
 
-// Removes the current holders of the lock `name` by force, as `holdfast break` does. First make
-// sure that they are gone, because a running holder continues its work until it notices the loss.
-// Sets `*removed` to 1, or to 0 if there was nothing to remove. Blocks for a few round trips, or
-// for about 3 s if only the keys of failed attempts or releases are left.
+// Removes the lock `name` from Redis by force, whoever holds it, as `holdfast break` does. First
+// make sure that its holders are gone, because a running holder continues its work until it notices
+// the loss. Sets `*removed` to 1, or to 0 if there was nothing to remove.
+// Time: a few round trips. It takes about 3 s if nobody holds the lock, but a failed attempt or an
+//   incomplete release has left its key on some servers.
 holdfast_error* holdfast_break(holdfast_client* client, const char* name, size_t length,
                                int* removed);
 
@@ -278,9 +313,12 @@ holdfast_error* holdfast_break(holdfast_client* client, const char* name, size_t
 // the lock is lost, released or not acquired yet. Does not contact Redis.
 int64_t holdfast_valid_ms(holdfast_client* client, holdfast_lock lock);
 
-// Returns the fencing token of one of the lock's names, a number below 2^53 that is larger than
-// those of all earlier holders. If `name` is NULL, the first name in byte order is used. Returns 0
-// if the lock is released or not acquired yet. Does not contact Redis.
+// Returns the lock's fencing token, a number below 2^53 that is larger than those of all earlier
+// holders. Send it with each write, so that your database can reject a former holder. Returns 0 if
+// the lock is released or not acquired yet. Does not contact Redis.
+//
+// A lock on several names has a token for each name, which `name` and its `length` select. If
+// `name` is NULL, you get the token of the only name, or of the first name in byte order.
 uint64_t holdfast_fence(holdfast_client* client, holdfast_lock lock, const char* name,
                         size_t length);
 
@@ -290,9 +328,10 @@ int holdfast_slot(holdfast_client* client, holdfast_lock lock);
 
 // --- Without blocking ---------------------------------------------------------------------------
 
-// A queue of events, which delivers the results of calls that do not block. Each function whose
-// name begins with holdfast_start either returns an error, or leads to exactly one
-// HOLDFAST_EVENT_DONE with the `tag` that you passed, which may be any number.
+// A queue of events, through which you receive the results of calls that do not block. You pass a
+// queue and a `tag`, which is any number of your choice, to a function such as
+// holdfast_start_acquire. Unless that function returns an error, the queue later gets exactly one
+// HOLDFAST_EVENT_DONE with your `tag` and the result.
 //
 // A queue may serve several clients, and a client may use several queues, for example one for each
 // thread or event loop.
@@ -302,25 +341,33 @@ typedef struct holdfast_queue holdfast_queue;
 typedef enum holdfast_event_type {
   // There was no event, because holdfast_queue_next timed out or was interrupted by a signal.
   HOLDFAST_EVENT_NONE = 0,
-  // The call with this `tag` has ended. `error` is NULL on success.
+  // A call that does not block, such as holdfast_start_acquire, has ended. `tag` is the number that
+  // you passed to that call, and `error` is NULL on success.
   HOLDFAST_EVENT_DONE = 1,
-  // The lock that was acquired with this queue and `tag` is lost, or is about to expire. Stop the
-  // work, and then release the lock. `error` says why. This event comes at most once for a lock,
-  // and only after its HOLDFAST_EVENT_DONE.
+  // A lock that you hold is lost, or is about to expire. Stop your work, and then release the lock.
+  // `tag` is the number that you passed when you acquired the lock, and `error` says why it is
+  // lost. This event comes at most once for a lock, in the queue that you passed to that call, and
+  // only after the call's HOLDFAST_EVENT_DONE.
   HOLDFAST_EVENT_LOST = 2,
-  // A line for your log, about a server or a lost lock. The line is the message of `error`, and
-  // `tag` is 0. Each notice comes once, in the queue of a call that waits for or holds a lock. If
-  // there is no such call, the client keeps up to 32 notices for its next acquire.
+  // A line for your log, about a server or a lost lock. Read it with holdfast_error_message from
+  // the event's `error`. `tag` is 0. Each notice is delivered once, to the queue that you passed
+  // for one of the locks that you are waiting for or holding. If you have no such lock, the client
+  // saves up to 32 notices until you next try to acquire a lock.
   HOLDFAST_EVENT_NOTICE = 3,
-  // The client needs a password for the server that the message of `error` names. Reply with
-  // holdfast_give_password. Only clients that were opened with `asks_password` send this event (see
-  // holdfast_open_with).
+  // The client needs a password for a server, whose address is the message of the event's `error`.
+  // Reply by calling holdfast_give_password with the event's `tag`. This event comes only if you
+  // have passed `asks_password` to holdfast_open_with.
   HOLDFAST_EVENT_PASSWORD = 4,
-  // The client has acquired a lock, after waiting for `tag` microseconds. See holdfast_listen.
+  // The client has acquired a lock. `tag` is how long it waited, in microseconds, and the message
+  // of `error` is the lock's name. This event comes only if you have called holdfast_listen.
   HOLDFAST_EVENT_LOCK_ACQUIRED = 5,
-  // The client has released a lock, after holding it for `tag` microseconds. See holdfast_listen.
+  // The client has released a lock. `tag` is how long it held the lock, in microseconds, and the
+  // message of `error` is the lock's name. This event comes only if you have called
+  // holdfast_listen.
   HOLDFAST_EVENT_LOCK_RELEASED = 6,
-  // The client has lost a lock, after holding it for `tag` microseconds. See holdfast_listen.
+  // The client has lost a lock. `tag` is how long it held the lock, in microseconds, and the
+  // message of `error` is the lock's name. This event is for monitoring, and comes only if you have
+  // called holdfast_listen. The lock's holder gets HOLDFAST_EVENT_LOST.
   HOLDFAST_EVENT_LOCK_LOST = 7
 } holdfast_event_type;
 
@@ -329,11 +376,19 @@ typedef struct holdfast_event {
   // What the event reports. It determines the meaning of the other fields.
   holdfast_event_type type;
 
-  // Usually the number that you passed when you started the call. See holdfast_event_type for the
-  // exceptions.
+  // A number whose meaning depends on `type`:
+  //   - HOLDFAST_EVENT_DONE and HOLDFAST_EVENT_LOST: the `tag` that you passed when you started the
+  //     call, so that you can match the event to that call.
+  //   - HOLDFAST_EVENT_PASSWORD: the number to pass to holdfast_give_password.
+  //   - HOLDFAST_EVENT_LOCK_ACQUIRED: how long the call waited for the lock, in microseconds.
+  //   - HOLDFAST_EVENT_LOCK_RELEASED and HOLDFAST_EVENT_LOCK_LOST: how long the lock was held, in
+  //     microseconds.
+  //   - HOLDFAST_EVENT_NONE and HOLDFAST_EVENT_NOTICE: 0.
   uint64_t tag;
 
-  // The error or the message of the event, or NULL. You must free it with holdfast_error_free.
+  // Why the call failed or the lock was lost, or NULL if the call succeeded or there was no event.
+  // The other types of events use this field to carry a string, such as a line for your log, which
+  // holdfast_error_message returns. You must free it with holdfast_error_free.
   holdfast_error* error;
 } holdfast_event;
 
@@ -342,7 +397,9 @@ holdfast_error* holdfast_queue_new(holdfast_queue** queue);
 
 // Returns a file descriptor for your event loop that is readable while the queue has events. Do not
 // read or close it.
-// For a queue from holdfast_queue_new_driving, see holdfast_queue_drive.
+//
+// If the queue is from holdfast_queue_new_driving, a readable descriptor means that there may be
+// network I/O to do. Call holdfast_queue_drive then, and take all the events that it reports.
 int holdfast_queue_fd(const holdfast_queue* queue);
 
 // Takes the next event from the queue, and waits for up to `timeout_ms` if there is none. 0 does
@@ -350,17 +407,18 @@ int holdfast_queue_fd(const holdfast_queue* queue);
 // a signal handler has run.
 holdfast_error* holdfast_queue_next(holdfast_queue* queue, int timeout_ms, holdfast_event* event);
 
-// Frees the queue, and discards its present and future events. Your locks are not affected, but if
-// a discarded event reports a successful acquire, that lock is given up, as by holdfast_cancel.
-// Accepts NULL.
+// Frees the queue, and discards its present and future events. The locks that you hold are not
+// affected. If a discarded event would have told you that a lock was acquired, the client gives
+// that lock up, as holdfast_cancel does. Accepts NULL.
 void holdfast_queue_free(holdfast_queue* queue);
 
 // Starts holdfast_acquire without blocking. Unless it returns an error, `queue` gets exactly one
 // HOLDFAST_EVENT_DONE with `tag` and the result.
 //
-// `*lock` is set at once, but the lock is yours only when you take an event that reports success.
-// If the event reports an error, the lock is freed. The client extends the lock while the event
-// waits in the queue. If the lock is lost meanwhile, the error is HOLDFAST_UNDECIDED.
+// `*lock` is set to the lock's handle at once, but you hold the lock only after you have taken that
+// event from the queue and it reports success. If it reports an error, the handle is already freed.
+// While the event waits in the queue, the client extends the lock. If the lock is lost before you
+// take the event, the event reports HOLDFAST_UNDECIDED.
 holdfast_error* holdfast_start_acquire(holdfast_client* client, const char* const* names,
                                        const size_t* lengths, size_t count,
                                        const holdfast_options* options, holdfast_queue* queue,
@@ -387,19 +445,21 @@ holdfast_error* holdfast_start_finish(holdfast_client* client, holdfast_lock loc
 holdfast_error* holdfast_start_break(holdfast_client* client, const char* name, size_t length,
                                      holdfast_queue* queue, uint64_t tag);
 
-// Cancels a call of holdfast_start_acquire whose lock you have not used, and frees the lock. If the
-// lock was granted meanwhile, it is released in the background, and if it is a job's lock, another
-// caller may run the job. A lock that you were taking over by its release token is not released,
-// but left as it is.
+// Cancels a call of holdfast_start_acquire, and frees the handle `lock`. Use it only if you have
+// not started any work under the lock. Unless you have already taken the call's event from its
+// queue, that event still arrives, and reports HOLDFAST_CANCELLED or an earlier failure.
 //
-// Unless you have already taken the call's event, it still arrives, and reports HOLDFAST_CANCELLED
-// or an earlier failure.
+// If the lock was already granted, the client releases it in the background. For a scheduled job,
+// another caller may then run the job. If the call was taking over another process's lock
+// (holdfast_start_acquire_with with a `token`), that lock is not released, but stays in Redis.
 void holdfast_cancel(holdfast_client* client, holdfast_lock lock);
 
 // Asks who holds the lock `name`, without blocking. Unless it returns an error, `queue` gets
-// exactly one HOLDFAST_EVENT_DONE with `tag`. That event reports success if nobody holds the lock,
-// and otherwise HOLDFAST_HELD with the holder and the remaining time. Other codes mean that too few
-// servers could tell.
+// exactly one HOLDFAST_EVENT_DONE with `tag`. The event's `error` is the answer:
+//   - NULL: nobody holds the lock.
+//   - HOLDFAST_HELD: the lock is held. holdfast_error_holder and holdfast_error_remaining_ms return
+//     by whom, and for how long.
+//   - Any other code: too few servers could tell whether the lock is held.
 holdfast_error* holdfast_start_inspect(holdfast_client* client, const char* name, size_t length,
                                        holdfast_queue* queue, uint64_t tag);
 
@@ -410,39 +470,46 @@ enum {
   HOLDFAST_TOKEN_SIZE = 64  // Enough bytes for any release token and its null byte.
 };
 
-// Frees the lock without releasing it, so that another process can take it over. Writes the lock's
-// release token to `token`, followed by a null byte. Keep the token secret, because anybody who has
-// it can release the lock. The lock is no longer extended, and lasts for the rest of its TTL or its
-// `keep_for_ms`.
+// Gives up the lock without releasing it in Redis, so that another process can take it over with
+// holdfast_start_acquire_with. The client frees the handle `lock` and stops extending the lock,
+// which lasts for the rest of its TTL or its `keep_for_ms`.
+//
+// The function writes the lock's release token to `token`, followed by a null byte. The other
+// process needs that string. Keep it secret, because anybody who has it can release the lock.
 holdfast_error* holdfast_detach(holdfast_client* client, holdfast_lock lock,
                                 char token[HOLDFAST_TOKEN_SIZE]);
 
-// Starts to take over a detached lock by its release token, or to acquire a lock with a label for
-// the metrics. If `token` and `label` are NULL, this is holdfast_start_acquire.
+// Works like holdfast_start_acquire, with two more arguments, each of which may be NULL. `token`
+// takes over a lock from another process instead of acquiring a new lock, and `label` groups locks
+// in the metrics.
 //
-// With a `token`, the call takes over the lock and extends it by `ttl_ms`. Only one worker at a
-// time gets it, and the others fail with HOLDFAST_HELD. HOLDFAST_LOST means that the lock has
-// ended, or that the token does not match it. The fencing token is 0. The client releases the lock
-// only while it is yours and not lost, because another worker may have taken it over otherwise.
+// `token` is the release token that holdfast_detach gave to the lock's previous holder. The call
+// takes over that lock, and extends it by `ttl_ms`. These rules apply:
+//   - If several workers have the token, only one at a time gets the lock, and the others fail with
+//     HOLDFAST_HELD.
+//   - HOLDFAST_LOST means that the lock has ended, or that the token does not match it.
+//   - holdfast_fence returns 0 for the lock.
+//   - If you lose the lock, the client does not release it in Redis, because another worker may
+//     have taken it over by then.
+//   - The options `wait_ms`, `auto_extend`, `max_hold_ms` and `owner` apply, but by default the
+//     call waits for half a second, and the lock is not extended automatically. `keep_for_ms` is
+//     refused, and the options for read locks, semaphores and jobs are ignored.
+//   - The client needs extra Redis keys to keep other workers out. If the ACL denies these keys, a
+//     lock that was acquired without `keep_for_ms` is taken over anyway, but other workers can take
+//     it over at the same time. A HOLDFAST_EVENT_NOTICE warns of that.
 //
-// The options `wait_ms`, `auto_extend`, `max_hold_ms` and `owner` apply to a takeover, but the
-// defaults are a wait of half a second and no automatic extension. `keep_for_ms` is refused, and
-// the options for read locks, semaphores and jobs are ignored.
-//
-// A takeover needs extra Redis keys to keep other workers out. If the ACL denies these keys, a lock
-// that was not acquired with `keep_for_ms` is taken over without that protection, and a notice
-// warns of it.
-//
-// A `label` becomes the lock's `lock_label` in the metrics. Always give a name the same label.
-// Beyond 100 labels or 128 bytes, the label is "other".
+// `label` becomes the lock's `lock_label` in the metrics. Always use the same label for the same
+// lock name. Beyond 100 labels or 128 bytes, the label is "other".
 holdfast_error* holdfast_start_acquire_with(holdfast_client* client, const char* const* names,
                                             const size_t* lengths, size_t count, const char* token,
                                             const char* label, const holdfast_options* options,
                                             holdfast_queue* queue, uint64_t tag,
                                             holdfast_lock* lock);
 
-// Returns an error if holdfast_start_acquire_with would refuse these arguments as invalid. Does not
-// contact Redis. Call it before you detach a lock in order to take it over again.
+// Checks the arguments for taking over a lock by its release token, without contacting Redis.
+// Returns an error if holdfast_start_acquire_with would refuse them as invalid. If you want to
+// detach a lock that you hold and take it over again yourself, call this first, so that an invalid
+// argument does not leave you without the lock.
 holdfast_error* holdfast_check_takeover(holdfast_client* client, const char* const* names,
                                         const size_t* lengths, size_t count, const char* token,
                                         const holdfast_options* options);
@@ -458,79 +525,100 @@ holdfast_error* holdfast_metrics(holdfast_client* client, const char* labels, ch
 // of holdfast_metrics, which must have different labels. Free `*joined` with free(3).
 holdfast_error* holdfast_join_metrics(const char* const* texts, size_t count, char** joined);
 
-// Makes the client send an event to `queue` whenever it acquires, releases or loses a lock. You
-// must keep reading that queue. It replaces the queue of an earlier call, and NULL stops the
-// events.
+// Makes the client send an event to `queue` whenever it acquires, releases or loses a lock, for
+// logging or monitoring. You must keep reading that queue. A client has only one such queue, so a
+// second call replaces the first, and a `queue` of NULL stops the events.
 //
-// The message of the event's `error` has the lock's names, separated by ", ". Its `tag` is a time
-// in microseconds: how long the call waited for HOLDFAST_EVENT_LOCK_ACQUIRED, and otherwise how
-// long the lock was held. Attaching, detaching and breaking a lock cause no event.
+// The events are HOLDFAST_EVENT_LOCK_ACQUIRED, HOLDFAST_EVENT_LOCK_RELEASED and
+// HOLDFAST_EVENT_LOCK_LOST. The message of the event's `error` has the lock's names, separated by
+// ", ". The event's `tag` is a time in microseconds: how long the call waited if the lock was
+// acquired, and otherwise how long the lock was held. There is no event when you take over a lock
+// from another process, or call holdfast_detach or holdfast_break.
 void holdfast_listen(holdfast_client* client, holdfast_queue* queue);
 
 // --- Driving the client -------------------------------------------------------------------------
 
-// Creates a queue whose reader does the network I/O of `client` itself, which saves two thread
-// switches for each call. This is called driving the client. holdfast_queue_next drives while it
-// waits, and an event loop calls holdfast_queue_drive. Whenever you do not drive, the client's
-// thread takes over within 2 ms, so locks are extended and events arrive as with any queue.
-// Threads: only one thread at a time may use the queue, except to start calls.
-// Limits: the queue has no file descriptor until you call holdfast_queue_fd, which returns -1 if
-//   the process has none left. holdfast_queue_set_waker does not work with it. A signal may fail to
-//   end a wait in holdfast_queue_next, so pass a timeout if you rely on signals.
+// Creates a faster queue of events, whose reader does the network I/O of `client` on its own
+// thread. That saves two thread switches for each call. The I/O is done while you wait in
+// holdfast_queue_next, or when your event loop calls holdfast_queue_drive. If you call neither, the
+// client's own thread resumes the I/O within 2 ms, so locks are still extended and events still
+// arrive.
+// Threads: only one thread at a time may use the queue, but any thread may pass it to the
+//   holdfast_start functions.
+// Limits:
+//   - The queue's file descriptor is created only when you call holdfast_queue_fd, which returns -1
+//     if the process has run out of descriptors.
+//   - holdfast_queue_set_waker does not work with this queue.
+//   - A signal may fail to end a wait in holdfast_queue_next, so pass a timeout if you rely on
+//     signals.
 holdfast_error* holdfast_queue_new_driving(holdfast_client* client, holdfast_queue** queue);
 
 // Does the pending network I/O for a queue from holdfast_queue_new_driving, without waiting. It
 // sends the requests of the calls that were started, and reads the replies that have arrived. Call
 // it after you have started calls, and whenever the queue's descriptor is readable.
 //
-// Returns the number of events in the queue. Take them all, because the descriptor may not become
-// readable for them. For any other queue, the function only returns that number.
+// Returns the number of events in the queue. Take them all with holdfast_queue_next, because the
+// descriptor may not become readable for them. For a queue from holdfast_queue_new, the function
+// does no I/O, and only returns that number.
 size_t holdfast_queue_drive(holdfast_queue* queue);
 
-// Returns 1 if a reply is expected so soon that your event loop should not go to sleep, because
-// waking it would take about as long. In that case, the function calls sched_yield(2) first, and
-// the loop should ask again in its next iteration. It returns 1 for at most 0.3 ms after
-// holdfast_queue_drive, and never if the setting `busyPoll` is false.
+// Returns 1 if your event loop should keep spinning instead of going to sleep, because a reply from
+// Redis is expected in about the time that waking up would take. Ask again in the loop's next
+// iteration. Before it returns 1, the function calls sched_yield(2).
+//
+// This is for queues from holdfast_queue_new_driving. The result is 1 for at most 0.3 ms after a
+// call of holdfast_queue_drive, and is always 0 if the setting `busyPoll` is false.
 int holdfast_queue_expects_reply(holdfast_queue* queue);
 
 // --- For packages of other languages ------------------------------------------------------------
 
-// Creates a client that sends its notices and requests for passwords to `queue`, for bindings to
-// other languages. Otherwise, this is holdfast_open_file, or holdfast_open if `path` is NULL. You
-// must keep reading the queue. It gets the notices about the configuration and about held locks,
-// and HOLDFAST_EVENT_DONE with the tag 0 after each holdfast_close.
+// Creates a client that sends its log lines and its requests for passwords to `queue`. This is for
+// bindings to other languages. The configuration is read from the file at `path`, or if `path` is
+// NULL, from `config` as in holdfast_open.
 //
-// If `asks_password` is not 0, the queue gets HOLDFAST_EVENT_PASSWORD for new connections, after a
-// server has refused the credentials, and every 10 s. Your replies replace the configured
-// passwords. The exceptions are the passwords in the section `sentinel` that are for the Sentinels
-// themselves, or that come from a file or command.
+// You must keep reading `queue`. It gets each HOLDFAST_EVENT_NOTICE about the configuration or a
+// held lock, and a HOLDFAST_EVENT_DONE with the tag 0 after each holdfast_close.
+//
+// If `asks_password` is not 0, the client asks you for passwords with HOLDFAST_EVENT_PASSWORD,
+// which you answer with holdfast_give_password. It asks for new connections, after a server has
+// refused the credentials, and every 10 s. Your answers replace the configured passwords, with two
+// exceptions in the configuration's section `sentinel`: passwords for the Sentinels themselves, and
+// passwords that come from a file or command.
 holdfast_error* holdfast_open_with(const char* config, const char* path, holdfast_queue* queue,
                                    int asks_password, holdfast_client** client);
 
-// Creates a client as holdfast_open_with does, for a runtime that has its own copy of the
-// environment. `variables` are `count` strings of the form NAME=value, and `name` is what messages
-// call that copy. They replace the HOLDFAST_* variables of the process only if opening would
-// otherwise fail because no servers are configured. In any other case, if they differ from the
-// variables of the process, the first client gets a notice.
+// Creates a client as holdfast_open_with does, for a language runtime whose environment variables
+// may differ from those of the process. `variables` are the runtime's variables, as `count` strings
+// of the form NAME=value. `name` is how messages refer to them, such as "process.env".
+//
+// The client normally uses the HOLDFAST_* variables of the process. It uses `variables` instead
+// only if it would otherwise fail because no servers are configured. If `variables` are not used,
+// but differ from those of the process, the first client that you open reports that in a
+// HOLDFAST_EVENT_NOTICE.
 holdfast_error* holdfast_open_with_variables(const char* config, const char* path,
                                              holdfast_queue* queue, int asks_password,
                                              const char* const* variables, size_t count,
                                              const char* name, holdfast_client** client);
 
-// Replies to the HOLDFAST_EVENT_PASSWORD with this `tag`, which you must do within 30 s. `text` is
-// the password. If you could not get one, set `failed` to 1 (or any value but 0), and pass the
-// reason as `text`, which then appears in errors. In that case, the last good password stays in
-// use. If there is none, the server counts as down, and the client asks again.
+// Gives the client the password that it has asked for with a HOLDFAST_EVENT_PASSWORD. Call it
+// within 30 s of that event, with the event's `tag`, the password as `text`, and 0 as `failed`.
+//
+// If you could not get a password, pass a `failed` other than 0, and the reason as `text`, which
+// then appears in error messages. The client continues to use the last good password. If it has
+// never had a good password, the server counts as down, and the client asks again.
 void holdfast_give_password(holdfast_client* client, uint64_t tag, const char* text, int failed);
 
-// Confirms that your code has received a lock that was acquired with `needs_confirmation`. Call it
-// after the acquire has reported success. A task may never resume after its event loop has taken
-// that event, so the client gives the lock up, as holdfast_cancel does, if it is not confirmed
-// within one TTL of being granted.
+// Tells the client that your code has received a lock that it requested with `needs_confirmation`.
+// Call it after the call that acquires the lock has reported success. If you do not confirm within
+// one TTL of the grant, the client assumes that the waiting task will never resume, and gives the
+// lock up as holdfast_cancel does.
 //
-// Returns 1 if the lock is held. Its HOLDFAST_EVENT_LOST then comes to `queue`, with the tag of the
-// acquire. Returns 0 if the lock was given up or lost, or the client is closed. The lock is then
-// freed, unless it was already yours before this call.
+// Returns 1 if you hold the lock. If the lock is lost later, HOLDFAST_EVENT_LOST comes to `queue`,
+// with the `tag` of the call that acquired it.
+//
+// Returns 0 if the lock was given up or lost, or the client is closed. The handle `lock` is then
+// freed. The exception is a lost lock that you had confirmed before, or that needed no
+// confirmation, which you must still release.
 int holdfast_confirm(holdfast_client* client, holdfast_lock lock, holdfast_queue* queue);
 
 // Sets CA certificates, in PEM form, that this process trusts in addition to the system's. They

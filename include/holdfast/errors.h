@@ -5,7 +5,7 @@
 //     std::cerr << "busy: " << GetFailure(lock.status())->holder << "\n";
 //   }
 //
-// Codes:
+// The status codes, and the predicates that test for each kind of error:
 //
 //   kAborted             IsHeldByOther: at the last attempt, the lock was held, or was reserved
 //                        for callers in its queue. The holder may be this same client.
@@ -40,7 +40,7 @@ namespace holdfast {
 
 // How one server responded to a request to acquire, extend or release a lock.
 enum class Vote : std::uint8_t {
-  kPending,   // The other servers had settled the result before this one replied.
+  kPending,   // The server had not replied yet when the other servers decided the result.
   kGranted,   // The server did what was asked.
   kHeld,      // The server refused to grant the lock, because another client holds it.
   kAbsent,    // The server could not extend or release the lock, because it no longer has it.
@@ -52,23 +52,24 @@ enum class Vote : std::uint8_t {
   // The server is connected, but grants no locks yet, because it may have lost locks that are still
   // in use (docs/how-it-works.md, Quarantine).
   kQuarantined,
-  // The server cannot be used for locks. It is set up for another configuration, is a replica, or
-  // is already in the client's list under another address.
+  // The server cannot be used for locks. It was set up by clients with a different configuration,
+  // or it is a replica, or the client's list has the same server twice under different addresses.
   kRefused,
 };
 
 // Returns a short name of `vote` for logs, such as "granted", "held" or "absent".
 const char* VoteName(Vote vote);
 
-// Why a server does not grant locks, for the problems that have a usual remedy. Later versions may
-// add values.
+// Why a server does not grant locks, as a value that programs can test. Only common problems with a
+// known remedy have their own value, and all others are kOther. Later versions may add values.
 enum class NodeCause : std::uint8_t {
   kOther,  // There is no problem, or none of the other values describes it.
-  // All servers look new. They wait once before granting locks, in case they have lost data.
+  // All servers are empty, as on their first use. An empty server may also have lost its locks, so
+  // the servers wait once for `ClientOptions::max_ttl` before they grant any.
   kFirstWait,
-  kNotSetUp,                // The server is empty, and a `read_only` client does not set it up.
-  kOtherMembers,            // The server is set up for another list of servers.
-  kOtherSettings,           // The server is set up for another `max_ttl` or quorum.
+  kNotSetUp,                // The server is empty, and this `read_only` client may not set it up.
+  kOtherMembers,            // Clients with a different list of servers have set the server up.
+  kOtherSettings,           // Clients with another `max_ttl` or quorum have set the server up.
   kReplica,                 // The server is a replica, and only masters can grant locks.
   kNotRedis,                // Something other than Redis replies at this address.
   kNeedsPassword,           // The server requires a password, and the client has none.
@@ -81,13 +82,15 @@ enum class NodeCause : std::uint8_t {
   kTooFewReplicas,          // The server refuses writes because of `min-replicas-to-write`.
   kWrongCertificateName,    // The server's certificate is for another host.
   kInvalidCertificate,      // The server's certificate has expired, or has another lasting defect.
-  // The server briefly grants no locks after a failover (`ClientOptions::trust_failover`).
+  // The server has just become the master in a failover, and grants no locks for about 2 s. This
+  // short wait replaces the usual longer wait if `ClientOptions::trust_failover` is set.
   kTrustedFailover,
 };
 
 // What one server replied to a request, or why it could not reply.
 struct NodeVote {
-  // The server's `host:port`, or on a cluster the hash tag of the seat, as in `NodeStatus::node`.
+  // The server's `host:port`, as in `NodeStatus::node`. On a single cluster, each lock is stored in
+  // several hash slots that count as separate servers, and this is the hash tag of one such slot.
   std::string node = {};
 
   // Whether the server did what was asked, and if not, the kind of failure.
@@ -99,7 +102,8 @@ struct NodeVote {
   // The time from sending the request to receiving the reply, or nullopt if there was no reply.
   std::optional<std::chrono::nanoseconds> round_trip = {};
 
-  // The server's problem as a value that programs can test, if it has a usual remedy.
+  // The server's problem as a value that programs can test, such as kNeedsPassword or kReplica. It
+  // is kOther if there is no problem, or if no other value describes it.
   NodeCause cause = NodeCause::kOther;
 
   // Advice on how to fix the problem, one sentence for each remedy. `reason` ends with the same
@@ -115,7 +119,7 @@ struct Failure {
     kHeld,           // Another caller holds the lock, or is ahead in its queue (IsHeldByOther).
     kUndecided,      // The time ran out before enough servers had replied (IsUndecided).
     kNoQuorum,       // Too few servers can grant locks (IsNoQuorum).
-    kLost,           // The lock was lost, released or detached (IsLost).
+    kLost,           // The lock was lost, released, or given up with Detach (IsLost).
     kCancelled,      // The caller cancelled the operation, or the client was closed.
     kMisconfigured,  // The client's configuration does not fit the servers (IsMisconfigured).
     kAlreadyRun      // The job was already started for this time, or is paused (IsAlreadyRun).
@@ -128,53 +132,60 @@ struct Failure {
   // name or the replies of the servers.
   std::string summary = {};
 
-  // Who holds the lock (kHeld) or has run the job (kAlreadyRun), as given by that client's
-  // `ClientOptions::owner`. It is empty if another lock library holds the lock. If the lock is
-  // shared, or is free but reserved for its queue, it is a description such as "3 readers".
+  // Who holds the lock (if `kind` is kHeld) or has run the job (kAlreadyRun), such as "web-1:4711".
+  // This is the other client's `ClientOptions::owner`, or empty if another lock library holds the
+  // lock. If there is no single holder, because the lock is shared or is reserved for a queued
+  // caller, it is a description such as "3 readers".
   std::string holder = {};
 
-  // For kHeld, the time until the holder's lock expires, as of the servers' last reply, or nullopt
-  // if unknown. You may not get the lock then, because the holder may extend it, and queued callers
-  // come first. If the call waited in the queue, `remaining` and `holder` may date from the start
-  // of that wait.
+  // If `kind` is kHeld, the time that the holder's lock had left at the servers' last reply, or
+  // nullopt if that is unknown. The lock is not necessarily yours after this time, because the
+  // holder may extend it, and queued callers come first. If your call waited in the lock's queue,
+  // `remaining` and `holder` may be as old as the start of that wait.
   std::optional<std::chrono::milliseconds> remaining = {};
 
-  // The reply of each server, in the order of `Client::Nodes`, or empty if no server was asked. On
-  // a cluster with several `ClientOptions::groups`, it covers only the group of this lock.
+  // The reply of each server, in the order of `Client::Nodes`, or empty if no server was asked. If
+  // `ClientOptions::groups` spreads the locks over several sets of a cluster's hash slots, the list
+  // covers only the set that stores this lock.
   std::vector<NodeVote> votes = {};
 
-  // For kHeld, the caller's last known position in the lock's queue, where 1 is the next to get the
-  // lock. It is 0 if the caller did not wait in the queue.
+  // If `kind` is kHeld, the caller's last known position in the lock's queue, where 1 is the next
+  // to get the lock. It is 0 if the caller did not wait in the queue.
   int queue_position = 0;
 
-  // For kHeld, the last known number of callers in the lock's queue. It is 0 if the caller did not
-  // wait in the queue.
+  // If `kind` is kHeld, the last known number of callers in the lock's queue. It is 0 if the caller
+  // did not wait in the queue.
   int queue_length = 0;
 
-  // For kHeld, the number of readers or semaphore permits that hold the lock. It is 0 for an
-  // exclusive lock.
+  // If `kind` is kHeld, the number of readers or semaphore permits that hold the lock. It is 0 for
+  // an exclusive lock.
   int holders = 0;
 
-  // For kHeld and kMisconfigured, the number of semaphore permits that the servers store for this
-  // name, or 0 if they store none.
+  // If `kind` is kHeld or kMisconfigured, the number of semaphore permits that the servers store
+  // for this name, or 0 if they store none.
   int max_holders = 0;
 
-  // For kAlreadyRun, whether the run was refused because the job is paused.
+  // If `kind` is kAlreadyRun, whether the run was refused because the job is paused.
   bool paused = false;
 
-  // The latest scheduled time for which the servers refuse to run the job. It is set only if too
-  // many of them may have lost the job's run records, as in a restart or failover.
+  // Set if a run of a job was refused because Redis cannot tell whether the job has already run.
+  // That happens if too many servers may have lost their records of past runs, as in a restart or
+  // failover. The servers refuse all runs that are scheduled up to this time.
   std::optional<std::chrono::sys_time<std::chrono::milliseconds>> refused_up_to = {};
 
-  // For kHeld, when a lock that was acquired with `AcquireOptions::keep_for` expires, by this
-  // host's clock. This is the end of `remaining`. While the holder's Acquire call is still in
-  // progress, or once the holder has extended the lock beyond `keep_for`, it is only the end of the
-  // current TTL.
+  // When the lock expires, if `kind` is kHeld and the holder has acquired the lock for a fixed time
+  // with `AcquireOptions::keep_for`. It is the same expiry as `remaining`, as a time of this host's
+  // clock.
+  //
+  // In two cases, it is only the end of the lock's current TTL, so the lock may last longer: while
+  // the holder's Acquire call is still in progress, and once the holder has extended the lock
+  // beyond `keep_for`.
   std::optional<std::chrono::sys_time<std::chrono::milliseconds>> kept_until = {};
 
-  // Whether a failed call with `AcquireOptions::keep_for` may have left the lock taken in Redis.
-  // The client is trying to release it. If that fails too, the name stays blocked until `keep_for`
-  // is over or somebody breaks the lock.
+  // Whether the lock may still be taken in Redis although your call has failed. This is set only
+  // for a call with `AcquireOptions::keep_for`. The client keeps trying to release the lock. If it
+  // does not succeed, nobody can acquire the lock until `keep_for` is over, or until somebody
+  // removes the lock with `holdfast break`.
   bool may_stay_taken = false;
 };
 
@@ -190,20 +201,27 @@ bool IsHeldByOther(const absl::Status& status);
 // Returns whether the call failed because its time ran out before enough servers had replied.
 bool IsUndecided(const absl::Status& status);
 
-// Returns whether the call failed because too few servers can grant locks. They are unreachable, or
-// in quarantine after a restart or failover.
+// Returns whether the call failed because too few servers can grant locks. The others are
+// unreachable, or are waiting after a restart or failover until any locks that they may have lost
+// have expired (a quarantine).
 bool IsNoQuorum(const absl::Status& status);
 
-// Returns whether the call failed because the lock was already lost, released or detached.
+// Returns whether the call failed because you no longer hold the lock. The lock was lost (it
+// expired or was removed from Redis), or you have already released it or given it up with Detach.
 bool IsLost(const absl::Status& status);
 
-// Returns whether the call failed because the client's configuration does not fit the servers. Too
-// many of them are set up for another configuration, are replicas, are excluded by the client's
-// node filter, or store a different `AcquireOptions::max_holders`.
+// Returns whether the call failed because the client's configuration does not fit the servers. That
+// is the case if too many servers have one of these problems:
+//   - The server was set up by clients with a different configuration, such as another `max_ttl`.
+//   - The server is a replica.
+//   - The client's `ClientOptions::node_filter` excludes the server.
+//   - The server stores a different number of permits for the semaphore
+//     (`AcquireOptions::max_holders`).
 bool IsMisconfigured(const absl::Status& status);
 
-// Returns whether a run of a job was refused because the job is paused, or another client has
-// started it for this scheduled time (`Firing::instant`) or a later one.
+// Returns whether a run of a scheduled job was refused because a client has already started the
+// job, or because the job is paused. A start counts if it was for the same scheduled time
+// (`Firing::instant`) or a later time.
 bool IsAlreadyRun(const absl::Status& status);
 
 // Returns an error for the lock `name` that satisfies IsHeldByOther, for mocks and tests.

@@ -13,14 +13,15 @@
 
 namespace holdfast {
 
-// A view of the lock under which your function runs, as Atomize and CoAtomize pass it. The view is
-// valid until your function returns. Lock has the details of each member, and the same rules for
-// threads.
+// A read-only view of the lock under which your function runs. If your function's first parameter
+// is a `const Held&`, Atomize and CoAtomize pass this view, so that the function can read the
+// fencing token and notice if the lock is lost. The view is valid until your function returns.
+// Threads: its members may be called concurrently, from any threads.
 class Held {
  public:
-  // Creates a view of `lock`, which must outlive the view. `lock` is a Lock, a BlockingLock, or any
-  // type with their members names(), fences(), fence(), lost() and valid_for(), such as a test
-  // double. If the type has no slot(), the slot is 0.
+  // Creates a view of `lock`, which must outlive the view. `lock` is a Lock or a BlockingLock. In
+  // tests, it can be any object with the members names(), fences(), fence(), lost() and
+  // valid_for(). The member slot() is optional: without it, the view's slot() returns 0.
   template <class AnyLock>
   explicit Held(const AnyLock& lock)
       : names_(lock.names()),
@@ -35,8 +36,8 @@ class Held {
   // Returns all names of the lock, sorted and without duplicates.
   std::span<const std::string> names() const { return names_; }
 
-  // Returns the fencing token. Send it with each write, so that your database can reject a former
-  // holder.
+  // Returns the fencing token, a number that is larger than those of all earlier holders of this
+  // lock. Send it with each write, so that your database can reject a former holder.
   std::uint64_t fence() const { return fence_; }
 
   // Returns one fencing token for each of names(), in the same order.

@@ -25,14 +25,15 @@ namespace holdfast {
 //   client.Acquire({"account:1", "account:2"}, …)
 class Names {
  public:
-  // Takes one or more names as strings, and copies them.
+  // Creates the list of a lock's names from one or more strings, which are copied.
   template <std::convertible_to<std::string_view> First,
             std::convertible_to<std::string_view>... More>
   Names(const First& first, const More&... more) {  // NOLINT(google-explicit-constructor)
     Assign({std::string_view(first), std::string_view(more)...});
   }
 
-  // Takes a list of names whose length is known only at run time.
+  // Creates the list of a lock's names from a vector, for when their number is known only at run
+  // time.
   Names(std::vector<std::string> names);  // NOLINT(google-explicit-constructor)
 
   // Returns the names, sorted and without duplicates.

@@ -20,8 +20,10 @@ struct SlotInterval {
   friend bool operator==(const SlotInterval&, const SlotInterval&) = default;
 };
 
-// A server, as a node filter sees it. For an independent server, only `address`, `host`, `port` and
-// `zone` are set, because the filter is called before the client connects.
+// The description of a server that is passed to `ClientOptions::node_filter`, the function that
+// decides whether the client may use that server for locks. For a server that is not part of a
+// cluster, only `address`, `host`, `port` and `zone` are set, because the filter is called before
+// the client connects.
 struct NodeInfo {
   // The server's address, as `host:port` or `unix:/path`.
   std::string address = {};
@@ -32,13 +34,15 @@ struct NodeInfo {
   // The server's TCP port.
   std::uint16_t port = 0;
 
-  // The server's zone from `ClientOptions::zones`, or empty if `address` is not listed there.
+  // The zone, such as a data center, that you have assigned to this server in
+  // `ClientOptions::zones`, or empty if `address` is not listed there.
   std::string zone = {};
 
   // The node ID that a cluster reports for this master, or empty for an independent server.
   std::string id = {};
 
-  // The server's role in its cluster, which is always "master", or empty for an independent server.
+  // Always "master" for a server of a cluster, because the filter is not called for replicas. It is
+  // empty for a server that is not part of a cluster.
   std::string role = {};
 #pragma push_macro("slots")  // Qt defines it.
 #undef slots
@@ -48,11 +52,13 @@ struct NodeInfo {
 
 // A function that returns true for each server that the client may use for locks. It must not
 // throw, block, or call the client.
-// Limits: on a cluster, excluding a master reduces fault tolerance, because fewer of the masters
-//   that remain may fail (docs/advanced/cluster.md, Excluding servers).
+// Limits: on a cluster, excluding a master reduces fault tolerance. For example, if you exclude one
+//   of three masters, the client cannot lock while either of the other two is down
+//   (docs/advanced/cluster.md, Excluding servers).
 // Threads: for independent servers, the filter is called inside `Client::Create`. For the masters
-//   of a cluster, it is called on the client's strand, about once per second for each seat
-//   (`ClientOptions::seats`). Clients that share a filter may call it at the same time.
+//   of a cluster, it is called on the client's Asio strand, about once per second for each hash
+//   slot that stores locks (`ClientOptions::seats`). Clients that share a filter may call it at the
+//   same time.
 using NodeFilter = std::function<bool(const NodeInfo&)>;
 
 }  // namespace holdfast

@@ -28,35 +28,43 @@ class ClusterHints;
 class Connector;
 }  // namespace detail
 
-// Whether a lock's queue pauses now and then, so that clients that poll can get the lock. A
-// released lock passes directly to the next waiter in its queue, so a client that polls instead of
-// queueing never finds it free. A pause leaves the lock free for 300 ms every 9 s
+// Whether a busy lock is left free now and then, so that clients that poll for it have a chance.
+// Callers that wait for a lock normally join a queue in Redis, and a released lock passes directly
+// to the next caller in that queue. A client that polls (retries at intervals) instead would never
+// find the lock free. A pause of the queue leaves the lock free for 300 ms every 9 s
 // (docs/advanced/locks.md, Pauses for clients that poll).
 enum class PauseForPollers : std::uint8_t {
-  // Pauses only if there is a sign that some client polls. The signs are that a Holdfast client has
-  // polled for the lock, another lock library was seen holding it, `key_prefix` is empty, or an
-  // older version of Holdfast has used the server.
+  // The queue pauses only if there is a sign that some client polls for the lock. Each of these
+  // counts as a sign:
+  //   - A Holdfast client has polled for the lock.
+  //   - Another lock library was seen holding the lock.
+  //   - `ClientOptions::key_prefix` is empty, as is usual for sharing locks with another library.
+  //   - An older version of Holdfast has used the server.
   kAuto,
-  // Always pauses. Use this if another lock library has the same `key_prefix`.
+  // The queue always makes its regular pauses for clients that poll. Use this if another lock
+  // library uses the same key prefix, because Holdfast may not notice that library's polling.
   kAlways,
-  // Never pauses, so clients that poll get the lock only when nobody is queued.
+  // The queue never pauses, so clients that poll get the lock only when nobody is queued.
   kNever,
 };
 
-// Controls the warning about clients that use different key prefixes, and so do not exclude each
-// other. The servers keep a list of the prefixes in use. If a client has the default prefix and
-// finds another one in that list, it calls `Observer::OnNodeWarning` once.
+// The settings of a warning about mismatched key prefixes. Clients with different values of
+// `ClientOptions::key_prefix` do not exclude each other, so the servers keep a list of the prefixes
+// in use. If a client has the default prefix and finds a different prefix in that list, it calls
+// `Observer::OnNodeWarning` once.
 struct PrefixCheck {
-  // The value of `key_prefix` that counts as the default. Only a client with this prefix warns.
-  // nullopt turns the warning off, as `keyPrefix` in a configuration file does.
+  // The key prefix that counts as the default. The client warns that other clients use a different
+  // prefix only if its own `ClientOptions::key_prefix` equals this value. Set it to nullopt to turn
+  // the warning off. Setting `keyPrefix` in a configuration file turns it off too.
   std::optional<std::string> implied = "lock:";
 
-  // Whether the client adds its key prefix to the servers' list of the prefixes in use. A
-  // `read_only` client never does.
+  // Whether the client adds its key prefix to a list in Redis, from which other clients can tell
+  // that their own prefix differs. A client with `ClientOptions::read_only` never adds its prefix.
   bool records = true;
 
-  // The words that follow "set" in the warning's advice. Change them if the users of your program
-  // set the key prefix by another name, such as a flag.
+  // The name of the setting that the warning about mismatched key prefixes advises the user to set.
+  // The text is inserted after the word "set". Change it if the users of your program choose the
+  // key prefix in another way, such as with a command-line flag.
   std::string setting = "`key_prefix` and reset `prefix_check.implied`";
 };
 
@@ -66,7 +74,8 @@ enum class SettingStyle : std::uint8_t {
   kMembers,  // As the C++ fields: `max_ttl`.
   kKeys,     // As in a configuration file, and in C and Python: `maxTtl`.
   kFlags,    // As on the command line: --max-ttl.
-  // As in Node.js: like kKeys, but the options of single calls are in camel case too (`maxHold`).
+  // As in Node.js, where the options of single calls (`maxHold`) are in camel case as well as the
+  // client's settings (`maxTtl`).
   kCamelCase,
 };
 
@@ -74,18 +83,19 @@ enum class SettingStyle : std::uint8_t {
 // set only `nodes`. Create copies the options, and fails with kInvalidArgument if a value is out of
 // bounds.
 //
-// A client holds a lock once a quorum of the servers, normally a majority, has granted it. An
-// independent server, a Sentinel group and a seat of a cluster (see `seats`) each count as one
-// server. Identifiers and messages call such a unit a "node".
+// A client holds a lock once a quorum of the servers, normally a majority, has granted it. Each
+// independent server and each Sentinel group counts as one server. If the client uses a single
+// Redis Cluster, each lock is stored in several hash slots ("seats"), and each of these slots
+// counts as one server. Identifiers and messages call all these units "nodes".
 //
-// These options must be the same in all clients of the same servers: `nodes`, `clusters`, the names
-// of `sentinel_groups`, `seats`, `groups`, `tolerate_forgetful`, `max_ttl` and `membership`.
-// (Clients of one cluster may list different servers of it.) The servers store these options, and
+// All clients of the same servers must agree on `nodes`, `clusters`, the names of
+// `sentinel_groups`, `seats`, `groups`, `tolerate_forgetful`, `max_ttl` and `membership`. (Clients
+// of one cluster may list different servers of that cluster.) The servers store these options, and
 // refuse a client that is configured differently (docs/advanced/servers.md, Changing the servers).
 //
 // `key_prefix` must be the same as well, because clients with different prefixes do not exclude
-// each other. A different prefix causes at most a warning (see `prefix_check`). `drift_factor`
-// should also be the same.
+// each other. The servers do not refuse a different prefix, so you get at most a warning.
+// `drift_factor` should also be the same.
 struct ClientOptions {
   // The URLs of the Redis servers, such as "redis://localhost" (holdfast/endpoint.h). Each URL must
   // lead to a different, independent server. `nodes`, `clusters` and `sentinel_groups` together
@@ -95,9 +105,9 @@ struct ClientOptions {
   // The Redis Clusters to lock on, each given by the URLs of 1 to 100 of its servers. One of these
   // servers must be reachable, so that the client can find the others.
   //
-  // If you give one cluster and no other servers, each lock is stored in several of its hash slots
-  // (see `seats`). Otherwise, each cluster counts as one server, like an entry of `nodes`. See
-  // docs/advanced/cluster.md.
+  // If you give one cluster and no other servers, each lock is stored in several hash slots (3 by
+  // default, set by `seats`), and normally needs a majority of them. Otherwise, each cluster counts
+  // as one server, like an entry of `nodes` (docs/advanced/cluster.md).
   //
   // The credentials and the use of TLS in the URLs apply to all servers of the cluster, so they
   // should be the same in all its URLs. The client connects to the addresses that the cluster
@@ -111,10 +121,13 @@ struct ClientOptions {
   // (docs/advanced/cluster.md, Seats and groups).
   int seats = 3;
 
-  // The number of separate sets of `seats` in a single Redis Cluster, 1 to 16. More groups spread
-  // the locks over more masters, but each seat needs a connection. The hash tag of a lock's name
-  // selects its group, or the whole name does if it has no tag. Names that you lock together must
-  // belong to the same group. Change `groups` only while no client is running.
+  // Spreads the locks over more masters of a single Redis Cluster. By default, all locks are stored
+  // in the same few hash slots (`seats`). This option is the number of separate sets of such slots,
+  // called groups, from 1 to 16. Each of the slots needs its own connection.
+  //
+  // A lock's group is chosen by hashing its name, or only the `{tag}` if the name has a hash tag.
+  // Names that you lock together must belong to the same group, so give them the same tag. Change
+  // `groups` only while no client is running.
   int groups = 1;
 
   // A function that selects the servers that this client may use for locks
@@ -124,21 +137,21 @@ struct ClientOptions {
   // must have the same filter. If the filter excludes all servers, Create fails with
   // kInvalidArgument.
   //
-  // With a cluster, the filter affects only this client. The client gets no locks from the seats on
-  // an excluded master, but still needs the same number of seats for a quorum. If too few seats
-  // remain, locks fail with IsMisconfigured, and the error names the excluded masters. The client
-  // still connects to those masters, because it needs their counters for fencing tokens after a
-  // failover.
+  // With a cluster, clients may have different filters. Each lock is stored in several hash slots
+  // (`seats`), and needs a quorum of them. The client does not use the slots on an excluded master,
+  // but its quorum does not get smaller. If too few slots remain, calls fail with an error that
+  // names the excluded masters, and for which IsMisconfigured is true. The client still connects to
+  // excluded masters, because it needs their counters for fencing tokens after a failover.
   NodeFilter node_filter = {};
 
   // The zone of each server, such as its data center, which `node_filter` sees as `NodeInfo::zone`.
   // The keys are `host:port`, as written in the URLs or as the cluster announces them.
   std::map<std::string, std::string> zones = {};
 
-  // The cluster's `cluster-node-timeout`, for clusters whose servers refuse CONFIG GET. It is at
-  // most 10 min, and must be the same in all clients. If a server reports a longer time, the longer
-  // time applies. With 0, the client uses the time that the server reports, or else the default of
-  // Redis, 15 s.
+  // The value of `cluster-node-timeout` in your Redis Cluster. Set it if the servers refuse CONFIG
+  // GET, so that the client cannot read the value itself. It is at most 10 min, and must be the
+  // same in all clients. If a server reports a longer time, the longer time applies. With 0, the
+  // client uses the time that the server reports, or else the default of Redis, 15 s.
   std::chrono::milliseconds cluster_node_timeout{0};
 
   // The certificates and other TLS settings for servers whose URL begins with `rediss://`.
@@ -153,10 +166,12 @@ struct ClientOptions {
   //
   //   .cache = RedisOptions{.url = "redis://d/3"}
   //
-  // If this option is not set and the locks are on a single server, cluster or Sentinel group, the
-  // cache uses that too, with this client's `tls`, `credentials`, `client_name` and
-  // `connect_timeout`. All other options have the defaults of RedisOptions, including
-  // `command_timeout` (5 s). If you set this option, it inherits nothing from the lock client.
+  // If you set this option, it inherits nothing from the other options of the lock client.
+  //
+  // If you leave it unset, and the locks are on a single server, cluster or Sentinel group, the
+  // cache is stored in the same place as the locks. Its connections then use this client's `tls`,
+  // `credentials`, `client_name` and `connect_timeout`. All their other options have the defaults
+  // of RedisOptions, including `command_timeout` (5 s).
   //
   // A cache that shares a server with locks needs a prefix that overlaps neither `key_prefix` nor
   // `holdfast:`, and must not clear the whole database.
@@ -167,17 +182,18 @@ struct ClientOptions {
   // the slot always comes before the prefix.)
   std::string key_prefix = "lock:";
 
-  // The description of this client that other callers see when it holds a lock. It has at most 256
-  // bytes and no control characters. If it is empty, they see `host:pid`, followed by `label`.
+  // The name under which other callers see this client when it holds a lock, for example in their
+  // errors. It may have at most 256 bytes and no control characters. If it is empty, the name is
+  // `host:pid`, followed by `label`.
   std::string owner = {};
 
   // A string that is appended to the default `owner` of `host:pid`, such as the name of your
   // service. It has at most 100 bytes and no control characters, and is not used if `owner` is set.
   std::string label = {};
 
-  // The longest TTL that a lock may have, 10 ms to 24 h. It is also the length of a quarantine: a
-  // server that may have lost locks, for example in a restart, grants no new locks for this long,
-  // so that the lost ones have expired by then.
+  // The longest TTL that a lock may have, 10 ms to 24 h. A larger value also means a longer outage
+  // after a restart: a server that may have lost locks grants no new locks for this long, so that
+  // the lost locks have expired by then. That wait is called a quarantine.
   std::chrono::milliseconds max_ttl{30'000};
 
   // The time limit for each attempt to connect to a server, 1 ms to 1 h. It covers name resolution,
@@ -189,32 +205,41 @@ struct ClientOptions {
   // attempt to acquire a lock therefore never waits longer for replies.
   std::chrono::milliseconds command_timeout{2'000};
 
-  // How much faster than the client's clock a server's clock may run, as a fraction from 0 to 0.5.
-  // To allow for that, the client considers a lock valid for its TTL minus this fraction of the TTL
-  // and another 2 ms.
+  // The safety margin for clock drift, as a fraction of a lock's TTL from 0 to 0.5. If a server's
+  // clock runs faster than the client's, the lock expires earlier than the client expects. The
+  // client therefore subtracts this fraction of the TTL, and another 2 ms, from the time for which
+  // it considers a lock valid.
   double drift_factor = 0.01;
 
-  // How many of several servers may lose their data within one TTL without the risk that two
-  // clients hold the same lock. A server loses its data in a crash without persistence or a
-  // FLUSHALL, for example. On a cluster, the number counts seats.
+  // If you use several servers, how many of them may lose their data within one TTL while locks
+  // still stay exclusive. A server loses its data in a crash without persistence or a FLUSHALL, for
+  // example. On a single cluster, the number counts the hash slots that store each lock (`seats`)
+  // instead of servers.
   //
-  // The price is a larger quorum. With N servers and a value of f, a lock needs ceil((N+f+1)/2)
-  // servers instead of N/2+1, which must not exceed N. For example, with 5 servers and a value of
-  // 1, 4 servers must be up.
+  // The price is that more servers must grant each lock. With N servers and a value of f, a lock
+  // needs ceil((N+f+1)/2) servers instead of N/2+1. For example, with 5 servers and a value of 1, 4
+  // servers must be up. A value that would need more than N servers is invalid.
   int tolerate_forgetful = 0;
 
-  // Whether locks get fencing tokens (`Lock::fence`). If this is false, the token is always 0. If
-  // you use the fencing tokens of a lock, all clients that acquire that lock must have this option
-  // on. For some names, such as contended ones, fencing costs a second key in Redis, which stays
-  // until an hour after the name's last use.
+  // Whether locks get fencing tokens (`Lock::fence`), the increasing numbers with which your
+  // database can reject a write from a former holder. If this is false, the token is always 0. If
+  // you rely on the fencing tokens of a lock, all clients that acquire that lock must have this
+  // option on.
+  //
+  // For some locks, such as contended locks, fencing costs a second key in Redis. That key stays
+  // until an hour after the lock's last use.
   bool fencing = true;
 
   // Whether a server that writes every change to disk may grant locks right after a restart. Other
   // servers first wait for `max_ttl`, because they may have lost locks.
   //
-  // The server must report `appendonly yes`, `appendfsync always` and `no-appendfsync-on-rewrite
-  // no` before and after the restart, must have had no replicas, and must still have its data. The
-  // servers of a cluster always wait, and so does Redis 8 or later with `io-threads` above 1.
+  // A server qualifies only if it has had no replicas, still has its data, and reports these
+  // settings both before and after the restart:
+  //   - `appendonly yes`
+  //   - `appendfsync always`
+  //   - `no-appendfsync-on-rewrite no`
+  //
+  // The servers of a cluster never qualify, nor does Redis 8 or later with `io-threads` above 1.
   bool trust_persistence = true;
 
   // Declares that empty servers are new, so that they grant locks at once. Normally, an empty
@@ -231,9 +256,9 @@ struct ClientOptions {
   // clients reach the same servers at different addresses, because the servers refuse a client
   // whose list of addresses differs.
   //
-  // If it is empty, the sorted addresses of `nodes` and of each of `clusters` serve as the name. A
-  // single cluster has the name "cluster", because its clients may list different servers. The
-  // address of a single server is not compared.
+  // If it is empty, the sorted addresses in `nodes` and `clusters` serve as the name, with two
+  // exceptions. A single cluster has the name "cluster", because its clients may list different
+  // servers. And if there is only one server, clients may reach it at any address.
   std::string membership = {};
 
   // An object that is notified of events such as outages and lost locks (holdfast/observer.h). It
@@ -243,17 +268,20 @@ struct ClientOptions {
   // Makes this a client that only inspects and lists locks and jobs. Calls that acquire, remove or
   // change something fail with kInvalidArgument.
   //
-  // An ordinary client stores its list of servers on each empty server that it reaches, so one
-  // mistyped URL would set up the other servers with the wrong list. A read-only client writes
-  // nothing to an empty server, unless `new_installation` is set. It treats such a server as
-  // unresponsive until another client has set it up.
+  // Use it for monitoring tools. An ordinary client sets up each empty server that it reaches, by
+  // storing its list of servers there. If one of its URLs is mistyped, it stores a wrong list. A
+  // read-only client writes nothing to an empty server, unless `new_installation` is set. It treats
+  // an empty server as unresponsive until another client has set that server up.
   bool read_only = false;
 
-  // The masters that the client finds through Redis Sentinel. Each group of a master and its
-  // replicas counts as one server, like an entry of `nodes`, and grants no locks for some time
-  // after a failover (docs/advanced/servers.md, Sentinel). If a group's replication settings would
-  // allow two holders of a lock, the client refuses to use it (IsMisconfigured). `node_filter` does
-  // not apply to these groups.
+  // The masters that the client finds through Redis Sentinel. Each entry is a master with its
+  // replicas, and counts as one server, like an entry of `nodes`. After a failover, the new master
+  // grants no locks for some time, because it may have lost locks (docs/advanced/servers.md,
+  // Sentinel).
+  //
+  // If a master's replication settings would allow two holders of a lock, the client refuses to use
+  // that master, with an error for which IsMisconfigured is true. `node_filter` does not apply to
+  // these masters.
   std::vector<SentinelGroup> sentinel_groups = {};
 
   // A function that supplies credentials that change, such as rotated passwords
@@ -261,14 +289,15 @@ struct ClientOptions {
   // `clusters`, and those for the Redis servers of `sentinel_groups`.
   CredentialsProvider credentials = {};
 
-  // The names of warnings about the servers that you want to silence, such as "eviction". Use it
-  // for problems that you cannot fix. The client leaves these warnings out of
-  // `NodeStatus::warning`. For the names, see docs/reference/configuration.md, Warnings.
+  // The names of warnings about the servers that you want to silence, such as "eviction" or
+  // "fail-over". Use it for problems that you cannot fix. The client leaves these warnings out of
+  // `NodeStatus::warning`. All names are listed in docs/reference/configuration.md, Warnings.
   std::vector<std::string> acknowledged_warnings = {};
 
-  // Whether this client, when it releases a lock, may briefly leave it free for clients that poll
-  // instead of passing it to the next waiter in the queue. Clients need not agree on this option,
-  // but kAlways and kNever are reliable only if all clients of a lock use the same value.
+  // Whether this client sometimes leaves a lock free for 300 ms after releasing it, so that clients
+  // that poll for the lock have a chance. Otherwise, a released lock passes directly to the next
+  // caller in its queue. Clients need not agree on this option, but kAlways and kNever are reliable
+  // only if all clients of a lock use the same value.
   PauseForPollers pause_for_pollers = PauseForPollers::kAuto;
 
   // For internal use: replaces the network with simulated servers. Only `testing::InMemoryNodes`
@@ -281,23 +310,30 @@ struct ClientOptions {
   // How this client's error messages and warnings spell the names of settings.
   SettingStyle setting_style = SettingStyle::kMembers;
 
-  // A function that maps a lock's name to its label in `Stats::per_label`, such as "order:42" to
-  // "order". For a lock with several names, it gets the first name in byte order. It runs on the
-  // client's executor when a call of Acquire ends, and must be short and must not use the client.
+  // A function that groups locks in the statistics (`Stats::per_label`), by mapping a lock's name
+  // to a label, such as "order:42" to "order". For a lock with several names, the function gets the
+  // first name in byte order.
+  // Threads: the function runs on the client's executor when a call of Acquire ends. It must be
+  //   short, and must not use the client.
   // Limits: there can be 100 labels of up to 128 bytes each. Beyond these limits, or if the
   //   function throws, the label is "other".
   std::function<std::string(std::string_view name)> metric_label = {};
 
-  // Whether the client polls briefly for a reply before it sleeps, which trades CPU time for
-  // latency. It does so only while calls are frequent and replies are fast
-  // (docs/advanced/performance.md, Busy polling). Other handlers of the executor run between the
-  // polls. Each poll is a handler too, so io_context::poll() may return later.
+  // Whether the client spins briefly while it waits for a reply from Redis, instead of going to
+  // sleep at once. That lowers latency, and costs CPU time. The client spins only while calls are
+  // frequent and replies are fast (docs/advanced/performance.md, Busy polling).
+  //
+  // Spinning does not block the executor: each check for the reply is a separate handler, and your
+  // handlers run in between. These extra handlers can make io_context::poll() return later.
   bool busy_poll = true;
 
-  // Declares that a failover loses no data, so that holders keep their locks through it. Set this
-  // only if each server of `nodes` is stopped before its replica is promoted, and the replica has
-  // all its writes. A failover then blocks new locks for only 2 s, and no run of a job is refused.
-  // If a failover does lose a lock, two clients can hold it (docs/production.md, Failovers).
+  // Declares that a failover to a replica loses no data, so that holders keep their locks through
+  // it. A failover then blocks new locks for only 2 s instead of 42 s by default, and does not
+  // cause scheduled runs of jobs to be refused.
+  //
+  // Set this only if your service stops the old master before it promotes a replica, and that
+  // replica has all the writes. If a failover does lose a lock, two clients can hold that lock
+  // (docs/production.md, Failovers).
   //
   // Set this in all clients. It has no effect on `clusters` and `sentinel_groups`.
   bool trust_failover = false;
@@ -306,12 +342,13 @@ struct ClientOptions {
   // `holdfast` command sets this, because it creates a client for each run of a job.
   std::shared_ptr<detail::ClusterHints> cluster_hints = {};
 
-  // The shortest TTL of a lock that is extended automatically, from 0 (no minimum) to `max_ttl`.
-  // With 30 s, holders survive a failover (docs/production.md, Failovers). In return, a crashed
-  // holder blocks others for that long.
+  // A minimum for the TTL of all locks that are extended automatically, from 0 (no minimum) to
+  // `max_ttl`. A shorter TTL is raised to this value, but not beyond the lock's `max_hold`. Set it
+  // to 30 s so that holders can keep their locks through a failover (docs/production.md,
+  // Failovers). In return, a crashed holder blocks others for up to 30 s.
   //
-  // It raises the TTL of Atomize, mutexes, semaphores, leaders, jobs and GetOrCompute, and of
-  // Acquire and TakeOver with `auto_extend`, but not beyond their `max_hold`.
+  // It applies to Atomize, mutexes, semaphores, leaders, jobs and GetOrCompute, and to Acquire and
+  // TakeOver with `auto_extend`.
   std::chrono::milliseconds min_ttl{0};
 };
 
@@ -326,21 +363,28 @@ inline constexpr int kMaxPermits = 1'000;
 
 // The policy for a job that is due while its previous run is still in progress, on any machine.
 enum class Overlap : std::uint8_t {
-  kSkip,   // The new run is skipped: the call fails at once with IsHeldByOther.
+  // The new run is skipped: the call fails at once, and IsHeldByOther is true for its error.
+  kSkip,
   kQueue,  // The new run waits for the previous run to end, for up to `AcquireOptions::wait`.
-  // The new run starts beside the previous one. The job's lock is held only until a run begins, so
-  // a run has no lock to lose. Lock::lost() fires only when `AcquireOptions::max_hold` is over or
-  // the Lock is released, and Lock::Extend does nothing. Lock::Release waits until the run's
-  // outcome is recorded, for no longer than any release, and succeeds even if recording fails.
+  // The new run starts while the previous run continues. The job's lock is held in Redis only until
+  // a run begins, so the Lock that you get behaves differently:
+  //   - It cannot be lost. Lock::lost() fires only when `AcquireOptions::max_hold` is over, or when
+  //     you release the Lock.
+  //   - Lock::Extend does nothing.
+  //   - Lock::Release waits until the run's outcome is recorded, with the usual time limit of a
+  //     release. It succeeds even if the outcome cannot be recorded.
   kAllow,
 };
 
-// Which runs a scheduler catches up on, after they were missed because no scheduler was running or
-// too few servers were up. Only scheduled times of the last 31 days are caught up. If the servers
-// may have lost their run records in a restart, times before that restart are caught up only with
-// Unknown::kRun. A new or changed schedule has no missed runs.
+// What a scheduler does about runs that were missed because no scheduler was running or too few
+// servers were up.
+// Limits: only runs that were due in the last 31 days are caught up, and a new or changed schedule
+//   has no missed runs. After a restart in which Redis may have lost its records of past runs, runs
+//   that were due before the restart are caught up only with Unknown::kRun.
 enum class Missed : std::uint8_t {
-  kNone,    // As kLatest, but a run that is more than a minute late does not start.
+  // Missed runs are skipped, except that the latest run still starts if it is at most a minute
+  // late.
+  kNone,
   kLatest,  // The job runs once, for the latest scheduled time that was missed.
   kAll,     // The job runs for each of the last 100 missed times, one after the other.
 };
@@ -356,21 +400,27 @@ enum class Unknown : std::uint8_t {
 
 // What has started a run of a job.
 enum class Trigger : std::uint8_t {
-  kSchedule,  // A scheduler, which gives all machines the same planned time.
-  kTimer,     // A machine's own timer, such as cron, or an operator. The time is that of the start.
-  kRepeat,    // An operator who repeats an earlier run. It never replaces a scheduled run.
+  kSchedule,  // A scheduler, which gives all machines the same scheduled time.
+  // A machine's own timer, such as cron, or an operator. The time at which the run starts counts as
+  // its scheduled time.
+  kTimer,
+  // An operator who repeats an earlier run. The repeat is an additional run, and never takes the
+  // place of a scheduled run.
+  kRepeat,
 };
 
-// One scheduled run of a job that many machines start but only one machine may run. The servers
-// record the scheduled times for which each job has run (docs/cron.md). To run a function this way,
-// see holdfast/sync/run_once.h.
+// One scheduled run of a job that many machines start but only one machine may run. Pass it to
+// Acquire as `AcquireOptions::firing`. The servers record the scheduled times for which each job
+// has run (docs/cron.md). RunOnce (holdfast/sync/run_once.h) does this for a function.
 //
-// Acquire fails with IsAlreadyRun in these cases:
-//   - A caller already got the lock for this scheduled time or a later one.
-//   - A caller already got the lock for a scheduled time that is less than `apart` earlier.
+// In these cases, Acquire fails with an error for which IsAlreadyRun is true:
+//   - A caller already got the lock for this scheduled time or a later time.
+//   - A caller already got the lock for an earlier scheduled time that differs by less than
+//     `apart`.
 //   - The job is paused (`holdfast jobs pause`).
 //
-// If you get the lock but do not start the job, call Lock::NotRun().
+// If you get the lock but do not start the job, call Lock::NotRun(), so that another machine may
+// run it.
 struct Firing {
   // A time of the system clock, in milliseconds since 1970.
   using Time = std::chrono::sys_time<std::chrono::milliseconds>;
@@ -378,32 +428,39 @@ struct Firing {
   // The scheduled time of the run, or its start time if there is no schedule. It may be at most 31
   // days in the past and 1 s in the future.
   //
-  // A server that may have lost data, as in a restart, cannot tell whether earlier runs took place.
-  // So it refuses times up to the start of its quarantine plus `apart` and 2 s, unless `unknown` is
-  // kRun (docs/cron.md, A lost run or a repeated run).
+  // After a restart or failover, Redis may have lost its records of earlier runs. To prevent a
+  // second run, it then refuses all scheduled times up to the loss, unless `unknown` is kRun
+  // (docs/cron.md, A lost run or a repeated run). The exact limit is `apart` plus 2 s after the
+  // start of the server's quarantine, which is the time in which it grants no locks after the loss.
   Time instant{};
 
-  // Two runs whose times (`instant`) differ by less than this count as the same run. Set it if each
-  // machine starts the job by its own clock, to a little more than the spread of their start times.
-  // It must be the same on all machines, and at most a year.
+  // Starts of the job whose times (`instant`) differ by less than this count as the same run, so
+  // only one of them gets the lock. Set it if each machine starts the job by its own clock, and
+  // choose a little more than the largest difference between their start times. It must be the same
+  // on all machines, and at most a year.
   std::chrono::milliseconds apart{0};
 
-  // What happens if the job's previous run is still in progress. RunOnce, Scheduler and the
-  // `holdfast` command default to kSkip instead of kQueue.
+  // What happens if the job's previous run is still in progress. By default, the call waits for
+  // that run to end, for up to `AcquireOptions::wait`. RunOnce, Scheduler and the `holdfast`
+  // command have a different default, kSkip.
   Overlap overlap = Overlap::kQueue;
 
-  // Marks this call as catching up on a missed run. Set it to the latest scheduled time that has
-  // passed, which must not be earlier than `instant`. A job that is new to the servers has missed
-  // nothing, so they record it as having run up to this time, and the call fails with IsAlreadyRun.
+  // Set this only when you catch up on a missed run, to the job's latest scheduled time that has
+  // passed. That time must not be earlier than `instant`.
+  //
+  // It keeps a new job from catching up on times before it existed. If the servers have no record
+  // of the job, they mark all scheduled times up to `catch_up_to` as done, and the call fails with
+  // an error for which IsAlreadyRun is true.
   std::optional<Time> catch_up_to = {};
 
-  // What happens if Redis may have lost the record of this run in a restart or failover. With kRun,
-  // the job runs anyway, and Lock::may_repeat reports that the run may be a repeat.
+  // What happens if Redis cannot tell whether this run has already taken place, because it may have
+  // lost data in a restart or failover. With kSkip, the run is refused. With kRun, the job runs
+  // anyway, and Lock::may_repeat reports that the run may be a repeat.
   Unknown unknown = Unknown::kSkip;
 
-  // Whether the call also waits out a quarantine, the time after a restart or failover in which a
-  // server grants no locks. If this is true and a quarantine blocks the lock, a non-zero
-  // `AcquireOptions::wait` counts from the end of the quarantine.
+  // Whether the call waits longer if the servers are in quarantine, the time after a restart or
+  // failover in which they grant no locks. If this is true, the call waits until the quarantine
+  // ends, and then for up to `AcquireOptions::wait`. It has no effect if `wait` is 0.
   bool waits_for_quarantine = false;
 
   // What has started this run, as recorded in the job's history. Set it to kTimer if you read
@@ -412,30 +469,33 @@ struct Firing {
 };
 
 // The options of one Acquire or TakeOver call. By default, the call tries once, and the lock
-// expires after 10 s. The struct owns no memory, so that it is safe to write in braces in a
-// `co_await` expression with gcc 12 (see Client).
+// expires after 10 s.
+//
+// You can safely write these options in braces inside a `co_await` expression. gcc 12 miscompiles
+// that for structs that own memory, but this struct owns none.
 struct AcquireOptions {
   // How long the lock lasts unless it is extended, from 10 ms to `ClientOptions::max_ttl` (by
   // default 30 s). With `auto_extend`, it is raised to at least `ClientOptions::min_ttl`.
   //
-  // The time counts from the client's last request to the servers. So if the call had to wait in
-  // the queue, up to about a quarter of the TTL may already be over when Acquire completes.
-  // `Lock::valid_for` returns the time that is left.
+  // The TTL counts from the client's last request to the servers, not from the end of the call. If
+  // the call had to wait for another holder, up to about a quarter of the TTL may already be over
+  // when Acquire completes. `Lock::valid_for` returns the time that is left.
   std::chrono::milliseconds ttl{10'000};
 
   // How long the call may wait for the lock, up to kWaitForever. If other clients hold the lock all
-  // that time, the error is IsHeldByOther. With 0, the call makes a single attempt, which ends
-  // after `ClientOptions::command_timeout` at the latest.
+  // that time, the call fails, and IsHeldByOther is true for its error. With 0, the call makes a
+  // single attempt, which ends after `ClientOptions::command_timeout` at the latest.
   std::chrono::milliseconds wait{0};
 
   // The largest number of attempts to acquire the lock within `wait`, or 0 for no limit. If the
-  // limit is reached, the call fails with the error of the last attempt. A call with a limit polls
-  // instead of joining the lock's queue.
+  // limit is reached, the call fails with the error of the last attempt. With a limit, the call
+  // does not join the queue of waiting callers in Redis, but tries again after each `retry_delay`.
   int max_attempts = 0;
 
-  // The pause between two attempts to acquire the lock, 1 ms to 1 h, which `retry_jitter` varies.
-  // It applies while the client polls or too few servers reply, but not while it waits in the
-  // lock's queue.
+  // The pause between two attempts to acquire the lock, 1 ms to 1 h. Each pause varies at random by
+  // up to `retry_jitter`. A caller normally waits for a held lock in a queue in Redis, and needs no
+  // retries. So the pause matters only if the call polls instead (as with `fair = false`), or if
+  // too few servers reply.
   std::chrono::milliseconds retry_delay{200};
 
   // The largest random time that is added to or subtracted from each `retry_delay`, 0 to 1 h. A
@@ -445,10 +505,11 @@ struct AcquireOptions {
   // Whether waiting callers get the lock in order of arrival. If true, a call with a `wait` joins
   // the lock's queue in Redis, and is notified when its turn comes. If false, the client polls
   // every `retry_delay`, and seldom gets the lock while other callers are queued.
-  // Limits: the order is not guaranteed. The servers may skip a client that was stopped for 5 s or
-  //   lost its connections, and polling clients may go first (see PauseForPollers).
-  // Several names: the call queues for one name at a time, and holds none meanwhile. The call may
-  //   never succeed if the names are never free together.
+  // Limits: the order is not guaranteed. The servers may skip a client whose process was stopped
+  //   for 5 s, or that lost its connections. The queue may also pause to let a polling client go
+  //   first (`ClientOptions::pause_for_pollers`).
+  // Several names: a call that locks several names queues for one name at a time, and holds none of
+  //   them while it waits. It may never succeed if the names are never free together.
   //
   // The client polls regardless of this option:
   //   - if the Redis user lacks the ACL permissions for fair waiting (docs/advanced/security.md);
@@ -457,10 +518,10 @@ struct AcquireOptions {
   //   - on a service that requires all keys to be in one slot.
   bool fair = true;
 
-  // Whether the release of this lock may briefly leave it free for clients that poll (see
-  // PauseForPollers). If false, the release passes the lock to the next waiter at once, whatever
-  // `ClientOptions::pause_for_pollers` says. Releasing a read lock or a permit never causes such a
-  // pause.
+  // Whether releasing this lock may leave it free for a moment, so that clients that poll for it
+  // have a chance against the callers in its queue. If true, `ClientOptions::pause_for_pollers`
+  // decides when that happens. If false, the release always passes the lock to the next queued
+  // caller at once. Releasing a read lock or a semaphore's permit never causes such a pause.
   bool gives_way = true;
 
   // Whether the client keeps extending the lock in the background, until it is released or lost, or
@@ -469,56 +530,68 @@ struct AcquireOptions {
   // the lock on servers that lack it, for example after a restart.
   bool auto_extend = false;
 
-  // The longest time for which `auto_extend` keeps the lock, or 0 for no limit. It requires
-  // `auto_extend`. After this time, the lock expires and is lost, unless you call Extend yourself.
-  // If `ttl` has its default value, a shorter `max_hold` lowers it. With any other `ttl`,
-  // `max_hold` must be at least as long.
+  // The longest time for which `auto_extend` keeps the lock, or 0 for no limit. After this time,
+  // the lock expires and is lost, unless you call Extend yourself. You can set `max_hold` only
+  // together with `auto_extend`.
+  //
+  // `max_hold` must be at least as long as `ttl`. The exception is a `ttl` with its default value
+  // of 10 s, which is lowered to a shorter `max_hold` automatically.
   std::chrono::milliseconds max_hold{0};
 
-  // Makes this the lock of one scheduled run of a job, which many machines start but only one may
-  // run. The lock is then granted only once for each scheduled time.
+  // Set this to run a scheduled job on only one of the machines that start it. The lock is then
+  // granted only once for each scheduled time (`Firing::instant`), even after it was released.
+  // Callers that come too late get an error for which IsAlreadyRun is true.
   // Limits: the lock must have a single name.
   std::optional<Firing> firing = {};
 
   // Whether to acquire a read lock, which any number of readers can hold together. A caller without
-  // this option is a writer, and holds the lock alone. While a writer waits, new readers wait
-  // behind it, so a reader must not wait for the same lock a second time. See also
-  // holdfast/shared_mutex.h.
-  // Limits: it cannot be combined with `max_holders` or `firing`. A writer that polls holds readers
-  //   back for at most 5 s after each attempt. Read locks and permits need two more ACL permissions
-  //   (docs/advanced/security.md).
+  // this option is a writer, and holds the lock alone. holdfast/shared_mutex.h offers the same as a
+  // mutex class.
+  //
+  // While a writer waits, new readers wait behind it. So do not wait for a read lock that you
+  // already hold, because you and a waiting writer would block each other. If the writer polls
+  // instead of queueing, it holds new readers back for at most 5 s after each of its attempts.
+  // Limits: `shared` cannot be combined with `max_holders` or `firing`. Read locks and semaphores
+  //   need the additional ACL permissions `+hdel +hgetall` (docs/advanced/security.md).
   bool shared = false;
 
-  // If not 0, the lock is a semaphore with this many permits, and the caller asks for one of them.
-  // `Lock::slot` returns the permit's number. The servers store `max_holders`, and refuse a caller
-  // with a different value (IsMisconfigured), until `Client::Resize` changes the value or no permit
-  // was used for a week. Permits exclude readers and writers of the same name. See also
-  // holdfast/semaphore.h.
-  // Limits: it is at most kMaxPermits, needs a single name, and cannot be combined with `shared` or
-  //   `firing`.
+  // If not 0, the lock is a semaphore with this many permits, and the caller asks for one permit.
+  // `Lock::slot` returns the permit's number. While a permit is held, nobody can acquire the same
+  // name as an exclusive lock or a read lock. holdfast/semaphore.h offers the same as a class.
+  //
+  // All callers must pass the same number. The servers store it, and refuse a different number with
+  // an error for which IsMisconfigured is true. To change the stored number, call `Client::Resize`.
+  // The servers also drop the number when no permit was used for a week.
+  // Limits: `max_holders` is at most kMaxPermits (1,000), needs a lock with a single name, and
+  //   cannot be combined with `shared` or `firing`.
   int max_holders = 0;
 
-  // Whether a waiting call fails at once if a TLS certificate is refused. Normally, a call whose
-  // `wait` is below kWaitForever keeps trying, because the certificate may be replaced meanwhile.
-  // With this option, or with kWaitForever, it keeps trying only if the client has reached the
-  // server before. Use it for a long default wait that your user has not chosen.
+  // Whether the call fails at once if a TLS certificate is refused, instead of retrying until
+  // `wait` is over. Normally, the call keeps trying, because the certificate may be replaced
+  // meanwhile. Set this if your program has a long default wait, so that its users notice a wrong
+  // TLS setup quickly.
+  //
+  // Even with this option, the call keeps trying if the client has reached the server before. A
+  // `wait` of kWaitForever implies this option.
   bool ends_at_refused_certificate = false;
 
   // If not 0, the lock stays taken for this long after it was acquired, even if its holder exits.
-  // The range is 10 ms to kMaxKeepFor. `Lock::Release` ends such a "kept" lock at once.
-  // `Lock::Finish` and the destructor let it expire at the end of this time, or release it if the
-  // time is already over.
+  // The range is 10 ms to 30 days (kMaxKeepFor). This is called a kept lock. `Lock::Finish` and the
+  // destructor leave it in Redis until this time is over, and release it only if the time is over
+  // already. `Lock::Release` ends it at once.
   //
-  // The call succeeds only once a quorum of the servers has confirmed the longer expiry. The other
-  // servers get 1 s to connect, and 1 s to confirm it too (see Observer::OnKeptWithoutSpare).
-  // Limits: it is only for exclusive locks without `firing`. `Lock::valid_for` and automatic
-  //   extension still count by `ttl`, because a server that loses its data also loses the lock
-  //   (docs/guarantees.md, Kept locks).
+  // With several servers, the call succeeds once a quorum (normally a majority) has confirmed the
+  // longer expiry. Before it returns, it gives the other servers 1 s to connect, and 1 s to confirm
+  // the expiry too. If the lock ends up on so few servers that it would not survive one more
+  // failure, the client calls Observer::OnKeptWithoutSpare.
+  // Limits: `keep_for` is only for exclusive locks without `firing`. A server that loses its data
+  //   also loses the lock (docs/guarantees.md, Kept locks). So the lock is certain only for `ttl`,
+  //   and `Lock::valid_for` and automatic extension still use `ttl`.
   std::chrono::milliseconds keep_for{0};
 
-  // The description of the holder that other callers see for this lock, instead of
-  // `ClientOptions::owner`. It has the same limits, and is not used if it is empty. Setting it
-  // costs an extra round trip. The string is copied when the call starts.
+  // The name under which other callers see the holder of this lock, of up to 256 bytes without
+  // control characters. If it is empty, they see `ClientOptions::owner`. Setting it costs an extra
+  // round trip. The string is copied when the call starts.
   std::string_view owner = {};
 };
 static_assert(std::is_trivially_destructible_v<AcquireOptions>);

@@ -10,10 +10,10 @@
 //   }
 //
 // Each result has a list `missing`, which names the servers whose data may be missing from it, with
-// the reason. Such a server either did not reply, or it replied but grants no locks (kQuarantined
-// or kRefused) and may lack keys. So check `missing` before you trust an empty result. If fewer
-// than a quorum of the servers reply, the call fails with IsNoQuorum or kPermissionDenied, and
-// `Failure::votes` lists the missing servers.
+// the reason. Such a server either did not reply, or it may lack keys because it is not granting
+// locks, for example after a restart. So check `missing` before you trust an empty result. If fewer
+// than a quorum (normally a majority) of the servers reply, the call fails. Then IsNoQuorum is true
+// or the code is kPermissionDenied, and `Failure::votes` lists the missing servers.
 #ifndef HOLDFAST_ADMIN_H_
 #define HOLDFAST_ADMIN_H_
 
@@ -49,8 +49,8 @@ class LockCursor {
   explicit LockCursor(std::string pattern = "*");
 
   // Makes a cursor for the locks that match `pattern`, with a time limit. A listing scans all keys
-  // of the servers. If it is not finished within `limit` of its first call, it fails with
-  // kDeadlineExceeded.
+  // of the servers. If it is not finished within `limit` after the first call of
+  // `Client::ListLocks`, that function fails with kDeadlineExceeded. nullopt means no limit.
   LockCursor(std::string pattern, std::optional<std::chrono::milliseconds> limit);
 
  private:
@@ -60,7 +60,8 @@ class LockCursor {
 
 // One page of a listing of locks, as `Client::ListLocks` returns it.
 struct LockPage {
-  // The locks on this page, in no particular order. Only the last page has none.
+  // The locks on this page, in no particular order. The last page, on which `done` is true, is
+  // always empty. Every other page has at least one lock.
   std::vector<LockVerdict> locks = {};
 
   // Whether the listing is complete. This is true only on the last page, which has no locks.
@@ -73,11 +74,12 @@ struct LockPage {
 
 // The holders that `Client::Break` will remove by force, as `Client::PrepareBreak` found them.
 struct BreakPlan {
-  // The state of the lock, including all its readers or permits. If `lock.claims` is empty, there
-  // is nothing to remove.
+  // Who holds the lock, including all its readers or semaphore permits. If `lock.claims`, the list
+  // of the keys that were found, is empty, there is nothing to remove.
   LockVerdict lock = {};
 
-  // The servers that are unresponsive or grant no locks, so that the plan may lack their keys.
+  // The servers that did not reply or are not granting locks. The plan may lack the keys on these
+  // servers.
   std::vector<NodeVote> missing = {};
 
   // Opaque data that tells Break which keys to remove. Pass it on unchanged.
@@ -100,13 +102,15 @@ struct BreakResult {
 
 // The options of `Client::CheckRestart`.
 struct RestartCheckOptions {
-  // How long the check waits for locks that would not survive the stop of another server. In that
-  // time, their holders may release them, or write them back to the servers that lack them. The
-  // wait is capped at half of `ClientOptions::max_ttl`, because every lock with `auto_extend` has
-  // been extended by then.
+  // How long the check waits if it finds held locks that would be lost if one more server stopped.
+  // The risk often passes, because holders release their locks, or copy them to the remaining
+  // servers when they extend them. The check waits for at most half of `ClientOptions::max_ttl`,
+  // because every lock with `auto_extend` has been extended by then.
   std::chrono::milliseconds patience{1'000};
 
-  // The time limit for each listing of all locks that the check makes (see LockCursor).
+  // The time limit for each scan of the servers' keys that the check makes to find all locks, or
+  // nullopt for no limit. If a scan takes longer, the check gives up, normally with the state
+  // kUnknown.
   std::optional<std::chrono::milliseconds> scan_limit = {};
 };
 
@@ -115,22 +119,25 @@ struct RestartCheckOptions {
 struct RestartCheck {
   // The possible answers of a restart check.
   enum class State {
-    // Any one server may be stopped now. On a cluster, this permits only a failover.
+    // Any one server may be stopped now. On a cluster, you may only fail a master over, and not
+    // simply stop it.
     kSafe,
-    // Waiting will not help, because there is no quorum without one of the servers even when all
-    // are healthy. That is always so with a single server.
+    // Stopping a server can interrupt locks even when all servers are healthy, so waiting will not
+    // help. There are too few servers to spare one, as is always the case with a single server.
     kNever,
-    // Too few servers grant locks, or the servers changed during the check. Check again later.
+    // Too few servers would be left to grant locks, or a server was lost or replaced during the
+    // check. Check again later.
     kNodes,
-    // Stopping a server could end some held locks, or let leftover keys block a name.
+    // Stopping a server could end some held locks, or make a lock impossible to acquire because old
+    // keys of it remain on other servers (`leftovers`).
     kLocks,
     // The check failed, because the locks could not be read or the servers refuse this client.
     kUnknown,
   };
 
-  // The keys of a `keep_for` lock that remain on too few servers for the lock to be held. Usually,
-  // the lock's release did not reach these servers. Until the keys expire, these servers cannot
-  // grant the lock to anybody else.
+  // The keys that a lock with `AcquireOptions::keep_for` has left behind on some servers, usually
+  // because its release did not reach them. These servers are too few for the lock to count as
+  // held. But until the keys expire, they cannot grant the lock to anybody else.
   struct Leftover {
     // The name of the lock that has left the keys behind.
     std::string name = {};
@@ -138,18 +145,19 @@ struct RestartCheck {
     // The `ClientOptions::owner` of the client that wrote the keys.
     std::string owner = {};
 
-    // The servers that still have a key, named as in `NodeStatus::node`.
+    // The names of the servers that still have one of the leftover keys, usually as host:port.
     std::vector<std::string> nodes = {};
 
     // The time until the leftover keys expire, or nullopt if they never do.
     std::optional<std::chrono::milliseconds> remaining = {};
 
-    // The owner that holds a newer lock of this name on the other servers, if there is one. In that
-    // case, `Client::Break` would remove the newer lock, and the leftover keys would stay.
+    // The owner of a newer lock with the same name on the other servers, or nullopt if there is
+    // none. If it is set, do not use `Client::Break` to clean up: it would remove the newer lock,
+    // and the leftover keys would stay.
     std::optional<std::string> holder = {};
 
-    // Whether the keys are certainly leftovers. It is false if some server does not reply or grants
-    // no locks, because the lock may then still be held.
+    // Whether it is certain that these keys belong to a lock that has ended. It is false if some
+    // server does not reply or grants no locks, because the lock may then still be held.
     bool is_certain = false;
 
     // Whether these keys would keep everybody from acquiring the lock if one more server stopped.
@@ -171,23 +179,27 @@ struct RestartCheck {
   // The number of held locks that could be lost if one more server stopped.
   std::size_t locks_without_spare = 0;
 
-  // Up to 5 of the locks that `locks_without_spare` counts.
+  // Up to 5 examples of the held locks that could be lost if one more server stopped.
+  // `locks_without_spare` is their total number.
   std::vector<LockVerdict> locks = {};
 
-  // Whether the locks are stored on a single Redis Cluster. In that case, kSafe permits a failover,
-  // but not stopping a master, which could take the whole cluster down.
+  // Whether the locks are stored on a single Redis Cluster. In that case, kSafe means only that you
+  // may fail a master over to its replica. Simply stopping a master could take the whole cluster
+  // down.
   bool on_cluster = false;
 
-  // The keys that `keep_for` locks have left behind, sorted by name. The check looks for them if
-  // `state` is kSafe, kLocks or kNever.
+  // The keys that locks with `AcquireOptions::keep_for` have left behind on some servers after they
+  // ended, sorted by lock name. The list is filled in only if `state` is kSafe, kLocks or kNever.
   std::vector<Leftover> leftovers = {};
 
-  // The number of `keep_for` locks that would stop a rolling restart halfway. They would survive
-  // the stop of one server now, but not after the servers with `NodeStatus::may_restart_empty` have
-  // restarted, because nobody writes these locks back.
+  // The number of locks with `AcquireOptions::keep_for` that are safe for the next restart, but not
+  // for a rolling restart of all servers. A server without persistence
+  // (`NodeStatus::may_restart_empty`) loses these locks when it restarts, and no client writes them
+  // back. A later check would then find them at risk, and hold up the rolling restart.
   std::size_t kept_locks_at_risk = 0;
 
-  // Up to 5 of the locks that `kept_locks_at_risk` counts.
+  // Up to 5 examples of the locks with `keep_for` that a rolling restart of all servers would put
+  // at risk. `kept_locks_at_risk` is their total number.
   std::vector<LockVerdict> kept_locks = {};
 };
 
@@ -205,15 +217,16 @@ struct SchedulerRecord {
   // The version of Holdfast that the scheduler runs.
   std::string version = {};
 
-  // The file or directory from which the scheduler reads its jobs, or its
-  // `SchedulerOptions::source`.
+  // The file or directory from which the scheduler reads its jobs. For a Scheduler in your own
+  // program, it is `SchedulerOptions::source`.
   std::string file = {};
 
-  // The number of jobs that the scheduler has, including those in `standing_by`.
+  // The number of jobs that are defined in this scheduler, including those that it does not run at
+  // present (`standing_by`).
   std::size_t jobs = 0;
 
-  // The number of jobs that this scheduler has but does not run, because a different schedule is in
-  // force for them.
+  // The number of jobs that this scheduler has but does not run, because another scheduler has
+  // registered a different schedule for them.
   std::size_t standing_by = 0;
 
   // The time of the scheduler's last heartbeat, by the servers' clocks.
@@ -222,12 +235,12 @@ struct SchedulerRecord {
   // Whether the scheduler has sent a heartbeat within the last 15 s.
   bool alive = false;
 
-  // The name that this scheduler shares with all others that should have the same jobs
-  // (`SchedulerOptions::group`).
+  // The scheduler's `SchedulerOptions::group`, such as the name of a service. Schedulers with the
+  // same group name are expected to have the same jobs.
   std::string group = {};
 
-  // Since when the scheduler has failed to reload its jobs, or nullopt if it has not failed. After
-  // a failed reload, it may run jobs that are no longer in its file.
+  // The time since which the scheduler has been unable to reload its jobs file, or nullopt if there
+  // is no such problem. Meanwhile, it may run jobs that are no longer in the file.
   std::optional<Time> reload_failed_since = {};
 };
 
@@ -248,7 +261,7 @@ struct JobRecord {
     // its process died.
     std::optional<Time> ended = {};
 
-    // How the run ended, such as "ok" or "exit 3" (see `Lock::SetOutcome`).
+    // How the run ended, such as "ok" or "exit 3", as set by `Lock::SetOutcome`.
     std::string outcome = {};
 
     // The `ClientOptions::owner` of the client that ran the job.
@@ -257,23 +270,24 @@ struct JobRecord {
     // The fencing token of the lock under which the run started.
     std::uint64_t fence = 0;
 
-    // Whether the run holds no lock, because the job allows overlapping runs (`Overlap::kAllow`).
-    // If such a run has not `ended`, it may be in progress even though `running` is false.
+    // Whether this run may overlap with other runs of the job (`Overlap::kAllow`), and so holds no
+    // lock. `JobRecord::running` does not cover such a run: if `ended` is not set, it may still be
+    // in progress.
     bool overlaps = false;
 
-    // Whether this run may be a repeat, because Redis may have lost the record of an earlier run
-    // (see `Lock::may_repeat`).
+    // Whether the job may have run twice for this scheduled time, because Redis may have lost the
+    // record of an earlier run in a restart or failover.
     bool may_repeat = false;
 
     // What started the run: a scheduler, a host's own timer such as cron, or an operator.
     Trigger trigger = Trigger::kSchedule;
 
-    // The scheduled time that this run repeats, if `trigger` is kRepeat. It may be missing until
-    // the run has ended.
+    // If an operator started this run to repeat an earlier one (`trigger` is kRepeat), the
+    // scheduled time of the earlier run. It may be nullopt until this run has ended.
     std::optional<Time> repeat_of = {};
 
-    // The last part of what a failed run wrote to stderr, if the job has `keepOutput`. It may have
-    // any bytes.
+    // The last part of what a failed run wrote to stderr, if the job has `keepOutput: true` in its
+    // jobs file. It may contain any bytes.
     std::string output = {};
 
     // How often the run was retried after a failed attempt. It is 0 until the run has ended.
@@ -304,10 +318,12 @@ struct JobRecord {
     // Why no run is recorded, as a message for people.
     std::string reason = {};
 
-    // For kMissed, whether a host tried to run the job, but could not start its command.
+    // For a gap of the kind kMissed, whether a host tried to run the job, but could not start its
+    // command.
     bool failed_start = false;
 
-    // For kUnknown, the time at which the servers refused the run, if they did refuse it.
+    // For a gap of the kind kUnknown, when the servers refused to start the run because they could
+    // not tell whether it had already taken place. It is zero if the gap has another cause.
     Time refused_at{};
   };
 
@@ -322,57 +338,62 @@ struct JobRecord {
     // How long after each scheduled time this job starts, because of `JobOptions::spread`.
     std::chrono::seconds delay{0};
 
-    // The start time of the scheduler that registered this schedule.
+    // When the scheduler that registered this schedule was started.
     Time since{};
 
-    // When the next run is due, which is in the past if the job is late. It is the oldest scheduled
-    // time that has no outcome yet, plus `delay`. It is nullopt if this process cannot parse the
-    // schedule.
+    // When the next run should start, which is in the past if the job is late. This is the earliest
+    // scheduled time for which nothing is recorded yet, plus `delay`. It is nullopt if this process
+    // cannot parse the schedule.
     std::optional<Time> due = {};
 
     // Where the job is defined, such as "/etc/crontab:12". Empty if its scheduler does not say.
     std::string origin = {};
 
-    // Since when no scheduler with this schedule has been running, or nullopt if one is running. It
-    // is never set for schedulers of old versions that write no heartbeats.
+    // The time since which no running scheduler has had this job with this schedule, or nullopt if
+    // one has it now. It is never set if the job's scheduler is of an old version that writes no
+    // heartbeats.
     std::optional<Time> unattended_since = {};
 
-    // Since when it has been unknown whether the job's scheduler is alive, because the servers have
-    // no room for its heartbeat. In that case, this is set instead of `unattended_since`.
+    // The time since which it has been unknown whether the job's scheduler is alive. It is set,
+    // instead of `unattended_since`, only if there are so many schedulers that the size limit for
+    // their heartbeats in Redis leaves no room for this one.
     std::optional<Time> unmonitored_since = {};
 
     // How long a run may last with all its retries, according to the job's `timeout` or `max_run`.
     // 0 means no limit.
     std::chrono::milliseconds time_limit{0};
 
-    // The latest scheduled time for which no run will start any more, for example because the job
-    // was resumed after it. That holds for all earlier times too, even if `delay` would put their
-    // start in the future.
+    // No run will start any more for this scheduled time or an earlier one, even if `delay` would
+    // put its start in the future. These times have already been run or passed over, for example
+    // because the job was paused.
     Time closed_up_to{};
 
-    // The `SchedulerOptions::group` of the scheduler that reported `origin`.
+    // The group name (`SchedulerOptions::group`), such as the name of a service, of the scheduler
+    // whose definition of the job is at `origin`.
     std::string group = {};
   };
 
-  // A live scheduler that has the job enabled, but does not run it. Another scheduler has since
-  // registered a different schedule for the job, or has disabled it.
+  // A running scheduler that has the job enabled but does not run it, because another scheduler has
+  // since registered a different schedule for the job, or has disabled the job.
   struct Standby {
     // The host of the scheduler that does not run the job.
     std::string host = {};
 
-    // The file or directory from which that scheduler reads its jobs (see `SchedulerRecord::file`).
+    // The jobs file or directory of the scheduler that does not run the job. For a Scheduler in
+    // your own program, it is `SchedulerOptions::source`.
     std::string file = {};
 
-    // Since when the other schedule has been in force, or the job has been disabled.
+    // When another scheduler registered a different schedule for the job, or disabled the job.
     Time since{};
 
-    // Whether the scheduler has named this job as one that it does not run. A scheduler of version
-    // 1.0.0 reports only the number of such jobs, so for it this record is a guess.
+    // Whether it is certain that this is the job that the scheduler does not run. It is false for a
+    // scheduler of version 1.0.0, which reports how many of its jobs it does not run, but not their
+    // names.
     bool is_certain = true;
   };
 
-  // A clash of job names. A user's crontab has a job of this name, but the name belongs to a system
-  // file or to another user.
+  // A clash between two jobs with the same name. One is in a user's crontab, but the name is
+  // already taken by a job in a system file or in another user's crontab.
   struct Conflict {
     // The user whose crontab has the conflicting job.
     std::string user = {};
@@ -381,20 +402,23 @@ struct JobRecord {
     std::string host = {};
   };
 
-  // A report that live schedulers of different groups have this job, with the same schedule. Each
-  // run then takes place in only one of the groups (see `SchedulerOptions::group`).
+  // A report that running schedulers with different group names (`SchedulerOptions::group`), such
+  // as two services, have a job with the same name and schedule. Holdfast treats it as one job, so
+  // each run takes place in only one of the groups.
   struct Sharing {
-    // The names of the scheduler groups that have the job, sorted. The group of a scheduler of
-    // version 1.1.0 may be missing.
+    // The group names (`SchedulerOptions::group`) of the schedulers that have the job, sorted. The
+    // name may be missing for a scheduler of version 1.1.0.
     std::vector<std::string> groups = {};
 
-    // The earliest time at which one of the live schedulers found that the job is shared.
+    // When one of the running schedulers first noticed that a scheduler with another group name has
+    // the same job.
     Time since{};
   };
 
   // A report that a host could not start the job's command.
   struct FailedStart {
-    // The latest scheduled time at which the start failed on this host for this reason.
+    // The scheduled time of the run that could not be started. If several runs failed on the same
+    // host for the same reason, it is the latest of their times.
     Time planned{};
 
     // The host that could not start the command.
@@ -405,11 +429,11 @@ struct JobRecord {
     std::string reason = {};
   };
 
-  // A record that somebody has told the health check to ignore the job's earlier failed, missed and
-  // unknown runs (see `Client::AcknowledgeJob`).
+  // A record that somebody has called `Client::AcknowledgeJob`, so that the health check no longer
+  // reports the job's earlier runs that failed, were missed or have an unknown outcome.
   struct Acknowledgement {
-    // The latest scheduled time that is acknowledged. Runs that ended only after the
-    // acknowledgement are not covered.
+    // The acknowledgement covers the runs that were scheduled up to this time, except runs that
+    // ended only after it was made.
     Time up_to{};
 
     // When the runs were acknowledged.
@@ -422,7 +446,7 @@ struct JobRecord {
   // The job's name, which is also the name of its lock.
   std::string name = {};
 
-  // About the last 20 runs, the latest first.
+  // The job's most recent runs, the latest first. About 20 are kept.
   std::vector<Run> runs = {};
 
   // Whether the latest run still holds the job's lock.
@@ -434,70 +458,76 @@ struct JobRecord {
   // Who paused the job, as passed to `Client::PauseJob`. Empty if the job is not paused.
   std::string paused_by = {};
 
-  // About the last 20 series of scheduled times that have no run, the latest first. If a run was
-  // reported late, its time may appear both in `runs` and in a gap of the kind kUnknown. In that
-  // case, the run did take place.
+  // The most recent gaps in the job's history, the latest first. A gap is a series of scheduled
+  // times for which no run is recorded, and about 20 are kept. If a run was recorded late, its time
+  // may appear both in `runs` and in a gap of the kind kUnknown. In that case, the run did take
+  // place.
   std::vector<Gap> gaps = {};
 
-  // The job's registered schedule. It is nullopt if the job is retired, or if no scheduler has the
-  // job, as with RunOnce.
+  // The schedule that a scheduler has registered for the job. It is nullopt if the job was removed
+  // or disabled (`retired_since`), or if no scheduler starts it, as with RunOnce.
   std::optional<Schedule> schedule = {};
 
-  // When the job was retired, which means that no more runs are expected. A job retires when its
-  // schedulers disable it or no longer have it, or through `Client::RetireJob`.
+  // When the job was retired, or nullopt if it was not. A retired job is no longer expected to run,
+  // because it was disabled in its schedulers or removed from them, or because somebody called
+  // `Client::RetireJob`.
   std::optional<Time> retired_since = {};
 
   // When the last run with the outcome "ok" ended, or nullopt if none is recorded.
   std::optional<Time> last_success = {};
 
-  // The future time until which the job cannot run, because it has already run for that time. This
-  // happens if clocks were ahead, and `Client::ResetJob` unblocks the job.
+  // If set, the job cannot run until this time, because a clock that was ahead caused a run to be
+  // recorded for a time in the future. `Client::ResetJob` unblocks the job.
   std::optional<Time> blocked_until = {};
 
   // When this record was read, by the servers' clocks.
   Time read_at{};
 
-  // The time up to which too many servers may have lost the records of runs, so that the history
-  // may be incomplete. With `Unknown::kSkip`, they refuse any run whose scheduled time is at most
-  // `Firing::apart` after this time. It is also set for a job that has never run.
+  // The job's history up to this time may be incomplete, because the servers may have lost data,
+  // for example in a restart. The time depends only on the servers, so it is set even for a job
+  // that has never run. By default (`Unknown::kSkip`), the servers refuse to start runs that are
+  // scheduled up to this time plus `Firing::apart`, because these may already have taken place.
   std::optional<Time> forgotten_up_to = {};
 
   // When the last failed run ended, even if that run is too old to be in `runs`.
   std::optional<Time> last_failure = {};
 
-  // The last scheduled time whose outcome is unknown, even if it is too old to be in `runs` or
-  // `gaps`.
+  // The latest scheduled time for which it is unknown whether the job ran or how it ended, even if
+  // that time is too old to be in `runs` or `gaps`.
   std::optional<Time> last_unknown = {};
 
-  // Set if a user's crontab has a job of this name, although the name belongs to a system file or
-  // to another user.
+  // Set if two jobs have this name: one is in a user's crontab, but the name is already taken by a
+  // job in a system file or in another user's crontab.
   std::optional<Conflict> conflict = {};
 
-  // Set if a live scheduler has this job but does not run it, because another scheduler has changed
-  // its schedule or disabled it.
+  // Set if a running scheduler has this job but does not run it, because another scheduler has
+  // changed its schedule or disabled it.
   std::optional<Standby> standby = {};
 
-  // Set if schedulers of different groups have this job, so that each run takes place in only one
-  // of the groups.
+  // Set if schedulers with different group names (`SchedulerOptions::group`), such as two services,
+  // have a job with this name and schedule. Each run then takes place in only one of the groups.
   std::optional<Sharing> sharing = {};
 
   // The last 5 reports that a host could not start the job's command, the latest first.
   std::vector<FailedStart> failed_starts = {};
 
-  // The last 10 acknowledgements by `Client::AcknowledgeJob`, the latest first.
+  // The last 10 times that somebody told the health check to ignore the job's earlier failures
+  // (`Client::AcknowledgeJob`), the latest first.
   std::vector<Acknowledgement> acknowledgements = {};
 
-  // Whether `retired_since` is only a guess. The job's scheduler has stopped, and the other
-  // schedulers of its group do not have the job, but its host may just be down. `Client::RetireJob`
-  // confirms the retirement.
+  // Whether Holdfast only assumes that the job was deleted at `retired_since`. The job's scheduler
+  // has stopped, and the other schedulers with the same `SchedulerOptions::group` do not have the
+  // job. So either the job was deleted, or its host is just down. If it was deleted, confirm that
+  // with `Client::RetireJob`.
   bool is_retirement_guessed = false;
 
-  // Whether the job is retired because its scheduler has disabled it.
+  // Whether the job is disabled in its scheduler, so that no more runs are expected.
+  // `retired_since` is then set too.
   bool is_disabled = false;
 
-  // The live schedulers of this job whose last reload has failed. A heartbeat lists only some of a
-  // scheduler's jobs, so the list may include a scheduler that lacks this job, but has other jobs
-  // in common with this job's schedulers.
+  // The running schedulers that have this job, and have failed to reload their jobs file.
+  // Schedulers do not report all their job names, so the list may also include a scheduler that
+  // lacks this job, but has other jobs in common with this job's schedulers.
   std::vector<SchedulerRecord> failed_reloads = {};
 };
 
@@ -513,7 +543,8 @@ struct JobList {
   // host. Schedulers of old versions that write no heartbeats are not listed.
   std::vector<SchedulerRecord> schedulers = {};
 
-  // Whether `schedulers` is incomplete, because the servers have no room for all heartbeats.
+  // Whether `schedulers` is incomplete, because there are so many schedulers that their heartbeats
+  // exceed the size limit that Holdfast sets for them in Redis.
   bool has_unlisted_schedulers = false;
 };
 

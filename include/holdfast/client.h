@@ -46,29 +46,33 @@ class ClientHandle;
 // cheap, and use the same connections.
 //
 // A client holds a lock once a quorum of the servers, normally a majority, has granted it. On a
-// Redis Cluster, a few fixed hash slots take the place of the servers (`ClientOptions::seats`).
+// Redis Cluster, each lock is stored in a few fixed hash slots, and each slot counts as a server
+// (`ClientOptions::seats`).
 //
 // Completion: the last argument may be a callback, use_awaitable, use_future and so on. Errors are
-//   values, not exceptions: `co_await` and futures yield the Status, and for `||` and `&&` a
-//   failure is a completion like any other. Handlers run on their associated executor, or else on
-//   the client's, but never inside the call that started them.
-// Time: operations end within the command timeout, unless their comments say otherwise.
+//   returned as a Status, also by `co_await` and futures, and are never thrown. So Asio's `||` and
+//   `&&` treat a failed call like a successful one. Handlers run on their associated executor, or
+//   else on the client's, but never inside the call that started them.
+// Time: operations end within the command timeout (`ClientOptions::command_timeout`), unless their
+//   comments say otherwise.
 // Cancellation: only Acquire and TakeOver can be cancelled, by the handler's cancellation slot,
 //   with any type of cancellation. By Asio's rules, a cancelled coroutine throws at its next
-//   co_await. So leave the release of its lock to the destructor, or reset the coroutine's
-//   cancellation state first.
+//   co_await. So such a coroutine must leave the release to the Lock's destructor, or reset its
+//   cancellation state before it awaits Release.
 // Administration: ListLocks, CheckRestart, PrepareBreak, Break and the calls for jobs send several
 //   short requests on the connections of the locks. Each request ends within the command timeout,
-//   and a server that has failed is not asked again in the same call or listing. holdfast/admin.h
-//   describes the results, and the errors if servers are missing.
+//   and a server that has failed is not asked again in the same call or listing. The results
+//   (holdfast/admin.h) list the servers that did not reply. If fewer than a quorum reply, the call
+//   fails.
 // Threads: any member may be called from any thread, and the executor may have many threads.
 //   Arguments are copied before a call returns.
-// Lifetime: a Client or a Lock keeps the context of its executor busy until Close(), and must not
-//   outlive the context. When the last copy and the last Lock are destroyed, waiting operations are
-//   cancelled and the connections are closed. Releases that are under way get 200 ms before that,
-//   or up to 1 s if a lock would stay taken otherwise. An unanswered acquire request gets longer:
-//   see Close(). If the context is stopped or destroyed earlier, locks are not released, and expire
-//   with their TTL, or at the end of their `keep_for`.
+// Lifetime: a Client or a Lock must not outlive its io_context, and keeps run() from returning
+//   until you call Close(). Destroying the last copy of the client and the last Lock also closes
+//   the client: waiting operations are cancelled and the connections are closed. Before that,
+//   releases in progress get 200 ms to finish, or up to 1 s if a lock would stay taken otherwise.
+//   An unanswered acquire request gets up to the command timeout plus 0.7 s. If you stop or destroy
+//   the io_context earlier, locks are not released, and expire at the end of their TTL or
+//   `keep_for`.
 // fork(2): in the child, operations of the parent's client fail with kFailedPrecondition. The child
 //   must create its own client. So that the child inherits no locked mutex, fork() waits for
 //   Holdfast's calls of OpenSSL (5 s at most, after which the child cannot use TLS) and DNS
@@ -81,64 +85,87 @@ class Client {
  public:
   // Creates a client, after checking the options, and starts to connect. Does not block: the first
   // operations wait for the connections, within their own deadlines.
-  // Errors: kInvalidArgument names the invalid option. kResourceExhausted: no thread or file
-  //   descriptor is available. An empty executor throws asio::execution::bad_executor.
+  // Errors: kInvalidArgument if an option is invalid (the message names it), or kResourceExhausted
+  //   if no thread or file descriptor is available. An empty executor throws
+  //   asio::execution::bad_executor.
   static absl::StatusOr<Client> Create(asio::any_io_executor executor, ClientOptions options);
 
   // Acquires the lock of one name ("order:42") or of several names ({"from", "to"}). Several names
   // are locked together by one request to each server, so you get all of them or none.
   // Signature: void(absl::StatusOr<Lock>).
-  // Errors: IsHeldByOther, IsUndecided, IsNoQuorum, IsMisconfigured, kCancelled, kInvalidArgument,
-  //   kPermissionDenied. With `options.firing`, also IsAlreadyRun.
+  // Errors: each name that begins with "Is" is a function that tests the returned status.
+  //   - IsHeldByOther: the lock is busy.
+  //   - IsNoQuorum, IsUndecided: too few servers can grant locks, or too few replied in time.
+  //   - IsMisconfigured, kPermissionDenied: the servers refuse the client's configuration, its
+  //     credentials or a command.
+  //   - IsAlreadyRun, only for a scheduled job (`options.firing`): the job has already been started
+  //     for this time, or is paused.
+  //   - kInvalidArgument: a name or an option is invalid.
+  //   - kCancelled: the call was cancelled, or the client was closed.
   // Cancellation: completes with kCancelled, unless the lock has been acquired by then.
   // Time: at most `options.wait`, or the command timeout if `wait` is 0.
-  // Waiting: see AcquireOptions::fair. The client also waits while too few servers can be reached.
-  // Failure: a failed or cancelled attempt is released on all servers that were asked. A server
-  //   that cannot be reached keeps the lock's key until the TTL is over. With `keep_for`, it may
-  //   keep it for that whole time: see Failure::may_stay_taken and Observer::OnKeyLeftBehind.
-  // Limits: 1 to 256 names, each of 1 byte to 1 KiB, with any bytes. On a cluster with several
-  //   `ClientOptions::groups`, all names must belong to the same group.
+  // Waiting: by default, waiting callers get the lock in order of arrival (`AcquireOptions::fair`).
+  //   The call also waits while too few servers can be reached.
+  // Failure: if the call fails or is cancelled, the client removes the lock's key from all servers
+  //   that it has asked. An unreachable server keeps the key until the TTL is over, or possibly for
+  //   all of `keep_for`. `Failure::may_stay_taken` and `Observer::OnKeyLeftBehind` report the
+  //   latter case.
+  // Limits: 1 to 256 names, each of 1 byte to 1 KiB, with any bytes. If `ClientOptions::groups` is
+  //   above 1 on a cluster, names that you lock together must map to the same group of hash slots,
+  //   so give them the same hash tag.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Lock>)) CompletionToken>
   auto Acquire(Names names, AcquireOptions options, CompletionToken&& completion_token) const;
 
-  // Continues with a lock that some process acquired and then detached. `token` is the release
-  // token that Lock::Detach() returned, and `names` are all names of the lock. If several workers
-  // have the token, only one at a time gets the lock. The others are refused until that worker
-  // releases or detaches it, or for one TTL after that worker has crashed.
-  // Signature: void(absl::StatusOr<Lock>). The lock is valid for `options.ttl`. Its fencing token
-  //   is 0, so send the worker the original fencing token too. Finish and the destructor release
-  //   the lock, even if it was acquired with `keep_for`. If this worker has lost the lock, Finish,
-  //   Release and the destructor leave it to the next worker.
-  // Options: the options for waiting and automatic extension apply, and so does `owner`, which
-  //   refused workers see.
-  // Errors: those of Acquire. IsHeldByOther: another worker has the lock. IsLost: the lock has
-  //   ended, or the token does not match it. A failed or cancelled call leaves the lock as it is.
-  // Time: as Acquire, plus the command timeout. A call waits for 0.5 s before it is refused,
-  //   because the previous worker may just have detached the lock.
-  // Limits: as with Attach, extensions do not restore the lock on servers that have lost it.
+  // Takes over a lock that another process, or this one, has acquired and then passed on with
+  // Lock::Detach(). `token` is the release token that Detach() returned, and `names` are all names
+  // of the lock. If several workers have the token, only one at a time gets the lock. The others
+  // are refused until that worker releases or detaches it, or for one TTL after that worker has
+  // crashed.
+  // Signature: void(absl::StatusOr<Lock>). The lock is valid for `options.ttl`. Its fence() is 0,
+  //   so if the worker needs the fencing token, send it along with the release token. Finish and
+  //   the destructor release the lock, even if it was acquired with `keep_for`. If this worker has
+  //   lost the lock, Finish, Release and the destructor leave it to the next worker.
+  // Options: `ttl` and the options for waiting and automatic extension apply. `owner` is the name
+  //   that other workers see when they are refused.
+  // Errors: the same as for Acquire. IsHeldByOther(status) means that another worker has the lock.
+  //   In addition, IsLost(status) means that the lock has ended, or that the token is not this
+  //   lock's. A failed or cancelled call leaves the lock as it is.
+  // Time: up to `options.wait` (or the command timeout if `wait` is 0), plus the command timeout.
+  //   If another worker has the lock, the call waits for at least 0.5 s, because that worker may
+  //   just have detached it.
+  // Limits: if a server loses the lock, for example in a restart, extensions do not write it back
+  //   to that server. They do so only for a lock from Acquire.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Lock>)) CompletionToken>
   auto TakeOver(Names names, std::string_view token, AcquireOptions options,
                 CompletionToken&& completion_token) const;
 
-  // Returns a Lock with which you can extend or release a lock by its release token, even while
-  // another process uses it. To work under the lock, call TakeOver instead.
+  // Returns a Lock object for a lock that is already held, given its release token (`Lock::token`),
+  // so that you can extend or release it. The object's destructor releases the lock, unless you
+  // call Detach(). Attach does not keep other processes with the same token out, so if you want to
+  // do the work that the lock protects, call TakeOver instead.
+  //
   // Does not contact Redis. `valid_for()` is 0 until an extension has succeeded, but Release works
-  // at once. The result owns the lock: its destructor releases the lock, unless Detach() was
-  // called.
-  // Limits: extensions do not restore an attached lock on servers that have lost it, so a rolling
-  //   restart of servers without persistence ends it.
+  // at once.
+  // Limits: if a server loses the lock, extensions through this object do not write it back. So the
+  //   lock does not survive a rolling restart of servers without persistence.
   // Errors: kInvalidArgument for an invalid name or a malformed token.
   absl::StatusOr<Lock> Attach(Names names, std::string_view token) const;
 
-  // Changes the number of permits of the semaphore `name`. From then on, callers with a different
-  // `AcquireOptions::max_holders` fail with IsMisconfigured, including waiting callers. Holders
-  // keep and extend their permits. If the number is lowered, each server grants a permit only while
-  // it has fewer holders than the new number. A server may not know all older holders, so the new
-  // number is a strict bound only once those holders are gone.
-  // Signature: void(absl::Status). Succeeds if a quorum of the servers has stored the number. The
-  //   other servers learn the number from later holders.
-  // Errors: IsNoQuorum, IsUndecided, IsMisconfigured, kInvalidArgument, kPermissionDenied. After an
-  //   error, some servers may have the new number anyway, so repeat the call.
+  // Changes the number of permits of the semaphore `name`. From then on, Acquire calls with a
+  // different `AcquireOptions::max_holders` fail (IsMisconfigured is true), including calls that
+  // are already waiting.
+  //
+  // Present holders keep their permits, and can extend them. If you lower the number, each server
+  // grants a new permit only while it has fewer holders than the new number. But a server may not
+  // know of every holder, so the new limit is strict only once the holders from before the change
+  // are gone.
+  // Signature: void(absl::Status). Succeeds if a quorum (normally a majority) of the servers has
+  //   stored the number. The other servers learn the number from later holders.
+  // Errors: after an error, some servers may have the new number anyway, so repeat the call.
+  //   - IsNoQuorum(status) or IsUndecided(status): too few servers are available, or replied in
+  //     time.
+  //   - IsMisconfigured(status), or the code kPermissionDenied: the servers refuse this client.
+  //   - kInvalidArgument: the name or the number is invalid.
   // Limits: `max_holders` is 1 to kMaxPermits.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Resize(std::string_view name, int max_holders, CompletionToken&& completion_token) const;
@@ -160,12 +187,14 @@ class Client {
   template <class CompletionToken>
   void Inspect(std::initializer_list<const char*>, CompletionToken&&) const = delete;
 
-  // Returns the next page of the locks that match the cursor's pattern and have a key on any
-  // server. A lock that is taken or released during the listing may be missing. If there are more
-  // than 900,000 locks, a lock may be listed twice. Memory is bounded, and usually below 15 MB.
+  // Returns the next page of a listing of locks. Call it repeatedly with the same cursor until
+  // `LockPage::done` is true. The listing has each lock that matches the cursor's pattern and has a
+  // key on any server. A lock that is taken or released during the listing may be missing. If there
+  // are more than 900,000 locks, a lock may be listed twice. The client's memory use for a listing
+  // is bounded, and usually below 15 MB.
   // Signature: void(absl::StatusOr<LockPage>).
-  // Errors: if too few servers have replied, the call that would return the last page fails
-  //   instead.
+  // Errors: if too few servers reply, you still get the locks that were found, and then an error in
+  //   place of the last page.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<LockPage>)) CompletionToken>
   auto ListLocks(const LockCursor& cursor, CompletionToken&& completion_token) const {
     return Administer<LockPage>(std::forward<CompletionToken>(completion_token),
@@ -174,17 +203,20 @@ class Client {
                                 });
   }
 
-  // Checks whether one more server can be restarted now without interrupting locks. That is so if,
-  // whichever single server stops, a quorum of the servers still grants locks, and every holder
-  // keeps its lock on a quorum. The check probes the servers, lists all locks under `key_prefix`,
-  // and probes again. It does not consider locks that are acquired meanwhile.
+  // Checks whether one more server can be restarted now without interrupting locks. The answer is
+  // yes if, whichever server stops, enough servers remain to grant new locks and to keep every held
+  // lock. The check takes a test lock on each server, lists all locks under `key_prefix`, and then
+  // tests the servers again. It does not consider locks that are acquired meanwhile.
   // Signature: void(absl::StatusOr<RestartCheck>).
   // Errors: kInvalidArgument for a `read_only` client. If the locks cannot be listed, the result's
   //   state is kUnknown.
-  // Time: normally as long as it takes to list the locks once. The check lists them again for up to
-  //   `options.patience` while some holder would lose its lock, and for about the command timeout
-  //   if some key may be a `RestartCheck::Leftover`. A server that has just left its quarantine
-  //   still refuses the runs of jobs for up to 2 s, and the check waits for that too.
+  // Time: normally as long as it takes to list the locks once. It takes longer in these cases:
+  //   - If a holder would lose its lock, the check waits up to `options.patience` for that to
+  //     change.
+  //   - If some keys look like the remains of a released lock, it waits for about the command
+  //     timeout, to be sure that they do not belong to an Acquire call in progress.
+  //   - If a server has only just begun to grant locks after a restart, it refuses to start jobs
+  //     for up to 2 s more, and the check waits for that.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<RestartCheck>)) CompletionToken>
   auto CheckRestart(const RestartCheckOptions& options, CompletionToken&& completion_token) const {
     return Administer<RestartCheck>(std::forward<CompletionToken>(completion_token),
@@ -194,10 +226,11 @@ class Client {
                                     });
   }
 
-  // Reads who holds the lock `name`, and returns the plan that Break needs. Changes nothing.
+  // The first step of removing a lock by force. It reads who holds the lock `name` and returns a
+  // plan, which you can check and then pass to Break. This call changes nothing.
   // Signature: void(absl::StatusOr<BreakPlan>).
-  // Errors: among other cases, kPermissionDenied if the Redis user may not list the lock's readers
-  //   or permits.
+  // Errors: the call fails if too few servers reply. It fails with kPermissionDenied if the ACL
+  //   does not let the Redis user list the lock's readers or semaphore permits.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<BreakPlan>)) CompletionToken>
   auto PrepareBreak(std::string_view name, CompletionToken&& completion_token) const {
     return Administer<BreakPlan>(std::forward<CompletionToken>(completion_token),
@@ -206,22 +239,25 @@ class Client {
                                  });
   }
 
-  // Removes by force the holders that PrepareBreak has seen. First make sure that they are gone,
-  // because a running holder may continue its work until it notices the loss.
+  // Removes a lock by force from the holders in `plan`, which comes from PrepareBreak. First make
+  // sure that these holders have stopped, because a running holder may continue its work until it
+  // notices the loss.
   //
-  // It removes the exclusive holder, all readers or permits, or the key of another program. Later
-  // holders stay, and so do the other names of a lock on several names. Fencing tokens keep
+  // The call removes the exclusive holder, all readers or semaphore permits, or a key that another
+  // program has written under the lock's name. Anybody who has acquired the lock since PrepareBreak
+  // keeps it. Of a lock on several names, only the name in the plan is freed. Fencing tokens keep
   // increasing, and a semaphore keeps its number of permits.
   //
-  // If nobody held the lock, it removes the keys that abandoned attempts to acquire it have left,
-  // as far as `plan` has seen them. To tell these from attempts in progress, it waits until the
-  // plan is 500 ms older than `command_timeout` or its default, whichever is longer.
+  // If nobody held the lock, the call removes the keys in `plan` that failed Acquire calls have
+  // left behind. To be sure that those calls are over, it first waits until the plan is old enough:
+  // `command_timeout`, but at least its default of 2 s, plus 500 ms.
   //
-  // The removal is tried up to 8 times, until no server that replies has the key. A server in
-  // `BreakResult::missing` that did not reply may keep the key until it expires.
-  // Limits: above 400 readers, the servers' work grows with the square of their number.
+  // The removal is tried up to 8 times, until no server that replies has the key. A server that did
+  // not reply is listed in `BreakResult::missing`, and may keep the key until it expires.
+  // Limits: above 400 readers, the servers' work grows with the square of the number of readers.
   // Signature: void(absl::StatusOr<BreakResult>).
-  // Errors: kUnavailable, or the error of the removal, if a server replies but keeps its key.
+  // Errors: if a server replies but still has the key after the last try, the call fails with the
+  //   error of the removal, or else with kUnavailable.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<BreakResult>)) CompletionToken>
   auto Break(const BreakPlan& plan, CompletionToken&& completion_token) const {
     return Administer<BreakResult>(std::forward<CompletionToken>(completion_token),
@@ -249,9 +285,9 @@ class Client {
                                      });
   }
 
-  // Returns all jobs as ListJobs does, and also copies their pauses, schedules and histories to
-  // servers that have lost them. Schedulers do that for their own jobs. For other jobs, call it
-  // after each restart of a server.
+  // Copies the pauses, schedules and histories of all jobs to the servers that have lost them, and
+  // returns the jobs as ListJobs does. A running scheduler does this for its own jobs. If you have
+  // several servers, and jobs that no scheduler runs, call it after each restart of a server.
   // Signature: void(absl::StatusOr<JobList>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<JobList>)) CompletionToken>
   auto SyncJobs(CompletionToken&& completion_token) const {
@@ -260,11 +296,12 @@ class Client {
         [](auto& state, auto done) { detail::AdminCalls::SyncJobs(state, std::move(done)); });
   }
 
-  // Keeps all hosts from starting the job until ResumeJob, even if it has never run. A run in
-  // progress is not stopped. `by` is one line that tells others who asked; its first 256 bytes are
-  // stored.
+  // Pauses a job, so that no host starts it until you call ResumeJob. A run in progress is not
+  // stopped. You can also pause a job that has never run. `by` is one line of text that tells
+  // others who paused the job. Its first 256 bytes are stored.
   // Signature: void(absl::StatusOr<bool>), false if the job was already paused.
-  // Errors: IsNoQuorum. The job may be paused anyway, so repeat the call.
+  // Errors: if too few servers reply, IsNoQuorum is true for the error. The job may be paused
+  //   anyway, so repeat the call.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<bool>)) CompletionToken>
   auto PauseJob(std::string_view name, std::string_view by,
                 CompletionToken&& completion_token) const {
@@ -272,7 +309,8 @@ class Client {
                      std::forward<CompletionToken>(completion_token));
   }
 
-  // Lets a paused job run again. Runs that were due during the pause are not caught up.
+  // Lets a paused job run again. Runs that were due during the pause do not take place later. `by`
+  // is one line of text that says who resumed the job.
   // Signature: void(absl::StatusOr<bool>), false if the job was not paused.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<bool>)) CompletionToken>
   auto ResumeJob(std::string_view name, std::string_view by,
@@ -281,9 +319,10 @@ class Client {
                      std::forward<CompletionToken>(completion_token));
   }
 
-  // Unblocks a job that has run for a time in the future, because clocks were ahead. The records of
-  // these runs are removed, so the job runs again for those times. Check the clocks of the servers
-  // first.
+  // Unblocks a job after a clock error. If clocks were ahead, the job may have runs recorded for
+  // times that are still in the future, and cannot run until those times have passed. This call
+  // removes those records, so that the job runs again at those times. Check the servers' clocks
+  // before you call it.
   // Signature: void(absl::StatusOr<bool>), false if the job was not blocked.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<bool>)) CompletionToken>
   auto ResetJob(std::string_view name, CompletionToken&& completion_token) const {
@@ -291,9 +330,9 @@ class Client {
                      std::forward<CompletionToken>(completion_token));
   }
 
-  // Removes the schedule of a job that is no longer wanted, so that it is not reported as overdue.
-  // Its history stays. Schedulers that still have the job stop running it, until they add it again
-  // or restart.
+  // Retires a job that you no longer want: removes its schedule from Redis, so that the job is not
+  // reported as overdue. The job's history stays. Schedulers that still have the job stop running
+  // it, until they restart or the job is added to them again.
   // Signature: void(absl::StatusOr<bool>), false if the job was retired already, or is unknown.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<bool>)) CompletionToken>
   auto RetireJob(std::string_view name, CompletionToken&& completion_token) const {
@@ -301,10 +340,11 @@ class Client {
                      std::forward<CompletionToken>(completion_token));
   }
 
-  // Makes the health check ignore the job's failed, missed and unknown runs so far. They stay in
-  // the history, with the first 100 bytes of `by`, a line that tells others who acknowledged them.
-  // A run in progress, later outcomes and other problems, such as an overdue run, are still
-  // reported.
+  // Tells the health check (CheckJobs) to stop reporting the job's past runs that failed, were
+  // missed or have an unknown outcome. These runs stay in the history. The check still reports
+  // later runs, the outcome of a run that is now in progress, and other problems, such as an
+  // overdue run. `by` is one line of text that tells others who acknowledged the runs. Its first
+  // 100 bytes are stored.
   // Signature: void(absl::StatusOr<bool>), false if there was nothing to acknowledge.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<bool>)) CompletionToken>
   auto AcknowledgeJob(std::string_view name, std::string_view by,
@@ -313,8 +353,9 @@ class Client {
                      std::forward<CompletionToken>(completion_token));
   }
 
-  // Returns for each server whether it grants locks, and the reason if it does not. For a cluster,
-  // there is one entry for each seat (`ClientOptions::seats`), one group after the other.
+  // Returns for each server whether it grants locks, and the reason if it does not. On a Redis
+  // Cluster, there is instead one entry for each hash slot that stores locks
+  // (`ClientOptions::seats`), ordered by group if there are several `groups`.
   // Signature: void(absl::StatusOr<std::vector<NodeStatus>>).
   // Time: a new client waits until its first attempt to connect to each server has ended, for at
   //   most three quarters of the command timeout.
@@ -322,12 +363,13 @@ class Client {
                 CompletionToken>
   auto Nodes(CompletionToken&& completion_token) const;
 
-  // Acquires, extends and releases a test lock on each server, or on each seat of a cluster. The
-  // lock is under `key_prefix`, and has a name that nobody else uses. The test fails if a server is
-  // out of memory or denies a command, for example.
-  // Signature: void(absl::StatusOr<std::vector<NodeVote>>), in the order of Nodes(). Each `vote` is
-  //   kGranted, or the first failure with its reason. A server that does not grant locks yet is
-  //   reported as such, and is not tested.
+  // Tests each server by acquiring, extending and releasing a lock on it. On a Redis Cluster, it
+  // tests each hash slot that stores locks. The test lock is under `key_prefix`, and has a name
+  // that nobody else uses. The test fails if a server is out of memory or denies a command, for
+  // example.
+  // Signature: void(absl::StatusOr<std::vector<NodeVote>>), in the order of Nodes(). In each entry,
+  //   `vote` is kGranted if the test passed, and otherwise describes the first step that failed. A
+  //   server that does not grant locks yet is not tested, and its entry says why.
   // Time: up to three times the command timeout.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<NodeVote>>)) CompletionToken>
   auto Probe(CompletionToken&& completion_token) const;
@@ -337,36 +379,42 @@ class Client {
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Stats>)) CompletionToken>
   auto GetStats(CompletionToken&& completion_token) const;
 
-  // Makes the servers accept this client's configuration (`nodes`, `tolerate_forgetful`, `max_ttl`,
-  // `membership`) instead of the one that they have stored. Stop the clients of the old
-  // configuration first, because their locks can no longer be extended. A server whose
-  // configuration changes grants no locks until all locks of the old configuration have expired. It
-  // does not wait for locks with `keep_for`, so such a lock may be left without a quorum of the new
-  // servers.
+  // Stores this client's configuration (`nodes`, `tolerate_forgetful`, `max_ttl`, `membership`) on
+  // the servers. Call it after you change these options, because the servers refuse clients whose
+  // configuration differs from the stored one. First stop the clients with the old configuration,
+  // because they will be unable to extend their locks.
+  //
+  // After the change, a server grants no locks until the TTLs of all earlier locks are over. It
+  // does not wait for the end of `keep_for`, so a lock with that option may end up on too few of
+  // the new servers to remain held.
   // Signature: void(absl::StatusOr<std::vector<NodeStatus>>), the state of the servers afterwards.
   //   Servers that could not be reached keep the old configuration.
   // Time: up to the command timeout. On a single cluster with several `groups`, or with `seats`
   //   other than 3, up to twice that.
-  // Limits: the `seats` and `groups` of a cluster cannot be changed like this
+  // Limits: the `seats` and `groups` of a cluster cannot be changed by this call
   //   (docs/advanced/cluster.md, Seats and groups).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<NodeStatus>>))
                 CompletionToken>
   auto Reconfigure(CompletionToken&& completion_token) const;
 
-  // Returns a client for ordinary Redis commands. That client uses the server or cluster of
-  // `ClientOptions::cache`, or else that of the locks, if they have only one. All calls return the
-  // same client. The first call opens its connections, which the locks do not share.
-  // Errors: kFailedPrecondition if there are several servers or clusters, and no `cache`.
-  // Limits: that client shares the executor that extends the locks. For slow Pub/Sub handlers or
-  //   very large batches, create a separate BlockingRedis, or a Redis on another executor.
+  // Returns a client for ordinary Redis commands. It connects to the server or cluster in
+  // `ClientOptions::cache`. Without that option, it connects to the server or cluster that stores
+  // the locks. Every call returns the same Redis client. The first call opens its connections,
+  // which are separate from the connections for locks.
+  // Errors: kFailedPrecondition if `cache` is not set and the locks are on several servers or
+  //   clusters.
+  // Limits: the Redis client runs on the executor that also extends your locks, so slow Pub/Sub
+  //   handlers or very large batches can delay extensions. For such work, create a separate
+  //   BlockingRedis, or a Redis on another executor.
   absl::StatusOr<Redis> redis() const;
 
   // Closes the client and all its copies, without blocking. Calls that wait for a lock, and all
   // later calls except GetStats, fail with kCancelled. Held locks stay valid, and can be extended
   // and released. Once the last Lock is released or destroyed, all connections are closed,
   // including the connections of redis(). The client then no longer keeps the executor busy.
-  // Time: if an acquire request is unanswered, the connections stay open until that request can no
-  //   longer take the lock, which is for up to the command timeout plus 0.7 s from the request.
+  // Time: if a server has not replied to an acquire request yet, it might still grant that lock.
+  //   The connections then stay open for up to the command timeout plus 0.7 s, counted from the
+  //   request.
   void Close() const;
 
   // The type of the client's executor, as Asio expects of an I/O object.

@@ -30,82 +30,88 @@ enum class LockEnd : std::uint8_t { kRelease, kFinish };  // The functions of Lo
 // A lock that you hold, on one or several names, as `Client::Acquire` returns it. The destructor
 // releases the lock.
 //
-// The lock expires by itself unless it is extended, and its holder may notice that late. So work
-// that must not be done twice should check `valid_for()` as late as possible, stop when `lost()`
-// fires, and pass `fence()` to the resource that it changes.
+// The lock expires unless it is extended, and you may notice the expiry only late. So if two
+// holders must never work at once, check `valid_for()` just before each step, stop when the stop
+// token `lost()` fires, and pass the fencing token `fence()` to the resource that you change.
 //
-// A lock is not recursive: its holder is refused like any other client.
+// A lock is not recursive: if you acquire the same name again, you are refused like any other
+// client.
 //
 // Threads: all members except assignment and the destructor may be called concurrently, from any
 //   threads. Moving from a Lock counts as assignment.
 // Lifetime: a Lock may outlive its Client, and its operations may outlive the Lock. The connections
-//   stay open until all Clients and Locks are destroyed, or until `Client::Close`. Views that
-//   members return are valid as long as the Lock, or the Lock that it was moved into. A moved-from
-//   Lock may only be destroyed or assigned to.
-// Destruction: starts Finish in the background, which releases the lock unless it was acquired with
-//   `keep_for`. It never blocks or throws. Call Release or Finish to get the result.
+//   stay open until all Clients and Locks are destroyed, or until `Client::Close`. The views and
+//   references that members return stay valid as long as the Lock exists, even if it is moved. A
+//   moved-from Lock may only be destroyed or assigned to.
+// Destruction: the destructor releases the lock in the background, except that a lock with
+//   `AcquireOptions::keep_for` stays taken for the rest of that time. It never blocks or throws. If
+//   you need the result, call Release or Finish first.
 // Cancellation: Extend, Downgrade, Release and Finish cannot be cancelled.
 // Exceptions: only std::bad_alloc.
 class Lock {
  public:
-  // Takes the lock from another object, which may then only be destroyed or assigned to.
+  // Moves the lock out of another Lock object, which may then only be destroyed or assigned to.
   Lock(Lock&&) noexcept = default;
 
-  // Ends this object's lock in the background as the destructor does, and takes the lock from
-  // `other`.
+  // Gives up the lock that this object holds, in the same way as the destructor, and then moves the
+  // lock of `other` into this object.
   Lock& operator=(Lock&& other) noexcept;
 
-  // Releases the lock in the background, unless it was acquired with `keep_for`. Call Release or
-  // Finish instead if you need the result.
+  // Releases the lock in the background, without blocking. A lock that you acquired with
+  // `AcquireOptions::keep_for` instead stays taken for the rest of that time. If you need to know
+  // whether the release succeeded, call Release or Finish first.
   ~Lock() {
     if (parts_.state != nullptr) ReleaseInBackground(parts_);
   }
 
-  // Returns the lock's name, without the key prefix. Several names are separated by ", ".
+  // Returns the lock's name, without the key prefix. For a lock on several names, it returns all of
+  // them, separated by ", ".
   const std::string& name() const;
 
   // Returns all names of the lock, sorted and without duplicates.
   std::span<const std::string> names() const;
 
   // Returns the fencing token, a number that is larger than those of all earlier holders of this
-  // name. That is true even if clocks jump, except after data loss (docs/advanced/locks.md,
+  // name. The order does not depend on clocks, unless Redis has lost data (docs/advanced/locks.md,
   // Clocks).
   //
   // Send the token with each write, and have the resource refuse a token that is smaller than one
   // it has seen (`FencedSet` for Redis; `… WHERE fence <= :fence` in SQL). Then a holder that was
   // paused, and does not know yet that it has lost the lock, can do no harm.
   //
-  // The token never changes, and is below 2^53. It is 0 without `ClientOptions::fencing`, and for a
-  // lock from Attach or TakeOver. For a lock on several names, it is the token of the first name.
-  // Limits: fencing tokens do not order concurrent holders. Two readers, or two permits with
-  //   different slots, may have equal tokens. So a resource must keep one token for each slot, and
-  //   must not store the tokens of readers.
+  // The token never changes, and is below 2^53. It is 0 if `ClientOptions::fencing` is off, or if
+  // the Lock comes from `Client::Attach` or `Client::TakeOver`. For a lock on several names, it is
+  // the token of the first name.
+  // Limits: holders that share a lock may have equal tokens. So for a semaphore, the resource must
+  //   compare tokens separately for each permit number (`slot()`). For a read lock, it must not
+  //   store the readers' tokens.
   std::uint64_t fence() const;
 
   // Returns one fencing token for each of names(), in the same order.
   std::span<const std::uint64_t> fences() const;
 
-  // Returns the number of this semaphore permit, from 1 to `AcquireOptions::max_holders`, or 0 if
-  // the lock is not a permit. No other holder has the same slot at the same time. A later Resize
-  // does not change the slot.
+  // Returns which of a semaphore's permits you hold, as a number from 1 to
+  // `AcquireOptions::max_holders`, or 0 if the lock is not a semaphore. No other holder has the
+  // same number at the same time. The number does not change if the semaphore is resized.
   int slot() const;
 
-  // Returns whether this run of a job may be a repeat, because Redis may have lost the record of an
-  // earlier run. That can happen with Unknown::kRun, and after a failover with
-  // `ClientOptions::trust_failover`.
+  // For the lock of a scheduled job, returns whether the job may already have run for the same
+  // scheduled time. That is possible if Redis may have lost its record of the job's runs, and you
+  // have chosen to run the job anyway, with Unknown::kRun or `ClientOptions::trust_failover`.
   bool may_repeat() const;
 
-  // Returns whether this is a read lock, because of `AcquireOptions::shared` or Downgrade.
+  // Returns whether this is a read lock, which several readers can hold together. You get a read
+  // lock with `AcquireOptions::shared`, or by calling Downgrade.
   bool shared() const;
 
-  // Returns whether the lock was acquired with `AcquireOptions::keep_for`, by this or another
-  // process, so that it can outlive its holder.
+  // Returns whether the lock stays taken even if its holder exits, because this or another process
+  // acquired it with `AcquireOptions::keep_for`.
   bool kept() const;
 
-  // Returns the release token. Anybody who knows it can extend and release the lock
-  // (`Client::Attach`), so do not log it. It consists of 32 hexadecimal digits, which are new for
-  // each attempt to acquire a lock. For a read lock or a permit, a hyphen and slot() follow the
-  // digits.
+  // Returns the release token, the secret that identifies this holder of the lock. Do not log it,
+  // because anybody who knows it can extend and release the lock (`Client::Attach`). The token
+  // consists of 32 hexadecimal digits, which are new for each attempt to acquire a lock. For a read
+  // lock or a permit, a hyphen and slot() follow the digits.
   std::string_view token() const;
 
   // Returns how much longer the lock is certain to be held. Does not contact Redis. The result
@@ -114,42 +120,48 @@ class Lock {
   // runs while the machine is suspended.
   std::chrono::nanoseconds valid_for() const;
 
-  // Returns a stop token that fires when you should stop working under the lock. It fires once, at
-  // the first of these events:
-  //   - The lock is about to expire. The margin is a twentieth of the TTL, from 5 to 250 ms, and at
-  //     most a quarter of the TTL.
-  //   - The client finds that the lock is gone from so many servers that no quorum is left.
+  // Returns a std::stop_token that tells you when to stop the work that the lock protects. The
+  // token fires (a stop is requested) once, at the first of these events:
+  //   - The lock is about to expire. The token fires early by a safety margin, which is a twentieth
+  //     of the TTL. The margin is kept between 5 and 250 ms, but never exceeds a quarter of the
+  //     TTL.
+  //   - The client finds that too few servers still have the lock.
   //   - The lock is released, detached or destroyed.
   //
   // The margin gives you time to stop the work, but it is too late for an extension then. Extend
   // the lock after a third of its TTL, or set `AcquireOptions::auto_extend`. For a lock from
-  // Attach, the client watches the expiry only after the first extension.
+  // `Client::Attach`, the client does not know the expiry until you have extended the lock once.
   //
   // Each call of lost() reads the clock, so for an expired lock it returns a stopped token even if
   // the executor is blocked. The call itself runs no callbacks.
-  // Callbacks: they run on the client's executor. If the executor is busy for a quarter of the
-  //   margin, they run on a thread of the library instead. They may then run in parallel with your
-  //   handlers, even if the executor has only one thread, so only set a flag, or post the rest of
-  //   the work. Callbacks must be short, and must not throw. If a callback should not run when you
-  //   end the lock yourself, destroy the std::stop_callback first.
+  // Callbacks: a std::stop_callback on this token normally runs on the client's executor. If the
+  //   executor stays busy for a quarter of the margin, the callback runs on a thread of the library
+  //   instead, possibly in parallel with your handlers. So even with a single-threaded executor, a
+  //   callback should only set a flag or post a handler. Callbacks must be short, and must not
+  //   throw. If a callback should not run when you end the lock yourself, destroy the
+  //   std::stop_callback first.
   std::stop_token lost() const;
 
-  // Waits until `lost()` fires. Does not contact Redis. For example, this stops `work` when the
-  // lock is lost:
+  // Waits until you no longer hold the lock, or it is about to expire (the moment when `lost()`
+  // fires). Does not contact Redis. For example, this stops `work` when the lock is lost:
   //   auto first = co_await (work() || lock.WaitLost(asio::use_awaitable));
   // The wait does not keep the lock held, and any number of waits may be pending.
   // Signature: void(absl::Status). The result is never OK:
-  //   - IsLost: the lock is lost, released, detached or destroyed, or was so before the call.
+  //   - An error for which IsLost is true: the lock was lost, released, detached or destroyed,
+  //     before or during the wait.
   //   - kCancelled: the wait was cancelled by the handler's cancellation slot, with any type of
   //     cancellation. The lock is not affected.
-  // Limits: unlike a callback of `lost()`, the handler is late if the executor is busy. If `work`
-  //   throws, Asio's `||` goes on waiting for the loss, so let `work` return its errors as values.
+  // Limits: the handler is delayed while the executor is busy, unlike a callback of `lost()`. In
+  //   the example, `work` should return its errors as values, because Asio's `||` goes on waiting
+  //   for the loss if `work` throws.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto WaitLost(CompletionToken&& completion_token) const;
 
-  // Makes the lock last for `ttl` from now. Never shortens the lock.
-  // Signature: void(absl::Status). Completes when a quorum of the servers has confirmed.
-  // Errors:
+  // Extends the lock, so that it lasts for `ttl` from now. If more time than that is left, the lock
+  // is not shortened.
+  // Signature: void(absl::Status). Completes when a quorum (normally a majority) of the servers has
+  //   confirmed the extension.
+  // Errors: each name that begins with "Is" is a function that tests the returned status.
   //   - IsLost: the lock was lost, released or detached.
   //   - IsNoQuorum, IsUndecided, IsMisconfigured, kPermissionDenied: the lock was not extended, but
   //     is still held for `valid_for()`. You may try again until `lost()` fires.
@@ -159,61 +171,75 @@ class Lock {
   auto Extend(std::chrono::milliseconds ttl, CompletionToken&& completion_token);
 
   // Turns an exclusive lock into a read lock, with no gap in which a writer could take the lock.
-  // Readers may join as soon as the call starts, even if the call fails, so finish all writes
-  // first. The fencing token and the expiry do not change, but token() does, and the old release
-  // token no longer works. If the holder is a reader already, it stays a reader.
-  // Signature: void(absl::Status). Completes when a quorum of the servers admits readers.
+  // Complete all your writes first, because other readers may get the lock as soon as the call
+  // starts, even if the call fails. The fencing token and the expiry do not change, but token()
+  // does, and the old release token no longer works. A lock that is already a read lock stays a
+  // read lock.
+  // Signature: void(absl::Status). Completes when a quorum (normally a majority) of the servers
+  //   lets other readers in.
   // Errors:
-  //   - The errors of Extend. Unless the lock is lost, it is now held as a read lock, and the next
-  //     Downgrade or extension updates the remaining servers.
-  //   - kFailedPrecondition without a payload: the lock is a permit, was acquired with `keep_for`,
-  //     belongs to a job, or comes from Attach and was not extended yet. Nothing has changed.
+  //   - The same errors as Extend, for example if too few servers reply. Unless the lock is lost,
+  //     you then hold it as a read lock anyway, and the next Downgrade or extension updates the
+  //     remaining servers.
+  //   - kFailedPrecondition, with IsLost and IsMisconfigured both false: this kind of lock cannot
+  //     be downgraded, and nothing has changed. That applies to a semaphore permit, a lock with
+  //     `keep_for`, the lock of a job, and a lock from `Client::Attach` that you have not extended
+  //     yet.
   // Time: up to the command timeout.
-  // Limits: a reader cannot upgrade, because two readers that both waited to become the writer
-  //   would deadlock.
+  // Limits: there is no way back to an exclusive lock, because two readers that both waited to
+  //   become the writer would deadlock.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Downgrade(CompletionToken&& completion_token);
 
-  // Releases the lock. Treat it as released as soon as you make the call, or with use_awaitable, as
-  // soon as you co_await it.
-  // Signature: void(absl::Status). Completes when the lock is free on a quorum of the servers.
-  // Errors:
-  //   - IsLost: the lock was lost, released or detached before. If the client knows that already,
-  //     the call ends without waiting for a server. If a connection breaks during the call, the
-  //     client still detects that somebody used Break or the release token, but not that the key
-  //     was deleted or evicted.
-  //   - IsNoQuorum: too few servers could be reached. The servers that were not reached release the
-  //     lock when they are connected again, or keep it until its TTL or its `keep_for` is over.
+  // Releases the lock. Complete your work first, because the lock no longer protects you once the
+  // call has started. With use_awaitable, the call starts when you co_await it.
+  // Signature: void(absl::Status). Completes when the lock is free on a quorum (normally a
+  //   majority) of the servers.
+  // Errors: each name that begins with "Is" is a function that tests the returned status.
+  //   - IsLost: the lock had already been lost, released or detached. If the client knows that, the
+  //     call fails without waiting for a server. If a connection breaks during the call, a loss may
+  //     go unreported: the client cannot tell then that the key had been deleted or evicted. It
+  //     does still detect a removal by `Client::Break` or with the release token.
+  //   - IsNoQuorum: too few servers could be reached. Each of the missing servers releases the lock
+  //     when the client reconnects to it, or else when the TTL or `keep_for` is over.
   //   - IsMisconfigured, kPermissionDenied: too many servers refuse this client.
   // Time: up to the command timeout, of which up to 1 s is for restoring broken connections.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Release(CompletionToken&& completion_token);
 
-  // Ends the work under the lock, which normally releases it. This is the same as Release, except
-  // that a lock that was acquired here with `AcquireOptions::keep_for` stays taken for the rest of
-  // that time, and no longer. If that time is already over, the lock is released. To hand a lock to
-  // another process, call Detach instead.
-  // Signature, errors and time: as for Release. After an error, a lock with `keep_for` may stay
-  //   taken until its TTL is over.
+  // Releases the lock when your work is done, but respects `AcquireOptions::keep_for`. If you got
+  // this Lock from Acquire with `keep_for`, and that time is not over yet, the lock stays taken and
+  // expires at the end of that time. Otherwise, the lock is released as by Release. To hand a lock
+  // to another process, call Detach instead.
+  // Signature: void(absl::Status).
+  // Errors: the same as for Release, for example if the lock was already lost or too few servers
+  //   can be reached. After an error, a lock with `keep_for` may stay taken until its TTL is over.
+  // Time: up to the command timeout.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Finish(CompletionToken&& completion_token);
 
-  // Records that no work was started under the lock, so that another client can do the work. Call
-  // it before you finish or destroy the Lock. It has these effects:
-  //   - Another client may run the job (`AcquireOptions::firing`) for the same scheduled time.
-  //   - Finish and the destructor release a lock with `keep_for` at once.
-  //   - Finish and the destructor leave a lock from `Client::TakeOver` to the next worker, as
-  //     Detach does.
+  // Declares that you have not started the work for which you took the lock, so that another client
+  // can do it. Call it before you finish or destroy the Lock. The effect depends on the kind of
+  // lock:
+  //   - The lock of a scheduled job (`AcquireOptions::firing`): another client may run the job for
+  //     the same scheduled time.
+  //   - A lock with `keep_for`: Finish and the destructor release it at once, instead of leaving it
+  //     taken for the rest of that time.
+  //   - A lock from `Client::TakeOver`: Finish and the destructor do not release it, so that
+  //     another worker can take it over.
   void NotRun() noexcept;
 
-  // Records how a job (`AcquireOptions::firing`) ended, such as "ok" or "exit 3", for `holdfast
-  // jobs`. SetOutcome must return before you release or destroy the Lock.
+  // For the lock of a scheduled job (`AcquireOptions::firing`), sets the result that the job's
+  // history shows for this run, such as "ok" or "exit 3". Call it before you release or destroy the
+  // Lock, and not concurrently with the release. `holdfast jobs` displays the history.
   // Limits: only the first 64 bytes are stored. Colons and control characters become spaces.
   void SetOutcome(std::string_view how);
 
-  // Gives up the lock without releasing it, and returns its release token. The lock lasts for the
-  // rest of its TTL or its `keep_for`, whichever is longer. Any process with the token may continue
-  // with it (`Client::TakeOver`). After this call, Extend and Release fail with IsLost.
+  // Leaves the lock taken in Redis so that another process can continue with it, and returns the
+  // lock's release token. The other process passes that token to `Client::TakeOver`. The lock is no
+  // longer extended, and lasts for the rest of its TTL or its `keep_for`, whichever is longer. This
+  // object no longer holds the lock, so Extend and Release fail with an error for which IsLost is
+  // true.
   std::string Detach();
 
  private:

@@ -2,8 +2,8 @@
 //
 //   options.observer = std::make_shared<holdfast::LogObserver>();
 //
-// Without an observer, the library logs nothing, even while it waits for a server's quarantine to
-// end (docs/how-it-works.md, Quarantine).
+// Without an observer, the library logs nothing, even while it waits for a restarted server to
+// grant locks again (docs/how-it-works.md, Quarantine).
 #ifndef HOLDFAST_LOG_OBSERVER_H_
 #define HOLDFAST_LOG_OBSERVER_H_
 
@@ -22,16 +22,16 @@
 namespace holdfast {
 
 // An Observer that logs problems with servers and locks, one line for each. It logs when a server
-// stops granting locks, is in quarantine, grants locks again or has a risky setting, when a lock is
-// lost or at risk, and when waiters cannot queue. A healthy client logs nothing. The wording of the
-// lines may change, so do not parse them.
+// stops granting locks, must wait before it grants any, grants them again or has a risky setting.
+// It also logs when a lock is lost or at risk, and when waiting callers have to poll. A healthy
+// client logs nothing. The wording of the lines may change, so do not parse them.
 //
 // To handle further events, derive a class from this one. Several clients may share one observer.
 class LogObserver : public Observer {
  public:
   // A function that receives each log line, without a newline. It is called on the thread that
-  // extends the client's locks, so it must not block or throw (see Observer). If several clients
-  // share the observer, their threads may call it at the same time.
+  // extends the client's locks, so it must not block or throw. If several clients share the
+  // observer, their threads may call it at the same time.
   using Sink = std::function<void(std::string_view line)>;
 
   // Logs to stderr, with "holdfast: " at the start of each line.
@@ -40,7 +40,8 @@ class LogObserver : public Observer {
   // Passes the lines to `sink`, which can forward them to your logging library.
   explicit LogObserver(Sink sink);
 
-  // Logs that the client no longer writes a held lock back to servers that lack it.
+  // Logs that the key of a held lock was deleted or evicted on a server. From then on, the client
+  // does not write this lock back to servers that lose it.
   void OnRepairEnded(const LockEvent& lock, std::string_view why) override;
 
   // Logs the name of a lost lock, and the reason for the loss.
@@ -49,20 +50,23 @@ class LogObserver : public Observer {
   // Logs a release that has failed. A successful release is not logged.
   void OnReleased(const LockEvent& lock, const absl::Status& status) override;
 
-  // Logs that a server may still have the key of a released `keep_for` lock, and how to remove it.
+  // Logs that a server has not confirmed the release of a lock with `AcquireOptions::keep_for`, so
+  // that the key may stay there until that time is over. The line says how to remove the key.
   void OnKeyLeftBehind(const LockEvent& lock, std::string_view node) override;
 
-  // Logs that a `keep_for` lock would end if one more server lost its data.
+  // Logs that a lock with `AcquireOptions::keep_for` was stored on only some of the servers, and
+  // would end early if one of these lost its data.
   void OnKeptWithoutSpare(const LockEvent& lock, std::string_view why) override;
 
   // Logs that a server grants locks again, if a problem with it was logged before.
   void OnNodeUp(std::string_view node) override;
 
   // Logs that a server cannot be used, once for each outage. Nothing is logged if you have closed
-  // the client, or if the node filter excludes the server.
+  // the client, or if `ClientOptions::node_filter` excludes the server.
   void OnNodeDown(std::string_view node, std::string_view why) override;
 
-  // Logs that a server is in quarantine, and so grants no locks yet, with the reason.
+  // Logs that a server grants no locks yet, and why. A server that may have lost locks, for example
+  // in a restart, first waits until they would have expired (a quarantine).
   void OnNodeQuarantined(std::string_view node, std::string_view why,
                          std::chrono::milliseconds votes_in) override;
 
@@ -72,7 +76,8 @@ class LogObserver : public Observer {
   // Logs a warning about a server, such as a setting that can lose locks.
   void OnNodeWarning(std::string_view node, std::string_view what) override;
 
-  // Logs that waiting callers have to poll, because a server does not let them queue.
+  // Logs that waiting callers have to poll, because a server does not let them join the lock's
+  // queue.
   void OnQueueUnavailable(std::string_view node, std::string_view why) override;
 
  private:

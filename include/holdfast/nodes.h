@@ -13,31 +13,36 @@
 
 namespace holdfast {
 
-// How long a failover would interrupt the locks on a server (docs/production.md, Failovers). Both
-// pauses begin when the first client reaches the new master. If you use several servers, locks are
-// interrupted only if the other servers do not form a quorum.
+// How long a failover would interrupt the locks on a server (docs/production.md, Failovers). After
+// a failover, the new master refuses to extend and to grant locks for a while. These pauses begin
+// when the first client reaches the new master. If you use several servers, locks are interrupted
+// only if the other servers are too few to grant a lock without this one.
 struct FailoverCost {
   // How long the new master refuses to extend locks after a failover.
   std::chrono::milliseconds extension_pause{0};
 
-  // How long the new master grants no locks after a failover. With `Unknown::kSkip`, it afterwards
-  // also refuses the job runs that were due during this pause, or less than their `Firing::apart`
-  // after it.
+  // How long the new master grants no locks after a failover. By default (`Unknown::kSkip`), jobs
+  // that were due during this pause do not run later either. The same applies to jobs that are due
+  // less than their `Firing::apart` after the pause.
   std::chrono::milliseconds grant_pause{0};
 
   // The shortest TTL with which an automatically extended lock survives a failover. It may exceed
-  // `ClientOptions::max_ttl`. It assumes that the client reaches the new master within 2 s, and
-  // that the holder needs 2 s to stop before a loss. For each further second, add about 1.5 s.
+  // `ClientOptions::max_ttl`. The value allows 2 s for the client to reach the new master, and 2 s
+  // for the holder to stop its work before the lock expires. For each further second that you need
+  // for either, add about 1.5 s to the TTL.
   std::chrono::milliseconds min_ttl{0};
 
-  // Whether `ClientOptions::trust_failover` applies to this server, so that a failover causes no
-  // job run to be refused. The pause is still longer than `grant_pause` if the new master started
-  // less than `ClientOptions::max_ttl` ago.
+  // Whether `ClientOptions::trust_failover`, your declaration that a failover loses no data, is in
+  // effect for this server. If so, a failover does not cause any run of a job to be refused. But if
+  // the new master's process started less than `ClientOptions::max_ttl` ago, it refuses locks for
+  // longer than `grant_pause`.
   bool is_trusted = false;
 
-  // Whether you still have to choose between setting `ClientOptions::trust_failover` and
-  // acknowledging the warning "fail-over". It is always false on a cluster, where `trust_failover`
-  // has no effect. There, the warning appears only in `NodeStatus::warning`.
+  // Whether the client warns about this server's failovers, and you have not yet responded in the
+  // configuration. To respond, set `ClientOptions::trust_failover` if a failover loses no data, or
+  // else accept the interruption by adding "fail-over" to `ClientOptions::acknowledged_warnings`.
+  // On a cluster, `trust_failover` has no effect, so this field is always false and the warning
+  // appears only in `NodeStatus::warning`.
   bool needs_decision = false;
 };
 
@@ -50,8 +55,8 @@ struct NodeMemory {
   // The server's `maxmemory-policy`, or empty if the server does not report it.
   std::string policy;
 
-  // The name of the Redis key in which Holdfast keeps its metadata about this server, and the
-  // copies from which it restores evicted locks.
+  // The name of the Redis key in which Holdfast stores its own state on this server. The key also
+  // has copies of the locks, from which Holdfast restores a lock that Redis has evicted.
   std::string guard_key;
 };
 
@@ -62,31 +67,33 @@ struct NodeMemory {
 // Holdfast treats as an independent server. These comments say "server" for all three.
 struct NodeStatus {
   // The name by which results and events identify this server, which is usually host:port.
-  //   - A seat of a cluster has its hash tag, such as "{fjl}".
-  //   - If each whole cluster counts as one server, the name is "{fjl}@" followed by the host:port
-  //     of the cluster's first URL.
-  //   - A Sentinel group has its own name. If another group has the same name, "@" and the group's
-  //     first Sentinel follow.
+  //   - On a single Redis Cluster, each hash slot that stores locks counts as a server. Its name is
+  //     the slot's hash tag, such as "{fjl}".
+  //   - If you use a cluster together with other clusters or servers, its name is "{fjl}@" followed
+  //     by the host:port of its first URL.
+  //   - A master that is found through Sentinel has the name of its SentinelGroup. If two groups
+  //     have the same name, "@" and the group's first Sentinel are appended.
   std::string node;
 
-  // The server's present address, as host:port. For a seat of a cluster, it is the master that has
-  // the slot, or empty if there is none. For a Sentinel group, it is the master, or the same as
-  // `node` while the client is not connected.
+  // The server's present address, as host:port. On a cluster, where each entry stands for a hash
+  // slot, it is the master that owns the slot, or empty if no master does. With Sentinel, it is the
+  // current master, or the same as `node` while the client is not connected.
   std::string server;
 
   // Whether the server grants locks now. If it does not, `reason` says why.
   bool ready = false;
 
-  // The server's state as a code. It is kGranted if the server is ready, and otherwise the result
-  // that a lock request would get, such as kDown or kQuarantined.
+  // Whether the server grants locks, as a code. It is kGranted if it does. Otherwise it is the
+  // result that a lock request would get, such as kDown if the client is not connected.
   Vote vote = Vote::kDown;
 
   // Why the server grants no locks, as a message for people. An example is "it lost its data, so it
   // must wait another 27 s".
   std::string reason;
 
-  // The time until the server grants locks again, if waiting is all that it needs. A server that
-  // may have lost locks waits until they would have expired (docs/how-it-works.md, Quarantine).
+  // The time until the server grants locks again, or nullopt if it is ready or waiting alone will
+  // not help. A server that may have lost locks, for example in a restart, waits until they would
+  // have expired (docs/how-it-works.md, Quarantine).
   std::optional<std::chrono::milliseconds> votes_in;
 
   // A message about a problem that does not stop the server from granting locks, such as an
@@ -100,13 +107,14 @@ struct NodeStatus {
   // Why the server grants no locks, as a code that programs can test instead of parsing `reason`.
   NodeCause cause = NodeCause::kOther;
 
-  // How long a failover would interrupt locks, if this server can be expected to have one. It is
-  // set if the server is connected, and has or requires replicas, was once a replica itself, or is
-  // monitored by Sentinels.
+  // How long a failover of this server would interrupt locks. It is set only while the server is
+  // connected, and only if a failover is to be expected: the server has or requires replicas, was
+  // once a replica itself, or is monitored by Sentinels.
   std::optional<FailoverCost> failover = {};
 
   // Whether a restart would lose the server's locks, because it has neither an append-only file nor
-  // a replica. It might still load a snapshot. This is false while the server is not connected.
+  // a replica. RDB snapshots are not considered, although the server might load one. This field is
+  // false while the server is not connected.
   bool may_restart_empty = false;
 
   // The server's eviction settings, or nullopt while it is not connected.
@@ -117,20 +125,20 @@ struct NodeStatus {
   // is not connected.
   bool hides_replication = false;
 
-  // The text of `warning` without its part about failovers, for programs that report
-  // `FailoverCost::needs_decision` separately.
+  // The same message as `warning`, but without the warning about failovers. Use it if your program
+  // explains failovers in its own words, based on `FailoverCost::needs_decision`.
   std::string warning_without_failover = {};
 
-  // The sentences of `reason` that tell the user what to do, for programs that show them
-  // separately.
+  // Advice on how to make the server grant locks, one sentence for each remedy. `reason` has the
+  // same sentences, so you need this field only to display them separately.
   std::vector<std::string> remedies = {};
 
-  // The sentences of `warning` that tell the user what to do, for programs that show them
-  // separately.
+  // Advice on how to fix the problems in `warning`, one sentence for each remedy. `warning` has the
+  // same sentences, so you need this field only to display them separately.
   std::vector<std::string> warning_remedies = {};
 
-  // On a cluster, the host:port of this seat's master if the node filter excludes that master.
-  // Otherwise empty.
+  // The host:port of the cluster master that owns this entry's hash slot, if
+  // `ClientOptions::node_filter` forbids this client to use that master. Otherwise empty.
   std::string excluded_server = {};
 };
 
@@ -142,7 +150,8 @@ struct NodeView {
     kFree,
     // The key belongs to a Holdfast client, which may be this client.
     kHeld,
-    // The key has a value or type that Holdfast does not write, so the lock counts as held.
+    // Another program has written a key under the lock's name, with a value or type that Holdfast
+    // does not use. The lock counts as held.
     kForeign,
     // The server did not reply, or refused the request. `reason` says why.
     kUnreachable,
@@ -165,8 +174,9 @@ struct NodeView {
   // nullopt if the lock is free or never expires, or if the time is unknown.
   std::optional<std::chrono::milliseconds> ttl;
 
-  // The counter from which this server issues the lock's fencing tokens. If the server keeps no
-  // counter, this is the fencing token that it gave to the present holder, or 0.
+  // The value of the counter from which this server issues the lock's fencing tokens. An
+  // uncontended lock may have no counter in Redis. Then this is the fencing token that the server
+  // gave to the present holder, or 0 if there is none.
   std::uint64_t counter = 0;
 
   // For kUnreachable, why the server could not be asked. For kForeign, the Redis type of the key.
@@ -176,8 +186,9 @@ struct NodeView {
   // ACL permissions.
   bool denied = false;
 
-  // Why this server grants no locks although it replies, for example because it is in quarantine.
-  // Empty if it grants locks.
+  // Why this server grants no locks although it is connected, as a message for people. For example,
+  // it has restarted, and waits until any locks that it lost have expired. Empty if it grants
+  // locks.
   std::string admission;
 
   // The number of callers in the lock's queue on this server. It is also 0 if the ACL does not
@@ -205,29 +216,31 @@ struct NodeView {
   // Up to 100 of the readers or permit holders, sorted by permit number and owner.
   std::vector<Lease> leases = {};
 
-  // The server's problem as a code that programs can test. It stands for `admission`, or for
-  // `reason` if `admission` is empty.
+  // The server's problem as a code that programs can test instead of parsing a message. It
+  // corresponds to the message in `admission`, or to the message in `reason` if `admission` is
+  // empty.
   NodeCause cause = NodeCause::kOther;
 
-  // The sentences that tell the user what to do about this server. They are the end of `admission`,
-  // or of `reason` if `admission` is empty.
+  // Advice on how to fix this server's problem, one sentence for each remedy. The message in
+  // `admission` (or in `reason`, if `admission` is empty) ends with the same sentences.
   std::vector<std::string> remedies = {};
 };
 
 // Who holds a lock and who waits for it, as `Client::Inspect` returns it. All servers are read at
 // about the same time. Use the result only for diagnosis, because the lock may have changed since.
 struct Inspection {
-  // The number of servers that must grant the lock before a client holds it. If all servers reply,
-  // and fewer than this number name a client, that client usually does not hold the lock. It has
-  // only tried to acquire the lock, or is releasing it.
+  // The number of servers that must grant the lock before a client holds it, normally a majority.
+  // If all servers reply but fewer than this number have a client's key, that client is usually not
+  // the holder: it has only tried to acquire the lock, or is releasing it.
   int quorum = 0;
 
   // What each server stores for the lock, in the order of `ClientOptions::nodes`, `clusters` and
-  // `sentinel_groups`. On a cluster, the entries are the seats of the lock's group.
+  // `sentinel_groups`. On a single cluster, there is one entry for each hash slot in which this
+  // lock is stored.
   std::vector<NodeView> nodes;
 
   // Who holds the lock, judged from the replies of all servers. Use this instead of counting the
-  // entries of `nodes`, which cannot distinguish two grants to the same owner.
+  // holders in `nodes`, because entries with the same owner may come from different Acquire calls.
   LockVerdict verdict = {};
 
   // A caller that waits in the lock's queue.
@@ -247,8 +260,8 @@ struct Inspection {
     int max_holders = 0;
   };
 
-  // The first 20 callers in the lock's queue, in order. Each server has its own queue, and this
-  // list is from the longest. Callers that poll are in no queue, so they are not listed.
+  // The first 20 callers in the lock's queue, in order. Each server has its own queue, and the
+  // longest of them is shown. Callers that poll are in no queue, so they are not listed.
   std::vector<Waiter> waiters = {};
 };
 

@@ -20,7 +20,8 @@
 
 namespace holdfast {
 
-// The lock that an Observer is notified about. `name` is valid only until the notification returns.
+// Describes the lock in a call of an Observer function. Copy `name` if you need it after that
+// function has returned.
 struct LockEvent {
   // The lock's name. If the lock has several names, they are separated by ", ".
   std::string_view name;
@@ -29,18 +30,18 @@ struct LockEvent {
   // names, this is the token of the first.
   std::uint64_t fence = 0;
 
-  // How long the call took to acquire the lock. In OnRefused, it is the time until the call failed,
-  // and in OnAttemptFailed it is 0.
+  // How long the Acquire call took to get the lock. In OnRefused, it is the time until Acquire
+  // failed, and in OnAttemptFailed it is 0.
   std::chrono::nanoseconds waited{};
 
-  // How long the lock was held, which is set only in OnReleased and OnLost. It counts from the
-  // grant or from Attach, until the call of Release or the loss.
+  // How long the lock was held, from the moment it was acquired or attached until Release was
+  // called or the lock was lost. It is set only in OnReleased and OnLost.
   std::chrono::nanoseconds held{};
 };
 
 // Receives a client's events about locks and servers. Override the functions for the events that
-// you need, and set `ClientOptions::observer`. A `node` argument names a server, in the same way as
-// `NodeStatus::node`.
+// you need, and set `ClientOptions::observer`. A `node` argument is the name of a server, usually
+// its host:port (`NodeStatus::node`).
 //
 // Calls: the functions are called on the client's executor, one at a time, in the order of the
 //   events. They must be short, and must not block or throw. A function may start operations of an
@@ -48,20 +49,22 @@ struct LockEvent {
 // Exceptions: if a function throws anyway, the exception propagates out of the executor's run().
 //   The client is then closed, all its locks are lost, and later calls fail.
 // Order: a lock ends with either OnLost or OnReleased, never both. Neither is called for a lock
-//   that is detached, or that this client breaks. If an extension is in progress when the lock is
-//   lost, OnExtendFailed follows OnLost.
+//   that you pass on with `Lock::Detach`, or that this client removes with `Client::Break`. If an
+//   extension is in progress when the lock is lost, OnExtendFailed follows OnLost.
 class Observer {
  public:
   // Lets a derived observer be destroyed through a pointer to this class.
   virtual ~Observer() = default;
 
-  // Called when a lock has been acquired. `took` is the time from the call to the grant. `attempts`
-  // is the number of attempts that the call made, which may be 1 even after a wait in a queue.
+  // Called when a lock has been acquired. `took` is how long the Acquire call took, and `attempts`
+  // is how often it tried to get the lock. A call that waited in the lock's queue may have made
+  // only one attempt.
   virtual void OnAcquired(const LockEvent&, std::chrono::nanoseconds /*took*/, int /*attempts*/) {}
 
   // Called when an attempt to acquire a lock has failed, and the call goes on waiting. `why` names
-  // the holder, or has each server's reply. If the call waits in a queue, `GetFailure(why)` has its
-  // position, and this function may be called more than once for one attempt.
+  // the lock's holder, or lists each server's reply. If the call waits in the lock's queue,
+  // `GetFailure(why)` has its position in the queue, and this function may be called more than once
+  // for one attempt.
   virtual void OnAttemptFailed(const LockEvent&, const absl::Status& /*why*/) {}
 
   // Called when a call to acquire a lock has failed or was cancelled. `why` is the call's error.
@@ -72,37 +75,43 @@ class Observer {
   virtual void OnExtended(const LockEvent&, std::chrono::nanoseconds /*valid_for*/,
                           bool /*automatic*/) {}
 
-  // Called when an extension of a lock has failed. `why` names the servers on which it failed. The
-  // client retries an `automatic` extension while there is time, and does not report its failure if
-  // the holder has released or detached the lock meanwhile.
+  // Called when an extension of a lock has failed. `why` names the servers on which it failed.
+  // `automatic` is true for an extension by `AcquireOptions::auto_extend`, which the client retries
+  // until the lock is about to expire. A failed automatic extension is not reported if you have
+  // released or detached the lock meanwhile.
   virtual void OnExtendFailed(const LockEvent&, const absl::Status& /*why*/, bool /*automatic*/) {}
 
-  // Called when the key of a held lock has disappeared from a server that did not restart. The
-  // client assumes that somebody removed the key on purpose. The lock is still held, but the client
-  // no longer repairs it, which means writing it back to servers that lack it.
+  // Called when the client stops repairing a held lock, because the lock's key was deleted or
+  // evicted on one of the servers. Normally, the client writes a held lock back to a server that
+  // has lost it in a restart. But this server did not restart, so somebody may have removed the key
+  // on purpose. The lock is still held on the other servers, but one more server failure may end
+  // it.
   virtual void OnRepairEnded(const LockEvent&, std::string_view /*why*/) {}
 
-  // Called when a lock has been lost. That is at about the time when its `lost()` token fires, or
-  // later if the executor was busy. It is not called if the holder released or detached the lock.
+  // Called when a lock has been lost. `why` gives the reason. The call comes at about the time when
+  // the stop token `Lock::lost()` fires, or later if the executor is busy. This function is not
+  // called if the holder released or detached the lock.
   virtual void OnLost(const LockEvent&, std::string_view /*why*/) {}
 
-  // Called when the holder has released a lock. `status` is the result of Release. A release by a
-  // destructor is reported as OK as soon as it starts, whereas with `release_in_background`,
-  // `status` is the real result.
+  // Called when the holder has released a lock. `status` is the result of the release, even with
+  // `release_in_background`. The exception is a release by the Lock's destructor, which is reported
+  // as OK as soon as it starts.
   virtual void OnReleased(const LockEvent&, const absl::Status& /*status*/) {}
 
-  // Called when the server `node` has not confirmed the release of a lock with `keep_for`, so that
-  // the key may stay there for the rest of that time. This client retries for an hour. After that,
-  // or if the client ends earlier, release the lock again with its release token, or break it.
+  // Called when the key of a lock with `AcquireOptions::keep_for` may remain on the server `node`
+  // until `keep_for` is over. Either the server has not confirmed the lock's release, or a failed
+  // Acquire call may have left the key there.
   //
-  // This function is called before OnReleased, except for a release in the background. It is also
-  // called if a failed attempt to acquire such a lock may have left a key behind.
+  // The client retries the removal for an hour. If that fails, or the client is closed earlier,
+  // remove the key yourself: release the lock again with its release token, or use `Client::Break`.
+  // For a release, this function is called before OnReleased, unless the release runs in the
+  // background.
   virtual void OnKeyLeftBehind(const LockEvent&, std::string_view /*node*/) {}
 
-  // Called when a lock with `keep_for` was acquired on so few servers that it ends if one more of
-  // them loses its data. `why` names the servers that lack the lock. The call follows OnAcquired.
-  // It never comes if even a lock on all servers could not survive that loss, as with a single
-  // server.
+  // Called after OnAcquired if a lock with `AcquireOptions::keep_for` was stored on only some of
+  // the servers, and would end early if one of these lost its data. `why` names the servers that
+  // lack the lock. This function is never called in a setup in which no lock can survive the loss
+  // of a server, such as a single server.
   virtual void OnKeptWithoutSpare(const LockEvent&, std::string_view /*why*/) {}
 
   // Called when a server starts to grant locks, for the first time or after an interruption.
@@ -111,25 +120,30 @@ class Observer {
   // Called when the connection to a server is lost, or when the first attempt to connect fails.
   virtual void OnNodeDown(std::string_view /*node*/, std::string_view /*why*/) {}
 
-  // Called when a connected server is in quarantine, which means that it grants no locks yet
-  // because it may have lost some. It will not grant any before `votes_in` has passed.
+  // Called when a server is connected but grants no locks yet, because it may have lost locks that
+  // are still in use, for example in a restart. This wait is called a quarantine. It lasts for at
+  // least another `votes_in`.
   virtual void OnNodeQuarantined(std::string_view /*node*/, std::string_view /*why*/,
                                  std::chrono::milliseconds /*votes_in*/) {}
 
-  // Called when a server is connected, but must not grant locks to this client. It is set up for
-  // another configuration, is a replica, or is already in use under another name.
+  // Called when a server is connected, but this client cannot use it for locks. The server is a
+  // replica, was set up by clients with a different configuration, or is already in this client's
+  // list under another address. `why` says which.
   virtual void OnNodeRefused(std::string_view /*node*/, std::string_view /*why*/) {}
 
-  // Called with a warning about a server that still grants locks. For example, the server has a
-  // setting that can lose locks, such as an eviction policy, or two seats of a cluster are on the
-  // same master. This function also reports that other key prefixes are in use (see PrefixCheck),
-  // and that the client has moved to another cluster.
+  // Called with a warning about a server that still grants locks. `what` is a message for people.
+  // For example, it says that:
+  //   - The server has a setting that can lose locks, such as an eviction policy.
+  //   - In a cluster, two of the hash slots that store each lock are on the same master.
+  //   - Other clients use a different key prefix, and so do not see this client's locks.
+  //   - No server of the previous cluster replies, and the client has moved to a different cluster.
   virtual void OnNodeWarning(std::string_view /*node*/, std::string_view /*what*/) {}
 
-  // Called when waiting callers have to poll, because a server does not let this client subscribe
-  // or queue. For example, the server is at `maxclients`, or the ACL forbids channels. Locks stay
-  // exclusive, but waiters lose their order and take longer. The client keeps trying, and reports
-  // this only once, or once for each group on a cluster with several `groups`.
+  // Called when callers that wait for a lock have to poll, because a server does not let this
+  // client use the lock's queue or Pub/Sub. For example, the server is at `maxclients`, or the ACL
+  // forbids channels. Locks stay exclusive, but waiters are no longer served in order, and take
+  // longer. The client keeps trying to use the queue. It calls this function only once, or on a
+  // cluster at most once for each of its `ClientOptions::groups`.
   virtual void OnQueueUnavailable(std::string_view /*node*/, std::string_view /*why*/) {}
 };
 

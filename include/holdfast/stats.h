@@ -73,12 +73,12 @@ struct LabelStats {
   // How long the calls of Acquire took, including those that timed out, failed or were cancelled.
   DurationHistogram wait = {};
 
-  // How long the locks were held, from the grant until the call of Release or the loss. Detached
-  // locks are not included.
+  // How long the locks were held, from their acquisition until Release was called or they were
+  // lost. Locks that were passed on with `Lock::Detach` are not included.
   DurationHistogram hold = {};
 
-  // The number of locks that were held for over 80 % of their `max_hold`, including those that are
-  // still held.
+  // The number of locks that came close to their time limit, by being held for over 80 % of
+  // `AcquireOptions::max_hold`. It includes locks that are still held.
   std::uint64_t near_max_hold = 0;
 };
 
@@ -98,19 +98,22 @@ struct NodeStats {
   // policy.
   bool warning = false;
 
-  // The time until the server's quarantine ends, and it grants locks again. It is 0 if the server
-  // is not in quarantine, or if waiting alone will not end the quarantine.
+  // The time until the server grants locks again, if it is waiting for locks that it may have lost
+  // to expire (a quarantine). It is 0 if the server is not in quarantine, or if waiting alone will
+  // not help.
   std::chrono::milliseconds votes_in{0};
 
-  // How often this server has started to grant locks. `Stats::node_ups` is the total.
+  // How often this server has started to grant locks. `Stats::node_ups` is the total for all
+  // servers.
   std::uint64_t ups = 0;
 
   // How often the connection to this server was lost, or could not be made at the start.
-  // `Stats::node_downs` is the total.
+  // `Stats::node_downs` is the total for all servers.
   std::uint64_t downs = 0;
 
-  // How often this server was found in quarantine, and so could not grant locks yet.
-  // `Stats::node_quarantines` is the total.
+  // How often this server was connected but could not grant locks yet, because it might have lost
+  // some, for example in a restart (a quarantine). `Stats::node_quarantines` is the total for all
+  // servers.
   std::uint64_t quarantines = 0;
 };
 
@@ -138,21 +141,25 @@ struct Stats {
   // The number of Acquire calls that failed because too few servers were available (IsNoQuorum).
   std::uint64_t refused_no_quorum = 0;
 
-  // The number of Acquire calls that failed with IsMisconfigured, IsAlreadyRun or
-  // kPermissionDenied.
+  // The number of Acquire calls that failed because the client's configuration does not fit the
+  // servers (IsMisconfigured), a job had already run or was paused (IsAlreadyRun), or the servers
+  // refused the credentials or a command.
   std::uint64_t refused_other = 0;
 
   // The number of Acquire calls that were cancelled.
   std::uint64_t cancelled = 0;
 
-  // The number of attempts that got their fencing token in one round trip, because a majority of
-  // the servers agreed on it at once.
+  // The number of attempts to acquire a lock that needed only one round trip, because the servers
+  // that granted the lock all proposed the same fencing token.
   std::uint64_t final_in_one_round_trip = 0;
 
-  // The number of attempts that got their fencing token only after a second round trip.
+  // The number of attempts to acquire a lock in which the servers proposed different fencing
+  // tokens, and a second round trip succeeded in storing the highest token on them.
   std::uint64_t finalised = 0;
 
-  // The number of attempts that failed in the second round trip for their fencing token.
+  // The number of attempts to acquire a lock that failed because the servers proposed different
+  // fencing tokens, and the second round trip, which stores the highest token on them, did not
+  // succeed.
   std::uint64_t finalise_failed = 0;
 
   // The number of successful extensions of locks, including the automatic extensions.
@@ -167,8 +174,8 @@ struct Stats {
   // The number of locks that were lost before their holder released them.
   std::uint64_t lost = 0;
 
-  // The number of locks that were released. A release counts when the servers confirm it, or as
-  // soon as it starts if a destructor makes it.
+  // The number of locks that were released. A release counts when the servers confirm it, except
+  // that a release by the Lock's destructor counts as soon as it starts.
   std::uint64_t released = 0;
 
   // The number of releases that the servers did not confirm.
@@ -180,8 +187,8 @@ struct Stats {
   // How often the connection to any server was lost, or could not be made at the start.
   std::uint64_t node_downs = 0;
 
-  // How often any server was found in quarantine, which means that it was connected but could not
-  // grant locks yet.
+  // How often any server was connected but could not grant locks yet, because it might have lost
+  // some, for example in a restart (a quarantine).
   std::uint64_t node_quarantines = 0;
 
   // The number of locks that this client holds now (a gauge).
@@ -199,14 +206,14 @@ struct Stats {
   // The durations of successful releases. Failed releases are not included.
   LatencySummary release = {};
 
-  // The number of this client's calls that wait in a lock's queue now (a gauge). They are part of
-  // `waiting`. Callers that poll are in no queue, nor are threads that wait for another thread of
-  // the same Mutex.
+  // The number of this client's calls that wait in a lock's queue now (a gauge). These calls are
+  // also counted in `waiting`. Calls that poll for a lock are not counted here, nor are threads
+  // that wait for another thread of this process to unlock the same Mutex.
   std::uint64_t queued = 0;
 
-  // The highest queue position among this client's waiting calls, where 1 is next (a gauge). It is
-  // what the servers last reported, so it may be out of date. A waiter that has died may be counted
-  // until its turn comes.
+  // The queue position of this client's call that is furthest from getting its lock, where 1 means
+  // next in line (a gauge). It is what the servers last reported, so it may be out of date, and may
+  // count callers ahead that have died.
   std::uint64_t queue_position = 0;
 
   // The length of the longest queue in which this client waits, counting the callers of all clients
@@ -217,36 +224,41 @@ struct Stats {
   LatencySummary queue_wait = {};
 
   // How often a held lock was written back to a server that lacked it, for example after a restart.
-  // The client makes such a repair when it extends a lock that it has acquired itself, on each
-  // server that grants locks.
+  // The client does this when it extends a lock that it has acquired itself, provided that the
+  // server is granting locks again.
   std::uint64_t repaired = 0;
 
-  // How often a server refused to take back a held lock that it lacked, because another key was in
-  // the way or the lock had been broken.
+  // How often the client tried to write a held lock back to a server that lacked it, and the server
+  // refused. Either another key had the lock's name there, or the lock had been removed by force
+  // (`Client::Break`).
   std::uint64_t repair_refused = 0;
 
   // The number of held locks that would be lost if one more server stopped (a gauge). With a single
-  // server, that is true of all locks. A lock from Attach counts from its first extension.
+  // server, that is true of all locks. A lock from `Client::Attach` is counted only after its first
+  // extension.
   std::uint64_t held_without_spare = 0;
 
-  // The number of Acquire calls that failed with IsAlreadyRun, which are also in `refused_other`.
-  // This is normal for jobs, and means that another host has run the job, or that it is paused.
+  // The number of Acquire calls for a scheduled job that were refused because another host had
+  // already started that run, or the job was paused (IsAlreadyRun). This is normal for jobs. These
+  // calls are also counted in `refused_other`.
   std::uint64_t already_run = 0;
 
   // The number of servers on which each lock is stored, whether or not they are up (a gauge). On a
-  // cluster, it is the number of seats in a group (see NodeStatus).
+  // single cluster, it is the number of hash slots in which each lock is stored
+  // (`ClientOptions::seats`).
   std::uint64_t nodes = 0;
 
   // The number of servers that grant locks now (a gauge). Locks can be acquired while it is at
-  // least `quorum`. On a cluster with several groups, it is the lowest number of any group, and
-  // `nodes` and `quorum` describe that group too.
+  // least `quorum`. On a cluster, it counts the hash slots that store locks. If
+  // `ClientOptions::groups` spreads the locks over several sets of slots, this field, `nodes` and
+  // `quorum` describe the set in which the fewest slots grant locks.
   std::uint64_t nodes_voting = 0;
 
   // The number of servers that must grant a lock before a client holds it (a gauge).
   std::uint64_t quorum = 0;
 
-  // The statistics of each server, in the order of `Client::Nodes`. On a cluster, the list has the
-  // seats of all groups.
+  // The statistics of each server, in the order of `Client::Nodes`. On a single cluster, there is
+  // one entry for each hash slot that stores locks.
   std::vector<NodeStats> per_node = {};
 
   // The wait and hold times for each label of `ClientOptions::metric_label`, sorted by label. The
@@ -271,8 +283,8 @@ struct LeaderStats {
 //
 // Names: each metric is named after its member of Stats.
 //   - A counter is holdfast_NAME_total, and a gauge is holdfast_NAME.
-//   - All `refused_…` counters form one metric with the label `reason`. There, `already_run` is a
-//     reason of its own, and is not part of "other".
+//   - All `refused_…` counters form one metric with the label `reason`. In that metric,
+//     `already_run` is a separate reason, and is not included in the reason "other".
 //   - A latency is the summary holdfast_NAME_seconds, whose quantile 1 is the maximum.
 //   - The gauges of `per_node` are holdfast_node_NAME, with the label `lock_node`. Its counters
 //     form holdfast_node_events_total, which also has the label `node_event`.
@@ -291,25 +303,27 @@ std::string LeaderPrometheusText(const LeaderStats& stats, std::string_view labe
 
 // Formats the state of a candidate in a leader election as text for Prometheus. The text has the
 // gauge holdfast_leader_leading and the counter holdfast_leader_terms_total, with the label
-// `lock_name`. `labels` is added to each sample, as in the overload for Stats. This function is a
-// template only so that `PrometheusText({})` selects that other overload.
+// `lock_name`. `labels`, such as `zone="a"`, is added to each sample. (This function is a template
+// only so that `PrometheusText({})` selects the overload for Stats.)
 template <class = void>
 std::string PrometheusText(const LeaderStats& stats, std::string_view labels = {}) {
   return detail::LeaderPrometheusText(stats, labels);
 }
 
-// Returns `texts` as one page, in which each metric has one header and one block of samples.
-// Prometheus' format does not allow texts with common metrics to be simply concatenated.
+// Merges several texts in Prometheus' format into one page for a /metrics endpoint. You cannot
+// simply concatenate texts that have metrics in common, because each metric must have one header
+// and one block of samples.
 //
 //   absl::StatusOr<std::string> page =
 //       JoinPrometheusTexts({PrometheusText(*billing.GetStats(), R"(client="billing")"),
 //                            PrometheusText(*orders.GetStats(), R"(client="orders")"),
 //                            PrometheusText(scheduler.GetStats()), own_metrics});
 //
-// A text may also come from another library, if it has the same format. Of several help texts for a
-// metric, the first is kept. Other comments are dropped.
+// A text may also come from another library, if it has the same format. If a metric has several
+// HELP lines, the first is kept. Comments other than HELP and TYPE are dropped.
 // Errors: kInvalidArgument if a series occurs twice (give each client its own `labels`), if a
-//   metric has two types, or if a sample is malformed, as it is with unquoted or repeated labels.
+//   metric has two types, or if a sample is malformed, for example by an unquoted or repeated
+//   label.
 absl::StatusOr<std::string> JoinPrometheusTexts(const std::vector<std::string>& texts);
 
 }  // namespace holdfast

@@ -87,9 +87,12 @@ struct Awaiting<Client> {
 
 }  // namespace detail
 
-// Returns a function that runs the coroutine `function` under the lock named `options.channel`.
-// `function` must return an asio::awaitable. Await each call of the result. See CoAtomized for
-// results, errors and cancellation.
+// Wraps the coroutine `function` so that each call acquires the lock named `options.channel`,
+// awaits `function`, and releases the lock. `function` must return an asio::awaitable.
+//
+// Awaiting a call of the wrapper yields an absl::Status or absl::StatusOr with the function's
+// result, or with an error if the lock could not be acquired or was lost. If you cancel a call that
+// is waiting for the lock, it ends with kCancelled (see `CoAtomized`).
 template <class Function>
 [[nodiscard("call and await the result to run the function")]] auto CoAtomize(
     Client client, AtomizeOptions options, Function function) {
@@ -97,9 +100,13 @@ template <class Function>
                                 options, std::move(function));
 }
 
-// Returns a function that runs the coroutine `function` under a lock whose name depends on the
-// call. `channel` is an ordinary function that computes that name from the call's arguments, as for
-// Atomize. See CoAtomized for results, errors and cancellation.
+// Wraps the coroutine `function` so that each call runs under a lock whose name depends on the
+// call's arguments. `channel` is an ordinary function, not a coroutine, that gets these arguments
+// and returns the lock's name.
+//
+// Awaiting a call of the wrapper yields an absl::Status or absl::StatusOr with the function's
+// result, or with an error if the lock could not be acquired or was lost. If you cancel a call that
+// is waiting for the lock, it ends with kCancelled (see `CoAtomized`).
 template <class Channel, class Function>
 [[nodiscard("call and await the result to run the function")]] auto CoAtomize(Client client,
                                                                               Channel channel,

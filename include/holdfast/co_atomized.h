@@ -1,5 +1,6 @@
 // The function object that CoAtomize returns. To make one, include holdfast/co_atomize.h for
-// standalone Asio, or holdfast/sync/boost_asio.h for Boost.Asio. This header includes neither Asio.
+// standalone Asio, or holdfast/sync/boost_asio.h for Boost.Asio. This header itself includes
+// neither version of Asio.
 #ifndef HOLDFAST_CO_ATOMIZED_H_
 #define HOLDFAST_CO_ATOMIZED_H_
 
@@ -86,35 +87,43 @@ typename Asio::template Awaitable<ResultOf<R>> RunHeld(std::shared_ptr<const Sta
 
 }  // namespace detail
 
-// A coroutine that runs under a lock, as CoAtomize returns it. Copies are cheap and share the
-// function. `AnyClient` is Client or BoostClient.
+// The function object that CoAtomize returns. Each call acquires a lock, awaits your coroutine
+// function, and releases the lock. Copies are cheap, and share your function. `AnyClient` is Client
+// for standalone Asio, or BoostClient for Boost.Asio.
 // Threads: several threads may call a CoAtomized at once, so the function must be callable as
 //   const.
 template <class Function, class Channel, class AnyClient = Client>
 class CoAtomized {
  public:
-  // Wraps `function`. Call CoAtomize instead, which deduces the template arguments.
+  // Wraps the coroutine `function` so that it runs under a lock. You do not normally need this
+  // constructor: call CoAtomize, which deduces the template arguments.
   CoAtomized(std::type_identity_t<AnyClient> client, Channel channel, const AcquireOptions& options,
              Function function, bool release_in_background = false)
       : state_(std::make_shared<const State>(State{std::move(client), options, std::move(channel),
                                                    std::move(function), release_in_background})) {}
 
   // Returns an awaitable that acquires the lock, awaits the function with `args`, and releases the
-  // lock. The results and errors are those of `Atomized`. The arguments are copied or moved into
-  // the call, and the function gets them as rvalues (use std::ref to pass a reference).
-  // Cancellation: while the call waits for the lock, cancelling the awaiting coroutine ends the
-  //   call with kCancelled, and leaves no lock behind. A running function handles the cancellation
-  //   itself. When the function has ended, the lock is released, and then the call ends, within the
-  //   client's command timeout. If the coroutine is destroyed before that, the release goes on in
-  //   the background.
+  // lock. The arguments are copied or moved into the call, and the function gets them as rvalues.
+  // To pass a reference, use std::ref.
+  // Result: an absl::Status or absl::StatusOr with the function's result, or with an error if the
+  //   lock could not be acquired or was lost. The errors are the same as for `Atomized`.
+  // Cancellation: the effect of cancelling the awaiting coroutine depends on how far the call has
+  //   got:
+  //   - If the call is still waiting for the lock, it ends with kCancelled, and leaves no lock
+  //     behind.
+  //   - If the function is running, the function must handle the cancellation itself.
+  //   - Once the function has ended, the call still waits for the release, for up to
+  //     `ClientOptions::command_timeout`. If the awaiting coroutine is destroyed before that, the
+  //     release continues in the background.
   template <class... Args>
   auto operator()(Args&&... args) const& {
     return detail::RunHeld<State, std::decay_t<Args>...>(state_, std::forward<Args>(args)...);
   }
 
   // Deleted, because gcc 12 miscompiles `co_await CoAtomize(…)(42)`. Store the result of CoAtomize
-  // in a variable, and call that. Do the same with a lambda or a braced struct that owns memory and
-  // that you pass as an argument (see the note on gcc 12 in holdfast/client.h).
+  // in a variable, and call the variable. Likewise, if an argument is a lambda or a braced struct
+  // that owns memory, store it in a variable before the `co_await` (see the note on gcc 12 in
+  // holdfast/client.h).
   template <class... Args>
   void operator()(Args&&... args) const&& = delete;
 

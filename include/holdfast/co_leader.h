@@ -22,25 +22,26 @@
 
 namespace holdfast {
 
-// Takes part in a leader election, and runs a coroutine for as long as this process leads. This is
-// `Leader` (holdfast/sync/leader.h) on the executor of a Client, so it starts no thread. A Leader
-// and a CoLeader can take part in the same election.
+// Takes part in a leader election, and runs a coroutine for as long as this process leads. A
+// CoLeader works like a `Leader` (holdfast/sync/leader.h), but runs on the executor of a Client,
+// and starts no thread. A Leader and a CoLeader can take part in the same election.
 //
 // Threads: all members may be called from any thread, and the executor may have many threads. The
 //   coroutine runs on a strand of its own.
 // Lifetime: a CoLeader holds a copy of the Client, and must not outlive the executor's context.
-// Destruction: acts as a stop request to Run, and does not wait. What the function refers to must
-//   live until Run has completed.
+// Destruction: the destructor asks Run to stop, but does not wait for it. Everything that your
+//   coroutine refers to must live until Run has completed.
 class CoLeader {
  public:
-  // Creates a candidate for the election `name`, which does nothing until Run. `function` takes a
-  // `const Term&` or no arguments, and returns asio::awaitable<void> or
-  // asio::awaitable<absl::Status>. The leader keeps the function, so a lambda may have captures.
-  // (The function is not an argument of Run, because gcc 12 miscompiles captures in a co_await.)
-  // Cancellation: when Term::stop() fires, the coroutine is cancelled: the operation that it awaits
-  //   is aborted, and a later co_await throws. If that exception ends the function, it counts as a
-  //   return with OK. To await something after the cancellation, first call
-  //   asio::this_coro::reset_cancellation_state.
+  // Creates a candidate for the election `name`. The candidate does nothing until you call Run.
+  // `function` is the coroutine that runs while this host leads. It takes a `const Term&` or no
+  // arguments, and returns asio::awaitable<void> or asio::awaitable<absl::Status>. The CoLeader
+  // stores the function, so the captures of a lambda stay valid while it runs. (The function is not
+  // an argument of Run, because gcc 12 miscompiles captures in a co_await.)
+  // Cancellation: when the leadership is about to end (Term::stop() fires), the coroutine is
+  //   cancelled. The operation that it awaits is aborted, and a later co_await throws. If the
+  //   coroutine does not catch that exception, it is treated as having returned OK. To await
+  //   something after the cancellation, first call asio::this_coro::reset_cancellation_state.
   template <class Function>
   CoLeader(Client client, std::string name, Function function, LeaderOptions options = {})
       : parts_(MakeParts(std::move(client), std::move(name),
@@ -55,13 +56,16 @@ class CoLeader {
   // A CoLeader cannot be assigned to.
   CoLeader& operator=(const CoLeader&) = delete;
 
-  // Waits until this host leads, and runs the function. If leadership is lost, Run waits to lead
-  // again, and runs the function again. When the function ends for another reason, Run completes,
-  // and another host may lead at once.
+  // Waits until this host leads, and runs the function that you passed to the constructor. If
+  // leadership is lost, Run waits to lead again, and runs the function again. When the function
+  // ends for another reason, Run completes, and another host may lead at once.
   // Signature: void(absl::Status), with the result of the function.
-  // Errors: those of Leader::Run, and kUnknown with the exception's message if the function threw.
+  // Errors: Run fails if the leader's lock cannot be acquired for a reason that waiting cannot fix,
+  //   such as kPermissionDenied, and in the other cases of `Leader::Run`. The error is kUnknown
+  //   with the exception's message if the function threw.
   // Cancellation: after a cancellation or a stop request on `stop`, Run completes as soon as the
-  //   function has ended and the lock is released, or at once with OK if this host does not lead.
+  //   function has ended and the lock is released. If this host is not the leader, Run completes at
+  //   once with OK.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Run(std::stop_token stop, CompletionToken&& completion_token) {
     return detail::InitiateStoppable(
@@ -72,18 +76,20 @@ class CoLeader {
         });
   }
 
-  // Takes part in the election as the other Run does, but without a stop token. To stop it, cancel
-  // the operation or destroy the CoLeader.
+  // Takes part in the election, and runs your function whenever this host leads. This overload
+  // takes no stop token, and is otherwise the same as `Run(stop, completion_token)`. To leave the
+  // election, cancel the operation or destroy the CoLeader.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Run(CompletionToken&& completion_token) {
     return Run(std::stop_token(), std::forward<CompletionToken>(completion_token));
   }
 
-  // Returns the fencing token of the current term if this host leads, and 0 otherwise. The result
-  // is always 0 if `ClientOptions::fencing` is off.
+  // Returns the fencing token of the leader's lock if this host is the leader, and 0 otherwise. The
+  // result is always 0 if `ClientOptions::fencing` is off.
   std::uint64_t term() const;
 
-  // Returns the counters of this candidate, without contacting Redis, as `Leader::GetStats` does.
+  // Returns whether this candidate is the leader, and how often it has become the leader. Does not
+  // contact Redis.
   LeaderStats GetStats() const;
 
  private:

@@ -16,11 +16,15 @@
 
 namespace holdfast {
 
-// Runs the coroutine `function`, unless another client has started or will start this job for the
-// same scheduled time. This is RunOnce for a function that returns an asio::awaitable, and has the
-// same results and errors. If `function` owns memory, such as a captured string, put it into a
-// variable first, because gcc 12 would destroy a temporary twice (see holdfast/client.h).
-// Cancellation: as for CoAtomized. If the function was not called, another client may run the job.
+// Runs a job on only one of the hosts that call CoRunOnce with the same `job` name and the same
+// scheduled time (`options.instant`). That host awaits `function`, which must return an
+// asio::awaitable, under the lock named `job`.
+// Result: as with RunOnce, awaiting the call yields the function's result as an absl::Status or
+//   absl::StatusOr. If another host has already started the job, IsAlreadyRun(status) is true.
+// Limits: if `function` owns memory, such as a captured string, store it in a variable before the
+//   `co_await`, because gcc 12 would destroy a temporary twice (see holdfast/client.h).
+// Cancellation: if the call is cancelled before the function has started, it ends with kCancelled,
+//   and another host may run the job. A running function must handle the cancellation itself.
 template <class Function>
 auto CoRunOnce(const Client& client, std::string_view job, RunOnceOptions options,
                Function function) {

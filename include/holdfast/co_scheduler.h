@@ -28,19 +28,20 @@ namespace detail {
 class JobTable;
 }  // namespace detail
 
-// Runs coroutines on a schedule, so that each run takes place on only one host. This is `Scheduler`
-// (holdfast/sync/scheduler.h) on the executor of a Client, with the same options, events and
-// counters. It starts no thread. A Scheduler and a CoScheduler can share a job.
+// Runs coroutines on a schedule, so that each run takes place on only one host. A CoScheduler has
+// the same options, events and counters as a `Scheduler` (holdfast/sync/scheduler.h), but runs on
+// the executor of a Client, and starts no thread. Some hosts may use a Scheduler and others a
+// CoScheduler for the same job.
 //
 // Threads: all members may be called from any thread, and the executor may have many threads. Each
 //   run has a strand of its own. The callbacks of SchedulerOptions run on the executor, and must
 //   not block it. With several threads, calls of `on_event` may overlap.
 // Lifetime: a CoScheduler holds a copy of the Client, and must not outlive the executor's context.
-// Destruction: acts as a stop request to Run, and does not wait. What the jobs and callbacks refer
-//   to must live until Run has completed.
+// Destruction: the destructor asks Run to stop, but does not wait for it. Everything that the jobs
+//   and callbacks refer to must live until Run has completed.
 class CoScheduler {
  public:
-  // Creates a scheduler without jobs. Add them, and then call Run.
+  // Creates a scheduler that has no jobs yet. Call Add for each job, and then call Run.
   explicit CoScheduler(Client client, SchedulerOptions options = {});
 
   // Asks Run to stop, but does not wait for it. Everything that the jobs and callbacks refer to
@@ -54,11 +55,13 @@ class CoScheduler {
 
   // Adds a job that runs the coroutine `function` at the given times, as `Scheduler::Add` does.
   // `function` takes a `const JobRun&` or no arguments, and returns asio::awaitable<void> or
-  // asio::awaitable<absl::Status>. The scheduler keeps the function, so a lambda may have captures.
-  // Cancellation: when JobRun::stop() fires, the coroutine is cancelled: the operation that it
-  //   awaits is aborted, and a later co_await throws. If that exception ends the run, its event is
-  //   kLost if the lock was lost, and otherwise kFailed with kCancelled. To await something after
-  //   the cancellation, first call asio::this_coro::reset_cancellation_state.
+  // asio::awaitable<absl::Status>. The scheduler stores the function, so the captures of a lambda
+  // stay valid while it runs.
+  // Cancellation: when the job should end (JobRun::stop() fires), the coroutine is cancelled. The
+  //   operation that it awaits is aborted, and a later co_await throws. If the coroutine does not
+  //   catch that exception, the run is reported as kLost if its lock was lost, and otherwise as
+  //   kFailed with the status kCancelled. To await something after the cancellation, first call
+  //   asio::this_coro::reset_cancellation_state.
   template <class Function>
   absl::Status Add(const std::string& job, CronTimes times, Function function,
                    JobOptions options = {}) {
@@ -69,16 +72,19 @@ class CoScheduler {
   // no such job. A run in progress continues.
   bool Remove(std::string_view job);
 
-  // Returns the counters of all jobs, in the order in which the jobs were added.
+  // Returns for each job how many runs have succeeded, failed, were skipped and so on, as this host
+  // saw them. The jobs are in the order in which they were added.
   std::vector<JobStats> GetStats() const;
 
-  // Runs the jobs until the operation is cancelled, or until a stop request on `stop`.
+  // Runs the jobs at their scheduled times, until you cancel the operation or request a stop
+  // through `stop`.
   // Signature: void(absl::Status).
   // Errors: kFailedPrecondition if the scheduler is already running, or if its client was created
   //   before a fork.
-  // Cancellation: Run starts no more jobs, cancels the running ones after
-  //   `SchedulerOptions::patience`, waits until they have ended, and completes with OK.
-  //   `Client::Close` does not end Run, so close the client after Run has completed.
+  // Cancellation: after a cancellation or a stop request, Run starts no more jobs. It cancels the
+  //   jobs that are still running when `SchedulerOptions::patience` is over, and completes with OK
+  //   once all jobs have ended. `Client::Close` does not end Run, so close the client after Run has
+  //   completed.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Run(std::stop_token stop, CompletionToken&& completion_token) {
     return detail::InitiateStoppable(
@@ -89,8 +95,9 @@ class CoScheduler {
         });
   }
 
-  // Runs the jobs as the other Run does, but without a stop token. To stop it, cancel the operation
-  // or destroy the CoScheduler.
+  // Runs the jobs at their scheduled times, until you cancel the operation or destroy the
+  // CoScheduler. This overload takes no stop token, and is otherwise the same as
+  // `Run(stop, completion_token)`.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Run(CompletionToken&& completion_token) {
     return Run(std::stop_token(), std::forward<CompletionToken>(completion_token));

@@ -20,18 +20,21 @@ namespace detail {
 struct CronRule;
 }  // namespace detail
 
-// The times at which a job is due. Parse follows crontab(5), in a given time zone. Copies are
-// cheap, and any thread may call any member.
+// The schedule of a job: the times at which the job is due. Create a schedule with Parse, from a
+// crontab(5) expression and a time zone, or with Every, from an interval. Copies are cheap, and any
+// thread may call any member.
 //
 // Changes of the clocks for daylight saving time are handled as in Debian's cron(8):
-//   - If the minute or the hour begins with `*`, the job follows real time. It is due at each
-//     matching local time that exists, and twice if the clocks show that time twice.
-//   - Any other job is neither skipped nor run twice. If the clocks skip its times, it is due once,
-//     right after the change. If the clocks show its time twice, it is due the first time.
+//   - If the minute or hour field begins with `*`, the job is due whenever the local clock shows a
+//     matching time. So it is not due at times that the clocks skip, and is due twice at times that
+//     they repeat.
+//   - Any other job is neither skipped nor run twice. If the clocks skip one or more of its times,
+//     the job is due once, right after the change. If the clocks repeat one of its times, the job
+//     is due only the first time.
 class CronTimes {
  public:
   // Parses a cron expression such as "30 2 * * mon-fri", whose times are local times in `zone`.
-  // `zone` is an IANA name such as "Europe/Berlin", and has no effect on an interval.
+  // `zone` is an IANA name such as "Europe/Berlin", and has no effect on an `@every` interval.
   //
   // `fields` has five fields, separated by spaces or tabs: minute (0-59), hour (0-23), day of month
   // (1-31), month (1-12, jan or january) and day of week (0-7, sun or sunday; 0 and 7 are Sunday).
@@ -41,16 +44,19 @@ class CronTimes {
   //   - The day of month may be `L` (the last), `L-3`, `LW` or `15W` (the nearest day from Monday
   //     to Friday). The day of week may be `5L` (the last Friday) or `5#2` (the second Friday). In
   //     both day fields, `?` means `*`.
-  //   - If neither day field begins with `*` or is `?`, it is enough that one of them matches: `0 0
-  //     13 * fri` is each 13th and each Friday.
+  //   - If both day fields are restricted, that is, neither begins with `*` or is `?`, the job is
+  //     due on days that match either field. For example, `0 0 13 * fri` is due on each 13th and on
+  //     each Friday.
   //   - Instead of the five fields, you may write @hourly, @daily, @midnight, @weekly, @monthly,
   //     @yearly or @annually, or an interval such as `@every 1h30m` (see Every).
   //
-  // Errors: kInvalidArgument names the invalid field and what is allowed there. The same error
-  //   reports a schedule that is never due (30 February), a zone that the system's tzdata does not
-  //   have, and a zone that depends on the host ("localtime", or a path).
-  // Limits: there are no fields for seconds or years, and no @reboot, `H` or `~`. A step may not
-  //   exceed the number of the field's values, because `*/90` minutes would mean every hour.
+  // Errors: kInvalidArgument if a field is invalid, with a message that names the field and says
+  //   what it allows. The code is the same for a schedule that is never due (30 February), for a
+  //   zone that is missing from the system's tzdata, and for a zone that depends on the host
+  //   ("localtime", or a path).
+  // Limits: there are no fields for seconds or years, and no @reboot, `H` or `~`. A step may not be
+  //   larger than the field's range. For example, `*/90` is refused for minutes, because it would
+  //   mean every hour instead of every 90 minutes.
   static absl::StatusOr<CronTimes> Parse(std::string_view fields, std::string_view zone = "UTC");
 
   // Returns a schedule that is due at each multiple of `period` since 1970-01-01 00:00 UTC, so all
@@ -63,8 +69,8 @@ class CronTimes {
   //   is due, and the result is sys_seconds::max().
   std::chrono::sys_seconds After(std::chrono::sys_seconds time) const;
 
-  // Returns the expression from which Parse would create this schedule, with single spaces between
-  // its fields. For an interval, it has the form "@every 90s".
+  // Returns the schedule as a cron expression that Parse accepts, with single spaces between the
+  // fields. For an interval, the result has the form "@every 90s".
   const std::string& text() const;
 
   // Returns the name of the schedule's time zone, as Parse accepts it. For an interval, it is

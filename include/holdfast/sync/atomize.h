@@ -13,8 +13,9 @@
 //
 // For a coroutine, use CoAtomize (holdfast/co_atomize.h, or holdfast/sync/boost_asio.h for
 // Boost.Asio), because Atomize would release the lock before the coroutine runs. The compiler warns
-// of this mistake. For a generic lambda or a result of std::bind, it warns only where your own code
-// makes the call, and not if std::async makes it.
+// of this mistake. However, if the coroutine is a generic lambda or a result of std::bind, the
+// warning appears only where your own code calls the wrapped function, and not if std::async calls
+// it.
 #ifndef HOLDFAST_SYNC_ATOMIZE_H_
 #define HOLDFAST_SYNC_ATOMIZE_H_
 
@@ -39,90 +40,106 @@
 
 namespace holdfast {
 
-// The options of an Atomize whose lock name depends on the call.
+// The lock options for Atomize and CoAtomize, if the lock's name is computed from the arguments of
+// each call. For a fixed name, use AtomizeOptions.
 //
-// They mean the same as in AcquireOptions, but `ttl` and `wait` are 5 s by default. The lock is
-// extended automatically while the function runs, up to `max_hold`.
+// The members mean the same as in AcquireOptions, but `ttl` and `wait` are 5 s by default. The lock
+// is extended automatically while the function runs, up to `max_hold`.
 struct AtomizeLimits {
-  // The lock's TTL, which is how long it outlives a process that crashes: 10 ms to
-  // `ClientOptions::max_ttl`. The function may run longer, because the lock is extended
-  // automatically.
+  // The lock's TTL, which is how long the lock stays taken if this process crashes. The range is
+  // 10 ms to `ClientOptions::max_ttl`. The function may run for longer than the TTL, because the
+  // lock is extended automatically.
   std::chrono::milliseconds ttl{5'000};
-  // How long each call waits for the lock, up to kWaitForever. If the lock stays busy, the call
-  // fails with IsHeldByOther. With 0, the call tries only once.
+  // How long each call waits for the lock, up to kWaitForever. With 0, the call tries only once. If
+  // the lock stays busy, the function is not called, and the call returns an error for which
+  // IsHeldByOther() is true.
   std::chrono::milliseconds wait{5'000};
   // The longest time for which one call holds the lock. After that, the lock is lost even if the
   // function is still running. 0 means no limit, so a function that hangs locks out all other
   // processes.
   std::chrono::milliseconds max_hold{0};
-  // The pause between two attempts to acquire the lock, 1 ms to 1 h. It applies only while too few
-  // servers reply, or if the call cannot wait in the lock's queue (see `AcquireOptions::fair`).
+  // The pause between two attempts to acquire the lock, 1 ms to 1 h. A call normally waits in a
+  // queue in Redis instead of polling. So this pause applies only while too few servers reply, or
+  // if the call cannot use the queue, for example because ACL permissions are missing
+  // (`AcquireOptions::fair` lists the cases).
   std::chrono::milliseconds retry_delay = AcquireOptions{}.retry_delay;
   // The largest random time that is added to or subtracted from each `retry_delay`.
   std::chrono::milliseconds retry_jitter = AcquireOptions{}.retry_jitter;
-  // Whether each call takes a read lock, which other readers may hold at the same time. It cannot
-  // be combined with `max_holders`.
+  // Whether each call takes a read lock, which other readers may hold at the same time. This option
+  // cannot be combined with `max_holders`.
   bool shared = false;
   // If not 0, the lock is a semaphore with this many permits, and each call takes one permit. All
-  // users of the name must pass the same number, which is at most kMaxPermits.
+  // callers that use the same lock name must pass the same number, which is at most 1,000
+  // (kMaxPermits).
   int max_holders = 0;
   // Whether a call returns without waiting for Redis to confirm the release, which saves a round
-  // trip. The call then fails with IsLost only if the client already knows that the lock was lost,
-  // and `Held::lost()` may fire after the call has returned. The result of the release goes to
-  // `Observer::OnReleased` and `Stats::release_failed`. See docs/advanced/locks.md, Background
-  // release.
+  // trip. The drawback is that a call can succeed although its lock was lost, because the call
+  // reports only a loss that the client already knows of. Also, `Held::lost()` may fire after the
+  // call has returned. To learn of releases that fail, use `Observer::OnReleased` or
+  // `Stats::release_failed` (docs/advanced/locks.md, Background release).
   bool release_in_background = false;
   // If not 0, the lock stays taken for this long after it was acquired, even if the function
-  // returns earlier. Together with `wait = 0ms`, this runs the function at most once in that time.
-  // `AcquireOptions::keep_for` has the limits.
+  // returns earlier. Together with `wait = 0ms`, this lets the function run at most once in that
+  // time. The range is 10 ms to 30 days.
+  // Limits: this option cannot be combined with `shared` or `max_holders`. If Redis loses its data,
+  //   the lock ends early.
   std::chrono::milliseconds keep_for{0};
 };
 static_assert(std::is_trivially_destructible_v<AtomizeLimits>);
 
-// The options of an Atomize that locks the same name, `channel`, in every call. The other members
-// are the same as in AtomizeLimits.
+// The lock options for Atomize and CoAtomize, if every call locks the same name. That name is
+// `channel`. The other members are the same as in AtomizeLimits.
 // Limits: locks are not recursive. If the function makes a nested call that locks the same name,
-//   that call waits for `wait`, and then fails with IsHeldByOther (unless the calls are readers or
-//   take permits).
+//   the nested call waits until `wait` is over, and then fails with an error for which
+//   IsHeldByOther() is true. The exceptions are read locks and semaphores, which can have several
+//   holders.
 struct AtomizeOptions {
   // The name of the lock. With several names, as in `.channel = {"stock", "orders"}`, a call locks
-  // all of them or none. If you set no name, the function shares the lock "default" with all other
-  // functions that have none.
+  // all of them or none. If you do not set this option, the name is "default", so all functions
+  // that are wrapped without a name share one lock.
   Names channel = "default";
-  // The lock's TTL, which is how long it outlives a process that crashes: 10 ms to
-  // `ClientOptions::max_ttl`. The function may run longer, because the lock is extended
-  // automatically.
+  // The lock's TTL, which is how long the lock stays taken if this process crashes. The range is
+  // 10 ms to `ClientOptions::max_ttl`. The function may run for longer than the TTL, because the
+  // lock is extended automatically.
   std::chrono::milliseconds ttl = AtomizeLimits{}.ttl;
-  // How long each call waits for the lock, up to kWaitForever. If the lock stays busy, the call
-  // fails with IsHeldByOther. With 0, the call tries only once.
+  // How long each call waits for the lock, up to kWaitForever. With 0, the call tries only once. If
+  // the lock stays busy, the function is not called, and the call returns an error for which
+  // IsHeldByOther() is true.
   std::chrono::milliseconds wait = AtomizeLimits{}.wait;
   // The longest time for which one call holds the lock. After that, the lock is lost even if the
   // function is still running. 0 means no limit, so a function that hangs locks out all other
   // processes.
   std::chrono::milliseconds max_hold{0};
-  // The pause between two attempts to acquire the lock, 1 ms to 1 h. It applies only while too few
-  // servers reply, or if the call cannot wait in the lock's queue (see `AcquireOptions::fair`).
+  // The pause between two attempts to acquire the lock, 1 ms to 1 h. A call normally waits in a
+  // queue in Redis instead of polling. So this pause applies only while too few servers reply, or
+  // if the call cannot use the queue, for example because ACL permissions are missing
+  // (`AcquireOptions::fair` lists the cases).
   std::chrono::milliseconds retry_delay = AtomizeLimits{}.retry_delay;
   // The largest random time that is added to or subtracted from each `retry_delay`.
   std::chrono::milliseconds retry_jitter = AtomizeLimits{}.retry_jitter;
-  // Whether each call takes a read lock, which other readers may hold at the same time. It cannot
-  // be combined with `max_holders`.
+  // Whether each call takes a read lock, which other readers may hold at the same time. This option
+  // cannot be combined with `max_holders`.
   bool shared = false;
   // If not 0, the lock is a semaphore with this many permits, and each call takes one permit. All
-  // users of the name must pass the same number, which is at most kMaxPermits.
+  // callers that use the same lock name must pass the same number, which is at most 1,000
+  // (kMaxPermits).
   int max_holders = 0;
   // Whether a call returns without waiting for Redis to confirm the release, which saves a round
-  // trip. The call may then succeed although its lock was lost: see
-  // `AtomizeLimits::release_in_background`.
+  // trip. The drawback is that a call can succeed although its lock was lost, because the call
+  // reports only a loss that the client already knows of. Also, `Held::lost()` may fire after the
+  // call has returned. To learn of releases that fail, use `Observer::OnReleased` or
+  // `Stats::release_failed` (docs/advanced/locks.md, Background release).
   bool release_in_background = false;
   // If not 0, the lock stays taken for this long after it was acquired, even if the function
-  // returns earlier. Together with `wait = 0ms`, this runs the function at most once in that time.
-  // `AcquireOptions::keep_for` has the limits.
+  // returns earlier. Together with `wait = 0ms`, this lets the function run at most once in that
+  // time. The range is 10 ms to 30 days.
+  // Limits: this option cannot be combined with `shared` or `max_holders`. If Redis loses its data,
+  //   the lock ends early.
   std::chrono::milliseconds keep_for{0};
 
-  // Converts to AtomizeLimits, which has all members except `channel`. This lets you pass these
-  // options, such as `Config::atomize`, to an Atomize or CoAtomize that computes the lock's name
-  // for each call. `channel` is then ignored.
+  // Copies all members except `channel` into an AtomizeLimits. This lets you pass an
+  // AtomizeOptions, such as `Config::atomize`, to an Atomize or CoAtomize that computes the lock's
+  // name for each call. `channel` is then ignored.
   operator AtomizeLimits() const {  // NOLINT(google-explicit-constructor)
     return {.ttl = ttl,
             .wait = wait,
@@ -136,39 +153,46 @@ struct AtomizeOptions {
   }
 };
 
-// A function that runs under a lock, as Atomize returns it. Copies share the function.
+// The function object that Atomize returns. Each call acquires a lock, runs your function, and
+// releases the lock. Copies of an Atomized share your function.
 // Threads: several threads may call an Atomized at once. Calls that lock different names run in
 //   parallel, so the function must be callable as const.
 template <class Function, class Channel>
 class Atomized {
  public:
-  // Wraps `function`. Call Atomize instead, which deduces the template arguments.
+  // Wraps `function` so that it runs under a lock. You do not normally need this constructor: call
+  // Atomize, which deduces the template arguments.
   Atomized(BlockingClient client, Channel channel, const AcquireOptions& options, Function function,
            bool release_in_background = false)
       : state_(std::make_shared<const State>(State{std::move(client), options, std::move(channel),
                                                    std::move(function), release_in_background})) {}
 
-  // Acquires the lock, calls the function with `args`, and releases the lock. If the function takes
-  // a `const Held&`, that parameter comes before `args`.
-  // Result: the result of the function. void becomes absl::Status, and R becomes absl::StatusOr<R>,
-  //   unless R is a Status or a StatusOr already.
+  // Acquires the lock, calls your function with `args`, and releases the lock. Your function may
+  // have an extra first parameter of type `const Held&`. Holdfast fills it in, so that the function
+  // can get the fencing token and check whether the lock is still held.
+  // Result: what your function returns. An absl::Status or absl::StatusOr is returned as it is,
+  //   void becomes absl::Status, and any other type R becomes absl::StatusOr<R>.
   // Errors:
-  //   - The errors of `Client::Acquire`: the function was not called.
-  //   - The function's own error or exception, which is passed on even if the release fails. If the
-  //     function returns the error of an inner lock, IsHeldByOther or IsNoQuorum is true although
-  //     the function has run (docs/cpp.md, Nested locks).
-  //   - IsLost: the function succeeded, but the lock was lost while the function ran, so another
-  //     holder may have worked at the same time. `Held` lets the function notice the loss.
-  // Time: up to `wait` for the lock (see `Client::Acquire`), the time of the function, and up to
-  //   the client's command timeout for the release.
-  // Cancellation: see CancelledBy.
+  //   - If the lock cannot be acquired, your function is not called, and you get the error of
+  //     `Client::Acquire`. For example, IsHeldByOther(status) is true if the lock stayed busy.
+  //   - If your function returns an error or throws, you get that error or exception, even if the
+  //     release fails. So if your function fails to acquire a second lock, it should not return
+  //     that error unchanged: the caller would see IsHeldByOther or IsNoQuorum, and conclude that
+  //     your function never ran (docs/cpp.md, Nested locks).
+  //   - If your function succeeds, but the lock was lost while it ran, you get an error for which
+  //     IsLost(status) is true. Another holder may have worked at the same time.
+  // Time: the call waits for the lock for up to the option `wait`, or makes one attempt if that is
+  //   0. After your function has returned, the release takes up to
+  //   `ClientOptions::command_timeout`.
+  // Cancellation: to be able to cancel the wait for the lock, call
+  //   `CancelledBy(stop_token)(args...)`. A running function is never interrupted.
   template <class... Args>
   detail::HeldResult<Function, Args...> operator()(Args&&... args) const {
     return detail::CallUnderLock(*state_, cancel_, std::forward<Args>(args)...);
   }
 
-  // Causes a compiler warning if the function turns out to be a coroutine for these arguments,
-  // because the lock would be released before the coroutine runs. Use CoAtomize instead.
+  // This overload only exists to warn you at compile time that the wrapped function is a coroutine.
+  // The lock would be released before the coroutine runs, so wrap it with CoAtomize instead.
   template <class... Args>
   HOLDFAST_USE_CO_ATOMIZE auto operator()(Args&&... args) const
       requires(detail::CallsCoroutine<Function, Args...>) {
@@ -204,8 +228,10 @@ Atomized<Function, Channel> MakeAtomized(BlockingClient client, Channel channel,
 
 }  // namespace detail
 
-// Returns a function that runs `function` under the lock named `options.channel`. See Atomized for
-// its results and errors. Invalid options are reported by each call, not here.
+// Wraps `function` so that each call acquires the lock named `options.channel`, runs `function`,
+// and releases the lock. A call of the wrapper returns an absl::Status or absl::StatusOr with the
+// function's result, or with an error if the lock could not be acquired or was lost (see
+// `Atomized`). Invalid options are reported by each call of the wrapper, and not by Atomize.
 template <class Function>
 [[nodiscard("call the result to run the function")]] auto Atomize(BlockingClient client,
                                                                   AtomizeOptions options,
@@ -214,9 +240,12 @@ template <class Function>
                               options, std::move(function));
 }
 
-// Returns a function that runs `function` under a lock whose name depends on the call. `channel`
-// computes that name from the call's arguments, which are passed as const. It must be callable as
-// const, and must return a string or a vector of strings. See Atomized for results and errors.
+// Wraps `function` so that each call runs under a lock whose name depends on the call's arguments.
+// `channel` is a function that gets these arguments as const, and returns the lock's name as a
+// string, or several names as a vector of strings. `channel` must be callable as const.
+//
+// A call of the wrapper returns an absl::Status or absl::StatusOr with the function's result, or
+// with an error if the lock could not be acquired or was lost (see `Atomized`).
 template <class Channel, class Function>
 [[nodiscard("call the result to run the function")]] auto Atomize(BlockingClient client,
                                                                   Channel channel,
@@ -225,8 +254,9 @@ template <class Channel, class Function>
   return detail::MakeAtomized(std::move(client), std::move(channel), limits, std::move(function));
 }
 
-// Warns at compile time that `function` is a coroutine, which needs CoAtomize. It is an overload
-// because compilers suppress warnings that arise inside system headers.
+// Warns at compile time that `function` is a coroutine. Atomize would release the lock before the
+// coroutine runs, so use CoAtomize instead. (The warning needs its own overload, because compilers
+// suppress warnings that arise inside system headers.)
 template <detail::DeclaredCoroutine Function>
 HOLDFAST_USE_CO_ATOMIZE auto Atomize(BlockingClient client, AtomizeOptions options,
                                      Function function) {
@@ -234,7 +264,8 @@ HOLDFAST_USE_CO_ATOMIZE auto Atomize(BlockingClient client, AtomizeOptions optio
                               options, std::move(function));
 }
 
-// Warns at compile time that `function` is a coroutine, which needs CoAtomize.
+// Warns at compile time that `function` is a coroutine. Atomize would release the lock before the
+// coroutine runs, so use CoAtomize instead.
 template <class Channel, detail::DeclaredCoroutine Function>
 HOLDFAST_USE_CO_ATOMIZE auto Atomize(BlockingClient client, Channel channel, AtomizeLimits limits,
                                      Function function) {

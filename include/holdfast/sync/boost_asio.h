@@ -5,8 +5,9 @@
 //   auto ship = holdfast::CoAtomize(locks, lock_name, {.wait = 30s}, ShipOrder);
 //   absl::Status shipped = co_await ship(42);
 //
-// gcc 11 and 12 destroy some temporaries twice in an expression with `co_await`. Names and
-// AcquireOptions are safe there, but put a lambda or a struct that owns memory into a variable.
+// gcc 11 and 12 destroy some temporaries twice in an expression with `co_await`. Temporaries of the
+// types Names and AcquireOptions are safe. But if a lambda or a struct owns memory, store it in a
+// variable before the `co_await`.
 #ifndef HOLDFAST_SYNC_BOOST_ASIO_H_
 #define HOLDFAST_SYNC_BOOST_ASIO_H_
 
@@ -43,39 +44,44 @@ With an older Boost, call BlockingClient::StartAcquire, and post its result to y
 
 namespace holdfast {
 
-// A BlockingClient whose calls take a completion token of Boost.Asio, and occupy no thread while
-// they wait. Automatic extensions run on the client's own thread, so a handler that blocks does not
-// delay them. Copies are cheap.
+// A lock client for Boost.Asio. It wraps a BlockingClient, but its calls are asynchronous: they
+// take a completion token, and occupy no thread while they wait. Locks are extended on the
+// BlockingClient's own thread, so a handler that blocks does not delay their automatic extension.
+// Copies are cheap.
 //
 // Handlers: a handler runs on its associated executor, or on the BoostClient's executor if it has
 //   none. It never runs inside the call that starts the operation. With `use_future`, some thread
 //   must run the BoostClient's executor.
 // Threads: any member may be called from any thread.
 // Lifetime: you may destroy the io_context while calls are under way. Their handlers are then
-//   destroyed without being called, their waits end, and a lock that was on its way is given back.
-//   A BoostClient holds a copy of the BlockingClient, so see there for the destructor of the last
-//   copy.
+//   destroyed without being called, their waits end, and a lock that was acquired but has not
+//   reached its handler is released. A BoostClient holds a copy of the BlockingClient. If that is
+//   the last copy, the destructor blocks briefly for unfinished releases, as the destructor of
+//   BlockingClient does.
 class BoostClient {
  public:
   // The type of the executor on which handlers run by default.
   using executor_type = boost::asio::any_io_executor;
 
-  // Makes a client that shares the connections of `client`.
+  // Creates a BoostClient that uses the connections of `client`, and by default runs its handlers
+  // on `executor`.
   BoostClient(executor_type executor, BlockingClient client)
       : executor_(std::move(executor)), client_(std::move(client)) {}
 
   // Returns the executor on which handlers run by default.
   executor_type get_executor() const noexcept { return executor_; }
 
-  // Acquires a lock, as `BlockingClient::Acquire` does. The getters of the returned lock do not
-  // block, nor does its destructor while the client exists. Its Extend, Release and Finish do
-  // block, so call the BoostClient's members of the same names instead.
+  // Acquires a lock asynchronously, with the same names and options as `BlockingClient::Acquire`.
+  // The handler gets a BlockingLock, whose Extend, Release and Finish would block your event loop,
+  // so call the BoostClient's members of the same names instead. The lock's getters do not block,
+  // and neither does its destructor while the client exists.
   // Signature: void(absl::StatusOr<BlockingLock>).
-  // Errors: those of `BlockingClient::Acquire`. IsUndecided if the lock has expired before the
-  //   handler could run.
-  // Cancellation: after any type of cancellation, the handler gets kCancelled or an error that came
-  //   first, and never a lock. If a cancelled or expired call had been granted the lock, that lock
-  //   is given back unused, as after `BlockingLock::NotRun`.
+  // Errors: the same as for `BlockingClient::Acquire`. In addition, if the lock expires before the
+  //   handler can run, the handler gets an error for which IsUndecided(status) is true.
+  // Cancellation: all types of cancellation are supported. The handler of a cancelled call never
+  //   gets a lock: it gets kCancelled, or an error that had occurred earlier. If Redis has granted
+  //   a lock that does not reach the handler, because of a cancellation or because it has expired,
+  //   the lock is released and counts as unused (`BlockingLock::NotRun`).
   template <class CompletionToken>
   auto Acquire(Names names, AcquireOptions options, CompletionToken&& token) const {
     // Some tokens start the call later, when the text of `options.owner` may be gone.
@@ -88,12 +94,13 @@ class BoostClient {
         std::forward<CompletionToken>(token), executor_, std::move(start));
   }
 
-  // Makes `lock` last for `ttl` from now, as `BlockingLock::Extend` does.
+  // Makes `lock` last for `ttl` from now. This is the asynchronous form of `BlockingLock::Extend`.
   // Signature: void(absl::Status).
-  // Lifetime: `lock` must exist until the call has started, which a coroutine does at `co_await`.
-  // Cancellation: has no effect on a call that has started, which ends within the client's command
-  //   timeout. But in a coroutine that was cancelled before, Asio's `co_await` throws and starts
-  //   nothing, unless you have called `this_coro::throw_if_cancelled(false)`.
+  // Lifetime: `lock` must exist until the call has started. In a coroutine, it starts at
+  //   `co_await`.
+  // Cancellation: once the call has started, it cannot be cancelled, and ends within
+  //   `ClientOptions::command_timeout`. If your coroutine was cancelled earlier, `co_await` throws
+  //   without starting the call. To prevent that, use `this_coro::throw_if_cancelled(false)`.
   template <class CompletionToken>
   auto Extend(BlockingLock& lock, std::chrono::milliseconds ttl, CompletionToken&& token) const {
     return detail::boost_asio::Initiate<absl::Status>(
@@ -103,8 +110,13 @@ class BoostClient {
         });
   }
 
-  // Releases `lock`, as `BlockingLock::Release` does.
-  // Signature, lifetime and cancellation: as for Extend.
+  // Releases `lock`. This is the asynchronous form of `BlockingLock::Release`.
+  // Signature: void(absl::Status).
+  // Lifetime: `lock` must exist until the call has started. In a coroutine, it starts at
+  //   `co_await`.
+  // Cancellation: once the call has started, it cannot be cancelled, and ends within
+  //   `ClientOptions::command_timeout`. If your coroutine was cancelled earlier, `co_await` throws
+  //   without starting the call. To prevent that, use `this_coro::throw_if_cancelled(false)`.
   template <class CompletionToken>
   auto Release(BlockingLock& lock, CompletionToken&& token) const {
     return detail::boost_asio::Initiate<absl::Status>(
@@ -112,8 +124,15 @@ class BoostClient {
         [&lock](const std::stop_token&, auto done) { lock.StartRelease(std::move(done)); });
   }
 
-  // Ends the work under `lock`, as `BlockingLock::Finish` does.
-  // Signature, lifetime and cancellation: as for Extend.
+  // Releases `lock`, unless it was acquired with `keep_for` and that time is not over yet. In that
+  // case, the lock stays taken until the time is over. This is the asynchronous form of
+  // `BlockingLock::Finish`.
+  // Signature: void(absl::Status).
+  // Lifetime: `lock` must exist until the call has started. In a coroutine, it starts at
+  //   `co_await`.
+  // Cancellation: once the call has started, it cannot be cancelled, and ends within
+  //   `ClientOptions::command_timeout`. If your coroutine was cancelled earlier, `co_await` throws
+  //   without starting the call. To prevent that, use `this_coro::throw_if_cancelled(false)`.
   template <class CompletionToken>
   auto Finish(BlockingLock& lock, CompletionToken&& token) const {
     return detail::boost_asio::Initiate<absl::Status>(
@@ -121,16 +140,20 @@ class BoostClient {
         [&lock](const std::stop_token&, auto done) { lock.StartFinish(std::move(done)); });
   }
 
-  // Waits until the lock is lost or ends, which is when `held.lost()` fires. It does not contact
-  // Redis. For example, this stops the coroutine `work` when the lock is lost:
+  // Waits until the lock that `held` refers to is lost or released, which is when `held.lost()`
+  // fires. The wait does not contact Redis. For example, this stops the coroutine `work` when the
+  // lock is lost:
   //
   //   auto first = co_await (work() || locks.WaitLost(held, boost::asio::use_awaitable));
   //
   // Signature: void(absl::Status). The result is never OK:
-  //   - IsLost: the lock is lost, released, detached or destroyed, or was so before the call.
-  //   - kCancelled: the wait was cancelled, with any type of cancellation. The lock stays.
-  // Limits: the handler is late if its executor is busy. If `work` throws, Asio's `||` goes on
-  //   waiting for the loss, so let `work` return its errors as values.
+  //   - IsLost(status) is true if the lock was lost, released, detached or destroyed, whether
+  //     before or during the wait.
+  //   - The code is kCancelled if the wait was cancelled, with any type of cancellation. That does
+  //     not affect the lock.
+  // Limits: if the handler's executor is busy, you learn of the loss late. If `work` in the example
+  //   throws, Asio's `||` goes on waiting until the lock is lost, so let `work` return its errors
+  //   as values.
   template <class CompletionToken>
   auto WaitLost(const Held& held, CompletionToken&& token) const {
     auto start = [names = std::vector(held.names().begin(), held.names().end()),
@@ -141,8 +164,10 @@ class BoostClient {
                                                       executor_, std::move(start));
   }
 
-  // Waits until `lock` is lost or ends, which is when `lock.lost()` fires. The wait does not keep
-  // the lock held. The results and limits are those of the overload that takes a Held.
+  // Waits until `lock` is lost or released, which is when `lock.lost()` fires. The wait does not
+  // keep the lock held. The handler always gets an error: IsLost(status) is true if the lock has
+  // ended, and the code is kCancelled if the wait was cancelled. The overload that takes a Held has
+  // an example, and its limits apply here too.
   template <class CompletionToken>
   auto WaitLost(const BlockingLock& lock, CompletionToken&& token) const {
     return WaitLost(Held(lock), std::forward<CompletionToken>(token));
@@ -182,9 +207,12 @@ struct Awaiting<BoostClient> {
 
 }  // namespace detail
 
-// Returns a function that runs the coroutine `function` under the lock named `options.channel`.
-// `function` must return a boost::asio::awaitable. Await each call of the result. See CoAtomized
-// for results, errors and cancellation.
+// Wraps the coroutine `function` so that each call acquires the lock named `options.channel`,
+// awaits `function`, and releases the lock. `function` must return a boost::asio::awaitable.
+//
+// Awaiting a call of the wrapper yields an absl::Status or absl::StatusOr with the function's
+// result, or with an error if the lock could not be acquired or was lost. If you cancel a call that
+// is waiting for the lock, it ends with kCancelled (see `CoAtomized`).
 template <class Function>
 [[nodiscard("call and await the result to run the function")]] auto CoAtomize(
     BoostClient client, AtomizeOptions options, Function function) {
@@ -192,9 +220,13 @@ template <class Function>
                                 options, std::move(function));
 }
 
-// Returns a function that runs the Boost.Asio coroutine `function` under a lock whose name depends
-// on the call. `channel` is an ordinary function that computes that name from the call's arguments,
-// as for Atomize. See CoAtomized for results, errors and cancellation.
+// Wraps the Boost.Asio coroutine `function` so that each call runs under a lock whose name depends
+// on the call's arguments. `channel` is an ordinary function, not a coroutine, that gets these
+// arguments and returns the lock's name.
+//
+// Awaiting a call of the wrapper yields an absl::Status or absl::StatusOr with the function's
+// result, or with an error if the lock could not be acquired or was lost. If you cancel a call that
+// is waiting for the lock, it ends with kCancelled (see `CoAtomized`).
 template <class Channel, class Function>
 [[nodiscard("call and await the result to run the function")]] auto CoAtomize(BoostClient client,
                                                                               Channel channel,

@@ -15,8 +15,8 @@
 //   auto today = rates->GetOrCompute("today", {.ttl = 1h, .share_errors = true},
 //                                    [&] { return Download(url); });
 //
-// With `compute_when_unavailable`, a miss also succeeds while no lock is available, as after a
-// flush or a failover. All processes may then compute the value at once.
+// With `compute_when_unavailable`, GetOrCompute computes a missing value even while Redis grants no
+// locks, for example after a flush or a failover. All processes may then compute the value at once.
 #ifndef HOLDFAST_SYNC_CACHE_H_
 #define HOLDFAST_SYNC_CACHE_H_
 
@@ -46,17 +46,20 @@ namespace detail {
 class IoThread;
 }
 
-// A cache of byte strings in Redis, for threads that block. Copies are cheap. For a missing key,
-// calls return nullopt, false or 0. They return an error if the server cannot be reached.
+// A cache of byte strings in Redis, with blocking calls. Copies are cheap. For a missing key, calls
+// return nullopt, false or 0. If the server cannot be reached, calls return an error.
 //
-// This is `Cache` (holdfast/cache.h) with blocking calls. Cache has the details of each member.
+// `Cache` (holdfast/cache.h) is the asynchronous form. Its members behave in the same way, and are
+// described in more detail.
 //
-// Threads: any member may be called from any thread, and blocks it until the operation has ended.
-//   In a callback of the client that the cache uses, calls fail at once with kFailedPrecondition.
-//   If you gave the cache a separate BlockingRedis, the lock client's `Observer` may use the cache,
-//   but GetOrCompute fails there when it needs the lock.
-// Lifetime: a cache keeps its clients alive. If it is their last user, the destructor of its last
-//   copy waits as the clients' destructors do.
+// Threads: any member may be called from any thread, and blocks that thread until the operation has
+//   ended.
+// Callbacks: do not use the cache in a callback of the client that stores its data, because calls
+//   fail there at once with kFailedPrecondition. If you created the cache with both a lock client
+//   and a separate BlockingRedis, the lock client's `Observer` may use the cache. Even then,
+//   GetOrCompute fails in the `Observer` if it has to acquire a lock.
+// Lifetime: a cache keeps its clients alive. If nothing else uses them, destroying the last copy of
+//   the cache destroys the clients too, which may block briefly.
 class BlockingCache {
  public:
   // Makes a copy that shares the same connections and options.
@@ -76,16 +79,19 @@ class BlockingCache {
   // Closes the connections, unless a copy or a client still uses them.
   ~BlockingCache() = default;
 
-  // Creates a cache that stores its data through `redis`. It has no lock client, so its
+  // Creates a cache that stores its data through `redis`. This cache has no lock client, so
   // GetOrCompute fails with kFailedPrecondition.
   static absl::StatusOr<BlockingCache> Create(const BlockingRedis& redis,
                                               CacheOptions options = {});
 
-  // Creates a cache that supports GetOrCompute, and stores its data through `locks.redis()`.
+  // Creates a cache that stores its data through `locks.redis()`, and uses `locks` for the locks of
+  // GetOrCompute. The data goes to the server of `ClientOptions::cache`, or by default to the
+  // server or cluster that has the locks.
   static absl::StatusOr<BlockingCache> Create(const BlockingClient& locks,
                                               CacheOptions options = {});
 
-  // Creates a cache that stores its data through `redis`, and uses `locks` for GetOrCompute.
+  // Creates a cache that stores its data through `redis`, and uses `locks` for the locks of
+  // GetOrCompute.
   static absl::StatusOr<BlockingCache> Create(const BlockingClient& locks,
                                               const BlockingRedis& redis,
                                               CacheOptions options = {});
@@ -96,13 +102,15 @@ class BlockingCache {
   // Returns the values in the order of their keys, with nullopt for each missing key.
   absl::StatusOr<std::vector<std::optional<std::string>>> GetMany(const Keys& keys) const;
 
-  // Stores a value, and replaces any earlier one. Returns false if a condition in `options` was not
-  // met, or if the expiry is in the past.
+  // Stores `value` under `key`, replacing any existing value. Returns false if the value was not
+  // stored, because `only_if_absent` or `only_if_present` prevented it, or because the expiry is in
+  // the past.
   absl::StatusOr<bool> Set(std::string_view key, std::string_view value,
                            SetOptions options = {}) const;
 
-  // Stores several values. This is atomic only for values that do not expire, and on a cluster only
-  // within each hash slot.
+  // Stores several values in one call. Values without a TTL are stored atomically (MSET), although
+  // on a cluster that holds only for the keys of each hash slot. Values with a TTL are stored one
+  // by one.
   absl::Status SetMany(const Entries& entries, SetManyOptions options = {}) const;
 
   // Removes a key of any type. Returns whether the key existed.
@@ -121,36 +129,38 @@ class BlockingCache {
   // such key.
   absl::StatusOr<std::optional<std::chrono::milliseconds>> Ttl(std::string_view key) const;
 
-  // Makes the key expire after `ttl`. A `ttl` of 0 or less removes it. Returns whether the key
+  // Makes the key expire after `ttl`. A `ttl` of 0 or less removes the key. Returns whether the key
   // existed.
   absl::StatusOr<bool> Expire(std::string_view key, std::chrono::milliseconds ttl) const;
 
-  // Makes the key expire at `when`, by the server's clock. A time in the past removes it. Returns
-  // whether the key existed.
+  // Makes the key expire at `when`, by the server's clock. A time in the past removes the key.
+  // Returns whether the key existed.
   absl::StatusOr<bool> ExpireAt(std::string_view key,
                                 std::chrono::system_clock::time_point when) const;
 
-  // Removes the expiry of a key. Returns whether the key existed and had one.
+  // Removes the expiry of a key. Returns whether the key existed and had an expiry.
   absl::StatusOr<bool> Persist(std::string_view key) const;
 
   // The function with which GetOrCompute computes a value. It returns a std::string or an
   // absl::StatusOr<std::string>, and may use the cache.
   using Compute = absl::AnyInvocable<absl::StatusOr<std::string>()>;
 
-  // Returns the cached value of `key`. If it is missing or stale, calls `compute` on this thread,
-  // and stores the result. A lock lets only one caller on any host compute at a time, while the
-  // others wait for its value.
-  // Errors: those of `compute`, and those of `Cache::GetOrCompute`.
+  // Returns the cached value of `key`. If the value is missing or stale (older than `options.ttl`),
+  // calls `compute` on this thread, and stores the result. A lock lets only one caller on any host
+  // compute at a time, while the others wait for its value.
+  // Errors: if `compute` fails, the call returns that error, and stores nothing. The call also
+  //   fails if the cache cannot be read, or if `options.wait` ends before there is either a lock or
+  //   a value to return. `Cache::GetOrCompute` describes the less common cases.
   // Exceptions: an exception from `compute` is rethrown after the lock is released.
   // Cancellation: a stop request on `cancel` cancels the call, unless `compute` has begun.
   absl::StatusOr<std::string> GetOrCompute(std::string_view key, ComputeOptions options,
                                            Compute compute, std::stop_token cancel = {}) const;
 
-  // Adds `options.by`, by default 1, to a counter, and returns its new value. A missing counter
-  // starts at 0.
+  // Adds `options.by`, by default 1, to the counter under `key`, and returns its new value. A
+  // missing counter starts at 0.
   absl::StatusOr<std::int64_t> Increment(std::string_view key, IncrementOptions options = {}) const;
 
-  // Sets fields of the hash under `key`. Returns how many of them are new.
+  // Sets fields of the hash under `key`. Returns how many of the fields are new.
   absl::StatusOr<std::int64_t> SetFields(std::string_view key, const Entries& fields,
                                          SetFieldsOptions options = {}) const;
 
@@ -169,19 +179,22 @@ class BlockingCache {
   absl::StatusOr<std::vector<std::string>> Scan(std::string_view pattern = "*",
                                                 ScanOptions options = {}) const;
 
-  // Removes all keys that start with this cache's prefix, and returns their number. If the cache
-  // shares a database with locks, read `Cache::Clear` first.
+  // Removes all keys that start with this cache's prefix, and returns their number. If the database
+  // also has locks, make sure that their keys do not start with the cache's prefix. Clear cannot
+  // always recognize a lock's key, and removing it lets a second client acquire the lock
+  // (docs/reference/cpp.md, Clearing a cache).
   // Errors: kInvalidArgument if the cache has no prefix and `whole_database` is not set.
   absl::StatusOr<std::int64_t> Clear(ClearOptions options = {}) const;
 
-  // Returns OK if the server replies.
+  // Sends a PING, and returns OK if the cache's server replies.
   absl::Status Ping() const;
 
   // Returns the prefix that this cache puts before each key.
   const std::string& prefix() const;
 
   // Returns the underlying asynchronous cache, which must not outlive this object. To use it,
-  // include holdfast/cache.h. Its handlers must follow the rules of `BlockingRedis::async`.
+  // include holdfast/cache.h. Its completion handlers run on the client's thread, so they must not
+  // block, and blocking calls of the same client fail in them (see `BlockingRedis::async`).
   const Cache& async() const;
 
  private:

@@ -55,39 +55,45 @@ void StartWaitLost(std::span<const std::string> names, const std::stop_token& lo
 }  // namespace detail
 
 // A lock that you hold, as `BlockingClient::Acquire` returns it. The destructor releases the lock.
-// A lock can be lost while you hold it, so long work should check `lost()` and pass on `fence()`.
+// A lock can be lost while you hold it, so long work should stop when `lost()` fires, and send the
+// fencing token (`fence()`) with its writes.
 //
-// This is `Lock` (holdfast/lock.h) for threads that block. Lock has the details of each member. The
-// differences are:
-//   - Extend, Downgrade, Release and Finish block, for up to the client's command timeout.
-//   - In a callback of the client, such as one of `lost()`, these calls fail at once with
-//     kFailedPrecondition, and do nothing. Use StartExtend, StartRelease and StartFinish there.
-//   - If no BlockingClient is left, the destructor of the last lock waits (see BlockingClient).
+// `Lock` (holdfast/lock.h) is the asynchronous form, and describes the members in more detail. A
+// BlockingLock differs from it in these ways:
+//   - Extend, Downgrade, Release and Finish block, for up to `ClientOptions::command_timeout`.
+//   - In a callback that the client runs, such as a std::stop_callback on `lost()`, these four
+//     calls fail at once with kFailedPrecondition, and do nothing. Use StartExtend, StartRelease
+//     and StartFinish there.
+//   - If all copies of the BlockingClient are gone, the destructor of the last lock blocks briefly,
+//     so that its release can reach Redis.
 class BlockingLock {
  public:
-  // Receives the result of StartExtend, StartRelease or StartFinish. The rules of
-  // `BlockingClient::Callback` apply. It may be null if you do not need the result.
+  // A function that receives the result of StartExtend, StartRelease or StartFinish. It may be null
+  // if you do not need the result. Like a `BlockingClient::Callback`, it runs on the thread that
+  // extends your locks, so it must not block or throw.
   using Callback = absl::AnyInvocable<void(absl::Status) &&>;
 
   // Takes the lock from `other`, which may then only be destroyed or assigned to.
   BlockingLock(BlockingLock&& other) noexcept;
 
-  // Ends this object's lock as the destructor does, and takes the lock from `other`.
+  // Releases this object's lock as the destructor would, and then takes the lock from `other`.
   BlockingLock& operator=(BlockingLock&& other) noexcept;
 
-  // Releases the lock in the background, unless it was acquired with `keep_for`. Call Release or
-  // Finish instead if you need the result.
+  // Releases the lock in the background. A lock that was acquired with `keep_for` stays taken until
+  // that time is over. If you need to know whether the release succeeded, call Release or Finish
+  // first.
   ~BlockingLock();
 
-  // Returns the lock's name, without the key prefix. Several names are separated by ", ".
+  // Returns the lock's name, without the key prefix. If you locked several names together, they are
+  // separated by ", ".
   const std::string& name() const;
 
   // Returns all names of the lock, sorted and without duplicates.
   std::span<const std::string> names() const;
 
   // Returns the fencing token, a number that is larger than those of all earlier holders of this
-  // name. Send it with each write, so that your database can reject a former holder. It is 0 for a
-  // lock from Attach or TakeOver, and if fencing is turned off.
+  // name. Send it with each write, so that your database can reject a former holder. The token is 0
+  // if the lock comes from Attach or TakeOver, or if `ClientOptions::fencing` is off.
   std::uint64_t fence() const;
 
   // Returns one fencing token for each of names(), in the same order.
@@ -96,18 +102,20 @@ class BlockingLock {
   // Returns the number of this semaphore permit, starting at 1, or 0 if the lock is not a permit.
   int slot() const;
 
-  // Returns whether this run of a job may be a repeat, because Redis may have lost the record of an
-  // earlier run.
+  // For the lock of a scheduled job, returns whether the job may already have run for the same
+  // scheduled time. That is possible if Redis may have lost the record of that run in a restart or
+  // failover.
   bool may_repeat() const;
 
   // Returns whether this is a read lock, which other readers may hold at the same time.
   bool shared() const;
 
-  // Returns whether the lock was acquired with `keep_for`, so that it can outlive its holder.
+  // Returns whether the lock was acquired with `AcquireOptions::keep_for`, which keeps it taken for
+  // a fixed time even if its holder exits.
   bool kept() const;
 
-  // Returns the release token. Anybody who knows it can extend and release the lock, so do not log
-  // it.
+  // Returns the release token, the secret string that identifies this holder to Redis. Anybody who
+  // knows the token can extend and release the lock, so do not log it.
   std::string_view token() const;
 
   // Returns how much longer the lock is certain to be held, or 0 if it is lost or released. Does
@@ -119,41 +127,52 @@ class BlockingLock {
   std::stop_token lost() const;
 
   // Makes the lock last for `ttl` from now. Never shortens the lock.
-  // Errors: IsLost if the lock is gone. After another error, it is still held for `valid_for()`.
+  // Errors: IsLost(status) is true if you no longer hold the lock. After any other error, you still
+  //   hold it for the time that `valid_for()` returns.
   absl::Status Extend(std::chrono::milliseconds ttl);
 
-  // Turns an exclusive lock into a read lock, with no gap in which a writer could take it. Finish
-  // all writes first, because readers may join even if the call fails.
+  // Turns an exclusive lock into a read lock, with no gap in which a writer could take it. Complete
+  // all your writes first, because other readers may get the lock even if this call fails.
   absl::Status Downgrade();
 
   // Releases the lock, and waits until Redis has confirmed that.
-  // Errors: IsLost if the lock was lost, released or detached before. IsNoQuorum if too few servers
-  //   could be reached, in which case the lock expires by itself.
+  // Errors: IsLost(status) is true if the lock had already been lost, released or detached.
+  //   IsNoQuorum(status) is true if too few servers could be reached, in which case the lock
+  //   expires by itself.
   absl::Status Release();
 
-  // Ends the work under the lock. This is the same as Release, except that a lock that was acquired
-  // here with `keep_for` stays taken for the rest of that time.
+  // Releases the lock as Release does, unless you acquired it with `keep_for` and that time is not
+  // over yet. In that case, the lock stays taken until the time is over. This exception does not
+  // apply to a lock from Attach or TakeOver.
   absl::Status Finish();
 
-  // Starts Extend, and returns at once. You may move or destroy the lock before `done` is called.
+  // Extends the lock as Extend does, but without blocking. The client later passes the result to
+  // `done`. You may move or destroy the lock before `done` is called.
   void StartExtend(std::chrono::milliseconds ttl, Callback done);
 
-  // Starts Release, and returns at once. You may move or destroy the lock before `done` is called.
+  // Releases the lock as Release does, but without blocking. The client later passes the result to
+  // `done`. You may move or destroy the lock before `done` is called.
   void StartRelease(Callback done);
 
-  // Starts Finish, and returns at once. You may move or destroy the lock before `done` is called.
+  // Releases the lock, or leaves it taken for the rest of its `keep_for`, as Finish does, but
+  // without blocking. The client later passes the result to `done`. You may move or destroy the
+  // lock before `done` is called.
   void StartFinish(Callback done);
 
-  // Records that no work was started under the lock, so that another client may run the job, and a
-  // kept lock is released at once. Call it before Finish or the destructor.
+  // Declares that you did not start the work for which you acquired the lock. Call it before Finish
+  // or the destructor. If the lock belongs to a scheduled job, another client may then run the job
+  // for the same scheduled time. If the lock was acquired with `keep_for`, Finish and the
+  // destructor release it at once.
   void NotRun() noexcept;
 
-  // Records how a job ended, such as "ok" or "exit 3", for `holdfast jobs`. Call it before you
-  // release the lock. Only the first 64 bytes are stored.
+  // For the lock of a scheduled job, records how the run ended, such as "ok" or "exit 3". The
+  // command `holdfast jobs` shows this string. Call it before you release the lock. Only the first
+  // 64 bytes are stored.
   void SetOutcome(std::string_view how);
 
-  // Gives up the lock without releasing it, and returns its release token. With that token, another
-  // process can continue through `BlockingClient::TakeOver`, until the lock expires.
+  // Disconnects this object from the lock without releasing the lock in Redis, and returns its
+  // release token. Until the lock expires, another process can pass that token to
+  // `BlockingClient::TakeOver` to become the holder.
   std::string Detach();
 
  private:
@@ -173,32 +192,37 @@ class BlockingLock {
   std::unique_ptr<Lock> lock_;
 };
 
-// Acquires locks for threads that block. Create one client and share it: copies are cheap, and use
-// the same connections.
+// A client that acquires locks with blocking calls. Create one client and share it: copies are
+// cheap, and use the same connections.
 //
-// This is `Client` (holdfast/client.h) with its own thread for the connections. Client has the
-// details of each member.
+// The client has its own thread for the connections. `Client` (holdfast/client.h) is the
+// asynchronous form, and describes the members in more detail.
 //
 // Threads: any member may be called from any thread. Each call blocks its caller, at most until the
 //   deadline of the call. For an event loop, StartAcquire takes a callback instead.
-// Callbacks: those of `lost()`, of an observer and of the Start calls run one at a time, on the
-//   client's thread or on a thread that is blocked in a call of the client. So do not hold a mutex
-//   during a call if a callback locks the same mutex, and do not let a callback wait for a thread
-//   that may be in a call. In a callback, calls of the same client fail at once with
-//   kFailedPrecondition, except the Start calls, Attach, redis() and Close, which do not block.
-// Destruction: the destructor of the last copy or BlockingLock waits for releases that are under
-//   way, for 200 ms, or for up to 1 s if a lock would stay taken otherwise. Locks that are not
-//   released by then expire with their TTL. After an unanswered acquire request, it waits for up to
-//   the command timeout plus 0.7 s.
+// Callbacks: the client runs your callbacks one at a time, on its own thread or on a thread that is
+//   blocked in one of its calls. This applies to observers, to callbacks on a lock's `lost()`, and
+//   to the callbacks of StartAcquire and the other Start calls. Follow these rules:
+//   - Do not hold a mutex while you call the client if a callback locks the same mutex.
+//   - Do not let a callback wait for a thread that may be calling the client.
+//   - In a callback, use only the calls that do not block: the Start calls, Attach, redis() and
+//     Close. Other calls of the same client fail at once with kFailedPrecondition.
+// Destruction: when the last copy of the client and its last BlockingLock are destroyed, the
+//   destructor waits for unfinished releases. It waits for up to 200 ms, or for up to 1 s if a lock
+//   would otherwise stay taken. Locks that are not released by then expire with their TTL. If a
+//   server has not replied to a request for a lock, the destructor waits for up to
+//   `ClientOptions::command_timeout` plus 0.7 s.
 class BlockingClient {
  public:
-  // Receives the result of StartAcquire.
-  // Threads: it is called exactly once, as a callback of the client (see above). It is never called
-  //   inside the Start call, except in a forked child. It must not block, because the same thread
-  //   extends your locks, so pass the lock on to your event loop. An exception ends the process.
-  // Lifetime: the destructor of the client's last copy ends all waits with kCancelled, and returns
-  //   only after the callbacks of all Start calls have returned. It cannot wait if it runs in a
-  //   callback itself, so let callbacks capture a reference to the client, and not a copy.
+  // A function that receives the lock or the error from StartAcquire. It must not block, because it
+  // runs on the thread that extends your locks, so pass the lock on to your event loop. If it
+  // throws, the process ends.
+  // Threads: the function is called exactly once, and never inside StartAcquire itself, except in a
+  //   forked child. Blocking calls of the same client fail in it with kFailedPrecondition.
+  // Lifetime: let the function capture a reference to the client, and not a copy. Destroying the
+  //   client's last copy ends all waiting calls with kCancelled, and waits until the callbacks of
+  //   all Start calls have returned. That wait is impossible if the last copy is destroyed inside a
+  //   callback.
   using Callback = absl::AnyInvocable<void(absl::StatusOr<BlockingLock>) &&>;
 
   // Makes a copy that shares the same connections.
@@ -215,50 +239,61 @@ class BlockingClient {
     return *this;
   }
 
-  // Closes the connections if no copy and no lock is left, after a short wait for unfinished
-  // releases. The last copy also waits for the callbacks of Start calls (see Callback).
+  // Closes the connections if no other copy of the client and none of its locks is left. It first
+  // waits briefly for unfinished releases. Destroying the last copy also cancels waiting
+  // StartAcquire calls, and waits until the callbacks of all Start calls have returned.
   ~BlockingClient() = default;
 
-  // Checks the options, and starts to connect. It does not wait for the connections, so the first
-  // call reports a server that is down.
-  // Errors: kInvalidArgument names the invalid option.
+  // Creates a client, and starts to connect in the background. Create does not wait for the
+  // connections, so it succeeds even if Redis is down. You then get an error from the first call
+  // that needs Redis.
+  // Errors: kInvalidArgument if an option is invalid. The message names the option.
   static absl::StatusOr<BlockingClient> Create(ClientOptions options);
 
   // Acquires the lock of one name ("order:42"), or of several names together ({"from", "to"}). By
-  // default, it tries only once, and the lock expires after 10 s: see `wait` and `auto_extend` in
-  // AcquireOptions.
-  // Errors: IsHeldByOther if the lock stays busy, IsNoQuorum if Redis is unavailable, and the other
-  //   errors of `Client::Acquire`.
+  // default, the call tries only once, and the lock expires after 10 s. Set `options.wait` to wait
+  // for a busy lock, and `options.auto_extend` to hold the lock until you release it.
+  // Errors: IsHeldByOther(status) is true if the lock stayed busy, and IsNoQuorum(status) is true
+  //   if Redis is unavailable. `Client::Acquire` lists the less common errors.
   // Cancellation: a stop request on `cancel` ends the call with kCancelled, unless the lock has
   //   been acquired by then. Example: `client.Acquire("a", {}, stop)`.
   absl::StatusOr<BlockingLock> Acquire(const Names& names, AcquireOptions options = {},
                                        std::stop_token cancel = {}) const;
 
-  // Starts Acquire, and returns at once. No thread is occupied while the call waits, so this suits
-  // any event loop. For Boost.Asio, holdfast/sync/boost_asio.h builds on it.
+  // Acquires a lock as Acquire does, but returns at once, and later passes the lock or the error to
+  // `done`. No thread is occupied while the call waits, so this suits any event loop. With
+  // Boost.Asio, you can use BoostClient (holdfast/sync/boost_asio.h) instead.
   // Cancellation: a stop request on `cancel` ends the call with kCancelled, and leaves no lock
-  //   behind. If the request comes too late, `done` gets the lock. If you then do not use it, call
-  //   NotRun before you destroy it. Do the same if `valid_for()` has become 0 on the way to your
-  //   event loop.
+  //   behind. If the lock has already been acquired by then, `done` still gets it.
+  // Result: if you get a lock but do not use it, call its NotRun before you destroy it, so that
+  //   another client can do the work. Do that too if the lock has expired (`valid_for()` is 0) by
+  //   the time it reaches your event loop.
   // Limits: each waiting call takes about 2.5 kB of memory.
   void StartAcquire(Names names, AcquireOptions options, std::stop_token cancel,
                     Callback done) const;
 
-  // Continues with a lock that some process has detached. `token` is the result of
-  // `BlockingLock::Detach`. If several workers have the token, only one at a time gets the lock.
-  // Errors: those of Acquire. IsLost if the lock has ended, or the token is not its own.
-  // Cancellation: as for Acquire.
+  // Makes you the holder of a lock that another holder has handed over with `BlockingLock::Detach`.
+  // `token` is the release token that Detach returned, and `names` are all names of the lock. If
+  // several workers call TakeOver with the same token, only one at a time gets the lock.
+  // Errors: the same as for Acquire. In addition, IsLost(status) is true if the lock has expired or
+  //   was released, or if `token` does not belong to it.
+  // Cancellation: a stop request on `cancel` ends the call with kCancelled, unless you have got the
+  //   lock by then.
   absl::StatusOr<BlockingLock> TakeOver(const Names& names, std::string_view token,
                                         AcquireOptions options = {},
                                         const std::stop_token& cancel = {}) const;
 
-  // Returns an object with which you can extend or release a lock by its release token. Its
-  // destructor releases the lock, unless you call Detach. Several processes can attach the same
-  // lock at once, so use TakeOver if you want to work under the lock.
+  // Returns a BlockingLock with which you can extend or release a lock that was acquired elsewhere.
+  // `token` is that lock's release token (`BlockingLock::token`). Destroying the result releases
+  // the lock, unless you call Detach first.
+  //
+  // Several processes can attach the same lock at once, so Attach does not give you exclusive
+  // access. To work under the lock, call TakeOver instead.
   absl::StatusOr<BlockingLock> Attach(const Names& names, std::string_view token) const;
 
-  // Changes the number of permits of the semaphore `name`. Holders keep their permits, and callers
-  // that ask with another number fail with IsMisconfigured.
+  // Changes the number of permits of the semaphore `name`. Current holders keep their permits. From
+  // then on, a caller that passes a different `max_holders` gets an error for which
+  // IsMisconfigured(status) is true.
   absl::Status Resize(std::string_view name, int max_holders) const;
 
   // Asks the servers who holds the lock `name`, and who waits for it. The answer is in
@@ -272,69 +307,82 @@ class BlockingClient {
   // cursor until `LockPage::done` is true.
   absl::StatusOr<LockPage> ListLocks(const LockCursor& cursor) const;
 
-  // Reads who holds the lock `name`, and returns the plan that Break needs. Changes nothing.
+  // Reads who holds the lock `name`, as the first step of removing the lock by force. Pass the
+  // result to Break, which removes these holders. PrepareBreak itself changes nothing.
   absl::StatusOr<BreakPlan> PrepareBreak(std::string_view name) const;
 
-  // Removes by force the holders that PrepareBreak has seen. First make sure that they are gone,
-  // because a running holder continues its work until it notices the loss.
+  // Removes a lock by force from the holders in `plan`, which PrepareBreak returns. First make sure
+  // that these holders are no longer running, because a running holder continues its work until it
+  // notices that its lock is lost.
   absl::StatusOr<BreakResult> Break(const BreakPlan& plan) const;
 
   // Returns all jobs that were scheduled, run or paused within the last 400 days.
   absl::StatusOr<JobList> ListJobs() const;
 
-  // Returns the history of one job. A job that has never run has no runs, which is not an error.
+  // Returns the history of one job. For a job that has never run, the history is empty, which is
+  // not an error.
   absl::StatusOr<JobInspection> InspectJob(std::string_view name) const;
 
-  // Keeps all hosts from starting the job until ResumeJob. A run in progress continues. `by` tells
-  // others who paused it. Returns false if the job was already paused.
+  // Pauses the job `name`, so that no host starts it until you call ResumeJob. A run in progress
+  // continues. `by` says who paused the job, such as a user name, and is shown to others. Returns
+  // false if the job was already paused.
   absl::StatusOr<bool> PauseJob(std::string_view name, std::string_view by) const;
 
-  // Lets a paused job run again. Runs that were due during the pause are not caught up. Returns
-  // false if the job was not paused.
+  // Lets a paused job run again. Runs that were due during the pause are not made up for. `by` says
+  // who resumed the job, such as a user name. Returns false if the job was not paused.
   absl::StatusOr<bool> ResumeJob(std::string_view name, std::string_view by) const;
 
-  // Unblocks a job whose last run was recorded for a time in the future, because a clock was ahead.
-  // The job can then run again at the scheduled times up to that one. Returns false if the job was
-  // not blocked.
+  // Unblocks a job that has run for a time in the future, because a clock was ahead. Redis does not
+  // let the job run for any earlier scheduled time, until this call removes the records of the
+  // future runs. Returns false if the job was not blocked.
   absl::StatusOr<bool> ResetJob(std::string_view name) const;
 
-  // Removes the schedule of a job that is no longer wanted, so that it is not reported as overdue.
-  // Its history stays. Returns false if the job is unknown or was already retired.
+  // Removes the stored schedule of a job that you no longer run, so that the job is not reported as
+  // overdue. The job's history stays. Returns false if the job is unknown, or if it was already
+  // retired.
   absl::StatusOr<bool> RetireJob(std::string_view name) const;
 
-  // Makes the health check ignore the job's failed, missed and unknown runs so far. `by` tells
-  // others who did that. Returns false if there was nothing to acknowledge.
+  // Acknowledges the job's past problems, so that the health check (`holdfast jobs --check`) no
+  // longer reports them. This covers runs that failed, were missed, or have an unknown outcome.
+  // `by` says who acknowledged them, such as a user name. Returns false if there was nothing to
+  // acknowledge.
   absl::StatusOr<bool> AcknowledgeJob(std::string_view name, std::string_view by) const;
 
-  // Returns all jobs as ListJobs does, and also copies their pauses, schedules and histories to
-  // servers that have lost them.
+  // Copies each job's schedule, pause state and history to the servers that have lost them, for
+  // example in a restart. Returns all jobs, as ListJobs does.
   absl::StatusOr<JobList> SyncJobs() const;
 
   // Returns for each server whether it grants locks, and the reason if it does not.
   absl::StatusOr<std::vector<NodeStatus>> Nodes() const;
 
   // Acquires, extends and releases a test lock on each server, and returns the results in the order
-  // of Nodes(). This finds missing ACL permissions and full servers.
+  // of Nodes(). This detects missing ACL permissions, and servers that are out of memory.
   absl::StatusOr<std::vector<NodeVote>> Probe() const;
 
   // Returns the counters and latencies of this client since its creation. Does not contact Redis.
   absl::StatusOr<Stats> GetStats() const;
 
-  // Makes the servers accept this client's server list and `max_ttl` instead of the stored ones.
-  // Stop all other clients first, because their locks can no longer be extended.
+  // Stores this client's list of servers and its `max_ttl` on the servers, which otherwise refuse a
+  // client whose settings differ from the stored settings. Stop all other clients first, because
+  // clients with the old settings can no longer extend their locks. Returns the state of each
+  // server afterwards.
   absl::StatusOr<std::vector<NodeStatus>> Reconfigure() const;
 
-  // Returns whether one more server can be restarted now without interrupting locks.
+  // Checks whether you can now restart any one of the servers without interrupting locks. The
+  // answer is in `RestartCheck::state`.
   absl::StatusOr<RestartCheck> CheckRestart(const RestartCheckOptions& options = {}) const;
 
-  // Closes the client and all its copies, without blocking. Waiting and later calls fail with
-  // kCancelled. Held locks stay valid, and can still be extended and released.
+  // Closes the client and all its copies, without blocking. Calls that are waiting for a lock fail
+  // with kCancelled, and so do later calls. Held locks stay valid, and can still be extended and
+  // released.
   void Close() const;
 
-  // Returns a client for ordinary Redis commands, as `Client::redis` does. It needs
-  // holdfast/sync/redis.h.
-  // Limits: that client shares the thread that extends the locks, so a slow Pub/Sub handler or a
-  //   very large batch can make them expire. For such work, create a separate BlockingRedis.
+  // Returns a client for ordinary Redis commands. It connects to the server of
+  // `ClientOptions::cache`, or by default to the server or cluster that has the locks (see
+  // `Client::redis`). To use the result, include holdfast/sync/redis.h.
+  // Limits: the returned client runs on the thread that extends your locks, so a slow Pub/Sub
+  //   handler or a very large batch can make the locks expire. For such work, create a separate
+  //   BlockingRedis.
   absl::StatusOr<BlockingRedis> redis() const;
 
  private:

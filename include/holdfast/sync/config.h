@@ -21,42 +21,50 @@ namespace holdfast {
 // The options from a configuration file or the environment. Options that are not set there have
 // their defaults. You may change any option before use.
 struct Config {
-  // The options for creating a lock client. The servers that grant locks are in `locks.nodes`,
-  // `locks.clusters` and `locks.sentinel_groups`. `locks.cache` names the server for cached data,
-  // which `Client::redis` uses and which you can pass to `Redis::Create`. A configured password
-  // file or password command becomes `locks.credentials`, and is first used when a client connects.
+  // The options for creating a lock client. Pass them to `BlockingClient::Create`.
+  //   - `locks.nodes`, `locks.clusters` and `locks.sentinel_groups` list the servers for locks.
+  //   - `locks.cache` names the server for cached data. `Client::redis` connects to that server,
+  //     and you can also pass `locks.cache` to `Redis::Create`.
+  //   - `locks.credentials` is set if the configuration has a password file or a password command.
+  //     The file is not read, and the command is not run, until a client connects.
   ClientOptions locks = {};
-  // The configured defaults for single locks. Pass them to `BlockingClient::Acquire`.
+  // The configured defaults for acquiring a lock, such as its TTL. Pass them to
+  // `BlockingClient::Acquire`.
   AcquireOptions lock = {};
   // The configured defaults for functions that run under a lock. Pass them to Atomize or CoAtomize.
   AtomizeOptions atomize = {};
-  // The configured options of a cache. Pass them to `BlockingCache::Create`. A file cannot set
-  // `cache.codec`.
+  // The configured options of a cache. Pass them to `BlockingCache::Create`. `cache.codec` is a
+  // pair of functions, so you can set it only in code.
   CacheOptions cache = {};
   // The defaults of the commands `holdfast run` and `holdfast acquire`, from the file's section
-  // `program`. These commands ignore `lock`. A file can set only `program.ttl` and `program.wait`.
+  // `program`. These commands use this member instead of `Config::lock`. Of its fields, a file can
+  // set only `ttl` and `wait`.
   AcquireOptions program = {.wait = kWaitForever};
 
   // A message for each setting in the file that Holdfast accepts but ignores, such as "FILE:LINE:
   // 'lazyConnect' has no effect".
   std::vector<std::string> notices = {};
 
-  // Whether the file sets `lock.ttl` explicitly. If it does not, the C library lowers the default
-  // TTL for a caller whose maximum hold time is shorter than that TTL.
+  // Whether the file sets `lock.ttl`, as opposed to leaving it at its default. Holdfast's C library
+  // uses this flag: it shortens a default TTL to fit a caller's maximum hold time, but it does not
+  // shorten a TTL that the file has set.
   bool sets_lock_ttl = false;
-  // Whether the file sets `program.ttl` explicitly. If it does not, the `holdfast` command lowers
-  // the default TTL when `--max-hold` is shorter than that TTL.
+  // Whether the file sets `program.ttl`, as opposed to leaving it at its default. The `holdfast`
+  // command uses this flag: it shortens a default TTL to fit `--max-hold`, but it does not shorten
+  // a TTL that the file has set.
   bool sets_program_ttl = false;
 
-  // What the `holdfast` command does by default with a scheduled run if Redis may have lost the
-  // record of that run. This is the setting `program.unknown`.
+  // Whether the `holdfast` command by default runs or skips a job if Redis cannot tell whether the
+  // job has already run, because a restart or failover may have lost the record. This is the
+  // setting `program.unknown`.
   Unknown program_unknown = Unknown::kSkip;
-  // What `holdfast schedule` does by default with runs that were missed during an outage. This is
-  // the setting `program.missed`.
+  // Which of the runs that were missed during an outage `holdfast schedule` makes up for by
+  // default. This is the setting `program.missed`.
   Missed program_missed = Missed::kLatest;
 
-  // Whether the file sets `lock.maxHold` to `forever`. The C library needs to know this, because it
-  // otherwise replaces a `lock.max_hold` of 0 with its default limit of 1 hour.
+  // Whether the file sets `lock.maxHold` to `forever`. `lock.max_hold` is 0 both in that case and
+  // if the setting is absent. Holdfast's C library uses this flag to tell the two apart, because it
+  // limits locks to 1 hour if the setting is absent.
   bool lifts_lock_max_hold = false;
 };
 
@@ -73,15 +81,17 @@ enum class ConfigFormat {
 
 // Reads options from YAML or JSON text, in Holdfast's own format or in that of LoopBack,
 // deepstream, node-redis or alova. docs/reference/configuration.md lists the keys of each. `name`
-// is the file name that error messages show. If it ends with a section, as in
-// "datasources.json#cache", only that section is read.
+// is the file name that error messages show. If `name` ends with `#` and a key, as in
+// "datasources.json#cache", only the section under that key is read.
 //
-// Errors: kInvalidArgument with the file, the line, the key and the reason. Values are never shown,
-//   because they may be secrets. Anything that Holdfast does not understand, such as an unknown
-//   key, is an error. If several sections could be meant, the error lists their names. If the keys
-//   fit two formats that would store the locks in different places, the error describes both, and
-//   you must pass a `format`. `passwordCommand` is refused, because others may have written the
-//   text. Use ReadConfigFile if you need that setting.
+// Errors: kInvalidArgument, with a message that gives the file, the line, the key and the reason.
+//   The message never shows values, because they may be secrets. The call fails in these cases:
+//   - The text contains anything that Holdfast does not understand, such as an unknown key.
+//   - Several sections could hold the Redis settings. The message lists their names.
+//   - The keys fit two formats that would store the locks in different places. The message
+//     describes both, and you must call the overload that takes a `format`.
+//   - The text sets `passwordCommand`, which would let whoever wrote the text run a command. Use
+//     ReadConfigFile if you need that setting.
 // Limits: the text may be up to 1 MiB long, and nested up to 32 levels deep.
 absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& name);
 
@@ -89,22 +99,27 @@ absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& nam
 absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& name,
                                    ConfigFormat format);
 
-// Reads a file, and parses it as ParseConfig does. A "#section" suffix of `path` selects a section,
-// unless a file has that full name. Blocks while reading.
-// `passwordFile` and `passwordCommand` are relative to the file's directory. `passwordCommand` is
-// accepted only if the file belongs to the user or to root, and nobody else can write to it.
-// Errors: the errors of ParseConfig and of the system, such as kNotFound and kPermissionDenied. A
-//   path that is not a regular file is kInvalidArgument.
+// Reads options from a YAML or JSON file, in any format that ParseConfig accepts. The call blocks
+// while it reads the file. If `path` ends with `#` and a key, as in "datasources.json#cache", only
+// the section under that key is read, unless a file with that full name exists.
+//
+// In the file, `passwordFile` and `passwordCommand` are relative to the file's directory.
+// `passwordCommand` is accepted only if the file belongs to the current user or to root, and nobody
+// else can write to it.
+// Errors: kInvalidArgument if the contents are invalid (see ParseConfig), or if `path` is not a
+//   regular file. If the file cannot be read, the error is that of the system, such as kNotFound or
+//   kPermissionDenied.
 absl::StatusOr<Config> ReadConfigFile(const std::string& path);
 
 // Reads options from a YAML or JSON file that is known to be in `format`.
 absl::StatusOr<Config> ReadConfigFile(const std::string& path, ConfigFormat format);
 
 // Reads the options from environment variables such as HOLDFAST_NODES. If HOLDFAST_CONFIG names a
-// file, that file is read too, in the format HOLDFAST_CONFIG_FORMAT, and the other variables
-// override its options. docs/reference/configuration.md lists the variables.
-// Errors: as for ReadConfigFile, with the name of the variable.
-// Threads: no other thread may set environment variables meanwhile.
+// file, that file is read too, and the other variables override its options. HOLDFAST_CONFIG_FORMAT
+// can specify the file's format. docs/reference/configuration.md lists the variables.
+// Errors: kInvalidArgument for an invalid value, with the name of the variable in the message. For
+//   the file, the errors are those of ReadConfigFile.
+// Threads: no other thread may set environment variables during the call.
 absl::StatusOr<Config> ConfigFromEnvironment();
 
 }  // namespace holdfast

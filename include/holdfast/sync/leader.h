@@ -33,19 +33,22 @@ class Candidate;
 
 // The options of a Leader.
 struct LeaderOptions {
-  // The TTL of the leader's lock, which decides how soon a dead leader is replaced. Another host
-  // leads within `ttl` plus 50 ms, or within `ttl` plus `retry_delay` if the candidates have to
-  // poll for the lock.
+  // The TTL of the leader's lock, which decides how soon a dead leader is replaced. After the
+  // leader dies, another host leads within `ttl` plus 50 ms. If the candidates have to poll for the
+  // lock instead of waiting in its queue, that takes up to `ttl` plus `retry_delay`.
   std::chrono::milliseconds ttl = AcquireOptions{}.ttl;
-  // The pause between a candidate's attempts to become the leader. Candidates normally wait in the
-  // lock's queue, so this matters only if they have to poll (see `AcquireOptions::fair`).
+  // The pause between a candidate's attempts to become the leader. Candidates normally wait in a
+  // queue in Redis instead of polling. So this pause matters only if they cannot use the queue, for
+  // example because ACL permissions are missing (`AcquireOptions::fair` lists the cases).
   std::chrono::milliseconds retry_delay{50};
 };
 
-// One period of leadership. A Term is valid until the leader's function returns.
+// One uninterrupted period in which this process is the leader. A Leader passes a Term to your
+// function, and the Term is valid until that function returns.
 class Term {
  public:
-  // Creates a term. Leader does that, so you need it only to test a leader's function.
+  // Creates a Term with the given fencing token and stop token. A Leader creates its own terms, so
+  // you need this constructor only to call your function in a test.
   Term(std::uint64_t fence, std::stop_token stop) : fence_(fence), stop_(std::move(stop)) {}
 
   // Returns the term's fencing token, a number that is larger than those of all earlier terms. Send
@@ -64,11 +67,12 @@ class Term {
 // Takes part in a leader election, and runs a function for as long as this process leads.
 //
 // Threads: all members may be called from any thread.
-// Destruction: calls Stop(). The function must not destroy its Leader.
+// Destruction: the destructor calls Stop(), which waits for your function to return. So your
+//   function must not destroy its own Leader.
 class Leader {
  public:
-  // Creates a candidate for the election `name`, which does nothing until Run() or Start(). The
-  // leader holds the lock `name`, so `BlockingClient::Inspect` tells who leads.
+  // Creates a candidate for the election `name`. The candidate does nothing until you call Run() or
+  // Start(). The leader holds the lock `name`, so `BlockingClient::Inspect` tells who leads.
   Leader(BlockingClient client, std::string name, LeaderOptions options = {});
 
   // Calls Stop(), and so waits for the leader's function to return.
@@ -83,46 +87,51 @@ class Leader {
   // If leadership is lost, Run waits to lead again, and calls the function again. When the function
   // returns for another reason, Run returns, and another host may lead at once.
   // Result: the result of the function, which returns void or absl::Status.
-  // Errors: the errors of `Client::Acquire` that waiting cannot fix, such as kPermissionDenied.
-  //   kFailedPrecondition if this Leader is already running.
-  // Cancellation: after a stop request on `stop`, Run returns as soon as the function does, or at
-  //   once with OK if this host does not lead.
+  // Errors: Run fails if the leader's lock cannot be acquired for a reason that waiting cannot fix,
+  //   such as kPermissionDenied (see `Client::Acquire`). It fails with kFailedPrecondition if this
+  //   Leader is already running.
+  // Cancellation: a stop request on `stop` fires Term::stop(), and Run returns as soon as the
+  //   function does. If this host is not the leader, Run returns OK at once.
   // Exceptions: if the function throws, Run gives up leadership and rethrows.
   template <class Function>
   absl::Status Run(Function function, const std::stop_token& stop = {}) {
     return RunElection(detail::ToStatusCall<Term>(std::move(function)), stop);
   }
 
-  // Calls Run(function) on a background thread, and returns at once.
+  // Takes part in the election on a background thread, and returns at once. That thread calls
+  // Run(function), so `function` runs whenever this host leads. Call Stop() to leave the election.
   // Errors: kFailedPrecondition if this Leader is running, if Stop() was not called since the
   //   last Start(), or if the client was created before a fork. kResourceExhausted if no thread is
   //   available.
-  // Signals: the thread blocks signals. While the function runs, the thread has the signal mask of
-  //   the caller of Start(), so processes that the function starts inherit that mask.
+  // Signals: the background thread blocks all signals, except while `function` runs. During that
+  //   time, it has the signal mask of the thread that called Start(), so processes that `function`
+  //   starts inherit that mask.
   template <class Function>
   absl::Status Start(Function function) {
     return StandInBackground(detail::ToStatusCall<Term>(std::move(function)));
   }
 
-  // Ends the candidacy that Start() began, and waits for the leader's function to return. This has
-  // the same effect as a stop request to Run(). Returns the result of Run(), or OK if the Leader
-  // was not started. You may call Start() again afterwards.
+  // Leaves the election that Start() joined. If this host is the leader, Stop() fires Term::stop(),
+  // and waits for your function to return. Returns the result of the background call of Run(), or
+  // OK if the Leader was not started. You may call Start() again afterwards.
   // Errors: kUnknown with the exception's message if the function threw. kFailedPrecondition if the
-  //   function itself calls Stop(), because it cannot wait for itself. Term::stop() fires even
-  //   then.
-  // Threads: do not call Stop() in a callback of the client.
+  //   function itself calls Stop(), because it cannot wait for its own return. Term::stop() fires
+  //   even in that case.
+  // Threads: do not call Stop() in a callback that the BlockingClient runs, such as an observer.
   absl::Status Stop();
 
-  // Returns whether this host leads or waits to lead. After Start(), false means that the function
-  // has returned or an error has ended the candidacy: Stop() returns the reason.
+  // Returns whether this host leads or waits to lead. If the result is false although you have
+  // called Start(), either your function has returned or an error has occurred. Call Stop() to get
+  // the reason.
   bool running() const;
 
-  // Returns the fencing token of the current term if this host leads, and 0 otherwise. The result
-  // is always 0 if `ClientOptions::fencing` is off.
+  // Returns the fencing token of the leader's lock if this host is the leader, and 0 otherwise. The
+  // result is always 0 if `ClientOptions::fencing` is off.
   std::uint64_t term() const;
 
-  // Returns the counters of this candidate, without contacting Redis. `leading` is true from the
-  // start of the function until it returns or the lock is lost, even without fencing.
+  // Returns whether this candidate is the leader, and how often it has become the leader. Does not
+  // contact Redis. `LeaderStats::leading` is true from the start of your function until it returns
+  // or the lock is lost. Unlike term(), this also works if `ClientOptions::fencing` is off.
   LeaderStats GetStats() const;
 
  private:

@@ -50,7 +50,8 @@ class LockError : public std::runtime_error {
   // Creates an exception whose what() describes `status`.
   explicit LockError(absl::Status status);
 
-  // Returns why the lock could not be acquired. The functions in holdfast/errors.h classify it.
+  // Returns why the lock could not be acquired. You can test the status with the functions in
+  // holdfast/errors.h, such as IsMisconfigured().
   const absl::Status& status() const { return status_; }
 
  private:
@@ -59,28 +60,31 @@ class LockError : public std::runtime_error {
 
 // The options of a Mutex or a SharedMutex.
 struct MutexOptions {
-  // The lock's TTL, which is how long it outlives a process that crashes. The lock is extended
-  // automatically while the Mutex is locked.
+  // The lock's TTL, which is how long the lock stays taken if this process crashes. The lock is
+  // extended automatically while the Mutex is locked.
   std::chrono::milliseconds ttl{10'000};
   // The longest time for which the lock is held. After that, the lock is lost even if the Mutex is
   // still locked. 0 means no limit, so a thread that hangs locks out all other processes.
   std::chrono::milliseconds max_hold{0};
   // Whether unlock() returns without waiting for Redis to confirm the release, which saves a round
-  // trip. `status()` then reports a lost lock only if the client already knows of the loss. See
-  // docs/advanced/locks.md, Background release.
+  // trip. The drawback is that `Mutex::status()` can then be OK although the lock was lost, because
+  // it reports only a loss that the client already knows of (docs/advanced/locks.md, Background
+  // release).
   bool release_in_background = false;
 };
 static_assert(std::is_trivially_destructible_v<MutexOptions>);
 
 // A distributed lock that works with std::scoped_lock, std::unique_lock and std::lock_guard. It
-// meets the C++ requirements Lockable and TimedLockable, and locks one name or several (`Mutex
-// both(client, {"account:1", "account:2"})`). Unlike a std::mutex, it can be lost while you hold
-// it: see `lost()` and `fence()`.
+// meets the C++ requirements Lockable and TimedLockable, and locks one name or several
+// (`Mutex both(client, {"account:1", "account:2"})`). Unlike a std::mutex, it can be lost while you
+// hold it. So long work should stop when `lost()` fires, and send the fencing token (`fence()`)
+// with its writes.
 //
 // Threads: any member except the destructor may be called from any thread. Threads that lock the
 //   same object wait for each other inside the process, so that only one of them contacts Redis.
-// Order: the thread that contacts Redis waits in the lock's queue (`AcquireOptions::fair`). The
-//   threads that share one object get it in no particular order.
+// Order: different Mutex objects wait for the lock in a queue in Redis, in order of arrival
+//   (`AcquireOptions::fair`). Threads that share one Mutex object get the lock in no particular
+//   order.
 // Limits: a Mutex is not recursive. If its holder calls lock() again, that call never returns.
 // Exceptions: only LockError from lock(), and std::bad_alloc.
 class Mutex {
@@ -89,8 +93,8 @@ class Mutex {
   // name or TTL is reported when the Mutex is locked.
   Mutex(BlockingClient client, Names names, MutexOptions options = {});
 
-  // Releases the lock in the background if the Mutex is locked. If no other object uses the
-  // client, also waits for that release, for up to 1 s.
+  // Releases the lock in the background if the Mutex is locked. If this Mutex is the last user of
+  // its BlockingClient, the destructor also waits for the release, for up to 1 s.
   ~Mutex() = default;
 
   // A Mutex cannot be copied.
@@ -99,22 +103,28 @@ class Mutex {
   Mutex& operator=(const Mutex&) = delete;
 
   // Acquires the lock. Waits without a limit, even while Redis cannot be reached.
-  // Cancellation: only by `Close` of the client. A thread that waits for another thread of this
-  //   Mutex goes on waiting until that thread unlocks.
-  // Errors: throws LockError if waiting cannot help: kPermissionDenied, kInvalidArgument,
-  //   IsMisconfigured, kCancelled after `Close` of the client, and kFailedPrecondition in a
-  //   callback of the client or after fork(2).
+  // Cancellation: the only way to end the wait is `BlockingClient::Close`. However, if the caller
+  //   is waiting for another thread that has locked this same Mutex object, it goes on waiting
+  //   until that thread unlocks.
+  // Errors: throws LockError if waiting cannot help. The exception's status() tells why:
+  //   - kPermissionDenied: Redis refuses the credentials or a command.
+  //   - kInvalidArgument: a name or an option is invalid.
+  //   - kCancelled: the client was closed.
+  //   - kFailedPrecondition: lock() was called in a callback of the client, or after fork(2).
+  //   - kFailedPrecondition, and IsMisconfigured(status) is true: the client's settings do not fit
+  //     the servers.
   void lock();
 
-  // Tries once to acquire the lock, and returns whether that succeeded. The attempt ends after the
-  // client's command timeout at the latest. If another thread of this process has the Mutex, it
-  // waits for up to 100 ms.
-  // Errors: returns false for every error, including those that lock() throws. `status()` returns
-  //   the reason.
+  // Tries once to acquire the lock, and returns whether that succeeded. The attempt waits for Redis
+  // for at most `ClientOptions::command_timeout`. If another thread has locked this same Mutex
+  // object, try_lock() first waits up to 100 ms for that thread to unlock.
+  // Errors: returns false for every error, including the errors for which lock() would throw.
+  //   `status()` returns the reason.
   [[nodiscard]] bool try_lock();
 
-  // Waits for the lock for up to `wait`, and returns whether it was acquired. An error that waiting
-  // cannot help ends the call early. `status()` returns the reason for a failure.
+  // Waits for the lock for up to `wait`, and returns whether it was acquired. The call returns
+  // false early after an error that waiting cannot fix, such as missing ACL permissions. `status()`
+  // returns the reason for a failure.
   template <class Rep, class Period>
   [[nodiscard]] bool try_lock_for(const std::chrono::duration<Rep, Period>& wait) {
     return TryLock(detail::ToWait(wait));
@@ -128,14 +138,16 @@ class Mutex {
     return deadline > now ? try_lock_for(deadline - now) : try_lock();
   }
 
-  // Releases the lock, and waits until Redis has confirmed that or the client's command timeout is
-  // over. `status()` returns the result. Does nothing if the Mutex is not held. With
-  // `release_in_background`, or in a callback of the client, it returns without waiting.
+  // Releases the lock, or does nothing if the Mutex is not locked. Afterwards, `status()` tells
+  // whether the release succeeded.
+  // Time: the call waits for Redis to confirm the release, for up to
+  //   `ClientOptions::command_timeout`. It does not wait if `MutexOptions::release_in_background`
+  //   is set, or in a callback of the client.
   void unlock() noexcept;
 
   // Returns the result of the most recent call that locked or unlocked this Mutex, or tried to, on
-  // any thread. The errors are those of `Client::Acquire` and `Lock::Release`. After unlock(),
-  // IsLost means that the lock had already been lost.
+  // any thread. The errors are those of `Client::Acquire` and `Lock::Release`. If IsLost(status) is
+  // true after unlock(), the lock was lost while the Mutex was locked.
   absl::Status status() const;
 
   // Returns a stop token that fires when the held lock is lost or about to expire. If the Mutex is

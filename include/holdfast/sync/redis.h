@@ -36,7 +36,7 @@ class Redis;
 class Watch;
 
 // A set of keys that are watched (WATCH) for a transaction, on a separate connection.
-// `BlockingRedis::WatchKeys` returns it. This is `Watch` for threads that block.
+// `BlockingRedis::WatchKeys` returns a BlockingWatch. It is the blocking form of `Watch`.
 class BlockingWatch {
  public:
   // Takes the watch from `other`, which may then only be destroyed or assigned to.
@@ -63,8 +63,9 @@ class BlockingWatch {
   std::unique_ptr<Watch> watch_;
 };
 
-// A Pub/Sub subscription, which lasts until this object is destroyed. The rules for callbacks in
-// BlockingRedis apply to its handler.
+// A Pub/Sub subscription, which lasts until this object is destroyed. Its handler runs as a
+// callback of the BlockingRedis, so blocking calls of that client fail in the handler with
+// kFailedPrecondition. BlockingRedis describes the other rules for callbacks.
 class BlockingSubscription {
  public:
   // Takes over the subscription of another object.
@@ -89,15 +90,19 @@ class BlockingSubscription {
   Subscription subscription_;
 };
 
-// Sends any Redis command to one server or a cluster, for threads that block. This is `Redis`
-// (holdfast/redis.h) with its own thread for the connections, and has the same errors and limits.
+// A client that sends any Redis command to one server or a cluster, with blocking calls. It has its
+// own thread for the connections. `Redis` (holdfast/redis.h) is the asynchronous form, and has the
+// same errors and limits.
 //
-// Callbacks: `on_event` and the handlers of subscriptions run one at a time, on the client's thread
-//   or on a thread that is blocked in a call of the client. So do not hold a mutex during a call if
-//   a callback locks the same mutex, and do not let a callback wait for a thread that may be in a
-//   call. In a callback, calls of the same client fail at once with kFailedPrecondition.
-// Destruction: the destructor of the last copy, BlockingWatch or BlockingSubscription waits for the
-//   client's thread to end, which takes only as long as a callback that is still running.
+// Callbacks: the client runs `RedisOptions::on_event` and the handlers of subscriptions one at a
+//   time, on its own thread or on a thread that is blocked in one of its calls. Follow these rules:
+//   - Do not hold a mutex while you call the client if a callback locks the same mutex.
+//   - Do not let a callback wait for a thread that may be calling the client.
+//   - Do not send commands through the same client in a callback, because its blocking calls fail
+//     there at once with kFailedPrecondition.
+// Destruction: when the last copy of the client and its last BlockingWatch and BlockingSubscription
+//   are destroyed, the destructor waits for the client's thread to end. That takes time only if a
+//   callback is still running.
 class BlockingRedis {
  public:
   // Makes a copy that shares the same connections.
@@ -117,37 +122,40 @@ class BlockingRedis {
   // commands of other threads finish.
   ~BlockingRedis() = default;
 
-  // Checks the options, reads certificates, and starts to connect. It does not wait for the
-  // connection; to wait, send a PING.
-  // Errors: kInvalidArgument names the invalid option. kResourceExhausted if no thread can be
-  //   started.
+  // Creates a client, reads any TLS certificates, and starts to connect in the background. Create
+  // does not wait for the connection. If you need to wait for it, send a PING.
+  // Errors: kInvalidArgument if an option is invalid, with the option's name in the message.
+  //   kResourceExhausted if no thread can be started.
   static absl::StatusOr<BlockingRedis> Create(RedisOptions options);
 
   // Sends one command, and returns its reply. An error reply of the server becomes an error status.
   absl::StatusOr<Reply> Execute(Command command) const;
 
-  // Sends all commands without waiting for replies in between. Returns one result for each, in the
-  // order of the batch.
+  // Sends all commands without waiting for replies in between. Returns one result for each command,
+  // in the order of the batch.
   std::vector<absl::StatusOr<Reply>> Pipeline(Batch batch) const;
 
-  // Executes all commands without those of other clients in between (MULTI and EXEC). Redis does
-  // not roll back if one of them fails, so check the status() of each reply.
+  // Executes a batch as a transaction (MULTI and EXEC), so that no commands of other clients run in
+  // between. Redis does not roll back: if one command fails, the others still take effect. So check
+  // the status() of each reply.
   absl::StatusOr<std::vector<Reply>> Transaction(Batch batch) const;
 
-  // Watches keys for a later transaction, which is executed only if none of them has changed.
+  // Sends WATCH for `keys` on a separate connection. Call Transaction on the result to execute
+  // commands only if none of these keys has changed in the meantime.
   absl::StatusOr<BlockingWatch> WatchKeys(Arguments keys) const;
 
-  // Runs a Lua script by its SHA-1 digest. A server that does not know the script gets its text.
+  // Runs a Lua script, and returns its reply. The client sends only the script's SHA-1 digest
+  // (EVALSHA), unless the server does not know the script yet.
   absl::StatusOr<Reply> Run(const Script& script, const Arguments& keys,
                             const Arguments& arguments) const;
 
   // Subscribes to Pub/Sub channels, and waits until the server has confirmed them. `handler` gets
-  // the messages until the result is destroyed.
+  // the messages until you destroy the returned BlockingSubscription.
   absl::StatusOr<BlockingSubscription> Subscribe(Channels channels,
                                                  SubscriptionHandler handler) const;
 
-  // Returns the server, or all current servers of the cluster, each with a client that sends
-  // commands only to that server.
+  // Lists all current servers of the cluster, or the only server if there is no cluster. Each entry
+  // has a client that sends commands to just that server.
   absl::StatusOr<std::vector<BlockingRedisNode>> Nodes() const;
 
   // Returns whether the client is connected or is trying to connect.
@@ -157,19 +165,23 @@ class BlockingRedis {
   // is the same as is_ready().
   bool is_connected() const;
 
-  // Returns whether commands are sent at once, instead of waiting for a connection.
+  // Returns whether the client is connected and logged in, so that a command would be sent at once
+  // instead of waiting for a connection.
   bool is_ready() const;
 
-  // Refuses new commands, waits for pending ones, and closes the connections.
+  // Closes the connections gracefully. From now on, new commands fail, but Quit waits for the
+  // commands that are already pending.
   absl::Status Quit() const;
 
   // Closes the connections at once. Unfinished commands fail with kCancelled.
   void Disconnect() const;
 
-  // Returns the underlying asynchronous client, which must not outlive this object. Its handlers
-  // count as callbacks, so the rules in the description of BlockingRedis apply to them. After this
-  // call, all network I/O happens on the client's thread instead of the caller's, so blocking calls
-  // become slightly slower.
+  // Returns the underlying asynchronous client, which must not outlive this object. Its completion
+  // handlers run on the client's thread, so they must not block, and blocking calls of this client
+  // fail in them with kFailedPrecondition.
+  //
+  // Once you have called async(), blocking calls become slightly slower, because all network I/O
+  // then happens on the client's thread instead of the caller's.
   const Redis& async() const;
 
  private:
@@ -182,7 +194,8 @@ class BlockingRedis {
   std::shared_ptr<const Redis> redis_;
 };
 
-// A server, and a client that sends all commands to it. This is RedisNode for threads that block.
+// One server as `BlockingRedis::Nodes` lists it, with a client that sends all commands to that
+// server. It is the blocking form of RedisNode.
 struct BlockingRedisNode {
   // The server's address, in the form that `Endpoint::name` returns, such as "10.0.0.1:6379".
   std::string address = {};

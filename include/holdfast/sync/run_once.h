@@ -29,33 +29,45 @@ namespace holdfast {
 
 // The options of RunOnce. You must set `instant`, the scheduled time of the run.
 struct RunOnceOptions {
-  // The scheduled time of the run, which identifies the run on all hosts. If each host has its own
-  // timer, pass the local start time, and set `apart`. `Firing::instant` has the limits.
+  // The scheduled time of the run, which identifies the run on all hosts. If each host starts the
+  // job by its own timer, pass the local start time instead, and set `apart`. The time may be at
+  // most 31 days in the past and 1 s in the future (see also `Firing::instant`).
   Firing::Time instant{};
-  // How much the hosts' values of `instant` may differ for the same run, if each host has its own
-  // timer. Times that differ by less count as one run. All hosts must use the same value, which is
-  // at most a year.
+  // Calls whose values of `instant` differ by less than this count as the same run, so only one of
+  // them runs the job. Set it if each host starts the job by its own timer, to a little more than
+  // the largest difference between the hosts' start times. All hosts must use the same value, which
+  // is at most a year.
   std::chrono::milliseconds apart{0};
-  // What happens if the job's previous run is still in progress. By default, the call fails with
-  // IsHeldByOther.
+  // What happens if the job's previous run is still in progress. By default, the new run is
+  // skipped, and RunOnce returns an error for which IsHeldByOther() is true.
   Overlap overlap = Overlap::kSkip;
-  // Set this to the latest scheduled time that has passed if you are catching up on a missed run.
-  // It keeps a new job, which has missed nothing, from running for past times: the call then fails
-  // with IsAlreadyRun. It must not be earlier than `instant`.
+  // Set this only if you are making up for a missed run, whose time is `instant`. Its value is the
+  // job's most recent scheduled time, which must not be earlier than `instant`.
+  //
+  // The option keeps a new job from running for times before it existed. If Redis has no record of
+  // the job, the function is not called, and RunOnce returns an error for which IsAlreadyRun() is
+  // true.
   std::optional<Firing::Time> catch_up_to = {};
-  // How long to keep trying while another host is about to run the job, or while too few servers
-  // can be reached. With Overlap::kQueue, it also limits the wait for the previous run.
+  // How long RunOnce keeps trying to get the job's lock. If this time runs out, the function is not
+  // called, and RunOnce returns an error that gives the reason. RunOnce has to wait in these cases:
+  //   - Too few servers can be reached.
+  //   - Another host holds the job's lock, but has not yet recorded that it has started the job.
+  //   - The job's previous run is still in progress, and `overlap` is Overlap::kQueue.
   std::chrono::milliseconds wait{10'000};
-  // The TTL of the job's lock, which is how long the lock outlives a host that crashes. The lock is
-  // extended automatically while the function runs, up to `max_run`.
+  // The TTL of the job's lock, which is how long the lock stays taken if the host crashes during a
+  // run. The lock is extended automatically while the function runs, up to `max_run`.
   std::chrono::milliseconds ttl = AcquireOptions{}.ttl;
-  // The longest time for which a run holds the job's lock. 0 means no limit, so a function that
-  // hangs blocks the job on all hosts. With Overlap::kAllow, a run holds no lock, so this only sets
+  // The longest time for which a run holds the job's lock. After that, the lock is lost even if the
+  // function is still running. 0 means no limit, so a function that hangs blocks the job on all
+  // hosts. If runs may overlap (Overlap::kAllow), a run holds no lock, and this option only sets
   // the time after which `Held::lost()` tells the function to end.
   std::chrono::milliseconds max_run{0};
   // Whether to run the job if Redis cannot tell whether it has already run, because a restart or
-  // failover may have lost the record. With Unknown::kRun, the call also waits until Redis grants
-  // locks again after that event, and a non-zero `wait` counts from then.
+  // failover may have lost the record. By default, the run is skipped.
+  //
+  // After such a restart or failover, Redis grants no locks for a while. With Unknown::kRun,
+  // RunOnce waits until that time is over, and only then starts to count `wait`. It does not wait
+  // if `wait` is 0.
   Unknown unknown = Unknown::kSkip;
 };
 static_assert(std::is_trivially_destructible_v<RunOnceOptions>);
@@ -93,18 +105,22 @@ auto RunJobOnce(const BlockingClient& client, std::string_view job, const RunOnc
 
 }  // namespace detail
 
-// Calls `function`, unless another client has started or will start this job for the same scheduled
-// time. `function` may take a `const Held&`. `job` is also the name of the job's lock.
-// Result: the result of the function, as a Status or StatusOr (see Atomized).
-// Errors: the errors of Atomized, and
-//   - IsAlreadyRun: another client has started the job, for this scheduled time or a later one, or
-//     the job is paused. GetFailure() names the client.
-//   - IsHeldByOther: the previous run is still in progress. GetFailure() names the holder.
+// Runs a job on only one of the hosts that call RunOnce with the same `job` name and the same
+// scheduled time (`options.instant`). That host calls `function` under the lock named `job`, and
+// the other hosts get an error. `function` takes no arguments, or a `const Held&` through which it
+// can check the lock.
+// Result: what the function returns, as an absl::Status or absl::StatusOr.
+// Errors: the function's own error, or an error of the lock as for `Atomized`. In particular:
+//   - IsAlreadyRun(status) is true if another client has started the job for this scheduled time or
+//     a later time, or if the job is paused. GetFailure(status) names that client.
+//   - IsHeldByOther(status) is true if the job's previous run is still in progress.
+//     GetFailure(status) names the client that is running it.
 //
-// After IsHeldByOther, IsUndecided or IsNoQuorum, the job may not have run anywhere for this
-// scheduled time. Call again, or skip the run.
-// Failures: a run counts even if the function fails or throws. If the process dies, no client
-//   repeats the run, because no client knows how far the run got.
+// If IsHeldByOther, IsUndecided or IsNoQuorum is true for the error, it is possible that no host
+// has run the job for this scheduled time. You can call RunOnce again, or skip the run.
+// Failures: once the function has started, the run counts as done, even if the function fails or
+//   throws. If the process dies, no other host repeats the run either, because no host knows how
+//   far the run got.
 // Cancellation: a stop request on `cancel` ends the wait for the lock with kCancelled. A running
 //   function is not interrupted.
 template <class Function>
@@ -113,7 +129,8 @@ auto RunOnce(const BlockingClient& client, std::string_view job, RunOnceOptions 
   return detail::RunJobOnce(client, job, options, std::move(function), cancel);
 }
 
-// Warns at compile time that `function` is a coroutine, which needs CoRunOnce.
+// Warns at compile time that `function` is a coroutine. RunOnce would release the lock before the
+// coroutine runs, so use CoRunOnce instead.
 template <detail::CallsCoroutine Function>
 [[deprecated(
     "RunOnce records success and releases the lock before a coroutine has run: use "

@@ -45,18 +45,19 @@ struct JobOptions {
   // What happens if a run is due while the job's previous run is still in progress, on any host. By
   // default, the new run is skipped.
   Overlap overlap = Overlap::kSkip;
-  // Which of the runs that were due during an outage start when the outage is over. By default,
-  // only the most recent run starts.
+  // Which runs the scheduler makes up for after an outage in which the job could not run. By
+  // default, it runs the job once, for the most recent scheduled time that was missed.
   Missed missed = Missed::kLatest;
-  // The maximum start delay, at most a day. Each job gets a fixed delay that is derived from its
-  // name, so that jobs with the same schedule do not all start at once. The delay does not change
-  // `JobRun::planned`.
+  // Delays the start of each run by up to this long, so that jobs with the same schedule do not all
+  // start at once. The limit is a day. The delay is derived from the job's name, so it is the same
+  // for every run of the job. The delay does not change `JobRun::planned`.
   std::chrono::seconds spread{0};
-  // The TTL of the job's lock, which is how long the lock outlives a host that crashes. The lock is
-  // extended automatically while the function runs, up to `max_run`.
+  // The TTL of the job's lock, which is how long the lock stays taken if the host crashes during a
+  // run. The lock is extended automatically while the function runs, up to `max_run`.
   std::chrono::milliseconds ttl = AcquireOptions{}.ttl;
-  // The longest time for which a run holds the job's lock. 0 means no limit, so a function that
-  // hangs blocks the job on all hosts. With Overlap::kAllow, a run holds no lock, so this only sets
+  // The longest time for which a run holds the job's lock. After that, the lock is lost even if the
+  // function is still running. 0 means no limit, so a function that hangs blocks the job on all
+  // hosts. If runs may overlap (Overlap::kAllow), a run holds no lock, and this option only sets
   // the time after which `JobRun::stop()` tells the function to end.
   std::chrono::milliseconds max_run{0};
   // How many times a failed run is retried, at most 100. The same host makes all attempts, and
@@ -72,7 +73,8 @@ struct JobOptions {
 // Describes the current run to a job's function. A JobRun is valid until the function returns.
 class JobRun {
  public:
-  // Creates a JobRun. The scheduler does that, so you need it only to test a job.
+  // Creates a JobRun. The scheduler creates one for each run, so you need this constructor only to
+  // call a job's function in a test.
   JobRun(std::chrono::sys_seconds planned, const Held& held, std::stop_token stop)
       : planned_(planned), held_(held), stop_(std::move(stop)) {}
 
@@ -80,14 +82,15 @@ class JobRun {
   std::chrono::sys_seconds planned() const { return planned_; }
 
   // Returns the fencing token of the job's lock. Send it with each write, so that your database can
-  // reject an earlier run.
+  // reject late writes from an earlier run.
   std::uint64_t fence() const { return held_.fence(); }
 
   // Returns a read-only view of the job's lock, which tells how much longer the lock is valid.
   const Held& held() const { return held_; }
 
-  // Returns a stop token that fires when the job should end: its lock is about to be lost, or the
-  // scheduler is stopping and has waited for `SchedulerOptions::patience`.
+  // Returns a stop token that fires when the job should end: either its lock is about to be lost,
+  // or the scheduler was asked to stop and the grace period for running jobs
+  // (`SchedulerOptions::patience`) is over.
   std::stop_token stop() const { return stop_; }
 
  private:
@@ -104,9 +107,9 @@ struct JobEvent {
     kRan,        // The function returned success.
     kFailed,     // The function returned an error, or threw an exception.
     kLost,       // The function ran, but its lock was lost before it returned.
-    kElsewhere,  // Another host has run the job, or the job is paused.
-    kSkipped,    // The previous run of the job is still in progress.
-    kNotRun,     // The run was missed, or it is unknown whether it took place: see `gap`.
+    kElsewhere,  // The job did not run here, because another host ran it or it is paused.
+    kSkipped,    // The run was skipped, because the job's previous run was still in progress.
+    kNotRun,     // The run was missed, or it is unknown whether any host has run it.
   };
   // Whether this host ran the job, and with what result.
   Kind kind = Kind::kRan;
@@ -114,16 +117,18 @@ struct JobEvent {
   std::string_view job = {};
   // The time for which the run was scheduled.
   std::chrono::sys_seconds planned{};
-  // Whether the run was catching up on a scheduled time that had been missed.
+  // Whether this run made up for a scheduled time that had been missed, for example in an outage.
   bool late = false;
   // OK if `kind` is kRan. Otherwise, the reason why the run failed or did not take place here.
   absl::Status status = {};
   // The fencing token of the run, or 0 if the function did not run on this host.
   std::uint64_t fence = 0;
-  // How long the function ran.
+  // How long the job's function ran on this host, including any retries and the pauses between
+  // them.
   std::chrono::nanoseconds took{0};
-  // The consecutive scheduled times for which no run is recorded, if the event reports such a gap.
-  // One event covers the whole gap, and `planned` is its last time.
+  // Set if the event reports that the job has no recorded run for one or more consecutive scheduled
+  // times, for example after an outage. One event covers that whole range of times, and `planned`
+  // is the last of them.
   std::optional<JobRecord::Gap> gap = {};
 };
 
@@ -136,32 +141,38 @@ struct SchedulerOptions {
   // How long running jobs may continue after the scheduler is asked to stop, before JobRun::stop()
   // tells them to end. The default is below the 30 s after which Kubernetes kills a pod.
   std::chrono::milliseconds patience{25'000};
-  // A callback that receives the outcome of each scheduled run. If the job ran on this host, it is
-  // called on the job's thread. Otherwise it is called on the thread of Run(), which it should not
-  // block. Calls may overlap, and must not throw.
+  // A callback that receives the outcome of each scheduled run. If the job ran on this host, the
+  // callback is called on the job's thread. Otherwise it is called on the thread of
+  // `Scheduler::Run`, and should return quickly. It may be called on several threads at once, and
+  // must not throw.
   std::function<void(const JobEvent&)> on_event = {};
-  // A callback that receives messages for your log. They say that a run has to wait, that a
-  // schedule was registered, that a job is blocked, or that this host does not run a job because
-  // another host has registered a different schedule. `job` is empty if the message concerns all
-  // jobs. The callback runs on the thread of Run(), which it should not block, and must not throw.
-  std::function<void(std::string_view job, std::string_view text)> on_notice = {};
-  // How many jobs may run at the same time on this host, or 0 for no limit. Further runs wait,
-  // unless another host takes them.
-  std::size_t max_running = 0;
-  // A name for the place where the jobs are defined, which lets Holdfast recognize deleted jobs. It
-  // plays the role of the path of a jobs file. If it is set, a job is retired, so that it causes no
-  // more alerts, in two cases:
-  //   - You call Remove().
-  //   - The next scheduler with this `source` on this host lacks the job, but has another job in
-  //     common with this scheduler.
+  // A callback that receives the scheduler's messages for your log. `job` is the job's name, or is
+  // empty if the message concerns all jobs. The callback runs on the thread of `Scheduler::Run`, so
+  // it should return quickly, and it must not throw.
   //
-  // A retired job does not catch up on missed runs if it is added again, so add all jobs before you
-  // call Run().
+  // The messages report that a run has to wait, that a schedule was stored in Redis, that a job is
+  // blocked, or that this host does not run a job because another host has stored a different
+  // schedule for it.
+  std::function<void(std::string_view job, std::string_view text)> on_notice = {};
+  // How many jobs may run at the same time on this host, or 0 for no limit. At the limit, a run
+  // that becomes due waits until another run has ended, and another host may take it in the
+  // meantime.
+  std::size_t max_running = 0;
+  // A name for the place where your jobs are defined, such as the name of your program. Set it so
+  // that Holdfast can tell when you have deleted a job. Holdfast then retires the job, which means
+  // that the job is no longer reported as overdue. That happens in two cases:
+  //   - You call `Scheduler::Remove` for the job.
+  //   - A later scheduler on the same host, with the same `source`, does not have the job. To count
+  //     as this scheduler's successor, it must have at least one of this scheduler's other jobs.
+  //
+  // Add all jobs before you call `Scheduler::Run`. Otherwise a job may be retired before you add
+  // it, and it then does not make up for missed runs.
   std::string source = {};
-  // A name that is shared by all schedulers that should have the same jobs, such as the name of
-  // your service, of up to 64 bytes. With it, a deleted job is retired, and so causes no alerts,
-  // even if the new version of your service runs on other hosts. Without `source` and `group`, jobs
-  // are never retired automatically.
+  // A name for all schedulers that should have the same jobs, such as the name of your service. It
+  // has at most 64 bytes. Set it so that Holdfast can tell when a new version of your service has
+  // deleted a job, even if that version runs on other hosts. Holdfast then retires the job, which
+  // means that the job is no longer reported as overdue. If you set neither `group` nor `source`,
+  // jobs are never retired automatically.
   std::string group = {};
 };
 
@@ -171,33 +182,37 @@ struct JobStats {
   std::uint64_t ran = 0;        // The runs whose function returned success.
   std::uint64_t failed = 0;     // The runs whose function returned an error or threw.
   std::uint64_t lost = 0;       // The runs that lost their lock before the function returned.
-  std::uint64_t elsewhere = 0;  // The runs that another host took, or that fell into a pause.
+  std::uint64_t elsewhere = 0;  // The runs that another host took, or that were due while paused.
   std::uint64_t skipped = 0;    // The runs skipped because the previous one was in progress.
-  std::uint64_t not_run = 0;    // The events that reported missed runs or an unknown outcome.
-  std::uint64_t late = 0;       // The catch-up runs among `ran`, `failed` and `lost`.
+  std::uint64_t not_run = 0;    // How often runs were reported as missed or of unknown outcome.
+  std::uint64_t late = 0;       // The runs on this host that made up for a missed time.
 };
 
-// Returns a scheduler's counters in Prometheus' text exposition format. The metrics are
-// holdfast_scheduler_runs_total, with the labels `job_name` and `result`, and
-// holdfast_scheduler_late_total, with `job_name`. The deprecated holdfast_job_runs_total and
-// holdfast_job_late_total have the same numbers with the label `job`, which Prometheus renames to
-// `exported_job`.
+// Formats the result of `Scheduler::GetStats` in the text exposition format of Prometheus. The text
+// has these metrics:
+//   - holdfast_scheduler_runs_total, with the labels `job_name` and `result`.
+//   - holdfast_scheduler_late_total, with the label `job_name`.
+//   - holdfast_job_runs_total and holdfast_job_late_total, which are deprecated. They have the same
+//     values, but name the job in the label `job`, which Prometheus renames to `exported_job`.
 //
-// `labels` is added to each sample, as in the PrometheusText of holdfast/stats.h. In a job's name,
-// invalid UTF-8 becomes \xNN, and a literal \x becomes \x5cx.
+// `labels` has extra labels for each sample, such as `service="shop"`. In a job's name, invalid
+// UTF-8 becomes \xNN, and a literal \x becomes \x5cx.
 std::string PrometheusText(const std::vector<JobStats>& stats, std::string_view labels = {});
 
 // Runs functions on a schedule, so that each run takes place on only one host. Each run gets a
 // thread of its own. The schedulers store each job's schedule in Redis. If hosts have different
-// schedules for a job, the one that was added last applies, and the other hosts do not run the job.
+// schedules for a job, the schedule that was added last applies, and hosts with another schedule do
+// not run the job.
 //
 // Threads: all members may be called from any thread.
 // Signals: the thread of a run has the signal mask of the thread that called Run() or Start(), so
 //   processes that a job starts inherit that mask.
-// Destruction: calls Stop(). A job or a callback must not destroy its scheduler.
+// Destruction: the destructor calls Stop(), which waits for the running jobs. So a job or a
+//   callback must not destroy its own scheduler.
 class Scheduler {
  public:
-  // Creates a scheduler without jobs. Add them, and then call Run() or Start().
+  // Creates a scheduler that has no jobs yet. Call Add() for each job, and then call Run() or
+  // Start().
   explicit Scheduler(BlockingClient client, SchedulerOptions options = {});
 
   // Calls Stop(), and so waits for the running jobs.
@@ -210,12 +225,12 @@ class Scheduler {
 
   // Adds a job that calls `function` at the given times. You may add jobs while the scheduler is
   // running. `function` takes a `const JobRun&` or no arguments, and returns void or absl::Status.
-  // An exception counts as a failure of the job. Two runs never overlap, unless a lock was lost or
-  // JobOptions::overlap allows it.
+  // An exception counts as a failure of the job. Two runs of the job never overlap, unless a lock
+  // was lost or JobOptions::overlap allows it.
   // Errors: kInvalidArgument if the name is invalid or taken, or an option is out of bounds.
-  // Limits: a job whose `ttl` is above the client's `max_ttl` is accepted, but each of its runs
-  //   ends as kNotRun. `on_notice` gets one warning about that. Without that callback, Add prints
-  //   the warning on stderr.
+  // Limits: if `options.ttl` exceeds `ClientOptions::max_ttl`, Add succeeds, but the job never
+  //   runs, and each scheduled run is reported as kNotRun. One warning about this goes to
+  //   `SchedulerOptions::on_notice`, or to stderr if that callback is not set.
   template <class Function>
   absl::Status Add(const std::string& job, CronTimes times, Function function,
                    JobOptions options = {}) {
@@ -224,30 +239,37 @@ class Scheduler {
   }
 
   // Removes a job from this scheduler, and returns false if there is no such job. A run in progress
-  // continues. To change a job, remove it and add it again. If no other host has the job, it must
-  // be retired so that it causes no alerts: see `SchedulerOptions::source` and `Client::RetireJob`.
+  // continues. To change a job, remove it and add it again.
+  //
+  // The job's schedule stays in Redis, so the job is reported as overdue if no other host runs it.
+  // To prevent that, call `Client::RetireJob`, or set `SchedulerOptions::source` so that Remove
+  // retires the job for you.
   bool Remove(std::string_view job);
 
-  // Runs the jobs, and blocks until a stop request on `stop`.
+  // Runs the jobs at their scheduled times, and blocks until you request a stop through `stop`.
   // Errors: kFailedPrecondition if the scheduler is already running, or if its client was created
   //   before a fork. kResourceExhausted if no file descriptor is available.
   // Cancellation: after the stop request, Run starts no more jobs, waits for the running functions,
   //   and returns OK. A function that ignores JobRun::stop() delays the return.
   absl::Status Run(std::stop_token stop);
 
-  // Calls Run() on a background thread, and returns at once. That thread has all signals blocked.
-  // Errors: those of Run(), and kResourceExhausted if no thread is available.
+  // Starts to run the jobs at their scheduled times, and returns at once. The scheduler runs on a
+  // background thread, which has all signals blocked, until you call Stop().
+  // Errors: kFailedPrecondition if the scheduler is already running, or if its client was created
+  //   before a fork. kResourceExhausted if no thread or file descriptor is available.
   absl::Status Start();
 
-  // Stops the scheduler that Start() started, and waits for the running jobs. This has the same
-  // effect as a stop request to Run(). Returns the result of Run(), or OK if the scheduler was not
-  // started. You may call Start() again afterwards.
-  // Errors: kFailedPrecondition if a job or a callback of the started scheduler calls Stop(),
-  //   because it cannot wait for itself. The scheduler stops even then.
-  // Threads: do not call Stop() in a callback of the client.
+  // Stops the scheduler that Start() started, and waits for the running jobs. As with a stop
+  // request to Run(), no more jobs start, and JobRun::stop() fires after
+  // `SchedulerOptions::patience`. Returns the result of the background call of Run(), or OK if the
+  // scheduler was not started. You may call Start() again afterwards.
+  // Errors: kFailedPrecondition if one of the scheduler's own jobs or callbacks calls Stop(),
+  //   because the caller cannot wait for itself. The scheduler stops even in that case.
+  // Threads: do not call Stop() in a callback that the BlockingClient runs, such as an observer.
   absl::Status Stop();
 
-  // Returns the counters of all jobs, in the order in which the jobs were added.
+  // Returns for each job how many runs have succeeded, failed, were skipped and so on, as this host
+  // saw them. The jobs are in the order in which they were added.
   std::vector<JobStats> GetStats() const;
 
  private:

@@ -24,16 +24,18 @@ namespace holdfast {
 
 // A distributed read-write lock that works with std::shared_lock and std::unique_lock. It locks one
 // name or several, for many readers or one writer. A Mutex of the same name counts as a writer.
-// While a writer waits, new readers wait behind it. Each reading thread has its own read lock,
-// which can be lost while it is held: see `lost()` and `fence()`.
+// While a writer waits, new readers wait behind it. Each reading thread has its own read lock, and
+// any of these locks can be lost while it is held. So long work should stop when `lost()` fires,
+// and a writer should send its fencing token (`fence()`) with each write.
 //
 // Threads: any member except the destructor may be called from any thread. As with
 //   std::shared_mutex, a thread must itself unlock what it has locked.
-// Order: if several threads want to write through the same object, only one of them waits in the
-//   lock's queue in Redis, so readers may overtake the others.
+// Order: if several threads want to write through the same SharedMutex object, only one of them at
+//   a time waits in the lock's queue in Redis. Readers that arrive later may overtake the remaining
+//   writers.
 // Limits: a SharedMutex is not recursive. A thread that holds it and locks it again, as a reader or
 //   a writer, fails with kFailedPrecondition.
-// Destruction: as for Mutex.
+// Destruction: as with a Mutex, the destructor releases any held lock in the background.
 // Exceptions: only LockError from lock() and lock_shared(), and std::bad_alloc.
 class SharedMutex {
  public:
@@ -42,7 +44,8 @@ class SharedMutex {
   SharedMutex(BlockingClient client, Names names, MutexOptions options = {});
 
   // Acquires the lock as its only writer. Waits without a limit.
-  // Errors: throws LockError if waiting cannot help, as `Mutex::lock` does.
+  // Errors: throws LockError for an error that waiting cannot fix, such as missing ACL permissions.
+  //   `Mutex::lock` lists these errors.
   void lock();
 
   // Tries once to acquire the lock as its only writer, and returns whether that succeeded.
@@ -60,12 +63,13 @@ class SharedMutex {
     return CheckNotHeld().ok() && NoteWriter(writer_.try_lock_until(deadline));
   }
 
-  // Releases the writer's lock, and leaves the result in `status()`. As in Mutex, it does not check
-  // which thread calls it.
+  // Releases the write lock. Afterwards, `status()` tells whether the release succeeded. unlock()
+  // does not check that the calling thread is the thread that locked the SharedMutex.
   void unlock() noexcept;
 
   // Acquires the lock as one of many readers. Waits without a limit.
-  // Errors: throws LockError if waiting cannot help, as `Mutex::lock` does.
+  // Errors: throws LockError for an error that waiting cannot fix, such as missing ACL permissions.
+  //   `Mutex::lock` lists these errors.
   void lock_shared();
 
   // Tries once to acquire the lock as a reader, and returns whether that succeeded.
@@ -85,35 +89,38 @@ class SharedMutex {
     return deadline > now ? try_lock_shared_for(deadline - now) : try_lock_shared();
   }
 
-  // Releases the calling thread's read lock, and leaves the result in `status()`. If the thread
-  // holds none, nothing is released, and `status()` is kFailedPrecondition.
+  // Releases the calling thread's read lock. Afterwards, `status()` tells whether the release
+  // succeeded. If the thread holds no read lock, nothing is released, and `status()` is
+  // kFailedPrecondition.
   void unlock_shared() noexcept;
 
-  // Makes the writer a reader, with no gap in which another writer could take the lock. Finish all
-  // writes first.
-  // Errors: `status()` has the result of `Lock::Downgrade`. Call unlock_shared() later even if the
-  //   downgrade failed. If the thread is not the writer, nothing changes, and `status()` is
-  //   kFailedPrecondition.
+  // Turns the calling thread's write lock into a read lock, with no gap in which another writer
+  // could take the lock. Complete all your writes before the call.
+  // Errors: afterwards, `status()` tells whether the change succeeded, with the errors of
+  //   `Lock::Downgrade`. Even if it failed, you must later call unlock_shared(). If the thread is
+  //   not the writer, nothing changes, and `status()` is kFailedPrecondition.
   //
   //   writing.release()->unlock_and_lock_shared();
   //   std::shared_lock reading(prices, std::adopt_lock);
   void unlock_and_lock_shared();
 
-  // Returns the result of the last lock or unlock call of any thread. Another thread may overwrite
-  // that result, so threads that share the object should check `lost()` before unlocking instead.
+  // Returns the result of the most recent call that locked or unlocked this object, on any thread.
+  // If several threads share the object, the result may therefore belong to another thread's call.
+  // To find out whether its own lock was lost, a thread should check `lost()` before it unlocks.
   absl::Status status() const { return writer_.status(); }
 
-  // Returns a stop token that fires when the lock is lost or about to expire. It refers to the
-  // calling thread's read lock if there is one, and otherwise to the writer's lock. If neither is
-  // held, the token has already fired.
+  // Returns a stop token that fires when the lock is lost or about to expire. This applies to the
+  // calling thread's read lock if it has one, and otherwise to this object's write lock. If neither
+  // is held, the token has already fired.
   std::stop_token lost() const;
 
-  // Returns the fencing token of the calling thread's read lock if there is one, and otherwise that
-  // of the writer's lock. Returns 0 if neither is held.
+  // Returns the fencing token of the calling thread's read lock if the thread has a read lock, and
+  // otherwise the token of this object's write lock. Returns 0 if neither is held.
   std::uint64_t fence() const;
 
-  // Returns how much longer the lock is certain to be held. It refers to the calling thread's read
-  // lock if there is one, and otherwise to the writer's lock. Returns 0 if neither is held.
+  // Returns how much longer the lock is certain to be held. This applies to the calling thread's
+  // read lock if it has one, and otherwise to this object's write lock. Returns 0 if neither is
+  // held.
   std::chrono::nanoseconds valid_for() const;
 
  private:

@@ -16,7 +16,7 @@ class SharedGrantTest : public ::testing::Test {
   using Section = std::function<void(const Held&)>;
   using Result = std::future<absl::Status>;
 
-  static constexpr std::chrono::milliseconds kTtl{2'000};
+  static constexpr std::chrono::milliseconds kTtl{6'000};
   static constexpr SharedGrantOptions kOptions = {.ttl = kTtl, .wait = kPatience};
 
   BlockingClient NewProcess() const {
@@ -40,7 +40,7 @@ class SharedGrantTest : public ::testing::Test {
     return [this](const Held& held) { fences_.push_back(held.fence()); };
   }
 
-  bool IsLockTaken() const { return IsHeldByOther(other_.Acquire("a", {.ttl = kTtl}).status()); }
+  absl::Status TryLock() const { return other_.Acquire("a", {.ttl = kTtl}).status(); }
 
   RedisServer server_;
   const BlockingClient other_ = NewProcess();
@@ -65,7 +65,7 @@ TEST_F(SharedGrantTest, SixteenSectionsShareAGrantAndThenAnotherProcessGetsItsTu
   using ::testing::_, ::testing::Pair;
   EXPECT_THAT(sections_by_fence, ElementsAre(Pair(_, 16), Pair(_, 1), Pair(_, 4)));
   EXPECT_TRUE(std::ranges::is_sorted(fences_));
-  EXPECT_FALSE(IsLockTaken());
+  EXPECT_THAT(TryLock(), IsOk());
 }
 
 TEST_F(SharedGrantTest, TheLockIsExtendedDuringALongSection) {
@@ -73,7 +73,7 @@ TEST_F(SharedGrantTest, TheLockIsExtendedDuringALongSection) {
     const auto expiry = std::chrono::steady_clock::now() + kTtl;
     EXPECT_TRUE(Eventually([&] { return std::chrono::steady_clock::now() > expiry; }));
     EXPECT_FALSE(held.lost().stop_requested());
-    EXPECT_TRUE(IsLockTaken());
+    EXPECT_TRUE(IsHeldByOther(TryLock()));
   };
   EXPECT_THAT(grant_.Run(section), IsOk());
 }
@@ -86,7 +86,7 @@ TEST_F(SharedGrantTest, AnExceptionReachesItsCallerAndTheNextThreadGoesOn) {
   };
   EXPECT_THROW(grant_.Run(throwing).IgnoreError(), std::runtime_error);
   EXPECT_THAT(next.get(), IsOk());
-  EXPECT_FALSE(IsLockTaken());
+  EXPECT_THAT(TryLock(), IsOk());
 }
 
 TEST_F(SharedGrantTest, ABrokenLockIsReportedAndTheNextThreadWaitsForTheNewHolder) {
@@ -120,6 +120,16 @@ TEST_F(SharedGrantTest, ASectionDoesNotRunWithoutTheLock) {
   SharedGrant impatient(other_, "a", {.ttl = kTtl, .wait = std::chrono::milliseconds(0)});
   EXPECT_TRUE(IsHeldByOther(impatient.Run(RecordFence())));
   EXPECT_THAT(fences_, IsEmpty());
+}
+
+TEST_F(SharedGrantTest, TheWaitAlsoEndsBehindAnotherThread) {
+  SharedGrant grant(NewProcess(), "a", {.ttl = kTtl, .wait = std::chrono::seconds(2)});
+  const auto outlasts_the_wait = [&](const Held& /*held*/) {
+    EXPECT_TRUE(IsHeldByOther(Start(grant, RecordFence()).get()));
+  };
+  EXPECT_THAT(grant.Run(outlasts_the_wait), IsOk());
+  EXPECT_THAT(fences_, IsEmpty());
+  EXPECT_THAT(TryLock(), IsOk());
 }
 
 TEST_F(SharedGrantTest, NoSectionsOverlapWhileTheServerRestartsWithAndWithoutItsData) {

@@ -22,6 +22,14 @@ function(read_files prefix)
   set(names ${names} PARENT_SCOPE)
 endfunction()
 
+# Sets `result` to the initializer of a char array with this text. Compilers limit string literals to 65,536 bytes.
+function(to_characters result text)
+  string(HEX "${text}" digits)
+  string(REGEX REPLACE ".." "'\\\\x\\0'," characters "${digits}")
+  string(REPLACE "'\\x0a'," "'\\n',\n" characters "${characters}")
+  set(${result} "${characters}" PARENT_SCOPE)
+endfunction()
+
 # Appends the definition of a Script to `code`, and adds its SHA-1 to the hash `all`.
 function(define_script variable name text wrapped)
   while(text MATCHES "-- include ([a-z_]+)\n")
@@ -35,7 +43,9 @@ function(define_script variable name text wrapped)
   string(SUBSTRING "${text}" 1 -1 text)
   string(SHA1 sha1 "${text}")
   string(SHA1 all "${all}${sha1}")
-  string(APPEND code "\nconst Script ${variable} = {\"${name}\", \"${sha1}\", R\"lua(${text})lua\", ${wrapped}};\n")
+  to_characters(characters "${text}")
+  string(APPEND code "\nconstexpr char ${variable}Text[] = {\n${characters}};\n"
+    "const Script ${variable} = {\"${name}\", \"${sha1}\", {${variable}Text, sizeof ${variable}Text}, ${wrapped}};\n")
   set(all "${all}" PARENT_SCOPE)
   set(addresses "${addresses}&${variable}, " PARENT_SCOPE)
   set(code "${code}" PARENT_SCOPE)

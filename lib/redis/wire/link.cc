@@ -336,12 +336,14 @@ bool Link::ShouldPausePushes() {
   if (time_in_handlers < *options_.push_time_slice) return false;
   if (are_pushes_paused_) return true;
   are_pushes_paused_ = true;
+  SetAwaited(false);  // Otherwise the unread data would keep the loop from sleeping.
   // One turn of the loop would be too short, because an extension takes several.
   push_timer_.expires_after(
       std::min<core::nanoseconds>(time_in_handlers / kHandlerTimePerPause, kLongestPushPause));
   push_timer_.async_wait([self = shared_from_this()](asio::error_code error) {
     if (error || self->phase_ == Phase::kEnded) return;
     self->are_pushes_paused_ = false;
+    self->SetAwaited(true);
     self->DeliverReplies({});
     self->FailIfTlsHasEnded();
   });

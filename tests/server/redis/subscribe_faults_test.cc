@@ -155,6 +155,28 @@ TEST_F(SubscribeFaultsTest, ASlowHandlerDoesNotLoseTheConnection) {
   EXPECT_EQ(ear.gaps(), 0);
 }
 
+// After a slow handler, the client pauses its messages for some milliseconds.
+TEST_F(SubscribeFaultsTest, TheLoopSleepsWhileMessagesArePaused) {
+  asio::io_context io;
+  const Redis redis = Redis::Create(io.get_executor(), OptionsFor(server_.url())).value();
+  int messages = 0;
+  const auto slow_at_first = [&](const Message&) {
+    if (++messages > 1) return;
+    server_.Command({"PUBLISH", "a", "waits in the socket"});
+    const auto end = std::chrono::steady_clock::now() + 700ms;
+    while (std::chrono::steady_clock::now() < end) Yield();
+  };
+  std::optional<Subscription> subscription;
+  redis.Subscribe("a", slow_at_first, [&](absl::StatusOr<Subscription> subscribed) {
+    subscription.emplace(std::move(subscribed).value());
+  });
+  while (!subscription) ASSERT_GT(io.run_one_for(kPatience), 0);
+  server_.Command({"PUBLISH", "a", "first"});
+  int handlers = 0;
+  for (; messages < 2; ++handlers) ASSERT_GT(io.run_one_for(kPatience), 0);
+  EXPECT_LT(handlers, 50);
+}
+
 TEST_F(SubscribeFaultsTest, AnUnreachableServerFailsInTime) {
   server_.Kill();
   RedisOnThread redis(Impatient(server_.url()));

@@ -112,23 +112,49 @@ void ClusterCommand::OnReplies(absl::StatusOr<wire::Replies> replies) {
 
 void ClusterCommand::OnAnswer(wire::Replies replies) {
   const Reply* redirect = target_.node.empty() ? FindRedirect(replies) : nullptr;
-  if (redirect != nullptr && IsOfAScript(*redirect)) redirect = nullptr;
   if (redirect == nullptr) return Finish(std::move(replies));
+  if (!IsScript()) return OnRedirect(*redirect);
+  // A script that has ended with an error of its own was executed.
+  const std::string_view error = redirect->text();
+  const bool is_own_error = core::ReadScriptRedirect(error).kind == core::Redirect::Kind::kNone;
+  if (is_own_error) return Finish(std::move(replies));
+  if (core::ClusterRoute::NeedsConfirmation(error, address_, cluster_->map->topology())) {
+    return ConfirmRedirect(std::move(replies));
+  }
+  OnRedirect(*redirect);
+}
+
+// Asks the same node for the script's first key. Unless the node redirects that command too, the
+// script's replies are the result.
+void ClusterCommand::ConfirmRedirect(wire::Replies of_script) {
+  constexpr std::size_t kFirstKey = 3;  // It follows the command, the script and the key count.
+  const Command& script = request_.commands.front();
+  if (!target_.slot || script.size() <= kFirstKey) return Finish(std::move(of_script));
+  wire::CommandBatch unit = {.deadline = request_.deadline};
+  Command("EXISTS", script.word(kFirstKey)).AppendTo(unit.bytes);
+  unit.waiter.done = [self = shared_from_this(), of_script = std::move(of_script)](
+                         const absl::StatusOr<wire::Replies>& replies) mutable {
+    const bool is_confirmed = replies.ok() && IsRedirect(replies->front());
+    if (!is_confirmed) return self->Finish(std::move(of_script));
+    self->OnRedirect(replies->front());
+  };
+  cluster_->nodes->Send(address_, std::move(unit));
+}
+
+void ClusterCommand::OnRedirect(const Reply& redirect) {
   const bool malformed =
-      core::ReadRedirect(redirect->text()).kind == core::Redirect::Kind::kMalformed;
+      core::ReadRedirect(redirect.text()).kind == core::Redirect::Kind::kMalformed;
   if (replica_ && !malformed) {
     target_.or_replica = false;
     return SendToOwner();
   }
-  Do(route_.OnError(redirect->text(), address_, cluster_->map->topology(), net::Now()));
+  Do(route_.OnError(redirect.text(), address_, cluster_->map->topology(), net::Now()));
 }
 
-// Whether a script itself ended with this error, and so was executed.
-bool ClusterCommand::IsOfAScript(const Reply& error) const {
+bool ClusterCommand::IsScript() const {
   if (request_.commands.size() != 1) return false;
   const std::string name = request_.commands.front().name();
-  if (!name.starts_with("EVAL") && !name.starts_with("FCALL")) return false;
-  return core::ReadScriptRedirect(error.text()).kind == core::Redirect::Kind::kNone;
+  return name.starts_with("EVAL") || name.starts_with("FCALL");
 }
 
 void ClusterCommand::OnFailure(const absl::Status& status) {

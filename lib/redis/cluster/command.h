@@ -50,7 +50,9 @@ class ClusterCommand final : public std::enable_shared_from_this<ClusterCommand>
   void SendTo(const core::NodeAddress& address, bool asking);
   void OnReplies(absl::StatusOr<wire::Replies> replies);
   void OnAnswer(wire::Replies replies);
-  bool IsOfAScript(const Reply& error) const;
+  void ConfirmRedirect(wire::Replies of_script);
+  void OnRedirect(const Reply& redirect);
+  bool IsScript() const;
   void OnFailure(const absl::Status& status);
   bool MayGoElsewhere(const absl::Status& status) const;
 

@@ -92,6 +92,13 @@ TEST_F(ClusterRouteTest, AskIsFollowedToAMasterThatNoTopologyLists) {
   EXPECT_EQ(follow.moved_slot, std::nullopt);
 }
 
+TEST_F(ClusterRouteTest, OnlyAnAskToAnUnlistedAddressMustBeConfirmedIfAScriptGotIt) {
+  EXPECT_TRUE(ClusterRoute::NeedsConfirmation("ASK 5 new:3", kA, topology_));
+  EXPECT_TRUE(ClusterRoute::NeedsConfirmation("ASK 5 :3", kA, topology_));
+  EXPECT_FALSE(ClusterRoute::NeedsConfirmation("ASK 5 b:2", kA, topology_));
+  EXPECT_FALSE(ClusterRoute::NeedsConfirmation("MOVED 5 new:3", kA, topology_));
+}
+
 TEST_F(ClusterRouteTest, AnAddressThatStaysOutsideIsAViolationOfTheProtocol) {
   EXPECT_EQ(Error("MOVED 5 evil:3").step, Step::kRefresh);
   const RouteAction action = Refreshed();

@@ -22,7 +22,18 @@ absl::Status ProtocolError(const NodeAddress& from, const std::string& what) {
   return absl::InternalError("protocol error from " + from.name() + ": " + what);
 }
 
+NodeAddress TargetOf(const Redirect& redirect, const NodeAddress& from) {
+  return {redirect.host.empty() ? from.host : redirect.host, redirect.port};
+}
+
 }  // namespace
+
+bool ClusterRoute::NeedsConfirmation(std::string_view error, const NodeAddress& from,
+                                     const Topology& topology) {
+  // MOVED is followed only to an address that a topology lists.
+  const Redirect redirect = ReadRedirect(error);
+  return redirect.kind == Redirect::Kind::kAsk && !topology.Contains(TargetOf(redirect, from));
+}
 
 RouteAction ClusterRoute::OnError(std::string_view error, const NodeAddress& from,
                                   const Topology& topology, TimePoint now) {
@@ -33,8 +44,7 @@ RouteAction ClusterRoute::OnError(std::string_view error, const NodeAddress& fro
   }
   last_ = "because of " + from.name() + ": " + Printable(error);
   if (redirect.kind == Redirect::Kind::kMoved || redirect.kind == Redirect::Kind::kAsk) {
-    last_ = "to " +
-            NodeAddress{redirect.host.empty() ? from.host : redirect.host, redirect.port}.name();
+    last_ = "to " + TargetOf(redirect, from).name();
   }
   if (now >= deadline_) return OutOfTime();
   switch (redirect.kind) {
@@ -95,7 +105,7 @@ RouteAction ClusterRoute::Follow(const Redirect& redirect, const NodeAddress& fr
   if (redirect.host == kUnknownHost || redirect.port == 0) return Refresh(AfterRefresh::kSend);
   const bool moved = redirect.kind == Redirect::Kind::kMoved;
   follow_ = {.step = Step::kSendTo, .asking = !moved};
-  follow_.address = {redirect.host.empty() ? from.host : redirect.host, redirect.port};
+  follow_.address = TargetOf(redirect, from);
   // ASK may lead to a master without slots, which no topology lists. The new connection checks that
   // this server belongs to the cluster (C1).
   if (!moved) return follow_;

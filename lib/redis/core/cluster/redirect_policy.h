@@ -52,6 +52,12 @@ class ClusterRoute {
   RouteAction OnError(std::string_view error, const NodeAddress& from, const Topology& topology,
                       TimePoint now);
 
+  // Whether the client may act on this error of a script only if the node gives the same answer to
+  // a plain command. A script can return any text, and must not lead the client, with its password,
+  // to a server that is not known to belong to the cluster.
+  static bool NeedsConfirmation(std::string_view error, const NodeAddress& from,
+                                const Topology& topology);
+
   // Nothing of the command was written: its node cannot be reached, or its slot has no owner.
   RouteAction OnNotWritten(const absl::Status& cause, TimePoint now);
 

@@ -179,6 +179,18 @@ TEST_F(SlotTest, ANewMasterIsFoundByItsFirstSlot) {
   EXPECT_EQ(Do({"SET", Key("new"), "3"}), "OK");
   EXPECT_EQ(Do({"GET", Key("new")}), "3");
   EXPECT_EQ(fresh.Command({"CLUSTER", "COUNTKEYSINSLOT", slot}), "1");
+  EXPECT_EQ(Do({"EVAL", "return redis.call('GET', KEYS[1])", 1, Key("new")}), "3");
+}
+
+// The client would log in there, with its password.
+TEST_F(SlotTest, AScriptCannotLeadTheClientToAStranger) {
+  SetKeys();
+  ScriptedPeer stranger([](const Received&) { return Answer{"+OK\r\n", false}; });
+  const std::string error = "ASK " + std::to_string(kSlot) + " " + stranger.address();
+  constexpr char kScript[] = "return redis.error_reply(ARGV[1])";
+  EXPECT_THAT(Do({"EVAL", kScript, 1, Key("any"), error}), HasSubstr(error));
+  EXPECT_THAT(Do({"EVAL", kScript, 0, error}), HasSubstr(error));
+  EXPECT_EQ(stranger.connections(), 0);
 }
 
 }  // namespace

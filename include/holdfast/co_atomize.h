@@ -87,17 +87,32 @@ struct Awaiting<Client> {
 
 }  // namespace detail
 
+// The function object that CoAtomize returns for standalone Asio. Each call acquires a lock, awaits
+// your coroutine function, and releases the lock. BasicCoAtomized describes the call.
+template <class Function, class Channel>
+class CoAtomized : public BasicCoAtomized<Function, Channel, Client> {
+ public:
+  // Wraps the coroutine `function` so that it runs under a lock. You do not normally need this
+  // constructor: call CoAtomize, which deduces the template arguments.
+  CoAtomized(Client client, Channel channel, const AcquireOptions& options, Function function,
+             bool release_in_background = false)
+      : CoAtomized::BasicCoAtomized(std::move(client), std::move(channel), options,
+                                    std::move(function), release_in_background) {}
+};
+
 // Wraps the coroutine `function` so that each call acquires the lock named `options.channel`,
 // awaits `function`, and releases the lock. `function` must return an asio::awaitable.
 //
 // Awaiting a call of the wrapper yields an absl::Status or absl::StatusOr with the function's
 // result, or with an error if the lock could not be acquired or was lost. If you cancel a call that
-// is waiting for the lock, it ends with kCancelled (see `CoAtomized`).
+// is waiting for the lock, it ends with kCancelled (see `BasicCoAtomized`).
 template <class Function>
 [[nodiscard("call and await the result to run the function")]] auto CoAtomize(
     Client client, AtomizeOptions options, Function function) {
-  return detail::MakeCoAtomized(std::move(client), detail::FixedChannel{std::move(options.channel)},
-                                options, std::move(function));
+  using Result = CoAtomized<Function, detail::FixedChannel>;
+  return detail::MakeCoAtomized<Result>(std::move(client),
+                                        detail::FixedChannel{std::move(options.channel)}, options,
+                                        std::move(function));
 }
 
 // Wraps the coroutine `function` so that each call runs under a lock whose name depends on the
@@ -106,13 +121,15 @@ template <class Function>
 //
 // Awaiting a call of the wrapper yields an absl::Status or absl::StatusOr with the function's
 // result, or with an error if the lock could not be acquired or was lost. If you cancel a call that
-// is waiting for the lock, it ends with kCancelled (see `CoAtomized`).
+// is waiting for the lock, it ends with kCancelled (see `BasicCoAtomized`).
 template <class Channel, class Function>
 [[nodiscard("call and await the result to run the function")]] auto CoAtomize(Client client,
                                                                               Channel channel,
                                                                               AtomizeLimits limits,
                                                                               Function function) {
-  return detail::MakeCoAtomized(std::move(client), std::move(channel), limits, std::move(function));
+  using Result = CoAtomized<Function, Channel>;
+  return detail::MakeCoAtomized<Result>(std::move(client), std::move(channel), limits,
+                                        std::move(function));
 }
 
 }  // namespace holdfast

@@ -20,8 +20,6 @@
 
 namespace holdfast {
 
-class Client;
-
 namespace detail {
 
 // What RunHeld needs of a client and of its Asio. Each of the two headers specializes it.
@@ -88,17 +86,17 @@ typename Asio::template Awaitable<ResultOf<R>> RunHeld(std::shared_ptr<const Sta
 }  // namespace detail
 
 // The function object that CoAtomize returns. Each call acquires a lock, awaits your coroutine
-// function, and releases the lock. Copies are cheap, and share your function. `AnyClient` is Client
-// for standalone Asio, or BoostClient for Boost.Asio.
-// Threads: several threads may call a CoAtomized at once, so the function must be callable as
+// function, and releases the lock. Copies are cheap, and share your function. `AnyClient` is
+// BoostClient for Boost.Asio. For standalone Asio, CoAtomize returns the derived class CoAtomized.
+// Threads: several threads may call this object at once, so the function must be callable as
 //   const.
-template <class Function, class Channel, class AnyClient = Client>
-class CoAtomized {
+template <class Function, class Channel, class AnyClient>
+class BasicCoAtomized {
  public:
   // Wraps the coroutine `function` so that it runs under a lock. You do not normally need this
   // constructor: call CoAtomize, which deduces the template arguments.
-  CoAtomized(std::type_identity_t<AnyClient> client, Channel channel, const AcquireOptions& options,
-             Function function, bool release_in_background = false)
+  BasicCoAtomized(AnyClient client, Channel channel, const AcquireOptions& options,
+                  Function function, bool release_in_background = false)
       : state_(std::make_shared<const State>(State{std::move(client), options, std::move(channel),
                                                    std::move(function), release_in_background})) {}
 
@@ -135,9 +133,8 @@ class CoAtomized {
 
 namespace detail {
 
-template <class AnyClient, class Channel, class Limits, class Function>
-CoAtomized<Function, Channel, AnyClient> MakeCoAtomized(AnyClient client, Channel channel,
-                                                        const Limits& limits, Function function) {
+template <class Result, class AnyClient, class Channel, class Limits, class Function>
+Result MakeCoAtomized(AnyClient client, Channel channel, const Limits& limits, Function function) {
   return {std::move(client), std::move(channel), ToAcquire(limits), std::move(function),
           limits.release_in_background};
 }

@@ -385,6 +385,9 @@ TEST(BenchTally, ARateThatIsMissedBecauseOfTheHoldTimeIsNoOverload) {
   EXPECT_TRUE(is_overloaded(790, 50ms));
   EXPECT_TRUE(is_overloaded(300, 50ms));
   EXPECT_FALSE(is_overloaded(900, 50ms)) << "no server could reach this rate";
+  plan.hold = 1ms;
+  EXPECT_FALSE(is_overloaded(7'600, 250us)) << "round trips weigh more beside a short hold";
+  EXPECT_TRUE(is_overloaded(7'600, 5ms));
 }
 
 TEST(BenchTally, ARateIsJudgedByTheRandomCallsThatWereDue) {

@@ -212,12 +212,14 @@ struct Awaiting<BoostClient> {
 //
 // Awaiting a call of the wrapper yields an absl::Status or absl::StatusOr with the function's
 // result, or with an error if the lock could not be acquired or was lost. If you cancel a call that
-// is waiting for the lock, it ends with kCancelled (see `CoAtomized`).
+// is waiting for the lock, it ends with kCancelled (see `BasicCoAtomized`).
 template <class Function>
 [[nodiscard("call and await the result to run the function")]] auto CoAtomize(
     BoostClient client, AtomizeOptions options, Function function) {
-  return detail::MakeCoAtomized(std::move(client), detail::FixedChannel{std::move(options.channel)},
-                                options, std::move(function));
+  using Result = BasicCoAtomized<Function, detail::FixedChannel, BoostClient>;
+  return detail::MakeCoAtomized<Result>(std::move(client),
+                                        detail::FixedChannel{std::move(options.channel)}, options,
+                                        std::move(function));
 }
 
 // Wraps the Boost.Asio coroutine `function` so that each call runs under a lock whose name depends
@@ -226,13 +228,15 @@ template <class Function>
 //
 // Awaiting a call of the wrapper yields an absl::Status or absl::StatusOr with the function's
 // result, or with an error if the lock could not be acquired or was lost. If you cancel a call that
-// is waiting for the lock, it ends with kCancelled (see `CoAtomized`).
+// is waiting for the lock, it ends with kCancelled (see `BasicCoAtomized`).
 template <class Channel, class Function>
 [[nodiscard("call and await the result to run the function")]] auto CoAtomize(BoostClient client,
                                                                               Channel channel,
                                                                               AtomizeLimits limits,
                                                                               Function function) {
-  return detail::MakeCoAtomized(std::move(client), std::move(channel), limits, std::move(function));
+  using Result = BasicCoAtomized<Function, Channel, BoostClient>;
+  return detail::MakeCoAtomized<Result>(std::move(client), std::move(channel), limits,
+                                        std::move(function));
 }
 
 #endif  // BOOST_ASIO_HAS_CO_AWAIT

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <limits>
 
 #include "base/assert.h"
 
@@ -10,9 +11,17 @@ namespace {
 
 // A paced run that gets less than this share of its locks has missed its rate.
 constexpr double kEnoughOfRate = 0.99;
-constexpr double kShareThatHoldExplains = 0.8;
 
 double InSeconds(Tally::Time time) { return std::chrono::duration<double>(time).count(); }
+
+// A run that reaches this rate is limited by its hold time, and not by the server.
+double LeastRateThatHoldExplains(const LoadPlan& plan) {
+  // Even with an idle server, timers and round trips add about this much to each hold.
+  constexpr std::chrono::milliseconds kOverhead{1};
+  constexpr double kShare = 0.8;
+  if (plan.hold.count() == 0) return std::numeric_limits<double>::infinity();
+  return kShare * plan.MostPerSecond() * InSeconds(plan.hold) / InSeconds(plan.hold + kOverhead);
+}
 
 }  // namespace
 
@@ -136,8 +145,7 @@ LoadResult Tally::Finish(Time now) {
       plan_.is_requested_workload && plan_.rate > 0 && plan_.rate <= plan_.MostPerSecond();
   result_.counts_from_due_time = is_paced || should_reach_rate;
   // Just below the rate that the hold time allows, even the fastest server would miss it.
-  const bool is_limited_by_hold =
-      result_.per_second >= kShareThatHoldExplains * plan_.MostPerSecond();
+  const bool is_limited_by_hold = result_.per_second >= LeastRateThatHoldExplains(plan_);
   result_.is_overloaded = should_reach_rate && !is_paced && !is_limited_by_hold;
   const Waits& waits = result_.counts_from_due_time ? from_due_time_ : from_call_;
   result_.acquire = waits.times;

@@ -36,7 +36,7 @@ std::string_view FirstWordOf(std::string_view error_reply) {
   return error_reply.substr(0, error_reply.find(' '));
 }
 
-constexpr std::string_view kReplicaCodes[] = {"READONLY", "MASTERDOWN", "LOADING"};
+constexpr std::string_view kReplicaCodes[] = {"READONLY ", "MASTERDOWN ", "LOADING "};
 
 constexpr milliseconds kFirstSearch{1'000};
 constexpr milliseconds kRarestSearch{10'000};
@@ -63,7 +63,7 @@ std::string_view ErrorCodeOf(std::string_view error_reply) {
 }
 
 bool IsDenial(std::string_view error_reply) {
-  const std::string_view code = ErrorCodeOf(error_reply);
+  const std::string_view code = FirstWordOf(error_reply);
   const auto is_code = [&](std::string_view denial) { return code == denial; };
   // Before Redis 7 the message starts with the script's name and line.
   const auto is_said = [&](std::string_view denial) {
@@ -94,7 +94,9 @@ bool IsLoading(std::string_view error_reply) {
 }
 
 bool ShowsReplica(std::string_view error_reply) {
-  return std::ranges::count(kReplicaCodes, ErrorCodeOf(error_reply)) > 0;
+  const std::string_view error = WithoutScriptPrefix(error_reply);
+  const auto starts_error = [error](std::string_view code) { return error.starts_with(code); };
+  return std::ranges::any_of(kReplicaCodes, starts_error);
 }
 
 bool LacksReplicas(std::string_view error_reply) {
@@ -191,10 +193,11 @@ RedisError ParseError(std::string_view text) {
 
 absl::StatusCode StatusCodeOf(const std::string& text) {
   if (core::IsDenial(text)) return absl::StatusCode::kPermissionDenied;
-  for (const Meaning& meaning : kCodes) {
-    if (core::ErrorCodeOf(text) == meaning.start) return meaning.code;
-  }
+  // The status follows `RedisError::code`, even if Redis 6 has wrapped another error in an ERR.
   const RedisError error = ParseError(text);
+  for (const Meaning& meaning : kCodes) {
+    if (error.code == meaning.start) return meaning.code;
+  }
   if (error.code != "ERR") return absl::StatusCode::kUnknown;
   for (const Meaning& meaning : kPlainErrors) {
     if (error.message.starts_with(meaning.start)) return meaning.code;

@@ -23,7 +23,7 @@ struct Script {
 };
 
 // Limits of one joined call (docs/internals/locks.md, Joined calls). A larger call would keep other
-// clients of the server waiting, and its answers could exceed ReplyLimits.
+// clients of the server waiting.
 inline constexpr std::size_t kMostJoinedCalls = 64;
 inline constexpr std::size_t kMostJoinedKeys = 256;
 inline constexpr std::size_t kLongestJoinedKeys = 1024;  // Of one call, in bytes.

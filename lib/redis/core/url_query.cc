@@ -236,8 +236,7 @@ std::string UnknownParameter(std::string_view name, bool has_value, bool behind_
   const bool shown = has_value && name.size() <= 40 && std::ranges::all_of(name, is_plain);
   return (shown ? "parameter '" + std::string(name) + "'" : "a parameter") +
          " is not known: correct its spelling, or remove it. docs/reference/configuration.md lists "
-         "the "
-         "known ones, such as disposable and ssl_ca_certs";
+         "the known ones, such as disposable and ssl_ca_certs";
 }
 
 }  // namespace

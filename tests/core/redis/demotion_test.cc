@@ -23,6 +23,7 @@ TEST(ShowsReplicaTest, KnowsThemInsideTheErrorOfAScript) {
 
 TEST(ShowsReplicaTest, TakesNoOtherErrorForIt) {
   EXPECT_FALSE(ShowsReplica(""));
+  EXPECT_FALSE(ShowsReplica("LOADING")) << "a script may return this as its own error";
   EXPECT_FALSE(ShowsReplica("READONLYNESS is no code"));
   EXPECT_FALSE(ShowsReplica("ERR unknown command 'get-READONLY ', with args beginning with: "));
   EXPECT_FALSE(ShowsReplica("MISCONF Redis is configured to save RDB snapshots"));

@@ -89,6 +89,7 @@ TEST_F(KnownClusterTest, AServerThatIsInNoClusterIsRefused) {
 
 TEST_F(KnownClusterTest, AnAclNeedNotAllowTheCheckOnEveryServer) {
   EXPECT_EQ(RefusalOfError("NOPERM this user has no permissions"), "");
+  EXPECT_EQ(RefusalOfError("ERR unknown command 'CLUSTER', with args beginning with: 'SLOTS'"), "");
   EXPECT_THAT(RefusalOfError("NOAUTH Authentication required."), HasSubstr("NOAUTH"));
 }
 

@@ -63,7 +63,6 @@ TEST(ServerWordsTest, TheCodeOfACommandIsFoundInTheErrorsOfRedis6) {
     EXPECT_EQ(CauseOfReply(full), NodeCause::kOutOfMemory);
     EXPECT_FALSE(LacksCommand(full));
     EXPECT_EQ(detail::ErrorCodeOf(detail::ErrorReplyStatus(full)), "OOM");
-    EXPECT_TRUE(absl::IsResourceExhausted(detail::ErrorReplyStatus(full)));
     EXPECT_TRUE(WithoutScriptPrefix(full).starts_with("OOM command"));
     EXPECT_FALSE(
         LacksCommand(start + "MISCONF Commands that may modify the data set are disabled"));
@@ -75,6 +74,13 @@ TEST(ServerWordsTest, TheCodeOfACommandIsFoundInTheErrorsOfRedis6) {
   EXPECT_EQ(ErrorCodeOf("OOM command not allowed script: on @user_script:2."), "OOM");
   EXPECT_EQ(ErrorCodeOf("ERR Error running script"), "ERR");
   EXPECT_EQ(ErrorCodeOf("@user_script: 2:"), "");
+}
+
+TEST(ServerWordsTest, AnErrorThatAScriptRaisesOnRedis6HasTheStatusOfERR) {
+  const std::string raised = "ERR Error running script (call to f_ab23): @user_script:2: ";
+  for (const char* const error : {"-OOM command not allowed", "BUSY doing", "DENIED by my rule"}) {
+    EXPECT_TRUE(absl::IsInvalidArgument(detail::ErrorReplyStatus(raised + error))) << error;
+  }
 }
 
 }  // namespace

@@ -116,8 +116,9 @@ Table ClientRows(RedisOptions& redis) {
 // Reads those of Holdfast's own settings that its messages advise, and that no other tool has. They
 // may stand beside the address in any format. Returns rows that skip them.
 Table ReadOwnSettings(const ConfigValue& map, ConfigReader& reader, ClientOptions& locks) {
-  constexpr std::string_view kKeys[] = {
-      "maxTtl", "minTtl", "membership", "newInstallation", "acknowledgedWarnings", "trustFailover"};
+  constexpr std::string_view kKeys[] = {"exclude",      "maxTtl",          "minTtl",
+                                        "membership",   "newInstallation", "acknowledgedWarnings",
+                                        "trustFailover"};
   Table skipped;
   for (const Row& row : SettingRows(locks)) {
     if (std::ranges::count(kKeys, row.key) == 0) continue;

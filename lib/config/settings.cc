@@ -137,8 +137,9 @@ constexpr Setting kSettingsTable[] = {
      "for this long. Must be the same for all clients (default: 30s)",
      Into<&ClientOptions::max_ttl, core::kMinTtl.count(), kDay>},
     {setting::kMinTtl, "TIME",
-     "Shortest TTL of every lock that is extended automatically, up to maxTtl. With 30s, holders "
-     "survive a failover, but a crashed holder blocks others for that long (default: 0s)",
+     "Shortest TTL of every lock that is extended automatically, up to maxTtl. A longer one helps "
+     "holders to survive a failover, but a crashed holder blocks others for that long (default: "
+     "0s)",
      Using<ReadMinTtl>},
     {{"membership", "--membership", "HOLDFAST_MEMBERSHIP"},
      "TEXT",

@@ -137,7 +137,7 @@ void BlockingClient::StartAcquire(Names names, AcquireOptions options, std::stop
     if (!lock.ok()) return lock.status();
     if (cancel.stop_requested()) return GiveBack(*lock, "cancelled");
     const auto owner = closing.stop_requested() ? nullptr : weak_thread.lock();
-    if (owner == nullptr) return GiveBack(*lock, "the client was closed");
+    if (owner == nullptr) return GiveBack(*lock, core::kClosedByUser);
     return BlockingLock(owner->NewHandle(), *std::move(lock));
   };
   const auto cancellation = std::make_shared<AcquireCancellation>();

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "holdfast/observer.h"
 #include "lock/connector.h"
+#include "lock/core/failure.h"
 #include "lock/core/limits.h"
 #include "lock/core/nodes/seats.h"
 #include "metrics/label_table.h"
@@ -347,7 +348,7 @@ absl::Status ClientState::CheckProcess() const {
 
 absl::Status ClientState::CheckOpen() const {
   absl::Status status = CheckProcess();
-  if (status.ok() && was_close_called_) status = absl::CancelledError("the client was closed");
+  if (status.ok() && was_close_called_) status = absl::CancelledError(core::kClosedByUser);
   return status;
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/status.h"
+#include "lock/core/failure.h"
 #include "lock/core/nodes/handshake.h"
 #include "redis/core/slots.h"
 
@@ -122,7 +123,7 @@ std::shared_ptr<core::Locator> ClusterSeats::LocatorFor(const std::string& tag) 
   return std::make_shared<SeatLocator>(shared_from_this(), seat_slots_->back());
 }
 
-void ClusterSeats::Stop() { reader_->Stop(absl::CancelledError("the client was closed")); }
+void ClusterSeats::Stop() { reader_->Stop(absl::CancelledError(core::kClosedByUser)); }
 
 bool ClusterSeats::PassesFilter(int master) const {
   if (!filter_) return true;

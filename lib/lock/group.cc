@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "lock/core/failure.h"
 #include "net/async.h"
 #include "scripts/scripts.h"
 
@@ -61,7 +62,7 @@ void LockGroup::Reconnect() {
 void LockGroup::Close() {
   if (notifications_ != nullptr) notifications_->Close();
   for (const auto& connection : connections_) {
-    connection->Close({Vote::kDown, kClosedByUser});
+    connection->Close({Vote::kDown, core::kClosedByUser});
   }
   is_closed_ = true;
   Enter([](core::Engine& engine, core::TimePoint now) { engine.Stop(now); });

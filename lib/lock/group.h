@@ -25,9 +25,6 @@
 
 namespace holdfast::detail {
 
-// Why the nodes of a client that has shut down are down.
-inline constexpr char kClosedByUser[] = "the client was closed";
-
 struct ConnectionOptions {
   core::ConnectionPolicy policy = {};
   wire::LinkOptions link = {};

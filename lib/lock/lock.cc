@@ -172,7 +172,7 @@ void LockState::OnAcquired(std::shared_ptr<LockState>&& self, core::Engine& engi
     NotRun();
     EndInEngine(engine, LockEnd::kFinish, nullptr, net::Now());
     auto done = std::exchange(on_acquired_, nullptr);
-    done(absl::CancelledError("the client was closed"));
+    done(absl::CancelledError(core::kClosedByUser));
     return;
   }
   SetToken(engine.token(*id), engine.share(*id));

@@ -7,7 +7,6 @@
 #include "base/text.h"
 #include "lock/cluster_seats.h"
 #include "lock/core/failure.h"
-#include "lock/group.h"
 
 namespace holdfast {
 namespace {
@@ -62,7 +61,7 @@ void LogObserver::OnNodeUp(std::string_view node) {
 }
 
 void LogObserver::OnNodeDown(std::string_view node, std::string_view why) {
-  const bool is_intended = why == detail::kClosedByUser || why.ends_with(detail::kLeftOutByFilter);
+  const bool is_intended = why == core::kClosedByUser || why.ends_with(detail::kLeftOutByFilter);
   if (is_intended) return;
   const State before = Record(node, State::kUnusable);
   if (before == State::kUnusable) return;

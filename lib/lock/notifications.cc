@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "holdfast/redis_options.h"
 #include "holdfast/subscription.h"
+#include "lock/core/failure.h"
 
 namespace holdfast::detail {
 namespace {
@@ -137,7 +138,7 @@ void Notifications::Close() {
   const std::vector<NodeSubscription> to_close = std::exchange(subscriptions_, {});
   for (const NodeSubscription& subscription : to_close) {
     if (subscription.subscriber == nullptr) continue;
-    subscription.subscriber->End(absl::CancelledError("the client was closed"));
+    subscription.subscriber->End(absl::CancelledError(core::kClosedByUser));
   }
 }
 

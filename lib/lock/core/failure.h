@@ -17,6 +17,9 @@ inline constexpr char kMayStayTakenText[] =
     ". The servers have not confirmed the release of this call's lock, so it may stay taken for "
     "its whole kept time: if `holdfast inspect` still shows this caller, use `holdfast break`";
 
+// Why the calls of a client that has shut down fail, and why its nodes are down.
+inline constexpr char kClosedByUser[] = "the client was closed";
+
 // The remedy for a lock that was lost while its holder worked.
 inline constexpr char kCheckWorkAfterLoss[] =
     "Check the work that relied on this lock, because another client may have acquired it";

@@ -14,8 +14,8 @@
 
 namespace holdfast::core {
 
-// A request to run a Lua script on some nodes. The script must keep its reply within ReplyLimits,
-// because a longer reply ends the connection.
+// A request to run a Lua script on some nodes. The script must keep its reply short, because a
+// large one delays the locks on the same connection.
 struct Query {
   const Script* script = nullptr;
   // At least one key, including the key prefix. If the node needs a hash tag, as in a cluster, the

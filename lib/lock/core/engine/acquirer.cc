@@ -17,7 +17,7 @@ constexpr std::chrono::seconds kLongestFailover{30};
 // A waiting call starts its last attempt this long before its deadline.
 constexpr milliseconds kLastAttemptLeadTime{20};
 
-Failure CancelledFailure(const char* summary = "the client was closed") {
+Failure CancelledFailure(const char* summary = kClosedByUser) {
   return {.kind = Failure::Kind::kCancelled, .summary = summary};
 }
 

@@ -350,12 +350,13 @@ struct RoundRequest {
   SlotPtr<Acquisition> acquisition;  // The Acquire call that waits for the round, if any.
 };
 
-// Where an attempt stands in the queues of the nodes. Rounds writes `requested` and `denied`, and
-// WaitQueue the rest.
+// Where an attempt stands in the queues of the nodes. Rounds writes `requested` and the denials,
+// and WaitQueue the rest.
 struct QueueVotes {
-  NodeSet requested;  // Nodes that were sent a request for a queue entry.
-  NodeSet denied;     // Nodes whose ACL denies the request, or that lack a command for queues.
-  NodeSet queued;     // Nodes that have the attempt in their queue.
+  NodeSet requested;    // Nodes that were sent a request for a queue entry.
+  NodeSet denied;       // Nodes whose ACL denies the request, or that lack a command for queues.
+  NodeSet denied_keys;  // Those of `denied` that have refused the request for one of its keys.
+  NodeSet queued;       // Nodes that have the attempt in their queue.
   // Nodes that have notified this client of a grant that cannot count as a vote, because the grant
   // lacks a fencing counter or may not be on disk yet.
   NodeSet uncounted_grants;

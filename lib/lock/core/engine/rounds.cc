@@ -312,6 +312,7 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
   if (round.kind() == RequestKind::kWait) {
     // The error may concern only the commands or keys of queues, so polling may still work.
     if (lacks_command || problem.vote == Vote::kDenied) round.queue.denied.set(node);
+    if (problem.vote == Vote::kDenied && IsRefusedForKeys(error)) round.queue.denied_keys.set(node);
   } else if (lacks_command && traits.decider == RequestTraits::kAcquirer) {
     nodes_.OnMissingCommand(node);
     problem = MissingCommandProblem(error, &script);

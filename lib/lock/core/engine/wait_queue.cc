@@ -73,11 +73,11 @@ void WaitQueue::OnSubscriptionFailed(int node, std::string_view why) {
 
 // A denied key is more likely the lock's own, in which case the call fails instead of polling.
 void WaitQueue::ReportDenial(const Round& round) {
-  const int node = *round.queue.denied.begin();
-  const std::string reason = round.votes.reason(node);
-  const std::string server_words = reason.substr(0, reason.find(';'));  // Advice follows them.
-  if (server_words.find(" key") != server_words.npos) return;
-  event_reporter_.OnQueueUnavailable(context_.options.admission.nodes[node], reason);
+  const NodeSet without_queue = round.queue.denied - round.queue.denied_keys;
+  if (without_queue.none()) return;
+  const int node = *without_queue.begin();
+  event_reporter_.OnQueueUnavailable(context_.options.admission.nodes[node],
+                                     round.votes.reason(node));
 }
 
 bool WaitQueue::MayQueue(const Acquisition& call) const {

@@ -302,8 +302,12 @@ NodeProblem Admission::ProblemOfRefusedNode(int index) const {
 }
 
 NodeProblem Admission::ProblemAfterQuarantine(int index) const {
-  const bool has_enough_counters = opening_policy_.HaveEnoughNodesAnswered(index);
-  for (int i = 0; i < node_count() && !has_enough_counters; ++i) {
+  const auto is_first_answer_due = [](const Node& other) {
+    return !other.exclusion && !other.has_first_check_ended;
+  };
+  const bool may_have_enough_counters = opening_policy_.HaveEnoughNodesAnswered(index) ||
+                                        std::ranges::any_of(nodes_, is_first_answer_due);
+  for (int i = 0; i < node_count() && !may_have_enough_counters; ++i) {
     const Node& seat = nodes_[i];
     const std::string trouble = TroubleOfExcludedSeat(seat);
     if (trouble.empty()) continue;

@@ -11,11 +11,15 @@ struct Events final : Observer {
   void OnNodeDown(std::string_view node, std::string_view) override { Add("down", node); }
   void OnNodeRefused(std::string_view node, std::string_view) override { Add("refused", node); }
   void OnNodeWarning(std::string_view node, std::string_view) override { Add("warning", node); }
+  void OnNodeQuarantined(std::string_view, std::string_view why, milliseconds) override {
+    why_quarantined = why;
+  }
   void Add(const std::string& what, std::string_view node) {
     heard.push_back(what + " " + std::string(node));
   }
 
   std::vector<std::string> heard;
+  std::string why_quarantined;  // From the latest event.
 };
 
 // The filter excludes the first of three seats.
@@ -127,6 +131,13 @@ TEST_F(ExcludedSeatTest, IsNotBlamedIfAnotherSeatIsMissing) {
   Connect(2);
   AnswerAsQuarantined();
   EXPECT_THAT(Statuses().at(2).reason, HasSubstr("waiting for the other nodes"));
+}
+
+TEST_F(ExcludedSeatTest, IsNotBlamedBeforeTheOtherSeatsHaveAnswered) {
+  h_.Down(0, "Connection refused");
+  Connect(2);
+  AnswerAsQuarantined();
+  EXPECT_THAT(events_.why_quarantined, HasSubstr("its wait is just ending"));
 }
 
 TEST_F(ExcludedSeatTest, CountsAsAWitness) {

@@ -12,7 +12,6 @@ import os
 import re
 import statistics
 import subprocess
-import sys
 import tempfile
 from collections import Counter
 from contextlib import ExitStack
@@ -23,7 +22,7 @@ import exit_codes
 import waiting
 from relay import Relay
 from servers import Server, default_server, find_program, urls
-from waiting import PATIENCE_S, Stuck, expect
+from waiting import PATIENCE_S, expect
 
 Run = dict[str, Any]
 
@@ -172,7 +171,7 @@ def run_no_lock(program: str, server: Server) -> None:
 EXPERIMENTS = {"cycles": run_cycles, "connections": run_connections, "no_lock": run_no_lock}
 
 
-def main() -> int:
+def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
@@ -180,22 +179,14 @@ def main() -> int:
     parser.add_argument("experiment", choices=EXPERIMENTS)
     parser.add_argument("--server", type=find_program, default=default_server())
     arguments = parser.parse_args()
-    waiting.end_waits_on_signals()
-
-    try:
-        with ExitStack() as cleanup:
-            folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
-            server = Server(arguments.server, folder / "server", SETTINGS, cleanup)
-            run_holdfast(
-                arguments.program, urls([server]) + PATIENT_TIMEOUTS, "init", "--new-installation"
-            )
-            EXPERIMENTS[arguments.experiment](arguments.program, server)
-    except Stuck as problem:
-        print(f"FAILED: {problem}")
-        return 1
-    print("passed")
-    return 0
+    with waiting.whole_test() as cleanup:
+        folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
+        server = Server(arguments.server, folder / "server", SETTINGS, cleanup)
+        run_holdfast(
+            arguments.program, urls([server]) + PATIENT_TIMEOUTS, "init", "--new-installation"
+        )
+        EXPERIMENTS[arguments.experiment](arguments.program, server)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -6,7 +6,6 @@ differ by 10 % or by 0.5 s, whichever is more.
 import argparse
 import itertools
 import json
-import sys
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -15,7 +14,7 @@ from contextlib import ExitStack
 import waiting
 from servers import default_server, find_program
 from service import Call, Service, output_of
-from waiting import PATIENCE_S, Stuck, expect
+from waiting import PATIENCE_S, expect
 
 MAX_TTL_S = 8
 DURATION_S = 18
@@ -77,14 +76,12 @@ def try_outage(service: Service, cause: Callable[[Service], None], *workload: st
     expect(run["acquire_ms"]["max"] >= 0.9 * outage["length_ms"], f"no wait shows it: {run}")
 
 
-def main() -> int:
+def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", type=find_program, help="the holdfast program")
     parser.add_argument("--server", type=find_program, default=default_server())
     arguments = parser.parse_args()
-    waiting.end_waits_on_signals()
-
-    try:
+    with waiting.whole_test():
         for cause in (fail_over, flush):
             for workload in WORKLOADS:
                 with ExitStack() as cleanup:
@@ -92,12 +89,7 @@ def main() -> int:
                         arguments.program, arguments.server, MAX_TTL_S, cleanup, is_patient=False
                     )
                     try_outage(service, cause, *workload.split())
-    except Stuck as problem:
-        print(f"FAILED: {problem}")
-        return 1
-    print("passed")
-    return 0
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -13,7 +13,6 @@ import argparse
 import itertools
 import signal
 import subprocess
-import sys
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -25,7 +24,7 @@ import waiting
 from neighbor import GUARD
 from servers import default_server, find_program
 from service import Call, Service, follow, output_of
-from waiting import PATIENCE_S, Stuck, expect, wait_for
+from waiting import PATIENCE_S, expect, wait_for
 
 DEFAULT_TTL_S = 10
 PAUSE_MS = 2000
@@ -245,7 +244,7 @@ def run_limits(arguments: argparse.Namespace, cleanup: ExitStack) -> None:
 EXPERIMENTS = {"planned": run_planned, "lossy": run_lossy, "limits": run_limits}
 
 
-def main() -> int:
+def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
@@ -259,17 +258,9 @@ def main() -> int:
     parser.add_argument("--old-program", type=find_program, help="limits: mix with this version")
     arguments = parser.parse_args()
     arguments.program = find_program(arguments.program)
-    waiting.end_waits_on_signals()
-
-    try:
-        with ExitStack() as cleanup:
-            EXPERIMENTS[arguments.experiment](arguments, cleanup)
-    except Stuck as problem:
-        print(f"FAILED: {problem}")
-        return 1
-    print("passed")
-    return 0
+    with waiting.whole_test() as cleanup:
+        EXPERIMENTS[arguments.experiment](arguments, cleanup)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

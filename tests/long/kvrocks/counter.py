@@ -9,7 +9,6 @@ import argparse
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 from contextlib import ExitStack
 from itertools import pairwise
@@ -19,7 +18,7 @@ import exit_codes
 import redis
 import waiting
 from servers import HOST, find_program, free_port
-from waiting import PATIENCE_S, Stuck, expect, wait_for
+from waiting import PATIENCE_S, expect, wait_for
 
 WORKERS = 4
 TURNS = 100  # Before and after each loss of data.
@@ -134,27 +133,20 @@ class Trial:
         wait_for("the workers", lambda: len(self._ledger()) >= goal, interval_s=0.01)
 
 
-def main() -> int:
+def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("program", type=find_program, help="the holdfast program")
     parser.add_argument("server", type=find_program, help="the kvrocks program")
     arguments = parser.parse_args()
-    waiting.end_waits_on_signals()
-    try:
-        with ExitStack() as cleanup:
-            folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
-            trial = Trial(arguments.program, Kvrocks(arguments.server, folder, cleanup), folder)
-            trial.check_acknowledgement()
-            trial.check_other_locks()
-            trial.count_through_losses(cleanup)
-    except Stuck as problem:
-        print(f"FAILED: {problem}")
-        return 1
-    print("passed")
-    return 0
+    with waiting.whole_test() as cleanup:
+        folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
+        trial = Trial(arguments.program, Kvrocks(arguments.server, folder, cleanup), folder)
+        trial.check_acknowledgement()
+        trial.check_other_locks()
+        trial.count_through_losses(cleanup)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -9,7 +9,6 @@ import os
 import socket
 import statistics
 import subprocess
-import sys
 import tempfile
 import time
 from contextlib import ExitStack
@@ -17,7 +16,7 @@ from pathlib import Path
 
 import waiting
 from servers import HOST, Server, default_server, find_program, free_port, urls
-from waiting import PATIENCE_S, Stuck, expect, wait_for
+from waiting import PATIENCE_S, expect, wait_for
 
 CROWD = 200
 SAMPLES = 20
@@ -75,24 +74,17 @@ def measure(service: Service, server: Server) -> None:
         expect(median <= MOST_SLOWDOWN * idle, f"free orders are slow {title}")
 
 
-def main() -> int:
+def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("program", type=find_program, help="the built beast_service")
     arguments = parser.parse_args()
-    waiting.end_waits_on_signals()
-    try:
-        with ExitStack() as cleanup:
-            folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
-            server = Server(default_server(), folder / "server", ['save ""'], cleanup)
-            measure(Service(arguments.program, server, cleanup), server)
-    except Stuck as problem:
-        print(f"FAILED: {problem}")
-        return 1
-    print("passed")
-    return 0
+    with waiting.whole_test() as cleanup:
+        folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
+        server = Server(default_server(), folder / "server", ['save ""'], cleanup)
+        measure(Service(arguments.program, server, cleanup), server)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -174,8 +174,8 @@ typedef struct holdfast_options {
 
   // How long to wait for the lock. With 0, the call makes a single attempt. The default is 0, or
   // 10 s for a scheduled job (a call with `once_at_ms` or `once_per_ms`). For a job, the client
-  // first reads the job's past runs from Redis. If servers do not reply, that adds up to the
-  // setting `commandTimeout` to the wait.
+  // first reads the job's past runs from Redis. If servers do not reply, the call can take
+  // longer than this wait, by at most the setting `commandTimeout`.
   int64_t wait_ms;
 
   // Whether the client extends the lock in the background, after each third of the TTL: 1 (the
@@ -252,9 +252,9 @@ typedef struct holdfast_options {
 
   // Set this to 1 so that another worker can retry if your work fails. It applies only when you
   // take over a lock from another process, by passing the lock's release token to
-  // holdfast_start_acquire_with. holdfast_finish and holdfast_close then leave the lock in Redis
-  // for the next worker instead of releasing it. Call holdfast_release once your work has
-  // succeeded. The default is 0.
+  // holdfast_start_acquire_with. Only holdfast_release then releases the lock, so call it once
+  // your work has succeeded. holdfast_finish and holdfast_close leave the lock in Redis for the
+  // next worker. The default is 0.
   int64_t detach_on_failure;
 } holdfast_options;
 

@@ -156,11 +156,12 @@ class Client {
   // are already waiting.
   //
   // Present holders keep their permits, and can extend them. If you lower the number, each server
-  // grants a new permit only while it has fewer holders than the new number. But a server may not
-  // know of every holder, so the new limit is strict only once the holders from before the change
-  // are gone.
-  // Signature: void(absl::Status). Succeeds if a quorum (normally a majority) of the servers has
-  //   stored the number. The other servers learn the number from later holders.
+  // grants a new permit only while it has fewer holders than the new number. The new limit is
+  // guaranteed only once the holders from before the change have released their permits.
+  //
+  // The call succeeds if a quorum (normally a majority) of the servers has stored the number. The
+  // other servers get it later, when clients acquire permits.
+  // Signature: void(absl::Status).
   // Errors: after an error, some servers may have the new number anyway, so repeat the call.
   //   - IsNoQuorum(status) or IsUndecided(status): too few servers are available, or replied in
   //     time.

@@ -202,8 +202,8 @@ bool IsHeldByOther(const absl::Status& status);
 bool IsUndecided(const absl::Status& status);
 
 // Returns whether the call failed because too few servers can grant locks. The others are
-// unreachable, or are waiting after a restart or failover until any locks that they may have lost
-// have expired (a quarantine).
+// unreachable, reply with errors such as OOM, or are in quarantine: a server that is new, has
+// restarted or has failed over waits until any locks that it may have lost have expired.
 bool IsNoQuorum(const absl::Status& status);
 
 // Returns whether the call failed because you no longer hold the lock. The lock was lost (it

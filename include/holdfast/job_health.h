@@ -64,7 +64,7 @@ struct JobOutcome {
 };
 
 // Returns the history of `job` as one list, the latest entry first. The list has the job's runs,
-// and the series of scheduled times for which no run is recorded (gaps).
+// and one entry for each stretch of consecutive scheduled times without a recorded run (a gap).
 std::vector<JobOutcome> JobOutcomes(const JobRecord& job);
 
 // Returns the entry of the job's history that decides whether the health check reports the job as

@@ -43,9 +43,9 @@ enum class LockEnd : std::uint8_t { kRelease, kFinish };  // The functions of Lo
 //   stay open until all Clients and Locks are destroyed, or until `Client::Close`. The views and
 //   references that members return stay valid as long as the Lock exists, even if it is moved. A
 //   moved-from Lock may only be destroyed or assigned to.
-// Destruction: the destructor releases the lock in the background, except that a lock with
-//   `AcquireOptions::keep_for` stays taken for the rest of that time. It never blocks or throws. If
-//   you need the result, call Release or Finish first.
+// Destruction: the destructor releases the lock in the background, except that a lock that you have
+//   acquired yourself with `AcquireOptions::keep_for` stays taken for the rest of that time. It
+//   never blocks or throws. If you need the result, call Release or Finish first.
 // Cancellation: Extend, Downgrade, Release and Finish cannot be cancelled.
 // Exceptions: only std::bad_alloc.
 class Lock {

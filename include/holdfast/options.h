@@ -369,7 +369,7 @@ enum class Overlap : std::uint8_t {
   // The new run starts while the previous run continues. The job's lock is held in Redis only until
   // a run begins, so the Lock that you get behaves differently:
   //   - It cannot be lost. Lock::lost() fires only when `AcquireOptions::max_hold` is over, or when
-  //     you release the Lock.
+  //     you release or detach the Lock.
   //   - Lock::Extend does nothing.
   //   - Lock::Release waits until the run's outcome is recorded, with the usual time limit of a
   //     release. It succeeds even if the outcome cannot be recorded.
@@ -468,8 +468,8 @@ struct Firing {
   Trigger trigger = Trigger::kSchedule;
 };
 
-// The options of one Acquire or TakeOver call. By default, the call tries once, and the lock
-// expires after 10 s.
+// The options of one Acquire or TakeOver call. By default, Acquire tries once, and the lock expires
+// after 10 s.
 //
 // You can safely write these options in braces inside a `co_await` expression. gcc 12 miscompiles
 // that for structs that own memory, but this struct owns none.

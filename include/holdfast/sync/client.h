@@ -79,9 +79,9 @@ class BlockingLock {
   // Releases this object's lock as the destructor would, and then takes the lock from `other`.
   BlockingLock& operator=(BlockingLock&& other) noexcept;
 
-  // Releases the lock in the background. A lock that was acquired with `keep_for` stays taken until
-  // that time is over. If you need to know whether the release succeeded, call Release or Finish
-  // first.
+  // Releases the lock in the background. Only a lock that you have acquired yourself with
+  // `keep_for` stays taken until that time is over. If you need to know whether the release
+  // succeeded, call Release or Finish first.
   ~BlockingLock();
 
   // Returns the lock's name, without the key prefix. If you locked several names together, they are

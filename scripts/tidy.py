@@ -18,7 +18,9 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-INCLUDE_FOLDERS = [ROOT / name for name in ("include", "lib", "tests", "bench")]
+INCLUDE_FOLDERS = [
+    ROOT / name for name in ("include", "lib", "tests", "bench", "docs/examples/cpp")
+]
 
 
 @dataclasses.dataclass

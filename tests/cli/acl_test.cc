@@ -143,7 +143,7 @@ class DocumentedUserTest : public ::testing::Test {
 TEST_F(DocumentedUserTest, IsRefusedNoCommand) {
   Prepare(1, "/1?client_name=me");
   for (const char* row :
-       {"| **fair waiting**", "| shared locks", "| a database", "| a `client_name`"}) {
+       {"| **fair waiting**", "| shared locks", "| a database", "| the setting `clientName`"}) {
     Allow(RulesOfRow(row));
   }
   UsePlainLocks();

@@ -15,7 +15,8 @@ FOLDERS = (".ci", ".github", "bench", "docs", "include", "lib", "scripts", "test
 LINE_BREAK = re.compile(r'"\s*\n\s*"|(?P<comment>\s*\n\s*(?://|--|#|\*)? *)')
 REFERENCE = re.compile(
     r"(?<![\w-])(?P<page>docs/[a-z][-./a-z0-9]*\.md)"
-    r'(?:#(?P<anchor>[-\w]+)|, "?(?P<heading>[A-Z][a-z][^\n]{0,80}))?'
+    # A lookahead, because another reference may follow within the heading's 80 characters.
+    r'(?:#(?P<anchor>[-\w]+)|, "?(?=(?P<heading>[A-Z][a-z][^\n]{0,80})))?'
 )
 
 

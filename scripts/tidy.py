@@ -104,7 +104,10 @@ def analyzer_options(unit: Unit) -> list[str]:
     options = []
     if "co_await" in unit.text():
         # The analyzer of clang 14 takes the promise of a coroutine for uninitialized.
-        options.append("--checks=-clang-analyzer-core.CallAndMessage")
+        misled = ["CallAndMessage"]
+        if "boost/beast" in unit.text():
+            misled.append("NullDereference")  # There, Boost reads a pointer from the promise.
+        options.append("--checks=" + ",".join(f"-clang-analyzer-core.{name}" for name in misled))
     if all(source.name.endswith("_test.cc") for source in unit.sources):
         # A deep analysis spends its whole budget inside GoogleTest's macros.
         shallow = ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow")

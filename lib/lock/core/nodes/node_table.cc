@@ -284,6 +284,10 @@ void NodeTable::RecordCompletedChecks(TimePoint now) {
 }
 
 void NodeTable::RecordFirstCheck(int node, TimePoint now) {
+  // `node` may have supplied the fencing counters that another node lacked to end its quarantine.
+  for (int i = 0; i < context_.node_count(); ++i) {
+    if (connected_.test(i) && admission_.is_leaving_quarantine(i)) startup_gate_.OnCheckResumed(i);
+  }
   OnStartupChange(startup_gate_.OnNodeChecked(node, admission_.voters().count(), now), now);
 }
 

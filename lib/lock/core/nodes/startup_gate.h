@@ -33,6 +33,8 @@ class StartupGate {
 
   // Records that the first check of `node` has ended, and that `voter_count` nodes may vote now.
   [[nodiscard]] Change OnNodeChecked(int node, int voter_count, TimePoint now);
+  // Records that the first check of `node` goes on, even if it has been recorded as ended.
+  void OnCheckResumed(int node) { checked_nodes_.reset(node); }
   // Opens the gate, and ends the startup, if their times have come.
   [[nodiscard]] Change OnTimer(TimePoint now);
   [[nodiscard]] Change EndStartup();

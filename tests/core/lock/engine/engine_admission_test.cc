@@ -120,6 +120,44 @@ TEST(EngineAdmissionTest, FirstOperationsWaitForTheOpeningOfANodeWhoseQuarantine
   EXPECT_EQ(h.Waiting(0), "acquire");
 }
 
+// Node 0 votes, and node 1 has served its quarantine, but still needs the counters of node 2.
+class LateCountersTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    h_.Up(0);
+    h_.Connect(1);
+    h_.Acquire();
+    h_.Advance(1ms);
+    h_.AnswerState(1, "");
+    h_.AnswerState(1, "");
+    h_.AnswerState(0, EngineHarness::kPass);
+    h_.Connect(2);
+    h_.AnswerState(2, "", ":27000");
+    ASSERT_EQ(h_.Waiting(1), "open");
+    ASSERT_FALSE(h_.done()) << h_.status();
+  }
+
+  EngineHarness h_{3};
+};
+
+TEST_F(LateCountersTest, FirstOperationsWaitForTheOpening) {
+  h_.Admit(1);
+  for (const int node : {0, 1}) h_.Grant(node);
+  EXPECT_TRUE(h_.acquired());
+}
+
+TEST_F(LateCountersTest, FirstOperationsFailAtOnceIfTheNodeGoesDown) {
+  h_.Down(1);
+  ASSERT_TRUE(h_.done());
+  EXPECT_TRUE(IsNoQuorum(h_.status())) << h_.status();
+}
+
+TEST_F(LateCountersTest, FirstOperationsFailAtOnceIfTheOpeningFails) {
+  h_.Error(1, "NOPERM this user has no permissions");
+  ASSERT_TRUE(h_.done());
+  EXPECT_THAT(Message(h_.status()), HasSubstr("no permissions"));
+}
+
 TEST(EngineAdmissionTest, NobodyWaitsForTheOpeningOfANodeThatCannotBe) {
   EngineHarness h(3);
   h.Up(0);

@@ -110,6 +110,19 @@ TEST_F(ExcludedSeatTest, GivesItsCounterToASeatThatLeavesItsQuarantine) {
   EXPECT_TRUE(Statuses().at(2).ready);
 }
 
+TEST_F(ExcludedSeatTest, TheFirstCallWaitsForASeatThatNeededTheLastAnswer) {
+  Up(0);
+  Connect(2);
+  AnswerAsQuarantined();
+  h_.Acquire();
+  Up(1);
+  ASSERT_EQ(h_.Waiting(2), "open");
+  ASSERT_FALSE(h_.done()) << h_.status();
+  h_.Admit(2);
+  for (const int seat : {1, 2}) h_.Grant(seat);
+  EXPECT_TRUE(h_.acquired());
+}
+
 TEST_F(ExcludedSeatTest, IsNamedByAQuarantineThatCannotEndWithoutIt) {
   ServeQuarantine();
   h_.Down(0, "Connection refused");

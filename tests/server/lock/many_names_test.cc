@@ -140,6 +140,7 @@ class Operations {
 
   void Handover() {
     const std::string token = alice_.Acquire(names_, kExclusive).value().Detach();
+    AwaitAllServers();  // Otherwise the waiter could take the last server, and not queue there.
     auto waiter = std::async(std::launch::async, [&] { return bob_.Acquire(names_, kExclusive); });
     const std::string queue = "holdfast:wait:lock:" + names_.front();
     EXPECT_TRUE(Eventually([&] { return nodes_.CountWith(queue) == 3; }));

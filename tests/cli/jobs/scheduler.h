@@ -8,8 +8,8 @@ namespace holdfast::testing {
 
 class SchedulerProgramTest : public ::testing::Test {
  protected:
-  // A line for the shell that waits until the test calls Go().
-  static constexpr char kAwaitGo[] = "until [ -e go ]; do sleep 0.05; done";
+  // A line for the shell that waits until the test calls Go(), or ends and deletes its folder.
+  static constexpr char kAwaitGo[] = "until [ -e go ] || [ ! -e \"$PWD\" ]; do sleep 0.05; done";
 
   void TearDown() override {
     Go();

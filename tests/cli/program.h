@@ -36,6 +36,13 @@ inline std::vector<std::string> ProgramWith(const Words& arguments) {
   return argv;
 }
 
+// For a pid that the test has read from a program's output. After a failed start, that is still 0,
+// and kill(2) would send the signal to the process group of the test runner.
+inline void SendSignal(pid_t pid, int signal) {
+  ASSERT_GT(pid, 0) << "the process has not started";
+  kill(pid, signal);
+}
+
 // Runs the program without configured nodes.
 inline Finished RunAlone(const Words& arguments, const std::vector<std::string>& env = {}) {
   return Process(ProgramWith(arguments), env).Wait();

@@ -59,7 +59,7 @@ class OutOfReachTest : public ProgramTest {
 
   Finished EndCommand() {
     EXPECT_TRUE(Running(command_));
-    kill(command_, SIGUSR1);
+    SendSignal(command_, SIGUSR1);
     return run_->Wait();
   }
 

@@ -32,13 +32,13 @@ class RunPauseTest : public ::testing::Test {
   // `run` must be the first, because it resumes a watchdog that was paused alone.
   void Pause(const std::vector<Role>& roles) {
     for (const Role role : roles) {
-      kill(pids_[role], SIGSTOP);
+      SendSignal(pids_[role], SIGSTOP);
       ASSERT_TRUE(Eventually([&] { return StateOf(pids_[role]) == 'T'; }));
     }
   }
 
   void Resume(Role role) {
-    kill(pids_[role], SIGCONT);
+    SendSignal(pids_[role], SIGCONT);
     if (role == kCommand) AwaitEndOfCommand();
   }
 
@@ -105,7 +105,7 @@ TEST_F(RunPauseTest, ATimelyEndKeepsItsStatusIfOnlyRunWasPaused) {
 
 TEST_F(RunPauseTest, ATimelyEndKeepsItsStatusIfOnlyTheWatchdogWasPaused) {
   StartRun({"--ttl", "8s"});
-  kill(pids_[kWatchdog], SIGSTOP);
+  SendSignal(pids_[kWatchdog], SIGSTOP);
   EndCommand();
   EXPECT_EQ(run_->Wait().exit_status, 3);
 }

@@ -5,6 +5,8 @@
 //   chaos jobs SERVERS SECONDS [--seed S]
 //
 // Prints what was done and what came of it. Exit 0: no violation.
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "chaos/suite.h"
 #include "holdfast/leader.h"
 #include "holdfast/scheduler.h"
@@ -79,13 +81,13 @@ int Work(const WorkerPlan& plan) {
                                               .connect_timeout = 800ms,
                                               .command_timeout = 800ms});
   if (!client.ok()) return 1;
-  const auto note_gap = [&journal](const JobEvent& event) {
-    if (!event.gap) return;
+  const auto note_reason = [&journal](const JobEvent& event) {
+    if (event.status.ok()) return;
     const auto planned = event.planned.time_since_epoch().count();
-    journal.Write(
-        absl::StrCat("gap ", std::string(event.job), " ", planned, " ", event.status.message()));
+    const std::string reason = absl::StrReplaceAll(event.status.message(), {{"\n", " "}});
+    journal.Write(absl::StrCat("reason ", std::string(event.job), " ", planned, " ", reason));
   };
-  Scheduler scheduler(*client, {.on_event = note_gap});
+  Scheduler scheduler(*client, {.on_event = note_reason});
   for (int i = 0; i < kJobs; ++i) {
     const std::string name = "job" + std::to_string(i);
     const auto run = [&plan, &journal, name](const JobRun& each) {
@@ -234,10 +236,12 @@ class JobChaos {
         std::string fence, pid;
         file >> run.job >> run.planned >> fence >> pid;
         if (++runs[run] > 1) violations_.push_back(Text(run) + " ran more than once");
-      } else if (kind == "gap") {
+      } else if (kind == "reason") {
         RunOfJob run;
-        file >> run.job >> run.planned;
-        std::getline(file, gaps_[run]);
+        std::string reason;
+        file >> run.job >> run.planned >> std::ws;
+        std::getline(file, reason);
+        reasons_[run].insert(reason);
       } else if (kind == "leads") {
         std::int64_t when = 0;
         std::uint64_t fence = 0;
@@ -273,8 +277,8 @@ class JobChaos {
         ++excused_;
         if (died) continue;
         --excused_;
-        violations_.push_back(Text(run) +
-                              " did not run, and nobody was killed who wanted to:" + gaps_[run]);
+        violations_.push_back(Text(run) + " did not run, and nobody was killed who wanted to: " +
+                              absl::StrJoin(reasons_[run], "; "));
       }
     }
   }
@@ -304,7 +308,7 @@ class JobChaos {
   std::vector<pid_t> workers_;
   std::set<std::string> killed_;
   std::map<RunOfJob, std::set<std::string>> claims_;
-  std::map<RunOfJob, std::string> gaps_;  // The reasons that the schedulers gave.
+  std::map<RunOfJob, std::set<std::string>> reasons_;  // What the schedulers said of each run.
   std::vector<std::string> violations_;
   std::int64_t next_kill_ = In(2'000, 3'000);
   std::int64_t next_fault_ = In(2'000, 3'000);

@@ -169,6 +169,8 @@ class ClusterFilterRecoveryTest : public ::testing::Test {
     return lock->fence();
   }
   void ExpectExcludedServerUnused() {
+    // The client is ready with two seats, perhaps before it has checked the third.
+    EXPECT_TRUE(Eventually([&] { return !KeysOf(cluster_[0]).empty(); }));
     EXPECT_THAT(KeysOf(cluster_[0]), ElementsAre(kSeatTags[0] + "holdfast:guard"));
     for (const std::string command : {"set", "zadd", "ssubscribe"}) {
       EXPECT_EQ(cluster_[0].CallsOf(command), 0) << command;

@@ -1,5 +1,3 @@
-#include "holdfast/blocking.h"
-
 #include <atomic>
 #include <barrier>
 #include <chrono>
@@ -11,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "holdfast/sync/atomize.h"
+#include "holdfast/sync/client.h"
 #include "load/contestant.h"
 #include "load/die.h"
 

@@ -5,7 +5,7 @@
 #include <chrono>
 #include <vector>
 
-#include "holdfast/blocking.h"
+#include "holdfast/sync/client.h"
 #include "load/contestant.h"
 
 namespace holdfast::bench {

@@ -12,7 +12,7 @@
 #include "holdfast/co_atomize.h"
 #include "holdfast/detail/held_call.h"
 #include "holdfast/names.h"
-#include "holdfast/schedule.h"
+#include "holdfast/sync/run_once.h"
 
 namespace holdfast {
 

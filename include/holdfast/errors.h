@@ -246,9 +246,6 @@ absl::Status AlreadyRunError(std::string_view name, std::string_view holder = "a
 // returns `failure` for it, and the status code follows from `failure.kind`.
 absl::Status MakeError(std::string_view name, const Failure& failure);
 
-// A deprecated name for IsHeldByOther().
-inline bool IsHeld(const absl::Status& status) { return IsHeldByOther(status); }
-
 }  // namespace holdfast
 
 #endif  // HOLDFAST_ERRORS_H_

@@ -7,7 +7,8 @@
 
 #include "base/status.h"
 #include "cache/state.h"
-#include "holdfast/blocking_cache.h"
+#include "holdfast/cache.h"
+#include "holdfast/sync/cache.h"
 #include "net/io_thread.h"
 
 namespace holdfast {

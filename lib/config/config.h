@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "config/reader.h"
-#include "holdfast/config.h"
+#include "holdfast/sync/config.h"
 #include "lock/core/limits.h"
 
 namespace holdfast::config {

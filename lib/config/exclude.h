@@ -7,9 +7,9 @@
 
 #include "absl/status/status.h"
 #include "config/reader.h"
-#include "holdfast/config.h"
 #include "holdfast/node_filter.h"
 #include "holdfast/options.h"
+#include "holdfast/sync/config.h"
 
 namespace holdfast::config {
 

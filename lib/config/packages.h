@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "config/variables.h"
-#include "holdfast/config.h"
+#include "holdfast/sync/config.h"
 
 namespace holdfast::config {
 

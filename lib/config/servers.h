@@ -3,7 +3,8 @@
 #define HOLDFAST_CONFIG_SERVERS_H_
 
 #include "config/reader.h"
-#include "holdfast/config.h"
+#include "holdfast/sync/atomize.h"
+#include "holdfast/sync/config.h"
 #include "redis/core/limits.h"
 
 namespace holdfast::config {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "holdfast/job_health.h"
-#include "holdfast/scheduler.h"
+#include "holdfast/sync/scheduler.h"
 
 namespace holdfast::detail {
 

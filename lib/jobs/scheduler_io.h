@@ -20,7 +20,7 @@
 #include "holdfast/client.h"
 #include "holdfast/cron.h"
 #include "holdfast/detail/checked_mutex.h"
-#include "holdfast/scheduler.h"
+#include "holdfast/sync/scheduler.h"
 #include "jobs/core/scheduler_core.h"
 
 namespace holdfast::detail {

@@ -1,5 +1,3 @@
-#include "holdfast/blocking.h"
-
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/cancellation_signal.hpp>
 #include <asio/post.hpp>
@@ -11,6 +9,8 @@
 #include <utility>
 
 #include "base/status.h"
+#include "holdfast/client.h"
+#include "holdfast/sync/client.h"
 #include "lock/client_state.h"
 #include "lock/connector.h"
 #include "lock/lock_state.h"

@@ -11,7 +11,8 @@
 #include <utility>
 
 #include "base/text.h"
-#include "holdfast/blocking.h"
+#include "holdfast/client.h"
+#include "holdfast/sync/client.h"
 #include "lock/core/failure.h"
 #include "lock/lock_state.h"
 #include "net/callback_calls.h"

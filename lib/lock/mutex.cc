@@ -3,7 +3,7 @@
 // The threads that share a Mutex first take its local mutex, so that only one of them at a time
 // asks the servers for the lock. A SharedMutex uses a Mutex for writing, and a separate read lock
 // for each reading thread.
-#include "holdfast/mutex.h"
+#include "holdfast/sync/mutex.h"
 
 #include <algorithm>
 #include <optional>
@@ -12,9 +12,9 @@
 #include "absl/status/status.h"
 #include "base/status.h"
 #include "base/text.h"
-#include "holdfast/blocking.h"
 #include "holdfast/errors.h"
-#include "holdfast/shared_mutex.h"
+#include "holdfast/sync/client.h"
+#include "holdfast/sync/shared_mutex.h"
 #include "lock/core/failure.h"
 #include "lock/lease_term.h"
 

@@ -1,4 +1,4 @@
-#include "holdfast/semaphore.h"
+#include "holdfast/sync/semaphore.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,5 +1,6 @@
 #include "base/status.h"
-#include "holdfast/blocking_redis.h"
+#include "holdfast/redis.h"
+#include "holdfast/sync/redis.h"
 #include "net/io_thread.h"
 
 namespace holdfast {

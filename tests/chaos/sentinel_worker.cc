@@ -63,7 +63,7 @@ struct GroupWorker {
   }
 
   bool MayFailWith(const absl::Status& status) const {
-    if (IsHeld(status) || IsUndecided(status) || IsNoQuorum(status)) return true;
+    if (IsHeldByOther(status) || IsUndecided(status) || IsNoQuorum(status)) return true;
     fprintf(stderr, "worker %d: %s\n", number, status.ToString().c_str());
     return false;
   }

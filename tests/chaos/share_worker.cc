@@ -76,7 +76,7 @@ class ShareWorker {
   int Draw(unsigned bound) { return static_cast<int>(random_() % bound); }
 
   bool IsExplained(const absl::Status& status) const {
-    if (status.ok() || IsHeld(status) || IsUndecided(status) || IsNoQuorum(status) ||
+    if (status.ok() || IsHeldByOther(status) || IsUndecided(status) || IsNoQuorum(status) ||
         IsLost(status) || absl::IsCancelled(status)) {
       return true;
     }

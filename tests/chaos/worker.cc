@@ -158,7 +158,7 @@ class Worker {
 
   bool Refused(const absl::Status& status) {
     ++outcomes_.refused;
-    if (IsHeld(status) || IsUndecided(status) || IsNoQuorum(status)) return true;
+    if (IsHeldByOther(status) || IsUndecided(status) || IsNoQuorum(status)) return true;
     fprintf(stderr, "worker %d: %s\n", number_, status.ToString().c_str());
     return false;
   }

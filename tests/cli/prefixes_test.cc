@@ -1,7 +1,7 @@
 // Configurations that get a notice about their key prefix or their database.
 #include "cli/program.h"
 #include "config/config.h"
-#include "holdfast/config.h"
+#include "holdfast/sync/config.h"
 
 namespace holdfast::testing::prefixes_test {
 namespace {

@@ -11,7 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
-#include "holdfast/scheduler.h"
+#include "holdfast/sync/scheduler.h"
 #include "nlohmann/json.hpp"
 #include "support/clients.h"
 #include "support/eventually.h"

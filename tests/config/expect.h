@@ -3,7 +3,7 @@
 #define HOLDFAST_TESTS_CONFIG_EXPECT_H_
 
 #include "config/sources.h"
-#include "holdfast/config.h"
+#include "holdfast/sync/config.h"
 #include "redis/core/limits.h"
 #include "support/googletest.h"
 

@@ -4,10 +4,10 @@
 #define HOLDFAST_TESTS_DOCS_READER_H_
 
 #include <hiredis/hiredis.h>
-#include <holdfast/blocking.h>
-#include <holdfast/config.h>
 #include <holdfast/sync.h>
 #include <holdfast/sync/cache.h>
+#include <holdfast/sync/client.h>
+#include <holdfast/sync/config.h>
 
 #include <array>
 #include <asio/awaitable.hpp>

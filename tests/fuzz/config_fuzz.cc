@@ -6,7 +6,8 @@
 #include "config/sources.h"
 #include "config/tree.h"
 #include "fuzz/check.h"
-#include "holdfast/config.h"
+#include "holdfast/sync/atomize.h"
+#include "holdfast/sync/config.h"
 #include "lock/core/limits.h"
 #include "redis/core/limits.h"
 

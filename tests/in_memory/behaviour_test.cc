@@ -3,9 +3,9 @@
 #include <asio/use_future.hpp>
 #include <future>
 
-#include "holdfast/blocking_cache.h"
 #include "holdfast/client.h"
 #include "holdfast/sync.h"
+#include "holdfast/sync/cache.h"
 #include "holdfast/testing.h"
 #include "support/clients.h"
 #include "support/eventually.h"

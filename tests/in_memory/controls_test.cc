@@ -1,6 +1,6 @@
 // What only in-memory nodes offer.
-#include "holdfast/blocking_redis.h"
-#include "holdfast/scheduler.h"
+#include "holdfast/sync/redis.h"
+#include "holdfast/sync/scheduler.h"
 #include "holdfast/testing.h"
 #include "support/clients.h"
 #include "support/eventually.h"

@@ -80,8 +80,8 @@ class HoldfastPeer {
 
 Json AnswerFor(const absl::Status& status) {
   Json answer = {{"ok", status.ok()},
-                 {"refused", IsHeld(status) || IsLost(status)},
-                 {"held", IsHeld(status)},
+                 {"refused", IsHeldByOther(status) || IsLost(status)},
+                 {"held", IsHeldByOther(status)},
                  {"lost", IsLost(status)},
                  {"why", std::string(status.message())}};
   if (const auto failure = GetFailure(status)) {

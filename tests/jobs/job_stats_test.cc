@@ -1,6 +1,6 @@
 // Labels of Prometheus.
-#include "holdfast/scheduler.h"
 #include "holdfast/stats.h"
+#include "holdfast/sync/scheduler.h"
 #include "support/googletest.h"
 
 namespace holdfast::job_stats_test {

@@ -38,7 +38,7 @@ TEST(Bytes, RepliesCutAnywhereAreReadTheSame) {
     const auto ends = Converse(ClientOf(peer));
     ASSERT_EQ(ends.size(), 5U) << "cut at " << cut << ": " << ends[0];
     EXPECT_THAT(ends[1], IsOk()) << "cut at " << cut;
-    EXPECT_THAT(ends[2], FailsAs(IsHeld)) << "cut at " << cut;
+    EXPECT_THAT(ends[2], FailsAs(IsHeldByOther)) << "cut at " << cut;
     EXPECT_THAT(ends[3], IsOk()) << "cut at " << cut;
     EXPECT_THAT(ends[4], IsOk()) << "cut at " << cut;
     EXPECT_EQ(peer.peer().connections(), 1) << "cut at " << cut;
@@ -53,7 +53,7 @@ TEST(Bytes, ConnectionClosedAnywhereEndsEachCallWithAReason) {
     const BlockingClient client = ClientOf(*peer);
     const auto took = TimeOf([&] {
       for (const absl::Status& end : Converse(client)) {
-        if (end.ok() || IsHeld(end)) continue;
+        if (end.ok() || IsHeldByOther(end)) continue;
         EXPECT_TRUE(IsNoQuorum(end)) << "closed at " << close << ": " << end;
         EXPECT_THAT(std::string(end.message()), ::testing::HasSubstr(peer->peer().address()));
       }

@@ -63,7 +63,7 @@ TEST_F(CommandsTest, FailedAttemptIsReleasedBehindItOnTheSameConnectionEverywher
   AddPeer(AnswerTo("acquire", kBusy));
   AddPeer(AnswerTo("acquire", kBusy));
   const BlockingClient client = Connected();
-  EXPECT_THAT(client.Acquire("a"), FailsAs(IsHeld));
+  EXPECT_THAT(client.Acquire("a"), FailsAs(IsHeldByOther));
   for (const auto& peer : peers_) {
     ASSERT_TRUE(Eventually([&] { return !peer->Commands("acquire").empty(); }));
     const std::string nonce = NonceOf(peer->Commands("acquire")[0].argv);
@@ -136,7 +136,7 @@ TEST_F(CommandsTest, WaitKeepsTheRetryDelay) {
   const BlockingClient client = Connected();
   EXPECT_THAT(
       client.Acquire("a", {.wait = 1s, .retry_delay = 200ms, .retry_jitter = 50ms, .fair = false}),
-      FailsAs(IsHeld));
+      FailsAs(IsHeldByOther));
   EXPECT_THAT(peers_[0]->Commands("acquire").size(),
               ::testing::AllOf(::testing::Ge(2U), ::testing::Le(8U)));
 }

@@ -6,10 +6,10 @@
 #include <asio/post.hpp>
 #include <future>
 
-#include "holdfast/blocking.h"
 #include "holdfast/command.h"
 #include "holdfast/errors.h"
 #include "holdfast/reply.h"
+#include "holdfast/sync/client.h"
 #include "net/async.h"
 #include "net/clock.h"
 #include "net/io_thread.h"

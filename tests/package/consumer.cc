@@ -1,6 +1,6 @@
 // A program of a user: takes a lock in a coroutine, on the servers of HOLDFAST_NODES.
 #include <holdfast/client.h>
-#include <holdfast/config.h>
+#include <holdfast/sync/config.h>
 
 #include <asio/co_spawn.hpp>
 #include <asio/io_context.hpp>

@@ -1,8 +1,8 @@
 // The main uses of the C++ library, on real servers. The quick tests build only this file of the
 // suite, so it includes no more than it needs.
-#include "holdfast/atomize.h"
-#include "holdfast/blocking_cache.h"
 #include "holdfast/errors.h"
+#include "holdfast/sync/atomize.h"
+#include "holdfast/sync/cache.h"
 #include "support/clients.h"
 #include "support/eventually.h"
 #include "support/googletest.h"

@@ -2,8 +2,8 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_CLIENTS_H_
 #define HOLDFAST_TESTS_SUPPORT_CLIENTS_H_
 
-#include "holdfast/blocking.h"
 #include "holdfast/options.h"
+#include "holdfast/sync/client.h"
 #include "support/redis_server.h"
 
 namespace holdfast::testing {

@@ -2,7 +2,7 @@
 //
 //   EXPECT_THAT(client.Acquire("a"), IsOk());
 //   EXPECT_THAT(lock.Extend(0ms), StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("ttl")));
-//   EXPECT_THAT(client.Acquire("a"), FailsAs(IsHeld));
+//   EXPECT_THAT(client.Acquire("a"), FailsAs(IsHeldByOther));
 #ifndef HOLDFAST_TESTS_SUPPORT_STATUS_MATCHERS_H_
 #define HOLDFAST_TESTS_SUPPORT_STATUS_MATCHERS_H_
 
@@ -62,7 +62,7 @@ inline auto StatusIs(absl::StatusCode code) {
                        [code](const absl::Status& status) { return status.code() == code; });
 }
 
-// `predicate` is one of errors.h: IsHeld, IsNoQuorum, …
+// `predicate` is one of errors.h: IsHeldByOther, IsNoQuorum, …
 inline auto FailsAs(bool (*predicate)(const absl::Status&)) {
   return StatusMatcher("is an error of that kind", predicate);
 }

@@ -11,12 +11,12 @@
 #include "absl/strings/numbers.h"
 #include "asio/use_future.hpp"
 #include "base/status.h"
-#include "holdfast/blocking_redis.h"
 #include "holdfast/client.h"
 #include "holdfast/command.h"
 #include "holdfast/detail/admin_calls.h"
 #include "holdfast/errors.h"
 #include "holdfast/reply.h"
+#include "holdfast/sync/redis.h"
 #include "metrics/histogram.h"
 
 namespace holdfast::cli {

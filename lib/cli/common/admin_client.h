@@ -9,9 +9,9 @@
 
 #include "absl/status/statusor.h"
 #include "cli/common/app.h"
-#include "holdfast/blocking.h"
 #include "holdfast/options.h"
 #include "holdfast/redis_options.h"
+#include "holdfast/sync/client.h"
 
 namespace holdfast::cli {
 

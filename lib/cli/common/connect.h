@@ -8,9 +8,9 @@
 #include "asio/any_io_executor.hpp"
 #include "cli/common/app.h"
 #include "cli/common/job_defaults.h"
-#include "holdfast/blocking.h"
 #include "holdfast/client.h"
 #include "holdfast/options.h"
+#include "holdfast/sync/client.h"
 
 namespace holdfast::cli {
 

@@ -6,7 +6,7 @@
 #include <functional>
 
 #include "cli/common/context.h"
-#include "holdfast/blocking.h"
+#include "holdfast/sync/client.h"
 
 namespace holdfast::cli {
 

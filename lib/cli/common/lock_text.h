@@ -10,8 +10,8 @@
 #include "CLI/App.hpp"
 #include "absl/status/statusor.h"
 #include "base/remedies.h"
-#include "holdfast/blocking.h"
 #include "holdfast/nodes.h"
+#include "holdfast/sync/client.h"
 #include "holdfast/verdict.h"
 #include "nlohmann/json.hpp"
 

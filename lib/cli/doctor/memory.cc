@@ -8,8 +8,8 @@
 #include "absl/strings/str_format.h"
 #include "cli/common/admin_client.h"
 #include "holdfast/admin.h"
-#include "holdfast/blocking_redis.h"
 #include "holdfast/command.h"
+#include "holdfast/sync/redis.h"
 #include "lock/core/nodes/server_info.h"
 #include "scripts/scripts.h"
 

@@ -11,8 +11,8 @@
 #include "cli/common/exit_codes.h"
 #include "cli/common/failover_pause.h"
 #include "cli/common/report.h"
-#include "holdfast/blocking.h"
 #include "holdfast/errors.h"
+#include "holdfast/sync/client.h"
 
 namespace holdfast::cli {
 namespace {

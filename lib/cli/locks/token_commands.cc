@@ -21,11 +21,11 @@
 #include "cli/common/obtain.h"
 #include "cli/common/report.h"
 #include "cli/locks/background_holder.h"
-#include "holdfast/blocking.h"
 #include "holdfast/errors.h"
 #include "holdfast/names.h"
 #include "holdfast/observer.h"
 #include "holdfast/options.h"
+#include "holdfast/sync/client.h"
 #include "lock/core/limits.h"
 #include "nlohmann/json.hpp"
 

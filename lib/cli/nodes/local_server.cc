@@ -23,7 +23,7 @@
 #include "base/status.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/process.h"
-#include "holdfast/blocking_redis.h"
+#include "holdfast/sync/redis.h"
 #include "lock/core/key_set.h"
 #include "lock/core/nodes/server_info.h"
 #include "net/system.h"

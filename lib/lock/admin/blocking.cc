@@ -1,6 +1,6 @@
 // The administrative calls of BlockingClient. Most wait for the Client call of the same name.
-#include "holdfast/blocking.h"
-
+#include "holdfast/client.h"
+#include "holdfast/sync/client.h"
 #include "lock/admin/operation.h"
 #include "net/io_thread.h"
 #include "scripts/scripts.h"

@@ -8,8 +8,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "chaos/suite.h"
-#include "holdfast/leader.h"
-#include "holdfast/scheduler.h"
+#include "holdfast/sync/leader.h"
+#include "holdfast/sync/scheduler.h"
 
 namespace holdfast::testing {
 namespace jobs_run {

@@ -109,7 +109,7 @@ TEST(FailureTest, CodeFollowsFromTheKind) {
     const absl::Status status = MakeFailure("x", {.kind = kind});
     EXPECT_EQ(status.code(), code);
     EXPECT_EQ(IsHeldByOther(status), kind == Kind::kHeld);
-    EXPECT_EQ(IsHeld(status), kind == Kind::kHeld);
+    EXPECT_EQ(IsHeldByOther(status), kind == Kind::kHeld);
     EXPECT_EQ(IsUndecided(status), kind == Kind::kUndecided);
     EXPECT_EQ(IsNoQuorum(status), kind == Kind::kNoQuorum);
     EXPECT_EQ(IsLost(status), kind == Kind::kLost);
@@ -123,7 +123,8 @@ TEST(FailureTest, StatusOfOthersIsNoneOfOurs) {
        {absl::OkStatus(), absl::AbortedError("x"), absl::UnavailableError("x"),
         absl::FailedPreconditionError("x"), absl::DeadlineExceededError("x")}) {
     EXPECT_EQ(GetFailure(status), std::nullopt);
-    EXPECT_FALSE(IsHeld(status) || IsUndecided(status) || IsNoQuorum(status) || IsLost(status));
+    EXPECT_FALSE(IsHeldByOther(status) || IsUndecided(status) || IsNoQuorum(status) ||
+                 IsLost(status));
   }
 }
 

@@ -96,9 +96,9 @@ TEST_F(CacheComputeTest, TheCallerThatHasWaitedLongestComputes) {
 
 TEST_F(CacheComputeTest, WithoutAStaleValueTheErrorIsTheLocks) {
   const BlockingLock lock = Hold();
-  EXPECT_THAT(cache_.GetOrCompute("a", {.wait = 0ms}, Never()), FailsAs(IsHeld));
+  EXPECT_THAT(cache_.GetOrCompute("a", {.wait = 0ms}, Never()), FailsAs(IsHeldByOther));
   const auto late = cache_.GetOrCompute("a", {.ttl = 1h, .stale_for = 1h, .wait = 300ms}, Never());
-  EXPECT_THAT(late, FailsAs(IsHeld));
+  EXPECT_THAT(late, FailsAs(IsHeldByOther));
 }
 
 TEST_F(CacheComputeTest, ValueIsKeptForTtlAndStaleTime) {
@@ -174,7 +174,7 @@ TEST_F(CacheComputeTest, LockLastsAsLongAsTheComputation) {
   const auto slow = [&] {
     const auto taken =
         other_.Acquire("compute:p:a", {.wait = 2s});  // Waits for four times the ttl.
-    EXPECT_THAT(taken, FailsAs(IsHeld));
+    EXPECT_THAT(taken, FailsAs(IsHeldByOther));
     return "1";
   };
   EXPECT_THAT(cache_.GetOrCompute("a", {.lock_ttl = 500ms}, slow), Yields("1"));

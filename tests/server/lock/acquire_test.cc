@@ -37,7 +37,7 @@ TEST_P(AcquireTest, LabelIsShownToWhoeverIsRefused) {
   const auto lock = labelled.Acquire("order:42");
   ASSERT_THAT(lock, IsOk());
   const auto refused = client_.Acquire("order:42");
-  ASSERT_THAT(refused, FailsAs(IsHeld));
+  ASSERT_THAT(refused, FailsAs(IsHeldByOther));
   EXPECT_THAT(GetFailure(refused.status())->holder, MatchesRegex(".+:[0-9]+ nightly report"));
 }
 
@@ -85,7 +85,7 @@ TEST_P(AcquireTest, RefusesTheSecondAndSaysWhoHoldsIt) {
   auto lock = client_.Acquire("order:42", {.ttl = 8s});
   ASSERT_THAT(lock, IsOk());
   const auto refused = NewClient(nodes_, "bob").Acquire("order:42");
-  ASSERT_THAT(refused, FailsAs(IsHeld));
+  ASSERT_THAT(refused, FailsAs(IsHeldByOther));
   EXPECT_THAT(refused, StatusIs(absl::StatusCode::kAborted, ::testing::HasSubstr("alice")));
   const auto failure = GetFailure(refused.status());
   ASSERT_TRUE(failure.has_value());
@@ -98,7 +98,7 @@ TEST_P(AcquireTest, RefusesTheSecondAndSaysWhoHoldsIt) {
 TEST_P(AcquireTest, RefusesTheSameClientToo) {
   auto lock = client_.Acquire("order:42");
   ASSERT_THAT(lock, IsOk());
-  EXPECT_THAT(client_.Acquire("order:42"), FailsAs(IsHeld));
+  EXPECT_THAT(client_.Acquire("order:42"), FailsAs(IsHeldByOther));
   EXPECT_THAT(lock->Extend(10s), IsOk()) << "the refused attempt was undone, not the lock";
 }
 

@@ -156,7 +156,7 @@ asio::awaitable<void> CallEverything(Client client) {
   EXPECT_THAT(lock, IsOk());
   if (!lock.ok()) co_return;
   auto refused = co_await client.Acquire(LongName("x") + "", AcquireOptions{}, asio::use_awaitable);
-  EXPECT_THAT(refused, FailsAs(IsHeld));
+  EXPECT_THAT(refused, FailsAs(IsHeldByOther));
   EXPECT_THAT(co_await lock->Extend(20s, asio::use_awaitable), IsOk());
   auto seen = co_await client.Inspect(LongName("x"), asio::use_awaitable);
   EXPECT_THAT(seen, IsOk());
@@ -211,7 +211,7 @@ TEST_F(AsyncTest, CancellationSlotEndsThatCallAlone) {
   asio::post(io_, [&] { signal.emit(asio::cancellation_type::all); });
   EXPECT_TRUE(RunUntil([&] { return ended == 2; }));
   EXPECT_THAT(first, FailsAs(absl::IsCancelled));
-  EXPECT_THAT(second, FailsAs(IsHeld));
+  EXPECT_THAT(second, FailsAs(IsHeldByOther));
   signal.emit(asio::cancellation_type::all);  // Nothing is left to cancel.
 }
 

@@ -256,7 +256,7 @@ TEST_F(AtomizeTest, LockIsExtendedWhileTheFunctionRuns) {
     const Clock::time_point start = Clock::now();
     EXPECT_TRUE(Eventually([&] { return Clock::now() > start + 3s; }));
     EXPECT_THAT(held.valid_for(), Gt(0s));
-    EXPECT_THAT(other_.Acquire("default"), FailsAs(IsHeld));
+    EXPECT_THAT(other_.Acquire("default"), FailsAs(IsHeldByOther));
   });
   EXPECT_THAT(slow(), IsOk());
 }
@@ -281,7 +281,7 @@ TEST_F(AtomizeTest, SameComputedChannelExcludes) {
   const auto held = other_.Acquire("order:1");
   ASSERT_THAT(held, IsOk());
   const auto place = Atomize(client_, ChannelOf, {.wait = 0ms}, [](int order) { return order; });
-  EXPECT_THAT(place(1), FailsAs(IsHeld));
+  EXPECT_THAT(place(1), FailsAs(IsHeldByOther));
   EXPECT_THAT(place(2), IsOk());
 }
 
@@ -296,7 +296,7 @@ TEST_F(AtomizeTest, SeveralChannelsAreOneLock) {
   EXPECT_THAT(both(), IsOk());
   const auto held = other_.Acquire("b");
   ASSERT_THAT(held, IsOk());
-  EXPECT_THAT(both(), FailsAs(IsHeld));
+  EXPECT_THAT(both(), FailsAs(IsHeldByOther));
   EXPECT_TRUE(Freed("lock:a"));
 }
 
@@ -322,7 +322,7 @@ TEST_F(AtomizeTest, WaitEndsInTime) {
   const auto never = Atomize(client_, {.wait = kWait}, [&] { called = true; });
   absl::Status status;
   const auto took = TimeOf([&] { status = never(); });
-  EXPECT_THAT(status, FailsAs(IsHeld));
+  EXPECT_THAT(status, FailsAs(IsHeldByOther));
   EXPECT_EQ(GetFailure(status)->holder, "bob");
   EXPECT_THAT(took, Ge(kWait - 100ms));
   EXPECT_THAT(took, Lt(kWait * 1857 / 1000));

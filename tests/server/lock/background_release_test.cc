@@ -1,6 +1,7 @@
 // The option `release_in_background`.
+#include "holdfast/client.h"
 #include "holdfast/co_atomize.h"
-#include "holdfast/shared_mutex.h"
+#include "holdfast/sync/shared_mutex.h"
 #include "server/fixtures.h"
 #include "server/lock/cluster/cluster_locks.h"
 

@@ -218,7 +218,7 @@ TEST_F(CoAtomizeTest, WaitEndsInTime) {
     Start(io_, never, end);
     EXPECT_TRUE(RunUntil([&] { return end.done(); }));
   });
-  EXPECT_THAT(*end.result, FailsAs(IsHeld));
+  EXPECT_THAT(*end.result, FailsAs(IsHeldByOther));
   EXPECT_THAT(took, Lt(kWait * 1857 / 1000));
 }
 

@@ -39,7 +39,7 @@ TEST(ForeignLocker, HugeOwnerOfOneKeyDoesNotDisturbTheOthers) {
   const std::string huge = std::string(32, 'a') + ":1:" + std::string(100'000, 'x');
   for (const auto& node : nodes) node->Command({"SET", "lock:a", huge});
   const auto lock = client.Acquire("a");
-  ASSERT_THAT(lock, FailsAs(IsHeld));
+  ASSERT_THAT(lock, FailsAs(IsHeldByOther));
   EXPECT_EQ(GetFailure(lock.status())->holder.size(), 256U);
   EXPECT_THAT(client.Inspect("a"), IsOk());
   EXPECT_THAT(other->Extend(20s), IsOk());
@@ -50,7 +50,7 @@ TEST_P(ForeignKeyTest, OnAMajorityCountsAsHeld) {
   nodes_[2].Command(GetParam().command);
   const std::string before = nodes_[0].Command({"DUMP", "lock:a"});
   const auto lock = client_.Acquire("a");
-  ASSERT_THAT(lock, FailsAs(IsHeld));
+  ASSERT_THAT(lock, FailsAs(IsHeldByOther));
   EXPECT_EQ(GetFailure(lock.status())->holder, "");
   EXPECT_EQ(GetFailure(lock.status())->remaining.has_value(), GetParam().type == "expiring");
   EXPECT_TRUE(Eventually([this] { return nodes_.CountWith("lock:a") == 2; }))
@@ -83,7 +83,7 @@ TEST(ForeignLocker, ExcludesUsAndIsExcluded) {
   Nodes nodes(3);
   const BlockingClient client = NewClient(nodes);
   for (const auto& node : nodes) ASSERT_EQ(node->Command(kForeignLock), "OK");
-  EXPECT_THAT(client.Acquire("a"), FailsAs(IsHeld));
+  EXPECT_THAT(client.Acquire("a"), FailsAs(IsHeldByOther));
   for (const auto& node : nodes) {
     ASSERT_EQ(node->Command({"EVAL", kCompareAndDelete, "1", "lock:a", "somebody"}), "1");
   }
@@ -117,7 +117,7 @@ TEST_P(TieTest, EndsAtOnceAndLeavesNoKey) {
   const BlockingClient client = NewClient({.nodes = nodes.urls(), .command_timeout = 10s});
   AwaitNodes(client, GetParam());
   for (int i = 0; i < half; ++i) nodes[i].Command(kForeignLock);
-  EXPECT_THAT(TimeOf([&] { EXPECT_THAT(client.Acquire("a"), FailsAs(IsHeld)); }), Lt(5s));
+  EXPECT_THAT(TimeOf([&] { EXPECT_THAT(client.Acquire("a"), FailsAs(IsHeldByOther)); }), Lt(5s));
   EXPECT_TRUE(Eventually([&] { return nodes.CountWith("lock:a") == half; }));
   for (int i = 0; i < half; ++i) EXPECT_EQ(nodes[i].Command({"GET", "lock:a"}), "somebody");
 }

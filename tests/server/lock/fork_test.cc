@@ -70,7 +70,7 @@ TEST_F(ForkTest, ChildMakesAClientOfItsOwn) {
   const pid_t child = fork();
   if (child == 0) {
     const BlockingClient own = NewClient(nodes_, "child");
-    const bool held = IsHeld(own.Acquire("a").status());
+    const bool held = IsHeldByOther(own.Acquire("a").status());
     const bool free = own.Acquire("b").ok();
     _exit(held && free ? 0 : 1);
   }

@@ -2,8 +2,8 @@
 #include <shared_mutex>
 
 #include "absl/strings/str_split.h"
-#include "holdfast/semaphore.h"
-#include "holdfast/shared_mutex.h"
+#include "holdfast/sync/semaphore.h"
+#include "holdfast/sync/shared_mutex.h"
 #include "server/suite.h"
 
 namespace holdfast::testing::min_ttl_test {

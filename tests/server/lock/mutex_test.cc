@@ -86,7 +86,7 @@ TEST_F(MutexTest, TryLockOfAHeldLockSaysWhoHasIt) {
   Mutex ours(client_, "a"), theirs(other_, "a");
   ours.lock();
   EXPECT_FALSE(theirs.try_lock());
-  ASSERT_THAT(theirs.status(), FailsAs(IsHeld));
+  ASSERT_THAT(theirs.status(), FailsAs(IsHeldByOther));
   EXPECT_EQ(GetFailure(theirs.status())->holder, "alice");
   ours.unlock();
   EXPECT_TRUE(theirs.try_lock());
@@ -131,7 +131,7 @@ TEST_F(MutexTest, TimedLocksEndInTime) {
   const auto took = TimeOf([&] { EXPECT_FALSE(theirs.try_lock_for(kWait)); });
   EXPECT_THAT(took, Ge(kWait - 100ms));
   EXPECT_THAT(took, Lt(kWait * 1857 / 1000));
-  EXPECT_THAT(theirs.status(), FailsAs(IsHeld));
+  EXPECT_THAT(theirs.status(), FailsAs(IsHeldByOther));
   EXPECT_THAT(TimeOf([&] { EXPECT_FALSE(theirs.try_lock_until(Clock::now() + kWait)); }),
               Lt(kWait * 1857 / 1000));
 }

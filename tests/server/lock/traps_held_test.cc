@@ -30,7 +30,7 @@ TEST_F(HeldTrap, RenewalOutlivesADeadNode) {
   nodes_[0].Kill();
   EXPECT_TRUE(Eventually([&] { return alice_.GetStats()->auto_extended >= 6; }));
   EXPECT_FALSE(lock->lost().stop_requested());
-  EXPECT_THAT(bob_.Acquire("a"), FailsAs(IsHeld));
+  EXPECT_THAT(bob_.Acquire("a"), FailsAs(IsHeldByOther));
 }
 
 // An extension succeeded although another client held the lock by then.

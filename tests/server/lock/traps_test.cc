@@ -63,7 +63,7 @@ TEST(AcquireTrap, OwnFailedTryIsNotInTheWayOfTheNext) {
   Nodes nodes(3);
   const BlockingClient client = Patient(nodes);
   for (const int node : {0, 1}) nodes[node].Command({"SET", "lock:a", "in the way"});
-  EXPECT_THAT(client.Acquire("a", {.ttl = 30s}), FailsAs(IsHeld));
+  EXPECT_THAT(client.Acquire("a", {.ttl = 30s}), FailsAs(IsHeldByOther));
   for (const int node : {0, 1}) nodes[node].Command({"DEL", "lock:a"});
   nodes[0].Kill();  // The quorum now needs the node that granted the failed attempt.
   EXPECT_THAT(client.Acquire("a", {.ttl = 30s}), IsOk());

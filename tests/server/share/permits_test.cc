@@ -1,5 +1,6 @@
 // Permits (docs/internals/locks.md, S4 to S6).
-#include "holdfast/semaphore.h"
+#include "holdfast/client.h"
+#include "holdfast/sync/semaphore.h"
 #include "server/lock/cluster/cluster_locks.h"
 #include "server/share/harness.h"
 

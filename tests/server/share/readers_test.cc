@@ -1,7 +1,8 @@
 // Shared locks (docs/internals/locks.md, S1 to S3 and S7).
 #include <shared_mutex>
 
-#include "holdfast/shared_mutex.h"
+#include "holdfast/client.h"
+#include "holdfast/sync/shared_mutex.h"
 #include "server/share/harness.h"
 
 namespace holdfast::testing::readers_test {

@@ -13,7 +13,7 @@
 #include "cli/jobs/file/jobs.h"
 #include "cli/jobs/job_log.h"
 #include "holdfast/options.h"
-#include "holdfast/scheduler.h"
+#include "holdfast/sync/scheduler.h"
 
 namespace holdfast::cli {
 

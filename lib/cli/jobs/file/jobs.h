@@ -12,7 +12,7 @@
 #include "cli/common/job_defaults.h"
 #include "cli/jobs/job_protocol.h"
 #include "holdfast/cron.h"
-#include "holdfast/scheduler.h"
+#include "holdfast/sync/scheduler.h"
 
 namespace holdfast::cli {
 

@@ -38,7 +38,7 @@ TEST(AcquireTest, IsLostAsSoonAsAQuorumIsImpossible) {
   EXPECT_FALSE(h.done());
   h.Busy(2, "host:7");
   ASSERT_TRUE(h.done());
-  EXPECT_TRUE(IsHeld(h.status())) << h.status();
+  EXPECT_TRUE(IsHeldByOther(h.status())) << h.status();
 }
 
 TEST(AcquireTest, TieOnAnEvenNumberOfNodesEndsAtOnce) {
@@ -48,7 +48,7 @@ TEST(AcquireTest, TieOnAnEvenNumberOfNodesEndsAtOnce) {
     for (int node = 0; node < nodes / 2; ++node) h.Grant(node);
     EXPECT_FALSE(h.done());
     for (int node = nodes / 2; node < nodes && !h.done(); ++node) h.Busy(node);
-    EXPECT_TRUE(IsHeld(h.status())) << nodes << " nodes: " << h.status();
+    EXPECT_TRUE(IsHeldByOther(h.status())) << nodes << " nodes: " << h.status();
     EXPECT_EQ(h.Waiting(0), "release");
   }
 }
@@ -71,7 +71,7 @@ TEST(AcquireTest, HolderThatNeverExpiresHasNoRemainingTime) {
   Connected h(1);
   h.Acquire();
   h.Busy(0, "", ":-1");
-  EXPECT_TRUE(IsHeld(h.status()));
+  EXPECT_TRUE(IsHeldByOther(h.status()));
   EXPECT_FALSE(GetFailure(h.status())->remaining);
 }
 
@@ -82,7 +82,7 @@ TEST(AcquireTest, RefusalsBeforeTheRestAnsweredAreNoLackOfNodes) {
   h.Busy(0);
   h.Busy(1);
   ASSERT_TRUE(h.done());
-  EXPECT_TRUE(IsHeld(h.status())) << h.status();
+  EXPECT_TRUE(IsHeldByOther(h.status())) << h.status();
 }
 
 TEST(AcquireTest, NodesThatAreNotConnectedVoteAtOnce) {

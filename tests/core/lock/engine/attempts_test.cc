@@ -127,7 +127,7 @@ TEST(AttemptsTest, WaitEndsInTimeAndTellsTheHolder) {
   }
   EXPECT_LE(h.now(), start + 1001ms);
   EXPECT_GE(h.now(), start + 900ms) << "the end of the wait is worth a try, too";
-  EXPECT_TRUE(IsHeld(h.status())) << h.status();
+  EXPECT_TRUE(IsHeldByOther(h.status())) << h.status();
 }
 
 TEST(AttemptsTest, WaitCutShortStillTellsTheHolderSeenBefore) {
@@ -136,7 +136,7 @@ TEST(AttemptsTest, WaitCutShortStillTellsTheHolderSeenBefore) {
   h.Busy(0, "host:9");
   h.Absent(0);
   h.Advance(1s);  // The second attempt gets no answer.
-  EXPECT_TRUE(IsHeld(h.status())) << h.status();
+  EXPECT_TRUE(IsHeldByOther(h.status())) << h.status();
 }
 
 TEST(AttemptsTest, AreBoundedByMaxAttemptsToo) {
@@ -148,7 +148,7 @@ TEST(AttemptsTest, AreBoundedByMaxAttemptsToo) {
   h.Advance(300ms);
   h.Busy(0, "host:9");
   ASSERT_TRUE(h.done());
-  EXPECT_TRUE(IsHeld(h.status())) << h.status();
+  EXPECT_TRUE(IsHeldByOther(h.status())) << h.status();
   h.Absent(0);
   h.Advance(10s);
   EXPECT_TRUE(h.sent().empty());
@@ -158,7 +158,7 @@ TEST(AttemptsTest, MaxAttemptsOfOneIsOneEvenWithAWait) {
   Connected h(1);
   h.Acquire({.wait = 10s, .max_attempts = 1});
   h.Busy(0);
-  EXPECT_TRUE(IsHeld(h.status())) << h.status();
+  EXPECT_TRUE(IsHeldByOther(h.status())) << h.status();
 }
 
 TEST(AttemptsTest, NodesThatComeBackDuringTheWaitAreUsed) {

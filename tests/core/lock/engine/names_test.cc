@@ -70,7 +70,7 @@ TEST(SeveralNamesTest, RefusalNamesTheOneThatIsHeld) {
   Connected h(3);
   h.Acquire({}, {"a", "b"});
   for (const int node : {0, 1}) h.Answer(node, {"BUSY", ":5000", "host:7", ":3", ":2"});
-  ASSERT_TRUE(IsHeld(h.status())) << h.status();
+  ASSERT_TRUE(IsHeldByOther(h.status())) << h.status();
   EXPECT_EQ(GetFailure(h.status())->holder, "host:7");
   EXPECT_THAT(std::string(h.status().message()), HasSubstr("a, b: held by host:7"));
   EXPECT_THAT(std::string(h.status().message()), HasSubstr("n0 held: b by host:7, 5"));

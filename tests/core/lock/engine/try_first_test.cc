@@ -86,7 +86,7 @@ TEST_F(TryFirstTest, ACallWithAVeryShortWaitQueuesToo) {
   h_.Advance(0ms);
   EXPECT_EQ(h_.Waiting(0), "release wait");
   h_.Advance(10ms);
-  EXPECT_TRUE(IsHeld(h_.status())) << "the error is that of the attempt that was answered";
+  EXPECT_TRUE(IsHeldByOther(h_.status())) << "the error is that of the attempt that was answered";
 }
 
 TEST_F(TryFirstTest, ASilentNodeDoesNotKeepASplitVoteFromTheQueue) {

@@ -34,7 +34,7 @@ TEST_F(ClusterLocksTest, OneHoldsExtendsAndReleasesIt) {
   EXPECT_GT(lock->valid_for(), 0s);
   EXPECT_TRUE(OnAllSeats("order:42"));
   const auto refused = other_.Acquire("order:42");
-  ASSERT_THAT(refused, FailsAs(IsHeld));
+  ASSERT_THAT(refused, FailsAs(IsHeldByOther));
   EXPECT_EQ(GetFailure(refused.status())->holder, "alice");
   ASSERT_THAT(lock->Extend(30s), IsOk());
   EXPECT_TRUE(Eventually([&] { return ShortestPttl("order:42") > 15s; }));
@@ -127,14 +127,14 @@ TEST_F(ClusterLocksTest, MutexesExcludeEachOther) {
 TEST_F(ClusterLocksTest, SeveralNamesAreTakenAllOrNone) {
   auto one = client_.Acquire("b");
   ASSERT_THAT(one, IsOk());
-  EXPECT_THAT(other_.Acquire({"a", "b", "c"}), FailsAs(IsHeld));
+  EXPECT_THAT(other_.Acquire({"a", "b", "c"}), FailsAs(IsHeldByOther));
   EXPECT_TRUE(Freed(cluster_, "a"));
   EXPECT_THAT(one->Release(), IsOk());
   const auto all = other_.Acquire({"c", "a", "b"}, kContend);
   ASSERT_THAT(all, IsOk());
   EXPECT_THAT(all->fences(), SizeIs(3));
   for (const std::string name : {"a", "b", "c"}) {
-    EXPECT_THAT(client_.Acquire(name), FailsAs(IsHeld));
+    EXPECT_THAT(client_.Acquire(name), FailsAs(IsHeldByOther));
   }
 }
 
@@ -163,7 +163,7 @@ TEST_F(ClusterLocksTest, TheClustersDataIsCachedBesideItsLocks) {
     RedisServer& server = cluster_[cluster_.MasterOf("price:" + name)];
     EXPECT_EQ(server.Command({"GET", "price:" + name}), "1.08");
   }
-  EXPECT_THAT(other_.Acquire("EUR"), FailsAs(IsHeld));
+  EXPECT_THAT(other_.Acquire("EUR"), FailsAs(IsHeldByOther));
 }
 
 TEST_F(ClusterLocksTest, ADetachedLockIsReleasedByItsToken) {

@@ -40,7 +40,7 @@ TEST_F(ClusterGroupsTest, LocksAreSpreadOverAllMastersAndExclude) {
     locks.push_back(*std::move(lock));
     EXPECT_TRUE(Eventually([&] { return SeatsOf(name).size() == 3; }));
     groups.insert(SeatsOf(name));
-    EXPECT_THAT(other_.Acquire(name), FailsAs(IsHeld));
+    EXPECT_THAT(other_.Acquire(name), FailsAs(IsHeldByOther));
   }
   EXPECT_THAT(groups, SizeIs(4));
   for (int node = 0; node < cluster_.size(); ++node) {

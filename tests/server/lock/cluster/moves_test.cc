@@ -73,7 +73,7 @@ TEST_F(KeptLockTest, IsKeptWhileItsSeatsChangeServersOneByOne) {
     const int replica = cluster_.ReplicaOf(cluster_.MasterOf(kSeatTags[seat]));
     cluster_.Failover(replica);
     EXPECT_TRUE(HasServer(client_, seat, replica));
-    EXPECT_THAT(other_.Acquire("held", {.ttl = 2s}), FailsAs(IsHeld));
+    EXPECT_THAT(other_.Acquire("held", {.ttl = 2s}), FailsAs(IsHeldByOther));
   }
   EXPECT_GT(lock->valid_for(), 0s);
   EXPECT_THAT(lock->Release(), IsOk());
@@ -110,7 +110,7 @@ TEST_F(ClusterMovesTest, AMovedSlotTakesItsLocksAlong) {
   cluster_.MigrateSlot(slot, from, to);
   EXPECT_TRUE(HasServer(client_, 0, to));
   EXPECT_NE(StatusOf(client_, 0).warning, "") << "it shares a server now";
-  EXPECT_THAT(other_.Acquire("held", {.ttl = 2s}), FailsAs(IsHeld));
+  EXPECT_THAT(other_.Acquire("held", {.ttl = 2s}), FailsAs(IsHeldByOther));
   cluster_.MigrateSlot(slot, to, from);
   EXPECT_TRUE(HasServer(client_, 0, from));
   EXPECT_EQ(StatusOf(client_, 0).warning, "");

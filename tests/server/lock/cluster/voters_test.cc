@@ -27,7 +27,7 @@ TEST(ClusterVotersTest, ThreeClustersAreThreeVotes) {
   for (RedisCluster* cluster : {&one, &two, &three}) {
     EXPECT_TRUE(Eventually([&] { return Has((*cluster)[0], "{fjl}lock:a"); }));
   }
-  EXPECT_THAT(other.Acquire("a"), FailsAs(IsHeld));
+  EXPECT_THAT(other.Acquire("a"), FailsAs(IsHeldByOther));
   three.Kill(0);
   EXPECT_THAT(lock->Extend(10s), IsOk()) << "two of three";
   EXPECT_THAT(lock->Release(), IsOk());
@@ -52,7 +52,7 @@ TEST(ClusterVotersTest, AServerAndTwoClustersAreThreeVotes) {
   EXPECT_TRUE(Eventually([&] { return Has(server, "lock:a"); }));
   EXPECT_TRUE(Eventually([&] { return Has(one[0], "{fjl}lock:a") && Has(two[0], "{fjl}lock:a"); }));
   const auto refused = other.Acquire("a");
-  ASSERT_THAT(refused, FailsAs(IsHeld));
+  ASSERT_THAT(refused, FailsAs(IsHeldByOther));
   EXPECT_EQ(GetFailure(refused.status())->holder, "alice");
 }
 

@@ -165,7 +165,7 @@ TEST(DurableNode, VotesAtOnceAfterARestart) {
     node->Restart();
   }
   AwaitNodes(client, 3);
-  EXPECT_THAT(client.Acquire("a"), FailsAs(IsHeld));
+  EXPECT_THAT(client.Acquire("a"), FailsAs(IsHeldByOther));
   EXPECT_THAT(client.Acquire("b"), IsOk());
   EXPECT_THAT(lock->Extend(2h), IsOk());
 }

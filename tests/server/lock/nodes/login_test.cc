@@ -89,7 +89,7 @@ TEST_F(LoginTest, DeniedMinorityDoesNotHideThatTheOthersAreHeld) {
   auto held = client.Acquire("a");
   ASSERT_THAT(held, IsOk());
   RequirePassword(1);
-  EXPECT_THAT(ClientAs("").Acquire("a"), FailsAs(IsHeld));
+  EXPECT_THAT(ClientAs("").Acquire("a"), FailsAs(IsHeldByOther));
 }
 
 TEST_F(LoginTest, UserWithoutTheRightIsDenied) {
@@ -132,7 +132,7 @@ TEST_F(LoginTest, LeastRightsAreEnough) {
   AwaitNodes(client, 3);
   auto lock = client.Acquire("a");
   ASSERT_THAT(lock, IsOk());
-  EXPECT_THAT(client.Acquire("a"), FailsAs(IsHeld));
+  EXPECT_THAT(client.Acquire("a"), FailsAs(IsHeldByOther));
   EXPECT_THAT(lock->Extend(20s), IsOk());
   const auto inspection = client.Inspect("a");
   ASSERT_THAT(inspection, IsOk());

@@ -33,7 +33,7 @@ TEST_F(OneSlot, ClientsExcludeEachOther) {
   const auto lock = NewClient(Options("alice")).Acquire({"a", "b"});
   ASSERT_THAT(lock, IsOk());
   const BlockingClient other = NewClient(Options("bob"));
-  EXPECT_THAT(other.Acquire("b"), FailsAs(IsHeld));
+  EXPECT_THAT(other.Acquire("b"), FailsAs(IsHeldByOther));
   EXPECT_THAT(other.Acquire("c"), IsOk());
 }
 

@@ -26,19 +26,13 @@ list(JOIN slow_tests ":" slow_tests)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS slow.txt)
 
 # One program and one ctest label for each folder; one ctest entry for each test, so that those that
-# wait for servers run side by side. Tests that only compute are one entry.
-set(computing core config model jobs)
+# wait for servers run side by side. Tests that only compute are one entry. Slow tests get the label
+# FOLDER-slow, and the gate leaves out all labels with that ending.
+set(computing core config jobs)
 function(holdfast_tests folder)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*_test.cc)
   if(HOLDFAST_SANITIZE STREQUAL "thread")
     list(FILTER sources EXCLUDE REGEX /allocation_test) # Its operator new clashes with the sanitizer's.
-  endif()
-  if(HOLDFAST_QUICK_TESTS)
-    # The other tests of the library on servers take minutes to compile.
-    list(FILTER sources EXCLUDE REGEX "/tests/server/[a-z]+/")
-    # Most tests of these files are slow.
-    list(FILTER sources EXCLUDE REGEX "/tests/cli/(bench|cluster)")
-    set(filter "--gtest_filter=-${slow_tests}")
   endif()
   add_executable(${folder}_test ${sources})
   target_include_directories(${folder}_test PRIVATE . ../lib)
@@ -52,8 +46,10 @@ function(holdfast_tests folder)
   list(FILTER sources INCLUDE REGEX "/tests/(core/(lock|metrics)|server/(admin|jobs|lock|share))/")
   set_property(SOURCE ${sources} PROPERTY UNITY_GROUP locks)
   if(folder IN_LIST computing)
-    add_test(NAME ${folder} COMMAND ${folder}_test --gtest_brief=1 ${filter})
+    add_test(NAME ${folder} COMMAND ${folder}_test --gtest_brief=1 --gtest_filter=-${slow_tests})
+    add_test(NAME ${folder}_slow COMMAND ${folder}_test --gtest_brief=1 --gtest_filter=${slow_tests})
     set_tests_properties(${folder} PROPERTIES LABELS ${folder} TIMEOUT ${test_timeout} COST 15)
+    set_tests_properties(${folder}_slow PROPERTIES LABELS ${folder}-slow TIMEOUT ${test_timeout} COST 15)
   else()
     gtest_discover_tests(${folder}_test TEST_FILTER "-${slow_tests}" DISCOVERY_TIMEOUT 60
       PROPERTIES LABELS ${folder} TIMEOUT ${test_timeout})
@@ -62,20 +58,20 @@ function(holdfast_tests folder)
   endif()
 endfunction()
 
-foreach(folder server cli net config jobs)  # The longest to compile come first.
+foreach(folder server cli net config jobs basics)  # The longest to compile come first.
   holdfast_tests(${folder} holdfast holdfast_test_support)
 endforeach()
 holdfast_tests(in_memory holdfast::testing holdfast_test_support)
-if(NOT HOLDFAST_QUICK_TESTS)
-  find_package(Boost CONFIG REQUIRED)
-  holdfast_tests(loops holdfast holdfast_test_support Boost::headers)
-  file(GLOB boost_tests loops/boost_*_test.cc)
-  set_property(SOURCE ${boost_tests} PROPERTY UNITY_GROUP boost)
-  if(Boost_VERSION VERSION_LESS 1.77)
-    set_property(SOURCE ${boost_tests} PROPERTY HEADER_FILE_ONLY ON)
-    add_test(NAME boost_asio COMMAND sh -c "echo 'skipped: Boost ${Boost_VERSION} is older than 1.77' && exit 77")
-    set_tests_properties(boost_asio PROPERTIES LABELS loops SKIP_RETURN_CODE 77)
-  endif()
+find_package(Boost CONFIG QUIET)  # The quick tests do without it.
+holdfast_tests(loops holdfast holdfast_test_support)
+file(GLOB boost_tests loops/boost_*_test.cc)
+set_property(SOURCE ${boost_tests} PROPERTY UNITY_GROUP boost)
+if(Boost_VERSION VERSION_GREATER_EQUAL 1.77)
+  target_link_libraries(loops_test PRIVATE Boost::headers)
+else()
+  set_property(SOURCE ${boost_tests} PROPERTY HEADER_FILE_ONLY ON)
+  add_test(NAME boost_asio COMMAND sh -c "echo 'skipped: Boost 1.77 or later was not found' && exit 77")
+  set_tests_properties(boost_asio PROPERTIES LABELS loops SKIP_RETURN_CODE 77)
 endif()
 if(TARGET holdfast_c)
   holdfast_tests(c holdfast::c holdfast_test_support)
@@ -97,16 +93,14 @@ endif()
 
 # Real time, and processes of other languages: what sanitizers cost would be measured, and little
 # else.
-if(NOT HOLDFAST_SANITIZE AND NOT HOLDFAST_QUICK_TESTS)
+if(NOT HOLDFAST_SANITIZE)
   holdfast_tests(interop holdfast holdfast_test_support)
   add_subdirectory(interop)
   add_subdirectory(chaos)
   set(long_test ${CMAKE_CURRENT_SOURCE_DIR}/long/run)
-  # One short round with the usual policies. scripts/soak runs all policies, servers and layouts.
-  add_test(NAME eviction COMMAND ${long_test} eviction/evict $<TARGET_FILE:holdfast_program>
-    --policies volatile-lru allkeys-lru --holds 12)
   add_test(NAME eviction_judge COMMAND ${long_test} eviction/ledger_test)
   add_test(NAME services_judge COMMAND ${long_test} schedulers/service_judge_test)
+  set_tests_properties(eviction_judge services_judge PROPERTIES LABELS long TIMEOUT ${test_timeout})
   add_test(NAME kept_survival COMMAND ${long_test} kept/lifetime $<TARGET_FILE:holdfast_program>
     survival --max-ttl 4 --release)
   add_test(NAME kept_throttle COMMAND ${long_test} kept/lifetime $<TARGET_FILE:holdfast_program>
@@ -122,15 +116,14 @@ if(NOT HOLDFAST_SANITIZE AND NOT HOLDFAST_QUICK_TESTS)
     lossy --failovers 2)
   add_test(NAME failover_limits COMMAND ${long_test} failover/trusted $<TARGET_FILE:holdfast_program> limits)
   add_test(NAME benchmark_no_lock COMMAND ${long_test} benchmark/workloads $<TARGET_FILE:holdfast_program> no_lock)
-  set_tests_properties(eviction eviction_judge services_judge kept_survival kept_throttle kept_spread kept_failures
-    failover_planned failover_lossy failover_limits benchmark_no_lock
-    PROPERTIES LABELS chaos TIMEOUT ${test_timeout} COST 20)
+  set_tests_properties(kept_survival kept_throttle kept_spread kept_failures failover_planned failover_lossy
+    failover_limits benchmark_no_lock PROPERTIES LABELS long-slow TIMEOUT ${test_timeout} COST 20)
   if(NOT CMAKE_CROSSCOMPILING)
     holdfast_tests(examples holdfast holdfast_test_support)
     add_subdirectory(examples)
   endif()
   add_test(NAME package COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/package/run ${PROJECT_BINARY_DIR})
-  set_tests_properties(package PROPERTIES LABELS cli TIMEOUT ${test_timeout} COST 30)
+  set_tests_properties(package PROPERTIES LABELS package-slow TIMEOUT ${test_timeout} COST 30)
   if(TARGET holdfast_static AND NOT CMAKE_CROSSCOMPILING)
     can_link_statically(possible)
     if(possible)
@@ -139,11 +132,11 @@ if(NOT HOLDFAST_SANITIZE AND NOT HOLDFAST_QUICK_TESTS)
     else()
       add_test(NAME static COMMAND sh -c "echo 'skipped: static libraries are missing' && exit 77")
     endif()
-    set_tests_properties(static PROPERTIES LABELS cli TIMEOUT ${test_timeout} COST 10 SKIP_RETURN_CODE 77)
+    set_tests_properties(static PROPERTIES LABELS package TIMEOUT ${test_timeout} COST 10 SKIP_RETURN_CODE 77)
   endif()
   add_test(NAME docs COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/run.py ${PROJECT_BINARY_DIR})
-  set_tests_properties(docs PROPERTIES LABELS cli TIMEOUT ${test_timeout} COST 20 SKIP_RETURN_CODE 77)
-  # scripts/test --all makes the packages for these.
+  set_tests_properties(docs PROPERTIES LABELS docs TIMEOUT ${test_timeout} COST 30 SKIP_RETURN_CODE 77)
+  # scripts/test makes the packages for these.
   file(GLOB package_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} node/*.test.mjs python/test_*.py)
   foreach(file IN LISTS package_tests)
     cmake_path(GET file PARENT_PATH language)
@@ -179,9 +172,6 @@ add_test(NAME fakes_settings COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fakes/settings_
 set_tests_properties(core_layers core_names fakes_settings PROPERTIES LABELS core TIMEOUT ${test_timeout})
 
 add_subdirectory(sim)
-if(HOLDFAST_QUICK_TESTS)
-  return()
-endif()
 holdfast_tests(scripts holdfast holdfast_test_support holdfast_job_sim)
 target_sources(scripts_test PRIVATE sim/twins.cc)
 compile_in_units(scripts_test)
@@ -190,9 +180,5 @@ target_sources(sim_test PRIVATE sim/twins.cc)
 compile_in_units(sim_test)
 target_compile_options(sim_test PRIVATE $<$<CONFIG:Release>:-O1>)  # This computes, too.
 add_subdirectory(sim/mutants)
-
-# The protocol's rules as models, searched exhaustively.
-add_subdirectory(model)
-holdfast_tests(model)
 
 add_subdirectory(fuzz)

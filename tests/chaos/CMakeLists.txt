@@ -1,4 +1,4 @@
-# Many processes against servers that come and go: long, so each run is an entry of its own.
+# Many processes against servers that come and go. scripts/soak runs the scenarios.
 file(GLOB_RECURSE chaos_sources CONFIGURE_DEPENDS *.cc)
 file(GLOB_RECURSE chaos_tests CONFIGURE_DEPENDS *_test.cc)
 file(GLOB scenarios CONFIGURE_DEPENDS main.cc scenarios/*.cc)
@@ -27,18 +27,3 @@ foreach(program chaos chaos_test)
 endforeach()
 target_link_libraries(chaos_test PRIVATE GTest::gtest_main)
 gtest_discover_tests(chaos_test PROPERTIES LABELS chaos TIMEOUT 120 DISCOVERY_TIMEOUT 60)
-
-function(holdfast_chaos_test name timeout)
-  add_test(NAME chaos_${name} COMMAND chaos ${name} ${ARGN})
-  # Alone on the machine, since only a run that takes many locks proves something.
-  set_tests_properties(chaos_${name} PROPERTIES LABELS chaos TIMEOUT ${timeout} RUN_SERIAL TRUE
-    SKIP_RETURN_CODE 77)
-endfunction()
-# A short run of each kind; scripts/soak makes long ones, of more kinds.
-holdfast_chaos_test(nodes 300 3 10)
-holdfast_chaos_test(cluster 600 3 10)
-holdfast_chaos_test(jobs 300 3 10)
-holdfast_chaos_test(schedule 300 3 15)
-holdfast_chaos_test(shares 300 3 6)
-holdfast_chaos_test(replicas 300 3 5)
-holdfast_chaos_test(sentinel 900 1)

@@ -1,7 +1,10 @@
 # The programs of docs/examples/cpp, with this project's warnings.
 link_libraries(holdfast_flags)
 add_subdirectory(${PROJECT_SOURCE_DIR}/docs/examples/cpp programs)
-add_dependencies(examples_test first_lock coroutine_service worker libuv_task unit_test)
+add_dependencies(examples_test first_lock coroutine_service worker unit_test)
+if(TARGET libuv_task)  # The quick tests do without libuv.
+  add_dependencies(examples_test libuv_task)
+endif()
 if(TARGET beast_service)
   add_dependencies(examples_test beast_service)
   target_compile_definitions(examples_test PRIVATE HOLDFAST_HAS_BEAST_SERVICE)

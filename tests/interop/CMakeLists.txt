@@ -1,4 +1,4 @@
-# Holdfast as one of the peers; the others are scripts, whose modules scripts/test --all installs.
+# Holdfast as one of the peers; the others are scripts, whose modules scripts/test installs.
 add_executable(holdfast_peer holdfast_peer.cc)
 target_link_libraries(holdfast_peer PRIVATE holdfast holdfast_test_support holdfast_flags)
 

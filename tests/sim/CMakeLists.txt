@@ -11,10 +11,6 @@ target_sources(holdfast_job_sim INTERFACE $<TARGET_OBJECTS:holdfast_redis_model>
 target_include_directories(holdfast_job_sim PUBLIC ${HOLDFAST_LUA_INCLUDE_DIR} PRIVATE ..)
 target_link_libraries(holdfast_job_sim PUBLIC holdfast_core ${HOLDFAST_LUA_LIBRARY} PRIVATE holdfast_flags)
 
-if(HOLDFAST_QUICK_TESTS)
-  return()
-endif()
-
 file(GLOB sim_sources CONFIGURE_DEPENDS *.cc locks/*.cc locks/*/*.cc sentinel/*.cc)
 list(FILTER sim_sources EXCLUDE REGEX "(_test|/twins|/main)\\.cc$")
 add_library(holdfast_sim OBJECT ${sim_sources})

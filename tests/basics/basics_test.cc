@@ -1,5 +1,5 @@
-// The main uses of the C++ library, on real servers. The quick tests build only this file of the
-// suite, so it includes no more than it needs.
+// The main uses of the C++ library, on real servers. The quick tests build this file instead of
+// tests/server, which takes minutes to compile. So it includes no more than it needs.
 #include "holdfast/errors.h"
 #include "holdfast/sync/atomize.h"
 #include "holdfast/sync/cache.h"

@@ -248,14 +248,11 @@ def metrics_in(function: str) -> list[Metric]:
 
 def scheduler_metrics() -> list[Metric]:
     source = (ROOT / "lib/jobs/job_stats.cc").read_text()
-    current, deprecated = [], []
-    for suffix, meaning in re.findall(r'prefix \+ "(\w+)", "counter", "(.*)\."', source):
-        labels = ["result"] if suffix == "_runs_total" else []
-        name = f"scheduler{suffix}"
-        current.append(Metric(name, "counter", ["job_name", *labels], meaning))
-        advice = f"Deprecated: use `holdfast_{name}`"
-        deprecated.append(Metric(f"job{suffix}", "counter", ["job", *labels], advice))
-    return current + deprecated
+    metrics = []
+    for name, meaning in re.findall(r'Metric\("(scheduler_\w+)", "counter", "(.*)\."', source):
+        labels = ["job_name", "result"] if name == "scheduler_runs_total" else ["job_name"]
+        metrics.append(Metric(name, "counter", labels, meaning))
+    return metrics
 
 
 def metrics_table(metrics: list[Metric]) -> str:

@@ -87,7 +87,7 @@ typename Asio::template Awaitable<ResultOf<R>> RunHeld(std::shared_ptr<const Sta
 
 // The function object that CoAtomize returns. Each call acquires a lock, awaits your coroutine
 // function, and releases the lock. Copies are cheap, and share your function. `AnyClient` is
-// BoostClient for Boost.Asio. For standalone Asio, CoAtomize returns the derived class CoAtomized.
+// BoostClient for Boost.Asio. For standalone Asio, this class has the alias CoAtomized.
 // Threads: several threads may call this object at once, so the function must be callable as
 //   const.
 template <class Function, class Channel, class AnyClient>

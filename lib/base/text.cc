@@ -4,6 +4,8 @@
 #include <array>
 #include <vector>
 
+#include "absl/strings/str_join.h"
+
 namespace holdfast::core {
 namespace {
 
@@ -53,11 +55,7 @@ std::string Printable(std::string_view text, std::size_t limit) {
   return Visible(text.substr(0, end)) + "...";
 }
 
-std::string Joined(std::span<const std::string> texts) {
-  std::string joined;
-  for (const std::string& text : texts) joined += (joined.empty() ? "" : ", ") + text;
-  return joined;
-}
+std::string Joined(std::span<const std::string> texts) { return absl::StrJoin(texts, ", "); }
 
 std::size_t EditDistance(std::string_view typed, std::string_view meant) {
   std::vector<std::vector<std::size_t>> typos(typed.size() + 1);

@@ -374,7 +374,7 @@ Table DataSourceRows() {
 }
 
 // Warns if `tool` would use another database for the file. Following the tool would move the locks
-// away from those of earlier releases.
+// away from those of processes that run version 1.5.0.
 void NoticeOtherDatabase(const ConfigValue& file, const char* tool, int theirs, int ours,
                          ConfigReader& reader) {
   if (theirs == ours) return;

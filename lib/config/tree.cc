@@ -8,6 +8,8 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "yaml-cpp/eventhandler.h"
@@ -21,9 +23,11 @@ namespace {
 constexpr char kHiddenBackslash = '\x01';
 constexpr std::size_t kPairSize = 12;
 
+constexpr std::string_view kBetweenWords = " \t\n:,[]{}\"'";
+
 // Returns the size of the comment at the front of `text`, or 0.
 std::size_t CommentSize(std::string_view text) {
-  if (text.starts_with("//")) return std::min(text.find_first_of("\r\n"), text.size());
+  if (text.starts_with("//")) return std::min(text.find('\n'), text.size());
   if (text.starts_with("/*")) return std::min(text.find("*/", 2), text.size() - 2) + 2;
   return 0;
 }
@@ -43,7 +47,8 @@ std::uint32_t PairedCode(std::string_view text, char backslash) {
   return 0x10000 + ((high & 0x3FF) << 10) + (low & 0x3FF);
 }
 
-// Only the parser knows which pairs stand in double quotes, so all are hidden.
+// The parser refuses the surrogate pairs by which JSON writes an emoji. Only the parser knows which
+// pairs stand in double quotes, so all are hidden.
 void HideSurrogates(std::string& yaml) {
   for (std::size_t at = 0; (at = yaml.find('\\', at)) != yaml.npos; at += 2) {
     if (PairedCode(std::string_view(yaml).substr(at), '\\') == 0) continue;
@@ -52,69 +57,28 @@ void HideSurrogates(std::string& yaml) {
 }
 
 // Copies the front of `text`, where a word may begin outside of quotes. Returns its size.
-std::size_t CopyFront(std::string_view text, bool json, std::string& yaml) {
+std::size_t CopyFront(std::string_view text, std::string& yaml) {
   const bool in_url = yaml.ends_with(':') && !yaml.ends_with("\":");
-  const std::size_t comment = json && !in_url ? CommentSize(text) : 0;
-  const std::size_t variable = json && text.starts_with("${") ? text.find('}') + 1 : 0;
-  const bool no_break_space = text.starts_with(kNoBreakSpace);
+  const std::size_t comment = in_url ? 0 : CommentSize(text);
+  const std::size_t variable = text.starts_with("${") ? text.find('}') + 1 : 0;
   if (comment != 0) {
     yaml.append(static_cast<std::size_t>(std::count(&text[0], &text[0] + comment, '\n')), '\n');
   } else if (variable != 0) {
     yaml.append("\"").append(text.substr(0, variable)).append("\"");
   } else {
-    yaml += no_break_space ? ' ' : text.front();
+    yaml += text.front();
   }
-  return std::max<std::size_t>({comment, variable, no_break_space ? 2UL : 1UL});
-}
-
-std::string NeedsQuotes(std::string_view front) {
-  return "texts that begin with " + std::string(front) + " need quotes";
-}
-
-// `before` is the line of the error up to its place, and `rest` is the file from there.
-std::string CauseInYaml(const std::string& problem, std::string_view before,
-                        std::string_view rest) {
-  namespace said = YAML::ErrorMsg;
-  const auto is = [&](auto... messages) { return (problem.starts_with(messages) || ...); };
-  if (is(said::ALIAS_NOT_FOUND, said::CHAR_IN_ALIAS, said::UNKNOWN_ANCHOR)) {
-    return NeedsQuotes("*") + ", and aliases are not supported";
-  }
-  if (is(said::ANCHOR_NOT_FOUND, said::CHAR_IN_ANCHOR)) return NeedsQuotes("&");
-  if (is(said::CHAR_IN_BLOCK, said::ZERO_INDENT_IN_BLOCK)) return NeedsQuotes("> or |");
-  if (is(said::UNKNOWN_TOKEN) && rest.substr(0, 1).find_first_of("@`%>|") == 0) {
-    return NeedsQuotes(rest.substr(0, 1));
-  }
-  if (is(said::UNKNOWN_TOKEN) && rest.starts_with('?')) {
-    return "in brackets, a URL with parameters needs quotes";
-  }
-  if (is(said::INVALID_ESCAPE, said::INVALID_HEX)) {
-    return "a backslash in double quotes begins an escape; use single quotes";
-  }
-  if (is(said::END_OF_MAP_FLOW, said::END_OF_SEQ_FLOW, said::FLOW_END)) {
-    return "a bracket or a comma is missing, or a text with one of ,[]{} needs quotes";
-  }
-  const bool in_value = before.find(": ") != before.npos;
-  if (is(said::MAP_VALUE)) {
-    return in_value ? "texts with a colon before a blank or at their end need quotes"
-                    : "check the indentation, and the colon and blank after the key above";
-  }
-  if (is(said::BLOCK_ENTRY) && in_value) return NeedsQuotes("-");
-  if (is(said::MAP_KEY) && in_value) return NeedsQuotes("?");
-  if (!is(said::END_OF_MAP, said::END_OF_SEQ)) return "";
-  if (before.find_first_not_of(' ') == before.npos) return "check the indentation of this line";
-  return "the line goes on after a closing quotation mark or bracket; put the whole text in quotes";
+  return std::max<std::size_t>({comment, variable, 1});
 }
 
 bool IsJson(std::string_view text) {
-  const std::size_t start = std::min(text.find_first_not_of(" \t\r\n\xEF\xBB\xBF"), text.size());
+  const std::size_t start = std::min(text.find_first_not_of(" \t\n"), text.size());
   return text.substr(start, 1).find_first_of("{[\"/") == 0;
 }
 
 // Writes what only JSON has in the words of YAML, line by line: comments, and ${NAME} without
-// quotes. Makes no-break spaces between words plain. Hides the surrogate pairs of escapes by which
-// JSON writes an emoji, because the parser refuses them.
-std::string ToYaml(std::string_view text, bool json) {
-  constexpr std::string_view kBetweenWords = " \t\r\n:,[]{}\"'";
+// quotes.
+std::string JsonAsYaml(std::string_view text) {
   std::string yaml;
   char quote = '\0';  // What ends the text that the loop is in.
   while (!text.empty()) {
@@ -131,13 +95,12 @@ std::string ToYaml(std::string_view text, bool json) {
       quote = c;
       yaml += c;
     } else if (may_begin) {
-      size = CopyFront(text, json, yaml);
+      size = CopyFront(text, yaml);
     } else {
       yaml += c;
     }
     text.remove_prefix(size);
   }
-  HideSurrogates(yaml);
   return yaml;
 }
 
@@ -160,33 +123,15 @@ std::string WithSurrogates(std::string text, bool in_double_quotes) {
   return result;
 }
 
-// Returns the parser's message, and the cause if it is known. Shows nothing of the file, which may
-// have secrets.
-std::string SyntaxMessage(const YAML::Exception& error, std::string_view yaml, bool json) {
-  const std::size_t at = std::min(static_cast<std::size_t>(error.mark.pos), yaml.size());
-  const std::size_t start = yaml.substr(0, at).rfind('\n') + 1;
-  const std::string_view line = yaml.substr(start);
-  const bool has_tab = line.substr(0, line.find_first_not_of(" \t")).find('\t') != line.npos;
-  std::string cause;
-  if (yaml.starts_with("module.exports") || yaml.find("\nmodule.exports") != yaml.npos) {
-    cause = "this is JavaScript, not JSON";
-  } else if (yaml.starts_with("```")) {
-    cause = "``` belongs to a page, not to the file";
-  } else if (!json) {
-    cause = has_tab ? "lines are indented with spaces, not tabs"
-                    : CauseInYaml(error.msg, line.substr(0, at - start), yaml.substr(at));
-  }
-  // The parser quotes the file after a colon.
-  const std::string message = "not YAML: " + error.msg.substr(0, error.msg.find(':'));
-  return cause.empty() ? message : message + " (" + cause + ")";
+// The parser quotes the file after a colon, and the file may have secrets.
+std::string SyntaxMessage(const YAML::Exception& error) {
+  return "not YAML: " + error.msg.substr(0, error.msg.find(':')) +
+         "; indent with plain spaces, and put texts with special characters in single quotes";
 }
 
 using YAML::anchor_t;
 using YAML::Mark;
 using Style = YAML::EmitterStyle::value;
-
-constexpr char kLoneCr[] =
-    "a line ends with a carriage return (CR) alone; save the file with LF or CRLF line ends";
 
 // Thrown by the handler of the parser's events, which cannot stop the parser in another way.
 struct TreeError {
@@ -198,6 +143,7 @@ void CheckKey(const ConfigValue& key) {
   const auto begins = [&](const char* text) { return !key.quoted && key.text.starts_with(text); };
   if (key.kind != ConfigValue::kText) throw TreeError{key.line, "a key must be a text"};
   if (begins("//") || begins("/*")) throw TreeError{key.line, "a comment of YAML begins with '#'"};
+  // It would become part of the name of a job, or of a key that is ignored.
   if (begins("\xE2\x80\x9C")) throw TreeError{key.line, "a curly quotation mark; write \" instead"};
 }
 
@@ -221,6 +167,16 @@ std::vector<ConfigValue> JoinEntries(std::vector<ConfigValue> parts) {
   return entries;
 }
 
+// To YAML, a no-break space is a letter. In place of a blank, it would silently change a key or a
+// value, such as the prefix of the locks.
+void CheckBlanks(std::string_view unquoted, int line) {
+  for (std::size_t at = 0; (at = unquoted.find(kNoBreakSpace, at)) != unquoted.npos; ++at) {
+    if (at == 0 || kBetweenWords.find(unquoted[at - 1]) != kBetweenWords.npos) {
+      throw TreeError{line, kNoBreakSpaceError};
+    }
+  }
+}
+
 // `typed` is the file from the start of a value.
 char EatenFront(std::string_view typed, ConfigValue::Kind kind) {
   if (typed.starts_with('~')) return kind == ConfigValue::kNull ? '~' : '\0';
@@ -234,8 +190,8 @@ char EatenFront(std::string_view typed, ConfigValue::Kind kind) {
 ConfigValue::Comment CommentAfter(std::string_view typed, std::string_view text) {
   std::size_t at = 0;
   for (const char c : text) {
-    if (c == ' ' || c == '\t' || c == '\r' || c == '\n') continue;
-    at = typed.find_first_not_of(" \t\r\n", at);
+    if (c == ' ' || c == '\t' || c == '\n') continue;
+    at = typed.find_first_not_of(" \t\n", at);
     if (at == typed.npos || typed[at] != c) return ConfigValue::Comment::kNone;
     ++at;
   }
@@ -283,6 +239,7 @@ class TreeBuilder : public YAML::EventHandler {
     ConfigValue& value = Begin(mark, tag, ConfigValue::kText);
     const std::string_view typed = From(mark);
     if (IsUnclosed(typed)) throw TreeError{value.line, "the closing quotation mark is missing"};
+    if (!typed.starts_with('"') && !typed.starts_with('\'')) CheckBlanks(text, value.line);
     value.text = WithSurrogates(text, typed.starts_with('"'));
     if (!value.quoted) value.comment = CommentAfter(typed, text);
     End();
@@ -329,20 +286,20 @@ class TreeBuilder : public YAML::EventHandler {
   std::vector<ConfigValue> open_ = {{.kind = ConfigValue::kList}};
 };
 
-// The parser takes a file with such line ends for a single line.
-bool HasCrLineEnds(std::string_view text) {
-  text = text.substr(0, text.find_last_not_of(" \t\r\n") + 1);
-  return text.find('\r') != text.npos && text.find('\n') == text.npos;
-}
-
-// Returns the line of the first carriage return that is followed by more text, or 0.
-int LineOfLoneCr(std::string_view text) {
-  for (std::size_t at = text.find('\r'); at != text.npos; at = text.find('\r', at)) {
-    ++at;
-    if (at == text.size() || text[at] == '\n' || text[at] == '\r') continue;
-    return 1 + static_cast<int>(std::ranges::count(text.substr(0, at), '\n'));
+// Returns why `line`, which lacks its line end, is not text, or "".
+std::string WhyNoText(std::string_view line, bool is_prose) {
+  while (!line.empty()) {
+    const auto [code, bytes] = core::FirstCharacter(line);
+    // A carriage return or a null byte may hide the lines after it, even in prose.
+    if (line.front() == '\r') return "a carriage return (CR) without a line feed";
+    if (line.front() == '\0') return "a null byte";
+    if (!is_prose && bytes == 0) return "a character that is not UTF-8";
+    if (!is_prose && code < ' ' && code != '\t') {
+      return "control character " + core::Visible(line.substr(0, 1));
+    }
+    line.remove_prefix(std::max<std::size_t>(bytes, 1));
   }
-  return 0;
+  return "";
 }
 
 }  // namespace
@@ -363,20 +320,10 @@ absl::StatusOr<ConfigValue> ParseConfigTree(std::string_view text, const std::st
   if (text.size() > most_mib << 20) {
     return ConfigError(name, absl::StrCat("larger than ", most_mib, " MiB"));
   }
-  RETURN_IF_ERROR(CheckCharacters(text, name));
-  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
-  const bool json = IsJson(text);
-  std::string lines(text);
-  if (HasCrLineEnds(text)) {
-    if (!json) return ConfigError(name, kLoneCr, 1);
-    std::ranges::replace(lines, '\r', '\n');  // White space in JSON, which also ends comments.
-  }
-  const auto error_at = [&](const std::string& message, int line) {
-    const int of_cr = LineOfLoneCr(lines);
-    if (of_cr == 0 || of_cr > line) return ConfigError(name, message, line);
-    return ConfigError(name, kLoneCr, of_cr);
-  };
-  const std::string yaml = ToYaml(lines, json);
+  ASSIGN_OR_RETURN(std::string yaml, PlainText(text, name));
+  const bool json = IsJson(yaml);
+  if (json) yaml = JsonAsYaml(yaml);
+  HideSurrogates(yaml);
   try {
     std::istringstream stream(yaml);
     YAML::Parser parser(stream);
@@ -384,34 +331,33 @@ absl::StatusOr<ConfigValue> ParseConfigTree(std::string_view text, const std::st
     while (parser.HandleNextDocument(builder)) {
     }
     if (builder.documents().empty() || builder.documents().front().kind == ConfigValue::kNull) {
-      return error_at("the file is empty", 1);
+      return ConfigError(name, "the file is empty", 1);
     }
     ConfigValue root = std::move(builder.documents().front());
     root.is_json = json;
     return root;
   } catch (const TreeError& error) {
-    return error_at(error.message, error.line);
+    return ConfigError(name, error.message, error.line);
   } catch (const YAML::Exception& error) {
-    return error_at(SyntaxMessage(error, yaml, json), error.mark.line + 1);
+    return ConfigError(name, SyntaxMessage(error), error.mark.line + 1);
   }
 }
 
-absl::Status CheckCharacters(std::string_view text, const std::string& name, int line) {
-  // PowerShell writes FF FE in front of UTF-16.
-  const bool has_mark = text.starts_with('\xFF') || text.starts_with("\xFE\xFF");
-  if (line == 1 && (has_mark || text.substr(0, 2).find('\0') != text.npos)) {
-    return ConfigError(name, "this file is UTF-16; save it as UTF-8", 1);
+absl::StatusOr<std::string> PlainText(std::string_view text, const std::string& name,
+                                      bool (*is_prose)(std::string_view line)) {
+  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+  std::string plain;
+  int number = 0;
+  for (const absl::string_view whole : absl::StrSplit(core::ToAbsl(text), '\n')) {
+    const std::string_view line = core::ToStd(absl::StripSuffix(whole, "\r"));
+    if (++number > 1) plain += '\n';
+    plain += line;
+    const std::string why = WhyNoText(line, is_prose != nullptr && is_prose(line));
+    if (why.empty()) continue;
+    return ConfigError(name, why + "; save the file as UTF-8 text with LF or CRLF line ends",
+                       number);
   }
-  while (!text.empty()) {
-    const auto [code, bytes] = core::FirstCharacter(text);
-    if (bytes == 0) return ConfigError(name, "a character that is not UTF-8", line);
-    if (code < ' ' && code != '\n' && code != '\r' && code != '\t') {
-      return ConfigError(name, "control character " + core::Visible(text.substr(0, 1)), line);
-    }
-    line += code == '\n' ? 1 : 0;
-    text.remove_prefix(bytes);
-  }
-  return absl::OkStatus();
+  return plain;
 }
 
 std::string ShownKey(std::string_view key) {

@@ -15,6 +15,8 @@ namespace holdfast::config {
 
 inline constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
 inline constexpr std::string_view kNoBreakSpace = "\xC2\xA0";
+inline constexpr char kNoBreakSpaceError[] =
+    "a no-break space (U+00A0); replace it with a plain space";
 
 struct ConfigValue {
   enum Kind { kNull, kText, kList, kMap };
@@ -57,9 +59,11 @@ struct FileOrigin {
 absl::StatusOr<std::string> ReadConfigText(const std::string& path, std::size_t most_mib = 1,
                                            FileOrigin* origin = nullptr);
 
-// Checks that `text` is UTF-8 without control characters other than line ends and tabs. `text`
-// begins in `line`.
-absl::Status CheckCharacters(std::string_view text, const std::string& name, int line = 1);
+// Returns the text of the file `name` without a byte order mark, and with \n as its line end.
+// Errors: kInvalidArgument unless it is UTF-8 with LF or CRLF, and has no other control character
+//   than the tab. A line for which `is_prose` returns true may have another 8-bit encoding.
+absl::StatusOr<std::string> PlainText(std::string_view text, const std::string& name,
+                                      bool (*is_prose)(std::string_view line) = nullptr);
 
 // Returns the part of `key` that looks like a key, for messages. The rest may be a secret, as in
 // "password:secret" without the space.

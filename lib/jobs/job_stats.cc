@@ -29,26 +29,6 @@ constexpr std::array<JobCounter, 6> kJobCounters = {
      {JobEvent::Kind::kSkipped, &JobStats::skipped},
      {JobEvent::Kind::kNotRun, &JobStats::not_run}}};
 
-std::string PlainJobLabel(std::string_view name) { return core::MetricLabel("job", name); }
-
-// Returns the jobs' counters as Prometheus text, under names that begin with `prefix`. `label_of`
-// returns the label that identifies a job.
-std::string JobCountersText(const std::vector<JobStats>& stats, std::string_view labels,
-                            const std::string& prefix, std::string (*label_of)(std::string_view)) {
-  core::MetricWriter runs(labels);
-  core::MetricWriter late(labels);
-  runs.Metric(prefix + "_runs_total", "counter", "Scheduled runs, by their result on this host.");
-  late.Metric(prefix + "_late_total", "counter", "Runs that caught up on a missed time.");
-  for (const JobStats& job : stats) {
-    for (const JobCounter& counter : kJobCounters) {
-      const std::string result = core::MetricLabel("result", JobEventName(counter.kind));
-      runs.Sample("", label_of(job.job) + "," + result, job.*counter.count);
-    }
-    late.Sample("", label_of(job.job), job.late);
-  }
-  return runs.Take() + late.Take();
-}
-
 enum class JobGauge : std::uint8_t {
   kReadAt,
   kWatched,
@@ -249,19 +229,19 @@ const char* JobEventName(JobEvent::Kind kind) {
 }
 
 std::string PrometheusText(const std::vector<JobStats>& stats, std::string_view labels) {
-  // The job_* series keep the labels that older versions gave them, since another label would make
-  // them different series. The scheduler_* series have the same counts, with the label job_name.
-  std::string text = JobCountersText(stats, labels, "job", PlainJobLabel);
-  // If the caller's labels have job_name too, the repeated label would make Prometheus refuse the
-  // whole page.
-  const bool has_job_name = ("," + std::string(labels)).find(",job_name=") != std::string::npos;
-  if (!has_job_name) text += detail::SchedulerCountersText(stats, labels);
-  return text;
-}
-
-std::string detail::SchedulerCountersText(const std::vector<JobStats>& stats,
-                                          std::string_view labels) {
-  return JobCountersText(stats, labels, "scheduler", JobNameLabel);
+  core::MetricWriter runs(labels);
+  core::MetricWriter late(labels);
+  runs.Metric("scheduler_runs_total", "counter", "Scheduled runs, by their result on this host.");
+  late.Metric("scheduler_late_total", "counter", "Runs that caught up on a missed time.");
+  for (const JobStats& job : stats) {
+    const std::string job_label = detail::JobNameLabel(job.job);
+    for (const JobCounter& counter : kJobCounters) {
+      const std::string result = core::MetricLabel("result", JobEventName(counter.kind));
+      runs.Sample("", job_label + "," + result, job.*counter.count);
+    }
+    late.Sample("", job_label, job.late);
+  }
+  return runs.Take() + late.Take();
 }
 
 std::string JobMetricsText(const std::vector<JobRecord>& jobs, const JobCheckOptions& options,

@@ -17,9 +17,6 @@ void CountEvent(const JobEvent& event, JobStats& stats);
 // Returns the Prometheus label job_name="NAME". Invisible characters in the name become \xNN.
 std::string JobNameLabel(std::string_view name);
 
-// Returns PrometheusText(stats) without the deprecated series.
-std::string SchedulerCountersText(const std::vector<JobStats>& stats, std::string_view labels = {});
-
 // The parts of JobMetricsText(), for a caller that knows about the servers when it cannot read the
 // jobs.
 struct JobGaugeTexts {

@@ -292,19 +292,17 @@ TEST_F(CInterfaceTest, OptionsOfALaterHeaderWorkUnlessTheyAreSet) {
   EXPECT_THAT(acquire(), Says(HOLDFAST_INVALID_ARGUMENT, "later version"));
 }
 
-TEST_F(CInterfaceTest, OptionsOfEachEarlierHeaderWork) {
+TEST_F(CInterfaceTest, SmallerOptionsAskForARebuild) {
+  O options = HOLDFAST_OPTIONS_INIT;
+  options.size = offsetof(O, detach_on_failure);
+  const char* name = "a";
+  EXPECT_THAT(Result(holdfast_acquire(client_, &name, nullptr, 1, &options, &lock_)),
+              Says(HOLDFAST_INVALID_ARGUMENT, "must be rebuilt"));
+}
+
+TEST_F(CInterfaceTest, UnknownIsOnlyForJobs) {
   EXPECT_THAT(Acquire({"a"}, {{&O::unknown, HOLDFAST_UNKNOWN_RUN}}),
               Says(HOLDFAST_INVALID_ARGUMENT, "unknown is for jobs"));
-  for (size_t size = offsetof(O, unknown); size < sizeof(O); size += sizeof(int64_t)) {
-    O options = HOLDFAST_OPTIONS_INIT;
-    options.size = static_cast<int64_t>(size);
-    options.shared = 1;
-    std::memset(reinterpret_cast<char*>(&options) + size, 0x7F, sizeof options - size);
-    const char* name = "a";
-    EXPECT_THAT(Result(holdfast_acquire(client_, &name, nullptr, 1, &options, &lock_)),
-                Is(HOLDFAST_OK))
-        << size;
-  }
 }
 
 TEST_F(CInterfaceTest, ForkedChildLeavesTheParentsLocksAndEvents) {

@@ -112,18 +112,14 @@ TEST_F(CKeptTest, TheOwnerIsCopiedBeforeTheCallReturns) {
   EXPECT_TRUE(Eventually([&] { return Verdict().holder == "carol: the release of Friday"; }));
 }
 
-TEST_F(CKeptTest, EachWayToLeaveTheNewFieldsUnsetWorks) {
+TEST_F(CKeptTest, EachWayToLeaveTheOwnerUnsetWorks) {
+  // As the HOLDFAST_OPTIONS_INIT of version 1.5.0 leaves them.
   O filled;
   std::memset(&filled, HOLDFAST_DEFAULT, sizeof filled);
-  filled.size = sizeof filled;
-  constexpr O kInitialised = HOLDFAST_OPTIONS_INIT;
-  EXPECT_EQ(std::memcmp(&filled, &kInitialised, sizeof filled), 0)
-      << "version 1.0.0 refuses later fields with any other value";
-  // An initializer list that was written for 1.0.0 leaves both fields 0.
-  O listed = kInitialised;
-  listed.keep_for_ms = 0;
-  listed.owner = nullptr;
-  for (O options : {filled, listed}) {
+  filled.size = 128;
+  const O initialised = HOLDFAST_OPTIONS_INIT;
+  EXPECT_EQ(initialised.owner, nullptr);
+  for (O options : {filled, initialised}) {
     options.wait_ms = kPatience.count();
     const char* name = "a";
     ASSERT_EQ(holdfast_acquire(client_, &name, nullptr, 1, &options, &lock_), nullptr);
@@ -307,20 +303,15 @@ TEST_F(CTakeoverTest, TheLockIsExtendedOnlyOnRequest) {
   EXPECT_TRUE(BecomesFree());
 }
 
-TEST_F(CTakeoverTest, TheOptionsOfAnAcquireAreIgnoredAsInVersion1) {
-  BlockingLock first = AttachElsewhere();
-  O old = OptionsOf({{&O::wait_ms, HOLDFAST_WAIT_FOREVER}, {&O::auto_extend, 1}, {&O::shared, 1}});
-  old.size = offsetof(O, keep_for_ms);
-  EXPECT_THAT(Attach(old), Is(HOLDFAST_HELD));
-  first.Detach();
-
+TEST_F(CTakeoverTest, TheOptionsOfAnAcquireAreIgnoredExceptKeepFor) {
+  AttachElsewhere().Detach();
   EXPECT_THAT(Attach(OptionsOf({{&O::keep_for_ms, kHour}})),
               Says(HOLDFAST_INVALID_ARGUMENT, "for a new lock"));
-  const Settings recompiled = {{&O::wait_ms, kPatience.count()},
+  const Settings of_acquire = {{&O::wait_ms, kPatience.count()},
                                {&O::max_hold_ms, kHour},
                                {&O::max_holders, 3},
                                {&O::once_per_ms, kHour}};
-  EXPECT_THAT(Attach(OptionsOf(recompiled)), Is(HOLDFAST_OK));
+  EXPECT_THAT(Attach(OptionsOf(of_acquire)), Is(HOLDFAST_OK));
 }
 
 }  // namespace

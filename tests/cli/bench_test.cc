@@ -42,6 +42,7 @@ class BenchTest : public ProgramTest {
   // Returns the file of an earlier result, whose only run has the keys of `run`.
   std::string EarlierResult(Json run) const {
     run["name"] = "one_client";
+    run["arrivals"] = nullptr;
     run["acquire_ms"] = {{"p50", 1}, {"p95", 1}, {"p99", 1}, {"p999", 1}, {"max", 1}};
     std::string file = dir_.File("earlier.json");
     std::ofstream(file) << Json{{"runs", {run}}};
@@ -323,11 +324,6 @@ TEST_F(BenchTest, AComparisonWarnsOfAnotherWorkload) {
   EXPECT_THAT(end.out, HasSubstr("(not comparable)"));
   EXPECT_THAT(end.err, AllOf(HasSubstr("1 client: the workloads differ: --hold was 0ms and is 1ms"),
                              HasSubstr("--connections was 3 and is 1")));
-
-  // As version 1.3 wrote it, which used one name for each client.
-  const Json old = {{"per_second", 1}, {"clients", 1}, {"names", 5}, {"hold_ms", 0}, {"rate", 7}};
-  EXPECT_THAT(Bench({"--compare", EarlierResult(old)}).err,
-              HasSubstr("the workloads differ: --rate was 7 and is not set\n"));
 }
 
 TEST_F(BenchTest, ComparesAndReports) {
@@ -365,7 +361,7 @@ TEST_F(BenchTest, ThePageHasDateDurationAxesAndOnlyQuantilesWithEnoughSamples) {
 
 TEST_F(BenchTest, AFewLocksGiveNoMedianInTheTextOrTheComparison) {
   const std::string before = dir_.File("before.json");
-  std::ofstream(before) << R"({"runs":[{"name":"one_client","per_second":9,"acquired":99999,)"
+  std::ofstream(before) << R"({"runs":[{"name":"one_client","per_second":9,"arrivals":null,)"
                         << R"("acquire_ms":{"p50":1,"p95":1,"p99":1,"p999":1,"max":1}}]})";
   const Finished end =
       Run({"bench", "--duration", "1s", "--clients", "1", "--rate", "10", "--compare", before});
@@ -416,6 +412,9 @@ TEST_F(BenchTest, TheEarlierResultIsCheckedBeforeTheRuns) {
       {R"(<(echo '{"runs":[5]}'))", "run 1 has no valid name"},
       {R"(<(echo '{"runs":[{"name":"one_client","per_second":"1"}]}'))", "no valid per_second"},
       {R"(<(echo '{"runs":[{"name":"one_client","per_second":1}]}'))", "no valid acquire_ms.p50"},
+      {R"(<(echo '{"runs":[{"name":"one_client","per_second":1,)"
+       R"("acquire_ms":{"p50":1,"p95":1,"p99":1,"p999":1,"max":1}}]}'))",
+       "(1.5.0 or later): run 1 has no valid arrivals"},
       {"deep --report ./deep", "would overwrite"}};
   for (const auto& [file, problem] : cases) {
     const Finished end = Shell("exec \"$0\" bench --duration 1h --compare " + file);

@@ -79,6 +79,24 @@ TEST_F(ScreensTest, NamesStayTheSameInAnEmptyEnvironment) {
   EXPECT_THAT(end.out, ::testing::HasSubstr("\nprüfung "));
 }
 
+TEST_F(ScreensTest, NamesInAnyScriptAreAligned) {
+  // Each takes six columns. The last has a combining accent.
+  const std::vector<std::string> names = {"x:abcdef", "x:größer", "x:日本語", "x:cafe\u0301xy"};
+  for (const std::string& name : names) ASSERT_EQ(Run({"acquire", name}).exit_status, 0);
+  const Finished end =
+      Process({"env", "-i", "LC_ALL=C", Env()[0], HOLDFAST_PROGRAM, "list", "x:*"}).Wait();
+  EXPECT_THAT(end.out, ::testing::ContainsRegex("^NAME {6}[^ ]"));
+  for (const std::string& name : names) {
+    EXPECT_THAT(end.out, ::testing::ContainsRegex("\n" + name + "  [^ ]"));
+  }
+}
+
+TEST_F(ScreensTest, JsonIsAsciiAndValidForAnyName) {
+  ASSERT_EQ(Run({"acquire", "x:ö😀\x7f\xff"}).exit_status, 0);
+  EXPECT_THAT(Run({"list", "--json", "x:*"}).out,
+              ::testing::HasSubstr(R"("x:\u00f6\ud83d\ude00\u007f\ufffd")"));
+}
+
 TEST_F(ScreensTest, Top) {
   EXPECT_EQ(Screen({"top", "--once"}), R"(
 1 lock is held; 2 other names have keys

@@ -117,13 +117,51 @@ TEST(ConfigErrorsTest, WhatIsNoUsableYamlIsTold) {
       {"owner: a\n~: b\n", "test.yaml:2: a key must be a text"},
       {"owner: &x a\nlabel: *x\n", "test.yaml:2: aliases are not supported"},
       {"owner: !!binary aGk=\n", "test.yaml:1: tags, such as !!str, are not supported"},
-      {"owner: a\nlabel: b\x04\nbad: 1\n", "test.yaml:2: control character \\x04"},
-      {"owner: a\nlabel: \"\xff\"\n", "test.yaml:2: a character that is not UTF-8"},
-      {"owner: caf\xe9", "test.yaml:1: a character that is not UTF-8"},
-      {std::string_view("\xff\xfe{\0", 4), "test.yaml:1: this file is UTF-16; save it as UTF-8"},
       {"owner: a\n// label: b\n", "test.yaml:2: a comment of YAML begins with '#'"},
   };
   for (const auto& [text, error] : cases) EXPECT_THAT(ErrorOf(text), HasSubstr(error)) << text;
+}
+
+TEST(ConfigErrorsTest, AFileThatIsNotUtf8WithLfOrCrlfGetsOneError) {
+  using std::string_view_literals::operator""sv;
+  const std::pair<std::string_view, const char*> cases[] = {
+      {"owner: a\r\nlabel: caf\xe9", "2: a character that is not UTF-8"},
+      {"owner: a\n# caf\xe9\n", "2: a character that is not UTF-8"},
+      {"\xff\xfe{\0}\0"sv, "1: a character that is not UTF-8"},
+      {"\xfe\xff\0{\0}"sv, "1: a character that is not UTF-8"},
+      {"{\0}\0"sv, "1: a null byte"},
+      {"\0{\0}"sv, "1: a null byte"},
+      {"owner: a\n\0label: b"sv, "2: a null byte"},
+      {"owner: a\nlabel: b\x04\nbad: 1\n", "2: control character \\x04"},
+      {"# Servers\rnodes: [redis://a]\r", "1: a carriage return (CR) without a line feed"},
+      {"{\r\"label\": \"b\"}\r", "1: a carriage return (CR) without a line feed"},
+      {"owner: a\nlabel: b # c\rkeyPrefix: d\n", "2: a carriage return (CR) without a line feed"},
+  };
+  for (const auto& [text, cause] : cases) {
+    EXPECT_EQ(ErrorOf(text), std::string("test.yaml:") + cause +
+                                 "; save the file as UTF-8 text with LF or CRLF line ends");
+  }
+}
+
+TEST(ConfigErrorsTest, AByteOrderMarkAndCrlfDoNotMatter) {
+  // The shell's $(cat FILE) removes only the last LF.
+  for (const char* const text : {"owner: a\r\nlabel: b\r\n", "owner: a\r\nlabel: b\r",
+                                 "\ufefflabel: b", "\ufeff// JSON\r\n{\"label\": \"b\"}\r\n"}) {
+    EXPECT_EQ(MustParse(text).locks.label, "b") << text;
+  }
+}
+
+TEST(ConfigErrorsTest, ANoBreakSpaceInPlaceOfABlankIsRefused) {
+  // The last would move `options` to the top level, where deepstream's keys are ignored.
+  for (const char* const text :
+       {"owner: a\nkeyPrefix: \u00a0s3cr3t", "owner: a\nkeyPrefix: s3cr3t \u00a0",
+        "{\n\"keyPrefix\":\u00a0\"s3cr3t\"}",
+        "cache: {name: redis}\n\u00a0\u00a0options: {password: s3cr3t}"}) {
+    EXPECT_EQ(ErrorOf(text),
+              "test.yaml:2: a no-break space (U+00A0); replace it with a plain space");
+  }
+  EXPECT_EQ(MustParse("# a \u00a0b\nlabel: '\u00a0c'").locks.label, "\u00a0c");
+  EXPECT_EQ(MustParse("label: a\u00a0b").locks.label, "a\u00a0b");
 }
 
 TEST(ConfigErrorsTest, SizeAndDepthAreBounded) {
@@ -188,8 +226,8 @@ TEST(ConfigErrorsTest, SecretsAreNotShown) {
 
 TEST(ConfigErrorsTest, NoLetterOfASecretIsShown) {
   EXPECT_EQ(ErrorOf("password: \"a\\qb\"\n"),
-            "test.yaml:1: not YAML: unknown escape character (a backslash in double quotes begins "
-            "an escape; use single quotes)");
+            "test.yaml:1: not YAML: unknown escape character; indent with plain spaces, and put "
+            "texts with special characters in single quotes");
 }
 
 TEST(ConfigFileTest, AFileIsReadUnderItsName) {

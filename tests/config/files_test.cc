@@ -44,7 +44,6 @@ constexpr Sample kSamples[] = {
      .gives = "redis://[::1]:17379; alova's locks; cache prefix alova:"},
     {.file = "alova-login-alone.json",
      .gives = "redis://shop:made-up-1@localhost:6379; alova's locks; cache prefix alova:"},
-    {.file = "alova-markdown-fence.json", .error = ":1:|```"},
     {.file = "alova-null-values.json",
      .gives = "redis://127.0.0.1:6379; alova's locks; cache prefix alova:"},
     {.file = "alova-own-prefix.json",
@@ -60,7 +59,7 @@ constexpr Sample kSamples[] = {
               "notice 6: 'maxRetriesPerRequest'; notice 7: 'enableReadyCheck'"},
     {.file = "alova-spaces-around-values.json", .error = ":2:|host|' '"},
     {.file = "alova-unknown-key.json", .error = ":3:|'prot'|'port'"},
-    {.file = "alova-utf-16.json", .error = ":1:|UTF-16"},
+    {.file = "alova-utf-16.json", .error = ":1:|UTF-8"},
 
     {.file = "app-settings-with-redis.json", .error = "'redis'"},
 
@@ -71,7 +70,7 @@ constexpr Sample kSamples[] = {
               "redis://:made-up-of-all@127.0.0.1:17401; "
               "other nodes like redis://:made-up-of-all@localhost:6379; "
               "login of 127.0.0.1:17400 made-up-of-one-node; redirections 8"},
-    {.file = "deepstream-no-break-spaces.yml", .gives = "redis://127.0.0.1:17379"},
+    {.file = "deepstream-no-break-spaces.yml", .error = ":2:|no-break"},
     {.file = "deepstream-numbers-as-texts.yml",
      .gives = "redis://:0123456@127.0.0.1:17380/3; cache ttl 3600000ms"},
     {.file = "deepstream-one-server.yml", .gives = "redis://127.0.0.1:17379"},
@@ -80,7 +79,6 @@ constexpr Sample kSamples[] = {
     {.file = "deepstream-slash-comments.yml",
      .gives = "redis://127.0.0.1:17379/3; cache ttl 3600000ms",
      .variables = "SHOP_REDIS_DB=3"},
-    {.file = "deepstream-tabs.yml", .error = ":2:|tab"},
     {.file = "deepstream-tls-without-options.yml", .gives = "rediss://127.0.0.1:17390"},
     {.file = "deepstream-unset-variable.yml", .error = ":4:|host|variable SHOP_REDIS_HOST"},
     {.file = "deepstream-variables.json",
@@ -148,8 +146,7 @@ constexpr Sample kSamples[] = {
      .gives = "redis://127.0.0.1:17379; offline queue no"},
     {.file = "node-redis-escaped-slashes.json",
      .gives = "redis://shop:made-up-1@127.0.0.1:17380/3"},
-    {.file = "node-redis-module.js", .error = "JavaScript"},
-    {.file = "node-redis-no-break-spaces.json", .gives = "redis://127.0.0.1:17379/5"},
+    {.file = "node-redis-no-break-spaces.json", .error = ":2:|no-break"},
     {.file = "node-redis-no-reconnect.json", .gives = "redis://127.0.0.1:17379; reconnects never"},
     {.file = "node-redis-numbers-with-point.json",
      .gives = "redis://127.0.0.1:17379/5; connect timeout 8000ms"},

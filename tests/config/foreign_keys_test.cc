@@ -189,15 +189,6 @@ TEST(ToolKeysTest, ValuesArrive) {
   EXPECT_TRUE(MustParse("newInstallation: True").locks.new_installation);
 }
 
-TEST(ToolKeysTest, CrLineEndsAreNamed) {
-  for (const char* const text : {"# Servers\rnodes: [redis://a]\r", "owner: a # me\rlabel: b\r",
-                                 "owner: a\nlabel: b\rclientName: c\n"}) {
-    EXPECT_THAT(ErrorOf(text), HasSubstr("carriage return (CR)")) << text;
-  }
-  EXPECT_EQ(MustParse("owner: a\r\nlabel: b\r\n").locks.label, "b");
-  EXPECT_EQ(MustParse("// JSON\r{\"label\": \"b\"}\r").locks.label, "b");
-}
-
 TEST(ToolDatabaseTest, LocksStayWhereTheToolWouldUseAnotherDatabase) {
   for (const char* const text :
        {"{connector: kv-redis, url: 'redis://a', db: 2}",

@@ -260,7 +260,7 @@ TEST_F(PackageConfigTest, TheTtlAndMaxHoldOfAnArgumentAndAFileMustFit) {
 
 TEST_F(PackageConfigTest, AUrlWithParametersInBracketsNeedsQuotes) {
   EXPECT_THAT(TryToRead({.text = "nodes: [redis://a?disposable=true]"}, {}),
-              StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("needs quotes")));
+              StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("in single quotes")));
 }
 
 TEST_F(PackageConfigTest, AnEmptyServerKeyDoesNotTakeTheServersOfTheVariables) {

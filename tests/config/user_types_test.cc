@@ -1,4 +1,4 @@
-// Templates of the public headers accept the types of users that earlier versions accepted.
+// Templates of the public headers accept the users' own types, such as test doubles.
 #include "config/suite.h"
 #include "holdfast/command.h"
 #include "holdfast/held.h"

@@ -169,7 +169,7 @@ void CheckJson(const ConfigValue& tree, bool read) {
   std::string json;
   AppendJson(json, tree);
   // A YAML escape may produce invalid UTF-8, which JSON cannot represent.
-  if (!config::CheckCharacters(json, std::string(kName)).ok()) return;
+  if (!config::PlainText(json, std::string(kName)).ok()) return;
   const auto again = config::ParseConfigTree(json, std::string(kName));
   Check(again.ok(), "what was written as JSON can be read", json);
   Check(IsSame(*again, tree), "as JSON it says the same", json);

@@ -192,18 +192,15 @@ void ExpectZoneErrors(std::initializer_list<std::string> zones, const std::strin
 TEST(CronErrorTest, ZonesThatDifferBetweenHosts) {
   ExpectZoneErrors({"localtime", "Local", "posixrules", "posix/localtime", "libc:localtime",
                     "/etc/localtime", "./localtime"},
-                   "each host would have its own times: write an IANA name");
+                   "is not a known IANA name");
   ExpectZoneErrors({"/usr/share/zoneinfo/UTC", "../zoneinfo/UTC", "Etc/../UTC", "file:UTC", ":UTC"},
-                   "names a file");
+                   "is not a known IANA name");
 }
 
 TEST(CronErrorTest, UnknownZones) {
-  ExpectZoneErrors({"Europe/Berlni", "", "Europe", "CEST"}, "is unknown to this host's tzdata");
-  ExpectZoneErrors({"europe/berlin", "Berlin", "Europe/Berlin "}, "write Europe/Berlin");
-  ExpectZoneErrors({"America/New York"}, "write America/New_York");
-  ExpectZoneErrors({"utc"}, "write UTC");
-  ExpectZoneErrors({"+02:00", "UTC+2", "GMT-5"}, "is an offset");
-  ExpectZoneErrors({"right/Nowhere"}, "leap seconds");
+  ExpectZoneErrors({"Europe/Berlni", "", "Europe", "CEST", "europe/berlin", "Europe/Berlin ",
+                    "+02:00", "UTC+2", "right/Europe/Berlin"},
+                   "write an exact name such as Europe/Berlin, or UTC");
 }
 
 TEST(CronErrorTest, AHostWithoutTzdata) {

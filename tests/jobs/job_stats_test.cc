@@ -9,9 +9,10 @@ namespace {
 TEST(PrometheusLabels, AreValidUtf8AndKeepJobsApart) {
   const std::vector<JobStats> jobs = {
       {.job = "a\xff"}, {.job = "a\xfe"}, {.job = R"(a\xff)"}, {.job = "größe\\\"\n"}};
-  EXPECT_THAT(PrometheusText(jobs),
-              AllOf(HasSubstr(R"({job="a\\xff"})"), HasSubstr(R"({job="a\\xfe"})"),
-                    HasSubstr(R"({job="a\\x5cxff"})"), HasSubstr(R"({job="größe\\\"\n"})")));
+  EXPECT_THAT(
+      PrometheusText(jobs),
+      AllOf(HasSubstr(R"({job_name="a\\xff"})"), HasSubstr(R"({job_name="a\\xfe"})"),
+            HasSubstr(R"({job_name="a\\x5cxff"})"), HasSubstr(R"({job_name="größe\\\"\n"})")));
 }
 
 TEST(PrometheusLabels, JobNameIsAsInTheMetricsOfTheProgram) {
@@ -22,9 +23,8 @@ TEST(PrometheusLabels, JobNameIsAsInTheMetricsOfTheProgram) {
             HasSubstr(R"(scheduler_late_total{zone="a",job_name="a\\x1b"} 1)")));
 }
 
-TEST(PrometheusLabels, OfTheCallerMayIncludeJobName) {
-  const std::string text = PrometheusText(std::vector<JobStats>(1), R"(a="b",job_name="c")");
-  EXPECT_TRUE(JoinPrometheusTexts({text}).ok());
+TEST(PrometheusLabels, NoneClashesWithTheLabelJobOfPrometheus) {
+  EXPECT_THAT(PrometheusText(std::vector<JobStats>(1)), Not(HasSubstr("job=")));
 }
 
 TEST(PrometheusLabels, OfTheCallerAreValidUtf8) {

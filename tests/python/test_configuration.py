@@ -7,7 +7,6 @@ import math
 import pickle
 import re
 import shutil
-import struct
 import subprocess
 from datetime import datetime, timedelta
 from pathlib import Path
@@ -238,13 +237,3 @@ def test_a_request_is_sent_to_another_process(locks, name):
     request = locks.lock(name, wait=PATIENCE, shared=True, release_in_background=True)
     with request as first, pickle.loads(pickle.dumps(request)) as second:
         assert first.held and second.held
-
-
-def test_a_request_that_version_1_0_has_pickled(locks, name):
-    options = holdfast._native.Options.__new__(holdfast._native.Options)
-    options.__setstate__({}, struct.pack("12q", 96, -1, PATIENCE * 1000, *[-1] * 9))
-    request = holdfast.LockRequest.__new__(holdfast.LockRequest)
-    state = {"_session": locks._session, "_names": {name: name.encode()}, "_options": options}
-    request.__setstate__({**state, "_token": None, "_locks": {}, "_entered": set()})
-    with request as lock:
-        assert lock.held and lock.fence > 0

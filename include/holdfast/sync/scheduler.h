@@ -192,8 +192,6 @@ struct JobStats {
 // has these metrics:
 //   - holdfast_scheduler_runs_total, with the labels `job_name` and `result`.
 //   - holdfast_scheduler_late_total, with the label `job_name`.
-//   - holdfast_job_runs_total and holdfast_job_late_total, which are deprecated. They have the same
-//     values, but name the job in the label `job`, which Prometheus renames to `exported_job`.
 //
 // `labels` has extra labels for each sample, such as `service="shop"`. In a job's name, invalid
 // UTF-8 becomes \xNN, and a literal \x becomes \x5cx.

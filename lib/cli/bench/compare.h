@@ -15,7 +15,7 @@ namespace holdfast::cli {
 // What a comparison needs of a run.
 struct RunSummary {
   std::string name;
-  // The flags that shape the load, and the number of servers. Earlier versions recorded fewer.
+  // The flags that shape the load, and the number of servers.
   std::map<std::string, std::string> workload = {};
   double per_second = 0;
   // The standard deviation of the rate between the run's seconds, if it has at least two.
@@ -25,7 +25,7 @@ struct RunSummary {
   std::vector<double> acquire_ms = {};  // From p50 to max; 0 where there were too few samples.
 };
 
-// Reads the JSON result of any version: at most 4 MiB, and from a pipe for at most 5 s.
+// Reads a JSON result: at most 4 MiB, and from a pipe for at most 5 s.
 absl::StatusOr<std::vector<RunSummary>> ReadEarlierRuns(const std::string& file);
 
 struct Comparison {

@@ -1,5 +1,8 @@
 #include "cli/common/report.h"
 
+#include <locale.h>
+#include <wchar.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <cstddef>
@@ -135,9 +138,15 @@ void HideSecretsIn(Json& json) {
   for (Json& member : json) HideSecretsIn(member);
 }
 
-std::string JsonEscape(char32_t code) {
-  if (code <= 0xFFFF) return absl::StrCat("\\u", absl::Hex(code, absl::kZeroPad4));
-  return JsonEscape(0xD800 + ((code - 0x10000) >> 10U)) + JsonEscape(0xDC00 + (code & 0x3FFU));
+// Uses the C library's table, whatever the locale of the environment is. If the host lacks the
+// locale C.UTF-8, each character counts as one column.
+std::size_t WidthOfCharacter(char32_t code) {
+  if (code < 0x80) return 1;
+  static const locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
+  const locale_t before = uselocale(utf8);
+  const int width = wcwidth(static_cast<wchar_t>(code));
+  uselocale(before);
+  return width < 0 ? 1 : static_cast<std::size_t>(width);
 }
 
 }  // namespace
@@ -191,27 +200,29 @@ bool Print(const std::string& text) { return PrintVerbatim(VisibleLines(text)); 
 
 std::string JsonLine(Json json) {
   HideSecretsIn(json);
-  const std::string valid = json.dump(-1, ' ', false, Json::error_handler_t::replace);
-  std::string line;
-  for (std::string_view rest = valid; !rest.empty();) {
-    const auto [code, bytes] = core::FirstCharacter(rest);
-    if (core::IsInvisible(code)) {
-      line += JsonEscape(code);
-    } else {
-      line += rest.substr(0, bytes);
-    }
-    rest.remove_prefix(bytes);
-  }
-  return line + "\n";
+  return json.dump(-1, ' ', /*ensure_ascii=*/true, Json::error_handler_t::replace) + "\n";
 }
 
 bool PrintJson(const Json& json) { return Print(JsonLine(json)); }
+
+FittingFront FrontWithin(std::string_view text, std::size_t columns) {
+  FittingFront front;
+  while (front.bytes < text.size()) {
+    const auto [code, bytes] = core::FirstCharacter(text.substr(front.bytes));
+    const std::size_t width = front.width + WidthOfCharacter(code);
+    if (width > columns) break;
+    front = {.bytes = front.bytes + std::max<std::size_t>(bytes, 1), .width = width};
+  }
+  return front;
+}
+
+std::size_t WidthOf(std::string_view text) { return FrontWithin(text, std::string::npos).width; }
 
 std::string GrowingTable::Add(const Rows& rows, const std::string& indent) {
   for (const auto& row : rows) {
     widths_.resize(std::max(widths_.size(), row.size()));
     for (std::size_t i = 0; i < row.size(); ++i) {
-      widths_[i] = std::max(widths_[i], std::min(row[i].size(), widest_));
+      widths_[i] = std::max(widths_[i], std::min(WidthOf(row[i]), widest_));
     }
   }
   std::string text;
@@ -219,7 +230,7 @@ std::string GrowingTable::Add(const Rows& rows, const std::string& indent) {
     text += indent;
     for (std::size_t i = 0; i < row.size(); ++i) {
       text += row[i];
-      text.append(row[i].size() < widths_[i] ? widths_[i] - row[i].size() + 2 : 2, ' ');
+      text.append(widths_[i] - std::min(WidthOf(row[i]), widths_[i]) + 2, ' ');
     }
     text.erase(text.find_last_not_of(' ') + 1);
     text += '\n';

@@ -40,7 +40,7 @@ std::string RemedyLines(const core::Remedies& remedies);
 // Returns `line` as Printable() does, with each of its `remedies` moved to an indented line.
 std::string WithRemedyLines(const std::string& line, const core::Remedies& remedies);
 
-// Returns one line. Invalid UTF-8 is replaced, and invisible characters are written as \uNNNN.
+// Returns one line of ASCII. Invalid UTF-8 is replaced, and other characters are written as \uNNNN.
 std::string JsonLine(nlohmann::ordered_json json);
 
 // Print on stdout at once. If that fails, they say so on stderr and return false. Only
@@ -48,6 +48,17 @@ std::string JsonLine(nlohmann::ordered_json json);
 bool Print(const std::string& text);
 bool PrintJson(const nlohmann::ordered_json& json);
 bool PrintVerbatim(const std::string& text);
+
+struct FittingFront {
+  std::size_t bytes = 0;
+  std::size_t width = 0;
+};
+
+// Returns the longest front of a printable text that fits into `columns` of a terminal.
+FittingFront FrontWithin(std::string_view text, std::size_t columns);
+
+// Returns how many columns of a terminal a printable text takes.
+std::size_t WidthOf(std::string_view text);
 
 using Rows = std::vector<std::vector<std::string>>;
 

@@ -182,7 +182,7 @@ std::string FullCoverageText(const Finding& finding) {
                       "\n    Set cluster-require-full-coverage no on all servers.\n");
 }
 
-// Several prefixes may be intended, so this is no warning. Earlier releases do not record theirs.
+// Several prefixes may be intended, so this is no warning.
 std::string PrefixText(const Finding& finding) {
   if (!finding.other_prefixes.empty()) {
     return PrefixNote(finding.key_prefix, finding.other_prefixes) + "\n";

@@ -88,15 +88,9 @@ void Send(const char* text) {
 // Fits a line of UTF-8 into `columns`, and marks a cut with "...". The last column stays empty,
 // because kClearLine would erase its character.
 std::string CutLine(const std::string& line, std::size_t columns) {
-  std::size_t characters = 0;
-  std::size_t kept = 0;
-  for (std::size_t i = 0; i < line.size(); ++i) {
-    if ((static_cast<unsigned char>(line[i]) & 0xC0U) == 0x80U) continue;
-    if (characters + 3 < columns) kept = i;
-    ++characters;
-    if (characters >= columns) return line.substr(0, kept) + "...";
-  }
-  return line;
+  if (WidthOf(line) < columns) return line;
+  constexpr std::size_t kReserved = 4;
+  return line.substr(0, FrontWithin(line, columns - std::min(columns, kReserved)).bytes) + "...";
 }
 
 void Screen::Enter() {

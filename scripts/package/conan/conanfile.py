@@ -1,6 +1,6 @@
 """The library as a package of Conan 2, made from the checkout that this file is in.
 
-After `conan create` (see docs/advanced/building.md), require `holdfast/[>=1.0]` in your recipe, and
+After `conan create` (see docs/advanced/building.md), require `holdfast/[>=2.0]` in your recipe, and
 build your project with the same `compiler.cppstd`.
 """
 

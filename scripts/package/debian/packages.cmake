@@ -27,9 +27,6 @@ if(TARGET holdfast_c)
   set(CPACK_DEBIAN_RUNTIME_PACKAGE_NAME libholdfast-c1)
   set(CPACK_DEBIAN_RUNTIME_PACKAGE_SECTION libs)
   set(CPACK_DEBIAN_RUNTIME_PACKAGE_SHLIBDEPS ON)
-  # Until version 1.0.0, the shared library was in that package.
-  set(CPACK_DEBIAN_RUNTIME_PACKAGE_BREAKS "libholdfast-dev (<< 1.1)")
-  set(CPACK_DEBIAN_RUNTIME_PACKAGE_REPLACES "libholdfast-dev (<< 1.1)")
   # CPack's own shlibs file would come with scripts that call ldconfig, where Debian wants a trigger.
   set(control ${PROJECT_BINARY_DIR}/debian)
   file(WRITE ${control}/shlibs "libholdfast_c 1 libholdfast-c1 (>= ${PROJECT_VERSION})\n")

@@ -344,7 +344,19 @@ TEST_F(CrontabTest, MistakesAreNamedWithTheirLine) {
       {"#holdfast: name=a\n@daily ./a\n#holdfast: name=a\n@daily ./b", ":3: name: is given twice"},
       {"@daily echo K\xF6ln", ":1: a character that is not UTF-8; save the file as UTF-8"},
       {"@daily ./a\n# b\r@daily ./b\n", ":2: a carriage return"},
-      {std::string("\xFF\xFE@\0d\0", 6), "UTF-16"},
+      {"# a\r@daily ./b\r", ":1: a carriage return"},
+      {"# holdfast: name=K\xF6ln\n@daily ./a", ":1: a character that is not UTF-8"},
+      {std::string("\xFF\xFE@\0d\0", 6), ":1: a character that is not UTF-8"},
+      {std::string("#\0a\0", 4), ":1: a null byte; save the file as UTF-8"},
+      {"@daily ./a\n\u00a0@daily ./b", ":2: a no-break space"},
+      {"@daily\u00a0./a", ":1: a no-break space"},
+      {"@daily \u00a0./a", ":1: a no-break space"},
+      {"CRON_TZ\u00a0=Asia/Tokyo\n@daily ./a", ":1: a no-break space"},
+      {"A = \u00a0b\n@daily ./a", ":1: a no-break space"},
+      {"#\u00a0holdfast: name=a\n@daily ./a", ":1: a no-break space"},
+      {"# holdfast: name=a\u00a0\n@daily ./a", ":1: a no-break space"},
+      {"# holdfast: name=a\n#\u00a0@daily ./a\n@daily ./b", ":2: a no-break space"},
+      {"@daily ./a\n\ufeffCRON_TZ=Asia/Tokyo\n@daily ./b", ":2: a byte order mark"},
   };
   for (const auto& [text, problem] : mistakes) {
     const Finished end = Check(text);
@@ -364,10 +376,9 @@ TEST_F(CrontabTest, ItDoesNotMatterHowTheFileWasSaved) {
   };
   const Json expected = understood(text);
   for (const std::string& saved :
-       {with("\n", "\r\n"), with("\n", "\r"), with("\n", " \t\n  "), with(" ", "\t"),
-        with(" ", "\xC2\xA0"), with("jan", "JAN"), with("yearly", "YEARLY"),
-        with("# holdfast", "#Holdfast"), "\xEF\xBB\xBF" + text, "# K\xF6ln\n" + text,
-        text.substr(0, text.size() - 1)}) {
+       {with("\n", "\r\n"), with("\n", " \t\n  "), with(" ", "\t"), "# Attention\u00a0!\n" + text,
+        with("jan", "JAN"), with("yearly", "YEARLY"), with("# holdfast", "#Holdfast"),
+        "\xEF\xBB\xBF" + text, "# K\xF6ln\n" + text, text.substr(0, text.size() - 1)}) {
     EXPECT_EQ(understood(saved), expected) << saved;
   }
 }

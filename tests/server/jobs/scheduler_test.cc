@@ -66,7 +66,7 @@ TEST_F(SchedulerTest, OfTwoMachinesOneRunsAJobEachTime) {
     EXPECT_EQ(count, 1) << planned.time_since_epoch().count();
   }
   EXPECT_THAT(PrometheusText(first.GetStats(), R"(zone="a")"),
-              HasSubstr(R"(holdfast_job_runs_total{zone="a",job="job",result="ran"} )" +
+              HasSubstr(R"(holdfast_scheduler_runs_total{zone="a",job_name="job",result="ran"} )" +
                         std::to_string(mine.Of("ran").size())));
 }
 

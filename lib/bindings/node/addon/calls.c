@@ -64,7 +64,6 @@ static void SetOption(napi_env env, holdfast_options* options, ShortText name, n
 static holdfast_options ReadOptions(napi_env env, napi_value object) {
   holdfast_options options = HOLDFAST_OPTIONS_INIT;
   options.needs_confirmation = 1;
-  options.owner = NULL;  // Its initial value is no pointer that can be freed.
   napi_value keys = NULL;
   uint32_t count = 0;
   napi_get_all_property_names(env, object, napi_key_own_only,

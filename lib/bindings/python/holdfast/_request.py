@@ -40,7 +40,7 @@ class LockRequest:
         return f"<holdfast.LockRequest {list(self._names)}>"
 
     def __getstate__(self) -> dict[str, object]:
-        """A copy holds no lock. Pickles of version 1.0.0 have the same keys."""
+        """A copy holds no lock."""
         return {
             "_session": self._get_session,
             "_names": self._names,

@@ -125,7 +125,7 @@ class SchedulerListener::Pages {
     std::vector<JobStats> stats;
     stats.reserve(stats_.size());
     for (const auto& [name, job] : stats_) stats.push_back(job);
-    return gauges.Take() + detail::SchedulerCountersText(stats);
+    return gauges.Take() + PrometheusText(stats);
   }
 
   JobLog& log_;

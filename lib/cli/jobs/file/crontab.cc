@@ -12,6 +12,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "base/text.h"
 #include "cli/jobs/file/crontab_hints.h"
@@ -151,10 +152,9 @@ class CrontabReader {
 
   void ReadLine(std::string_view line) {
     ++line_;
-    line = WithoutBlanks(line.substr(0, line.find_last_not_of('\r') + 1));
-    const bool is_comment = line.starts_with('#');
-    if (!HasOnlyText(line, is_comment && !AsSettingsComment(line))) return;
-    if (is_comment) return ReadComment(line);
+    line = WithoutBlanks(line);
+    if (!HasPlainBlanks(SyntaxOf(line))) return;
+    if (line.starts_with('#')) return ReadComment(line);
     if (line.empty()) return CheckNoSettingsWait();
     if (IsAssignment(line)) return ReadVariable(line);
     if (BeginsWithTimes(line)) return ReadJob(line);
@@ -183,18 +183,22 @@ class CrontabReader {
     if (!text.empty()) reader_.Notice({.line = line_}, text);
   }
 
-  // Prose may have any encoding, but a carriage return in it may hide a job.
-  bool HasOnlyText(std::string_view line, bool is_prose) {
-    while (!line.empty()) {
-      const auto [code, bytes] = core::FirstCharacter(line);
-      if (code == '\r') {
-        Fail("a carriage return inside of the line; save the file with one kind of line end");
-      } else if (!is_prose && bytes == 0) {
-        Fail("a character that is not UTF-8; save the file as UTF-8");
-      } else if (!is_prose && code < ' ' && code != '\t') {
-        Fail("control character " + core::Printable(line.substr(0, 1)));
-      }
-      line.remove_prefix(std::max<std::size_t>(bytes, 1));
+  // Returns the front of `line` in which a blank would have a meaning.
+  std::string_view SyntaxOf(std::string_view line) const {
+    if (IsAssignment(line) && !line.starts_with('#')) return line.substr(0, line.find('='));
+    if (!line.starts_with('#')) return TakeWord(line);
+    const std::string plain =
+        absl::StrReplaceAll(core::ToAbsl(line), {{core::ToAbsl(config::kNoBreakSpace), " "}});
+    const bool is_prose = !AsSettingsComment(plain) && waiting_.children.empty();
+    return is_prose ? "" : line.substr(0, line.find_first_of("\"'"));
+  }
+
+  // These characters look like a blank or like nothing, but would silently change a name or a
+  // command, or turn settings into prose.
+  bool HasPlainBlanks(std::string_view text) {
+    if (text.find(config::kNoBreakSpace) != text.npos) Fail(config::kNoBreakSpaceError);
+    if (text.find(config::kByteOrderMark) != text.npos) {
+      Fail("a byte order mark (U+FEFF) after the start of the file; remove it");
     }
     return reader_.status().ok();
   }
@@ -241,6 +245,9 @@ class CrontabReader {
     CheckNoSettingsWait();
     const absl::StatusOr<Assignment> variable = ParseAssignment(line);
     if (!variable.ok()) return Fail(config::MessageOf(variable.status()));
+    if (!variable->quoted && variable->value.starts_with(config::kNoBreakSpace)) {
+      return Fail(config::kNoBreakSpaceError);
+    }
     Warn(VariableWarning(*variable));
     const std::string& name = variable->name;
     const std::string& value = variable->value;
@@ -286,6 +293,7 @@ class CrontabReader {
       CheckForUser(line);
     }
     if (format_ == JobsFormat::kSystemCrontab) TakeUser(line);
+    if (line.starts_with(config::kNoBreakSpace)) return Fail(config::kNoBreakSpaceError);
     ReadCommand(line);
     name_.clear();
     reader_.Read(&map, "a holdfast comment", job_keys_);

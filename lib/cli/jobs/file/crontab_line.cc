@@ -9,20 +9,11 @@
 #include "absl/strings/str_split.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "config/tree.h"
 
 namespace holdfast::cli {
 namespace {
 
 constexpr int kTimeFields = 5;
-
-std::size_t SizeOfBlank(std::string_view text) {
-  if (text.starts_with(' ') || text.starts_with('\t')) return 1;
-  for (const std::string_view blank : {config::kNoBreakSpace, config::kByteOrderMark}) {
-    if (text.starts_with(blank)) return blank.size();
-  }
-  return 0;
-}
 
 bool BeginsWithQuote(std::string_view text) {
   return text.starts_with('"') || text.starts_with('\'');
@@ -127,15 +118,12 @@ absl::Status WithoutArgumentsIn(const std::string& times, const absl::Status& er
 }  // namespace
 
 std::string_view WithoutBlanks(std::string_view text) {
-  while (const std::size_t size = SizeOfBlank(text)) text.remove_prefix(size);
-  return text;
+  return text.substr(std::min(text.find_first_not_of(" \t"), text.size()));
 }
 
 std::string_view TakeWord(std::string_view& text) {
-  std::size_t size = 0;
-  while (size < text.size() && SizeOfBlank(text.substr(size)) == 0) ++size;
-  const std::string_view word = text.substr(0, size);
-  text = WithoutBlanks(text.substr(size));
+  const std::string_view word = text.substr(0, text.find_first_of(" \t"));
+  text = WithoutBlanks(text.substr(word.size()));
   return word;
 }
 

@@ -12,7 +12,7 @@
 
 namespace holdfast::cli {
 
-// Returns `text` without its leading spaces, tabs, no-break spaces and byte order marks.
+// Returns `text` without its leading spaces and tabs.
 std::string_view WithoutBlanks(std::string_view text);
 
 // Removes the first word and the blanks after it from `text`, and returns the word.

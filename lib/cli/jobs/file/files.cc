@@ -140,12 +140,11 @@ std::string HowOthersWrite(const std::string& path) {
 }
 
 std::string WithNames(const std::string& text, const std::map<int, std::string>& names) {
-  const char end = absl::StrContains(text, '\r') && !absl::StrContains(text, '\n') ? '\r' : '\n';
-  const std::string line_end = absl::StrContains(text, "\r\n") ? "\r\n" : std::string(1, end);
+  const char* const line_end = absl::StrContains(text, "\r\n") ? "\r\n" : "\n";
   std::string result(text.starts_with(config::kByteOrderMark) ? config::kByteOrderMark : "");
   int number = 0;
-  for (const absl::string_view line : absl::StrSplit(text.substr(result.size()), end)) {
-    if (++number > 1) result += end;
+  for (const absl::string_view line : absl::StrSplit(text.substr(result.size()), '\n')) {
+    if (++number > 1) result += '\n';
     if (names.contains(number)) {
       absl::StrAppend(&result, "# holdfast: name=", names.at(number), line_end);
     }

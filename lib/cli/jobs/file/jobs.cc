@@ -10,7 +10,6 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "base/text.h"
@@ -38,22 +37,20 @@ constexpr std::array<std::pair<std::string_view, JobsFormat>, 4> kJobsFormats = 
      {"crontab", JobsFormat::kCrontab},
      {"system-crontab", JobsFormat::kSystemCrontab}}};
 
+// The comments of a crontab may be Latin-1. Those of YAML are checked when it is parsed.
+bool IsProse(std::string_view line) {
+  line = WithoutBlanks(line);
+  return line.starts_with('#') && !AsSettingsComment(line);
+}
+
 // Returns the file without a byte order mark, and with \n as its line end.
 absl::StatusOr<std::string> ReadJobsText(const std::string& path) {
-  absl::StatusOr<std::string> text = config::ReadConfigText(path, kMostJobsFileMib);
-  if (!text.ok()) return text;
-  if (text->size() > kMostJobsFileMib << 20) {
+  ASSIGN_OR_RETURN(const std::string text, config::ReadConfigText(path, kMostJobsFileMib));
+  if (text.size() > kMostJobsFileMib << 20) {
     return config::ConfigError(
         path, absl::StrCat("larger than ", kMostJobsFileMib, " MiB; split the file"));
   }
-  // Refuses UTF-16. Crontabs may have other encodings in their comments.
-  if (text->substr(0, 2).find_first_of(std::string_view("\0\xFE\xFF", 3)) != std::string::npos) {
-    return config::CheckCharacters(*text, path);
-  }
-  if (text->starts_with(config::kByteOrderMark)) text->erase(0, config::kByteOrderMark.size());
-  if (text->find('\n') == std::string::npos) std::ranges::replace(*text, '\r', '\n');
-  absl::StrReplaceAll({{"\r\n", "\n"}}, &*text);
-  return text;
+  return config::PlainText(text, path, IsProse);
 }
 
 // A file that begins like YAML or JSON is no crontab, whatever its commands contain.
@@ -71,16 +68,10 @@ bool IsCrontab(const std::string& text) {
   return false;
 }
 
-bool IsBlank(const std::string& text) {
-  const auto is_blank = [](absl::string_view line) {
-    return WithoutBlanks(core::ToStd(line)).empty();
-  };
-  const std::vector<absl::string_view> lines = absl::StrSplit(text, absl::ByAnyChar("\r\n"));
-  return std::ranges::all_of(lines, is_blank);
-}
+bool IsBlank(const std::string& text) { return text.find_first_not_of(" \t\n") == text.npos; }
 
 bool HasOnlyComments(const std::string& text) {
-  const std::vector<absl::string_view> lines = absl::StrSplit(text, absl::ByAnyChar("\r\n"));
+  const std::vector<absl::string_view> lines = absl::StrSplit(text, '\n');
   return std::ranges::all_of(lines, [](absl::string_view whole) {
     const std::string_view line = WithoutBlanks(core::ToStd(whole));
     return line.empty() || line.starts_with('#') || line == "---";

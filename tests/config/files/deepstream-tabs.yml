@@ -1,5 +1,0 @@
-cache:
-	name: redis
-	options:
-		host: 127.0.0.1
-		port: 17379

@@ -1,3 +1,0 @@
-module.exports = {
-  url: 'redis://127.0.0.1:17379',
-};

@@ -20,12 +20,48 @@ search_size() {
   echo "${minutes:+-$minutes-minutes}${schedules:+-$schedules-schedules}"
 }
 
-# hash_inputs: of the current part's files, the options, the environment and the installed software.
+is_in_gate() { [[ ${tier_of[$part]-} == gate ]]; }
+
+# programs_of PART, paths_of PART: the two kinds of inputs.
+programs_of() { tr ' ' '\n' <<<"${inputs_of[$1]}" | grep '^bin/' || true; }
+paths_of() { tr ' ' '\n' <<<"${inputs_of[$1]}" | grep -v '^bin/' || true; }
+
+# list_files PATH...: those of the working tree, each ended by a null byte.
+list_files() { git ls-files -z --cached --others --exclude-standard -- "$@" | sort -zu; }
+
+# Prints what counts of the current part's files.
+describe_files() {
+  local paths cpp='\.(cc|h)$'
+  mapfile -t paths < <(paths_of "$part")
+  (( ${#paths[@]} )) || return 0
+  if [[ ${paths[*]} == . ]]; then
+    list_files . | xargs -0 sha256sum
+  else
+    list_files "${paths[@]}" | grep -zvE "$cpp" | xargs -0r sha256sum
+    # With these options, the preprocessor only removes the comments. `tail` adds the names of the files.
+    list_files "${paths[@]}" | grep -zE "$cpp" | xargs -0r tail -v -n +1 | g++ -x c++ -fpreprocessed -dD -E -P -w -
+  fi
+}
+
+# Prints the code of the current part's function, and of each function that it names, directly or not.
+describe_commands() {
+  local names=part_$part earlier=''
+  # shellcheck disable=SC2086  # The names are words.
+  while [[ $names != "$earlier" ]]; do
+    earlier=$names
+    names=$(declare -f $names | grep -oE '\w+' | grep -Fx "$(compgen -A function)" | sort -u)
+  done
+  # shellcheck disable=SC2086
+  declare -f $names
+}
+
+# hash_inputs: of the current part's programs, files and commands, the options, the environment and the installed
+# software.
 hash_inputs() {
   {
-    # shellcheck disable=SC2086  # The inputs are words.
-    git ls-files -z --cached --others --exclude-standard -- $common_inputs ${inputs_of[$part]} | sort -z |
-      xargs -0 sha256sum || true
+    programs_of "$part" | (cd "$(build_dir release)" && xargs -r sha256sum) || true
+    describe_files || true
+    describe_commands
     search_size
     env | grep -E '^((HOLDFAST|GTEST|PYTEST)_\w+|NODE_OPTIONS|CC|CXX|(C|CXX|LD)FLAGS|CMAKE_PREFIX_PATH)=' |
       grep -v _SEED= | sort || true
@@ -38,7 +74,7 @@ hash_inputs() {
 
 # with_log FILE COMMAND...: in a subshell, so that the command may exit or change variables.
 with_log() {
-  if [[ $lane == gate ]]; then ( "${@:2}" ) 2>&1 | tee "$1"; else ( "${@:2}" ) &>"$1"; fi {store_lock}>&-
+  if is_in_gate; then ( "${@:2}" ) 2>&1 | tee "$1"; else ( "${@:2}" ) &>"$1"; fi {store_lock}>&-
 }
 
 # record VERDICT SECONDS CPU-SECONDS TITLE
@@ -62,7 +98,7 @@ step() {
   record "$verdict" "$seconds" $(( user + system )) "$1"
   [[ $verdict != FAILED ]] || echo "$log" >>"$run/failed"
   [[ $verdict != skipped ]] || echo "Skipped: $part: $1 ($(tail -n 1 "$log"))" >>"$run/notes"
-  [[ $lane != gate ]] || echo "$verdict $(tail -n 1 "$log")" >>"$run/gate"
+  ! is_in_gate || echo "$verdict $(tail -n 1 "$log")" >>"$run/gate"
   [[ $verdict != skipped ]] || return 77
   [[ $verdict == ok ]]
 }
@@ -71,13 +107,13 @@ step() {
 # describe further inputs, such as a server. The gate skips nothing, and ends at its first failure.
 check() {
   local name hash passes failures
-  if [[ $lane == gate ]]; then
-    [[ ! -s $run/failed ]] || exit 0  # A build in the background has failed.
-    step "$@" || exit 0
-    return
+  if is_in_gate; then
+    step "$@" && return
+    kill -s USR1 $$
+    exit 0
   fi
   name=$(file_name "$1")
-  hash=$(digest <<<"$name ${hash_at_start[$part]} ${versions-}")
+  hash=$(digest <<<"$name ${*:2} ${hash_at_start[$part]} ${versions-}")
   passes=$store/passed/$hash failures=$store/failed/$name$(search_size)
   local -x HOLDFAST_TEST_SEED=$HOLDFAST_TEST_SEED
   [[ -n $seed || ! -s $failures/seed ]] || HOLDFAST_TEST_SEED=$(<"$failures/seed")

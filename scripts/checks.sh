@@ -1,53 +1,62 @@
 # shellcheck shell=bash
-# The list of all checks, for scripts/check: part_NAME runs the checks of the part NAME. The gate should end within 45
+# The list of all checks, for scripts/check: part_NAME runs the checks of the part NAME. The gate should end within 20
 # minutes on two processors, and the soak within hours. Look at the column CPU of the results before you add to either.
 # shellcheck disable=SC2154,SC2034  # It shares variables with scripts/check and lib.sh.
 
-# Each lane runs its parts in this order. After the gate, three lanes run side by side, so that the processors have work
-# while tests wait. The idle lane measures times, so it comes last. A change of a part's inputs repeats its checks.
-common_inputs='CMakeLists.txt scripts tests/CMakeLists.txt'
+# Each lane runs its parts in this order. Lanes run side by side, so that the processors have work while tests wait. The
+# idle lane measures times, so it comes last.
+#
+# A change of a part's inputs repeats its checks. An input is one of these:
+#   bin/NAME  a program of the release build
+#   a path    files, as Git selects them; comments in C++ files do not count
+#   .         all files, with their comments
+# A part that makes a build of its own names the sources, because its programs would change with their line numbers.
+product=(CMakeLists.txt scripts/cmake lib include)
+library=("${product[@]}" :!lib/cli :!lib/bindings)
+test_sources=(tests/CMakeLists.txt tests/{support,core,sim})
 
 #      part       tier   lane     inputs
-define format     gate   gate
-define lint       gate   gate
-define tests      gate   gate
-define coverage   gate   gate
-define memory     gate   gate
-define threads    gate   gate
-define demo       gate   gate
-define bursts     soak   server   lib include tests/{server,scripts,core,sim,support}
-define unskipped  soak   server   .
-define quick      soak   server   .
-define bindings   soak   server   .
-define examples   soak   server   lib include tests/released
-define chaos      soak   server   lib include tests/{chaos,support,released}
-define restarts   soak   server   lib include tests
-define eviction   soak   server   lib include tests/{long,released}
-define servers    soak   server   .
-define asan       soak   server   .
-define tsan       soak   server   .
+define format     gate   linter
+define lint       gate   linter
+define demo       gate   tester
+define quick      gate   tester
+define tests      gate   tester
+define bursts     soak   server   bin/server_test
+define library    soak   server   bin/{core,config,jobs,net,scripts,basics,server,loops,in_memory,sim}_test \
+                                  tests/{slow.txt,skips.txt,config/files} docs/internals/transcripts scripts/test
+define program    soak   server   .
+define bindings   soak   server   "${product[@]}" bin/c_test tests/{c,node,python,fakes,interop} scripts/package \
+                                  README.md docs
+define examples   soak   server   "${product[@]}" tests/released scripts/package
+define scenarios  soak   server   bin/holdfast tests/{long,CMakeLists.txt}
+define chaos      soak   server   bin/{chaos,chaos_clock.so,holdfast} tests/released
+define restarts   soak   server   bin/{server_test,cli_test,holdfast}
+define eviction   soak   server   bin/holdfast tests/{long,released}
+define servers    soak   server   bin/{scripts,basics,server,cli}_test bin/holdfast tests/{cli,long} docs/examples
+define asan       soak   server   "${product[@]}" tests docs/examples scripts/test
+define tsan       soak   server   "${product[@]}" tests docs/examples scripts/{test,tsan.suppressions}
 # In another lane, its 300 schedulers and the chaos tests would starve each other.
-define fleet      soak   server   lib include tests/long
-define mutants    soak   compiler lib include tests/{sim,core,support}
-define models     soak   compiler tests/{model,support}
+define fleet      soak   server   bin/holdfast tests/long
+define mutants    soak   compiler bin/sim_mutants tests/sim/mutants/seeds.txt
+define coverage   soak   compiler "${library[@]}" "${test_sources[@]}" docs/internals/transcripts scripts/coverage*
 define analyzer   soak   compiler .
 define package    builds compiler .
-define toolchains builds compiler lib include
-define boost      builds compiler lib include tests/{loops,support}
+define toolchains builds compiler "${product[@]}"
+define boost      builds compiler "${library[@]}" tests/{loops,support}
 define oldest     builds compiler .
 define conda      builds compiler .
-define arm64      builds compiler lib include tests docs/internals/transcripts
+define arm64      builds compiler "${product[@]}" "${test_sources[@]}" docs/internals/transcripts
 # This lane ends last, so it ends with parts that use all processors.
-define fuzz       soak   compiler lib include tests
-define sources    soak   compiler lib include tests bench docs/examples
-define simulator  soak   compiler lib include tests/{sim,core,support}
-define services   soak   waiting  lib include tests/{long,released}
-define kept       soak   waiting  lib include tests/{long,released}
-define failovers  soak   waiting  lib include tests
-define trust      soak   idle     lib include tests/{long,released}
-define accuracy   soak   idle     lib include tests/long
-define crowd      soak   idle     lib include tests/long docs/examples
-define bench      soak   idle     lib include tests bench
+define fuzz       soak   compiler "${library[@]}" tests/{fuzz,support,core/separate.h} scripts/fuzz
+define sources    soak   compiler "${product[@]}" tests bench docs/examples
+define simulator  soak   compiler bin/sim
+define services   soak   waiting  bin/holdfast tests/{long,released}
+define kept       soak   waiting  bin/holdfast tests/{long,released}
+define failovers  soak   waiting  bin/{cli_test,holdfast} docs/examples/config
+define trust      soak   idle     bin/holdfast tests/{long,released}
+define accuracy   soak   idle     bin/holdfast tests/long
+define crowd      soak   idle     bin/beast_service tests/long
+define bench      soak   idle     "${product[@]}" tests/support bench scripts/{bench,package}
 
 release=$(build_dir release)
 bin=$release/bin
@@ -70,10 +79,10 @@ run_ctest() { ctest --test-dir "$release" --output-on-failure --no-tests=error "
 
 # --- Before the lanes start -------------------------------------------------------------------
 
-needs_release_build() {
-  is_chosen bursts unskipped bindings examples chaos restarts eviction servers fleet mutants simulator models package \
-    services kept failovers trust accuracy boost crowd
-}
+# These parts use more of the release build than the programs among their inputs.
+needs_whole_release_build() { is_chosen program bindings examples package boost; }
+
+needs_release_build() { needs_whole_release_build || [[ -n $(chosen_programs) ]]; }
 
 can_cross_build() { has_apt && [[ $(os_release ID) == debian && $(uname -m) == x86_64 ]]; }
 
@@ -82,11 +91,11 @@ can_cross_build() { has_apt && [[ $(os_release ID) == debian && $(uname -m) == x
 install_packages_of_parts() {
   ! needs_release_build || need $(packages_for release all)
   ! is_chosen format || need clang-format black ca-certificates nodejs npm
-  ! is_chosen tests || need $(packages_for release tests)
+  ! is_chosen tests || need $(packages_for quick tests)
   ! is_chosen demo || need $(packages_for quick program)
   ! is_chosen quick || need $(packages_for quick quick)
-  if is_chosen unskipped || { (( no_skips )) && is_chosen tests; }; then need groff-base iproute2 systemd; fi
-  ! is_chosen coverage memory threads asan tsan fuzz || need $(packages_for asan tests)
+  if is_chosen library program || { (( no_skips )) && is_chosen tests; }; then need groff-base iproute2 systemd; fi
+  ! is_chosen coverage asan tsan fuzz || need $(packages_for asan tests)
   ! is_chosen lint analyzer ||
     need $(packages_for lint all) shellcheck lua-check flake8 mypy ca-certificates nodejs npm clang-tidy
   ! is_chosen lint || need doxygen
@@ -101,75 +110,64 @@ install_packages_of_parts() {
   fi
 }
 
-build_release() { ! needs_release_build || part=release step build build release all || true; }
+# shellcheck disable=SC2046  # The programs are words.
+build_chosen_programs() { configure release tests && cmake --build "$release" --target $(chosen_programs); }
 
-# build_ahead PART CONFIG FOLDERS: uses the processors while the parts before PART wait for servers.
-build_ahead() { ! is_chosen "$1" || part=$1 step build nicely 19 in_turn "$2" build "$2" "$3" || true; }
+build_release() {
+  if needs_whole_release_build; then
+    part=release step build build release all || true
+  elif needs_release_build; then
+    part=release step build build_chosen_programs || true
+  fi
+}
 
-# The build for `memory` comes last, because it may have to wait for the tests that share its folder.
-build_ahead_of_gate() {
-  build_ahead coverage coverage core
-  build_ahead threads tsan "$sanitized_in_gate"
-  build_ahead memory coverage "$sanitized_in_gate"
+# build_ahead CONFIG: uses the processors while the parts before that of CONFIG wait for servers.
+build_ahead() {
+  ! is_chosen "$1" ||
+    part=$1 step build nicely 19 in_turn "$1" build "$1" "$sanitized_in_full,$sanitized_in_part" || true
 }
 
 build_ahead_of_soak() {
-  build_ahead quick quick quick
-  build_ahead asan asan "$(sanitized_folders asan)"
-  build_ahead tsan tsan "$(sanitized_folders tsan)"
+  build_ahead asan
+  build_ahead tsan
 }
 
-# --- The gate: what fails fast comes first ----------------------------------------------------
-
-# With tests/core, which scripts/coverage runs, these are the tests without servers, and those of the C interface and
-# of event loops.
-sanitized_in_gate=net,config,jobs,c,loops
+# --- The gate: one build with assertions, and the linters while its tests wait ----------------
 
 # The cache of scripts/lint does not notice new system headers.
 lint_afresh() { rm -rf "$(build_dir lint)/checked" && scripts/lint "$@"; }
 
-# run_tests ARGUMENT...: scripts/test, which follows the option --no-skips.
-run_tests() { if (( no_skips )); then scripts/test "$@" --no-skips; else scripts/test "$@"; fi; }
-
+# test_without_skips ARGUMENT...: scripts/test, with the programs that optional tests need.
 test_without_skips() {
   local promtool
-  promtool=$(promtool_program) && PATH=$PATH:${promtool%/*} scripts/test --all --no-skips "$@"
+  promtool=$(promtool_program) && PATH=$PATH:${promtool%/*} scripts/test --no-skips "$@"
 }
 
-part_tests() {
-  if (( no_skips )); then check 'all' test_without_skips; else check 'all' scripts/test --all; fi
-}
+# run_tests ARGUMENT...: scripts/test, which follows the option --no-skips.
+run_tests() { if (( no_skips )); then test_without_skips "$@"; else scripts/test "$@"; fi; }
 
 part_format() { check 'all languages' scripts/format --check; }
 part_lint() {
-  check 'scripts, and changed C++' lint_afresh "${linted[@]}"
   check 'the C++ API reference' scripts/build docs
+  check 'scripts, and changed C++' nicely 19 lint_afresh "${linted[@]}"
 }
-part_coverage() { check 'the core, with sanitizers' in_turn coverage scripts/coverage --check; }
-part_memory() { check 'memory errors' in_turn coverage run_tests coverage --only "$sanitized_in_gate"; }
-part_threads() { check 'data races' in_turn tsan run_tests tsan --only "$sanitized_in_gate"; }
 part_demo() { check 'on five servers' scripts/demo; }
+part_quick() { if (( no_skips )); then check 'none skipped' run_tests; else check 'as in the README' scripts/test; fi; }
+part_tests() { check 'all others that are not slow' run_tests --gate; }
 
-# --- Earlier releases -------------------------------------------------------------------------
+# --- The last release -------------------------------------------------------------------------
 
-# Version 1.0.0 does not notice evictions, so it shows that their test can fail.
-unguarded_release=dbb2cea0
-
-program_of() { echo "$root/build/released/$1/bin/holdfast"; }
-
-# with_release COMMIT COMMAND...: builds that program, and runs the command with it in HOLDFAST_TEST_OLD_PROGRAM.
+# with_release COMMAND...: builds that program, and runs the command with it in HOLDFAST_TEST_OLD_PROGRAM.
 with_release() {
-  in_turn "$1" nicely 19 tests/released/build.sh "$1" && HOLDFAST_TEST_OLD_PROGRAM=$(program_of "$1") "${@:2}"
+  in_turn released nicely 19 tests/released/build.sh "$last_release" &&
+    HOLDFAST_TEST_OLD_PROGRAM=$root/build/released/$last_release/bin/holdfast "$@"
 }
 
 # with_old_option COMMAND...: for a test that takes that program as an option.
 with_old_option() { "$@" --old-program "$HOLDFAST_TEST_OLD_PROGRAM"; }
 
 # check_mixed TITLE COMMAND...
-check_mixed() {
-  check "$1, beside the last release" with_release "$last_release" "${@:2}"
-  (( ! long )) || check "$1, beside version 1.0.0" with_release "$unguarded_release" "${@:2}"
-}
+check_mixed() { check "$1, beside the release $last_release" with_release "${@:2}"; }
 
 # --- The newest servers and compilers, from conda-forge ---------------------------------------
 
@@ -201,17 +199,20 @@ part_bursts() {
   check '100,000 throttled names' env HOLDFAST_TEST_NAMES=100000 "$bin/server_test" --gtest_filter='ThrottleTest.*'
 }
 
-part_unskipped() {
-  local without_repeats=()
-  ! is_chosen bindings || without_repeats=(--exclude-regex '^(node|python)/')
-  local versions=${without_repeats[*]}
-  check 'all, none skipped' test_without_skips "${without_repeats[@]}"
+# The next two parts, `scenarios` and `bindings` share the tests of ctest, and run them on the release build.
+library_folders=core,config,jobs,net,scripts,basics,server,loops,in_memory,sim
+
+part_library() { check 'with the slow tests' test_without_skips --only "$library_folders"; }
+
+part_program() {
+  check 'with the slow tests, the manual and the installation' \
+    test_without_skips --all --label-exclude "^(${library_folders//,/|}|fuzz|c|bindings|long)(-slow)?\$"
 }
 
-part_quick() { check 'as in the README' in_turn quick scripts/test; }
+part_scenarios() { check 'of kept locks and trusted failovers' run_ctest --parallel 6 --label-regex '^long-slow$'; }
 
 part_examples() {
-  check 'of the last release' with_release "$last_release" tests/released/examples.sh "$last_release" "$release"
+  check "of the release $last_release" with_release tests/released/examples.sh "$last_release" "$release"
 }
 
 test_bindings() {
@@ -222,12 +223,13 @@ part_bindings() { check 'C, Node and Python, with many locks' test_bindings; }
 
 part_chaos() {
   local seconds=15 failovers
-  [[ -z $minutes ]] || seconds=$(( minutes * 60 / 4 / 13 ))
+  [[ -z $minutes ]] || seconds=$(( minutes * 60 / 4 / 14 ))
   failovers=$(size 4 20)
   check '3 nodes' "$bin/chaos" nodes 3 "$seconds"
   check '5 nodes' "$bin/chaos" nodes 5 "$seconds"
   check 'clocks that are set' "$bin/chaos" nodes 3 "$seconds" --clock-steps
   check 'jobs and leaders' "$bin/chaos" jobs 3 "$seconds"
+  check 'schedulers' "$bin/chaos" schedule 3 "$seconds"
   check_mixed 'schedulers' "$bin/chaos" schedule 3 "$seconds"
   check 'readers and permits, 3 nodes' "$bin/chaos" shares 3 "$seconds"
   check 'readers and permits, 5 nodes' "$bin/chaos" shares 5 "$seconds"
@@ -250,15 +252,14 @@ part_eviction() {
   check 'one server' "${evict[@]}" "$bin/holdfast"
   check 'three servers, a cluster and Sentinel' "${evict[@]}" "$bin/holdfast" --layouts three cluster sentinel \
     "${lru[@]}"
-  check 'overlaps with version 1.0.0' with_release "$unguarded_release" \
-    "${evict[@]}" "$(program_of "$unguarded_release")" --expect-overlaps
-  check 'beside the last release' with_release "$last_release" with_old_option "${evict[@]}" "$bin/holdfast"
+  check 'overlaps with a plain lock' "${evict[@]}" "$bin/holdfast" --expect-overlaps
+  check_mixed 'one server' with_old_option "${evict[@]}" "$bin/holdfast"
   check_on_newest_servers 'one server' "${evict[@]}" "$bin/holdfast" "${some_policies[@]}"
 }
 
 part_servers() {
   check_on_newest_servers 'tests' one_test_in "$(size 2 1)" run_ctest --parallel $(( 4 * $(nproc) )) \
-    --label-regex '^(scripts|server|cli)(-slow)?$' --exclude-regex '^(docs|package)$'
+    --label-regex '^(scripts|basics|server|cli)(-slow)?$'
   local refusals=(run_ctest --parallel 6 --tests-regex '^(ServerRefusalTest|LargeReplyTest|UnfitServers)\.')
   local prefix=$root/build/servers
   check_on_newest_servers 'refusals' "${refusals[@]}"
@@ -268,25 +269,26 @@ part_servers() {
     check 'a counter on Kvrocks' "$long_test" kvrocks/counter "$bin/holdfast" "$prefix/kvrocks/bin/kvrocks"
 }
 
-# sanitized_folders CONFIG: a PART of lib.sh. By default, the folders that the gate does not test with sanitizers.
-sanitized_folders() {
-  case $1 in
-    asan) size server,cli tests ;;
-    tsan) size server,cli net,server,loops,c,cli ;;
-  esac
+# Under sanitizers, the folders with few servers run in full. Of the others, each run takes a sample.
+sanitized_in_full=net,config,jobs,basics,c,loops
+sanitized_in_part=server,cli
+
+# test_sanitized CONFIG ARGUMENT...
+test_sanitized() { in_turn "$1" scripts/test "$@"; }
+
+# check_sanitized CONFIG TITLE
+check_sanitized() {
+  check "$2, with few servers" test_sanitized "$1" --only "$sanitized_in_full"
+  check "$2, in the library and the program" one_test_in "$(size 4 1)" test_sanitized "$1" --only "$sanitized_in_part"
 }
 
-# test_sanitized CONFIG
-test_sanitized() {
-  local folders only=()
-  folders=$(sanitized_folders "$1")
-  [[ $folders == tests ]] || only=(--only "$folders")
-  in_turn "$1" one_test_in "$(size 4 1)" scripts/test "$1" "${only[@]}"
+part_asan() {
+  check_sanitized asan 'memory errors'
+  (( ! long )) || check 'memory errors, in all other tests' \
+    test_sanitized asan --label-exclude "^(${sanitized_in_full//,/|}|${sanitized_in_part//,/|})(-slow)?\$"
 }
 
-part_asan() { check 'memory errors' test_sanitized asan; }
-
-part_tsan() { check 'data races' test_sanitized tsan; }
+part_tsan() { check_sanitized tsan 'data races'; }
 
 part_fleet() {
   local some_fleets=()
@@ -319,10 +321,7 @@ part_simulator() {
   fi
 }
 
-part_models() {
-  compute 'tokens' "$bin/model_tokens" --large
-  compute 'streams' "$bin/model_streams" --large
-}
+part_coverage() { compute 'the core, with sanitizers' scripts/coverage --check; }
 
 part_analyzer() {
   if (( long )); then
@@ -466,11 +465,13 @@ part_arm64() {
   compute 'tests of the core' "${qemu[@]}" "$dir/bin/core_test" --gtest_brief=1
 }
 
+# fuzz_for SECONDS
+fuzz_for() { (nicely 19 build fuzz-asan fuzz) && scripts/fuzz --sanitize --runs 999999999 --seconds "$1"; }
+
 part_fuzz() {
   local targets=("$root"/tests/fuzz/*_fuzz.cc) seconds=20
   [[ -z $minutes ]] || seconds=$(( minutes * 60 * $(nproc) / 4 / ${#targets[@]} ))
-  step 'build' nicely 19 build fuzz-asan fuzz || return 0
-  check "$seconds s for each target" scripts/fuzz --sanitize --runs 999999999 --seconds "$seconds"
+  check "$seconds s for each target" fuzz_for "$seconds"
 }
 
 # beside_newest_libraries [ENVIRONMENT...]: each library has its own prefix, so that a project can find one alone.

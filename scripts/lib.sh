@@ -34,10 +34,10 @@ source "$root/scripts/dependencies.sh"
 export CMAKE_BUILD_PARALLEL_LEVEL=${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}
 
 is_config() { [[ $1 =~ ^(release|portable|debug|asan|tsan|dev)$ ]]; }
-is_folders() { [[ $1, =~ ^((core|net|config|jobs|scripts|server|loops|in_memory|c|cli|sim),)+$ ]]; }
+is_folders() { [[ $1, =~ ^((core|net|config|jobs|scripts|basics|server|loops|in_memory|c|cli|sim),)+$ ]]; }
 has_tests() { [[ $1 =~ ^(quick|tests|all)$ ]] || is_folders "$1"; }
 has_bench() { [[ $1 =~ ^(bench|all)$ ]]; }
-has_interop() { [[ $1 =~ ^(release|debug|dev)$ && $2 =~ ^(tests|all)$ ]]; }  # CONFIG PART
+has_interop() { [[ $1 =~ ^(release|quick|debug|dev)$ && $2 =~ ^(tests|all)$ ]]; }  # CONFIG PART
 has_bindings() { [[ $2 == bindings ]] || has_interop "$@"; }  # CONFIG PART
 build_dir() { echo "$root/build/$1"; }
 holdfast_version() { sed -n 's/^#define HOLDFAST_VERSION "\(.*\)"/\1/p' "$root/include/holdfast/version.h"; }
@@ -48,7 +48,7 @@ options_for() {
   local developer="-DCMAKE_BUILD_TYPE=Debug -DHOLDFAST_DEVELOPER=ON"
   case $1 in
     release) echo "-DCMAKE_BUILD_TYPE=Release" ;;
-    quick) echo "-DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DHOLDFAST_QUICK_TESTS=ON" ;;
+    quick) echo "-DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-O0" ;;
     portable) echo "-DCMAKE_BUILD_TYPE=Release -DHOLDFAST_PORTABLE=ON" ;;
     debug) echo "$developer" ;;
     # clang takes less than half of gcc's time. The reports need lines and functions, and no more.
@@ -86,7 +86,7 @@ targets_for() {
     bench) echo holdfast_bench holdfast_program ;;
     fuzz) echo holdfast_fuzz ;;
     tests|all) echo all ;;
-    quick) echo {server,cli,core,config,jobs}_test ;;
+    quick) echo {basics,cli,core,config,jobs}_test ;;
     *) echo "${1//,/_test }_test" ;;
   esac
 }

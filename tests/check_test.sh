@@ -23,15 +23,14 @@ expect() {
 expect_line() { grep -q "^$1" output || fail "no line starts with '$1'"; }
 
 git init -q
-mkdir lib model scripts
-touch packages lib/lock.cc model/rules.cc
+mkdir -p lib peers scripts build/release/bin
+touch packages lib/lock.cc peers/versions.txt build/release/bin/sim
 cp "$project"/scripts/{check,check_results.sh,lib.sh,dependencies.sh} scripts
 cat >scripts/checks.sh <<'END'
-common_inputs=scripts
-define lint  gate   gate
-define tests gate   gate
+define lint  gate   tester
+define tests gate   tester
 define locks soak   server lib
-define model soak   server model
+define sim   soak   server bin/sim peers
 define arm   builds server lib
 dpkg-query() { cat packages; }
 # The file PART.once holds what the part does in its next run.
@@ -42,7 +41,7 @@ work() {
 }
 for name in "${all_parts[@]}"; do eval "part_$name() { check all work; }"; done
 part_arm() { may_skip=1 check all work; }
-for name in install_packages_of_parts build_{release,ahead_of_gate,ahead_of_soak}; do eval "$name() { :; }"; done
+for name in install_packages_of_parts build_{release,ahead_of_soak}; do eval "$name() { :; }"; done
 END
 git add .
 
@@ -56,24 +55,35 @@ expect 'a failure in the gate' 1 'lint' gate soak
 expect_line '0 passed, 1 failed'
 
 # This check exits with 0 when it is interrupted.
-echo 'kill $$; until [[ -e build/checks/run/stopped ]]; do sleep 0.01; done' >model.once
-expect 'an interrupted soak' 130 'locks model' soak
-expect 'after the interruption' 0 'model' soak
+echo 'kill $$; until [[ -e build/checks/run/stopped ]]; do sleep 0.01; done' >sim.once
+expect 'an interrupted soak' 130 'locks sim' soak
+expect 'after the interruption' 0 'sim' soak
 expect 'without a change' 0 '' soak
 expect_line '2 passed, 0 failed'
 expect 'another tier' 0 'arm' soak builds
 echo edit >>lib/lock.cc
 expect 'after an edit' 0 'locks arm' soak builds
+printf '// A remark.\n\nedit  // Another.\n' >lib/lock.cc
+expect 'after new comments' 0 '' soak builds
+echo rebuilt >build/release/bin/sim
+expect 'with another program' 0 'sim' soak builds
+echo 2 >peers/versions.txt
+expect 'after an edit of a file beside that program' 0 'sim' soak builds
+printf '# A remark.\nunused() { :; }\npart_arm() { may_skip=1 check all work more; }\n' >>scripts/checks.sh
+expect 'after an edit of one part' 0 'arm' soak builds
+# shellcheck disable=SC2016  # The text of the function.
+sed -i 's/echo "$part" >>ran/echo "${part}" >>ran/' scripts/checks.sh
+expect 'after an edit of a function that the parts call' 0 'locks sim arm' soak builds
 touch lib/new.cc
 expect 'with a new file' 0 'locks' soak
 rm lib/lock.cc
 expect 'without a file' 0 'locks' soak
 echo 'redis 8' >packages
-expect 'after an upgrade' 0 'locks model' soak
-expect 'with other options' 0 'locks model' --long soak
-expect 'with a seed' 0 'model' --seed 5 model
-expect 'with that seed again' 0 '' --seed 5 model
-HOLDFAST_TEST_SERVER=other expect 'on another server' 0 'model' model
+expect 'after an upgrade' 0 'locks sim' soak
+expect 'with other options' 0 'locks sim' --long soak
+expect 'with a seed' 0 'sim' --seed 5 sim
+expect 'with that seed again' 0 '' --seed 5 sim
+HOLDFAST_TEST_SERVER=other expect 'on another server' 0 'sim' sim
 
 echo before >lib/new.cc
 echo 'echo during >lib/new.cc' >locks.once
@@ -82,7 +92,7 @@ echo before >lib/new.cc
 expect 'after that edit is undone' 0 'locks' locks
 
 echo 'echo the evidence; false' >locks.once
-expect 'a failure in the soak' 1 'locks model' --seed 6 soak
+expect 'a failure in the soak' 1 'locks sim' --seed 6 soak
 expect_line 'Failed with --seed 6: locks: all'
 expect 'with another seed than that of the failure' 0 'locks' --seed 7 locks
 expect 'with other options than those of the failure' 0 'locks' --schedules 9 locks
@@ -100,12 +110,20 @@ expect 'a check that may skip' 0 'arm' arm
 expect_line 'Skipped: arm: all (no emulator)'
 expect_line '0 passed, 0 failed'
 expect 'after the skip' 0 'arm' arm
-echo 'exit 77' >model.once
-expect 'a check that must not skip' 1 'model' --seed 8 model
+echo 'exit 77' >sim.once
+expect 'a check that must not skip' 1 'sim' --seed 8 sim
 
 echo '! scripts/check soak' >lint.once
 expect 'two runs at once' 0 'lint' lint
 expect_line 'scripts/check: another run'
+
+# The failure of one lane ends the other.
+sed -i '/^define lint/s/tester/linter/' scripts/checks.sh
+: >ran
+echo 'until grep -q tests ran; do sleep 0.01; done; false' >lint.once
+echo 'sleep infinity' >tests.once
+! scripts/check &>output || fail 'a failure in one lane of the gate does not count'
+expect_line '0 passed, 1 failed'
 
 gate=$(awk '$1 == "define" && $3 == "gate" { print $2 }' "$project/scripts/checks.sh" | xargs)
 workflow=$(sed -n 's/^ *parts: //p' "$project/.github/workflows/ci.yml" | tr -d '[],')

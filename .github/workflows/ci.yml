@@ -20,7 +20,7 @@ jobs:
       fail-fast: false
       matrix:
         # The parts of the gate. Those that share a build share a job.
-        parts: [format lint, tests, coverage memory, threads, demo]
+        parts: [format lint, demo quick tests]
     container:
       image: debian:12
       # The tests create namespaces, and need an init process that reaps orphans.

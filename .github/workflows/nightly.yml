@@ -20,10 +20,10 @@ jobs:
       matrix:
         # The parts of the tiers soak and builds. Most need the release build, so they share a few jobs.
         parts:
-          - bursts unskipped bindings examples servers
-          - chaos restarts eviction fleet services kept failovers
-          - quick asan tsan
-          - mutants models simulator fuzz
+          - bursts library program bindings examples servers
+          - scenarios chaos restarts eviction fleet services kept failovers
+          - coverage asan tsan
+          - mutants simulator fuzz
           - analyzer sources
           - package
           - toolchains boost oldest conda arm64

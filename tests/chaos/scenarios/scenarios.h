@@ -8,8 +8,7 @@ namespace holdfast::testing {
 
 inline constexpr int kWrongUsage = 2;
 
-// Prints why the host permits no network namespaces. Returns the status that ctest counts as a
-// skip.
+// Prints why the host permits no network namespaces. Returns the usual status of a skipped test.
 int SkipRun(const std::string& why);
 
 int RunCluster(const RunOptions& options);

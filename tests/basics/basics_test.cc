@@ -39,7 +39,6 @@ TEST(BasicsTest, AFilterKeepsLocksOffANode) {
   Nodes nodes(3);
   const auto filter = [&](const NodeInfo& node) { return node.address != nodes[2].address(); };
   const BlockingClient client = NewClient({.nodes = nodes.urls(), .node_filter = filter});
-  AwaitNodes(client, 2);
   const auto lock = client.Acquire("a");
   ASSERT_THAT(lock, IsOk());
   EXPECT_EQ(nodes.CountWith("lock:a"), 2);

@@ -73,7 +73,7 @@ struct GroupWorker {
   const SentinelSite& site;
   Ledger& ledger;
   GrantsByServer& grants;
-  const BlockingClient client = NewImpatientClient(shift.options);
+  const BlockingClient client = NewImpatientClient(shift.options, kNoWait);
 };
 
 }  // namespace

@@ -96,7 +96,7 @@ class ShareWorker {
 }  // namespace
 
 bool WorkOnShares(int worker, const Shift& shift, Ledger& ledger) {
-  const BlockingClient client = NewImpatientClient(shift.options);
+  const BlockingClient client = NewImpatientClient(shift.options, kNoWait);
   std::atomic<bool> good = true;
   std::vector<std::jthread> threads;
   for (int name = 0; name < std::ssize(kShareUses); ++name) {

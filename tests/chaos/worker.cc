@@ -21,12 +21,12 @@ class Worker {
         number_(number),
         name_(NameOf(role, number)),
         options_(shift.options),
-        client_(NewImpatientClient(shift.options)),
+        client_(NewImpatientClient(shift.options, kNoWait)),
         store_(shift.store.empty() ? nullptr : std::make_unique<Store>(shift.store)),
         random_(shift.seed + number * kRoles + static_cast<int>(role)),
         ledger_(ledger),
         outcomes_(ledger.outcomes(role)) {
-    if (shift.breaks && role == Role::kSlow) breaker_ = NewImpatientClient(shift.options);
+    if (shift.breaks && role == Role::kSlow) breaker_ = NewImpatientClient(shift.options, kNoWait);
   }
 
   bool Run() {
@@ -51,7 +51,7 @@ class Worker {
     Pause(600);
     name_ = NameOf(role_, static_cast<int>(random_() % kColdNames));
     const bool counted = AddStats();
-    client_ = NewImpatientClient(options_);
+    client_ = NewImpatientClient(options_, kNoWait);
     return counted;
   }
 
@@ -224,10 +224,10 @@ std::vector<pid_t> StartWorkers(const Shift& shift, Ledger& ledger) {
   return workers;
 }
 
-bool Install(ClientOptions options, int votes) {
+bool Install(ClientOptions options) {
   options.new_installation = true;
   return Join({Fork([&] {
-    AwaitNodes(NewImpatientClient(options), votes);
+    NewImpatientClient(options);
     return true;
   })});
 }

@@ -30,7 +30,7 @@ std::vector<pid_t> StartWorkers(const Shift& shift, Ledger& ledger);
 
 // Marks the nodes, or the cluster's seats, as new, so that they vote at once. Runs in a child
 // process, so that this process starts no threads. Returns false on failure.
-bool Install(ClientOptions options, int votes);
+bool Install(ClientOptions options);
 
 // Waits for the processes. Returns whether they all exit successfully and in time.
 bool Join(const std::vector<pid_t>& processes);

@@ -10,7 +10,6 @@ class ClusterUsers {
  public:
   explicit ClusterUsers(const Words& roots)
       : client_(NewClient({.clusters = {roots}, .max_ttl = 3s, .new_installation = true})) {
-    AwaitNodes(client_, 3);
     std::ofstream(dir_.File("jobs.yaml"))
         << "zone: UTC\njobs:\n  tick: {every: 1s, ttl: 3s, command: 'echo >> " << dir_.File("runs")
         << "'}\n";
@@ -145,7 +144,6 @@ TEST(ClusterAddressesTest, AMasterThatLosesItsFilesAndFoundsAnotherClusterCostsO
   RedisCluster cluster(3, 0, {.node_timeout_ms = kNodeTimeoutMs, .require_full_coverage = false});
   const ClientOptions options = {.clusters = {{cluster[1].url()}}, .new_installation = true};
   const BlockingClient running = NewClient(options);
-  AwaitNodes(running, 3);
   const BlockingRedis redis =
       BlockingRedis::Create({.cluster = {cluster[1].url()}, .command_timeout = 2s}).value();
   ASSERT_TRUE(Eventually([&] { return redis.Execute({"SET", "{54h}price", "42"}).ok(); }));
@@ -163,7 +161,7 @@ TEST(ClusterAddressesTest, AMasterThatLosesItsFilesAndFoundsAnotherClusterCostsO
 
   EXPECT_THAT(redis.Execute({"SET", "{54h}price", "43"}), StatusIs(absl::StatusCode::kUnavailable));
   EXPECT_THAT(running.Acquire("a", {.wait = kPatience}), IsOk());
-  const BlockingClient later = NewClient(options);
+  const BlockingClient later = NewClient(options, kNoWait);
   EXPECT_THAT(later.Acquire("b", {.wait = kPatience}), IsOk());
   EXPECT_THAT(later.redis()->Execute({"SET", "{fjl}price", "42"}), IsOk());
   ExpectUnused(cluster[0]);

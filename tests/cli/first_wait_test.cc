@@ -26,10 +26,11 @@ class FirstWaitTest : public ProgramTest {
                  {"sh", "-c", "exec \"$0\" --max-ttl=1h \"$@\" 2>&1", HOLDFAST_PROGRAM});
     return std::make_unique<Process>(words, Env());
   }
-  BlockingClient Connect(bool new_installation = false) {
+  BlockingClient Connect(ClientStart start, bool new_installation = false) {
     return NewClient({.nodes = nodes_.urls(),
                       .max_ttl = std::chrono::hours(1),
-                      .new_installation = new_installation});
+                      .new_installation = new_installation},
+                     start);
   }
 };
 
@@ -63,7 +64,7 @@ TEST_F(FirstWaitTest, OtherCommandsAndTheLibrarySayItOnce) {
     SCOPED_TRACE(words[0]);
     ExpectExplainedOnce(Begin(words)->Wait().out);
   }
-  const absl::Status status = Connect().Acquire("a").status();
+  const absl::Status status = Connect(kNoWait).Acquire("a").status();
   EXPECT_TRUE(IsNoQuorum(status));
   ExpectExplainedOnce(std::string(status.message()));
 }
@@ -75,9 +76,8 @@ TEST_F(FirstWaitTest, AServerThatIsDownIsNamedInstead) {
 }
 
 TEST_F(FirstWaitTest, TheWaitAfterARestartIsNotCalledOneTime) {
-  AwaitNodes(Connect(true), 3);
-  const BlockingClient client = Connect();
-  AwaitNodes(client, 3);
+  Connect(kAwaitAllServers, /*new_installation=*/true);
+  const BlockingClient client = Connect(kAwaitAllServers);
   const auto restart = [&](std::size_t node) {
     nodes_[node].Kill();
     nodes_[node].RestartEmpty();

@@ -23,7 +23,7 @@ class HiddenLossTest : public ::testing::Test {
     return NewClient({.nodes = {url()}, .max_ttl = std::chrono::hours(1)});
   }
   Finished Run(const Words& arguments) const {
-    return RunAlone(arguments, {"HOLDFAST_NODES=" + url(), "HOLDFAST_MAX_TTL=1h"});
+    return RunAlone(arguments, {"HOLDFAST_NODES=" + UrlWithTimeout(url()), "HOLDFAST_MAX_TTL=1h"});
   }
 
   void ExpectNoLockBecause(const std::string& cause) {
@@ -43,7 +43,6 @@ class HiddenLossTest : public ::testing::Test {
 
 TEST_F(HiddenLossTest, AddressThatMovesBackIsQuarantined) {
   const BlockingClient client = Connect();
-  AwaitNodes(client, 1);
   LeadTo(green_);
   ASSERT_TRUE(Eventually([this] { return IsShut(green_); }));
   LeadTo(blue_);
@@ -53,7 +52,6 @@ TEST_F(HiddenLossTest, AddressThatMovesBackIsQuarantined) {
 
 TEST_F(HiddenLossTest, CounterThatWentBackOnTheSameServerIsQuarantined) {
   const BlockingClient client = Connect();
-  AwaitNodes(client, 1);
   ASSERT_THAT(client.Acquire("a"), IsOk());
   blue_.Command({"HSET", "holdfast:guard", "hwm", "0"});
   LeadTo(blue_);

@@ -215,7 +215,7 @@ TEST_F(ManagedTest, AnIdleConnectionOutlastsTwoTrustedFailovers) {
   const auto connect = [&](bool is_new) {
     options.nodes = {service_->master().url()};
     options.new_installation = is_new;
-    return NewClient(options);
+    return NewClient(options, kNoWait);
   };
   const AcquireOptions patient = {.ttl = seconds(2), .wait = kPatience};
   ASSERT_THAT(connect(/*is_new=*/true).Nodes(), IsOk());
@@ -267,7 +267,7 @@ TEST_F(ManagedTest, DoctorIsSilentIfNoFailoverStopsLocks) {
 TEST_F(ManagedTest, TheLibraryReportsTheCost) {
   StartService(kShortLag);
   const auto nodes =
-      NewClient({.nodes = {service_->address().url()}, .max_ttl = seconds(20)}).Nodes();
+      NewClient({.nodes = {service_->address().url()}, .max_ttl = seconds(20)}, kNoWait).Nodes();
   ASSERT_THAT(nodes, IsOk());
   const FailoverCost cost = nodes->front().failover.value_or(FailoverCost());
   EXPECT_EQ(cost.extension_pause, seconds(3));

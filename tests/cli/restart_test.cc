@@ -49,7 +49,7 @@ TEST_F(SpareTest, ANodeThatDoesNotVoteForbidsARestart) {
 
 TEST_F(SpareTest, ASingleServerIsNeverSafeButItsLocksAreNotMarked) {
   Hold(0);
-  const Words env = {"HOLDFAST_NODES=" + nodes_[0].url()};
+  const Words env = {"HOLDFAST_NODES=" + UrlWithTimeout(nodes_[0].url())};
   EXPECT_EQ(RunAlone({"doctor"}, env).exit_status, 0);
   EXPECT_EQ(RunAlone({"doctor", "--can-restart", "-w", "1h"}, env).exit_status, 78);
   EXPECT_THAT(RunAlone({"list"}, env).out, AllOf(HasSubstr("bob"), Not(HasSubstr("spare"))));
@@ -176,7 +176,7 @@ TEST_F(RollingRestartTest, RunSurvivesTheLossOfAServerAfterAnotherConnectedLate)
   const auto run = Start("run --verbose --ttl 3s a -- sh -c 'echo up; exec sleep 600'");
   ASSERT_TRUE(run->WaitForOutput("up\n")) << run->out();
   late.Thaw();
-  ASSERT_TRUE(Eventually([&] { return nodes_.CountWith("lock:a") == 3; }));
+  ASSERT_TRUE(nodes_.AwaitKey("lock:a"));
   nodes_[0].Kill();
   // More extensions than fit into one ttl.
   const int before = nodes_[2].CallsOf("pexpire");

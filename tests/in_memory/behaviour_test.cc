@@ -32,11 +32,7 @@ class Behaviour : public ::testing::TestWithParam<bool> {
     return options;
   }
 
-  BlockingClient Connect(const std::string& owner) {
-    BlockingClient client = NewClient(Options(owner));
-    AwaitNodes(client, 3);
-    return client;
-  }
+  BlockingClient Connect(const std::string& owner) { return NewClient(Options(owner)); }
 
   absl::Status TakeAway(const std::string& name) {
     if (memory_) return memory_->TakeAway(name);

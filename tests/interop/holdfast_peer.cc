@@ -15,9 +15,7 @@ using Words = std::vector<std::string>;
 
 class HoldfastPeer {
  public:
-  explicit HoldfastPeer(const ClientOptions& options) : client_(NewClient(options)) {
-    AwaitNodes(client_, static_cast<int>(options.nodes.size()));  // So all are asked.
-  }
+  explicit HoldfastPeer(const ClientOptions& options) : client_(NewClient(options)) {}
 
   absl::Status Do(const Json& request) {
     const std::map<std::string, std::function<absl::Status()>> commands = {

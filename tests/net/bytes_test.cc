@@ -9,7 +9,8 @@ constexpr std::chrono::milliseconds kCommandTimeout = 20s;
 BlockingClient ClientOf(const FakePeer& peer) {
   return NewClient({.nodes = {peer.url()},
                     .connect_timeout = kCommandTimeout,
-                    .command_timeout = kCommandTimeout});
+                    .command_timeout = kCommandTimeout},
+                   kNoWait);
 }
 
 // Everything that is said between a client and a node, and how each part ended.

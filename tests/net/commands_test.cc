@@ -22,11 +22,7 @@ class CommandsTest : public ::testing::Test {
   }
 
   // Connected to all peers.
-  BlockingClient Connected() const {
-    const BlockingClient client = NewClient(Options());
-    AwaitNodes(client, static_cast<int>(peers_.size()));
-    return client;
-  }
+  BlockingClient Connected() const { return NewClient(Options()); }
 
   // Each acquire that a peer got, but that of `winner`, is followed by its release.
   void ExpectOthersReleased(const std::string& winner) {
@@ -145,7 +141,7 @@ TEST_F(CommandsTest, NodeWithoutConnectionIsNotSentTheAttemptLater) {
   AddPeer();
   AddPeer();
   AddPeer(AnswerTo("time", {.bytes = "", .close = true}, 1));  // The first handshake fails.
-  const BlockingClient client = NewClient(Options());
+  const BlockingClient client = NewClient(Options(), kNoWait);
   auto lock = client.Acquire("a");
   ASSERT_THAT(lock, IsOk());
   AwaitNodes(client, 3);

@@ -8,7 +8,7 @@ namespace {
 // What an acquire with the only node `url` ends with.
 absl::Status AcquireAt(const std::string& url) {
   const BlockingClient client =
-      NewClient({.nodes = {url}, .connect_timeout = 500ms, .command_timeout = 500ms});
+      NewClient({.nodes = {url}, .connect_timeout = 500ms, .command_timeout = 500ms}, kNoWait);
   absl::Status status;
   EXPECT_THAT(TimeOf([&] { status = client.Acquire("a").status(); }), Lt(10s));
   return status;
@@ -112,7 +112,7 @@ TEST_P(BadReplyTest, EndsAnAcquireAndTheConnection) {
 
 TEST_P(BadReplyTest, EndsTheHandshake) {
   FakePeer peer(AnswerTo("time", {.bytes = GetParam().bytes}, 1));
-  const BlockingClient client = NewClient({.nodes = {peer.url()}, .connect_timeout = 20s});
+  const BlockingClient client = NewClient({.nodes = {peer.url()}, .connect_timeout = 20s}, kNoWait);
   EXPECT_THAT(TimeOf([&] { EXPECT_THAT(client.Acquire("a"), FailsAs(IsNoQuorum)); }), Lt(10s));
   EXPECT_THAT(client.Acquire("a", {.wait = kPatience}), IsOk()) << "on the next connection";
 }
@@ -168,7 +168,6 @@ TEST(ErrorReplies, AreVotesWithTheirReason) {
 
     FakePeer good, better;
     const BlockingClient client = NewClient({.nodes = {bad.url(), good.url(), better.url()}});
-    AwaitNodes(client, 3);
     EXPECT_THAT(client.Acquire("a"), IsOk()) << "one vote of three: " << error;
   }
 }

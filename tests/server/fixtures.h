@@ -6,6 +6,21 @@
 
 namespace holdfast::testing {
 
+// Runs `io` until all servers grant `client` locks, as NewClient waits for a blocking client.
+inline void AwaitAllServers(asio::io_context& io, const Client& client) {
+  EXPECT_TRUE(Eventually([&] {
+    std::optional<bool> are_all_ready;
+    client.Nodes([&](const absl::StatusOr<std::vector<NodeStatus>>& nodes) {
+      are_all_ready = nodes.ok() && std::ranges::all_of(*nodes, &NodeStatus::ready);
+    });
+    while (!are_all_ready.has_value()) {
+      io.run_one();
+      io.restart();
+    }
+    return *are_all_ready;
+  }));
+}
+
 // A test that drives its own event loop.
 class LoopTest : public ::testing::Test {
  protected:
@@ -41,6 +56,7 @@ class AsyncClientTest : public LoopTest {
         {.nodes = nodes_.urls(), .owner = "alice", .command_timeout = kPatientTimeout});
     EXPECT_THAT(client, IsOk());
     client_.emplace(*std::move(client));
+    AwaitAllServers(io_, *client_);
   }
 
   Nodes nodes_{3};

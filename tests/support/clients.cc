@@ -16,23 +16,22 @@ std::string PatientUrls(const Nodes& nodes) {
   return list;
 }
 
-BlockingClient NewClient(const ClientOptions& options) {
-  return NewImpatientClient(WithPatience(options));
+BlockingClient NewClient(const ClientOptions& options, ClientStart start) {
+  return NewImpatientClient(WithPatience(options), start);
 }
 
-BlockingClient NewImpatientClient(const ClientOptions& options) {
+BlockingClient NewImpatientClient(const ClientOptions& options, ClientStart start) {
   auto client = BlockingClient::Create(options);
   if (!client.ok()) {
     fprintf(stderr, "%s\n", client.status().ToString().c_str());
     abort();
   }
+  if (start == kAwaitAllServers) AwaitNodes(*client, static_cast<int>(client->Nodes()->size()));
   return *client;
 }
 
 BlockingClient NewClient(const Nodes& nodes, const std::string& owner) {
-  const BlockingClient client = NewClient({.nodes = nodes.urls(), .owner = owner});
-  AwaitNodes(client, static_cast<int>(nodes.size()));
-  return client;
+  return NewClient({.nodes = nodes.urls(), .owner = owner});
 }
 
 void AwaitNodes(const BlockingClient& client, int count) {

@@ -27,16 +27,21 @@ std::string UrlWithTimeout(const std::string& url, std::chrono::seconds timeout 
 // Returns the URLs of `nodes` with kPatientTimeout, as a value for HOLDFAST_NODES.
 std::string PatientUrls(const Nodes& nodes);
 
-// A client with the options WithPatience. Aborts the program when they are refused.
-BlockingClient NewClient(const ClientOptions& options);
+// A new client makes its first calls without the servers that connect late, so the fixtures wait
+// until all servers grant it locks. Pass kNoWait if some server will not, or to test a first call.
+enum ClientStart { kAwaitAllServers, kNoWait };
+
+// A client with the options WithPatience. Aborts the program if they are refused, or on timeout.
+BlockingClient NewClient(const ClientOptions& options, ClientStart start = kAwaitAllServers);
 
 // As NewClient, but keeps the product's default command timeout.
-BlockingClient NewImpatientClient(const ClientOptions& options);
+BlockingClient NewImpatientClient(const ClientOptions& options,
+                                  ClientStart start = kAwaitAllServers);
 
-// A client that calls itself `owner`, connected to all of `nodes`.
+// A client of `nodes` that calls itself `owner`.
 BlockingClient NewClient(const Nodes& nodes, const std::string& owner = "alice");
 
-// Waits until the client is connected to exactly `count` nodes. Aborts the program on timeout.
+// Waits until exactly `count` nodes grant the client locks. Aborts the program on timeout.
 void AwaitNodes(const BlockingClient& client, int count);
 
 // Whether a new waiter for the lock "a" is sure to queue behind all others. A ticket can be in the

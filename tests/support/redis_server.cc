@@ -160,6 +160,14 @@ int Nodes::CountWith(const std::string& key) {
   return count;
 }
 
+bool Nodes::AwaitKey(const std::string& key) {
+  return Eventually([&] { return CountWith(key) == std::ssize(servers_); });
+}
+
+bool Nodes::AwaitNoKey(const std::string& key, std::chrono::milliseconds deadline) {
+  return Eventually([&] { return CountWith(key) == 0; }, deadline);
+}
+
 void Nodes::CopyToAll(const std::string& key) {
   for (const auto& from : servers_) {
     if (from->Command({"EXISTS", key}) != "1") continue;

@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_REDIS_SERVER_H_
 #define HOLDFAST_TESTS_SUPPORT_REDIS_SERVER_H_
 
+#include "support/eventually.h"
 #include "support/redis_connection.h"
 #include "support/server_setup.h"
 #include "support/temp_dir.h"
@@ -107,6 +108,12 @@ class Nodes {
 
   // How many of the running nodes have `key`.
   int CountWith(const std::string& key);
+
+  // A call returns once a quorum has answered, so the other nodes change later. These wait until
+  // all nodes have `key`, or until no running node has it, and return false on timeout.
+  [[nodiscard]] bool AwaitKey(const std::string& key);
+  [[nodiscard]] bool AwaitNoKey(const std::string& key,
+                                std::chrono::milliseconds deadline = kPatience);
 
   // Copies `key`, which must have an expiry, to the nodes that lack it. A new client, such as the
   // program, takes its first lock without the nodes that connect late.

@@ -56,7 +56,7 @@ class SeatWatch {
 };
 
 SeatWatch::SeatWatch(const ClientOptions& options)
-    : client_(NewImpatientClient(options)), thread_([this] {
+    : client_(NewImpatientClient(options, kNoWait)), thread_([this] {
         while (!stopping_) {
           Look();
           Yield();
@@ -209,7 +209,7 @@ int Run(const RunOptions& run) {
                        {.node_timeout_ms = kNodeTimeoutMs, .require_full_coverage = full_coverage});
   Ledger ledger(run.seconds * kHoldsPerSecond);
   const ClientOptions options = OptionsFor(cluster);
-  if (!Install(options, kSeats)) return EXIT_FAILURE;
+  if (!Install(options)) return EXIT_FAILURE;
 
   const std::int64_t start = BootTime();
   const std::vector<pid_t> workers = StartWorkers({.options = options, .seed = run.seed}, ledger);

@@ -168,7 +168,7 @@ class Scene {
       options_.nodes.push_back(certificates ? server->tls_url() : server->url("app:unused@"));
     }
     for (int i = 0; i < kClients; ++i) {
-      AwaitNodes(team_.clients.emplace_back(NewImpatientClient(options_)), nodes);
+      team_.clients.emplace_back(NewImpatientClient(options_));
     }
     held_.emplace(name_ + "/held", team_, 24h);
     busy_.emplace(name_ + "/busy", team_, kHold);
@@ -248,7 +248,7 @@ class Scene {
         .ca_file = options_.tls.ca_file, .certificate = first_.certificate, .key = first_.key};
     options.credentials =
         certificates_ ? nullptr : PasswordFromFile(dir_.Write("first", "password0"));
-    if (!NewImpatientClient(options).Acquire("other").ok()) return true;
+    if (!NewImpatientClient(options, kNoWait).Acquire("other").ok()) return true;
     printf("FAILED: %s: the first login still works\n", name_.c_str());
     return false;
   }

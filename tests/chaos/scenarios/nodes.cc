@@ -190,7 +190,7 @@ ClientOptions OptionsFor(const Site& site) {
 
 bool InstallFromInside(const Site& site, const ClientOptions& options) {
   const Inside host(site.client_host(0));
-  return Install(options, site.size());
+  return Install(options);
 }
 
 class Run {

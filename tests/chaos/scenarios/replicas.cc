@@ -130,7 +130,7 @@ class Round {
     options.membership = "group";
     options.new_installation = threads_.empty();
     threads_.emplace_back([this, &worker, options] {
-      const BlockingClient client = NewImpatientClient(options);
+      const BlockingClient client = NewImpatientClient(options, kNoWait);
       while (!ending_) {
         Hold(client, worker);
         std::this_thread::sleep_for(5ms);

@@ -26,7 +26,7 @@ std::string NameOf(int job) { return "job" + std::to_string(job); }
 // Otherwise the nodes would refuse the first times, which then belong to no schedule.
 BlockingClient Install(Nodes& nodes) {
   for (const auto& node : nodes) node->MarkAsNew();
-  return NewImpatientClient({.nodes = nodes.urls(), .max_ttl = kMaxTtl});
+  return NewImpatientClient({.nodes = nodes.urls(), .max_ttl = kMaxTtl}, kNoWait);
 }
 
 class ScheduleChaos {

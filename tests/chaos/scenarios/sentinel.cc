@@ -132,7 +132,7 @@ class Run {
         .store = site_.store()};
     for (int worker = 0; worker < kProcesses; ++worker) {
       const Inside inside(site_.host(HostOf(worker)));
-      if (worker == 0 && !Install(shift.options, 1)) return false;
+      if (worker == 0 && !Install(shift.options)) return false;
       crew_.AddWorker([this, worker, shift] {
         const Inside host(site_.host(HostOf(worker)));
         return Fork([&] { return WorkOnGroup(worker, shift, site_, ledger_, grants_); });

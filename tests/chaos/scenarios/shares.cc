@@ -71,7 +71,7 @@ class Run {
         crew_(ledger_) {}
 
   bool Do() {
-    if (const Inside host(site_.client_host(0)); !Install(shift_.options, site_.size())) {
+    if (const Inside host(site_.client_host(0)); !Install(shift_.options)) {
       return false;
     }
     // The cuts start before any caller queues. For some seconds after a cut, nodes hand locks to

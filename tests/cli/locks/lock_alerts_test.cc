@@ -57,8 +57,6 @@ ShapesByName ShapesInReference() {
 
 class LockAlertsTest : public ProgramTest {
  protected:
-  LockAlertsTest() { AwaitNodes(client_, 3); }
-
   bool Shows(const std::string& sample) const {
     return Eventually([&] {
       return PrometheusText(client_.GetStats().value()).find("\nholdfast_" + sample + "\n") !=

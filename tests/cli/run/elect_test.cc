@@ -102,7 +102,7 @@ TEST_F(ElectTest, NewInstallationAppliesOnlyToTheFirstTerm) {
       return host->out().find("waiting for", host->out().find("was stopped")) != std::string::npos;
     }));
     for (const auto& node : nodes_) node->RestartEmpty();
-    ASSERT_TRUE(Eventually([&] { return nodes_.CountWith("holdfast:guard") == 3; }));
+    ASSERT_TRUE(nodes_.AwaitKey("holdfast:guard"));
     for (const auto& node : nodes_) {
       EXPECT_EQ(node->Command({"HGET", "holdfast:guard", "pass"}), "") << "it is in quarantine";
     }

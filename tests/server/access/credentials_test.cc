@@ -46,8 +46,8 @@ class CredentialsTest : public ::testing::Test {
     vault_->hangs.notify_all();
   }
 
-  BlockingClient Connect() const {
-    return NewClient({.nodes = {server_.url()}, .credentials = vault_->provider()});
+  BlockingClient Connect(ClientStart start = kAwaitAllServers) const {
+    return NewClient({.nodes = {server_.url()}, .credentials = vault_->provider()}, start);
   }
   void Cut() { server_.Command({"CLIENT", "KILL", "USER", "ann"}); }
   bool ComesToHave(int connections, const std::string& user) {
@@ -187,7 +187,8 @@ TEST_F(CredentialsTest, WithoutAnyGoodLoginAWaitEndsAtOnce) {
       {[](const Endpoint&) -> Credentials { throw std::runtime_error("s3cret"); }, "exception"},
   };
   for (const auto& [provider, error] : cases) {
-    const BlockingClient client = NewClient({.nodes = {server_.url()}, .credentials = provider});
+    const BlockingClient client =
+        NewClient({.nodes = {server_.url()}, .credentials = provider}, kNoWait);
     EXPECT_THAT(client.Acquire("a", {.wait = kWaitForever}),
                 StatusIs(absl::StatusCode::kPermissionDenied,
                          AllOf(HasSubstr(error), Not(HasSubstr("s3cret")))));
@@ -197,7 +198,8 @@ TEST_F(CredentialsTest, WithoutAnyGoodLoginAWaitEndsAtOnce) {
 TEST_F(CredentialsTest, AFirstFetchMayTakeLongerThanAConnectionAttempt) {
   vault_->hangs = true;
   const BlockingClient client = NewClient(
-      {.nodes = {server_.url()}, .connect_timeout = 500ms, .credentials = vault_->provider()});
+      {.nodes = {server_.url()}, .connect_timeout = 500ms, .credentials = vault_->provider()},
+      kNoWait);
   EXPECT_TRUE(Eventually([&] {
     return client.Nodes().value().front().reason.starts_with("the password was not fetched");
   }));
@@ -210,7 +212,7 @@ TEST_F(CredentialsTest, AFirstFetchMayTakeLongerThanAConnectionAttempt) {
 TEST_F(CredentialsTest, AFullServerSaysSoDuringAFetch) {
   server_.Command({"CONFIG", "SET", "maxclients", "1"});
   vault_->hangs = true;
-  const BlockingClient client = Connect();
+  const BlockingClient client = Connect(kNoWait);
   EXPECT_TRUE(Eventually([&] {
     return client.Nodes().value().front().reason.starts_with("ERR max number of clients");
   }));

@@ -8,7 +8,7 @@ namespace {
 constexpr AcquireOptions kPatiently = {.ttl = 1s, .wait = 2 * kPatience};
 
 BlockingClient ClientOf(const SentinelGroup& group) {
-  return NewClient({.max_ttl = 1s, .sentinel_groups = {group}});
+  return NewClient({.max_ttl = 1s, .sentinel_groups = {group}}, kNoWait);
 }
 
 NodeStatus StatusOf(const BlockingClient& client) { return client.Nodes().value().front(); }
@@ -176,12 +176,11 @@ TEST(SentinelTest, EachGroupHasOneVoteBesideNodes) {
   RedisServer node;
   const BlockingClient client = NewClient(
       {.nodes = {node.url()}, .max_ttl = 1s, .sentinel_groups = {first.group(), second.group()}});
-  AwaitNodes(client, 3);
   EXPECT_EQ(client.Nodes().value()[2].node, "mymaster@" + second.sentinel(0).address());
   // A group of the same name on other Sentinels is another voter.
   const SentinelGroup third = {.name = kGroupName, .sentinels = {"redis://127.0.0.1:1"}};
-  const BlockingClient other =
-      NewClient({.nodes = {node.url()}, .max_ttl = 1s, .sentinel_groups = {first.group(), third}});
+  const BlockingClient other = NewClient(
+      {.nodes = {node.url()}, .max_ttl = 1s, .sentinel_groups = {first.group(), third}}, kNoWait);
   EXPECT_THAT(other.Acquire("a", kPatiently), FailsAs(IsMisconfigured));
   first.server(0).Kill();
   EXPECT_THAT(client.Acquire("a", kPatiently), IsOk());

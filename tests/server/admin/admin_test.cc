@@ -36,8 +36,6 @@ Locks ListAll(const BlockingClient& client, const std::string& pattern = "*") {
 
 class AdminTest : public ::testing::Test {
  protected:
-  AdminTest() { AwaitNodes(client_, 3); }
-
   void Hold(int node, const std::string& nonce, const std::string& name = "a") {
     nodes_[node].Command({"SET", "lock:" + name, nonce + ":0:bob", "PX", "600000"});
   }
@@ -180,7 +178,6 @@ TEST_F(AdminTest, ManyReadersBreakNoConnection) {
   EXPECT_EQ(client_.Break(plan).value().lock.state, State::kSplit);
   // Break waits for the timeout.
   const BlockingClient quick = NewImpatientClient({.nodes = nodes_.urls()});
-  AwaitNodes(quick, 3);
   EXPECT_EQ(quick.Break(client_.PrepareBreak("a").value()).value().lock.state, State::kFree);
   EXPECT_EQ(nodes_.CountWith("lock:a"), 0);
   ExpectNoBrokenConnection();
@@ -229,7 +226,6 @@ TEST_F(AdminTest, BreakSparesAWaiterOfASplitLockAndEndsThePlacesOfDeadOnes) {
   const BreakPlan plan = client_.PrepareBreak("a").value();
   EXPECT_EQ(plan.lock.state, State::kSplit);
   const BlockingClient quick = NewImpatientClient({.nodes = nodes_.urls()});
-  AwaitNodes(quick, 3);
   EXPECT_TRUE(quick.Break(plan).value().removed);
   EXPECT_EQ(nodes_.CountWith("lock:a"), 1);
   EXPECT_THAT(nodes_[2].Command({"GET", "lock:a"}), HasSubstr(third));
@@ -255,8 +251,6 @@ TEST(Break, SparesAnAttemptWhoseRequestIsLate) {
   const BlockingClient breaker = NewClient(options);
   options.nodes[2] = late.url();
   const BlockingClient slow = NewClient(options);
-  AwaitNodes(breaker, 3);
-  AwaitNodes(slow, 3);
   nodes[1].Command({"SET", "lock:a", std::string(kFirst) + ":0:bob"});
   late.Freeze();
   auto lock = std::async(std::launch::async, [&] { return slow.Acquire("a", {.ttl = 30s}); });
@@ -382,8 +376,8 @@ TEST_F(AdminTest, CallsCompleteOnTheCallersExecutor) {
 }
 
 // Takes, lists and breaks some locks, and pauses jobs of the same names.
-void Administer(const ClientOptions& options, int voters) {
-  const BlockingClient client = NewLockClient(options, voters);
+void Administer(const ClientOptions& options) {
+  const BlockingClient client = NewClient(options);
   constexpr std::size_t kNames = 6;
   ASSERT_THAT(client.Resize("order:0", 3), IsOk());
   for (std::size_t i = 0; i < kNames; ++i) {
@@ -404,20 +398,20 @@ void Administer(const ClientOptions& options, int voters) {
 
 TEST(AdminTopologyTest, OneServer) {
   RedisServer server;
-  Administer({.nodes = {server.url()}, .owner = "alice"}, 1);
+  Administer({.nodes = {server.url()}, .owner = "alice"});
 }
 
 TEST(AdminTopologyTest, ShardingService) {
   RedisServer server;
   const ShardingProxy service(server.port());
-  Administer({.nodes = {service.url()}, .owner = "alice", .new_installation = true}, 1);
+  Administer({.nodes = {service.url()}, .owner = "alice", .new_installation = true});
 }
 
 TEST(AdminTopologyTest, GroupsOfSeats) {
   RedisCluster cluster(3, 0);
   ClientOptions options = LockOptions(cluster);
   options.groups = 2;
-  Administer(options, 6);
+  Administer(options);
 }
 
 TEST(AdminTopologyTest, ServersAndACluster) {
@@ -425,7 +419,7 @@ TEST(AdminTopologyTest, ServersAndACluster) {
   const Nodes nodes(2);
   ClientOptions options = LockOptions(cluster);
   options.nodes = nodes.urls();
-  Administer(options, 3);
+  Administer(options);
 }
 
 }  // namespace

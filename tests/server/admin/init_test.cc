@@ -23,7 +23,7 @@ class InitTest : public ::testing::Test {
   void Use() {
     ClientOptions first = options_;
     first.new_installation = true;
-    NewClient(first).Acquire("a", {.ttl = 1h, .wait = kPatience}).value().Detach();
+    NewClient(first, kNoWait).Acquire("a", {.ttl = 1h, .wait = kPatience}).value().Detach();
   }
   void Renew() {
     server_.Kill();
@@ -36,7 +36,7 @@ class InitTest : public ::testing::Test {
   // As `holdfast doctor` does.
   BlockingClient CheckHealth() {
     EXPECT_THAT(InitServers(options_, {.only_examines = true}), IsOk());
-    BlockingClient client = NewClient(options_);
+    BlockingClient client = NewClient(options_, kNoWait);
     EXPECT_THAT(client.Nodes(), IsOk());
     return client;
   }
@@ -55,7 +55,7 @@ TEST_F(InitTest, AnOldUnusedServerIsReadyAtOnceEvenAfterAReader) {
   options_.max_ttl = 2s;
   ClientOptions reader = options_;
   reader.read_only = true;
-  EXPECT_EQ(NewClient(reader).Nodes().value()[0].cause, NodeCause::kNotSetUp);
+  EXPECT_EQ(NewClient(reader, kNoWait).Nodes().value()[0].cause, NodeCause::kNotSetUp);
   EXPECT_EQ(server_.Command({"DBSIZE"}), "0");
   AwaitUptime(3);
   EXPECT_THAT(InitServers(options_, {.wait = 0s}), IsOk());
@@ -146,7 +146,7 @@ TEST_F(InitTest, AForcedQuarantineStopsAConnectedClientAndEnds) {
   options_.max_ttl = 1s;
   options_.new_installation = true;
   server_.Command({"CONFIG", "SET", "min-replicas-max-lag", "1"});  // Its wait is added.
-  const BlockingClient client = NewClient(options_);
+  const BlockingClient client = NewClient(options_, kNoWait);
   const std::int64_t fence = client.Acquire("a", {.ttl = 1s, .wait = kPatience}).value().fence();
   ForceQuarantine();
   EXPECT_FALSE(client.Acquire("b", {.ttl = 1s}).ok());
@@ -233,7 +233,8 @@ TEST_F(InitTest, AJobThatRunsEachMinuteIsAcceptedAfterwards) {
   EXPECT_THAT(InitServers(options_), IsOk());
   const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
   const Firing run = {.instant = now, .apart = 30s};
-  EXPECT_THAT(NewClient(options_).Acquire("job", {.wait = kPatience, .firing = run}), IsOk());
+  EXPECT_THAT(NewClient(options_, kNoWait).Acquire("job", {.wait = kPatience, .firing = run}),
+              IsOk());
 }
 
 TEST_F(InitTest, ItDoesNotAdviseItself) {
@@ -272,7 +273,7 @@ TEST_F(InitTest, AClusterHasNoProofAndEachGroupIsTested) {
 
 TEST_F(InitTest, AMarkOfAnotherRunIsIgnored) {
   server_.Command({"HSET", "holdfast:guard", "unused", std::string(40, 'a')});
-  EXPECT_EQ(NewClient(options_).Nodes().value()[0].cause, NodeCause::kFirstWait);
+  EXPECT_EQ(NewClient(options_, kNoWait).Nodes().value()[0].cause, NodeCause::kFirstWait);
 }
 
 TEST_F(InitTest, InvalidOptionsWriteNothing) {

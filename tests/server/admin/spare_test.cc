@@ -13,8 +13,6 @@ std::string KeyOf(int number) {
 
 class SpareTest : public ::testing::Test {
  protected:
-  SpareTest() { AwaitNodes(client_, 3); }
-
   void Hold(int node, int number = 0) {
     nodes_[node].Command({"SET", "lock:a", KeyOf(number), "PX", "600000"});
   }
@@ -62,7 +60,7 @@ TEST_F(SpareTest, ANodeThatOnlyReservesTheSlotOfAPermitIsNoSpare) {
 
 TEST_F(SpareTest, AClientThatTheNodesRefuseIsNotToldToWait) {
   const RestartCheck check =
-      NewClient({.nodes = nodes_.urls(), .max_ttl = 7s}).CheckRestart().value();
+      NewClient({.nodes = nodes_.urls(), .max_ttl = 7s}, kNoWait).CheckRestart().value();
   EXPECT_EQ(check.state, State::kUnknown);
   EXPECT_EQ(check.error.code(), absl::StatusCode::kFailedPrecondition);
 }
@@ -95,8 +93,6 @@ TEST_F(SpareTest, AScanThatTakesTooLongTellsNothing) {
 
 class LeftoverTest : public ::testing::Test {
  protected:
-  LeftoverTest() { AwaitNodes(client_, 3); }
-
   void Put(int node, const std::string& ttl_ms = "3600000") {
     nodes_[node].Command({"SET", "lock:a", "e71c4e97" + KeyOf(0).substr(8), "PX", ttl_ms});
   }
@@ -151,7 +147,6 @@ TEST(SpareOnAClusterTest, SeatsOfOneMasterStopTogether) {
   // The masters have 2, 1 and 2 of the five seats.
   const BlockingClient client =
       NewClient({.clusters = {{cluster[0].url()}}, .seats = 5, .new_installation = true});
-  AwaitNodes(client, 5);
   BlockingLock lock = client.Acquire("a", {.ttl = 30s}).value();
   ASSERT_TRUE(Eventually([&] {
     return lock.Extend(30s).ok() && client.Inspect("a").value().verdict.claims[0].nodes == 5;
@@ -183,7 +178,6 @@ TEST_F(SpareTest, BreakRepeatsItsReleaseAndNamesTheNodeThatKeepsAKey) {
 // The holder renews all the time, and may repair the third node at any moment of the break.
 TEST_F(SpareTest, ALockStaysBrokenAlthoughItsHolderRepairs) {
   const BlockingClient holder = NewClient(nodes_);
-  AwaitNodes(holder, 3);
   const std::vector<AcquireOptions> kinds = {
       {.ttl = 20s}, {.ttl = 20s, .shared = true}, {.ttl = 20s, .max_holders = 2}};
   for (int round = 0; round < 12; ++round) {

@@ -173,9 +173,8 @@ TEST(ClearOnOneOfSeveralServersTest, SkipsTheLocks) {
   Nodes nodes(3);
   const BlockingClient client = LockClient(
       {.nodes = nodes.urls(), .cache = RedisOptions{.url = nodes[1].url()}}, "shop:lock:");
-  AwaitNodes(client, 3);
   const BlockingLock lock = Hold(client);
-  ASSERT_TRUE(Eventually([&] { return nodes.CountWith("shop:lock:order") == 3; }));
+  ASSERT_TRUE(nodes.AwaitKey("shop:lock:order"));
   EXPECT_EQ(ClearWithValue(CacheOf(client, "shop:")), "1");
 }
 

@@ -75,7 +75,7 @@ class CacheOutageTest : public ::testing::Test {
       data.command_timeout = data.connect_timeout = kNever;
     }
     locks.cache = std::move(data);
-    return Must(BlockingCache::Create(NewImpatientClient(locks),
+    return Must(BlockingCache::Create(NewImpatientClient(locks, kNoWait),
                                       {.ttl = kLong, .compute_when_unavailable = true}));
   }
   BlockingCache New() { return Over({.nodes = {locks_.url()}}, {.url = data_.url()}); }

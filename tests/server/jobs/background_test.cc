@@ -44,7 +44,7 @@ TEST_F(BackgroundTest, ThreadsOfTheLibraryBlockSignalsButNotFaults) {
     while (!stop.stop_requested()) Yield();
     return Credentials();
   };
-  const BlockingClient logs_in = NewClient({.nodes = nodes_.urls(), .credentials = slow});
+  const BlockingClient logs_in = NewClient({.nodes = nodes_.urls(), .credentials = slow}, kNoWait);
   constexpr std::uint64_t kBlocked = Bit(SIGINT) | Bit(SIGTERM) | Bit(SIGCHLD) | Bit(SIGALRM);
   for (const std::string name : {"io", "loss", "login", "jobs", "leader"}) {
     const auto has_mask = [&](const std::filesystem::directory_entry& task) {

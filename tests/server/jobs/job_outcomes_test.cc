@@ -178,7 +178,6 @@ TEST_F(JobOutcomesTest, AJobThatIsSlowerThanItsPeriodStillCatchesUp) {
 }
 
 TEST_F(JobOutcomesTest, AMarkOnAMinorityDoesNotCountAsTheLastRun) {
-  AwaitNodes(client_, 3);
   RunAt("job", last_ - period_);
   const auto due = std::chrono::milliseconds(last_.time_since_epoch()).count();
   const std::string key = "holdfast:fired:lock:job";
@@ -190,7 +189,6 @@ TEST_F(JobOutcomesTest, AMarkOnAMinorityDoesNotCountAsTheLastRun) {
 }
 
 TEST_F(JobOutcomesTest, TheLastTimeThatAQuorumRefusesDoesNotHoldUpTheNext) {
-  AwaitNodes(client_, 3);
   RunAt("job", last_ - 2 * period_);
   for (const int node : {0, 1}) RefuseUpTo(node, last_ - period_);
   Host host(client_);
@@ -201,7 +199,6 @@ TEST_F(JobOutcomesTest, TheLastTimeThatAQuorumRefusesDoesNotHoldUpTheNext) {
 }
 
 TEST_F(JobOutcomesTest, WithUnknownRunAForgottenTimeRunsAndIsMarked) {
-  AwaitNodes(client_, 3);
   RunAt("job", last_ - 2 * period_);
   for (const int node : {0, 1}) RefuseUpTo(node, last_ - period_);
   Host host(client_);
@@ -216,7 +213,6 @@ TEST_F(JobOutcomesTest, WithUnknownRunAForgottenTimeRunsAndIsMarked) {
 }
 
 TEST_F(JobOutcomesTest, ATimeThatOneServerRefusesDoesNotWaitForAFullServer) {
-  AwaitNodes(client_, 3);
   RunAt("job", last_ - 2 * period_);
   // The foreign locks keep the job waiting until all servers have its record.
   for (const auto& node : nodes_) {
@@ -233,7 +229,6 @@ TEST_F(JobOutcomesTest, ATimeThatOneServerRefusesDoesNotWaitForAFullServer) {
 }
 
 TEST_F(JobOutcomesTest, ServersThatDenyGetKeepTheRecord) {
-  AwaitNodes(client_, 3);
   RunAt("job", last_);
   for (const auto& node : nodes_) node->Command({"ACL", "SETUSER", "default", "-get"});
   EXPECT_THAT(client_.InspectJob("job"), Not(IsOk()));
@@ -285,7 +280,6 @@ TEST_F(JobOutcomesTest, PausedTimesAreSkippedAndNotCaughtUp) {
 }
 
 TEST_F(JobOutcomesTest, AServerThatMissedAResumeDoesNotBringThePauseBack) {
-  AwaitNodes(client_, 3);
   ASSERT_THAT(client_.PauseJob("job", "operator"), IsOk());
   nodes_[0].Kill();
   ASSERT_THAT(client_.ResumeJob("job", "operator"), IsOk());
@@ -418,11 +412,7 @@ TEST_F(JobOutcomesTest, AnIdleSchedulerSleeps) {
 
 class JobRestartTest : public ::testing::Test {
  protected:
-  JobRestartTest() {
-    EXPECT_THAT(
-        NewClient({.nodes = nodes_.urls(), .max_ttl = 2s, .new_installation = true}).Nodes(),
-        IsOk());
-  }
+  JobRestartTest() { NewClient({.nodes = nodes_.urls(), .max_ttl = 2s, .new_installation = true}); }
   BlockingClient Connect() { return NewClient({.nodes = nodes_.urls(), .max_ttl = 2s}); }
 
   Nodes nodes_{3, Durability::kNone};
@@ -456,7 +446,7 @@ TEST_F(JobRestartTest, PauseHistoryAndScheduleSurviveARollingRestart) {
 
 TEST_F(JobRestartTest, AFirstStartOnEmptyServersReportsNoGaps) {
   Nodes empty(3, Durability::kNone);
-  Host host(NewClient({.nodes = empty.urls(), .max_ttl = 2s}));
+  Host host(NewClient({.nodes = empty.urls(), .max_ttl = 2s}, kNoWait));
   host.Add("job", 1s, {.missed = Missed::kAll, .ttl = 2s});
   ASSERT_TRUE(host.Logs("job: ran"));
   EXPECT_THAT(host.log(), Not(HasSubstr("not_run")));
@@ -472,7 +462,8 @@ TEST_F(JobRestartTest, ASlowServerDoesNotPreventRuns) {
       slow.Thaw();
     }
   });
-  Host host(NewClient({.nodes = {nodes[0].url(), nodes[1].url(), slow.url()}, .max_ttl = 1s}));
+  Host host(
+      NewClient({.nodes = {nodes[0].url(), nodes[1].url(), slow.url()}, .max_ttl = 1s}, kNoWait));
   host.Add("job", 1s, {.ttl = 1s});
   EXPECT_TRUE(host.Logs("job: ran"));
 }

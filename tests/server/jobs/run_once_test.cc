@@ -43,7 +43,7 @@ TEST_F(RunOnceTest, ARefusalNamesOnlyItsOwnCause) {
 
   Nodes flushed(1);
   flushed[0].Command({"FLUSHALL"});
-  const BlockingClient client = NewClient({.nodes = flushed.urls(), .max_ttl = 2s});
+  const BlockingClient client = NewClient({.nodes = flushed.urls(), .max_ttl = 2s}, kNoWait);
   const absl::Status recent =
       RunOnce(client, "job", {.instant = now_ - 5s, .wait = kPatience, .ttl = 2s}, [] { FAIL(); });
   EXPECT_THAT(recent.ToString(), AllOf(HasSubstr("`unknown`"), Not(HasSubstr("31 days"))));
@@ -88,7 +88,7 @@ TEST_F(RunOnceTest, OfTwoMachinesWithOtherClocksOneRunsEachFiring) {
 TEST_F(RunOnceTest, ARefusedRunIsInTheHistory) {
   for (const auto& node : nodes_) node->Command({"DEL", "holdfast:guard"});
   const RunOnceOptions options = {.instant = now_, .wait = 0s};
-  const BlockingClient late = NewClient({.nodes = nodes_.urls()});
+  const BlockingClient late = NewClient({.nodes = nodes_.urls()}, kNoWait);
   ASSERT_THAT(late.Nodes(), IsOk());
   EXPECT_TRUE(IsNoQuorum(RunOnce(late, "blocking", options, [] { FAIL(); })));
 

@@ -49,7 +49,7 @@ TEST_F(RunRecordsTest, AJobRunsOnceForEachInstant) {
 TEST_F(RunRecordsTest, IsRememberedByAQuorumAndForgottenByNoFewer) {
   const Instant instant = Next();
   ASSERT_THAT(Run(client_, instant), IsOk());
-  ASSERT_TRUE(Eventually([&] { return nodes_.CountWith("holdfast:fired:lock:job") == 3; }));
+  ASSERT_TRUE(nodes_.AwaitKey("holdfast:fired:lock:job"));
   nodes_[0].Kill();
   EXPECT_TRUE(IsAlreadyRun(Run(other_, instant)));
 }

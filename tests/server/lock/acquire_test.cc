@@ -8,11 +8,6 @@ class AcquireTest : public ::testing::TestWithParam<int> {
  protected:
   int PttlOn(RedisServer& node) { return std::stoi(node.Command({"PTTL", "lock:order:42"})); }
 
-  // Votes after the deciding one come in later.
-  bool OnEveryNode() {
-    return Eventually([this] { return nodes_.CountWith("lock:order:42") == GetParam(); });
-  }
-
   Nodes nodes_{GetParam()};
   BlockingClient client_ = NewClient(nodes_, "alice");
 };
@@ -24,7 +19,7 @@ TEST_P(AcquireTest, PutsTheLockOnEveryNode) {
   ASSERT_THAT(lock, IsOk());
   EXPECT_THAT(std::string(lock->token()), MatchesRegex("[0-9a-f]{32}"));
   EXPECT_EQ(lock->name(), "order:42");
-  ASSERT_TRUE(OnEveryNode());
+  ASSERT_TRUE(nodes_.AwaitKey("lock:order:42"));
   for (const auto& node : nodes_) {
     EXPECT_THAT(node->Command({"GET", "lock:order:42"}),
                 MatchesRegex(std::string(lock->token()) + ":[0-9]+:alice"));
@@ -52,7 +47,7 @@ TEST_P(AcquireTest, IsValidForLessThanItsTtl) {
 TEST_P(AcquireTest, ExtendProlongsOnEveryNode) {
   auto lock = client_.Acquire("order:42", {.ttl = 5s});
   ASSERT_THAT(lock, IsOk());
-  ASSERT_TRUE(OnEveryNode());
+  ASSERT_TRUE(nodes_.AwaitKey("lock:order:42"));
   ASSERT_THAT(lock->Extend(20s), IsOk());
   EXPECT_THAT(lock->valid_for(), AllOf(Gt(5s), Le(20s)));
   for (const auto& node : nodes_) {
@@ -63,7 +58,7 @@ TEST_P(AcquireTest, ExtendProlongsOnEveryNode) {
 TEST_P(AcquireTest, ExtendByLessThanIsLeftChangesNothing) {
   auto lock = client_.Acquire("order:42", {.ttl = 20s});
   ASSERT_THAT(lock, IsOk());
-  ASSERT_TRUE(OnEveryNode());
+  ASSERT_TRUE(nodes_.AwaitKey("lock:order:42"));
   ASSERT_THAT(lock->Extend(1s), IsOk());
   EXPECT_GT(lock->valid_for(), 1s);
   for (const auto& node : nodes_) EXPECT_GT(PttlOn(*node), 1000);
@@ -72,11 +67,11 @@ TEST_P(AcquireTest, ExtendByLessThanIsLeftChangesNothing) {
 TEST_P(AcquireTest, ReleaseFreesEveryNode) {
   auto lock = client_.Acquire("order:42");
   ASSERT_THAT(lock, IsOk());
-  ASSERT_TRUE(OnEveryNode());
+  ASSERT_TRUE(nodes_.AwaitKey("lock:order:42"));
   ASSERT_THAT(lock->Release(), IsOk());
   EXPECT_EQ(lock->valid_for(), 0s);
   EXPECT_TRUE(lock->lost().stop_requested());
-  EXPECT_TRUE(Eventually([this] { return nodes_.CountWith("lock:order:42") == 0; }));
+  EXPECT_TRUE(nodes_.AwaitNoKey("lock:order:42"));
   EXPECT_THAT(lock->Release(), FailsAs(IsLost));
   EXPECT_THAT(lock->Extend(1s), FailsAs(IsLost));
 }
@@ -115,7 +110,7 @@ TEST_P(AcquireTest, ExpiryLetsTheNextOneIn) {
 TEST_P(AcquireTest, InspectTellsWhoHoldsIt) {
   auto lock = client_.Acquire("order:42", {.ttl = 8s});
   ASSERT_THAT(lock, IsOk());
-  ASSERT_TRUE(OnEveryNode());
+  ASSERT_TRUE(nodes_.AwaitKey("lock:order:42"));
   const auto seen = client_.Inspect("order:42");
   ASSERT_THAT(seen, IsOk());
   EXPECT_EQ(seen->quorum, GetParam() / 2 + 1);
@@ -140,7 +135,7 @@ TEST_P(AcquireTest, DetachedLockIsExtendedAndReleasedByItsToken) {
   EXPECT_THAT(attached->Extend(9s), IsOk());
   EXPECT_THAT(attached->valid_for(), Gt(0s));
   EXPECT_THAT(attached->Release(), IsOk());
-  EXPECT_TRUE(Eventually([this] { return nodes_.CountWith("lock:order:42") == 0; }));
+  EXPECT_TRUE(nodes_.AwaitNoKey("lock:order:42"));
 }
 
 TEST(AcquireKeys, EmptyPrefixGivesTheNameByteForByte) {

@@ -123,7 +123,6 @@ TEST_F(BadCallTest, TokenThatIsNone) {
 }
 
 TEST_F(BadCallTest, AsksNobody) {
-  AwaitNodes(client_, 1);
   const int before = ScriptCalls(node_);
   EXPECT_THAT(Acquire(""), StatusIs(kInvalid));
   EXPECT_THAT(Acquire("a", {.ttl = 1ms}), StatusIs(kInvalid));

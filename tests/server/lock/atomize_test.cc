@@ -15,15 +15,10 @@ std::string ChannelOf(int order) { return "order:" + std::to_string(order); }
 
 class AtomizeTest : public ::testing::Test {
  protected:
-  bool Present(const std::string& key) {
-    return Eventually([&] { return nodes_.CountWith(key) == 3; });
-  }
   // Waits for less than the ttl, so only a release can have freed the key.
-  bool Freed(const std::string& key = "lock:default") {
-    return Eventually([&] { return nodes_.CountWith(key) == 0; }, kLong / 2);
-  }
+  bool Freed(const std::string& key = "lock:default") { return nodes_.AwaitNoKey(key, kLong / 2); }
   void DeleteOnMajority(const std::string& key = "lock:default") {
-    EXPECT_TRUE(Present(key)) << "a grant that comes later would not be deleted";
+    EXPECT_TRUE(nodes_.AwaitKey(key)) << "a grant that comes later would not be deleted";
     for (int i = 0; i < 2; ++i) nodes_[i].Command({"DEL", key});
   }
   void KillAll() {
@@ -76,7 +71,7 @@ TEST_F(AtomizeTest, FunctionGetsTheHeldLock) {
         EXPECT_EQ(held.fences().size(), 1U);
         EXPECT_EQ(held.fences().front(), held.fence());
         EXPECT_THAT(held.valid_for(), Gt(0s));
-        EXPECT_TRUE(Present("lock:default"));
+        EXPECT_TRUE(nodes_.AwaitKey("lock:default"));
         return held.lost();
       });
   const auto lost = look("word");
@@ -244,7 +239,7 @@ TEST_F(AtomizeTest, MaxHoldLowersOnlyTheDefaultTtl) {
 }
 
 TEST_F(AtomizeTest, MaxHoldIsALossThatTheFunctionCanSee) {
-  const auto overdue = Atomize(client_, {.ttl = 500ms, .max_hold = 1s}, [](const Held& held) {
+  const auto overdue = Atomize(client_, {.ttl = 2s, .max_hold = 3s}, [](const Held& held) {
     EXPECT_TRUE(Eventually([&] { return held.lost().stop_requested(); }));
     EXPECT_EQ(held.valid_for(), 0s);
   });
@@ -252,7 +247,7 @@ TEST_F(AtomizeTest, MaxHoldIsALossThatTheFunctionCanSee) {
 }
 
 TEST_F(AtomizeTest, LockIsExtendedWhileTheFunctionRuns) {
-  const auto slow = Atomize(client_, {.ttl = 1s}, [this](const Held& held) {
+  const auto slow = Atomize(client_, {.ttl = 2s}, [this](const Held& held) {
     const Clock::time_point start = Clock::now();
     EXPECT_TRUE(Eventually([&] { return Clock::now() > start + 3s; }));
     EXPECT_THAT(held.valid_for(), Gt(0s));
@@ -290,8 +285,8 @@ TEST_F(AtomizeTest, SeveralChannelsAreOneLock) {
       Atomize(client_, {.channel = {"b", "a"}, .ttl = kLong, .wait = 0ms}, [&](const Held& held) {
         EXPECT_THAT(held.names(), ElementsAre("a", "b"));
         EXPECT_EQ(held.fences().size(), 2U);
-        EXPECT_TRUE(Present("lock:a"));
-        EXPECT_TRUE(Present("lock:b"));
+        EXPECT_TRUE(nodes_.AwaitKey("lock:a"));
+        EXPECT_TRUE(nodes_.AwaitKey("lock:b"));
       });
   EXPECT_THAT(both(), IsOk());
   const auto held = other_.Acquire("b");

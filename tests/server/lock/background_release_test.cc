@@ -137,7 +137,7 @@ TEST_F(BackgroundReleaseTest, OfACoroutineEndsBeforeItsClosedClient) {
 
 TEST(BackgroundReleaseClusterTest, RefusesNoCall) {
   const RedisCluster cluster(3, 0);
-  ExpectNoRefusal(NewLockClient(LockOptions(cluster)), [] {});
+  ExpectNoRefusal(NewClient(LockOptions(cluster)), [] {});
 }
 
 }  // namespace

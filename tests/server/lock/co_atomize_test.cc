@@ -183,9 +183,6 @@ TEST_F(CoAtomizeTest, FailedReleaseReplacesNothing) {
 }
 
 TEST_F(CoAtomizeTest, LossReplacesSuccessOnly) {
-  bool connected = false;  // The first lock of a client may leave out a node that connects late.
-  client_->Nodes([&](const auto&) { connected = true; });
-  ASSERT_TRUE(RunUntil([&] { return connected; }));
   absl::StatusOr<int> outcome = 42;
   const auto work =
       CoAtomize(*client_, {.ttl = kLong}, [&]() -> asio::awaitable<absl::StatusOr<int>> {
@@ -316,7 +313,7 @@ TEST_F(CoAtomizeTest, DestroyedCoroutineIsReleased) {
 }
 
 TEST_F(CoAtomizeTest, MaxHoldIsALossThatTheFunctionCanSee) {
-  const auto overdue = CoAtomize(*client_, {.ttl = 500ms, .max_hold = 1s},
+  const auto overdue = CoAtomize(*client_, {.ttl = 2s, .max_hold = 3s},
                                  [](const Held& held) -> asio::awaitable<int> {
                                    while (!held.lost().stop_requested()) {
                                      co_await Pause(1ms);

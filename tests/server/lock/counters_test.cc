@@ -112,7 +112,6 @@ TEST(CountersTest, OnlyAServerThatMayEvictItsGuardGetsThem) {
   nodes[1].Command({"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"});
   nodes[2].Command({"CONFIG", "SET", "maxmemory-policy", "volatile-lru"});
   const BlockingClient client = NewClient(nodes, "alice");
-  AwaitNodes(client, 3);
   TokenOfCycle(client, kWait, "waited");
   TokenOfCycle(client, kTry, "tried");
   ASSERT_THAT(client.Inspect("tried"), IsOk());  // Each node has executed all of the above.
@@ -124,7 +123,6 @@ TEST(CountersTest, OnlyAServerThatMayEvictItsGuardGetsThem) {
 TEST(CountersTest, AnOvertakenProposalGetsOneOnSeveralServers) {
   Nodes nodes(3);
   const BlockingClient client = NewClient(nodes, "alice");
-  AwaitNodes(client, 3);
   for (const auto& node : nodes) {
     node->Command({"HSET", "holdfast:guard", "hwm", absl::StrCat(TokenInAnHour())});
   }

@@ -54,19 +54,17 @@ void ExpectQuickRoundTrip(const BlockingClient& client, milliseconds soon) {
 // Some clients throw at the first dead server and leave keys behind, and wait for a hung one.
 TEST_P(MinorityTest, CostsAConnectedClientNothingButItsVotes) {
   const BlockingClient client = NewClient(options_);
-  AwaitNodes(client, GetParam().nodes);
   Break();
   for (int round = 0; round < 3; ++round) ExpectQuickRoundTrip(client, kSoon);
 }
 
 TEST_P(MinorityTest, CostsANewClientNothingButItsVotes) {
   Break();
-  ExpectQuickRoundTrip(NewClient(options_), kSoon);
+  ExpectQuickRoundTrip(NewClient(options_, kNoWait), kSoon);
 }
 
 TEST_P(MinorityTest, MayBreakWhileTheLockIsHeld) {
   const BlockingClient client = NewClient(options_);
-  AwaitNodes(client, GetParam().nodes);
   auto lock = client.Acquire("a");
   ASSERT_THAT(lock, IsOk());
   Break();
@@ -102,7 +100,6 @@ INSTANTIATE_TEST_SUITE_P(Faults, MajorityTest,
 TEST_P(MajorityTest, EndsAConnectedClientsAttemptWithTheReasons) {
   options_.command_timeout = 500ms;
   const BlockingClient client = NewClient(options_);
-  AwaitNodes(client, GetParam().nodes);
   Break();
   EXPECT_THAT(TimeOf([&] {
                 const auto lock = client.Acquire("a");
@@ -117,7 +114,7 @@ TEST_P(MajorityTest, EndsANewClientsAttemptWithTheReasons) {
   options_.connect_timeout = 500ms;
   Break();
   EXPECT_THAT(TimeOf([&] {
-                const auto lock = NewClient(options_).Acquire("a");
+                const auto lock = NewClient(options_, kNoWait).Acquire("a");
                 ASSERT_THAT(lock, FailsAs(IsNoQuorum));
                 ExpectNamesTheNodes(lock.status());
               }),
@@ -127,7 +124,6 @@ TEST_P(MajorityTest, EndsANewClientsAttemptWithTheReasons) {
 // Another library was seen to take 1857 ms for a 1000 ms wait.
 TEST_P(MajorityTest, WaitBoundsTheWholeCall) {
   const BlockingClient client = NewClient(options_);
-  AwaitNodes(client, GetParam().nodes);
   Break();
   constexpr auto kWait = 2000ms;
   EXPECT_THAT(TimeOf([&] { EXPECT_THAT(client.Acquire("a", {.wait = kWait}), Not(IsOk())); }),
@@ -137,7 +133,6 @@ TEST_P(MajorityTest, WaitBoundsTheWholeCall) {
 TEST_P(MajorityTest, LeavesTheLockHeldAsLongAsItWasWhenItCannotBeExtended) {
   options_.command_timeout = 500ms;
   const BlockingClient client = NewClient(options_);
-  AwaitNodes(client, GetParam().nodes);
   auto lock = client.Acquire("a", {.ttl = 20s});
   ASSERT_THAT(lock, IsOk());
   Break();
@@ -153,7 +148,6 @@ TEST_P(MajorityTest, LeavesTheLockHeldAsLongAsItWasWhenItCannotBeExtended) {
 TEST(ForgetfulPolicy, TakesMoreThanAMajority) {
   Nodes nodes(3);
   const BlockingClient strict = NewClient({.nodes = nodes.urls(), .tolerate_forgetful = 1});
-  AwaitNodes(strict, 3);
   EXPECT_THAT(strict.Acquire("a"), IsOk());
   nodes[0].Kill();
   EXPECT_THAT(strict.Acquire("a"), FailsAs(IsNoQuorum));
@@ -164,10 +158,9 @@ TEST(HalfOfTheNodes, KilledEndsAtOnce) {
   for (const int count : {2, 4}) {
     Nodes nodes(count);
     const BlockingClient client = NewClient({.nodes = nodes.urls(), .command_timeout = 8s});
-    AwaitNodes(client, count);
     for (int i = 0; i < count / 2; ++i) nodes[i].Kill();
     EXPECT_THAT(TimeOf([&] { EXPECT_THAT(client.Acquire("a"), FailsAs(IsNoQuorum)); }), Lt(4s));
-    EXPECT_TRUE(Eventually([&] { return nodes.CountWith("lock:a") == 0; }));
+    EXPECT_TRUE(nodes.AwaitNoKey("lock:a"));
   }
 }
 

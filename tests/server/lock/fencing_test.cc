@@ -114,11 +114,10 @@ TEST_F(FencingTest, LockOnSeveralNamesHasATokenForEach) {
 
 TEST_F(FencingTest, WithoutItThereIsNoTokenAndNoSecondKey) {
   const BlockingClient lean = NewClient({.nodes = nodes_.urls(), .fencing = false});
-  AwaitNodes(lean, 3);
   const auto lock = lean.Acquire("a");
   ASSERT_THAT(lock, IsOk());
   EXPECT_EQ(lock->fence(), 0U);
-  ASSERT_TRUE(Eventually([this] { return nodes_.CountWith("lock:a") == 3; }));
+  ASSERT_TRUE(nodes_.AwaitKey("lock:a"));
   EXPECT_EQ(nodes_.CountWith("holdfast:fence:lock:a"), 0);
 }
 

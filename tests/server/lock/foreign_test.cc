@@ -89,7 +89,7 @@ TEST(ForeignLocker, ExcludesUsAndIsExcluded) {
   }
   auto lock = client.Acquire("a");
   ASSERT_THAT(lock, IsOk());
-  ASSERT_TRUE(Eventually([&] { return nodes.CountWith("lock:a") == 3; }));
+  ASSERT_TRUE(nodes.AwaitKey("lock:a"));
   for (const auto& node : nodes) EXPECT_EQ(node->Command(kForeignLock), "(nil)");
 }
 
@@ -97,7 +97,7 @@ TEST(ForeignLocker, ReleasesOurLockByComparingAndDeleting) {
   Nodes nodes(3);
   auto lock = NewClient(nodes).Acquire("a");
   ASSERT_THAT(lock, IsOk());
-  ASSERT_TRUE(Eventually([&] { return nodes.CountWith("lock:a") == 3; }));
+  ASSERT_TRUE(nodes.AwaitKey("lock:a"));
   const std::string value = nodes[0].Command({"GET", "lock:a"});
   for (const auto& node : nodes) {
     EXPECT_EQ(node->Command({"EVAL", kCompareAndDelete, "1", "lock:a", value}), "1");
@@ -115,7 +115,6 @@ TEST_P(TieTest, EndsAtOnceAndLeavesNoKey) {
   Nodes nodes(GetParam());
   const int half = GetParam() / 2;
   const BlockingClient client = NewClient({.nodes = nodes.urls(), .command_timeout = 10s});
-  AwaitNodes(client, GetParam());
   for (int i = 0; i < half; ++i) nodes[i].Command(kForeignLock);
   EXPECT_THAT(TimeOf([&] { EXPECT_THAT(client.Acquire("a"), FailsAs(IsHeldByOther)); }), Lt(5s));
   EXPECT_TRUE(Eventually([&] { return nodes.CountWith("lock:a") == half; }));

@@ -34,7 +34,7 @@ class ForkTest : public ::testing::Test {
     auto lock = client_->Acquire("a", {.ttl = 20s});
     ASSERT_THAT(lock, IsOk());
     lock_.emplace(*std::move(lock));
-    ASSERT_TRUE(Eventually([this] { return nodes_.CountWith("lock:a") == 3; }));
+    ASSERT_TRUE(nodes_.AwaitKey("lock:a"));
   }
 
   void ExpectStillHeld() {

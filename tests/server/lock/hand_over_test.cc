@@ -213,7 +213,7 @@ TEST(HandOverTest, ALoneWaiterIsFirstOfOneAndHasAPlaceOnEachNode) {
   for (int i = 0; i < 30; ++i) {
     const std::string name = std::to_string(i);
     auto lock = holder.Acquire(name, {.ttl = kPatience});
-    ASSERT_TRUE(Eventually([&] { return nodes.CountWith(LockKey(name)) == 3; }));
+    ASSERT_TRUE(nodes.AwaitKey(LockKey(name)));
     const BlockingClient client = NewClient({.nodes = nodes.urls()});
     auto waiter = std::async(std::launch::async,
                              [&] { return client.Acquire(name, {.wait = kPatience}).status(); });

@@ -126,7 +126,7 @@ class BothNodesTest : public InjectedLocksTest {
     SetAhead(name);
     FaultProxy proxy = ProxyAt(step);
     {
-      const BlockingClient client = NewClient(Options(proxy));
+      const BlockingClient client = NewClient(Options(proxy), kNoWait);
       auto lock = Obtain(proxy, client, name);
       if (!lock.ok()) return true;
       ExpectHeld(*lock);
@@ -161,7 +161,7 @@ class OneOfThreeNodesTest : public InjectedLocksTest {
     ClientOptions options = Options(proxy);
     options.fencing = false;
     {
-      const BlockingClient client = NewClient(options);
+      const BlockingClient client = NewClient(options, kNoWait);
       EXPECT_TRUE(InTheEnd(proxy, [&] { return AllVote(client); }));
       auto lock = client.Acquire(name, {.ttl = kTtl});
       EXPECT_THAT(lock, IsOk());

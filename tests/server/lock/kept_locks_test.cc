@@ -38,9 +38,7 @@ class KeysLeftBehind final : public Observer {
 
 class KeptLocksTest : public ::testing::Test {
  protected:
-  bool IsGoneEverywhere() {
-    return Eventually([&] { return nodes_.CountWith("lock:a") == 0; });
-  }
+  bool IsGoneEverywhere() { return nodes_.AwaitNoKey("lock:a"); }
 
   Nodes nodes_{3};
   BlockingClient alice_ = NewClient(nodes_, "alice");
@@ -254,7 +252,8 @@ TEST_F(KeptLocksTest, AReleaseReportsTheServerThatItMissesAndCanBeRepeated) {
   nodes_[2].Kill();
   const auto left_behind = std::make_shared<KeysLeftBehind>();
   {
-    const BlockingClient client = NewClient({.nodes = nodes_.urls(), .observer = left_behind});
+    const BlockingClient client =
+        NewClient({.nodes = nodes_.urls(), .observer = left_behind}, kNoWait);
     AwaitNodes(client, 2);
     EXPECT_THAT(client.Attach("a", token).value().Release(), IsOk());
   }
@@ -304,7 +303,6 @@ TEST(ThrottleTest, ThrottledNamesLeaveOnlyTheirKeys) {
   const int name_count = wanted == nullptr ? 200 : std::stoi(wanted);
   Nodes nodes(1, Durability::kNone);
   const BlockingClient client = NewClient({.nodes = nodes.urls(), .new_installation = true});
-  AwaitNodes(client, 1);
   for (int user = 0; user < name_count; ++user) {
     const std::string name = "mail:" + std::to_string(user);
     ASSERT_THAT(client.Acquire(name, kKeptForAnHour).value().Finish(), IsOk());

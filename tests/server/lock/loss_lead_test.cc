@@ -139,7 +139,6 @@ TEST_F(LossLeadTest, MajorityKilled) {
 
 TEST_F(LossLeadTest, MajorityStopped) {
   const BlockingClient client = NewImpatientClient({.nodes = nodes_.urls()});
-  AwaitNodes(client, 3);
   ExpectLeadAfter(client, "majority stopped",
                   [this] { OnMajority([](RedisServer& node) { node.Stop(); }); });
 }
@@ -161,7 +160,6 @@ TEST(LossLead, MajorityPartitioned) {
     options.nodes.push_back(nodes.back()->url());
   }
   const BlockingClient client = NewImpatientClient(options);
-  AwaitNodes(client, 3);
   ExpectLeadAfter(client, "majority partitioned", [&] {
     for (int i = 0; i < 2; ++i) ASSERT_TRUE(nodes[i]->CutOff());
   });
@@ -201,7 +199,7 @@ TEST(LossLead, ProcessStoppedPastTheTtl) {
   EXPECT_TRUE(Eventually([&] { return sight.held.load(); }));
   kill(holder, SIGSTOP);
   waitpid(holder, nullptr, WUNTRACED);
-  EXPECT_TRUE(Eventually([&] { return nodes.CountWith("lock:a") == 0; }));
+  EXPECT_TRUE(nodes.AwaitNoKey("lock:a"));
   const TimePoint resumed = net::Now();
   sight.resumed = true;
   kill(holder, SIGCONT);

@@ -6,9 +6,7 @@ namespace {
 
 class LossTest : public ::testing::Test {
  protected:
-  bool Freed() {
-    return Eventually([this] { return nodes_.CountWith("lock:a") == 0; });
-  }
+  bool Freed() { return nodes_.AwaitNoKey("lock:a"); }
 
   static bool Expired(const BlockingLock& lock) {
     return Eventually([&] { return lock.valid_for() == 0s; });
@@ -40,7 +38,6 @@ TEST_F(LossTest, IsToldBeforeTheLockExpires) {
 TEST_F(LossTest, IsToldInTimeWithEveryNodeStopped) {
   using Clock = std::chrono::steady_clock;
   const BlockingClient client = NewClient({.nodes = nodes_.urls(), .command_timeout = kPatience});
-  AwaitNodes(client, 3);
   auto lock = client.Acquire("a", {.ttl = 6s, .auto_extend = true});
   ASSERT_THAT(lock, IsOk());
   for (const auto& node : nodes_) node->Stop();
@@ -99,7 +96,7 @@ TEST_F(LossTest, OldTokenNeitherExtendsNorReleases) {
 TEST_F(LossTest, DeletionOnAMajorityIsNoticedByTheExtension) {
   auto lock = client_.Acquire("a", {.ttl = 20s});
   ASSERT_THAT(lock, IsOk());
-  ASSERT_TRUE(Eventually([this] { return nodes_.CountWith("lock:a") == 3; }));
+  ASSERT_TRUE(nodes_.AwaitKey("lock:a"));
   EXPECT_FALSE(lock->lost().stop_requested());
   for (int i = 0; i < 2; ++i) nodes_[i].Command({"DEL", "lock:a"});
   EXPECT_THAT(lock->Extend(20s), FailsAs(IsLost));
@@ -110,7 +107,7 @@ TEST_F(LossTest, DeletionOnAMajorityIsNoticedByTheExtension) {
 TEST_F(LossTest, DeletionOnAMinorityIsSurvived) {
   auto lock = client_.Acquire("a", {.ttl = 20s});
   ASSERT_THAT(lock, IsOk());
-  ASSERT_TRUE(Eventually([this] { return nodes_.CountWith("lock:a") == 3; }));
+  ASSERT_TRUE(nodes_.AwaitKey("lock:a"));
   ASSERT_THAT(client_.Inspect("a"), IsOk());  // By then the client has read the third grant, too.
   nodes_[0].Command({"DEL", "lock:a"});
   EXPECT_THAT(lock->Extend(20s), IsOk());
@@ -177,7 +174,6 @@ TEST_F(LossTest, CancelOfAWaitLeavesNoKey) {
 
 TEST_F(LossTest, CancelWithRequestsUnderWayLeavesNoKey) {
   const BlockingClient patient = NewClient({.nodes = nodes_.urls(), .command_timeout = 60s});
-  AwaitNodes(patient, 3);
   const int calls = ScriptCalls(nodes_[0]);
   for (int i = 1; i < 3; ++i) nodes_[i].Stop();
   ExpectCancelEndsTheWait(patient, [&] { return ScriptCalls(nodes_[0]) > calls; });

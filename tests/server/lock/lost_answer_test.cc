@@ -33,10 +33,8 @@ class LostAnswerTest : public ::testing::Test {
   }
 
   BlockingClient Connect(milliseconds command_timeout = kPatience) {
-    BlockingClient client = NewClient(
+    return NewClient(
         {.nodes = {proxy_.url()}, .command_timeout = command_timeout, .membership = "test"});
-    AwaitNodes(client, 1);
-    return client;
   }
 
   void Break(const std::string& name) {

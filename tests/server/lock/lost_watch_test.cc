@@ -200,7 +200,7 @@ TEST(StoppedProcess, KnowsOfTheLossAsSoonAsItGoesOn) {
   ASSERT_TRUE(findings.Read(ready));
   ASSERT_EQ(nodes.CountWith("lock:a"), 3);
   kill(child, SIGSTOP);
-  EXPECT_TRUE(Eventually([&] { return nodes.CountWith("lock:a") == 0; }));
+  EXPECT_TRUE(nodes.AwaitNoKey("lock:a"));
   EXPECT_TRUE(turn.Write(net::Now()));
   kill(child, SIGCONT);
   Finding finding;

@@ -56,10 +56,8 @@ class Operations {
   std::string LastKey() const { return "lock:" + names_.back(); }
 
   BlockingClient Connect(const std::string& owner) const {
-    BlockingClient client = NewClient(
+    return NewClient(
         {.nodes = nodes_.urls(), .owner = owner, .command_timeout = kPatience, .busy_poll = false});
-    AwaitNodes(client, 3);
-    return client;
   }
 
   Cost CostSoFar() {
@@ -143,7 +141,7 @@ class Operations {
     AwaitAllServers();  // Otherwise the waiter could take the last server, and not queue there.
     auto waiter = std::async(std::launch::async, [&] { return bob_.Acquire(names_, kExclusive); });
     const std::string queue = "holdfast:wait:lock:" + names_.front();
-    EXPECT_TRUE(Eventually([&] { return nodes_.CountWith(queue) == 3; }));
+    EXPECT_TRUE(nodes_.AwaitKey(queue));
     std::optional<BlockingLock> lock;
     Measure("handover", [&] {
       ReleaseByToken(token);
@@ -308,7 +306,7 @@ TEST(ManyNamesAtOnceTest, ARefusalIsShortAndNamesWhatIsHeld) {
 TEST(ManyNamesOnAClusterTest, TheLargestLockIsKeptTakenOverAndReleased) {
   // A seat counts as down after half the node timeout, and these calls take longer on a busy host.
   RedisCluster cluster(3, 0, {.node_timeout_ms = 20'000});
-  const BlockingClient client = NewLockClient(LockOptions(cluster, "alice"), 3);
+  const BlockingClient client = NewClient(LockOptions(cluster, "alice"));
   const std::vector<std::string> names = NamesOf(core::kMaxNames, core::kMaxNameBytes);
   const std::string token = client.Acquire(names, kKept).value().Detach();
   EXPECT_THAT(client.Acquire(names.back()), FailsAs(IsHeldByOther));

@@ -12,15 +12,10 @@ constexpr MutexOptions kLong{.ttl = 30s};
 
 class MutexTest : public ::testing::Test {
  protected:
-  bool Present(const std::string& key) {
-    return Eventually([&] { return nodes_.CountWith(key) == 3; });
-  }
   // Waits for less than the ttl, so only a release can have freed the key.
-  bool Freed(const std::string& key = "lock:a") {
-    return Eventually([&] { return nodes_.CountWith(key) == 0; }, kLong.ttl / 2);
-  }
+  bool Freed(const std::string& key = "lock:a") { return nodes_.AwaitNoKey(key, kLong.ttl / 2); }
   void Delete(const std::string& key) {
-    ASSERT_TRUE(Present(key));
+    ASSERT_TRUE(nodes_.AwaitKey(key));
     for (const auto& node : nodes_) node->Command({"DEL", key});
   }
 
@@ -56,7 +51,7 @@ TEST_F(MutexTest, LocksAndUnlocks) {
   EXPECT_THAT(mutex.valid_for(), Gt(0s));
   EXPECT_FALSE(mutex.lost().stop_requested());
   const std::stop_token lost = mutex.lost();
-  EXPECT_TRUE(Present("lock:a"));
+  EXPECT_TRUE(nodes_.AwaitKey("lock:a"));
   mutex.unlock();
   EXPECT_THAT(mutex.status(), IsOk());
   EXPECT_TRUE(lost.stop_requested());
@@ -96,7 +91,7 @@ TEST_F(MutexTest, TryLockOfAHeldLockSaysWhoHasIt) {
 TEST_F(MutexTest, ThreadsOfOneProcessQueueWithoutAskingTheNodes) {
   Mutex mutex(client_, "a");
   mutex.lock();
-  ASSERT_TRUE(Present("lock:a"));
+  ASSERT_TRUE(nodes_.AwaitKey("lock:a"));
   std::vector<int> calls;
   for (const auto& node : nodes_) calls.push_back(ScriptCalls(*node));
   std::thread other([&] {
@@ -180,8 +175,8 @@ TEST_F(MutexTest, SeveralNamesAreOneLock) {
   Mutex both(client_, {"b", "a"});
   Mutex one(other_, "b");
   both.lock();
-  EXPECT_TRUE(Present("lock:a"));
-  EXPECT_TRUE(Present("lock:b"));
+  EXPECT_TRUE(nodes_.AwaitKey("lock:a"));
+  EXPECT_TRUE(nodes_.AwaitKey("lock:b"));
   EXPECT_FALSE(one.try_lock());
   both.unlock();
   EXPECT_TRUE(one.try_lock());
@@ -189,7 +184,7 @@ TEST_F(MutexTest, SeveralNamesAreOneLock) {
 }
 
 TEST_F(MutexTest, IsExtendedForAsLongAsItIsHeld) {
-  Mutex ours(client_, "a", {.ttl = 1s}), theirs(other_, "a");
+  Mutex ours(client_, "a", {.ttl = 2s}), theirs(other_, "a");
   ours.lock();
   const Clock::time_point start = Clock::now();
   ASSERT_TRUE(Eventually([&] { return Clock::now() > start + 3s; }));
@@ -199,7 +194,7 @@ TEST_F(MutexTest, IsExtendedForAsLongAsItIsHeld) {
 }
 
 TEST_F(MutexTest, MaxHoldEndsIt) {
-  Mutex ours(client_, "a", {.ttl = 500ms, .max_hold = 1s}), theirs(other_, "a");
+  Mutex ours(client_, "a", {.ttl = 2s, .max_hold = 3s}), theirs(other_, "a");
   ours.lock();
   EXPECT_TRUE(theirs.try_lock_for(kPatience));
   EXPECT_TRUE(ours.lost().stop_requested());
@@ -227,7 +222,7 @@ TEST_F(MutexTest, DestructionOfAHeldOneReleases) {
   {
     Mutex mutex(client_, "a", kLong);
     mutex.lock();
-    EXPECT_TRUE(Present("lock:a"));
+    EXPECT_TRUE(nodes_.AwaitKey("lock:a"));
   }
   EXPECT_TRUE(Freed());
 }
@@ -276,11 +271,11 @@ TEST_F(MutexTest, LockThrowsWhereWaitingIsNoUse) {
   ExpectHopeless(nameless, absl::StatusCode::kInvalidArgument);
   Mutex brief(client_, "a", {.ttl = 1ms});
   ExpectHopeless(brief, absl::StatusCode::kInvalidArgument);
-  Mutex elsewhere(NewClient({.nodes = nodes_.urls(), .membership = "another"}), "a");
+  Mutex elsewhere(NewClient({.nodes = nodes_.urls(), .membership = "another"}, kNoWait), "a");
   ExpectHopeless(elsewhere, absl::StatusCode::kFailedPrecondition);
   EXPECT_THAT(elsewhere.status(), FailsAs(IsMisconfigured));
   for (const auto& node : nodes_) node->Command({"CONFIG", "SET", "requirepass", "s3cr3t"});
-  Mutex stranger(NewClient({.nodes = nodes_.urls()}), "a");
+  Mutex stranger(NewClient({.nodes = nodes_.urls()}, kNoWait), "a");
   ExpectHopeless(stranger, absl::StatusCode::kPermissionDenied);
 }
 

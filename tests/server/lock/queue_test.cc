@@ -50,7 +50,7 @@ TEST_F(QueueTest, WaitersGetTheLockInTheOrderInWhichTheyCame) {
   JoinAll();
   EXPECT_THAT(order_, ElementsAre("first", "second", "third", "fourth"));
   EXPECT_TRUE(std::is_sorted(fences_.begin(), fences_.end()));
-  EXPECT_TRUE(Eventually([&] { return nodes_.CountWith("lock:a") == 0; }));
+  EXPECT_TRUE(nodes_.AwaitNoKey("lock:a"));
   EXPECT_EQ(nodes_.CountWith("holdfast:wait:lock:a"), 0);
 }
 
@@ -115,7 +115,7 @@ TEST_F(QueueTest, ANodeThatIsShutHandsNothingOver) {
     node->Command({"HDEL", "holdfast:guard", "pass"});
   }
   ASSERT_THAT(lock->Release(), IsOk());
-  EXPECT_TRUE(Eventually([&] { return nodes_.CountWith("lock:a") == 0; }));
+  EXPECT_TRUE(nodes_.AwaitNoKey("lock:a"));
   {
     const std::lock_guard guard(mutex_);
     EXPECT_EQ(order_.size(), 0U) << "somebody had the lock";
@@ -131,7 +131,7 @@ TEST_F(QueueTest, AWaitThatEndsLeavesTheQueue) {
   const auto late = NewClient(nodes_, "late").Acquire("a", {.wait = 700ms});
   ASSERT_TRUE(IsHeldByOther(late.status())) << late.status();
   EXPECT_EQ(GetFailure(late.status())->holder, "holder");
-  EXPECT_TRUE(Eventually([&] { return nodes_.CountWith("holdfast:wait:lock:a") == 0; }));
+  EXPECT_TRUE(nodes_.AwaitNoKey("holdfast:wait:lock:a"));
 }
 
 TEST_F(QueueTest, MutexAndAtomizeQueueAndAnErrorHasThePosition) {
@@ -226,7 +226,7 @@ TEST_P(QueueRightsTest, WithoutThemClientsTryAgain) {
   EXPECT_TRUE(Eventually([&] { return ScriptCalls(nodes_[0]) > calls + 6; })) << "it tries again";
   ASSERT_THAT(lock->Release(), IsOk());
   EXPECT_THAT(waits.get(), IsOk());
-  EXPECT_TRUE(Eventually([&] { return nodes_.CountWith("lock:a") == 0; }));
+  EXPECT_TRUE(nodes_.AwaitNoKey("lock:a"));
 }
 
 INSTANTIATE_TEST_SUITE_P(Rights, QueueRightsTest,
@@ -243,15 +243,15 @@ TEST_F(QueueTest, AClientStillQueuesAfterOneNameWasDenied) {
     auto lock = holder_.Acquire("a", {.ttl = 20s, .wait = 20s});
     ASSERT_THAT(lock, IsOk());
     // A node that the waiter reaches before the holder would grant the lock, and get no queue.
-    ASSERT_TRUE(Eventually([&] { return nodes_.CountWith("lock:a") == 3; }));
+    ASSERT_TRUE(nodes_.AwaitKey("lock:a"));
     auto waits = std::async(std::launch::async, [&] { return other.Acquire("a", {.wait = 20s}); });
-    EXPECT_TRUE(Eventually([&] { return nodes_.CountWith("holdfast:wait:lock:a") == 3; }));
+    EXPECT_TRUE(nodes_.AwaitKey("holdfast:wait:lock:a"));
     ASSERT_THAT(lock->Release(), IsOk());
     EXPECT_THAT(waits.get(), IsOk());
     EXPECT_THAT(other.Acquire("b", {.wait = 20s}), StatusIs(absl::StatusCode::kPermissionDenied));
-    ASSERT_TRUE(Eventually([&] { return nodes_.CountWith("holdfast:wait:lock:a") == 0; }));
+    ASSERT_TRUE(nodes_.AwaitNoKey("holdfast:wait:lock:a"));
     // A node that has not seen the release would refuse the next holder, and so get no queue.
-    ASSERT_TRUE(Eventually([&] { return nodes_.CountWith("lock:a") == 0; }));
+    ASSERT_TRUE(nodes_.AwaitNoKey("lock:a"));
   }
 }
 
@@ -260,7 +260,7 @@ TEST_F(QueueTest, APlaceThatANodeRefusedToRemoveIsRemovedLater) {
   ASSERT_THAT(lock, IsOk());
   const BlockingClient other = NewClient(nodes_, "other");
   auto waits = std::async(std::launch::async, [&] { return other.Acquire("a", {.wait = 20s}); });
-  ASSERT_TRUE(Eventually([&] { return nodes_.CountWith("holdfast:wait:lock:a") == 3; }));
+  ASSERT_TRUE(nodes_.AwaitKey("holdfast:wait:lock:a"));
   nodes_[0].Command({"CONFIG", "SET", "min-replicas-to-write", "1"});
   const std::string place = nodes_[0].Command({"ZRANGE", "holdfast:wait:lock:a", "0", "0"});
   const int calls = ScriptCalls(nodes_[0]);
@@ -279,7 +279,7 @@ TEST_F(QueueTest, ACallThatTriesFirstLeavesAFreeLockToItsWaiter) {
   const auto lock = holder_.Acquire("a", {.ttl = 20s});
   ASSERT_THAT(lock, IsOk());
   Wait("first");
-  ASSERT_TRUE(Eventually([&] { return nodes_.CountWith("holdfast:wait:lock:a") == 3; }));
+  ASSERT_TRUE(nodes_.AwaitKey("holdfast:wait:lock:a"));
   for (const auto& node : nodes_) node->Command({"DEL", "lock:a"});
   auto later = holder_.Acquire("a", {.wait = 20s});
   ASSERT_THAT(later, IsOk());
@@ -302,7 +302,7 @@ TEST_F(QueueTest, ALockIsReleasedWithoutTheRightsForQueues) {
     }
   }
   JoinAll();
-  EXPECT_TRUE(Eventually([&] { return nodes_.CountWith("lock:a") == 0; }));
+  EXPECT_TRUE(nodes_.AwaitNoKey("lock:a"));
 }
 
 }  // namespace

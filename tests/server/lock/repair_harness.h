@@ -14,9 +14,9 @@ inline bool HasSpare(const BlockingClient& client) {
 
 // Lets new servers vote. The other clients must not have `new_installation`, or a restarted server
 // would skip its quarantine.
-inline void Install(ClientOptions options, int votes) {
+inline void Install(ClientOptions options) {
   options.new_installation = true;
-  AwaitNodes(NewClient(options), votes);
+  NewClient(options);
 }
 
 // The size of a test, which the environment `variable` overrides for a long run.

@@ -98,7 +98,7 @@ class Tenants {
 
   // `restart(node)` makes a node forget its locks.
   void LiveThrough(const std::function<void(int)>& restart) {
-    Install(options_, votes_);
+    Install(options_);
     const BlockingClient watcher = Connect("watcher");
     MoveIn();
     const int restarts = SizeFrom("HOLDFAST_TEST_ROLLS", 1) * votes_;
@@ -120,9 +120,7 @@ class Tenants {
  private:
   BlockingClient Connect(const std::string& owner) {
     options_.owner = owner;
-    const BlockingClient client = NewClient(options_);
-    AwaitNodes(client, votes_);
-    return client;
+    return NewClient(options_);
   }
 
   void Hold(const Names& names, const AcquireOptions& options, bool downgrade = false) {

@@ -30,7 +30,8 @@ class RepairTest : public ::testing::Test {
                              "redis://" + userinfo + late_.address()},
                    .owner = "alice",
                    .max_ttl = kTtl,
-                   .command_timeout = kPatience});
+                   .command_timeout = kPatience},
+                  kNoWait);
     AwaitNodes(client, 2);
     return client;
   }
@@ -133,8 +134,7 @@ class RepairRightsTest : public RepairTest {
     for (const char* key : {"lock:a", "lock:b", "lock:c"}) EXPECT_EQ(nodes_.CountWith(key), 3);
     const std::string token = writer->Detach();
     EXPECT_THAT(client.Attach("a", token)->Release(), IsOk());
-    EXPECT_TRUE(
-        Eventually([&] { return nodes_.CountWith("holdfast:guard:revoked:" + token) == 3; }));
+    EXPECT_TRUE(nodes_.AwaitKey("holdfast:guard:revoked:" + token));
   }
 
   // The commands, keys and channels in ACL LOG.
@@ -169,7 +169,7 @@ TEST(RepairManyTest, AllLocksOfAClientAreRepairedAfterARestart) {
   const auto ttl = std::chrono::milliseconds(std::max(2 * count, 10'000));
   Nodes nodes(3, Durability::kNone);
   const ClientOptions options = {.nodes = nodes.urls(), .max_ttl = ttl};
-  Install(options, 3);
+  Install(options);
   const BlockingClient client = NewClient(options);
   std::vector<BlockingLock> locks;
   locks.reserve(count);

@@ -221,7 +221,6 @@ TEST(LateReleaseTest, ItDoesNotDeleteTheLockUnderTheNextWorker) {
   Proxy proxy(nodes[0].port());
   const BlockingClient bob = NewClient(nodes, "bob");
   const BlockingClient alice = NewImpatientClient({.nodes = {"redis://" + proxy.address()}});
-  AwaitNodes(alice, 1);
   const std::string token = bob.Acquire("a", {.keep_for = 1h}).value().Detach();
 
   BlockingLock first = alice.TakeOver("a", token, {.ttl = 2s}).value();

@@ -8,12 +8,6 @@ constexpr AcquireOptions kContend{.wait = kPatience, .retry_delay = 20ms, .retry
 
 class HeldTrap : public ::testing::Test {
  protected:
-  bool Everywhere(const std::string& key = "lock:a") {
-    return Eventually([&] { return nodes_.CountWith(key) == 3; });
-  }
-  bool Nowhere() {
-    return Eventually([this] { return nodes_.CountWith("lock:a") == 0; });
-  }
   static bool AwaitLoss(const BlockingLock& lock) {
     return Eventually([&] { return lock.lost().stop_requested(); });
   }
@@ -25,10 +19,10 @@ class HeldTrap : public ::testing::Test {
 
 // Renewal gave up at the first error of a node, though a quorum still held.
 TEST_F(HeldTrap, RenewalOutlivesADeadNode) {
-  auto lock = alice_.Acquire("a", {.ttl = 1s, .auto_extend = true});
+  auto lock = alice_.Acquire("a", {.ttl = 2s, .auto_extend = true});
   ASSERT_THAT(lock, IsOk());
   nodes_[0].Kill();
-  EXPECT_TRUE(Eventually([&] { return alice_.GetStats()->auto_extended >= 6; }));
+  EXPECT_TRUE(Eventually([&] { return alice_.GetStats()->auto_extended >= 4; }));
   EXPECT_FALSE(lock->lost().stop_requested());
   EXPECT_THAT(bob_.Acquire("a"), FailsAs(IsHeldByOther));
 }
@@ -37,7 +31,7 @@ TEST_F(HeldTrap, RenewalOutlivesADeadNode) {
 TEST_F(HeldTrap, LockOfAnotherIsNotExtended) {
   auto lock = alice_.Acquire("a", {.ttl = 20s});
   ASSERT_THAT(lock, IsOk());
-  ASSERT_TRUE(Everywhere());
+  ASSERT_TRUE(nodes_.AwaitKey("lock:a"));
   for (const auto& node : nodes_) node->Command({"DEL", "lock:a"});
   auto next = bob_.Acquire("a", {.ttl = 10s});
   ASSERT_THAT(next, IsOk());
@@ -60,7 +54,7 @@ TEST_F(HeldTrap, LockMayBeDestroyedDuringItsRenewal) {
   Eventually([&] { return held->valid_for() < 500ms; });
   held.reset();
   for (const auto& node : nodes_) node->Continue();
-  EXPECT_TRUE(Nowhere());
+  EXPECT_TRUE(nodes_.AwaitNoKey("lock:a"));
 }
 
 // A callback that used the lock waited for the mutex under which it was called.
@@ -94,9 +88,9 @@ TEST_F(HeldTrap, FailedReleaseDoesNotReplaceTheResult) {
 TEST_F(HeldTrap, LockOnTwoNamesIsReleased) {
   auto lock = alice_.Acquire({"a", "b"});
   ASSERT_THAT(lock, IsOk());
-  ASSERT_TRUE(Everywhere("lock:b"));
+  ASSERT_TRUE(nodes_.AwaitKey("lock:b"));
   EXPECT_THAT(lock->Release(), IsOk());
-  EXPECT_TRUE(Nowhere());
+  EXPECT_TRUE(nodes_.AwaitNoKey("lock:a"));
   EXPECT_THAT(bob_.Acquire({"a", "b"}), IsOk());
 }
 
@@ -104,7 +98,7 @@ TEST_F(HeldTrap, LockOnTwoNamesIsReleased) {
 TEST_F(HeldTrap, ExtensionCreatesNoKey) {
   auto lock = alice_.Acquire("a");
   ASSERT_THAT(lock, IsOk());
-  ASSERT_TRUE(Everywhere());
+  ASSERT_TRUE(nodes_.AwaitKey("lock:a"));
   ASSERT_THAT(alice_.Inspect("a"), IsOk());  // By then the client has read the third grant, too.
   nodes_[0].Command({"DEL", "lock:a"});
   EXPECT_THAT(lock->Extend(20s), IsOk());
@@ -134,7 +128,7 @@ TEST_F(HeldTrap, CancelledHolderCanRelease) {
   ASSERT_THAT(lock, IsOk());
   stop.request_stop();
   EXPECT_THAT(lock->Release(), IsOk());
-  EXPECT_TRUE(Nowhere());
+  EXPECT_TRUE(nodes_.AwaitNoKey("lock:a"));
 }
 
 struct Log final : Observer {
@@ -151,7 +145,6 @@ struct Log final : Observer {
 TEST_F(HeldTrap, RenewalDoesNotEndSilently) {
   const auto log = std::make_shared<Log>();
   const BlockingClient client = NewClient({.nodes = nodes_.urls(), .observer = log});
-  AwaitNodes(client, 3);
   auto lock = client.Acquire("a", {.ttl = 2s, .auto_extend = true});
   ASSERT_THAT(lock, IsOk());
   for (const int node : {0, 1}) nodes_[node].Kill();

@@ -9,9 +9,7 @@ namespace {
 constexpr std::chrono::milliseconds kSoon = 5s;
 
 BlockingClient Patient(const Nodes& nodes) {
-  const BlockingClient client = NewClient({.nodes = nodes.urls(), .command_timeout = 20s});
-  AwaitNodes(client, static_cast<int>(nodes.size()));
-  return client;
+  return NewClient({.nodes = nodes.urls(), .command_timeout = 20s});
 }
 
 // Three nodes in this process, which do what a test wants.
@@ -24,9 +22,7 @@ class Peers {
   BlockingClient Connected() const {
     ClientOptions options{.command_timeout = 20s};
     for (const auto& peer : peers_) options.nodes.push_back(peer->url());
-    const BlockingClient client = NewClient(options);
-    AwaitNodes(client, 3);
-    return client;
+    return NewClient(options);
   }
 
   const FakePeer& operator[](int i) const { return *peers_[i]; }
@@ -88,14 +84,14 @@ TEST(AcquireTrap, DeadNodesAreVotesAndNoKeyStays) {
   EXPECT_THAT(client.Acquire("a"), IsOk());
   nodes[1].Kill();
   EXPECT_THAT(client.Acquire("a", {.ttl = 30s}), FailsAs(IsNoQuorum));
-  EXPECT_TRUE(Eventually([&] { return nodes.CountWith("lock:a") == 0; }));
+  EXPECT_TRUE(nodes.AwaitNoKey("lock:a"));
 }
 
 // Filtering for live nodes turned a quorum of two of three into two of two, or one of one.
 TEST(AcquireTrap, QuorumIsCountedOfAllNodesWhicheverAreUp) {
   Nodes nodes(3);
   for (const int node : {0, 1}) nodes[node].Kill();
-  const auto lock = NewClient({.nodes = nodes.urls()}).Acquire("a");
+  const auto lock = NewClient({.nodes = nodes.urls()}, kNoWait).Acquire("a");
   EXPECT_THAT(lock, StatusIs(absl::StatusCode::kUnavailable, HasSubstr("2 votes are needed")));
 }
 
@@ -158,7 +154,6 @@ TEST(AcquireTrap, ServerThatMayEvictLocksIsWarnedOf) {
   RedisServer node;
   node.Command({"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"});
   const BlockingClient client = NewClient({.nodes = {node.url()}});
-  AwaitNodes(client, 1);
   EXPECT_THAT(client.Nodes()->at(0).warning, HasSubstr("allkeys-lru"));
 }
 

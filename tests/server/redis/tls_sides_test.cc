@@ -31,7 +31,7 @@ class TlsSidesTest : public ::testing::Test {
 
   std::string Acquire(const std::string& url) const {
     const auto lock =
-        NewClient({.nodes = {url}, .tls = trust_, .command_timeout = 300ms}).Acquire("a");
+        NewClient({.nodes = {url}, .tls = trust_, .command_timeout = 300ms}, kNoWait).Acquire("a");
     EXPECT_TRUE(IsNoQuorum(lock.status())) << lock.status();
     return std::string(lock.status().message());
   }

@@ -291,7 +291,7 @@ void UseAllKinds(const BlockingClient& client) {
 
 TEST(SharingElsewhereTest, OnACluster) {
   const RedisCluster cluster(3, 0);
-  UseAllKinds(NewLockClient(LockOptions(cluster)));
+  UseAllKinds(NewClient(LockOptions(cluster)));
 }
 
 TEST(SharingElsewhereTest, OnAServiceThatWantsOneSlotAndWithoutFencing) {

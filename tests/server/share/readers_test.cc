@@ -112,7 +112,6 @@ TEST_F(ReadersTest, ACrowdOfOneClientEntersWithFewCallsEach) {
   // On a busy host, the readers' calls can delay the writer's release for seconds.
   const ClientOptions patient = {.nodes = nodes_.urls(), .command_timeout = kPatience};
   alice_ = NewClient(patient);
-  AwaitNodes(alice_, 3);
   BlockingLock writer = Take(kToWrite);
   asio::io_context io;
   const auto client = Client::Create(io.get_executor(), patient);

@@ -17,7 +17,7 @@ class ClientOfGroupsTest : public ::testing::Test {
   }
 
   RedisCluster cluster_{3, 0};
-  BlockingClient client_ = NewLockClient(Options("alice"), kGroups* kSeats);
+  BlockingClient client_ = NewClient(Options("alice"));
 };
 
 TEST_F(ClientOfGroupsTest, StatisticsAreOfAllGroups) {
@@ -37,7 +37,7 @@ TEST_F(ClientOfGroupsTest, StatisticsAreOfAllGroups) {
 TEST_F(ClientOfGroupsTest, AnotherConfigurationIsInstalledInAll) {
   ClientOptions options = Options("bob");
   options.max_ttl = 20s;
-  const BlockingClient other = NewClient(options);
+  const BlockingClient other = NewClient(options, kNoWait);
   EXPECT_THAT(other.Acquire("a"), FailsAs(IsMisconfigured));
   const auto nodes = other.Reconfigure();
   ASSERT_THAT(nodes, IsOk());

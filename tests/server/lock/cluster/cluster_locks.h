@@ -17,13 +17,6 @@ inline ClientOptions LockOptions(const RedisCluster& cluster, const std::string&
           .new_installation = true};
 }
 
-// Returns a client once `votes` seats vote.
-inline BlockingClient NewLockClient(const ClientOptions& options, int votes = 3) {
-  BlockingClient client = NewClient(options);
-  AwaitNodes(client, votes);
-  return client;
-}
-
 // All keys of a server.
 inline std::vector<std::string> KeysOf(RedisServer& server) {
   std::vector<std::string> keys;

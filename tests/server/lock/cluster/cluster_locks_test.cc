@@ -24,8 +24,8 @@ class ClusterLocksTest : public ::testing::Test {
   }
 
   RedisCluster cluster_{3, 0};
-  BlockingClient client_ = NewLockClient(LockOptions(cluster_, "alice"));
-  BlockingClient other_ = NewLockClient(LockOptions(cluster_, "bob"));
+  BlockingClient client_ = NewClient(LockOptions(cluster_, "alice"));
+  BlockingClient other_ = NewClient(LockOptions(cluster_, "bob"));
 };
 
 TEST_F(ClusterLocksTest, OneHoldsExtendsAndReleasesIt) {
@@ -179,7 +179,7 @@ TEST_F(ClusterLocksTest, ADetachedLockIsReleasedByItsToken) {
 
 TEST(SharedMasterTest, TwoSeatsOfOneMasterAreWarnedOfAndLocksWork) {
   RedisCluster cluster(2, 0);
-  const BlockingClient client = NewLockClient(LockOptions(cluster));
+  const BlockingClient client = NewClient(LockOptions(cluster));
   const auto nodes = client.Nodes();
   ASSERT_THAT(nodes, IsOk());
   const std::vector<int> masters = SeatMasters(cluster);
@@ -199,9 +199,9 @@ TEST_P(LostMasterTest, NewClientsNeedNoParticularSeat) {
   RedisCluster cluster(3, 0, {.require_full_coverage = false});
   ClientOptions options = LockOptions(cluster);
   options.seats = GetParam();
-  NewLockClient(options, options.seats);
+  NewClient(options);
   cluster.Kill(cluster.MasterOf("{fjl}"));
-  const BlockingClient client = NewClient(options);
+  const BlockingClient client = NewClient(options, kNoWait);
   EXPECT_THAT(client.Acquire("a", {.wait = kPatience}), IsOk());
 }
 INSTANTIATE_TEST_SUITE_P(Seats, LostMasterTest, ::testing::Values(3, 5));

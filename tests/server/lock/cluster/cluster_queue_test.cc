@@ -35,8 +35,8 @@ class ClusterQueueTest : public ::testing::Test {
   }
 
   RedisCluster cluster_{3, 1};
-  BlockingClient client_ = NewLockClient(Options(cluster_, "alice"));
-  BlockingClient other_ = NewLockClient(Options(cluster_, "bob"));
+  BlockingClient client_ = NewClient(Options(cluster_, "alice"));
+  BlockingClient other_ = NewClient(Options(cluster_, "bob"));
 };
 
 TEST_F(ClusterQueueTest, WhoeverWaitsIsToldWhenTheLockIsFree) {
@@ -103,7 +103,7 @@ TEST_F(ClusterQueueTest, TheDocumentedRightsAreEnough) {
   }
   ClientOptions options = Options(cluster_, "carol");
   for (std::string& url : options.clusters.front()) url.insert(url.find("//") + 2, "holdfast:pw@");
-  const BlockingClient limited = NewLockClient(options);
+  const BlockingClient limited = NewClient(options);
   auto lock = client_.Acquire("a", kPatient);
   ASSERT_THAT(lock, IsOk());
   std::future<absl::Status> next = WaitBy(limited);

@@ -12,7 +12,7 @@ class LostGrantTest : public ::testing::Test {
   BlockingClient Client(const std::string& owner, std::chrono::milliseconds max_ttl) {
     ClientOptions options = LockOptions(cluster_, owner);
     options.max_ttl = max_ttl;
-    return NewClient(options);
+    return NewClient(options, kNoWait);
   }
   static AcquireOptions Contend(std::chrono::milliseconds ttl) {
     return {.ttl = ttl, .wait = 60s, .retry_delay = 10ms, .retry_jitter = 10ms};

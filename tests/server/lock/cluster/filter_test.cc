@@ -6,6 +6,13 @@
 namespace holdfast::testing::cluster_locks_filter_test {
 namespace {
 
+// Returns a client once `votes` seats vote. A seat that its filter excludes never does.
+BlockingClient NewClientWithVotes(const ClientOptions& options, int votes) {
+  BlockingClient client = NewClient(options, kNoWait);
+  AwaitNodes(client, votes);
+  return client;
+}
+
 constexpr AcquireOptions kContend{.ttl = 10s, .wait = 60s, .retry_delay = 5ms, .retry_jitter = 5ms};
 
 NodeFilter Without(const std::string& address) {
@@ -27,7 +34,7 @@ class ClusterFilterTest : public ::testing::Test {
     return options;
   }
   BlockingClient Filtered(const std::string& owner, std::size_t left_out) {
-    return NewLockClient(Options(owner, Without(AddressOf(left_out))), 2);
+    return NewClientWithVotes(Options(owner, Without(AddressOf(left_out))), 2);
   }
 
   RedisCluster cluster_{3, 0};
@@ -82,8 +89,8 @@ TEST_F(ClusterFilterTest, TheQuorumStaysThatOfAllSeats) {
 
 TEST_F(ClusterFilterTest, AFilterThatLeavesOneSeatIsAnErrorThatNamesTheOthers) {
   const std::string only = AddressOf(1);
-  const BlockingClient client =
-      NewClient(Options("alice", [only](const NodeInfo& node) { return node.address == only; }));
+  const BlockingClient client = NewClient(
+      Options("alice", [only](const NodeInfo& node) { return node.address == only; }), kNoWait);
   const auto refused = client.Acquire("a");
   ASSERT_THAT(refused, FailsAs(IsMisconfigured));
   EXPECT_THAT(std::string(refused.status().message()),
@@ -97,7 +104,7 @@ TEST_F(ClusterFilterTest, AFilterThatLeavesOneSeatIsAnErrorThatNamesTheOthers) {
 TEST_F(ClusterFilterTest, ZonesAreShownToTheFilter) {
   ClientOptions options = Options("alice", InZone("near"));
   options.zones = {{AddressOf(0), "far"}, {AddressOf(1), "near"}, {AddressOf(2), "near"}};
-  const BlockingClient client = NewLockClient(options, 2);
+  const BlockingClient client = NewClientWithVotes(options, 2);
   const auto nodes = client.Nodes();
   ASSERT_THAT(nodes, IsOk());
   EXPECT_TRUE(!(*nodes)[0].ready && (*nodes)[1].ready && (*nodes)[2].ready);
@@ -113,7 +120,7 @@ TEST_F(ClusterFilterTest, AFilterIsShownTheMastersAsTheirClusterKnowsThem) {
     shown[node.address] = node;
     return true;
   });
-  { const BlockingClient client = NewLockClient(options); }
+  { const BlockingClient client = NewClient(options); }
   const std::lock_guard guard(mutex);
   EXPECT_THAT(shown, SizeIs(3));
   for (int i = 0; i < 3; ++i) {
@@ -140,7 +147,7 @@ ClientOptions OptionsForFailovers(RedisCluster& cluster, int seats) {
 
 TEST(ClusterFilterFailoverTest, FiveSeatsWithOneExcludedServerSurviveEachFailover) {
   RedisCluster cluster(5, 1);
-  const BlockingClient client = NewLockClient(OptionsForFailovers(cluster, 5), 4);
+  const BlockingClient client = NewClientWithVotes(OptionsForFailovers(cluster, 5), 4);
   const auto report = Atomize(client, {.channel = "report", .ttl = 2s, .wait = kPatience}, [] {});
   for (const int master : {4, 3, 2, 1, 0}) {
     const int replica = cluster.ReplicaOf(master);
@@ -179,7 +186,7 @@ class ClusterFilterRecoveryTest : public ::testing::Test {
 
   static constexpr AcquireOptions kWaiting = {.ttl = 2s, .wait = kPatience};
   RedisCluster cluster_{3, 1};
-  const BlockingClient client_ = NewLockClient(OptionsForFailovers(cluster_, 3), 2);
+  const BlockingClient client_ = NewClientWithVotes(OptionsForFailovers(cluster_, 3), 2);
 };
 
 TEST_F(ClusterFilterRecoveryTest, FollowsAFailoverOfEachMaster) {
@@ -225,14 +232,15 @@ TEST_F(ClusterFilterRecoveryTest, ANewClientRecoversAtItsFirstCall) {
   }));
   client_.Close();
   cluster_[0].Command({"ACL", "SETUSER", "default", "+@all"});
-  EXPECT_THAT(NewClient(OptionsForFailovers(cluster_, 3)).Acquire("a", {.ttl = 2s}), IsOk());
+  EXPECT_THAT(NewClient(OptionsForFailovers(cluster_, 3), kNoWait).Acquire("a", {.ttl = 2s}),
+              IsOk());
 }
 
 TEST_F(ClusterFilterTest, AChangedAnswerTakesEffect) {
   std::atomic<bool> excludes = true;
   const std::string address = AddressOf(0);
   const auto filter = [&](const NodeInfo& node) { return !excludes || node.address != address; };
-  const BlockingClient client = NewLockClient(Options("alice", filter), 2);
+  const BlockingClient client = NewClientWithVotes(Options("alice", filter), 2);
   excludes = false;
   EXPECT_TRUE(Eventually([&] { return client.Nodes().value().at(0).ready; }));
   const auto subscriptions = [&] { return cluster_[0].Command({"PUBSUB", "SHARDCHANNELS"}); };
@@ -253,7 +261,7 @@ TEST(ClusterFilterLoginTest, TheExcludedServerGetsTheProvidersPassword) {
   options.clusters = {{"redis://" + cluster[1].address()}};
   options.node_filter = Without(cluster[0].address());
   options.credentials = [](const Endpoint&) { return Credentials{.password = "right"}; };
-  const BlockingClient client = NewLockClient(options, 2);
+  const BlockingClient client = NewClientWithVotes(options, 2);
   EXPECT_TRUE(Eventually([&] { return !KeysOf(cluster[0]).empty(); })) << "it sets up the guard";
 }
 
@@ -267,7 +275,7 @@ class ServerFilterTest : public ::testing::Test {
 };
 
 TEST_F(ServerFilterTest, OfIndependentServersItDecidesWhoIsAMember) {
-  const BlockingClient client = NewLockClient(Options(Without(nodes_[2].address())), 2);
+  const BlockingClient client = NewClientWithVotes(Options(Without(nodes_[2].address())), 2);
   const auto lock = client.Acquire("a");
   ASSERT_THAT(lock, IsOk());
   const auto seen = client.Inspect("a");
@@ -275,14 +283,14 @@ TEST_F(ServerFilterTest, OfIndependentServersItDecidesWhoIsAMember) {
   EXPECT_THAT(seen->nodes, SizeIs(2));
   EXPECT_EQ(seen->quorum, 2);
   EXPECT_EQ(nodes_.CountWith("lock:a"), 2);
-  EXPECT_THAT(NewClient(Options({})).Acquire("a"), FailsAs(IsMisconfigured))
+  EXPECT_THAT(NewClient(Options({}), kNoWait).Acquire("a"), FailsAs(IsMisconfigured))
       << "who has another filter is another kind of client";
 }
 
 TEST_F(ServerFilterTest, ItIsShownZonesToo) {
   ClientOptions options = Options(InZone("near"));
   options.zones = {{nodes_[1].address(), "near"}};
-  const BlockingClient client = NewLockClient(options, 1);
+  const BlockingClient client = NewClientWithVotes(options, 1);
   const auto nodes = client.Nodes();
   ASSERT_THAT(nodes, IsOk());
   ASSERT_THAT(*nodes, SizeIs(1));

@@ -26,8 +26,8 @@ class ClusterGroupsTest : public ::testing::Test {
   }
 
   RedisCluster cluster_{6, 0};
-  BlockingClient client_ = NewLockClient(Options("alice"), 12);
-  BlockingClient other_ = NewLockClient(Options("bob"), 12);
+  BlockingClient client_ = NewClient(Options("alice"));
+  BlockingClient other_ = NewClient(Options("bob"));
 };
 
 TEST_F(ClusterGroupsTest, LocksAreSpreadOverAllMastersAndExclude) {

@@ -40,8 +40,8 @@ class ClusterMovesTest : public ::testing::Test {
 
   const std::chrono::milliseconds max_ttl_;
   RedisCluster cluster_{3, 1};
-  BlockingClient client_ = NewLockClient(ShortOptions(cluster_, "alice", max_ttl_));
-  BlockingClient other_ = NewLockClient(ShortOptions(cluster_, "bob", max_ttl_));
+  BlockingClient client_ = NewClient(ShortOptions(cluster_, "alice", max_ttl_));
+  BlockingClient other_ = NewClient(ShortOptions(cluster_, "bob", max_ttl_));
 };
 
 // The lock has to outlast the time in which a busy machine moves a seat.

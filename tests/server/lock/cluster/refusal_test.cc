@@ -21,8 +21,8 @@ class DisagreementTest : public ::testing::Test {
  protected:
   // The first client's configuration wins.
   void Refuses(const ClientOptions& first, const ClientOptions& second, const std::string& words) {
-    const BlockingClient right = NewLockClient(first, first.seats * first.groups);
-    const BlockingClient wrong = NewClient(second);
+    const BlockingClient right = NewClient(first);
+    const BlockingClient wrong = NewClient(second, kNoWait);
     const auto refused = wrong.Acquire("a");
     ASSERT_THAT(refused, FailsAs(IsMisconfigured));
     EXPECT_THAT(ErrorOf(refused), HasSubstr(words));
@@ -52,14 +52,14 @@ TEST_F(DisagreementTest, AClientOfOneGroupIsRefusedWhereThereAreFour) {
 
 TEST(WrongServerTest, AClustersNodeIsNoIndependentServer) {
   RedisCluster cluster(3, 0);
-  const auto refused = NewClient({.nodes = {cluster[0].url()}}).Acquire("a");
+  const auto refused = NewClient({.nodes = {cluster[0].url()}}, kNoWait).Acquire("a");
   ASSERT_THAT(refused, FailsAs(IsMisconfigured));
   EXPECT_THAT(ErrorOf(refused), HasSubstr("cluster"));
 }
 
 TEST(WrongServerTest, AnIndependentServerIsNoCluster) {
   RedisServer server;
-  const auto refused = NewClient({.clusters = {{server.url()}}}).Acquire("a");
+  const auto refused = NewClient({.clusters = {{server.url()}}}, kNoWait).Acquire("a");
   EXPECT_FALSE(refused.ok());
   EXPECT_THAT(ErrorOf(refused), HasSubstr("cluster"));
 }

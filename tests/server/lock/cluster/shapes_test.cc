@@ -44,9 +44,7 @@ class ClusterShapeTest : public ::testing::TestWithParam<Shape> {
     ClientOptions options = LockOptions(cluster_, owner);
     options.max_ttl = times_.max_ttl;
     options.command_timeout = ClientOptions().command_timeout;
-    BlockingClient client = NewImpatientClient(options);
-    AwaitNodes(client, 3);
-    return client;
+    return NewImpatientClient(options);
   }
 
   // CLUSTER SLOTS lists a replica only after it has received a write.

@@ -20,8 +20,8 @@ TEST(ClusterVotersTest, ThreeClustersAreThreeVotes) {
   RedisCluster one(1, 0);
   RedisCluster two(1, 0);
   RedisCluster three(1, 0);
-  const BlockingClient client = NewLockClient(OptionsOf({&one, &two, &three}, "alice"));
-  const BlockingClient other = NewLockClient(OptionsOf({&one, &two, &three}, "bob"));
+  const BlockingClient client = NewClient(OptionsOf({&one, &two, &three}, "alice"));
+  const BlockingClient other = NewClient(OptionsOf({&one, &two, &three}, "bob"));
   auto lock = client.Acquire("a");
   ASSERT_THAT(lock, IsOk());
   for (RedisCluster* cluster : {&one, &two, &three}) {
@@ -40,9 +40,9 @@ TEST(ClusterVotersTest, AServerAndTwoClustersAreThreeVotes) {
   RedisCluster two(1, 0);
   ClientOptions options = OptionsOf({&one, &two}, "alice");
   options.nodes = {server.url()};
-  const BlockingClient client = NewLockClient(options);
+  const BlockingClient client = NewClient(options);
   options.owner = "bob";
-  const BlockingClient other = NewLockClient(options);
+  const BlockingClient other = NewClient(options);
   const auto nodes = client.Nodes();
   ASSERT_THAT(nodes, IsOk());
   ASSERT_THAT(*nodes, SizeIs(3));

@@ -63,9 +63,7 @@ class EvictionTest : public ::testing::Test {
         permissions);
     for (std::string word; list >> word;) words.push_back(word);
     EXPECT_EQ(server().Command(words), "OK");
-    BlockingClient client = NewClient({.nodes = {server().url("app:pw@")}, .read_only = read_only});
-    AwaitNodes(client, 1);
-    return client;
+    return NewClient({.nodes = {server().url("app:pw@")}, .read_only = read_only});
   }
 
   Nodes nodes_;

@@ -47,7 +47,7 @@ TEST_F(FullServerTest, AClientIsAdmittedAfterTheFirstReplica) {
 TEST_F(FullServerTest, AQuarantineBeginsAndEnds) {
   RedisServer other(Durability::kNone);
   other.Command({"CONFIG", "SET", "maxmemory", "1"});
-  const BlockingClient client = NewClient({.nodes = {other.url()}, .max_ttl = 1s});
+  const BlockingClient client = NewClient({.nodes = {other.url()}, .max_ttl = 1s}, kNoWait);
   EXPECT_TRUE(Eventually([&] { return client.Nodes().value().at(0).ready; }));
 }
 

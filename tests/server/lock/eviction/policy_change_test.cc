@@ -43,7 +43,7 @@ TEST_F(NoEvictionTest, ListingTheJobsProtectsThemAfterAChangeOfPolicy) {
   ASSERT_THAT(NewClient({.nodes = nodes_.urls(), .read_only = true}).ListJobs(), IsOk());
   Evict(server());
   server().Command({"CONFIG", "SET", "maxmemory-policy", "noeviction"});
-  const BlockingClient misconfigured = NewClient({.nodes = nodes_.urls(), .max_ttl = 77s});
+  const BlockingClient misconfigured = NewClient({.nodes = nodes_.urls(), .max_ttl = 77s}, kNoWait);
   EXPECT_THAT(misconfigured.ListJobs().value().jobs, SizeIs(1));
   EXPECT_EQ(NewClient(nodes_).InspectJob("job").value().job.paused_by, "alice");
 }

@@ -217,8 +217,8 @@ TEST_F(AllKeysTest, AnEvictedGuardStartsAQuarantine) {
 
 TEST(ClusterEvictionTest, ShadowsMoveWithTheirSlot) {
   RedisCluster cluster(3, 0, {.more = {"--maxmemory-policy", "volatile-lru"}});
-  const BlockingClient alice = NewLockClient(LockOptions(cluster, "alice"));
-  const BlockingClient bob = NewLockClient(LockOptions(cluster, "bob"));
+  const BlockingClient alice = NewClient(LockOptions(cluster, "alice"));
+  const BlockingClient bob = NewClient(LockOptions(cluster, "bob"));
   BlockingLock lock = alice.Acquire("a", kOneOfTwo).value();
   // An extension repairs the permit on a seat that loaded the script too late for the acquisition.
   ASSERT_TRUE(Eventually([&] { return lock.Extend(30s).ok() && SeatsWith(cluster, "a") == 3; }));

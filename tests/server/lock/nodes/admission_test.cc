@@ -15,7 +15,7 @@ ClientOptions OptionsFor(const Nodes& nodes, const std::string& owner, milliseco
 void Install(const Nodes& nodes, milliseconds max_ttl) {
   ClientOptions options = OptionsFor(nodes, "installer", max_ttl);
   options.new_installation = true;
-  AwaitNodes(NewClient(options), static_cast<int>(nodes.size()));
+  NewClient(options);
 }
 
 NodeStatus StatusOf(const BlockingClient& client, int node) {
@@ -42,7 +42,6 @@ absl::StatusOr<BlockingLock> AcquireOnTwo(const BlockingClient& alice, Nodes& no
 std::chrono::steady_clock::time_point HoldAndVanish(const ClientOptions& options, Nodes& nodes,
                                                     milliseconds ttl, std::uint64_t& fence) {
   const BlockingClient alice = NewClient(options);
-  AwaitNodes(alice, 3);
   auto lock = AcquireOnTwo(alice, nodes, ttl);
   if (!lock.ok()) return {};
   fence = lock->fence();
@@ -78,7 +77,7 @@ TEST_P(EmptyRestartTest, InsideATtlLetsNoSecondHolderIn) {
   nodes[0].Kill();
   nodes[0].RestartEmpty();  // With node 2 it would be a quorum that knows nothing of alice.
   options.owner = "bob";
-  const BlockingClient bob = NewClient(options);
+  const BlockingClient bob = NewClient(options, kNoWait);
   const auto second = bob.Acquire("a", kTryForLong);
   const bool two_holders = std::chrono::steady_clock::now() < valid_until;
   EXPECT_EQ(two_holders, !GetParam().on);
@@ -90,13 +89,12 @@ TEST(Quarantine, IsWhatTheErrorNames) {
   Nodes nodes(3, Durability::kNone);
   Install(nodes, 60s);
   const BlockingClient alice = NewClient(OptionsFor(nodes, "alice", 60s));
-  AwaitNodes(alice, 3);
   auto lock = AcquireOnTwo(alice, nodes, 60s);
   ASSERT_THAT(lock, IsOk());
   nodes[0].Kill();
   nodes[0].RestartEmpty();
 
-  const BlockingClient bob = NewClient(OptionsFor(nodes, "bob", 60s));
+  const BlockingClient bob = NewClient(OptionsFor(nodes, "bob", 60s), kNoWait);
   ASSERT_TRUE(Eventually([&] { return Quarantined(bob, 0); }));
   const auto second = bob.Acquire("a");
   EXPECT_THAT(second,
@@ -116,10 +114,9 @@ TEST(Quarantine, LeavesTheHolderItsLock) {
   Nodes nodes(3, Durability::kNone);
   Install(nodes, 60s);
   const BlockingClient client = NewClient(OptionsFor(nodes, "alice", 60s));
-  AwaitNodes(client, 3);
   auto lock = client.Acquire("a", {.ttl = 60s});
   ASSERT_THAT(lock, IsOk());
-  ASSERT_TRUE(Eventually([&] { return nodes.CountWith("lock:a") == 3; }));
+  ASSERT_TRUE(nodes.AwaitKey("lock:a"));
   nodes[0].Kill();
   nodes[0].RestartEmpty();
   ASSERT_TRUE(Eventually([&] { return Quarantined(client, 0); }));
@@ -137,7 +134,6 @@ TEST(Quarantine, EndsAfterMaxTtlWithCountersAboveTheFloor) {
   const std::string in_an_hour = std::to_string((time(nullptr) + 3600) * 1'000'000);
   for (const int node : {0, 1}) nodes[node].Command({"SET", "holdfast:fence:lock:a", in_an_hour});
   const BlockingClient alice = NewClient(OptionsFor(nodes, "alice", kMaxTtl));
-  AwaitNodes(alice, 3);
   auto lock = AcquireOnTwo(alice, nodes, kMaxTtl);
   ASSERT_THAT(lock, IsOk());
   const std::uint64_t token = lock->fence();
@@ -149,7 +145,7 @@ TEST(Quarantine, EndsAfterMaxTtlWithCountersAboveTheFloor) {
   ASSERT_TRUE(Eventually([&] { return Quarantined(alice, 0); }));
   ASSERT_TRUE(Eventually([&] { return StatusOf(alice, 0).ready; }));
   nodes[1].Kill();
-  const auto next = NewClient(OptionsFor(nodes, "bob", kMaxTtl)).Acquire("a", kTryForLong);
+  const auto next = NewClient(OptionsFor(nodes, "bob", kMaxTtl), kNoWait).Acquire("a", kTryForLong);
   ASSERT_THAT(next, IsOk());
   EXPECT_THAT(next->fence(), Gt(token));
 }
@@ -157,7 +153,6 @@ TEST(Quarantine, EndsAfterMaxTtlWithCountersAboveTheFloor) {
 TEST(DurableNode, VotesAtOnceAfterARestart) {
   Nodes nodes(3);
   const BlockingClient client = NewClient({.nodes = nodes.urls(), .max_ttl = 24h});
-  AwaitNodes(client, 3);
   auto lock = client.Acquire("a", {.ttl = 1h});
   ASSERT_THAT(lock, IsOk());
   for (const auto& node : nodes) {
@@ -173,11 +168,11 @@ TEST(DurableNode, VotesAtOnceAfterARestart) {
 TEST(DurableNode, IsQuarantinedByThoseWhoDoNotTrustIt) {
   Nodes nodes(3);
   ClientOptions options = OptionsFor(nodes, "alice", 1h);
-  AwaitNodes(NewClient(options), 3);
+  NewClient(options);
   options.trust_persistence = false;
   nodes[0].Kill();
   nodes[0].Restart();
-  const BlockingClient wary = NewClient(options);
+  const BlockingClient wary = NewClient(options, kNoWait);
   EXPECT_TRUE(Eventually([&] { return Quarantined(wary, 0); }));
 }
 
@@ -190,7 +185,6 @@ TEST_P(FlushTest, OfARunningNodeIsNoticedByTheNextAcquisition) {
   Nodes nodes(3, GetParam());
   Install(nodes, 60s);
   const BlockingClient client = NewClient(OptionsFor(nodes, "alice", 60s));
-  AwaitNodes(client, 3);
   nodes[0].Command({"FLUSHALL"});
   EXPECT_TRUE(StatusOf(client, 0).ready) << "nobody has asked it since";
   EXPECT_THAT(client.Acquire("a"), IsOk());
@@ -203,7 +197,7 @@ TEST_P(FlushTest, IsSeenByAClientThatComesLater) {
   Nodes nodes(3, GetParam());
   Install(nodes, 60s);
   nodes[0].Command({"FLUSHALL"});
-  const BlockingClient client = NewClient(OptionsFor(nodes, "alice", 60s));
+  const BlockingClient client = NewClient(OptionsFor(nodes, "alice", 60s), kNoWait);
   EXPECT_TRUE(Eventually([&] { return Quarantined(client, 0); }));
 }
 

@@ -10,7 +10,8 @@ constexpr char kGuard[] = "holdfast:guard";
 
 // Nothing is declared new, and a wait would outlast the test.
 BlockingClient ClientOf(const std::string& url, std::chrono::milliseconds max_ttl = 1h) {
-  return NewClient({.nodes = {url}, .max_ttl = max_ttl, .connect_timeout = kPatientTimeout});
+  return NewClient({.nodes = {url}, .max_ttl = max_ttl, .connect_timeout = kPatientTimeout},
+                   kNoWait);
 }
 
 Firing::Time Now() {
@@ -139,7 +140,7 @@ TEST_F(DisposableServerTest, AWaitingOrdinaryClientFollows) {
 
 TEST_F(DisposableServerTest, AReadOnlyClientNeedsNoWaitAndWritesNothing) {
   server_.Command({"FLUSHALL"});
-  const BlockingClient reader = NewClient({.nodes = {url()}, .read_only = true});
+  const BlockingClient reader = NewClient({.nodes = {url()}, .read_only = true}, kNoWait);
   EXPECT_EQ(reader.Inspect("a").value().verdict.state, LockVerdict::State::kFree);
   EXPECT_EQ(server_.Command({"DBSIZE"}), "0");
 }
@@ -208,7 +209,7 @@ TEST_F(DisposableServerTest, ARejectedClientEndsNoQuarantine) {
                                   {.nodes = {url()}, .max_ttl = 1min, .read_only = true},
                                   {.nodes = {url()}, .max_ttl = 1h, .membership = "other"}};
   for (const ClientOptions& options : others) {
-    const BlockingClient rejected = NewClient(options);
+    const BlockingClient rejected = NewClient(options, kNoWait);
     EXPECT_TRUE(Eventually([&] { return rejected.Nodes()->at(0).vote == Vote::kRefused; }));
     EXPECT_EQ(server_.Command({"HGET", kGuard, "pass"}), "");
   }
@@ -216,8 +217,8 @@ TEST_F(DisposableServerTest, ARejectedClientEndsNoQuarantine) {
 
 TEST(DisposableOneOfThreeTest, ARejectedClientEndsNoQuarantine) {
   Nodes nodes(3, Durability::kNone);
-  const BlockingClient production = NewClient({.nodes = nodes.urls(), .max_ttl = 1h});
-  ASSERT_TRUE(Eventually([&] { return nodes.CountWith(kGuard) == 3; }));
+  const BlockingClient production = NewClient({.nodes = nodes.urls(), .max_ttl = 1h}, kNoWait);
+  ASSERT_TRUE(nodes.AwaitKey(kGuard));
   const BlockingClient rejected = ClientOf(nodes[0].url() + kParameter);
   EXPECT_THAT(rejected.Acquire("a", {.wait = kPatience}), FailsAs(IsMisconfigured));
   EXPECT_EQ(nodes[0].Command({"HGET", kGuard, "pass"}), "");

@@ -13,11 +13,12 @@ class LoginTest : public ::testing::Test {
     for (int i = 0; i < count; ++i) nodes_[i].Command({"CONFIG", "SET", "requirepass", "s3cr3t"});
   }
 
-  BlockingClient ClientAs(const std::string& userinfo, const std::string& path = "") {
+  BlockingClient ClientAs(const std::string& userinfo, ClientStart start = kAwaitAllServers,
+                          const std::string& path = "") {
     // The servers are marked as new in their database 0 only.
     ClientOptions options{.new_installation = !path.empty()};
     for (const auto& node : nodes_) options.nodes.push_back(node->url(userinfo, path));
-    return NewClient(options);
+    return NewClient(options, start);
   }
 
   static std::string AllTexts(const absl::Status& status) {
@@ -47,12 +48,12 @@ TEST_F(LoginTest, PercentEncodedPasswordIsDecoded) {
 
 TEST_F(LoginTest, MissingPasswordIsDenied) {
   RequirePassword(3);
-  EXPECT_THAT(ClientAs("").Acquire("a"), StatusIs(kDenied));
+  EXPECT_THAT(ClientAs("", kNoWait).Acquire("a"), StatusIs(kDenied));
 }
 
 TEST_F(LoginTest, WrongPasswordIsDeniedAndNotShown) {
   RequirePassword(3);
-  const BlockingClient client = ClientAs("default:wr0ngw0rd@");
+  const BlockingClient client = ClientAs("default:wr0ngw0rd@", kNoWait);
   const auto lock = client.Acquire("a");
   ASSERT_THAT(lock, StatusIs(kDenied, HasSubstr(nodes_[0].address())));
   EXPECT_THAT(AllTexts(lock.status()), Not(HasSubstr("wr0ngw0rd")));
@@ -74,22 +75,21 @@ TEST_F(LoginTest, WrongPasswordIsDeniedAndNotShown) {
 TEST_F(LoginTest, WrongPasswordThatIsAPlainWordIsDenied) {
   RequirePassword(3);
   for (const std::string word : {"password", "user", "a"}) {
-    EXPECT_THAT(ClientAs("default:" + word + "@").Acquire("a"), StatusIs(kDenied)) << word;
+    EXPECT_THAT(ClientAs("default:" + word + "@", kNoWait).Acquire("a"), StatusIs(kDenied)) << word;
   }
 }
 
 TEST_F(LoginTest, WrongPasswordOnAMinorityIsAVote) {
   RequirePassword(1);
-  EXPECT_THAT(ClientAs("").Acquire("a"), IsOk());
+  EXPECT_THAT(ClientAs("", kNoWait).Acquire("a"), IsOk());
 }
 
 TEST_F(LoginTest, DeniedMinorityDoesNotHideThatTheOthersAreHeld) {
   const BlockingClient client = ClientAs("");
-  AwaitNodes(client, 3);
   auto held = client.Acquire("a");
   ASSERT_THAT(held, IsOk());
   RequirePassword(1);
-  EXPECT_THAT(ClientAs("").Acquire("a"), FailsAs(IsHeldByOther));
+  EXPECT_THAT(ClientAs("", kNoWait).Acquire("a"), FailsAs(IsHeldByOther));
 }
 
 TEST_F(LoginTest, UserWithoutTheRightIsDenied) {
@@ -97,7 +97,6 @@ TEST_F(LoginTest, UserWithoutTheRightIsDenied) {
     node->Command({"ACL", "SETUSER", "bob", "on", ">pw", "~holdfast:*", "~other:*", "+@all"});
   }
   const BlockingClient client = ClientAs("bob:pw@");
-  AwaitNodes(client, 3);
   const auto lock = client.Acquire("a");
   EXPECT_THAT(lock, StatusIs(kDenied)) << AllTexts(lock.status());
 }
@@ -107,14 +106,14 @@ TEST_F(LoginTest, UserWithoutARightThatTheScriptsNeedIsDenied) {
   for (const auto& node : nodes_) {
     node->Command({"ACL", "SETUSER", "bob", "on", ">pw", "~*", "+@all", "-set"});
   }
-  const auto lock = ClientAs("bob:pw@").Acquire("a", {.wait = kPatience});
+  const auto lock = ClientAs("bob:pw@", kNoWait).Acquire("a", {.wait = kPatience});
   EXPECT_THAT(lock, StatusIs(kDenied)) << AllTexts(lock.status());
 }
 
 TEST_F(LoginTest, FullServerIsNotTakenForOneThatRefusesThePassword) {
   RequirePassword(3);
   for (const auto& node : nodes_) node->Command({"CONFIG", "SET", "maxclients", "1"});
-  const auto lock = ClientAs(":s3cr3t@").Acquire("a");
+  const auto lock = ClientAs(":s3cr3t@", kNoWait).Acquire("a");
   EXPECT_THAT(lock, FailsAs(IsNoQuorum));
   EXPECT_THAT(AllTexts(lock.status()), HasSubstr("max number of clients reached"));
 }
@@ -129,7 +128,6 @@ TEST_F(LoginTest, LeastRightsAreEnough) {
     node->Command({"SCRIPT", "FLUSH"});
   }
   const BlockingClient client = ClientAs("bob:pw@");
-  AwaitNodes(client, 3);
   auto lock = client.Acquire("a");
   ASSERT_THAT(lock, IsOk());
   EXPECT_THAT(client.Acquire("a"), FailsAs(IsHeldByOther));
@@ -141,8 +139,7 @@ TEST_F(LoginTest, LeastRightsAreEnough) {
 }
 
 TEST_F(LoginTest, DatabaseOfTheUrlIsUsed) {
-  const BlockingClient client = ClientAs("", "/3");
-  AwaitNodes(client, 3);
+  const BlockingClient client = ClientAs("", kAwaitAllServers, "/3");
   auto lock = client.Acquire("a");
   ASSERT_THAT(lock, IsOk());
   ASSERT_TRUE(Eventually([this] {
@@ -151,11 +148,11 @@ TEST_F(LoginTest, DatabaseOfTheUrlIsUsed) {
   }));
   for (const auto& node : nodes_) node->Command({"SELECT", "0"});
   EXPECT_EQ(nodes_.CountWith("lock:a"), 0);
-  EXPECT_THAT(ClientAs("").Acquire("a"), IsOk());
+  EXPECT_THAT(ClientAs("", kNoWait).Acquire("a"), IsOk());
 }
 
 TEST_F(LoginTest, DatabaseThatDoesNotExistIsNamed) {
-  const auto lock = ClientAs("", "/99").Acquire("a");
+  const auto lock = ClientAs("", kNoWait, "/99").Acquire("a");
   ASSERT_THAT(lock, Not(IsOk()));
   EXPECT_THAT(AllTexts(lock.status()), HasSubstr("DB index is out of range"));
 }

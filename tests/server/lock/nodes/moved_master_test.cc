@@ -98,7 +98,7 @@ TEST_F(MovedMaster, IsFoundWhenTheAddressFollowsLater) {
 
 TEST_F(MovedMaster, IsWaitedForByANewClientAsWell) {
   Promote();
-  const BlockingClient client = NewClient(LockOptions());
+  const BlockingClient client = NewClient(LockOptions(), kNoWait);
   EXPECT_THAT(client.Acquire("a", {.ttl = 1s}), FailsAs(IsMisconfigured)) << "as far as it knows";
   std::thread later([this] { LeadToNewAfterTries(); });
   EXPECT_THAT(client.Acquire("a", kWait), IsOk());

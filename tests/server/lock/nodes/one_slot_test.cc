@@ -42,7 +42,6 @@ TEST_F(OneSlot, ServiceMayStandBesideServers) {
   ClientOptions options = Options("alice");
   for (const std::string& url : others.urls()) options.nodes.push_back(url);
   const BlockingClient client = NewClient(options);
-  AwaitNodes(client, 3);
   others[0].Kill();
   AwaitNodes(client, 2);
   auto lock = client.Acquire("a");
@@ -60,7 +59,7 @@ TEST_F(OneSlot, ServiceThatIsShardedLaterWaitsUntilItsLocksAreOver) {
   ASSERT_THAT(lock, IsOk());
   grows.Shard();
   options.new_installation = false;
-  const auto next = NewClient(options).Acquire("a", {.ttl = 2s, .wait = kPatience});
+  const auto next = NewClient(options, kNoWait).Acquire("a", {.ttl = 2s, .wait = kPatience});
   ASSERT_THAT(next, IsOk());
   EXPECT_EQ(lock->valid_for(), 0s) << "it was over by then";
   EXPECT_THAT(client.Acquire("b", {.ttl = 2s, .wait = kPatience}), IsOk())

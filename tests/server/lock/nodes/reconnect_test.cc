@@ -11,7 +11,6 @@ class ReconnectTest : public ::testing::Test {
 };
 
 TEST_F(ReconnectTest, UsesARestartedNodeAgain) {
-  AwaitNodes(client_, 3);
   nodes_[0].Kill();
   AwaitNodes(client_, 2);
   EXPECT_THAT(client_.Acquire("a"), IsOk());
@@ -28,7 +27,6 @@ TEST_F(ReconnectTest, UsesARestartedNodeAgain) {
 TEST(IdleConnectionTest, FailsNoCall) {
   Nodes node(1);
   const BlockingClient client = NewClient(node);
-  AwaitNodes(client, 1);
   const auto close = [&] { node[0].Command({"CLIENT", "KILL", "TYPE", "normal"}); };
   for (int i = 0; i < 3; ++i) {
     close();
@@ -45,7 +43,6 @@ TEST(IdleConnectionTest, FailsNoCall) {
 }
 
 TEST_F(ReconnectTest, SurvivesTheRestartOfAllNodesDuringAWait) {
-  AwaitNodes(client_, 3);
   for (const auto& node : nodes_) node->Kill();
   EXPECT_THAT(client_.Acquire("a"), FailsAs(IsNoQuorum));
   for (const auto& node : nodes_) node->Restart();
@@ -68,29 +65,23 @@ TEST_F(ReconnectTest, NamesTheNodeThatIsDownAndWhy) {
 TEST_F(ReconnectTest, ReleasesOnANodeThatMissedTheRelease) {
   auto lock = client_.Acquire("a", {.ttl = 30s});
   ASSERT_THAT(lock, IsOk());
-  ASSERT_TRUE(Eventually([this] { return nodes_.CountWith("lock:a") == 3; }));
+  ASSERT_TRUE(nodes_.AwaitKey("lock:a"));
   nodes_[0].Stop();
   ASSERT_THAT(lock->Release(), IsOk());
   nodes_[0].Kill();
   nodes_[0].Restart();
-  EXPECT_THAT(TimeOf([this] {
-                EXPECT_TRUE(Eventually([this] { return nodes_.CountWith("lock:a") == 0; }));
-              }),
-              Lt(20s));
+  EXPECT_TRUE(nodes_.AwaitNoKey("lock:a", 20s));
 }
 
 TEST_F(ReconnectTest, ReleasesOnANodeThatWasDownDuringTheRelease) {
   auto lock = client_.Acquire("a", {.ttl = 30s});
   ASSERT_THAT(lock, IsOk());
-  ASSERT_TRUE(Eventually([this] { return nodes_.CountWith("lock:a") == 3; }));
+  ASSERT_TRUE(nodes_.AwaitKey("lock:a"));
   nodes_[0].Kill();
   AwaitNodes(client_, 2);
   ASSERT_THAT(lock->Release(), IsOk());
   nodes_[0].Restart();
-  EXPECT_THAT(TimeOf([this] {
-                EXPECT_TRUE(Eventually([this] { return nodes_.CountWith("lock:a") == 0; }));
-              }),
-              Lt(20s));
+  EXPECT_TRUE(nodes_.AwaitNoKey("lock:a", 20s));
 }
 
 TEST_F(ReconnectTest, ClosedConnectionsAreOpenedAgain) {
@@ -102,7 +93,6 @@ TEST_F(ReconnectTest, ClosedConnectionsAreOpenedAgain) {
 }
 
 TEST_F(ReconnectTest, ForgottenScriptsAreLoadedAgain) {
-  AwaitNodes(client_, 3);
   const auto forget = [this] {
     for (const auto& node : nodes_) ASSERT_EQ(node->Command({"SCRIPT", "FLUSH"}), "OK");
   };
@@ -121,7 +111,7 @@ TEST_F(ReconnectTest, ForgottenScriptsAreLoadedAgain) {
             2);
   forget();
   EXPECT_THAT(lock->Release(), IsOk());
-  EXPECT_TRUE(Eventually([this] { return nodes_.CountWith("lock:a") == 0; }));
+  EXPECT_TRUE(nodes_.AwaitNoKey("lock:a"));
 }
 
 }  // namespace

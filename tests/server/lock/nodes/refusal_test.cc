@@ -23,11 +23,11 @@ TEST(Replica, DoesNotVote) {
   const RedisServer master;
   const std::string port = std::to_string(master.port());
   nodes[0].Command({"REPLICAOF", "127.0.0.1", port});
-  const BlockingClient client = NewClient({.nodes = nodes.urls()});
+  const BlockingClient client = NewClient({.nodes = nodes.urls()}, kNoWait);
   EXPECT_TRUE(Eventually(client, 0, "replica")) << ReasonOf(client, 0);
   EXPECT_THAT(client.Acquire("a"), IsOk()) << "the others are a quorum";
   nodes[1].Command({"REPLICAOF", "127.0.0.1", port});
-  const auto refused = NewClient({.nodes = nodes.urls()}).Acquire("a");
+  const auto refused = NewClient({.nodes = nodes.urls()}, kNoWait).Acquire("a");
   EXPECT_THAT(refused, StatusIs(kMisconfigured, HasSubstr("replica")));
   EXPECT_THAT(refused, FailsAs(IsMisconfigured));
 }
@@ -36,7 +36,8 @@ TEST(Replica, DoesNotVote) {
 TEST(TwoAddresses, OfOneServerHaveOneVote) {
   Nodes nodes(2);
   const std::string again = "redis://localhost:" + std::to_string(nodes[0].port());
-  const BlockingClient client = NewClient({.nodes = {nodes[0].url(), again, nodes[1].url()}});
+  const BlockingClient client =
+      NewClient({.nodes = {nodes[0].url(), again, nodes[1].url()}}, kNoWait);
   EXPECT_TRUE(Eventually(client, 1, "the same server as " + nodes[0].address()))
       << ReasonOf(client, 1);
   EXPECT_THAT(client.Acquire("a"), IsOk());
@@ -46,7 +47,7 @@ TEST(TwoAddresses, OfOneServerHaveOneVote) {
 
 class SetupTest : public ::testing::Test {
  protected:
-  SetupTest() { AwaitNodes(NewClient(options_), 3); }
+  SetupTest() { NewClient(options_); }
 
   Nodes nodes_{3};
   ClientOptions options_{.nodes = nodes_.urls(), .max_ttl = 2s};
@@ -54,7 +55,7 @@ class SetupTest : public ::testing::Test {
 
 TEST_F(SetupTest, OfAnotherMaxTtlIsRefusedWithTheDifference) {
   options_.max_ttl = 5s;
-  const auto lock = NewClient(options_).Acquire("a", {.ttl = 1s});
+  const auto lock = NewClient(options_, kNoWait).Acquire("a", {.ttl = 1s});
   EXPECT_THAT(lock, StatusIs(kMisconfigured, HasSubstr("for a maxTtl of 2000 ms, not 5000")));
   EXPECT_THAT(lock, FailsAs(IsMisconfigured));
   EXPECT_THAT(lock, Not(FailsAs(IsLost)));
@@ -64,7 +65,7 @@ TEST_F(SetupTest, OfAnotherMaxTtlIsRefusedWithTheDifference) {
 // Two clients with different lists could each have a majority of their own.
 TEST_F(SetupTest, OfAnotherListOfNodesIsRefusedWithTheDifference) {
   options_.nodes.pop_back();
-  const auto lock = NewClient(options_).Acquire("a", {.ttl = 1s});
+  const auto lock = NewClient(options_, kNoWait).Acquire("a", {.ttl = 1s});
   EXPECT_THAT(lock, FailsAs(IsMisconfigured));
   EXPECT_THAT(lock, StatusIs(kMisconfigured, AllOf(HasSubstr("for 3 nodes, not 2"),
                                                    HasSubstr(nodes_[2].address()))));
@@ -73,7 +74,7 @@ TEST_F(SetupTest, OfAnotherListOfNodesIsRefusedWithTheDifference) {
 TEST_F(SetupTest, WithANameOfItsOwnMayHaveOtherAddresses) {
   Nodes nodes(1);
   ClientOptions options{.nodes = nodes.urls(), .membership = "locks"};
-  AwaitNodes(NewClient(options), 1);
+  NewClient(options);
   options.nodes = {"redis://localhost:" + std::to_string(nodes[0].port())};
   EXPECT_THAT(NewClient(options).Acquire("a", {.ttl = 1s}), IsOk());
 }
@@ -81,11 +82,10 @@ TEST_F(SetupTest, WithANameOfItsOwnMayHaveOtherAddresses) {
 // The old leases are still valid, so their locks must not be granted again yet.
 TEST_F(SetupTest, IsReplacedByReconfigureOnceTheOldLeasesHaveExpired) {
   const BlockingClient old = NewClient(options_);
-  AwaitNodes(old, 3);
   auto lock = old.Acquire("a", {.ttl = 2s});
   ASSERT_THAT(lock, IsOk());
   options_.max_ttl = 3s;
-  const BlockingClient client = NewClient(options_);
+  const BlockingClient client = NewClient(options_, kNoWait);
   const auto statuses = client.Reconfigure();
   ASSERT_THAT(statuses, IsOk());
   for (const NodeStatus& status : *statuses) {
@@ -109,7 +109,7 @@ TEST(MoreNodes, WaitForTheLocksOfTheOneThatWasThereBefore) {
   const BlockingClient old = NewClient({.nodes = {nodes[0].url()}, .max_ttl = 3s});
   auto lock = old.Acquire("a", {.ttl = 3s});
   ASSERT_THAT(lock, IsOk());
-  const BlockingClient client = NewClient({.nodes = nodes.urls(), .max_ttl = 1s});
+  const BlockingClient client = NewClient({.nodes = nodes.urls(), .max_ttl = 1s}, kNoWait);
   EXPECT_THAT(client.Acquire("a", {.ttl = 1s}), FailsAs(IsMisconfigured));
   ASSERT_THAT(client.Reconfigure(), IsOk());
   const auto next =
@@ -143,7 +143,6 @@ TEST(EvictionPolicy, IsWarnedOfIfItCanTakeTheGuard) {
   nodes[1].Command({"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"});
   const auto warnings = std::make_shared<Warnings>();
   const BlockingClient client = NewClient({.nodes = nodes.urls(), .observer = warnings});
-  AwaitNodes(client, 3);
   EXPECT_THAT(warnings->seen(), ::testing::ElementsAre(AllOf(HasSubstr(nodes[1].address()),
                                                              HasSubstr("allkeys-lru"))));
   const auto statuses = client.Nodes();
@@ -154,10 +153,10 @@ TEST(EvictionPolicy, IsWarnedOfIfItCanTakeTheGuard) {
 
 TEST(Observer, IsToldOfANodeThatIsRefused) {
   Nodes nodes(1);
-  AwaitNodes(NewClient({.nodes = nodes.urls()}), 1);
+  NewClient({.nodes = nodes.urls()});
   const auto refusals = std::make_shared<Warnings>();
   const BlockingClient other =
-      NewClient({.nodes = nodes.urls(), .max_ttl = 1s, .observer = refusals});
+      NewClient({.nodes = nodes.urls(), .max_ttl = 1s, .observer = refusals}, kNoWait);
   EXPECT_THAT(other.Acquire("a", {.ttl = 1s}), FailsAs(IsMisconfigured));
   EXPECT_THAT(refusals->seen(), Contains(HasSubstr("maxTtl")));
 }
@@ -171,7 +170,7 @@ TEST(Rights, ThatLackTheGuardAreToldSo) {
         {"ACL", "SETUSER", "worker", "on", ">secret", "~lock:*", "~holdfast:fence:*", "+@all"});
     options.nodes.push_back(node->url("worker:secret@"));
   }
-  const auto lock = NewClient(options).Acquire("a");
+  const auto lock = NewClient(options, kNoWait).Acquire("a");
   EXPECT_THAT(lock, StatusIs(absl::StatusCode::kPermissionDenied,
                              AllOf(HasSubstr("NOPERM"), Not(HasSubstr("secret")))));
 }

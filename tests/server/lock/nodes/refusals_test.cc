@@ -77,7 +77,7 @@ TEST_F(ServerRefusalTest, AMasterThatBecomesAReplicaIsRecognized) {
 TEST_F(ServerRefusalTest, ACommandThatTheAclForbidsInAScriptIsNamed) {
   ASSERT_EQ(server_.Command({"ACL", "SETUSER", "default", "-hmget"}), "OK");
   const absl::Status refusal =
-      NewClient({.nodes = {server_.url()}}).Acquire("a", {.wait = kPatience}).status();
+      NewClient({.nodes = {server_.url()}}, kNoWait).Acquire("a", {.wait = kPatience}).status();
   EXPECT_THAT(refusal,
               StatusIs(absl::StatusCode::kPermissionDenied, HasSubstr("must allow HMGET")));
 }

@@ -39,7 +39,8 @@ TEST(Rights, ThoseOfTheDocsAreEnough) {
   }
   RedisServer node;
   ASSERT_EQ(node.Command(rules), "OK");
-  const std::vector<std::string> env = {"HOLDFAST_NODES=" + node.url("holdfast:pw@")};
+  const std::vector<std::string> env = {"HOLDFAST_NODES=" +
+                                        UrlWithTimeout(node.url("holdfast:pw@"))};
   const Finished doctor = RunAlone({"doctor"}, env);
   EXPECT_EQ(doctor.exit_status, 0) << doctor;
   EXPECT_EQ(RunAlone({"run", "-n", "a", "--", "true"}, env).exit_status, 0);
@@ -53,7 +54,8 @@ TEST(Rights, ADenialListsThoseOfTheDocs) {
   RedisServer node;
   ASSERT_EQ(node.Command({"ACL", "SETUSER", "holdfast", "on", ">pw", "~*", "+@read", "+ping"}),
             "OK");
-  const std::vector<std::string> env = {"HOLDFAST_NODES=" + node.url("holdfast:pw@")};
+  const std::vector<std::string> env = {"HOLDFAST_NODES=" +
+                                        UrlWithTimeout(node.url("holdfast:pw@"))};
   const Finished denied = RunAlone({"run", "-n", "a", "--", "true"}, env);
   EXPECT_EQ(denied.exit_status, 77) << denied;
   for (const std::string& rule : WordsAfter("ACL SETUSER holdfast ")) {
@@ -65,7 +67,8 @@ TEST(Rights, ADenialListsThoseOfTheDocs) {
 TEST(Rights, DoctorNamesThoseForQueues) {
   RedisServer node;
   ASSERT_EQ(node.Command(WordsAfter("ACL SETUSER holdfast ")), "OK");
-  const std::vector<std::string> env = {"HOLDFAST_NODES=" + node.url("holdfast:pw@")};
+  const std::vector<std::string> env = {"HOLDFAST_NODES=" +
+                                        UrlWithTimeout(node.url("holdfast:pw@"))};
   const Finished lacking = RunAlone({"doctor"}, env);
   EXPECT_EQ(lacking.exit_status, 0) << "locks work without queues";
   EXPECT_THAT(lacking.out, HasSubstr("lacks the permissions for fair waiting"));

@@ -47,8 +47,9 @@ class AddressesTest : public ::testing::Test {
   }
 
   std::unique_ptr<Process> Start(const Words& arguments) const {
-    return std::make_unique<Process>(WithHosts(ProgramWith(arguments)),
-                                     Words{"HOLDFAST_NODES=redis://db:" + port_});
+    return std::make_unique<Process>(
+        WithHosts(ProgramWith(arguments)),
+        Words{"HOLDFAST_NODES=" + UrlWithTimeout("redis://db:" + port_)});
   }
   Finished Run(const Words& arguments) const { return Start(arguments)->Wait(); }
 

@@ -11,7 +11,7 @@ class ConfigFileTest : public ProgramTest {
   // Writes a file with the nodes, and `more` lines.
   std::string Write(const std::string& more = "") {
     std::string text = "nodes:\n";
-    for (const std::string& url : nodes_.urls()) text += "  - " + url + "\n";
+    for (const std::string& url : nodes_.urls()) text += "  - " + UrlWithTimeout(url) + "\n";
     return WriteText(text + more);
   }
 
@@ -86,7 +86,8 @@ TEST_F(ConfigFileTest, AVariableThatHidesTheNodesOfTheFlagsFileIsToldOf) {
 
 // The file of a release may have a short `lock.wait` for code, and `run` must not begin to obey it.
 TEST_F(ConfigFileTest, TheTimesOfTheProgramHoldWithoutFlags) {
-  const std::string path = Write("lock: {ttl: 1s, wait: 1ms}\nprogram: {ttl: 20s, wait: 300ms}\n");
+  const std::string path = Write(
+      absl::StrCat("lock: {ttl: 1s, wait: 1ms}\nprogram: {ttl: 20s, wait: ", kShortWait, "}\n"));
   const Json taken = Json::parse(RunAlone({"acquire", "--json", "--config", path, "a"}).out);
   EXPECT_EQ(taken["ttl_ms"], 20'000);
   const Words run = {"run", "--config", path, "a", "--", "true"};
@@ -100,10 +101,10 @@ TEST_F(ConfigFileTest, TheTimesOfTheProgramHoldWithoutFlags) {
 
 TEST_F(ConfigFileTest, TheUsersFileHasTheTimesAlsoForOtherNodes) {
   std::ofstream(dir_.File("holdfast.yaml"))
-      << "nodes: [" << kNobody << "]\nprogram: {wait: 500ms}\n";
+      << "nodes: [" << kNobody << "]\nprogram: {wait: " << kShortWait << "}\n";
   std::vector<std::string> env = Env();
   env.push_back("XDG_CONFIG_HOME=" + dir_.path());
-  EXPECT_EQ(RunAlone({"acquire", "a"}, env).exit_status, 0);
+  EXPECT_EQ(RunAlone({"acquire", "--ttl", "30s", "a"}, env).exit_status, 0);
   EXPECT_EQ(RunAlone({"acquire", "a"}, env).exit_status, 75);
   std::ofstream(dir_.File("holdfast.yaml")) << "program: {wait: 300}\n";
   const Finished end = RunAlone({"acquire", "b"}, env);
@@ -124,11 +125,11 @@ TEST_F(ConfigFileTest, SettingsWithoutEffectAreToldOnce) {
 }
 
 TEST_F(ConfigFileTest, TheOptionsOfTheFileHold) {
-  const std::string path = Write("keyPrefix: 'mine:'\nowner: me\nmaxTtl: 5s\n");
-  EXPECT_EQ(Acquire({}, {"--config", path, "--ttl", "6s"}).exit_status, 64) << "above maxTtl";
-  EXPECT_EQ(Acquire({}, {"--config", path, "--ttl", "5s"}).exit_status, 0);
+  const std::string path = Write("keyPrefix: 'mine:'\nowner: me\nmaxTtl: 20s\n");
+  EXPECT_EQ(Acquire({}, {"--config", path, "--ttl", "21s"}).exit_status, 64) << "above maxTtl";
+  EXPECT_EQ(Acquire({}, {"--config", path, "--ttl", "20s"}).exit_status, 0);
   EXPECT_GE(nodes_.CountWith("mine:a"), kQuorum);
-  const Finished held = Acquire({}, {"--config", path, "--ttl", "5s"});
+  const Finished held = Acquire({}, {"--config", path, "--ttl", "20s"});
   EXPECT_THAT(held.err, HasSubstr("held by me"));
 }
 

@@ -109,7 +109,7 @@ TEST(DoctorOfEvictingServerTest, ShowsTheSizeOfTheGuardAndWarnsIfItIsLarge) {
 
 TEST(DoctorOfEvictingServerTest, CopiesIdleKeysAfterAChangeOfPolicy) {
   RedisServer server;
-  const Words environment = {"HOLDFAST_NODES=" + server.url()};
+  const Words environment = {"HOLDFAST_NODES=" + UrlWithTimeout(server.url())};
   ASSERT_EQ(RunAlone({"acquire", "--keep-for", "1h", "freeze"}, environment).exit_status, 0);
   ASSERT_EQ(RunAlone({"resize", "pool", "2"}, environment).exit_status, 0);
   EXPECT_THAT(RunAlone({"doctor"}, environment).out, Not(HasSubstr("holdfast:guard")));

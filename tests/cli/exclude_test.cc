@@ -9,7 +9,7 @@ class ExcludeTest : public ::testing::Test {
  protected:
   ExcludeTest() {
     std::ofstream(dir_.File("holdfast.yaml"))
-        << "cluster: ['" << cluster_[1].url() << "']\nnewInstallation: true\n"
+        << "cluster: ['" << cluster_[1].url() << "']\nnewInstallation: true\ncommandTimeout: 10s\n"
         << "zones: {'" << cluster_[0].address() << "': far, '" << far_replica_ << "': far}\n"
         << "exclude: [far]\n";
   }

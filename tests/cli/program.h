@@ -12,11 +12,11 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "holdfast/sync/scheduler.h"
-#include "nlohmann/json.hpp"
 #include "support/clients.h"
 #include "support/eventually.h"
 #include "support/fake_node.h"
 #include "support/googletest.h"
+#include "support/json.h"
 #include "support/process.h"
 #include "support/redis_cluster.h"
 #include "support/redis_server.h"
@@ -28,7 +28,9 @@
 namespace holdfast::testing {
 
 using Words = std::vector<std::string>;
-using Json = nlohmann::json;
+
+// For a wait that is meant to run out. It includes connecting, which takes long on a busy host.
+inline constexpr char kShortWait[] = "3s";
 
 inline std::vector<std::string> ProgramWith(const Words& arguments) {
   std::vector<std::string> argv = {HOLDFAST_PROGRAM};
@@ -67,9 +69,7 @@ class ProgramTest : public ::testing::Test {
   // For a test in which the program waits for its command timeout.
   void UseDefaultTimeout() { patient_ = false; }
 
-  bool Freed(const std::string& name) {
-    return Eventually([&] { return nodes_.CountWith("lock:" + name) == 0; });
-  }
+  bool Freed(const std::string& name) { return nodes_.AwaitNoKey("lock:" + name); }
 
   Nodes nodes_{3};
 

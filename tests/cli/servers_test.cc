@@ -107,7 +107,8 @@ TEST(ManagedServices, ClusterThatAnnouncesAddressesHasTheCertificateOfItsSeed) {
 // Returns how many bytes the program sends to `node`.
 long BytesOf(RedisServer& node, const std::string& line) {
   node.Command({"CONFIG", "RESETSTAT"});
-  const Finished end = RunAlone(absl::StrSplit(line, ' '), {"HOLDFAST_NODES=" + node.url()});
+  const Finished end =
+      RunAlone(absl::StrSplit(line, ' '), {"HOLDFAST_NODES=" + UrlWithTimeout(node.url())});
   EXPECT_EQ(end.exit_status, 0) << line << ": " << end;
   const std::string stats = node.Command({"INFO", "stats"});
   const std::string field = "total_net_input_bytes:";
@@ -264,7 +265,7 @@ TEST(Hints, PortOfASentinel) {
 TEST(OneSlotProgram, TakesLocksAndDoctorIsContent) {
   RedisServer server;
   const ShardingProxy service(server.port());
-  const std::vector<std::string> env = {"HOLDFAST_NODES=" + service.url()};
+  const std::vector<std::string> env = {"HOLDFAST_NODES=" + UrlWithTimeout(service.url())};
   const Finished run =
       RunAlone({"run", "--new-installation", "-n", "a", "--", "echo", "done"}, env);
   EXPECT_EQ(run.exit_status, 0) << run;

@@ -7,6 +7,8 @@
 namespace holdfast::testing {
 namespace {
 
+thread_local Finished last_finished;
+
 void ReadSome(const Fd& from, std::string& to) {
   std::array<char, 4096> buffer;
   for (;;) {
@@ -109,6 +111,7 @@ Finished Process::Wait(std::chrono::milliseconds deadline) {
     result_.err += "\n[killed by the test: did not end in time]";
   }
   ReadWhatIsThere();
+  last_finished = result_;
   return result_;
 }
 
@@ -126,6 +129,8 @@ void Process::ReadWhatIsThere() {
   ReadSome(out_, result_.out);
   ReadSome(err_, result_.err);
 }
+
+const Finished& LastFinished() { return last_finished; }
 
 bool Running(pid_t pid) {
   std::ifstream stat("/proc/" + std::to_string(pid) + "/stat");

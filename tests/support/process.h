@@ -60,6 +60,9 @@ class Process {
   Finished result_;
 };
 
+// The result of the latest Process::Wait on this thread, for the messages of failures.
+const Finished& LastFinished();
+
 // True while a process of this id runs (a zombie does not).
 bool Running(pid_t pid);
 

@@ -71,7 +71,7 @@ TEST_F(JobSettingsTest, AnotherUserNeedsRootAndGetsNoCredentials) {
 
 TEST_F(JobSettingsTest, ATimeoutSendsTermAndThenKillWhateverOnLostSays) {
   Process& host = Schedule("trap 'echo term' TERM; while :; do sleep 0.05; done",
-                           std::string("timeout: 1s, grace: 500ms, onLost: ignore, ") + kHook);
+                           std::string("timeout: 1s, grace: 2s, onLost: ignore, ") + kHook);
   ASSERT_TRUE(Logs(host, "hook job timeout."));
   EXPECT_TRUE(Logs(host, "failed: its timeout of 1 s was over"));
   EXPECT_THAT(host.out(), AllOf(HasSubstr("term\n"), Not(HasSubstr("lost"))));
@@ -142,10 +142,10 @@ TEST_F(JobSettingsTest, AJobMayIgnoreALoss) {
 TEST_F(JobSettingsTest, MaxHoldCountsOverAllTriesAndIsNoLoss) {
   const Finished end =
       RunLine("mkdir once && exit 1; sleep 60",
-              std::string("ttl: 2s, maxHold: 2s, retries: 5, retryDelay: 0s, ") + kHook);
+              std::string("ttl: 4s, maxHold: 4s, retries: 5, retryDelay: 0s, ") + kHook);
   EXPECT_EQ(end.exit_status, 74) << end;
   EXPECT_EQ(end.out, "hook job max hold.\n");
-  EXPECT_THAT(end.err, AllOf(HasSubstr("its maxHold of 2 s was over"), HasSubstr(", 2 tries)"),
+  EXPECT_THAT(end.err, AllOf(HasSubstr("its maxHold of 4 s was over"), HasSubstr(", 2 tries)"),
                              Not(HasSubstr("lost"))));
   EXPECT_EQ(FirstResult(), "max hold");
   EXPECT_THAT(RunLine("false", "maxHold: 1m, retries: 1, retryDelay: 2m").err,

@@ -64,7 +64,7 @@ class JobTableTest : public ProgramTest {
                        "\tid\th\t1\tv\tf\t1\t0\t1\t\t0\n"));
     const minutes interval(10);
     const std::int64_t hung_since = TimeBefore(interval, 5);
-    hung_run_ = client_.Acquire("import-prices", {.ttl = std::chrono::seconds(3)}).value();
+    hung_run_ = client_.Acquire("import-prices", {.ttl = 30s, .auto_extend = true}).value();
     Store("import-prices", interval, "........      ",
           absl::StrCat("run:", hung_since, ":", std::string(hung_run_->token()), ":7:", hung_since,
                        ":0:0::web-1:4902 sh\ngap:", hung_since, ":", TimeBefore(interval, 4), ":",

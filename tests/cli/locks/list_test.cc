@@ -120,7 +120,7 @@ TEST(ListOnACluster, ShowsTheLocksOfAllGroupsOnce) {
 TEST(ListOnAShardingService, FindsTheLocksBehindTheTag) {
   RedisServer server;
   const ShardingProxy service(server.port());
-  const std::vector<std::string> env = {"HOLDFAST_NODES=" + service.url()};
+  const std::vector<std::string> env = {"HOLDFAST_NODES=" + UrlWithTimeout(service.url())};
   const Finished acquired = RunAlone({"acquire", "--new-installation", "a"}, env);
   ASSERT_EQ(acquired.exit_status, 0) << acquired;
   const Finished end = RunAlone({"list", "--json"}, env);

@@ -60,7 +60,7 @@ TEST_F(SharingTest, TheBackgroundHolderTakesOver) {
 
 TEST_F(SharingTest, TheGuardianEndsTheCommandOfAStoppedRun) {
   const auto run =
-      Start({"run", kPermit, "--ttl=1s", "a", "--", "sh", "-c", "echo $$; exec sleep 60"});
+      Start({"run", kPermit, "--ttl=3s", "a", "--", "sh", "-c", "echo $$; exec sleep 60"});
   ASSERT_TRUE(run->WaitForOutput("\n"));
   run->Signal(SIGSTOP);
   EXPECT_EQ(Run({"wait", "a"}).exit_status, 0);

@@ -82,7 +82,7 @@ TEST_F(TopTest, DrawsAnewUntilQIsTyped) {
   nodes_[0].Kill();
   EXPECT_TRUE(top->WaitForOutput("2 of 3 nodes vote"));
   nodes_[0].Restart();
-  EXPECT_EQ(Run({"acquire", "third"}).exit_status, 0);
+  EXPECT_EQ(Run({"acquire", "--ttl", "30s", "third"}).exit_status, 0);
   EXPECT_TRUE(top->WaitForOutput("third")) << top->out();
   Go();
   const Finished end = top->Wait();

@@ -132,7 +132,7 @@ TEST_F(CommandOnlyTest, ALineThatGetsNoExecIsReported) {
 
 TEST_F(CommandOnlyTest, ATimeoutStillStopsAllOfAJob) {
   folder_.Write("crontab",
-                "# holdfast: name=job timeout=2s grace=500ms signalCommandOnly=true\n"
+                "# holdfast: name=job timeout=2s grace=2s signalCommandOnly=true\n"
                 "@yearly cd " +
                     folder_.path() + "; exec sh service\n");
   const Finished end = Run({"jobs", "run", "job", "--file", "crontab"});

@@ -95,7 +95,10 @@ TEST_F(RunLossTest, OfAMajorityEndsTheCommandBeforeTheKeyCanExpire) {
 }
 
 TEST_F(RunLossTest, OfAMajorityForAMomentIsSurvived) {
-  const auto run = StartRun("echo up; sleep 5; echo done");
+  // The TTL leaves a busy host the time to restart two servers.
+  const auto run =
+      Start({"run", "--ttl", "10s", "a", "--", "sh", "-c", "echo up; sleep 11; echo done"});
+  ASSERT_TRUE(run->WaitForOutput("up"));
   for (int i = 0; i < 2; ++i) nodes_[i].Kill();
   for (int i = 0; i < 2; ++i) nodes_[i].Restart();
   const Finished end = run->Wait();

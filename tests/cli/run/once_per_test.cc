@@ -91,7 +91,7 @@ TEST_F(OncePerTest, ARunThatIsDueBesideALongOneRunsIfThatIsAllowed) {
                  "--once-at",
                  absl::FormatTime(absl::RFC3339_sec, planned, absl::UTCTimeZone()),
                  "-w",
-                 "300ms",
+                 kShortWait,
                  "long",
                  "--",
                  "sh",
@@ -130,7 +130,7 @@ TEST_F(OncePerTest, AWaitForServersIsReported) {
 TEST_F(OncePerTest, AShortWaitForAnotherHostIsSilent) {
   const auto holder = Start({"run", "job", "--", "sh", "-c", "echo up; exec sleep 60"});
   ASSERT_TRUE(holder->WaitForOutput("up"));
-  const Finished end = Run({"run", "--once-per", "10m", "-w", "1500ms", "job", "--", "true"});
+  const Finished end = Run({"run", "--once-per", "10m", "-w", kShortWait, "job", "--", "true"});
   EXPECT_EQ(end.exit_status, 0) << end;
   EXPECT_EQ(end.err, "");
 }

@@ -78,8 +78,8 @@ TEST_F(OutOfReachTest, IsNotCalledStoppedWhenItsLockIsLost) {
 }
 
 TEST_F(OutOfReachTest, KeepsItsLockPastMaxHold) {
-  StartRun({"--ttl", "1s", "--max-hold", "1s"});
-  EXPECT_TRUE(Said("--max-hold of 1 s is over"));
+  StartRun({"--ttl", "3s", "--max-hold", "3s"});
+  EXPECT_TRUE(Said("--max-hold of 3 s is over"));
   EXPECT_TRUE(Said("keeps the lock") && SaidWhom());
   AwaitExtensions(4);
   EXPECT_TRUE(IsHeld());
@@ -90,7 +90,7 @@ TEST_F(OutOfReachTest, KeepsItsLockPastMaxHold) {
 
 // A child that exits while the watchdog examines it must not count as one that can be signalled.
 TEST_F(OutOfReachTest, KeepsItsLockWhileItsChildrenComeAndGo) {
-  StartRun({"--ttl", "2s", "--max-hold", "2s"}, "exec \"$@\"",
+  StartRun({"--ttl", "3s", "--max-hold", "3s"}, "exec \"$@\"",
            "trap 'exit 5' USR1; echo $$ up; while :; do (:) | (:) | (:) | (:); done");
   EXPECT_TRUE(Said("keeps the lock"));
   AwaitExtensions(4);

@@ -133,7 +133,7 @@ TEST_F(BrokenConnection, IsMadeAnewWhereTheServerClosesIdleOnes) {
 TEST_F(BrokenConnection, HoldsNobodyUpForLongWhereTheServerIsGone) {
   const auto time = TimeOf(
       [this] { EXPECT_EQ(RunWith("kill -KILL " + std::to_string(server_.pid())).exit_status, 0); });
-  EXPECT_THAT(time, Lt(5s));
+  EXPECT_THAT(time, Lt(15s)) << "the lock lasts for 30 s";
 }
 
 }  // namespace

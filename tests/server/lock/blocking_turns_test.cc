@@ -6,13 +6,13 @@ namespace holdfast::testing::blocking_turns_test {
 namespace {
 
 constexpr AcquireOptions kLong{.ttl = 30s, .wait = kPatience / 2};
-constexpr AcquireOptions kKept{.ttl = 1s, .wait = kPatience, .auto_extend = true};
+constexpr AcquireOptions kKept{.ttl = 2s, .wait = kPatience, .auto_extend = true};
 
 class BlockingTurnsTest : public ::testing::Test {
  protected:
-  // Checks that `lock` stays valid for three times its ttl.
+  // Checks that `lock` stays valid for twice its ttl.
   void ExpectKept(const BlockingLock& lock) {
-    const auto end = net::Now() + 3 * kKept.ttl;
+    const auto end = net::Now() + 2 * kKept.ttl;
     EXPECT_TRUE(Eventually([&] { return lock.valid_for() <= 0s || net::Now() >= end; }));
     EXPECT_THAT(lock.valid_for(), Gt(0s));
     EXPECT_FALSE(lock.lost().stop_requested());

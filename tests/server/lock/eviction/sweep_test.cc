@@ -51,7 +51,7 @@ class SweepTest : public EvictionTest {
 
 TEST_F(SweepTest, ExpiredShadowsAreDropped) {
   server().Command({"HSET", kGuard, "shadows", "1:0"});  // All shadows share one bucket.
-  alice_.Acquire("a", {.ttl = 500ms}).value().Detach();
+  alice_.Acquire("a", {.ttl = 2s}).value().Detach();
   ASSERT_TRUE(Eventually([&] { return bob_.Inspect("a").value().verdict.state == State::kFree; }));
   const BlockingLock lock = alice_.Acquire("b", kExclusive).value();
   EXPECT_EQ(Counts(), "1:1");

@@ -109,6 +109,11 @@ def limit_text(at_least: float, at_most: float) -> str:
     return f"at least {at_least:g}" if at_least > -math.inf else ""
 
 
+def goal_text(figure: float, at_least: float, at_most: float) -> str:
+    goal = limit_text(at_least, at_most)
+    return f"; goal {goal}: {'met' if at_least <= figure <= at_most else 'MISSED'}" if goal else ""
+
+
 class Figures:
     """Keeps all that was measured, in order, and prints it as it comes."""
 
@@ -194,6 +199,10 @@ class Figures:
             }
         )
 
+    def goal(self, text: str, figure: float, *, at_most: float) -> None:
+        """Shows a figure that depends on the host, beside its goal. A missed goal fails nothing."""
+        self.show(f"{text}: {round(figure, 3):g}{goal_text(figure, -math.inf, at_most)}")
+
     def ratio(
         self,
         text: str,
@@ -211,9 +220,7 @@ class Figures:
             return
         median = statistics.median(ratios)
         text += f": {median:.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
-        if goal := limit_text(at_least, at_most):
-            text += f"; goal {goal}: {'met' if at_least <= median <= at_most else 'MISSED'}"
-        self.show(text)
+        self.show(text + goal_text(median, at_least, at_most))
 
     def not_measured(self, what: str, command: str) -> None:
         """Adds a missed bound, so that a check does not pass without its figures."""

@@ -85,9 +85,6 @@ def run(bench: Bench, figures: Figures) -> None:
     for kind, callers in CPP_CALLERS.items():
         for place in PLACES:
             compare(bench, figures, Contest(kind, callers, place))
-    if not bench.earlier().modules:
-        figures.show("Node and Python were not compared: the earlier commit has no packages")
-        return
     for kind, callers in PACKAGE_CALLERS.items():
         for place in (LOOPBACK, DISTANT):
             compare(bench, figures, Contest(kind, callers, place))

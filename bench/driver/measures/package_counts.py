@@ -30,8 +30,8 @@ class Requests(NamedTuple):
     commands: float  # All commands, also those that scripts call.
 
 
-# The bounds without busy polling; see Bounds in bench/README.md.
-MOST = {
+# The goals and bounds apply without busy polling; see Bounds in bench/README.md.
+GOALS = {
     "C": Counts(system_calls=17, wake_ups=3.5),
     "threads": Counts(system_calls=18, wake_ups=3.5),
     "asyncio": Counts(system_calls=32, wake_ups=3.5),
@@ -117,13 +117,13 @@ def count_instructions(worker: Worker, dump: Path, callers: int) -> float:
     return min(totals) / PAIRS
 
 
-def bound_system_calls(bench: Bench, figures: Figures, cores: Cores, package: str) -> None:
+def show_system_calls(bench: Bench, figures: Figures, cores: Cores, package: str) -> None:
     with Servers(cores, 1) as servers, Workers(bench, cores) as workers:
         calls = count_system_calls(workers, servers, package)
         woken = count_wake_ups(workers, servers, package)
     where = f"1 node, {PACKAGES[package]} x1"
-    figures.bound(f"{where}: system calls per pair", calls, at_most=MOST[package].system_calls)
-    figures.bound(f"{where}: wake-ups per pair", woken, at_most=MOST[package].wake_ups)
+    figures.goal(f"{where}: system calls per pair", calls, at_most=GOALS[package].system_calls)
+    figures.goal(f"{where}: wake-ups per pair", woken, at_most=GOALS[package].wake_ups)
 
 
 def bound_requests(bench: Bench, figures: Figures, cores: Cores, package: str) -> None:
@@ -168,7 +168,7 @@ def run(bench: Bench, figures: Figures) -> None:
     cores = Cores(least=2)  # The reason is in counts.py.
     for package, name in PACKAGES.items():
         progress(f"the counts of {name}")
-        bound_system_calls(bench, figures, cores, package)
+        show_system_calls(bench, figures, cores, package)
         bound_requests(bench, figures, cores, package)
         if package in MOST_INSTRUCTIONS:
             bound_instructions(bench, figures, cores, package)

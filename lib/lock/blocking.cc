@@ -11,6 +11,7 @@
 #include "base/status.h"
 #include "holdfast/client.h"
 #include "holdfast/sync/client.h"
+#include "holdfast/sync/redis.h"
 #include "lock/client_state.h"
 #include "lock/connector.h"
 #include "lock/lock_state.h"

@@ -3,7 +3,7 @@ set -euo pipefail
 usage='Usage: tests/released/examples.sh COMMIT BUILD
 
 Runs the C, C++, Node and Python examples of an earlier release, unchanged, with the libraries and packages of BUILD.
-COMMIT is the hash of version 1.2.0 or later. BUILD is a folder such as build/release, after scripts/build.
+COMMIT is the hash of version 1.5.0 or later. BUILD is a folder such as build/release, after scripts/build.
 Exits with 77 if the host does not permit namespaces.'
 # shellcheck source=unpack.sh
 source "$(dirname "$0")/unpack.sh"

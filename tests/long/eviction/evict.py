@@ -12,7 +12,6 @@ import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
-from functools import partial
 from pathlib import Path
 
 import ledger
@@ -47,7 +46,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", type=find_program, help="the holdfast program")
     parser.add_argument(
-        "--old-program", type=find_program, help="version 1.1.0 or later, for half of the processes"
+        "--old-program", type=find_program, help="the last release, for half of the processes"
     )
     parser.add_argument(
         "--servers",
@@ -92,9 +91,12 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument(
         "--expect-overlaps",
         action="store_true",
-        help="succeed only if each load causes overlaps, as with Holdfast 1.0.0",
+        help="use a plain SET NX PX lock for one name, and succeed only if each load causes "
+        "overlaps (needs the layout one)",
     )
     arguments = parser.parse_args()
+    if arguments.expect_overlaps and arguments.layouts != ["one"]:
+        parser.error("--expect-overlaps needs the layout one")
     if not arguments.servers:
         arguments.servers = [default_server()]
     return arguments
@@ -105,7 +107,7 @@ def server_name(program: str) -> str:
     return re.sub(r" server v=(\S+).*", r" \1", text.strip())
 
 
-def run_trial(plan: Plan, expects_violations: bool) -> Result:
+def run_trial(plan: Plan) -> Result:
     result = Result()
     folder = Path(tempfile.mkdtemp(prefix="holdfast-eviction-"))
     try:
@@ -114,8 +116,10 @@ def run_trial(plan: Plan, expects_violations: bool) -> Result:
     except (waiting.Stuck, redis.RedisError, OSError, subprocess.TimeoutExpired) as error:
         result.errors.append(str(error))
 
-    if expects_violations:
+    if plan.uses_plain_lock:
         result.violations.clear()
+        if result.counts[ledger.OVERLAP] and not result.counts[trial.HELD_LOCKS]:
+            result.errors.append("the plain lock had an overlap without an eviction")
     if result.violations or result.errors:
         result.errors.append(f"the ledger and the logs are in {folder}")
     else:
@@ -156,14 +160,14 @@ def main() -> int:
     )
     programs = [program for program in (arguments.program, arguments.old_program) if program]
     plans = [
-        Plan(programs, server, layout, policy, load, arguments.holds)
+        Plan(programs, server, layout, policy, load, arguments.holds, arguments.expect_overlaps)
         for server, layout, policy, load in combinations
     ]
     failed = 0
     loads_without_overlap = set(arguments.loads)
     print_headings()
     with ThreadPoolExecutor(arguments.at_once) as pool:
-        results = pool.map(partial(run_trial, expects_violations=arguments.expect_overlaps), plans)
+        results = pool.map(run_trial, plans)
         for plan, result in zip(plans, results):
             print_row(plan, result)
             if result.violations or result.errors:

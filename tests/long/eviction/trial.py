@@ -12,6 +12,7 @@ import json
 import os
 import signal
 import subprocess
+import sys
 import time
 from collections import Counter
 from contextlib import ExitStack
@@ -40,6 +41,8 @@ JOBS_FILE = {
     },
 }
 
+PLAIN_LOCK = [sys.executable, "-B", str(Path(__file__).resolve().with_name("plain_lock.py"))]
+
 LOST_LOCK = "lost locks"
 # The counts of evicted keys.
 HELD_LOCKS = "held locks"
@@ -56,6 +59,7 @@ class Plan:
     policy: str
     load: str
     holds_s: list[int]  # How long the holders of each round keep their locks.
+    uses_plain_lock: bool  # Whether plain_lock.py takes the exclusive lock, instead of the program.
 
 
 @dataclass
@@ -99,6 +103,7 @@ class Trial:
         self._environment = {
             "PATH": os.environ["PATH"],
             "HOME": str(folder),
+            "PYTHONPATH": str(Path(__file__).resolve().parents[1]),  # For plain_lock.py.
             **self._servers.environment,
         }
         self._caller_count = 0
@@ -118,16 +123,18 @@ class Trial:
 
     # Processes
 
-    def _start(self, role: str, arguments: list[str], statuses: list[int]) -> Caller:
-        """Starts the program. A command under its lock lasts until the caller is dismissed."""
+    def _next_program(self) -> str:
+        return self._plan.programs[self._caller_count % len(self._plan.programs)]
+
+    def _start(self, role: str, command: list[str], statuses: list[int]) -> Caller:
+        """Starts a process. A command under its lock lasts until the caller is dismissed."""
         self._caller_count += 1
         who = f"{role}{self._caller_count}"
-        if arguments[-1] == ledger.HOLD:
-            arguments = [*arguments, "sh", who]
-        program = self._plan.programs[self._caller_count % len(self._plan.programs)]
+        if command[-1] == ledger.HOLD:
+            command = [*command, "sh", who]
         with (self._folder / f"{who}.log").open("w") as log:
             process = subprocess.Popen(
-                [program, *arguments],
+                command,
                 cwd=self._folder,
                 env=self._environment,
                 stdin=subprocess.PIPE,
@@ -140,11 +147,14 @@ class Trial:
 
     def _start_run(self, role: str, arguments: list[str], statuses: list[int]) -> Caller:
         script = ledger.RUN_ONCE if "--once-per" in arguments else ledger.HOLD
-        run = ["run", "--ttl", f"{TTL_S}s", *arguments, "--", "sh", "-c", script]
-        return self._start(role, run, [SUCCESS, LOST, *statuses])
+        if self._plan.uses_plain_lock and arguments in (["single"], ["-n", "single"]):
+            run = [*PLAIN_LOCK, *arguments]
+        else:
+            run = [self._next_program(), "run", "--ttl", f"{TTL_S}s", *arguments, "--"]
+        return self._start(role, [*run, "sh", "-c", script], [SUCCESS, LOST, *statuses])
 
     def _start_scheduler(self) -> Caller:
-        return self._start("scheduler", ["schedule", "jobs.json"], [SUCCESS])
+        return self._start("scheduler", [self._next_program(), "schedule", "jobs.json"], [SUCCESS])
 
     @staticmethod
     def _dismiss(caller: Caller) -> Caller:
@@ -156,7 +166,8 @@ class Trial:
         """Repeats a command until it succeeds, because it may time out on a busy host."""
 
         def succeeds() -> bool:
-            caller = self._start("command", list(arguments), [SUCCESS, UNAVAILABLE])
+            command = [self._next_program(), *arguments]
+            caller = self._start("command", command, [SUCCESS, UNAVAILABLE])
             status = caller.process.wait(PATIENCE_S)
             if status not in caller.statuses:
                 raise Stuck(self._describe_exit(caller))

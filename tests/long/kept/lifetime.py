@@ -2,7 +2,7 @@
 
 survival  A kept lock meets four faults, side by side and each on servers of its own. All rivals
           must be refused until its kept time is over, and the lock must be free afterwards. If
-          HOLDFAST_TEST_OLD_PROGRAM names an earlier version, that is a rival too.
+          HOLDFAST_TEST_OLD_PROGRAM names the last release, that is a rival too.
 throttle  Five hosts call `holdfast run -n --keep-for` at random moments.
 """
 import argparse
@@ -127,7 +127,7 @@ def survive(arguments: argparse.Namespace, fault: str) -> str:
         old_program = os.environ.get("HOLDFAST_TEST_OLD_PROGRAM")
         if fault != EVICTING:
             rivals["redis-py"] = site.try_redis_py
-        if fault != EVICTING and old_program:
+        if old_program:
             rivals["the old version"] = partial(site.try_program, old_program)
 
         asked_at = time.monotonic()

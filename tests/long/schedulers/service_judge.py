@@ -51,7 +51,6 @@ class Moment:
     intervals: dict[str, set[int]]
     # The jobs for which an alert is right, such as those of a service without schedulers.
     troubled: set[str] = field(default_factory=set)
-    jobs_of_old_scheduler: set[str] = field(default_factory=set)
     jobs_without_scheduler: set[str] = field(default_factory=set)
     # The jobs that need an alert although they run, or although no release has them.
     faulty: set[str] = field(default_factory=set)
@@ -154,8 +153,8 @@ class Judge:
         return False
 
     def _standby_owes_times(self, job: str, start: Moment) -> bool:
-        """It owes none if version 1.0.0 may end it, or if it or its schedule goes first."""
-        if job in start.jobs_of_old_scheduler or self._has_standby_gone(job, start):
+        """It owes none if it or its schedule goes first."""
+        if self._has_standby_gone(job, start):
             return False
         for moment in self._moments:
             if moment.time < start.time:

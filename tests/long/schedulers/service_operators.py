@@ -44,7 +44,7 @@ class Service:
     def add_old_scheduler(self, program: str) -> None:
         """This one keeps its host, and is reloaded in each deploy."""
         command = [program, "schedule", "--json", JOBS_PATH]
-        group = self._name if "--group" in self._site.help_of_schedule(program) else ""
+        group = self._name if self._has_group else ""
         self.old_pods.append(Pod(self._site, f"{self._name}-old", self.release, command, group))
         self.all_pods += self.old_pods
 

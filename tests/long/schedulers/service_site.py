@@ -11,7 +11,6 @@ from collections.abc import Iterator
 from contextlib import ExitStack
 from datetime import datetime
 from enum import Enum
-from functools import cache
 from http.client import HTTPConnection
 from pathlib import Path
 
@@ -66,11 +65,6 @@ class Site:
             "HOLDFAST_MAX_TTL": "6s",
         }
         self.run("init", "--new-installation").check_returncode()
-
-    @staticmethod
-    @cache
-    def help_of_schedule(program: str) -> str:
-        return subprocess.check_output([program, "schedule", "--help"], text=True)
 
     def run(self, *arguments: str) -> "subprocess.CompletedProcess[str]":
         return subprocess.run(
@@ -154,8 +148,7 @@ class Pod:
         self._folder.mkdir()
         self._write(file)
         self._port = free_port()
-        if "--listen" in site.help_of_schedule(command[0]):
-            command = [*command, "--listen", f"127.0.0.1:{self._port}"]
+        command = [*command, "--listen", f"127.0.0.1:{self._port}"]
         if group:
             command = [*command, "--group", group]
         unshare = ["unshare", "--uts"] + (["--map-root-user"] if os.geteuid() != 0 else [])

@@ -47,8 +47,6 @@ def look(site: Site, services: list[Service]) -> Moment:
             intervals.setdefault(job, {interval})
     moment = Moment(time.time(), dict(intervals))
     moment.jobs_without_scheduler = set(intervals) - jobs_with_scheduler
-    old_pods = [pod for service in services for pod in service.old_pods]
-    moment.jobs_of_old_scheduler = {job for pod in old_pods for job in pod.jobs}
     moment.troubled = {job for service in services for job in service.troubled}
     orphans = {job for service in services for job in service.orphans}
     for job in jobs_of_two_groups(live_pods):
@@ -112,7 +110,7 @@ def main() -> int:
         "--old-program",
         type=find_program,
         default=os.environ.get("HOLDFAST_TEST_OLD_PROGRAM") or None,
-        help="any earlier version, for one scheduler",
+        help="the last release, for one scheduler",
     )
     parser.add_argument("--seconds", type=int, default=600, help="for how long faults begin")
     parser.add_argument("--seed", type=int, default=os.environ.get("HOLDFAST_TEST_SEED", "1"))

@@ -5,6 +5,7 @@ namespace holdfast::errors_test {
 namespace {
 
 using testing::ErrorOf;
+using testing::MustParse;
 using testing::TempDir;
 
 TEST(ConfigErrorsTest, AnUnknownKeyIsToldWithTheOneThatWasMeant) {

@@ -55,6 +55,49 @@ JobVerdict Decide(const std::vector<Node>& nodes, std::int64_t now = 25'000,
   return JobRules({state, all, after, At(20'000), {}}).Decide(spec, At(now), own);
 }
 
+// In format 2, a job has no record, and the line of a pause or resume has no version (J9).
+constexpr char kRunOfFormat2[] =
+    "10000:4560ba03aa662a9173d202800f0fe107:2014402:10016:10026:ok:host:1 me";
+const Node kPausedInFormat2 = {
+    absl::StrCat("9007199254740991:::12061::paused:operator\n", kRunOfFormat2)};
+const Node kResumedInFormat2 = {absl::StrCat("12225:::12225::resumed:other\n", kRunOfFormat2)};
+
+TEST(JobNodesTest, APauseOfFormat2EntersTheRecord) {
+  const JobState state = Merged({kPausedInFormat2});
+  EXPECT_TRUE(state.pause().paused);
+  EXPECT_EQ(state.pause().at, At(12'061));
+  EXPECT_EQ(state.pause().by, "operator");
+
+  RunEntries rewritten = RunEntries::Parse(kPausedInFormat2.entries);
+  rewritten.UpdatePauseEntries(state.pause());
+  EXPECT_TRUE(rewritten.Text().starts_with("9007199254740991::12061:12061::paused:operator\n"));
+  EXPECT_EQ(Merged({{rewritten.Text(), state.Text()}}).Text(), state.Text());
+}
+
+TEST(JobNodesTest, AResumeOfFormat2EndsThePauseOfANodeThatHasMissedIt) {
+  const JobState state = Merged({kPausedInFormat2, kResumedInFormat2, kResumedInFormat2});
+  EXPECT_FALSE(state.pause().paused);
+  EXPECT_EQ(state.pause().at, At(12'225));
+  EXPECT_EQ(state.pause().by, "other");
+
+  RunEntries rewritten = RunEntries::Parse(kResumedInFormat2.entries);
+  rewritten.UpdatePauseEntries(state.pause());
+  EXPECT_EQ(Merged({{rewritten.Text(), state.Text()}}).Text(), state.Text()) << "it counts once";
+}
+
+TEST(JobNodesTest, TenLaterRunsEndAPauseOfFormat2WhoseResumeWasTrimmed) {
+  const auto is_paused_after = [](int run_count) {
+    Node running;
+    for (int i = run_count; i > 0; --i) {
+      const int time = 13'000 + i * 1'000;
+      absl::StrAppend(&running.entries, time, ":", i, ":7:", time, ":", time + 10, ":ok:me\n");
+    }
+    return Merged({kPausedInFormat2, running, running}).pause().paused;
+  };
+  EXPECT_TRUE(is_paused_after(9));
+  EXPECT_FALSE(is_paused_after(10));
+}
+
 TEST(JobNodesTest, ATrustedFailoverSupersedesNoRunThatItHasDelayed) {
   const NextJobTime each_second = [](JobTime time) { return time + seconds(1); };
   const auto starts = [&](std::int64_t due_at, std::int64_t now) {

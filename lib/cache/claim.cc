@@ -52,8 +52,8 @@ std::string ClaimOf(std::string_view key, std::string_view kind) {
 std::string NewClaimToken() { return absl::StrCat(net::RandomNumber(), "-", net::RandomNumber()); }
 
 // KEYS: the value's key and the claims. ARGV: the token, and to store a value: whether there was a
-// stale value, that value, and the arguments of SET. The value is compared, too, because older
-// versions and other programs do not revoke claims. Returns how many claims had the token.
+// stale value, that value, and the arguments of SET. The value is compared, too, because other
+// programs do not revoke claims. Returns how many claims had the token.
 const Script& EndClaimScript() {
   static constexpr char kText[] = R"(
     local ours = {}

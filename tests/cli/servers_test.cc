@@ -125,7 +125,7 @@ TEST(ScriptCache, MakesLaterStartsCheap) {
   }
 }
 
-TEST(ScriptCache, IsRefilledOnceWithThePermissionsOfEarlierReleases) {
+TEST(ScriptCache, IsRefilledOnceWithoutTheOptionalPermissions) {
   RedisServer node;
   BytesOf(node, "run -n a -- true");
   ASSERT_EQ(node.Command({"SCRIPT", "FLUSH"}), "OK");

@@ -271,10 +271,10 @@ TEST(JobHealth, AStandbyIsAProblemAlthoughAnotherSchedulerHasDisabledTheJob) {
   JobRecord job = Job({Ended(60, "ok")});
   job.schedule.reset();
   job.retired_since = At(100);
-  job.standby = JobRecord::Standby{.host = "web-1", .since = At(100), .is_certain = false};
+  job.standby = JobRecord::Standby{.host = "web-1", .since = At(100)};
   EXPECT_EQ(Found({job}), "standby");
   EXPECT_THAT(CheckJobs({job}).at(0).text,
-              AllOf(HasSubstr("web-1 is of version 1.0.0"), HasSubstr("disabled the job")));
+              AllOf(HasSubstr("web-1 has the job enabled"), HasSubstr("disabled the job")));
 }
 
 TEST(JobHealth, TheLimitOfTheHeartbeatsIsReportedAsSuch) {

@@ -1,11 +1,10 @@
-// Tests the quarantine of a server that has replaced a master (docs/internals/failover.md, F2, F4
-// and F5), and of a restarted Redis 8.
+// Tests the quarantine of a server that has replaced a master (docs/internals/failover.md, F2 and
+// F4), and of a restarted Redis 8.
 #include "sim/suite.h"
 
 namespace holdfast::core::admit_replaced_test {
 namespace {
 
-// The defaults are those of an older client, which sends no overlap.
 struct Client {
   int overlap = 0;
   bool exact = true;
@@ -61,7 +60,7 @@ TEST_F(AdmitReplacedTest, PromotedServerWaitsForTheOverlapToo) {
   EXPECT_EQ(Admit("b:7", {.overlap = 4'000}), 34'000);
   now_ms_ += 1'000;
   EXPECT_EQ(Admit("b:7", {.overlap = 4'000}), 33'000);
-  EXPECT_EQ(Admit("b:7", {}), 33'000) << "an older client does not cut it short";
+  EXPECT_EQ(Admit("b:7", {}), 33'000) << "a client without an overlap does not cut it short";
   EXPECT_EQ(Admit("b", {.overlap = 4'000}), 33'000) << "the same server, without its backlog";
 }
 
@@ -115,41 +114,21 @@ TEST_F(AdmitReplacedTest, GuessDoesNotLowerTheOverlap) {
   EXPECT_EQ(Admit("b:7", {.overlap = 3'000}), 52'000);
 }
 
-TEST_F(AdmitReplacedTest, QuarantineThatAnOlderClientBeganStartsAgainOnce) {
-  Admit("a", {.first_use = true});
-  EXPECT_EQ(Admit("b:7", {}), 30'000);
-  now_ms_ += 1'000;
-  EXPECT_EQ(Admit("b:7", {.overlap = 4'000}), 34'000);
-  now_ms_ += 1'000;
-  EXPECT_EQ(Admit("b:7", {.overlap = 4'000}), 33'000);
-}
-
-TEST_F(AdmitReplacedTest, ServerThatAnOlderClientOpenedStaysOpen) {
-  Admit("b:7", {.first_use = true});
-  EXPECT_EQ(Admit("b:7", {.overlap = 4'000, .threads = "1"}), 0);
-}
-
 TEST_F(AdmitReplacedTest, Redis8IsTrustedOnlyIfItsLastRunIsKnownToHaveHadNoThreads) {
   const Client plain = {.overlap = 12'000, .threads = "0", .trust = true};
   Admit("a", {.overlap = 12'000, .threads = "0", .first_use = true});
   EXPECT_EQ(Admit("b", plain), 0);
-  Set("run_id", "c");  // Only an older client saw this run.
+  Set("run_id", "c");  // The field `threads` does not describe this run.
   EXPECT_EQ(Admit("d", plain), 30'000);
 }
 
-TEST_F(AdmitReplacedTest, OlderClientCannotMakeAServerWithThreadsDurable) {
+TEST_F(AdmitReplacedTest, ServerWithThreadsIsNotTrustedAlthoughItsGuardSaysDurable) {
   Admit("a", {.overlap = 12'000, .threads = "1", .first_use = true});
   Set("durable", "1");
   EXPECT_EQ(Admit("b", {.overlap = 12'000, .threads = "0", .trust = true}), 30'000);
 }
 
-TEST_F(AdmitReplacedTest, ServerWithThreadsThatAnOlderClientTrustedIsShut) {
-  Admit("a", {.overlap = 12'000, .threads = "1", .first_use = true});
-  Set("run_id", "b");
-  EXPECT_EQ(Admit("b", {.overlap = 12'000, .threads = "1"}), 30'000);
-}
-
-TEST_F(AdmitReplacedTest, GuardOfAnOlderClientIsTrustedOnOtherServers) {
+TEST_F(AdmitReplacedTest, GuardWithoutThreadsIsTrustedOnOtherServers) {
   Admit("a", {.first_use = true});
   EXPECT_EQ(Admit("b", {.overlap = 12'000, .trust = true}), 0);
 }

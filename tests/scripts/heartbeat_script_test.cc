@@ -8,7 +8,6 @@ namespace {
 
 using ::testing::Contains;
 using ::testing::ElementsAre;
-using ::testing::IsSupersetOf;
 using ::testing::Not;
 
 constexpr char kKey[] = "holdfast:client:schedulers:lock:";
@@ -17,24 +16,6 @@ constexpr std::size_t kMaxLength = 60'000;
 // With its time and an ID of three characters, a line with these fields takes 1,000 bytes.
 const std::string kLongFields(981, 'x');
 constexpr int kLongLinesThatFit = 59;
-
-constexpr core::Script kScriptOfVersion1 = {"heartbeat of 1.0.0", "", R"lua(
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local text = string.sub(redis.call('GET', KEYS[1]) or '', 1, 60000)
-local own, rest = string.match(ARGV[1], '^%d+\t([^\t]*)(.*)$')
-local lines = {string.format('%.0f\t', now) .. own .. rest}
-local size = #lines[1]
-for line in string.gmatch(text, '[^\n]+') do
-  local seen, id = string.match(line, '^(%d+)\t([^\t]*)')
-  size = size + #line + 1
-  if seen and id ~= own and size < (now - seen < 60000 and 60000 or 8000) then
-    lines[#lines + 1] = line
-  end
-end
-text = table.concat(lines, '\n')
-redis.call('SET', KEYS[1], text, 'PX', ARGV[2])
-return {text, string.format('%.0f', now)})lua"};
 
 // Moves all times in the heartbeats and in the guard, and the expiry, ARGV[1] ms into the past.
 constexpr core::Script kAgeScript = {"age", "", R"lua(
@@ -260,33 +241,6 @@ TEST_F(HeartbeatScriptTest, ReplacesForeignContent) {
   EXPECT_THAT(Ids(), ElementsAre("a"));
 }
 
-TEST_F(HeartbeatScriptTest, Version1KeepsAllLinesAndTheMarker) {
-  const std::string old_fields(500, 'o');
-  BeatWith(kScriptOfVersion1, "old", old_fields);
-  BeatAll(kLongLinesThatFit + 5);
-  const Words ids = Ids();
-  EXPECT_THAT(ids, IsSupersetOf({"old", "full"}));
-  for (int round = 0; round < 2; ++round) {
-    Age(5s);
-    BeatWith(kScriptOfVersion1, "old", old_fields);
-    EXPECT_THAT(Ids(), ::testing::UnorderedElementsAreArray(ids));
-    const int rewrites = Rewrites();
-    BeatAll(kLongLinesThatFit + 5);
-    EXPECT_EQ(Rewrites(), rewrites);
-    EXPECT_GE(TimeOf(IdOf(0)), TimeOf("old"));
-  }
-}
-
-TEST_F(HeartbeatScriptTest, TheMarkerFitsAfterVersion1HasUsedItsRoom) {
-  BeatAll(kLongLinesThatFit);
-  BeatWith(kScriptOfVersion1, "old", kLongFields);
-  ASSERT_EQ(Stored().size(), kMaxLength - 1);
-  Beat(IdOf(0), std::string(kLongFields.size(), 'y'));
-  EXPECT_EQ(Ids().size(), kLongLinesThatFit + 1U);
-  Beat("new");
-  EXPECT_EQ(Ids().front(), "full");
-}
-
 TEST_F(HeartbeatScriptTest, RewritesWithoutThePermissionAndLeavesAclLogEmpty) {
   ASSERT_EQ(server_.Command({"ACL", "SETUSER", "default", "-setrange"}), "OK");
   BeatAll(kLongLinesThatFit + 1);
@@ -346,11 +300,11 @@ TEST_F(HeartbeatScriptTest, TheShadowHasEveryOtherChangeAtOnce) {
   EXPECT_THAT(Read(), HasSubstr("stopped=1"));
 }
 
-TEST_F(HeartbeatScriptTest, AReadCopiesTimesThatVersion1HasAdvancedTooFar) {
+TEST_F(HeartbeatScriptTest, AReadCopiesTimesThatACallWithoutAWrapperHasAdvancedTooFar) {
   TurnShadowsOn();
   Beat("a");
   Age(8s);
-  BeatWith(kScriptOfVersion1, "a", "host");
+  BeatWith(core::kHeartbeatScript, "a", "host");
   const std::string text = Read();
   server_.Command({"DEL", kKey});
   EXPECT_EQ(Read(), text);
@@ -374,12 +328,12 @@ TEST_F(HeartbeatScriptTest, ConstantEvictionHidesNoLiveScheduler) {
   }
 }
 
-TEST_F(HeartbeatScriptTest, IdleSchedulersWriteATenthOfWhatVersion1Wrote) {
+TEST_F(HeartbeatScriptTest, IdleSchedulersWriteLittle) {
   server_.Command({"CONFIG", "SET", "auto-aof-rewrite-percentage", "0"});
-  const std::int64_t limit = BytesOfIdleSchedulers(kScriptOfVersion1) / 10;
-  EXPECT_LT(BytesOfIdleSchedulers(core::kHeartbeatScript), limit);
+  constexpr std::int64_t kLimit = 350'000;  // A tenth of what rewriting the text each time takes.
+  EXPECT_LT(BytesOfIdleSchedulers(core::kHeartbeatScript), kLimit);
   TurnShadowsOn();
-  EXPECT_LT(BytesOfIdleSchedulers(*script_), limit);
+  EXPECT_LT(BytesOfIdleSchedulers(*script_), kLimit);
 }
 
 }  // namespace

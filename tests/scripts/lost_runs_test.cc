@@ -1,5 +1,4 @@
 // J3: the times that a node refuses, because it may have lost their marks.
-#include "sim/jobs/released.h"
 #include "sim/suite.h"
 
 namespace holdfast::core::lost_runs_test {
@@ -10,7 +9,6 @@ constexpr std::int64_t kMaxTtl = 30'000;
 constexpr std::int64_t kNoBound = -1;
 
 struct Client {
-  const Script* admit = &kAdmitScript;
   std::int64_t uptime_s = 0;
   std::int64_t max_ttl = kMaxTtl;
   std::int64_t ahead = 0;  // Of its clock, in ms.
@@ -35,9 +33,9 @@ class LostRunsTest : public ::testing::Test {
     const auto flag = [](bool value) { return value ? "1" : "0"; };
     const std::string id = node_.redis().run_id(), ttl = std::to_string(client.max_ttl);
     const Reply state =
-        Eval(*client.admit, {id, ttl, ttl, std::to_string(client.uptime_s), flag(client.durable),
-                             flag(client.first_use), "0", flag(client.force), flag(client.durable),
-                             "0", std::to_string(now_ + client.ahead), "", "0", client.overlap});
+        Eval(kAdmitScript, {id, ttl, ttl, std::to_string(client.uptime_s), flag(client.durable),
+                            flag(client.first_use), "0", flag(client.force), flag(client.durable),
+                            "0", std::to_string(now_ + client.ahead), "", "0", client.overlap});
     ASSERT_EQ(state.root().at(0).text(), "STATE");
     now_ += state.root().at(2).integer();
     Eval(kOpenScript, {id, ttl, std::string(state.root().at(7).text()), "0", "0"});
@@ -164,10 +162,12 @@ TEST_F(LostRunsTest, ChangedMaxTtlDoesNotMoveTheBoundOfARestart) {
   EXPECT_EQ(Bound(), 102'001);
 }
 
-TEST_F(LostRunsTest, AdmissionByTheLastReleaseIsBoundByTheEndOfTheQuarantine) {
+TEST_F(LostRunsTest, AGuardWithoutALossTimeIsBoundByTheEndOfTheQuarantine) {
   Admit({.first_use = true});
   RestartLater();
-  Admit({.admit = &job_sim::kReleasedAdmit, .uptime_s = 5});
+  Admit({.uptime_s = 5});
+  Reply ignored;
+  node_.redis().Execute({{"HDEL", guard_, "lost"}}, now_ * 1000, ignored);  // As in format 2.
   Admit({.uptime_s = 30});
   EXPECT_EQ(Bound(), 100'000 + kMaxTtl + 1'001);
 }

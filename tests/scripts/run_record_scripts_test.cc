@@ -1,5 +1,5 @@
 // The scripts that mark for which instant a job runs.
-#include "sim/jobs/released.h"
+#include "jobs/core/run_entries.h"
 #include "sim/suite.h"
 
 namespace holdfast::core::run_record_scripts_test {
@@ -52,11 +52,14 @@ class RunRecordsScriptsTest : public ::testing::Test {
   std::string End(const std::string& nonce, std::string_view how) {
     return Run(kEndedScript, {nonce, "3600000", how});
   }
-  // As the last release does.
-  std::int64_t Pause(std::string_view what) {
-    Reply reply;
-    node_.Eval(job_sim::kReleasedPause, {{kRuns}}, {{what, "3600000", "me"}}, kNowMs * 1000, reply);
-    return reply.root().integer();
+  // Writes the lines of a pause or resume, as a sync does.
+  void SetPaused(bool paused) {
+    const JobTime now{milliseconds(kNowMs)};
+    const JobPause command = {kNowMs, paused, now, "me"};
+    RunEntries entries = RunEntries::Parse(Runs());
+    entries.UpdatePauseEntries(command);
+    if (!paused) entries.AddResumeCutoff(now, command);
+    Do({"SET", kRuns, entries.Text()});
   }
   std::string Runs() { return Do({"GET", kRuns}); }
 
@@ -194,13 +197,11 @@ TEST_F(RunRecordsScriptsTest, OfANewJobNothingIsMadeUpFor) {
 TEST_F(RunRecordsScriptsTest, APausedJobRunsForNoTimeUntilItIsResumed) {
   Hold(kA);
   ASSERT_EQ(Fire(kA, kNowMs - kMinute), "FIRED");
-  EXPECT_EQ(Pause("resume"), 0);
-  EXPECT_EQ(Pause("pause"), 1);
-  EXPECT_EQ(Pause("pause"), 0);
+  SetPaused(true);
   EXPECT_EQ(End(kA, "ok"), "NOTED");
   Hold(kB);
   EXPECT_EQ(Fire(kB, kNowMs + 1'000), "DONE");
-  EXPECT_EQ(Pause("resume"), 1);
+  SetPaused(false);
   EXPECT_EQ(Fire(kB, kNowMs, "30000"), "DONE") << "it was due while the job was paused";
   EXPECT_EQ(Fire(kB, kNowMs + 1, "30000"), "FIRED") << "however close that is";
 }

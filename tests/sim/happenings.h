@@ -38,7 +38,7 @@ enum class Fault {
   kEvictedGuard,
   kNewPolicy,
   kResetStatistics,
-  kOldVersion,
+  kOtherLibrary,
 };
 inline constexpr int kFaults = 29;
 
@@ -71,7 +71,7 @@ constexpr std::string_view NameOf(Fault fault) {
                                                 "evicted guard",
                                                 "new eviction policy",
                                                 "reset statistics",
-                                                "lock of an older version"};
+                                                "lock of another library"};
   return kNames[static_cast<int>(fault)];
 }
 

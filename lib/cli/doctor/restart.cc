@@ -58,8 +58,8 @@ std::string AdviceForLocks(const std::vector<LockVerdict>& locks) {
   }
   if (std::ranges::all_of(locks, is_kept)) return text;
   return absl::StrCat(text, "\n    Wait until ", has_kept ? "the other" : "these",
-                      " locks are repaired or released. Locks that are extended by token,"
-                      "\n    and holders of older Holdfast versions, are not repaired.");
+                      " locks are repaired or released."
+                      "\n    Locks that are extended by token are not repaired.");
 }
 
 // Returns lines that each begin with a line end.

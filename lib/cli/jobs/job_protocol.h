@@ -48,8 +48,8 @@ struct JobOrder {
   std::optional<JobRecord::Time> repeat_of = {};  // The time of `jobs run --for`.
 };
 
-// Returns the present time, for a run that no scheduler starts. It is never a whole second, which
-// schedulers of version 1.0.0 would take for a scheduled time (J18).
+// Returns the present time, for a run that no scheduler starts. It is never a whole second, so that
+// it differs from all scheduled times (J18).
 JobRecord::Time TimeOfTimerRun();
 
 // Returns "NAME=value" for the environment of the child. It carries the order, the cluster hints

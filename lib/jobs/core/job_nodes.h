@@ -144,7 +144,7 @@ class JobNodes {
   std::string FirstUseWaitText() const;
 
   // Merges into `state` all that the nodes know: their job records, their votes for runs that have
-  // ended (J2), and any pause or resume that an older Holdfast version has stored elsewhere (J9).
+  // ended (J2), and any pause or resume that format 2 has stored among those votes (J9).
   void MergeInto(JobState& state) const;
 
  private:

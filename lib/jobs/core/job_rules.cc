@@ -144,9 +144,9 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
 
   const bool is_next_run_due = situation_.next_time_after(situation_.time) <= due_up_to;
   if (is_previous_running) return WaitVerdict(StillRunningText(running->run));
-  // A run for this time, or a later one, may be in progress. If an older Holdfast version started
-  // it, it is recorded only when it ends. Waiting for that would delay the next run, so this time
-  // is given up once the next run is due.
+  // A run for this time, or a later one, may be in progress. If its host has not reported the
+  // start, it is recorded only when it ends. Waiting for that would delay the next run, so this
+  // time is given up once the next run is due.
   if (running && is_next_run_due) return GiveUp(situation_.time, GapReason::kOvertaken);
   // Missed runs are caught up one after the other, even if runs may overlap.
   const bool is_catching_up =

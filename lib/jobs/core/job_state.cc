@@ -346,7 +346,7 @@ void JobState::SetResponsibleScheduler(const SchedulerHeartbeat& heartbeat, std:
   SanitizeField(user);
   responsible_scheduler_ = {responsible_scheduler_.number + 1, schedule_.since,
                             Printable(origin, kMaxOriginLength), heartbeat, std::move(user)};
-  // The record does not need these. Version 1.0.0 would remove them, and cause needless writes.
+  // The record does not need these.
   responsible_scheduler_.heartbeat.job_set_hash.clear();
   responsible_scheduler_.heartbeat.predecessor_id.clear();
 }
@@ -362,8 +362,7 @@ void JobState::MergeFact(StartedRun started) {
   }
   StartedRun& stored = runs_.try_emplace(run.planned, started).first->second;
   if (RankOfRun(started) > RankOfRun(stored)) std::swap(stored, started);
-  // Older Holdfast versions remove the details, so the copy that loses may be the only one with
-  // them.
+  // The copy that loses may be the only one with the details, which the nodes' votes lack.
   MergeRunDetails(started.run);
   std::erase_if(gaps_, [this](const JobGap& gap) { return IsGapFilledByRun(gap); });
   TidyRefusedRuns();
@@ -403,7 +402,7 @@ bool JobState::IsGapFilledByRun(const JobGap& gap) const {
   if (gap.first != gap.last || run == runs_.end()) return false;
   // A run that cron or a systemd timer starts just after a scheduled time counts as the run for
   // that time (J18). While such a run is in progress, schedulers record the time as claimed by a
-  // host: this version writes kUnreported for that, and older versions write kOvertaken.
+  // host. They write kUnreported for that, and records of earlier formats have kOvertaken.
   const bool was_claimed =
       gap.reason == GapReason::kUnreported || gap.reason == GapReason::kOvertaken;
   return run->first == gap.first || (was_claimed && TimerRunCountsFor(run->second.run, gap.first));

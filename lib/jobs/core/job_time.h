@@ -39,8 +39,8 @@ inline std::string JobTimeText(JobTime time) {
                           absl::UTCTimeZone());
 }
 
-// Older Holdfast versions store no Trigger. But scheduled times are whole seconds, so a run for any
-// other time has taken it from the clock (J18).
+// Formats up to 4 store no Trigger. But scheduled times are whole seconds, so a run for any other
+// time has taken it from the clock (J18).
 inline bool HasTimeOfTimerRun(JobTime time) { return UnixMs(time) % 1'000 != 0; }
 
 }  // namespace holdfast::core

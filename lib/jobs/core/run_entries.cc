@@ -31,8 +31,8 @@ enum RunEntryField {
   kEntryFieldCount,
 };
 
-// The trigger of a run is stored as zeros before the time at which it began, because older Holdfast
-// versions accept no further field, but read such a number correctly (J18). fire.lua writes them.
+// The trigger of a run is stored as zeros before the time at which it began, because the last
+// field of a line takes all further text (J18). fire.lua writes them.
 constexpr std::string_view kTimerFlag = "0";
 constexpr std::string_view kRepeatFlag = "00";
 

@@ -24,7 +24,7 @@ struct RunEntry {
   JobTime scheduled_time{};
   std::string nonce = {};  // The random ID of the attempt that the node has voted for.
   // The run's fencing token. In a line that pauses or resumes the job, this is JobPause::version
-  // instead, or empty if an older Holdfast version wrote the line.
+  // instead, or empty in a line of format 2.
   std::string fence_or_pause_version = {};
   // When the run began. In an entry that blocks runs: when the entry was written.
   JobTime began{};
@@ -32,7 +32,7 @@ struct RunEntry {
   // How the run ended. In an entry that blocks runs: the reason, such as "paused".
   std::string result = {};
   std::string owner = {};  // Who has started the run, or has paused or resumed the job.
-  Trigger trigger = Trigger::kSchedule;  // As stored. AsRun() also allows for older versions.
+  Trigger trigger = Trigger::kSchedule;  // As stored. AsRun() also allows for earlier formats.
 
   // Whether this entry records that the node has granted a run. The run need not have started.
   bool is_run_record() const { return !nonce.empty(); }
@@ -76,9 +76,9 @@ class RunEntries {
   // fell into the pause are not caught up.
   void AddResumeCutoff(JobTime time, const JobPause& pause);
 
-  // Adds or removes the entry that blocks all runs while the job is paused. Older Holdfast versions
-  // write the entry for a resume without a version number. This function copies `pause.version`
-  // there, so that the same resume is not taken for a new command again.
+  // Adds or removes the entry that blocks all runs while the job is paused. In format 2, the entry
+  // for a resume has no version number. This function copies `pause.version` there, so that the
+  // same resume is not taken for a new command again.
   void UpdatePauseEntries(const JobPause& pause);
   // For a reset of the job: removes the lines for scheduled times after `time`, but keeps a pause.
   void DropAfter(JobTime time);

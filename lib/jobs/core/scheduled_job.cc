@@ -253,7 +253,8 @@ bool ScheduledJob::IsStoredScheduleAbandoned(const JobNodes& nodes) {
   if (responsible != nullptr) {
     return schedulers_.heartbeats.AbsenceOf(state_).value_or(SchedulerAbsence()).is_unattended;
   }
-  // Holdfast 0.1.0 writes no heartbeats, so only an overdue run shows that its schedulers are gone.
+  // A record of format 3 names no scheduler, so only an overdue run shows that all of them are
+  // gone.
   const NextJobTime stored_times = host_.ParseStoredSchedule(state_.schedule().zone_and_expression);
   if (!stored_times || nodes.RunHoldingLock(state_) || !nodes.QuorumAgrees(&JobNode::is_open)) {
     return false;
@@ -366,12 +367,10 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
   if (owes_times_of_standby_) settled = std::min(settled, state_.settled_up_to());
   owes_times_of_standby_ = false;
   if (displaces_owner) {
-    // This job is taking its name from a less privileged user's job. That may happen long after
-    // the load, since an older Holdfast version lets the user's job take the name back. So the runs
-    // since the load are still caught up, except those that already have an outcome.
+    // This job is taking its name from a less privileged user's job, which may have been registered
+    // after the load. The runs since the load are still caught up, unless they have an outcome.
     settled = std::max(settled, state_.settled_up_to());
-    // Date the new schedule after the one it replaces. Older Holdfast versions stop running a job
-    // only when they find a schedule that is newer than their own.
+    // The new schedule is dated after the one that it replaces.
     schedule_effective_from_ = std::max(schedule_effective_from_, stored.since + milliseconds(1));
   }
   ReportOutcomes();
@@ -426,8 +425,8 @@ ScheduledJob::NextStep ScheduledJob::StandByForNewerSchedule() {
 }
 
 JobTime ScheduledJob::StartOfFirstSchedule(const JobNodes& nodes) const {
-  // The job may not be new, because older Holdfast versions ran jobs without storing a schedule. If
-  // its last run came from a scheduler, the job continues from that run, and catches up.
+  // The job may not be new, because format 2 stores runs without a schedule. If its last
+  // run came from a scheduler, the job continues from that run, and catches up.
   const JobTime last_run = std::max(state_.LatestDecidedTime(), nodes.LatestTimeTakenOrBlocked());
   if (last_run != JobTime() && !nodes.HasUnscheduledRunAt(last_run, state_)) {
     return std::min(last_run, schedule_effective_from_);

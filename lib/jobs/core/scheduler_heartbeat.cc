@@ -29,14 +29,14 @@ enum HeartbeatField {
   kHeartbeatLoadedAt,      // When it last started or reloaded its jobs.
   kHeartbeatJobNameSample,  // The hashes of a few of its jobs' names.
   kHeartbeatStopped,        // "1" if it has shut down.
-  // Version 1.0.0 ends here. Empty fields at the end of the line are left out.
+  // Format 4 ends here. Empty fields at the end of the line are left out.
   kHeartbeatNameConflicts,  // The jobs that are ignored because their name is taken.
   kHeartbeatGroupName,
   kHeartbeatJobSetHash,
   kHeartbeatPredecessorId,
   kHeartbeatJobsOnStandby,
   kHeartbeatSchedulesOnStandby,
-  // Version 1.1.0 ends here.
+  // Format 5 ends here.
   kHeartbeatSharedJobs,
   kHeartbeatLoadedPartlyAt,
   kHeartbeatReloadFailedSince,
@@ -151,8 +151,7 @@ std::string SchedulerHeartbeat::Text() const {
 std::string ResponsibleScheduler::User() const {
   if (recorded_user == kSystemOwner) return "";
   if (!recorded_user.empty()) return recorded_user;
-  // Holdfast 1.0.0 stores no user, and removes a stored one. But a crontab in the spool folder is
-  // named after its user.
+  // A record of format 4 has no user. But a crontab in the spool folder is named after its user.
   const std::string_view file = FileOfOrigin(origin);
   if (file.find(kSpoolFolder) == file.npos) return "";
   return std::string(file.substr(file.rfind('/') + 1));
@@ -167,7 +166,7 @@ bool ResponsibleScheduler::HasSameOwner(const std::string& user,
   // Without a stored user, the same file implies the same owner. User() cannot derive the user from
   // a path that is a link to a crontab, or from a file that is not named after its user.
   if (recorded_user.empty()) return true;
-  // With --format, Holdfast 1.1.0 stores a user's crontab as a system file.
+  // A record of format 5 may have a user's crontab as a system file, if --format was used.
   return recorded_user == kSystemOwner && file.ends_with("/" + user);
 }
 

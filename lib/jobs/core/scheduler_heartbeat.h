@@ -43,7 +43,7 @@ struct SchedulerHeartbeat {
   // The jobs that are ignored because another user or a system file has a job of the same name.
   // Maps the hash of the name to the user whose job is ignored (J19).
   std::map<std::uint64_t, std::string> conflicts = {};
-  // A hash of all its jobs' names. Empty for version 1.0.0, which lacks the next two members too.
+  // A hash of all its jobs' names. Empty in format 4, which lacks the next two members too.
   std::string job_set_hash = {};
   // The ID of the scheduler that had one of its jobs before, on the same host and path (J17).
   std::string predecessor_id = {};
@@ -80,8 +80,8 @@ struct ResponsibleScheduler {
   JobTime schedule_since{};
   std::string origin = {};  // Where its definition of the job is, such as a file and a line.
   SchedulerHeartbeat heartbeat = {};  // Its heartbeat at the time when it became responsible.
-  // The user whose crontab has the job (J19). Empty for a system file, and if an older Holdfast
-  // version has written the job record.
+  // The user whose crontab has the job (J19). Empty for a system file, and in a job record of
+  // format 4.
   std::string recorded_user = {};
   // When this scheduler last had the job, if the job has counted as deleted since. Otherwise
   // zero. A takeover replaces this whole struct, and so cancels the retirement (J17).

@@ -56,7 +56,7 @@ absl::StatusOr<core::GroupView> ReadGroupView(const Replies& replies) {
     return absl::FailedPreconditionError(
         "it is not a Sentinel: check the port, which is usually 26379");
   }
-  // MYID may fail: it needs Redis 6.2, and a permission that earlier releases did without.
+  // MYID may fail: it needs Redis 6.2, and an ACL permission that is optional.
   for (std::size_t i = 0; i < std::min<std::size_t>(replies.size(), 3); ++i) {
     if (replies[i].is_error()) return replies[i].status();
   }

@@ -121,7 +121,7 @@ local GUARD_FIELDS = {
   'wall',         -- The end of the latest quarantine, by a client's clock.
   'cause',        -- Why the node is in quarantine.
   'new',          -- The server's run_id, if an operator has declared that it never had a lock.
-  'checked',      -- The server that `overlap` and `threads` describe. Older versions write none of the three.
+  'checked',      -- The server that `overlap` and `threads` describe. Guards of formats 1 and 2 lack all three.
   'overlap',      -- For how many ms that server still writes after its replicas have left it.
   'threads',      -- '1' if that server is Redis 8 or later with I/O threads.
   -- "loss_time:quarantine_end": records of jobs' runs may be lost up to loss_time. Void once the quarantine's end
@@ -190,7 +190,7 @@ end
 local old_till = tonumber(guard.till) or 0         -- The end of the latest quarantine, by the node's clock.
 local old_client_till = tonumber(guard.wall) or 0  -- The same end, by a client's clock.
 local old_overlap_ms = tonumber(guard.overlap)     -- How long the last master may write after a failover, or nil.
-local was_durable = guard.durable ~= '0'           -- A missing field counts as yes, for clients that do not write it.
+local was_durable = guard.durable ~= '0'           -- A guard of format 1 lacks the field, which counts as yes.
 local was_copied = guard.copied == '1'             -- Another server may have had a copy of the data.
 local had_io_threads = guard.threads == '1'
 -- An operator has ordered a quarantine (docs/advanced/maintenance.md, Backups and moved addresses).
@@ -316,25 +316,10 @@ if old_overlap_ms or was_promoted or needs_replicas then
 end
 
 -- Redis 8 with I/O threads may lose acknowledged writes in a restart, so its disk is not trusted. The same goes for a
--- Redis 8 that was last checked by an older version of Holdfast, which does not record whether there are threads.
+-- Redis 8 whose guard does not say whether there were threads, as on a cluster or in formats 1 and 2.
 local threads_are_unknown = io_threads ~= '' and checked_id ~= admitted_id
 if had_io_threads or threads_are_unknown then
   trusts_disk = false
-end
-
--- Older versions of Holdfast overlook two dangers: a server with I/O threads may lose writes in a restart, and a
--- replaced master may still write. If such a version admitted this server despite either danger, admit it again (F5).
-local admitted_by_older_client = admitted_id == run_id and checked_id ~= run_id
-local wait_omits_overlap = pass == NO_PASS and old_master_writes_ms > 0 and (was_promoted or cause == CAUSE_COPY)
-if admitted_by_older_client and (had_io_threads or wait_omits_overlap) then
-  if cause == CAUSE_EMPTY then
-    admitted_id = NO_SERVER_ID
-  else
-    admitted_id = OTHER_SERVER_ID
-  end
-  if cause == CAUSE_COPY then
-    was_copied = true
-  end
 end
 
 -- Returns whether no lock of the other server that the client has seen at this address can be missing here: a
@@ -590,7 +575,7 @@ if not is_open and not is_same_server and may_have_replaced_master and not is_tr
   local quarantine_ms = old_master_writes_ms + last_lease_ms
   till = math.max(till, took_over_at + quarantine_ms)
   longest_lease_ms = math.max(longest_lease_ms, quarantine_ms)
-  -- Store the quarantine's full length as max_ttl, because older versions of Holdfast wait no longer than that field.
+  -- Store the quarantine's full length as max_ttl, because later calls cap the quarantine by that field.
   max_ttl_to_store = math.max(max_ttl_to_store, quarantine_ms)
 end
 

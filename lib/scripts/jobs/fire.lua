@@ -21,8 +21,7 @@
 --   scheduled_time:nonce:fence:began:ended:outcome:owner
 -- A line with a nonce is a run record. ended.lua fills in `ended` and `outcome`. A leading zero in the fence says that
 -- the job may already have run for this time. One leading zero in `began` stands for 'timer', and two for 'repeat'.
--- Older versions ignore these zeros. A line without a nonce is a cutoff: it blocks all scheduled times up to its own,
--- and its outcome says why.
+-- A line without a nonce is a cutoff: it blocks all scheduled times up to its own, and its outcome says why.
 --
 -- Returns the first of these answers that applies. A check never gets GONE, SHUT, EARLY or FORGOT.
 --   'GONE'                    This attempt does not hold the lock.

@@ -5,7 +5,7 @@
 //
 //   chaos schedule SERVERS SECONDS [--seed S]
 //
-// If HOLDFAST_TEST_OLD_PROGRAM names the program of an earlier release, one host runs that program.
+// If HOLDFAST_TEST_OLD_PROGRAM names the program of the last release, one host runs that program.
 // Prints what was done and what came of it. Exit 0: no violation.
 #include "chaos/judges/schedule_judge.h"
 #include "chaos/suite.h"
@@ -144,9 +144,7 @@ class ScheduleChaos {
     Start(host);
   }
 
-  void Reload(Host& host) {
-    host.program == HOLDFAST_PROGRAM ? static_cast<void>(kill(host.pid, SIGHUP)) : Replace(host);
-  }
+  static void Reload(const Host& host) { kill(host.pid, SIGHUP); }
   void ReloadAny() { Reload(AnyHost()); }
 
   // A job's schedule changes again only long after the judge has seen the last change.

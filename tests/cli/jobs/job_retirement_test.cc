@@ -81,8 +81,8 @@ TEST_F(JobRetirementTest, AGuessFailsTheCheckOfItsNameUntilAnOperatorConfirmsIt)
   EXPECT_EQ(Check(), "ok: 0 active, 0 paused, 1 retired\n");
 }
 
-// Version 1.0.0 removes the lines and fields that it does not know.
-TEST_F(JobRetirementTest, ARecordThatAnOlderVersionHasRewrittenStillRetires) {
+// Such a record lacks the group of its responsible scheduler.
+TEST_F(JobRetirementTest, AJobWithARecordOfFormat4StillRetires) {
   RunOnOtherHost(kJob, {"--group", "shop"}, absl::Seconds(1));
   const std::string rewritten = std::regex_replace(Get(kJobKey), std::regex("\t\tshop.*"), "");
   ASSERT_NE(rewritten, Get(kJobKey));

@@ -98,7 +98,7 @@ TEST_F(HeartbeatsTest, ASchedulerThatMayStillHaveTheJobDelaysItsRetirement) {
 }
 
 TEST_F(HeartbeatsTest, GroupsDecideIfBothSchedulersHaveOne) {
-  // The job record lacks the group, as after a sync by version 1.0.0.
+  // The job record lacks the group, as in format 4.
   sponsor_.scheduler.group = "billing";
   StopSponsor();
   SchedulerHeartbeat other = Restarted({"1", "2"});
@@ -209,31 +209,7 @@ TEST_F(HeartbeatsTest, TheScheduleOfAStandbyIsKnownUntilShortlyAfterItsEnd) {
   EXPECT_FALSE(Read().HasStandbyWith("1", "UTC odd"));
 }
 
-TEST_F(HeartbeatsTest, TheStandbyOfVersion1IsGuessedFromItsSample) {
-  SchedulerHeartbeat old = Loaded("old", {});
-  old.job_set_hash = "";
-  old.scheduler.standing_by = 1;
-  const auto may_stand_by = [&](std::string sample, std::size_t job_count) {
-    old.job_name_sample = std::move(sample);
-    old.scheduler.jobs = job_count;
-    const auto standby = Heartbeats(Send(&old)).StandbyOf("1", job_);
-    return standby && !standby->is_certain;
-  };
-  const std::string has_job = SampleOfJobNames({"1"});
-  EXPECT_FALSE(may_stand_by(has_job, 1)) << "the job has had only one schedule";
-  job_.MergeFact(JobSchedule{2, kEpoch, {}, "UTC odd"}, kEpoch);
-  EXPECT_FALSE(may_stand_by(has_job, 1)) << "its load would have replaced the schedule";
-  job_.MergeFact(JobSchedule{3, world_.now(), {}, "UTC even"}, kEpoch);
-  EXPECT_TRUE(may_stand_by(has_job, 1));
-  EXPECT_TRUE(may_stand_by("00000001 ", 2));
-  EXPECT_FALSE(may_stand_by("00000001 ", 1)) << "the sample is complete";
-  EXPECT_FALSE(may_stand_by("ffffffff ", 2)) << "the sample would have the job";
-  EXPECT_FALSE(may_stand_by("", 0));
-  job_.SetResponsibleScheduler(old, "file:1");
-  EXPECT_FALSE(may_stand_by(has_job, 1));
-}
-
-TEST_F(HeartbeatsTest, AllFieldsAreStoredBehindThoseOfVersion1) {
+TEST_F(HeartbeatsTest, AllFieldsAreStoredBehindThoseOfFormat4) {
   SchedulerHeartbeat heartbeat = {.id = "id", .scheduler = {.host = "h"}, .stopped = true};
   EXPECT_EQ(heartbeat.Text(), "0\tid\th\t0\t\t\t0\t0\t0\t\t1");
   heartbeat.conflicts = {{7, "alice"}};

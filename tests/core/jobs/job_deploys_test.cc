@@ -76,7 +76,7 @@ TEST_F(JobDeploysTest, AGuessIsMarkedUntilALaterLoadProvesIt) {
   EXPECT_THAT(guessed.Text(), ::testing::ContainsRegex("\ndropped:[0-9]+\nguess:open\n"));
   EXPECT_EQ(CountNotices(stable, "retired for now"), 1);
 
-  JobState without_mark = guessed;  // As version 1.2.0 rewrites it.
+  JobState without_mark = guessed;  // As in format 6.
   without_mark.NoteGuess(RetirementGuess::kNone);
   without_mark.Merge(guessed);
   EXPECT_EQ(without_mark.Text(), guessed.Text());
@@ -344,19 +344,6 @@ TEST_F(JobDeploysTest, TheTimeLimitIsThatOfTheResponsibleScheduler) {
   EXPECT_EQ(world_.Record("job0").time_limit(), 0h);
 }
 
-TEST_F(JobDeploysTest, LinesThatVersion1RemovesAreRestoredOnlyOnceEachTime) {
-  stage_.job().spec.time_limit = 1h;
-  Host& host = StartPod(JobsFrom(0));
-  const std::string text = world_.Record("job0").Text();
-  const std::string stripped = text.substr(0, text.find("\t\tbilling")) + "\n";
-  ASSERT_THAT(stripped, Not(HasSubstr("limit:")));
-  host.record_writes = 0;
-  for (int node = 0; node < world_.size(); ++node) StoreRecord(node, stripped);
-  Wait(1min);
-  EXPECT_EQ(world_.Record("job0").Text(), text);
-  EXPECT_EQ(host.record_writes, world_.size());
-}
-
 TEST_F(JobDeploysTest, ASchedulerWithoutRoomForItsHeartbeatWarnsAndStillTakesOver) {
   Host& listed = StartPod(JobsFrom(0));
   stage_.FillHeartbeats(300);
@@ -392,11 +379,11 @@ TEST_F(JobDeploysTest, AJobIsUnattendedIfNoMemberOfItsGroupActs) {
   EXPECT_TRUE(stage_.HealthOf("job0").is_unattended);
 }
 
-// Version 1.1.0 names no shared jobs in its heartbeat.
+// The other scheduler names no shared jobs in its heartbeat.
 TEST_F(JobDeploysTest, OneSchedulerSufficesToReportASharedJob) {
-  const SchedulerHeartbeat old = {.scheduler = {.group = "search"}, .loaded_at = world_.now()};
-  const Process& process = stage_.StartHeartbeats(old);
-  SchedulerHeartbeat responsible = old;
+  const SchedulerHeartbeat other = {.scheduler = {.group = "search"}, .loaded_at = world_.now()};
+  const Process& process = stage_.StartHeartbeats(other);
+  SchedulerHeartbeat responsible = other;
   responsible.id = process.name;
   JobState record;
   record.MergeFact(JobSchedule{1, world_.now(), {}, "UTC rare"}, world_.now());

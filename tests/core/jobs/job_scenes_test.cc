@@ -35,9 +35,9 @@ TEST(JobScenesTest, ASystemFileKeepsItsJobAgainstAUser) {
 
 TEST(JobScenesTest, JobsRetireOnlyOnCertainEvidenceAndNeverStopInSilence) {
   LuaRunner lua;
-  for (const auto scene : {&Director::Successor, &Director::Stranger, &Director::Comeback,
-                           &Director::FullHeartbeats, &Director::Takeover, &Director::Standby,
-                           &Director::DisabledElsewhere, &Director::OldStandby, &Director::Rerun}) {
+  for (const auto scene :
+       {&Director::Successor, &Director::Stranger, &Director::Comeback, &Director::FullHeartbeats,
+        &Director::Takeover, &Director::Standby, &Director::DisabledElsewhere, &Director::Rerun}) {
     for (std::uint64_t seed = 0; seed < 4; ++seed) {
       Director director(seed, lua, nullptr);
       std::invoke(scene, director);

@@ -370,8 +370,6 @@ TEST_F(SchedulerCoreTest, ScheduleWithoutAHeartbeatIsReplacedOnceItsRunIsNeglect
   SetOnAll("holdfast:job:job0", absl::StrCat("schedule:2:", now, ":", now, ":0:UTC odd\n"));
   Until(T(6) + 5s);
   EXPECT_EQ(Record().schedule().zone_and_expression, "UTC odd");
-  EXPECT_GE(Record().last_loaded_at(), T(1))
-      << "the line that was removed may have had a later time";
   Until(T(9) + 2s);
   EXPECT_TRUE(stage_.job().HasRun(T(9)));
   Order(JobChange::kRetire);
@@ -398,7 +396,7 @@ TEST_F(SchedulerCoreTest, ReloadThatRestoresAJobTriggersNoRun) {
   for (const int time : {1, 2}) {
     host.Tell([](SchedulerCore& board) { board.Remove("job0"); });
     Until(T(time) + 4s);
-    // An earlier release removes the sponsor.
+    // A record of format 3 has no sponsor.
     JobState bare;
     bare.MergeFact(Record().schedule(), Record().settled_up_to());
     if (time == 1) SetOnAll("holdfast:job:job0", bare.Text());
@@ -544,21 +542,6 @@ TEST_F(SchedulerCoreTest, AUserCannotEnableADisabledJobOfASystemFile) {
   Until(T(9) + 1s);
   EXPECT_EQ(Record().schedule().zone_and_expression, "");
   EXPECT_THAT(alice.started_attempts, ::testing::IsEmpty());
-}
-
-// Version 1.0.0 knows no owners, and only its origin shows the user.
-TEST_F(SchedulerCoreTest, NoRunIsLostWhenAnEarlierReleaseDisablesTheJobForAUser) {
-  AddJob().Owe(Owed::kPunctualRun, world_.now());
-  stage_.StartHost();
-  Until(T(2) - 100ms);
-  JobState record = Record();
-  record.MergeFact(JobSchedule{record.schedule().number + 1, world_.now()}, world_.now());
-  record.SetResponsibleScheduler({.id = "old", .loaded_at = world_.now()},
-                                 "/var/spool/cron/crontabs/alice:2");
-  SetOnAll("holdfast:job:job0", record.Text());
-  Until(T(3) + 4s);
-  EXPECT_EQ(Record().schedule().zone_and_expression, "UTC all");
-  EXPECT_GT(Record().schedule().since, record.schedule().since);
 }
 
 // A host and listener that does only what a test tells it to. No node ever answers by itself.

@@ -87,9 +87,10 @@ TEST_F(KnownClusterTest, AServerThatIsInNoClusterIsRefused) {
               HasSubstr("cluster support disabled"));
 }
 
-TEST_F(KnownClusterTest, AnAclNeedNotAllowTheCheckOnEveryServer) {
-  EXPECT_EQ(RefusalOfError("NOPERM this user has no permissions"), "");
-  EXPECT_EQ(RefusalOfError("ERR unknown command 'CLUSTER', with args beginning with: 'SLOTS'"), "");
+TEST_F(KnownClusterTest, AServerThatRefusesTheCheckIsRefusedWithItsReason) {
+  EXPECT_THAT(RefusalOfError("NOPERM this user has no permissions"), HasSubstr("NOPERM"));
+  EXPECT_THAT(RefusalOfError("ERR unknown command 'CLUSTER', with args beginning with: 'SLOTS'"),
+              HasSubstr("unknown command"));
   EXPECT_THAT(RefusalOfError("NOAUTH Authentication required."), HasSubstr("NOAUTH"));
 }
 

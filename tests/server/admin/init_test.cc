@@ -217,7 +217,7 @@ TEST_F(InitTest, ServersThatAreMarkedAsNewDoNotWaitForAnother) {
 
 TEST_F(InitTest, ARecordedProofIsVoidInALaterQuarantine) {
   CheckHealth();
-  // As the first build of 0.1.0 begins one, which leaves the cause alone.
+  // A later quarantine whose cause is unchanged, as in format 1.
   const std::int64_t later_ms = std::stoll(Guard("till")) + 1;
   server_.Command({"HSET", "holdfast:guard", "till", std::to_string(later_ms)});
   ExpectNoProof("already set it up");

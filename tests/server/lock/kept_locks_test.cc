@@ -224,9 +224,6 @@ TEST_F(KeptLocksTest, ErrorsTellAWrongNameAReleaseAndABreakApart) {
   const std::string broken = alice_.Acquire("a", kKeptForAnHour).value().Detach();
   ASSERT_THAT(bob_.Break(bob_.PrepareBreak("a").value()), IsOk());
   expect_loss("a", broken, "somebody has broken it");
-
-  for (const auto& node : nodes_) node->Command({"SET", "holdfast:guard:revoked:" + broken, "47"});
-  expect_loss("a", broken, "somebody has released or broken it");
 }
 
 TEST_F(KeptLocksTest, ARepeatedReleaseWithAMisspelledNameDoesNotCallAllNamesReleased) {

@@ -147,7 +147,7 @@ TEST(PollerFlagTest, AWaiterLeavesOneWhenAnotherLibraryHoldsTheLock) {
   }
 }
 
-enum class Evidence { kOption, kOptionWithoutFencing, kNoPrefix, kNoCheckForEarlierReleases };
+enum class Evidence { kOption, kOptionWithoutFencing, kNoPrefix };
 
 class PollingClientsTest : public ::testing::TestWithParam<Evidence> {};
 
@@ -157,8 +157,6 @@ TEST_P(PollingClientsTest, AnotherLibraryGetsALockThatIsAlwaysWanted) {
   options.fencing = GetParam() != Evidence::kOptionWithoutFencing;
   if (GetParam() == Evidence::kNoPrefix) {
     options.key_prefix = "";
-  } else if (GetParam() == Evidence::kNoCheckForEarlierReleases) {
-    server.Command({"ACL", "SETUSER", "default", "-script", "+script|load"});
   } else {
     options.pause_for_pollers = PauseForPollers::kAlways;
   }
@@ -181,8 +179,7 @@ TEST_P(PollingClientsTest, AnotherLibraryGetsALockThatIsAlwaysWanted) {
 
 INSTANTIATE_TEST_SUITE_P(All, PollingClientsTest,
                          ::testing::Values(Evidence::kOption, Evidence::kOptionWithoutFencing,
-                                           Evidence::kNoPrefix,
-                                           Evidence::kNoCheckForEarlierReleases));
+                                           Evidence::kNoPrefix));
 
 }  // namespace
 }  // namespace holdfast::testing::polling_clients_test

@@ -1,7 +1,6 @@
 #include "sim/jobs/attempt.h"
 
 #include "lock/core/key_set.h"
-#include "sim/jobs/released.h"
 
 namespace holdfast::core::job_sim {
 namespace {
@@ -9,6 +8,8 @@ namespace {
 constexpr milliseconds kLockTtl = 3s;
 
 // Returns the servers that have given this answer. The answer "" is a grant.
+constexpr char kNonceMark[] = "e71c";  // E7
+
 NodeSet Saying(const QueryResult& result, std::string_view word) {
   NodeSet nodes;
   for (int i = 0; i < std::ssize(result.nodes); ++i) {
@@ -29,9 +30,8 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   }
 
   void Check() {
-    const char* const mark = process_.released ? "0000" : "e71c";  // E7
-    nonce_ =
-        absl::StrCat(mark, absl::Hex(world_.random.Next(), absl::kZeroPad16), std::string(12, '0'));
+    nonce_ = absl::StrCat(kNonceMark, absl::Hex(world_.random.Next(), absl::kZeroPad16),
+                          std::string(12, '0'));
     Fire("", &Attempt::Acquire);
   }
 
@@ -67,15 +67,15 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   JobTime clock() const { return world_.now() + process_.skew; }
 
   void Fire(const std::string& fence, Step next) {
+    const std::string no_catch_up = "0";
     std::vector<std::string> arguments = {
-        nonce_,     Digits(plan_.planned), Digits(plan_.apart),      fence,
-        retention_, process_.name,         Digits(plan_.catch_up_to)};
+        nonce_,     Digits(plan_.planned), Digits(plan_.apart), fence,
+        retention_, process_.name,         no_catch_up};
     arguments.insert(arguments.end(), over_.begin(), over_.end());
     if (plan_.trigger == Trigger::kTimer) arguments.emplace_back("timer");
     if (plan_.trigger == Trigger::kRepeat) arguments.emplace_back("repeat");
     if (job_.spec.lost_votes_policy == Unknown::kRun) arguments.emplace_back("run");
-    Ask(process_.released ? kReleasedFire : kFireScript, kRunRecordsPrefix, std::move(arguments),
-        next);
+    Ask(kFireScript, kRunRecordsPrefix, std::move(arguments), next);
   }
 
   void Acquire(const QueryResult& check) {

@@ -23,7 +23,6 @@ struct AttemptPlan {
   JobTime planned{};
   milliseconds wait{0};
   milliseconds apart{0};
-  JobTime catch_up_to{};
   // If not zero, the attempt keeps its marks for this long, and then withdraws them.
   milliseconds hesitates{0};
   Trigger trigger = Trigger::kSchedule;

@@ -88,8 +88,8 @@ void Director::Amnesia() {
   Set(AnyMissed()).Owe(Owed::kOutcome, world.now());
   StartHosts(2);
   Until(T(1) + 1s);
-  Order(JobChange::kPause, IsReleased(30));
-  Order(JobChange::kResume, IsReleased(30));
+  Order(JobChange::kPause);
+  Order(JobChange::kResume);
   Wait(2500ms, 5s);
   StallAll(3s);
   RestartAll();
@@ -112,7 +112,7 @@ void Director::Rolling() {
   Snapshot();
   Until(T(1) + 3s);
   const JobTime from = world.now();
-  if (Chance(40)) Order(JobChange::kPause, IsReleased(30));
+  if (Chance(40)) Order(JobChange::kPause);
   for (int node = 0; node < world.size(); ++node) {
     Wait(3s, 4s);
     LoseData(node, Chance(70) ? Restart::kEmpty : static_cast<Restart>(Below(4)));
@@ -156,7 +156,6 @@ void Director::Canary() {
   if (Chance(40)) return Takeover();
   if (Chance(40)) return Standby();
   if (Chance(30)) return DisabledElsewhere();
-  if (Chance(20)) return OldStandby();
   world.max_ttl = 30s;
   Set(AnyMissed());
   StartHosts(2);
@@ -207,7 +206,7 @@ void Director::Owners() {
 void Director::CronHost() {
   if (Chance(50)) return Rerun();
   Ledger& ledger = Set(AnyMissed());
-  // Older versions write no flag, and only their milliseconds give them away.
+  // A run record of format 4 has no flag, and only its milliseconds give it away.
   const Trigger trigger = Chance(60) ? Trigger::kTimer : Trigger::kSchedule;
   const milliseconds offset = trigger == Trigger::kTimer ? 1s : 300ms;
   Call(ledger, {.planned = kEpoch + offset, .wait = 1s, .trigger = trigger});
@@ -250,23 +249,21 @@ void Director::Rerun() {
   Finish();
 }
 
-// J8, J9: operators and schedulers of both versions.
+// J8: a pause stops schedulers, and also calls that do not read the job record.
 void Director::Pauses() {
-  if (evicts_ && world.eviction_random.Chance(20)) return OldPause();
   period = 5s;
   Set(AnyMissed()).Owe(Owed::kOutcome, world.now());
   StartHosts(2);
-  if (IsReleased(60)) StartReleasedHost();
+  if (Chance(60)) PlanCalls(1, 8);
   Wait(1s, 5s);
   for (int commands = 2 + Below(4), pause = 1; commands > 0; --commands, pause ^= Chance(85)) {
-    const bool released = IsReleased(40);
-    const milliseconds ahead = pause && !released && Chance(30) ? 20s : 0s;
+    const milliseconds ahead = pause && Chance(30) ? 20s : 0s;
     if (ahead > 0s) StallAll(1300ms);
     for (Server& server : world.servers) server.skew += ahead;
-    Order(pause ? JobChange::kPause : JobChange::kResume, released);
+    Order(pause ? JobChange::kPause : JobChange::kResume);
     for (Server& server : world.servers) server.skew -= ahead;
     Wait(0s, 7s);
-    if (!released) job().CheckPause();
+    job().CheckPause();
   }
   Finish();
 }
@@ -290,7 +287,7 @@ void Director::LossyPauses() {
   period = 5s;
   Set(AnyMissed());
   StartHosts(3);
-  if (IsReleased(50)) StartReleasedHost();
+  if (Chance(50)) PlanCalls(1, 8);
   Wait(1s, 1s);
   job().Owe(Owed::kOutcome, world.now());
   world.lost_percent = world.late_percent = 8;
@@ -301,24 +298,6 @@ void Director::LossyPauses() {
     }
   }
   Finish(10s);
-}
-
-// J9: a server misses a resume of the last release, whose line the other servers may trim.
-void Director::Upgrade() {
-  evicts_ = false;
-  period = 5s;
-  Set(AnyMissed(), 3);
-  Process& released = StartReleasedHost();
-  Until(T(1) + 1s);
-  Order(JobChange::kPause, true);
-  const bool resumes = Chance(80);
-  if (Chance(80)) world.servers[Below(world.size())].down_till = world.now() + 2s;
-  if (resumes) Order(JobChange::kResume, true);
-  Until(T(2 + Below(35)) + 2s);
-  if (Chance(70)) Kill(released);
-  job().Owe(resumes ? Owed::kRun : Owed::kKnownOutcome, world.now());
-  StartHosts(2);
-  Finish(period);
 }
 
 // J11: all clocks are an hour ahead for a while. Later an operator resets the job.
@@ -383,15 +362,12 @@ void Director::Brink() {
   if (one_is_out && is_new) world.servers.back().down_till = T(5) + 3s;
   if (one_is_out && !is_new) Disable(world.size() - 1, T(5) + 3s);
   for (int node = 0; node < empty; ++node) {
-    // The last release stores no loss time, so the end of the quarantine counts.
-    Process& finder = NewProcess("client", IsReleased(25));
+    Process& finder = NewProcess("client");
     finder.skew = 0ms;
-    const milliseconds margin = finder.released ? world.max_ttl + 1s : 2s;
-    world.At(T(2) - world.Between(0ms, 2ms) - margin - world.servers[node].skew,
-             [this, &finder, node] {
-               world.RestartServer(node, Restart::kEmpty);
-               world.Admit(finder, node);
-             });
+    world.At(T(2) - world.Between(0ms, 2ms) - 2s - world.servers[node].skew, [this, &finder, node] {
+      world.RestartServer(node, Restart::kEmpty);
+      world.Admit(finder, node);
+    });
   }
   Until(T(2) - 1900ms);
   if (is_new) StartHosts(2);

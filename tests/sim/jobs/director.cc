@@ -14,7 +14,7 @@ Result Play(std::uint64_t seed, LuaRunner& lua, std::FILE* trace) {
       {"ambush", &Director::Ambush},
       {"callers", &Director::Callers},
       {"race", &Director::Race},
-      {"downgrade", &Director::Downgrade},
+      {"trimming", &Director::Trimming},
       {"outage", &Director::Outage},
       {"deadline", &Director::Deadline},
       {"blackout", &Director::Blackout},
@@ -23,7 +23,7 @@ Result Play(std::uint64_t seed, LuaRunner& lua, std::FILE* trace) {
       {"rolling", &Director::Rolling},
       {"deploys", &Director::Deploys},
       {"pauses", &Director::Pauses},
-      {"upgrade", &Director::Upgrade},
+      {"old pause", &Director::OldPause},
       {"clocks ahead", &Director::ClocksAhead},
       {"crowd", &Director::Crowd},
       {"brink", &Director::Brink},
@@ -122,6 +122,12 @@ void Director::StartHosts(int most) {
   }
 }
 
+void Director::PlanCalls(int first, int last) {
+  for (int k = first; k <= last; ++k) {
+    world.At(T(k), [this, k] { Call(job(), {T(k), period / 2}); });
+  }
+}
+
 void Director::StopHosts() {
   for (Host& host : hosts) host.Stop();
 }
@@ -154,9 +160,9 @@ Refusal Director::AnyRefusal(JobTime till) {
   return {till, "NOPERM", {kCommands[Below(8)]}, Chance(50) ? 100 : 40};
 }
 
-void Director::Order(JobChange change, bool released) {
+void Director::Order(JobChange change) {
   changed.reset();
-  Command(change, released);
+  Command(change);
   order_ends_ = world.now() + 1200ms;
   Until(order_ends_);
   if (!changed) world.Fail("a command fails without need");

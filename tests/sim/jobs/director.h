@@ -16,7 +16,7 @@ class Director : public Stage {
   void Ambush();
   void Callers();
   void Race();
-  void Downgrade();
+  void Trimming();
   void Refusals();
   void PolicyChange();
 
@@ -31,7 +31,6 @@ class Director : public Stage {
   void Pauses();
   void OldPause();
   void LossyPauses();
-  void Upgrade();
   void ClocksAhead();
   void Crowd();
   void Brink();
@@ -44,7 +43,6 @@ class Director : public Stage {
   void Takeover();
   void Standby();
   void DisabledElsewhere();
-  void OldStandby();
 
   // Jobs that are deleted, or only seem so (retirement_scenes.cc).
   void Dropped();
@@ -79,8 +77,6 @@ class Director : public Stage {
   void Wait(milliseconds low, milliseconds high) { Until(world.now() + world.Between(low, high)); }
   Missed AnyMissed() { return static_cast<Missed>(Below(3)); }
   Restart AnyRestart() { return static_cast<Restart>(Below(3)); }
-  // Older versions are not safe on servers that evict keys, so they never meet.
-  bool IsReleased(int percent) { return Chance(percent) && !evicts_; }
 
   void ChoosePolicies();
   Policy AnyEvictingPolicy();
@@ -98,6 +94,8 @@ class Director : public Stage {
   Ledger& SetQuiet(Missed missed, int job_count = 1);
   void StopOrKill(Host& host);
   void StartHosts(int most);
+  // Calls the first job at each time from T(first) to T(last). The calls do not sync it.
+  void PlanCalls(int first, int last);
   void StopHosts();
   void KillAll();
   void StallAll(milliseconds length);
@@ -105,7 +103,7 @@ class Director : public Stage {
   void Snapshot();
   Refusal AnyRefusal(JobTime till);
   // Waits for the result, which must be a success.
-  void Order(JobChange change, bool released = false);
+  void Order(JobChange change);
   // Ends the faults and waits for `rest`. Resumes the job, and checks that all is well again.
   void Finish(milliseconds rest = 3s);
 

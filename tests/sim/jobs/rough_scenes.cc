@@ -3,7 +3,7 @@
 
 namespace holdfast::core::job_sim {
 
-// Any fault at any time, with hosts and operators of both versions.
+// Any fault at any time.
 void Director::Wild() {
   period = 5s;
   most_skew = Chance(50) ? 900ms : 200ms;
@@ -35,9 +35,6 @@ void Director::Wild() {
   mishaps = {};
   world.lost_percent = world.late_percent = 0;
   for (Server& server : world.servers) server.down_till = {};
-  for (Process& process : processes) {
-    if (process.released) Kill(process);
-  }
   // The last host to start has the last word about the schedule.
   Wait(12s, 12s);
   StartHost();
@@ -53,8 +50,7 @@ void Director::WildFault() {
     case 0:
       return Kill(process);
     case 1:
-      Kill(process);
-      return IsReleased(30) ? void(StartReleasedHost()) : void(StartHost());
+      return Call(job(), {job().spec.next_time_after(world.now() - period), period / 2});
     case 2:
       return world.Stall(process, world.Between(0s, 10s));
     case 3:
@@ -64,7 +60,7 @@ void Director::WildFault() {
     case 4:
       return Snapshot();
     case 5:
-      return Command(Chance(40) ? JobChange::kPause : JobChange::kResume, IsReleased(35));
+      return Command(Chance(40) ? JobChange::kPause : JobChange::kResume);
     case 6:
       return world.Refuse(node, AnyRefusal(world.now() + world.Between(0s, 10s)));
     case 7:
@@ -84,7 +80,7 @@ void Director::LayAmbush(int percent, bool replaces_host) {
     LoseData(voter, AnyRestart());
     // Any client may be the first to find the server empty.
     world.At(world.now() + world.Between(1ms, 200ms), [this, replaces_host] {
-      replaces_host ? void(StartHost()) : Call(job(), {kEpoch - 1h}, IsReleased(20));
+      replaces_host ? void(StartHost()) : Call(job(), {kEpoch - 1h});
     });
   };
 }
@@ -133,9 +129,9 @@ void Director::Callers() {
     const JobTime early = T(k) - world.Between(0ms, 900ms);
     Until(early);
     Snapshot();
-    Call(job(), {T(k), 1s, apart}, IsReleased(20));
+    Call(job(), {T(k), 1s, apart});
     for (Until(T(k) + 7s); world.now() < T(k) + 10s; Wait(500ms, 1s)) {
-      Call(job(), {apart > 0ms ? world.now() : T(k), 0s, apart}, IsReleased(20));
+      Call(job(), {apart > 0ms ? world.now() : T(k), 0s, apart});
     }
   }
   mishaps = {};
@@ -178,16 +174,15 @@ void Director::Race() {
   Finish(8s);
 }
 
-// J5: the last release runs the job for so long that the servers trim their marks.
-void Director::Downgrade() {
-  evicts_ = false;
+// J5: calls whose syncs fail run the job for so long that the servers trim their marks.
+void Director::Trimming() {
   period = 5s;
   Set(AnyMissed(), 3).Owe(Owed::kOutcome, T(1) - 1s);
   StartHost();
   Until(T(1) + 2s);
   StopHosts();
-  Process& released = StartReleasedHost();
   const int last = 20 + Below(12), away = std::array{0, 50, 80}[Below(3)];
+  PlanCalls(2, last);
   for (int k = 2; k <= last; ++k) {
     Until(T(k) - 1s);
     if (Chance(away)) world.servers[0].down_till = T(k) + 3s;
@@ -195,11 +190,10 @@ void Director::Downgrade() {
   Until(T(last) + 1s);
   // The resume line is a bar over all trimmed times.
   if (Chance(35)) {
-    Order(JobChange::kPause, true);
-    Order(JobChange::kResume, true);
+    Order(JobChange::kPause);
+    Order(JobChange::kResume);
   }
   Until(T(last) + 4s);
-  Kill(released);
   // Marks that are withdrawn leave room at the end of a list.
   for (int k = 1; k <= 2 && Chance(85); ++k) {
     Until(T(last + k));

@@ -1,8 +1,6 @@
 #include "sim/jobs/stage.h"
 
 #include "absl/strings/str_join.h"
-#include "lock/core/key_set.h"
-#include "sim/jobs/released.h"
 
 namespace holdfast::core::job_sim {
 
@@ -220,9 +218,9 @@ void Stage::Deploy(const std::string& times) {
   job().spec.next_time_after = TimesOf(times, period);
 }
 
-Process& Stage::NewProcess(const std::string& role, bool released) {
-  const std::string name = absl::StrCat(released ? "old-" : "", role, processes.size());
-  return processes.emplace_back(Process{name, released, world.Between(-most_skew, most_skew)});
+Process& Stage::NewProcess(const std::string& role) {
+  const std::string name = absl::StrCat(role, processes.size());
+  return processes.emplace_back(Process{name, world.Between(-most_skew, most_skew)});
 }
 
 Host& Stage::StartHost() {
@@ -292,62 +290,32 @@ Health Stage::HealthOf(const std::string& name) const {
           .has_failed_reload = std::ranges::any_of(heartbeats.Schedulers(), has_failed_reload)};
 }
 
-Process& Stage::StartReleasedHost() {
-  Process& process = NewProcess("host", true);
-  const JobSpec& spec = job().spec;
-  world.Say(process.name, "loads ", spec.zone_and_expression);
-  const JobTime now = world.now() + process.skew - spec.delay;
-  JobTime latest = spec.next_time_after(now - 2 * period);
-  if (spec.next_time_after(latest) <= now) latest = spec.next_time_after(latest);
-  RunReleased(process, spec.next_time_after, latest, latest);
-  return process;
-}
-
-void Stage::RunReleased(Process& process, NextJobTime after, JobTime time, JobTime catch_up_to) {
-  job_sim::StartAttempt(world, process, job(), mishaps, {time, period / 2, 0ms, catch_up_to});
-  const JobTime now = world.now() + process.skew - job().spec.delay;
-  const JobTime next = after(std::max(time, now));
-  world.After(process, next - now,
-              [this, &process, after, next] { RunReleased(process, after, next, {}); });
-}
-
 void Stage::Kill(Process& process) {
   if (std::exchange(process.alive, false)) world.Say(process.name, "ends");
 }
 
-void Stage::Call(Ledger& job, AttemptPlan plan, bool released) {
-  job_sim::StartAttempt(world, NewProcess("call", released), job, mishaps, std::move(plan));
+void Stage::Call(Ledger& job, AttemptPlan plan) {
+  job_sim::StartAttempt(world, NewProcess("call"), job, mishaps, std::move(plan));
 }
 
-void Stage::Command(JobChange change, bool released) {
-  Process& process = NewProcess("admin", released);
+void Stage::Command(JobChange change) {
+  Process& process = NewProcess("admin");
   Ledger& ledger = job();
   const bool pauses = change == JobChange::kPause, resumes = change == JobChange::kResume;
   world.Say(process.name, pauses ? "pauses" : resumes ? "resumes" : "changes the job");
   if (pauses || resumes) ledger.paused.reset();
   if (resumes) ledger.paused_from = kJobNever;
-  const auto done = [this, &process, &ledger, pauses, resumes](std::optional<bool> result) {
+  const auto done = [this, &process, &ledger, pauses, resumes](const JobChangeResult& outcome) {
+    const std::optional<bool> result = outcome.changed;
     changed = result;
     world.Say(process.name, !result ? "fails" : *result ? "is done" : "changes nothing");
     if (result && (pauses || resumes)) ledger.paused = pauses;
     if (result && pauses) ledger.paused_from = std::min(ledger.paused_from, world.now());
   };
-  if (!released) {
-    const auto send = [this, &process](Query query, QueryDone answered) {
-      world.Send(process, std::move(query), std::move(answered));
-    };
-    return ChangeJob(send, ledger.spec.name, change, process.name,
-                     [done](const JobChangeResult& result) { done(result.changed); });
-  }
-  const Query query = {&kReleasedPause,
-                       {std::string(kRunRecordsPrefix) + ledger.spec.name},
-                       {pauses ? "pause" : "resume", Digits(kRunRecordRetention), process.name}};
-  world.Send(process, query, [done](const QueryResult& result) {
-    const auto answers = [](const QueryAnswer& answer) { return answer.reply.is_integer(); };
-    const bool quorum =
-        std::count_if(result.nodes.begin(), result.nodes.end(), answers) >= result.quorum;
-    done(quorum ? std::optional(true) : std::nullopt);
-  });
+  const auto send = [this, &process](Query query, QueryDone answered) {
+    world.Send(process, std::move(query), std::move(answered));
+  };
+  ChangeJob(send, ledger.spec.name, change, process.name, done);
 }
 
 }  // namespace holdfast::core::job_sim

@@ -1,4 +1,4 @@
-// The actors of a scene: schedulers of both versions, single calls, and operators.
+// The actors of a scene: schedulers, single calls, and operators.
 #ifndef HOLDFAST_TESTS_SIM_JOBS_STAGE_H_
 #define HOLDFAST_TESTS_SIM_JOBS_STAGE_H_
 
@@ -114,20 +114,18 @@ class Stage {
   // The time that is `periods` after the start.
   JobTime T(int periods) const { return kEpoch + periods * period; }
 
-  Process& NewProcess(const std::string& role, bool released = false);
+  Process& NewProcess(const std::string& role);
   Host& StartHost();
   Host& StartHost(Site site, JobsFile jobs_file);
   // Writes this heartbeat regularly, until the process is killed.
   Process& StartHeartbeats(SchedulerHeartbeat heartbeat);
   // Starts a heartbeat that leaves at most `room` bytes for all others.
   Process& FillHeartbeats(std::size_t room);
-  // Runs the first job, as a scheduler of the last release with `missed: latest` does.
-  Process& StartReleasedHost();
   void Kill(Process& process);
   // Runs `job` once, as `run --once-at` does.
-  void Call(Ledger& job, AttemptPlan plan, bool released = false);
-  // An operator changes the first job. The last release can only pause and resume.
-  void Command(JobChange change, bool released = false);
+  void Call(Ledger& job, AttemptPlan plan);
+  // An operator changes the first job.
+  void Command(JobChange change);
   // Starts a scheduler of a spool folder. See Host::LoadCrontab.
   Host& StartSpoolHost(const std::string& user, const std::string& times);
   // Returns the user whom the health check names in a conflict about the first job, or "".
@@ -148,7 +146,6 @@ class Stage {
   std::optional<bool> changed;  // The result of the last command.
 
  private:
-  void RunReleased(Process& process, NextJobTime after, JobTime time, JobTime catch_up_to);
   void RepeatHeartbeat(Process& process, Query heartbeat);
 };
 

@@ -88,19 +88,4 @@ void Director::DisabledElsewhere() {
   job().CheckEnd();
 }
 
-// J7: the heartbeat of version 1.0.0 says only for how many jobs it stands by.
-void Director::OldStandby() {
-  SetQuiet(AnyMissed(), 2);
-  Host& host = StartHost({}, {{{"job0", "UTC all"}, {"job1", "UTC all"}}});
-  Until(T(1) + 2s);
-  StartHeartbeats({.scheduler = {.host = "old", .jobs = 2, .standing_by = 1},
-                   .loaded_at = world.now(),
-                   .job_name_sample = SampleOfJobNames({"job0", "job1"})});
-  Wait(1s, 2s);
-  host.LoadFile({{{"job0", "UTC even"}, {"job1", "UTC all"}}});
-  FinishWithFirstJob();
-  if (!HealthOf("job0").standby) world.Fail("the standby of an older version is not reported");
-  if (HealthOf("job1").standby) world.Fail("a standby is reported for an unchanged job");
-}
-
 }  // namespace holdfast::core::job_sim

@@ -4,7 +4,6 @@
 #include "lock/core/key_set.h"
 #include "lock/core/nodes/guard_state.h"
 #include "redis/core/reply.h"
-#include "sim/jobs/released.h"
 
 namespace holdfast::core::job_sim {
 namespace {
@@ -219,7 +218,7 @@ holdfast::Reply World::Serve(Process& process, int node, const Query& query, Job
     if (argument == "$deadline") argument = Digits(sent + server.skew + kTimeout);
   }
   const int earlier_refusals = server.refusals;
-  holdfast::Reply reply = Eval(process, node, *call.script, call.keys, call.arguments);
+  holdfast::Reply reply = Eval(node, *call.script, call.keys, call.arguments);
   const bool has_failed = server.refusals != earlier_refusals;
   if (has_shadows && is_wrapped && !has_failed) server.evictor.OnProtectedCall(query, reply);
   EvictSome(node);
@@ -278,11 +277,10 @@ void World::Admit(Process& process, int node) {
     arguments.resize(kArgumentsBeforeMayEvict);
     arguments.emplace_back("1");
   }
-  holdfast::Reply state =
-      Eval(process, node, process.released ? kReleasedAdmit : kAdmitScript, keys, arguments);
+  holdfast::Reply state = Eval(node, kAdmitScript, keys, arguments);
   const bool has_shadows = state[GuardReply::kHasShadows].text() == "1";
   if (!state.is_nil() && state[1].text().empty() && state[2].integer() == 0) {
-    state = Eval(process, node, kOpenScript, keys,
+    state = Eval(node, kOpenScript, keys,
                  {run_id, "fingerprint", std::string(state[7].text()), "0", "0"});
     if (!state.is_nil()) Say(process.name, "opens server ", node);
   }
@@ -300,8 +298,7 @@ void World::Admit(Process& process, int node) {
              .policy_read_at = now_};
 }
 
-holdfast::Reply World::Eval(const Process& process, int node, const Script& script,
-                            const std::vector<std::string>& keys,
+holdfast::Reply World::Eval(int node, const Script& script, const std::vector<std::string>& keys,
                             const std::vector<std::string>& arguments) {
   Server& server = servers[node];
   const Refusal& refusal = server.refusal;
@@ -315,8 +312,7 @@ holdfast::Reply World::Eval(const Process& process, int node, const Script& scri
     if (command == "ACL" && refusal.error.find("NOPERM") != std::string_view::npos) {
       command = words.front();
     }
-    // The scripts of the last release take a refused GET for a missing key.
-    if (now_ >= refusal.till || (process.released && command == "GET")) return std::string_view();
+    if (now_ >= refusal.till) return std::string_view();
     const bool named =
         refusal.commands.empty() || std::ranges::count(refusal.commands, command) > 0;
     const bool refuses =

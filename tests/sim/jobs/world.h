@@ -33,7 +33,6 @@ struct Process {
   };
 
   std::string name = {};
-  bool released = false;  // The process is of the last release.
   milliseconds skew{0};
   bool alive = true;
   JobTime stalled_till{};
@@ -134,8 +133,7 @@ class World {
   JobNode PeekJob(int node, const std::string& job) const;
   std::int64_t ClockUs(int node) const;
   // Returns nil if the server has refused.
-  holdfast::Reply Eval(const Process& process, int node, const Script& script,
-                       const std::vector<std::string>& keys,
+  holdfast::Reply Eval(int node, const Script& script, const std::vector<std::string>& keys,
                        const std::vector<std::string>& arguments);
 
   LuaRunner& lua_;

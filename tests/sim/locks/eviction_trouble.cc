@@ -16,7 +16,7 @@ void Trouble::PlayEvictions() {
   if (eviction_random_.Chance(40)) RepeatEviction(milliseconds(400), &Trouble::RefuseWrappers);
   const bool has_usual_faults = shape.scene == Scene::kNone || shape.scene == Scene::kLongHolds;
   if (!has_usual_faults) return;
-  if (eviction_random_.Chance(20)) RepeatEviction(milliseconds(300), &Trouble::LockAsOldVersion);
+  if (eviction_random_.Chance(20)) RepeatEviction(milliseconds(300), &Trouble::LockAsOtherLibrary);
   // Runs with a stranger or with stepping clocks need nodes that keep their data.
   if (!shape.stranger && !shape.clocks_step) {
     RepeatEviction(2 * shape.max_ttl, &Trouble::EvictGuard);
@@ -85,15 +85,16 @@ void Trouble::EvictGuard(int index) {
   stage_.LookAtTokens();
 }
 
-// Version 1.0.0 takes the contended lock on one node for a moment, and knows nothing of shadows.
-void Trouble::LockAsOldVersion(int index) {
+// Another library takes the contended lock on one node for a moment, and knows nothing of shadows.
+// Its value differs from ours only in lacking the mark (E7).
+void Trouble::LockAsOtherLibrary(int index) {
   constexpr milliseconds kTtl{400};
   const nanoseconds hold = eviction_random_.Between(nanoseconds(0), kTtl / 4);
   std::string nonce = std::to_string(eviction_random_.Next());
   nonce.resize(kNonceDigits, '0');
   ModelNode& node = NodeAt(index);
-  if (!Strikes(Fault::kOldVersion, node.name()) || !node.LockAsOldVersion(nonce, kTtl)) return;
-  world_.After(hold, [&node, nonce] { node.ReleaseAsOldVersion(nonce); });
+  if (!Strikes(Fault::kOtherLibrary, node.name()) || !node.LockAsOtherLibrary(nonce, kTtl)) return;
+  world_.After(hold, [&node, nonce] { node.ReleaseAsOtherLibrary(nonce); });
 }
 
 }  // namespace holdfast::core

@@ -150,10 +150,9 @@ class ModelNode {
   Policy policy() const { return policy_; }
   void SetPolicy(Policy policy) { policy_ = policy; }
   void ResetStatistics();
-  // Act as version 1.0.0, which knows nothing of shadows. The first two are about the lock "a".
-  bool LockAsOldVersion(const std::string& nonce, milliseconds ttl);
-  void ReleaseAsOldVersion(const std::string& nonce);
-  void LeaveOldTombstone(const std::string& nonce);
+  // Take and release the lock "a" as a library does that knows nothing of shadows.
+  bool LockAsOtherLibrary(const std::string& nonce, milliseconds ttl);
+  void ReleaseAsOtherLibrary(const std::string& nonce);
   // The address leads to another server, which is empty at first. The next call leads it back.
   void SwitchServers();
   // The address leads for good to a server that has run for long, and has had no client. It was

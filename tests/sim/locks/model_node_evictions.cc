@@ -15,12 +15,6 @@ bool IsSameEntry(const RedisModel::Entry& a, const RedisModel::Entry& b) {
   return a.expires_ms == b.expires_ms && a.value == b.value;
 }
 
-// A release that the server has refused midway can leave a lock's hash with only its summary.
-bool IsHashWithoutHolders(const RedisModel::Entry& entry) {
-  const auto* const hash = std::get_if<RedisModel::Hash>(&entry.value);
-  return hash != nullptr && hash->size() == 1 && hash->contains("holders");
-}
-
 }  // namespace
 
 // --- Evicting ---------------------------------------------------------------------------------
@@ -129,27 +123,22 @@ void ModelNode::ShrinkNewTable(LuaNode& server) {
   server.redis().Execute(command, UnixUs(), reply);
 }
 
-// --- Version 1.0.0 ----------------------------------------------------------------------------
+// --- Other libraries --------------------------------------------------------------------------
 
-bool ModelNode::LockAsOldVersion(const std::string& nonce, milliseconds ttl) {
+bool ModelNode::LockAsOtherLibrary(const std::string& nonce, milliseconds ttl) {
   const std::string key = tag_ + std::string(kKeyPrefix) + "a";
   const Shadows shadows = ShadowsOn(node_);
   const Shadow* const shadow = shadows.Find(key);
-  // That version would take an evicted lock, which is documented as unsafe.
+  // Such a library would take an evicted lock, which is documented as unsafe.
   if (shadow != nullptr && shadow->expires_ms >= UnixUs() / 1000) return false;
-  return Ask({"SET", key, nonce + ":1:old", "NX", "PX", Digits(ttl.count()).view()}) == "OK";
+  return Ask({"SET", key, nonce + ":1:other", "NX", "PX", Digits(ttl.count()).view()}) == "OK";
 }
 
-void ModelNode::ReleaseAsOldVersion(const std::string& nonce) {
+void ModelNode::ReleaseAsOtherLibrary(const std::string& nonce) {
   const std::string key = tag_ + std::string(kKeyPrefix) + "a";
   if (Ask({"GET", key}).starts_with(nonce)) Ask({"DEL", key});
   stage_.findings.Expect(!Holds("a", nonce, Role()), Checker::kShadows,
-                         "an older version has released its lock, and a shadow keeps it");
-}
-
-void ModelNode::LeaveOldTombstone(const std::string& nonce) {
-  const std::string key = tag_ + std::string(kTombstonePrefix) + nonce;
-  Ask({"SET", key, "1", "PX", Digits(stage_.shape.max_ttl.count()).view()});
+                         "another library has released its lock, and a shadow keeps it");
 }
 
 // --- What an evicted lock still keeps out -----------------------------------------------------
@@ -173,12 +162,6 @@ void ModelNode::AddEvictedLocks(const LuaNode& server, std::vector<Lock>& locks)
                          .rest_ms = shadow.expires_ms - now_ms,
                          .is_blocker = true});
     }
-    const auto has_old_tombstone = [&](const Lock& lock) {
-      const std::string key = tag_ + std::string(kTombstonePrefix) + std::string(lock.nonce);
-      const std::string* const tombstone = server.redis().Peek(key, now_ms);
-      return tombstone != nullptr && *tombstone == "1";
-    };
-    if (std::ranges::all_of(holders, has_old_tombstone)) continue;  // E7
     for (const Lock& holder : holders) {
       if (holder.rest_ms >= 0) locks.push_back(holder);
     }
@@ -314,7 +297,6 @@ void ModelNode::CheckSweep(const Request& request, const LuaNode& server) {
 void ModelNode::CheckWrittenKey(const Request& request, const std::string& key,
                                 const RedisModel::Entry& entry, const Shadow* shadow) const {
   if (shadow == nullptr) {
-    if (IsHashWithoutHolders(entry)) return;
     FailShadows("wrote " + key + " without a shadow", request);
   } else if (!shadow->HasValueOf(entry, UnixUs() / 1000)) {
     FailShadows("the shadow of " + key + " has another value", request);

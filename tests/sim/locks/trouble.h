@@ -93,7 +93,7 @@ class Trouble {
   void ResetStatistics(int index);
   void RefuseWrappers(int index);
   void EvictGuard(int index);
-  void LockAsOldVersion(int index);
+  void LockAsOtherLibrary(int index);
 
   Stage& stage_;
   World& world_;

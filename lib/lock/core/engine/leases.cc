@@ -18,8 +18,8 @@ namespace {
 // the holder removes that protection when it releases the lock (E7).
 constexpr std::string_view kNonceMark = "e71c";
 
-// The nonces of readers and permits begin with these digits. They show that the holder's scripts
-// can restore the lock from pages, which those of version 1.1.0 cannot (E14).
+// The nonces of readers and permits begin with these digits. The scripts of version 1.5.0 spread
+// a shadow over pages only if all holders have this mark (E14).
 constexpr std::string_view kSharedNonceMark = "e71c9a6e5bd3";
 
 static_assert(kKeptNonceMark.starts_with(kNonceMark) && kSharedNonceMark.starts_with(kNonceMark));

@@ -104,8 +104,8 @@ TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_name_count, Context& 
   // keeps the holder from restoring its key on that node, and only the next poll gives it up (R6).
   const bool has_grant = votes.count(Vote::kGranted) > 0;
   if (has_grant) longest = kMaxSplitVoteDelay;
-  // The longer a call has waited, the more rarely it polls. But clients of other libraries and of
-  // older Holdfast versions ignore the queue, and would always beat a call that polls rarely.
+  // The longer a call has waited, the more rarely it polls. But clients that ignore the queue,
+  // such as those of other libraries, would always beat a call that polls rarely.
   const bool must_compete = IsHeldByOtherLibrary(votes) || call.waiting.was_overtaken;
   const nanoseconds delay_by_age = must_compete ? nanoseconds(0) : (now - call.started_at) / 4;
 

@@ -530,7 +530,7 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
   arguments.client_unix_ms = unix_ms;
   if (node.quarantine_ends_at <= now) arguments.elapsed_quarantine_end = node.quarantine_end_text;
   if (reconfigures) arguments.replaced_max_ttl = reconfiguration_.replaced_max_ttl();
-  // If a seat's guard had an overlap, earlier versions would restart its quarantine at every check.
+  // If a seat's guard had an overlap, version 1.5.0 would start a new master's quarantine again.
   if (!IsSeat(index)) {
     arguments.master_overlap = handshake.overlap;
     arguments.was_overlap_just_read = handshake.min_replicas.has_value() && !node.was_guard_read;

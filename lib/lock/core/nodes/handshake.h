@@ -68,7 +68,7 @@ struct HandshakeResult {
   // What the Sentinels report about the server's group, if it has one. NodeConnection fills it in.
   std::optional<GroupView> group = {};
   std::int64_t unix_ms = 0;  // The node's time during the handshake.
-  // Scripts may not run EXISTS, which the documented ACLs of earlier versions did not require.
+  // Scripts may not run EXISTS, which is an optional ACL permission.
   // This is also assumed of a sharded service, which refuses the script that would find out.
   bool denies_exists = false;
   // Set if the server's cluster has only one master with slots: how many replicas it lists.

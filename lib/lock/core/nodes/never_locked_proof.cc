@@ -12,28 +12,15 @@ namespace holdfast::core {
 namespace {
 
 // Each client that takes locks leaves a *marker* script in the server's script cache when it
-// connects. These are the markers' hashes. The three builds of Holdfast 0.1.0 have no script for
-// this purpose, so their admit.lua serves as one.
-constexpr std::string_view kMarkerHashes[] = {
-    kMarkerScript.sha1, "4814067ab0a5434a357c0a7d49db1f041a215fcc",
-    "80054cf877fd94d0cc80a1aab226a77312b400b9", "e0d1d2c8beb4cbb3ea19094b681e7e73b0d80cd8"};
-
-// Returns a SCRIPT EXISTS command for the marker scripts, which clients load before they take
-// locks.
-NeverLockedProof::CommandWords FindMarkersCommand() {
-  NeverLockedProof::CommandWords words = {"SCRIPT", "EXISTS"};
-  words.insert(words.end(), std::begin(kMarkerHashes), std::end(kMarkerHashes));
-  return words;
+// connects. Returns a SCRIPT EXISTS command for it.
+NeverLockedProof::CommandWords FindMarkerCommand() {
+  return {"SCRIPT", "EXISTS", std::string(kMarkerScript.sha1)};
 }
 
-// Whether the reply to SCRIPT EXISTS says that no marker script is cached. Clients load a marker
-// before they take locks, so then none of them has connected.
+// Whether the reply to SCRIPT EXISTS says that the marker is not cached. Then no client that takes
+// locks has connected.
 bool ShowsNoMarker(const holdfast::Reply& reply) {
-  std::size_t absent = 0;
-  for (const holdfast::Reply& cached : reply) {
-    if (cached.is_integer() && cached.integer() == 0) ++absent;
-  }
-  return absent == std::size(kMarkerHashes);
+  return reply.size() == 1 && reply[0].is_integer() && reply[0].integer() == 0;
 }
 
 }  // namespace
@@ -50,7 +37,7 @@ std::optional<NeverLockedProof::CommandWords> NeverLockedProof::TakeCommand(int 
   if (server.step == Step::kStoreProof && !MayStoreProof()) return std::nullopt;
 
   server.awaits_reply = true;
-  if (server.step == Step::kFindMarker) return FindMarkersCommand();
+  if (server.step == Step::kFindMarker) return FindMarkerCommand();
   if (server.step != Step::kStoreProof) return ExamineCommand("stamp", server);
   return ExamineCommand(purpose_ == Purpose::kShortenQuarantine ? "use" : "record", server);
 }

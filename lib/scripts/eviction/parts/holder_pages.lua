@@ -7,7 +7,7 @@
 
 local PAGE_COUNT = 64
 
--- No such key exists. It begins like a tombstone, so that version 1.1.0 does not list it as a lock.
+-- No such key exists. It begins like a tombstone, so that it is never listed as a lock.
 local function page_key(lock_key, number)
   return string.format('%s:revoked:page:%d:', guard_key, number) .. lock_key
 end

@@ -26,7 +26,7 @@ local function shadow_of(lookup, lookups, are_shared)
     local has_few_locks = not further_lookup or further_lookup.kind ~= 'lock'
     return shadow_of_holders(lookup, summary or read_any_type('HGET', key, 'holders'), has_few_locks)
   end
-  -- Older versions and other libraries would release their lock without removing its shadow (E7).
+  -- Another library would release its lock without removing the shadow (E7).
   if is_marked(value) and string.find(value, '^:%d+:', NONCE_LENGTH + 1) then
     return STRING_SHADOW, value
   end

@@ -58,21 +58,6 @@ TEST(PollersTest, ThePauseCanBeForcedOnOrOff) {
   EXPECT_EQ(holder.WayOf(holder.HoldFor(9'010ms, /*gives_way=*/false)), "0");
 }
 
-TEST(PollersTest, AnEarlierReleaseIsEvidenceUntilItsScriptsAreGone) {
-  Holder holder;
-  holder.harness().engine()->OnOldClientsChecked(0, true);
-  EXPECT_EQ(holder.WayAfter(9'010ms), "300:P:1");
-  holder.harness().engine()->OnOldClientsChecked(0, false);
-  EXPECT_EQ(holder.WayAfter(9'010ms), "300:P:1:if-polled");
-}
-
-TEST(PollersTest, AWaiterPassesThatEvidenceOnToTheNode) {
-  Connected h(1);
-  h.engine()->OnOldClientsChecked(0, true);
-  h.Acquire({.wait = 5s});
-  EXPECT_EQ(h.At(0).arguments.back(), "polled");
-}
-
 TEST(PollersTest, AReleaseByTokenLetsTheNodeDecide) {
   Holder holder;
   EXPECT_EQ(holder.WayOf(holder.harness().Attach(std::string(32, 'e'))), "300:P:0:if-polled");

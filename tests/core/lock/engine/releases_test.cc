@@ -89,7 +89,7 @@ TEST(ReleaseTest, WhoseAnswerWasLostReportsTheLossThatTombstonesProve) {
   for (const int node : {0, 1}) h.Down(node);
   h.Deleted(2);
   for (const int node : {0, 1}) h.Up(node);
-  h.AnswerAll("REVOKED");
+  h.AnswerAll("ENDED");
   ASSERT_TRUE(h.released());
   EXPECT_TRUE(IsLost(*h.released())) << *h.released();
 }
@@ -117,7 +117,7 @@ TEST(ReleaseTest, ThatHasFoundItsLockIsNotLostByALaterBreak) {
   h.AnswerText(0, ":-2");
   h.Down(0);
   h.Up(0);
-  h.AnswerText(0, "REVOKED");
+  h.AnswerText(0, "ENDED");
   ASSERT_TRUE(h.released());
   EXPECT_TRUE(h.released()->ok()) << *h.released();
 }

@@ -364,7 +364,7 @@ TEST_F(TakeoverTest, ReleaseOfAReadLockHasADeadlineToo) {
 
 TEST_F(TakeoverTest, ReleaseOfABrokenLockStillFreesTheTakeoverLock) {
   h_.Release(TakeOver());
-  h_.AnswerAll("REVOKED");
+  h_.AnswerAll("ENDED");
   EXPECT_THAT(Asked(), ElementsAre("release lock:takeover"));
   h_.AnswerAll(EngineHarness::kDeleted);
   ASSERT_TRUE(h_.released());

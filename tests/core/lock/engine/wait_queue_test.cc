@@ -170,7 +170,7 @@ TEST_F(QueueTest, AWaitCostsANodeAboutOneCommandASecond) {
   EXPECT_THAT(CallsIn10s(), AllOf(Ge(5), Le(12)));
 }
 
-// Clients of an older version take the lock from each other by polling.
+// Clients that ignore the queue take the lock from each other by polling.
 TEST_F(QueueTest, ACallerThatIsOvertakenLooksAsOftenAsAPollingClient) {
   Queue();
   CallsIn10s();

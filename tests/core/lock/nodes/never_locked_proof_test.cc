@@ -11,14 +11,14 @@ using State = NeverLockedProof::State;
 
 constexpr std::string_view kStamped = "*2\r\n+STAMPED\r\n+s1\r\n";
 constexpr std::string_view kProven = "*1\r\n+PROVEN\r\n";
-constexpr std::string_view kNoMarker = "*4\r\n:0\r\n:0\r\n:0\r\n:0\r\n";
-constexpr std::string_view kMarker = "*4\r\n:1\r\n:0\r\n:0\r\n:0\r\n";
+constexpr std::string_view kNoMarker = "*1\r\n:0\r\n";
+constexpr std::string_view kMarker = "*1\r\n:1\r\n";
 
-// Returns the action and stamp of the server's next command, "markers", or "nothing".
+// Returns the action and stamp of the server's next command, "marker", or "nothing".
 std::string Next(NeverLockedProof& proof, int server) {
   const auto words = proof.TakeCommand(server);
   if (!words) return "nothing";
-  if (words->front() == "SCRIPT") return "markers";
+  if (words->front() == "SCRIPT") return "marker";
   return words->end()[-2] + " " + words->back();
 }
 
@@ -33,7 +33,7 @@ void PassFirstTwoSteps(NeverLockedProof& proof, int server) {
   EXPECT_EQ(Next(proof, server), "stamp ");
   EXPECT_EQ(Next(proof, server), "nothing");
   Answer(proof, server, kStamped);
-  EXPECT_EQ(Next(proof, server), "markers");
+  EXPECT_EQ(Next(proof, server), "marker");
   Answer(proof, server, kNoMarker);
 }
 

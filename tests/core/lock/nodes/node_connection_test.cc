@@ -152,9 +152,6 @@ class NodeConnectionTest : public ::testing::Test, public NodeConnection::Listen
     heard_.push_back("reply " + std::to_string(tag));
   }
   void OnNoReply(int, Tag tag) override { heard_.push_back("no reply " + std::to_string(tag)); }
-  void OnOldClientsChecked(int, bool found) override {
-    heard_.emplace_back(found ? "found" : "none");
-  }
   void OnEvictionPolicyChanged(int, const std::string& policy) override {
     heard_.push_back("policy " + policy);
   }
@@ -209,7 +206,6 @@ TEST_F(NodeConnectionTest, TakesCommandsUntilItIsClosed) {
   connection_->SetAwaited(false);
   Send({1, 2});
   Send({3});
-  connection_->CheckForOldClients(loop_.now);
   link().Receive("*2\r\n:1\r\n:1\r\n");
   connection_->Close({Vote::kDown, "closed"});
   connection_->Close({Vote::kDown, "closed again"});
@@ -356,27 +352,6 @@ TEST_F(NodeConnectionTest, AMissingScriptStartsTheCheckAtOnce) {
   ProvokeError("NOREPLICAS too few");
   ProvokeError("NOSCRIPT unknown");
   EXPECT_THAT(link().TakeCommands(), ElementsAre(CommandWords{"INFO"}));
-}
-
-TEST_F(NodeConnectionTest, TheCheckForEarlierReleasesIsRareAndErrsOnTheirSide) {
-  Connect("{t}");
-  const auto check = [this](nanoseconds after, std::string_view reply) {
-    connection_->CheckForOldClients(loop_.now + after);
-    for (const CommandWords& command : link().TakeCommands()) {
-      for (const Script* current : {&kAcquireScript, &kAcquireAllScript, &kShareAcquireScript}) {
-        EXPECT_THAT(command, Not(Contains(current->sha1))) << current->name;
-      }
-      link().Receive(reply);
-    }
-    return Heard();
-  };
-  EXPECT_THAT(check(0s, "*2\r\n:0\r\n:0\r\n"), ElementsAre("none"));
-  EXPECT_THAT(check(999ms, ":0\r\n"), IsEmpty());
-  EXPECT_THAT(check(1s, "*3\r\n:0\r\n:1\r\n:0\r\n"), ElementsAre("found"));
-  EXPECT_THAT(check(2s, "-BUSY a script runs\r\n"), ElementsAre("found"));
-  EXPECT_THAT(check(3s, "-NOPERM no\r\n"), ElementsAre("found"));
-  EXPECT_THAT(check(1min, ":0\r\n"), IsEmpty());
-  EXPECT_THAT(check(2min, "*1\r\n:0\r\n"), ElementsAre("none"));
 }
 
 TEST_F(NodeConnectionTest, ASeatFollowsItsSlot) {

@@ -1,5 +1,4 @@
 // The shadows of locks with many readers or permits (docs/internals/eviction.md, E14).
-#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "core/seed.h"
 #include "scripts/scripts.h"
@@ -10,6 +9,7 @@ namespace holdfast::testing::eviction::pages_test {
 namespace {
 
 constexpr int kPermits = 250;
+constexpr std::size_t kNonceLength = 32;
 constexpr AcquireOptions kPermit = {.ttl = 30s, .max_holders = kPermits};
 
 class PagesTest : public EvictionTest {
@@ -41,28 +41,6 @@ class PagesTest : public EvictionTest {
     return (file_size() - before) / kCycles;
   }
 
-  // Runs a script for one reader with this nonce. The script knows nothing of pages, as in version
-  // 1.1.0.
-  std::string RunWithoutPages(const core::Script& script, const std::string& nonce) {
-    std::string text(script.wrapped->text);
-    EXPECT_EQ(absl::StrReplaceAll({{"has_pages = shadow.", "has_pages = false and shadow."},
-                                   {"WITHOUT_PAGES = 8", "WITHOUT_PAGES = 256"}},
-                                  &text),
-              2);
-    const std::string pass = server().Command({"HGET", kGuard, "pass"});
-    const std::string config = server().Command({"HGET", kGuard, "config"});
-    const std::vector<std::string> keys = {"3", kGuard, "lock:a", "holdfast:fence:lock:a"};
-    const std::vector<std::string> call = {"30000", "99999999999999", pass, config, "1000", "old",
-                                           "1"};
-    const std::vector<std::string> lease = {nonce, "0", "0", "0", "", "0", "0"};
-    std::vector<std::string> words = {"EVAL", text};
-    for (const auto& part : {keys, call, lease}) {
-      words.insert(words.end(), part.begin(), part.end());
-    }
-    return server().Command(words);
-  }
-
-  const std::string old_nonce_ = "e71c" + std::string(28, '1');
   std::vector<BlockingLock> holders_;
 };
 
@@ -109,35 +87,9 @@ TEST_F(PagesTest, HoldersAreListedAgainOnceThereAre256) {
   ExpectToSurviveEviction();
 }
 
-TEST_F(PagesTest, AReaderOfAnOlderVersionSurvivesAnEviction) {
-  Hold(20, kReader);
-  ASSERT_THAT(RunWithoutPages(core::kShareAcquireScript, old_nonce_), StartsWith("OK"));
-  Hold(1, kReader);
-  Evict(server());
-  EXPECT_EQ(RunWithoutPages(core::kShareExtendScript, old_nonce_), "EXTENDED");
-  EXPECT_EQ(RunWithoutPages(core::kShareReleaseScript, old_nonce_), "-1");
-  Hold(1, kReader);
-  ExpectToSurviveEviction();
-}
-
-TEST_F(PagesTest, AReleaseByAnOlderVersionIsNotUndone) {
-  Hold(20, kReader);
-  const std::string nonce = holders_.back().Detach().substr(0, old_nonce_.size());
-  ASSERT_EQ(RunWithoutPages(core::kShareReleaseScript, nonce), "-1");
-  Hold(1, kReader);
-  ExpectToSurviveEviction();
-  EXPECT_EQ(bob_.Inspect("a").value().verdict.holders, 20);
-}
-
-TEST_F(PagesTest, AnOlderVersionThatFindsThePagesEvictedIsKeptOut) {
-  Hold(20, kReader);
-  Evict(server());
-  EXPECT_THAT(RunWithoutPages(core::kShareAcquireScript, old_nonce_), StartsWith("BUSY"));
-}
-
 TEST_F(PagesTest, AReleaseWithoutAWrapperIsNoticedByTheNextCall) {
   Hold(20, kReader);
-  const std::string nonce = holders_.back().Detach().substr(0, old_nonce_.size());
+  const std::string nonce = holders_.back().Detach().substr(0, kNonceLength);
   ASSERT_EQ(server().Command({"EVAL",   std::string(core::kShareReleaseScript.text),
                               "3",      kGuard,
                               "lock:a", "holdfast:fence:lock:a",

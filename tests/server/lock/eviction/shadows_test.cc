@@ -162,8 +162,8 @@ TEST_F(EvictionTest, AnEvictionBeforeARestartIsNoDeletion) {
 }
 
 TEST_F(EvictionTest, OtherProgramsLocksGetNoShadow) {
-  const std::string old_value = std::string(32, 'a') + ":7:version 1.0.0";
-  for (const std::string& value : {old_value, std::string("e71c, by chance")}) {
+  const std::string unmarked = std::string(32, 'a') + ":7:other";
+  for (const std::string& value : {unmarked, std::string("e71c, by chance")}) {
     server().Command({"SET", "lock:a", value, "PX", "30000"});
     // On a busy host, so short a wait can end before the server has answered.
     EXPECT_TRUE(
@@ -171,13 +171,6 @@ TEST_F(EvictionTest, OtherProgramsLocksGetNoShadow) {
     server().Command({"DEL", "lock:a"});
     EXPECT_THAT(alice_.Acquire("a"), IsOk());
   }
-}
-
-TEST_F(EvictionTest, AnOldVersionCanReleaseByToken) {
-  const std::string token = alice_.Acquire("a", kExclusive).value().Detach();
-  server().Command({"DEL", "lock:a"});
-  server().Command({"SET", "holdfast:guard:revoked:" + token, "1", "PX", "60000"});
-  EXPECT_THAT(bob_.Acquire("a"), IsOk());
 }
 
 TEST_F(EvictionTest, TheTableGrowsWithTheLocksAndLosesNone) {

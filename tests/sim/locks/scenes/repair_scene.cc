@@ -248,7 +248,9 @@ void RepairScene::Restart(std::vector<int> nodes) {
 void RepairScene::Break() {
   for (SteadyHolder& holder : holders_) holder.ExpectBreak();
   const nanoseconds step = random_.Chance(40) ? nanoseconds(0) : UpTo(ttl_ / 2);
-  if (shape_.plot == Plot::kBreakByToken) return BreakByToken(ShuffledNodes(), step);
+  // A server that has evicted keys restores a deleted lock (E8), so only a token breaks it there.
+  const bool needs_token = shape_.evictions.percent > 0;
+  if (shape_.plot == Plot::kBreakByToken || needs_token) return BreakByToken(ShuffledNodes(), step);
   // A deletion may hit the keys of standbys, too.
   for (SteadyHolder& standby : standbys_) standby.ExpectBreak();
   Delete(ShuffledNodes(), step);
@@ -279,11 +281,6 @@ void RepairScene::Delete(std::vector<int> nodes, nanoseconds step) {
   Say("deletes the lock on " + node.name());
   for (const std::string& name : holders_.front().names()) {
     node.DeleteLock(node.tag() + std::string(ModelNode::kKeyPrefix) + name);
-  }
-  // A server that has evicted keys restores a deleted lock, unless the break of an older version
-  // has left its tombstones (E7).
-  if (shape_.evictions.percent > 0) {
-    for (const SteadyHolder& holder : holders_) node.LeaveOldTombstone(holder.nonce());
   }
   if (nodes.empty()) return AfterBreak();
   After(step, [this, nodes, step] { Delete(nodes, step); });

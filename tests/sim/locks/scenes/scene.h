@@ -70,7 +70,7 @@ enum class Plot {
   kRollingRestart,  // One node after the other is restarted, or one seat after the other fails
                     // over.
   kBreakByToken,    // Another client releases their locks, which leaves tombstones.
-  kDeletion,        // Their keys are deleted, as by DEL or the break of an older version.
+  kDeletion,        // Their keys are deleted, as by DEL.
   kOvertaken,       // They release their locks while a repair is held up.
 };
 inline constexpr int kPlots = 4;

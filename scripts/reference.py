@@ -208,7 +208,7 @@ def job_metrics_regions() -> Regions:
 
     of_jobs = entries("holdfast_", r'\{"(jobs?_\w+)",\s+"(.*)\."\}', stats)
     gauges = entries("holdfast_", r'Gauge\("(\w+)",\s+"(.*)\."', listener)
-    counters = entries("holdfast_scheduler", r'prefix \+ "(\w+)", "counter", "(.*)\."', stats)
+    counters = [("holdfast_" + metric.name, metric.meaning) for metric in scheduler_metrics()]
     return {
         "job metrics": table("gauge", "value", of_jobs),
         "listener metrics": table("metric", "value", gauges + counters),

@@ -70,7 +70,7 @@ constexpr Sample kSamples[] = {
               "redis://:made-up-of-all@127.0.0.1:17401; "
               "other nodes like redis://:made-up-of-all@localhost:6379; "
               "login of 127.0.0.1:17400 made-up-of-one-node; redirections 8"},
-    {.file = "deepstream-no-break-spaces.yml", .error = ":2:|no-break"},
+    {.file = "deepstream-no-break-spaces.yml", .error = ":4:|no-break"},
     {.file = "deepstream-numbers-as-texts.yml",
      .gives = "redis://:0123456@127.0.0.1:17380/3; cache ttl 3600000ms"},
     {.file = "deepstream-one-server.yml", .gives = "redis://127.0.0.1:17379"},

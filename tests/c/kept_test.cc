@@ -21,9 +21,7 @@ class CKeptTest : public CInterfaceTest {
   }
   Result Break(int* removed) { return Result(holdfast_break(client_, "a", 1, removed)); }
   LockVerdict Verdict() const { return other_.Inspect("a").value().verdict; }
-  bool BecomesFree() {
-    return Eventually([&] { return nodes_.CountWith("lock:a") == 0; });
-  }
+  bool BecomesFree() { return nodes_.AwaitNoKey("lock:a"); }
   // Takes the events up to the end of a call, and returns the text of the notices among them.
   std::string NoticesUntilDone() {
     std::string notices;
@@ -171,7 +169,7 @@ TEST_F(CKeptTest, ABreakEndsWhenTheClientClosesDuringItsWait) {
   Open(nodes_, "commandTimeout: 2s");
   Keep();
   ASSERT_THAT(Result(holdfast_finish(client_, lock_, nullptr)), Is(HOLDFAST_OK));
-  ASSERT_TRUE(Eventually([&] { return nodes_.CountWith("lock:a") == 3; }));
+  ASSERT_TRUE(nodes_.AwaitKey("lock:a"));
   nodes_[0].Command({"DEL", "lock:a"});
   nodes_[1].Command({"DEL", "lock:a"});
   const int calls = ScriptCalls(nodes_[2]);

@@ -1,4 +1,5 @@
 // With only minTtl, the holders of all interfaces survive a planned failover of a managed service.
+#include <atomic>
 #include <future>
 #include <latch>
 
@@ -84,7 +85,11 @@ TEST_F(MinTtlFailoverTest, AllHoldersKeepTheirLocks) {
 
   dir_.Write("start", "");
   std::latch stop(1);
-  const auto work = [&] { stop.wait(); };
+  std::atomic<std::size_t> working = 0;
+  const auto work = [&] {
+    ++working;
+    stop.wait();
+  };
   const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
   Mutex mutex(client, "mutex");
   Leader leader(client, "leader");
@@ -117,6 +122,8 @@ TEST_F(MinTtlFailoverTest, AllHoldersKeepTheirLocks) {
   for (const auto& holder : holders) results.push_back(std::async(std::launch::async, holder));
   const std::size_t count = std::size(programs) + std::size(holders);
   EXPECT_TRUE(Eventually([&] { return Expiries().size() == count; }));
+  // The cache writes its claim after it has the lock, and stores no value if that write fails.
+  EXPECT_TRUE(Eventually([&] { return working == std::size(holders); }));
 
   // The new master extends no lock for 12 s, which is longer than each default TTL.
   service_.FailOver();

@@ -7,7 +7,6 @@ import os
 import subprocess
 import sys
 import time
-from contextlib import suppress
 
 import redis
 from exit_codes import HELD
@@ -27,6 +26,17 @@ def try_lock(lock: Lock) -> bool:
         return False
 
 
+def release(lock: Lock) -> None:
+    """After an eviction, the key may be missing, another holder's, or the hash of readers."""
+    try:
+        lock.release()
+    except LockNotOwnedError:
+        pass
+    except redis.ResponseError as refusal:
+        if "WRONGTYPE" not in str(refusal):
+            raise
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("-n", dest="waits", action="store_false", help="try only once")
@@ -43,8 +53,7 @@ def main() -> int:
 
     grant = {"HOLDFAST_NAME": arguments.name, "HOLDFAST_MODE": "exclusive", "HOLDFAST_FENCE": "0"}
     status = subprocess.call(arguments.command, env=os.environ | grant)
-    with suppress(LockNotOwnedError):
-        lock.release()
+    release(lock)
     return status
 
 

@@ -55,11 +55,14 @@ describe_commands() {
   declare -f $names
 }
 
-# hash_inputs: of the current part's programs, files and commands, the options, the environment and the installed
-# software.
+hash_programs() {
+  local program
+  for program in $(programs_of "$part"); do sha256sum <"$(build_dir release)/$program"; done | digest
+}
+
+# hash_inputs: of the current part's files and commands, the options, the environment and the installed software.
 hash_inputs() {
   {
-    programs_of "$part" | (cd "$(build_dir release)" && xargs -r sha256sum) || true
     describe_files || true
     describe_commands
     search_size
@@ -106,14 +109,15 @@ step() {
 # check TITLE COMMAND...: a step that is skipped if it has passed on the same inputs. The caller can set `versions` to
 # describe further inputs, such as a server. The gate skips nothing, and ends at its first failure.
 check() {
-  local name hash passes failures
+  local name programs hash passes failures
   if is_in_gate; then
     step "$@" && return
     kill -s USR1 $$
     exit 0
   fi
   name=$(file_name "$1")
-  hash=$(digest <<<"$name ${*:2} ${hash_at_start[$part]} ${versions-}")
+  programs=$(hash_programs)
+  hash=$(digest <<<"$name ${*:2} $programs ${hash_at_start[$part]} ${versions-}")
   passes=$store/passed/$hash failures=$store/failed/$name$(search_size)
   local -x HOLDFAST_TEST_SEED=$HOLDFAST_TEST_SEED
   [[ -n $seed || ! -s $failures/seed ]] || HOLDFAST_TEST_SEED=$(<"$failures/seed")
@@ -122,8 +126,9 @@ check() {
     record stored 0 0 "$1"
   elif step "$@"; then
     ! grep -qsx "$HOLDFAST_TEST_SEED" "$failures/seed" || rm "$failures/seed"
-    # After an edit, it is unknown which version the check has seen.
-    [[ $(hash_inputs) != "${hash_at_start[$part]}" ]] || echo "$HOLDFAST_TEST_SEED" >>"$passes"
+    # After an edit or a build, it is unknown which version the check has seen.
+    [[ "$(hash_programs) $(hash_inputs)" != "$programs ${hash_at_start[$part]}" ]] ||
+      echo "$HOLDFAST_TEST_SEED" >>"$passes"
   elif (( $? != 77 )); then
     rm -f "$passes"
     mkdir -p "$failures/$hash"

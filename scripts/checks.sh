@@ -14,6 +14,8 @@
 product=(CMakeLists.txt scripts/cmake lib include)
 library=("${product[@]}" :!lib/cli :!lib/bindings)
 test_sources=(tests/CMakeLists.txt tests/{support,core,sim})
+ctest_lists=(tests/{CMakeLists,slow,skips}.txt scripts/test)
+read_by_cli_test=(tests/cli docs scripts/{completion,reference.py})
 
 #      part       tier   lane     inputs
 define format     gate   linter
@@ -23,18 +25,19 @@ define quick      gate   tester
 define tests      gate   tester
 define bursts     soak   server   bin/server_test
 define library    soak   server   bin/{core,config,jobs,net,scripts,basics,server,loops,in_memory,sim}_test \
-                                  tests/{slow.txt,skips.txt,config/files} docs/internals/transcripts scripts/test
+                                  "${ctest_lists[@]}" tests/config/files docs/internals/transcripts
 define program    soak   server   .
-define bindings   soak   server   "${product[@]}" bin/c_test tests/{c,node,python,fakes,interop} scripts/package \
-                                  README.md docs
+define bindings   soak   server   "${product[@]}" "${ctest_lists[@]}" bin/c_test tests/{c,node,python,fakes,interop} \
+                                  scripts/package README.md docs
 define examples   soak   server   "${product[@]}" tests/released scripts/package
-define scenarios  soak   server   bin/holdfast tests/{long,CMakeLists.txt}
+define scenarios  soak   server   bin/holdfast "${ctest_lists[@]}" tests/long
 define chaos      soak   server   bin/{chaos,chaos_clock.so,holdfast} tests/released
-define restarts   soak   server   bin/{server_test,cli_test,holdfast}
+define restarts   soak   server   bin/{server_test,cli_test,holdfast} "${ctest_lists[@]}"
 define eviction   soak   server   bin/holdfast tests/{long,released}
-define servers    soak   server   bin/{scripts,basics,server,cli}_test bin/holdfast tests/{cli,long} docs/examples
-define asan       soak   server   "${product[@]}" tests docs/examples scripts/test
-define tsan       soak   server   "${product[@]}" tests docs/examples scripts/{test,tsan.suppressions}
+define servers    soak   server   bin/{scripts,basics,server,cli}_test bin/holdfast "${ctest_lists[@]}" \
+                                  "${read_by_cli_test[@]}" tests/long
+define asan       soak   server   "${product[@]}" "${read_by_cli_test[@]}" tests scripts/test
+define tsan       soak   server   "${product[@]}" "${read_by_cli_test[@]}" tests scripts/{test,tsan.suppressions}
 # In another lane, its 300 schedulers and the chaos tests would starve each other.
 define fleet      soak   server   bin/holdfast tests/long
 define mutants    soak   compiler bin/sim_mutants tests/sim/mutants/seeds.txt
@@ -56,7 +59,7 @@ define failovers  soak   waiting  bin/{cli_test,holdfast} docs/examples/config
 define trust      soak   idle     bin/holdfast tests/{long,released}
 define accuracy   soak   idle     bin/holdfast tests/long
 define crowd      soak   idle     bin/beast_service tests/long
-define bench      soak   idle     "${product[@]}" tests/support bench scripts/{bench,package}
+define bench      soak   idle     "${product[@]}" tests/support bench docs/examples/cpp scripts/{bench,package}
 
 release=$(build_dir release)
 bin=$release/bin
@@ -94,7 +97,9 @@ install_packages_of_parts() {
   ! is_chosen tests || need $(packages_for quick tests)
   ! is_chosen demo || need $(packages_for quick program)
   ! is_chosen quick || need $(packages_for quick quick)
-  if is_chosen library program || { (( no_skips )) && is_chosen tests; }; then need groff-base iproute2 systemd; fi
+  if is_chosen library program bindings || { (( no_skips )) && is_chosen quick tests; }; then
+    need groff-base iproute2 systemd
+  fi
   ! is_chosen coverage asan tsan fuzz || need $(packages_for asan tests)
   ! is_chosen lint analyzer ||
     need $(packages_for lint all) shellcheck lua-check flake8 mypy ca-certificates nodejs npm clang-tidy
@@ -215,11 +220,10 @@ part_examples() {
   check "of the release $last_release" with_release tests/released/examples.sh "$last_release" "$release"
 }
 
-test_bindings() {
-  install_peers release && HOLDFAST_TEST_LONG=1 run_ctest --parallel 6 --label-regex '^(c|bindings)(-slow)?$'
+part_bindings() {
+  HOLDFAST_TEST_LONG=1 check 'C, Node and Python, with many locks' \
+    test_without_skips --all --parallel 6 --label-regex '^(c|bindings)(-slow)?$'
 }
-
-part_bindings() { check 'C, Node and Python, with many locks' test_bindings; }
 
 part_chaos() {
   local seconds=15 failovers

@@ -91,6 +91,11 @@ expect 'with an edit during the check' 0 'locks' locks
 echo before >lib/new.cc
 expect 'after that edit is undone' 0 'locks' locks
 
+echo 'echo during >build/release/bin/sim' >sim.once
+expect 'with a build during the check' 0 'sim' --seed 4 sim
+echo rebuilt >build/release/bin/sim
+expect 'with the earlier program' 0 'sim' --seed 4 sim
+
 echo 'echo the evidence; false' >locks.once
 expect 'a failure in the soak' 1 'locks sim' --seed 6 soak
 expect_line 'Failed with --seed 6: locks: all'

@@ -123,12 +123,6 @@ std::string WithSurrogates(std::string text, bool in_double_quotes) {
   return result;
 }
 
-// The parser quotes the file after a colon, and the file may have secrets.
-std::string SyntaxMessage(const YAML::Exception& error) {
-  return "not YAML: " + error.msg.substr(0, error.msg.find(':')) +
-         "; indent with plain spaces, and put texts with special characters in single quotes";
-}
-
 using YAML::anchor_t;
 using YAML::Mark;
 using Style = YAML::EmitterStyle::value;
@@ -168,12 +162,23 @@ std::vector<ConfigValue> JoinEntries(std::vector<ConfigValue> parts) {
 }
 
 // To YAML, a no-break space is a letter. In place of a blank, it would silently change a key or a
-// value, such as the prefix of the locks.
-void CheckBlanks(std::string_view unquoted, int line) {
-  for (std::size_t at = 0; (at = unquoted.find(kNoBreakSpace, at)) != unquoted.npos; ++at) {
-    if (at == 0 || kBetweenWords.find(unquoted[at - 1]) != kBetweenWords.npos) {
-      throw TreeError{line, kNoBreakSpaceError};
-    }
+// value, such as the prefix of the locks. It may stand inside a word, or in a command's quotes.
+bool HasNoBreakSpaceAsBlank(std::string_view line) {
+  for (std::size_t at = 0; (at = line.find(kNoBreakSpace, at)) != line.npos; ++at) {
+    const std::string_view before = line.substr(0, at);
+    const std::string_view after = line.substr(at + kNoBreakSpace.size());
+    const auto is_open = [&](char quote) { return std::ranges::count(before, quote) % 2 == 1; };
+    if (is_open('"') || is_open('\'')) continue;
+    if (before.empty() || kBetweenWords.find(before.back()) != kBetweenWords.npos) return true;
+    if (after.empty() || after.starts_with('#')) return true;
+  }
+  return false;
+}
+
+void CheckBlanks(const std::string& unquoted, int line) {
+  for (const absl::string_view each : absl::StrSplit(unquoted, '\n')) {
+    if (HasNoBreakSpaceAsBlank(core::ToStd(each))) throw TreeError{line, kNoBreakSpaceError};
+    ++line;
   }
 }
 
@@ -239,7 +244,8 @@ class TreeBuilder : public YAML::EventHandler {
     ConfigValue& value = Begin(mark, tag, ConfigValue::kText);
     const std::string_view typed = From(mark);
     if (IsUnclosed(typed)) throw TreeError{value.line, "the closing quotation mark is missing"};
-    if (!typed.starts_with('"') && !typed.starts_with('\'')) CheckBlanks(text, value.line);
+    const bool is_block = typed.starts_with('|') || typed.starts_with('>');
+    if (is_block || !value.quoted) CheckBlanks(text, is_block ? value.line + 1 : value.line);
     value.text = WithSurrogates(text, typed.starts_with('"'));
     if (!value.quoted) value.comment = CommentAfter(typed, text);
     End();
@@ -286,16 +292,38 @@ class TreeBuilder : public YAML::EventHandler {
   std::vector<ConfigValue> open_ = {{.kind = ConfigValue::kList}};
 };
 
-// Returns why `line`, which lacks its line end, is not text, or "".
+absl::Status SyntaxError(const YAML::Exception& error, const std::string& yaml, bool json,
+                         const std::string& name) {
+  const int line = error.mark.line + 1;
+  // The parser often stumbles over a no-break space only in the next line.
+  const std::vector<absl::string_view> lines = absl::StrSplit(yaml, '\n');
+  for (int each = std::max(line - 1, 1); each <= line && each <= std::ssize(lines); ++each) {
+    if (HasNoBreakSpaceAsBlank(core::ToStd(lines[each - 1]))) {
+      return ConfigError(name, kNoBreakSpaceError, each);
+    }
+  }
+  // The parser quotes the file after a colon, and the file may have secrets.
+  const std::string problem = error.msg.substr(0, error.msg.find(':'));
+  if (json) return ConfigError(name, "not JSON: " + problem, line);
+  return ConfigError(name,
+                     "not YAML: " + problem +
+                         "; indent with plain spaces, and put texts "
+                         "with special characters in single quotes",
+                     line);
+}
+
+// Returns why `line`, which lacks its line end, is not text, with the remedy, or "".
 std::string WhyNoText(std::string_view line, bool is_prose) {
+  constexpr char kSave[] = "; save the file as UTF-8 text with LF or CRLF line ends";
   while (!line.empty()) {
     const auto [code, bytes] = core::FirstCharacter(line);
     // A carriage return or a null byte may hide the lines after it, even in prose.
-    if (line.front() == '\r') return "a carriage return (CR) without a line feed";
-    if (line.front() == '\0') return "a null byte";
-    if (!is_prose && bytes == 0) return "a character that is not UTF-8";
+    if (line.front() == '\r')
+      return absl::StrCat("a carriage return (CR) without a line feed", kSave);
+    if (line.front() == '\0') return absl::StrCat("a null byte", kSave);
+    if (!is_prose && bytes == 0) return absl::StrCat("a character that is not UTF-8", kSave);
     if (!is_prose && code < ' ' && code != '\t') {
-      return "control character " + core::Visible(line.substr(0, 1));
+      return "control character " + core::Visible(line.substr(0, 1)) + "; remove it";
     }
     line.remove_prefix(std::max<std::size_t>(bytes, 1));
   }
@@ -339,7 +367,7 @@ absl::StatusOr<ConfigValue> ParseConfigTree(std::string_view text, const std::st
   } catch (const TreeError& error) {
     return ConfigError(name, error.message, error.line);
   } catch (const YAML::Exception& error) {
-    return ConfigError(name, SyntaxMessage(error), error.mark.line + 1);
+    return SyntaxError(error, yaml, json, name);
   }
 }
 
@@ -353,9 +381,7 @@ absl::StatusOr<std::string> PlainText(std::string_view text, const std::string& 
     if (++number > 1) plain += '\n';
     plain += line;
     const std::string why = WhyNoText(line, is_prose != nullptr && is_prose(line));
-    if (why.empty()) continue;
-    return ConfigError(name, why + "; save the file as UTF-8 text with LF or CRLF line ends",
-                       number);
+    if (!why.empty()) return ConfigError(name, why, number);
   }
   return plain;
 }

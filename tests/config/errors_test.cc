@@ -133,7 +133,6 @@ TEST(ConfigErrorsTest, AFileThatIsNotUtf8WithLfOrCrlfGetsOneError) {
       {"{\0}\0"sv, "1: a null byte"},
       {"\0{\0}"sv, "1: a null byte"},
       {"owner: a\n\0label: b"sv, "2: a null byte"},
-      {"owner: a\nlabel: b\x04\nbad: 1\n", "2: control character \\x04"},
       {"# Servers\rnodes: [redis://a]\r", "1: a carriage return (CR) without a line feed"},
       {"{\r\"label\": \"b\"}\r", "1: a carriage return (CR) without a line feed"},
       {"owner: a\nlabel: b # c\rkeyPrefix: d\n", "2: a carriage return (CR) without a line feed"},
@@ -142,6 +141,8 @@ TEST(ConfigErrorsTest, AFileThatIsNotUtf8WithLfOrCrlfGetsOneError) {
     EXPECT_EQ(ErrorOf(text), std::string("test.yaml:") + cause +
                                  "; save the file as UTF-8 text with LF or CRLF line ends");
   }
+  EXPECT_EQ(ErrorOf("owner: a\nlabel: b\x04\nbad: 1\n"),
+            "test.yaml:2: control character \\x04; remove it");
 }
 
 TEST(ConfigErrorsTest, AByteOrderMarkAndCrlfDoNotMatter) {
@@ -156,6 +157,8 @@ TEST(ConfigErrorsTest, ANoBreakSpaceInPlaceOfABlankIsRefused) {
   // The last would move `options` to the top level, where deepstream's keys are ignored.
   for (const char* const text :
        {"owner: a\nkeyPrefix: \u00a0s3cr3t", "owner: a\nkeyPrefix: s3cr3t \u00a0",
+        "owner: a\nkeyPrefix: s3cr3t\u00a0", "owner: a\nkeyPrefix: s3cr3t\u00a0# a comment",
+        "owner: a\nkeyPrefix:\u00a0s3cr3t\nlabel: b", "owner: a\n\u00a0\nlabel: b",
         "{\n\"keyPrefix\":\u00a0\"s3cr3t\"}",
         "cache: {name: redis}\n\u00a0\u00a0options: {password: s3cr3t}"}) {
     EXPECT_EQ(ErrorOf(text),
@@ -163,6 +166,7 @@ TEST(ConfigErrorsTest, ANoBreakSpaceInPlaceOfABlankIsRefused) {
   }
   EXPECT_EQ(MustParse("# a \u00a0b\nlabel: '\u00a0c'").locks.label, "\u00a0c");
   EXPECT_EQ(MustParse("label: a\u00a0b").locks.label, "a\u00a0b");
+  EXPECT_EQ(MustParse("label: a \"b:\u00a0c\"").locks.label, "a \"b:\u00a0c\"");
 }
 
 TEST(ConfigErrorsTest, SizeAndDepthAreBounded) {

@@ -4,7 +4,6 @@
 namespace holdfast::foreign_keys_test {
 namespace {
 
-using testing::ErrorOf;
 using testing::MustParse;
 
 // Settings with " | " between them.

@@ -2,9 +2,9 @@
 set -euo pipefail
 usage='Usage: tests/released/examples.sh COMMIT BUILD
 
-Runs the C, C++, Node and Python examples of an earlier release, unchanged, with the libraries and packages of BUILD.
-COMMIT is the hash of version 1.5.0 or later. BUILD is a folder such as build/release, after scripts/build.
-Exits with 77 if the host does not permit namespaces.'
+Runs the C, C++, Node and Python examples of the last release with the libraries and packages of BUILD, after the steps
+of the upgrade page. COMMIT is the hash of that release. BUILD is a directory such as build/release, after
+scripts/build. Exits with 77 if the host does not permit namespaces.'
 # shellcheck source=unpack.sh
 source "$(dirname "$0")/unpack.sh"
 
@@ -22,6 +22,12 @@ done
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
+
+# The release has the new headers too, so its own programs still build after this edit.
+apply_upgrade_steps() {
+  sed -i -e 's,<holdfast/blocking.h>,<holdfast/sync/client.h>,' -e 's,<holdfast/config.h>,<holdfast/sync/config.h>,' \
+    "$old/docs/examples/cpp/coroutine_service.cc" "$old/tests/docs/reader.h"
+}
 
 # `cmake --install` and the manual's test write into a build folder, so they get a stand-in for BUILD.
 make_stand_in() {
@@ -61,6 +67,7 @@ run_cpp() {
   timeout --foreground 600 "$released/examples_test" --gtest_brief=1 --gtest_filter=-CppExample.FirstLockSaysWhyItWaits
 }
 
+apply_upgrade_steps
 make_stand_in
 run_cpp
 "$old/tests/node/run" "$new" docs

@@ -370,7 +370,7 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
     // This job is taking its name from a less privileged user's job, which may have been registered
     // after the load. The runs since the load are still caught up, unless they have an outcome.
     settled = std::max(settled, state_.settled_up_to());
-    // The new schedule is dated after the one that it replaces.
+    // Schedulers tell schedules apart by their dates, and the later one applies (J7).
     schedule_effective_from_ = std::max(schedule_effective_from_, stored.since + milliseconds(1));
   }
   ReportOutcomes();

@@ -365,6 +365,12 @@ TEST_F(CrontabTest, MistakesAreNamedWithTheirLine) {
   }
 }
 
+TEST_F(CrontabTest, ProseMayHaveANoBreakSpaceEvenBelowSettings) {
+  const Finished end = Check("# holdfast: name=report\n# Taille 10\u00a0Go\n@daily ./a\n");
+  EXPECT_EQ(end.exit_status, 0) << end;
+  EXPECT_THAT(end.out, HasSubstr("report"));
+}
+
 TEST_F(CrontabTest, ItDoesNotMatterHowTheFileWasSaved) {
   const std::string text = "A = b\n# holdfast: timeout=1h\n30 4 1 jan * ./a\n@yearly ./b\n";
   const auto with = [&](const char* from, const char* to) {

@@ -544,6 +544,21 @@ TEST_F(SchedulerCoreTest, AUserCannotEnableADisabledJobOfASystemFile) {
   EXPECT_THAT(alice.started_attempts, ::testing::IsEmpty());
 }
 
+TEST_F(SchedulerCoreTest, ASystemJobIsDatedAfterTheUsersJobThatItDisplaces) {
+  AddJob().Owe(Owed::kPunctualRun, world_.now());
+  stage_.StartHost();
+  Until(T(2) - 100ms);
+  // As in format 4, only the path shows whose job this is.
+  JobState record = Record();
+  record.MergeFact(JobSchedule{record.schedule().number + 1, world_.now()}, world_.now());
+  record.SetResponsibleScheduler({.id = "other", .loaded_at = world_.now()},
+                                 "/var/spool/cron/crontabs/alice:2");
+  SetOnAll("holdfast:job:job0", record.Text());
+  Until(T(3) + 4s);
+  EXPECT_EQ(Record().schedule().zone_and_expression, "UTC all");
+  EXPECT_GT(Record().schedule().since, record.schedule().since);
+}
+
 // A host and listener that does only what a test tells it to. No node ever answers by itself.
 class SchedulerMisuseTest : public ::testing::Test, public JobHost, public JobRunner {
  protected:

@@ -88,9 +88,10 @@ TEST_F(KnownClusterTest, AServerThatIsInNoClusterIsRefused) {
 }
 
 TEST_F(KnownClusterTest, AServerThatRefusesTheCheckIsRefusedWithItsReason) {
-  EXPECT_THAT(RefusalOfError("NOPERM this user has no permissions"), HasSubstr("NOPERM"));
+  EXPECT_THAT(RefusalOfError("NOPERM this user has no permissions"),
+              AllOf(HasSubstr("NOPERM"), HasSubstr("+cluster|slots")));
   EXPECT_THAT(RefusalOfError("ERR unknown command 'CLUSTER', with args beginning with: 'SLOTS'"),
-              HasSubstr("unknown command"));
+              AllOf(HasSubstr("unknown command"), HasSubstr("CLUSTER SLOTS (+cluster|slots)")));
   EXPECT_THAT(RefusalOfError("NOAUTH Authentication required."), HasSubstr("NOAUTH"));
 }
 

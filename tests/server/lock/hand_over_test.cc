@@ -214,7 +214,7 @@ TEST(HandOverTest, ALoneWaiterIsFirstOfOneAndHasAPlaceOnEachNode) {
     const std::string name = std::to_string(i);
     auto lock = holder.Acquire(name, {.ttl = kPatience});
     ASSERT_TRUE(nodes.AwaitKey(LockKey(name)));
-    const BlockingClient client = NewClient({.nodes = nodes.urls()});
+    const BlockingClient client = NewClient({.nodes = nodes.urls()}, kNoWait);
     auto waiter = std::async(std::launch::async,
                              [&] { return client.Acquire(name, {.wait = kPatience}).status(); });
     EXPECT_TRUE(Eventually([&] {

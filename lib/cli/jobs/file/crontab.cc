@@ -137,6 +137,17 @@ config::Table CommentKeys(JobEntry& entry, milliseconds max_ttl) {
 }
 
 // Reads a crontab line by line, up to the first error.
+std::string_view TextOfComment(std::string_view line) {
+  return WithoutBlanks(line.substr(std::min(line.find_first_not_of('#'), line.size())));
+}
+
+bool IsCommentedOutJob(std::string_view line) {
+  line = TextOfComment(line);
+  if (!BeginsWithTimes(line)) return false;
+  const auto times = TakeTimes(line);
+  return times.ok() && ReadTimes(*times, "UTC").ok();
+}
+
 class CrontabReader {
  public:
   CrontabReader(JobsFormat format, const JobDefaults& configured, ConfigReader& reader)
@@ -189,7 +200,8 @@ class CrontabReader {
     if (!line.starts_with('#')) return TakeWord(line);
     const std::string plain =
         absl::StrReplaceAll(core::ToAbsl(line), {{core::ToAbsl(config::kNoBreakSpace), " "}});
-    const bool is_prose = !AsSettingsComment(plain) && waiting_.children.empty();
+    const bool ends_settings = !waiting_.children.empty() && IsCommentedOutJob(plain);
+    const bool is_prose = !AsSettingsComment(plain) && !ends_settings;
     return is_prose ? "" : line.substr(0, line.find_first_of("\"'"));
   }
 
@@ -215,11 +227,8 @@ class CrontabReader {
     const std::optional<SettingsComment> comment = AsSettingsComment(line);
     if (!comment) {
       // The settings of a job that is commented out must not pass to the next job.
-      line = WithoutBlanks(line.substr(std::min(line.find_first_not_of('#'), line.size())));
-      Warn(ProseWarning(line));
-      if (waiting_.children.empty() || !BeginsWithTimes(line)) return;
-      const auto times = TakeTimes(line);
-      if (!times.ok() || !ReadTimes(*times, "UTC").ok()) return;
+      Warn(ProseWarning(TextOfComment(line)));
+      if (waiting_.children.empty() || !IsCommentedOutJob(line)) return;
       dropped_line_ = waiting_.children.front().line;
       waiting_.children.clear();
       return;

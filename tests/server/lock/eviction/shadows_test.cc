@@ -173,6 +173,16 @@ TEST_F(EvictionTest, OtherProgramsLocksGetNoShadow) {
   }
 }
 
+TEST_F(EvictionTest, OtherProgramsHashesGetNoShadow) {
+  server().Command({"HSET", "lock:a", "holders", "2:alice,bob"});
+  server().Command({"PEXPIRE", "lock:a", "3600000"});
+  EXPECT_THAT(bob_.Acquire("a"), FailsAs(IsHeldByOther));
+  EXPECT_TRUE(
+      Eventually([&] { return IsHeldByOther(bob_.Acquire("a", {.wait = 10ms}).status()); }));
+  server().Command({"DEL", "lock:a"});
+  EXPECT_THAT(alice_.Acquire("a"), IsOk());
+}
+
 TEST_F(EvictionTest, TheTableGrowsWithTheLocksAndLosesNone) {
   constexpr std::size_t kLocks = 1'500;
   std::vector<BlockingLock> locks;

@@ -169,8 +169,8 @@ void World::Advance(nanoseconds by) {
     Check(timers < 10'000, "timers do not go round in circles");
     now_ = std::max(now_, engine_.next_timer());
     engine_.OnTimer(now_);
-    Ask();
     Check(engine_.next_timer() > now_, "what is due is done");
+    Ask();  // An attempt that fails here may be retried at once (Q5), so a timer can be due again.
   }
   now_ = end;
   CheckCalls();

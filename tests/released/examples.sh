@@ -49,7 +49,7 @@ run_manual() {
 build_cpp_test() {
   [[ ! -x $released/examples_test ]] || return 0
   [[ -x $released/bin/holdfast ]] || "$root/tests/released/build.sh" "$commit"
-  printf '#include "%s"\n' "$old"/tests/{support,examples}/*.cc >test.cc
+  printf '#include "%s"\n' "$old"/tests/support/*.cc "$old/tests/examples/examples_test.cc" >test.cc
   # shellcheck disable=SC2046  # Flags are words.
   quietly c++ test.cc -o "$released/examples_test.$$" -DHOLDFAST_EXAMPLES='"."' -I"$old"/{include,lib,tests} \
     -L"$released" $(pkg-config --cflags --libs "$released/holdfast.pc" gtest_main gmock)

@@ -16,6 +16,7 @@ library=("${product[@]}" :!lib/cli :!lib/bindings)
 test_sources=(tests/CMakeLists.txt tests/{support,core,sim})
 ctest_lists=(tests/{CMakeLists,slow,skips}.txt scripts/test)
 read_by_cli_test=(tests/cli docs scripts/{completion,reference.py})
+old_program=(tests/released/{build,unpack}.sh)
 
 #      part       tier   lane     inputs
 define format     gate   linter
@@ -31,9 +32,9 @@ define bindings   soak   server   "${product[@]}" "${ctest_lists[@]}" bin/c_test
                                   scripts/package README.md docs
 define examples   soak   server   "${product[@]}" tests/released scripts/package
 define scenarios  soak   server   bin/holdfast "${ctest_lists[@]}" tests/long
-define chaos      soak   server   bin/{chaos,chaos_clock.so,holdfast} tests/released
+define chaos      soak   server   bin/{chaos,chaos_clock.so,holdfast} "${old_program[@]}"
 define restarts   soak   server   bin/{server_test,cli_test,holdfast} "${ctest_lists[@]}"
-define eviction   soak   server   bin/holdfast tests/{long,released}
+define eviction   soak   server   bin/holdfast tests/long "${old_program[@]}"
 define servers    soak   server   bin/{scripts,basics,server,cli}_test bin/holdfast "${ctest_lists[@]}" \
                                   "${read_by_cli_test[@]}" tests/long
 define asan       soak   server   "${product[@]}" "${read_by_cli_test[@]}" tests scripts/test
@@ -53,10 +54,10 @@ define arm64      builds compiler "${product[@]}" "${test_sources[@]}" docs/inte
 define fuzz       soak   compiler "${library[@]}" tests/{fuzz,support,core/separate.h} scripts/fuzz
 define sources    soak   compiler "${product[@]}" tests bench docs/examples
 define simulator  soak   compiler bin/sim
-define services   soak   waiting  bin/holdfast tests/{long,released}
-define kept       soak   waiting  bin/holdfast tests/{long,released}
+define services   soak   waiting  bin/holdfast tests/long "${old_program[@]}"
+define kept       soak   waiting  bin/holdfast tests/long "${old_program[@]}"
 define failovers  soak   waiting  bin/{cli_test,holdfast} docs/examples/config
-define trust      soak   idle     bin/holdfast tests/{long,released}
+define trust      soak   idle     bin/holdfast tests/long "${old_program[@]}"
 define accuracy   soak   idle     bin/holdfast tests/long
 define crowd      soak   idle     bin/beast_service tests/long
 define bench      soak   idle     "${product[@]}" tests/support bench docs/examples/cpp scripts/{bench,package}

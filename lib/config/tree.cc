@@ -318,8 +318,9 @@ std::string WhyNoText(std::string_view line, bool is_prose) {
   while (!line.empty()) {
     const auto [code, bytes] = core::FirstCharacter(line);
     // A carriage return or a null byte may hide the lines after it, even in prose.
-    if (line.front() == '\r')
+    if (line.front() == '\r') {
       return absl::StrCat("a carriage return (CR) without a line feed", kSave);
+    }
     if (line.front() == '\0') return absl::StrCat("a null byte", kSave);
     if (!is_prose && bytes == 0) return absl::StrCat("a character that is not UTF-8", kSave);
     if (!is_prose && code < ' ' && code != '\t') {

@@ -156,6 +156,21 @@ def server_with(policy: str, cores: Cores, under: Sequence[str] = ()) -> Iterato
         yield servers
 
 
+@contextlib.contextmanager
+def master_with_replica(cores: Cores) -> Iterator[str]:
+    """Yields the master's URL once its replica is online."""
+    with Servers(cores, 2) as servers:
+        master, replica = servers.ports
+        ask(master, "CONFIG", "SET", "repl-diskless-sync-delay", "0")
+        ask(replica, "REPLICAOF", "127.0.0.1", str(master))
+        deadline = time.monotonic() + START_TIMEOUT_S
+        while "state=online" not in ask(master, "INFO", "replication"):
+            if time.monotonic() > deadline:
+                raise RuntimeError("the replica is not online")
+            time.sleep(0.05)
+        yield servers.urls[0]
+
+
 @dataclasses.dataclass
 class Counters:
     """What servers have done, by their own count."""

@@ -8,11 +8,12 @@ from driver.measures.free_locks import by_turns, cpu_per_pair, rates
 from driver.measures.packages import DISTANT, LOOPBACK, one_server
 from driver.measures.peers import WARM_UP
 from driver.options import Bench
-from driver.servers import Servers
+from driver.servers import Servers, master_with_replica
 from driver.workers import PACKAGES, Pairs, Worker, Workers
 
 THREE_SERVERS = "three servers"
-PLACES = (LOOPBACK, DISTANT, THREE_SERVERS)
+WITH_REPLICA = "a master with a replica"
+PLACES = (LOOPBACK, DISTANT, THREE_SERVERS, WITH_REPLICA)
 ROUNDS = 8
 TURNS = 6
 SLICE_SECONDS = 0.1
@@ -36,6 +37,9 @@ def servers_at(bench: Bench, place: str) -> Iterator[list[str]]:
     if place == THREE_SERVERS:
         with Servers(bench.cores, 3) as servers:
             yield servers.urls
+    elif place == WITH_REPLICA:
+        with master_with_replica(bench.cores) as url:
+            yield [url]
     else:
         with one_server(bench, place) as (_, url):
             yield [url]

@@ -388,6 +388,9 @@ class Client {
   // After the change, a server grants no locks until the TTLs of all earlier locks are over. It
   // does not wait for the end of `keep_for`, so a lock with that option may end up on too few of
   // the new servers to remain held.
+  //
+  // The call also makes a master forget the replicas that it no longer hears (see WatchedReplicas),
+  // even if the configuration stays the same. Make sure first that none of them was promoted.
   // Signature: void(absl::StatusOr<std::vector<NodeStatus>>), the state of the servers afterwards.
   //   Servers that could not be reached keep the old configuration.
   // Time: up to the command timeout. On a single cluster with several `groups`, or with `seats`

@@ -48,7 +48,7 @@ enum class Vote : std::uint8_t {
   kDown,      // The client is not connected to the server. `NodeVote::reason` says why.
   kNoAnswer,  // The server is connected, but did not reply in time.
   kDenied,    // The server refuses the credentials, or the user lacks ACL permissions.
-  kError,     // The server replied with an error that no other value covers.
+  kError,     // The server has a problem that no other value covers, such as an error reply.
   // The server is connected, but grants no locks yet, because it may have lost locks that are still
   // in use (docs/how-it-works.md, Quarantine).
   kQuarantined,
@@ -79,7 +79,7 @@ enum class NodeCause : std::uint8_t {
   kUnknownAuthority,        // The client does not know the CA of the server's certificate.
   kNeedsClientCertificate,  // The client has no certificate that the server accepts.
   kOutOfMemory,             // The server refuses writes because it has reached `maxmemory`.
-  kTooFewReplicas,          // The server refuses writes because of `min-replicas-to-write`.
+  kTooFewReplicas,          // The master has lost its replicas, and so may have been replaced.
   kWrongCertificateName,    // The server's certificate is for another host.
   kInvalidCertificate,      // The server's certificate has expired, or has another lasting defect.
   // The server has just become the master in a failover, and grants no locks for about 2 s. This

@@ -81,7 +81,7 @@ class LogObserver : public Observer {
   void OnQueueUnavailable(std::string_view node, std::string_view why) override;
 
  private:
-  enum class State { kUp, kUnusable, kQuarantined };
+  enum class State { kUp, kDown, kRefused, kQuarantined };
 
   // Returns the state that was logged before.
   State Record(std::string_view node, State state);

@@ -38,12 +38,22 @@ struct FailoverCost {
   // longer than `grant_pause`.
   bool is_trusted = false;
 
-  // Whether the client warns about this server's failovers, and you have not yet responded in the
-  // configuration. To respond, set `ClientOptions::trust_failover` if a failover loses no data, or
-  // else accept the interruption by adding "fail-over" to `ClientOptions::acknowledged_warnings`.
-  // On a cluster, `trust_failover` has no effect, so this field is always false and the warning
-  // appears only in `NodeStatus::warning`.
+  // Whether the client warns that this server could go on granting locks after a failover. That is
+  // rare, because Holdfast normally notices such a master by itself (see WatchedReplicas). On a
+  // cluster, this field is always false, and the warning appears only in `NodeStatus::warning`.
   bool needs_decision = false;
+};
+
+// The replicas of a master, as of the client's latest check. A master that hears fewer than half of
+// its replicas may have been replaced by one of them, so the client neither acquires nor extends
+// locks there (docs/advanced/servers.md, Failover).
+struct WatchedReplicas {
+  // How many replicas the master should hear. One that shuts down while a client is connected is no
+  // longer expected.
+  int expected = 0;
+
+  // How many replicas have recently acknowledged the master's writes.
+  int heard = 0;
 };
 
 // A server's eviction settings, as they were when the client connected
@@ -140,6 +150,9 @@ struct NodeStatus {
   // The host:port of the cluster master that owns this entry's hash slot, if
   // `ClientOptions::node_filter` forbids this client to use that master. Otherwise empty.
   std::string excluded_server = {};
+
+  // The server's replicas, if it has any and this client watches them.
+  std::optional<WatchedReplicas> watched_replicas = {};
 };
 
 // What one server stores for a lock, as part of an Inspection.

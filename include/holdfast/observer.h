@@ -127,8 +127,8 @@ class Observer {
                                  std::chrono::milliseconds /*votes_in*/) {}
 
   // Called when a server is connected, but this client cannot use it for locks. The server is a
-  // replica, was set up by clients with a different configuration, or is already in this client's
-  // list under another address. `why` says which.
+  // replica, may have been replaced by one, was set up by clients with a different configuration,
+  // or is already in this client's list under another address. `why` says which.
   virtual void OnNodeRefused(std::string_view /*node*/, std::string_view /*why*/) {}
 
   // Called with a warning about a server that still grants locks. `what` is a message for people.

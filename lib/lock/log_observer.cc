@@ -63,8 +63,8 @@ void LogObserver::OnNodeUp(std::string_view node) {
 void LogObserver::OnNodeDown(std::string_view node, std::string_view why) {
   const bool is_intended = why == core::kClosedByUser || why.ends_with(detail::kLeftOutByFilter);
   if (is_intended) return;
-  const State before = Record(node, State::kUnusable);
-  if (before == State::kUnusable) return;
+  const State before = Record(node, State::kDown);
+  if (before == State::kDown || before == State::kRefused) return;
   sink_(absl::StrCat(ToAbsl(node), " cannot be used: ", ToAbsl(why)));
 }
 
@@ -75,7 +75,9 @@ void LogObserver::OnNodeQuarantined(std::string_view node, std::string_view why,
 }
 
 void LogObserver::OnNodeRefused(std::string_view node, std::string_view why) {
-  LogObserver::OnNodeDown(node, why);
+  const State before = Record(node, State::kRefused);
+  if (before != State::kRefused)
+    sink_(absl::StrCat(ToAbsl(node), " cannot be used: ", ToAbsl(why)));
 }
 
 void LogObserver::OnNodeWarning(std::string_view node, std::string_view what) {
@@ -89,6 +91,8 @@ void LogObserver::OnQueueUnavailable(std::string_view node, std::string_view why
 LogObserver::State LogObserver::Record(std::string_view node, State state) {
   const detail::MutexLock guard(mutex_);
   State& logged = states_.try_emplace(std::string(node), State::kUp).first->second;
+  // A client keeps reconnecting to a server that it cannot use, which is still the same outage.
+  if (logged == State::kRefused && state == State::kDown) return logged;
   return std::exchange(logged, state);
 }
 

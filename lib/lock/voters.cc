@@ -170,7 +170,7 @@ core::AdmissionOptions CommonAdmission(const ClientOptions& options) {
   admission.trust_persistence = options.trust_persistence;
   admission.trust_failover = options.trust_failover;
   admission.new_installation = options.new_installation;
-  admission.sets_up_empty_nodes = !options.read_only || options.new_installation;
+  admission.is_read_only = options.read_only;
   return admission;
 }
 

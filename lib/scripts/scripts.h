@@ -23,6 +23,7 @@ extern const Script kInspectScript;       // Reads the state of a lock.
 extern const Script kFinaliseScript;      // Raises fencing counters to the holder's token.
 extern const Script kAdmitScript;         // Checks whether a node may vote for this client.
 extern const Script kOpenScript;          // Lets a node vote after its quarantine.
+extern const Script kWatchScript;         // Checks that a master still hears its replicas.
 extern const Script kWaiveScript;         // Ends the quarantine of a disposable server.
 extern const Script kExamineScript;       // Checks that a server has had no lock since its start.
 extern const Script kFireScript;          // Checks or records the start of a scheduled run.

@@ -96,9 +96,7 @@ void Merge(NodeVote vote, NodeStatus& node) {
 
 void AddWarning(const core::Explanation& warning, NodeStatus& node) {
   if (warning.problem.empty()) return;
-  for (std::string* const text : {&node.warning, &node.warning_without_failover}) {
-    absl::StrAppend(text, text->empty() ? "" : "; ", warning.line());
-  }
+  absl::StrAppend(&node.warning, node.warning.empty() ? "" : "; ", warning.line());
   core::AddRemedies(warning.remedies, node.warning_remedies);
 }
 
@@ -200,14 +198,10 @@ std::string SkippedFileText(const Finding& finding) {
                       "\n    To use them, pass the file to --config.\n");
 }
 
-// Only the missing choice is a warning. The pause of a failover is no fault.
+// The pause of a failover is no fault, so these are no warnings.
 std::string FailoverText(const Finding& finding, bool verbose) {
-  if (!verbose) {
-    const std::string choice = BriefFailoverChoice(finding.nodes);
-    return (choice.empty() ? "" : "warning: " + choice) + finding.limits_of_trust;
-  }
-  const std::string notes = finding.failover ? FailoverNotes(*finding.failover) : "";
-  return FailoverChoice(finding.nodes) + notes + finding.limits_of_trust;
+  const std::string forecast = verbose && finding.failover ? FailoverNotes(*finding.failover) : "";
+  return ReplicaWatchNotes(finding.nodes) + forecast + finding.limits_of_trust;
 }
 
 std::string MemoryNotes(const Finding& finding, bool verbose) {
@@ -251,10 +245,9 @@ std::string FindingAsText(const Finding& finding, bool verbose) {
     votes.push_back(VoteOf(node));
     rows.push_back(
         {node.node, node.server, node.ready ? "yes" : "no", ReasonInTable(votes.back())});
-    const std::string& warning = verbose ? node.warning : node.warning_without_failover;
-    if (warning.empty()) continue;
+    if (node.warning.empty()) continue;
     absl::StrAppend(&warnings, "warning: ", node.node, ": ",
-                    WithRemedyLines(warning, node.warning_remedies), "\n");
+                    WithRemedyLines(node.warning, node.warning_remedies), "\n");
   }
   if (finding.nodes.size() == 1) return OneServerAsText(finding.nodes[0]) + warnings + notes;
   return absl::StrCat(FindingSummary(finding), " (quorum: ", finding.quorum, ")\n",
@@ -270,6 +263,9 @@ Json NodeAsJson(const Finding& finding, std::size_t i) {
                {"took_lock", nullptr},  {"queues", nullptr},      {"sharing", nullptr}};
   if (node.votes_in) json["votes_in_ms"] = node.votes_in->count();
   if (node.failover) json["failover"] = FailoverCostAsJson(*node.failover);
+  if (const std::optional<WatchedReplicas>& replicas = node.watched_replicas) {
+    json["watched_replicas"] = {{"expected", replicas->expected}, {"heard", replicas->heard}};
+  }
   if (!node.excluded_server.empty()) json["excluded_server"] = node.excluded_server;
   if (node.hides_replication) json["hides_replication"] = true;
   if (const auto& bytes = finding.memory[i].guard_bytes) json["guard_bytes"] = *bytes;

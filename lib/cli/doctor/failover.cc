@@ -1,11 +1,9 @@
 #include "cli/doctor/failover.h"
 
 #include <algorithm>
-#include <vector>
+#include <set>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
-#include "absl/strings/substitute.h"
 #include "base/time.h"
 #include "cli/common/report.h"
 #include "lock/core/nodes/failover_cost.h"
@@ -120,47 +118,20 @@ std::string LimitsOfTrust(std::span<const NodeStatus> nodes, const ClientOptions
                       "that, set HOLDFAST_MIN_TTL=30s.\n");
 }
 
-std::string BriefFailoverChoice(std::span<const NodeStatus> nodes) {
-  std::vector<std::string> servers;
-  std::chrono::milliseconds pause{0};
+std::string ReplicaWatchNotes(std::span<const NodeStatus> nodes) {
+  std::set<std::string> servers;  // The seats of a cluster may share one.
+  std::string text;
   for (const NodeStatus& node : nodes) {
-    if (!node.failover || !node.failover->needs_decision) continue;
-    servers.push_back(Printable(node.server));
-    pause = std::max(pause, node.failover->grant_pause);
+    if (!node.ready || !node.watched_replicas || !servers.insert(node.server).second) continue;
+    const auto [expected, heard] = *node.watched_replicas;
+    absl::StrAppend(&text, "note: ", Printable(node.server), " hears ", heard, " of ", expected,
+                    expected == 1 ? " replica" : " replicas", ". Locks stop there if ",
+                    expected == 1 ? "it becomes" : "more than half of them become",
+                    " unresponsive, because a replica may then have been promoted\n"
+                    "    A replica's restart does not affect connected clients "
+                    "(docs/production.md, Failovers).\n");
   }
-  if (servers.empty()) return "";
-  return absl::Substitute(
-      "$0 can fail over, which may lose locks. Choose one of these settings for all clients:\n"
-      "    HOLDFAST_ACKNOWLEDGED_WARNINGS=fail-over keeps the safer default: after a failover, no "
-      "lock is granted for $1.\n"
-      "    HOLDFAST_TRUST_FAILOVER=true shortens that to $2, but a failover that loses a lock then "
-      "allows two holders.\n"
-      "    For details, run this command with --verbose.\n",
-      absl::StrJoin(servers, ", "), core::FormatDuration(pause),
-      core::FormatDuration(core::kTrustedFailoverPause));
-}
-
-std::string FailoverChoice(std::span<const NodeStatus> nodes) {
-  const auto node = std::ranges::find_if(
-      nodes, [](const NodeStatus& each) { return each.failover && each.failover->needs_decision; });
-  if (node == nodes.end()) return "";
-  const FailoverCost cost = node->failover.value_or(FailoverCost());
-  return absl::Substitute(
-      "note: $0 can fail over, and no client can tell whether a failover has lost a lock.\n"
-      "  Choose one of these for all clients:\n"
-      "  - Keep the default. After each failover, no lock is granted for $1, holders with a TTL\n"
-      "    below $2 can lose their locks, and jobs can be refused. Two holders are possible only\n"
-      "    if the old master keeps running for over $3. To accept this and hide the warning, set\n"
-      "    HOLDFAST_ACKNOWLEDGED_WARNINGS=fail-over, or acknowledgedWarnings: [fail-over].\n"
-      "  - Trust failovers, if your service stops the old master before it promotes a replica,\n"
-      "    and loses no write. No lock is granted for $4, and jobs continue. Holders with a TTL\n"
-      "    of 30 s keep their locks through a failover of 15 s. If a failover does lose a lock,\n"
-      "    two holders are possible, as with any plain Redis lock. Set\n"
-      "    HOLDFAST_TRUST_FAILOVER=true, or trustFailover: true.\n"
-      "  Neither was tested with a real managed service (docs/production.md, Failovers).\n",
-      Printable(node->server), core::FormatDuration(cost.grant_pause),
-      core::FormatDuration(cost.min_ttl), core::FormatDuration(cost.extension_pause),
-      core::FormatDuration(core::kTrustedFailoverPause));
+  return text;
 }
 
 nlohmann::ordered_json FailoverCostAsJson(const FailoverCost& cost) {

@@ -1,4 +1,4 @@
-// What `holdfast doctor` and `holdfast init` say about a failover before it happens.
+// What `holdfast doctor` says about a failover before it happens.
 #ifndef HOLDFAST_CLI_DOCTOR_FAILOVER_H_
 #define HOLDFAST_CLI_DOCTOR_FAILOVER_H_
 
@@ -39,12 +39,8 @@ std::string FailoverNotes(const FailoverForecast& forecast);
 // Returns the lines that say where `trust_failover` does less, or "" if it is not set.
 std::string LimitsOfTrust(std::span<const NodeStatus> nodes, const ClientOptions& options);
 
-// Returns the lines that explain the two ways to end the warning "fail-over", or "" if it applies
-// to none of `nodes`.
-std::string FailoverChoice(std::span<const NodeStatus> nodes);
-
-// The same in three lines, of which the first needs a label such as "note: ".
-std::string BriefFailoverChoice(std::span<const NodeStatus> nodes);
+// Returns the lines that say what stops locks on the servers whose replicas the client watches.
+std::string ReplicaWatchNotes(std::span<const NodeStatus> nodes);
 
 nlohmann::ordered_json FailoverCostAsJson(const FailoverCost& cost);
 nlohmann::ordered_json FailoverAsJson(const FailoverForecast& forecast);

@@ -22,7 +22,6 @@
 #include "cli/common/exit_codes.h"
 #include "cli/common/lock_text.h"
 #include "cli/common/report.h"
-#include "cli/doctor/failover.h"
 #include "cli/doctor/history.h"
 #include "cli/jobs/job_log.h"
 #include "holdfast/nodes.h"
@@ -158,7 +157,11 @@ CommandResult Reconfigure(const CommonOptions& options) {
   ASSIGN_OR_RETURN(const auto outcomes, Install(context));
   const bool printed =
       options.json ? PrintJson(OutcomesAsJson(outcomes)) : Print(OutcomesAsText(outcomes));
-  if (CountTaken(outcomes) > 0) WarnOfKeptLocks(context);
+  // A server whose configuration has changed is in quarantine.
+  const auto may_have_changed = [](const Outcome& outcome) {
+    return outcome.standing.configured && !outcome.status.ready;
+  };
+  if (std::ranges::any_of(outcomes, may_have_changed)) WarnOfKeptLocks(context);
   return printed ? ExitCodeOfAll(outcomes) : kExitSystem;
 }
 
@@ -236,8 +239,7 @@ void WarnIfNotDeclaredNew(const BlockingClient& client, const JobRefusal& jobs) 
   }
 }
 
-// Says what is left to know about servers that grant locks: until when they refuse jobs, and what
-// the user must decide about failovers.
+// Says what is left to know about servers that grant locks: until when they refuse jobs.
 JobRefusal ReportCaveats(const InitCommand& command, const Settings& settings) {
   ClientOptions options = settings.client;
   const bool declared_new = std::exchange(options.new_installation, false);
@@ -251,11 +253,6 @@ JobRefusal ReportCaveats(const InitCommand& command, const Settings& settings) {
   if (settings.jobs.unknown == Unknown::kSkip) {
     PrintNote(command.verbose ? refusal.note : JobNoteOfInit(refusal, options, nodes));
   }
-  if (command.verbose) {
-    PrintNote(FailoverChoice(nodes));
-  } else if (const std::string choice = BriefFailoverChoice(nodes); !choice.empty()) {
-    PrintNote("note: " + choice);
-  }
   return refusal;
 }
 
@@ -263,10 +260,6 @@ CommandResult Init(const InitCommand& command) {
   ASSIGN_OR_RETURN(const Settings settings, ReadSettings(command.common));
   ClientOptions observed = settings.client;
   observed.observer = std::make_shared<Events>();  // Prints warnings about the servers.
-  // ReportCaveats() states that choice, which a cluster does not have.
-  if (!observed.trust_failover && observed.clusters.empty()) {
-    observed.acknowledged_warnings.emplace_back("fail-over");
-  }
   const absl::Status status =
       InitServers(std::move(observed),
                   {.wait = std::min(command.wait, kWaitForever), .on_progress = InitCountdown()});
@@ -286,8 +279,7 @@ Command AddInit(CLI::App& app) {
   CLI::App* const sub = app.add_subcommand("init", "Make the servers ready for locks");
   const auto command = std::make_shared<InitCommand>();
   AddDuration(*sub, "-w,--wait", command->wait, "Wait at most this long (default: no limit)");
-  sub->add_flag("--verbose", command->verbose,
-                "Also explain what a failover does, and which jobs are refused");
+  sub->add_flag("--verbose", command->verbose, "Also explain which jobs are refused");
   AddCommonOptions(*sub, command->common);
   sub->footer(
       "Exits with 0 when locks can be taken. Run it when you set the servers up, with their "
@@ -313,6 +305,9 @@ Command AddReconfigure(CLI::App& app) {
       "and the servers grant no lock until those locks have expired. This takes the old or the new "
       "--max-ttl, whichever is longer. A lock with --keep-for ends early if too few of the new "
       "servers have it.\n"
+      "The command also makes a master forget the replicas that it no longer hears, so that it "
+      "grants locks without them. Make sure first that none of them was promoted. If the values "
+      "above stay the same, the clients can keep running, and there is no wait.\n"
       "Example:\n"
       "  holdfast reconfigure --nodes redis://a,redis://b,redis://new");
   return {sub, [options] { return Reconfigure(*options); }};

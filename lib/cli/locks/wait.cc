@@ -44,6 +44,12 @@ struct WaitCommand {
   int held_code = kExitNotObtained;
 };
 
+absl::Status OpenForWait(CommandContext& context, const WaitCommand& command, bool is_read_only) {
+  ASSIGN_OR_RETURN(Settings settings, ReadSettings(command.common));
+  settings.client.read_only = is_read_only;
+  return context.Open(command.common, std::move(settings));
+}
+
 // Looks at a lock again and again.
 class FreeWait {
  public:
@@ -75,6 +81,7 @@ class FreeWait {
           std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - start);
       if (code_ == kExitNoQuorum) {
         RETURN_IF_ERROR(Refusal(waited < kFailOverPatience));
+        RETURN_IF_ERROR(ReplaceStuckClient(waited < kFailOverPatience));
       }
       if (waited >= std::chrono::seconds(1)) ReportWaitOnce();
       // After a long wait, a longer pause costs little.
@@ -97,9 +104,22 @@ class FreeWait {
     return expired;
   }
 
+  bool HasNodeWith(NodeCause cause) const {
+    return seen_ && std::ranges::count(seen_->nodes, cause, &NodeView::cause) > 0;
+  }
+
   bool IsHiddenByFailoverPause() const {
-    if (!seen_ || code_ != kExitNoQuorum) return false;
-    return std::ranges::count(seen_->nodes, NodeCause::kTrustedFailover, &NodeView::cause) > 0;
+    return code_ == kExitNoQuorum && HasNodeWith(NodeCause::kTrustedFailover);
+  }
+
+  // The client is read-only, so that it starts no quarantine for others after a failover. But such
+  // a client never sets up an empty server, and stays connected to a replica.
+  absl::Status ReplaceStuckClient(bool expects_failover) {
+    if (!is_read_only_) return absl::OkStatus();
+    is_read_only_ = !HasNodeWith(NodeCause::kNotSetUp);
+    const bool may_find_master = expects_failover && HasNodeWith(NodeCause::kReplica);
+    if (is_read_only_ && !may_find_master) return absl::OkStatus();
+    return OpenForWait(context_, command_, is_read_only_);
   }
 
   // When the time is over, the last verdict stays, if there is one.
@@ -165,6 +185,7 @@ class FreeWait {
   int signal_ = 0;
   bool told_ = false;
   bool has_read_ = false;
+  bool is_read_only_ = true;
 };
 
 // Returns the error of a wait that ended before the lock was free.
@@ -180,7 +201,7 @@ absl::Status NotFreeError(const FreeWait& wait, const WaitCommand& command) {
 
 CommandResult Wait(const WaitCommand& command) {
   CommandContext context;
-  absl::Status status = context.Open(command.common);
+  absl::Status status = OpenForWait(context, command, /*is_read_only=*/true);
   if (!status.ok()) return status;
   FreeWait wait(context, command);
   status = wait.Run();

@@ -160,21 +160,6 @@ absl::StatusCode CodeOf(Failure::Kind kind) {
   return absl::StatusCode::kPermissionDenied;
 }
 
-// Returns " (<node> <vote>: <reason>; …)", or "" if there is no vote to show.
-std::string VotesText(const Failure& failure) {
-  // All servers that Holdfast has never used give the same reason for not voting yet. Show it only
-  // once, and not at all if it is the summary.
-  const std::string first_wait = core::ExplainFirstWait(failure.votes).problem;
-  std::string text;
-  if (!first_wait.empty() && !core::IsFirstWait(failure)) text = " (" + first_wait;
-  for (const NodeVote& vote : failure.votes) {
-    if (vote.vote == Vote::kPending || vote.cause == NodeCause::kFirstWait) continue;
-    text += (text.empty() ? " (" : "; ") + vote.node + " " + VoteName(vote.vote);
-    if (!vote.reason.empty()) text += ": " + core::WithoutRemedies(vote.reason, vote.remedies);
-  }
-  return text.empty() ? text : text + ")";
-}
-
 }  // namespace
 
 const char* VoteName(Vote vote) {
@@ -290,6 +275,20 @@ std::string QueuePositionText(const Failure& failure) {
   if (failure.queue_position == 0) return "";
   return ", and this call is number " + std::to_string(failure.queue_position) + " of " +
          std::to_string(failure.queue_length) + " in the queue";
+}
+
+std::string VotesText(const Failure& failure) {
+  // All servers that Holdfast has never used give the same reason for not voting yet. Show it only
+  // once, and not at all if it is the summary.
+  const std::string first_wait = ExplainFirstWait(failure.votes).problem;
+  std::string text;
+  if (!first_wait.empty() && !IsFirstWait(failure)) text = " (" + first_wait;
+  for (const NodeVote& vote : failure.votes) {
+    if (vote.vote == Vote::kPending || vote.cause == NodeCause::kFirstWait) continue;
+    text += (text.empty() ? " (" : "; ") + vote.node + " " + VoteName(vote.vote);
+    if (!vote.reason.empty()) text += ": " + WithoutRemedies(vote.reason, vote.remedies);
+  }
+  return text.empty() ? text : text + ")";
 }
 
 absl::Status MakeFailure(std::string_view name, Failure failure) {

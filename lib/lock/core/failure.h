@@ -49,6 +49,9 @@ bool IsFirstWait(const Failure& failure);
 // Returns the line that logs and the program show for Observer::OnQueueUnavailable.
 std::string QueueUnavailableText(std::string_view node, std::string_view why);
 
+// Returns " (<node> <vote>: <reason>; …)", or "" if there is no vote to show.
+std::string VotesText(const Failure& failure);
+
 }  // namespace holdfast::core
 
 #endif  // HOLDFAST_LOCK_CORE_FAILURE_H_

@@ -25,7 +25,8 @@
 --                            for a seat, a cluster hash slot that votes like a server: max_ttl_ms includes that time.
 --   15  is_overlap_exact     flag: overlap_ms was just read from the server's configuration
 --   16  io_threads           for Redis 8 or later, '1' with I/O threads and '0' without. Else ''.
---   17  is_read_only         flag: write nothing to a node that is not set up
+--   17  is_read_only         flag: the client takes no locks, so write nothing to a node that is not set up, unless it
+--                            is declared new, nor to one whose server has changed
 --   18  seen_till            when the node's latest quarantine ended, as of the last answer that showed the node open
 --                            to this client, or ''
 --   19  other_server_at      when another server last answered at this address, by this node's clock, or ''
@@ -38,7 +39,8 @@
 --   26  may_be_outdated      flag: the server may have changed since the client read run_id, and INFO would show that
 --
 -- Returns one of these answers:
---   {'STATE', pass, left_ms, largest_counter, young, now, config, till, cause, server, prefixes, proven, shadows}
+--   {'STATE', pass, left_ms, largest_counter, young, now, config, till, cause, server, prefixes, proven, shadows,
+--    unstored}
 --       pass             '' during a quarantine
 --       left_ms          the time until the node can be opened
 --       largest_counter  the largest fencing counter that was written on this node
@@ -52,6 +54,8 @@
 --       proven           '1' if the guard has a proof that the server has had no lock since its start. With it,
 --                        `holdfast init` can shorten this quarantine. Else '0'.
 --       shadows          '1' if the guard holds copies of keys against eviction, so that scripts need their wrappers
+--       unstored         '1' if the server has changed and the client is read-only. The other fields then describe what
+--                        would have been stored.
 --   {'MISMATCH', fingerprint, max_ttl_ms}
 --       The node is set up for this other configuration. Nothing has changed.
 -- If the node is not set up, which means that its guard has no fingerprint, a read-only client gets one of these:
@@ -253,7 +257,7 @@ end
 
 -- Step 4: if the node is not set up, a read-only client gets its answer here, so that nothing is written.
 
-if is_read_only and not is_set_up then
+if is_read_only and not is_set_up and not is_declared_new then
   if is_forced then
     return {'EMPTY', CAUSE_FORCED}
   end
@@ -592,6 +596,13 @@ local till_text = as_text(till)
 
 -- Step 8: store what has changed.
 
+-- The first client that stores a new server's state decides on its quarantine for all clients. A read-only client may
+-- lack their settings, such as trustFailover, so it leaves that to them (F9).
+local is_unstored = is_read_only and is_set_up and not is_same_server
+if is_unstored then
+  write_guard = function() end
+end
+
 local is_durable = durability == '1'
 if durability == '' then
   is_durable = is_same_server and was_durable
@@ -690,7 +701,7 @@ end
 -- Step 11: on a server that may evict keys, turn on the shadows: the guard's copies of those keys (E1).
 
 local has_shadows = guard.shadows ~= false
-if may_evict and not has_shadows then
+if may_evict and not has_shadows and not is_unstored then
   -- Connected clients must run this script again, to learn of the shadows. So the values that their requests carry
   -- change. Each grows by only 1 µs, because it also records when the node was opened or configured.
   local old_pass, old_config = pass, config
@@ -723,4 +734,4 @@ end
 local is_young = is_open and now < too_new_till
 local is_proven = not is_open and saved_proof == this_quarantine
 return {'STATE', pass, left_ms, largest_counter, as_flag(is_young), now, config, till_text, cause, shown_run_id,
-        table.concat(listed_prefixes, ' '), as_flag(is_proven), as_flag(has_shadows)}
+        table.concat(listed_prefixes, ' '), as_flag(is_proven), as_flag(has_shadows), as_flag(is_unstored)}

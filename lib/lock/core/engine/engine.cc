@@ -51,16 +51,22 @@ void Engine::OnNodeDown(int node, NodeProblem problem, TimePoint now) {
   queue_.ForgetEntries(node);
 }
 
+void Engine::OnOtherMaster(int node, const ServerInfo& other, TimePoint now) {
+  nodes_.OnOtherMaster(node, other, now);
+  OnVotersChanged(now);
+}
+
 void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
   if (tag >= kFirstGuardRequestTag) {
-    const bool was_unknown =
-        nodes_.admission().voting_state(node) == Admission::VotingState::kUnknown;
+    const Admission::VotingState state_before = nodes_.admission().voting_state(node);
     nodes_.OnGuardReply(node, tag, reply, now);
     OnVotersChanged(now);
     // If the Pub/Sub subscription began before the node was allowed to vote, the waiting calls have
     // not queued there yet.
     const NodeSet ready = nodes_.admission().voters() & nodes_.listening();
-    if (was_unknown && ready.test(node)) OnListening(node, true, now);
+    const bool was_left_out = state_before == Admission::VotingState::kUnknown ||
+                              state_before == Admission::VotingState::kCutOff;
+    if (was_left_out && ready.test(node)) OnListening(node, true, now);
     return;
   }
   Round& round = rounds_.OnReply(node, tag, now);

@@ -175,6 +175,7 @@ void Extensions::Complete(Round& round, absl::Status status, TimePoint now) {
   // An automatic extension is not reported as failed if the holder has released the lock meanwhile.
   const bool is_obsolete = round.is_automatic && lease.phase() == Lease::Phase::kEnded;
   if (!IsDowngrade(round) && !is_obsolete) event_reporter_.OnExtended(round, status, now);
+  if (lease.is_held()) lease.extension.outage = IsNoQuorum(status) ? status : absl::OkStatus();
   if (round.is_automatic && lease.is_held()) {
     if (status.ok()) {
       lease.extension.regular_due_at = round.sent_at() + lease.ttl() / kExtensionsPerTtl;

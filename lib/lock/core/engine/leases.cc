@@ -265,6 +265,7 @@ void Leases::UpdateValidity(Lease& lease, TimePoint now, Revocation revocation) 
     return;
   }
   if (now >= until) {
+    lease.extension.outage = absl::OkStatus();
     MarkLost(lease, now, WhyKeysAreGone(revocation));
     return;
   }
@@ -337,6 +338,8 @@ void Leases::Expire(Lease& lease) {
     why = "it was held for its " +
           kMaxHoldOption.ForStyle(context_.options.admission.setting_style) +
           "; raise that limit if the work takes longer";
+  } else if (const std::optional<Failure> outage = GetFailure(lease.extension.outage)) {
+    why += VotesText(*outage);
   }
   MarkLost(lease, lease.valid_until() - lease.state_.loss_margin, why);
 }
@@ -402,11 +405,17 @@ absl::Status Leases::LostStatus(const Lease& lease, const Round* round) const {
   if (lease.phase() == Lease::Phase::kEnded) {
     return ErrorOf(lease, Failure::Kind::kLost, "it was released");
   }
-  if (round == nullptr) {
-    return ErrorOf(lease, Failure::Kind::kLost, "lost: it has expired, or is gone from Redis");
+  constexpr char kNotExtended[] = "lost: it could not be extended in time";
+  if (round != nullptr) {
+    if (round->votes.PreventsQuorum(round->votes.count(Vote::kAbsent))) return FailureOf(*round);
+    return ErrorOf(lease, Failure::Kind::kLost, kNotExtended, round);
   }
-  if (round->votes.PreventsQuorum(round->votes.count(Vote::kAbsent))) return FailureOf(*round);
-  return ErrorOf(lease, Failure::Kind::kLost, "lost: it could not be extended in time", round);
+  if (std::optional<Failure> outage = GetFailure(lease.extension.outage)) {
+    return MakeFailure(
+        lease.keys.Text(),
+        {.kind = Failure::Kind::kLost, .summary = kNotExtended, .votes = std::move(outage->votes)});
+  }
+  return ErrorOf(lease, Failure::Kind::kLost, "lost: it has expired, or is gone from Redis");
 }
 
 absl::Status Leases::InvalidIdStatus() {

@@ -62,6 +62,7 @@ void Rounds::Start(Round& round, TimePoint now) {
 }
 
 void Rounds::StartOrDelay(Round& round, TimePoint now) {
+  nodes_.ExpireVerdicts(now);
   const StartupGate& gate = nodes_.startup_gate();
   if (now < round.awaits_first_connects_until && gate.is_starting_up(now)) {
     AwaitConnections(round, round.awaits_first_connects_until);
@@ -138,6 +139,7 @@ void Rounds::RetryDelayedStarts(TimePoint now) {
 void Rounds::LaunchRequest(Round& round, TimePoint now) {
   const RequestTraits::EffectOnKeys effect = TraitsOf(round).effect;
   StopAwaitingConnections(round);
+  nodes_.ExpireVerdicts(now);  // No lock's validity may start after a verdict has run out (F13).
   round.state_.sent_at = now;
   round.state_.incarnations_seen = nodes_.admission().incarnations_seen();
   round.state_.began_while_connecting = nodes_.startup_gate().is_starting_up(now);

@@ -16,6 +16,9 @@ namespace {
 
 constexpr char kIdOfUnknownServer[] = "0000000000000000000000000000000000000000";
 
+// The pass of a node that a read-only client regards as open. It grants nothing.
+constexpr char kPlaceholderPass[] = "none";
+
 // How often a node that stores another configuration is checked again.
 constexpr milliseconds kMismatchPollInterval{5'000};
 
@@ -70,6 +73,10 @@ bool IsValidStateAnswer(ReplyView answer) {
          IsValidFenceCounter(answer.at(GuardReply::kLargestCounter).integer());
 }
 
+bool IsUnstored(ReplyView state_answer) {
+  return state_answer.at(GuardReply::kIsUnstored).text() == "1";
+}
+
 // The arguments of admit.lua that follow the server's identity and the fingerprint, in their order.
 struct AdmitArguments {
   milliseconds quarantine{0};  // How long a quarantine must last.
@@ -95,8 +102,7 @@ struct AdmitArguments {
   // configuration, so it may replace a longer stored value.
   bool was_overlap_just_read = false;
   std::optional<bool> has_io_threads;  // Set only for Redis 8 or later.
-  // This client only reads. If the node has no guard (its metadata hash), the script must not
-  // create one.
+  // This client only reads, so the script must neither create a guard nor start a quarantine.
   bool is_read_only = false;
   // If the last check found the node open, that is, granting locks: the end of its latest
   // quarantine, as stored then. Otherwise empty.
@@ -186,7 +192,7 @@ void AssumeNeverLocked(GuardState& node) {
   node.has_shadows = false;
   node.config_mismatch.clear();
   node.request_problem = {};
-  node.pass = "none";
+  node.pass = kPlaceholderPass;
   node.quarantine_cause = QuarantineCause::kWaivedForNewServer;
 }
 
@@ -342,6 +348,11 @@ void Admission::OnEvictionPolicyChanged(int index, std::string policy) {
   node.has_new_eviction_policy = true;
 }
 
+void Admission::SetWatchState(int index, WatchState state) {
+  nodes_[index].watch_state = state;
+  UpdateVoters();
+}
+
 // --- Agreement on the stored configuration ------------------------------------------------------
 
 void Admission::OnFirstCheckEnded(int index) {
@@ -407,9 +418,9 @@ Admission::Request Admission::TakeNextRequest(int index, TimePoint now) {
 
 // A node whose handshake shows that it must not vote gets no request. A node that stores another
 // configuration still gets requests, because it may be reconfigured.
-bool Admission::MaySendRequestTo(int index) const {
+bool Admission::MayUseGuard(int index) const {
   const Node& node = nodes_[index];
-  if (!node.connected || node.has_pending_request()) return false;
+  if (!node.connected) return false;
   return !node.is_refused_by_handshake && !WaitsForWitnesses() && !waits_for_masters_;
 }
 
@@ -436,7 +447,7 @@ TimePoint Admission::NextPeriodicReadAt(int index) const {
     return last_read_at + kGuardPollInterval;
   }
   if (node.quarantine_cause == QuarantineCause::kEmpty ||
-      node.quarantine_cause == QuarantineCause::kEmptyButNeverLocked) {
+      node.quarantine_cause == QuarantineCause::kEmptyButNeverLocked || node.is_unstored) {
     return last_read_at + kFirstWaitPollInterval;
   }
   // Another client may end this wait (rule 18).
@@ -536,7 +547,7 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
     arguments.was_overlap_just_read = handshake.min_replicas.has_value() && !node.was_guard_read;
   }
   if (info.is_redis_8_or_later()) arguments.has_io_threads = info.io_threads;
-  arguments.is_read_only = !options_.sets_up_empty_nodes;
+  arguments.is_read_only = options_.is_read_only;
   arguments.open_node_quarantine_end = node.open_node_quarantine_end;
   SetPreviousServerArguments(node, arguments);
   if (ShouldRecordKeyPrefix()) arguments.key_prefix_entry = PrefixEntry(*options_.key_prefix);
@@ -579,7 +590,11 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
       OnNotOpen(index);
       return;
     }
-    ReadStateAnswer(node, answer, now);
+    if (IsUnstored(answer)) {
+      ReadUnstoredAnswer(node, answer, now);
+    } else {
+      ReadStateAnswer(node, answer, now);
+    }
     waiver_.OnGuardRead(node, now);
   } else if (kind == "EMPTY") {
     const QuarantineCause cause = ParseQuarantineCause(answer.at(GuardReply::kEmptyNodeCause));
@@ -610,6 +625,7 @@ void Admission::ReadMismatchAnswer(int index, ReplyView answer, TimePoint now) {
   const milliseconds stored_max_ttl = ParseAnswerDuration(answer.at(GuardReply::kStoredMaxTtlMs));
   Node& node = nodes_[index];
   node.had_metadata = true;
+  node.is_unstored = false;
   node.has_shadows = true;  // The answer does not say, and queries must not miss evicted keys.
   node.was_guard_read = true;
   node.is_guard_info_current = true;
@@ -671,6 +687,7 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
     node.has_shadows = answer.at(GuardReply::kHasShadows).text() == "1";
   }
   node.is_proven_never_locked = answer.at(GuardReply::kIsProvenNeverLocked).text() == "1";
+  node.is_unstored = IsUnstored(answer);
   node.may_lack_counters = answer.at(GuardReply::kMayLackCounters).text() == "1";
   node.config_id = answer.at(GuardReply::kConfigId).text();
   node.quarantine_end_text = end_text;
@@ -678,6 +695,17 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
   if (node.quarantine_cause == QuarantineCause::kWaivedForNewServer) node.had_metadata = false;
   if (has_pass) node.server_change.clear();
   if (has_pass || node.largest_counter > 0) OnEvidenceOfEarlierLocks();
+}
+
+// A read-only client starts no quarantine, so each answer describes one that would start now. The
+// client keeps to the first, and trusts what it reads once that time is over.
+void Admission::ReadUnstoredAnswer(Node& node, ReplyView answer, TimePoint now) {
+  if (!node.is_unstored) ReadStateAnswer(node, answer, now);
+  node.is_guard_info_current = true;
+  node.request_problem = {};
+  if (!node.pass.empty() || now < node.quarantine_ends_at) return;
+  node.pass = kPlaceholderPass;
+  node.may_lack_counters = true;
 }
 
 void Admission::OnNoAnswer(int index, NodeProblem problem, TimePoint now) {

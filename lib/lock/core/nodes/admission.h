@@ -64,6 +64,7 @@ class Admission {
     kUnknown,      // The node is connected, but its admission check has no result yet.
     kVoting,       // The node may grant locks.
     kQuarantined,  // The node may release and extend locks, but not grant them.
+    kCutOff,       // The node's master may have been replaced, so it may only release locks (F13).
     kRefused,      // The node must not vote, for example because it has another configuration.
   };
   // A script call that checks or changes whether a node may grant locks.
@@ -90,6 +91,8 @@ class Admission {
   // The server's maxmemory-policy has changed. Checks the node again, which turns on its protection
   // against eviction if the new policy needs that (E1).
   void OnEvictionPolicyChanged(int node, std::string policy);
+  // Records what the replica watch says about the node's master, until the connection ends.
+  void SetWatchState(int node, WatchState state);
   // Records that the first attempt to find out whether `node` may vote has succeeded or failed.
   void OnFirstCheckEnded(int node);
   // Returns what is known about the cluster's *witnesses*, three fixed hash slots that store the
@@ -107,6 +110,8 @@ class Admission {
   // Whether a request of StartReconfiguration() is still to be sent or answered.
   bool is_reconfiguring() const { return reconfiguration_.is_under_way(); }
 
+  // Whether scripts that may write to the node's guard can be sent at present.
+  bool MayUseGuard(int node) const;
   // Returns which script call `node` needs next, or kNone. The call then counts as sent.
   Request TakeNextRequest(int node, TimePoint now);
   // Writes the key and the arguments of `request`. `unix_ms` is this machine's wall clock.
@@ -195,8 +200,8 @@ class Admission {
   bool is_checking_disposable_server() const { return is_disposable() && !is_check_complete(0); }
   // Whether the warning "fail-over" applies to the node, and trusting failovers would end it.
   bool NeedsFailoverDecision(int node) const;
-  // How much a warning explains. An observer gets the brief form, and NodeStatus the full one.
-  enum class Detail { kBrief, kFull, kWithoutFailover };
+  // Whether a warning includes the one that NeedsFailoverDecision() stands for.
+  enum class Detail { kFull, kWithoutFailover };
   // Returns the problems that do not keep the node from voting, or an empty text.
   std::string Warning(int node, Detail detail = Detail::kFull) const;
   // Returns the sentences in the node's full Warning() that say what to do.
@@ -225,6 +230,8 @@ class Admission {
     if (node.is_refused()) return VotingState::kRefused;
     if (!node.is_guard_info_current || WaitsForWitnesses()) return VotingState::kUnknown;
     if (waiver_.is_due()) return VotingState::kUnknown;
+    if (node.watch_state == WatchState::kUnchecked) return VotingState::kUnknown;
+    if (node.watch_state == WatchState::kRefuses) return VotingState::kCutOff;
     if (node.pass.empty() || has_conflicting_quorum_) return VotingState::kQuarantined;
     return VotingState::kVoting;
   }
@@ -253,7 +260,9 @@ class Admission {
   std::uint32_t AssignIncarnation(int node, const std::string& run_id);
 
   // Whether admit.lua or open.lua may be sent to the node at present.
-  bool MaySendRequestTo(int node) const;
+  bool MaySendRequestTo(int node) const {
+    return MayUseGuard(node) && !nodes_[node].has_pending_request();
+  }
   // Returns the script call that is due on the node, or kNone. MaySendRequestTo() must be true.
   Request ChooseRequest(int node, TimePoint now) const;
   // Returns when the node's right to vote is next checked as a matter of routine, or kNever.
@@ -269,6 +278,8 @@ class Admission {
                            ScriptCall& call) const;
   // Handles STATE, the answer that says whether the node is in quarantine.
   void ReadStateAnswer(Node& node, ReplyView answer, TimePoint now);
+  // Handles STATE if the server has changed, and this read-only client has stored nothing.
+  void ReadUnstoredAnswer(Node& node, ReplyView answer, TimePoint now);
   // Takes the server's address from the `stored` configuration. Returns whether ours has changed.
   bool AdoptStoredAddress(std::string_view stored);
   // Handles MISMATCH, the answer of a node that stores another configuration.
@@ -313,6 +324,8 @@ class Admission {
   // Returns the problem of a node that has to wait, and says why `disposable=true` does not help.
   NodeProblem QuarantineProblem(Explanation explanation, NodeCause cause) const;
   std::vector<Explanation> Warnings(int node, Detail detail) const;
+  // Whether the replica watch protects the node's locks, unless the user has turned it off.
+  bool IsWatchPossible(int node) const;
   // Warns if the user trusts failovers, but the node is a seat or a Sentinel group.
   std::string UnusedTrustWarning(int node) const;
   // Whether the node is the seat that carries the warnings about its server, to give them only

@@ -7,6 +7,7 @@
 #include "lock/core/nodes/admission.h"
 #include "lock/core/nodes/fingerprint.h"
 #include "lock/core/nodes/prefixes.h"
+#include "lock/core/nodes/replica_watch.h"
 #include "lock/core/nodes/seats.h"
 #include "lock/core/nodes/server_info.h"
 #include "lock/core/nodes/setting_names.h"
@@ -26,19 +27,12 @@ Explanation EvictionWarning(const ServerInfo& info) {
           {"Set maxmemory-policy to volatile-lru or noeviction"}};
 }
 
-// The min-replicas-to-write that requires a majority of a master and its replicas (F1).
-int NeededMinReplicas(int replicas) { return (replicas + 1) / 2; }
-
-// Without CONFIG GET, INFO shows only whether min-replicas-to-write is at least 1.
-int ConfiguredMinReplicas(const HandshakeResult& handshake) {
-  return handshake.info.needs_replicas ? handshake.min_replicas.value_or(1) : 0;
-}
-
 // Warns if the master could go on writing after a failover, because its min-replicas-to-write is
 // too low for this many replicas (F1).
-Explanation FailOverWarning(const HandshakeResult& handshake, int replicas) {
+Explanation FailOverWarning(const HandshakeResult& handshake) {
+  const int replicas = handshake.replica_count();
   const int needed = NeededMinReplicas(replicas);
-  if (ConfiguredMinReplicas(handshake) >= needed) return {};
+  if (handshake.enforced_min_replicas() >= needed) return {};
   const std::string has_replicas =
       "it has " + std::to_string(replicas) + (replicas == 1 ? " replica" : " replicas");
   const std::string setting = "min-replicas-to-write " + std::to_string(needed);
@@ -62,10 +56,8 @@ Explanation FailOverWarning(const HandshakeResult& handshake, int replicas) {
 // A cluster's only master is its own majority, so the cluster never stops it. F1 must do that, and
 // within the `node_timeout` that a seat's quarantine allows for (F11).
 Explanation OnlyMasterWarning(const HandshakeResult& handshake, milliseconds node_timeout) {
-  if (!handshake.replicas_of_only_master) return {};
-  const int replicas = std::max(*handshake.replicas_of_only_master, handshake.info.replicas);
-  if (replicas == 0) return {};
-  Explanation warning = FailOverWarning(handshake, replicas);
+  if (!handshake.replicas_of_only_master || handshake.replica_count() == 0) return {};
+  Explanation warning = FailOverWarning(handshake);
   const bool stops_writing = warning.problem.empty();
   const bool stops_in_time = handshake.overlap <= node_timeout;
   if (stops_writing && stops_in_time) return {};
@@ -80,18 +72,6 @@ Explanation OnlyMasterWarning(const HandshakeResult& handshake, milliseconds nod
         "Keep min-replicas-max-lag at least 2 s below cluster-node-timeout; a lag of 2 is usual");
   }
   return warning;
-}
-
-// The warning about a failover in brief, with the two choices that the user of a managed service
-// has.
-Explanation BriefFailOverWarning(milliseconds quarantine, SettingStyle style) {
-  return {"a failover to its replica stops locks for " + FormatDuration(quarantine) +
-              ", and may still allow two holders",
-          {"To accept this and hide the warning, set " +
-               AcknowledgementOf(WarningKind::kFailOver, style),
-           "To skip most of that wait, at a higher risk of two holders, set " +
-               kTrustFailoverSetting.ForStyle(style),
-           "`holdfast doctor` explains both choices"}};
 }
 
 // Warns if the client's options list only some of the Sentinels.
@@ -280,7 +260,9 @@ NodeProblem Admission::Problem(int index, TimePoint now) const {
   if (node.is_guard_info_current && has_conflicting_quorum_) {
     return {Vote::kRefused, "other clients may use some of the nodes with another configuration"};
   }
-  if (!node.is_guard_info_current) return {Vote::kQuarantined, "connected, but not admitted yet"};
+  if (!node.is_guard_info_current || node.watch_state == WatchState::kUnchecked) {
+    return {Vote::kQuarantined, "connected, but not admitted yet"};
+  }
   const std::optional<milliseconds> time_left = QuarantineTimeLeft(index, now);
   if (!time_left) return ProblemAfterQuarantine(index);
   if (DoAllNodesLookNew()) return QuarantineProblem(ExplainNewServers(now), NodeCause::kFirstWait);
@@ -357,8 +339,11 @@ NodeProblem Admission::ProblemOfEmptyNode(int index, QuarantineCause cause) cons
     return {Vote::kQuarantined, "it is new or has lost its data, and is not set up yet",
             NodeCause::kNotSetUp};
   }
-  return {Vote::kQuarantined,
-          reason + "; its quarantine begins when a client that takes locks connects"};
+  NodeProblem problem = {Vote::kQuarantined,
+                         reason + "; its quarantine begins when a client that takes locks connects",
+                         NodeCause::kNotSetUp};
+  problem.Advise({"To begin it now, run `holdfast init` with the complete list of servers"});
+  return problem;
 }
 
 bool Admission::DoAllNodesLookNew() const {
@@ -396,6 +381,11 @@ Explanation Admission::ExplainNewServers(TimePoint now) const {
 Remedies Admission::QuarantineRemedies(int index) const {
   const Node& node = nodes_[index];
   const SettingStyle style = options_.setting_style;
+  if (node.is_unstored && !IsPausedByTrustedFailover(index)) {
+    return {
+        "This client only reads, so the server's own wait begins when a client that takes locks "
+        "connects, such as `holdfast doctor`"};
+  }
   Remedies remedies = {"The wait ends by itself, when any earlier locks have expired"};
   if (MayBeNew(index)) {
     remedies.push_back(NewInstallationRemedy(style));
@@ -479,10 +469,15 @@ std::string Admission::server(int index) const {
 
 bool Admission::NeedsFailoverDecision(int index) const {
   const HandshakeResult& handshake = nodes_[index].handshake;
-  if (handshake.info.cluster || TrustsFailover(index)) return false;
+  if (handshake.info.cluster || TrustsFailover(index) || IsWatchPossible(index)) return false;
   if (handshake.info.run_id.empty()) return false;  // Its failovers go unnoticed in any case.
   return !IsAcknowledged(WarningKind::kFailOver, options_.acknowledged_warnings) &&
-         !FailOverWarning(handshake, handshake.info.replicas).problem.empty();
+         !FailOverWarning(handshake).problem.empty();
+}
+
+bool Admission::IsWatchPossible(int index) const {
+  const Node& node = nodes_[index];
+  return CanWatchReplicas(node.handshake, options_) && !node.is_info_hidden_from_scripts;
 }
 
 std::vector<Explanation> Admission::Warnings(int index, Detail detail) const {
@@ -496,11 +491,9 @@ std::vector<Explanation> Admission::Warnings(int index, Detail detail) const {
   };
   add(WarningKind::kEviction, EvictionWarning(handshake.info));
   if (NeedsFailoverDecision(index) && detail == Detail::kFull) {
-    add(WarningKind::kFailOver, FailOverWarning(handshake, handshake.info.replicas));
-  } else if (NeedsFailoverDecision(index) && detail == Detail::kBrief) {
-    warnings.push_back(BriefFailOverWarning(handshake.overlap + options_.max_ttl, style));
+    add(WarningKind::kFailOver, FailOverWarning(handshake));
   }
-  if (IsFirstSeatOnServer(index)) {
+  if (IsFirstSeatOnServer(index) && !IsWatchPossible(index)) {
     add(WarningKind::kFailOver, OnlyMasterWarning(handshake, NodeTimeoutOf(index)));
   }
   warnings.push_back({UnusedTrustWarning(index)});

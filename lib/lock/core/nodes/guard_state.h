@@ -83,8 +83,8 @@ struct AdmissionOptions {
   // The user declares that a failover behind one address loses nothing (F9).
   bool trust_failover = false;
   bool new_installation = false;  // The user declares that the servers have never had a lock.
-  // Whether the client writes its metadata to a node that has none. False for a read-only client.
-  bool sets_up_empty_nodes = true;
+  // The client takes no locks, and so neither sets up a node nor starts a quarantine.
+  bool is_read_only = false;
   // The names of the warnings that the user has turned off.
   std::vector<std::string> acknowledged_warnings = {};
   // The client's key prefix, to compare with those that other clients have listed on the nodes.
@@ -123,6 +123,8 @@ struct GuardReply {
   static constexpr std::size_t kIsProvenNeverLocked = 11;
   // "1" if the guard has shadows: copies of the keys that must survive an eviction.
   static constexpr std::size_t kHasShadows = 12;
+  // "1" if the server has changed, and the read-only client has left the guard as it was.
+  static constexpr std::size_t kIsUnstored = 13;
 
   // The fields of MISMATCH, which says that the node stores another configuration.
   static constexpr std::size_t kStoredFingerprint = 1;
@@ -154,6 +156,13 @@ enum class QuarantineCause {
   // never had a lock. Only a read-only client gets this value, because it cannot create the
   // metadata. It trusts the node's answers, and polls until another client has created it.
   kWaivedForNewServer,
+};
+
+// What the replica watch says about a node's master (replica_watch.h).
+enum class WatchState {
+  kCounts,     // The master cannot have been replaced unnoticed, or the watch is off.
+  kUnchecked,  // A check is under way, and there is no earlier verdict that is still valid.
+  kRefuses,    // The master may have been replaced, or cannot be checked.
 };
 
 // What a client knows about one node and its *guard*, the Redis hash that records whether the node
@@ -247,6 +256,7 @@ struct GuardState {
   std::string refusal;          // Why the node must not vote, or empty.
   // The refusal follows from the handshake alone, for example because the server is a replica.
   bool is_refused_by_handshake = false;
+  WatchState watch_state = WatchState::kCounts;
 
   // --- The node's last answer on the present connection ---
 
@@ -265,6 +275,9 @@ struct GuardState {
   // The node stores a proof that its server has had no lock since its start, so `holdfast init` can
   // shorten its quarantine (rule 14).
   bool is_proven_never_locked = false;
+  // The answer describes what a client that takes locks would have stored. So a quarantine exists
+  // only for this client, which is read-only.
+  bool is_unstored = false;
   std::vector<std::string> other_prefixes;  // The key prefixes that other clients use.
 };
 

@@ -44,11 +44,21 @@ inline milliseconds NodeTimeout(milliseconds configured, milliseconds reported) 
 // miss a lock that the others grant meanwhile. kReceiptScript does nothing, but its presence on a
 // server is taken to show that all the others were loaded, so it must be last.
 inline constexpr const Script* kHandshakeScripts[] = {
-    &kAdmitScript,   &kOpenScript,   &kAcquireScript, &kAcquireAllScript, &kFinaliseScript,
-    &kReleaseScript, &kExtendScript, &kInspectScript, &kWaitScript,       &kReceiptScript};
+    &kWatchScript,      &kAdmitScript,    &kOpenScript,    &kAcquireScript,
+    &kAcquireAllScript, &kFinaliseScript, &kReleaseScript, &kExtendScript,
+    &kInspectScript,    &kWaitScript,     &kReceiptScript};
+
+// Returns the min-replicas-to-write that requires a majority of a master and its replicas (F1).
+inline int NeededMinReplicas(int replicas) { return (replicas + 1) / 2; }
 
 // The facts about a server that the handshake finds out.
 struct HandshakeResult {
+  // A cluster also lists a replica that is not connected.
+  int replica_count() const { return std::max(info.replicas, replicas_of_only_master.value_or(0)); }
+  // Returns the min-replicas-to-write that is in effect. Without CONFIG GET, INFO shows only
+  // whether it is at least 1.
+  int enforced_min_replicas() const { return info.needs_replicas ? min_replicas.value_or(1) : 0; }
+
   // The node's Unix time minus this machine's clock, in milliseconds. The value is never too small,
   // and at most one round trip too large, so that deadlines are late rather than early.
   std::int64_t clock_offset_ms = 0;

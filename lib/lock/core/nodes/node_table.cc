@@ -16,9 +16,10 @@ namespace {
 
 using VotingState = Admission::VotingState;
 
-// Set in the tag of a call of admit.lua or open.lua that is sent by EVAL rather than EVALSHA. The
-// rest of the tag is kFirstGuardRequestTag plus the Admission::Request.
+// Set in the tag of a guard's script that is sent by EVAL rather than EVALSHA. The rest of the tag
+// is kWatchTag, or kFirstGuardRequestTag plus the Admission::Request.
 constexpr Tag kWithScriptTextBit = 16;
+constexpr Tag kWatchTag = kFirstGuardRequestTag + kWithScriptTextBit - 1;
 
 // The start of the name of the Pub/Sub channel on which a node notifies one client.
 constexpr char kChannelPrefix[] = "holdfast:to:";
@@ -97,14 +98,16 @@ void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint no
   nodes_[node].precise_clock_offset_us.reset();
   backlogs_.OnConnected(node);
   admission_.OnConnected(node, handshake, now);
+  nodes_[node].watch = ReplicaWatch(handshake, context_.options.admission);
+  AdoptWatchState(node);
 }
 
 void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {
+  // A node whose verdict is being renewed has been a voter until just now.
+  const bool awaits_verdict = reconnecting_.test(node) && nodes_[node].watch.is_renewing();
   StopAwaitingReconnect(node);
-  if (problem.reconnects && startup_gate_.is_open() && admission_.voters().test(node)) {
-    reconnecting_.set(node);
-    context_.SetTimer(Timer::kReconnectTimeout, node, now + context_.max_connect_wait());
-  }
+  const bool was_voter = admission_.voters().test(node) || awaits_verdict;
+  if (problem.reconnects && startup_gate_.is_open() && was_voter) AwaitReconnect(node, now);
   connected_.reset(node);
   // If something other than Redis answers, the node is refused. An address that has led to Redis
   // before is exempt, because it may soon do so again.
@@ -113,8 +116,15 @@ void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {
   }
   SetProblem(node, WithUsualRemedies(std::move(problem), style()));
   admission_.OnDisconnected(node);
+  nodes_[node].watch = ReplicaWatch();
+  AdoptWatchState(node);
   RecordFirstCheck(node, now);
   AdvanceAdmission(node, now);
+}
+
+void NodeTable::AwaitReconnect(int node, TimePoint now) {
+  reconnecting_.set(node);
+  context_.SetTimer(Timer::kReconnectTimeout, node, now + context_.max_connect_wait());
 }
 
 // Waiting requests are reconsidered even if the reconnecting node is not `node`, because any node
@@ -131,10 +141,8 @@ void NodeTable::AwaitDisposableServer(TimePoint now) {
   if (!admission_.is_disposable() || !startup_gate_.is_open() || reconnecting_.any()) return;
   constexpr int kOnlyNode = 0;
   if (connected_.test(kOnlyNode) && admission_.is_check_complete(kOnlyNode)) return;
-  const TimePoint until = now + context_.max_connect_wait();
-  reconnecting_.set(kOnlyNode);
-  context_.SetTimer(Timer::kReconnectTimeout, kOnlyNode, until);
-  ShortenBackoff(kOnlyNode, until);
+  AwaitReconnect(kOnlyNode, now);
+  ShortenBackoff(kOnlyNode, now + context_.max_connect_wait());
 }
 
 void NodeTable::OnReconnectTimer(int node, TimePoint now) {
@@ -148,10 +156,10 @@ void NodeTable::OnNotOpen(int node, TimePoint now) {
 }
 
 void NodeTable::OnEvictionPolicyChanged(int node, std::string policy, TimePoint now) {
-  const std::string old_warning = admission_.Warning(node, Admission::Detail::kBrief);
+  const std::string old_warning = admission_.Warning(node);
   admission_.OnEvictionPolicyChanged(node, std::move(policy));
   SendGuardRequests(now);
-  const std::string warning = admission_.Warning(node, Admission::Detail::kBrief);
+  const std::string warning = admission_.Warning(node);
   Observer* const observer = context_.options.observer;
   if (observer == nullptr || warning.empty() || warning == old_warning) return;
   observer->OnNodeWarning(context_.options.admission.nodes[node], warning);
@@ -184,12 +192,65 @@ void NodeTable::SetWitnesses(const WitnessState& witness_state, TimePoint now) {
 }
 
 void NodeTable::SendGuardRequests(TimePoint now) {
+  TimePoint next_check_at = kNever;
   for (int node = 0; node < context_.node_count(); ++node) {
+    if (admission_.MayUseGuard(node)) {
+      ReplicaWatch& watch = nodes_[node].watch;
+      if (now >= watch.due_at()) {
+        watch.StartCheck(now);
+        SendWatchCheck(node, /*with_text=*/false, now);
+      }
+      next_check_at = std::min(next_check_at, watch.due_at());
+    }
     const Admission::Request request = admission_.TakeNextRequest(node, now);
     if (request == Admission::Request::kNone) continue;
     SendGuardRequest(node, request, /*with_text=*/false, now);
   }
-  context_.SetTimer(Timer::kAdmission, 0, admission_.next_timer());
+  context_.SetTimer(Timer::kAdmission, 0, std::min(next_check_at, admission_.next_timer()));
+}
+
+void NodeTable::SendWatchCheck(int node, bool with_text, TimePoint now) {
+  ScriptCall call(kWatchScript, with_text);
+  call.Key(admission_.guard_key(node));
+  nodes_[node].watch.WriteArguments(call);
+  const Tag tag = kWatchTag + (with_text ? kWithScriptTextBit : 0);
+  transport_.Send(node, std::span(&tag, 1), call, /*urgent=*/true, now);
+}
+
+void NodeTable::OnWatchReply(int node, ReplyView reply, TimePoint now) {
+  ReplicaWatch& watch = nodes_[node].watch;
+  const ReplicaWatch::Action action =
+      reply.is_error() ? watch.OnError(ProblemOfReply(node, kWatchScript, reply.text()))
+                       : watch.OnAnswer(reply);
+  AdoptWatchState(node);
+  ExpireVerdicts(now);
+  AdvanceAdmission(node, now);
+  if (action == ReplicaWatch::Action::kLook) transport_.Look(node);
+  if (action == ReplicaWatch::Action::kReconnect) transport_.Reconnect(node, watch.Problem());
+}
+
+void NodeTable::OnOtherMaster(int node, const ServerInfo& other, TimePoint now) {
+  nodes_[node].watch.OnOtherMaster(other);
+  AdoptWatchState(node);
+  AdvanceAdmission(node, now);
+}
+
+void NodeTable::AdoptWatchState(int node) {
+  admission_.SetWatchState(node, nodes_[node].watch.state());
+  verdicts_valid_until_ = kNever;
+  for (const Node& each : nodes_) {
+    verdicts_valid_until_ = std::min(verdicts_valid_until_, each.watch.valid_until());
+  }
+}
+
+void NodeTable::AwaitNewVerdicts(TimePoint now) {
+  for (const int node : connected_) {
+    const bool was_voter = admission_.voters().test(node);
+    nodes_[node].watch.ExpireVerdict(now);
+    AdoptWatchState(node);
+    if (was_voter && nodes_[node].watch.is_renewing()) AwaitReconnect(node, now);
+  }
+  SendGuardRequests(now);
 }
 
 void NodeTable::SendGuardRequest(int node, Admission::Request request, bool with_text,
@@ -203,6 +264,16 @@ void NodeTable::SendGuardRequest(int node, Admission::Request request, bool with
 }
 
 void NodeTable::OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now) {
+  const bool needs_text =
+      reply.is_error() && reply.text().starts_with("NOSCRIPT") && (tag & kWithScriptTextBit) == 0;
+  if ((tag & ~kWithScriptTextBit) == kWatchTag) {
+    if (needs_text) {
+      SendWatchCheck(node, /*with_text=*/true, now);
+    } else {
+      OnWatchReply(node, reply, now);
+    }
+    return;
+  }
   const auto request = static_cast<Admission::Request>(tag % kWithScriptTextBit);
   if (!reply.is_error()) {
     admission_.OnAnswer(node, reply, now);
@@ -213,7 +284,7 @@ void NodeTable::OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now) 
       std::int64_t& offset_ms = nodes_[node].clock_offset_ms;
       offset_ms = std::min(offset_ms, node_ms + 1 - FloorMs(nodes_[node].guard_request_sent_at));
     }
-  } else if (reply.text().starts_with("NOSCRIPT") && (tag & kWithScriptTextBit) == 0) {
+  } else if (needs_text) {
     SendGuardRequest(node, request, /*with_text=*/true, now);
     return;
   } else if (LacksCommand(reply.text())) {
@@ -256,14 +327,14 @@ void NodeTable::ReportStateChange(int node, TimePoint now) {
   const std::string& name = context_.options.admission.nodes[node];
   if (voting_state == VotingState::kVoting) {
     observer->OnNodeUp(name);
-    const std::string warning = admission_.Warning(node, Admission::Detail::kBrief);
+    const std::string warning = admission_.Warning(node);
     if (!warning.empty()) observer->OnNodeWarning(name, warning);
     return;
   }
   const std::string why = ProblemOf(node, now).reason;
   if (voting_state == VotingState::kDown) {
     observer->OnNodeDown(name, why);
-  } else if (voting_state == VotingState::kRefused) {
+  } else if (voting_state == VotingState::kRefused || voting_state == VotingState::kCutOff) {
     observer->OnNodeRefused(name, why);
   } else {
     observer->OnNodeQuarantined(name, why,
@@ -320,15 +391,17 @@ void NodeTable::Reconfigure(NodeStatusesCallback done, TimePoint now) {
 
 void NodeTable::StartReconfiguration(TimePoint now) {
   admission_.StartReconfiguration();
+  for (const int node : connected_) {
+    if (admission_.MayUseGuard(node)) nodes_[node].watch.ForgetReplicas();
+  }
   SendGuardRequests(now);
   FinishReconfigureIfDone(now);
 }
 
 void NodeTable::FinishReconfigureIfDone(TimePoint now) {
-  if (reconfigure_waiters_.empty() || !startup_gate_.is_startup_over() ||
-      admission_.is_reconfiguring()) {
-    return;
-  }
+  if (reconfigure_waiters_.empty() || !startup_gate_.is_startup_over()) return;
+  const auto is_forgetting = [](const Node& node) { return node.watch.is_forgetting(); };
+  if (admission_.is_reconfiguring() || std::ranges::any_of(nodes_, is_forgetting)) return;
   CompleteWaiters(reconfigure_waiters_, now);
 }
 
@@ -351,6 +424,7 @@ std::optional<int> NodeTable::QuorumCompletingNode() const {
 
 NodeProblem NodeTable::ProblemOf(int node, TimePoint now) const {
   if (!connected_.test(node)) return nodes_[node].problem;
+  if (admission_.voting_state(node) == VotingState::kCutOff) return nodes_[node].watch.Problem();
   return WithUsualRemedies(admission_.Problem(node, now), style());
 }
 
@@ -391,6 +465,7 @@ std::vector<NodeStatus> NodeTable::Statuses(TimePoint now) const {
     status.warning_without_failover = admission_.Warning(node, Admission::Detail::kWithoutFailover);
     status.other_key_prefixes = admission_.other_prefixes(node);
     status.failover = FailoverCostOf(node);
+    status.watched_replicas = nodes_[node].watch.replicas();
     if (!connected_.test(node)) continue;
     const ServerInfo& info = admission_.server_info(node);
     status.may_restart_empty = !info.aof && !status.failover;

@@ -84,6 +84,13 @@ bool IsRdbBackupClient(const Line& line) {
          line.value.find(",state=online") == line.value.npos;
 }
 
+// Whether the line describes a replica in the form that watch.lua reads. Some services list a
+// placeholder without a port.
+bool IsReplicaWithLag(const Line& line) {
+  const auto has = [&](std::string_view text) { return line.value.find(text) != line.value.npos; };
+  return line.key.starts_with("slave") && has(",port=") && !has(",port=0,") && has(",lag=");
+}
+
 // With dual-channel replication, Valkey lists a replica twice while it receives its first copy of
 // the data. Before and after that, it has only one of the two channels, and then counts as it is.
 class SyncChannels {
@@ -118,6 +125,8 @@ void ApplyInfoLine(const Line& line, ServerInfo& into) {
     into.shows_promotions = true;
   } else if (line.key == "master_replid") {
     into.replication_id = ParseRunId(line.value);
+  } else if (line.key == "master_replid2") {
+    into.previous_replication_id = ParseRunId(line.value);
   } else if (line.key == "master_host") {
     into.master_address = Printable(line.value);
   } else if (line.key == "master_port") {
@@ -136,6 +145,8 @@ void ApplyInfoLine(const Line& line, ServerInfo& into) {
     into.replicas = ParseNumber<std::uint16_t>(line.value).value_or(0);
   } else if (IsRdbBackupClient(line)) {
     into.replicas = std::max(into.replicas - 1, 0);
+  } else if (IsReplicaWithLag(line)) {
+    into.lists_replicas = true;
   } else if (line.key == "min_slaves_good_slaves") {
     into.needs_replicas = true;
   } else if (line.key == "redis_version") {

@@ -28,8 +28,10 @@ struct ServerInfo {
   std::string promotion_offset = {};
   // Whether the server has received data from a master since its start. Redis 7 and later show it.
   std::optional<bool> has_replicated = {};
-  bool shows_promotions = false;      // INFO has the field for one of the two members above.
-  std::string replication_id = {};    // A replica has that of its master, once it has synchronized.
+  bool shows_promotions = false;    // INFO has the field for one of the two members above.
+  std::string replication_id = {};  // A replica has that of its master, once it has synchronized.
+  // The replication ID that the server had before it was promoted or restarted.
+  std::string previous_replication_id = {};
   std::string master_address = {};    // The host:port that a replica follows.
   bool aof = false;                   // The server writes an append-only file.
   std::uint64_t maxmemory = 0;        // The limit of its memory in bytes, or 0 for none.
@@ -37,6 +39,7 @@ struct ServerInfo {
   bool cluster = false;               // The server is a node of a Redis Cluster.
   bool sentinel = false;              // The server is a Sentinel, which has no keys.
   int replicas = 0;                   // How many replicas are connected.
+  bool lists_replicas = false;        // INFO shows the port and the lag of a replica.
   bool needs_replicas = false;        // min-replicas-to-write and min-replicas-max-lag are above 0.
   int major_version = 0;              // From `redis_version`, which Valkey reports too.
   bool valkey = false;                // The server is Valkey, not Redis.

@@ -45,6 +45,7 @@ class FakeLink : public LinkBase, public std::enable_shared_from_this<FakeLink> 
   bool has_more_addresses() const override { return more_addresses; }
 
   void Open() { owner_.OnOpen(); }
+  void LogIn() { owner_.OnLoggedIn(); }
   void Receive(std::string_view one_reply) {
     if (!ended) pipeline_.Receive(one_reply, owner_);
   }

@@ -17,6 +17,7 @@ struct Client {
   std::string seen_till = "";
   std::string other_server = "";  // Answered at the address a second ago.
   bool may_be_outdated = false;
+  bool is_read_only = false;
 };
 
 class AdmitTrustedTest : public ::testing::Test {
@@ -49,6 +50,7 @@ class AdmitTrustedTest : public ::testing::Test {
     arguments[11] = std::to_string(now_ms_);
     arguments[14] = "12000";
     arguments[16] = "";
+    arguments[17] = flag(client.is_read_only);
     arguments[18] = client.seen_till;
     arguments[19] = saw_other ? std::to_string(now_ms_ - 1'000) : "";
     arguments[20] = flag(saw_other);
@@ -102,6 +104,18 @@ TEST_F(AdmitTrustedTest, WithoutTheSettingNothingChanges) {
   SetUpOldMaster();
   EXPECT_EQ(Admit({.server = "b:7", .trusts = false}), kFullQuarantine);
   EXPECT_EQ(Admit({.server = "b:7"}), kFullQuarantine) << "a later client shortens nothing";
+}
+
+TEST_F(AdmitTrustedTest, AReadOnlyClientLeavesTheDecisionToThoseThatTakeLocks) {
+  SetUpOldMaster();
+  EXPECT_EQ(Admit({.server = "b:7", .trusts = false, .is_read_only = true}), kFullQuarantine);
+  EXPECT_EQ(Admit({.server = "b:7", .is_read_only = true}), kPause);
+  EXPECT_EQ(Guard("run_id"), "a");
+  EXPECT_EQ(Guard("replaced"), "");
+  EXPECT_EQ(Admit({.server = "b:7"}), kPause);
+  EXPECT_EQ(Admit({.server = "b:7", .trusts = false, .other_server = "a", .is_read_only = true}),
+            kFullQuarantine);
+  EXPECT_EQ(Admit({.server = "b:7"}), kPause);
 }
 
 TEST_F(AdmitTrustedTest, TheQuarantineCountsFromTheServersStart) {

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstddef>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -151,10 +152,28 @@ void WarnOfKeptLocks(CommandContext& context) {
       lines));
 }
 
+void ReportForgottenReplicas(const std::vector<NodeStatus>& before,
+                             const std::vector<Outcome>& outcomes) {
+  std::set<std::string> servers;  // The seats of a cluster may share one.
+  for (std::size_t i = 0; i < before.size(); ++i) {
+    const bool was_cut_off = before[i].cause == NodeCause::kTooFewReplicas;
+    if (was_cut_off && outcomes[i].standing.configured) servers.insert(before[i].server);
+  }
+  for (const std::string& server : servers) {
+    PrintStderr("warning: " + Printable(server) +
+                " no longer waits for its missing replicas. If one of them was promoted, stop this "
+                "server now, or a lock can have two holders");
+  }
+}
+
 CommandResult Reconfigure(const CommonOptions& options) {
   CommandContext context;
   RETURN_IF_ERROR(context.Open(options));
+  const auto ask_for_nodes = [&](auto done) { context.client().Nodes(done); };
+  ASSIGN_OR_RETURN(const auto nodes_before,
+                   context.Await<absl::StatusOr<std::vector<NodeStatus>>>(ask_for_nodes));
   ASSIGN_OR_RETURN(const auto outcomes, Install(context));
+  ReportForgottenReplicas(nodes_before, outcomes);
   const bool printed =
       options.json ? PrintJson(OutcomesAsJson(outcomes)) : Print(OutcomesAsText(outcomes));
   // A server whose configuration has changed is in quarantine.

@@ -47,7 +47,7 @@ struct WaitCommand {
 absl::Status OpenForWait(CommandContext& context, const WaitCommand& command, bool is_read_only) {
   ASSIGN_OR_RETURN(Settings settings, ReadSettings(command.common));
   settings.client.read_only = is_read_only;
-  return context.Open(command.common, std::move(settings));
+  return context.Open(command.common, std::move(settings), /*is_first_start=*/true);
 }
 
 // Looks at a lock again and again.

@@ -9,7 +9,7 @@
 --                      'forget'  an operator clears the record
 --       3  found_id    with 'found': the other master's master_replid2, the ID that it had before its promotion
 --
--- Returns {verdict, valid_ms, has_turn, heard, expected}
+-- Returns {verdict, valid_ms, has_turn, heard, expected, in_doubt}
 --     verdict   'LONE'      The master has no replica, and has not missed one lately. Or INFO hides its replication.
 --               'OK'        It counts.
 --               'CUT'       It does not count, because it hears too few replicas.
@@ -18,6 +18,7 @@
 --     has_turn  1 if this client is to look where its address leads, else 0
 --     heard     how many replicas the master hears
 --     expected  how many it should hear
+--     in_doubt  only with OK: 1 if a replica has gone missing within the last hour, else 0
 -- A replica answers with the error READONLY.
 
 -- A silent replica stays listed for repl-timeout, which is 60 s by default. So if a replica vanishes within this time
@@ -52,13 +53,14 @@ for lag_s in string.gmatch(info, ',port=[1-9]%d*,state=online,offset=%d+,lag=(%d
 end
 local heard = #times_left_ms
 
--- Step 2: read the record. Its times are Unix seconds, or 0 for never.
+-- Step 2: read the record. Its times are Unix seconds.
 
+local NEVER = 0
 local now = tonumber(redis.call('TIME')[1])
 
 -- A time in the future means that the clock was set back, which must not make a state last for ever.
 local function age_s(time)
-  return math.abs(now - time)
+  return time == NEVER and math.huge or math.abs(now - time)
 end
 
 local stored = redis.call('HMGET', guard_key, 'replicas')[1] or ''
@@ -67,7 +69,7 @@ local record = {string.match(stored, '^' .. replication_id .. ' (%d+) (%d+) (%d+
 local function field(index)
   return tonumber(record[index]) or 0
 end
-local has_refused_for_an_hour = field(3) > 0 and age_s(field(3)) >= HOUR_S
+local has_refused_for_an_hour = field(3) ~= NEVER and age_s(field(3)) >= HOUR_S
 if action == 'forget' or has_refused_for_an_hour then
   record = {}
 end
@@ -81,7 +83,7 @@ local needed_back = field(6)    -- If the master was replaced: with how many rep
 
 -- Step 3: decide whether the master counts.
 
-if heard < expected and refused_since == 0 then
+if heard < expected and refused_since == NEVER then
   missed_at = now
 end
 
@@ -107,9 +109,9 @@ end
 -- F13
 local counts = 2 * heard >= expected and not is_replaced
 if counts then
-  counted_at, refused_since = now, 0
-elseif refused_since == 0 then
-  counted_at, refused_since = 0, now
+  counted_at, refused_since = now, NEVER
+elseif refused_since == NEVER then
+  counted_at, refused_since = NEVER, now
 end
 
 -- Step 4: store the record, and answer.
@@ -143,4 +145,4 @@ if is_in_doubt then
   -- 5/12 of the overlap may pass before some client looks, so only the rest remains for the others (F15).
   valid_ms = math.min(valid_ms, math.floor(overlap_ms * 7 / 12))
 end
-return {'OK', valid_ms, turn, heard, expected}
+return {'OK', valid_ms, turn, heard, expected, is_in_doubt and 1 or 0}

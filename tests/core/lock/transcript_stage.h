@@ -86,7 +86,8 @@ inline Texts ArgumentNames(const Script& script) {
        "fence"},
       {"wait",
        "nonce ttl deadline pass fence new_counter owner client ticket previous_entry polled"},
-      {"waive", "client_now was_open fingerprint"}};
+      {"waive", "client_now was_open fingerprint"},
+      {"watch", "overlap action found_id"}};
   return absl::StrSplit(names.at(script.name), ' ');
 }
 
@@ -182,6 +183,9 @@ class Player final : public Transport, public Randomness, public WallClock, publ
   void OnLost(const LockEvent&, std::string_view /*why*/) override { Say("has lost the lock"); }
   void OnNodeUp(std::string_view node) override {
     Say("sees that " + std::string(node) + " votes");
+  }
+  void OnNodeRefused(std::string_view node, std::string_view /*why*/) override {
+    Say("sees that " + std::string(node) + " cannot be used");
   }
   void OnNodeQuarantined(std::string_view node, std::string_view /*why*/,
                          milliseconds left) override {
@@ -285,6 +289,17 @@ class Stage {
     }
   }
 
+  // Gives the server one replica, which acknowledges all the time, or from now on no longer does.
+  void SetReplica(int node, bool is_silent) {
+    replicated_nodes_.set(node);
+    const TimePoint heard_until = is_silent ? now_ : kNever;
+    nodes_[node].redis().SetReplicationInfo([this, heard_until] {
+      const auto lag_s = (now_ - std::min(now_, heard_until)) / 1s;
+      return absl::StrCat("role:master\r\nslave0:ip=::1,port=1,state=online,offset=1,lag=", lag_s,
+                          "\r\nmaster_replid:a1\r\n");
+    });
+  }
+
   void ShowCounters() {
     for (int node = 0; node < node_count(); ++node) {
       std::string text;
@@ -332,6 +347,10 @@ class Stage {
     handshake.info.uptime_s = (MicrosOf(now_) - redis.start_time_us()) / 1'000'000;
     handshake.info.maxmemory_policy = "noeviction";
     handshake.info.shows_promotions = true;
+    if (replicated_nodes_.test(node)) {
+      handshake.info.replication_id = "a1";
+      handshake.overlap = 12s;
+    }
     player.engine().OnNodeReady(node, handshake, now_);
   }
 
@@ -370,6 +389,7 @@ class Stage {
   Log log_;
   LuaRunner lua_;
   std::deque<LuaNode> nodes_;
+  NodeSet replicated_nodes_;
   int server_count_ = 0;
   std::map<std::string, Player> players_;
   std::vector<Notification> notifications_;

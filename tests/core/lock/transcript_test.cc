@@ -14,6 +14,7 @@
 //   settle                         Delivers everything, until nobody sends anything.
 //   advance TIME                   Lets time pass, and settles after each timer.
 //   restart NODE                   The server loses its data, and the clients reconnect.
+//   replica NODE online|silent     The server has a replica, which acknowledges or does not.
 //   locks                          Shows the locks on each node.
 //   counters                       Shows the fencing counters on each node.
 #include "core/lock/transcript_stage.h"
@@ -50,6 +51,8 @@ void Play(Stage& stage, const std::string& command, const Texts& words) {
     stage.Advance(ParseDuration(words.at(0)).value());
   } else if (command == "restart") {
     stage.Restart(NodeNumber(words.at(0)));
+  } else if (command == "replica") {
+    stage.SetReplica(NodeNumber(words.at(0)), /*is_silent=*/words.at(1) == "silent");
   } else if (command == "locks") {
     stage.ShowLocks();
   } else if (command == "counters") {

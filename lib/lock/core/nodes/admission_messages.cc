@@ -383,8 +383,8 @@ Remedies Admission::QuarantineRemedies(int index) const {
   const SettingStyle style = options_.setting_style;
   if (node.is_unstored && !IsPausedByTrustedFailover(index)) {
     return {
-        "This client only reads, so the server's own wait begins when a client that takes locks "
-        "connects, such as `holdfast doctor`"};
+        "This client only reads, so the wait has not begun for others. It begins when a "
+        "client that takes locks connects, such as `holdfast doctor` with the clients' settings"};
   }
   Remedies remedies = {"The wait ends by itself, when any earlier locks have expired"};
   if (MayBeNew(index)) {

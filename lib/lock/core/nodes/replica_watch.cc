@@ -31,6 +31,7 @@ struct WatchReply {
   static constexpr std::size_t kHasTurn = 2;
   static constexpr std::size_t kHeard = 3;
   static constexpr std::size_t kExpected = 4;
+  static constexpr std::size_t kIsInDoubt = 5;
 };
 
 int ParseReplicaCount(ReplyView field) {
@@ -119,6 +120,15 @@ ReplicaWatch::Action ReplicaWatch::OnAnswer(ReplyView answer) {
       sent_ == Request::kReportOtherMaster || next_ == Request::kReportOtherMaster;
   if (!is_on_ || has_found_other_master) return FinishCheck(Action::kNone);
 
+  // A client that was suspended has missed its turns to look, and may be the last one on a replaced
+  // master. A new connection shows where the address leads before any lock is requested (F15).
+  const bool is_in_doubt = answer.at(WatchReply::kIsInDoubt).integer() == 1;
+  if (is_in_doubt && may_look_ && sent_at_ > watched_until_) {
+    error_.reset();
+    due_at_ = kNever;
+    return FinishCheck(Action::kReconnect);
+  }
+
   const std::string_view verdict = answer.at(WatchReply::kVerdict).text();
   const milliseconds usual_interval = overlap_ * 5 / 12;
   if (verdict == "LONE") {
@@ -168,12 +178,14 @@ void ReplicaWatch::Count(TimePoint valid_until, TimePoint due_at) {
   Assert(due_at < valid_until, "a verdict is renewed before it runs out");
   state_ = WatchState::kCounts;
   valid_until_ = valid_until;
+  watched_until_ = valid_until;
   due_at_ = due_at;
 }
 
 void ReplicaWatch::Refuse(TimePoint due_at) {
   state_ = WatchState::kRefuses;
   valid_until_ = kNever;
+  watched_until_ = sent_at_ + overlap_ * 7 / 12;
   due_at_ = due_at;
 }
 
@@ -199,7 +211,9 @@ void ReplicaWatch::ForgetReplicas() {
 }
 
 NodeProblem ReplicaWatch::Problem() const {
-  Assert(state_ == WatchState::kRefuses, "only a refusal has a problem");
+  if (state_ != WatchState::kRefuses) {
+    return {Vote::kDown, "it has lost a replica, and the client has not checked it lately"};
+  }
   if (error_ && !is_replaced_) return *error_;
   const std::string counts = absl::StrCat("it had ", replicas_.expected,
                                           replicas_.expected == 1 ? " replica" : " replicas",
@@ -207,17 +221,18 @@ NodeProblem ReplicaWatch::Problem() const {
   NodeProblem problem = {.vote = Vote::kError, .cause = NodeCause::kTooFewReplicas};
   if (is_replaced_) {
     problem.reason = counts + ", and a client has found another master at its address";
-    problem.Advise({"Make the address lead only to the new master",
-                    "To go back to this server, make the other master its replica again",
-                    "If the other master has stopped for good, run `holdfast reconfigure` with the "
-                    "same settings as the clients"});
+    problem.Advise(
+        {"Make the address lead only to the new master, and stop this server or make it a replica",
+         "To go back to this server instead, stop the other master, wait until its locks "
+         "have expired, and run `holdfast reconfigure` with the same settings as the clients"});
   } else {
     problem.reason = counts + ", so a replica may have replaced it as the master";
-    problem.Advise({"If a replica was promoted, connect to the new master",
-                    "Otherwise, locks resume as soon as it hears half of its replicas, or after an "
-                    "hour",
-                    "To go on without them, make sure that none was promoted, and then run "
-                    "`holdfast reconfigure` with the same settings as the clients"});
+    problem.Advise(
+        {"If a replica was promoted, connect to the new master, and stop this server, "
+         "because it would grant locks again after an hour",
+         "Otherwise, bring the replicas back: locks resume as soon as it hears half of them",
+         "To go on without the replicas, make sure that none was promoted, and then run "
+         "`holdfast reconfigure` with the same settings as the clients"});
   }
   return problem;
 }

@@ -37,7 +37,7 @@ class ReplicaWatch {
   enum class Action {
     kNone,
     kLook,       // Find out, on another connection, to which server the node's address leads.
-    kReconnect,  // The address probably leads to another master.
+    kReconnect,  // The address may lead to another master.
   };
 
   // A watch that is off.
@@ -70,7 +70,7 @@ class ReplicaWatch {
   void ForgetReplicas();
   bool is_forgetting() const { return next_ == Request::kForget || sent_ == Request::kForget; }
 
-  // Returns why the master does not count. The state must be kRefuses.
+  // Returns why the master does not count, or why the client must reconnect.
   NodeProblem Problem() const;
   // Returns nullopt if the watch is off, or knows of no replica.
   std::optional<WatchedReplicas> replicas() const;
@@ -93,6 +93,7 @@ class ReplicaWatch {
 
   WatchState state_ = WatchState::kCounts;
   TimePoint valid_until_ = kNever;
+  TimePoint watched_until_ = kNever;  // A check after this time follows a gap in the watch.
   WatchedReplicas replicas_;
   bool is_replaced_ = false;          // Some client has found another master at the address.
   std::optional<NodeProblem> error_;  // Why the latest call has failed.

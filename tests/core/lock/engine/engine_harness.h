@@ -226,6 +226,8 @@ class EngineHarness : public Transport, public Randomness, public WallClock, pub
   const std::string& channel(int node = 0) const { return channels_[node]; }
   // The nodes of all requests for a subscription.
   std::vector<int>& subscribed() { return subscribed_; }
+  int looks() const { return looks_; }
+  int reconnects() const { return reconnects_; }
   int discards() const { return discards_; }
   // Until when somebody waits for `node` to be connected again.
   TimePoint hurried_until(int node) const { return hurried_until_[node]; }
@@ -255,6 +257,8 @@ class EngineHarness : public Transport, public Randomness, public WallClock, pub
     channels_[node] = channel;
     subscribed_.push_back(node);
   }
+  void Look(int /*node*/) override { ++looks_; }
+  void Reconnect(int /*node*/, NodeProblem /*why*/) override { ++reconnects_; }
   void Discard() override { ++discards_; }
 
   void Fill(std::span<std::byte> bytes) override {
@@ -309,6 +313,8 @@ class EngineHarness : public Transport, public Randomness, public WallClock, pub
   int losses_ = 0;
   std::vector<std::string> channels_ = std::vector<std::string>(kMaxNodes);
   std::vector<int> subscribed_;
+  int looks_ = 0;
+  int reconnects_ = 0;
   int discards_ = 0;
   std::vector<TimePoint> hurried_until_ = std::vector<TimePoint>(kMaxNodes, kLongAgo);
   Engine engine_;

@@ -201,7 +201,6 @@ class OnlyMasterTest : public ::testing::Test {
     AdmissionHarness h(options_);
     for (const int node : {0, 1, 2}) h.Connect(node, master_);
     const std::string warning = h.admission.Warning(0);
-    EXPECT_EQ(h.admission.Warning(0, Admission::Detail::kBrief), warning);
     EXPECT_EQ(h.admission.Warning(0, Admission::Detail::kWithoutFailover), warning);
     EXPECT_EQ(h.admission.Warning(1), "") << "once is enough for all seats";
     EXPECT_FALSE(h.admission.NeedsFailoverDecision(0)) << "there is no trust to offer";

@@ -140,9 +140,9 @@ TEST_F(HandshakeTest, LoadsTheScriptsUnlessTheReceiptRuns) {
     const auto commands = ReadPieces({pipeline_.StartWrite()}, {.bytes = 1 << 20});
     pipeline_.FinishWrite();
     std::vector<std::string> loads;
-    for (const Script* script :
-         {&kAdmitScript, &kOpenScript, &kAcquireScript, &kAcquireAllScript, &kFinaliseScript,
-          &kReleaseScript, &kExtendScript, &kInspectScript, &kWaitScript, &kReceiptScript}) {
+    for (const Script* script : {&kWatchScript, &kAdmitScript, &kOpenScript, &kAcquireScript,
+                                 &kAcquireAllScript, &kFinaliseScript, &kReleaseScript,
+                                 &kExtendScript, &kInspectScript, &kWaitScript, &kReceiptScript}) {
       loads.push_back("['SCRIPT' 'LOAD' '" + std::string(script->text) + "']");
       EXPECT_EQ(handshake_.state(), State::kUnderWay) << answer;
       Receive(Bulk(script->sha1));

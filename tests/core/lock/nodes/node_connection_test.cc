@@ -155,6 +155,9 @@ class NodeConnectionTest : public ::testing::Test, public NodeConnection::Listen
   void OnEvictionPolicyChanged(int, const std::string& policy) override {
     heard_.push_back("policy " + policy);
   }
+  void OnOtherMaster(int, const ServerInfo& other) override {
+    heard_.push_back("other master of " + other.previous_replication_id);
+  }
   std::uint64_t Random() override { return 0; }
 
   Loop loop_;
@@ -464,6 +467,51 @@ TEST_F(NodeConnectionTest, NothingHappensAfterTheEnd) {
     EXPECT_THAT(links_, IsEmpty());
   }
   EXPECT_THAT(Heard(), ElementsAre("down closed", "down closed early"));
+}
+
+TEST_F(NodeConnectionTest, ALookReportsOnlyAnotherMasterAndLeavesTheConnectionAlone) {
+  const std::string old_id(40, 'c');
+  const std::string other = "run_id:" + std::string(40, 'b') + "\nmaster_replid2:" + old_id + "\n";
+  const auto answer = [this](const std::string& reply) {
+    const std::shared_ptr<FakeLink> look = links_.back();
+    look->LogIn();
+    EXPECT_THAT(look->TakeCommands(), ElementsAre(ElementsAre("INFO")));
+    look->Receive(reply);
+    EXPECT_TRUE(look->ended);
+  };
+  Connect();
+  for (const std::string& reply :
+       {Bulk(kMaster), Bulk(other + "role:slave\n"), Bulk("?"), std::string("-LOADING\r\n")}) {
+    connection_->Look();
+    answer(reply);
+  }
+  connection_->Look();
+  link().Fail({Vote::kDown, "cannot connect"});
+  EXPECT_THAT(Heard(), IsEmpty());
+
+  // The host name's first address leads to a replica.
+  connection_->Look();
+  link().more_addresses = true;
+  answer(Bulk(kReplica));
+  EXPECT_THAT(tried_, ElementsAre("192.0.2.1"));
+  answer(Bulk(other));
+  EXPECT_THAT(Heard(), ElementsAre("other master of " + old_id));
+  EXPECT_FALSE(links_.front()->ended);
+}
+
+TEST_F(NodeConnectionTest, ThereIsOneLookAtATimeWhichEndsWithTheConnection) {
+  Connect();
+  Pass(1s);
+  connection_->Look();
+  connection_->Look();
+  connection_->Reconnect({Vote::kDown, "replaced"});
+  connection_->Look();
+  ASSERT_EQ(links_.size(), 2);
+  Pass(0s);
+  EXPECT_THAT(Heard(), ElementsAre("down replaced"));
+  EXPECT_TRUE(problem_.reconnects);
+  EXPECT_TRUE(links_[1]->ended);
+  EXPECT_EQ(links_.size(), 3);
 }
 
 }  // namespace

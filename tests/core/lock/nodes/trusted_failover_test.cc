@@ -65,22 +65,50 @@ TEST(TrustedFailoverTest, ThePauseAllowsExtensionsWhateverMaxTtlIs) {
   EXPECT_EQ(problem.cause, NodeCause::kTrustedFailover);
 }
 
-TEST(TrustedFailoverTest, TheWarningNamesBothWaysUntilTheUserHasChosen) {
+TEST(TrustedFailoverTest, TrustEndsTheWarningAboutAMasterThatCannotBeWatched) {
   AdmissionOptions options = AdmissionHarness::OptionsFor(1, 1);
   options.setting_style = SettingStyle::kFlags;
   const auto warning = [&options] {
     AdmissionHarness h(options);
     h.Connect(0, PromotedServer("a"));
-    return h.admission.Warning(0, Admission::Detail::kBrief);
+    return h.admission.Warning(0);
   };
-  EXPECT_THAT(warning(), AllOf(HasSubstr("for 42 s"), HasSubstr("HOLDFAST_TRUST_FAILOVER=true"),
-                               HasSubstr("HOLDFAST_ACKNOWLEDGED_WARNINGS=fail-over"),
-                               Not(HasSubstr("min-replicas"))));
+  EXPECT_THAT(warning(), AllOf(HasSubstr("min-replicas-to-write 1"),
+                               HasSubstr("HOLDFAST_ACKNOWLEDGED_WARNINGS=fail-over")));
   options.trust_failover = true;
   EXPECT_EQ(warning(), "");
   options.trust_failover = false;
   options.acknowledged_warnings = {"fail-over"};
   EXPECT_EQ(warning(), "");
+}
+
+TEST(TrustedFailoverTest, AReadOnlyClientWaitsOutAQuarantineThatItDoesNotStart) {
+  AdmissionOptions options = AdmissionHarness::OptionsFor(1, 1);
+  options.is_read_only = true;
+  AdmissionHarness h(options);
+  h.Connect(0, PromotedServer("a"));
+  const TimePoint start = h.now;
+  while (h.admission.voters().none()) {
+    ASSERT_LT(h.now, start + 1min);
+    const Admission::Request request = h.Next(0);
+    if (request == Admission::Request::kNone) {
+      EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("the wait has not begun for others"));
+      h.now = h.admission.next_timer();
+      continue;
+    }
+    ASSERT_EQ(request, Admission::Request::kAdmit);
+    const std::string till = std::to_string(FloorMs(h.now + 42s));
+    h.Answer(0, {"STATE", "", ":42000", ":0", "0", ":0", "42", till, "copy", "a", "", "0", "0",
+                 /*unstored=*/"1"});
+  }
+  EXPECT_EQ(h.now - start, 42s);
+
+  // A client that takes locks has now started the real one.
+  h.now += 1s;
+  ASSERT_EQ(h.Next(0), Admission::Request::kAdmit);
+  h.guards[0] = {.open = false, .till = h.now + 42s, .cause = "copy"};
+  h.AnswerState(0);
+  EXPECT_EQ(h.admission.QuarantineTimeLeft(0, h.now), 42s);
 }
 
 TEST(TrustedFailoverTest, ASentinelGroupIsNotTrusted) {

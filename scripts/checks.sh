@@ -228,7 +228,7 @@ part_bindings() {
 
 part_chaos() {
   local seconds=15 failovers
-  [[ -z $minutes ]] || seconds=$(( minutes * 60 / 4 / 14 ))
+  [[ -z $minutes ]] || seconds=$(( minutes * 60 / 4 / 15 ))
   failovers=$(size 4 20)
   check '3 nodes' "$bin/chaos" nodes 3 "$seconds"
   check '5 nodes' "$bin/chaos" nodes 5 "$seconds"
@@ -242,6 +242,7 @@ part_chaos() {
   check 'cluster of 6 masters' "$bin/chaos" cluster 6 "$seconds"
   check 'master with 2 replicas' "$bin/chaos" replicas 3 "$seconds"
   check 'master with 4 replicas' "$bin/chaos" replicas 5 "$seconds"
+  check 'master that is cut off from its replica' "$bin/chaos" partition 2 "$seconds"
   check 'changing logins, 1 node' "$bin/chaos" logins 1 "$seconds"
   check 'changing logins, 3 nodes' "$bin/chaos" logins 3 "$seconds"
   check "$failovers failovers with Sentinel" "$bin/chaos" sentinel "$failovers"

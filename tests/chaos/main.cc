@@ -16,6 +16,7 @@ constexpr Scenario kScenarios[] = {
     {"cluster", RunCluster, 3},
     {"jobs", RunJobs},
     {"logins", RunLogins},
+    {"partition", RunPartition, 2, kMostNodes},
     {"replicas", RunReplicas, 3},
     {"schedule", RunSchedule},
     {"shares", RunShares, 3, kMostHosts / 2},

@@ -15,6 +15,7 @@ int RunCluster(const RunOptions& options);
 int RunJobs(const RunOptions& options);
 int RunLogins(const RunOptions& options);
 int RunNodes(const RunOptions& options);
+int RunPartition(const RunOptions& options);
 int RunReplicas(const RunOptions& options);
 int RunSchedule(const RunOptions& options);
 int RunShares(const RunOptions& options);

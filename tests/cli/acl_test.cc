@@ -1,6 +1,7 @@
 // The rights that a user of the servers needs, and the keys that scripts declare.
 #include "absl/strings/ascii.h"
 #include "cli/program.h"
+#include "support/replicated_master.h"
 
 namespace holdfast::testing::acl_test {
 namespace {
@@ -48,6 +49,21 @@ TEST(Rights, ThoseOfTheDocsAreEnough) {
   const Finished list = RunAlone({"list"}, env);
   EXPECT_EQ(list.exit_status, 0) << list;
   EXPECT_THAT(list.out, HasSubstr("alice"));
+}
+
+TEST(Rights, ThoseOfTheDocsAreEnoughToWatchAReplica) {
+  ReplicatedMaster service;
+  RedisServer& master = service.master();
+  ASSERT_EQ(master.Command(WordsAfter("ACL SETUSER holdfast ")), "OK");
+  const Words env = {"HOLDFAST_NODES=" + UrlWithTimeout(master.url("holdfast:pw@"))};
+  const Finished healthy = RunAlone({"run", "a", "--", "true"}, env);
+  EXPECT_EQ(healthy.exit_status, 0) << healthy;
+  service.Silence();
+  const Words attempt = {"run", "-n", "a", "--", "true"};
+  ASSERT_TRUE(Eventually([&] { return RunAlone(attempt, env).exit_status == 69; }));
+  EXPECT_THAT(LastFinished().err, ExplainsSilentReplicas(/*had=*/1, /*hears=*/0));
+  EXPECT_EQ(RunAlone({"reconfigure"}, env).exit_status, 0) << LastFinished();
+  EXPECT_EQ(RunAlone(attempt, env).exit_status, 0) << LastFinished();
 }
 
 TEST(Rights, ADenialListsThoseOfTheDocs) {

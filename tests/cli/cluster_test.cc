@@ -238,8 +238,8 @@ TEST_F(ClusterProgramTest, TheAdviceToUseClusterModeMentionsKeptLocks) {
   EXPECT_THAT(end.err, AllOf(HasSubstr("--cluster"), HasSubstr("kept locks")));
 }
 
-TEST(OneShardTest, DoctorAndInitWarnUntilTheReplicationSettingsStopTheOldMaster) {
-  RedisCluster cluster(1, 1, {.node_timeout_ms = 4000});
+TEST(OneShardTest, DoctorAndInitWarnOnlyIfTheNodeTimeoutIsTooShortForTheWatch) {
+  RedisCluster cluster(1, 1, {.node_timeout_ms = 2000});
   const Words env = {"HOLDFAST_CLUSTER=" + cluster[0].url(),
                      "HOLDFAST_ACKNOWLEDGED_WARNINGS=shared-master"};
   const auto warns = AllOf(HasSubstr("two holders"), HasSubstr("fail-over"),
@@ -253,8 +253,14 @@ TEST(OneShardTest, DoctorAndInitWarnUntilTheReplicationSettingsStopTheOldMaster)
 
   ASSERT_EQ(cluster[0].Command({"CONFIG", "SET", "min-replicas-to-write", "1"}), "OK");
   EXPECT_THAT(RunAlone({"doctor"}, env).out, AllOf(warns, HasSubstr("writes for 12 s")));
+  const auto passes = [&] { return RunAlone({"doctor"}, env).exit_status == 0; };
+  ASSERT_EQ(cluster[0].Command({"CONFIG", "SET", "cluster-node-timeout", "4000"}), "OK");
+  EXPECT_TRUE(Eventually(passes));
+  const Words notes = absl::StrSplit(LastFinished().out, "hears 1 of 1 replica");
+  EXPECT_EQ(notes.size(), 2U) << "one note for all seats: " << LastFinished();
   ASSERT_EQ(cluster[0].Command({"CONFIG", "SET", "min-replicas-max-lag", "2"}), "OK");
-  EXPECT_TRUE(Eventually([&] { return RunAlone({"doctor"}, env).exit_status == 0; }));
+  EXPECT_TRUE(Eventually(passes));
+  EXPECT_THAT(LastFinished().out, Not(HasSubstr("hears"))) << "the master now stops by itself";
   for (const std::string field : {"overlap", "checked"}) {
     EXPECT_EQ(cluster[0].Command({"HEXISTS", GuardOf("{fjl}"), field}), "0") << field;
   }

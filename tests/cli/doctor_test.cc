@@ -25,34 +25,44 @@ class DoctorTest : public ProgramTest {
   }
 };
 
-TEST_F(DoctorTest, WarnsOfAMasterThatWouldGoOnAfterAFailOver) {
+TEST_F(DoctorTest, NotesTheWatchOfAMasterThatWouldGoOnAfterAFailOver) {
   RedisServer replica(Durability::kNone);
   replica.Command({"REPLICAOF", "127.0.0.1", std::to_string(nodes_[0].port())});
   ASSERT_TRUE(Eventually([this] {
     return nodes_[0].Command({"INFO", "replication"}).find("state=online") != std::string::npos;
   }));
-  const auto warning = [this] { return Examine(1)["nodes"][0]["warning"].get<std::string>(); };
-  EXPECT_THAT(warning(), AllOf(HasSubstr("it has 1 replica "), HasSubstr("two holders"),
-                               HasSubstr("Set min-replicas-to-write 1")));
+  const auto is_watched = [this] { return Examine(0)["nodes"][0].contains("watched_replicas"); };
+  EXPECT_TRUE(is_watched());
   nodes_[0].Command({"CONFIG", "SET", "min-replicas-to-write", "1", "min-replicas-max-lag", "0"});
-  EXPECT_THAT(warning(), HasSubstr("min-replicas-max-lag above 0"));
+  EXPECT_TRUE(is_watched()) << "a lag of 0 turns min-replicas-to-write off";
   nodes_[0].Command({"CONFIG", "SET", "min-replicas-max-lag", "60"});
+  EXPECT_FALSE(is_watched());
   EXPECT_EQ(Examine(0)["flawless"], true);
   EXPECT_EQ(nodes_[0].Command({"HGET", "holdfast:guard", "overlap"}), "62000");
 }
 
+TEST(DoctorOfHiddenReplicasTest, WarnsBecauseTheyCannotBeWatched) {
+  const FakePeer peer([](const Received& received) -> std::optional<Answer> {
+    if (received.argv != Argv{"INFO"}) return std::nullopt;
+    return Answer{.bytes = Bulk("redis_version:7.0.15\r\nrun_id:" + std::string(40, 'a') +
+                                "\r\nrole:master\r\nconnected_slaves:1\r\n")};
+  });
+  const Finished end = RunAlone({"doctor", "--nodes", peer.url()});
+  EXPECT_EQ(end.exit_status, 1) << end;
+  EXPECT_THAT(end.out, AllOf(HasSubstr("it has 1 replica "), HasSubstr("two holders"),
+                             HasSubstr("Set min-replicas-to-write 1"),
+                             HasSubstr("all applications whenever that replica is down")));
+}
+
 TEST(DoctorOfRedis8Test, SaysWhyThreadsAreNotDurable) {
-  const auto bulk = [](const std::string& text) {
-    return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n";
-  };
-  const FakePeer peer([&bulk](const Received& received) -> std::optional<Answer> {
+  const FakePeer peer([](const Received& received) -> std::optional<Answer> {
     if (received.argv == Argv{"INFO"}) {
-      return Answer{.bytes = bulk("redis_version:8.8.0\r\nrun_id:" + std::string(40, 'a') +
+      return Answer{.bytes = Bulk("redis_version:8.8.0\r\nrun_id:" + std::string(40, 'a') +
                                   "\r\nio_threads_active:1\r\naof_enabled:1\r\n")};
     }
     if (received.argv.back() != "*appendfsync*") return std::nullopt;
-    return Answer{.bytes = "*4\r\n" + bulk("appendfsync") + bulk("always") +
-                           bulk("no-appendfsync-on-rewrite") + bulk("no")};
+    return Answer{.bytes = "*4\r\n" + Bulk("appendfsync") + Bulk("always") +
+                           Bulk("no-appendfsync-on-rewrite") + Bulk("no")};
   });
   const Finished end = RunAlone({"doctor", "--nodes", peer.url()});
   EXPECT_EQ(end.exit_status, 1) << end;

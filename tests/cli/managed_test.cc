@@ -90,28 +90,28 @@ class ManagedTest : public ::testing::Test {
   std::optional<ManagedService> service_;
 };
 
-TEST_F(ManagedTest, InitAndDoctorStateTheChoiceOnce) {
+TEST_F(ManagedTest, InitAndDoctorPassAndDoctorSaysWhatStopsLocks) {
   StartService(kWithoutConfig);
-  Configure("maxTtl: 2s");
-  for (const std::string command : {"init", "doctor"}) {
-    const Finished end = Run({command});
-    for (const char* const choice :
-         {"HOLDFAST_TRUST_FAILOVER=true", "HOLDFAST_ACKNOWLEDGED_WARNINGS=fail-over"}) {
-      const Words parts = absl::StrSplit(end.out + end.err, choice);
-      EXPECT_EQ(parts.size(), 2U) << end;
-    }
-    EXPECT_EQ(end.exit_status, command == "init" ? 0 : 1) << end;
+  const auto asks_nothing = Not(AnyOf(HasSubstr("warning"), HasSubstr("fail-over")));
+  for (const Words& command : {Words{"init", "--new-installation"}, Words{"doctor"}}) {
+    const Finished end = Run(command);
+    EXPECT_EQ(end.exit_status, 0) << end;
+    EXPECT_THAT(end.out + end.err, asks_nothing);
   }
+  EXPECT_THAT(LastFinished().out,
+              HasSubstr(absl::StrCat("note: ", service_->address().address(),
+                                     " hears 1 of 1 replica. Locks stop there if")));
+  EXPECT_EQ(RunForJson({"doctor"})["nodes"][0]["watched_replicas"],
+            Json({{"expected", 1}, {"heard", 1}}));
+
+  Configure("acknowledgedWarnings: [fail-over]");
+  EXPECT_THAT(Run({"doctor"}).out, Not(HasSubstr("Locks stop there")));
+  EXPECT_FALSE(RunForJson({"doctor"})["nodes"][0].contains("watched_replicas"));
 }
 
 TEST_F(ManagedTest, DoctorSaysBeforehandWhatAFailoverCosts) {
   StartService(kWithoutConfig);
   DeclareNew();
-  const Finished warned = Run({"doctor", "--verbose"});
-  EXPECT_EQ(warned.exit_status, 1) << warned;
-  EXPECT_THAT(warned.out, HasSubstr("all applications whenever that replica is down"));
-
-  Configure("acknowledgedWarnings: [fail-over]");
   const Finished end = Run({"doctor", "--verbose"});
   EXPECT_EQ(end.exit_status, 0) << end;
   EXPECT_THAT(end.out, AllOf(HasSubstr("extended for 12 s, and none is granted for 42 s"),
@@ -131,12 +131,9 @@ TEST_F(ManagedTest, DoctorSaysBeforehandWhatAFailoverCosts) {
   EXPECT_EQ(report["failover"], expected);
 }
 
-TEST_F(ManagedTest, DoctorExplainsTheChoiceUntilItIsMade) {
+TEST_F(ManagedTest, DoctorSaysWhatTrustingFailoversMeans) {
   StartService(kWithoutConfig);
   DeclareNew();
-  EXPECT_THAT(Run({"doctor", "--verbose"}).out,
-              AllOf(HasSubstr("Keep the default"), HasSubstr("Trust failovers")));
-
   Configure("trustFailover: true");
   EXPECT_THAT(Run({"doctor"}).out, HasSubstr("until the new master has run for maxTtl (30 s)"));
   const Finished end = Run({"doctor", "--verbose"});
@@ -144,7 +141,7 @@ TEST_F(ManagedTest, DoctorExplainsTheChoiceUntilItIsMade) {
   EXPECT_THAT(end.out, AllOf(HasSubstr("are trusted, so no lock is granted for only 2 s"),
                              HasSubstr("two holders"), HasSubstr("10 s, which is enough"),
                              HasSubstr("until the new master has run for maxTtl (30 s)"),
-                             Not(HasSubstr("no effect")), Not(HasSubstr("Keep the default")),
+                             Not(HasSubstr("no effect")), Not(HasSubstr("Locks stop there")),
                              Not(HasSubstr("refused"))));
   Json report = RunForJson({"doctor"});
   EXPECT_EQ(report["failover"]["trusted"], true);
@@ -152,11 +149,13 @@ TEST_F(ManagedTest, DoctorExplainsTheChoiceUntilItIsMade) {
 }
 
 TEST_F(ManagedTest, OnlyTheHostThatRunsAJobWarnsAndInOneLine) {
-  StartService(kWithoutConfig);
+  StartService({});
   DeclareNew();
+  EXPECT_EQ(Run({"run", "--once-per", "1d", "healthy", "--", "true"}).err, "");
+  service_->master().Command({"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"});
   const Words daily = {"run", "--once-per", "1d", "report", "--", "true"};
   const Finished ran = Run(daily);
-  EXPECT_THAT(ran.err, HasSubstr("HOLDFAST_TRUST_FAILOVER"));
+  EXPECT_THAT(ran.err, HasSubstr("allkeys-lru"));
   EXPECT_EQ(std::ranges::count(ran.err, '\n'), 1) << ran;
   const Finished skipped = Run(daily);
   EXPECT_EQ(skipped.exit_status, 0) << skipped;
@@ -277,7 +276,6 @@ TEST_F(ManagedTest, TheLibraryReportsTheCost) {
 
 TEST_F(ManagedTest, TheDefaultTtlIsLostAndTheReasonNamesTheFailover) {
   StartService(kWithoutConfig);
-  Configure("acknowledgedWarnings: [fail-over]");
   DeclareNew();
   const auto holder = StartHolder();
   service_->FailOver();

@@ -41,19 +41,14 @@ class MinTtlFailoverTest : public ::testing::Test {
   MinTtlFailoverTest() {
     setenv("HOLDFAST_NODES", UrlWithTimeout(service_.address().url()).c_str(), 1);
     setenv("HOLDFAST_MIN_TTL", "30s", 1);
-    setenv("HOLDFAST_ACKNOWLEDGED_WARNINGS", "fail-over", 1);
   }
   ~MinTtlFailoverTest() override {
-    for (const char* name :
-         {"HOLDFAST_NODES", "HOLDFAST_MIN_TTL", "HOLDFAST_ACKNOWLEDGED_WARNINGS"}) {
-      unsetenv(name);
-    }
+    for (const char* name : {"HOLDFAST_NODES", "HOLDFAST_MIN_TTL"}) unsetenv(name);
   }
 
   Process Start(const std::string& script) const {
     Words variables = {"PACKAGES=" HOLDFAST_BINDINGS, "PROGRAM=" HOLDFAST_PROGRAM};
-    for (const char* name :
-         {"HOLDFAST_NODES", "HOLDFAST_MIN_TTL", "HOLDFAST_ACKNOWLEDGED_WARNINGS"}) {
+    for (const char* name : {"HOLDFAST_NODES", "HOLDFAST_MIN_TTL"}) {
       variables.push_back(std::string(name) + "=" + getenv(name));
     }
     return Process({"sh", "-c", "cd \"$0\" && " + script, dir_.path()}, variables);

@@ -60,6 +60,13 @@ TEST_F(WatchScriptTest, AHiddenReplicationCountsAsLoneAndAReplicaAnswersReadOnly
   EXPECT_EQ(Check(0, {0}), "LONE");
 }
 
+TEST_F(WatchScriptTest, APeekBeginsNoRecordButObeysOne) {
+  EXPECT_EQ(Check(0, {0, 0, 0}, "peek"), "LONE");
+  EXPECT_TRUE(node_.redis().entries().empty());
+  Check(0, {0, 0, 0});
+  EXPECT_EQ(Check(70, {0}, "peek"), "CUT 1/3");
+}
+
 TEST_F(WatchScriptTest, TheDecidingAcknowledgmentLimitsTheVerdict) {
   EXPECT_EQ(Check(0, {3}), "OK 1/1 for 8000");
   EXPECT_EQ(Check(1, {10}), "OK 1/1 for 1000");

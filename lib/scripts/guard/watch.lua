@@ -7,6 +7,7 @@
 --                      'look'    the client offers to look where its address leads now
 --                      'found'   the client has found another master at its address
 --                      'forget'  an operator clears the record
+--                      'peek'    the client needs a verdict only if other clients have begun a record
 --       3  found_id    with 'found': the other master's master_replid2, the ID that it had before its promotion
 --
 -- Returns {verdict, valid_ms, has_turn, heard, expected, in_doubt}
@@ -72,6 +73,9 @@ end
 local has_refused_for_an_hour = field(3) ~= NEVER and age_s(field(3)) >= HOUR_S
 if action == 'forget' or has_refused_for_an_hour then
   record = {}
+end
+if action == 'peek' and #record == 0 then
+  return {'LONE', 0, 0, 0, 0}
 end
 
 local expected = field(1)       -- How many replicas the master should hear.

@@ -91,6 +91,12 @@ void Extensions::OnAutoExtendTimer(Lease& lease, TimePoint now) {
     ExtendNoLaterThan(lease, lease.extension.regular_due_at);
     return;
   }
+  // After the process was suspended, a new verdict takes only one round trip (F13).
+  nodes_.ExpireVerdicts(now);
+  if (nodes_.does_quorum_await_verdicts()) {
+    ExtendNoLaterThan(lease, now + kMaxRoundingStep);
+    return;
+  }
   milliseconds ttl = lease.ttl();
   if (lease.extension.hold_until != kNever) {
     // The last extension goes no further than max_hold. Then the lock expires.

@@ -16,7 +16,7 @@ namespace holdfast::core {
 // Extends held locks, at a caller's request or automatically.
 class Extensions {
  public:
-  Extensions(Context& context, EventReporter& report, const NodeTable& nodes, Rounds& rounds,
+  Extensions(Context& context, EventReporter& report, NodeTable& nodes, Rounds& rounds,
              Leases& leases)
       : context_(context),
         event_reporter_(report),
@@ -46,7 +46,7 @@ class Extensions {
 
   Context& context_;
   EventReporter& event_reporter_;
-  const NodeTable& nodes_;
+  NodeTable& nodes_;
   Rounds& rounds_;
   Leases& leases_;
 };

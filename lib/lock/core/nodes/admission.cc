@@ -196,6 +196,14 @@ void AssumeNeverLocked(GuardState& node) {
   node.quarantine_cause = QuarantineCause::kWaivedForNewServer;
 }
 
+// admit.lua uses these values to detect lost data. The same loss must not cause a second
+// quarantine.
+void ForgetEvidenceOfLoss(GuardState& node) {
+  node.largest_counter_seen = 0;
+  node.open_node_quarantine_end.clear();
+  node.previous_server_served_at = kLongAgo;
+}
+
 // Sets the arguments from which admit.lua decides whether the node's address has moved.
 void SetPreviousServerArguments(const GuardState& node, AdmitArguments& arguments) {
   if (node.previous_server_served_at == kLongAgo) return;
@@ -597,6 +605,7 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
     }
     waiver_.OnGuardRead(node, now);
   } else if (kind == "EMPTY") {
+    node.is_unstored = false;
     const QuarantineCause cause = ParseQuarantineCause(answer.at(GuardReply::kEmptyNodeCause));
     if (!waiver_.MayEndQuarantine(now) || cause == QuarantineCause::kForced) {
       OnNoAnswer(index, ProblemOfEmptyNode(index, cause), now);
@@ -669,11 +678,12 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
   node.was_quarantine_over = is_over;
 
   node.largest_counter = answer.at(GuardReply::kLargestCounter).integer();
-  // admit.lua has used the old values of the next three members to detect lost data. They are
-  // replaced, so that the same loss does not cause a second quarantine.
-  node.largest_counter_seen = node.largest_counter;
-  node.open_node_quarantine_end = has_pass ? end_text : std::string_view();
-  node.previous_server_served_at = kLongAgo;
+  node.is_unstored = IsUnstored(answer);
+  if (!node.is_unstored) {
+    ForgetEvidenceOfLoss(node);
+    node.largest_counter_seen = node.largest_counter;
+    if (has_pass) node.open_node_quarantine_end = end_text;
+  }
 
   if (answer.size() > GuardReply::kRunIdSeenByScripts) {
     node.is_info_hidden_from_scripts =
@@ -687,7 +697,6 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
     node.has_shadows = answer.at(GuardReply::kHasShadows).text() == "1";
   }
   node.is_proven_never_locked = answer.at(GuardReply::kIsProvenNeverLocked).text() == "1";
-  node.is_unstored = IsUnstored(answer);
   node.may_lack_counters = answer.at(GuardReply::kMayLackCounters).text() == "1";
   node.config_id = answer.at(GuardReply::kConfigId).text();
   node.quarantine_end_text = end_text;
@@ -700,10 +709,14 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
 // A read-only client starts no quarantine, so each answer describes one that would start now. The
 // client keeps to the first, and trusts what it reads once that time is over.
 void Admission::ReadUnstoredAnswer(Node& node, ReplyView answer, TimePoint now) {
-  if (!node.is_unstored) ReadStateAnswer(node, answer, now);
+  const bool is_forced =
+      ParseQuarantineCause(answer.at(GuardReply::kQuarantineCause)) == QuarantineCause::kForced;
+  const bool is_newly_forced = is_forced && node.quarantine_cause != QuarantineCause::kForced;
+  if (!node.is_unstored || is_newly_forced) ReadStateAnswer(node, answer, now);
   node.is_guard_info_current = true;
   node.request_problem = {};
-  if (!node.pass.empty() || now < node.quarantine_ends_at) return;
+  if (node.pass.empty() && now < node.quarantine_ends_at) return;
+  ForgetEvidenceOfLoss(node);
   node.pass = kPlaceholderPass;
   node.may_lack_counters = true;
 }

@@ -243,6 +243,15 @@ void NodeTable::AdoptWatchState(int node) {
   }
 }
 
+bool NodeTable::does_quorum_await_verdicts() const {
+  NodeSet renewing;
+  for (const int node : reconnecting_) {
+    if (nodes_[node].watch.is_renewing()) renewing.set(node);
+  }
+  const NodeSet voters = admission_.voters();
+  return voters.count() < context_.quorum() && (voters | renewing).count() >= context_.quorum();
+}
+
 void NodeTable::AwaitNewVerdicts(TimePoint now) {
   for (const int node : connected_) {
     const bool was_voter = admission_.voters().test(node);

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <limits>
 #include <string_view>
 #include <utility>
 
@@ -24,6 +23,9 @@ constexpr milliseconds kLoneCheckInterval{30'000};
 // How often a master is checked that hears too few replicas, or whose check has failed.
 constexpr milliseconds kRefusalCheckInterval{1'000};
 
+// Larger numbers from a server are capped, to avoid overflows.
+constexpr int kMostReplicas = 1'000'000;
+
 // The positions of the fields in the answer of watch.lua.
 struct WatchReply {
   static constexpr std::size_t kVerdict = 0;
@@ -35,8 +37,7 @@ struct WatchReply {
 };
 
 int ParseReplicaCount(ReplyView field) {
-  return static_cast<int>(
-      std::clamp<std::int64_t>(field.integer(), 0, std::numeric_limits<int>::max()));
+  return static_cast<int>(std::clamp<std::int64_t>(field.integer(), 0, kMostReplicas));
 }
 
 // Returns for how long the quarantine of a new master allows this one to go on (F2, F11).
@@ -45,11 +46,16 @@ milliseconds AllowedOverlap(const HandshakeResult& handshake, const AdmissionOpt
   return NodeTimeout(options.cluster_node_timeout, handshake.cluster_node_timeout);
 }
 
-// The cases of F17 that depend on the server. They apply to all of its clients.
-bool NeedsWatch(const HandshakeResult& handshake, const AdmissionOptions& options) {
-  const bool has_other_shards = handshake.info.cluster && !handshake.replicas_of_only_master;
-  if (handshake.group || has_other_shards) return false;
-  return !StopsWithoutReplicas(handshake, options);
+// Sentinel groups must obey F1 (F8), and several shards stop a master that is cut off.
+bool IsStoppedByOtherServers(const HandshakeResult& handshake) {
+  return handshake.group || (handshake.info.cluster && !handshake.replicas_of_only_master);
+}
+
+// Returns of how many replicas the server's own settings require half, so that it stops accepting
+// writes in time after a failover (F1, F11).
+int ReplicasCoveredBySettings(const HandshakeResult& handshake, const AdmissionOptions& options) {
+  if (handshake.overlap > AllowedOverlap(handshake, options)) return 0;
+  return 2 * std::clamp(handshake.enforced_min_replicas(), 0, kMostReplicas);
 }
 
 // The cases of F17 that depend on the client's options.
@@ -64,12 +70,6 @@ bool IsWatchDeclined(const HandshakeResult& handshake, const AdmissionOptions& o
 
 }  // namespace
 
-bool StopsWithoutReplicas(const HandshakeResult& handshake, const AdmissionOptions& options) {
-  const int needed = std::max(NeededMinReplicas(handshake.replica_count()), 1);
-  return handshake.enforced_min_replicas() >= needed &&
-         handshake.overlap <= AllowedOverlap(handshake, options);
-}
-
 bool CanWatchReplicas(const HandshakeResult& handshake, const AdmissionOptions& options) {
   const ServerInfo& info = handshake.info;
   const bool shows_replicas = info.replicas == 0 || info.lists_replicas;
@@ -78,13 +78,15 @@ bool CanWatchReplicas(const HandshakeResult& handshake, const AdmissionOptions& 
 }
 
 ReplicaWatch::ReplicaWatch(const HandshakeResult& handshake, const AdmissionOptions& options) {
-  if (!NeedsWatch(handshake, options) || !CanWatchReplicas(handshake, options)) return;
+  if (IsStoppedByOtherServers(handshake) || !CanWatchReplicas(handshake, options)) return;
   overlap_ = std::min(AllowedOverlap(handshake, options), kLongestWatchedOverlap);
   if (IsWatchDeclined(handshake, options)) return;
   is_on_ = true;
   may_look_ = !handshake.info.cluster;
   state_ = WatchState::kUnchecked;
   due_at_ = kLongAgo;
+  const int covered = ReplicasCoveredBySettings(handshake, options);
+  if (covered >= handshake.replica_count()) covered_replicas_ = covered;
 }
 
 void ReplicaWatch::StartCheck(TimePoint now) {
@@ -92,8 +94,10 @@ void ReplicaWatch::StartCheck(TimePoint now) {
   is_check_pending_ = true;
   sent_at_ = now;
   sent_ = std::exchange(next_, Request::kCheck);
-  // A new connection has just shown where the address leads.
-  if (sent_ == Request::kCheck && may_look_ && !is_first_check_) sent_ = Request::kOfferLook;
+  if (sent_ == Request::kCheck && covered_replicas_ > 0) sent_ = Request::kPeek;
+  // A new connection shows where the address leads, so it would waste a turn.
+  const bool stays_connected = !is_first_check_ && now <= watched_until_;
+  if (sent_ == Request::kCheck && may_look_ && stays_connected) sent_ = Request::kOfferLook;
 }
 
 void ReplicaWatch::WriteArguments(ScriptCall& call) const {
@@ -101,6 +105,9 @@ void ReplicaWatch::WriteArguments(ScriptCall& call) const {
   switch (sent_) {
     case Request::kCheck:
       call.Argument("");
+      break;
+    case Request::kPeek:
+      call.Argument("peek");
       break;
     case Request::kOfferLook:
       call.Argument("look");
@@ -120,16 +127,26 @@ ReplicaWatch::Action ReplicaWatch::OnAnswer(ReplyView answer) {
       sent_ == Request::kReportOtherMaster || next_ == Request::kReportOtherMaster;
   if (!is_on_ || has_found_other_master) return FinishCheck(Action::kNone);
 
+  const std::string_view verdict = answer.at(WatchReply::kVerdict).text();
+  const int expected = ParseReplicaCount(answer.at(WatchReply::kExpected));
+  // A master that has dropped its silent replicas may only seem to obey F1 (F17).
+  const int covered = std::exchange(covered_replicas_, 0);
+  if (covered > 0 && covered >= expected && verdict != "REPLACED") {
+    is_on_ = false;
+    state_ = WatchState::kCounts;
+    return FinishCheck(Action::kNone);
+  }
+
   // A client that was suspended has missed its turns to look, and may be the last one on a replaced
   // master. A new connection shows where the address leads before any lock is requested (F15).
   const bool is_in_doubt = answer.at(WatchReply::kIsInDoubt).integer() == 1;
   if (is_in_doubt && may_look_ && sent_at_ > watched_until_) {
     error_.reset();
+    if (state_ == WatchState::kRefuses) state_ = WatchState::kUnchecked;
     due_at_ = kNever;
     return FinishCheck(Action::kReconnect);
   }
 
-  const std::string_view verdict = answer.at(WatchReply::kVerdict).text();
   const milliseconds usual_interval = overlap_ * 5 / 12;
   if (verdict == "LONE") {
     // A replica may have arrived just after this check, and is protected from the next one on.
@@ -148,8 +165,7 @@ ReplicaWatch::Action ReplicaWatch::OnAnswer(ReplyView answer) {
   }
   error_.reset();
   is_replaced_ = verdict == "REPLACED";
-  replicas_ = {.expected = ParseReplicaCount(answer.at(WatchReply::kExpected)),
-               .heard = ParseReplicaCount(answer.at(WatchReply::kHeard))};
+  replicas_ = {.expected = expected, .heard = ParseReplicaCount(answer.at(WatchReply::kHeard))};
 
   // A new connection waits for its second verdict, so that the client does not reconnect in a loop.
   if (is_replaced_ && !is_first_check_) return FinishCheck(Action::kReconnect);

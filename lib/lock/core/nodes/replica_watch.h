@@ -20,9 +20,6 @@
 
 namespace holdfast::core {
 
-// Whether the server itself stops accepting writes in time after a failover (F1, F11).
-bool StopsWithoutReplicas(const HandshakeResult& handshake, const AdmissionOptions& options);
-
 // Whether the watch would notice in time that this server has lost its replicas.
 bool CanWatchReplicas(const HandshakeResult& handshake, const AdmissionOptions& options);
 
@@ -42,7 +39,7 @@ class ReplicaWatch {
 
   // A watch that is off.
   ReplicaWatch() = default;
-  // A watch for a new connection, which is off in the cases of F17.
+  // A watch for a new connection. In the cases of F17, it is off, or ends with its first answer.
   ReplicaWatch(const HandshakeResult& handshake, const AdmissionOptions& options);
 
   WatchState state() const { return state_; }
@@ -77,7 +74,7 @@ class ReplicaWatch {
 
  private:
   // The values of watch.lua's argument `action`.
-  enum class Request { kCheck, kOfferLook, kReportOtherMaster, kForget };
+  enum class Request { kCheck, kPeek, kOfferLook, kReportOtherMaster, kForget };
 
   void Count(TimePoint valid_until, TimePoint due_at);
   void Refuse(TimePoint due_at);
@@ -90,6 +87,8 @@ class ReplicaWatch {
   milliseconds overlap_{0};
   bool is_on_ = false;
   bool may_look_ = false;  // False for a seat, whose master is not found through one address.
+  // If the server seems to obey F1, until the first answer: up to how many replicas that is true.
+  int covered_replicas_ = 0;
 
   WatchState state_ = WatchState::kCounts;
   TimePoint valid_until_ = kNever;

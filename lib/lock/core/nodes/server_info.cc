@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "base/text.h"
 
@@ -87,8 +89,11 @@ bool IsRdbBackupClient(const Line& line) {
 // Whether the line describes a replica in the form that watch.lua reads. Some services list a
 // placeholder without a port.
 bool IsReplicaWithLag(const Line& line) {
-  const auto has = [&](std::string_view text) { return line.value.find(text) != line.value.npos; };
-  return line.key.starts_with("slave") && has(",port=") && !has(",port=0,") && has(",lag=");
+  const std::size_t start = line.value.find(",port=");
+  if (!line.key.starts_with("slave") || start == line.value.npos) return false;
+  const std::vector<std::string> fields = absl::StrSplit(ToAbsl(line.value.substr(start + 1)), ',');
+  return fields.size() >= 4 && fields[0] != "port=0" && fields[1].starts_with("state=") &&
+         fields[2].starts_with("offset=") && fields[3].starts_with("lag=");
 }
 
 // With dual-channel replication, Valkey lists a replica twice while it receives its first copy of

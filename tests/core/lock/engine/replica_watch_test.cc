@@ -163,7 +163,8 @@ TEST(ReplicaWatchTest, ASuspendedClientReconnectsIfAReplicaHasGoneMissingAndItsC
   EXPECT_EQ(h.reconnects(), 0);
   h.Freeze(8s);
   h.Acquire({.wait = 0s});
-  h.Answer(0, {"OK", ":7000", ":1", ":1", ":1", /*in_doubt=*/":1"});
+  EXPECT_THAT(h.At(0).arguments, ElementsAre("12000", "")) << "it would waste a turn to look";
+  h.Answer(0, {"OK", ":7000", ":0", ":1", ":1", /*in_doubt=*/":1"});
   EXPECT_EQ(h.reconnects(), 1);
   EXPECT_EQ(h.Waiting(0), "");
   h.Interrupt(0);
@@ -171,6 +172,17 @@ TEST(ReplicaWatchTest, ASuspendedClientReconnectsIfAReplicaHasGoneMissingAndItsC
   h.engine()->OnNodeReady(0, MasterWithReplica(), h.now());
   h.Start();
   EXPECT_EQ(h.Waiting(0), "acquire");
+}
+
+TEST(ReplicaWatchTest, AnAutomaticExtensionAfterASuspensionDoesNotFail) {
+  Watching h;
+  h.Start();
+  h.Hold({.ttl = 30s, .auto_extend = true});
+  h.Freeze(13s);
+  h.Advance(10ms);
+  h.Ok();
+  EXPECT_LE(h.AwaitRequest(), 50ms);
+  EXPECT_EQ(h.Waiting(0), "extend");
 }
 
 TEST(ReplicaWatchTest, AVerdictIsValidFromItsRequestNotFromItsAnswer) {
@@ -274,7 +286,6 @@ TEST(ReplicaWatchTest, AClustersOnlyMasterIsWatchedWithinTheNodeTimeoutAndWithou
 TEST(ReplicaWatchTest, TheWatchIsOffWhereItIsNeedlessOrDeclined) {
   using Change = std::function<void(AdmissionOptions&, HandshakeResult&)>;
   const Change changes[] = {
-      [](auto&, auto& server) { server.info.needs_replicas = true; },
       [](auto&, auto& server) { server.group.emplace(); },
       [](auto& client, auto& server) {
         client.tags = {"{a}"};
@@ -294,12 +305,29 @@ TEST(ReplicaWatchTest, TheWatchIsOffWhereItIsNeedlessOrDeclined) {
   }
 }
 
+TEST(ReplicaWatchTest, AMasterThatObeysF1IsWatchedOnlyIfItsRecordSaysOtherwise) {
+  HandshakeResult handshake = MasterWithReplica();
+  handshake.info.needs_replicas = true;
+  const std::tuple<const char*, const char*, bool> cases[] = {
+      {"LONE", ":0", false}, {"CUT", ":2", false}, {"CUT", ":3", true}, {"REPLACED", ":2", true}};
+  for (const auto& [verdict, expected, is_watched] : cases) {
+    Watching h(EngineHarness::OptionsFor(1), handshake);
+    EXPECT_THAT(h.At(0).arguments, ElementsAre("12000", "peek"));
+    h.Answer(0, {verdict, ":0", ":0", ":1", expected});
+    h.Admit(0);
+    EXPECT_EQ(h.Status().ready, !is_watched);
+    h.Advance(1min);
+    EXPECT_EQ(h.Waiting(0), is_watched ? "watch" : "");
+  }
+}
+
 TEST(ReplicaWatchTest, ASettingThatDoesNotProtectLeavesTheWatchOn) {
   HandshakeResult three_replicas = MasterWithReplica();
   three_replicas.info.replicas = 3;
   three_replicas.info.needs_replicas = true;
   three_replicas.min_replicas = 1;
-  EXPECT_EQ(Watching(EngineHarness::OptionsFor(1), three_replicas).Waiting(0), "watch admit");
+  EXPECT_THAT(Watching(EngineHarness::OptionsFor(1), three_replicas).At(0).arguments,
+              ElementsAre("12000", ""));
 
   EngineOptions trusting = EngineHarness::OptionsFor(1);
   trusting.admission.trust_failover = true;
@@ -329,6 +357,7 @@ TEST(ReplicaWatchTest, InfoShowsWhetherReplicasCanBeWatched) {
       {"slave0:ip=10.0.0.2,port=6379,state=wait_bgsave,offset=0,lag=0\r\n", true},
       {"slave0:ip=0.0.0.0,port=0,state=online,offset=0,lag=0\r\n", false},
       {"slave0:ip=10.0.0.2,port=6379,state=online\r\n", false},
+      {"slave0:ip=10.0.0.2,port=6379,state=online,lag=0,offset=7\r\n", false},
       {"slave0:10.0.0.2,6379,online\r\n", false}};
   for (const auto& [line, can_be_watched] : cases) {
     ServerInfo info;

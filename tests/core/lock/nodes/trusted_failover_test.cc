@@ -86,22 +86,38 @@ TEST(TrustedFailoverTest, AReadOnlyClientWaitsOutAQuarantineThatItDoesNotStart) 
   AdmissionOptions options = AdmissionHarness::OptionsFor(1, 1);
   options.is_read_only = true;
   AdmissionHarness h(options);
+  h.Connect(0, PromotedServer("old"));
   h.Connect(0, PromotedServer("a"));
+  const auto answer_unstored = [&h](std::string_view cause) {
+    const std::string till = std::to_string(FloorMs(h.now + 42s));
+    h.Answer(0, {"STATE", "", ":42000", ":0", "0", ":0", "42", till, cause, "a", "", "0", "0",
+                 /*unstored=*/"1"});
+  };
+  const auto reports_old_server = [&h] {
+    constexpr int kOtherServerAt = 18;
+    return !h.ArgumentsOf(0, Admission::Request::kAdmit).at(kOtherServerAt).empty();
+  };
   const TimePoint start = h.now;
   while (h.admission.voters().none()) {
     ASSERT_LT(h.now, start + 1min);
     const Admission::Request request = h.Next(0);
     if (request == Admission::Request::kNone) {
-      EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("the wait has not begun for others"));
+      EXPECT_THAT(h.admission.Problem(0, h.now).reason,
+                  HasSubstr("the wait has not begun for others"));
       h.now = h.admission.next_timer();
       continue;
     }
     ASSERT_EQ(request, Admission::Request::kAdmit);
-    const std::string till = std::to_string(FloorMs(h.now + 42s));
-    h.Answer(0, {"STATE", "", ":42000", ":0", "0", ":0", "42", till, "copy", "a", "", "0", "0",
-                 /*unstored=*/"1"});
+    EXPECT_TRUE(reports_old_server());
+    answer_unstored("copy");
   }
   EXPECT_EQ(h.now - start, 42s);
+  EXPECT_FALSE(reports_old_server());
+
+  h.now += 1s;
+  ASSERT_EQ(h.Next(0), Admission::Request::kAdmit);
+  answer_unstored("forced");
+  EXPECT_EQ(h.admission.QuarantineTimeLeft(0, h.now), 42s);
 
   // A client that takes locks has now started the real one.
   h.now += 1s;

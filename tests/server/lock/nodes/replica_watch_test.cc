@@ -294,6 +294,8 @@ class SuspendedWatcherTest : public ReplicaWatchTest {
   pid_t StartSuspendedClient() {
     const pid_t child = fork();
     if (child == 0) {
+      // Copies of the proxy's sockets would keep the replica's connection open.
+      for (int fd = STDERR_FILENO + 1; fd < FD_SETSIZE; ++fd) close(fd);
       const BlockingClient client = NewClient(Options());
       raise(SIGSTOP);
       _exit(static_cast<int>(client.Acquire("a").status().code()));
@@ -336,6 +338,9 @@ TEST_F(SuspendedWatcherTest, ItsFirstCallFailsIfTheMasterWasReplacedMeanwhile) {
   StartService();
   const pid_t child = StartSuspendedClient();
   service_->Replace();
+  EXPECT_TRUE(Eventually([this] {
+    return FieldOf(master().Command({"INFO", "replication"}), "connected_slaves") == "0";
+  }));
   std::this_thread::sleep_for(kShortOverlap);
   EXPECT_EQ(Continue(child), absl::StatusCode::kUnavailable);
   EXPECT_EQ(master().Command({"EXISTS", "lock:a"}), "0");

@@ -11,10 +11,11 @@ target_sources(holdfast_job_sim INTERFACE $<TARGET_OBJECTS:holdfast_redis_model>
 target_include_directories(holdfast_job_sim PUBLIC ${HOLDFAST_LUA_INCLUDE_DIR} PRIVATE ..)
 target_link_libraries(holdfast_job_sim PUBLIC holdfast_core ${HOLDFAST_LUA_LIBRARY} PRIVATE holdfast_flags)
 
-file(GLOB sim_sources CONFIGURE_DEPENDS *.cc locks/*.cc locks/*/*.cc sentinel/*.cc)
+file(GLOB sim_sources CONFIGURE_DEPENDS *.cc locks/*.cc locks/*/*.cc hosts/*.cc
+  sentinel/*.cc replicas/*.cc)
 list(FILTER sim_sources EXCLUDE REGEX "(_test|/twins|/main)\\.cc$")
 add_library(holdfast_sim OBJECT ${sim_sources})
-compile_in_units(holdfast_sim sentinel)
+compile_in_units(holdfast_sim hosts sentinel replicas)
 target_include_directories(holdfast_sim PUBLIC ${HOLDFAST_LUA_INCLUDE_DIR} PRIVATE ..)
 target_link_libraries(holdfast_sim PUBLIC holdfast_core ${HOLDFAST_LUA_LIBRARY} ${HIREDIS_LIBRARY}
   PRIVATE holdfast_flags)
@@ -31,9 +32,10 @@ target_link_libraries(sim PRIVATE holdfast_sim holdfast_job_sim holdfast_flags)
 add_test(NAME sim_assertions COMMAND sim --schedules 300 --first-seed 1 --jobs 1)
 add_test(NAME sim_jobs COMMAND sim --only jobs --schedules 160 --first-seed 1000 --jobs 1)
 add_test(NAME sim_sentinel COMMAND sim --only sentinel --schedules 150 --first-seed 1 --jobs 1)
+add_test(NAME sim_replicas COMMAND sim --only replicas --schedules 56 --first-seed 1 --jobs 1)
 add_test(NAME sim_kept COMMAND sim --only kept --schedules 300 --first-seed 1 --jobs 1)
 add_test(NAME sim_trusted COMMAND sim --only trusted --schedules 200 --first-seed 1 --jobs 1)
-set_tests_properties(sim_assertions sim_jobs sim_sentinel sim_kept sim_trusted
+set_tests_properties(sim_assertions sim_jobs sim_sentinel sim_replicas sim_kept sim_trusted
   PROPERTIES LABELS sim TIMEOUT ${test_timeout} COST 15)
 
 # A fifth more schedules in the same time. Sanitizers bring an allocator of their own.

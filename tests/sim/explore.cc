@@ -116,7 +116,7 @@ void Print(const Goal& goal, const Explored& explored) {
   printf("%" PRIu64 " schedules in %.0f s by %d processes: %.0f a second; first seed %" PRIu64 "\n",
          seen.runs, explored.seconds, goal.jobs, static_cast<double>(seen.runs) / explored.seconds,
          goal.first_seed);
-  if (goal.family == &kSentinelGroups) {
+  if (goal.family == &kSentinelGroups || goal.family == &kWatchedReplicas) {
     printf("locks: %" PRIu64 " acquired; %" PRIu64 " fail-overs\n%d findings\n", seen.acquired,
            seen.faults[Fault::kFailOver], explored.bad_seed ? 1 : 0);
     return;

@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_TESTS_SIM_FAMILIES_H_
 #define HOLDFAST_TESTS_SIM_FAMILIES_H_
 
+#include "replicas/scenes.h"
 #include "sentinel/scenes.h"
 #include "sim/locks/run.h"
 
@@ -17,10 +18,12 @@ struct Family {
 inline constexpr Family kSchedulers = {"jobs", "job_", job_sim::kScenes, &SimulateSchedulers};
 inline constexpr Family kSentinelGroups = {"sentinel", "sentinel_", sentinel_sim::kScenes,
                                            &sentinel_sim::Play};
+inline constexpr Family kWatchedReplicas = {"replicas", "watch_", replica_sim::kScenes,
+                                            &replica_sim::Play};
 inline constexpr Family kKeptLocks = {"kept", "kept_", 1, &SimulateKeptLocks};
 inline constexpr Family kTrustedFailovers = {"trusted", "trusted_", 1, &SimulateTrustedFailovers};
-inline constexpr const Family* kFamilies[] = {&kSchedulers, &kSentinelGroups, &kKeptLocks,
-                                              &kTrustedFailovers};
+inline constexpr const Family* kFamilies[] = {&kSchedulers, &kSentinelGroups, &kWatchedReplicas,
+                                              &kKeptLocks, &kTrustedFailovers};
 
 // Null stands for the ordinary runs, which have no family.
 inline auto SimulatorOf(const Family* family) {

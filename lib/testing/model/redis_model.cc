@@ -191,10 +191,14 @@ void RedisModel::Info(const Call& call) {
     add("rdb_last_load_keys_loaded", Digits(loaded_keys_).view());
     add("evicted_keys", Digits(evictions_).view());
     add("pubsub_channels", "0");
-    add("role", "master");
-    add("connected_slaves", followed_ ? "1" : "0");
-    add("second_repl_offset", "-1");
-    add("repl_backlog_active", followed_ ? "1" : "0");
+    if (replication_info_) {
+      text += replication_info_();
+    } else {
+      add("role", "master");
+      add("connected_slaves", followed_ ? "1" : "0");
+      add("second_repl_offset", "-1");
+      add("repl_backlog_active", followed_ ? "1" : "0");
+    }
     add("cluster_enabled", "0");
     return call.AnswerString(text);
   }

@@ -48,6 +48,9 @@ class RedisModel {
   // Sets whether this server has a replica. If so, the data that a server starts with may be a
   // copy.
   void SetFollowed(bool followed) { followed_ = followed; }
+  // Replaces what INFO says about replication. Each line of the text must end with "\r\n".
+  using ReplicationInfo = std::function<std::string()>;
+  void SetReplicationInfo(ReplicationInfo info) { replication_info_ = std::move(info); }
 
   // Receives a published message and returns the number of subscribers. An empty text only counts
   // the subscribers.
@@ -164,6 +167,7 @@ class RedisModel {
   bool is_valkey_ = false;
   bool followed_ = false;
   bool tolerates_unknown_ = false;
+  ReplicationInfo replication_info_;
   Publisher publisher_;
   Refuser refuser_;
   std::string run_id_;

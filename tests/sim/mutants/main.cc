@@ -2,9 +2,9 @@
 // without the mutant must be good.
 //   sim_mutants [--schedules N] [--jobs J] [--keep-seeds] [NAME...]
 // All of them, or those named; each for at most N schedules (400000). Those named job_* run in
-// the scenes of schedulers, and those named sentinel_* in the scenes of Sentinel groups.
-// Those named kept_* run with kept locks and takeovers, trusted_* with trusted failovers, and
-// shadow_* on servers that evict.
+// the scenes of schedulers, sentinel_* in those of Sentinel groups, and watch_* in those of the
+// replica watch. Those named kept_* run with kept locks and takeovers, trusted_* with trusted
+// failovers, and shadow_* on servers that evict.
 // A mutant first gets the seed that killed it before (seeds.txt, which --keep-seeds writes). If
 // that makes another run by now, most further runs are set up like it. Their seeds come from
 // HOLDFAST_TEST_SEED, or differ each time. Exit 1 if one stays alive.

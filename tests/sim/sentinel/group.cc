@@ -1,7 +1,6 @@
 #include "sim/sentinel/group.h"
 
 #include <algorithm>
-#include <span>
 
 #include "absl/strings/str_cat.h"
 #include "lock/core/key_set.h"
@@ -18,30 +17,23 @@ constexpr seconds kReplTimeout = 60s;  // For so long a silent replica counts as
 Group::Group(Site& site, LuaRunner& lua) : site_(site), settings_(site.settings) {
   for (int i = 0; i < settings_.servers; ++i) {
     Server& server = servers.emplace_back(
-        Server{site.NewHost("server " + std::to_string(i)), LuaNode(lua, i + 1), master_});
+        Server{{site.NewHost("server " + std::to_string(i)), LuaNode(lua, i + 1)}, master_});
     master_ = &servers.front();
     server.up = i < settings_.servers - settings_.absent;
-    RedisModel& redis = server.node.redis();
-    redis.SetFollowed(true);
-    if (i == 0) redis.Copy({{std::string(kGuardKey), {RedisModel::Hash{{"new", redis.run_id()}}}}});
+    server.node.redis().SetFollowed(true);
+    if (i == 0) server.MarkAsNew(GuardKeyOf(""));
     if (i > 0 && server.up) master_->acknowledged[server.host.name] = site.now();
-    Repeat(server.host, site.UpTo(1s), 1s, [this, &server] { Acknowledge(server); });
-    Repeat(server.host, site.UpTo(1s), 1s,
-           [this, &server] { server.good_replicas = CountReplicas(server, settings_.max_lag); });
+    site.Repeat(server.host, site.UpTo(1s), 1s, [this, &server] { Acknowledge(server); });
+    site.Repeat(server.host, site.UpTo(1s), 1s, [this, &server] {
+      server.good_replicas = CountReplicas(server, settings_.max_lag);
+    });
   }
   for (int i = 0; i < kSentinels; ++i) {
     Sentinel& sentinel =
         sentinels.emplace_back(Sentinel{site.NewHost("Sentinel " + std::to_string(i)), master_});
-    Repeat(sentinel.host, site.UpTo(kWatchInterval), kWatchInterval,
-           [this, &sentinel] { Watch(sentinel); });
+    site.Repeat(sentinel.host, site.UpTo(kWatchInterval), kWatchInterval,
+                [this, &sentinel] { Watch(sentinel); });
   }
-}
-
-void Group::Repeat(Host& host, nanoseconds first, nanoseconds period, const Action& action) {
-  site_.After(host, first, [this, &host, period, action] {
-    action();
-    Repeat(host, period, period, action);
-  });
 }
 
 // --- Data servers -----------------------------------------------------------------------------
@@ -74,7 +66,6 @@ void Group::Acknowledge(Server& replica) {
 
 ServerFacts Group::FactsOf(const Server& server) const {
   ServerFacts facts = {.info = "run_id:" + server.node.redis().run_id(), .unix_us = site_.UnixUs()};
-  facts.has_scripts = server.loaded_in == server.node.redis().run_id();
   const auto add = [&](const char* key, const auto& value) {
     absl::StrAppend(&facts.info, "\r\n", key, ":", value);
   };
@@ -92,20 +83,10 @@ ServerFacts Group::FactsOf(const Server& server) const {
 }
 
 std::string Group::Execute(Server& server, const CommandWords& words) {
-  if (words[0].starts_with("EVAL")) {
-    for (const Script* script : scripts) {
-      const bool is_called = words[1] == script->sha1 || words[1] == script->text;
-      if (is_called) return RunScript(server, *script, words);
-    }
-  }
+  if (const Script* script = scripts.CalledBy(words)) return RunScript(server, *script, words);
   // EXISTS and TYPE would not count as a use of the key.
   if (words[0] == "HGET" && words[1] == kGuardKey) server.guard_used = site_.now();
-  for (const Script* script : kHandshakeScripts) {
-    const Script* const wrapped = script->wrapped;
-    if (wrapped != nullptr && words.back() == wrapped->text) return Bulk(wrapped->sha1);
-  }
-  if (words.back() == kReceiptScript.text) server.loaded_in = server.node.redis().run_id();
-  return FactsOf(server).ReplyTo(words);
+  return server.Answer(words, FactsOf(server));
 }
 
 // A real server would refuse only the first write of a script.
@@ -113,11 +94,7 @@ std::string Group::RunScript(Server& server, const Script& script, const Command
   if (NeedsReplicas() && server.good_replicas < settings_.min_replicas) {
     return "-NOREPLICAS Not enough good replicas to write.\r\n";
   }
-  const std::vector<std::string_view> rest(words.begin() + 3, words.end());
-  const std::size_t keys = std::stoul(words[2]);
-  Reply reply;
-  server.node.Eval(script, std::span(rest).first(keys), std::span(rest).subspan(keys),
-                   site_.UnixUs(), reply);
+  const Reply reply = server.Evaluate(script, words, site_.UnixUs());
   if (reply.root().is_error()) {
     site_.findings.Add(Checker::kProtocol, "a script failed: " + std::string(reply.root().text()));
   }

@@ -4,29 +4,20 @@
 
 #include <deque>
 #include <map>
-#include <set>
 #include <string>
 #include <vector>
 
-#include "core/fake_link.h"
 #include "redis/core/sentinel.h"
+#include "sim/hosts/server.h"
 #include "sim/sentinel/site.h"
-#include "testing/model/lua_runner.h"
 
 namespace holdfast::core::sentinel_sim {
 
-struct Server {
-  Host host;
-  LuaNode node;
+struct Server : BasicServer {
   Server* master = nullptr;  // Null if the server is a master.
-  bool up = true;
-  int life = 0;  // Changes whenever the server ends the connections of its clients.
   std::string promoted = {};
-  TimePoint started = {};
   std::map<std::string, TimePoint> acknowledged = {};  // When the master last read from a replica.
   int good_replicas = 0;                               // As of the last count.
-  int holds = 0;                                       // That clients got from this server.
-  std::string loaded_in = {};                          // The run_id under which it got the scripts.
   TimePoint guard_used = {};  // When a command last read or wrote the guard.
 };
 
@@ -46,6 +37,7 @@ class Group {
   Server& master() { return *master_; }
 
   GroupView ViewOf(const Sentinel& sentinel) const;
+  Server& Accept(const Host&, const Endpoint& endpoint, bool) { return servers.at(endpoint.port); }
   // Returns the bytes of the reply.
   std::string Execute(Server& server, const CommandWords& words);
 
@@ -57,7 +49,7 @@ class Group {
 
   std::deque<Server> servers;
   std::deque<Sentinel> sentinels;
-  std::set<const Script*> scripts;  // All that clients have called.
+  CalledScripts scripts;
 
  private:
   ServerFacts FactsOf(const Server& server) const;
@@ -65,7 +57,6 @@ class Group {
   void EvictSome(Server& server);
   bool NeedsReplicas() const;
   int CountReplicas(const Server& master, seconds max_lag) const;
-  void Repeat(Host& host, nanoseconds first, nanoseconds period, const Action& action);
   void Acknowledge(Server& replica);
   std::vector<Server*> ReachedBy(const Sentinel& sentinel);
   bool FindsDown(const Sentinel& sentinel) const;

@@ -1,40 +1,17 @@
-// The simulated I/O below the product's NodeConnection and MasterLocator.
+// The simulated I/O below the product's MasterLocator.
 #ifndef HOLDFAST_TESTS_SIM_SENTINEL_NETWORK_H_
 #define HOLDFAST_TESTS_SIM_SENTINEL_NETWORK_H_
 
 #include <algorithm>
 #include <memory>
-#include <string>
 #include <utility>
-#include <vector>
 
-#include "base/environment.h"
-#include "core/fake_link.h"
+#include "sim/hosts/network.h"
 #include "sim/sentinel/group.h"
 
 namespace holdfast::core::sentinel_sim {
 
-class HostAlarm final : public Alarm {
- public:
-  HostAlarm(Site& site, Host& host) : site_(site), host_(host) {}
-
-  TimePoint Now() const override { return site_.now(); }
-  void Set(nanoseconds pause, Action action) override {
-    due_ = Now() + pause;
-    site_.After(host_, pause, [this, setting = ++settings_, action = std::move(action)] {
-      if (setting == settings_) action();
-    });
-  }
-  void Cancel() override { ++settings_; }
-  nanoseconds remaining() const override { return due_ - Now(); }
-  void Post(Action action) override { site_.After(host_, 0ms, std::move(action)); }
-
- private:
-  Site& site_;
-  Host& host_;
-  TimePoint due_;
-  int settings_ = 0;
-};
+using ServerLink = HostLink<Group, Server>;
 
 class GroupLocator final : public MasterLocator {
  public:
@@ -64,61 +41,6 @@ class GroupLocator final : public MasterLocator {
   Site& site_;
   Group& group_;
   Host& host_;
-};
-
-class ServerLink final : public FakeLink {
- public:
-  ServerLink(Owner& owner, Site& site, Group& group, Host& host)
-      : FakeLink(owner, site.settings.timeout), site_(site), group_(group), host_(host) {}
-
-  Server& server() { return group_.servers.at(endpoint_.port); }
-
- private:
-  void Start(const Endpoint& endpoint, std::optional<LoginOptions>) override {
-    endpoint_ = endpoint;
-    host_.Do([this, self = shared_from_this()] {
-      life_ = server().life;
-      connect_deadline_ = site_.now() + site_.settings.timeout;
-      site_.After(host_, site_.settings.timeout, [self] {
-        if (!self->ready) self->Fail({Vote::kNoAnswer, "cannot connect"});
-      });
-      if (!ended) Open();
-      ScheduleFlush();
-    });
-  }
-
-  void ScheduleFlush() override {
-    const auto self = shared_from_this();
-    const int number = sent_++;
-    site_.After(host_, command_timeout_, [this, self, number] {
-      if (answered_ <= number) Fail({Vote::kNoAnswer, "no answer"});
-    });
-    site_.Send(host_, server().host, [this, self, number, commands = TakeCommands()] {
-      if (server().up && server().life == life_ && executed_ == number) Execute(commands);
-    });
-  }
-
-  void Execute(const std::vector<CommandWords>& commands) {
-    std::vector<std::string> replies;
-    for (const CommandWords& command : commands) {
-      replies.push_back(group_.Execute(server(), command));
-    }
-    const int number = executed_++;
-    site_.Send(server().host, host_, [this, self = shared_from_this(), number, replies] {
-      if (answered_ != number) return;
-      ++answered_;
-      for (const std::string& reply : replies) Receive(reply);
-    });
-  }
-
-  Site& site_;
-  Group& group_;
-  Host& host_;
-  int life_ = 0;
-  // Writes are numbered. After a lost message, the stream delivers nothing more.
-  int sent_ = 0;
-  int executed_ = 0;
-  int answered_ = 0;
 };
 
 }  // namespace holdfast::core::sentinel_sim

@@ -4,7 +4,6 @@
 #include <deque>
 #include <optional>
 
-#include "base/assert.h"
 #include "sim/sentinel/client.h"
 
 namespace holdfast::core::sentinel_sim {
@@ -174,14 +173,10 @@ class Director {
 
  private:
   Server& old() { return group_->servers.front(); }
-  void Wait(nanoseconds pause) { site_.world.RunUntil(site_.now() + pause); }
+  void Wait(nanoseconds pause) { site_.Wait(pause); }
 
   void Await(const std::string& what, const std::function<bool()>& condition) {
-    const TimePoint end = site_.now() + 60s;
-    while (site_.findings.empty() && !condition()) {
-      if (site_.now() > end) site_.findings.Add(Checker::kLiveness, "waited in vain for " + what);
-      Wait(20ms);
-    }
+    site_.Await(what, 60s, condition);
   }
 
   void BeginToEvict() {
@@ -301,19 +296,10 @@ static_assert(std::size(kAllScenes) == kScenes);
 }  // namespace
 
 Outcome Play(const Plan& plan, LuaRunner& lua, Happenings& happenings, std::FILE* trace) {
-  ++happenings.runs;
   const NamedScene& scene = kAllScenes[plan.seed % kScenes];
   Site site(plan.seed, happenings, trace);
-  site.Say("scene", scene.name);
   Director director(site, lua);
-  try {
-    (director.*scene.play)();
-  } catch (const BrokenInvariant& broken) {
-    site.findings.Add(Checker::kAssertions, std::string("not true: ") + broken.what());
-  }
-  if (site.findings.empty()) return {};
-  return {std::string(NameOf(site.findings.checker())),
-          site.findings.text() + " (" + scene.name + ")"};
+  return site.Play(scene.name, [&] { (director.*scene.play)(); });
 }
 
 }  // namespace holdfast::core::sentinel_sim

@@ -1,28 +1,16 @@
-// Where a Sentinel group is simulated: its settings, and hosts that freeze and are cut off.
+// Where a Sentinel group is simulated: its settings, and what all parts of one run share.
 #ifndef HOLDFAST_TESTS_SIM_SENTINEL_SITE_H_
 #define HOLDFAST_TESTS_SIM_SENTINEL_SITE_H_
 
-#include <chrono>
-#include <deque>
-#include <functional>
 #include <map>
 #include <string>
-#include <utility>
 
-#include "sim/findings.h"
-#include "sim/happenings.h"
-#include "sim/locks/checks/beliefs.h"
+#include "sim/hosts/site.h"
 #include "sim/locks/eviction.h"
-#include "sim/trace.h"
-#include "sim/world.h"
 
 namespace holdfast::core::sentinel_sim {
 
-using std::chrono::seconds;
-using std::chrono_literals::operator""ms;
-using std::chrono_literals::operator""s;
-
-using Action = std::function<void()>;
+using namespace host_sim;
 
 struct Settings {
   int servers = 3;
@@ -40,56 +28,12 @@ struct Settings {
   milliseconds overlap() const { return (shows_config && max_lag > 0s ? max_lag : 10s) + 2s; }
 };
 
-// Two hosts reach each other if they have a side in common.
-enum Side { kMain = 1, kCutOff = 2, kBothSides = kMain | kCutOff };
-
-struct Host {
-  std::string name = {};
-  nanoseconds latency{0};  // Constant, so that messages between two hosts keep their order.
-  Side side = kMain;
-  bool frozen = false;
-  std::deque<Action> inbox = {};  // What came while the host was frozen.
-
-  bool Reaches(const Host& other) const { return (side & other.side) != 0; }
-  void Do(Action action) { frozen ? inbox.push_back(std::move(action)) : action(); }
-  void Resume() {
-    frozen = false;
-    for (Action& action : std::exchange(inbox, {})) Do(std::move(action));
-  }
-};
-
-// What all parts of one run share.
-struct Site {
+struct Site : BasicSite {
   Site(std::uint64_t seed, Happenings& counts, std::FILE* file)
-      : world(seed), eviction_random(~seed), trace(world, file), happenings(counts) {}
+      : BasicSite(seed, counts, file), eviction_random(~seed) {}
 
-  TimePoint now() const { return world.now(); }
-  // All wall clocks agree, because over a fail-over fences are only as good as the clocks.
-  std::int64_t UnixUs() const {
-    return 1'700'000'000'000'000 + now().time_since_epoch().count() / 1000;
-  }
-  nanoseconds UpTo(nanoseconds longest) { return random.Between(0ms, longest); }
-  Host NewHost(std::string name) { return {std::move(name), UpTo(4ms)}; }
-
-  void After(Host& host, nanoseconds pause, Action action) {
-    world.After(pause, [&host, action = std::move(action)] { host.Do(action); });
-  }
-  // A cut loses the message without any error.
-  void Send(const Host& from, Host& to, Action action) {
-    if (from.Reaches(to)) After(to, from.latency + to.latency, std::move(action));
-  }
-  void Say(const std::string& who, const std::string& what) {
-    if (trace.on()) trace.Say(who, what);
-  }
-
-  World world;
-  Random& random = world.random();
   Random eviction_random;
-  Trace trace;
-  Happenings& happenings;
   Settings settings;
-  Findings findings{world};
-  Beliefs beliefs;
   std::map<std::string, std::int64_t> fences;  // The latest fence of each name.
 };
 

@@ -1,0 +1,249 @@
+#include "sim/replicas/service.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace holdfast::core::replica_sim {
+namespace {
+
+constexpr seconds kLongestSync{3};
+constexpr std::size_t kIdDigits = 40;
+
+std::string InfoLine(const char* key, const absl::AlphaNum& value) {
+  return absl::StrCat(key, ":", value, "\r\n");
+}
+
+bool IsWrite(std::string_view command) {
+  constexpr std::string_view kWrites[] = {"DEL",      "HDEL", "HSET", "PEXPIRE", "PEXPIREAT",
+                                          "SETRANGE", "SET",  "ZADD", "ZREM"};
+  return std::ranges::count(kWrites, command) > 0;
+}
+
+}  // namespace
+
+Service::Service(Site& site, LuaRunner& lua) : site_(site), settings_(site.settings) {
+  for (int i = 0; i <= settings_.replicas; ++i) {
+    Server& server = servers.emplace_back(
+        Server{{site.NewHost("server " + std::to_string(i)), LuaNode(lua, i + 1)}});
+    server.host.side = kBothSides;
+    ConnectModel(server);
+    BeginHistory(server);
+    // The timer of Redis runs a little late, so its phase wanders.
+    site.Repeat(server.host, site.UpTo(1s), 1s + site.UpTo(10ms), [this, &server] {
+      Acknowledge(server);
+      DropLostFollowers(server);
+    });
+  }
+  servers.front().MarkAsNew(GuardKeyOf(settings_.tag()));
+  address_[kMain] = address_[kCutOff] = &servers.front();
+}
+
+// --- Clients ----------------------------------------------------------------------------------
+
+Server& Service::ServerFor(const Host& client) const { return *address_.at(client.side); }
+
+void Service::MoveAddress(Side side, Server& server) {
+  site_.Say("address",
+            "leads to " + server.host.name + (side == kMain ? "" : " on the cut-off side"));
+  address_[side] = &server;
+}
+
+Server& Service::Accept(const Host& client, const Endpoint&, bool logs_in) {
+  Server& server = ServerFor(client);
+  site_.Say(client.name, (logs_in ? "looks at " : "connects to ") + server.host.name);
+  if (logs_in) ++looks;
+  if (logs_in && at_look) std::exchange(at_look, nullptr)();
+  return server;
+}
+
+std::string Service::Execute(Server& server, const CommandWords& words) {
+  if (words[0] == "CLUSTER") return "*0\r\n";
+  const Script* const script = scripts.CalledBy(words);
+  if (script == nullptr) return server.Answer(words, FactsOf(server));
+  const Reply reply = server.Evaluate(*script, words, site_.UnixUs());
+  std::string bytes;
+  AppendReply(bytes, reply.root());
+  if (script == &kWatchScript && site_.trace.on()) {
+    site_.Say(server.host.name, "answers a check with " + Show(reply.root()));
+  }
+  const bool is_refusal = bytes.starts_with("-READONLY") || bytes.starts_with("-NOREPLICAS");
+  if (reply.root().is_error() && !is_refusal && !bytes.starts_with("-CHANGED")) {
+    site_.findings.Add(Checker::kProtocol, "a script failed: " + std::string(reply.root().text()));
+  }
+  return bytes;
+}
+
+void Service::ConnectModel(Server& server) {
+  RedisModel& redis = server.node.redis();
+  redis.SetReplicationInfo([this, &server] { return ReplicationInfo(server); });
+  redis.SetRefuser(
+      [this, &server](std::string_view command, Words) { return RefusalOf(server, command); });
+  redis.SetPublisher([&server](std::string_view channel, std::string_view text) {
+    const auto subscriber = server.subscribers.find(channel);
+    if (subscriber == server.subscribers.end()) return 0;
+    if (!text.empty()) subscriber->second(std::string(text));
+    return 1;
+  });
+}
+
+std::string_view Service::RefusalOf(const Server& server, std::string_view command) const {
+  if (!IsWrite(command)) return "";
+  if (server.master != nullptr) return "READONLY You can't write against a read only replica.";
+  const bool has_enough = CountOnlineReplicas(server, settings_.max_lag) >= settings_.min_replicas;
+  return has_enough ? "" : "NOREPLICAS Not enough good replicas to write.";
+}
+
+ServerFacts Service::FactsOf(const Server& server) const {
+  ServerFacts facts = {.info = ReplicationInfo(server), .unix_us = site_.UnixUs()};
+  facts.info += InfoLine("run_id", server.node.redis().run_id());
+  facts.info += InfoLine("uptime_in_seconds", ceil<seconds>(site_.now() - server.started).count());
+  facts.info += InfoLine("maxmemory_policy", "noeviction");
+  facts.info += InfoLine("cluster_enabled", settings_.cluster_node_timeout ? 1 : 0);
+  const milliseconds node_timeout = settings_.cluster_node_timeout.value_or(15s);
+  facts.config = {"cluster-node-timeout",  std::to_string(node_timeout.count()),
+                  "min-replicas-to-write", std::to_string(settings_.min_replicas),
+                  "min-replicas-max-lag",  std::to_string(settings_.max_lag.count())};
+  return facts;
+}
+
+std::string Service::ReplicationInfo(const Server& server) const {
+  std::string info = InfoLine("role", server.master == nullptr ? "master" : "slave");
+  info += InfoLine("connected_slaves", server.followers.size());
+  if (settings_.min_replicas > 0) {
+    info += InfoLine("min_slaves_good_slaves", CountOnlineReplicas(server, settings_.max_lag));
+  }
+  int number = 0;
+  for (const Follower& follower : server.followers) {
+    absl::StrAppend(&info, "slave", number++,
+                    ":ip=192.0.2.2,port=6379,state=", follower.is_online ? "online" : "wait_bgsave",
+                    ",offset=1,lag=", LagOf(follower).count(), "\r\n");
+  }
+  const std::string& previous = server.previous_replication_id;
+  info += InfoLine("master_replid", server.replication_id);
+  info += InfoLine("master_replid2", previous.empty() ? std::string(kIdDigits, '0') : previous);
+  info += InfoLine("second_repl_offset", server.promotion_offset);
+  info += InfoLine("repl_backlog_active", server.has_backlog ? 1 : 0);
+  return info;
+}
+
+// --- Replication ------------------------------------------------------------------------------
+
+// Redis counts the lag in whole seconds.
+seconds Service::LagOf(const Follower& follower) const {
+  return floor<seconds>(site_.now()) - floor<seconds>(follower.acknowledged_at);
+}
+
+int Service::CountOnlineReplicas(const Server& master, seconds max_lag) const {
+  return static_cast<int>(std::ranges::count_if(master.followers, [&](const Follower& follower) {
+    return follower.is_online && LagOf(follower) <= max_lag;
+  }));
+}
+
+void Service::BeginHistory(Server& server) {
+  server.replication_id = absl::StrCat(absl::Hex(++histories_));
+  server.replication_id.insert(0, kIdDigits - server.replication_id.size(), '0');
+  server.previous_replication_id.clear();
+  server.promotion_offset = -1;
+}
+
+void Service::Acknowledge(Server& replica) {
+  if (!replica.up || replica.master == nullptr) return;
+  Server& master = *replica.master;
+  site_.Send(replica.host, master.host, [this, &master, &replica, connection = replica.connection] {
+    if (master.up && master.master == nullptr) OnAcknowledgment(master, replica, connection);
+  });
+}
+
+// An acknowledgment on an unknown connection stands for a replica that connects.
+void Service::OnAcknowledgment(Server& master, Server& replica, int connection) {
+  const auto follower = std::ranges::find_if(master.followers, [&](const Follower& known) {
+    return known.replica == &replica && known.connection == connection;
+  });
+  const TimePoint now = site_.now();
+  if (follower == master.followers.end()) {
+    if (!std::exchange(master.has_backlog, true)) BeginHistory(master);
+    master.followers.push_back({&replica, connection, now + site_.UpTo(kLongestSync), now});
+    return;
+  }
+  follower->acknowledged_at = now;
+  if (now < follower->synced_at) return;
+  follower->is_online = true;
+  SendData(master, replica, connection);
+}
+
+// The data answers an acknowledgment, so a replica lacks the writes of up to a second.
+void Service::SendData(Server& master, Server& replica, int connection) {
+  const auto load = [&replica, connection, id = master.replication_id,
+                     data = master.node.redis().Live(site_.UnixUs())] {
+    if (replica.connection != connection) return;
+    replica.node.redis().Copy(data);
+    replica.has_backlog = true;
+    if (std::exchange(replica.replication_id, id) == id) return;
+    replica.previous_replication_id.clear();
+    replica.promotion_offset = -1;
+  };
+  site_.Send(master.host, replica.host, load);
+}
+
+void Service::CloseConnection(Server& replica) {
+  const int connection = replica.connection++;
+  if (replica.master == nullptr) return;
+  Server& master = *replica.master;
+  site_.Send(replica.host, master.host, [&master, &replica, connection] {
+    std::erase_if(master.followers, [&](const Follower& follower) {
+      return follower.replica == &replica && follower.connection == connection;
+    });
+  });
+}
+
+// A connection that was closed behind a cut is reset once the master's packets arrive again.
+void Service::DropLostFollowers(Server& master) {
+  std::erase_if(master.followers, [&](const Follower& follower) {
+    const Server& replica = *follower.replica;
+    const bool is_closed = replica.connection != follower.connection;
+    return (is_closed && master.host.Reaches(replica.host)) || LagOf(follower) > kReplTimeout;
+  });
+}
+
+// --- Operators --------------------------------------------------------------------------------
+
+void Service::Follow(Server& server, Server& master) {
+  site_.Say(server.host.name, "follows " + master.host.name);
+  CloseConnection(server);
+  server.master = &master;
+  server.followers.clear();
+}
+
+void Service::Promote(Server& server) {
+  site_.Say(server.host.name, "is promoted");
+  ++site_.happenings.faults[Fault::kFailOver];
+  CloseConnection(server);
+  server.master = nullptr;
+  std::string previous = server.replication_id;
+  BeginHistory(server);
+  server.previous_replication_id = std::move(previous);
+  server.promotion_offset = histories_;
+}
+
+void Service::Kill(Server& server) {
+  site_.Say(server.host.name, "is killed");
+  CloseConnection(server);
+  server.up = false;
+  ++server.life;
+  server.followers.clear();
+  server.subscribers.clear();
+}
+
+void Service::Restart(Server& server) {
+  site_.Say(server.host.name, "starts");
+  server.node.Restart();
+  server.node.redis().SetStartTime(site_.UnixUs());
+  server.up = true;
+  server.started = site_.now();
+  server.has_backlog = false;
+  BeginHistory(server);
+}
+
+}  // namespace holdfast::core::replica_sim

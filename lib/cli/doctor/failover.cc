@@ -124,13 +124,13 @@ std::string ReplicaWatchNotes(std::span<const NodeStatus> nodes) {
   for (const NodeStatus& node : nodes) {
     if (!node.ready || !node.watched_replicas || !servers.insert(node.server).second) continue;
     const auto [expected, heard] = *node.watched_replicas;
-    absl::StrAppend(
-        &text, "note: ", Printable(node.server), " hears ", heard, " of ", expected,
-        expected == 1 ? " replica" : " replicas", ". Locks stop there if ",
-        expected == 1 ? "it becomes" : "more than half of them become",
-        " unresponsive, because a replica may then have been promoted\n"
-        "    A replica that shuts down counts as unresponsive only if no client is connected at "
-        "that time (docs/production.md, Failovers).\n");
+    absl::StrAppend(&text, "note: ", Printable(node.server), " hears ", heard, " of ", expected,
+                    expected == 1 ? " replica" : " replicas", ". Locks stop there if ",
+                    expected == 1 ? "it becomes" : "more than half of them become",
+                    " unresponsive, because a replica may then have been promoted\n"
+                    "    A replica that shuts down counts as unresponsive too, unless a client "
+                    "that takes locks "
+                    "stays connected to see it leave (docs/production.md, Failovers).\n");
   }
   return text;
 }

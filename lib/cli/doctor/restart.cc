@@ -121,6 +121,9 @@ std::string RestartAdvice(const RestartCheck& check, bool with_nodes) {
   if (check.state == RestartState::kNodes) {
     const auto waits = [](const NodeVote& node) { return node.vote == Vote::kQuarantined; };
     if (std::ranges::all_of(check.missing, waits)) return text + "\n    Wait until the nodes vote.";
+    if (std::ranges::count(check.missing, NodeCause::kTooFewReplicas, &NodeVote::cause) > 0) {
+      return text + "\n    Bring back the missing replicas, and wait until the nodes vote.";
+    }
     if (check.on_cluster) {
       return text + "\n    Wait until the seats vote. If a server is down, start it.";
     }

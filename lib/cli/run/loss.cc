@@ -1,6 +1,7 @@
 #include "cli/run/loss.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "absl/strings/str_cat.h"
 #include "base/remedies.h"
@@ -8,6 +9,7 @@
 #include "base/time.h"
 #include "cli/common/report.h"
 #include "holdfast/errors.h"
+#include "lock/core/failure.h"
 #include "net/clock.h"
 
 namespace holdfast::cli {
@@ -65,6 +67,11 @@ std::string LossReport::Loss() const {
   // The text of such an extension begins with "lost".
   if (!watchdog_gone_ && pause_.count() == 0 && IsLost(last_extension_)) return Threat();
   return absl::StrCat(name_, ": lost: ", Reason());
+}
+
+std::string LossReport::OutageText() const {
+  const std::optional<Failure> failure = GetFailure(last_extension_);
+  return failure && failure->kind == Failure::Kind::kNoQuorum ? core::VotesText(*failure) : "";
 }
 
 absl::Status LossReport::AsStatus(const std::string& outcome) const {

@@ -56,6 +56,9 @@ class LossReport {
   // expired --max-hold is not called a loss.
   std::string Loss() const;
 
+  // Returns " (NODE VOTE: REASON)" for the nodes that have made the last extension fail, or "".
+  std::string OutageText() const;
+
   // Returns the loss as an error with the votes of the last extension, unless the nodes had no part
   // in it. `outcome` says what happened to the command.
   absl::Status AsStatus(const std::string& outcome) const;

@@ -306,8 +306,8 @@ void Supervisor::OnLost() {
   lost_ = true;
   valid_until_ = std::min(valid_until_, net::Now());
   if (policy_.on_lost == OnLost::kIgnore) {
-    return PrintStderr(
-        absl::StrCat("warning: ", report_.Loss(), "; the command keeps running without the lock"));
+    return PrintStderr(absl::StrCat("warning: ", report_.Loss(), report_.OutageText(),
+                                    "; the command keeps running without the lock"));
   }
   Watch(policy_.AtOnce(net::Now(), deadlines_));
   if (ending_ || stopping_) OnRefused();  // The watchdog has nothing more to report.

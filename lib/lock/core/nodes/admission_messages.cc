@@ -342,7 +342,7 @@ NodeProblem Admission::ProblemOfEmptyNode(int index, QuarantineCause cause) cons
   NodeProblem problem = {Vote::kQuarantined,
                          reason + "; its quarantine begins when a client that takes locks connects",
                          NodeCause::kNotSetUp};
-  problem.Advise({"To begin it now, run `holdfast init` with the complete list of servers"});
+  problem.Advise({"To begin it now, run `holdfast doctor` with the clients' settings"});
   return problem;
 }
 

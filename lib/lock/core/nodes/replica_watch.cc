@@ -246,7 +246,7 @@ NodeProblem ReplicaWatch::Problem() const {
     problem.Advise(
         {"If a replica was promoted, connect to the new master, and stop this server, "
          "because it would grant locks again after an hour",
-         "Otherwise, bring the replicas back: locks resume as soon as it hears half of them",
+         "Otherwise, bring the replicas back: locks resume as soon as it hears at least half",
          "To go on without the replicas, make sure that none was promoted, and then run "
          "`holdfast reconfigure` with the same settings as the clients"});
   }

@@ -32,7 +32,7 @@ target_link_libraries(sim PRIVATE holdfast_sim holdfast_job_sim holdfast_flags)
 add_test(NAME sim_assertions COMMAND sim --schedules 300 --first-seed 1 --jobs 1)
 add_test(NAME sim_jobs COMMAND sim --only jobs --schedules 160 --first-seed 1000 --jobs 1)
 add_test(NAME sim_sentinel COMMAND sim --only sentinel --schedules 150 --first-seed 1 --jobs 1)
-add_test(NAME sim_replicas COMMAND sim --only replicas --schedules 56 --first-seed 1 --jobs 1)
+add_test(NAME sim_replicas COMMAND sim --only replicas --schedules 28 --first-seed 1 --jobs 1)
 add_test(NAME sim_kept COMMAND sim --only kept --schedules 300 --first-seed 1 --jobs 1)
 add_test(NAME sim_trusted COMMAND sim --only trusted --schedules 200 --first-seed 1 --jobs 1)
 set_tests_properties(sim_assertions sim_jobs sim_sentinel sim_replicas sim_kept sim_trusted

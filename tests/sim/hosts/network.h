@@ -81,6 +81,9 @@ class HostLink final : public FakeLink {
     site_.Send(server_->host, host_, [this, self = shared_from_this(), number, replies] {
       if (answered_ != number) return;
       ++answered_;
+      // A process that resumes runs its timers before it reads, so a handshake cannot outlast a
+      // freeze.
+      if (!ready && site_.now() >= connect_deadline_) Fail({Vote::kNoAnswer, "cannot connect"});
       for (const std::string& reply : replies) Receive(reply);
       if (logs_in_ && !ready && !ended) FinishLogin();
     });

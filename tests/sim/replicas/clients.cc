@@ -132,6 +132,7 @@ void User::Acquire() {
 }
 
 // A server that grants one lock would grant any, so no lock of another server may last until then.
+// A new master that has only extended locks does not count, because this grant may be an old one.
 void User::Hold(LeaseId id) {
   Say("gets " + names_.front() + " from " + server().host.name);
   lease_ = id;
@@ -139,7 +140,7 @@ void User::Hold(LeaseId id) {
   ++server().holds;
   ++site_.happenings.acquired;
   for (const Server& other : service_.servers) {
-    if (&other == &server() || other.locks_end <= site_.now()) continue;
+    if (&other == &server() || other.holds == 0 || other.locks_end <= site_.now()) continue;
     site_.OnSecondHolder("a lock of " + other.host.name + " is valid while " + server().host.name +
                          " grants locks");
   }

@@ -32,7 +32,8 @@ void Outages::Restart() {
     stage_.Wait(site_.UpTo(300ms));
   }
   BeginCalm();
-  RestartReplicas(1 + site_.random.Below(settings_.replicas), site_.UpTo(50s));
+  const int count = 1 + site_.random.Below(settings_.replicas);
+  RestartReplicas(count, site_.UpTo(50s));
   EndCalm();
 }
 

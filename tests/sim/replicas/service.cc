@@ -31,7 +31,8 @@ Service::Service(Site& site, LuaRunner& lua) : site_(site), settings_(site.setti
     ConnectModel(server);
     BeginHistory(server);
     // The timer of Redis runs a little late, so its phase wanders.
-    site.Repeat(server.host, site.UpTo(1s), 1s + site.UpTo(10ms), [this, &server] {
+    const nanoseconds period = 1s + site.UpTo(10ms);
+    site.Repeat(server.host, site.UpTo(1s), period, [this, &server] {
       Acknowledge(server);
       DropLostFollowers(server);
     });

@@ -317,11 +317,13 @@ part_simulator() {
   if [[ -z $minutes ]]; then
     compute 'schedulers' "$bin/sim" --only jobs --schedules 1000
     compute 'Sentinel' "$bin/sim" --only sentinel --schedules 3000
+    compute 'replica watch' "$bin/sim" --only replicas --schedules 3000
     compute 'kept locks' "$bin/sim" --only kept --schedules 3000
     compute 'trusted failovers' "$bin/sim" --only trusted --schedules 3000
   else
     check 'schedulers' "$bin/sim" --only jobs --minutes $(( minutes / 8 ))
     check 'Sentinel' "$bin/sim" --only sentinel --minutes 2
+    check 'replica watch' "$bin/sim" --only replicas --minutes 2
     check 'kept locks' "$bin/sim" --only kept --minutes 2
     check 'trusted failovers' "$bin/sim" --only trusted --minutes 2
   fi

@@ -76,8 +76,8 @@ void LogObserver::OnNodeQuarantined(std::string_view node, std::string_view why,
 
 void LogObserver::OnNodeRefused(std::string_view node, std::string_view why) {
   const State before = Record(node, State::kRefused);
-  if (before != State::kRefused)
-    sink_(absl::StrCat(ToAbsl(node), " cannot be used: ", ToAbsl(why)));
+  if (before == State::kRefused) return;
+  sink_(absl::StrCat(ToAbsl(node), " cannot be used: ", ToAbsl(why)));
 }
 
 void LogObserver::OnNodeWarning(std::string_view node, std::string_view what) {

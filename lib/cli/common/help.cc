@@ -25,7 +25,7 @@ constexpr char kUsualOptions[] = "Usual options";
 constexpr char kFirstSteps[] = R"(
 First steps:
   export HOLDFAST_NODES=redis://localhost  # the URL of your Redis
-  holdfast init                            # once, for a new server
+  holdfast init                            # waits until it grants locks
   holdfast run deploy -- ./deploy.sh       # one process at a time, on any host
 
 To run a cron job on only one host, put this into the crontab of each:

@@ -25,7 +25,6 @@
 #include "holdfast/redis_errors.h"
 #include "holdfast/reply.h"
 #include "holdfast/subscription.h"
-#include "holdfast/sync/init.h"
 #include "holdfast/sync/redis.h"
 #include "lock/core/limits.h"
 #include "lock/core/nodes/server_info.h"
@@ -233,14 +232,6 @@ absl::Status TryQueues(const BlockingRedis& redis, const std::string& tag) {
 }
 
 }  // namespace
-
-void RecordProof(ClientOptions options) {
-  // A silent server must not cost a health check its timeouts twice.
-  const std::chrono::milliseconds limit(1'000);
-  options.connect_timeout = std::min(options.connect_timeout, limit);
-  options.command_timeout = std::min(options.command_timeout, limit);
-  InitServers(std::move(options), {.only_examines = true}).IgnoreError();  // The client reports it.
-}
 
 std::vector<AddressFinding> CompareAddresses(const ClientOptions& options) {
   std::vector<NamedHost> hosts;

@@ -1,6 +1,5 @@
-// The checks of `holdfast doctor` that need connections of their own: unused servers, the servers
-// behind a host name, the replicas of a Sentinel group, a cluster's settings, and optional ACL
-// permissions.
+// The checks of `holdfast doctor` that need connections of their own: the servers behind a host
+// name, the replicas of a Sentinel group, a cluster's settings, and optional ACL permissions.
 #ifndef HOLDFAST_CLI_DOCTOR_CHECKS_H_
 #define HOLDFAST_CLI_DOCTOR_CHECKS_H_
 
@@ -16,10 +15,6 @@
 #include "holdfast/sync/redis.h"
 
 namespace holdfast::cli {
-
-// Lets `init` prove later that new servers are unused, although doctor's client has connected to
-// them. Call it before that client is created.
-void RecordProof(ClientOptions options);
 
 // What the other servers behind a node show.
 struct AddressFinding {

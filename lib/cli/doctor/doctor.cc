@@ -314,7 +314,6 @@ std::vector<AddressFinding> CheckOtherServers(ClientOptions options,
 absl::StatusOr<Finding> Look(const CommonOptions& common) {
   ASSIGN_OR_RETURN(const Settings settings, ReadSettings(common));
   const ClientOptions& options = settings.client;
-  RecordProof(options);
   ASSIGN_OR_RETURN(auto client, OpenBlockingClient(common, options));
   AwaitFailoverPause(client);
   ASSIGN_OR_RETURN(auto nodes, client.Nodes());

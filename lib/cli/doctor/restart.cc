@@ -12,7 +12,6 @@
 #include "cli/common/exit_codes.h"
 #include "cli/common/lock_text.h"
 #include "cli/common/report.h"
-#include "cli/doctor/checks.h"
 #include "cli/doctor/leftovers.h"
 #include "lock/core/failure.h"
 
@@ -228,7 +227,6 @@ CommandResult AwaitRestart(const CommonOptions& common, std::chrono::millisecond
   const auto start = std::chrono::steady_clock::now();
   ASSIGN_OR_RETURN(auto made, MakeClientOptions(common));
   made.new_installation = false;  // It would admit a restarted server without its quarantine.
-  RecordProof(made);
   ASSIGN_OR_RETURN(const auto client, OpenBlockingClient(common, std::move(made)));
   RestartCheckOptions options;
   std::optional<RestartState> told;

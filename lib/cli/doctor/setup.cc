@@ -193,16 +193,11 @@ class InitCountdown {
       const bool is_due = stalled_ % 30 == 1;
       ++stalled_;
       if (!is_due) return;
-      PrintStderr("waiting until locks can be acquired\n    " +
-                  absl::StrJoin(MissingLines(progress.missing), "\n    ") +
-                  RemedyLines(core::RemediesOf(progress.missing)) + kHowToLimitWait);
+      PrintStderr(Reasons(progress) + kHowToLimitWait);
       return;
     }
     stalled_ = 0;
-    if (counted_ == 0) {
-      const std::string why = progress.unproven.empty() ? kStartedRecently : progress.unproven;
-      PrintStderr("waiting until any earlier locks have expired: " + why);
-    }
+    if (counted_ == 0) PrintStderr(Reasons(progress));
     const bool is_due = counted_ % 60 == 0;
     ++counted_;
     if (!is_due) return;
@@ -211,9 +206,11 @@ class InitCountdown {
   }
 
  private:
-  static constexpr char kStartedRecently[] =
-      "Redis started recently\n    If no lock was ever taken there, --new-installation skips this "
-      "wait.";
+  static std::string Reasons(const InitProgress& progress) {
+    return "waiting until locks can be acquired\n    " +
+           absl::StrJoin(MissingLines(progress.missing), "\n    ") +
+           RemedyLines(core::RemediesOf(progress.missing));
+  }
 
   int counted_ = 0;
   int stalled_ = 0;
@@ -295,17 +292,16 @@ CommandResult Init(const InitCommand& command) {
 }  // namespace
 
 Command AddInit(CLI::App& app) {
-  CLI::App* const sub = app.add_subcommand("init", "Make the servers ready for locks");
+  CLI::App* const sub = app.add_subcommand("init", "Wait until the servers grant locks");
   const auto command = std::make_shared<InitCommand>();
   AddDuration(*sub, "-w,--wait", command->wait, "Wait at most this long (default: no limit)");
   sub->add_flag("--verbose", command->verbose, "Also explain which jobs are refused");
   AddCommonOptions(*sub, command->common);
   sub->footer(
-      "Exits with 0 when locks can be taken. Run it when you set the servers up, with their "
-      "complete list, before any client takes a lock. If all servers prove that they are unused, "
-      "their first wait (--max-ttl) counts from their start. Otherwise it waits like any client.\n"
-      "Do not run it in every deploy: it cannot see that an address has moved to another unused "
-      "server, and would grant locks that are still held on the old one.\n"
+      "Exits with 0 when locks can be taken. An empty server may have lost locks, so it grants "
+      "none for --max-ttl after its first client has connected. This command connects, and waits "
+      "for that time. Give it the complete list of servers. You may run it in every deploy, but "
+      "without --new-installation.\n"
       "Example:\n"
       "  holdfast init -w 2m");
   return {sub, [command] { return Init(*command); }};

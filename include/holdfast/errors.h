@@ -53,7 +53,8 @@ enum class Vote : std::uint8_t {
   // in use (docs/how-it-works.md, Quarantine).
   kQuarantined,
   // The server cannot be used for locks. It was set up by clients with a different configuration,
-  // or it is a replica, or the client's list has the same server twice under different addresses.
+  // or it is a replica, or the client's list has the same server twice under different addresses,
+  // or the setup has a risk that you have not acknowledged.
   kRefused,
 };
 
@@ -85,6 +86,9 @@ enum class NodeCause : std::uint8_t {
   // The server has just become the master in a failover, and grants no locks for about 2 s. This
   // short wait replaces the usual longer wait if `ClientOptions::trust_failover` is set.
   kTrustedFailover,
+  // The server was restarted, and grants no locks for `ClientOptions::max_ttl` after a client has
+  // first reached it.
+  kRestarted,
 };
 
 // What one server replied to a request, or why it could not reply.

@@ -283,7 +283,7 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
       if (vote.cause != NodeCause::kFirstWait) continue;
       const core::Explanation explanation =
           core::ExplainFirstQuarantine(nodes_.size(), progress_.ready_in.value_or(milliseconds(0)),
-                                       core::InitAdvice::kNone, settings_.setting_style);
+                                       /*advises_init=*/false, settings_.setting_style);
       vote.reason = explanation.line();
       vote.remedies = explanation.remedies;
     }

@@ -122,7 +122,7 @@ std::optional<Failure> Decode(std::string_view bytes) {
     NodeVote& vote = failure.votes.emplace_back();
     vote.node = reader.ReadField();
     vote.vote = reader.Value(Vote::kRefused);
-    vote.cause = reader.Value(NodeCause::kTrustedFailover);
+    vote.cause = reader.Value(NodeCause::kRestarted);
     vote.reason = reader.ReadField();
     const std::int64_t round_trip = reader.Number();
     if (round_trip >= 0) vote.round_trip = std::chrono::nanoseconds(round_trip);

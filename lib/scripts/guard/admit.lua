@@ -3,8 +3,7 @@
 -- The node's state is in its guard, a metadata hash. The node is open, and grants locks, if that hash has a pass: a
 -- value that each request for a lock must carry. In quarantine the pass is '', and the node grants nothing until all
 -- forgotten locks have expired. Then a client runs open.lua.
--- Rules are cited from docs/internals: "rule 14" from locks.md, F2 from failover.md, J3 from jobs.md, E1 from
--- eviction.md.
+-- Rules are cited from docs/internals: F2 from failover.md, J3 from jobs.md, E1 from eviction.md.
 --
 -- KEYS  the guard, a hash whose fields are listed below
 -- ARGV  Flags are '1' for yes. Points in time are Unix ms. The arguments from overlap_ms on may be left out.
@@ -26,7 +25,7 @@
 --   15  is_overlap_exact     flag: overlap_ms was just read from the server's configuration
 --   16  io_threads           for Redis 8 or later, '1' with I/O threads and '0' without. Else ''.
 --   17  is_read_only         flag: the client takes no locks, so write nothing to a node that is not set up, unless it
---                            is declared new, nor to one whose server has changed
+--                            is declared new, and begin no quarantine that other settings could shorten
 --   18  seen_till            when the node's latest quarantine ended, as of the last answer that showed the node open
 --                            to this client, or ''
 --   19  other_server_at      when another server last answered at this address, by this node's clock, or ''
@@ -39,8 +38,7 @@
 --   26  may_be_outdated      flag: the server may have changed since the client read run_id, and INFO would show that
 --
 -- Returns one of these answers:
---   {'STATE', pass, left_ms, largest_counter, young, now, config, till, cause, server, prefixes, proven, shadows,
---    unstored}
+--   {'STATE', pass, left_ms, largest_counter, young, now, config, till, cause, server, prefixes, shadows, unstored}
 --       pass             '' during a quarantine
 --       left_ms          the time until the node can be opened
 --       largest_counter  the largest fencing counter that was written on this node
@@ -51,11 +49,9 @@
 --       cause            one of the causes below
 --       server           the run_id that INFO shows to scripts, or '' if they may not call INFO
 --       prefixes         the key prefixes that were on record before this call, like `prefix`, with spaces between
---       proven           '1' if the guard has a proof that the server has had no lock since its start. With it,
---                        `holdfast init` can shorten this quarantine. Else '0'.
 --       shadows          '1' if the guard holds copies of keys against eviction, so that scripts need their wrappers
---       unstored         '1' if the server has changed and the client is read-only. The other fields then describe what
---                        would have been stored.
+--       unstored         '1' if a read-only client has left a changed server's guard alone. The other fields then
+--                        describe what would have been stored.
 --   {'MISMATCH', fingerprint, max_ttl_ms}
 --       The node is set up for this other configuration. Nothing has changed.
 -- If the node is not set up, which means that its guard has no fingerprint, a read-only client gets one of these:
@@ -67,7 +63,7 @@
 -- Why the node is in quarantine. cause_without_guard() has further causes, for known losses of data.
 local NO_CAUSE = ''
 local CAUSE_EMPTY = 'empty'           -- The node's metadata hash, the guard, was missing.
-local CAUSE_RECENT_START = 'started'  -- Like CAUSE_EMPTY, but the quarantine counts from the server's start.
+local CAUSE_EVICTED = 'evicted'       -- Its server has evicted keys that had no shadows.
 local CAUSE_SETUP = 'setup'           -- It got another configuration.
 local CAUSE_RESTART = 'restart'       -- Its server was restarted.
 local CAUSE_COPY = 'copy'             -- Its data may come from another server, or from a backup.
@@ -134,12 +130,7 @@ local GUARD_FIELDS = {
   'trusted',      -- Like `lost`, but without the failovers that the user trusts.
   'replaced',     -- "time:run_id": when the latest trusted failover was found, and which server it had replaced.
   'prefixes',     -- The key prefixes in use, each preceded by the Unix second at which it was recorded.
-  -- examine.lua's proof that the server has been unused, without any lock, since its start. `holdfast init` writes it
-  -- here to make this script shorten the quarantine.
-  'unused',
-  -- A proof that the server has had no lock since its start, which has no effect until `holdfast init` applies it. Both
-  -- `proof` and `unused` hold "run_id" or "run_id:quarantine_end".
-  'proof',
+  'proof',        -- With this, the `init` of version 1.5.0 counts a first quarantine from the server's start.
   'shadows',      -- Exists if the guard holds copies of keys against eviction (parts/shadow_format.lua).
 }
 
@@ -297,14 +288,10 @@ if admitted_id == run_id then
   id_to_store = guard.run_id  -- Keeps any ":offset" suffix, which clients that connected earlier still send.
 end
 
--- examine.lua may have proven that this server has had no lock since its start. That proof is dropped if another server
--- has answered at this address, because it says nothing about the other server's locks.
-local applied_proof, saved_proof = guard.unused, guard.proof
-if other_server_at then
-  if saved_proof and saved_proof ~= '' and pass == NO_PASS then
-    write_guard('proof', '', 'unused', '')
-  end
-  applied_proof, saved_proof = nil, nil
+-- Version 1.5.0 may have stored a proof that this server is unused. That says nothing about the locks of another
+-- server that has answered at this address.
+if other_server_at and guard.proof and guard.proof ~= '' and pass == NO_PASS then
+  write_guard('proof', '', 'unused', '')
 end
 
 -- Another server may have a copy of the data if a replica follows this one, or did so lately.
@@ -341,11 +328,15 @@ local function is_other_server_covered()
   return other_server_at <= tonumber(replaced_at) or is_id_of(replaced_id, other_server_id)
 end
 
+-- Keys have no shadows until a client finds that the server may evict them (E1).
+local may_have_evicted_locks = is_set_up and may_evict and has_evicted and not guard.shadows
+
 -- Whether this server was promoted with all data of the master that the guard names, as the user trusts (F9). That is
 -- not so if the client has seen a later quarantine at this address, or a third server.
 local has_inherited_guard = admitted_id ~= NO_SERVER_ID and admitted_id ~= run_id and not is_forced
 local was_replica = replica_uptime_s ~= nil
-local is_trusted_failover = trusts_failover and was_replica and has_inherited_guard and till >= seen_till
+local is_trusted_failover = trusts_failover and was_replica and has_inherited_guard and till >= seen_till and
+                            not may_have_evicted_locks
 if is_trusted_failover and other_server_at and not is_id_of(guard.run_id, other_server_id) then
   is_trusted_failover = is_other_server_covered()
 end
@@ -375,7 +366,7 @@ if address_has_moved or guard_is_outdated then
 end
 if till < seen_till then
   -- The client has seen a later quarantine at this address than this server has stored. So another server may have
-  -- granted locks here since this one started, and the uptime must not shorten the quarantine.
+  -- recorded runs here since this one started.
   uptime_s = 0
 end
 
@@ -409,8 +400,6 @@ if installs_config then
   config = fresh_pass
 end
 
-local started_at = now - uptime_s * 1000
-local took_over_at = now  -- The latest time at which another server may have served in this one's place.
 local NOTHING_LOST = 0  -- The loss_time of a node that has never lost data.
 local loss_time  -- Up to when the node may have lost the run records of jobs. nil unless this call finds that out (J3).
 
@@ -429,14 +418,6 @@ local function open_for_first_use()
   loss_time = NOTHING_LOST
 end
 
--- Counts the quarantine from the server's start. `holdfast init` has proven that the server has had no lock since then,
--- so only earlier locks must expire (rule 14).
-local function quarantine_from_start()
-  begin_quarantine(started_at + max_ttl_ms, CAUSE_RECENT_START)
-  took_over_at = started_at
-  loss_time = started_at + math.max(client_now - now, 0)
-end
-
 -- Returns the quarantine's cause for a node whose guard, its metadata hash, is missing.
 local function cause_without_guard()
   local is_flushed = was_flushed()
@@ -445,7 +426,7 @@ local function cause_without_guard()
   elseif is_flushed then
     return 'flushed'
   elseif has_evicted then
-    return 'evicted'
+    return CAUSE_EVICTED
   elseif saw_data_loss then
     return 'lost'
   end
@@ -503,11 +484,8 @@ if reconfigures and (replaces_config or other_leases_ms > 0) then
 elseif admitted_id == NO_SERVER_ID then
   if is_first_use() then
     open_for_first_use()
-  elseif applied_proof == run_id and not is_set_up then
-    quarantine_from_start()
   else
-    -- The quarantine counts from now, not from the server's start: the uptime does not show when the data was lost, and
-    -- nothing proves that the server has had no lock since it started.
+    -- The uptime does not show when the data was lost, or when the address moved here.
     begin_quarantine(now + max_ttl_ms, cause_without_guard())
     loss_time = math.max(now, client_now)
   end
@@ -516,9 +494,9 @@ elseif is_trusted_failover then
   pause_after_trusted_failover()
 
 elseif not is_same_server then
-  -- The uptime must not shorten the quarantine in two cases. The data may come from a backup or another server, and
-  -- have arrived at any time. Or a stored counter, which is a time in µs, is later than the start that the uptime
-  -- implies. Then the server's clock has been changed, and the uptime is wrong.
+  -- In two cases, the uptime does not show up to when runs may be forgotten. The data may come from a backup or another
+  -- server, and have arrived at any time. Or a stored counter, which is a time in µs, is later than the start that the
+  -- uptime implies. Then the server's clock has been changed, and the uptime is wrong.
   local counter_is_after_start = largest_counter > (client_now - uptime_s * 1000) * 1000
   if data_may_be_copy or counter_is_after_start then
     uptime_s = 0
@@ -545,24 +523,20 @@ elseif not is_same_server then
     end
     too_new_till = math.min(too_new_till, now + longest_lease_ms)
 
-    local uptime_ms = uptime_s * 1000
-    begin_quarantine(math.max(unfinished_till, now - uptime_ms + max_ttl_ms), cause_with_old_guard())
-    loss_time = math.max(math.max(now, client_now) - uptime_ms, previous_data_loss_time(guard.lost))
+    -- It counts from now, because a server that was started from a backup looks the same, and the old one may have
+    -- granted locks until the address moved.
+    begin_quarantine(math.max(unfinished_till, now + max_ttl_ms), cause_with_old_guard())
+    loss_time = math.max(math.max(now, client_now) - uptime_s * 1000, previous_data_loss_time(guard.lost))
   end
 
-elseif pass == NO_PASS then
-  -- The server is unchanged, and still in quarantine. The quarantine ends if the user declares that the node never had
-  -- a lock. It is shortened if the server is proven to have had no lock since its start.
-  local was_found_empty = cause == CAUSE_EMPTY or cause == CAUSE_RECENT_START
-  local is_proven_unused = applied_proof == run_id .. ':' .. as_text(till)
-  if was_found_empty and is_first_use() then
-    -- The client that began the quarantine did not know that this is the node's first use.
-    open_for_first_use()
-  elseif is_proven_unused and started_at + max_ttl_ms < till then
-    -- A health check began the quarantine, and saved a proof that the server has had no lock since its start.
-    -- `holdfast init` has now applied that proof.
-    quarantine_from_start()
-  end
+elseif pass == NO_PASS and cause == CAUSE_EMPTY and is_first_use() then
+  -- The client that began the quarantine did not know that this is the node's first use.
+  open_for_first_use()
+end
+
+if may_have_evicted_locks then
+  begin_quarantine(math.max(till, now + max_ttl_ms), cause == CAUSE_SETUP and cause or CAUSE_EVICTED)
+  loss_time = math.max(now, client_now)
 end
 local is_open = pass ~= NO_PASS
 
@@ -577,7 +551,7 @@ if not is_open and not is_same_server and may_have_replaced_master and not is_tr
     last_lease_ms = longest_lease_ms  -- The previous master still grants leases by the old configuration.
   end
   local quarantine_ms = old_master_writes_ms + last_lease_ms
-  till = math.max(till, took_over_at + quarantine_ms)
+  till = math.max(till, now + quarantine_ms)
   longest_lease_ms = math.max(longest_lease_ms, quarantine_ms)
   -- Store the quarantine's full length as max_ttl, because later calls cap the quarantine by that field.
   max_ttl_to_store = math.max(max_ttl_to_store, quarantine_ms)
@@ -597,8 +571,11 @@ local till_text = as_text(till)
 -- Step 8: store what has changed.
 
 -- The first client that stores a new server's state decides on its quarantine for all clients. A read-only client may
--- lack their settings, such as trustFailover, so it leaves that to them (F9).
-local is_unstored = is_read_only and is_set_up and not is_same_server
+-- lack their settings, such as trustFailover, or the permission to write, so it leaves that to them (F9). But no
+-- setting shortens the quarantine after the restart of a server that was not durable, and an early start helps all.
+local has_replicated = was_promoted or string.find(info, '\ntotal_net_repl_input_bytes:[1-9]') ~= nil
+local is_plain_restart = cause == CAUSE_RESTART and not was_durable and not has_replicated
+local is_unstored = is_read_only and is_set_up and (may_have_evicted_locks or not (is_same_server or is_plain_restart))
 if is_unstored then
   write_guard = function() end
 end
@@ -689,16 +666,7 @@ if must_record_prefix then
   redis.pcall('HSET', guard_key, 'prefixes', table.concat(prefix_records, ' '))
 end
 
--- Step 10: examine.lua may have saved a proof that the server has had no lock. That proof is valid only during the
--- first quarantine, so append the end of that quarantine to it.
-
-local this_quarantine = run_id .. ':' .. till_text
-if saved_proof == run_id and not is_set_up and cause == CAUSE_EMPTY then
-  saved_proof = this_quarantine
-  write_guard('proof', saved_proof)
-end
-
--- Step 11: on a server that may evict keys, turn on the shadows: the guard's copies of those keys (E1).
+-- Step 10: on a server that may evict keys, turn on the shadows: the guard's copies of those keys (E1).
 
 local has_shadows = guard.shadows ~= false
 if may_evict and not has_shadows and not is_unstored then
@@ -723,7 +691,7 @@ if may_evict and not has_shadows and not is_unstored then
   end
 end
 
--- Step 12: answer.
+-- Step 11: answer.
 
 local left_ms = math.max(till - now, 0)
 -- The node's clock may have jumped ahead, so the quarantine must also be over by the client's clock. That check is
@@ -732,6 +700,5 @@ if not is_open and waited_till ~= till_text then
   left_ms = math.max(left_ms, client_till - client_now)
 end
 local is_young = is_open and now < too_new_till
-local is_proven = not is_open and saved_proof == this_quarantine
 return {'STATE', pass, left_ms, largest_counter, as_flag(is_young), now, config, till_text, cause, shown_run_id,
-        table.concat(listed_prefixes, ' '), as_flag(is_proven), as_flag(has_shadows), as_flag(is_unstored)}
+        table.concat(listed_prefixes, ' '), as_flag(has_shadows), as_flag(is_unstored)}

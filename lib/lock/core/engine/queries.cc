@@ -108,7 +108,7 @@ void Queries::Repeat(Round& round, TimePoint now) {
 
 void Queries::FinishQuery(Round& round, TimePoint now) {
   QueryResult result = std::move(round.query->result);
-  std::vector<NodeStatus> statuses = nodes_.Statuses(now);
+  std::vector<NodeStatus> statuses = nodes_.Statuses(now, /*heeds_risks=*/false);
   for (const int node : context_.all_nodes()) {
     QueryAnswer& answer = result.nodes[node];
     answer.vote = round.votes.vote(node);

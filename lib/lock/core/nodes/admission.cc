@@ -25,8 +25,8 @@ constexpr milliseconds kMismatchPollInterval{5'000};
 // How often a cluster's stored configuration is read, to notice a new one.
 constexpr milliseconds kClusterConfigPollInterval{5'000};
 
-// How often a node in its first quarantine is checked again, because `holdfast init` may end or
-// shorten that at any moment.
+// How often a node in its first quarantine is checked again, because a client with
+// `new_installation` may end that at any moment.
 constexpr milliseconds kFirstWaitPollInterval{1'000};
 
 // How often a node that persists each write is checked again, so that admit.lua records a newly
@@ -46,7 +46,7 @@ constexpr std::pair<std::string_view, QuarantineCause> kQuarantineCauseWords[] =
     {"flushed", QuarantineCause::kFlushed},
     {"evicted", QuarantineCause::kEvicted},
     {"flushed or evicted", QuarantineCause::kFlushedAndEvicted},
-    {"started", QuarantineCause::kEmptyButNeverLocked},
+    {"started", QuarantineCause::kEmpty},  // Stored by the `init` of earlier versions.
     {"forced", QuarantineCause::kForced},
     {"setup", QuarantineCause::kReconfigured},
     {"copy", QuarantineCause::kCopiedData},
@@ -79,8 +79,8 @@ bool IsUnstored(ReplyView state_answer) {
 
 // The arguments of admit.lua that follow the server's identity and the fingerprint, in their order.
 struct AdmitArguments {
-  milliseconds quarantine{0};  // How long a quarantine must last.
-  std::int64_t uptime_s = 0;   // The server's uptime, or 0 if it must not shorten a quarantine.
+  milliseconds quarantine{0};        // How long a quarantine must last.
+  std::int64_t uptime_s = 0;         // The server's uptime, or 0 if its data may be younger.
   bool trusts_persistence = false;   // A restart alone needs no quarantine.
   bool is_new_installation = false;  // The user declares that the servers have never had a lock.
   // The node is known to have had data, so missing metadata means a loss, not a new server.
@@ -454,8 +454,7 @@ TimePoint Admission::NextPeriodicReadAt(int index) const {
   if (node.quarantine_cause == QuarantineCause::kWaivedForNewServer) {
     return last_read_at + kGuardPollInterval;
   }
-  if (node.quarantine_cause == QuarantineCause::kEmpty ||
-      node.quarantine_cause == QuarantineCause::kEmptyButNeverLocked || node.is_unstored) {
+  if (node.quarantine_cause == QuarantineCause::kEmpty || node.is_unstored) {
     return last_read_at + kFirstWaitPollInterval;
   }
   // Another client may end this wait (rule 18).
@@ -493,7 +492,7 @@ void Admission::WriteRequest(int index, Request request, std::int64_t unix_ms, T
   call.Argument(nodes_[index].server_identity);
   call.Argument(reconfigures ? options_.fingerprint : fingerprint_);
   if (request == Request::kOpen) {
-    WriteOpenArguments(index, call);
+    WriteOpenArguments(index, unix_ms, call);
   } else {
     WriteAdmitArguments(index, reconfigures, unix_ms, now, call);
   }
@@ -509,14 +508,15 @@ milliseconds Admission::QuarantineLength(int index) const {
   return options_.max_ttl + NodeTimeoutOf(index);
 }
 
-void Admission::WriteOpenArguments(int index, ScriptCall& call) const {
+void Admission::WriteOpenArguments(int index, std::int64_t unix_ms, ScriptCall& call) const {
   // open.lua sets a lower bound for the node's fencing counters. If that bound may be too low, the
   // node is flagged for as long as a quarantine lasts. Clients do not trust the counters of a
   // flagged node when they compute such a bound for another node.
   const milliseconds may_lack_counters_for =
       opening_policy_.IsCounterFloorCertain(index) ? milliseconds(0) : QuarantineLength(index);
   call.Argument(nodes_[index].quarantine_end_text);
-  call.Argument(opening_policy_.CounterFloor());
+  // Lost counters were times by the clients' clocks. open.lua also allows for the node's own clock.
+  call.Argument(std::max(opening_policy_.CounterFloor(), unix_ms * 1'000));
   call.Argument(may_lack_counters_for.count());
 }
 
@@ -688,6 +688,9 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
   if (answer.size() > GuardReply::kRunIdSeenByScripts) {
     node.is_info_hidden_from_scripts =
         answer.at(GuardReply::kRunIdSeenByScripts).text() != node.run_id;
+    const bool is_first_answer = node.config_id.empty();
+    node.is_behind_hiding_proxy =
+        node.is_info_hidden_from_scripts && (is_first_answer || node.is_behind_hiding_proxy);
   }
   if (answer.size() > GuardReply::kKeyPrefixes && options_.key_prefix) {
     const std::string_view prefixes = answer.at(GuardReply::kKeyPrefixes).text();
@@ -696,7 +699,6 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
   if (answer.size() > GuardReply::kHasShadows) {
     node.has_shadows = answer.at(GuardReply::kHasShadows).text() == "1";
   }
-  node.is_proven_never_locked = answer.at(GuardReply::kIsProvenNeverLocked).text() == "1";
   node.may_lack_counters = answer.at(GuardReply::kMayLackCounters).text() == "1";
   node.config_id = answer.at(GuardReply::kConfigId).text();
   node.quarantine_end_text = end_text;
@@ -747,6 +749,7 @@ void Admission::UpdateRefusals() {
     } else {
       node.refusal = ConfigRefusal(i);
     }
+    node.is_risky = !options_.is_read_only && !Risks(i).empty();
   }
 }
 
@@ -770,18 +773,21 @@ bool Admission::HasConflictingQuorum() const {
 }
 
 NodeSet Admission::voters_for_extension(TimePoint now) const {
-  NodeSet found = voters_;
+  NodeSet found;
   for (int i = 0; i < node_count(); ++i) {
-    if (MayExtendInQuarantine(i, now)) found.set(i);
+    const bool is_open = state_apart_from_risks(i) == VotingState::kVoting;
+    if (is_open || MayExtendInQuarantine(i, now)) found.set(i);
   }
   return found;
 }
 
 // A master that is younger than max_ttl may have loaded a released lock from an old snapshot.
 NodeSet Admission::nodes_with_all_writes() const {
-  NodeSet found = voters_;
+  NodeSet found;
   for (int i = 0; i < node_count(); ++i) {
-    if (voting_state(i) != VotingState::kQuarantined || !IsPausedByTrustedFailover(i)) continue;
+    const VotingState state = state_apart_from_risks(i);
+    if (state == VotingState::kVoting) found.set(i);
+    if (state != VotingState::kQuarantined || !IsPausedByTrustedFailover(i)) continue;
     if (LeastUptime(nodes_[i].handshake.info) >= options_.max_ttl) found.set(i);
   }
   return found;
@@ -793,7 +799,7 @@ NodeSet Admission::nodes_with_all_writes() const {
 // max_ttl after those writes stop, so extensions count once at most max_ttl of it is left (F3).
 // After a trusted failover, the old master has stopped (F9).
 bool Admission::MayExtendInQuarantine(int index, TimePoint now) const {
-  if (voting_state(index) != VotingState::kQuarantined) return false;
+  if (state_apart_from_risks(index) != VotingState::kQuarantined) return false;
   if (IsPausedByTrustedFailover(index)) return true;
   return now + options_.max_ttl >= nodes_[index].quarantine_ends_at;
 }

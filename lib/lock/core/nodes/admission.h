@@ -41,16 +41,9 @@ struct WitnessState {
   friend bool operator==(const WitnessState&, const WitnessState&) = default;
 };
 
-// What a message says about `holdfast init`, which can shorten the quarantine of new servers.
-enum class InitAdvice {
-  kRunInitNow,       // Running init would shorten the present wait.
-  kRunInitNextTime,  // It is too late for that: next time, init should run before the first lock.
-  kNone,             // Nothing: init cannot help, or the message comes from init itself.
-};
-
 // Explains why no locks are granted yet: all servers look new, and so are in their first
 // quarantine. `nodes` is the number of servers, and `wait` is the remaining time.
-Explanation ExplainFirstQuarantine(std::size_t nodes, milliseconds wait, InitAdvice advice,
+Explanation ExplainFirstQuarantine(std::size_t nodes, milliseconds wait, bool advises_init,
                                    SettingStyle style);
 
 // Tracks whether each node may vote. That is recorded in a Redis hash on the node, its *guard*.
@@ -65,6 +58,7 @@ class Admission {
     kVoting,       // The node may grant locks.
     kQuarantined,  // The node may release and extend locks, but not grant them.
     kCutOff,       // The node's master may have been replaced, so it may only release locks (F13).
+    kRisky,        // The node grants no locks until the user acknowledges a risk of the setup.
     kRefused,      // The node must not vote, for example because it has another configuration.
   };
   // A script call that checks or changes whether a node may grant locks.
@@ -142,6 +136,12 @@ class Admission {
   TimePoint next_timer() const;
 
   VotingState voting_state(int node) const {
+    const VotingState state = state_apart_from_risks(node);
+    const bool is_admitted = state == VotingState::kVoting || state == VotingState::kQuarantined;
+    return is_admitted && nodes_[node].is_risky ? VotingState::kRisky : state;
+  }
+  // The state that counts for all requests but those that grant a lock.
+  VotingState state_apart_from_risks(int node) const {
     return nodes_[node].exclusion ? VotingState::kDown : StateOfGuard(node);
   }
   // The nodes that may grant locks.
@@ -183,7 +183,9 @@ class Admission {
   NodeSet voters_for_extension(TimePoint now) const;
   // Returns all voters, and the nodes that only pause after a trusted failover (F9).
   NodeSet nodes_with_all_writes() const;
-  // Returns why a connected node does not vote.
+  // Returns why a node in the state kRisky grants no locks.
+  NodeProblem ProblemOfRisks(int node) const;
+  // Returns why a connected node does not vote, apart from risks.
   NodeProblem Problem(int node, TimePoint now) const;
   // Returns the rest of the node's quarantine, or nullopt if it is not waiting for one to end.
   std::optional<milliseconds> QuarantineTimeLeft(int node, TimePoint now) const;
@@ -272,7 +274,7 @@ class Admission {
   }
   milliseconds QuarantineLength(int node) const;
   // Appends the arguments for open.lua, which ends a quarantine.
-  void WriteOpenArguments(int node, ScriptCall& call) const;
+  void WriteOpenArguments(int node, std::int64_t unix_ms, ScriptCall& call) const;
   // Appends the arguments for admit.lua, which checks whether the node may vote.
   void WriteAdmitArguments(int node, bool reconfigures, std::int64_t unix_ms, TimePoint now,
                            ScriptCall& call) const;
@@ -323,6 +325,8 @@ class Admission {
   Remedies QuarantineRemedies(int node) const;
   // Returns the problem of a node that has to wait, and says why `disposable=true` does not help.
   NodeProblem QuarantineProblem(Explanation explanation, NodeCause cause) const;
+  // Returns the unacknowledged risks for which the node grants no locks, each with its name.
+  std::vector<std::pair<WarningKind, Explanation>> Risks(int node) const;
   std::vector<Explanation> Warnings(int node, Detail detail) const;
   // Whether the replica watch protects the node's locks, unless the user has turned it off.
   bool IsWatchPossible(int node) const;

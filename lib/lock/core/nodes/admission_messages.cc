@@ -97,6 +97,13 @@ Explanation HiddenInfoWarning() {
       {"Allow +info, connect without the proxy, or use three independent servers"}};
 }
 
+Explanation SeveralMastersWarning(const std::vector<std::string>& masters) {
+  if (masters.size() < 2) return {};
+  return {"its host name resolves to " + std::to_string(masters.size()) + " different masters (" +
+              Joined(masters) + "), so two clients could hold the same lock",
+          {"List each server as a node of its own, with a name that resolves only to that server"}};
+}
+
 // Without a run_id, a restart or failover is noticed only if the guard is lost. A user may accept
 // that of a single server. Among several, one server could also vote under two names.
 std::string MissingRunIdRefusal(bool is_only_server, const AdmissionOptions& options) {
@@ -155,6 +162,7 @@ std::string NewInstallationRemedy(SettingStyle style) {
 }
 
 NodeCause CauseOfQuarantine(const GuardState& node) {
+  if (node.quarantine_cause == QuarantineCause::kRestarted) return NodeCause::kRestarted;
   const bool is_trusted = node.quarantine_cause == QuarantineCause::kTrustedFailover;
   return is_trusted ? NodeCause::kTrustedFailover : NodeCause::kOther;
 }
@@ -168,17 +176,13 @@ std::string TroubleOfExcludedSeat(const GuardState& seat) {
 
 }  // namespace
 
-Explanation ExplainFirstQuarantine(std::size_t nodes, milliseconds wait, InitAdvice advice,
+Explanation ExplainFirstQuarantine(std::size_t nodes, milliseconds wait, bool advises_init,
                                    SettingStyle style) {
   const std::string servers_are = nodes == 1 ? "the server is" : "the servers are";
   Explanation explanation = {servers_are + " empty and may have lost locks, so none can be " +
                              "acquired for another " + FormatDuration(wait)};
   std::string if_new = "If " + servers_are + " new, this wait happens only once";
-  if (advice == InitAdvice::kRunInitNow) {
-    if_new += ". Run `holdfast init` to shorten it by the time that Redis has been running";
-  } else if (advice == InitAdvice::kRunInitNextTime) {
-    if_new += ". `holdfast init` returns when it is over";
-  }
+  if (advises_init) if_new += ". `holdfast init` returns when it is over";
   explanation.remedies = {if_new, NewInstallationRemedy(style)};
   return explanation;
 }
@@ -361,14 +365,8 @@ Explanation Admission::ExplainNewServers(TimePoint now) const {
   std::ranges::sort(waits);
   const milliseconds wait_for_quorum = waits[options_.quorum - 1];
 
-  InitAdvice advice = InitAdvice::kRunInitNextTime;
-  if (std::ranges::all_of(nodes_, &Node::is_proven_never_locked)) advice = InitAdvice::kRunInitNow;
-  const auto is_proof_impossible = [](const Node& node) {
-    return node.handshake.info.cluster || node.handshake.group;
-  };
-  if (std::ranges::any_of(nodes_, is_proof_impossible)) advice = InitAdvice::kNone;
-  Explanation explanation =
-      ExplainFirstQuarantine(nodes_.size(), wait_for_quorum, advice, options_.setting_style);
+  Explanation explanation = ExplainFirstQuarantine(nodes_.size(), wait_for_quorum,
+                                                   /*advises_init=*/true, options_.setting_style);
   const ServerInfo& info = nodes_.front().handshake.info;
   const bool is_fit = info.shows_promotions && info.replicas == 0 && !info.was_replica();
   if (options_.disposability == Disposability::kNotDeclared && is_fit) {
@@ -426,9 +424,6 @@ std::string Admission::WhyQuarantined(int index, TimePoint now) const {
   // Servers report their uptime in whole seconds.
   const auto uptime = std::chrono::seconds(info.uptime_s) +
                       std::chrono::floor<std::chrono::seconds>(now - node.connected_at);
-  if (cause == QuarantineCause::kEmptyButNeverLocked) {
-    return "it started recently and may have had locks before";
-  }
   if (cause == QuarantineCause::kForced) return kForcedQuarantineText;
   if (cause == QuarantineCause::kTrustedFailover) return "it has just taken over in a failover";
   if (cause == QuarantineCause::kReconfigured) return "its configuration was changed";
@@ -480,6 +475,33 @@ bool Admission::IsWatchPossible(int index) const {
   return CanWatchReplicas(node.handshake, options_) && !node.is_info_hidden_from_scripts;
 }
 
+std::vector<std::pair<WarningKind, Explanation>> Admission::Risks(int index) const {
+  const Node& node = nodes_[index];
+  if (!node.connected) return {};
+  std::vector<std::pair<WarningKind, Explanation>> risks = {
+      {WarningKind::kHiddenFailOver,
+       node.is_behind_hiding_proxy ? HiddenInfoWarning() : Explanation()},
+      {WarningKind::kSeveralMasters, SeveralMastersWarning(node.handshake.master_addresses)},
+      {WarningKind::kNodeFilter, NodeFilterWarning()}};
+  std::erase_if(risks, [this](const auto& risk) {
+    return risk.second.problem.empty() ||
+           IsAcknowledged(risk.first, options_.acknowledged_warnings);
+  });
+  return risks;
+}
+
+NodeProblem Admission::ProblemOfRisks(int index) const {
+  std::string reason;
+  Remedies remedies;
+  for (const auto& [kind, risk] : Risks(index)) {
+    reason += (reason.empty() ? "" : "; ") + risk.problem;
+    AddRemedies(risk.remedies, remedies);
+    remedies.push_back("To accept this risk, set " +
+                       AcknowledgementOf(kind, options_.setting_style));
+  }
+  return AdvisedProblem(Vote::kRefused, std::move(reason), std::move(remedies));
+}
+
 std::vector<Explanation> Admission::Warnings(int index, Detail detail) const {
   if (nodes_[index].exclusion) return {};
   const HandshakeResult& handshake = nodes_[index].handshake;
@@ -498,15 +520,17 @@ std::vector<Explanation> Admission::Warnings(int index, Detail detail) const {
   }
   warnings.push_back({UnusedTrustWarning(index)});
   warnings.push_back(waiver_.Warning());
-  if (nodes_[index].is_info_hidden_from_scripts) {
+  if (nodes_[index].is_info_hidden_from_scripts && !nodes_[index].is_behind_hiding_proxy) {
     add(WarningKind::kHiddenFailOver, HiddenInfoWarning());
+  }
+  if (options_.is_read_only) {
+    for (const auto& [kind, risk] : Risks(index)) add(kind, risk);
   }
   if (handshake.group) add(WarningKind::kFewSentinels, UnlistedSentinelsWarning(*handshake.group));
   if (handshake.acknowledges_before_fsync && options_.trust_persistence) {
     add(WarningKind::kIoThreads, IoThreadsWarning());
   }
   add(WarningKind::kSharedMaster, SharedMasterWarning(index));
-  if (nodes_[index].connected) add(WarningKind::kNodeFilter, NodeFilterWarning());
   std::erase_if(warnings, [](const Explanation& warning) { return warning.problem.empty(); });
   return warnings;
 }

@@ -79,7 +79,7 @@ struct AdmissionOptions {
   milliseconds max_ttl{30'000};  // The longest TTL that any client may give a lock.
   std::string fingerprint;       // The configuration that all clients must share, as a text.
   // A server that persists each write may restart without quarantine.
-  bool trust_persistence = true;
+  bool trust_persistence = false;
   // The user declares that a failover behind one address loses nothing (F9).
   bool trust_failover = false;
   bool new_installation = false;  // The user declares that the servers have never had a lock.
@@ -119,12 +119,10 @@ struct GuardReply {
   // The remaining fields of STATE are optional, and open.lua omits them.
   static constexpr std::size_t kRunIdSeenByScripts = 9;  // From INFO, called inside the script.
   static constexpr std::size_t kKeyPrefixes = 10;        // The key prefixes that clients use.
-  // "1" if the server is proven to have had no lock since its start.
-  static constexpr std::size_t kIsProvenNeverLocked = 11;
   // "1" if the guard has shadows: copies of the keys that must survive an eviction.
-  static constexpr std::size_t kHasShadows = 12;
+  static constexpr std::size_t kHasShadows = 11;
   // "1" if the server has changed, and the read-only client has left the guard as it was.
-  static constexpr std::size_t kIsUnstored = 13;
+  static constexpr std::size_t kIsUnstored = 12;
 
   // The fields of MISMATCH, which says that the node stores another configuration.
   static constexpr std::size_t kStoredFingerprint = 1;
@@ -137,15 +135,12 @@ struct GuardReply {
 
 // Why admit.lua last put a node into quarantine.
 enum class QuarantineCause {
-  kUnknown,            // The script named no cause, or one that this version does not know.
-  kEmpty,              // The node's metadata was missing: it is new or has lost its data.
-  kLostData,           // The metadata was missing, and a client knew of a loss of data.
-  kFlushed,            // The metadata was missing, and the server had been flushed.
-  kEvicted,            // The metadata was missing, and the server had evicted keys.
-  kFlushedAndEvicted,  // The metadata was missing, after both a flush and evictions.
-  // The metadata was missing, but the server is proven to have had no lock since its start. So the
-  // quarantine is measured from that start.
-  kEmptyButNeverLocked,
+  kUnknown,                 // The script named no cause, or one that this version does not know.
+  kEmpty,                   // The node's metadata was missing: it is new or has lost its data.
+  kLostData,                // The metadata was missing, and a client knew of a loss of data.
+  kFlushed,                 // The metadata was missing, and the server had been flushed.
+  kEvicted,                 // The server has evicted the metadata, or keys without shadows.
+  kFlushedAndEvicted,       // The metadata was missing, after both a flush and evictions.
   kForced,                  // An operator has ordered the quarantine.
   kReconfigured,            // A client has stored another configuration.
   kCopiedData,              // The data may come from a replica or a backup.
@@ -256,6 +251,8 @@ struct GuardState {
   std::string refusal;          // Why the node must not vote, or empty.
   // The refusal follows from the handshake alone, for example because the server is a replica.
   bool is_refused_by_handshake = false;
+  // The setup could give a lock two holders, and the user has not acknowledged that risk.
+  bool is_risky = false;
   WatchState watch_state = WatchState::kCounts;
 
   // --- The node's last answer on the present connection ---
@@ -272,9 +269,8 @@ struct GuardState {
   bool may_lack_counters = false;
   // Scripts on the node cannot call INFO, or see another run_id in it than the handshake did.
   bool is_info_hidden_from_scripts = false;
-  // The node stores a proof that its server has had no lock since its start, so `holdfast init` can
-  // shorten its quarantine (rule 14).
-  bool is_proven_never_locked = false;
+  // That was so from the first answer on. Otherwise a proxy has only moved this connection.
+  bool is_behind_hiding_proxy = false;
   // The answer describes what a client that takes locks would have stored. So a quarantine exists
   // only for this client, which is read-only.
   bool is_unstored = false;

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/time.h"
 #include "holdfast/endpoint.h"
@@ -83,6 +84,8 @@ struct HandshakeResult {
   bool denies_exists = false;
   // Set if the server's cluster has only one master with slots: how many replicas it lists.
   std::optional<int> replicas_of_only_master = {};
+  // If the host name has several IP addresses: one for each distinct master that they lead to.
+  std::vector<std::string> master_addresses = {};
 };
 
 // Says that the node filter excludes the master of a seat. The client still connects to that server

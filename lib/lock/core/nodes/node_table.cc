@@ -343,11 +343,11 @@ void NodeTable::ReportStateChange(int node, TimePoint now) {
   const std::string why = ProblemOf(node, now).reason;
   if (voting_state == VotingState::kDown) {
     observer->OnNodeDown(name, why);
-  } else if (voting_state == VotingState::kRefused || voting_state == VotingState::kCutOff) {
-    observer->OnNodeRefused(name, why);
-  } else {
+  } else if (voting_state == VotingState::kQuarantined) {
     observer->OnNodeQuarantined(name, why,
                                 admission_.QuarantineTimeLeft(node, now).value_or(milliseconds(0)));
+  } else {
+    observer->OnNodeRefused(name, why);
   }
 }
 
@@ -431,8 +431,11 @@ std::optional<int> NodeTable::QuorumCompletingNode() const {
   return backlogs_.QuorumCompletingNode(admission_.voters(), context_.quorum());
 }
 
-NodeProblem NodeTable::ProblemOf(int node, TimePoint now) const {
+NodeProblem NodeTable::ProblemOf(int node, TimePoint now, bool heeds_risks) const {
   if (!connected_.test(node)) return nodes_[node].problem;
+  if (heeds_risks && admission_.voting_state(node) == VotingState::kRisky) {
+    return admission_.ProblemOfRisks(node);
+  }
   if (admission_.voting_state(node) == VotingState::kCutOff) return nodes_[node].watch.Problem();
   return WithUsualRemedies(admission_.Problem(node, now), style());
 }
@@ -449,16 +452,18 @@ std::optional<FailoverCost> NodeTable::FailoverCostOf(int node) const {
   return cost;
 }
 
-std::vector<NodeStatus> NodeTable::Statuses(TimePoint now) const {
+std::vector<NodeStatus> NodeTable::Statuses(TimePoint now, bool heeds_risks) const {
   std::vector<NodeStatus> statuses;
   for (int node = 0; node < context_.node_count(); ++node) {
     NodeStatus& status = statuses.emplace_back();
     status.node = context_.options.admission.nodes[node];
     status.server = admission_.server(node);
-    status.ready = admission_.voting_state(node) == VotingState::kVoting;
+    const VotingState state =
+        heeds_risks ? admission_.voting_state(node) : admission_.state_apart_from_risks(node);
+    status.ready = state == VotingState::kVoting;
     status.vote = Vote::kGranted;
     if (!status.ready) {
-      NodeProblem problem = ProblemOf(node, now);
+      NodeProblem problem = ProblemOf(node, now, heeds_risks);
       status.vote = problem.vote;
       status.cause = problem.cause;
       status.reason = std::move(problem.reason);
@@ -468,13 +473,13 @@ std::vector<NodeStatus> NodeTable::Statuses(TimePoint now) const {
       status.excluded_server = exclusion->server;
       continue;
     }
-    status.votes_in = admission_.QuarantineTimeLeft(node, now);
+    if (state != VotingState::kRisky) status.votes_in = admission_.QuarantineTimeLeft(node, now);
     status.warning = admission_.Warning(node);
     status.warning_remedies = admission_.RemediesForWarnings(node);
     status.warning_without_failover = admission_.Warning(node, Admission::Detail::kWithoutFailover);
     status.other_key_prefixes = admission_.other_prefixes(node);
     status.failover = FailoverCostOf(node);
-    status.watched_replicas = nodes_[node].watch.replicas();
+    status.watched_replicas = watched_replicas(node);
     if (!connected_.test(node)) continue;
     const ServerInfo& info = admission_.server_info(node);
     status.may_restart_empty = !info.aof && !status.failover;
@@ -513,7 +518,8 @@ int NodeTable::CountRefusingNodes(TolerableProblems tolerable) const {
 
 bool NodeTable::IsRefusing(int node, TolerableProblems tolerable) const {
   if (connected_.test(node)) {
-    return admission_.voting_state(node) == VotingState::kRefused ||
+    const VotingState state = admission_.voting_state(node);
+    return state == VotingState::kRefused || state == VotingState::kRisky ||
            nodes_lacking_command_.test(node);
   }
   const NodeProblem& problem = nodes_[node].problem;

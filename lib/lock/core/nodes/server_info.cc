@@ -169,9 +169,10 @@ void ApplyInfoLine(const Line& line, ServerInfo& into) {
 
 // The name of each WarningKind, in that order. Users' configurations contain these names, so they
 // must never change.
-constexpr const char* kWarningNames[] = {
-    "eviction",   "fail-over",  "few-sentinels", "guard-size",      "hidden-fail-over",
-    "io-threads", "key-prefix", "node-filter",   "several-masters", "shared-master"};
+constexpr const char* kWarningNames[] = {"eviction",        "fail-over",        "few-sentinels",
+                                         "guard-size",      "hidden-fail-over", "io-threads",
+                                         "key-prefix",      "node-filter",      "persistence",
+                                         "several-masters", "shared-master"};
 
 }  // namespace
 

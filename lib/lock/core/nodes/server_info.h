@@ -74,6 +74,7 @@ enum class WarningKind {
   kIoThreads,       // I/O threads may acknowledge a write before its fsync.
   kKeyPrefix,       // Other clients use another key prefix.
   kNodeFilter,      // The filtered quorum is no majority of the listed servers.
+  kPersistence,     // A kept lock would not survive a crash of its only server.
   kSeveralMasters,  // One host name leads to several masters.
   // Cluster hash slots that act as separate Redlock nodes are on the same master.
   kSharedMaster

@@ -68,6 +68,7 @@ Remedies RemediesForCause(NodeCause cause, SettingStyle style) {
     case NodeCause::kOther:
     case NodeCause::kFirstWait:
     case NodeCause::kTrustedFailover:
+    case NodeCause::kRestarted:
       break;
   }
   return {};

@@ -1,7 +1,6 @@
 #include "cli/doctor/checks.h"
 
 #include <algorithm>
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>

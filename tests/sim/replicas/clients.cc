@@ -11,6 +11,7 @@ EngineOptions EngineOptionsOf(const Settings& settings) {
   if (settings.cluster_node_timeout) options.admission.tags = {settings.tag()};
   if (settings.acknowledges_failover) options.admission.acknowledged_warnings = {"fail-over"};
   options.admission.trust_failover = settings.trusts_failover;
+  if (settings.has_node_filter) options.admission.filtered_out = {"the other server"};
   return options;
 }
 

@@ -194,6 +194,28 @@ void Failovers::UndoneFailover() {
   stage_.AwaitLocks(ConnectionPolicy().identity_interval + settings_.quarantine() + 10s);
 }
 
+// --- Setups that clients refuse ---------------------------------------------------------------
+
+void Failovers::HidingProxy() {
+  settings_.has_hiding_proxy = true;
+  stage_.StartServers();
+  AddOldUsers(settings_.max_ttl);
+  stage_.Wait(settings_.quarantine() + site_.UpTo(10s));
+  CutOffMajority();
+  service().Promote(*new_master_);
+  LeadRivalsToNewMaster();
+  stage_.Wait(settings_.quarantine() + 10s);
+}
+
+void Failovers::DisjointNodeFilters() {
+  settings_.has_node_filter = true;
+  stage_.StartLoneMaster();
+  AddOldUsers(settings_.max_ttl);
+  new_master_ = stage_.ShuffledReplicas().front();
+  LeadRivalsToNewMaster();
+  stage_.Wait(settings_.quarantine() + 10s);
+}
+
 // --- Steps ------------------------------------------------------------------------------------
 
 // With few clients, nobody else may be there to look, or to renew the record.

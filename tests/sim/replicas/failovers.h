@@ -45,6 +45,10 @@ class Failovers {
   // The new master follows the old one again, before its quarantine has ended.
   void UndoneFailover();
 
+  // Clients cannot be safe in these setups, and must refuse them.
+  void HidingProxy();
+  void DisjointNodeFilters();
+
  private:
   Service& service() { return *stage_.service; }
   Server& old_master() { return stage_.first_master(); }

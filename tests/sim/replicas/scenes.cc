@@ -32,6 +32,8 @@ constexpr NamedScene kAllScenes[] = {
     {"address that moves late", &Direct<Failovers, &Failovers::LateAddress>},
     {"lone survivor", &Direct<Failovers, &Failovers::LoneSurvivor>},
     {"undone failover", &Direct<Failovers, &Failovers::UndoneFailover>},
+    {"proxy that hides failovers", &Direct<Failovers, &Failovers::HidingProxy>},
+    {"disjoint node filters", &Direct<Failovers, &Failovers::DisjointNodeFilters>},
     {"healthy replicas", &Direct<Outages, &Outages::None>},
     {"restart of replicas", &Direct<Outages, &Outages::Restart>},
     {"short stall", &Direct<Outages, &Outages::ShortStall>},

@@ -99,6 +99,7 @@ std::string_view Service::RefusalOf(const Server& server, std::string_view comma
 ServerFacts Service::FactsOf(const Server& server) const {
   ServerFacts facts = {.info = ReplicationInfo(server), .unix_us = site_.UnixUs()};
   facts.info += InfoLine("run_id", server.node.redis().run_id());
+  if (settings_.has_hiding_proxy) facts.info = InfoLine("run_id", std::string(40, 'f'));
   facts.info += InfoLine("uptime_in_seconds", ceil<seconds>(site_.now() - server.started).count());
   facts.info += InfoLine("maxmemory_policy", "noeviction");
   facts.info += InfoLine("cluster_enabled", settings_.cluster_node_timeout ? 1 : 0);

@@ -26,6 +26,9 @@ struct Settings {
   std::optional<seconds> cluster_node_timeout;
   bool acknowledges_failover = false;
   bool trusts_failover = false;
+  bool has_hiding_proxy = false;  // It answers INFO with one run_id, and without replication.
+  // Each client's node filter keeps only the one of two listed servers that its address leads to.
+  bool has_node_filter = false;
 
   // T
   seconds overlap() const { return std::min(max_lag + 2s, cluster_node_timeout.value_or(kHour)); }

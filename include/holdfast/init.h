@@ -16,22 +16,18 @@
 
 namespace holdfast {
 
-// Prepares new servers for locks, as InitServers does, but asynchronously. Construct it with the
-// options, and then call Run. (It is a class rather than a function because gcc 12 would destroy
-// the options twice if they were temporaries in a `co_await` expression.)
+// Waits until the servers grant locks, as InitServers does, but asynchronously. Construct it with
+// the options, and then call Run. (It is a class rather than a function because gcc 12 would
+// destroy the options twice if they were temporaries in a `co_await` expression.)
 class Initializer {
  public:
   // Stores the executor and the options for Run. It does not contact the servers yet.
   Initializer(asio::any_io_executor executor, ClientOptions client, InitOptions options = {})
       : executor_(std::move(executor)), client_(std::move(client)), options_(std::move(options)) {}
 
-  // Sets up new, empty servers, and completes with OK once it has acquired and released a test
-  // lock. An empty server looks like one that has lost its locks, so it normally grants none for 30
-  // seconds. Run shortens that wait if it can prove that the servers have never granted a lock.
-  //
-  // Call it when you set the servers up, and not in every deploy: if your address has moved to a
-  // new server, Run cannot see that locks are still held on the old server. Callbacks run on the
-  // executor, and this object need not outlive the call.
+  // Completes with OK once it has acquired and released a test lock. An empty server looks like one
+  // that has lost its locks, so it grants none for 30 seconds after a client first connects. Run
+  // waits for that time. Callbacks run on the executor, and this object need not outlive the call.
   // Signature: void(absl::Status).
   // Errors: the same as for InitServers. The call fails if the servers are not ready within
   //   `InitOptions::wait`, and fails at once if they refuse this client or an option is invalid.

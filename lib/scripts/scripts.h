@@ -25,7 +25,6 @@ extern const Script kAdmitScript;         // Checks whether a node may vote for 
 extern const Script kOpenScript;          // Lets a node vote after its quarantine.
 extern const Script kWatchScript;         // Checks that a master still hears its replicas.
 extern const Script kWaiveScript;         // Ends the quarantine of a disposable server.
-extern const Script kExamineScript;       // Checks that a server has had no lock since its start.
 extern const Script kFireScript;          // Checks or records the start of a scheduled run.
 extern const Script kWithdrawScript;      // Removes the record of a run that did not start.
 extern const Script kEndedScript;         // Records how a run ended.
@@ -52,8 +51,8 @@ extern const Script kReceiptScript;
 // Returns the scripts above, and their wrapped versions.
 std::span<const Script* const> AllScripts();
 
-// A script that is loaded but never run. Every client that can take locks loads it, so a server
-// that has it in its script cache has had such a client. Its text must never change (rule 14).
+// A script that is loaded but never run. Every client that can take locks loads it, so that the
+// `init` of version 1.5.0 sees that the server has been used. Its text must never change (rule 14).
 inline constexpr Script kMarkerScript = {"marker", "311a81292bb0d1fa1ec3a0954ca8bbf56e6fcd54",
                                          "return 'holdfast'"};
 

@@ -84,11 +84,6 @@ void MemoryNode::Answer(core::Words command, std::int64_t now_us) {
     Eval(name == "EVAL" ? Load(first) : first, command.subspan(2), now_us);
   } else if (name == "SCRIPT" && first == "LOAD" && command.size() == 3) {
     AnswerText(ReplyType::kString, Load(command[2]));
-  } else if (name == "SCRIPT" && first == "EXISTS") {
-    AnswerArray({});
-    for (const auto sha1 : command.subspan(2)) {
-      reply_.AddInteger(0, scripts_.contains(sha1) ? 1 : 0);
-    }
   } else if (name == "INFO" && first.empty()) {
     AnswerText(ReplyType::kString, kServerInfo + redis_.run_id() + "\r\n");
   } else if (name == "CONFIG") {

@@ -154,7 +154,6 @@ void Print(const Goal& goal, const Explored& explored) {
   printf("repairs: %" PRIu64 " made, %" PRIu64 " refused; %" PRIu64
          " nodes replaced in rolling restarts, %" PRIu64 " breaks on all nodes\n",
          seen.repaired, seen.repairs_refused, seen.rolled, seen.broken);
-  printf("init: %" PRIu64 " proofs that all nodes are unused\n", seen.proofs);
   PrintFaults(seen.faults);
   printf("%d findings\n", explored.bad_seed ? 1 : 0);
 }

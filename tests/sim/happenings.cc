@@ -19,9 +19,8 @@ void Happenings::Add(const Happenings& other) {
       &Happenings::passed_on,     &Happenings::turns,
       &Happenings::repaired,      &Happenings::repairs_refused,
       &Happenings::rolled,        &Happenings::broken,
-      &Happenings::proofs,        &Happenings::kept_for,
-      &Happenings::finished,      &Happenings::taken_over,
-      &Happenings::not_taken_over};
+      &Happenings::kept_for,      &Happenings::finished,
+      &Happenings::taken_over,    &Happenings::not_taken_over};
   for (const auto count : kCounts) this->*count += other.*count;
   held += other.held;
   faults.Add(other.faults);

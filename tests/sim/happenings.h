@@ -119,7 +119,6 @@ struct Happenings {
   std::uint64_t repairs_refused = 0;
   std::uint64_t rolled = 0;    // Nodes replaced in rolling restarts.
   std::uint64_t broken = 0;    // Breaks that reached all nodes.
-  std::uint64_t proofs = 0;    // That all nodes are unused.
   std::uint64_t kept_for = 0;  // Acquisitions with keep_for.
   std::uint64_t finished = 0;
   std::uint64_t taken_over = 0;

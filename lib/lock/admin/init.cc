@@ -1,11 +1,9 @@
-// InitServers and Initializer: prepare new servers, and wait until they grant locks.
+// InitServers and Initializer: wait until the servers grant locks.
 //
 // A server without Holdfast's metadata may have lost locks, so it grants none for `max_ttl`. That
-// wait is its quarantine. The call has three stages:
-//  1. It tries to prove that the servers have never been used. Their quarantine then counts from
-//     their start, not from the first contact of a client (rule 14).
-//  2. It connects a client, and waits until that can acquire a test lock.
-//  3. It waits a moment longer if the servers are about to accept scheduled jobs too.
+// wait is its quarantine. The call has two stages:
+//  1. It connects a client, and waits until that can acquire a test lock.
+//  2. It waits a moment longer if the servers are about to accept scheduled jobs too.
 #include "holdfast/init.h"
 
 #include <algorithm>
@@ -26,13 +24,11 @@
 #include "base/remedies.h"
 #include "base/status.h"
 #include "holdfast/client.h"
-#include "lock/admin/examination.h"
 #include "lock/client_state.h"
 #include "lock/core/failure.h"
 #include "lock/core/limits.h"
 #include "lock/core/nodes/admission.h"
 #include "lock/core/nodes/quorum.h"
-#include "lock/voters.h"
 #include "net/async.h"
 #include "net/clock.h"
 
@@ -41,7 +37,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// How often the servers are examined or probed again, and progress is reported.
+// How often the servers are probed again, and progress is reported.
 constexpr std::chrono::seconds kInitPollInterval{1};
 
 // For half a job's period after a server may have lost its records of runs, it refuses to run the
@@ -58,18 +54,6 @@ milliseconds MinutelyJobRefusal(const JobRecord& job) {
   const auto host_time = std::chrono::floor<milliseconds>(std::chrono::system_clock::now());
   const JobRecord::Time now = std::min(job.read_at, host_time);
   return *job.forgotten_up_to + kHalfOfMinutelyPeriod + milliseconds(1) - now;
-}
-
-// Returns the error for a list of servers that has no quorum without these replicas.
-absl::Status OwnReplicaError(std::vector<NodeVote> replicas) {
-  for (NodeVote& replica : replicas) {
-    replica.remedies = {"List only the master, and not its replica"};
-    replica.reason = core::Explanation{replica.reason, replica.remedies}.line();
-  }
-  return core::MakeFailure("init", {.kind = Failure::Kind::kMisconfigured,
-                                    .summary = "a master and its own replica count as one server, "
-                                               "so this list can never grant a lock",
-                                    .votes = std::move(replicas)});
 }
 
 // The state of one call of InitServers() or of an Initializer. Its handlers run on one strand, and
@@ -91,18 +75,13 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
     });
     asio::post(strand_, [self = shared_from_this()] {
       if (!self->done_) return;
-      const absl::Status status = self->ReadSettings();
-      if (!status.ok()) {
-        self->Finish(status);
-        return;
-      }
-      self->Examine();
+      const absl::Status status = self->Connect();
+      if (!status.ok()) self->Finish(status);
     });
   }
 
  private:
   using Statuses = std::vector<NodeStatus>;
-  using Proof = core::NeverLockedProof;
 
   AcquireOptions TestLockOptions(milliseconds wait) const {
     return {.ttl = std::min(AcquireOptions().ttl, settings_.max_ttl), .wait = wait, .fair = false};
@@ -110,8 +89,8 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
 
   // Returns the part of `InitOptions::wait` that is left.
   milliseconds TimeLeft() const {
-    if (options_.wait == kWaitForever || !waiting_since_) return options_.wait;
-    const auto waited = std::chrono::floor<milliseconds>(net::Now() - *waiting_since_);
+    if (options_.wait == kWaitForever) return options_.wait;
+    const auto waited = std::chrono::floor<milliseconds>(net::Now() - started_at_);
     return std::max(options_.wait - waited, milliseconds(0));
   }
 
@@ -136,97 +115,14 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
     });
   }
 
-  // --- Stage 1: proving that the servers are unused ---
+  // --- Stage 1: waiting until the servers grant locks ---
 
-  absl::Status ReadSettings() {
-    ClientOptions& settings = examination_settings_;
-    settings = settings_;
-    RETURN_IF_ERROR(core::ApplyUrlQuerySettings(settings));
-    ASSIGN_OR_RETURN(auto voters, detail::ReadVoters(settings));
-    RETURN_IF_ERROR(core::CheckAcquire(TestLockOptions(options_.wait), settings.max_ttl));
-    if (settings.read_only) {
-      return absl::InvalidArgumentError("init changes the servers: remove the option `read_only`");
-    }
-    const bool has_only_plain_servers =
-        settings.clusters.empty() && settings.sentinel_groups.empty() && !settings.connector;
-    if (has_only_plain_servers) {
-      servers_ = std::move(voters.nodes);
-    }
-    return absl::OkStatus();
-  }
-
-  void Examine() {
-    if (servers_.empty()) {
-      OnExamined({.state = Proof::State::kMayHaveHadLocks,
-                  .obstacle = "only servers outside clusters and Sentinel groups can prove "
-                              "to be unused",
-                  .unavailable = {},
-                  .own_replicas = {}});
-      return;
-    }
-    const auto purpose =
-        options_.only_examines ? Proof::Purpose::kStoreOnly : Proof::Purpose::kShortenQuarantine;
-    examination_began_at_ = net::Now();
-    examination_ = std::make_shared<Examination>(servers_, purpose);
-    const absl::Status started = examination_->Start(
-        strand_, examination_settings_, std::bind_front(&InitRun::OnExamined, shared_from_this()));
-    if (!started.ok()) Finish(started);
-  }
-
-  void OnExamined(const Examination::Result& result) {
-    if (options_.only_examines) {
-      Finish(absl::OkStatus());
-      return;
-    }
-    if (!result.own_replicas.empty() && !HasQuorumWithout(result.own_replicas.size())) {
-      Finish(OwnReplicaError(result.own_replicas));
-      return;
-    }
-    if (!waiting_since_) waiting_since_ = net::Now();
-    progress_.unproven = result.obstacle;
-    const bool may_succeed_later = result.state == Proof::State::kInterrupted;
-    if (!may_succeed_later || !IsWorthExaminingAgain(result.unavailable.size())) {
-      Connect();
-      return;
-    }
-
-    progress_.missing = result.unavailable;
-    if (options_.on_progress) options_.on_progress(progress_);
-    RunAfter(poll_timer_, kInitPollInterval, &InitRun::Examine);
-  }
-
-  bool HasQuorumWithout(std::size_t missing_count) const {
-    const int server_count = static_cast<int>(servers_.size());
-    return server_count - static_cast<int>(missing_count) >=
-           core::QuorumSize(server_count, settings_.tolerate_forgetful);
-  }
-
-  // Whether to repeat an examination that has failed because servers were unavailable. Servers
-  // often start at the same time as this call. Once its client has connected to them, they cannot
-  // be proven unused any more. May set `stop_examining_at_` once a quorum is available.
-  bool IsWorthExaminingAgain(std::size_t unavailable_count) {
-    const core::TimePoint now = net::Now();
-    const milliseconds time_left = TimeLeft();
-    const auto time_per_attempt = kInitPollInterval + (now - examination_began_at_);
-    if (settings_.new_installation || time_per_attempt > time_left) return false;
-
-    const bool has_quorum = HasQuorumWithout(unavailable_count);
-    const milliseconds quarantine = settings_.max_ttl;
-    // The unavailable servers may stay down. So the examinations must end early enough for the
-    // others to complete a whole quarantine.
-    if (has_quorum && time_left > quarantine && stop_examining_at_ == core::kNever) {
-      stop_examining_at_ = now + std::min(quarantine, (time_left - quarantine) / 2);
-    }
-    return now + time_per_attempt < stop_examining_at_;
-  }
-
-  // --- Stage 2: waiting until the servers grant locks ---
-
-  void Connect() {
+  absl::Status Connect() {
     client_ = Client::Create(strand_, settings_);
-    if (!client_.ok()) {
-      Finish(client_.status());
-      return;
+    RETURN_IF_ERROR(client_.status());
+    RETURN_IF_ERROR(core::CheckAcquire(TestLockOptions(options_.wait), settings_.max_ttl));
+    if (settings_.read_only) {
+      return absl::InvalidArgumentError("init changes the servers: remove the option `read_only`");
     }
     // An empty server stores the list of its first client. A mistyped list would block the right
     // one.
@@ -235,6 +131,7 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
           [](core::Engine& engine, core::TimePoint) { engine.WaitForQuorumOfMasters(); });
     }
     ReadNodes();
+    return absl::OkStatus();
   }
 
   // Nodes() waits for the connections to all servers, not only to a quorum. So a slow server gets
@@ -316,7 +213,7 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
     });
   }
 
-  // --- Stage 3: waiting until the servers accept jobs. This never fails the call. ---
+  // --- Stage 2: waiting until the servers accept jobs. This never fails the call. ---
 
   // No job has the test lock's name, but the answer shows up to when the servers may have forgotten
   // runs of any job.
@@ -350,7 +247,6 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
 
   void Finish(const absl::Status& status) {
     if (!done_) return;
-    if (examination_) examination_->Cancel();
     poll_timer_.cancel();
     job_timer_.cancel();
     if (client_.ok()) client_->Close();
@@ -368,18 +264,8 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
   const ClientOptions settings_;
   const InitOptions options_;
   detail::Completion<absl::Status> done_;  // Null once the call has ended.
-  // When the first examination ended. `options_.wait` counts from then.
-  std::optional<core::TimePoint> waiting_since_;
+  const core::TimePoint started_at_ = net::Now();
   InitProgress progress_;
-
-  // A copy of `settings_`, completed by the parameters in the servers' URLs.
-  ClientOptions examination_settings_;
-  // The servers to examine. Empty with clusters, Sentinel groups or in-memory nodes, which cannot
-  // be proven unused.
-  std::vector<Endpoint> servers_;
-  std::shared_ptr<Examination> examination_;
-  core::TimePoint examination_began_at_;
-  core::TimePoint stop_examining_at_ = core::kNever;
 
   absl::StatusOr<Client> client_;
   Statuses nodes_;

@@ -57,7 +57,6 @@ void RedisModel::Flush() {
 
 void RedisModel::Restart() {
   flushes_ = evictions_ = 0;
-  loaded_keys_ = entries_.size();
   other_commands_.clear();
   ChangeRunId();
 }
@@ -184,13 +183,9 @@ void RedisModel::Info(const Call& call) {
   };
   if (section.empty() || section == "replication") {
     text = "# Server\r\n";
-    add("redis_version", "7.0.15");
-    if (is_valkey_) add("valkey_version", "9.1.0");
     add("run_id", run_id_);
     add("uptime_in_seconds", Digits((call.now_us - started_at_us_) / 1'000'000).view());
-    add("rdb_last_load_keys_loaded", Digits(loaded_keys_).view());
     add("evicted_keys", Digits(evictions_).view());
-    add("pubsub_channels", "0");
     if (replication_info_) {
       text += replication_info_();
     } else {
@@ -199,12 +194,10 @@ void RedisModel::Info(const Call& call) {
       add("second_repl_offset", "-1");
       add("repl_backlog_active", followed_ ? "1" : "0");
     }
-    add("cluster_enabled", "0");
     return call.AnswerString(text);
   }
   if (section != "commandstats") NotModelled("this section of INFO");
   text = "# Commandstats\r\n";
-  add("cmdstat_info", "calls=1,usec=1");
   if (flushes_ > 0) add("cmdstat_flushall", "calls=" + std::to_string(flushes_) + ",usec=1");
   for (const std::string& name : other_commands_) add("cmdstat_" + name, "calls=1,usec=1");
   call.AnswerString(text);

@@ -72,12 +72,11 @@ class RedisModel {
   bool evicted() const { return evictions_ > 0; }  // Since the server started.
   // Does to the count of evictions what CONFIG RESETSTAT does.
   void ResetEvictionCount() { evictions_ = 0; }
-  // Lists a command that the model does not execute, such as "script|flush", in its statistics.
+  // Lists a command that the model does not execute, such as "flushdb", in its statistics.
   void CountCommand(std::string name) { other_commands_.insert(std::move(name)); }
   // Sets the Unix time from which INFO counts the uptime.
   void SetStartTime(std::int64_t unix_us) { started_at_us_ = unix_us; }
   std::int64_t start_time_us() const { return started_at_us_; }
-  void PoseAsValkey() { is_valkey_ = true; }
   void Restart();
   void RestartEmpty();
   // Restarts with older data.
@@ -162,9 +161,7 @@ class RedisModel {
   int flushes_ = 0;
   int evictions_ = 0;
   std::int64_t started_at_us_ = 0;
-  std::size_t loaded_keys_ = 0;
   std::set<std::string> other_commands_;
-  bool is_valkey_ = false;
   bool followed_ = false;
   bool tolerates_unknown_ = false;
   ReplicationInfo replication_info_;

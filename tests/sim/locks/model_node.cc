@@ -120,12 +120,10 @@ HandshakeResult ModelNode::Greet(TimePoint sent, unsigned life) {
         &kReleaseScript,      &kInspectScript,     &kAdmitScript,        &kOpenScript,
         &kFireScript,         &kWithdrawScript,    &kEndedScript,        &kWaitScript,
         &kLeaveScript,        &kPresentScript,     &kShareAcquireScript, &kShareExtendScript,
-        &kShareReleaseScript, &kShareResizeScript, &kWantScript,         &kRepairScript,
-        &kMarkerScript}) {
+        &kShareReleaseScript, &kShareResizeScript, &kWantScript,         &kRepairScript}) {
     const bool needs_wrapper = policy_ != Policy::kNoEviction && script->wrapped != nullptr;
     server.Load(needs_wrapper ? *script->wrapped : *script);
   }
-  server.redis().CountCommand("script|load");
   HandshakeResult greeting;
   greeting.clock_offset_ms = UnixUs() / 1000 + 1 - FloorMs(sent);
   greeting.unix_ms = UnixUs() / 1000;
@@ -222,33 +220,7 @@ std::vector<Reply> ModelNode::Execute(std::span<const Request> joined, bool conn
   return replies;
 }
 
-Reply ModelNode::ExecuteProof(const std::vector<std::string>& words) {
-  const std::vector<std::string_view> views(words.begin(), words.end());
-  const Words command = views;
-  Reply reply;
-  if (command[0] == "SCRIPT") {
-    const std::size_t array = reply.AddArray(Reply::kNone);
-    for (const std::string_view sha1 : command.subspan(2)) {
-      reply.AddInteger(array, node_.FindScript(sha1) == nullptr ? 0 : 1);
-    }
-    return reply;
-  }
-  const std::size_t key_count = std::stoul(words[2]);
-  const Words keys = command.subspan(3, key_count);
-  node_.Eval(kExamineScript, keys, command.subspan(3 + key_count), UnixUs(), reply);
-  return reply;
-}
-
-void ModelNode::ForgetScripts() {
-  node_.ForgetScripts();
-  node_.redis().CountCommand("script|flush");
-}
-
-void ModelNode::ResetLuaAsValkey() {
-  node_.ForgetScripts();
-  node_.redis().PoseAsValkey();
-  node_.redis().CountCommand("config|set");
-}
+void ModelNode::ForgetScripts() { node_.ForgetScripts(); }
 
 Reply ModelNode::Error() const {
   Reply reply;

@@ -74,11 +74,8 @@ class ModelNode {
 
   // The answers of server `life` to a handshake that began at `sent`.
   HandshakeResult Greet(TimePoint sent, unsigned life);
-  // Executes a command of NeverLockedProof.
-  Reply ExecuteProof(const std::vector<std::string>& words);
-  // Both empty the script cache: by SCRIPT FLUSH, or by Valkey's CONFIG SET.
+  // Empties the script cache, as SCRIPT FLUSH does.
   void ForgetScripts();
-  void ResetLuaAsValkey();
 
   // Acts as a first client that declares the node a new installation.
   void Install(std::string_view fingerprint, milliseconds max_ttl);

@@ -94,7 +94,7 @@ void ModelNode::EvictGuard() {
 
 void ModelNode::ResetStatistics() {
   // The statistics are the only sign that a guard was evicted. Without them, the scenes that
-  // declare a used node new, or run init on it, would do what the manual forbids.
+  // declare a used node new would do what the manual forbids.
   if (forgot_) return;
   stage_.may_block = true;
   node_.redis().ResetEvictionCount();

@@ -109,8 +109,8 @@ class Handshake {
 
   Handshake() = default;
   // With `loads_marker`, the handshake leaves a *marker* script in the server's script cache.
-  // `holdfast init` looks for it, to learn whether a client that takes locks has connected since
-  // the server's start. So only a client that takes no locks may omit it (rule 14).
+  // The `init` of version 1.5.0 shortens the quarantine of a server without it. So only a client
+  // that takes no locks may omit it (rule 14).
   explicit Handshake(bool loads_marker, std::shared_ptr<const ClusterCheck> cluster_check = nullptr)
       : loads_marker_(loads_marker), cluster_check_(std::move(cluster_check)) {}
 

@@ -132,10 +132,6 @@ void ApplyInfoLine(const Line& line, ServerInfo& into) {
     into.replication_id = ParseRunId(line.value);
   } else if (line.key == "master_replid2") {
     into.previous_replication_id = ParseRunId(line.value);
-  } else if (line.key == "master_host") {
-    into.master_address = Printable(line.value);
-  } else if (line.key == "master_port") {
-    into.master_address += ":" + Printable(line.value);
   } else if (line.key == "aof_enabled") {
     into.aof = line.value == "1";
   } else if (line.key == "cluster_enabled") {

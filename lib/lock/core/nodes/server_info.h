@@ -32,7 +32,6 @@ struct ServerInfo {
   std::string replication_id = {};  // A replica has that of its master, once it has synchronized.
   // The replication ID that the server had before it was promoted or restarted.
   std::string previous_replication_id = {};
-  std::string master_address = {};    // The host:port that a replica follows.
   bool aof = false;                   // The server writes an append-only file.
   std::uint64_t maxmemory = 0;        // The limit of its memory in bytes, or 0 for none.
   std::string maxmemory_policy = {};  // What the server does when memory runs out.

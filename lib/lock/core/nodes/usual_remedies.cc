@@ -10,7 +10,7 @@ namespace {
 
 // The permissions for exclusive locks and jobs in database 0, with the default key prefix.
 constexpr char kBasicAclRules[] =
-    "~lock:* ~holdfast:* +ping +time +info +config|get +script|load +script|exists +evalsha +eval "
+    "~lock:* ~holdfast:* +ping +time +info +config|get +script|load +evalsha +eval "
     "+set +get +mget +del +pttl +pexpire +type +hget +hmget +hset +scan +exists +getrange "
     "+setrange";
 

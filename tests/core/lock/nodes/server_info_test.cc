@@ -167,12 +167,10 @@ TEST(ServerInfoTest, ReadsEachKindOfKeyAndEitherCaseOfTheRunId) {
   EXPECT_EQ(Read("run_id:" + upper + "\r\n").run_id, upper);
 }
 
-TEST(ServerInfoTest, AReplicaShowsItsMasterAndItsMemoryLimit) {
+TEST(ServerInfoTest, ShowsTheReplicationIdAndTheMemoryLimit) {
   ServerInfo info;
   const std::string id(40, 'b');
-  ASSERT_TRUE(ParseInfo(
-      "master_host:10.0.0.1\r\nmaster_port:7000\r\nmaxmemory:1024\r\nmaster_replid:" + id, info));
-  EXPECT_EQ(info.master_address, "10.0.0.1:7000");
+  ASSERT_TRUE(ParseInfo("maxmemory:1024\r\nmaster_replid:" + id, info));
   EXPECT_EQ(info.maxmemory, 1024U);
   EXPECT_EQ(info.replication_id, id);
 }

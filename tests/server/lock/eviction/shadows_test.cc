@@ -82,7 +82,7 @@ TEST_F(EvictionTest, AWaiterKeepsTheLockThatWasHandedOver) {
 }
 
 TEST_F(EvictionTest, TheManualsPermissionsSuffice) {
-  const BlockingClient client = ClientWith("+script|exists +set +del +pexpire +hset");
+  const BlockingClient client = ClientWith("+set +del +pexpire +hset");
   BlockingLock lock = client.Acquire("a", kExclusive).value();
   Evict(server());
   EXPECT_THAT(NamesOfLocks(client, "*"), ElementsAre("a"));

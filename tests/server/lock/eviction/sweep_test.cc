@@ -80,7 +80,7 @@ TEST_F(SweepTest, OneCallSweepsAtMost1024BucketsAndSparesLiveShadows) {
 }
 
 TEST_F(SweepTest, WithoutHdelTheBucketsStayEmptyAndNothingIsDenied) {
-  const BlockingClient client = ClientWith("+script|exists +set +del +pexpire +hset");
+  const BlockingClient client = ClientWith("+set +del +pexpire +hset");
   LeaveExpiredShadows();
   server().Command({"ACL", "LOG", "RESET"});
   EXPECT_TRUE(IsSweptBy(client, kExclusive));

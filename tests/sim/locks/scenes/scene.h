@@ -30,7 +30,7 @@ enum class Scene {
   kRefusals,          // Nodes refuse commands for a while, and callers wait (refusal_scene.h).
   kEvicted,           // Clients keep declaring all nodes new while nodes evict all their keys.
   kSwitchedBack,      // The only client's address moves between two servers that keep running.
-  kInit,              // Nodes lose locks, and init must not take them for unused (rule 14).
+  kInit,              // Nodes lose locks, and a new client such as init connects (rule 14).
   kOwnAddresses,      // Each client has its own address for the only server (rule 15).
   kTrustedFailovers,  // Replicas are promoted with all data, and the clients trust that (F9).
 };
@@ -50,20 +50,15 @@ inline constexpr int kLossesAmidTrust = 8;
 
 // How the nodes lose locks in Scene::kInit. A move leads to servers that have run for long.
 enum class LossBeforeInit {
-  kRestore,          // A move to a backup, whose guard the operator deletes.
-  kForcedRestore,    // The same, but the operator orders a quarantine.
-  kForcedMove,       // A move to empty servers, on which the operator orders a quarantine.
-  kFlushedMove,      // The same, but a flush removes the order.
-  kEvictedMove,      // The same, but the order is evicted.
-  kMoveWithoutInit,  // A move to empty servers, which only a health check examines.
-  kMoveLongBefore,   // A move to empty servers, max_ttl before init, whose proof then succeeds.
-  kMoveOfMost,       // A move of all nodes but one to empty servers.
-  kDeletion,         // All keys are deleted.
-  kDeletionAndScriptFlush,
-  kDeletionAndConfigSet,
-  kRestart,  // Without data.
+  kRestore,        // A move to a backup, whose guard the operator deletes.
+  kForcedRestore,  // The same, but the operator orders a quarantine.
+  kForcedMove,     // A move to empty servers, on which the operator orders a quarantine.
+  kMove,           // A move to empty servers.
+  kMoveOfMost,     // A move of all nodes but one to empty servers.
+  kDeletion,       // All keys are deleted.
+  kRestart,        // Without data.
 };
-inline constexpr int kLossesBeforeInit = 12;
+inline constexpr int kLossesBeforeInit = 7;
 
 // What happens to the holders in Scene::kRepairs.
 enum class Plot {

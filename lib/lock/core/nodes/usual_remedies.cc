@@ -76,7 +76,9 @@ Remedies RemediesForCause(NodeCause cause, SettingStyle style) {
 
 Remedies RemediesForProblem(const NodeProblem& problem, SettingStyle style) {
   if (problem.cause != NodeCause::kOther) return RemediesForCause(problem.cause, style);
-  if (problem.is_unreachable) return {kCheckServerAndAddress};
+  if (problem.is_unreachable) {
+    return {"Check that the server is running, and that its address is correct"};
+  }
   if (problem.vote == Vote::kNoAnswer) {
     return {"Check whether the server is overloaded or frozen, or a firewall drops its packets"};
   }

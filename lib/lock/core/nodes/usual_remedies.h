@@ -7,9 +7,6 @@
 
 namespace holdfast::core {
 
-inline constexpr char kCheckServerAndAddress[] =
-    "Check that the server is running, and that its address is correct";
-
 // Returns `problem` with the remedies that follow from its kind, unless it has remedies already.
 NodeProblem WithUsualRemedies(NodeProblem problem, SettingStyle style);
 

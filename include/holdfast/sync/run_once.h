@@ -53,6 +53,9 @@ struct RunOnceOptions {
   //   - Too few servers can be reached.
   //   - Another host holds the job's lock, but has not yet recorded that it has started the job.
   //   - The job's previous run is still in progress, and `overlap` is Overlap::kQueue.
+  //
+  // After a restart with its data, Redis grants no locks for `ClientOptions::max_ttl`, counted from
+  // the first client's contact. RunOnce waits until that time is over, even if `wait` is shorter.
   std::chrono::milliseconds wait{10'000};
   // The TTL of the job's lock, which is how long the lock stays taken if the host crashes during a
   // run. The lock is extended automatically while the function runs, up to `max_run`.

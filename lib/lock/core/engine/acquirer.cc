@@ -436,7 +436,7 @@ void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoi
   UndoAttempt(call, now);
   if (failure.kind == Failure::Kind::kNoQuorum) {
     ExtendWaitForQuarantine(call, now);
-    ExtendWaitForTrustedFailover(call, now);
+    ExtendWaitForRestartOrFailover(call, now);
   }
 
   // If the end of the wait cut this attempt short, the previous attempt has the more useful error.
@@ -482,13 +482,13 @@ void Acquirer::ExtendWaitForQuarantine(Acquisition& call, TimePoint now) const {
 
 // If cron is the only client, the next run always meets the pause, however long ago the failover
 // was. So a job outlasts it even if its caller does not wait for locks (F10).
-void Acquirer::ExtendWaitForTrustedFailover(Acquisition& call, TimePoint now) const {
+void Acquirer::ExtendWaitForRestartOrFailover(Acquisition& call, TimePoint now) const {
   if (!call.options->firing) return;
   const Admission& admission = nodes_.admission();
   for (const int node : context_.all_nodes()) {
     const std::optional<milliseconds> left = admission.QuarantineTimeLeft(node, now);
     if (!left || !admission.IsPausedByTrustedFailover(node)) continue;
-    call.outlasts_failover = true;
+    call.outlasts_quarantine = true;
     call.deadline = std::max(call.deadline, context_.Deadline(now + *left));
   }
 }
@@ -509,9 +509,9 @@ bool Acquirer::ScheduleRetry(Acquisition& call, bool has_only_tried, TimePoint n
   const AcquireOptions& options = *call.options;
   const bool is_out_of_attempts = options.max_attempts > 0 && call.attempts >= options.max_attempts;
   const bool wants_retry = options.wait.count() > 0 && !is_out_of_attempts;
-  const bool awaits_failover =
-      call.outlasts_failover && call.failure_kind == Failure::Kind::kNoQuorum;
-  if (!(wants_retry || awaits_failover) || IsRetryHopeless(call, now)) return false;
+  const bool awaits_opening =
+      call.outlasts_quarantine && call.failure_kind == Failure::Kind::kNoQuorum;
+  if (!(wants_retry || awaits_opening) || IsRetryHopeless(call, now)) return false;
   const nanoseconds jitter = std::min(options.retry_jitter, options.retry_delay);
   const nanoseconds delay =
       options.retry_delay - jitter + context_.RandomTime(2 * jitter + nanoseconds(1));

@@ -96,7 +96,7 @@ class Acquirer {
   // time after a data loss in which they must not vote. The call itself may have revealed the loss,
   // and a quarantine outlasts the wait of most calls (J13).
   void ExtendWaitForQuarantine(Acquisition& call, TimePoint now) const;
-  void ExtendWaitForTrustedFailover(Acquisition& call, TimePoint now) const;
+  void ExtendWaitForRestartOrFailover(Acquisition& call, TimePoint now) const;
   // Whether further attempts must fail too, until somebody changes a setting.
   bool IsRetryHopeless(const Acquisition& call, TimePoint now) const;
   // Sets the timer for the call's next attempt. Returns false if there must be no further attempt.

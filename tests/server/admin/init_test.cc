@@ -1,4 +1,4 @@
-// Rule 14: InitServers shortens the first wait only for servers that prove to be unused.
+// Rule 14: InitServers waits until the servers grant locks, and shortens no quarantine.
 #include "holdfast/init.h"
 
 #include "server/suite.h"
@@ -16,29 +16,14 @@ class InitTest : public ::testing::Test {
     EXPECT_TRUE(IsNoQuorum(status)) << status;
     return last;
   }
-  void ExpectNoProof(const std::string& why) {
-    EXPECT_THAT(Refusal().unproven, HasSubstr(why));
-    EXPECT_EQ(Guard("unused"), "(nil)");
-  }
   void Use() {
     ClientOptions first = options_;
     first.new_installation = true;
     NewClient(first, kNoWait).Acquire("a", {.ttl = 1h, .wait = kPatience}).value().Detach();
   }
-  void Renew() {
-    server_.Kill();
-    server_.RestartEmpty();
-  }
   void AwaitUptime(int seconds) {
     const auto uptime = [&] { return FieldOf(server_.Command({"INFO"}), "uptime_in_seconds"); };
     ASSERT_TRUE(Eventually([&] { return std::stoi(uptime()) >= seconds; }));
-  }
-  // As `holdfast doctor` does.
-  BlockingClient CheckHealth() {
-    EXPECT_THAT(InitServers(options_, {.only_examines = true}), IsOk());
-    BlockingClient client = NewClient(options_, kNoWait);
-    EXPECT_THAT(client.Nodes(), IsOk());
-    return client;
   }
   void ForceQuarantine() {
     server_.Command({"HSET", "holdfast:guard", "run_id", "quarantine", "copied", "1", "pass", ""});
@@ -51,79 +36,30 @@ class InitTest : public ::testing::Test {
   ClientOptions options_{.nodes = {server_.url()}, .max_ttl = 1h};
 };
 
-TEST_F(InitTest, AnOldUnusedServerIsReadyAtOnceEvenAfterAReader) {
-  options_.max_ttl = 2s;
+// An address may just have moved to such a server.
+TEST_F(InitTest, AnUnusedServerWaitsFromTheFirstContact) {
+  AwaitUptime(3);
+  const auto start = std::chrono::steady_clock::now();
+  const InitProgress progress = Refusal();
+  EXPECT_GE(*progress.ready_in + (std::chrono::steady_clock::now() - start), 1h - 10ms);
+  EXPECT_EQ(progress.missing.at(0).cause, NodeCause::kFirstWait);
+
+  const std::string end = Guard("till");
+  Refusal();
+  EXPECT_EQ(Guard("till"), end) << "another call changes nothing";
+}
+
+// The init of version 1.5.0 looks for this hash, and takes a server without it for unused.
+TEST_F(InitTest, OnlyAClientThatTakesLocksLeavesTheMarker) {
+  const auto has_marker = [&] {
+    return server_.Command({"SCRIPT", "EXISTS", "311a81292bb0d1fa1ec3a0954ca8bbf56e6fcd54"});
+  };
   ClientOptions reader = options_;
   reader.read_only = true;
   EXPECT_EQ(NewClient(reader, kNoWait).Nodes().value()[0].cause, NodeCause::kNotSetUp);
-  EXPECT_EQ(server_.Command({"DBSIZE"}), "0");
-  AwaitUptime(3);
-  EXPECT_THAT(InitServers(options_, {.wait = 0s}), IsOk());
-  const std::int64_t opened_ms = std::stoll(Guard("pass")) / 1000;
-  EXPECT_LE(std::stoll(Guard("lost")), opened_ms - 2000) << "jobs are refused from the start";
-}
-
-TEST_F(InitTest, ARestartedServerWaitsForItsEarlierLocks) {
+  EXPECT_EQ(has_marker(), "0\n");
   Use();
-  Renew();
-  const InitProgress progress = Refusal();
-  EXPECT_EQ(progress.unproven, "");
-  EXPECT_GT(progress.ready_in, 55min);
-  EXPECT_EQ(progress.missing.size(), 1U);
-}
-
-TEST_F(InitTest, AServerThatLostALockHasNoProof) {
-  Use();
-  server_.Command({"DEL", "holdfast:guard", "lock:a"});
-  ExpectNoProof("a client has used it");
-  ExpectNoProof("already set it up");
-  server_.Command({"DEL", "holdfast:guard"});
-  server_.Command({"SCRIPT", "FLUSH"});
-  ExpectNoProof("SCRIPT FLUSH");
-  server_.Command({"FLUSHALL"});
-  server_.Command({"SCRIPT", "FLUSH"});
-  server_.Command({"CONFIG", "RESETSTAT"});
-  ExpectNoProof("CONFIG RESETSTAT");
-}
-
-TEST_F(InitTest, AServerThatLostOrGotDataHasNoProof) {
-  server_.Command({"FLUSHDB"});
-  ExpectNoProof("FLUSHDB");
-  Renew();
-  server_.Command({"SWAPDB", "0", "1"});
-  ExpectNoProof("SWAPDB");
-  Renew();
-  server_.Command({"SET", "cached", "1"});
-  server_.Command({"CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "1"});
-  ASSERT_TRUE(Eventually([&] { return server_.Command({"DBSIZE"}) == "0"; }));
-  server_.Command({"CONFIG", "SET", "maxmemory-policy", "noeviction", "maxmemory", "0"});
-  ExpectNoProof("evicted keys");
-}
-
-TEST_F(InitTest, ARestoredServerHasNoProof) {
-  const std::vector<std::vector<std::string>> file_formats = {
-      {"--appendonly", "no"}, {"--aof-use-rdb-preamble", "yes"}, {"--aof-use-rdb-preamble", "no"}};
-  for (const std::vector<std::string>& format : file_formats) {
-    SCOPED_TRACE(format[0] + " " + format[1]);
-    RedisServer restored(ServerSetup{.more = format});
-    options_.nodes = {restored.url()};
-    Use();
-    restored.Command({"SAVE"});
-    restored.Kill();
-    restored.Restart();
-    ASSERT_EQ(restored.Command({"DEL", "holdfast:guard"}), "1");
-    EXPECT_THAT(Refusal().unproven, HasSubstr("loaded data"));
-  }
-}
-
-// Only Valkey has this setting.
-TEST_F(InitTest, AScriptCacheThatWasEmptiedByASettingProvesNothing) {
-  Use();
-  server_.Command({"DEL", "holdfast:guard", "lock:a"});
-  // Only Valkey has this setting. It may refuse the change, which still counts in its statistics.
-  server_.Command({"CONFIG", "SET", "lua-enable-insecure-api", "yes"});
-  const bool is_valkey = server_.Command({"INFO"}).find("valkey_version:") != std::string::npos;
-  ExpectNoProof(is_valkey ? "CONFIG SET" : "a client has used it");
+  EXPECT_EQ(has_marker(), "1\n");
 }
 
 TEST_F(InitTest, NothingSkipsAForcedQuarantine) {
@@ -136,7 +72,6 @@ TEST_F(InitTest, NothingSkipsAForcedQuarantine) {
     EXPECT_GE(*progress.ready_in + (std::chrono::steady_clock::now() - start), 1h - 10ms);
     EXPECT_THAT(progress.missing.at(0).reason,
                 AllOf(HasSubstr("an operator"), HasSubstr("`new_installation` has no effect")));
-    EXPECT_THAT(Refusal().unproven, HasSubstr("an operator"));
   };
   expect_whole_wait();
   expect_whole_wait();
@@ -153,48 +88,18 @@ TEST_F(InitTest, AForcedQuarantineStopsAConnectedClientAndEnds) {
   EXPECT_GT(client.Acquire("a", {.ttl = 1s, .wait = kPatience}).value().fence(), fence);
 }
 
-TEST_F(InitTest, AHealthCheckKeepsTheProofButOnlyInitEndsTheWait) {
-  AwaitUptime(5);  // The proof gives up to 2 s away, because servers round their uptime.
-  const auto start = std::chrono::steady_clock::now();
-  const BlockingClient first = CheckHealth();
-  const NodeStatus waiting = CheckHealth().Nodes().value()[0];
-  EXPECT_GE(*waiting.votes_in + (std::chrono::steady_clock::now() - start), 1h - 10ms);
-  EXPECT_THAT(waiting.reason, HasSubstr("Run `holdfast init`"));
-
-  const std::int64_t end_ms = std::stoll(Guard("till"));
-  EXPECT_EQ(Refusal().unproven, "");
-  EXPECT_LT(std::stoll(Guard("till")), end_ms);
-  EXPECT_TRUE(Eventually([&] { return first.Nodes().value()[0].cause != NodeCause::kFirstWait; }))
-      << "a connected client follows";
-}
-
-TEST_F(InitTest, ARecordedProofIsForOneDatabaseAndEndsWithItsGuard) {
-  CheckHealth();
-  options_.nodes = {server_.url("", "/1")};
-  ExpectNoProof("a client has used it");
-  options_.nodes = {server_.url()};
-  server_.Command({"DEL", "holdfast:guard"});
-  ExpectNoProof("a client has used it");
-}
-
-TEST_F(InitTest, TheProofWaitsForAServerThatStartsLater) {
-  RedisServer first(Durability::kNone);
-  RedisServer second(Durability::kNone);
-  for (const auto& nodes :
-       {std::vector{server_.url()}, std::vector{first.url(), second.url(), server_.url()}}) {
+TEST_F(InitTest, ItWaitsForAServerThatStartsLater) {
+  const RedisServer other(Durability::kNone);
+  options_.max_ttl = 100ms;
+  for (const auto& nodes : {std::vector{server_.url()}, std::vector{other.url(), server_.url()}}) {
     server_.Kill();
     options_.nodes = nodes;
-    std::stop_source stop;
-    InitProgress last;
     const auto on_progress = [&](const InitProgress& progress) {
-      last = progress;
-      if (!server_.runs()) server_.RestartEmpty();
-      if (progress.ready_in) stop.request_stop();
+      if (server_.runs()) return;
+      EXPECT_EQ(progress.ready_in, std::nullopt);
+      server_.RestartEmpty();
     };
-    EXPECT_TRUE(
-        absl::IsCancelled(InitServers(options_, {.on_progress = on_progress}, stop.get_token())));
-    EXPECT_EQ(last.unproven, "");
-    EXPECT_EQ(Guard("cause"), "started");
+    EXPECT_THAT(InitServers(options_, {.wait = kPatience, .on_progress = on_progress}), IsOk());
   }
 }
 
@@ -215,17 +120,9 @@ TEST_F(InitTest, ServersThatAreMarkedAsNewDoNotWaitForAnother) {
   EXPECT_THAT(InitServers(options_), IsOk());
 }
 
-TEST_F(InitTest, ARecordedProofIsVoidInALaterQuarantine) {
-  CheckHealth();
-  // A later quarantine whose cause is unchanged, as in format 1.
-  const std::int64_t later_ms = std::stoll(Guard("till")) + 1;
-  server_.Command({"HSET", "holdfast:guard", "till", std::to_string(later_ms)});
-  ExpectNoProof("already set it up");
-}
-
 TEST_F(InitTest, AJobThatRunsEachMinuteIsAcceptedAfterwards) {
   Use();
-  // The guard as 30 s after the server's start, when its first quarantine has just ended.
+  // The guard as 30 s after the first contact, when its first quarantine has just ended.
   const std::int64_t opened_ms = std::stoll(Guard("till"));
   const std::string lost = absl::StrCat(opened_ms - 30'000, ":", opened_ms);
   server_.Command({"HSET", "holdfast:guard", "lost", lost});
@@ -238,42 +135,24 @@ TEST_F(InitTest, AJobThatRunsEachMinuteIsAcceptedAfterwards) {
 }
 
 TEST_F(InitTest, ItDoesNotAdviseItself) {
-  server_.Command({"SCRIPT", "FLUSH"});
   EXPECT_THAT(std::string(InitServers(options_, {.wait = 0s}).message()),
               AllOf(HasSubstr("`new_installation`"), Not(HasSubstr("holdfast init"))));
 }
 
-TEST_F(InitTest, AServerThatMayHaveReplacedAnotherHasNoProof) {
-  const RedisServer master(Durability::kNone);
-  server_.Command({"REPLICAOF", "127.0.0.1", std::to_string(master.port())});
-  server_.Command({"REPLICAOF", "NO", "ONE"});
-  ExpectNoProof("was a replica");
-  Renew();
-  RedisConnection sentinel = server_.Connect();
-  sentinel.Command({"SUBSCRIBE", "__sentinel__:hello"});
-  ExpectNoProof("Sentinels watch it");
-}
-
-TEST_F(InitTest, EveryServerNeedsAProof) {
-  RedisServer other(Durability::kNone);
-  other.Command({"ACL", "SETUSER", "default", "-script", "+script|load"});
-  options_.nodes.push_back(other.url());
-  ExpectNoProof(other.address() + ": it could not be examined");
-}
-
-TEST_F(InitTest, AClusterHasNoProofAndEachGroupIsTested) {
+TEST_F(InitTest, EachGroupOfAClusterIsTested) {
   RedisCluster cluster(1, 0);
   options_.nodes.clear();
   options_.clusters = {cluster.urls()};
   options_.groups = 2;
-  EXPECT_THAT(Refusal().unproven, HasSubstr("outside clusters"));
+  EXPECT_EQ(Refusal().missing.size(), 6U);
   options_.new_installation = true;
   EXPECT_THAT(InitServers(options_, {.wait = kPatience}), IsOk());
 }
 
-TEST_F(InitTest, AMarkOfAnotherRunIsIgnored) {
-  server_.Command({"HSET", "holdfast:guard", "unused", std::string(40, 'a')});
-  EXPECT_EQ(NewClient(options_, kNoWait).Nodes().value()[0].cause, NodeCause::kFirstWait);
+TEST_F(InitTest, AProofOfAnOlderVersionIsIgnored) {
+  const std::string run_id = FieldOf(server_.Command({"INFO"}), "run_id");
+  server_.Command({"HSET", "holdfast:guard", "unused", run_id});
+  EXPECT_EQ(Refusal().missing.at(0).cause, NodeCause::kFirstWait);
 }
 
 TEST_F(InitTest, InvalidOptionsWriteNothing) {

@@ -153,6 +153,10 @@ struct NodeStatus {
 
   // The server's replicas, if it has any and this client watches them.
   std::optional<WatchedReplicas> watched_replicas = {};
+
+  // The other IP addresses of the server's host name that the client could not check for a second
+  // master (docs/advanced/servers.md, Host names), each followed by the reason in parentheses.
+  std::vector<std::string> unchecked_addresses = {};
 };
 
 // What one server stores for a lock, as part of an Inspection.

@@ -246,6 +246,7 @@ void Dialer::OnConnect(std::size_t index, asio::error_code error) {
                .has_more = index + 1 < resolved_.size() && IsPreferred(resolved_[index + 1]),
                .has_skipped = std::ranges::count(failed, connected.protocol(),
                                                  &asio::ip::tcp::endpoint::protocol) > 0};
+    for (const auto& each : resolved_) dialed_.all_addresses.push_back(each.address().to_string());
   }
   if (!error) return Finish("");
   if (error == asio::error::no_buffer_space) return WaitForBacklog(index);

@@ -65,6 +65,7 @@ struct Dialed {
   // An address of the same IP version was tried before, and has failed. Many servers listen on IPv4
   // only, although their name has an IPv6 address too.
   bool has_skipped = false;
+  std::vector<std::string> all_addresses = {};  // Of the host name.
 };
 
 // Returns a connected, non-blocking socket without the network.

@@ -41,8 +41,9 @@ class FakeLink : public LinkBase, public std::enable_shared_from_this<FakeLink> 
     if (ready) pipeline_.Abandon(owner_);
   }
   void Detach() override { ended = true; }
-  std::string address() const override { return "192.0.2.1"; }
+  std::string address() const override { return own_address; }
   bool has_more_addresses() const override { return more_addresses; }
+  std::vector<std::string> all_addresses() const override { return addresses_of_name; }
 
   void Open() { owner_.OnOpen(); }
   void LogIn() { owner_.OnLoggedIn(); }
@@ -64,6 +65,8 @@ class FakeLink : public LinkBase, public std::enable_shared_from_this<FakeLink> 
   bool ended = false;
   bool awaited = true;
   bool more_addresses = false;
+  std::string own_address = "192.0.2.1";
+  std::vector<std::string> addresses_of_name;
 
  private:
   Owner& owner_;

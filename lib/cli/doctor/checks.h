@@ -1,5 +1,5 @@
-// The checks of `holdfast doctor` that need connections of their own: the servers behind a host
-// name, the replicas of a Sentinel group, a cluster's settings, and optional ACL permissions.
+// The checks of `holdfast doctor` that need connections of their own: the replicas of a Sentinel
+// group, a cluster's settings, and optional ACL permissions.
 #ifndef HOLDFAST_CLI_DOCTOR_CHECKS_H_
 #define HOLDFAST_CLI_DOCTOR_CHECKS_H_
 
@@ -21,11 +21,6 @@ struct AddressFinding {
   core::Explanation warning;
   std::string note;  // Set if some of them could not be checked.
 };
-
-// Returns a finding for each of `options.nodes`, with a warning if its name leads to several
-// masters. Sends only INFO, to all addresses at the same time,
-// and only for names that have more than one address.
-std::vector<AddressFinding> CompareAddresses(const ClientOptions& options);
 
 // Warns of Sentinels that fail, and of replicas that would be refused as masters. Notes the
 // replicas that cannot be checked.

@@ -296,13 +296,18 @@ Json FindingAsJson(const Finding& finding) {
   return json;
 }
 
-// Checks the other addresses of host names, and the replicas of Sentinel groups, which come last.
+// Notes the unchecked addresses of host names. Checks the replicas of Sentinel groups, which are
+// last.
 std::vector<AddressFinding> CheckOtherServers(ClientOptions options,
                                               const std::vector<NodeStatus>& nodes) {
   // A CA in one URL is for all. No error is new.
   core::ApplyUrlQuerySettings(options).IgnoreError();
-  std::vector<AddressFinding> findings = CompareAddresses(options);
-  findings.resize(nodes.size() - options.sentinel_groups.size());
+  std::vector<AddressFinding> findings(nodes.size() - options.sentinel_groups.size());
+  for (std::size_t i = 0; i < findings.size(); ++i) {
+    if (nodes[i].unchecked_addresses.empty()) continue;
+    findings[i].note = "some addresses of its host name could not be checked for another master: " +
+                       core::Joined(nodes[i].unchecked_addresses);
+  }
   for (const SentinelGroup& group : options.sentinel_groups) {
     const NodeStatus& node = nodes[findings.size()];
     const bool admitted = node.ready || node.vote == Vote::kQuarantined;

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -72,6 +73,8 @@ class LinkBase {
   // The IP address, and whether the host name has untried ones. Also valid after the end.
   virtual std::string address() const = 0;
   virtual bool has_more_addresses() const = 0;
+  // All IP addresses of the host name, once the link has connected to one of them.
+  virtual std::vector<std::string> all_addresses() const = 0;
   // From OnOpen() on, this has the login that the handshake must send.
   const Endpoint& endpoint() const { return endpoint_; }
   TimePoint connect_deadline() const { return connect_deadline_; }  // Includes the handshake.

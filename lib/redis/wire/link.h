@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/time.h"
 #include "holdfast/endpoint.h"
@@ -67,6 +68,7 @@ class Link final : public core::LinkBase,
   const net::Dialed& dialed() const { return dialer_->dialed(); }
   std::string address() const override { return dialed().address; }
   bool has_more_addresses() const override { return dialed().has_more; }
+  std::vector<std::string> all_addresses() const override { return dialed().all_addresses; }
 
   // As Detach(), but the server sees the connection open while the caller keeps the socket. The
   // link must be ready.

@@ -212,6 +212,9 @@ class Admission {
   // it. Returns nullopt if the node is not connected, or if nothing suggests that it has a replica.
   std::optional<milliseconds> ExpectedOverlap(int node) const;
   const ServerInfo& server_info(int node) const { return nodes_[node].handshake.info; }
+  const std::vector<std::string>& unchecked_addresses(int node) const {
+    return nodes_[node].handshake.unchecked_addresses;
+  }
   // Returns the key prefixes that other clients use on the node.
   const std::vector<std::string>& other_prefixes(int node) const {
     return nodes_[node].other_prefixes;

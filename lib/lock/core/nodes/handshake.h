@@ -86,6 +86,7 @@ struct HandshakeResult {
   std::optional<int> replicas_of_only_master = {};
   // If the host name has several IP addresses: one for each distinct master that they lead to.
   std::vector<std::string> master_addresses = {};
+  std::vector<std::string> unchecked_addresses = {};  // As in NodeStatus.
 };
 
 // Says that the node filter excludes the master of a seat. The client still connects to that server

@@ -484,6 +484,7 @@ std::vector<NodeStatus> NodeTable::Statuses(TimePoint now, bool heeds_risks) con
     const ServerInfo& info = admission_.server_info(node);
     status.may_restart_empty = !info.aof && !status.failover;
     status.hides_replication = !info.shows_promotions;
+    status.unchecked_addresses = admission_.unchecked_addresses(node);
     status.memory = {.maxmemory = info.maxmemory,
                      .policy = info.maxmemory_policy,
                      .guard_key = std::string(admission_.guard_key(node))};

@@ -202,7 +202,8 @@ constexpr Setting kSettingsTable[] = {
     {{"trustPersistence"},
      "",
      "Whether a server that writes every change to disk before it replies may grant locks "
-     "immediately after a restart (default: true)",
+     "immediately after a restart. If such a server starts from older files, such as a backup, two "
+     "clients can hold a lock. Set this for all clients (default: false)",
      Into<&ClientOptions::trust_persistence>},
     {setting::kTrustFailover, "",
      "Whether your service stops the old master before it promotes a replica, and loses no write. "

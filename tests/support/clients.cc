@@ -31,7 +31,7 @@ BlockingClient NewImpatientClient(const ClientOptions& options, ClientStart star
 }
 
 BlockingClient NewClient(const Nodes& nodes, const std::string& owner) {
-  return NewClient({.nodes = nodes.urls(), .owner = owner});
+  return NewClient({.nodes = nodes.urls(), .owner = owner, .trust_persistence = true});
 }
 
 void AwaitNodes(const BlockingClient& client, int count) {

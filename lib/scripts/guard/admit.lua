@@ -536,7 +536,7 @@ end
 
 if may_have_evicted_locks then
   begin_quarantine(math.max(till, now + max_ttl_ms), cause == CAUSE_SETUP and cause or CAUSE_EVICTED)
-  loss_time = math.max(now, client_now)
+  loss_time = math.max(now, client_now, previous_data_loss_time(guard.lost))
 end
 local is_open = pass ~= NO_PASS
 
@@ -575,7 +575,11 @@ local till_text = as_text(till)
 -- setting shortens the quarantine after the restart of a server that was not durable, and an early start helps all.
 local has_replicated = was_promoted or string.find(info, '\ntotal_net_repl_input_bytes:[1-9]') ~= nil
 local is_plain_restart = cause == CAUSE_RESTART and not was_durable and not has_replicated
-local is_unstored = is_read_only and is_set_up and (may_have_evicted_locks or not (is_same_server or is_plain_restart))
+local is_unstored = is_read_only and is_set_up and (may_have_evicted_locks or not is_same_server)
+if is_unstored and is_plain_restart then
+  local may_write = pcall(write_guard, 'cause', cause)
+  is_unstored = not may_write
+end
 if is_unstored then
   write_guard = function() end
 end

@@ -447,8 +447,10 @@ bool EachGroupVotes(const AdminClient& admin) {
   const auto size = static_cast<std::size_t>(admin.group_size());
   std::vector<int> votes((nodes.size() + size - 1) / size);
   for (std::size_t i = 0; i < nodes.size(); ++i) {
-    // Jobs wait out the pause of a trusted failover, so that is no problem.
-    if (nodes[i].ready || nodes[i].cause == NodeCause::kTrustedFailover) ++votes[i / size];
+    const NodeCause cause = nodes[i].cause;
+    const bool do_jobs_wait =
+        cause == NodeCause::kRestarted || cause == NodeCause::kTrustedFailover;
+    if (nodes[i].ready || do_jobs_wait) ++votes[i / size];
   }
   return !votes.empty() && *std::min_element(votes.begin(), votes.end()) >= admin.quorum();
 }

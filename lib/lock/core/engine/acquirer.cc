@@ -480,14 +480,19 @@ void Acquirer::ExtendWaitForQuarantine(Acquisition& call, TimePoint now) const {
   }
 }
 
-// If cron is the only client, the next run always meets the pause, however long ago the failover
-// was. So a job outlasts it even if its caller does not wait for locks (F10).
+// These quarantines begin at the first contact. If cron is the only client, its next run meets one,
+// however long ago the cause was. So a job outlasts them even if it does not wait for locks (F10).
 void Acquirer::ExtendWaitForRestartOrFailover(Acquisition& call, TimePoint now) const {
   if (!call.options->firing) return;
+  // A server that restarts again and again must not hold the call for ever.
+  const TimePoint limit = call.started_at + call.options->wait + context_.options.admission.max_ttl;
+  if (call.outlasts_quarantine && now > limit) return;
   const Admission& admission = nodes_.admission();
   for (const int node : context_.all_nodes()) {
     const std::optional<milliseconds> left = admission.QuarantineTimeLeft(node, now);
-    if (!left || !admission.IsPausedByTrustedFailover(node)) continue;
+    if (!left) continue;
+    const NodeCause cause = admission.Problem(node, now).cause;
+    if (cause != NodeCause::kRestarted && cause != NodeCause::kTrustedFailover) continue;
     call.outlasts_quarantine = true;
     call.deadline = std::max(call.deadline, context_.Deadline(now + *left));
   }

@@ -314,5 +314,40 @@ TEST(RunRecordsInQuarantineTest, TheWaitCanCountFromItsEnd) {
   }
 }
 
+void Quarantine(EngineHarness& nodes, std::string_view cause) {
+  nodes.Connect(0);
+  nodes.AnswerState(0, "", ":30000", ":0", "0", cause);
+}
+
+TEST(RunRecordsInQuarantineTest, OnlyAJobOutlastsARestartOrATrustedFailoverWhateverItsWait) {
+  const std::optional<Firing> job = Firing{.instant = Firing::Time(1s)};
+  for (const std::string_view cause : {"restart", "failover", "copy", "evicted"}) {
+    for (const std::optional<Firing>& firing : {job, std::optional<Firing>()}) {
+      for (const milliseconds wait : {0s, 10s}) {
+        SCOPED_TRACE(std::string(cause) + ", " + std::to_string(wait.count()));
+        EngineHarness nodes(1);
+        Quarantine(nodes, cause);
+        nodes.Acquire({.wait = wait, .firing = firing});
+        nodes.Advance(29s);
+        EXPECT_EQ(!nodes.done(), firing && (cause == "restart" || cause == "failover"));
+        nodes.Advance(10s);
+        EXPECT_TRUE(nodes.done()) << "a node that does not open cannot prolong the wait";
+      }
+    }
+  }
+}
+
+TEST(RunRecordsInQuarantineTest, AServerThatKeepsRestartingDoesNotHoldAJobForEver) {
+  EngineHarness nodes(1);
+  Quarantine(nodes, "restart");
+  nodes.Acquire({.firing = Firing{.instant = Firing::Time(1s)}});
+  for (int restart = 0; restart < 3; ++restart) {
+    nodes.Advance(20s);
+    EXPECT_EQ(nodes.done(), restart == 2);
+    nodes.Disconnect(0);
+    Quarantine(nodes, "restart");
+  }
+}
+
 }  // namespace
 }  // namespace holdfast::core::run_records_test

@@ -4,7 +4,7 @@
 -- ARGV  run_id       the server's, as for admit.lua
 --       fingerprint  describes the client's configuration
 --       seen_till    the end of the quarantine, as admit.lua has answered it
---       new_floor    the largest fencing counter that the node may have forgotten
+--       new_floor    the largest fencing counter that the nodes have reported, or the client's time in µs if later
 --       young_ms     for how long other nodes must not rely on this one's largest counter, or 0
 --
 -- Returns one of these answers:
@@ -47,13 +47,14 @@ if installed_fingerprint ~= fingerprint then
   return {'MISMATCH', installed_fingerprint}
 end
 
--- new_floor is the largest fencing counter that the node may have forgotten. The client worked it out for the
--- quarantine that ends at seen_till. A later quarantine may mean that larger counters were lost, so it is not ended
--- here.
+-- The client worked out new_floor for the quarantine that ends at seen_till. A later quarantine may mean that larger
+-- counters were lost, so it is not ended here.
 local till_text = string.format('%.0f', till)
 local is_same_quarantine = seen_till == till_text
 if pass == NO_PASS and now_ms >= till and is_same_quarantine then
-  fence_floor = math.max(fence_floor, new_floor)
+  -- Counters that all nodes have lost were times in µs. If either the server's or the client's clock is right, they are
+  -- below the floor.
+  fence_floor = math.max(fence_floor, new_floor, now_us)
   largest_counter = math.max(largest_counter, fence_floor)
   pass = string.format('%.0f', now_us)
   too_new_till = 0

@@ -108,7 +108,7 @@ if not may_end then
 end
 
 -- Fencing tokens are times in µs, so the lost ones are below the present time, unless another client's clock is ahead.
--- choose_fence.lua has the same limit for a client's clock.
+-- This client's clock may be wrong by years, which would use up the range of the counters, so it has a limit.
 local DAY_US = 86400 * 1000000
 local client_now_us = math.min(client_now * 1000, now_us + DAY_US)
 local fence_floor = math.max(tonumber(largest_counter) or 0, now_us, client_now_us)

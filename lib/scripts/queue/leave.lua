@@ -44,9 +44,8 @@ local FIRST_FENCE_INDEX = 7  -- In ARGV.
 local nonce, retention_ms, pass, proposed_fence, entry_tail, mode, first_fence = unpack(ARGV)
 
 -- include node
---   brings: NONCE_LENGTH, PTTL_NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text,
---           fence_floor_text, max_proposed_fence, hash_tag, lock_key, counter_key, lock_name, queue_key, lock_cache,
---           select_lock()
+--   brings: NONCE_LENGTH, PTTL_NO_KEY, NO_FENCE, guard_key, now_us, now_ms, current_pass, largest_counter_text,
+--           fence_floor_text, hash_tag, lock_key, counter_key, lock_name, queue_key, lock_cache, select_lock()
 -- include count_locks
 --   brings: count_locks()
 local lock_count = count_locks()

@@ -19,8 +19,7 @@ local NO_ENTRY = '0'  -- In place of the queue entry of a previous attempt: ther
 
 -- include node
 --   brings: NONCE_LENGTH, PTTL_NO_KEY, NO_FENCE, guard_key, now_us, now_ms, current_pass, largest_counter_text,
---           fence_floor_text, max_proposed_fence, hash_tag, lock_key, counter_key, lock_name, queue_key, lock_cache,
---           select_lock()
+--           fence_floor_text, hash_tag, lock_key, counter_key, lock_name, queue_key, lock_cache, select_lock()
 -- include share_call
 --   brings: ttl_ms, deadline_ms, retention_ms, owner, locks_per_lease, is_open, leases
 
@@ -44,7 +43,7 @@ if waits_for_permit and is_open and now_ms <= deadline_ms then
     local knows_other_limit = limit_record and string.match(limit_record, '^%d+') ~= limit_text
     if not knows_other_limit then
       -- include queue
-      --   brings: is_pause(), is_listening(), extend_queue_ttl()
+      --   brings: numsub_command, is_pause(), is_listening(), extend_queue_ttl()
       -- include refusal
       --   brings: enqueue(), busy_answer()
       local ticket, client = first_lease.time, string.match(entry, '^:(%x+):', #nonce + 1)
@@ -115,8 +114,8 @@ end
 -- `is_repeated` says that this request has been granted before.
 local function refuse_lease(lease, lock_position, is_repeated)
   -- include queue
-  --   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, is_pause(), is_listening(),
-  --           extend_queue_ttl()
+  --   brings: MAX_POLL_INTERVAL_MS, QUEUE_EXTRA_TTL_MS, PAUSE_TICKET, MAX_PAUSES_IN_A_ROW, numsub_command, is_pause(),
+  --           is_listening(), extend_queue_ttl()
   -- include refusal
   --   brings: enqueue(), busy_answer()
   -- include describe_holder

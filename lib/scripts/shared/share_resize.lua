@@ -9,8 +9,8 @@ local LATE = 'LATE'        -- Returned as {LATE, now}. The deadline has passed.
 local SHUT = 'SHUT'        -- Returned as {SHUT}. The server has another configuration.
 
 -- include node
---   brings: NONCE_LENGTH, PTTL_NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text,
---           fence_floor_text, max_proposed_fence, hash_tag, lock_key, counter_key, lock_name, queue_key, lock_cache
+--   brings: NONCE_LENGTH, PTTL_NO_KEY, NO_FENCE, guard_key, now_us, now_ms, current_pass, largest_counter_text,
+--           fence_floor_text, hash_tag, lock_key, counter_key, lock_name, queue_key, lock_cache
 -- include share_call
 --   brings: deadline_ms, config, retention_ms, is_open, leases
 -- include read_any_type

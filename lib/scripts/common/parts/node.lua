@@ -2,8 +2,7 @@
 -- KEYS must begin with the guard, followed by pairs of a lock and its fencing counter.
 --
 -- Defines: NONCE_LENGTH, PTTL_NO_KEY, NO_FENCE, guard_key, now_us, now_ms, current_pass, largest_counter_text,
---          fence_floor_text, max_proposed_fence, hash_tag, lock_key, counter_key, lock_name, queue_key, lock_cache,
---          select_lock()
+--          fence_floor_text, hash_tag, lock_key, counter_key, lock_name, queue_key, lock_cache, select_lock()
 
 local NONCE_LENGTH = 32  -- A nonce is the hexadecimal ID of one attempt, and of the lease that it wins.
 local PTTL_NO_KEY = -2   -- What PTTL answers for a missing key.
@@ -22,11 +21,6 @@ local current_pass = guard[1]
 -- The next two numbers stay texts, because parsing takes time and most calls do not need them.
 local largest_counter_text = guard[2]  -- No counter on this server has ever been larger.
 local fence_floor_text = guard[3]      -- Counters up to this value may have been lost, so new fences exceed it.
-
--- Clients propose their time in µs as the fence, or fencing token. A proposal that is over a day ahead is ignored: a
--- client's clock may be wrong by years, and one such fence would use up the range of the counters.
-local DAY_US = 86400 * 1000000
-local max_proposed_fence = now_us + DAY_US
 
 -- On a cluster, the guard's key begins with a hash tag. So must all keys and channels that a script names itself.
 local hash_tag = string.sub(guard_key, 1, -1 - #'holdfast:guard')

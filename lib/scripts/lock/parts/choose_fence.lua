@@ -1,10 +1,10 @@
--- Takes:   is_fenced, largest_counter, fence_floor, max_proposed_fence
+-- Takes:   guard_key, now_us, is_fenced, largest_counter, fence_floor
 -- Defines: COUNTER_BOUND, choose_fence()
 
 local COUNTER_BOUND = 2 ^ 53  -- Lua's numbers are exact below it.
 
--- Returns the fence, or fencing token, of the next grant, as a number and as text. It is the client's proposal, unless
--- that is too small or exceeds max_proposed_fence. Then it is the smallest valid fence.
+-- Returns the fence, or fencing token, of the next grant, as a number and as text. It is the client's proposal, or the
+-- server's time if the proposal is too far ahead. If that is too small, it is the smallest valid fence.
 -- `counter_text` is false for a missing counter.
 local function choose_fence(proposed_text, counter_text)
   if not is_fenced then
@@ -16,7 +16,12 @@ local function choose_fence(proposed_text, counter_text)
     counter = largest_counter
   end
   local proposed = proposed_text + 0
-  if proposed > counter and proposed > fence_floor and proposed <= max_proposed_fence then
+  -- include check_proposal
+  --   brings: is_too_far_ahead
+  if is_too_far_ahead then
+    proposed, proposed_text = now_us, string.format('%.0f', now_us)
+  end
+  if proposed > counter and proposed > fence_floor then
     return proposed, proposed_text
   end
   local LOW_PART_BOUND = 1e8

@@ -1,6 +1,6 @@
 -- Reads and raises the fencing counter at `counter_key`. Each grant takes its fence, or fencing token, from it.
 --
--- Takes:   NO_FENCE, guard_key, fence_floor_text, max_proposed_fence, counter_key, retention_ms
+-- Takes:   NO_FENCE, guard_key, now_us, fence_floor_text, counter_key, retention_ms
 -- Changes: largest_counter_text
 -- Defines: read_counter(), write_counter(), next_fence()
 
@@ -32,8 +32,8 @@ local function write_counter(fence_text, is_only_raised)
   end
 end
 
--- Returns the fence of the next grant as text: the client's proposal if that is neither too small nor too far ahead,
--- and else the smallest valid fence. Returns nil at the end of the counter's range.
+-- Returns the fence of the next grant as text: the client's proposal, or the server's time if the proposal is too far
+-- ahead. If that is too small, returns the smallest valid fence, or nil at the end of the counter's range.
 local function next_fence(proposed_text)
   if proposed_text == NO_FENCE then
     return NO_FENCE
@@ -41,7 +41,12 @@ local function next_fence(proposed_text)
   local fence_floor = tonumber(fence_floor_text) or 0
   local least_fence = math.max(read_counter(), fence_floor) + 1
   local proposed = proposed_text + 0
-  if proposed >= least_fence and proposed <= max_proposed_fence then
+  -- include check_proposal
+  --   brings: is_too_far_ahead
+  if is_too_far_ahead then
+    proposed, proposed_text = now_us, string.format('%.0f', now_us)
+  end
+  if proposed >= least_fence then
     return proposed_text
   end
   if least_fence >= COUNTER_BOUND then

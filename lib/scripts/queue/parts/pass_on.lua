@@ -1,8 +1,8 @@
 -- The usual handover of one exclusive lock, which the caller holds.
 --
--- Takes:   RELEASED, CLIENT_LENGTH, proposed_fence, entry_tail, guard_key, current_pass, fence_floor_text,
---          max_proposed_fence, hash_tag, lock_key, counter_key, queue_key, retention_ms, is_listening(),
---          notification_text(), notify(), announce_expiry()
+-- Takes:   RELEASED, CLIENT_LENGTH, proposed_fence, entry_tail, guard_key, now_us, current_pass, fence_floor_text,
+--          hash_tag, lock_key, counter_key, queue_key, retention_ms, is_listening(), notification_text(), notify(),
+--          announce_expiry()
 -- Changes: largest_counter_text
 -- Defines: pass_lock_on()
 

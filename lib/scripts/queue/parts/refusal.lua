@@ -11,14 +11,27 @@
 --   now_us               this server's time
 --   kept                 1 if the holder has requested the lock with `keep_for`. Otherwise the field is missing.
 --
--- Takes:   guard_key, now_us, hash_tag, queue_key, is_pause(), is_listening(), extend_queue_ttl()
+-- Takes:   guard_key, now_us, hash_tag, queue_key, numsub_command, is_pause(), is_listening(), extend_queue_ttl()
 -- Defines: enqueue(), busy_answer()
 
+-- Raises the server's error if scripts may not run this command, which must change nothing. Redis 7 can be asked, and
+-- other servers must try it.
+local function require_command(...)
+  local _, is_allowed = pcall(redis.acl_check_cmd, ...)
+  if is_allowed ~= true then
+    redis.call(...)
+  end
+end
+
 -- Adds the caller's entry to the queue, and refreshes the key that shows its client to be alive. The caller will ask
--- again in `left_ms`.
+-- again in `left_ms`. If the server refuses a command that handovers need, this fails, and the caller polls (Q6).
 local function enqueue(entry, ticket, client, owner, left_ms)
   local PRESENCE_TTL_MS, WAITS_KEY_TTL_MS = '5000', '600000'
   redis.call('SET', hash_tag .. 'holdfast:client:' .. client, owner, 'PX', PRESENCE_TTL_MS)
+  local unused_channel = hash_tag .. 'holdfast:to:nobody'
+  redis.call('PUBSUB', numsub_command, unused_channel)  -- Some servers forbid it in scripts, whatever the ACL says.
+  require_command(hash_tag == '' and 'PUBLISH' or 'SPUBLISH', unused_channel, '')
+  require_command('ZREM', queue_key, '')
   redis.call('ZADD', queue_key, ticket, entry)
   extend_queue_ttl(left_ms)
   redis.call('SET', guard_key .. ':waits', '1', 'PX', WAITS_KEY_TTL_MS)  -- Makes other scripts look for queues.

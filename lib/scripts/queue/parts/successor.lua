@@ -1,8 +1,8 @@
 -- A shortcut for the usual handover: the first waiter is alive, wants the same kind of lock as the holder, and can get
 -- the proposed fencing token. It takes two thirds of the time of parts/hand_over.lua, which handles all other cases.
 --
--- Takes:   guard_key, current_pass, fence_floor_text, max_proposed_fence, hash_tag, counter_key, queue_key,
---          retention_ms, is_listening()
+-- Takes:   guard_key, now_us, current_pass, fence_floor_text, hash_tag, counter_key, queue_key, retention_ms,
+--          is_listening()
 -- Changes: largest_counter_text
 -- Defines: dequeue_successor()
 
@@ -23,9 +23,11 @@ local function dequeue_successor(kind_pattern, least_ttl_ms, proposed_fence, own
   local owner = found[1]
   local counter_text = found[2] or largest_counter_text  -- An uncontended grant has created no counter.
   local counter = string.match(counter_text or '', '^%d+$')
-  local fence = proposed_fence + 0  -- Parses in half the time of tonumber().
+  local proposed = proposed_fence + 0  -- Parses in half the time of tonumber().
+  -- include check_proposal
+  --   brings: is_too_far_ahead
   local fence_floor = tonumber(fence_floor_text) or 0
-  local is_fence_usable = counter and fence > counter + 0 and fence > fence_floor and fence <= max_proposed_fence
+  local is_fence_usable = counter and proposed > counter + 0 and proposed > fence_floor and not is_too_far_ahead
   if not is_fence_usable then
     return nil
   end
@@ -40,7 +42,7 @@ local function dequeue_successor(kind_pattern, least_ttl_ms, proposed_fence, own
   end
   redis.call('SET', counter_key, proposed_fence, 'PX', retention_ms)
   local largest_counter = tonumber(largest_counter_text) or 0
-  if fence > largest_counter then
+  if proposed > largest_counter then
     redis.call('HSET', guard_key, 'hwm', proposed_fence)
     largest_counter_text = proposed_fence
   end

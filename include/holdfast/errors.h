@@ -221,6 +221,7 @@ bool IsLost(const absl::Status& status);
 //   - The client's `ClientOptions::node_filter` excludes the server.
 //   - The server stores a different number of permits for the semaphore
 //     (`AcquireOptions::max_holders`).
+//   - The server is the only one, and cannot keep a lock for as long as `AcquireOptions::keep_for`.
 bool IsMisconfigured(const absl::Status& status);
 
 // Returns whether a run of a scheduled job was refused because a client has already started the

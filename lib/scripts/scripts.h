@@ -17,6 +17,7 @@ extern const Script kAcquireAllScript;  // Takes several locks together.
 extern const Script kReleaseScript;
 extern const Script kExtendScript;
 extern const Script kFinishScript;        // Lets a kept lock expire at its kept time.
+extern const Script kSurvivalScript;      // Reads what would preserve a kept lock in a crash.
 extern const Script kSetOwnerScript;      // Replaces the owner's name in a held lock.
 extern const Script kRepairScript;        // Restores a held lock on a node that lacks it.
 extern const Script kInspectScript;       // Reads the state of a lock.

@@ -17,6 +17,9 @@ constexpr std::chrono::seconds kLongestFailover{30};
 // A waiting call starts its last attempt this long before its deadline.
 constexpr milliseconds kLastAttemptLeadTime{20};
 
+// How often a call that has given its kept lock back looks whether the release is confirmed.
+constexpr milliseconds kReleasePollInterval{5};
+
 Failure CancelledFailure(const char* summary = kClosedByUser) {
   return {.kind = Failure::Kind::kCancelled, .summary = summary};
 }
@@ -100,11 +103,12 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
   call.sharing_progress = {};
   call.run_check_progress.recorded_nonces.clear();
   call.keeping.unreleased.clear();
+  call.survival = {};
   if (call_id != 0) cancellable_[call_id] = &call;
   if (is_closed_) {
     AbortCall(call, CancelledFailure(), now);
   } else {
-    StartAttempt(call, now);
+    StartCheckOrAttempt(call, now);
   }
 }
 
@@ -114,6 +118,18 @@ void Acquirer::SetStage(Acquisition& call, Stage stage, Round* round) {
   call.stage = stage;
   call.round = round;
   if (round != nullptr) round->acquisition = &call;
+}
+
+void Acquirer::StartCheckOrAttempt(Acquisition& call, TimePoint now) {
+  call.survival.is_confirmed = false;
+  if (call.survival.may_attempt || !survival_check_.IsDue(call)) {
+    StartAttempt(call, now);
+    return;
+  }
+  ++call.attempts;  // A check that fails stands for the attempt.
+  Round& round = survival_check_.NewRoundBeforeAttempt(call, leases_.New(call.names, /*ttl=*/{}));
+  SetStage(call, Stage::kCheckingServer, &round);
+  rounds_.Start(round, now);
 }
 
 // Each attempt has a new nonce. The release of a failed attempt was sent when it failed, so each
@@ -206,6 +222,8 @@ NextAction Acquirer::DecideStage(Acquisition& call, TimePoint now) {
     return RunRecords::DecideRunRecord(round, nodes_.WallTime());
   }
   if (call.stage == Stage::kKeeping) return kept_locks_.Decide(call, now);
+  if (call.stage == Stage::kCheckingServer) return SurvivalCheck::DecideBeforeAttempt(call, now);
+  if (call.stage == Stage::kCheckingKeptLock) return survival_check_.Decide(call, now);
   // A node has refused the attempt while this client's own release of the name was still under way
   // there. A new attempt reaches the node after that release, so it can start at once (rule 16).
   if (round.lease().on_nodes.has_overtaken_release && now < call.deadline) {
@@ -237,8 +255,10 @@ NextAction Acquirer::DecideFenceRound(const Round& round) {
 
 void Acquirer::OnTimer(AcquisitionNumber number, TimePoint now) {
   Acquisition& call = pool_[number];
-  if (call.stage == Stage::kBetweenAttempts) {
-    StartAttempt(call, now);
+  if (call.is_giving_up) {
+    FailAfterRelease(call, now);
+  } else if (call.stage == Stage::kBetweenAttempts) {
+    StartCheckOrAttempt(call, now);
   } else if (call.stage == Stage::kRequeuing) {
     Requeue(call, now);
   } else {
@@ -268,6 +288,9 @@ void Acquirer::CarryOutStep(Acquisition& call, const NextAction& next, TimePoint
       break;
     case NextAction::Step::kKeepAgain:
       StartStage(call, Stage::kKeeping, kept_locks_.NewFurtherRound(call, now), now);
+      break;
+    case NextAction::Step::kCheckAgain:
+      StartStage(call, Stage::kCheckingKeptLock, survival_check_.NewFurtherRound(call, now), now);
       break;
     case NextAction::Step::kFail:
       if (AllowExtraAttempt(call, next, now)) {
@@ -312,6 +335,8 @@ void Acquirer::StartRemainingStage(Acquisition& call, TimePoint now) {
   } else if (call.stage < Stage::kKeeping && options.keep_for.count() > 0) {
     Round& round = kept_locks_.NewFirstRound(call, NextRoundDeadline(last), now);
     StartStage(call, Stage::kKeeping, round, now);
+  } else if (survival_check_.IsDue(call)) {
+    StartStage(call, Stage::kCheckingKeptLock, survival_check_.NewFirstRound(call, now), now);
   } else {
     CompleteWithLock(call, now);
   }
@@ -394,7 +419,7 @@ void Acquirer::WakeWaiters(TimePoint now) {
 }
 
 void Acquirer::UndoAttempt(Acquisition& call, TimePoint now) {
-  if (call.stage == Stage::kKeeping) KeptLocks::OnAttemptUndone(call);
+  if (call.stage >= Stage::kKeeping) KeptLocks::OnAttemptUndone(call);
   releases_.UndoAttempt(*call.round, now);
   limiter_.StopCounting(call);
   SetStage(call, Stage::kBetweenAttempts, nullptr);
@@ -421,7 +446,7 @@ void Acquirer::RepeatAttempt(Acquisition& call, TimePoint start_at, TimePoint no
 void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoint now) {
   Round& round = *call.round;
   const bool has_waited_in_queue = call.stage == Stage::kQueued && !LacksAnswers(failure.kind);
-  const bool was_keeping = call.stage == Stage::kKeeping;
+  const bool was_keeping = call.stage >= Stage::kKeeping;
   // If the client's Pub/Sub subscriptions became ready during this attempt, the call can queue at
   // once. WakeWaiters() has skipped it, because its attempt was under way.
   const bool can_queue_now = call.stage == Stage::kAskingWithoutQueue &&
@@ -447,7 +472,11 @@ void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoi
 
   const bool may_retry = !is_time_over && !failure.is_final;
   if (!may_retry || !ScheduleRetry(call, has_only_tried, now)) {
-    FailCall(call, LastFailureOf(call, failure.is_final), now);
+    if (now < call.survival.awaits_release_until) {
+      FailAfterRelease(call, now);
+    } else {
+      FailCall(call, LastFailureOf(call, failure.is_final), now);
+    }
     return;
   }
   if (can_queue_now) context_.SetTimer(Timer::kAcquisition, call.number, now);
@@ -499,7 +528,7 @@ void Acquirer::ExtendWaitForRestartOrFailover(Acquisition& call, TimePoint now) 
 }
 
 bool Acquirer::IsRetryHopeless(const Acquisition& call, TimePoint now) const {
-  if (call.votes.HasLimitMismatch()) return true;
+  if (call.votes.HasLimitMismatch() || call.survival.is_refused) return true;
   if (call.failure_kind == Failure::Kind::kOther) return true;  // Permission denied.
   const AcquireOptions& options = *call.options;
   const NodeTable::TolerableProblems tolerable = {
@@ -554,6 +583,16 @@ void Acquirer::AbortCall(Acquisition& call, const Failure& failure, TimePoint no
   context_.ClearTimer(Timer::kAcquisition, call.number);
   if (call.stage != Stage::kBetweenAttempts) UndoAttempt(call, now);
   FailCall(call, failure, now);
+}
+
+// Without this wait, each such error would say that the lock may stay taken (K8).
+void Acquirer::FailAfterRelease(Acquisition& call, TimePoint now) {
+  call.is_giving_up = true;
+  if (now < call.survival.awaits_release_until && kept_locks_.MayStayTaken(call)) {
+    context_.SetTimer(Timer::kAcquisition, call.number, now + kReleasePollInterval);
+  } else {
+    FailCall(call, LastFailureOf(call), now);
+  }
 }
 
 void Acquirer::FailCall(Acquisition& call, Failure failure, TimePoint now) {

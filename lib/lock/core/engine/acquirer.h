@@ -19,6 +19,7 @@
 #include "lock/core/engine/kept_locks.h"
 #include "lock/core/engine/queue_request_limiter.h"
 #include "lock/core/engine/run_records.h"
+#include "lock/core/engine/survival_check.h"
 #include "lock/core/engine/wait_queue.h"
 
 namespace holdfast::core {
@@ -42,6 +43,10 @@ class Acquirer {
 
   // Records that a node has refused an attempt because the lock is held.
   void RecordLockBusy(Round& round, int node, const answer::LockBusy& busy, TimePoint now);
+  // Records a node's answer to the check whether its server can keep a lock.
+  void RecordSafeguards(Round& round, int node, const answer::Safeguards& safeguards) const {
+    survival_check_.CastVote(round, node, safeguards);
+  }
   // Advances the call that waits for `round`, if the votes so far allow it.
   void Decide(Round& round, TimePoint now);
   // Starts the call's next attempt, or lets a queued call poll or time out.
@@ -58,6 +63,8 @@ class Acquirer {
   using Stage = Acquisition::Stage;
 
   static void SetStage(Acquisition& call, Stage stage, Round* round);
+  // Calls StartAttempt(), unless the server must first show that it can keep the lock (K9).
+  void StartCheckOrAttempt(Acquisition& call, TimePoint now);
   // Requests the lock under a new nonce, unless QueueRequestLimiter defers the call.
   void StartAttempt(Acquisition& call, TimePoint now);
   // Returns what the call must do next, given the votes in its current stage.
@@ -104,6 +111,8 @@ class Acquirer {
   bool ScheduleRetry(Acquisition& call, bool has_only_tried, TimePoint now);
   // Releases the current attempt, if there is one, and fails the call.
   void AbortCall(Acquisition& call, const Failure& failure, TimePoint now);
+  // Fails a call that has given a kept lock back, once its release is confirmed or overdue.
+  void FailAfterRelease(Acquisition& call, TimePoint now);
   // Reports the failure of a call that has no attempt under way, and finishes the call.
   void FailCall(Acquisition& call, Failure failure, TimePoint now);
   // Frees the call's record, and passes `result` to its callback.
@@ -122,6 +131,7 @@ class Acquirer {
   WaitQueue& queue_;
   QueueRequestLimiter limiter_{context_};  // Limits the unanswered requests for queue entries.
   KeptLocks kept_locks_{context_, event_reporter_, nodes_, rounds_};
+  SurvivalCheck survival_check_{context_, nodes_, rounds_};
   Pool<Acquisition, AcquisitionNumber> pool_;
   absl::flat_hash_map<std::uint64_t, Acquisition*> cancellable_;  // By call id.
   bool is_closed_ = false;                                        // Whether new calls fail at once.

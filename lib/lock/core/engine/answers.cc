@@ -202,6 +202,18 @@ Answer ParseQuery(const Round& /*round*/, ReplyView reply) {
   return reply;
 }
 
+Answer ParseSafeguards(const Round& /*round*/, ReplyView reply) {
+  if (reply.size() == 0) return kUnparsableReply;
+  return answer::Safeguards{.policy = reply.at(0).text(),
+                            .lacks_file = reply.at(1).integer() == 1,
+                            .replicas = reply.at(2).integer(),
+                            .expects_replica = reply.at(3).integer() == 1,
+                            .has_backlog = reply.at(4).integer() == 1,
+                            .replication_id = reply.at(5).text(),
+                            .offset = reply.at(6).integer(),
+                            .copied_offset = reply.at(7).integer()};
+}
+
 Answer ParseExtend(const Round&, ReplyView reply) {
   const std::string_view word = reply.text();
   if (word == "EXTENDED") return answer::Extended{.has_lock = true};

@@ -79,13 +79,26 @@ struct EarlierRun {
   RunRefusal refusal = RunRefusal::kAlreadyRun;
   Firing::Time refused_up_to = {};  // For kForgotten: the latest scheduled time that is refused.
 };
+// What would preserve a kept lock if the node's server crashed. survival.lua explains the members.
+// All but the policy are 0 or empty if the server hides its replicas.
+struct Safeguards {
+  std::string_view policy;
+  bool lacks_file;
+  std::int64_t replicas;
+  bool expects_replica;
+  bool has_backlog;
+  std::string_view replication_id;
+  std::int64_t offset;
+  std::int64_t copied_offset;
+};
 
 }  // namespace answer
 
 // Any parsed reply. Its string views point into the reply. The answer to a query stays a ReplyView.
-using Answer = std::variant<answer::PlainVote, answer::MayNotVote, answer::Late, answer::Granted,
-                            Grant, answer::LimitMismatch, answer::LockBusy, answer::Extended,
-                            answer::Confirmation, answer::EarlierRun, ReplyView>;
+using Answer =
+    std::variant<answer::PlainVote, answer::MayNotVote, answer::Late, answer::Granted, Grant,
+                 answer::LimitMismatch, answer::LockBusy, answer::Extended, answer::Confirmation,
+                 answer::EarlierRun, answer::Safeguards, ReplyView>;
 
 // The parsers of the scripts' replies, which must not be errors. kRequestTraits (requests.cc)
 // assigns one to each kind of request.
@@ -98,6 +111,7 @@ Answer ParseRun(const Round& round, ReplyView reply);
 // For a request that changes a semaphore's number of permits.
 Answer ParseResize(const Round& round, ReplyView reply);
 Answer ParseExtend(const Round& round, ReplyView reply);
+Answer ParseSafeguards(const Round& round, ReplyView reply);
 Answer ParseRelease(const Round& round, ReplyView reply);
 // For a request that needs confirmation but deletes no lock: any reply confirms it.
 inline Answer ParseConfirmation(const Round&, ReplyView) {

@@ -113,6 +113,7 @@ void Engine::DispatchAnswer(Round& round, int node, const Answer& answer, TimePo
         }
       },
       [&](const answer::EarlierRun& run) { RunRecords::CastEarlierRunVote(round, node, run); },
+      [&](const answer::Safeguards& found) { acquirer_.RecordSafeguards(round, node, found); },
       [&](ReplyView reply) { Queries::StoreReply(round, node, reply); }};
   std::visit(count, answer);
 }

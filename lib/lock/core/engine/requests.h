@@ -22,6 +22,7 @@ enum class RequestKind : std::uint8_t {
   kFinalise,         // Raises the nodes' fencing counters to the holder's fencing token.
   kSetOwner,         // Replaces the client's owner in the keys by that of one call.
   kKeep,             // Extends a new lock by its `keep_for`.
+  kCheckSurvival,    // Reads what would preserve a kept lock if the server crashed.
   kCheckRun,         // Checks whether somebody has started a job's scheduled run.
   kRecordRun,        // Records the start of a run, so that nobody else starts it.
   kEndRun,           // Adds the outcome of a run to its record.

@@ -320,12 +320,14 @@ part_simulator() {
     compute 'replica watch' "$bin/sim" --only replicas --schedules 3000
     compute 'kept locks' "$bin/sim" --only kept --schedules 3000
     compute 'trusted failovers' "$bin/sim" --only trusted --schedules 3000
+    compute 'wrong clocks' "$bin/sim" --only clocks --schedules 3000
   else
     check 'schedulers' "$bin/sim" --only jobs --minutes $(( minutes / 8 ))
     check 'Sentinel' "$bin/sim" --only sentinel --minutes 2
     check 'replica watch' "$bin/sim" --only replicas --minutes 2
     check 'kept locks' "$bin/sim" --only kept --minutes 2
     check 'trusted failovers' "$bin/sim" --only trusted --minutes 2
+    check 'wrong clocks' "$bin/sim" --only clocks --minutes 2
   fi
 }
 

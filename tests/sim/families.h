@@ -22,8 +22,9 @@ inline constexpr Family kWatchedReplicas = {"replicas", "watch_", replica_sim::k
                                             &replica_sim::Play};
 inline constexpr Family kKeptLocks = {"kept", "kept_", 1, &SimulateKeptLocks};
 inline constexpr Family kTrustedFailovers = {"trusted", "trusted_", 1, &SimulateTrustedFailovers};
-inline constexpr const Family* kFamilies[] = {&kSchedulers, &kSentinelGroups, &kWatchedReplicas,
-                                              &kKeptLocks, &kTrustedFailovers};
+inline constexpr Family kWrongClocks = {"clocks", "clock_", 1, &SimulateWrongClocks};
+inline constexpr const Family* kFamilies[] = {&kSchedulers, &kSentinelGroups,   &kWatchedReplicas,
+                                              &kKeptLocks,  &kTrustedFailovers, &kWrongClocks};
 
 // Null stands for the ordinary runs, which have no family.
 inline auto SimulatorOf(const Family* family) {

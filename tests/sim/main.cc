@@ -3,7 +3,7 @@
 //
 //   sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S]
 //       [--only shares|queues|line|masters|repairs|refusals|setup|evictions]
-//       [--only jobs|sentinel|replicas|kept|trusted]
+//       [--only jobs|sentinel|replicas|kept|trusted|clocks]
 //     explores: runs from the first seed on (default: HOLDFAST_TEST_SEED, or one that differs each
 //     time). The first that shows something wrong is made smaller, and printed as a command.
 //     --only skips the seeds without readers or permits, without queues, without a waiting line,
@@ -11,10 +11,10 @@
 //     init and differing addresses, or without servers that evict. Skipped seeds do not count
 //     towards N.
 //     --only jobs simulates schedulers instead, --only sentinel a Sentinel group, --only replicas
-//     the replica watch, --only kept kept locks and takeovers, and --only trusted clients that
-//     trust failovers.
+//     the replica watch, --only kept kept locks and takeovers, --only trusted clients that trust
+//     failovers, and --only clocks the loss of tokens while one clock is wrong.
 //   sim --seed S [--length MS] [--without N,...] [--quick-network]
-//   sim --only jobs|sentinel|replicas|kept|trusted --seed S
+//   sim --only jobs|sentinel|replicas|kept|trusted|clocks --seed S
 //     repeats one run, and tells what happens in it.
 //   sim --digest N [--first-seed S]
 //     prints a hash of all requests and results for each of N runs (default: from seed 1), and last
@@ -36,9 +36,9 @@ int Usage() {
   fprintf(stderr,
           "usage: sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S]\n"
           "           [--only shares|queues|line|masters|repairs|refusals|setup|evictions]\n"
-          "           [--only jobs|sentinel|replicas|kept|trusted]\n"
+          "           [--only jobs|sentinel|replicas|kept|trusted|clocks]\n"
           "       sim --seed S [--length MS] [--without N,...] [--quick-network]\n"
-          "       sim --only jobs|sentinel|replicas|kept|trusted --seed S\n"
+          "       sim --only jobs|sentinel|replicas|kept|trusted|clocks --seed S\n"
           "       sim --digest N [--first-seed S]\n");
   return 2;
 }

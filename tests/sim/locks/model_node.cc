@@ -24,12 +24,15 @@ ModelNode::ModelNode(Stage& stage, LuaRunner& lua, int index, bool durable, std:
   // The runs have few holders. With these limits, two of them are on pages, and often share one.
   lua.ReplaceInScripts({{"MAX_HOLDERS_WITHOUT_PAGES = 8", "MAX_HOLDERS_WITHOUT_PAGES = 1"},
                         {"PAGE_COUNT = 64", "PAGE_COUNT = 2"}});
-  SetStartTime(kStartUs);
+  const std::chrono::microseconds clock_error =
+      index == 0 ? stage.shape.node_clock_error : std::chrono::hours(0);
+  SetStartTime(kStartUs + clock_error.count());
   const bool evicts_at_first = index == 0 || eviction_random_.Chance(85);
   if (evicts_at_first && !stage.shape.evictions.policy_changes) {
     policy_ = stage.shape.evictions.policy;
   }
-  if (stage.shape.jobs) clock_offset_ %= milliseconds(20);
+  if (stage.shape.jobs || stage.shape.has_one_wrong_clock()) clock_offset_ %= milliseconds(20);
+  clock_offset_ += clock_error;
   if (stage.shape.exact_clocks()) clock_rate_ = 1;
   node_.redis().SetPublisher(
       [this](std::string_view channel, std::string_view text) { return Publish(channel, text); });
@@ -180,6 +183,7 @@ Reply ModelNode::Execute(const Request& request, bool connected, unsigned life) 
   Check(request, reply.root(), connected, server);
   CheckCounter(request, reply.root(), before, server);
   CheckRepair(request, reply.root(), before, server);
+  CheckQueueEntry(request, reply.root());
   NoteRemoval(request, before, server);
   if (request.script == &kLeaveScript && reply.root().text().find(':') == kNonceDigits) {
     notices_.emplace_back(reply.root().text());
@@ -239,6 +243,13 @@ void ModelNode::Install(std::string_view fingerprint, milliseconds max_ttl) {
                     std::to_string(stage_.shape.overlap().count()), "1", ""}};
   Greet(world_.now(), life_);
   Execute(admit, true, life_);
+  const auto set_largest_counter = [&](std::int64_t counter) {
+    Ask({"HSET", GuardKeyOf(tag_), "hwm", std::to_string(counter)});
+  };
+  // No floor that comes from a clock reaches these tokens, so only the counters keep them rising.
+  if (stage_.shape.no_hints) set_largest_counter(2 * kStartUs);
+  // The node has given out tokens of the right time, before its clock went wrong.
+  if (stage_.shape.node_clock_error.count() < 0) set_largest_counter(kStartUs);
 }
 
 void ModelNode::Stop(Loss loss) {

@@ -245,6 +245,7 @@ class ModelNode {
   std::string GuardField(std::string_view name) { return Ask({"HGET", GuardKeyOf(tag_), name}); }
 
   // model_node_checks.cc
+  void CheckQueueEntry(const Request& request, ReplyView reply) const;
   void CheckNotices(const Request& request, LuaNode& server);
   void CheckHolders(const Request& request, ReplyView reply, LuaNode& server);
   void Check(const Request& request, ReplyView reply, bool connected, LuaNode& server);

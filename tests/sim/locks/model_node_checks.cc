@@ -294,6 +294,15 @@ int ModelNode::LocksOf(const Request& request, LuaNode& server) const {
   }));
 }
 
+// Q6: a waiter would sleep, although nobody can give it the lock.
+void ModelNode::CheckQueueEntry(const Request& request, ReplyView reply) const {
+  constexpr std::size_t kQueuePosition = 5;
+  const bool is_queued = reply.at(0).text() == "BUSY" && reply.at(kQueuePosition).integer() > 0;
+  if (is_queued && IsRefusing() && refusal_->denies_handovers()) {
+    Fail("queued without the permissions for a handover", request);
+  }
+}
+
 // A hand-over is a grant, and what a notice says is true.
 void ModelNode::CheckNotices(const Request& request, LuaNode& server) {
   for (const std::string& notice : std::exchange(notices_, {})) {

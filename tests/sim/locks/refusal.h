@@ -41,6 +41,9 @@ class Refusal {
   bool refuses_all_writes() const {
     return kind_ == Kind::kNoReplicas || kind_ == Kind::kMisconf || kind_ == Kind::kReadOnly;
   }
+  bool denies_handovers() const {
+    return what_ == "PUBSUB" || what_ == "PUBLISH" || what_ == "ZREM";
+  }
   std::string Text() const {
     constexpr std::array kNames = {"NOREPLICAS", "MISCONF", "READONLY",
                                    "OOM",        "NOPERM ", "NOPERM "};

@@ -311,6 +311,11 @@ void Schedule::AddUsers(ModelClient& client) {
 // In microseconds: about right, or anything.
 std::int64_t Schedule::WallClock() {
   std::int64_t right = stage_.nodes.front()->UnixUs();
+  if (shape_.has_one_wrong_clock()) {
+    right -= std::chrono::microseconds(shape_.node_clock_error).count();
+    if (clients_.empty())
+      return right + std::chrono::microseconds(shape_.client_clock_error).count();
+  }
   // A clock that is an hour behind (Scene::kClockSetLate) shows a time before the run began.
   if (right < 1'700'000'000'000'000) right += 3'600'000'000;
   constexpr std::int64_t kYear = 365LL * 86'400'000'000;
@@ -335,6 +340,11 @@ Outcome SimulateKeptLocks(const Plan& plan, LuaRunner& lua, Happenings& happenin
 Outcome SimulateTrustedFailovers(const Plan& plan, LuaRunner& lua, Happenings& happenings,
                                  std::FILE* trace) {
   return Schedule(plan, &DrawTrustingShape, lua, happenings, trace).Run();
+}
+
+Outcome SimulateWrongClocks(const Plan& plan, LuaRunner& lua, Happenings& happenings,
+                            std::FILE* trace) {
+  return Schedule(plan, &DrawWrongClockShape, lua, happenings, trace).Run();
 }
 
 }  // namespace holdfast::core

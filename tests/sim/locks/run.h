@@ -35,6 +35,10 @@ Outcome SimulateKeptLocks(const Plan& plan, LuaRunner& lua, Happenings& happenin
 Outcome SimulateTrustedFailovers(const Plan& plan, LuaRunner& lua, Happenings& happenings,
                                  std::FILE* trace = nullptr);
 
+// As Simulate, for a run in which one clock is hours off, and the nodes lose their tokens.
+Outcome SimulateWrongClocks(const Plan& plan, LuaRunner& lua, Happenings& happenings,
+                            std::FILE* trace = nullptr);
+
 // As Simulate, for a scene of schedulers (jobs/scenes.h). Only the seed of the plan counts.
 inline Outcome SimulateSchedulers(const Plan& plan, LuaRunner& lua, Happenings& happenings,
                                   std::FILE* trace = nullptr) {

@@ -203,6 +203,16 @@ Shape DrawTrustingShape(std::uint64_t seed, Random& random) {
   return shape;
 }
 
+Shape DrawWrongClockShape(std::uint64_t seed, Random& random) {
+  Shape shape;
+  SetScene(Scene::kOneWrongClock, random, shape);
+  DrawQueues(seed, shape);
+  DrawShares(seed, shape);
+  DrawEvictions(seed, shape);
+  shape.evictions.policy_changes = false;
+  return shape;
+}
+
 Shape DrawKeptShape(std::uint64_t seed, Random& random) {
   if (Random chooser(~seed * 53); chooser.Chance(8)) return DrawObstacle(chooser);
   Shape shape = {.keeps_locks = true};

@@ -22,9 +22,12 @@ struct Shape {
   bool clocks_step = false;
   bool wrong_wall_clocks = false;  // The clients' wall clocks are wrong.
   bool no_hints = false;           // Clients give no clock hints: tokens come from counters alone.
-  milliseconds retention{0};       // How long idle counters are kept; 0: an hour.
-  bool installed = false;          // An earlier client has declared all nodes new.
-  int durable_percent = 0;         // The share of durable nodes.
+  // In Scene::kOneWrongClock, how far the first client's or the first node's clock is ahead.
+  std::chrono::hours client_clock_error{0};
+  std::chrono::hours node_clock_error{0};
+  milliseconds retention{0};  // How long idle counters are kept; 0: an hour.
+  bool installed = false;     // An earlier client has declared all nodes new.
+  int durable_percent = 0;    // The share of durable nodes.
   // Locks are rarely wanted, and often left to expire: then few nodes know of a token.
   bool quiet = false;
   // Locks that are extended automatically are held on for some seconds after the trouble, when
@@ -77,13 +80,14 @@ struct Shape {
   // timely repairs of long leases: drift makes an extension late, and the next try comes 500 ms
   // later.
   bool exact_clocks() const {
-    if (scene != Scene::kRepairs) return scripted();
+    if (scene != Scene::kRepairs) return scripted() || has_one_wrong_clock();
     return plot == Plot::kOvertaken || cast == Cast::kJob || max_ttl > milliseconds(3'000);
   }
   bool shares() const { return reader_percent + permit_percent > 0; }
   // Whether a node may have two servers at once.
   bool fails_over() const { return seats || scene == Scene::kMastersFailOver; }
   bool trusts_failovers() const { return scene == Scene::kTrustedFailovers; }
+  bool has_one_wrong_clock() const { return scene == Scene::kOneWrongClock; }
   // Whether the only client's address moves between two servers that keep running.
   bool switches_back() const {
     return scene == Scene::kSwitchedBack || loss_amid_trust == LossAmidTrust::kReturn;
@@ -102,6 +106,8 @@ Shape DrawShape(std::uint64_t seed, Random& random);
 Shape DrawKeptShape(std::uint64_t seed, Random& random);
 // The same for a run of Scene::kTrustedFailovers.
 Shape DrawTrustingShape(std::uint64_t seed, Random& random);
+// The same for a run of Scene::kOneWrongClock.
+Shape DrawWrongClockShape(std::uint64_t seed, Random& random);
 
 // One run. Shrinking removes parts of the plan for as long as a finding remains.
 struct Plan {

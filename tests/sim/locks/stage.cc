@@ -22,6 +22,7 @@ bool Stage::CanConnect() {
 }
 
 bool Stage::IsKnown(std::string_view name, std::int64_t token) const {
+  if (shape.has_one_wrong_clock() && !has_opened_ahead) return true;
   bool known = false;
   int new_ones = 0;
   for (const auto& node : nodes) {

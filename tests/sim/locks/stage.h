@@ -57,6 +57,8 @@ struct Stage {
   History history = {};         // The history of the most contended name.
   PermitLimit limit = {};       // The permit limit of the same name.
   bool history_broken = false;  // Nodes forgot tokens: the later ones do not follow the earlier.
+  // A clock that is ahead has set a floor, so the clocks no longer make up for lost tokens.
+  bool has_opened_ahead = false;
   // The last lock whose release a quorum confirmed; empty if there is none.
   std::vector<std::string> released_names = {};
   std::string released_token = {};
@@ -91,7 +93,7 @@ struct Stage {
   // Whether the nodes guarantee that later tokens for `name` exceed `token`. The guarantee is lost
   // if no node knows the token. The guarantee is also lost if a quorum of nodes are new and do not
   // know the token, because such nodes may vouch for each other, as at a first start
-  // (docs/internals/locks.md, Admission).
+  // (docs/internals/locks.md, Admission). In Scene::kOneWrongClock, the clocks give the guarantee.
   bool IsKnown(std::string_view name, std::int64_t token) const;
   // Restarts the token history if the nodes have lost too much data.
   void LookAtTokens();

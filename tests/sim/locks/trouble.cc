@@ -79,6 +79,7 @@ void Trouble::StepWallClock(ModelClient& client) {
   if (stage_.shape.scene == Scene::kClockSetLate) return;
   // A wrong clock lengthens a quarantine, and the scene checks that each is short.
   if (stage_.shape.trusts_failovers()) return;
+  if (stage_.shape.has_one_wrong_clock()) return;
   if (Strikes(Fault::kSteppedWallClock, client.name())) client.StepWallClock(step);
 }
 

@@ -72,6 +72,8 @@ class Trouble {
   std::vector<int> AQuorum();
   void SwitchServers();
   void LoseDataOfAQuorum();
+  void LoseTokens();
+  void NoteOpeningAhead(const ModelClient& opener, int node);
   void ReplaceAQuorumByCopies();
   void StartAQuorumInThePast();
 

@@ -57,6 +57,19 @@ void SetTrustedFailovers(Random& random, Shape& shape) {
   shape.quorum = QuorumSize(shape.nodes, 0);
 }
 
+void SetOneWrongClock(Random& random, Shape& shape) {
+  SetPlainNodes(shape);
+  shape.nodes = 1 + 2 * random.Below(3);
+  shape.quorum = QuorumSize(shape.nodes, 0);
+  shape.seats = shape.nodes > 1 && random.Chance(25);
+  if (shape.seats) shape.node_timeout = milliseconds(100);
+  shape.clients = 2 + random.Below(2);
+  shape.users = 1;
+  shape.trouble = milliseconds(1'200 + random.Below(1'800));
+  const std::chrono::hours error((1 + random.Below(12)) * (random.Chance(50) ? 1 : -1));
+  (random.Chance(50) ? shape.client_clock_error : shape.node_clock_error) = error;
+}
+
 void SetReconfigured(Random& random, Shape& shape) {
   SetPlainNodes(shape);
   shape.next_max_ttl = shape.max_ttl;
@@ -152,6 +165,8 @@ void SetScene(Scene scene, Random& random, Shape& shape) {
       return SetMasters(random, shape);
     case Scene::kTrustedFailovers:
       return SetTrustedFailovers(random, shape);
+    case Scene::kOneWrongClock:
+      return SetOneWrongClock(random, shape);
     case Scene::kPowerCut:
       SetPlainNodes(shape);
       shape.trouble = milliseconds(1'000);

@@ -33,6 +33,7 @@ enum class Scene {
   kInit,              // Nodes lose locks, and a new client such as init connects (rule 14).
   kOwnAddresses,      // Each client has its own address for the only server (rule 15).
   kTrustedFailovers,  // Replicas are promoted with all data, and the clients trust that (F9).
+  kOneWrongClock,     // The nodes lose their tokens, while a client's or a node's clock is off.
 };
 
 // What else happens in Scene::kTrustedFailovers: a loss of locks, whose quarantine must last.

@@ -19,6 +19,10 @@ bool Trouble::PlayScene() {
     case Scene::kTrustedFailovers:
       PlayTrustedFailovers();
       return true;
+    case Scene::kOneWrongClock:
+      stage_.at_opening = std::bind_front(&Trouble::NoteOpeningAhead, this);
+      Repeat(milliseconds(1'500), [this] { LoseTokens(); });
+      return true;
     case Scene::kPowerCut:
       CutPowerAfter("");
       return true;
@@ -260,6 +264,30 @@ void Trouble::LoseDataOfAQuorum() {
     StopFor(index, loss, pause);
   }
   add_client_();
+}
+
+// Usually all nodes lose their data at once. Each is flushed, or restarts with older data or none.
+void Trouble::LoseTokens() {
+  const bool hits_all = random_.Chance(70);
+  for (int index = 0; index < stage_.shape.nodes; ++index) {
+    const bool is_hit = hits_all || random_.Chance(50);
+    if (!is_hit || !NodeAt(index).up()) continue;
+    if (random_.Chance(20)) NodeAt(index).Save();
+    if (random_.Chance(50)) {
+      Restart(index, milliseconds(50));
+    } else if (Strikes(Fault::kFlush, NodeAt(index).name())) {
+      Flush(index);
+    }
+  }
+}
+
+// A single node that is ahead does no harm, because its clock also sets the next floor.
+void Trouble::NoteOpeningAhead(const ModelClient& opener, int index) {
+  const Shape& shape = stage_.shape;
+  const bool is_client_ahead =
+      &opener == clients_.front().get() && shape.client_clock_error.count() > 0;
+  const bool is_node_ahead = index == 0 && shape.node_clock_error.count() > 0 && shape.nodes > 1;
+  if (is_client_ahead || is_node_ahead) stage_.has_opened_ahead = true;
 }
 
 void Trouble::ReplaceAQuorumByCopies() {

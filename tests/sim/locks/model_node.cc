@@ -308,6 +308,11 @@ void ModelNode::MoveToOldServer(Loss loss) {
   SetStartTime(kStartUs);
 }
 
+void ModelNode::MoveToRestoredServer(std::int64_t started_us) {
+  MoveToOldServer(Loss::kSinceSave);
+  SetStartTime(started_us);
+}
+
 void ModelNode::ForceQuarantine() {
   Ask({"HSET", GuardKeyOf(tag_), "run_id", "quarantine", "copied", "1", "pass", ""});
 }

@@ -144,6 +144,8 @@ class ModelNode {
   }
   void EvictAll();
   void EvictGuard();
+  // Sets the run's policy, and evicts all keys but the guard. No request in flight arrives.
+  void TurnEvictionOn();
   Policy policy() const { return policy_; }
   void SetPolicy(Policy policy) { policy_ = policy; }
   void ResetStatistics();
@@ -155,6 +157,8 @@ class ModelNode {
   // The address leads for good to a server that has run for long, and has had no client. It was
   // started empty, or from this node's last save.
   void MoveToOldServer(Loss loss);
+  // The same for a server that was started from the last save at `started_us`.
+  void MoveToRestoredServer(std::int64_t started_us);
   // The command by which an operator orders a quarantine.
   void ForceQuarantine();
   // Deletes each key, which the statistics do not show as a flush.

@@ -77,6 +77,7 @@ void ModelNode::Evict(const std::string& key, LuaNode& server) {
   if (stage_.trace.on()) stage_.trace.Say(name_, "evicts " + key);
   ++stage_.happenings.faults[Fault::kEvictedKey];
   server.redis().Evict(key);
+  if (!ShadowsOn(server).are_on()) forgot_ = true;  // Turning them on begins a quarantine (E1).
   const KeyKind kind = KindOf(key);
   if (kind == KeyKind::kForWaiters) stage_.has_evicted_queue = true;
   if (kind == KeyKind::kTombstone) {
@@ -90,6 +91,16 @@ void ModelNode::EvictGuard() {
   forgot_ = true;
   revoked_.clear();
   node_.redis().Evict(GuardKeyOf(tag_));
+}
+
+void ModelNode::TurnEvictionOn() {
+  NextLife();
+  policy_ = stage_.shape.evictions.policy;
+  std::vector<std::string> victims;
+  for (const auto& [key, entry] : node_.redis().Live(UnixUs())) {
+    if (KindOf(key) != KeyKind::kGuard) victims.push_back(key);
+  }
+  for (const std::string& key : victims) Evict(key, node_);
 }
 
 void ModelNode::ResetStatistics() {

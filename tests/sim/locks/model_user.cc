@@ -76,9 +76,9 @@ void ModelUser::Acquire() {
   // If nodes grant different permits, there is another attempt.
   bool once = !waits && options_.max_holders == 0;
   milliseconds limit = waits ? options_.wait : ModelLink::kCommandTimeout;
-  if (options_.firing && stage_.shape.trusts_failovers()) {
-    // A job waits out each pause, and failovers may follow each other until the trouble ends (F10).
-    limit += stage_.shape.trouble + stage_.shape.max_ttl;
+  if (options_.firing) {
+    // A job waits out restarts and trusted failovers that it finds up to max_ttl later (F10).
+    limit += 2 * stage_.shape.max_ttl + stage_.shape.node_timeout + ModelLink::kCommandTimeout;
     once = false;
   }
   const auto call = client_.BeginCall(limit, once);
@@ -96,6 +96,7 @@ void ModelUser::Acquire() {
         if (id.ok()) return Hold(*id);
         if (stage_.trace.on()) Say("does not get it: " + TextOf(id.status()));
         ++happenings_.refused;
+        if (options_.firing) CheckFailedJob(id.status());
         Pause(100);
       },
       client_.now());

@@ -44,6 +44,7 @@ class ModelUser final : public LeaseObserver {
   void Acquire();
   void BeJob();
   void RunJob();
+  void CheckFailedJob(const absl::Status& status);
   void RunOnWithoutLock();
   void EndJob();
   void NoteEndOfRun();

@@ -8,8 +8,12 @@ namespace holdfast::core {
 void ModelUser::BeJob() {
   constexpr std::int64_t kPeriodMs = 50;
   names_ = {"job"};
-  const std::int64_t now_ms = stage_.nodes.front()->UnixUs() / 1000 + 850 + random_.Below(150) -
-                              (random_.Chance(20) ? 6 * kPeriodMs : 0);
+  std::int64_t now_ms = stage_.nodes.front()->UnixUs() / 1000 + 850 + random_.Below(150) -
+                        (random_.Chance(20) ? 6 * kPeriodMs : 0);
+  // A host that comes late may ask for a run whose record the nodes have lost.
+  const bool has_late_hosts =
+      stage_.shape.has_maintenance() || stage_.shape.scene == Scene::kClockSetLate;
+  if (has_late_hosts && !stage_.runs.empty() && random_.Chance(50)) now_ms = *stage_.runs.rbegin();
   const auto at = [](std::int64_t unix_ms) { return Firing::Time(milliseconds(unix_ms)); };
   Firing firing = {.instant = at(now_ms / kPeriodMs * kPeriodMs)};
   stage_.last_run = std::max(stage_.last_run, firing.instant.time_since_epoch().count());
@@ -32,6 +36,14 @@ void ModelUser::RunJob() {
   const bool may_lack_record = stage_.shape.loss_amid_trust == LossAmidTrust::kYoungReplica;
   if (may_lack_record && engine().may_repeat(id_)) return;
   stage_.findings.Add(Checker::kFirings, "a job runs twice for " + std::to_string(instant));
+}
+
+// F10: a job does not give up because of a restart's quarantine.
+void ModelUser::CheckFailedJob(const absl::Status& status) {
+  if (!IsNoQuorum(status) || world_.now() >= stage_.quarantined_until) return;
+  const std::vector<NodeVote> votes = GetFailure(status).value_or(Failure()).votes;
+  Expect(std::ranges::count(votes, NodeCause::kRestarted, &NodeVote::cause) == 0, Checker::kFirings,
+         "a job does not wait out the quarantine after a restart");
 }
 
 // Other users may hold the job's lock during this run, so no belief is recorded.

@@ -225,7 +225,7 @@ EngineOptions Schedule::Options() {
       .quorum = shape_.quorum,
       .max_ttl = max_ttl_,
       .fingerprint = fingerprint_,
-      .trust_persistence = random_.Chance(80),
+      .trust_persistence = random_.Chance(80) && shape_.scene != Scene::kOlderFiles,
       .trust_failover = shape_.trusts_failovers(),
       .new_installation = shape_.scene == Scene::kStillNew || shape_.scene == Scene::kEvicted};
   if (shape_.scene == Scene::kOwnAddresses) {

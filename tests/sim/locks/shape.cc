@@ -137,6 +137,16 @@ void DrawSetUp(std::uint64_t seed, Shape& shape) {
   SetScene(per_mille < 21 ? Scene::kInit : Scene::kOwnAddresses, random, shape);
 }
 
+// In a few runs, an operator restores a backup or turns eviction on, or corrects a clock amid jobs.
+void DrawMaintenance(std::uint64_t seed, Shape& shape) {
+  constexpr std::array kScenes = {Scene::kRestoredBackup, Scene::kOlderFiles,
+                                  Scene::kEvictionTurnedOn, Scene::kClockSetLate};
+  Random random(~seed * 71);
+  if (shape.scene != Scene::kNone || shape.stranger || random.Below(1'000) >= 12) return;
+  shape = {.clients = 2, .users = 2, .jobs = true};
+  SetScene(kScenes[random.Below(std::ssize(kScenes))], random, shape);
+}
+
 // Runs of all kinds may have servers that evict keys.
 void DrawEvictions(std::uint64_t seed, Shape& shape) {
   Random random(~seed * 47);
@@ -184,7 +194,8 @@ Shape DrawShape(std::uint64_t seed, Random& random) {
   DrawHiddenLoss(seed, shape);
   DrawSetUp(seed, shape);
   DrawResetReleases(seed, shape);
-  DrawEvictions(seed, shape);
+  DrawMaintenance(seed, shape);
+  if (!shape.has_maintenance()) DrawEvictions(seed, shape);
   DrawFilters(seed, shape);
   return shape;
 }

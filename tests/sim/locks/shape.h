@@ -88,6 +88,11 @@ struct Shape {
   bool fails_over() const { return seats || scene == Scene::kMastersFailOver; }
   bool trusts_failovers() const { return scene == Scene::kTrustedFailovers; }
   bool has_one_wrong_clock() const { return scene == Scene::kOneWrongClock; }
+  // Whether the scene's only fault of nodes is ordinary maintenance (maintenance_trouble.cc).
+  bool has_maintenance() const {
+    return scene == Scene::kRestoredBackup || scene == Scene::kOlderFiles ||
+           scene == Scene::kEvictionTurnedOn;
+  }
   // Whether the only client's address moves between two servers that keep running.
   bool switches_back() const {
     return scene == Scene::kSwitchedBack || loss_amid_trust == LossAmidTrust::kReturn;

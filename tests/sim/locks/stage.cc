@@ -48,6 +48,8 @@ void Stage::CheckHeldOnQuorum(std::string_view name, std::string_view nonce, Rol
   // A node may have two servers, and runs with stepping clocks delete locks. Nothing protects a
   // lock until its client has noticed that the address has moved.
   if (!shape.steady() || shape.switches_back()) return;
+  // A node that has evicted a lock without a shadow looks open until a client connects.
+  if (shape.scene == Scene::kEvictionTurnedOn) return;
   ++happenings.judged_on_nodes;
   const auto keeps = std::count_if(nodes.begin(), nodes.end(), [&](const auto& node) {
     return node->is_shut() || node->Holds(name, nonce, role) || node->Blocks(name);

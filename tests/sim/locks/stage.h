@@ -64,7 +64,9 @@ struct Stage {
   std::string released_token = {};
   std::set<std::int64_t> runs = {};  // The instants for which the job ran.
   std::vector<EndedRun> ended_runs = {};
-  std::int64_t last_run = 0;      // The latest instant for which a run was attempted.
+  std::int64_t last_run = 0;  // The latest instant for which a run was attempted.
+  // In Scene::kOlderFiles, the quarantine of the restarted nodes lasts at least until this time.
+  TimePoint quarantined_until = kLongAgo;
   std::int64_t caught_up_to = 0;  // A new job may count as run up to then.
   // Nonces by which somebody else has tried to take over a lock since.
   std::set<std::string, std::less<>> taken_over = {};

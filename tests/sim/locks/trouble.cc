@@ -13,10 +13,11 @@ Trouble::Trouble(Stage& stage, ModelClients& clients, const std::set<int>& witho
   const Scene scene = stage_.shape.scene;
   if (stage_.shape.scripted()) return;
   const bool calm = scene == Scene::kQuorumFailsOver || scene == Scene::kMastersFailOver ||
-                    scene == Scene::kTokenForgotten || scene == Scene::kInit;
+                    scene == Scene::kTokenForgotten || scene == Scene::kInit ||
+                    stage_.shape.has_maintenance();
   Repeat(milliseconds(calm ? 800 : 150), [this] { TroubleAClient(); });
   if (stage_.shape.refusals != 0) RefuseAgain();
-  if (stage_.shape.evicts()) PlayEvictions();
+  if (stage_.shape.evicts() && scene != Scene::kEvictionTurnedOn) PlayEvictions();
   const bool has_scene = PlayScene();
   const int pause = 1 + random_.Below(4);
   if (!has_scene) Repeat(stage_.shape.max_ttl * pause, [this] { TroubleANode(); });

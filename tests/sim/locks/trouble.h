@@ -81,6 +81,12 @@ class Trouble {
   void LoseLocksBeforeInit();
   void LoseLocks(int index, LossBeforeInit loss);
 
+  // maintenance_trouble.cc
+  void RestoreABackup();
+  void StartFromOlderFiles();
+  void TurnEvictionOn();
+  void LeaveNodesToANewClient();
+
   // trust_trouble.cc
   void PlayTrustedFailovers();
   void PromoteReplica(int index);

@@ -77,6 +77,19 @@ void SetReconfigured(Random& random, Shape& shape) {
   shape.trouble = shape.max_ttl + milliseconds(500);
 }
 
+// The loss comes late, so that a server's uptime can exceed max_ttl by more than its rounding.
+void SetMaintenance(Random& random, Shape& shape) {
+  SetPlainNodes(shape);
+  shape.nodes = random.Chance(70) ? 1 : 3;
+  shape.quorum = QuorumSize(shape.nodes, 0);
+  shape.trouble = milliseconds(shape.scene == Scene::kRestoredBackup ? 4'500 : 2'500);
+  shape.jobs = random.Chance(50);
+  if (shape.scene == Scene::kOlderFiles) shape.durable_percent = 100;
+  if (shape.scene == Scene::kEvictionTurnedOn) {
+    shape.evictions = {.seed = random.Next(), .policy = Policy::kVolatile, .policy_changes = true};
+  }
+}
+
 // A floor matters only if no clock keeps the tokens growing.
 void SetTokenForgotten(Random& random, Shape& shape) {
   SetPlainNodes(shape);
@@ -167,6 +180,10 @@ void SetScene(Scene scene, Random& random, Shape& shape) {
       return SetTrustedFailovers(random, shape);
     case Scene::kOneWrongClock:
       return SetOneWrongClock(random, shape);
+    case Scene::kRestoredBackup:
+    case Scene::kOlderFiles:
+    case Scene::kEvictionTurnedOn:
+      return SetMaintenance(random, shape);
     case Scene::kPowerCut:
       SetPlainNodes(shape);
       shape.trouble = milliseconds(1'000);

@@ -33,6 +33,9 @@ enum class Scene {
   kInit,              // Nodes lose locks, and a new client such as init connects (rule 14).
   kOwnAddresses,      // Each client has its own address for the only server (rule 15).
   kTrustedFailovers,  // Replicas are promoted with all data, and the clients trust that (F9).
+  kRestoredBackup,    // The address moves to servers that were started from a backup long before.
+  kOlderFiles,        // Durable nodes start again from a backup of their files.
+  kEvictionTurnedOn,  // Nodes get a policy, and evict keys that have no shadows yet (E1).
   kOneWrongClock,     // The nodes lose their tokens, while a client's or a node's clock is off.
 };
 

@@ -53,6 +53,15 @@ bool Trouble::PlayScene() {
       });
       world_.After(milliseconds(150) + UpTo(milliseconds(300)), [this] { LoseLocksBeforeInit(); });
       return true;
+    case Scene::kRestoredBackup:
+      world_.After(UpTo(milliseconds(300)), [this] { RestoreABackup(); });
+      return true;
+    case Scene::kOlderFiles:
+      world_.After(UpTo(milliseconds(300)), [this] { StartFromOlderFiles(); });
+      return true;
+    case Scene::kEvictionTurnedOn:
+      world_.After(milliseconds(200) + UpTo(milliseconds(1'000)), [this] { TurnEvictionOn(); });
+      return true;
     case Scene::kOwnAddresses:
       // After a flush, the first client stores its address. A stranger would store its max_ttl too.
       if (!stage_.shape.stranger) Repeat(milliseconds(800), [this] { FlushSoon(0); });
@@ -306,7 +315,8 @@ void Trouble::ReplaceAQuorumByCopies() {
 // asks.
 void Trouble::StartAQuorumInThePast() {
   const nanoseconds lag = UpTo(milliseconds(100));
-  const bool unseen = random_.Chance(50);
+  // A client that meets the wrong clock cannot learn when run records were lost.
+  const bool unseen = random_.Chance(50) || stage_.shape.jobs;
   const nanoseconds wrong = unseen ? nanoseconds(0) : milliseconds(50) + UpTo(milliseconds(200));
   const std::vector<int> quorum = AQuorum();
   const auto has_counter = [this](int index) { return NodeAt(index).Knows("a") > 0; };

@@ -44,12 +44,15 @@ class HostLink final : public FakeLink {
       : FakeLink(owner, timeout), site_(site), servers_(servers), host_(host) {}
 
   Server& server() { return *server_; }
+  // Makes the link connect to this server, wherever its endpoint leads.
+  void PinTo(Server& server) { server_ = &server; }
 
  private:
   void Start(const Endpoint& endpoint, std::optional<LoginOptions> login) override {
     endpoint_ = endpoint;
     logs_in_ = login.has_value();
-    server_ = &servers_.Accept(host_, endpoint, logs_in_);
+    if (server_ == nullptr) server_ = &servers_.Accept(host_, endpoint, logs_in_);
+    own_address = server_->host.name;
     host_.Do([this, self = shared_from_this()] {
       life_ = server_->life;
       connect_deadline_ = site_.now() + command_timeout_;

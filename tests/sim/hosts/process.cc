@@ -35,9 +35,11 @@ Process::Process(BasicSite& site, CalledScripts& scripts, const std::string& nam
       timeout_(options.connect_timeout),
       engine_(WithOwner(std::move(options), name), *this, *this, *this, site.now()) {}
 
-void Process::Connect(std::shared_ptr<Locator> locator, MakeLink make_link) {
+void Process::Connect(std::shared_ptr<Locator> locator, MakeLink make_link,
+                      std::shared_ptr<NameCheck> name_check) {
   NodeConnection::Io io = {std::move(locator), timeout_,
-                           std::make_unique<HostAlarm>(basic_site_, host_), std::move(make_link)};
+                           std::make_unique<HostAlarm>(basic_site_, host_), std::move(make_link),
+                           std::move(name_check)};
   connection_ = std::make_shared<NodeConnection>(0, tag_, ConnectionPolicy(), std::move(io), *this);
   connection_->Start();
 }

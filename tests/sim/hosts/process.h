@@ -28,7 +28,8 @@ class Process : public NodeConnection::Listener,
   Process(BasicSite& site, CalledScripts& scripts, const std::string& name, EngineOptions options);
   ~Process() = default;
 
-  void Connect(std::shared_ptr<Locator> locator, MakeLink make_link);
+  void Connect(std::shared_ptr<Locator> locator, MakeLink make_link,
+               std::shared_ptr<NameCheck> name_check = nullptr);
   // Closes the connection and stops the engine.
   void Exit();
   // Lets the engine do what is due. This must follow each call of the engine.

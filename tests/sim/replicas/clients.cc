@@ -43,7 +43,7 @@ ServiceClient::ServiceClient(Site& site, Service& service, const std::string& na
       service_(service) {
   host().side = side;
   const auto make_link = [this](LinkBase::Owner& owner, const std::vector<std::string>&) {
-    auto link = std::make_shared<ServiceLink>(owner, site_, service_, host(), kTimeout);
+    auto link = NewLink(owner);
     const bool is_look = link_ != nullptr && !link_->ended;
     if (!is_look) {
       link_ = link;
@@ -51,7 +51,28 @@ ServiceClient::ServiceClient(Site& site, Service& service, const std::string& na
     }
     return link;
   };
-  After(0ms, [this, make_link] { Connect(LocatorOf(site_.settings), make_link); });
+  After(0ms, [this, make_link] { Connect(LocatorOf(site_.settings), make_link, NewNameCheck()); });
+}
+
+std::shared_ptr<ServiceClient::ServiceLink> ServiceClient::NewLink(LinkBase::Owner& owner) {
+  auto link = std::make_shared<ServiceLink>(owner, site_, service_, host(), kTimeout);
+  if (!site_.settings.has_name_of_all_servers) return link;
+  for (const Server& each : service_.servers) link->addresses_of_name.push_back(each.host.name);
+  return link;
+}
+
+std::shared_ptr<NameCheck> ServiceClient::NewNameCheck() {
+  NameCheck::Io io;
+  io.alarm = std::make_unique<HostAlarm>(site_, host());
+  io.make_link = [this](LinkBase::Owner& owner, const std::string& address) {
+    auto link = NewLink(owner);
+    for (Server& each : service_.servers) {
+      if (each.host.name == address) link->PinTo(each);
+    }
+    return link;
+  };
+  io.with_login = [](Endpoint endpoint) { return endpoint; };
+  return std::make_shared<NameCheck>(std::move(io), kLongestWaitForAddresses);
 }
 
 void ServiceClient::Reconfigure() {

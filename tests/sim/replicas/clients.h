@@ -32,6 +32,8 @@ class ServiceClient : public Process {
  private:
   using ServiceLink = HostLink<Service, Server>;
 
+  std::shared_ptr<ServiceLink> NewLink(LinkBase::Owner& owner);
+  std::shared_ptr<NameCheck> NewNameCheck();
   void Listen(int node, const std::string& channel) override;
   void CheckSubscription();
 

@@ -216,6 +216,19 @@ void Failovers::DisjointNodeFilters() {
   stage_.Wait(settings_.quarantine() + 10s);
 }
 
+void Failovers::NameWithSeveralMasters() {
+  settings_.has_name_of_all_servers = true;
+  stage_.StartLoneMaster();
+  AddOldUsers(settings_.max_ttl);
+  new_master_ = stage_.ShuffledReplicas().front();
+  LeadRivalsToNewMaster();
+  stage_.Wait(settings_.quarantine() + 10s);
+  stage_.AddReplicas();
+  service().MoveAddress(kMain, old_master());
+  stage_.EndDisturbances();
+  stage_.AwaitLocks(settings_.quarantine() + 20s);
+}
+
 // --- Steps ------------------------------------------------------------------------------------
 
 // With few clients, nobody else may be there to look, or to renew the record.

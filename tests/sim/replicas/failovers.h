@@ -48,6 +48,8 @@ class Failovers {
   // Clients cannot be safe in these setups, and must refuse them.
   void HidingProxy();
   void DisjointNodeFilters();
+  // The same clients must get locks once all masters but one have become replicas.
+  void NameWithSeveralMasters();
 
  private:
   Service& service() { return *stage_.service; }

@@ -34,6 +34,7 @@ constexpr NamedScene kAllScenes[] = {
     {"undone failover", &Direct<Failovers, &Failovers::UndoneFailover>},
     {"proxy that hides failovers", &Direct<Failovers, &Failovers::HidingProxy>},
     {"disjoint node filters", &Direct<Failovers, &Failovers::DisjointNodeFilters>},
+    {"name with several masters", &Direct<Failovers, &Failovers::NameWithSeveralMasters>},
     {"healthy replicas", &Direct<Outages, &Outages::None>},
     {"restart of replicas", &Direct<Outages, &Outages::Restart>},
     {"short stall", &Direct<Outages, &Outages::ShortStall>},

@@ -29,6 +29,7 @@ struct Settings {
   bool has_hiding_proxy = false;  // It answers INFO with one run_id, and without replication.
   // Each client's node filter keeps only the one of two listed servers that its address leads to.
   bool has_node_filter = false;
+  bool has_name_of_all_servers = false;  // The service's host name has an address for each server.
 
   // T
   seconds overlap() const { return std::min(max_lag + 2s, cluster_node_timeout.value_or(kHour)); }

@@ -40,6 +40,12 @@ Answer ShardingProxy::Forward(const Received& received) {
     if (next.empty()) return {.close = true};
     reply += next;
   }
+  constexpr std::string_view kField = "\nrun_id:";
+  constexpr std::size_t kDigits = 40;
+  const std::size_t field = reply.find(kField);
+  if (hides_run_id_ && field != std::string::npos) {
+    reply.replace(field + kField.size(), kDigits, kDigits, '1');
+  }
   return {.bytes = reply};
 }
 

@@ -17,6 +17,8 @@ class ShardingProxy {
 
   // Simulates adding a second server to the service.
   void Shard() { sharded_ = true; }
+  // Makes INFO show the same run_id for any server. Scripts still see the real one.
+  void HideRunId() { hides_run_id_ = true; }
 
  private:
   Answer Serve(const Received& received);
@@ -24,6 +26,7 @@ class ShardingProxy {
 
   const std::uint16_t target_port_;
   std::atomic<bool> sharded_;
+  std::atomic<bool> hides_run_id_ = false;
   std::map<int, TcpClient> targets_;  // By client connection. Used on the peer's thread only.
   ScriptedPeer peer_{[this](const Received& received) { return Serve(received); }};
 };

@@ -226,7 +226,8 @@ std::string TimesHelp(const CLI::App& /*program*/) {
             "script") +
       Entry("--keep-for TIME",
             "How long the lock stays taken, even after its holder has exited. Use it for a deploy "
-            "freeze or a throttle") +
+            "freeze or a throttle. Above --max-ttl, a single server needs an append-only file or "
+            "a replica") +
       Entry("--once-per TIME",
             "Makes the command a job that runs on one host. Hosts that start it within half of "
             "TIME skip it. Use 1m with cron");

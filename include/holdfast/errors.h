@@ -219,6 +219,8 @@ bool IsLost(const absl::Status& status);
 //   - The server was set up by clients with a different configuration, such as another `max_ttl`.
 //   - The server is a replica.
 //   - The client's `ClientOptions::node_filter` excludes the server.
+//   - The setup could give a lock two holders, and `ClientOptions::acknowledged_warnings` lacks the
+//     name of that risk. For example, the server's host name resolves to several masters.
 //   - The server stores a different number of permits for the semaphore
 //     (`AcquireOptions::max_holders`).
 //   - The server is the only one, and cannot keep a lock for as long as `AcquireOptions::keep_for`.

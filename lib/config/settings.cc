@@ -167,8 +167,8 @@ constexpr Setting kSettingsTable[] = {
      "What follows HOST:PID in the default name of the holder",
      Into<&ClientOptions::label, 0, core::kMaxLabelBytes>},
     {setting::kAcknowledgedWarnings, "NAME,NAME",
-     "Warnings to suppress, and risks to accept. The variable is comma-separated, and adds to the file's list. "
-     "The name fail-over also turns off the protection against a replaced master",
+     "Warnings to suppress, and risks to accept. The variable is comma-separated, and adds to the "
+     "file's list. The name fail-over also turns off the protection against a replaced master",
      Using<AddWarningNames>},
     {{"clientName"},
      "TEXT",

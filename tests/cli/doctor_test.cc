@@ -64,7 +64,11 @@ TEST(DoctorOfRedis8Test, SaysWhyThreadsAreNotDurable) {
     return Answer{.bytes = "*4\r\n" + Bulk("appendfsync") + Bulk("always") +
                            Bulk("no-appendfsync-on-rewrite") + Bulk("no")};
   });
-  const Finished end = RunAlone({"doctor", "--nodes", peer.url()});
+  EXPECT_THAT(RunAlone({"doctor", "--nodes", peer.url()}).out, Not(HasSubstr("io-threads")))
+      << "every restart causes a quarantine anyway";
+  const TempDir folder;
+  const std::string trusting = folder.Write("trust.yaml", kTrustPersistence);
+  const Finished end = RunAlone({"doctor", "--nodes", peer.url(), "--config", trusting});
   EXPECT_EQ(end.exit_status, 1) << end;
   EXPECT_THAT(end.out, AllOf(HasSubstr("it is not durable"), HasSubstr("Set io-threads 1")));
 }

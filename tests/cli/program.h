@@ -32,6 +32,9 @@ using Words = std::vector<std::string>;
 // For a wait that is meant to run out. It includes connecting, which takes long on a busy host.
 inline constexpr char kShortWait[] = "3s";
 
+// A configuration with which a durable server needs no quarantine after a restart.
+inline constexpr char kTrustPersistence[] = "trustPersistence: true";
+
 inline std::vector<std::string> ProgramWith(const Words& arguments) {
   std::vector<std::string> argv = {HOLDFAST_PROGRAM};
   argv.insert(argv.end(), arguments.begin(), arguments.end());
@@ -62,9 +65,15 @@ class ProgramTest : public ::testing::Test {
   }
 
   std::vector<std::string> Env() const {
-    return {"HOLDFAST_NODES=" +
-            (patient_ ? PatientUrls(nodes_) : absl::StrJoin(nodes_.urls(), ","))};
+    Words variables = {"HOLDFAST_NODES=" +
+                       (patient_ ? PatientUrls(nodes_) : absl::StrJoin(nodes_.urls(), ","))};
+    if (configuration_)
+      variables.push_back("HOLDFAST_CONFIG=" + configuration_->File("trust.yaml"));
+    return variables;
   }
+
+  // For a test that restarts servers, and needs them back without a quarantine.
+  void TrustPersistence() { configuration_.emplace().Write("trust.yaml", kTrustPersistence); }
 
   // For a test in which the program waits for its command timeout.
   void UseDefaultTimeout() { patient_ = false; }
@@ -75,6 +84,7 @@ class ProgramTest : public ::testing::Test {
 
  private:
   bool patient_ = true;
+  std::optional<TempDir> configuration_;
 };
 
 }  // namespace holdfast::testing

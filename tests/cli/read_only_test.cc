@@ -1,4 +1,4 @@
-// The commands that only read write nothing to a server that has just been promoted or restarted.
+// The commands that only read begin no quarantine that the settings of other clients could shorten.
 #include "cli/program.h"
 #include "support/managed_service.h"
 
@@ -77,13 +77,20 @@ TEST_F(ReadOnlyCommandsTest, LeaveAFailoverToTheClientsThatTrustIt) {
   EXPECT_EQ(end.exit_status, 0) << end;
 }
 
-TEST_F(ReadOnlyCommandsTest, LeaveAServerThatHasLoadedASnapshotAlone) {
+TEST_F(ReadOnlyCommandsTest, BeginTheQuarantineOfAServerThatHasLoadedASnapshotIfTheyMayWrite) {
   RedisServer server(Durability::kNone);
   ASSERT_NO_FATAL_FAILURE(Install(server.url()));
   ASSERT_EQ(server.Command({"SAVE"}), "OK");
   server.Kill();
   server.RestartFromSnapshot();
+  ASSERT_EQ(server.Command({"ACL", "SETUSER", "default", "-@write"}), "OK");
   ExpectReadersToWriteNothing(server);
+
+  ASSERT_EQ(server.Command({"ACL", "SETUSER", "default", "+@write"}), "OK");
+  Start({"list"}, kDistrusting)->Wait();
+  EXPECT_EQ(server.Command({"HGET", "holdfast:guard", "run_id"}),
+            FieldOf(server.Command({"INFO"}), "run_id"));
+  EXPECT_TRUE(Eventually([&] { return Start({"list"}, kDistrusting)->Wait().exit_status == 0; }));
 }
 
 TEST_F(ReadOnlyCommandsTest, LeaveADurableServerAloneAfterItsRestart) {
@@ -92,7 +99,10 @@ TEST_F(ReadOnlyCommandsTest, LeaveADurableServerAloneAfterItsRestart) {
   server.Kill();
   server.Restart();
   ExpectReadersToWriteNothing(server);
-  EXPECT_EQ(Start({"inspect", "-q", "free"}, kDistrusting)->Wait().exit_status, 0)
+  const TempDir folder;
+  const std::string trusting = "HOLDFAST_CONFIG=" + folder.Write("trust.yaml", kTrustPersistence);
+  EXPECT_EQ(Start({"inspect", "-q", "free"}, trusting)->Wait().exit_status, 0) << LastFinished();
+  EXPECT_EQ(Start({"run", "-n", "a", "--", "true"}, trusting)->Wait().exit_status, 0)
       << LastFinished();
 }
 

@@ -292,7 +292,7 @@ def share_gpus(trial: Trial) -> None:
 
 
 def restart_servers(trial: Trial) -> None:
-    """Has its own servers. They are durable, so that no restart costs a quarantine."""
+    """Has its own servers. They are durable and trusted, so that no restart costs a quarantine."""
     folder = trial.world.folder
 
     def start_server(host: str) -> Process:
@@ -325,7 +325,9 @@ def restart_servers(trial: Trial) -> None:
         trial.await_success(servers[host])
 
     write(folder / "bin/ssh", SSH)
+    write(folder / "trusting.yaml", "trustPersistence: true\n")
     env = {
+        "HOLDFAST_CONFIG": str(folder / "trusting.yaml"),
         "PATH": f"{folder}/bin:{trial.world.env['PATH']}",
         "HOLDFAST_NODES": ",".join(f"redis://{host}:{RESTARTED_PORT}" for host in RESTARTED_HOSTS),
     }

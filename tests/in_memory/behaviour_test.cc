@@ -29,6 +29,7 @@ class Behaviour : public ::testing::TestWithParam<bool> {
     if (servers_) options.cache = RedisOptions{.url = options.nodes.back()};
     options.owner = owner;
     options.command_timeout = kPatience;
+    options.trust_persistence = true;
     return options;
   }
 
@@ -40,7 +41,7 @@ class Behaviour : public ::testing::TestWithParam<bool> {
     return admin.Break(admin.PrepareBreak(name).value()).status();
   }
 
-  // Real servers are durable, so they vote at once after their restart.
+  // Real servers are durable and trusted, so they vote at once after their restart.
   void SetReachable(int node, bool reachable) {
     if (memory_) {
       EXPECT_THAT(reachable ? memory_->Restore(node) : memory_->Stop(node), IsOk());

@@ -1,11 +1,21 @@
 // Runs the recipes across a restart in which the lock server loses its data. BullMQ's recipe is in
 // bullmq.test.mjs.
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import Redlock from 'redlock';
 import { Redis } from 'ioredis';
-import { PATIENCE, SHORT_MAX_TTL, evaluator, startLockServer } from './support.mjs';
+import {
+  PATIENCE,
+  SHORT_MAX_TTL,
+  client,
+  evaluator,
+  startLockServer,
+  until,
+  withRedis,
+} from './support.mjs';
 
 const BLOCKS = readFileSync('manual.md', 'utf8').match(/(?<=^```js\n)[^]*?(?=^```)/gm);
 const blockWith = (text) => BLOCKS.find((code) => code.includes(text));
@@ -21,6 +31,29 @@ function recipeTest(title, code, body) {
     await body(evaluator(t, reader + code, server.env), server);
   });
 }
+
+test('a job that is the only client waits out the quarantine of a restart', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-'));
+  const durable = ['--dir', folder, '--appendonly', 'yes', '--appendfsync', 'always'];
+  const server = await startLockServer(t, durable);
+  t.after(() => rmSync(folder, { recursive: true }));
+  const config = { nodes: [server.env.HOLDFAST_NODES], maxTtl: '12s' }; // Above the default wait.
+  async function run() {
+    const locks = client(t, config);
+    const result = await locks.runOnce('report', { at: new Date() }, () => {});
+    await locks.close();
+    assert.ok(result.ran, result.reason?.message);
+  }
+
+  await run();
+  await server.restart();
+  // Until then, the server refuses runs whose records the restart may have lost.
+  const uptime = async (redis) => (await redis.info('server')).match(/uptime_in_seconds:(\d+)/)[1];
+  await withRedis(server.url, (redis) => until(async () => Number(await uptime(redis)) >= 5));
+  const started = performance.now();
+  await run();
+  assert.ok(performance.now() - started > 10_000);
+});
 
 recipeTest(
   'a leader returns',

@@ -64,15 +64,18 @@ export async function startServer(args = () => []) {
   throw new Error('the server does not start');
 }
 
-/** Starts a server for the test `t`. It grants locks at once, and `restart()` empties it. */
-export async function startLockServer(t) {
-  let server = await startServer();
+/**
+ * Starts a server for the test `t`, which grants locks at once. `restart()` empties it, unless
+ * `args` turn persistence on.
+ */
+export async function startLockServer(t, args = []) {
+  let server = await startServer(() => args);
   const { port, url } = server;
   t.after(() => server?.kill('SIGKILL'));
   await skipFirstWait(url);
   async function restart() {
     server.kill('SIGKILL');
-    await until(async () => (server = await startServerOn(port, [])));
+    await until(async () => (server = await startServerOn(port, args)));
   }
   const env = {
     ...process.env,

@@ -117,7 +117,7 @@ class Server:
             return self.redis.ping()
 
     def restart(self):
-        """Comes back on the same port, without its data."""
+        """Comes back on the same port, with only the data that it has saved."""
         self.stop()
         until(self._start_again)  # Another process may use the port for a moment.
 

@@ -7,6 +7,7 @@ import logging
 import os
 import subprocess
 import time
+from datetime import datetime, timezone
 from types import SimpleNamespace
 
 import holdfast
@@ -162,6 +163,24 @@ def test_scrapes_succeed_across_a_restart_and_during_close(lock_server, monkeypa
             locks.close()
             generate_latest(registry)
     assert generate_latest(registry) == b""
+
+
+def test_a_job_that_is_the_only_client_waits_out_the_quarantine_of_a_restart(server):
+    node = server("--appendonly", "yes", "--appendfsync", "always")
+    config = {"nodes": [node.patient_url], "maxTtl": "12s"}  # Longer than a job's default wait.
+
+    def run():
+        with holdfast.open(config) as locks:
+            with locks.run_once("report", at=datetime.now(timezone.utc)) as lock:
+                return lock.fence
+
+    first = run()
+    node.restart()
+    # Until then, the server refuses runs whose records the restart may have lost.
+    until(lambda: node.redis.info("server")["uptime_in_seconds"] >= 5)
+    started = time.monotonic()
+    assert run() > first
+    assert time.monotonic() - started > 10
 
 
 DAILY_BEAT = """

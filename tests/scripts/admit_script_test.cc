@@ -132,19 +132,13 @@ TEST_F(AdmitScriptTest, IsYoungOnlyForAWhile) {
   EXPECT_EQ(Admit({}).young, "0");
 }
 
-TEST_F(AdmitScriptTest, ARestartedNodeIsShutUntilMaxTtlAfterItsStart) {
+// It may have been started from a backup, long before the address moved to it.
+TEST_F(AdmitScriptTest, ARestartedNodeIsShutFromTheFirstContactWhateverItsUptime) {
   const State old = OpenedLongAgo();
-  const State state = Admit({.run_id = "r2", .uptime = "20"});
-  EXPECT_THAT(state, IsShut());
-  EXPECT_THAT(state.left, AllOf(Gt(0), Le(40'000)));
+  const State state = Admit({.run_id = "r2", .uptime = "3600"});
+  EXPECT_THAT(state, IsShutForAMinute());
+  EXPECT_EQ(state.cause, "restart");
   EXPECT_EQ(node_.Acquire({.pass = old.pass}), "SHUT\n");
-}
-
-TEST_F(AdmitScriptTest, ARestartLongAgoLeavesNoTimeToWait) {
-  OpenedLongAgo();
-  const State state = Admit({.run_id = "r2", .uptime = "61"});
-  EXPECT_THAT(state, IsShut()) << "its floor is still to be raised";
-  EXPECT_EQ(state.left, 0);
 }
 
 TEST_F(AdmitScriptTest, ARestartDoesNotShortenTheTimeOfBeingShut) {
@@ -157,6 +151,7 @@ TEST_F(AdmitScriptTest, AMasterThatForgotThatItWasAReplicaIsTheSame) {
   const State old = OpenedLongAgo();
   const State promoted = Admit({.run_id = "r2:65", .uptime = "61"});
   EXPECT_THAT(promoted, IsShut());
+  node_.SetGuard("till", "1");
   const State opened = Parse(AskToOpen("0", "0", "r2"));
   EXPECT_THAT(opened, IsOpen());
   EXPECT_EQ(Admit({.run_id = "r2"}).pass, opened.pass);
@@ -249,13 +244,6 @@ TEST_F(AdmitScriptTest, ThatItIsNoLongerDurableIsKeptWhereTheClientDoesNotKnow) 
   Admit({.durable = "1"});
   Admit({.durable = ""});
   EXPECT_EQ(node_.Guard("durable"), "1");
-}
-
-// The node started with its clock behind, and the clock has been corrected since.
-TEST_F(AdmitScriptTest, AnUptimeThatTheDataContradictIsNone) {
-  OpenedLongAgo();
-  node_.SetGuard("hwm", std::to_string(node_.NowUs() - 10'000'000));
-  EXPECT_THAT(Admit({.run_id = "r2", .uptime = "3600"}), IsShutForAMinute());
 }
 
 TEST_F(AdmitScriptTest, AClockThatIsSetForwardDoesNotEndTheTimeOfBeingShut) {

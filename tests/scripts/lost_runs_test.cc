@@ -16,6 +16,7 @@ struct Client {
   bool force = false;
   bool durable = false;
   const char* overlap = "0";
+  bool may_evict = false;
 };
 
 class LostRunsTest : public ::testing::Test {
@@ -32,10 +33,28 @@ class LostRunsTest : public ::testing::Test {
   void Admit(const Client& client = {}) {
     const auto flag = [](bool value) { return value ? "1" : "0"; };
     const std::string id = node_.redis().run_id(), ttl = std::to_string(client.max_ttl);
-    const Reply state =
-        Eval(kAdmitScript, {id, ttl, ttl, std::to_string(client.uptime_s), flag(client.durable),
-                            flag(client.first_use), "0", flag(client.force), flag(client.durable),
-                            "0", std::to_string(now_ + client.ahead), "", "0", client.overlap});
+    const Reply state = Eval(kAdmitScript, {id,
+                                            ttl,
+                                            ttl,
+                                            std::to_string(client.uptime_s),
+                                            flag(client.durable),
+                                            flag(client.first_use),
+                                            "0",
+                                            flag(client.force),
+                                            flag(client.durable),
+                                            "0",
+                                            std::to_string(now_ + client.ahead),
+                                            "",
+                                            "0",
+                                            client.overlap,
+                                            "0",
+                                            "",
+                                            "0",
+                                            "",
+                                            "",
+                                            "0",
+                                            "",
+                                            flag(client.may_evict)});
     ASSERT_EQ(state.root().at(0).text(), "STATE");
     now_ += state.root().at(2).integer();
     Eval(kOpenScript, {id, ttl, std::string(state.root().at(7).text()), "0", "0"});
@@ -70,6 +89,15 @@ class LostRunsTest : public ::testing::Test {
   void RestartLater() {
     node_.Restart();
     now_ = kStart + 105'000;
+  }
+
+  // Afterwards the shadows are removed, so that Bound() can run the scripts without wrappers.
+  void EvictAndTurnShadowsOn() {
+    Fire(now_);
+    node_.redis().Evict("job");
+    Admit({.may_evict = true});
+    Reply ignored;
+    node_.redis().Execute({{"HDEL", guard_, "shadows"}}, now_ * 1000, ignored);
   }
 
   LuaRunner lua_;
@@ -169,7 +197,35 @@ TEST_F(LostRunsTest, AGuardWithoutALossTimeIsBoundByTheEndOfTheQuarantine) {
   Reply ignored;
   node_.redis().Execute({{"HDEL", guard_, "lost"}}, now_ * 1000, ignored);  // As in format 2.
   Admit({.uptime_s = 30});
-  EXPECT_EQ(Bound(), 100'000 + kMaxTtl + 1'001);
+  EXPECT_EQ(Bound(), 105'000 + kMaxTtl + 1'001);
+}
+
+TEST_F(LostRunsTest, ARestartHoursBeforeTheFirstContactDoesNotRefuseADailyRun) {
+  constexpr std::int64_t kHalfADay = 12 * 3'600'000;
+  Admit({.first_use = true});
+  RestartLater();
+  now_ += kHalfADay;
+  const std::int64_t due = now_;
+  Admit({.uptime_s = 5 + kHalfADay / 1000});
+  EXPECT_EQ(now_, due + kMaxTtl) << "the quarantine counts from the first contact";
+  EXPECT_EQ(Fire(due, kHalfADay).root().text(), "FIRED");
+}
+
+TEST_F(LostRunsTest, AnEvictionBeforeTheShadowsIsBoundByItsDiscovery) {
+  Admit({.first_use = true});
+  now_ += 100'000;
+  EvictAndTurnShadowsOn();
+  EXPECT_EQ(Bound(), 102'001);
+}
+
+TEST_F(LostRunsTest, AnEvictionDoesNotLowerTheBoundOfAnEarlierLoss) {
+  node_.redis().SetFollowed(true);
+  Admit({.first_use = true});
+  RestartLater();
+  Admit({.uptime_s = 5});
+  now_ -= 10'000;  // The copy is still in quarantine.
+  EvictAndTurnShadowsOn();
+  EXPECT_EQ(Bound(), 105'000 + kMaxTtl + 2'001);
 }
 
 }  // namespace

@@ -38,7 +38,8 @@ BlockingClient NewClient(const ClientOptions& options, ClientStart start = kAwai
 BlockingClient NewImpatientClient(const ClientOptions& options,
                                   ClientStart start = kAwaitAllServers);
 
-// A client of `nodes` that calls itself `owner`.
+// A client of `nodes` that calls itself `owner`. It trusts their persistence, so that a test can
+// restart a durable server without a quarantine.
 BlockingClient NewClient(const Nodes& nodes, const std::string& owner = "alice");
 
 // Waits until exactly `count` nodes grant the client locks. Aborts the program on timeout.

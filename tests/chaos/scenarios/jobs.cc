@@ -79,7 +79,8 @@ int Work(const WorkerPlan& plan) {
                                               .owner = "w" + std::to_string(getpid()),
                                               .max_ttl = 1s,
                                               .connect_timeout = 800ms,
-                                              .command_timeout = 800ms});
+                                              .command_timeout = 800ms,
+                                              .trust_persistence = true});
   if (!client.ok()) return 1;
   const auto note_reason = [&journal](const JobEvent& event) {
     if (event.status.ok()) return;

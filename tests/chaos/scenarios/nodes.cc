@@ -185,7 +185,11 @@ constexpr int kAcquisitionsPerMinute = 1'200;
 using Mischiefs = std::vector<std::unique_ptr<Mischief>>;
 
 ClientOptions OptionsFor(const Site& site) {
-  return {.nodes = site.urls(), .max_ttl = 1s, .connect_timeout = 800ms, .command_timeout = 800ms};
+  return {.nodes = site.urls(),
+          .max_ttl = 1s,
+          .connect_timeout = 800ms,
+          .command_timeout = 800ms,
+          .trust_persistence = true};
 }
 
 bool InstallFromInside(const Site& site, const ClientOptions& options) {

@@ -144,6 +144,7 @@ TEST_F(DeployTest, ChildrenThatItHasNotStartedAreReaped) {
 }
 
 TEST_F(DeployTest, ServersThatAreAwayAreLoggedAndDelayNeitherStartNorStop) {
+  env_.push_back("HOLDFAST_CONFIG=" + folder_.Write("trust.yaml", kTrustPersistence));
   ASSERT_EQ(Run({"run", "first", "--", "true"}).exit_status, 0);
   server_.Kill();
   WriteJob("echo ran");

@@ -29,6 +29,7 @@ TEST_F(WatchTest, TellsWhoTakesAndWhoLetsGo) {
 }
 
 TEST_F(WatchTest, SaysWhenItCannotTell) {
+  TrustPersistence();
   const std::string token = Take("a", "alice");
   const auto watch = Start({"watch", "--json"});
   ASSERT_TRUE(watch->WaitForOutput("\"holder\":\"alice\""));

@@ -116,6 +116,7 @@ TEST_F(OncePerTest, APeriodMustBeLongerThanClocksDiffer) {
 }
 
 TEST_F(OncePerTest, AWaitForServersIsReported) {
+  TrustPersistence();
   nodes_[0].Kill();
   nodes_[1].Kill();
   Process host(
@@ -221,6 +222,27 @@ TEST_F(OncePerTest, JobsTellsARunThatGoesOnFromOneWhoseHostDied) {
   running->Signal(SIGKILL);
   for (const auto& node : nodes_) node->Command({"DEL", "lock:report"});
   EXPECT_EQ(Json::parse(Run({"jobs", "--json"}).out)["runs"][0]["result"], "end unknown");
+}
+
+// The job is the first client after the restart, so it begins the quarantine itself.
+TEST(OnceAfterRestartTest, TheOnlyClientWaitsOutTheQuarantineWhateverItsWait) {
+  RedisServer server;
+  const Words variables = {"HOLDFAST_NODES=" + UrlWithTimeout(server.url()), "HOLDFAST_MAX_TTL=2s"};
+  const auto run = [&](const std::string& line) {
+    return RunAlone(absl::StrSplit(line, ' '), variables);
+  };
+  ASSERT_EQ(run("run --once-per 2s job -- true").exit_status, 0) << LastFinished();
+  for (const std::string wait : {"", "-n ", "-w 100ms "}) {
+    server.Kill();
+    server.Restart();
+    // Until then, the server refuses runs whose records the restart may have lost.
+    ASSERT_TRUE(Eventually(
+        [&] { return std::stoi(FieldOf(server.Command({"INFO"}), "uptime_in_seconds")) >= 6; }));
+    EXPECT_EQ(run("jobs --check").exit_status, 0) << LastFinished();
+    const Finished end = run("run " + wait + "--once-per 2s job -- echo ran");
+    EXPECT_EQ(end.out, "ran\n") << wait << end;
+    EXPECT_THAT(end.err, HasSubstr("restarted"));
+  }
 }
 
 }  // namespace

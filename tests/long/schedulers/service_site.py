@@ -58,7 +58,10 @@ class Site:
             Server(default_server(), folder / f"server{number}", settings, cleanup)
             for number in range(3)
         ]
+        configuration = folder / "trusting.yaml"
+        configuration.write_text("trustPersistence: true\n")
         self.environment = {
+            "HOLDFAST_CONFIG": str(configuration),
             "PATH": os.environ["PATH"],
             "HOME": str(folder),
             "HOLDFAST_NODES": urls(self.servers),

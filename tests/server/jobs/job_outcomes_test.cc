@@ -95,7 +95,9 @@ class JobOutcomesTest : public ::testing::Test {
   }
 
   // With a lower max_ttl, idle schedulers sync more often.
-  BlockingClient Connect() { return NewClient({.nodes = nodes_.urls(), .max_ttl = 10s}); }
+  BlockingClient Connect() {
+    return NewClient({.nodes = nodes_.urls(), .max_ttl = 10s, .trust_persistence = true});
+  }
 
   Nodes nodes_{3};
   BlockingClient client_ = Connect();
@@ -417,6 +419,20 @@ class JobRestartTest : public ::testing::Test {
 
   Nodes nodes_{3, Durability::kNone};
 };
+
+TEST(JobAfterRestartTest, ARunThatIsDueInTheQuarantineThatItsSchedulerBeginsStartsAfterIt) {
+  RedisServer server;
+  const ClientOptions options = {.nodes = {server.url()}, .max_ttl = 4s};
+  NewClient(options);
+  server.Kill();
+  server.Restart();
+  ASSERT_TRUE(Eventually(
+      [&] { return std::stoi(FieldOf(server.Command({"INFO"}), "uptime_in_seconds")) >= 5; }));
+  Host host(NewClient(options, kNoWait));
+  host.Add("job", PeriodFrom(2s), {.ttl = 2s});
+  EXPECT_TRUE(host.Logs("is waiting: the server grants no locks")) << host.log();
+  EXPECT_TRUE(host.Logs("job: ran")) << host.log();
+}
 
 TEST_F(JobRestartTest, PauseHistoryAndScheduleSurviveARollingRestart) {
   const BlockingClient client = Connect();

@@ -26,6 +26,25 @@ TEST_F(RunOnceTest, ReturnsWhatTheFunctionReturnsOrWhoHasRunIt) {
   EXPECT_THAT(RunOnce(other_, "job", {.instant = now_ + 1ms}, [] {}), IsOk());
 }
 
+// The job is the first client after the restart, and the quarantine outlasts its default wait.
+TEST(RunOnceAfterRestartTest, TheOnlyClientWaitsOutTheQuarantine) {
+  RedisServer server;
+  const ClientOptions options = {.nodes = {server.url()}, .max_ttl = RunOnceOptions().wait + 2s};
+  const auto run = [&] {
+    const Instant now = std::chrono::floor<milliseconds>(std::chrono::system_clock::now());
+    return RunOnce(NewClient(options, kNoWait), "job", {.instant = now}, [] {});
+  };
+  ASSERT_THAT(run(), IsOk());
+  server.Kill();
+  server.Restart();
+  // Until then, the server refuses runs whose records the restart may have lost.
+  ASSERT_TRUE(Eventually(
+      [&] { return std::stoi(FieldOf(server.Command({"INFO"}), "uptime_in_seconds")) >= 5; }));
+  const auto start = std::chrono::steady_clock::now();
+  EXPECT_THAT(run(), IsOk());
+  EXPECT_GT(std::chrono::steady_clock::now() - start, RunOnceOptions().wait);
+}
+
 TEST_F(RunOnceTest, AFunctionThatFailsOrThrowsHasRun) {
   const RunOnceOptions first{.instant = now_}, second{.instant = now_ + 1ms};
   EXPECT_THAT(RunOnce(client_, "job", first, [] { return absl::DataLossError("mine"); }),

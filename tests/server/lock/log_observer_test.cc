@@ -13,7 +13,9 @@ class LogObserverTest : public ::testing::Test {
       const std::lock_guard guard(mutex_);
       absl::StrAppend(&log_, std::string(line), "\n");
     };
-    return NewClient({.nodes = {server.url()}, .observer = std::make_shared<LogObserver>(keep)});
+    return NewClient({.nodes = {server.url()},
+                      .trust_persistence = true,
+                      .observer = std::make_shared<LogObserver>(keep)});
   }
 
   std::string Log() {

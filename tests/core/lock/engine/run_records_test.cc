@@ -344,7 +344,7 @@ TEST(RunRecordsInQuarantineTest, AServerThatKeepsRestartingDoesNotHoldAJobForEve
   for (int restart = 0; restart < 3; ++restart) {
     nodes.Advance(20s);
     EXPECT_EQ(nodes.done(), restart == 2);
-    nodes.Disconnect(0);
+    nodes.Down(0);
     Quarantine(nodes, "restart");
   }
 }

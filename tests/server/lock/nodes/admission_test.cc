@@ -150,9 +150,10 @@ TEST(Quarantine, EndsAfterMaxTtlWithCountersAboveTheFloor) {
   EXPECT_THAT(next->fence(), Gt(token));
 }
 
-TEST(DurableNode, VotesAtOnceAfterARestart) {
+TEST(DurableNode, VotesAtOnceAfterARestartIfItIsTrusted) {
   Nodes nodes(3);
-  const BlockingClient client = NewClient({.nodes = nodes.urls(), .max_ttl = 24h});
+  const BlockingClient client =
+      NewClient({.nodes = nodes.urls(), .max_ttl = 24h, .trust_persistence = true});
   auto lock = client.Acquire("a", {.ttl = 1h});
   ASSERT_THAT(lock, IsOk());
   for (const auto& node : nodes) {
@@ -165,15 +166,15 @@ TEST(DurableNode, VotesAtOnceAfterARestart) {
   EXPECT_THAT(lock->Extend(2h), IsOk());
 }
 
-TEST(DurableNode, IsQuarantinedByThoseWhoDoNotTrustIt) {
+TEST(DurableNode, IsQuarantinedByDefault) {
   Nodes nodes(3);
-  ClientOptions options = OptionsFor(nodes, "alice", 1h);
+  const ClientOptions options = OptionsFor(nodes, "alice", 1h);
   NewClient(options);
-  options.trust_persistence = false;
   nodes[0].Kill();
   nodes[0].Restart();
   const BlockingClient wary = NewClient(options, kNoWait);
   EXPECT_TRUE(Eventually([&] { return Quarantined(wary, 0); }));
+  EXPECT_EQ(StatusOf(wary, 0).cause, NodeCause::kRestarted);
 }
 
 class FlushTest : public ::testing::TestWithParam<Durability> {};

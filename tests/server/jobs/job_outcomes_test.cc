@@ -423,15 +423,20 @@ class JobRestartTest : public ::testing::Test {
 TEST(JobAfterRestartTest, ARunThatIsDueInTheQuarantineThatItsSchedulerBeginsStartsAfterIt) {
   RedisServer server;
   const ClientOptions options = {.nodes = {server.url()}, .max_ttl = 4s};
-  NewClient(options);
+  {
+    Host first(NewClient(options));
+    first.Add("job", 1s, {.missed = Missed::kAll, .ttl = 2s});
+    ASSERT_TRUE(first.Logs("job: ran"));
+  }
   server.Kill();
   server.Restart();
   ASSERT_TRUE(Eventually(
       [&] { return std::stoi(FieldOf(server.Command({"INFO"}), "uptime_in_seconds")) >= 5; }));
+  const sys_seconds due = Now() + 1s;
   Host host(NewClient(options, kNoWait));
-  host.Add("job", PeriodFrom(2s), {.ttl = 2s});
+  host.Add("job", 1s, {.missed = Missed::kAll, .ttl = 2s});
   EXPECT_TRUE(host.Logs("is waiting: the server grants no locks")) << host.log();
-  EXPECT_TRUE(host.Logs("job: ran")) << host.log();
+  EXPECT_TRUE(Eventually([&] { return std::ranges::count(host.ran(), due) == 1; })) << host.log();
 }
 
 TEST_F(JobRestartTest, PauseHistoryAndScheduleSurviveARollingRestart) {

@@ -492,7 +492,10 @@ void Admission::WriteRequest(int index, Request request, std::int64_t unix_ms, T
   call.Argument(nodes_[index].server_identity);
   call.Argument(reconfigures ? options_.fingerprint : fingerprint_);
   if (request == Request::kOpen) {
-    WriteOpenArguments(index, unix_ms, call);
+    // This client's clock may be wrong by years, which would use up the range of the counters.
+    const std::int64_t latest_ms =
+        FloorMs(now + std::chrono::days(1)) + nodes_[index].handshake.clock_offset_ms;
+    WriteOpenArguments(index, std::min(unix_ms, latest_ms), call);
   } else {
     WriteAdmitArguments(index, reconfigures, unix_ms, now, call);
   }

@@ -11,6 +11,7 @@ class OpeningTest : public ::testing::Test {
   OpeningTest() {
     five_.guards[0] = {.open = false, .till = till_, .mark = 50};
     three_.guards[0] = {.open = false, .till = till_, .mark = 50};
+    five_.unix_ms = three_.unix_ms = 0;  // Only the counters matter for the floor.
   }
 
   const TimePoint till_{1030s};
@@ -41,6 +42,23 @@ TEST_F(OpeningTest, TakesTheNodesOwnCounterIntoAccount) {
   five_.ConnectAll();
   five_.RunUntil(till_ + 5s);
   EXPECT_THAT(five_.opened, ElementsAre("0 2000 0"));
+}
+
+TEST_F(OpeningTest, RaisesTheFloorToTheClientsTime) {
+  five_.unix_ms = 5'000;
+  five_.ConnectAll();
+  five_.RunUntil(till_ + 5s);
+  EXPECT_THAT(five_.opened, ElementsAre("0 5000000 0"));
+}
+
+TEST_F(OpeningTest, CountsTheClientsTimeOnlyUpToADayAheadOfTheNodes) {
+  HandshakeResult greeting = AdmissionHarness::GreetingOf(0);
+  greeting.clock_offset_ms = 7;
+  three_.Connect(0, greeting);
+  three_.unix_ms = 10'000'000'000'000;
+  const std::int64_t limit_ms = FloorMs(three_.now + 24h) + 7;
+  EXPECT_EQ(three_.ArgumentsOf(0, Admission::Request::kOpen).at(3),
+            std::to_string(limit_ms * 1'000));
 }
 
 TEST_F(OpeningTest, WorksWithNodesThatAreFarAway) {

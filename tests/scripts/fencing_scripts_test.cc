@@ -6,7 +6,7 @@
 namespace holdfast::testing::fencing_scripts_test {
 namespace {
 
-constexpr std::int64_t kDayUs = 86'400'000'000;
+constexpr std::int64_t kMinuteUs = 60'000'000;
 
 class FencingScriptsTest : public ::testing::Test {
  protected:
@@ -70,11 +70,55 @@ TEST_F(CounterTest, PassesAHintThatIsBehind) {
   EXPECT_EQ(Turn("102"), "102");
 }
 
-TEST_F(CounterTest, IgnoresAHintBeyondADay) {
-  EXPECT_EQ(Turn(std::to_string(node_.NowUs() + kDayUs + 600'000'000)), "1");
-  const std::string near = std::to_string(node_.NowUs() + kDayUs - 600'000'000);
-  EXPECT_EQ(Turn(near), near);
+// The parameter is a script that grants locks. The client's maxTtl is 10 minutes.
+class ProposalTest : public FencingScriptsTest,
+                     public ::testing::WithParamInterface<const core::Script*> {
+ protected:
+  ProposalTest() {
+    node_.SetGuard("fingerprint", "schema=1 nodes=1 quorum=1 max_ttl=600000 membership=x");
+    node_.SetGuard("max_ttl", "3600000");  // As after a failover.
+  }
+
+  std::int64_t FenceFor(std::int64_t proposal) {
+    const AcquireCall call = {.hint = std::to_string(proposal)};
+    Words keys = {kGuard, LockKey("a"), CounterKey("a")};
+    Words arguments = {kAlice, call.ttl, call.deadline, kPass, call.hint, call.retention, "alice"};
+    if (GetParam() == &core::kAcquireAllScript) {
+      keys.insert(keys.end(), {LockKey("b"), CounterKey("b")});
+    } else if (GetParam() == &core::kWaitScript) {
+      arguments.insert(arguments.end(), {"", "1", ""});
+    } else if (GetParam() == &core::kShareAcquireScript) {
+      arguments = {call.ttl, call.deadline, kPass, kConfig, call.retention, "alice", "1"};
+      arguments.insert(arguments.end(), {kAlice, call.hint, "0", "0", "", "0", "0"});
+    }
+    const std::string answer = node_.Run(*GetParam(), keys, arguments);
+    EXPECT_THAT(answer, HasSubstr(node_.Counter()));
+    return std::stoll(node_.Counter());
+  }
+};
+
+TEST_P(ProposalTest, CountsUpToTheClientsMaxTtl) {
+  const std::int64_t proposal = node_.NowUs() + 10 * kMinuteUs;
+  EXPECT_EQ(FenceFor(proposal), proposal);
 }
+
+// The guard has no floor, like one that version 1.5.0 has opened.
+TEST_P(ProposalTest, CountsAsTheServersTimeIfItIsFurtherAhead) {
+  const std::int64_t before = node_.NowUs();
+  const std::int64_t fence = FenceFor(before + 15 * kMinuteUs);
+  EXPECT_THAT(fence, AllOf(Ge(before), Le(node_.NowUs())));
+}
+
+TEST_P(ProposalTest, DoesNotLowerACounterThatIsAhead) {
+  const std::int64_t counter = node_.NowUs() + 20 * kMinuteUs;
+  node_.SetGuard("hwm", std::to_string(counter));
+  EXPECT_EQ(FenceFor(counter + kMinuteUs), counter + 1);
+}
+
+INSTANTIATE_TEST_SUITE_P(Scripts, ProposalTest,
+                         ::testing::Values(&core::kAcquireScript, &core::kAcquireAllScript,
+                                           &core::kWaitScript, &core::kShareAcquireScript),
+                         [](const auto& script) { return std::string(script.param->name); });
 
 TEST_F(CounterTest, ExpiresOntoTheHighWaterMark) {
   Turn("70");

@@ -9,7 +9,7 @@ namespace {
 constexpr int kStates = 6000;
 constexpr int kCallsOnEach = 3;
 constexpr std::int64_t kStartUs = 1'700'000'000'123'456;
-constexpr std::int64_t kDayUs = 86'400'000'000;
+constexpr std::int64_t kMaxTtlUs = 30'000'000;
 
 // There are few names, so that calls conflict.
 const Texts kNames = {"a", "b", "c", "d"};
@@ -91,6 +91,7 @@ class JoinedScriptsTest : public ::testing::Test {
     Do({"HSET", "guard", "pass", random_.Of(random_.OneIn(12) ? kOtherPasses : kPass)}, now_us_);
     Do({"HSET", "guard", "config", random_.Of(random_.OneIn(12) ? kOtherConfigs : kConfig)},
        now_us_);
+    Do({"HSET", "guard", "fingerprint", "quorum=1 max_ttl=30000 membership=x"}, now_us_);
     for (const char* field : {"hwm", "floor"}) {
       if (random_.OneIn(3)) continue;
       Do({"HSET", "guard", field, random_.OneIn(8) ? random_.Of(kRubbish) : Number()}, now_us_);
@@ -149,7 +150,7 @@ class JoinedScriptsTest : public ::testing::Test {
   std::string Hint() {
     switch (random_.Below(8)) {
       case 0:  // As far ahead as a hint may be, and too far.
-        return std::to_string(now_us_ + kDayUs + random_.Below(2));
+        return std::to_string(now_us_ + kMaxTtlUs + random_.Below(2));
       case 1:
         return random_.Of(kNumbers);
       case 2:

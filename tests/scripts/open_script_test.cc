@@ -6,6 +6,11 @@ namespace {
 
 class OpenScriptTest : public AdmissionScriptsTest {};
 
+// Counters from here on are later than the node's time.
+constexpr std::int64_t kFuture = 5'000'000'000'000'000;
+
+std::string Future(int offset) { return std::to_string(kFuture + offset); }
+
 TEST_F(OpenScriptTest, OpensANodeThatWasShutLongEnough) {
   ShutLongEnough();
   const std::int64_t before = node_.NowUs();
@@ -14,7 +19,15 @@ TEST_F(OpenScriptTest, OpensANodeThatWasShutLongEnough) {
   EXPECT_THAT(std::stoll(state.pass), AllOf(Ge(before), Le(node_.NowUs())));
   EXPECT_EQ(state.young, "0");
   EXPECT_EQ(Admit({}).pass, state.pass);
-  EXPECT_EQ(node_.Acquire({.pass = state.pass}), "1");
+}
+
+TEST_F(OpenScriptTest, RaisesTheFloorToTheNodesTime) {
+  ShutLongEnough();
+  const std::int64_t before = node_.NowUs();
+  const State state = Open("500");
+  EXPECT_THAT(state.hwm, AllOf(Ge(before), Le(node_.NowUs())));
+  EXPECT_EQ(node_.Guard("floor"), std::to_string(state.hwm));
+  EXPECT_EQ(node_.Acquire({.pass = state.pass}), std::to_string(state.hwm + 1));
 }
 
 TEST_F(OpenScriptTest, DoesNotOpenOneTooEarly) {
@@ -36,25 +49,25 @@ TEST_F(OpenScriptTest, ChangesNothingOnAnOpenNode) {
 TEST_F(OpenScriptTest, RaisesTheFloorUnderAllCounters) {
   node_.Release({"old"}, {"70"});
   ShutLongEnough();
-  const State state = Open("500");
-  EXPECT_EQ(state.hwm, 500);
-  EXPECT_EQ(node_.Acquire({.names = {"old"}, .pass = state.pass}), "501");
-  EXPECT_EQ(node_.Acquire({.names = {"new"}, .pass = state.pass}), "502");
+  const State state = Open(Future(500));
+  EXPECT_EQ(state.hwm, kFuture + 500);
+  EXPECT_EQ(node_.Acquire({.names = {"old"}, .pass = state.pass}), Future(501));
+  EXPECT_EQ(node_.Acquire({.names = {"new"}, .pass = state.pass}), Future(502));
 }
 
 TEST_F(OpenScriptTest, NeverLowersTheFloorOrTheMark) {
   ShutLongEnough();
-  node_.SetGuard("floor", "50");
-  node_.SetGuard("hwm", "70");
-  EXPECT_EQ(Open("20").hwm, 70);
-  EXPECT_EQ(node_.Guard("floor"), "50");
+  node_.SetGuard("floor", Future(50));
+  node_.SetGuard("hwm", Future(70));
+  EXPECT_EQ(Open(Future(20)).hwm, kFuture + 70);
+  EXPECT_EQ(node_.Guard("floor"), Future(50));
 }
 
 TEST_F(OpenScriptTest, WritesMarksWithAllTheirDigits) {
   ShutLongEnough();
-  EXPECT_EQ(Open("1700000000000001").hwm, 1'700'000'000'000'001);
-  EXPECT_EQ(node_.Guard("floor"), "1700000000000001");
-  EXPECT_EQ(node_.Guard("hwm"), "1700000000000001");
+  EXPECT_EQ(Open(Future(1)).hwm, kFuture + 1);
+  EXPECT_EQ(node_.Guard("floor"), Future(1));
+  EXPECT_EQ(node_.Guard("hwm"), Future(1));
 }
 
 TEST_F(OpenScriptTest, ANodeMayCountAsYoung) {
@@ -94,10 +107,10 @@ TEST_F(OpenScriptTest, DoesNotOpenANodeThatWasShutAnew) {
 
 TEST_F(OpenScriptTest, OnlyTheFirstOfTwoCounts) {
   ShutLongEnough();
-  const State first = Open("500");
-  const State second = Open("600");
+  const State first = Open(Future(500));
+  const State second = Open(Future(600));
   EXPECT_EQ(second.pass, first.pass);
-  EXPECT_EQ(second.hwm, 500);
+  EXPECT_EQ(second.hwm, kFuture + 500);
 }
 
 }  // namespace

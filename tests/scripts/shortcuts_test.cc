@@ -127,6 +127,7 @@ class Callers {
   void Reset() {
     server_.Command({"FLUSHDB"});
     server_.Command({"HSET", kGuard, "pass", kPass, "config", kConfig});
+    server_.Command({"HSET", kGuard, "fingerprint", "quorum=1 max_ttl=30000 membership=x"});
     if (has_shadows_) {
       server_.Command(
           {"HSET", kGuard, "shadows", Pick({"1:0", "2:0", "4:0", "256:0"}), "job_shadows", "1:0"});
@@ -164,10 +165,10 @@ class Callers {
   std::string Deadline() { return absl::StrCat(server_.now_us() / 1000 - (IsOdd() ? 1 : 0)); }
 
   std::string ProposedFence() {
-    constexpr std::int64_t kDayUs = 86'400'000'000;
+    constexpr std::int64_t kMaxTtlUs = 30'000'000;
     ++proposal_count_;
     if (!IsOdd()) return NowUs(proposal_count_ % 900);
-    return Pick({"7", NowUs(-5'000), NowUs(kDayUs + 1), NowUs()});
+    return Pick({"7", NowUs(-5'000), NowUs(kMaxTtlUs + 1), NowUs(20'000), NowUs()});
   }
 
   // Returns the holder of the lock, or sometimes a lease that does not hold it in just this way.

@@ -234,6 +234,42 @@ INSTANTIATE_TEST_SUITE_P(Rights, QueueRightsTest,
                                            "-zrange", "-zrank", "-zrem", "-pubsub"),
                          [](const auto& right) { return "Lacks" + std::to_string(right.index); });
 
+// The user may add entries to a queue, but lacks one of the permissions that a handover needs.
+class HandoverRightsTest : public QueueRightsTest {};
+
+TEST_P(HandoverRightsTest, WithoutThemCallersOfAllKindsPoll) {
+  for (const auto& node : nodes_) {
+    ASSERT_EQ(node->Command({"ACL", "SETUSER", "default", GetParam()}), "OK");
+  }
+  const std::pair<std::vector<std::string>, AcquireOptions> calls[] = {
+      {{"writer"}, {}},
+      {{"reader"}, {.shared = true}},
+      {{"permit"}, {.max_holders = 2}},
+      {{"first", "second"}, {}},
+  };
+  const BlockingClient other = NewClient(nodes_, "other");
+  for (const auto& call : calls) {
+    const std::vector<std::string>& names = call.first;
+    auto lock = holder_.Acquire(names.front(), {.ttl = 20s});
+    ASSERT_THAT(lock, IsOk());
+    AcquireOptions options = call.second;
+    options.wait = 20s;
+    options.retry_delay = 5ms;
+    options.retry_jitter = 0ms;
+    const int calls_before = ScriptCalls(nodes_[0]);
+    auto waits = std::async(std::launch::async, [&] { return other.Acquire(names, options); });
+    // A queued caller would ask about once per second.
+    EXPECT_TRUE(Eventually([&] { return ScriptCalls(nodes_[0]) > calls_before + 200; }));
+    EXPECT_EQ(nodes_.CountWith("holdfast:wait:lock:" + names.front()), 0) << names.front();
+    ASSERT_THAT(lock->Release(), IsOk());
+    EXPECT_THAT(waits.get(), IsOk()) << names.front();
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Rights, HandoverRightsTest,
+                         ::testing::Values("-pubsub", "-publish", "-zrem"),
+                         [](const auto& right) { return std::string(right.param + 1); });
+
 TEST_F(QueueTest, AClientStillQueuesAfterOneNameWasDenied) {
   for (const auto& node : nodes_) {
     node->Command({"ACL", "SETUSER", "default", "resetkeys", "~lock:a", "~holdfast:*"});

@@ -22,8 +22,9 @@ std::int64_t FenceProposer::Propose(TimePoint now) {
 }
 
 // Fencing counters are Unix times in microseconds, and one that is over a day ahead is ignored.
-// Nodes ignore proposals that are so far ahead, so a single wrong counter would otherwise spoil all
-// later proposals.
+// Nodes accept no proposal that is so far ahead, so a single wrong counter would otherwise spoil
+// all later proposals. The nodes' limit, max_ttl, would be too strict here, because this client's
+// clock may be the one that is wrong.
 void FenceProposer::ObserveCounter(std::int64_t counter) {
   constexpr std::int64_t kDayUs = 86'400'000'000;
   if (counter <= largest_counter_) return;

@@ -61,6 +61,24 @@ TEST_F(ClusterQueueTest, AlsoAfterASeatHasGotAnotherServer) {
   EXPECT_THAT(next.get(), IsOk());
 }
 
+TEST_F(ClusterQueueTest, CallersThatCannotBeNotifiedPoll) {
+  for (int node = 0; node < cluster_.size(); ++node) {
+    ASSERT_EQ(cluster_[node].Command({"ACL", "SETUSER", "default", "-spublish"}), "OK");
+  }
+  auto lock = client_.Acquire("a", kPatient);
+  ASSERT_THAT(lock, IsOk());
+  RedisServer& server = cluster_[cluster_.MasterOf(kSeatTags[0])];
+  const int calls_before = ScriptCalls(server);
+  auto next = std::async(std::launch::async, [&] {
+    return other_.Acquire("a", {.ttl = 2s, .wait = 25s, .retry_delay = 5ms}).status();
+  });
+  // A queued caller would ask about once per second.
+  EXPECT_TRUE(Eventually([&] { return ScriptCalls(server) > calls_before + 200; }));
+  EXPECT_EQ(SeatsWithQueue(), 0);
+  ASSERT_THAT(lock->Release(), IsOk());
+  EXPECT_THAT(next.get(), IsOk());
+}
+
 // The line in docs/advanced/security.md, with its changes for clusters and for queues.
 TEST_F(ClusterQueueTest, TheDocumentedRightsAreEnough) {
   for (int node = 0; node < cluster_.size(); ++node) {

@@ -12,7 +12,7 @@ class ReadOnlyCommandsTest : public ::testing::Test {
  protected:
   std::unique_ptr<Process> Start(const Words& arguments, const std::string& trust) const {
     const Words variables = {"HOLDFAST_NODES=" + UrlWithTimeout(url_), "HOLDFAST_MAX_TTL=2s",
-                             trust};
+                             "HOLDFAST_ACKNOWLEDGED_WARNINGS=persistence", trust};
     return std::make_unique<Process>(ProgramWith(arguments), variables);
   }
 

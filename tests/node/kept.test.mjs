@@ -257,7 +257,12 @@ function fakeClients(t) {
 
 async function realClients(t) {
   const server = await startServer();
-  const config = { nodes: [server.url], newInstallation: true, commandTimeout: PATIENT_TIMEOUT };
+  const config = {
+    nodes: [server.url],
+    newInstallation: true,
+    commandTimeout: PATIENT_TIMEOUT,
+    acknowledgedWarnings: ['persistence'],
+  };
   const clients = [client(t, config), client(t, config)];
   t.after(() => server.kill('SIGKILL'));
   for (const locks of clients) await locks.ready();
@@ -271,6 +276,15 @@ for (const [title, behaviour] of Object.entries(BEHAVIOURS)) {
     });
   }
 }
+
+test('a server without persistence keeps no lock', async (t) => {
+  const server = await startServer();
+  const config = { nodes: [server.url], newInstallation: true, commandTimeout: PATIENT_TIMEOUT };
+  const locks = client(t, config);
+  t.after(() => server.kill('SIGKILL'));
+  const refusal = { ...code('MISCONFIGURED'), message: /acknowledgedWarnings.*persistence/ };
+  await assert.rejects(locks.acquire('a', { keepFor, wait }), refusal);
+});
 
 const { config } = await startServers();
 

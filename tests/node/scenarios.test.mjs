@@ -164,7 +164,12 @@ async function countWaiters(redis, name) {
 
 async function realServer() {
   const server = await startServer();
-  const config = { nodes: [server.url], newInstallation: true, commandTimeout: PATIENT_TIMEOUT };
+  const config = {
+    nodes: [server.url],
+    newInstallation: true,
+    commandTimeout: PATIENT_TIMEOUT,
+    acknowledgedWarnings: ['persistence'],
+  };
   return {
     open: (options) => open(config, options),
     queueLength: (name) => withRedis(server.url, (redis) => countWaiters(redis, name)),

@@ -52,7 +52,7 @@ def servers(request, server):
     if request.param == "fake":
         yield FakeServers()
         return
-    node = server()
+    node = server("--appendonly", "yes")
     with ExitStack() as cleanup:
 
         def client(listener=None, **more):

@@ -203,8 +203,17 @@ def test_a_lock_without_a_spare_server_is_logged(nodes, name, caplog):
     assert f"{name}: kept with no node to spare" in caplog.text
 
 
+def test_a_server_without_persistence_keeps_no_lock(server):
+    config = {"nodes": [server().patient_url]}
+    with holdfast.Client(config) as locks:
+        with pytest.raises(holdfast.MisconfiguredError, match="acknowledgedWarnings.*persistence"):
+            locks.lock("a", keep_for=HOUR).acquire()
+    with holdfast.Client({**config, "acknowledgedWarnings": ["persistence"]}) as locks:
+        locks.lock("a", keep_for=HOUR).acquire().release()
+
+
 def test_a_failed_call_says_that_its_lock_may_stay(server):
-    node = server()
+    node = server("--appendonly", "yes")
     node.redis.execute_command("ACL", "SETUSER", "default", "-pexpire", "-del")
     with holdfast.Client({"nodes": [node.url]}) as locks:
         with pytest.raises(holdfast.PermissionDeniedError, match="may stay taken"):

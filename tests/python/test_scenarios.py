@@ -215,7 +215,7 @@ def test_scenario(steps, kind, server):
     def real_client(listener):
         return holdfast.Client({"nodes": [node.patient_url]}, listener=listener)
 
-    node = server() if kind == "real" else None
+    node = server("--appendonly", "yes") if kind == "real" else None
     open_client = real_client if node else FakeServers().client
     with connect(open_client) as one, connect(open_client) as two:
         asyncio.run(Scenario({"one": one, "two": two}, node).run(steps))

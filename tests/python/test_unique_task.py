@@ -93,6 +93,7 @@ def recipe(node, broker, monkeypatch, tmp_path):
     config.write_text(
         f"nodes: [{node.url}]\ncommandTimeout: {PATIENT_TIMEOUT}\n"
         f"maxTtl: {SHORT_MAX_TTL}\nlock: {defaults}\n"
+        "acknowledgedWarnings: [persistence]\n"  # Some tests need a restart that loses the locks.
     )
     monkeypatch.delenv("HOLDFAST_NODES")
     monkeypatch.setenv("HOLDFAST_CONFIG", str(config))

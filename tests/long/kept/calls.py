@@ -39,8 +39,9 @@ class Servers:
 
     def __init__(self, arguments: argparse.Namespace, count: int, cleanup: ExitStack) -> None:
         folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
+        settings = ['save ""', "appendonly yes" if count == 1 else "appendonly no"]
         self.all = [
-            Server(arguments.server, folder / str(number), ['save ""'], cleanup)
+            Server(arguments.server, folder / str(number), settings, cleanup)
             for number in range(count)
         ]
         self._readers = [each.client for each in self.all]

@@ -35,10 +35,10 @@ DURABLE = "restart of a durable server"
 FORGETFUL = "restart of one of three, without persistence"
 EVICTING = "a cache that evicts"
 SETTINGS: dict[str, list[str]] = {
-    KILLED: [],
+    KILLED: ["appendonly yes"],
     DURABLE: ["appendonly yes", "appendfsync always"],
     FORGETFUL: [],
-    EVICTING: [f"maxmemory {MAX_MEMORY}", "maxmemory-policy volatile-lru"],
+    EVICTING: ["appendonly yes", f"maxmemory {MAX_MEMORY}", "maxmemory-policy volatile-lru"],
 }
 
 

@@ -70,7 +70,8 @@ class ExtensionWritesTest : public ::testing::TestWithParam<const char*> {
   }
 
   Nodes nodes_{1, {.durability = Durability::kNone, .more = {"--maxmemory-policy", GetParam()}}};
-  BlockingClient client_ = NewClient({.nodes = nodes_.urls(), .new_installation = true});
+  BlockingClient client_ = NewClient(
+      {.nodes = nodes_.urls(), .new_installation = true, .acknowledged_warnings = {"persistence"}});
 };
 
 // Rule 6. Each key already lasts longer than its extension asks for.
@@ -299,7 +300,8 @@ TEST(ThrottleTest, ThrottledNamesLeaveOnlyTheirKeys) {
   const char* const wanted = std::getenv("HOLDFAST_TEST_NAMES");
   const int name_count = wanted == nullptr ? 200 : std::stoi(wanted);
   Nodes nodes(1, Durability::kNone);
-  const BlockingClient client = NewClient({.nodes = nodes.urls(), .new_installation = true});
+  const BlockingClient client = NewClient(
+      {.nodes = nodes.urls(), .new_installation = true, .acknowledged_warnings = {"persistence"}});
   for (int user = 0; user < name_count; ++user) {
     const std::string name = "mail:" + std::to_string(user);
     ASSERT_THAT(client.Acquire(name, kKeptForAnHour).value().Finish(), IsOk());

@@ -1,6 +1,7 @@
 #include "sim/replicas/scenes.h"
 
 #include "sim/replicas/failovers.h"
+#include "sim/replicas/keepers.h"
 #include "sim/replicas/outages.h"
 
 namespace holdfast::core::replica_sim {
@@ -46,7 +47,9 @@ constexpr NamedScene kAllScenes[] = {
     {"long stall", &Direct<Outages, &Outages::LongStall>},
     {"removed replicas", &Direct<Outages, &Outages::RemovedReplicas>},
     {"restart of a master that refuses", &Direct<Outages, &Outages::RestartOfMaster>},
-    {"the hour of looks", &Direct<Outages, &Outages::HourOfLooks>}};
+    {"the hour of looks", &Direct<Outages, &Outages::HourOfLooks>},
+    {"kept lock on a lone server", &Direct<Keepers, &Keepers::LoneServer>},
+    {"kept lock with missing replicas", &Direct<Keepers, &Keepers::MissingReplicas>}};
 static_assert(std::size(kAllScenes) == kScenes);
 
 }  // namespace

@@ -78,9 +78,15 @@ std::string Service::Execute(Server& server, const CommandWords& words) {
 
 void Service::ConnectModel(Server& server) {
   RedisModel& redis = server.node.redis();
-  redis.SetReplicationInfo([this, &server] { return ReplicationInfo(server); });
-  redis.SetRefuser(
-      [this, &server](std::string_view command, Words) { return RefusalOf(server, command); });
+  redis.SetReplicationInfo([this, &server] {
+    return ReplicationInfo(server) + InfoLine("aof_enabled", server.has_append_only_file ? 1 : 0) +
+           InfoLine("maxmemory_policy", server.policy);
+  });
+  redis.SetRefuser([this, &server](std::string_view command, Words) {
+    const std::string_view refusal = RefusalOf(server, command);
+    if (refusal.empty() && IsWrite(command)) ++server.offset;
+    return refusal;
+  });
   redis.SetPublisher([&server](std::string_view channel, std::string_view text) {
     const auto subscriber = server.subscribers.find(channel);
     if (subscriber == server.subscribers.end()) return 0;
@@ -120,11 +126,12 @@ std::string Service::ReplicationInfo(const Server& server) const {
   for (const Follower& follower : server.followers) {
     absl::StrAppend(&info, "slave", number++,
                     ":ip=192.0.2.2,port=6379,state=", follower.is_online ? "online" : "wait_bgsave",
-                    ",offset=1,lag=", LagOf(follower).count(), "\r\n");
+                    ",offset=", follower.offset, ",lag=", LagOf(follower).count(), "\r\n");
   }
   const std::string& previous = server.previous_replication_id;
   info += InfoLine("master_replid", server.replication_id);
   info += InfoLine("master_replid2", previous.empty() ? std::string(kIdDigits, '0') : previous);
+  info += InfoLine("master_repl_offset", server.offset);
   info += InfoLine("second_repl_offset", server.promotion_offset);
   info += InfoLine("repl_backlog_active", server.has_backlog ? 1 : 0);
   return info;
@@ -153,13 +160,17 @@ void Service::BeginHistory(Server& server) {
 void Service::Acknowledge(Server& replica) {
   if (!replica.up || replica.master == nullptr) return;
   Server& master = *replica.master;
-  site_.Send(replica.host, master.host, [this, &master, &replica, connection = replica.connection] {
-    if (master.up && master.master == nullptr) OnAcknowledgment(master, replica, connection);
-  });
+  const int connection = replica.connection;
+  site_.Send(replica.host, master.host,
+             [this, &master, &replica, connection, offset = replica.offset] {
+               if (master.up && master.master == nullptr)
+                 OnAcknowledgment(master, replica, connection, offset);
+             });
 }
 
 // An acknowledgment on an unknown connection stands for a replica that connects.
-void Service::OnAcknowledgment(Server& master, Server& replica, int connection) {
+void Service::OnAcknowledgment(Server& master, Server& replica, int connection,
+                               std::int64_t offset) {
   const auto follower = std::ranges::find_if(master.followers, [&](const Follower& known) {
     return known.replica == &replica && known.connection == connection;
   });
@@ -171,16 +182,18 @@ void Service::OnAcknowledgment(Server& master, Server& replica, int connection) 
   }
   follower->acknowledged_at = now;
   if (now < follower->synced_at) return;
+  if (follower->is_online) follower->offset = offset;
   follower->is_online = true;
   SendData(master, replica, connection);
 }
 
 // The data answers an acknowledgment, so a replica lacks the writes of up to a second.
 void Service::SendData(Server& master, Server& replica, int connection) {
-  const auto load = [&replica, connection, id = master.replication_id,
+  const auto load = [&replica, connection, id = master.replication_id, offset = master.offset,
                      data = master.node.redis().Live(site_.UnixUs())] {
     if (replica.connection != connection) return;
     replica.node.redis().Copy(data);
+    replica.offset = offset;
     replica.has_backlog = true;
     if (std::exchange(replica.replication_id, id) == id) return;
     replica.previous_replication_id.clear();

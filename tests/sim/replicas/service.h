@@ -24,6 +24,7 @@ struct Follower {
   TimePoint synced_at;  // When the replica will have loaded the master's data.
   TimePoint acknowledged_at;
   bool is_online = false;
+  std::int64_t offset = 0;  // The latest that the replica has acknowledged.
 };
 
 struct Server : BasicServer {
@@ -34,6 +35,9 @@ struct Server : BasicServer {
   std::string previous_replication_id = {};  // master_replid2, or empty.
   int promotion_offset = -1;                 // second_repl_offset
   bool has_backlog = false;
+  std::int64_t offset = 0;  // master_repl_offset, which counts writes instead of bytes.
+  bool has_append_only_file = false;
+  std::string policy = "noeviction";  // It is only shown: the server evicts nothing.
   std::map<std::string, std::function<void(std::string)>, std::less<>> subscribers = {};
   TimePoint locks_end = kLongAgo;  // The latest validity that a client has got from this server.
 };
@@ -76,7 +80,7 @@ class Service {
   void BeginHistory(Server& server);
 
   void Acknowledge(Server& replica);
-  void OnAcknowledgment(Server& master, Server& replica, int connection);
+  void OnAcknowledgment(Server& master, Server& replica, int connection, std::int64_t offset);
   void SendData(Server& master, Server& replica, int connection);
   void CloseConnection(Server& replica);
   void DropLostFollowers(Server& master);

@@ -57,7 +57,7 @@ TEST(EvictionTest, AReleaseThatPrecedesTheAdmissionIsWrappedToo) {
 
 TEST(EvictionTest, OnlyTheEndOfAKeptLockIsAlwaysWrapped) {
   Connected h(1);
-  h.Acquire({.ttl = 10s, .keep_for = 1h});
+  h.Acquire({.ttl = 10s, .keep_for = 30s});
   EXPECT_FALSE(h.At(0).is_wrapped);
   h.Grant(0);
   EXPECT_FALSE(h.At(0).is_wrapped);

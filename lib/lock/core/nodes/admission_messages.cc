@@ -158,7 +158,7 @@ std::string NewInstallationRemedy(SettingStyle style) {
   const bool is_key = style == SettingStyle::kKeys || style == SettingStyle::kCamelCase;
   return "If no lock was ever taken there, skip the wait once with " +
          kNewInstallationSetting.ForStyle(style) + (is_key ? " in the configuration" : "") +
-         ", but never after a restart";
+         ", but never after a restart or a move from another server";
 }
 
 NodeCause CauseOfQuarantine(const GuardState& node) {

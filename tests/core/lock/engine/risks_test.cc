@@ -11,6 +11,10 @@ struct RiskySetup {
   std::string run_id_in_scripts = "run0";
 };
 
+struct Client final : EngineHarness {
+  using EngineHarness::EngineHarness;
+};
+
 class RisksTest : public ::testing::TestWithParam<RiskySetup> {
  protected:
   EngineHarness& Start(std::string_view pass = EngineHarness::kPass) {
@@ -31,7 +35,7 @@ class RisksTest : public ::testing::TestWithParam<RiskySetup> {
   }
 
   EngineOptions options_ = EngineHarness::OptionsFor(1);
-  std::optional<EngineHarness> harness_;
+  std::optional<Client> harness_;
 };
 
 TEST_P(RisksTest, AGrantFailsAtOnceAndNamesTheRiskEvenDuringAQuarantine) {

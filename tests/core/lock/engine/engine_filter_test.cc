@@ -190,22 +190,22 @@ AdmissionOptions FilteredList(int kept, std::vector<std::string> filtered_out) {
   return options;
 }
 
-std::string WarningOf(const AdmissionOptions& options) {
+std::string RiskOf(const AdmissionOptions& options) {
   AdmissionHarness h(options);
   h.Admit(0);
-  return h.admission.Warning(0);
+  return h.admission.voters().test(0) ? "" : h.admission.ProblemOfRisks(0).reason;
 }
 
-TEST(FilteredListTest, WarnsUnlessItsQuorumIsAMajorityOfTheListedServers) {
-  EXPECT_THAT(WarningOf(FilteredList(1, {"b:1", "c:1"})),
+TEST(FilteredListTest, IsRefusedUnlessItsQuorumIsAMajorityOfTheListedServers) {
+  EXPECT_THAT(RiskOf(FilteredList(1, {"b:1", "c:1"})),
               AllOf(HasSubstr("node filter leaves out b:1, c:1, so 1 of the 3 listed servers"),
                     HasSubstr("node-filter")));
-  EXPECT_THAT(WarningOf(FilteredList(3, {"d:1"})), HasSubstr("2 of the 4"));
-  EXPECT_EQ(WarningOf(FilteredList(2, {"c:1"})), "");
-  EXPECT_EQ(WarningOf(FilteredList(4, {"e:1"})), "");
+  EXPECT_THAT(RiskOf(FilteredList(3, {"d:1"})), HasSubstr("2 of the 4"));
+  EXPECT_EQ(RiskOf(FilteredList(2, {"c:1"})), "");
+  EXPECT_EQ(RiskOf(FilteredList(4, {"e:1"})), "");
   AdmissionOptions acknowledged = FilteredList(1, {"b:1"});
   acknowledged.acknowledged_warnings = {"node-filter"};
-  EXPECT_EQ(WarningOf(acknowledged), "");
+  EXPECT_EQ(RiskOf(acknowledged), "");
 }
 
 TEST(FilteredListTest, IsBlamedIfTheServersStoreAnotherList) {

@@ -45,9 +45,15 @@ TEST(AdmissionTest, SaysHowDurableANodeIsOnceForEachConnection) {
   EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(8), "");
 }
 
+AdmissionOptions TrustingPersistence() {
+  AdmissionOptions options = AdmissionHarness::OptionsFor(1, 1);
+  options.trust_persistence = true;
+  return options;
+}
+
 // The node treated locks as expired when it loaded them.
 TEST(AdmissionTest, DurableNodeWhoseClockWasSetBackIsNotTrusted) {
-  AdmissionHarness h(3, 2);
+  AdmissionHarness h(TrustingPersistence());
   HandshakeResult durable = AdmissionHarness::GreetingOf(0);
   durable.durable = true;
   h.Connect(0, durable);
@@ -58,29 +64,20 @@ TEST(AdmissionTest, DurableNodeWhoseClockWasSetBackIsNotTrusted) {
 }
 
 // Returns why a single quarantined server grants no locks.
-std::string ReasonOfWait(AdmissionHarness& h, std::string_view cause, bool has_proof = false) {
+std::string ReasonOfWait(AdmissionHarness& h, std::string_view cause) {
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
-  h.Answer(0, {"STATE", "", ":30000", ":0", "0", ":0", "42", "77", cause, "run0", "",
-               has_proof ? "1" : "0"});
+  h.Answer(0, {"STATE", "", ":30000", ":0", "0", ":0", "42", "77", cause, "run0"});
   return h.admission.Problem(0, h.now).reason;
 }
 
-TEST(AdmissionTest, AdvisesInitOnlyWhereItHelps) {
+TEST(AdmissionTest, AFirstQuarantineNamesItsRemediesAndIsCheckedEachSecond) {
   AdmissionOptions options = AdmissionHarness::OptionsFor(1, 1);
   options.setting_style = SettingStyle::kKeys;
   AdmissionHarness h(options);
   h.Connect(0);
   EXPECT_THAT(ReasonOfWait(h, "empty"),
               AllOf(HasSubstr("`holdfast init` returns"), HasSubstr("configuration")));
-
-  h.Connect(0);
-  EXPECT_THAT(ReasonOfWait(h, "empty", /*has_proof=*/true), HasSubstr("Run `holdfast init`"));
-  EXPECT_EQ(h.admission.next_timer(), h.now + 1s) << "init may shorten the wait";
-
-  HandshakeResult of_sentinels = AdmissionHarness::GreetingOf(0);
-  of_sentinels.group.emplace();
-  h.Connect(0, of_sentinels);
-  EXPECT_THAT(ReasonOfWait(h, "empty"), Not(HasSubstr("holdfast init")));
+  EXPECT_EQ(h.admission.next_timer(), h.now + 1s) << "another client may declare it new";
 }
 
 TEST(AdmissionTest, SaysWhenANewInstallationHasNoEffect) {
@@ -122,10 +119,9 @@ TEST(AdmissionTest, TrustsAServerThatForgetsNothingIfToldTo) {
   HandshakeResult durable = AdmissionHarness::GreetingOf(0);
   durable.durable = true;
   AdmissionOptions options = AdmissionHarness::OptionsFor(1, 1);
-  AdmissionHarness trusting(options);
+  AdmissionHarness trusting(TrustingPersistence());
   trusting.Connect(0, durable);
   EXPECT_EQ(Flags(trusting, 0), "1000");
-  options.trust_persistence = false;
   AdmissionHarness wary(options);
   wary.Connect(0, durable);
   EXPECT_EQ(Flags(wary, 0), "0000");
@@ -254,7 +250,7 @@ TEST(AdmissionTest, CounterMarkThatIsNoneIsAnError) {
 
 // How the server started explains nothing of a guard that was changed while we looked.
 TEST(AdmissionTest, ServerWhoseDataWasReplacedIsNotTrusted) {
-  AdmissionHarness h(1, 1);
+  AdmissionHarness h(TrustingPersistence());
   HandshakeResult durable = AdmissionHarness::GreetingOf(0);
   durable.durable = true;
   durable.info.uptime_s = 1000;
@@ -385,11 +381,11 @@ TEST(AdmissionTest, OfAWaitAtAFirstUseTheWayOutIsNamed) {
                               Not(HasSubstr("new_installation"))));
 }
 
-TEST(AdmissionTest, AnUnusedServerWaitsBecauseOfItsStart) {
+TEST(AdmissionTest, AQuarantineThatAnEarlierInitHasShortenedIsAFirstOne) {
   AdmissionHarness h(1, 1);
   h.guards[0] = {.open = false, .till = h.now + 9s, .cause = "started"};
   h.Admit(0);
-  EXPECT_THAT(h.admission.Problem(0, h.now).reason, StartsWith("it started recently"));
+  EXPECT_EQ(h.admission.Problem(0, h.now).cause, NodeCause::kFirstWait);
 }
 
 TEST(AdmissionTest, OneServerIsAskedAgainWithItsStoredAddress) {
@@ -477,14 +473,14 @@ TEST_F(MovedAddressTest, AReplicaAndAnotherNodesServerDoNotCount) {
   EXPECT_THAT(Reach(0), ElementsAre("", "0"));
 }
 
-TEST(AdmissionTest, ScriptsThatSeeNoInfoOrAnotherServerAreWarnedOf) {
+TEST(AdmissionTest, ScriptsThatSeeNoInfoOrAnotherServerAreARisk) {
   AdmissionHarness h(1, 1);
   for (const std::string_view server : {"run0", "", "run7"}) {
     h.Connect(0);
     h.Next(0);
     h.Answer(0, {"STATE", "4711", ":0", ":0", "0", ":0", "42", "0", "", server});
-    EXPECT_EQ(h.admission.Warning(0).find("hidden-fail-over") != std::string::npos,
-              server != "run0");
+    EXPECT_EQ(h.admission.voting_state(0),
+              server == "run0" ? VotingState::kVoting : VotingState::kRisky);
   }
 }
 

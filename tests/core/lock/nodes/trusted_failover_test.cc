@@ -90,7 +90,7 @@ TEST(TrustedFailoverTest, AReadOnlyClientWaitsOutAQuarantineThatItDoesNotStart) 
   h.Connect(0, PromotedServer("a"));
   const auto answer_unstored = [&h](std::string_view cause) {
     const std::string till = std::to_string(FloorMs(h.now + 42s));
-    h.Answer(0, {"STATE", "", ":42000", ":0", "0", ":0", "42", till, cause, "a", "", "0", "0",
+    h.Answer(0, {"STATE", "", ":42000", ":0", "0", ":0", "42", till, cause, "a", "", "0",
                  /*unstored=*/"1"});
   };
   const auto reports_old_server = [&h] {

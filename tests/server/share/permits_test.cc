@@ -207,6 +207,7 @@ TEST_F(PermitsTest, ASuccessorThatCannotBeToldKeepsNothing) {
     EXPECT_THAT(holder.Release(), IsOk());
     EXPECT_THAT(next.get(), IsOk());
     ASSERT_TRUE(BecomesFree());
+    ASSERT_TRUE(OnAllNodes({"ACL", "SETUSER", "default", "+publish"}, "OK"));
   }
 }
 

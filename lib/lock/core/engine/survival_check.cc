@@ -37,9 +37,9 @@ bool SurvivalCheck::IsDue(const Acquisition& call) const {
 bool SurvivalCheck::HasOneServer() const {
   if (!context_.options.admission.is_single_cluster) return context_.node_count() == 1;
   const NodeSet seats = nodes_.connected();
-  const Admission& admission = nodes_.admission();
+  const auto server_of = [this](int seat) { return nodes_.admission().server_info(seat).run_id; };
   for (const int seat : seats) {
-    if (admission.incarnation(seat) != admission.incarnation(*seats.begin())) return false;
+    if (server_of(seat) != server_of(*seats.begin())) return false;
   }
   return true;
 }

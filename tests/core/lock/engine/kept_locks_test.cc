@@ -204,7 +204,7 @@ TEST(KeptLocksWithoutSpareTest, WarningNeedsALockThatCouldHaveHadOne) {
     EventLog log;
     Connected h(ObservedBy(log, nodes));
     for (int node = 0; node < down; ++node) h.Down(node);
-    h.Acquire(kKept);
+    h.Acquire({.ttl = 10s, .keep_for = 30s});
     h.AnswerAll(":1");
     h.AnswerAll("EXTENDED");
     EXPECT_TRUE(h.acquired());

@@ -52,7 +52,7 @@ const Shortcut kShortcuts[] = {
      &core::kLeaveScript,
      false,
      {"if lock_count == 1 and mode == HAND_OVER and is_open then", "if false then"},
-     {"counter and fence > counter + 0 and", "counter and"}},
+     {"counter and proposed > counter + 0 and", "counter and"}},
     {"WrappedHandOver",
      &core::kLeaveScript,
      true,

@@ -168,7 +168,7 @@ class Callers {
     constexpr std::int64_t kMaxTtlUs = 30'000'000;
     ++proposal_count_;
     if (!IsOdd()) return NowUs(proposal_count_ % 900);
-    return Pick({"7", NowUs(-5'000), NowUs(kMaxTtlUs + 1), NowUs(20'000), NowUs()});
+    return Pick({"7", NowUs(-5'000), NowUs(kMaxTtlUs + 1), NowUs(kMaxTtlUs), NowUs()});
   }
 
   // Returns the holder of the lock, or sometimes a lease that does not hold it in just this way.

@@ -1,4 +1,4 @@
--- Takes:   guard_key, now_us, is_fenced, largest_counter, fence_floor
+-- Takes:   guard_key, now_us, ttl_ms, is_fenced, largest_counter, fence_floor
 -- Defines: COUNTER_BOUND, choose_fence()
 
 local COUNTER_BOUND = 2 ^ 53  -- Lua's numbers are exact below it.

@@ -34,7 +34,7 @@ end
 
 -- Returns the fence of the next grant as text: the client's proposal, or the server's time if the proposal is too far
 -- ahead. If that is too small, returns the smallest valid fence, or nil at the end of the counter's range.
-local function next_fence(proposed_text)
+local function next_fence(proposed_text, ttl_ms)
   if proposed_text == NO_FENCE then
     return NO_FENCE
   end

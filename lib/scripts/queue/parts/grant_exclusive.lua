@@ -5,7 +5,7 @@
 -- counter is at the end of its range. If the server refuses to write, returns nil and the server's error.
 -- creates_counter(fence) is optional. It says whether the grant creates a counter that is missing.
 local function grant_exclusive(nonce, owner, ttl_ms, proposed_fence, creates_counter)
-  local fence = next_fence(proposed_fence)
+  local fence = next_fence(proposed_fence, ttl_ms)
   -- include precheck_taken
   --   brings: is_known_taken
   if is_known_taken or not fence then

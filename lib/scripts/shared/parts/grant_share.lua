@@ -31,7 +31,7 @@ end
 -- Adds a reader or a permit holder to the lock, and returns its fencing token as text. `slot` is the number of the
 -- permit to grant, or 0 for a reader.
 local function add_holder(nonce, owner, ttl_ms, proposed_fence, limit, slot)
-  local fence = next_fence(proposed_fence)
+  local fence = next_fence(proposed_fence, ttl_ms)
   assert(fence, 'a fencing counter has reached the end of its range')
   if proposed_fence ~= NO_FENCE then
     write_counter(fence)

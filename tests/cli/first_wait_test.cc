@@ -44,11 +44,11 @@ TEST_F(FirstWaitTest, CommandsThatWaitSayTheProblemAndTwoRemedies) {
   }
   const auto scheduler = Begin({"schedule", folder.File("jobs.yaml")});
   for (const auto& process : waiting) {
-    EXPECT_TRUE(process->WaitForOutput("a restart.\n"));
+    EXPECT_TRUE(process->WaitForOutput("another server.\n"));
     ExpectExplainedOnce(process->out());
     EXPECT_EQ(std::ranges::count(process->out(), '\n'), 3) << process->out();
   }
-  EXPECT_TRUE(scheduler->WaitForOutput("a restart\n"));
+  EXPECT_TRUE(scheduler->WaitForOutput("another server\n"));
   ExpectExplainedOnce(scheduler->out());
 }
 

@@ -1,6 +1,7 @@
 // One host name with several addresses. The program runs in a mount namespace, where /etc/hosts is
 // a file of the test.
 #include "cli/program.h"
+#include "cli/refused_grants.h"
 
 namespace holdfast::testing::addresses_test {
 namespace {
@@ -46,10 +47,9 @@ class AddressesTest : public ::testing::Test {
     return argv;
   }
 
-  std::unique_ptr<Process> Start(const Words& arguments) const {
-    return std::make_unique<Process>(
-        WithHosts(ProgramWith(arguments)),
-        Words{"HOLDFAST_NODES=" + UrlWithTimeout("redis://db:" + port_)});
+  std::unique_ptr<Process> Start(const Words& arguments, Words env = {}) const {
+    env.push_back("HOLDFAST_NODES=" + UrlWithTimeout("redis://db:" + port_));
+    return std::make_unique<Process>(WithHosts(ProgramWith(arguments)), env);
   }
   Finished Run(const Words& arguments) const { return Start(arguments)->Wait(); }
 
@@ -59,13 +59,33 @@ class AddressesTest : public ::testing::Test {
   const std::string port_ = std::to_string(first_.port());
 };
 
-TEST_F(AddressesTest, DoctorWarnsOfSeveralMasters) {
+TEST_F(AddressesTest, SeveralMastersAreRefused) {
   NameLeadsTo({"127.0.0.2", "127.0.0.3"});
-  const Finished end = Run({"doctor"});
-  EXPECT_EQ(end.exit_status, 1) << end;
-  EXPECT_THAT(end.out, AllOf(HasSubstr("2 different masters"), HasSubstr("127.0.0.2"),
-                             HasSubstr("127.0.0.3")));
-  EXPECT_EQ(Json::parse(Run({"doctor", "--json"}).out)["flawless"], false);
+  ExpectOnlyGrantsAreRefused(
+      [this](const Words& arguments, const Words& env) { return Start(arguments, env)->Wait(); },
+      "several-masters",
+      AllOf(HasSubstr("2 different masters (127.0.0.2, 127.0.0.3)"),
+            HasSubstr("List each server")));
+}
+
+TEST_F(AddressesTest, ClientsThatAcknowledgeOrOnlyReadAskNoOtherAddress) {
+  NameLeadsTo({"127.0.0.2", "127.0.0.3"});
+  const auto connections = [this] {
+    return FieldOf(second_.Command({"INFO"}), "total_connections_received");
+  };
+  const std::string before = connections();
+  const Words acknowledged = {"HOLDFAST_ACKNOWLEDGED_WARNINGS=several-masters"};
+  EXPECT_EQ(Start({"run", "a", "--", "true"}, acknowledged)->Wait().exit_status, 0);
+  EXPECT_EQ(Run({"list"}).exit_status, 0);
+  EXPECT_EQ(connections(), before);
+}
+
+TEST_F(AddressesTest, AFrozenAddressDelaysNoLockUntilItsTimeout) {
+  NameLeadsTo({"127.0.0.2", "127.0.0.3"});
+  second_.Stop();
+  const Finished end = Run({"run", "-n", "a", "--", "true"});
+  EXPECT_EQ(end.exit_status, 0) << end;
+  EXPECT_THAT(Run({"doctor"}).out, HasSubstr("127.0.0.3 (it has not replied yet)"));
 }
 
 TEST_F(AddressesTest, AClusterIsFoundBehindAnAddressThatIsResetOrFrozen) {

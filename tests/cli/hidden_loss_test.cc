@@ -1,6 +1,7 @@
 // Servers that lack locks although they were not restarted: a moved address, older data, evictions
 // and a proxy that hides the server.
 #include "cli/program.h"
+#include "cli/refused_grants.h"
 #include "support/status_matchers.h"
 
 namespace holdfast::testing::hidden_loss_test {
@@ -74,13 +75,29 @@ TEST_F(HiddenLossTest, FlushIsNamed) {
   ExpectNoLockBecause("in a flush");
 }
 
-TEST_F(HiddenLossTest, DoctorWarnsOnlyIfScriptsSeeNoInfo) {
-  EXPECT_EQ(Run({"doctor"}).exit_status, 0);
+TEST_F(HiddenLossTest, ProxyIsRefusedOnlyIfItHidesTheServer) {
+  ShardingProxy proxy(blue_.port(), /*sharded=*/false);
+  const auto run = [&proxy](const Words& arguments, Words env) {
+    env.push_back("HOLDFAST_NODES=" + UrlWithTimeout(proxy.url()));
+    return RunAlone(arguments, env);
+  };
+  EXPECT_EQ(run({"doctor"}, {}).exit_status, 0);
+
+  blue_.Kill();
+  blue_.RestartEmpty();
+  proxy.HideRunId();
+  const Words acknowledged = {"HOLDFAST_ACKNOWLEDGED_WARNINGS=hidden-fail-over"};
+  ASSERT_EQ(run({"init", "--new-installation"}, acknowledged).exit_status, 0);
+  ExpectOnlyGrantsAreRefused(run, "hidden-fail-over",
+                             AllOf(HasSubstr("two holders"), HasSubstr("without the proxy")));
+}
+
+TEST_F(HiddenLossTest, ServerWhoseScriptsSeeNoInfoIsRefused) {
   const FakePeer proxy(AnswerTo("admit", {.bytes = "*10\r\n+STATE\r\n+4711\r\n:0\r\n:0\r\n+0\r\n"
                                                    ":0\r\n+42\r\n+0\r\n+\r\n+\r\n"}));
   const Words doctor = {"doctor", "--nodes", proxy.url()};
   const Finished end = RunAlone(doctor);
-  EXPECT_EQ(end.exit_status, 1) << end;
+  EXPECT_EQ(end.exit_status, 78) << end;
   EXPECT_THAT(end.out, AllOf(HasSubstr("cannot call INFO"), HasSubstr("Allow +info")));
   EXPECT_EQ(RunAlone(doctor, {"HOLDFAST_ACKNOWLEDGED_WARNINGS=hidden-fail-over"}).exit_status, 0);
 }

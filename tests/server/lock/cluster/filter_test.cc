@@ -290,6 +290,7 @@ TEST_F(ServerFilterTest, OfIndependentServersItDecidesWhoIsAMember) {
 TEST_F(ServerFilterTest, ItIsShownZonesToo) {
   ClientOptions options = Options(InZone("near"));
   options.zones = {{nodes_[1].address(), "near"}};
+  options.acknowledged_warnings = {"node-filter"};
   const BlockingClient client = NewClientWithVotes(options, 1);
   const auto nodes = client.Nodes();
   ASSERT_THAT(nodes, IsOk());

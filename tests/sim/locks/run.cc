@@ -71,7 +71,7 @@ Schedule::Schedule(const Plan& plan, Draw draw_shape, LuaRunner& lua, Happenings
              .trace = Trace(world_, trace),
              .store = FencedStore(lua),
              .beliefs = Beliefs(!shape_.clocks_step),
-             .quick_network = plan.quick_network || shape_.scripted(),
+             .quick_network = plan.quick_network || shape_.has_quick_network || shape_.scripted(),
              .mistake = plan.mistake,
              .digest = plan.digest},
       random_(world_.NewStream()) {

@@ -67,7 +67,8 @@ struct Shape {
   bool keeps_locks = false;  // The callers keep locks, and take them over (keeping_user.h).
   // Locks are kept for long and handed on at once, and many workers with short ttls compete.
   bool has_busy_workers = false;
-  bool is_faultless = false;  // Nothing goes wrong, so that times can be checked closely.
+  bool is_faultless = false;       // Nothing goes wrong, so that times can be checked closely.
+  bool has_quick_network = false;  // No message is slow, so that many locks are granted.
   Obstacle obstacle = Obstacle::kNone;
 
   bool evicts() const { return evictions.policy != Policy::kNoEviction; }

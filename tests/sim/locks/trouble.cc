@@ -13,8 +13,8 @@ Trouble::Trouble(Stage& stage, ModelClients& clients, const std::set<int>& witho
   const Scene scene = stage_.shape.scene;
   if (stage_.shape.scripted()) return;
   const bool calm = scene == Scene::kQuorumFailsOver || scene == Scene::kMastersFailOver ||
-                    scene == Scene::kTokenForgotten || scene == Scene::kInit ||
-                    stage_.shape.has_maintenance();
+                    scene == Scene::kTokenForgotten || scene == Scene::kOneWrongClock ||
+                    scene == Scene::kInit || stage_.shape.has_maintenance();
   Repeat(milliseconds(calm ? 800 : 150), [this] { TroubleAClient(); });
   if (stage_.shape.refusals != 0) RefuseAgain();
   if (stage_.shape.evicts() && scene != Scene::kEvictionTurnedOn) PlayEvictions();

@@ -65,7 +65,8 @@ void SetOneWrongClock(Random& random, Shape& shape) {
   if (shape.seats) shape.node_timeout = milliseconds(100);
   shape.clients = 2 + random.Below(2);
   shape.users = 1;
-  shape.trouble = milliseconds(1'200 + random.Below(1'800));
+  shape.has_quick_network = random.Chance(80);
+  shape.trouble = milliseconds(1'500 + random.Below(2'000));
   const std::chrono::hours error((1 + random.Below(12)) * (random.Chance(50) ? 1 : -1));
   (random.Chance(50) ? shape.client_clock_error : shape.node_clock_error) = error;
 }

@@ -21,7 +21,7 @@ bool Trouble::PlayScene() {
       return true;
     case Scene::kOneWrongClock:
       stage_.at_opening = std::bind_front(&Trouble::NoteOpeningAhead, this);
-      Repeat(milliseconds(1'500), [this] { LoseTokens(); });
+      world_.After(UpTo(milliseconds(600)), [this] { LoseTokens(); });
       return true;
     case Scene::kPowerCut:
       CutPowerAfter("");
@@ -277,6 +277,10 @@ void Trouble::LoseDataOfAQuorum() {
 
 // Usually all nodes lose their data at once. Each is flushed, or restarts with older data or none.
 void Trouble::LoseTokens() {
+  if (world_.healed()) return;
+  // The next loss usually comes after the quarantine, when there are new tokens.
+  const milliseconds least = random_.Chance(80) ? 2 * stage_.shape.max_ttl : milliseconds(0);
+  world_.After(least + UpTo(milliseconds(500)), [this] { LoseTokens(); });
   const bool hits_all = random_.Chance(70);
   for (int index = 0; index < stage_.shape.nodes; ++index) {
     const bool is_hit = hits_all || random_.Chance(50);

@@ -8,8 +8,8 @@
 //     time). The first that shows something wrong is made smaller, and printed as a command.
 //     --only skips the seeds without readers or permits, without queues, without a waiting line,
 //     without masters that fail over, without a scene of repairs, without refused commands, without
-//     init and differing addresses, or without servers that evict. Skipped seeds do not count
-//     towards N.
+//     init, maintenance and differing addresses, or without servers that evict. Skipped seeds do
+//     not count towards N.
 //     --only jobs simulates schedulers instead, --only sentinel a Sentinel group, --only replicas
 //     the replica watch, --only kept kept locks and takeovers, --only trusted clients that trust
 //     failovers, and --only clocks the loss of tokens while one clock is wrong.
@@ -96,7 +96,8 @@ bool ReadOnly(std::string_view kind, Goal& goal) {
   }
   if (kind == "setup") {
     goal.wants = [](const Shape& shape) {
-      return shape.scene == Scene::kInit || shape.scene == Scene::kOwnAddresses;
+      return shape.scene == Scene::kInit || shape.scene == Scene::kOwnAddresses ||
+             shape.has_maintenance();
     };
     return true;
   }

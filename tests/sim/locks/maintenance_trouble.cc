@@ -6,7 +6,7 @@ namespace holdfast::core {
 // The new servers start a second after the backup, so that its counters confirm their uptime. Jobs
 // are safe only if the operator orders a quarantine.
 void Trouble::RestoreABackup() {
-  const nanoseconds pause = 3s + UpTo(300ms);
+  const nanoseconds pause = stage_.shape.trouble - 1'500ms + UpTo(300ms);
   std::vector<std::int64_t> start_times_us;
   for (const auto& node : stage_.nodes) {
     node->Save();

@@ -78,13 +78,15 @@ void SetReconfigured(Random& random, Shape& shape) {
   shape.trouble = shape.max_ttl + milliseconds(500);
 }
 
-// The loss comes late, so that a server's uptime can exceed max_ttl by more than its rounding.
 void SetMaintenance(Random& random, Shape& shape) {
   SetPlainNodes(shape);
   shape.nodes = random.Chance(70) ? 1 : 3;
   shape.quorum = QuorumSize(shape.nodes, 0);
-  shape.trouble = milliseconds(shape.scene == Scene::kRestoredBackup ? 4'500 : 2'500);
   shape.jobs = random.Chance(50);
+  shape.trouble = milliseconds(2'500);
+  // The restored server's uptime must exceed max_ttl, and for jobs the margins of J3 as well.
+  if (shape.scene == Scene::kRestoredBackup)
+    shape.trouble = milliseconds(shape.jobs ? 7'000 : 4'500);
   if (shape.scene == Scene::kOlderFiles) shape.durable_percent = 100;
   if (shape.scene == Scene::kEvictionTurnedOn) {
     shape.evictions = {.seed = random.Next(), .policy = Policy::kVolatile, .policy_changes = true};

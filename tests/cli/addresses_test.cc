@@ -106,7 +106,7 @@ TEST_F(AddressesTest, AClusterIsFoundBehindAnAddressThatIsResetOrFrozen) {
 }
 
 TEST_F(AddressesTest, AnotherClusterAtOneAddressOfTheNameHasToWait) {
-  RedisCluster own(1, 0);
+  RedisCluster own(1, 0, {.durability = Durability::kAlways});
   RedisCluster other(1, 0);
   const std::string port = std::to_string(own[0].port());
   ASSERT_EQ(own[0].Command({"CONFIG", "SET", "bind", "127.0.0.6"}), "OK");

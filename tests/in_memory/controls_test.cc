@@ -21,6 +21,11 @@ TEST(InMemoryNodes, HoldsANameAsSomebodyElse) {
   EXPECT_THAT(client.Acquire("a", {.ttl = 8s}), IsOk());
 }
 
+TEST(InMemoryNodes, OneNodeKeepsALockWithoutPersistence) {
+  const InMemoryNodes nodes(1);
+  EXPECT_THAT(NewClient(nodes.options()).Acquire("a", {.keep_for = 1h}), IsOk());
+}
+
 TEST(InMemoryNodes, GrantTheLargestLock) {
   const InMemoryNodes nodes;
   const BlockingClient client = NewClient(nodes.options());

@@ -27,7 +27,7 @@ class LoneServerSurvivalTest : public ::testing::Test {
   }
 
   Nodes nodes_{1, ServerSetup{.durability = Durability::kNone}};
-  BlockingClient client_ = NewClient(nodes_);
+  BlockingClient client_ = NewClient({.nodes = nodes_.urls(), .new_installation = true});
 };
 
 TEST_F(LoneServerSurvivalTest, OneClientFollowsTheAppendOnlyFile) {

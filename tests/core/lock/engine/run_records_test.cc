@@ -342,7 +342,7 @@ TEST(RunRecordsInQuarantineTest, AServerThatKeepsRestartingDoesNotHoldAJobForEve
   Quarantine(nodes, "restart");
   nodes.Acquire({.firing = Firing{.instant = Firing::Time(1s)}});
   for (int restart = 0; restart < 3; ++restart) {
-    nodes.Advance(20s);
+    for (int second = 0; second < 20; ++second) nodes.Advance(1s);
     EXPECT_EQ(nodes.done(), restart == 2);
     nodes.Down(0);
     Quarantine(nodes, "restart");

@@ -170,7 +170,7 @@ def test_a_job_that_is_the_only_client_waits_out_the_quarantine_of_a_restart(ser
     config = {"nodes": [node.patient_url], "maxTtl": "12s"}  # Longer than a job's default wait.
 
     def run():
-        with holdfast.open(config) as locks:
+        with holdfast.Client(config) as locks:
             with locks.run_once("report", at=datetime.now(timezone.utc)) as lock:
                 return lock.fence
 

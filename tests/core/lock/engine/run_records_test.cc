@@ -316,7 +316,7 @@ TEST(RunRecordsInQuarantineTest, TheWaitCanCountFromItsEnd) {
 
 void Quarantine(EngineHarness& nodes, std::string_view cause) {
   nodes.Connect(0);
-  nodes.AnswerState(0, "", ":30000", ":0", "0", cause);
+  nodes.AnswerState(0, "", ":30000", ":0", "0", cause, std::to_string(FloorMs(nodes.now() + 30s)));
 }
 
 TEST(RunRecordsInQuarantineTest, OnlyAJobOutlastsARestartOrATrustedFailoverWhateverItsWait) {
@@ -342,7 +342,7 @@ TEST(RunRecordsInQuarantineTest, AServerThatKeepsRestartingDoesNotHoldAJobForEve
   Quarantine(nodes, "restart");
   nodes.Acquire({.firing = Firing{.instant = Firing::Time(1s)}});
   for (int restart = 0; restart < 3; ++restart) {
-    for (int second = 0; second < 20; ++second) nodes.Advance(1s);
+    nodes.Advance(20s);
     EXPECT_EQ(nodes.done(), restart == 2);
     nodes.Down(0);
     Quarantine(nodes, "restart");

@@ -9,7 +9,7 @@ namespace {
 void AnswerAdmit(EngineHarness& h, int node, bool has_shadows) {
   ASSERT_EQ(h.At(node).script, "admit");
   h.Answer(node, {"STATE", h.kPass, ":0", ":0", "0", ":0", h.kConfig, "0", "",
-                  "run" + std::to_string(node), "", "0", has_shadows ? "1" : "0"});
+                  "run" + std::to_string(node), "", has_shadows ? "1" : "0"});
 }
 
 TEST(EvictionTest, OnlyNodesThatMayHaveShadowsGetWrappers) {

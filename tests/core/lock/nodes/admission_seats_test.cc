@@ -62,7 +62,9 @@ TEST(SeatAdmissionTest, QuarantineLastsForTheNodeTimeoutLonger) {
 }
 
 TEST(SeatAdmissionTest, NodesBesideASeatAreAskedAsEver) {
-  AdmissionHarness h(OneOfThreeVoters());
+  AdmissionOptions options = OneOfThreeVoters();
+  options.trust_persistence = true;
+  AdmissionHarness h(options);
   HandshakeResult durable = AdmissionHarness::GreetingOf(0);
   durable.durable = true;
   durable.cluster_node_timeout = 5s;

@@ -97,7 +97,8 @@ std::optional<NodeProblem> SurvivalCheck::RiskOf(const answer::Safeguards& safeg
   };
   if (NeedsReplica(safeguards) && !safeguards.expects_replica) {
     add(WarningKind::kPersistence, "it has neither an append-only file nor a replica",
-        "Turn on persistence (appendonly yes), or add a replica");
+        "Set appendonly yes, also in the server's configuration file, or add a replica that takes "
+        "over after a crash");
   }
   if (safeguards.policy.starts_with("allkeys-") && !HasAcknowledged(WarningKind::kEviction)) {
     add(WarningKind::kEviction, "its maxmemory-policy is " + Printable(safeguards.policy),
@@ -118,7 +119,8 @@ std::optional<NodeProblem> SurvivalCheck::LagOf(const answer::Safeguards& safegu
       Vote::kError,
       "fewer than half of its replicas are online and up to date, so a crash could end a kept lock",
       {"Try again when the replicas have caught up",
-       "If they were removed on purpose, run `holdfast reconfigure` with the clients' settings"});
+       "If they were removed on purpose, set appendonly yes, and run `holdfast reconfigure` with "
+       "the clients' settings"});
   problem.cause = NodeCause::kTooFewReplicas;
   return problem;
 }

@@ -81,6 +81,7 @@ export async function startLockServer(t, args = []) {
     ...process.env,
     HOLDFAST_NODES: `${url}?read_timeout=${PATIENT_TIMEOUT}`,
     HOLDFAST_MAX_TTL: SHORT_MAX_TTL,
+    HOLDFAST_ACKNOWLEDGED_WARNINGS: 'persistence',
   };
   return { url, env, restart };
 }

@@ -43,6 +43,7 @@ def lock_server(server, monkeypatch):
     node = server()
     monkeypatch.setenv("HOLDFAST_NODES", node.patient_url)
     monkeypatch.setenv("HOLDFAST_MAX_TTL", SHORT_MAX_TTL)
+    monkeypatch.setenv("HOLDFAST_ACKNOWLEDGED_WARNINGS", "persistence")  # A restart empties it.
     return node
 
 

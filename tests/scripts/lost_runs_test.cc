@@ -175,6 +175,16 @@ TEST_F(LostRunsTest, SeatIsBoundByTheEndOfItsQuarantine) {
   EXPECT_EQ(Bound(), kMaxTtl + 1'001);
 }
 
+TEST_F(LostRunsTest, RestartOfAServiceWithOneSlotIsBoundByItsStart) {
+  guard_ = "{holdfast}holdfast:guard";
+  Admit({.first_use = true, .overlap = "12000"});
+  RestartLater();
+  const std::int64_t restarted_at = now_ - kStart;
+  now_ += 3'600'000;
+  Admit({.uptime_s = 3'600, .overlap = "12000"});
+  EXPECT_LT(Bound(), restarted_at + kMaxTtl);
+}
+
 TEST_F(LostRunsTest, ReconfigurationIsBoundByTheEndOfTheLongerQuarantine) {
   Admit({.first_use = true});
   now_ += 10'000;

@@ -612,8 +612,10 @@ end
 -- master may have written later records: jobs then assume a loss up to the quarantine's end.
 if loss_time then
   local has_hash_tag = string.sub(guard_key, 1, 1) == '{'
+  -- A seat may have come from any server. Other keys with a tag may have replaced untagged ones, but not in a restart.
+  local may_have_moved = has_hash_tag and (overlap_ms == 0 or cause ~= CAUSE_RESTART)
   local other_master_may_write = old_master_writes_ms > 0 and (needs_replicas or address_has_moved)
-  local may_have_had_master = data_may_be_copy or was_promoted or other_master_may_write or has_hash_tag
+  local may_have_had_master = data_may_be_copy or was_promoted or other_master_may_write or may_have_moved
   if loss_time == NOTHING_LOST or not may_have_had_master then
     write_guard('lost', as_text(loss_time) .. ':' .. till_text)
   end

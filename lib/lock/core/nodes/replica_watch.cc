@@ -234,15 +234,15 @@ NodeProblem ReplicaWatch::Problem() const {
   const std::string counts = absl::StrCat("it had ", replicas_.expected,
                                           replicas_.expected == 1 ? " replica" : " replicas",
                                           " and now hears ", replicas_.heard);
-  NodeProblem problem = {.vote = Vote::kError, .cause = NodeCause::kTooFewReplicas};
+  NodeProblem problem = {Vote::kError, counts, NodeCause::kTooFewReplicas};
   if (is_replaced_) {
-    problem.reason = counts + ", and a client has found another master at its address";
+    problem.reason += ", and a client has found another master at its address";
     problem.Advise(
         {"Make the address lead only to the new master, and stop this server or make it a replica",
          "To go back to this server instead, stop the other master, wait until its locks "
          "have expired, and run `holdfast reconfigure` with the same settings as the clients"});
   } else {
-    problem.reason = counts + ", so a replica may have replaced it as the master";
+    problem.reason += ", so a replica may have replaced it as the master";
     problem.Advise(
         {"If a replica was promoted, connect to the new master, and stop this server, "
          "because it would grant locks again after an hour",

@@ -67,8 +67,9 @@ class ProgramTest : public ::testing::Test {
   std::vector<std::string> Env() const {
     Words variables = {"HOLDFAST_NODES=" +
                        (patient_ ? PatientUrls(nodes_) : absl::StrJoin(nodes_.urls(), ","))};
-    if (configuration_)
+    if (configuration_) {
       variables.push_back("HOLDFAST_CONFIG=" + configuration_->File("trust.yaml"));
+    }
     return variables;
   }
 

@@ -67,6 +67,12 @@ TEST_F(AdmitScriptTest, ThatNobodyHeldAnythingIsHeededLaterToo) {
   EXPECT_EQ(Admit({}).pass, state.pass);
 }
 
+TEST_F(AdmitScriptTest, ThatNobodyHeldAnythingAlsoEndsAQuarantineThatAnEarlierInitShortened) {
+  Admit({});
+  node_.SetGuard("cause", "started");
+  EXPECT_THAT(Admit({.fresh = "1"}), IsOpen());
+}
+
 TEST_F(AdmitScriptTest, ThatNobodyHeldAnythingIsNotHeededOfANodeThatLostItsData) {
   OpenedLongAgo();
   node_.Command({"FLUSHALL"});

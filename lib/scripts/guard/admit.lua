@@ -63,6 +63,7 @@
 -- Why the node is in quarantine. cause_without_guard() has further causes, for known losses of data.
 local NO_CAUSE = ''
 local CAUSE_EMPTY = 'empty'           -- The node's metadata hash, the guard, was missing.
+local CAUSE_STARTED = 'started'       -- Like CAUSE_EMPTY. Only the `init` of earlier versions has stored it.
 local CAUSE_EVICTED = 'evicted'       -- Its server has evicted keys that had no shadows.
 local CAUSE_SETUP = 'setup'           -- It got another configuration.
 local CAUSE_RESTART = 'restart'       -- Its server was restarted.
@@ -529,7 +530,7 @@ elseif not is_same_server then
     loss_time = math.max(math.max(now, client_now) - uptime_s * 1000, previous_data_loss_time(guard.lost))
   end
 
-elseif pass == NO_PASS and cause == CAUSE_EMPTY and is_first_use() then
+elseif pass == NO_PASS and (cause == CAUSE_EMPTY or cause == CAUSE_STARTED) and is_first_use() then
   -- The client that began the quarantine did not know that this is the node's first use.
   open_for_first_use()
 end

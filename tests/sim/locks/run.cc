@@ -313,8 +313,9 @@ std::int64_t Schedule::WallClock() {
   std::int64_t right = stage_.nodes.front()->UnixUs();
   if (shape_.has_one_wrong_clock()) {
     right -= std::chrono::microseconds(shape_.node_clock_error).count();
-    if (clients_.empty())
+    if (clients_.empty()) {
       return right + std::chrono::microseconds(shape_.client_clock_error).count();
+    }
   }
   // A clock that is an hour behind (Scene::kClockSetLate) shows a time before the run began.
   if (right < 1'700'000'000'000'000) right += 3'600'000'000;

@@ -163,8 +163,9 @@ void Service::Acknowledge(Server& replica) {
   const int connection = replica.connection;
   site_.Send(replica.host, master.host,
              [this, &master, &replica, connection, offset = replica.offset] {
-               if (master.up && master.master == nullptr)
+               if (master.up && master.master == nullptr) {
                  OnAcknowledgment(master, replica, connection, offset);
+               }
              });
 }
 

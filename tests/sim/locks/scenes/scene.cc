@@ -85,8 +85,9 @@ void SetMaintenance(Random& random, Shape& shape) {
   shape.jobs = random.Chance(50);
   shape.trouble = milliseconds(2'500);
   // The restored server's uptime must exceed max_ttl, and for jobs the margins of J3 as well.
-  if (shape.scene == Scene::kRestoredBackup)
+  if (shape.scene == Scene::kRestoredBackup) {
     shape.trouble = milliseconds(shape.jobs ? 7'000 : 4'500);
+  }
   if (shape.scene == Scene::kOlderFiles) shape.durable_percent = 100;
   if (shape.scene == Scene::kEvictionTurnedOn) {
     shape.evictions = {.seed = random.Next(), .policy = Policy::kVolatile, .policy_changes = true};

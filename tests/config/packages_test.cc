@@ -76,7 +76,7 @@ class PackageConfigTest : public ::testing::Test {
             {"HOLDFAST_DRIFT_FACTOR", "0.2"},
             {"HOLDFAST_TOLERATE_FORGETFUL", "1"},
             {"HOLDFAST_FENCING", "false"},
-            {"HOLDFAST_TRUST_PERSISTENCE", "false"},
+            {"HOLDFAST_TRUST_PERSISTENCE", "true"},
             {"HOLDFAST_TLS_CA_FILE", "/ca.pem"},
             {"HOLDFAST_TLS_UNSAFE_SKIP_VERIFICATION", "true"},
             {"HOLDFAST_DB", "3"},

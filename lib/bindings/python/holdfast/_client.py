@@ -20,15 +20,8 @@ import time
 from collections.abc import Callable, Mapping
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from datetime import datetime
-from functools import wraps
-from inspect import (
-    isasyncgenfunction,
-    iscoroutine,
-    iscoroutinefunction,
-    isgeneratorfunction,
-    unwrap,
-)
-from typing import Any, Literal, NamedTuple, Protocol, TypeVar, cast
+from inspect import iscoroutinefunction
+from typing import Any, Literal, NamedTuple, Protocol, TypeVar
 
 from . import _closing, _greenlets
 from ._arguments import (
@@ -43,6 +36,7 @@ from ._arguments import (
     milliseconds,
     timestamp,
 )
+from ._atomize import Function, atomized
 from ._errors import Error, HeldError, LostError
 from ._fake.url import open_if_fake
 from ._lock import Lock
@@ -53,7 +47,6 @@ from ._postponed import PostponedSession
 from ._request import LockRequest
 from ._session import RETRY_SECONDS, Call, Listener, Session
 
-Function = TypeVar("Function", bound=Callable[..., Any])
 SomeClient = TypeVar("SomeClient", bound="Client")
 
 _NEAR_NOW_SECONDS = 5
@@ -325,7 +318,11 @@ class Client:
         keep_for: Time | None = None,
         owner: str | None = None,
     ) -> Callable[[Function], Function]:
-        """Runs each call of a function under a lock. A callable `name` gets its arguments."""
+        """Runs each call of a function under a lock. A callable `name` gets its arguments.
+
+        If the function fails to get another lock, its caller gets InnerLockError. If it returns
+        unfinished work, such as a generator or a future, its caller gets TypeError.
+        """
         options = lock_options(
             ttl=ttl,
             wait=wait,
@@ -342,7 +339,7 @@ class Client:
             names = name(*args, **kwargs) if callable(name) else name
             return LockRequest(self._session, encode_names(names), options)
 
-        return lambda function: _atomized(function, request)
+        return lambda function: atomized(function, request)
 
     def close(self, *, timeout: Time | None = None) -> None:
         """Cancels all waits, and releases the locks that are in no `with` block.
@@ -473,26 +470,3 @@ def _to_inspection(error: Error | None) -> Inspection:
 def _looks_like_now(at: float) -> bool:
     """Whether a time was probably read from the clock. A scheduled time is a whole second."""
     return at % 1 > 0 and abs(at - time.time()) < _NEAR_NOW_SECONDS
-
-
-def _atomized(function: Function, request: Callable[..., LockRequest]) -> Function:
-    """Wraps `function` in a `with` block on the lock that `request` gives for its arguments."""
-    if not callable(function):
-        raise TypeError('atomize needs a name, as in @locks.atomize("orders"), and a function')
-    if isgeneratorfunction(unwrap(function)) or isasyncgenfunction(unwrap(function)):
-        raise TypeError("atomize cannot lock a generator: use a `with` block inside it")
-
-    def call(*args: Any, **kwargs: Any) -> Any:
-        with request(*args, **kwargs):
-            result = function(*args, **kwargs)
-        if iscoroutine(result):
-            result.close()
-            raise TypeError("the coroutine would run without the lock: put atomize on `async def`")
-        return result
-
-    async def call_async(*args: Any, **kwargs: Any) -> Any:
-        async with request(*args, **kwargs):
-            return await function(*args, **kwargs)
-
-    wrapper = call_async if iscoroutinefunction(function) else call
-    return cast(Function, wraps(function)(wrapper))

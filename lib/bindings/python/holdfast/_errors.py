@@ -42,6 +42,10 @@ class AlreadyRunError(Error):
     outcome: "str | None" = None
 
 
+class InnerLockError(Error):
+    """A function under `atomize` has run, and failed to get another lock. `__cause__` says why."""
+
+
 class CancelledError(Error):
     """The client was closed. This is not asyncio.CancelledError."""
 

@@ -16,95 +16,36 @@ def token_of(locks, name, **options):
     return locks.lock(name, wait=PATIENCE, **options).acquire().detach()
 
 
-@pytest.mark.parametrize("options", [{}, {"shared": True}, {"max_holders": 2}])
-def test_a_thread_attaches_again_and_its_first_lock_ends(servers, options, caplog):
+@pytest.mark.parametrize("auto_extend", [None, False])
+@pytest.mark.parametrize("options", [{}, {"shared": True}, {"max_holders": 2}, {"keep_for": HOUR}])
+def test_a_second_attach_leaves_the_first_lock(servers, options, auto_extend):
     locks, other = connect(servers), connect(servers)
     token = token_of(locks, "a", ttl=30, **options)
-    attached = [locks.attach("a", token, ttl=30) for _ in range(3)]
-    assert [lock.held for lock in attached] == [False, False, True]
-    first, _, last = attached
-    assert first.wait_lost(0)
-    with pytest.raises(holdfast.LostError, match="attached again"):
-        first.check()
-    first.release()
-    last.extend(30)
-    last.release()
-    assert not other.inspect("a").held
-    assert "deadlock" not in caplog.text
+    with locks.attach("a", token, ttl=30, auto_extend=auto_extend) as first:
+        with pytest.raises(holdfast.DeadlockError):
+            locks.attach("a", token)
+        token = first.detach()
+    first = locks.attach("a", token, ttl=30, wait=PATIENCE, auto_extend=auto_extend)
+    for client in locks, other:
+        with pytest.raises(holdfast.HeldError):
+            client.attach("a", token)
+    with ThreadPoolExecutor(1) as pool, pytest.raises(holdfast.HeldError):
+        pool.submit(locks.attach, "a", token).result()
+    assert first.held
 
 
-def test_a_lock_with_auto_extend_is_not_attached_again(servers):
-    locks = connect(servers)
-    token = token_of(locks, "a", ttl=30)
-    lock = locks.attach("a", token, auto_extend=True)
-    with pytest.raises(holdfast.HeldError):
-        locks.attach("a", token)
-    assert lock.held
-
-
-def test_another_client_does_not_attach_a_lock_again(servers):
-    locks, other = connect(servers), connect(servers)
-    token = token_of(locks, "a", ttl=30)
-    lock = locks.attach("a", token, ttl=30)
-    with pytest.raises(holdfast.HeldError):
-        other.attach("a", token)
-    assert lock.held
-
-
-@pytest.mark.parametrize(
-    "arguments",
-    [{"ttl": HOUR}, {"ttl": 0.001}, {"max_hold": 60}, {"owner": "\n"}, {"name": ["a", "b" * 2000]}],
-)
-def test_an_invalid_attach_leaves_the_first_lock(servers, arguments):
-    locks = connect(servers)
-    token = token_of(locks, "a", ttl=30)
-    lock = locks.attach("a", token, ttl=30)
-    with pytest.raises(holdfast.InvalidArgumentError):
-        locks.attach(**{"name": "a", "token": token, **arguments})
-    assert lock.held
-
-
-def test_an_attach_with_a_wrong_name_leaves_the_first_lock(servers):
-    locks = connect(servers)
-    token = token_of(locks, "a", ttl=30)
-    lock = locks.attach("a", token, ttl=30)
-    with pytest.raises((holdfast.HeldError, holdfast.LostError)):
-        locks.attach(["a", "b"], token)
-    assert lock.held
-
-
-def test_a_task_attaches_again(servers):
+def test_a_second_attach_of_a_task_leaves_the_first_lock(servers):
     locks = connect(servers)
     token = token_of(locks, ["a", "b"], ttl=30)
 
     async def work():
-        first = await locks.attach_async(["a", "b"], token, ttl=30)
+        first = await locks.attach_async(["a", "b"], token, ttl=30, auto_extend=False)
         with pytest.raises(holdfast.HeldError):
-            await asyncio.create_task(locks.attach_async(["a", "b"], token))
-        assert first.held
-        async with await locks.attach_async(["b", "a"], token):
-            assert not first.held
+            await locks.attach_async(["b", "a"], token)
+        await first.release_async()
 
     asyncio.run(work())
     assert not locks.inspect("a").held
-
-
-def test_a_lock_that_is_kept_or_in_a_block_or_another_threads_is_not_attached_again(servers):
-    locks = connect(servers)
-    kept_token = token_of(locks, "kept", keep_for=HOUR)
-    kept = locks.attach("kept", kept_token, ttl=30)
-    with pytest.raises(holdfast.DeadlockError):
-        locks.attach("kept", kept_token)
-    token = token_of(locks, "a", ttl=30)
-    lock = locks.attach("a", token, ttl=30)
-    with ThreadPoolExecutor(1) as pool, pytest.raises(holdfast.HeldError):
-        pool.submit(locks.attach, "a", token).result()
-    with pytest.raises(holdfast.LostError):
-        locks.attach("a", "0" * 32)
-    with lock:
-        with pytest.raises(holdfast.DeadlockError):
-            locks.attach("a", token)
-        assert lock.held and kept.held
 
 
 @pytest.mark.parametrize("options", [{"shared": True}, {"max_holders": 3}])
@@ -122,7 +63,7 @@ def test_a_thread_may_have_several_attached_readers_or_permits(servers, options,
 # The option detach_on_failure.
 
 # A test waits for less than the ttl, so it notices a worker that has not detached.
-DETACHING = {"detach_on_failure": True, "auto_extend": True, "ttl": 30, "wait": 20}
+DETACHING = {"detach_on_failure": True, "ttl": 30, "wait": 20}
 
 
 def assert_left_to_next_worker(locks, name, token):

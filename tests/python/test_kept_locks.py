@@ -145,7 +145,7 @@ def test_workers_pass_a_lock_on_one_at_a_time(servers):
     inside = []
 
     def work(worker):
-        with locks.attach("a", token, wait=PATIENCE, auto_extend=True) as lock:
+        with locks.attach("a", token, wait=PATIENCE) as lock:
             inside.append(worker)
             assert is_kept(locks, "a") and inside == [worker]
             inside.remove(worker)

@@ -89,7 +89,7 @@ def broker(server):
 def recipe(node, broker, monkeypatch, tmp_path):
     """The example's module. Workers inherit its environment."""
     config = tmp_path / "holdfast.yaml"
-    defaults = "{ttl: 3s, wait: 1s, autoExtend: true, maxHold: 3s}"
+    defaults = "{ttl: 3s, wait: 1s, maxHold: 3s}"
     config.write_text(
         f"nodes: [{node.url}]\ncommandTimeout: {PATIENT_TIMEOUT}\n"
         f"maxTtl: {SHORT_MAX_TTL}\nlock: {defaults}\n"

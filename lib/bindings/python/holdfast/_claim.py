@@ -19,7 +19,6 @@ from ._native import Options
 from ._notification import Notification
 from ._session import AsyncCall, Call, RelayedCall, Session
 from ._threads import log, warn
-from ._tokens import is_of_kept_lock
 
 CLIENT_CLOSED = "the client was closed"
 
@@ -73,26 +72,6 @@ class Claim:
 
     # Acquiring. Another thread may close the client at any time. It sets `closed`, and then looks
     # at the active claims. So each step changes the claim first, and tests `closed` last.
-
-    def replace_earlier_attach(self) -> None:
-        """Detaches the caller's own lock with the same token, which would refuse this claim.
-
-        A kept lock is a queue's task, whose second delivery may reach the same thread.
-        """
-        if self.token is None or is_of_kept_lock(self.token):
-            return
-        for name in self.names:
-            for earlier in held_claims.get((self.caller, name), []).copy():
-                is_same_lock = earlier.session is self.session and earlier.token == self.token
-                # A lock that is extended automatically may have been passed to a running worker.
-                is_in_use = earlier.block or earlier.options.auto_extend == 1
-                if not is_same_lock or is_in_use:
-                    continue
-                self.session.check_takeover(list(self.names.values()), self.options, self.token)
-                if not self.names.keys() <= earlier.names.keys():
-                    continue  # The token may not cover the further names.
-                with suppress(Error):  # It has ended meanwhile.
-                    earlier.detach(earlier.loss_error("it was attached again"))
 
     def start_acquire(self, call: Call) -> None:
         self.tag = call.tag
@@ -184,15 +163,14 @@ class Claim:
             return error  # That request to stop was no loss.
         return self.ended.error or error
 
-    def detach(self, reason: Error | None = None) -> str:
-        """With a `reason`, the holder sees a loss."""
+    def detach(self) -> str:
         try:
             self.is_detaching = True
             token = self.session.detach(self.number)
             self.is_released = True
         finally:
             self.is_detaching = False
-        self._deactivate(reason)
+        self._deactivate()
         return token
 
     # Blocks.

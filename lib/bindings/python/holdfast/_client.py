@@ -176,11 +176,11 @@ class Client:
         ttl: Time | None = None,
         wait: Time | None = None,
         max_hold: Time | None = None,
-        auto_extend: bool = False,
+        auto_extend: bool | None = None,
         owner: str | None = None,
         detach_on_failure: bool = False,
     ) -> Lock:
-        """Takes over a lock by the result of its `detach()`, and extends it by `ttl`.
+        """Takes over a lock by the result of its `detach()`, and extends it like any other lock.
 
         One worker at a time gets it. Others raise HeldError after `wait`, and see its `owner`.
         LostError means that the lock has ended. The end of a `with` block on the result releases
@@ -200,7 +200,7 @@ class Client:
         ttl: Time | None = None,
         wait: Time | None = None,
         max_hold: Time | None = None,
-        auto_extend: bool = False,
+        auto_extend: bool | None = None,
         owner: str | None = None,
         detach_on_failure: bool = False,
     ) -> Lock:
@@ -226,7 +226,7 @@ class Client:
             ttl=ttl,
             wait=0 if wait is None else wait,
             max_hold=max_hold,
-            auto_extend=False if auto_extend is None else auto_extend,
+            auto_extend=auto_extend,
             owner=owner,
             detach_on_failure=detach_on_failure,
         )

@@ -145,18 +145,6 @@ class Library(Protocol):
     def holdfast_free(self, client: Handle, /) -> None:
         ...
 
-    def holdfast_check_takeover(
-        self,
-        client: Handle,
-        names: Texts,
-        lengths: Sizes,
-        count: Size,
-        token: OptionalText,
-        options: OptionsIn,
-        /,
-    ) -> ErrorOrNull:
-        ...
-
     def holdfast_start_acquire_with(
         self,
         client: Handle,

@@ -122,13 +122,6 @@ class NativeSession(Session):
     def deliver_events(self) -> None:
         self._reader.deliver_events()
 
-    def check_takeover(self, names: list[bytes], options: Options, token: bytes) -> None:
-        count = len(names)
-        texts, lengths = to_arrays(names)
-        check(
-            self._lib.holdfast_check_takeover(self._client, texts, lengths, count, token, options)
-        )
-
     def start_acquire(
         self, call: Call, names: list[bytes], options: Options, token: bytes | None, lock: c_uint64
     ) -> None:

@@ -106,7 +106,6 @@ class LockRequest:
     def _new_claim_without_block(self) -> Claim:
         claim = self._new_claim()
         claim.outer_blocks = surrounding_blocks()
-        claim.replace_earlier_attach()
         return claim
 
     def _new_claim_for_block(self) -> Claim:

@@ -128,10 +128,6 @@ class Session(ABC):
         """Delivers the losses and results that the session's own thread has not delivered yet."""
 
     @abstractmethod
-    def check_takeover(self, names: list[bytes], options: Options, token: bytes) -> None:
-        """Raises the error with which `start_acquire` would refuse these arguments."""
-
-    @abstractmethod
     def start_acquire(
         self, call: Call, names: list[bytes], options: Options, token: bytes | None, lock: c_uint64
     ) -> None:

@@ -1,12 +1,7 @@
 """What a release token tells about its lock. A worker that attaches the lock knows nothing else."""
 from __future__ import annotations
 
-KEPT_PREFIX = "e71c4e97"
 SLOT_SEPARATOR = "-"  #: The slot follows it, which is 0 for a reader.
-
-
-def is_of_kept_lock(token: bytes) -> bool:
-    return token.startswith(KEPT_PREFIX.encode())
 
 
 def is_of_exclusive_lock(token: bytes) -> bool:

@@ -10,7 +10,7 @@ from .._claim import report_loss
 from .._errors import Error
 from .._session import Call, Listener, LockEvent, tell_listener
 from .._threads import warn
-from .._tokens import KEPT_PREFIX, SLOT_SEPARATOR
+from .._tokens import SLOT_SEPARATOR
 from .clock import real_now_ms
 from .terms import Terms
 
@@ -67,9 +67,8 @@ class Entry:
         return max(self.valid_ms, self.kept_ms)
 
     def create_token(self) -> None:
-        prefix = KEPT_PREFIX if self.terms.keep_for_ms else ""
         suffix = "" if self.terms.is_exclusive else f"{SLOT_SEPARATOR}{self.slot}"
-        self.token = prefix + os.urandom(16).hex()[len(prefix) :] + suffix
+        self.token = os.urandom(16).hex() + suffix
 
     def error(self, error_class: type[SomeError], reason: str) -> SomeError:
         return error_class(f"{self.name}: {reason}")

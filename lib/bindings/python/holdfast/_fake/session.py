@@ -29,10 +29,6 @@ class FakeSession(Session):
     def relayed_call(self) -> RelayedCall:
         return RelayedCall(queue=c_void_p())
 
-    def check_takeover(self, names: list[bytes], options: Options, token: bytes) -> None:
-        to_terms(names, options, self._settings)
-        decode_release_token(token)
-
     def start_acquire(
         self, call: Call, names: list[bytes], options: Options, token: bytes | None, lock: c_uint64
     ) -> None:

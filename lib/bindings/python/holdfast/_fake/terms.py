@@ -13,7 +13,6 @@ from .jobs import Run
 DAY_MS = 86_400_000
 SHORTEST_TTL_MS = 10
 _DEFAULT_TTL_MS = 10_000
-_DEFAULT_MAX_HOLD_MS = 3_600_000
 _DEFAULT_JOB_WAIT_MS = 10_000
 _SHORTEST_PERIOD_MS = 2000
 _MOST_NAMES = 256
@@ -168,7 +167,7 @@ def _max_hold_ms(options: Options, settings: Settings, ttl_ms: float) -> float |
             raise InvalidArgumentError("max_hold limits automatic extension, which is turned off")
         return None
     if options.max_hold_ms == DEFAULT:
-        return max(settings.max_hold_ms or _DEFAULT_MAX_HOLD_MS, ttl_ms)
+        return max(settings.max_hold_ms or math.inf, ttl_ms)
     if options.max_hold_ms == 0:
         return math.inf
     check_range("max_hold", options.max_hold_ms, ttl_ms, WAIT_FOREVER)

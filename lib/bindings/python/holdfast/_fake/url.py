@@ -142,6 +142,11 @@ def _to_settings(config: dict[str, Any]) -> Settings:
     lock = config.get("lock") or {}
     if not isinstance(lock, dict):
         raise InvalidArgumentError("lock in the configuration must be a map, such as {wait: 5s}")
+    if str(lock.get("autoExtend")).lower() == "false":
+        raise InvalidArgumentError(
+            "'autoExtend: false' would end locks during their work; remove it, and turn extension "
+            "off in the calls that need it"
+        )
     max_ttl_ms = _duration_ms("maxTtl", config.get("maxTtl"))
     min_ttl_of_variable = os.environ.get("HOLDFAST_MIN_TTL") or None
     settings = Settings(

@@ -136,17 +136,6 @@ const BEHAVIOURS = {
     assert.equal(warnings.length, 1);
     assert.match(warnings[0], /"now".*scheduled time.*per/);
   },
-  async 'a callback may return an iterator'(one) {
-    function* rows() {
-      yield 1;
-    }
-    async function* laterRows() {
-      yield 2;
-    }
-    assert.deepEqual([...(await one.using('a', { wait }, () => rows()))], [1]);
-    const { value } = await one.runOnce('j', { per: 60_000 }, async () => laterRows());
-    assert.equal((await value.next()).value, 2);
-  },
   async 'a release token hands a lock over'(one, other) {
     const [old, token] = await one.using('a', 30_000, (lock) => [lock, lock.detach()]);
     await assert.rejects(other.attach(['a', 'b'], token), code('LOST'));

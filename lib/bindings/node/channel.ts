@@ -58,7 +58,7 @@ function logToStderr(message: string): void {
 }
 
 /** Returns a thrown value as text, even if it refuses to be converted. */
-function describe(thrown: unknown): string {
+export function describe(thrown: unknown): string {
   try {
     return String(thrown);
   } catch {

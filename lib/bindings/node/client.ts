@@ -4,14 +4,16 @@
 // 3. LockImpl.confirm accepts the grant, right before the caller's code gets the lock.
 // A call with a callback then runs it in #runBlock, which ends the lock.
 import { randomUUID } from 'node:crypto';
-import type { Channel } from './channel';
+import { type Channel, describe } from './channel';
 import type { Closer } from './closer';
 import { AlreadyRunError, DeadlockError, HeldError } from './errors';
 import { type Grant, type LockRequest, toRequest, waitForGrant } from './grant';
+import { errorForCaller } from './inner-lock';
 import { type OptionName, checkBody, checkNames, checkOptions, checkText, demand } from './input';
 import { type Lock, LockImpl } from './lock';
 import { formatLabels } from './metrics';
 import { orThrow, toError } from './native';
+import { refusePendingWork } from './pending-work';
 import type {
   AttachOptions,
   CloseOptions,
@@ -77,7 +79,11 @@ export class ClientImpl {
     this.#closer = closer;
   }
 
-  /** Runs `body` under the lock. Rejects with a LostError if the lock was lost meanwhile. */
+  /**
+   * Runs `body` under the lock. Rejects with a LostError if the lock was lost meanwhile, with an
+   * InnerLockError if `body` fails to get another lock, and with a TypeError if `body` returns work
+   * that is not done yet, such as a generator, a read-only stream or an array of promises.
+   */
   using<T>(names: Names, body: Body<T>): Promise<T>;
   using<T>(names: Names, options: LockOptions | number, body: Body<T>): Promise<T>;
   using<T>(names: Names, ttl: number, options: LockOptions, body: Body<T>): Promise<T>;
@@ -236,14 +242,20 @@ export class ClientImpl {
     let value: T;
     try {
       value = await block.run(() => body(lock));
+      refusePendingWork(value, (error) => this.#logFailureOfRefusedWork(lock.names, error));
     } catch (error) {
       await lock.endAfterFailure(error);
-      throw error;
+      throw errorForCaller(error);
     } finally {
       this.#channel.unref();
     }
     await lock.endAfterSuccess();
     return value;
+  }
+
+  #logFailureOfRefusedWork(names: readonly string[], error: unknown): void {
+    const work = `work that the function under ${JSON.stringify(names)} has returned`;
+    this.log(`${work} has failed: ${describe(error)}`);
   }
 
   /** With `at: new Date()`, each replica has its own scheduled time, so all of them run the job. */

@@ -39,3 +39,5 @@ export class PermissionDeniedError extends HoldfastError {}
 export class OtherError extends HoldfastError {}
 /** A block awaits the lock that it holds. */
 export class DeadlockError extends HoldfastError {}
+/** A callback has run, and failed to get another lock. `cause` is the error that it has thrown. */
+export class InnerLockError extends HoldfastError {}

@@ -17,7 +17,7 @@ from ._blocks import Block, surrounding_blocks
 from ._claim import Claim, active_claims
 from ._notification import Notification
 from ._session import RelayedCall, Session
-from ._threads import others_need_this_thread, start_hidden_thread, warn
+from ._threads import hidden_threads_must_end, others_need_this_thread, start_hidden_thread, warn
 
 _POLL_SECONDS = 0.005
 _SECONDS_BEFORE_WARNING = 2
@@ -149,7 +149,7 @@ def _await_blocks(session: Session, is_in_block: bool, seconds: float) -> list[C
     waited = 0.0
     while True:
         claims = [claim for claim in claims if _is_worth_waiting_for(claim, is_in_block)]
-        if not claims or waited >= seconds:
+        if not claims or waited >= seconds or hidden_threads_must_end():
             return claims
         if waited >= _SECONDS_BEFORE_WARNING and not has_warned:
             warn(
@@ -183,6 +183,8 @@ def _disconnect_after_blocks(session: Session) -> None:
     _end_claims(session)
     for claim in _claims_in_blocks(session):
         while claim.is_active:
+            if hidden_threads_must_end():
+                return  # The exit of the interpreter disconnects.
             _greenlets.sleep(_POLL_SECONDS)
     _end_claims(session)  # The blocks may have left locks behind.
     session.disconnect()

@@ -8,6 +8,8 @@ until the process is gone. So the order is:
 3. Python flushes open files and runs finalizers.
 4. The locks are released, except those of daemon threads, which are left to expire. A lock with
    `keep_for` stays until its kept time, and one with `detach_on_failure` is detached.
+
+The end of a subinterpreter takes the same steps, and ends the package's threads before step 3.
 """
 from __future__ import annotations
 
@@ -21,7 +23,9 @@ from functools import partial
 
 from ._claim import Claim, active_claims, background_releases
 from ._finalizers import await_dropped_clients
+from ._interpreter import is_subinterpreter
 from ._native_session import NativeSession, all_sessions
+from ._threads import end_hidden_threads
 
 _PATIENCE_FOR_RELEASE_SECONDS = 5
 _PATIENCE_FOR_WATCHERS_SECONDS = 1
@@ -47,6 +51,8 @@ def _on_exit(after_all_handlers: _CallsWhenFreed) -> None:
 
 
 def _end_locks(interpreter_ends: bool) -> None:
+    for claim in active_claims.copy().values():
+        claim.lock_watch = None  # Python is about to drop all objects, which forgets no lock.
     sessions = set(all_sessions)
     for session in sessions:
         session.deliver_events()
@@ -68,6 +74,8 @@ def _end_locks(interpreter_ends: bool) -> None:
         # Python clears `sys` last. Otherwise `releases` is freed at the end of this function.
         vars(sys)["_holdfast_releases"] = releases
     _tell_holders(ending, daemons)
+    if interpreter_ends and is_subinterpreter():
+        end_hidden_threads()
 
 
 def _await_background_releases() -> None:

@@ -27,7 +27,7 @@ from ._native import (
 )
 from ._passwords import Passwords
 from ._session import Listener, LockEvent, LossHandler, RelayedCall, tell_listener
-from ._threads import start_hidden_thread, warn
+from ._threads import hidden_threads_must_end, start_hidden_thread, warn
 
 _TAG_OF_CLOSE = 0
 # A wait does not end when the program closes the queue's descriptor.
@@ -150,7 +150,7 @@ def _read(reference: weakref.ref[Reader], queue: c_void_p, identity: object) -> 
     The reference is weak, so that a client that the program has dropped is freed.
     """
     descriptor = library().holdfast_queue_fd(queue)
-    while True:
+    while not hidden_threads_must_end():
         reader = reference()
         if reader is None or not reader.deliver_on_thread(identity):
             return

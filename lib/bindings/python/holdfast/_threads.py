@@ -13,10 +13,12 @@ import logging
 import os
 import sys
 import threading
+import weakref
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 
 from . import _greenlets
+from ._interpreter import allows_daemon_threads
 
 log = logging.getLogger("holdfast")
 
@@ -28,6 +30,14 @@ _POLL_SECONDS = 0.005
 _hidden: set[tuple[int, int]] = set()
 _in_user_code: set[tuple[int, int]] = set()
 _forking: set[tuple[int, int]] = set()
+
+
+class _Lifetime:
+    """The argument of a hidden thread, which Python frees after the thread's last line of code."""
+
+
+_lifetimes: set[weakref.ref[_Lifetime]] = set()
+_must_end = False
 
 
 def _this_thread() -> tuple[int, int]:
@@ -51,7 +61,7 @@ def others_need_this_thread() -> bool:
 def start_hidden_thread(function: Callable[[], object]) -> bool:
     """Runs `function` on a new thread or greenlet. Returns False if none can start, as at exit."""
 
-    def run() -> None:
+    def run(_lifetime: _Lifetime) -> None:
         thread = _this_thread()
         _hidden.add(thread)
         try:
@@ -59,11 +69,29 @@ def start_hidden_thread(function: Callable[[], object]) -> bool:
         finally:
             _hidden.discard(thread)
 
+    if _must_end:
+        return False
+    lifetime = _Lifetime()
+    _lifetimes.add(weakref.ref(lifetime, _lifetimes.discard))
     try:
-        _thread.start_new_thread(run, ())
+        _thread.start_new_thread(run, (lifetime,))
     except RuntimeError:
         return False
     return True
+
+
+def hidden_threads_must_end() -> bool:
+    """Each loop that may run on a hidden thread tests this at least once per second."""
+    return _must_end
+
+
+def end_hidden_threads() -> None:
+    """Waits for the end of all hidden threads. One that outlives its subinterpreter would crash."""
+    global _must_end
+    _must_end = True
+    # Once the whole process is exiting, Python lets no other thread run.
+    while _lifetimes and not sys.is_finalizing():
+        _greenlets.sleep(_POLL_SECONDS)
 
 
 def _threads_with_frames() -> list[int]:
@@ -118,7 +146,7 @@ def _standing_in() -> Iterator[None]:
     """Keeps current_thread(), which `logging` calls, from listing a dummy thread forever."""
     listed_threads = vars(threading)["_active"]
     ident = threading.get_ident()
-    listed_threads[ident] = _StandIn(name="holdfast", daemon=True)
+    listed_threads[ident] = _StandIn(name="holdfast", daemon=allows_daemon_threads())
     try:
         yield
     finally:

@@ -7,7 +7,7 @@ import threading
 from collections.abc import Callable
 
 from .._notification import Notification
-from .._threads import start_hidden_thread
+from .._threads import hidden_threads_must_end, start_hidden_thread
 
 _LONGEST_SLEEP_MS = 1000  # The thread ends this soon after the last lock.
 
@@ -38,7 +38,7 @@ class Timekeeper:
             self._has_earlier_deadline.set()
 
     def _run(self) -> None:
-        while True:
+        while not hidden_threads_must_end():
             with self._mutex:
                 self._has_earlier_deadline = Notification()
                 self._next_ms = self._handle_deadlines()

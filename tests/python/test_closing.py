@@ -337,7 +337,7 @@ def test_a_signal_handler_may_close_among_greenlets(python, name, taken, library
     option, code = script(
         f"""
         signal.signal(signal.SIGTERM, lambda *_: (locks.close(), print("closed")))
-        locks.lock(name + ":outside", ttl=30, wait=60).acquire()
+        outside = locks.lock(name + ":outside", ttl=30, wait=60).acquire()
         lock = locks.lock(name, ttl=30, wait=60).acquire()
         {holder}:
             print("began")

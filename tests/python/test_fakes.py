@@ -137,7 +137,7 @@ def test_the_fake_url_needs_no_library_and_warns_once(python, tmp_path, platform
     shutil.copytree(package, tmp_path / "holdfast", ignore=shutil.ignore_patterns("native"))
     code = (
         f"import asyncio, sys; sys.platform = {platform!r}; import holdfast\n"
-        "for name in 'ab': holdfast.Client().lock(name, ttl=300).acquire()\n"
+        "held = [holdfast.Client().lock(name, ttl=300).acquire() for name in 'ab']\n"
         "print('done'); holdfast.Client('nodes: []')"
     )
     variables = {"HOLDFAST_NODES": "fake://", "HOLDFAST_MAX_TTL": "5m"}
@@ -164,7 +164,8 @@ def test_a_forked_child_is_told_that_it_shares_no_lock(spawn):
     code = """
         with locks.lock(name) as lock:
             if os.fork() == 0:
-                print("child", lock.held, lock.wait_lost(0), locks.lock(name).acquire().held)
+                own = locks.lock(name).acquire()
+                print("child", lock.held, lock.wait_lost(0), own.held)
                 assert locks.lock("b", ttl=0.5, auto_extend=False).acquire().wait_lost(60)
                 os._exit(0)
             print("parent", os.wait()[1], lock.held)

@@ -11,15 +11,25 @@ from . import _greenlets
 
 
 class Caller:
-    """The identity of a task, greenlet or thread. Calls with their own context in a pool differ."""
+    """The identity of a task, greenlet or thread. Calls with their own context in a pool differ.
+
+    Its references are weak, because those objects may refer to a lock that has been forgotten.
+    """
 
     def __init__(self, runner: object, loop: asyncio.AbstractEventLoop | None) -> None:
-        self.thread = threading.current_thread()
-        self.loop = loop
+        self._thread = weakref.ref(threading.current_thread())
+        self._loop = None if loop is None else weakref.ref(loop)
         greenlet = _greenlets.current()
         self._greenlet = None if greenlet is None else weakref.ref(greenlet)
-        #: The task or thread. Its own context refers to this object, and must not keep it alive.
-        self.runner = weakref.ref(runner)
+        self.runner = weakref.ref(runner)  #: The task or thread.
+
+    @property
+    def thread(self) -> threading.Thread | None:
+        return self._thread()
+
+    @property
+    def loop(self) -> object:
+        return self._loop and self._loop()
 
     @property
     def greenlet(self) -> object:
@@ -35,12 +45,14 @@ class Caller:
         if self._greenlet and getattr(self.greenlet, "dead", True):
             return True
         runner = self.runner()
+        if runner is None:
+            return True
         if runner is self.thread:
             # is_alive fails for threads of C libraries, and eventlet lists only real Threads.
             is_listable = isinstance(self.thread, threading.Thread)
             return is_listable and self.thread not in threading.enumerate()
-        task = cast("asyncio.Task[object] | None", runner)
-        return task is None or task.done() or task.get_loop().is_closed()
+        task = cast("asyncio.Task[object]", runner)
+        return task.done() or task.get_loop().is_closed()
 
 
 _caller: ContextVar[Caller | None] = ContextVar("holdfast_caller", default=None)

@@ -26,7 +26,7 @@ CLIENT_CLOSED = "the client was closed"
 StartEnd = Callable[[Call, c_uint64, bytes], None]
 
 #: The claims that are being acquired or are held, by the tag of their acquire. So a lock that the
-#: program has dropped stays held, and keeps its session alive.
+#: program has dropped stays held, and keeps its session alive. No claim may keep its `Lock` alive.
 active_claims: dict[int, Claim] = {}
 #: The held claims of each caller, by the caller and each of their names.
 held_claims: dict[tuple[Caller, str], list[Claim]] = {}
@@ -49,6 +49,7 @@ class Claim:
         self.tag = 0  #: The tag of the acquire.
         self.granted_at: float | None = None  #: A time of time.monotonic.
         self.block: Block | None = None  #: Set while a `with` block owns the lock.
+        self.lock_watch: object | None = None  #: While it exists, a forgotten lock is noticed.
         self.outer_blocks: Collection[Block] = ()  #: The blocks in which acquire() was called.
         self.is_received = False  #: The acquire can no longer fail, so the caller gets the lock.
         self.is_released = False
@@ -65,6 +66,12 @@ class Claim:
     @property
     def is_attached(self) -> bool:
         return self.token is not None
+
+    @property
+    def is_in_with_statement(self) -> bool:
+        """Such a lock lasts until its caller goes on. An ExitStack may be passed on, or dropped."""
+        block = self.block
+        return block is not None and block.watch is not None
 
     def remaining_seconds(self) -> float:
         """Returns how long the lock is certain to be held."""
@@ -266,6 +273,17 @@ class Claim:
 
     # Ends that the holder has not asked for.
 
+    def watch(self, lock: object) -> None:
+        """Limits the extension if the program drops `lock`, and so can never release it."""
+        # The watch ends with the claim. A __del__ would run after each block, and a Ctrl-C that
+        # arrives in a finalizer is lost.
+        self.lock_watch = weakref.ref(lock, self._on_lock_dropped)
+
+    def _on_lock_dropped(self, _lock: object) -> None:
+        # A statement whose lock is garbage belongs to a generator that is about to be closed.
+        if self.is_active and not self.is_in_with_statement and not self.session.is_inherited:
+            self.session.abandon(self.number)
+
     def lose(self, reason: Error) -> None:
         """Tells the holder of the loss. The program may still release the lock, or drop it."""
         if not self.is_released:
@@ -300,6 +318,7 @@ class Claim:
     def _deactivate(self, reason: Error | None = None) -> None:
         """Removes the claim from the tables, and wakes those who wait for its end."""
         active_claims.pop(self.tag, None)
+        self.lock_watch = None
         self._unlist_as_held()
         self.ended.set(reason)
 

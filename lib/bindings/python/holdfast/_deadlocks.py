@@ -47,7 +47,7 @@ def _check_name(wanted: Claim, name: str, is_async: bool) -> None:
     lasting = [
         claim
         for claim in own
-        if _is_in_with_statement(claim) or (nobody_can_release and _outlasts(claim, wanted))
+        if claim.is_in_with_statement or (nobody_can_release and _outlasts(claim, wanted))
     ]
     if _excludes(lasting, wanted):
         raise DeadlockError(_describe(name))
@@ -95,12 +95,6 @@ def _capacity(options: Options) -> float:
     if options.shared == 1:
         return math.inf
     return 1 if options.max_holders == DEFAULT else int(options.max_holders)
-
-
-def _is_in_with_statement(claim: Claim) -> bool:
-    """Such a lock lasts until its caller goes on. One in an ExitStack may be passed to others."""
-    block = claim.block
-    return block is not None and block.watch is not None
 
 
 def _outlasts(held: Claim, wanted: Claim) -> bool:

@@ -16,6 +16,9 @@ class Lock:
 
     As a context manager, it is released at the end of the `with` or `async with` block. If it
     was acquired with `keep_for`, it stays until that time is over.
+
+    Keep this object, or its request, until you release the lock. If both are garbage-collected,
+    the lock ends an hour after it was acquired, unless you have chosen a `max_hold`.
     """
 
     names: tuple[str, ...]
@@ -37,6 +40,11 @@ class Lock:
         may_be_permit = claim.is_attached or claim.options.max_holders != DEFAULT
         slot = session.slot(claim.number) if may_be_permit else 0
         self.slot = slot or None
+        claim.watch(self)
+
+    def __copy__(self) -> Lock:
+        """The lock counts as forgotten once this object is garbage, so it has no copies."""
+        return self
 
     def __repr__(self) -> str:
         return f"<holdfast.Lock {list(self.names)} fence={self.fence} held={self.held}>"

@@ -167,6 +167,9 @@ class Library(Protocol):
     def holdfast_cancel(self, client: Handle, lock: LockNumber, /) -> None:
         ...
 
+    def holdfast_abandon(self, client: Handle, lock: LockNumber, /) -> None:
+        ...
+
     def holdfast_start_extend(
         self, client: Handle, lock: LockNumber, ttl_ms: Int64, queue: Handle, tag: Uint64, /
     ) -> ErrorOrNull:

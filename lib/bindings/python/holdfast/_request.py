@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine
-from typing import Any
+from typing import Any, NamedTuple
 
 from . import _deadlocks, _greenlets
 from ._blocks import surrounding_blocks
@@ -16,6 +16,11 @@ from ._native import Options
 from ._session import RETRY_SECONDS, Session
 
 _SHARED = "a lock object that is used several times at once: call locks.lock() for each block"
+
+
+class _Grant(NamedTuple):
+    lock: Lock  #: The request can still release it, so it must not count as forgotten.
+    is_from_block: bool  #: Whether a block of the request has acquired it.
 
 
 class LockRequest:
@@ -32,8 +37,7 @@ class LockRequest:
         self._names = names
         self._options = options
         self._token = token  # With a release token, the request takes over a detached lock.
-        # The granted claims in order, each with whether a block of this object has acquired it.
-        self._claims: dict[Claim, bool] = {}
+        self._claims: dict[Claim, _Grant] = {}  # They are in the order of their grants.
         self._first_callers: set[Caller] = set()  # Two are enough to tell that it is shared.
 
     def __repr__(self) -> str:
@@ -163,7 +167,7 @@ class LockRequest:
         claim.is_received = True
         if self._claims:
             self._forget_ended_claims()
-        self._claims[claim] = claim.block is not None
+        self._claims[claim] = _Grant(lock, is_from_block=claim.block is not None)
         return lock
 
     def _forget_ended_claims(self) -> None:
@@ -175,8 +179,8 @@ class LockRequest:
     def _claims_in_blocks(self) -> list[Claim]:
         """Returns the claims of this object's running `with` blocks."""
         claims = []
-        for claim, is_from_block in self._claims.copy().items():
-            if is_from_block and claim.block:
+        for claim, grant in self._claims.copy().items():
+            if grant.is_from_block and claim.block:
                 claims.append(claim)
         return claims
 

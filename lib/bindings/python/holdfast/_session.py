@@ -142,6 +142,10 @@ class Session(ABC):
         """Gives up an acquire, and the lock if it was granted. An attached lock is left alone."""
 
     @abstractmethod
+    def abandon(self, lock: c_uint64) -> None:
+        """Limits the extension of a forgotten lock. A finalizer calls it, so it must not wait."""
+
+    @abstractmethod
     def start_extend(self, call: Call, lock: c_uint64, ttl_ms: int) -> None:
         """Makes the lock last for `ttl_ms` from now."""
 

@@ -31,6 +31,7 @@ class Entry:
         self.is_attached = False
         self.is_detached = False
         self.is_extended = False  #: Whether it is extended automatically.
+        self.granted_at_ms = math.inf
         self.ends_at_ms = math.inf  #: When the wait or the lock ends, in real time.
         self.kept_until_ms = -math.inf  #: It is set only for a lock that is acquired with keep_for.
         self.ttl_ms = terms.ttl_ms
@@ -81,9 +82,23 @@ class Entry:
         if self._listener and not self.is_detached:
             tell_listener(self._listener, event)
 
+    def announce_forgotten(self, limit_ms: float) -> None:
+        warn(
+            f'the lock "{self.name}" was garbage-collected without having been released, so it '
+            f"ends {_duration_text(limit_ms)} after it was acquired; keep a reference to it until "
+            "you release it"
+        )
+
     def announce_loss(self, error: Error) -> None:
         if self.is_detached:
             return
         warn(f"lost the lock {error}")
         self.announce("lost")
         report_loss(self.call.tag, error)
+
+
+def _duration_text(ms: float) -> str:
+    for unit, unit_ms in ("h", 3_600_000), ("min", 60_000), ("s", 1000):
+        if ms % unit_ms == 0:
+            return f"{ms / unit_ms:.0f} {unit}"
+    return f"{ms:.0f} ms"

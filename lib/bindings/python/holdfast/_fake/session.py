@@ -3,11 +3,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from ctypes import c_uint64, c_void_p
+from functools import partial
 
 from .._claim import CLIENT_CLOSED
 from .._errors import CancelledError, Error, InvalidArgumentError, LostError, OtherError
 from .._native import Options
 from .._session import Call, Listener, RelayedCall, Session
+from .._threads import start_hidden_thread
 from .entry import Entry
 from .store import FakeStore
 from .terms import Settings, check_ttl, decode_name, decode_release_token, to_terms
@@ -56,6 +58,16 @@ class FakeSession(Session):
         if entry:
             with self._store.mutex:
                 self._store.cancel(entry)
+
+    def abandon(self, lock: c_uint64) -> None:
+        # A finalizer may have interrupted the store, or hold a mutex that a listener needs.
+        start_hidden_thread(partial(self._abandon, lock))
+
+    def _abandon(self, lock: c_uint64) -> None:
+        with self._store.mutex:
+            entry = self._find(lock)
+            if entry:
+                self._store.abandon(entry)
 
     def start_extend(self, call: Call, lock: c_uint64, ttl_ms: int) -> None:
         entry = self._find(lock)

@@ -101,6 +101,15 @@ class FakeStore:
             self._end_after(entry, entry.terms.max_hold_ms)
         return True
 
+    def abandon(self, entry: Entry) -> None:
+        """Limits the extension of a lock that its holder can no longer release."""
+        limit_ms = entry.terms.hold_if_forgotten_ms
+        if not entry.is_held or limit_ms == math.inf:
+            return
+        if entry.ends_at_ms == math.inf:
+            self._end_after(entry, entry.granted_at_ms + limit_ms - real_now_ms())
+        entry.announce_forgotten(limit_ms)
+
     def extend(self, entry: Entry, ttl_ms: float) -> Error | None:
         error = self._why_unusable(entry)
         if error is None:
@@ -320,6 +329,7 @@ class FakeStore:
 
     def _begin_hold(self, entry: Entry) -> None:
         entry.is_held = True
+        entry.granted_at_ms = real_now_ms()
         for name in entry.names:
             self._holders.setdefault(name, []).append(entry)
         self._end_after(entry, entry.ttl_ms)

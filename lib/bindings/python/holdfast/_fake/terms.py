@@ -13,6 +13,7 @@ from .jobs import Run
 DAY_MS = 86_400_000
 SHORTEST_TTL_MS = 10
 _DEFAULT_TTL_MS = 10_000
+_HOLD_IF_FORGOTTEN_MS = 3_600_000
 _DEFAULT_JOB_WAIT_MS = 10_000
 _SHORTEST_PERIOD_MS = 2000
 _MOST_NAMES = 256
@@ -40,6 +41,7 @@ class Terms(NamedTuple):
     ttl_ms: float
     wait_ms: float = 0
     max_hold_ms: float | None = None  #: None if the lock is not extended automatically.
+    hold_if_forgotten_ms: float = math.inf  #: It replaces `max_hold_ms` for a forgotten lock.
     is_shared: bool = False
     permits: int = 0  #: The number of permits of a semaphore.
     run: Run | None = None
@@ -63,6 +65,7 @@ def to_terms(names: list[bytes], options: Options, settings: Settings) -> Terms:
         ttl_ms=ttl_ms,
         wait_ms=_wait_ms(options, settings),
         max_hold_ms=max_hold_ms,
+        hold_if_forgotten_ms=_hold_if_forgotten_ms(options, settings, max_hold_ms, ttl_ms),
         is_shared=options.shared == 1,
         permits=0 if options.max_holders == DEFAULT else options.max_holders,
         run=_scheduled_run(options) if options.is_job else None,
@@ -172,6 +175,15 @@ def _max_hold_ms(options: Options, settings: Settings, ttl_ms: float) -> float |
         return math.inf
     check_range("max_hold", options.max_hold_ms, ttl_ms, WAIT_FOREVER)
     return float(options.max_hold_ms)
+
+
+def _hold_if_forgotten_ms(
+    options: Options, settings: Settings, max_hold_ms: float | None, ttl_ms: float
+) -> float:
+    if max_hold_ms is None:
+        return math.inf
+    is_chosen = options.max_hold_ms != DEFAULT or settings.max_hold_ms
+    return max_hold_ms if is_chosen else max(_HOLD_IF_FORGOTTEN_MS, ttl_ms)
 
 
 def _scheduled_run(options: Options) -> Run:

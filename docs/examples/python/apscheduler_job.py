@@ -19,10 +19,12 @@ def report() -> None:
     # APScheduler does not pass the scheduled time, so round the current time down to the period.
     due = int(time.time()) // PERIOD * PERIOD
     try:
-        with locks.run_once("report", at=due, wait=60):
-            print(f"report {due}: running", flush=True)
+        run = locks.run_once("report", at=due, wait=60).acquire()
     except (holdfast.AlreadyRunError, holdfast.HeldError) as error:
         print(f"report {due}: skipped: {error}", flush=True)
+        return
+    with run:  # Keep the work out of the `try`, or its own errors could pass for a skipped run.
+        print(f"report {due}: running", flush=True)
 
 
 if __name__ == "__main__":

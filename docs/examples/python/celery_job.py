@@ -31,11 +31,10 @@ def write_report(due: int) -> None:
 def report(task: Task, due: int) -> None:
     """Succeeds only if the run for `due` has succeeded, on any host."""
     try:
-        with locks.run_once("report", at=due, unknown="run", wait=60):
-            write_report(due)
+        run = locks.run_once("report", at=due, unknown="run", wait=60).acquire()
     except holdfast.HeldError as error:  # The previous run is still in progress.
         raise task.retry(exc=error)
-    except (holdfast.LostError, holdfast.NoQuorumError, holdfast.UndecidedError) as error:
+    except (holdfast.NoQuorumError, holdfast.UndecidedError) as error:
         raise task.retry(exc=error)  # Redis is down, or has restarted.
     except holdfast.AlreadyRunError as error:
         log.warning("report %d: skipped: %s", due, error)
@@ -43,6 +42,13 @@ def report(task: Task, due: int) -> None:
             raise task.retry(exc=error)
         if error.outcome != "ok":  # The run has failed, and run_once does not repeat it.
             raise
+        return
+    # The work has its own `try`, because it may raise the errors above for other locks.
+    try:
+        with run:
+            write_report(due)
+    except holdfast.LostError as error:
+        raise task.retry(exc=error)
 
 
 def scheduled_time() -> int:

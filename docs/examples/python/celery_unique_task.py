@@ -86,9 +86,7 @@ class ImportRequest(Request):
 
 def take_lock(name: str, token: str) -> holdfast.Lock:
     try:
-        return locks.attach(
-            name, token, auto_extend=True, max_hold=math.inf, detach_on_failure=True
-        )
+        return locks.attach(name, token, max_hold=math.inf, detach_on_failure=True)
     except holdfast.LostError:
         if locks.inspect(end_marker(token)).held:
             log.warning("%s: ignored, because it has ended", name)

@@ -27,7 +27,6 @@ class Blocking final : public Contestant {
     MustBeOk(client_.status());
     if (setup.has_waited()) WaitOnce();
     if (calls == Calls::kOneName) options_.wait = std::chrono::minutes(1);
-    options_.auto_extend = calls == Calls::kAutoExtend;
   }
   Blocking(const Blocking&) = delete;
   Blocking& operator=(const Blocking&) = delete;

@@ -41,9 +41,8 @@ class Contestant {
 std::unique_ptr<Contestant> MakeAsync(const Setup& setup);
 
 // The library's blocking API, with a thread for each caller and one client for all.
-// kAutoExtend is kOwnName with `auto_extend`, which is the default of the C interface.
 // kScoped is kOwnName, but leaves the release to the lock's destructor, which does not wait for it.
-enum class Calls { kOwnName, kAutoExtend, kScoped, kOneName, kAtomize, kAtomizeInBackground };
+enum class Calls { kOwnName, kScoped, kOneName, kAtomize, kAtomizeInBackground };
 std::unique_ptr<Contestant> MakeBlocking(const Setup& setup, Calls calls);
 
 }  // namespace holdfast::bench

@@ -109,9 +109,9 @@ class Holder {
 
 HoldingLoad HoldMany(const Setup& setup, int locks, std::chrono::seconds span) {
   Holder holder(setup, "held:");
-  holder.Acquire(1, {.auto_extend = true});  // Connects.
+  holder.Acquire(1, {});  // Connects.
   const std::size_t before = AllocatedBytes();
-  holder.Acquire(locks, {.auto_extend = true});
+  holder.Acquire(locks, {});
   HoldingLoad load;
   load.bytes_per_lock = (AllocatedBytes() - before) / static_cast<std::size_t>(locks);
   load.cpu_share = holder.CpuShareOver(span);
@@ -131,7 +131,7 @@ std::size_t BytesPerWaiter(const Setup& setup, int waiters) {
 }
 
 Hoard::Hoard(const Setup& setup, int locks) : holder_(std::make_unique<Holder>(setup, "hoarded:")) {
-  holder_->Acquire(locks, {.ttl = std::chrono::seconds(30)});
+  holder_->Acquire(locks, {.ttl = std::chrono::seconds(30), .auto_extend = false});
 }
 
 Hoard::~Hoard() = default;
@@ -146,7 +146,7 @@ void UseNamesOnce(const Setup& setup, int locks) {
 
 Crowd::Crowd(const Setup& setup, int waiters) {
   auto holder = std::make_unique<Holder>(setup, "crowded:");
-  holder->Acquire(1, {.ttl = std::chrono::seconds(30), .auto_extend = true});
+  holder->Acquire(1, {.ttl = std::chrono::seconds(30)});
   waiting_ = std::make_unique<Holder>(setup, "waiting:");
   waiting_->QueueFor("crowded:1", waiters);
   holder_ = std::move(holder);

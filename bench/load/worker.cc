@@ -208,7 +208,6 @@ Handler MakeHandler(std::string_view kind, const Setup& setup) {
   if (kind == "plain") return LimitHandler(setup, Limit::Protocol::kPlain);
   if (kind == "async") return HandlerOf(MakeAsync(setup));
   if (kind == "blocking") return HandlerOf(MakeBlocking(setup, Calls::kOwnName));
-  if (kind == "extending") return HandlerOf(MakeBlocking(setup, Calls::kAutoExtend));
   if (kind == "scoped") return HandlerOf(MakeBlocking(setup, Calls::kScoped));
   if (kind == "hot") return HandlerOf(MakeBlocking(setup, Calls::kOneName));
   if (kind == "atomize") return HandlerOf(MakeBlocking(setup, Calls::kAtomize));

@@ -10,7 +10,7 @@ namespace holdfast::bench {
 
 // Answers {} when it is ready, then each line of standard input with one line of JSON, until that
 // ends. Times are nanoseconds of the steady clock, CPU time that of all threads of the process.
-//   plain, limit, async, blocking, extending, scoped, hot, atomize, background
+//   plain, limit, async, blocking, scoped, hot, atomize, background
 //                            pairs IN_FLIGHT COUNT: seconds, cpu, allocations, acquires, pairs
 //                            drain: {}
 //   plain, limit             acquire COUNT, release COUNT: {}

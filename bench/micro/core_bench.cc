@@ -114,7 +114,7 @@ BENCHMARK(BM_QuorumRounds)->ArgName("nodes")->Arg(1)->Arg(3)->Arg(5);
 // One automatic extension of each of the leases that are held.
 void BM_KeepLeases(benchmark::State& state) {
   GrantingNodes nodes(3);
-  const AcquireOptions options = {.auto_extend = true};
+  const AcquireOptions options;
   for (int i = 0; i < state.range(0); ++i) {
     const std::vector<std::string> names = {"held:" + std::to_string(i)};
     const auto acquired = [](core::Engine&, const absl::StatusOr<core::LeaseId>& id) {

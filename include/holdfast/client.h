@@ -2,18 +2,18 @@
 //
 //   asio::io_context io;
 //   absl::StatusOr<Client> client = Client::Create(io.get_executor(), {.nodes = {…}});
-//   client->Acquire("order:42", {.auto_extend = true}, [&](absl::StatusOr<Lock> lock) {
+//   client->Acquire("order:42", {}, [&](absl::StatusOr<Lock> lock) {
 //     if (lock.ok()) …                         // The destructor of `lock` releases it.
 //     client->Close();                         // So that io.run() returns.
 //   });
 //   io.run();
 //
-// Without `auto_extend`, the lock expires after its TTL, by default 10 s, even during your work.
-// Extensions run on the executor, so do not block it. For blocking work, use BlockingClient
-// (holdfast/sync/client.h).
+// The client extends each lock until you release it. Extensions run on the executor, so do not
+// block it. For blocking work, use BlockingClient (holdfast/sync/client.h).
 #ifndef HOLDFAST_CLIENT_H_
 #define HOLDFAST_CLIENT_H_
 
+#include <chrono>
 #include <cstdint>
 #include <initializer_list>
 #include <memory>
@@ -121,7 +121,7 @@ class Client {
   // of the lock. If several workers have the token, only one at a time gets the lock. The others
   // are refused until that worker releases or detaches it, or for one TTL after that worker has
   // crashed.
-  // Signature: void(absl::StatusOr<Lock>). The lock is valid for `options.ttl`. Its fence() is 0,
+  // Signature: void(absl::StatusOr<Lock>). The lock is extended like any other. Its fence() is 0,
   //   so if the worker needs the fencing token, send it along with the release token. Finish and
   //   the destructor release the lock, even if it was acquired with `keep_for`. If this worker has
   //   lost the lock, Finish, Release and the destructor leave it to the next worker.
@@ -139,17 +139,30 @@ class Client {
   auto TakeOver(Names names, std::string_view token, AcquireOptions options,
                 CompletionToken&& completion_token) const;
 
-  // Returns a Lock object for a lock that is already held, given its release token (`Lock::token`),
-  // so that you can extend or release it. The object's destructor releases the lock, unless you
-  // call Detach(). Attach does not keep other processes with the same token out, so if you want to
-  // do the work that the lock protects, call TakeOver instead.
-  //
-  // Does not contact Redis. `valid_for()` is 0 until an extension has succeeded, but Release works
-  // at once.
-  // Limits: if a server loses the lock, extensions through this object do not write it back. So the
-  //   lock does not survive a rolling restart of servers without persistence.
-  // Errors: kInvalidArgument for an invalid name or a malformed token.
-  absl::StatusOr<Lock> Attach(Names names, std::string_view token) const;
+  // Makes a lock that was acquired elsewhere last for `ttl` from now, but never shortens it.
+  // `token` is that lock's release token (`Lock::token`), and `names` are all its names. The call
+  // does not make you the lock's holder: to do the work that it protects, call TakeOver.
+  // Signature: void(absl::StatusOr<std::chrono::nanoseconds>), with the time for which the lock is
+  //   now certain to last.
+  // Errors: the same as for `Lock::Extend`. IsLost(status) means that the lock has ended, or that
+  //   the token is not this lock's. kInvalidArgument means an invalid name, token or TTL.
+  // Time: up to the command timeout.
+  // Limits: if a server has lost the lock, this call does not write it back. So a lock that only
+  //   such calls extend does not survive a rolling restart of servers without persistence.
+  template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::chrono::nanoseconds>))
+                CompletionToken>
+  auto ExtendByToken(Names names, std::string_view token, std::chrono::milliseconds ttl,
+                     CompletionToken&& completion_token) const;
+
+  // Releases a lock that was acquired elsewhere, even if a worker has taken it over. `token` is
+  // that lock's release token (`Lock::token`), and `names` are all its names.
+  // Signature: void(absl::Status).
+  // Errors: the same as for `Lock::Release`. IsLost(status) means that the lock had ended before,
+  //   or that the token is not this lock's. kInvalidArgument means an invalid name or token.
+  // Time: up to the command timeout.
+  template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
+  auto ReleaseByToken(Names names, std::string_view token,
+                      CompletionToken&& completion_token) const;
 
   // Changes the number of permits of the semaphore `name`. From then on, Acquire calls with a
   // different `AcquireOptions::max_holders` fail (IsMisconfigured is true), including calls that
@@ -472,6 +485,10 @@ class Client {
   void StartTakeOver(std::uint64_t call_id, Names&& names, std::string_view token,
                      const AcquireOptions& requested,
                      detail::Completion<absl::StatusOr<Lock>> done) const;
+  void StartExtendByToken(Names names, std::string token, std::chrono::milliseconds ttl,
+                          detail::Completion<absl::StatusOr<std::chrono::nanoseconds>> done) const;
+  void StartReleaseByToken(Names names, std::string token,
+                           detail::Completion<absl::Status> done) const;
   void StartResize(std::string name, int max_holders, detail::Completion<absl::Status> done) const;
   void StartNodes(detail::Completion<absl::StatusOr<std::vector<NodeStatus>>> done) const;
   void StartProbe(detail::Completion<absl::StatusOr<std::vector<NodeVote>>> done) const;
@@ -507,6 +524,29 @@ auto Client::TakeOver(Names names, std::string_view token, AcquireOptions option
                                  std::move(handler), client.executor()));
       },
       completion_token, *this, std::move(names), std::string(token), options);
+}
+
+template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::chrono::nanoseconds>)) CompletionToken>
+auto Client::ExtendByToken(Names names, std::string_view token, std::chrono::milliseconds ttl,
+                           CompletionToken&& completion_token) const {
+  using Result = absl::StatusOr<std::chrono::nanoseconds>;
+  return detail::Initiate<Result>(
+      std::forward<CompletionToken>(completion_token), get_executor(),
+      [client = *this, names = std::move(names), token = std::string(token),
+       ttl](detail::Completion<Result> done) mutable {
+        client.StartExtendByToken(std::move(names), std::move(token), ttl, std::move(done));
+      });
+}
+
+template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
+auto Client::ReleaseByToken(Names names, std::string_view token,
+                            CompletionToken&& completion_token) const {
+  return detail::Initiate<absl::Status>(
+      std::forward<CompletionToken>(completion_token), get_executor(),
+      [client = *this, names = std::move(names),
+       token = std::string(token)](detail::Completion<absl::Status> done) mutable {
+        client.StartReleaseByToken(std::move(names), std::move(token), std::move(done));
+      });
 }
 
 template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>

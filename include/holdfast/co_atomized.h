@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "holdfast/detail/held_call.h"
+#include "holdfast/errors.h"
 #include "holdfast/held.h"
 #include "holdfast/names.h"
 #include "holdfast/options.h"
@@ -34,14 +35,45 @@ struct Yields<Awaitable<R, Executor>> {
   using type = R;
 };
 
+// Acquires the lock of a job, for CoRunOnce. It awaits only named variables, because of gcc 12.
+template <class AnyClient, class Asio = Awaiting<AnyClient>>
+typename Asio::template Awaitable<absl::StatusOr<typename Asio::AnyLock>> AcquireForRun(
+    AnyClient client, Names names, AcquireOptions options, Firing run) {
+  const std::string job = names.list().front();
+  auto sync = Asio::SyncJob(client, job);
+  const absl::Status synced = co_await std::move(sync);
+  synced.IgnoreError();  // The acquire reports the same cause.
+  const auto before = co_await Asio::CancellationState();
+  if (before.cancelled() != Asio::kNotCancelled) co_return CancelledBeforeCall();
+  auto acquire = Asio::Acquire(client, std::move(names), options);
+  auto lock = co_await std::move(acquire);
+  const auto after = co_await Asio::CancellationState();
+  if (IsNoQuorum(lock.status()) && after.cancelled() == Asio::kNotCancelled) {
+    auto record = Asio::RecordIfRefused(client, job, run, lock.status());
+    const absl::Status refusal = co_await std::move(record);
+    co_return refusal;
+  }
+  co_return lock;
+}
+
+template <class AnyClient>
+auto AcquireForCall(const AnyClient& client, Names names, const AcquireOptions& options) {
+  if (!options.firing) return Awaiting<AnyClient>::Acquire(client, std::move(names), options);
+  return detail::AcquireForRun(client, std::move(names), options, *options.firing);
+}
+
 // The coroutine of a call. All its state is in parameters. It awaits only named variables and
 // trivially destructible values, because gcc 12 destroys other temporaries twice.
 template <class State, class... Args, class Asio = Awaiting<decltype(State::client)>,
           class R = typename Yields<CallReturns<decltype(State::function), Args...>>::type>
 typename Asio::template Awaitable<ResultOf<R>> RunHeld(std::shared_ptr<const State> state,
                                                        Args... args) {
+  static_assert(!HasCoroutine<R> && !HasFuture<R>,
+                "the lock would be released before the returned coroutine or future is done: "
+                "await it inside the function. For work that needs no lock, return it inside a "
+                "struct");
   Names names(state->channel(std::as_const(args)...));
-  auto acquire = Asio::Acquire(state->client, std::move(names), state->options);
+  auto acquire = detail::AcquireForCall(state->client, std::move(names), state->options);
   auto lock = co_await std::move(acquire);
   if (!lock.ok()) co_return lock.status();
   const auto cancellation = co_await Asio::CancellationState();
@@ -71,10 +103,8 @@ typename Asio::template Awaitable<ResultOf<R>> RunHeld(std::shared_ptr<const Sta
     lock->SetOutcome(error == nullptr ? OutcomeOf(*result) : std::string("exception"));
   }
   absl::Status released;
-  if (state->release_in_background && lock->valid_for().count() > 0) {
-    // Unlike the destructor, this reports a failure to the observer.
-    Asio::FinishInBackground(*lock);
-  } else {
+  const bool is_left_to_destructor = state->release_in_background && lock->valid_for().count() > 0;
+  if (!is_left_to_destructor) {
     auto finish = Asio::Finish(state->client, *lock);
     released = co_await std::move(finish);
   }
@@ -137,6 +167,14 @@ template <class Result, class AnyClient, class Channel, class Limits, class Func
 Result MakeCoAtomized(AnyClient client, Channel channel, const Limits& limits, Function function) {
   return {std::move(client), std::move(channel), ToAcquire(limits), std::move(function),
           limits.release_in_background};
+}
+
+template <class AnyClient, class Function>
+auto RunJobHeld(const AnyClient& client, Names job, const AcquireOptions& options,
+                Function function) {
+  using State = Decoration<AnyClient, FixedChannel, Function>;
+  return detail::RunHeld<State>(
+      std::make_shared<const State>(State{client, options, {std::move(job)}, std::move(function)}));
 }
 
 }  // namespace detail

@@ -1,10 +1,11 @@
 // Runs a coroutine on only one of the hosts that start it.
 //
 //   absl::Status done = co_await holdfast::CoRunOnce(client, "report", {.instant = due}, report);
+//
+// This header is for standalone Asio. For Boost.Asio, include holdfast/sync/boost_asio.h instead.
 #ifndef HOLDFAST_CO_SCHEDULE_H_
 #define HOLDFAST_CO_SCHEDULE_H_
 
-#include <memory>
 #include <string_view>
 #include <utility>
 
@@ -28,9 +29,7 @@ namespace holdfast {
 template <class Function>
 auto CoRunOnce(const Client& client, std::string_view job, RunOnceOptions options,
                Function function) {
-  using State = detail::Decoration<Client, detail::FixedChannel, Function>;
-  return detail::RunHeld<State>(std::make_shared<const State>(
-      State{client, detail::ToAcquire(options), {Names(job)}, std::move(function)}));
+  return detail::RunJobHeld(client, Names(job), detail::ToAcquire(options), std::move(function));
 }
 
 }  // namespace holdfast

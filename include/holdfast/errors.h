@@ -21,6 +21,8 @@
 //   kCancelled           The caller cancelled the operation, or the client was closed.
 //   kInvalidArgument     A name or an option is invalid. The message says which.
 //   kPermissionDenied    The servers refuse the credentials or a command (ACL).
+//   kUnknown             With GetInnerLockError: your function has run under its lock, and has
+//                        failed to get another lock.
 //
 // Do not parse messages: they are for people, and may change.
 #ifndef HOLDFAST_ERRORS_H_
@@ -230,6 +232,15 @@ bool IsMisconfigured(const absl::Status& status);
 // job, or because the job is paused. A start counts if it was for the same scheduled time
 // (`Firing::instant`) or a later time.
 bool IsAlreadyRun(const absl::Status& status);
+
+// Returns the error with which your function has failed to get another lock, or nullopt if `status`
+// is any other result.
+//
+// From a call that wraps a function, such as Atomize, RunOnce or GetOrCompute, the errors
+// IsHeldByOther, IsNoQuorum, IsUndecided and IsAlreadyRun mean that the function has not run. So if
+// the function itself returns such an error, the call fails with kUnknown instead, and `status`
+// contains the original error. Do not repeat such a call unless it is safe to repeat the function.
+std::optional<absl::Status> GetInnerLockError(const absl::Status& status);
 
 // Returns an error for the lock `name` that satisfies IsHeldByOther, for mocks and tests.
 absl::Status HeldByOtherError(std::string_view name, std::string_view holder = "another process");

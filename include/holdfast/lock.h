@@ -30,7 +30,7 @@ enum class LockEnd : std::uint8_t { kRelease, kFinish };  // The functions of Lo
 // A lock that you hold, on one or several names, as `Client::Acquire` returns it. The destructor
 // releases the lock.
 //
-// The lock expires unless it is extended, and you may notice the expiry only late. So if two
+// The lock expires if its extensions fail, and you may notice the expiry only late. So if two
 // holders must never work at once, check `valid_for()` just before each step, stop when the stop
 // token `lost()` fires, and pass the fencing token `fence()` to the resource that you change.
 //
@@ -80,7 +80,7 @@ class Lock {
   // paused, and does not know yet that it has lost the lock, can do no harm.
   //
   // The token never changes, and is below 2^53. It is 0 if `ClientOptions::fencing` is off, or if
-  // the Lock comes from `Client::Attach` or `Client::TakeOver`. For a lock on several names, it is
+  // the Lock comes from `Client::TakeOver`. For a lock on several names, it is
   // the token of the first name.
   // Limits: holders that share a lock may have equal tokens. So for a semaphore, the resource must
   //   compare tokens separately for each permit number (`slot()`). For a read lock, it must not
@@ -109,9 +109,9 @@ class Lock {
   bool kept() const;
 
   // Returns the release token, the secret that identifies this holder of the lock. Do not log it,
-  // because anybody who knows it can extend and release the lock (`Client::Attach`). The token
-  // consists of 32 hexadecimal digits, which are new for each attempt to acquire a lock. For a read
-  // lock or a permit, a hyphen and slot() follow the digits.
+  // because anybody who knows it can extend and release the lock (`Client::ReleaseByToken`). The
+  // token consists of 32 hexadecimal digits, which are new for each attempt to acquire a lock. For
+  // a read lock or a permit, a hyphen and slot() follow the digits.
   std::string_view token() const;
 
   // Returns how much longer the lock is certain to be held. Does not contact Redis. The result
@@ -128,9 +128,8 @@ class Lock {
   //   - The client finds that too few servers still have the lock.
   //   - The lock is released, detached or destroyed.
   //
-  // The margin gives you time to stop the work, but it is too late for an extension then. Extend
-  // the lock after a third of its TTL, or set `AcquireOptions::auto_extend`. For a lock from
-  // `Client::Attach`, the client does not know the expiry until you have extended the lock once.
+  // The margin gives you time to stop the work, but it is too late for an extension then. So if you
+  // have turned `AcquireOptions::auto_extend` off, extend the lock after a third of its TTL.
   //
   // Each call of lost() reads the clock, so for an expired lock it returns a stopped token even if
   // the executor is blocked. The call itself runs no callbacks.
@@ -183,8 +182,7 @@ class Lock {
   //     remaining servers.
   //   - kFailedPrecondition, with IsLost and IsMisconfigured both false: this kind of lock cannot
   //     be downgraded, and nothing has changed. That applies to a semaphore permit, a lock with
-  //     `keep_for`, the lock of a job, and a lock from `Client::Attach` that you have not extended
-  //     yet.
+  //     `keep_for`, and the lock of a job.
   // Time: up to the command timeout.
   // Limits: there is no way back to an exclusive lock, because two readers that both waited to
   //   become the writer would deadlock.

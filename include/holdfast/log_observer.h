@@ -1,9 +1,10 @@
-// A ready-made observer that logs why a client waits, and which locks it has lost.
+// The log of a client: why it waits, and which locks it has lost.
 //
-//   options.observer = std::make_shared<holdfast::LogObserver>();
+// A client without an observer writes this log to stderr. To pass it to your logging library:
 //
-// Without an observer, the library logs nothing, even while it waits for a restarted server to
-// grant locks again (docs/how-it-works.md, Quarantine).
+//   options.observer =
+//       std::make_shared<holdfast::LogObserver>([](std::string_view line) { LOG(WARNING) << line;
+//       });
 #ifndef HOLDFAST_LOG_OBSERVER_H_
 #define HOLDFAST_LOG_OBSERVER_H_
 
@@ -34,7 +35,10 @@ class LogObserver : public Observer {
   // observer, their threads may call it at the same time.
   using Sink = std::function<void(std::string_view line)>;
 
-  // Logs to stderr, with "holdfast: " at the start of each line.
+  // Logs to stderr, with "holdfast: " at the start of each line. A separate thread writes the
+  // lines, so that a full or closed pipe can neither delay the extension of a lock nor raise
+  // SIGPIPE. If 1,000 lines are waiting, further lines are dropped. The exit of the process waits
+  // for up to 200 ms for the remaining lines.
   LogObserver();
 
   // Passes the lines to `sink`, which can forward them to your logging library.

@@ -7,13 +7,15 @@
 //   };
 //   auto client = BlockingClient::Create({.nodes = {…}, .observer = std::make_shared<Log>()});
 //
-// holdfast/log_observer.h has a ready-made observer that writes a log. For counters and latencies,
-// use holdfast/stats.h, which needs no observer.
+// Your observer replaces the client's log on stderr. To keep that log, derive it from LogObserver
+// (holdfast/log_observer.h). For counters and latencies, use holdfast/stats.h, which needs no
+// observer.
 #ifndef HOLDFAST_OBSERVER_H_
 #define HOLDFAST_OBSERVER_H_
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -93,9 +95,9 @@ class Observer {
   // called if the holder released or detached the lock.
   virtual void OnLost(const LockEvent&, std::string_view /*why*/) {}
 
-  // Called when the holder has released a lock. `status` is the result of the release, even with
-  // `release_in_background`. The exception is a release by the Lock's destructor, which is reported
-  // as OK as soon as it starts.
+  // Called when the holder has released a lock. `status` is the result of the release, even if it
+  // runs in the background, as that of the Lock's destructor does. IsLost(status) is true if only
+  // the release has revealed that the lock was lost.
   virtual void OnReleased(const LockEvent&, const absl::Status& /*status*/) {}
 
   // Called when the key of a lock with `AcquireOptions::keep_for` may remain on the server `node`
@@ -104,8 +106,7 @@ class Observer {
   //
   // The client retries the removal for an hour. If that fails, or the client is closed earlier,
   // remove the key yourself: release the lock again with its release token, or use `Client::Break`.
-  // For a release, this function is called before OnReleased, unless the release runs in the
-  // background.
+  // For a release, this function is called before OnReleased.
   virtual void OnKeyLeftBehind(const LockEvent&, std::string_view /*node*/) {}
 
   // Called after OnAcquired if a lock with `AcquireOptions::keep_for` was stored on only some of
@@ -146,6 +147,11 @@ class Observer {
   // cluster at most once for each of its `ClientOptions::groups`.
   virtual void OnQueueUnavailable(std::string_view /*node*/, std::string_view /*why*/) {}
 };
+
+// Returns an observer that ignores all events. Set it as `ClientOptions::observer` for a client
+// that must not log to stderr. You then learn of a lost lock only from its `lost()` token, and from
+// the results of your calls.
+std::shared_ptr<Observer> SilentObserver();
 
 }  // namespace holdfast
 

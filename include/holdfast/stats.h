@@ -234,8 +234,7 @@ struct Stats {
   std::uint64_t repair_refused = 0;
 
   // The number of held locks that would be lost if one more server stopped (a gauge). With a single
-  // server, that is true of all locks. A lock from `Client::Attach` is counted only after its first
-  // extension.
+  // server, that is true of all locks.
   std::uint64_t held_without_spare = 0;
 
   // The number of Acquire calls for a scheduled job that were refused because another host had

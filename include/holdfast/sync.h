@@ -3,7 +3,8 @@
 //
 // These headers include nothing of Asio but its version, so they compile quickly, and in the same
 // file as Boost.Asio. To compile even faster, include only those that you need.
-// holdfast/sync/boost_asio.h adds calls for Boost.Asio, and holdfast/log_observer.h adds a log.
+// holdfast/sync/boost_asio.h adds calls for Boost.Asio, and holdfast/log_observer.h redirects the
+// log.
 #ifndef HOLDFAST_SYNC_H_
 #define HOLDFAST_SYNC_H_
 

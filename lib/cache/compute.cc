@@ -27,10 +27,10 @@
 #include "cache/outage.h"
 #include "cache/state.h"
 #include "holdfast/cache.h"
+#include "holdfast/detail/held_call.h"
 #include "holdfast/errors.h"
 #include "holdfast/lock.h"
 #include "lock/client_state.h"
-#include "lock/core/limits.h"
 #include "net/async.h"
 #include "net/clock.h"
 #include "redis/core/errors.h"
@@ -235,7 +235,6 @@ class Computation : public std::enable_shared_from_this<Computation> {
          .wait = attempts_.NextWait(),
          .retry_delay = kRetryDelay,
          .retry_jitter = kRetryJitter,
-         .auto_extend = true,
          .max_hold = options_.max_hold,
          .ends_at_refused_certificate = attempts_.is_endless()},
         asio::bind_cancellation_slot(cancel_.slot(), Then(&Computation::OnLock)));
@@ -365,8 +364,8 @@ class Computation : public std::enable_shared_from_this<Computation> {
   // The claim must outlast every outage that the lock survives.
   std::chrono::milliseconds ClaimInterval() const {
     if (!cache_->locks) return options_.lock_ttl;
-    const ClientOptions& client = detail::AdminCalls::StateOf(*cache_->locks).options();
-    return core::RaisedTtl(options_.lock_ttl, client.min_ttl, options_.max_hold);
+    return detail::AdminCalls::StateOf(*cache_->locks)
+        .TtlOf({.ttl = options_.lock_ttl, .max_hold = options_.max_hold});
   }
 
   void TakeClaim() {
@@ -420,7 +419,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
   void OnComputed(Result value) {
     // A computation that throws also drops its answer, which comes here as a second result.
     if (computed_) return;
-    computed_.emplace(std::move(value));
+    computed_.emplace(detail::AsResultOfFunction(std::move(value)));
     if (detail::IsThrown(computed_->status())) threw_ = true;
     claim_timer_.cancel();
     // The list is taken before the claim ends. So if one of these callers wrote the key before its

@@ -122,7 +122,7 @@ Row TimeOrForever(std::string_view key, std::chrono::milliseconds& time,
 // says that a file below this part has set the TTL.
 template <class Options>
 void ReadTimes(const ConfigValue* part, ConfigReader& reader, std::chrono::milliseconds max_ttl,
-               Options& options, bool had_ttl, const bool& extends, const Table& more) {
+               Options& options, bool had_ttl, const Table& more) {
   options.ttl = std::min(options.ttl, max_ttl);
   const std::int64_t longest = reader.overrides().TtlBound(max_ttl);
   const Table times = {{"ttl", &options.ttl, core::kMinTtl.count(), longest},
@@ -133,39 +133,32 @@ void ReadTimes(const ConfigValue* part, ConfigReader& reader, std::chrono::milli
   reader.Read(part, part == nullptr ? "" : part->key, Join({times, more}));
   if (options.max_hold.count() == 0 || part == nullptr) return;
   const ConfigValue* const hold = part->Find("maxHold");
-  if (hold != nullptr && !extends) {
-    reader.Report(*hold, "bounds automatic extension, which is off: set autoExtend");
-  }
-  if (!had_ttl && !SetsTtl(part)) {
-    options.ttl = detail::DefaultTtlWithin(options.ttl, options.max_hold);
-  }
+  options.ttl = detail::ResolveTtl(
+      {.ttl = options.ttl, .is_default = !had_ttl && !SetsTtl(part), .max_hold = options.max_hold});
   const auto ttl = std::min(options.ttl, reader.overrides().max_ttl.value_or(max_ttl));
   if (options.max_hold >= ttl) return;
   reader.Report(hold != nullptr ? *hold : *part,
                 hold != nullptr ? "shorter than the ttl" : "its ttl exceeds the file's maxHold");
 }
 
-// The packages differ from C++ in these two values.
-void NoticeForPackages(const ConfigValue& section, ConfigReader& reader, const Config& config) {
+// The program does not use the section `lock`, but may share its file with a library.
+void CheckAutoExtend(const ConfigValue& section, ConfigReader& reader, const AcquireOptions& lock) {
   const ConfigValue* const extends = section.Find("autoExtend");
-  if (extends != nullptr && !config.lock.auto_extend) {
-    reader.Notice(*extends, "'autoExtend' has no effect: turn extension off in each call instead");
-  }
+  if (extends == nullptr || lock.auto_extend) return;
+  const Consumer consumer = reader.overrides().consumer;
   const ConfigValue* const hold = section.Find("maxHold");
-  if (hold != nullptr && config.lock.max_hold.count() == 0 && !config.lifts_lock_max_hold) {
-    reader.Notice(*hold,
-                  "a 'maxHold' of 0 means the default of 1 hour. For no limit, write forever");
+  if (consumer == Consumer::kPackages) {
+    reader.Report(*extends,
+                  "'autoExtend: false' would end locks during their work; remove it, and turn "
+                  "extension off in the calls that need it");
+  } else if (consumer == Consumer::kLibrary && hold != nullptr && lock.max_hold.count() > 0) {
+    reader.Report(*hold, "bounds automatic extension, which is off: remove it or autoExtend");
   }
 }
 
 void ReadLockSection(const ConfigValue* section, ConfigReader& reader, Config& config) {
   AcquireOptions& lock = config.lock;
-  const Consumer consumer = reader.overrides().consumer;
-  // The program accepts `maxHold` too, because it may share its file with the packages.
-  // ReadTimes() reads `extends` only after the section, so it must be a reference.
-  const bool always = true;
-  const bool& extends = consumer == Consumer::kLibrary ? lock.auto_extend : always;
-  ReadTimes(section, reader, config.locks.max_ttl, lock, config.sets_lock_ttl, extends,
+  ReadTimes(section, reader, config.locks.max_ttl, lock, config.sets_lock_ttl,
             {{"maxAttempts", &lock.max_attempts, 0, 1'000'000'000},
              {"autoExtend", &lock.auto_extend},
              {"fair", &lock.fair},
@@ -173,7 +166,7 @@ void ReadLockSection(const ConfigValue* section, ConfigReader& reader, Config& c
   if (section == nullptr) return;
   config.sets_lock_ttl |= SetsTtl(section);
   if (section->Has("maxHold")) config.lifts_lock_max_hold = IsForever(section->Find("maxHold"));
-  if (consumer == Consumer::kPackages) NoticeForPackages(*section, reader, config);
+  CheckAutoExtend(*section, reader, lock);
 }
 
 // Takes the data to the cluster of `list`.
@@ -323,7 +316,7 @@ void ReadLocks(const ConfigValue& file, ConfigReader& reader, Config& config,
   const std::chrono::milliseconds max_ttl = config.locks.max_ttl;
   ReadLockSection(file.Find("lock"), reader, config);
   ReadTimes(file.Find("atomize"), reader, max_ttl, config.atomize, /*had_ttl=*/false,
-            /*extends=*/true, {{"channel", ToChannel(config.atomize)}});
+            {{"channel", ToChannel(config.atomize)}});
   const std::int64_t longest = reader.overrides().TtlBound(max_ttl);
   AcquireOptions& program = config.program;
   reader.Read(file.Find("program"), "program",

@@ -28,8 +28,6 @@
 namespace holdfast::config {
 namespace {
 
-constexpr std::chrono::hours kDefaultMaxHold{1};
-
 // Whether `source` would be the password of a server that now has none, or another default.
 bool WouldChangePassword(const PasswordSource& source, const ClientOptions& locks) {
   const PasswordTable present = PasswordTableOf(locks.credentials);
@@ -257,9 +255,6 @@ absl::StatusOr<Config> ReadPackageConfig(const PackageArguments& arguments) {
   }
   if (!GetVariable(setting::kCache.variable).empty()) {
     config.notices.emplace_back("HOLDFAST_CACHE has no effect: only the C++ library has a cache");
-  }
-  if (config.lock.max_hold.count() == 0 && !config.lifts_lock_max_hold) {
-    config.lock.max_hold = kDefaultMaxHold;
   }
   for (std::string& notice :
        NoticesOfGuessedVariables(config.locks, arguments.has_password_function)) {

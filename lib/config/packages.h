@@ -23,7 +23,6 @@ struct PackageArguments {
 
 // The result has a notice for each variable that is set but has no effect. Such a variable cannot
 // be applied instead, because that could move the locks of an existing application.
-// Its `lock.max_hold` is 0 only if there is no limit.
 absl::StatusOr<Config> ReadPackageConfig(const PackageArguments& arguments);
 
 }  // namespace holdfast::config

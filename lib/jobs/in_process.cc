@@ -227,8 +227,8 @@ void InProcessRun::EndRun() {
     // A lock that reaches `max_run` is reported as lost a little before that limit: by less than
     // `ttl`, or than a tenth of a `min_ttl` that has replaced it.
     const JobOptions& options = entry_->options;
-    const ClientOptions& client = AdminCalls::StateOf(context_.setup.client).options();
-    const auto raised_ttl = core::RaisedTtl(options.ttl, client.min_ttl, options.max_run);
+    const auto raised_ttl = AdminCalls::StateOf(context_.setup.client)
+                                .TtlOf({.ttl = options.ttl, .max_hold = options.max_run});
     const auto earliest_end = options.max_run - std::max(options.ttl, raised_ttl / 10);
     const bool has_reached_max_run = options.max_run.count() > 0 && event_.took > earliest_end;
     started_run_.run.outcome = has_reached_max_run ? "max hold" : "lost";
@@ -244,6 +244,7 @@ void InProcessRun::OnReleased(const absl::Status& released) {
     event_.kind = JobEvent::Kind::kLost;
     event_.status = lost;
   }
+  event_.status = AsResultOfFunction(std::move(event_.status));
   asio::post(worker_.strand, [self = shared_from_this()] {
     self->context_.setup.jobs->Report(self->entry_.get(), self->event_);
     asio::post(self->strand(), [self] { self->End(); });

@@ -6,6 +6,7 @@
 #include "base/status.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "holdfast/detail/ttl.h"
 #include "jobs/core/scheduler_heartbeat.h"
 #include "jobs/job_stats.h"
 #include "jobs/scheduler_io.h"
@@ -24,15 +25,16 @@ absl::Status CheckJobToAdd(const std::string& job, const JobOptions& options) {
   status.Update(core::CheckRange("spread", options.spread, kNone, kDay));
   status.Update(core::CheckRange("retry_delay", options.retry_delay, kNone, kDay));
   status.Update(core::CheckNumber("retries", options.retries, 0, kMostJobRetries));
-  const std::chrono::milliseconds ttl = TtlWithin(options.ttl, options.max_run);
-  status.Update(
-      core::CheckAcquire({.ttl = ttl, .auto_extend = true, .max_hold = options.max_run}, kDay));
+  const std::chrono::milliseconds ttl =
+      ResolveTtl({.ttl = options.ttl, .max_hold = options.max_run});
+  status.Update(core::CheckAcquire({.ttl = ttl, .max_hold = options.max_run}, kDay));
   return status;
 }
 
 // Returns why the client will refuse every run of the job, or nothing.
 std::string WhyJobNeverRuns(const JobOptions& options, std::chrono::milliseconds max_ttl) {
-  const std::chrono::milliseconds ttl = TtlWithin(options.ttl, options.max_run);
+  const std::chrono::milliseconds ttl =
+      ResolveTtl({.ttl = options.ttl, .max_hold = options.max_run});
   if (ttl <= max_ttl) return "";
   return absl::StrCat("can never run, because JobOptions::ttl of ", core::FormatDuration(ttl),
                       " is above ClientOptions::max_ttl of ", core::FormatDuration(max_ttl),

@@ -4,6 +4,8 @@
 #include <atomic>
 #include <cstdlib>
 #include <exception>
+#include <memory>
+#include <new>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -46,20 +48,23 @@ void AwaitPendingReleases() {
 absl::Status detail::Finish(BlockingLock& lock, bool in_background) noexcept try {
   // A lost lock needs no background release, because its Finish() returns at once (rule 7).
   if (!in_background || is_process_exiting || lock.valid_for().count() == 0) return lock.Finish();
-  lock.TrackRelease();
   return absl::OkStatus();
 } catch (const std::exception&) {
   return absl::ResourceExhaustedError("no memory to wait for the release");
 }
 
 // Makes the exit of the process wait for the release that this lock's destructor will start.
-void BlockingLock::TrackRelease() {
+void BlockingLock::TrackRelease() noexcept try {
   static std::atomic<bool> has_exit_handler = false;
   const bool had_exit_handler = has_exit_handler.exchange(true);
   if (!had_exit_handler) static_cast<void>(std::atexit(AwaitPendingReleases));
-  std::atomic<int>& pending = PendingReleases();
-  lock_->parts_.state->on_released() = [&pending](const absl::Status&) { --pending; };
-  ++pending;
+  // The count also falls if a client that has failed drops the callback without calling it.
+  const auto uncount = [](std::atomic<int>* count) { --*count; };
+  std::unique_ptr<std::atomic<int>, decltype(uncount)> counted(&PendingReleases(), uncount);
+  ++*counted;
+  lock_->parts_.state->on_released() = [counted = std::move(counted)](const absl::Status&) {};
+} catch (const std::bad_alloc&) {
+  return;  // The release matters more than the wait for it.
 }
 
 BlockingLock::BlockingLock(std::shared_ptr<detail::IoThread> thread, Lock&& lock)
@@ -80,7 +85,9 @@ BlockingLock& BlockingLock::operator=(BlockingLock&& other) noexcept {
 
 // If the lock is still held, passes it to the I/O thread, which releases it in the background.
 void BlockingLock::LetGo() noexcept {
-  if (thread_ != nullptr && !lock_->ended()) thread_->LetGo(std::move(*lock_));
+  if (thread_ == nullptr || lock_->ended()) return;
+  if (!thread_->loop()->forked()) TrackRelease();
+  thread_->LetGo(std::move(*lock_));
 }
 
 const std::string& BlockingLock::name() const { return lock_->name(); }
@@ -180,11 +187,15 @@ absl::StatusOr<BlockingLock> BlockingClient::TakeOver(const Names& names, std::s
       cancel, [&](auto handler) { client_->TakeOver(names, token, options, std::move(handler)); });
 }
 
-absl::StatusOr<BlockingLock> BlockingClient::Attach(const Names& names,
-                                                    std::string_view token) const {
-  ASSIGN_OR_RETURN(auto lock, client_->Attach(names, token));
-  thread_->RequestTurn();
-  return BlockingLock(thread_, std::move(lock));
+absl::StatusOr<std::chrono::nanoseconds> BlockingClient::ExtendByToken(
+    const Names& names, std::string_view token, std::chrono::milliseconds ttl) const {
+  return thread_->Await<absl::StatusOr<std::chrono::nanoseconds>>(
+      [&](auto handler) { client_->ExtendByToken(names, token, ttl, std::move(handler)); });
+}
+
+absl::Status BlockingClient::ReleaseByToken(const Names& names, std::string_view token) const {
+  return thread_->Await<absl::Status>(
+      [&](auto handler) { client_->ReleaseByToken(names, token, std::move(handler)); });
 }
 
 absl::Status BlockingClient::Resize(std::string_view name, int max_holders) const {

@@ -28,6 +28,21 @@ void CallOnce(absl::AnyInvocable<void(Result) &&>& done, Result result) {
   if (done) std::exchange(done, nullptr)(std::move(result));
 }
 
+// Calls `start(handler)`, and passes the result that the handler gets to `done`.
+template <class Start>
+void StartWithCallback(detail::IoThread& thread, BlockingLock::Callback done, Start start) {
+  if (thread.loop()->forked()) {
+    CallOnce(done, net::ForkedError());
+    return;
+  }
+  const std::shared_ptr<detail::CallbackCalls> calls = thread.callback_calls();
+  calls->Begin();
+  start([calls, done = std::move(done)](absl::Status status) mutable {
+    CallOnce(done, std::move(status));
+    calls->End();
+  });
+}
+
 // Cancels an operation of the loop when the caller requests a stop, or the client is destroyed.
 class AcquireCancellation {
  public:
@@ -154,6 +169,21 @@ void BlockingClient::StartAcquire(Names names, AcquireOptions options, std::stop
   cancellation->Listen(*thread->loop(), cancel, calls->closing());
 }
 
+void detail::AdminCalls::StartSyncJob(const BlockingClient& client, const std::string& name,
+                                      Completion<absl::Status> done) {
+  StartWithCallback(*client.thread_, std::move(done), [&](auto handler) {
+    SyncJob(*client.client_, name, std::nullopt, "", std::move(handler));
+  });
+}
+
+void detail::AdminCalls::StartRecordIfRefused(const BlockingClient& client, const std::string& name,
+                                              const Firing& run, const absl::Status& result,
+                                              Completion<absl::Status> done) {
+  StartWithCallback(*client.thread_, std::move(done), [&](auto handler) {
+    RecordIfRefused(*client.client_, name, run, result, std::move(handler));
+  });
+}
+
 absl::Status BlockingLock::CheckUnexpired() { return lock_->CheckUnexpired(); }
 
 template <class Start>
@@ -161,16 +191,7 @@ void BlockingLock::StartCall(Callback done, Start start) {
   // `done` may destroy this object on another thread before `start` has returned.
   const std::shared_ptr<detail::IoThread> thread = thread_;
   const Lock::Parts parts = lock_->parts_;
-  if (thread->loop()->forked()) {
-    CallOnce(done, net::ForkedError());
-    return;
-  }
-  const std::shared_ptr<detail::CallbackCalls> calls = thread->callback_calls();
-  calls->Begin();
-  start([calls, done = std::move(done)](absl::Status status) mutable {
-    CallOnce(done, std::move(status));
-    calls->End();
-  });
+  StartWithCallback(*thread, std::move(done), std::move(start));
 }
 
 void BlockingLock::StartExtend(std::chrono::milliseconds ttl, Callback done) {

@@ -1,5 +1,7 @@
 #include "holdfast/client.h"
 
+#include <algorithm>
+
 #include "base/status.h"
 #include "base/text.h"
 #include "holdfast/detail/recycled.h"
@@ -16,9 +18,23 @@
 namespace holdfast {
 namespace {
 
-void RaiseTtl(const ClientOptions& client, AcquireOptions& options) {
-  if (!options.auto_extend) return;
-  options.ttl = core::RaisedTtl(options.ttl, client.min_ttl, options.max_hold);
+// Returns the callback for an extension by release token. It drops the lease, which has no holder,
+// and passes its validity to `done`. A callback must not enter the engine, so that is a new step.
+core::StatusDone ForgetAfterExtension(
+    detail::ClientState& client, int group, core::LeaseId id,
+    detail::Completion<absl::StatusOr<std::chrono::nanoseconds>> done) {
+  return [&client, group, id, done = std::move(done)](absl::Status status) mutable {
+    client.RunStep(group, [id, status = std::move(status), done = std::move(done)](
+                              core::Engine& engine, core::TimePoint now) mutable {
+      const core::TimePoint valid_until = std::max(engine.valid_until(id), now);
+      engine.Forget(id, now);
+      if (status.ok()) {
+        done(valid_until - now);
+      } else {
+        done(std::move(status));
+      }
+    });
+  };
 }
 
 // Returns the client for ordinary Redis commands, which Client::redis() hands out. Returns null if
@@ -74,27 +90,6 @@ absl::StatusOr<Client> Client::Create(asio::any_io_executor executor, ClientOpti
     connector->OnClient(handle, /*has_thread=*/false);
   }
   return Client(std::move(handle));
-}
-
-absl::StatusOr<Lock> Client::Attach(Names names, std::string_view token) const {
-  absl::Status status = core::CheckNames(names.list());
-  if (status.ok()) status = core::CheckToken(token);
-  if (status.ok()) status = handle_->state().CheckWritable();
-  if (!status.ok()) return status;
-  ASSIGN_OR_RETURN(const auto group, handle_->state().GroupOf(names.list()));
-  auto lock =
-      std::make_shared<detail::LockState>(handle_->state(), group, std::move(names), nullptr);
-  lock->SetToken(token, *core::ShareOfToken(token));
-  lock->RunInEngine([client = handle_, lock](core::Engine& engine, core::TimePoint now) {
-    detail::LockState::BindToLease(lock, engine, engine.Attach(lock->names(), lock->token(), now));
-  });
-  Lock attached({handle_, std::move(lock)});
-  status = handle_->state().CheckOpen();
-  if (status.ok()) return attached;
-  // Another thread has closed the client meanwhile. The lock is detached, because the client could
-  // not release it.
-  attached.Detach();
-  return status;
 }
 
 absl::StatusOr<Redis> Client::redis() const {
@@ -153,7 +148,7 @@ void Client::Cancel(const std::weak_ptr<detail::ClientHandle>& client, std::uint
 void Client::StartAcquire(std::uint64_t call_id, Names&& names, const AcquireOptions& requested,
                           detail::Completion<absl::StatusOr<Lock>> done) const {
   AcquireOptions options = requested;
-  options.ttl = detail::TtlWithin(requested.ttl, requested.max_hold);
+  options.ttl = state().TtlOf(requested);
   absl::Status status = core::CheckNames(names.list());
   const ClientOptions& client = handle_->state().options();
   if (status.ok()) status = core::CheckAcquire(options, client.max_ttl, client.setting_style);
@@ -171,7 +166,6 @@ void Client::StartAcquire(std::uint64_t call_id, Names&& names, const AcquireOpt
     done(group.status());
     return;
   }
-  RaiseTtl(client, options);
   auto lock = std::allocate_shared<detail::LockState>(
       detail::RecyclingAllocator<detail::LockState>(), handle_->state(), *group, std::move(names),
       std::move(done));
@@ -182,17 +176,48 @@ void Client::StartTakeOver(std::uint64_t call_id, Names&& names, std::string_vie
                            const AcquireOptions& requested,
                            detail::Completion<absl::StatusOr<Lock>> done) const {
   AcquireOptions options = requested;
-  options.ttl = detail::TtlWithin(requested.ttl, requested.max_hold);
+  options.ttl = state().TtlOf(requested);
   const absl::StatusOr<int> group = state().GroupForTakeover(names.list(), token, options);
   if (!group.ok()) {
     done(group.status());
     return;
   }
-  RaiseTtl(state().options(), options);
   auto lock =
       std::make_shared<detail::LockState>(state(), *group, std::move(names), std::move(done));
   lock->SetToken(token, *core::ShareOfToken(token));
   detail::LockState::TakeOver(std::move(lock), call_id, options);
+}
+
+void Client::StartExtendByToken(
+    Names names, std::string token, std::chrono::milliseconds ttl,
+    detail::Completion<absl::StatusOr<std::chrono::nanoseconds>> done) const {
+  const ClientOptions& options = state().options();
+  absl::StatusOr<int> group = state().GroupForToken(names.list(), token);
+  absl::Status status = group.status();
+  if (status.ok()) status = core::CheckTtl(ttl, options.max_ttl, options.setting_style);
+  if (!status.ok()) {
+    done(std::move(status));
+    return;
+  }
+  state().Run(*group, [&client = state(), group = *group, names = std::move(names),
+                       token = std::move(token), ttl,
+                       done = std::move(done)](core::Engine& engine, core::TimePoint now) mutable {
+    const core::LeaseId id = engine.Attach(names.list(), token, now);
+    engine.Extend(id, ttl, ForgetAfterExtension(client, group, id, std::move(done)), now);
+  });
+}
+
+void Client::StartReleaseByToken(Names names, std::string token,
+                                 detail::Completion<absl::Status> done) const {
+  const absl::StatusOr<int> group = state().GroupForToken(names.list(), token);
+  if (!group.ok()) {
+    done(group.status());
+    return;
+  }
+  state().Run(*group, [names = std::move(names), token = std::move(token), done = std::move(done)](
+                          core::Engine& engine, core::TimePoint now) mutable {
+    engine.Release(engine.Attach(names.list(), token, now), std::move(done), now);
+  });
 }
 
 void Client::StartResize(std::string name, int max_holders,

@@ -9,6 +9,7 @@
 
 #include "base/status.h"
 #include "base/text.h"
+#include "holdfast/log_observer.h"
 #include "holdfast/observer.h"
 #include "lock/connector.h"
 #include "lock/core/failure.h"
@@ -88,6 +89,11 @@ PauseForPollers EffectivePauseForPollers(const ClientOptions& options) {
                                                : options.pause_for_pollers;
 }
 
+std::shared_ptr<Observer> ObserverOf(const ClientOptions& options) {
+  if (options.observer == nullptr) return std::make_shared<LogObserver>();
+  return options.observer == SilentObserver() ? nullptr : options.observer;
+}
+
 core::EngineOptions MakeEngineOptions(const ClientOptions& options,
                                       core::AdmissionOptions admission, Observer* observer,
                                       std::shared_ptr<core::LabelTable> labels) {
@@ -103,6 +109,7 @@ core::EngineOptions MakeEngineOptions(const ClientOptions& options,
   engine.fencing = options.fencing;
   engine.pause_for_pollers = EffectivePauseForPollers(options);
   engine.observer = observer;
+  engine.reports_only_problems = options.observer == nullptr;
   engine.labels = std::move(labels);
   engine.sha1 = &net::Sha1Hex;
   return engine;
@@ -162,6 +169,7 @@ ClientState::ClientState(const asio::any_io_executor& executor, ClientOptions op
     : executor_(executor),
       strand_(net::MakeStrand(executor)),
       options_(std::move(options)),
+      observer_(ObserverOf(options_)),
       fork_generation_(net::ForkGeneration()),
       poll_set_(std::make_shared<net::PollSet>(strand_, options_.busy_poll)),
       redis_(std::move(redis)),
@@ -197,7 +205,7 @@ void ClientState::MakeGroups(const Voters& voters, const ConnectionOptions& conn
   first_group.prefix_check = options_.prefix_check;
   if (options_.read_only) first_group.prefix_check.records = false;
   for (core::AdmissionOptions& admission : node_groups.groups) {
-    groups_.push_back(make_group(std::move(admission), options_.observer.get()));
+    groups_.push_back(make_group(std::move(admission), observer_.get()));
   }
   if (node_groups.witnesses) {
     // This group gets no observer, because it has no votes on locks to report.
@@ -206,9 +214,9 @@ void ClientState::MakeGroups(const Voters& voters, const ConnectionOptions& conn
 }
 
 void ClientState::WarnOfReplacedCluster(const std::string& root) {
-  if (options_.observer == nullptr) return;
+  if (observer_ == nullptr) return;
   Run(0, [self = shared_from_this(), root](core::Engine&, core::TimePoint) {
-    self->options_.observer->OnNodeWarning(
+    self->observer_->OnNodeWarning(
         root,
         "no server of the previous cluster replies, so the client has moved to a different cluster "
         "at this address, which lacks the previous locks. If you have not replaced the cluster, "
@@ -378,14 +386,19 @@ absl::StatusOr<int> ClientState::GroupOf(std::span<const std::string> names) con
   return group;
 }
 
+absl::StatusOr<int> ClientState::GroupForToken(std::span<const std::string> names,
+                                               std::string_view token) const {
+  RETURN_IF_ERROR(core::CheckNames(names));
+  RETURN_IF_ERROR(core::CheckToken(token));
+  RETURN_IF_ERROR(CheckWritable());
+  return GroupOf(names);
+}
+
 absl::StatusOr<int> ClientState::GroupForTakeover(std::span<const std::string> names,
                                                   std::string_view token,
                                                   const AcquireOptions& takeover) const {
-  RETURN_IF_ERROR(core::CheckNames(names));
-  RETURN_IF_ERROR(core::CheckToken(token));
   RETURN_IF_ERROR(core::CheckTakeOver(takeover, options().max_ttl, options().setting_style));
-  RETURN_IF_ERROR(CheckWritable());
-  return GroupOf(names);
+  return GroupForToken(names, token);
 }
 
 void ClientState::AfterStartup(NodeStatusesCallback done) {

@@ -20,6 +20,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "holdfast/detail/ttl.h"
 #include "holdfast/options.h"
 #include "holdfast/stats.h"
 #include "lock/cluster_seats.h"
@@ -60,9 +61,20 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   int GroupOf(const std::string& name) const;
   // Returns kInvalidArgument if the names belong to different groups.
   absl::StatusOr<int> GroupOf(std::span<const std::string> names) const;
+  // The same, but first checks the names and the release token, and that the client may use them.
+  absl::StatusOr<int> GroupForToken(std::span<const std::string> names,
+                                    std::string_view token) const;
   // The same, but first checks all arguments of Client::TakeOver.
   absl::StatusOr<int> GroupForTakeover(std::span<const std::string> names, std::string_view token,
                                        const AcquireOptions& takeover) const;
+
+  // Thread-safe. Returns the TTL that a lock with these options gets from this client.
+  core::milliseconds TtlOf(const AcquireOptions& lock) const {
+    return ResolveTtl({.ttl = lock.ttl,
+                       .auto_extend = lock.auto_extend,
+                       .max_hold = lock.max_hold,
+                       .min_ttl = options_.min_ttl});
+  }
 
   // Thread-safe. Runs `call(engine, now)` on the strand, with the engine of `group`. Calls run in
   // the order in which they were made. `now` is never earlier than the call of this function, but
@@ -159,11 +171,6 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   // Like CheckOpen(), but also returns an error if the client is `read_only`.
   absl::Status CheckWritable() const;
 
-  // From now on, TakeOver succeeds for a lock that is not kept even if the ACL denies its takeover
-  // lock. The C interface needs that, because its version 1.0.0 attached without such a lock (T6).
-  void TolerateDeniedTakeovers() { tolerates_denied_takeovers_ = true; }
-  bool tolerates_denied_takeovers() const { return tolerates_denied_takeovers_; }
-
   // These accessors and NextCallId() are thread-safe.
   const asio::any_io_executor& executor() const { return executor_; }
   const ClientOptions& options() const { return options_; }
@@ -201,6 +208,7 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   const asio::any_io_executor executor_;
   const asio::any_io_executor strand_;
   const ClientOptions options_;
+  const std::shared_ptr<Observer> observer_;  // Null if the client is silent.
   const int fork_generation_;
   std::atomic<std::uint64_t> next_call_id_ = 1;
   std::weak_ptr<ClientHandle> handle_;
@@ -221,7 +229,6 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   std::atomic<int> pending_steps_ = 0;
   std::atomic<bool> was_close_called_ = false;
   bool skips_last_release_ = false;
-  bool tolerates_denied_takeovers_ = false;
   Phase phase_ = Phase::kOpen;
 };
 

@@ -16,6 +16,7 @@
 #include "base/status.h"
 #include "holdfast/co_leader.h"
 #include "holdfast/detail/checked_mutex.h"
+#include "holdfast/detail/held_call.h"
 #include "holdfast/held.h"
 #include "holdfast/options.h"
 #include "holdfast/stats.h"
@@ -71,8 +72,7 @@ class Candidate {
                          .retry_delay = options.retry_delay,
                          // The lock's queue never pauses for polling clients, so that the next
                          // candidate takes over at once.
-                         .gives_way = false,
-                         .auto_extend = true} {}
+                         .gives_way = false} {}
 
   const std::string& name() const { return name_; }
   const AcquireOptions& acquire_options() const { return acquire_options_; }
@@ -120,7 +120,7 @@ absl::Status CampaignUntilStopped(const BlockingClient& client, detail::Candidat
     if (!lock.ok()) return stop.stop_requested() ? absl::OkStatus() : lock.status();
     std::optional<detail::Candidate::LeaderTerm> leader_term(std::in_place, candidate, Held(*lock),
                                                              stop);
-    absl::Status result = function(leader_term->term());
+    absl::Status result = detail::AsResultOfFunction(function(leader_term->term()));
     const bool should_campaign_again = leader_term->ShouldCampaignAgain();
     leader_term.reset();
     lock->Release().IgnoreError();
@@ -218,7 +218,9 @@ class CoLeader::ElectionLoop : public std::enable_shared_from_this<ElectionLoop>
 
   void OnReturned(const detail::CallEnd& end) {
     const bool was_interrupted = detail::WasInterrupted(end, leader_term_->term().stop());
-    result_ = was_interrupted ? absl::OkStatus() : detail::StatusOfCall(end, "the function");
+    result_ = was_interrupted
+                  ? absl::OkStatus()
+                  : detail::AsResultOfFunction(detail::StatusOfCall(end, "the function"));
     should_campaign_again_ =
         leader_term_->ShouldCampaignAgain() && (was_interrupted || end.error == nullptr);
     leader_term_.reset();

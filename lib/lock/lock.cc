@@ -46,7 +46,6 @@ absl::Status LockState::BecomeReader() {
   if (slot_ != 0) return refuse("a permit cannot be downgraded: only an exclusive lock can");
   if (is_job_lock_) return refuse("the lock of a job cannot be downgraded");
   if (core::IsTokenOfKeptLock(token())) return refuse("a lock with keep_for cannot be downgraded");
-  if (!is_confirmed_) return refuse("extend an attached lock before you downgrade it");
   is_reader_or_permit_ = true;
   return absl::OkStatus();
 }
@@ -91,6 +90,13 @@ void LockState::Detach(Lock::Parts lock) noexcept {
   state.client_.Run(state);
 }
 
+void LockState::LimitHold(const Lock& lock, std::chrono::milliseconds max_hold) {
+  lock.parts_.state->RunInEngine(
+      [parts = lock.parts_, max_hold](core::Engine& engine, core::TimePoint) {
+        engine.LimitHold(parts.state->id(), max_hold);
+      });
+}
+
 void LockState::Run() {
   if (auto* const acquire = std::get_if<AcquireCall>(&queued_call_)) {
     Run(*acquire);
@@ -112,8 +118,7 @@ void LockState::Run(AcquireCall& call) {
       core::TakeoverRequest request = {.names = names(),
                                        .token = std::string(token()),
                                        .takeover_lock_name = TakeoverLockName(token()),
-                                       .options = call.options,
-                                       .tolerates_denial = client_.tolerates_denied_takeovers()};
+                                       .options = call.options};
       engine.TakeOver(call.call_id, std::move(request), std::move(done), now);
     } else {
       engine.Acquire(call.call_id, names(), call.options, std::move(done), now);
@@ -124,6 +129,9 @@ void LockState::Run(AcquireCall& call) {
 void LockState::Run(ReleaseCall& call) {
   const Lock::Parts keep_alive = std::move(call.lock);
   client_.group(group_).Enter([&](core::Engine& engine, core::TimePoint now) {
+    // Without a callback, the engine would ignore the replies, and not report a loss that they
+    // show.
+    if (!call.done && !is_unused_) call.done = [](const absl::Status&) {};
     EndInEngine(engine, call.end, std::move(call.done), now);
     OnLost();
   });
@@ -184,7 +192,6 @@ void LockState::OnAcquired(std::shared_ptr<LockState>&& self, core::Engine& engi
 }
 
 bool LockState::OnValidity(core::TimePoint valid_until, core::TimePoint lost_at) {
-  is_confirmed_.store(true, std::memory_order_relaxed);
   const bool is_visible_to_holder = !on_acquired_;
   if (is_visible_to_holder) return term_.SetValidity(valid_until, lost_at);
   term_.SetFirstValidity(valid_until, lost_at);

@@ -41,7 +41,7 @@ inline constexpr char kLossWaitCancelled[] = "the wait for the loss of the lock 
 class LockState final : public core::LeaseObserver, private net::CallQueue::Call {
  public:
   // `group` is the index of the client's LockGroup that manages the lock. `done` receives the
-  // result of Acquire(). It is null for a lock that is attached by its token.
+  // result of Acquire().
   LockState(ClientState& client, int group, Names&& names, Completion<absl::StatusOr<Lock>>&& done);
 
   ClientState& client() const { return client_; }
@@ -84,6 +84,8 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   // Queues the release on the strand. `done` may be null.
   static void Release(Lock::Parts lock, LockEnd end, Completion<absl::Status>&& done) noexcept;
   static void Detach(Lock::Parts lock) noexcept;
+  // Ends the automatic extension of `lock` at the latest `max_hold` after its grant.
+  static void LimitHold(const Lock& lock, std::chrono::milliseconds max_hold);
   // The callback for the result of the release that ~Lock() starts. It is null unless somebody
   // waits for that release.
   Completion<absl::Status>& on_released() { return on_released_; }
@@ -97,10 +99,6 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
 
   // The functions from here on may be called only on the strand.
   core::LeaseId id() const { return id_; }
-  // Ties `lock` to the engine's lease `id`. The engine then reports each change of the lease's
-  // validity to OnValidity() and OnLost().
-  static void BindToLease(const std::shared_ptr<LockState>& lock, core::Engine& engine,
-                          core::LeaseId id);
   bool OnValidity(core::TimePoint valid_until, core::TimePoint lost_at) override;
   void OnLost() override;
 
@@ -129,6 +127,10 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   // Ends the lock in the engine, as Lock::Release() or Lock::Finish() does.
   void EndInEngine(core::Engine& engine, LockEnd end, Completion<absl::Status> done,
                    core::TimePoint now);
+  // Ties `lock` to the engine's lease `id`. The engine then reports each change of the lease's
+  // validity to OnValidity() and OnLost().
+  static void BindToLease(const std::shared_ptr<LockState>& lock, core::Engine& engine,
+                          core::LeaseId id);
   void OnAcquired(std::shared_ptr<LockState>&& self, core::Engine& engine,
                   const absl::StatusOr<core::LeaseId>& id);
 
@@ -143,8 +145,6 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   std::array<char, core::kNonceDigits + sizeof("-1000")> token_ = {};
   // Whether this is a read lock or a semaphore's permit.
   std::atomic<bool> is_reader_or_permit_ = false;
-  // Whether a quorum has confirmed the lock. False for an attached lock until its first extension.
-  std::atomic<bool> is_confirmed_ = false;
   bool is_job_lock_ = false;
   bool is_taken_over_ = false;
   std::unique_ptr<const std::string> owner_;  // The text of AcquireOptions::owner, or null.

@@ -1,23 +1,17 @@
 #include "holdfast/log_observer.h"
 
-#include <cstdio>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
 #include "lock/cluster_seats.h"
 #include "lock/core/failure.h"
+#include "net/stderr_log.h"
 
 namespace holdfast {
 namespace {
 
 using core::ToAbsl;
-
-// A single write keeps the line apart from those of other threads.
-void LogToStderr(std::string_view line) {
-  const std::string text = absl::StrCat("holdfast: ", ToAbsl(line), "\n");
-  static_cast<void>(std::fwrite(text.data(), 1, text.size(), stderr));
-}
 
 std::string LineAbout(const LockEvent& lock, std::string_view text) {
   return absl::StrCat(core::Printable(lock.name), ": ", ToAbsl(text));
@@ -25,9 +19,15 @@ std::string LineAbout(const LockEvent& lock, std::string_view text) {
 
 }  // namespace
 
+std::shared_ptr<Observer> SilentObserver() {
+  // Clients recognize this object by its address, and never call it.
+  static Observer* const silent = new Observer();
+  return {std::shared_ptr<void>(), silent};
+}
+
 LogObserver::LogObserver() : LogObserver(nullptr) {}
 
-LogObserver::LogObserver(Sink sink) : sink_(sink ? std::move(sink) : LogToStderr) {}
+LogObserver::LogObserver(Sink sink) : sink_(sink ? std::move(sink) : net::LogToStderr) {}
 
 void LogObserver::OnRepairEnded(const LockEvent& lock, std::string_view why) {
   sink_(LineAbout(lock, why));

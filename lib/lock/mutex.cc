@@ -135,10 +135,9 @@ nanoseconds Mutex::Moment() const {
 }
 
 absl::Status Mutex::Acquire(milliseconds wait) {
-  ASSIGN_OR_RETURN(BlockingLock lock, client_.Acquire(names_, {.ttl = options_.ttl,
-                                                               .wait = wait,
-                                                               .auto_extend = true,
-                                                               .max_hold = options_.max_hold}));
+  ASSIGN_OR_RETURN(
+      BlockingLock lock,
+      client_.Acquire(names_, {.ttl = options_.ttl, .wait = wait, .max_hold = options_.max_hold}));
   const detail::MutexLock guard(guard_);
   lock_.emplace(std::move(lock));
   return absl::OkStatus();
@@ -214,7 +213,6 @@ absl::Status SharedMutex::ReadWithin(std::chrono::milliseconds wait) {
   RETURN_IF_ERROR(CheckNotHeld());
   auto lock = writer_.client_.Acquire(writer_.names_, {.ttl = writer_.options_.ttl,
                                                        .wait = wait,
-                                                       .auto_extend = true,
                                                        .max_hold = writer_.options_.max_hold,
                                                        .shared = true});
   if (!lock.ok()) return Note(lock.status());

@@ -20,7 +20,6 @@ absl::StatusOr<BlockingLock> Semaphore::Acquire(std::chrono::milliseconds wait,
   const auto start = std::chrono::steady_clock::now();
   AcquireOptions options = {.ttl = options_.ttl,
                             .wait = wait,
-                            .auto_extend = true,
                             .max_hold = options_.max_hold,
                             .max_holders = max_holders_};
   // The number is checked here, because the client would take 0 as a request for an exclusive lock.

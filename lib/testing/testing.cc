@@ -5,6 +5,7 @@
 
 #include "base/status.h"
 #include "base/text.h"
+#include "holdfast/observer.h"
 #include "lock/core/nodes/quorum.h"
 #include "lock/lease_term.h"
 #include "testing/memory_connector.h"
@@ -34,7 +35,7 @@ absl::StatusOr<BlockingLock> InMemoryNodes::Hold(const Names& names, std::string
                                                  AcquireOptions how) const {
   ClientOptions other = options_;
   other.owner = std::move(owner);
-  other.observer = nullptr;
+  other.observer = SilentObserver();
   ASSIGN_OR_RETURN(const auto client, BlockingClient::Create(std::move(other)));
   how.auto_extend = true;
   how.ttl = std::min(how.ttl, options_.max_ttl);
@@ -43,7 +44,7 @@ absl::StatusOr<BlockingLock> InMemoryNodes::Hold(const Names& names, std::string
 
 absl::Status InMemoryNodes::TakeAway(std::string_view name) const {
   ClientOptions other = options_;
-  other.observer = nullptr;
+  other.observer = SilentObserver();
   ASSIGN_OR_RETURN(const auto client, BlockingClient::Create(std::move(other)));
   ASSIGN_OR_RETURN(const BreakPlan plan, client.PrepareBreak(name));
   // Before the break, after which the next waiter gets the lock.

@@ -201,7 +201,7 @@ TEST_F(CKeptTest, ABlockingAcquirePrintsThatTheLockHasNoServerToSpare) {
       HasSubstr("a: kept with no node to spare, because it is missing on " + nodes_[2].address()));
 }
 
-TEST_F(CKeptTest, AnAclThatDeniesTakeoverLocksStopsOnlyTheAttachOfAKeptLock) {
+TEST_F(CKeptTest, AnAclThatDeniesTakeoverLocksStopsEachAttach) {
   const std::string plain = other_.Acquire("a", {.ttl = 30s}).value().Detach();
   const std::string kept = other_.Acquire("b", {.keep_for = 1h}).value().Detach();
   for (const auto& node : nodes_) {
@@ -212,8 +212,7 @@ TEST_F(CKeptTest, AnAclThatDeniesTakeoverLocksStopsOnlyTheAttachOfAKeptLock) {
                                               nullptr, queue_, 1, &lock_));
   };
   ASSERT_THAT(attach("a", plain), Is(HOLDFAST_OK));
-  EXPECT_THAT(NoticesUntilDone(), HasSubstr("the ACL denies the keys lock:holdfast:takeover:*"));
-  EXPECT_THAT(Release(lock_), Is(HOLDFAST_OK));
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_PERMISSION_DENIED));
   ASSERT_THAT(attach("b", kept), Is(HOLDFAST_OK));
   EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_PERMISSION_DENIED));
 }
@@ -281,15 +280,16 @@ TEST_F(CTakeoverTest, AWaitCanBeCancelledAndCausesNoLockEvents) {
   EXPECT_GT(Verdict().remaining, 55min);
 }
 
-TEST_F(CTakeoverTest, TheLockIsExtendedOnlyOnRequest) {
-  const Settings brief = {{&O::ttl_ms, 1'500}, {&O::wait_ms, kPatience.count()}};
+TEST_F(CTakeoverTest, TheLockIsExtendedUnlessThatIsTurnedOff) {
+  const Settings brief = {
+      {&O::ttl_ms, 1'500}, {&O::wait_ms, kPatience.count()}, {&O::auto_extend, 0}};
   ASSERT_THAT(Attach(OptionsOf(brief)), Is(HOLDFAST_OK));
   EXPECT_THAT(Next(HOLDFAST_EVENT_LOST, 1), Is(HOLDFAST_LOST));
   EXPECT_THAT(Release(lock_), Is(HOLDFAST_LOST));
 
   O extended = OptionsOf(brief);
   extended.ttl_ms = 3'000;
-  extended.auto_extend = 1;
+  extended.auto_extend = HOLDFAST_DEFAULT;
   ASSERT_THAT(Attach(extended), Is(HOLDFAST_OK)) << "the release of a lost lock has left it";
   const auto valid_until = [&] {
     const std::chrono::milliseconds valid_for(holdfast_valid_ms(client_, lock_));
@@ -310,6 +310,21 @@ TEST_F(CTakeoverTest, TheOptionsOfAnAcquireAreIgnoredExceptKeepFor) {
                                {&O::max_holders, 3},
                                {&O::once_per_ms, kHour}};
   EXPECT_THAT(Attach(OptionsOf(of_acquire)), Is(HOLDFAST_OK));
+}
+
+using LastingCLockTest = CTakeoverTest;
+
+TEST_F(LastingCLockTest, Acquired) {
+  ASSERT_THAT(Acquire({"b"}), Is(HOLDFAST_OK));
+  EXPECT_TRUE(IsRefusedForThreeTtls(other_, "b"));
+  EXPECT_THAT(Release(lock_), Is(HOLDFAST_OK));
+}
+
+TEST_F(LastingCLockTest, TakenOver) {
+  ASSERT_THAT(Attach(OptionsOf({})), Is(HOLDFAST_OK));
+  EXPECT_THAT(other_.TakeOver("a", token_, {.wait = 3 * AcquireOptions().ttl}).status(),
+              ::testing::Truly(IsHeldByOther));
+  EXPECT_THAT(Release(lock_), Is(HOLDFAST_OK));
 }
 
 }  // namespace

@@ -29,7 +29,7 @@ class CAttachTest : public COwnershipTest {
   // Closes the client, so that it has sent all that it ever will.
   absl::Status CloseAndExtendElsewhere() {
     holdfast_close(client_);
-    return NewClient(nodes_).Attach("a", token_).value().Extend(30s);
+    return NewClient(nodes_).ExtendByToken("a", token_, 30s).status();
   }
 
   const std::string token_ =
@@ -183,6 +183,42 @@ TEST_F(CAttachTest, AttachedLockOfTheProgramIsReleasedAtTheClose) {
   StartAttach();
   ASSERT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_OK));
   EXPECT_TRUE(IsLost(CloseAndExtendElsewhere()));
+}
+
+class CForgottenTest : public CInterfaceTest {
+ protected:
+  // Returns the notices about a lock that is forgotten twice.
+  std::vector<std::string> NoticesOfForgetting(const Settings& settings, const char* config = "") {
+    OpenWithQueue(ConfigOf(nodes_, config), /*asks_password=*/false);
+    Settings patient = settings;
+    patient.emplace_back(&O::wait_ms, kPatience.count());
+    EXPECT_THAT(Acquire({"a"}, patient), Is(HOLDFAST_OK));
+    holdfast_abandon(client_, lock_);
+    holdfast_abandon(client_, lock_);
+    EXPECT_THAT(Result(holdfast_extend(client_, lock_, 5'000)), Is(HOLDFAST_OK));
+    EXPECT_THAT(Release(lock_), Is(HOLDFAST_OK));
+    holdfast_abandon(client_, lock_);
+    std::vector<std::string> notices;
+    holdfast_event event;
+    do {
+      EXPECT_EQ(holdfast_queue_next(queue_, 0, &event), nullptr);
+      const Result result(event.error);
+      if (event.type == HOLDFAST_EVENT_NOTICE) notices.push_back(result.message);
+    } while (event.type != HOLDFAST_EVENT_NONE);
+    return notices;
+  }
+};
+
+TEST_F(CForgottenTest, AForgottenLockGetsAnHourUnlessALimitWasChosen) {
+  const auto says = [](const char* text) {
+    return ::testing::ElementsAre(::testing::HasSubstr(text));
+  };
+  EXPECT_THAT(NoticesOfForgetting({}), says("ends 1 h"));
+  EXPECT_THAT(NoticesOfForgetting({{&O::max_hold_ms, 7'200'000}}), says("ends 2 h"));
+  EXPECT_THAT(NoticesOfForgetting({}, "lock: {maxHold: 3h}"), says("ends 3 h"));
+  EXPECT_THAT(NoticesOfForgetting({{&O::max_hold_ms, 0}}), ::testing::IsEmpty());
+  EXPECT_THAT(NoticesOfForgetting({}, "lock: {maxHold: forever}"), ::testing::IsEmpty());
+  EXPECT_THAT(NoticesOfForgetting({{&O::auto_extend, 0}}), ::testing::IsEmpty());
 }
 
 }  // namespace

@@ -77,7 +77,7 @@ TEST(ConfigErrorsTest, EachKindOfValueIsChecked) {
       {"nodes: [5]", "it must start with redis://"},
       {"nodes: [[redis://a]]", "must be a map of keys and values"},
       {"tls: true", "tls: must be a map of keys and values"},
-      {"lock: {maxHold: 1m}", "maxHold: bounds automatic extension"},
+      {"lock: {autoExtend: false, maxHold: 1m}", "maxHold: bounds automatic extension"},
       {"lock: {autoExtend: true, ttl: 10s, maxHold: 1s}", "maxHold: shorter than the ttl"},
       {"atomize: {channel: ''}", "channel: the lock's name is empty"},
       {"cache: {url: 'redis://a', reconnect: never}", "reconnect: must be a duration"},

@@ -218,11 +218,20 @@ TEST_F(PackageConfigTest, TimesMayBeForever) {
   }
 }
 
-TEST_F(PackageConfigTest, ValuesThatMeanSomethingElseInCppAreReported) {
-  EXPECT_THAT(Read({.text = "lock: {maxHold: 0}"}, {{"HOLDFAST_NODES", kUrl}}).notices,
-              ElementsAre(HasSubstr("write forever")));
-  EXPECT_THAT(Read({.text = "lock: {autoExtend: false}"}, {{"HOLDFAST_NODES", kUrl}}).notices,
-              ElementsAre(HasSubstr("'autoExtend' has no effect")));
+TEST_F(PackageConfigTest, OnlyThePackagesRefuseToTurnExtensionOff) {
+  const std::string text = "{nodes: [redis://a], lock: {autoExtend: false}}";
+  EXPECT_THAT(config::ReadPackageConfig({.text = text.c_str()}),
+              StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("'autoExtend: false'")));
+  EXPECT_FALSE(ParseConfig(text, "text").value().lock.auto_extend);
+  EXPECT_THAT(Read({.text = "{nodes: [redis://a], lock: {autoExtend: true}}"}).notices, IsEmpty());
+}
+
+TEST_F(PackageConfigTest, LocksHaveNoLimitByDefault) {
+  for (const char* text : {"{nodes: [redis://a]}", "{nodes: [redis://a], lock: {maxHold: 0}}"}) {
+    const Config config = Read({.text = text});
+    EXPECT_EQ(config.lock.max_hold, 0s);
+    EXPECT_THAT(config.notices, IsEmpty());
+  }
 }
 
 TEST_F(PackageConfigTest, TheRiskOfABareAddressComesBeforeOneLineOfUnusedKeys) {

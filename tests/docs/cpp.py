@@ -61,7 +61,7 @@ CHECKS = Checks(
         "atomize: {channel: orders, wait: 5s}": (
             'EXPECT(config->locks.tls.ca_file == "/etc/ca.pem");'
             "EXPECT(config->locks.max_ttl == 30s);"
-            "EXPECT(config->lock.auto_extend); EXPECT(config->atomize.wait == 5s);"
+            "EXPECT(config->lock.wait == 5s); EXPECT(config->atomize.wait == 5s);"
         ),
         "lock: {ttl: 10s, wait: 5s": (
             "EXPECT(config->locks.nodes.size() == 3); EXPECT(config->lock.ttl == 10s);"

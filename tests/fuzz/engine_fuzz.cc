@@ -26,14 +26,20 @@ namespace holdfast::fuzz::engine_fuzz {
 namespace {
 
 constexpr std::array<AcquireOptions, 8> kOptions = {{
-    {},
-    {.wait = milliseconds(1'000)},
-    {.ttl = milliseconds(300), .wait = milliseconds(3'000), .max_attempts = 3},
-    {.ttl = milliseconds(1'000), .auto_extend = true},
-    {.ttl = milliseconds(2'000), .auto_extend = true, .max_hold = milliseconds(3'000)},
-    {.ttl = milliseconds(10)},
-    {.ttl = milliseconds(30'000), .wait = milliseconds(10)},
-    {.ttl = milliseconds(50), .wait = milliseconds(500), .retry_jitter = milliseconds(0)},
+    {.auto_extend = false},
+    {.wait = milliseconds(1'000), .auto_extend = false},
+    {.ttl = milliseconds(300),
+     .wait = milliseconds(3'000),
+     .max_attempts = 3,
+     .auto_extend = false},
+    {.ttl = milliseconds(1'000)},
+    {.ttl = milliseconds(2'000), .max_hold = milliseconds(3'000)},
+    {.ttl = milliseconds(10), .auto_extend = false},
+    {.ttl = milliseconds(30'000), .wait = milliseconds(10), .auto_extend = false},
+    {.ttl = milliseconds(50),
+     .wait = milliseconds(500),
+     .retry_jitter = milliseconds(0),
+     .auto_extend = false},
 }};
 
 constexpr std::array<milliseconds, 8> kTimes = {

@@ -101,7 +101,8 @@ TEST_P(Behaviour, ServesWaitersInOrder) {
 
 TEST_P(Behaviour, ExpiresALockThatIsNotExtended) {
   const BlockingClient alice = Connect("alice");
-  BlockingLock first = alice.Acquire("a", {.ttl = 300ms, .wait = kPatience}).value();
+  BlockingLock first =
+      alice.Acquire("a", {.ttl = 300ms, .wait = kPatience, .auto_extend = false}).value();
   EXPECT_THAT(Connect("bob").Acquire("a", {.wait = kPatience}), IsOk());
   EXPECT_EQ(first.valid_for(), 0s);
   EXPECT_THAT(first.Release(), FailsAs(IsLost));

@@ -37,7 +37,8 @@ class HoldfastPeer {
     return {.ttl = TimeIn(request, "ttl"),
             .wait = TimeIn(request, "wait"),
             .retry_delay = milliseconds(20),
-            .retry_jitter = milliseconds(15)};
+            .retry_jitter = milliseconds(15),
+            .auto_extend = false};
   }
   BlockingLock& LockOf(const Json& request) { return locks_.at(request.at("names")); }
 

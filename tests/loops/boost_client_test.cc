@@ -2,6 +2,7 @@
 #include <iostream>
 
 #include "loops/boost_fixture.h"
+#include "support/clients.h"
 
 #if BOOST_VERSION >= 108600
 #include <boost/asio/cancel_after.hpp>
@@ -170,7 +171,7 @@ TEST_F(BoostClientTest, ACancellationAfterTheGrantLeavesTheJobToAnotherHost) {
 }
 
 TEST_F(BoostClientTest, ALockThatIsLostBeforeItsHandlerRunsIsAnError) {
-  StartAcquire("a", {.ttl = 1s, .wait = kPatience});
+  StartAcquire("a", {.ttl = 1s, .wait = kPatience, .auto_extend = false});
   AwaitGrant();
   ASSERT_TRUE(BecomesFree("a"));
   RunLoop();
@@ -178,7 +179,7 @@ TEST_F(BoostClientTest, ALockThatIsLostBeforeItsHandlerRunsIsAnError) {
 }
 
 TEST_F(BoostClientTest, AKeptLockThatExpiresBeforeItsHandlerRunsIsGivenBack) {
-  StartAcquire("a", {.ttl = 1s, .wait = kPatience, .keep_for = 1h});
+  StartAcquire("a", {.ttl = 1s, .wait = kPatience, .auto_extend = false, .keep_for = 1h});
   AwaitGrant();
   ASSERT_TRUE(Eventually([&] { return client_->GetStats()->lost > 0; }));
   RunLoop();
@@ -252,7 +253,8 @@ TEST_F(BoostClientTest, TheLossCancelsTheWorkAndTheEndOfTheWorkCancelsTheWait) {
   const BlockingLock lasting = Hold("lasting");
   EXPECT_THAT(Run(WorkFor(1ms, Locks(), lasting)), IsOk());
   EXPECT_GT(lasting.valid_for(), 0s);
-  const BlockingLock expiring = client_->Acquire("short", {.ttl = 1s, .wait = kPatience}).value();
+  const BlockingLock expiring =
+      client_->Acquire("short", {.ttl = 1s, .wait = kPatience, .auto_extend = false}).value();
   const absl::Status loss = Run(WorkFor(1h, Locks(), expiring));
   EXPECT_THAT(loss, FailsAs(IsLost));
   EXPECT_THAT(std::string(loss.message()), StartsWith("short: "));
@@ -283,6 +285,16 @@ TEST_F(BoostClientTest, ItTakesTurnsWithTheClientOfStandaloneAsio) {
   Locks().Release(*result_, io::detached);
   RunLoop();
   EXPECT_GT(Await(std::move(standalone)).value(), result_->fence());
+}
+
+using LastingBoostLockTest = BoostTest;
+
+TEST_F(LastingBoostLockTest, ALockWithoutOptionsLastsAsLongAsItsWork) {
+  auto granted = Locks().Acquire("a", {}, io::use_future);
+  RunLoop();
+  BlockingLock lock = Await(std::move(granted)).value();
+  EXPECT_TRUE(IsRefusedForThreeTtls(other_, "a"));
+  EXPECT_THAT(lock.Release(), IsOk());
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 // Mistakes that the compiler must report, for tests/package/mistakes. Each line that ends with
-// "warns: TEXT" must get a warning with that text, and no other line may get one.
+// "warns: TEXT" must get a warning with that text, and no other line may get one. With WITH_ERRORS,
+// each line that ends with "fails: TEXT" must cause one error with that text.
 #include <holdfast/co_atomize.h>
 #include <holdfast/co_schedule.h>
 #include <holdfast/sync.h>
@@ -8,6 +9,7 @@
 #include <future>
 #include <memory>
 #include <optional>
+#include <vector>
 
 // The result of a coroutine of another library.
 struct Task {
@@ -19,9 +21,12 @@ struct OptionalSeat : std::optional<int> {
   struct promise_type;
 };
 
+struct StartedOnPurpose {
+  std::future<int> upload;
+};
+
 struct Shop {
   asio::awaitable<void> Ship() const;
-  asio::awaitable<void> Restock(int count) noexcept;
   int Count() const;
 };
 
@@ -37,32 +42,6 @@ using holdfast::Atomize;
 using holdfast::CoAtomize;
 using holdfast::CoRunOnce;
 using holdfast::RunOnce;
-
-void PassCoroutines(const holdfast::BlockingClient& client) {
-  const auto lambda = [](const holdfast::Held&) -> asio::awaitable<void> { co_return; };
-  const std::function<asio::awaitable<int>(int)> wrapped = Ship;
-  const auto of_lambda = Atomize(client, {}, lambda);                  // warns: CoAtomize
-  const auto of_function = Atomize(client, {}, Ship);                  // warns: CoAtomize
-  const auto of_wrapped = Atomize(client, {}, wrapped);                // warns: CoAtomize
-  const auto of_other_library = Atomize(client, {}, OtherTask);        // warns: CoAtomize
-  const auto of_member = Atomize(client, {}, &Shop::Ship);             // warns: CoAtomize
-  const auto of_mutable_member = Atomize(client, {}, &Shop::Restock);  // warns: CoAtomize
-  const auto of_reference = Atomize(client, {}, std::ref(lambda));     // warns: CoAtomize
-  const auto with_channel = Atomize(client, kChannel, {}, Ship);       // warns: boost_asio.h
-  const holdfast::AtomizeOptions section;
-  const auto with_section = Atomize(client, kChannel, section, Ship);  // warns: CoAtomize
-
-  const auto generic = Atomize(client, {}, [](auto order) { return Ship(order); });
-  generic(42).IgnoreError();  // warns: CoAtomize
-  const auto member = Atomize(client, {}, std::mem_fn(&Shop::Ship));
-  member(Shop()).IgnoreError();  // warns: CoAtomize
-
-  const auto generic_job = [](const auto&) { return Report(); };
-  RunOnce(client, "a", {}, Report).IgnoreError();         // warns: CoRunOnce
-  RunOnce(client, "a", {}, lambda).IgnoreError();         // warns: CoRunOnce
-  RunOnce(client, "a", {}, OtherTask, {}).IgnoreError();  // warns: CoRunOnce
-  RunOnce(client, "a", {}, generic_job).IgnoreError();    // warns: CoRunOnce
-}
 
 void OmitTheCall(const holdfast::BlockingClient& client, const holdfast::Client& async) {
   Atomize(client, {}, kPlain);            // warns: call the result
@@ -83,7 +62,8 @@ asio::awaitable<void> MakeNoMistake(const holdfast::BlockingClient& client,
   Atomize(client, {}, [](auto order) { return order; })(42).IgnoreError();
   Atomize(client, {}, &Shop::Count)(Shop()).IgnoreError();
   Atomize(client, {}, [owned = std::make_unique<int>()] { return *owned; })().IgnoreError();
-  Atomize(client, {}, [] { return std::future<int>(); })().IgnoreError();
+  Atomize(client, {}, [] { return StartedOnPurpose(); })().IgnoreError();
+  Atomize(client, {}, [] { return std::vector<std::string>(); })().IgnoreError();
   Atomize(client, {}, [] { return OptionalSeat(); })().IgnoreError();
   Atomize(client, {}, [](auto) { return OptionalSeat(); })(42).IgnoreError();
   Atomize(client, kChannel, holdfast::Config().atomize, kPlain)(42).IgnoreError();
@@ -107,10 +87,35 @@ auto WrapAFunctionWithAnIncompleteResult(const holdfast::BlockingClient& client)
 
 #ifdef WITH_ERRORS
 // Each call has its own type of function, and so gets its own error.
-void PassCoroutinesThatCannotCompile(holdfast::Scheduler& scheduler, holdfast::Leader& leader,
-                                     const holdfast::CronTimes& times) {
-  scheduler.Add("a", times, [] { return Report(); }).IgnoreError();
-  leader.Run([](const holdfast::Term&) { return Report(); }).IgnoreError();
-  leader.Start([] { return Task(); }).IgnoreError();
+void PassCoroutines(holdfast::Scheduler& scheduler, holdfast::Leader& leader,
+                    const holdfast::CronTimes& times) {
+  const auto job = [] { return Report(); };
+  const auto term = [](const holdfast::Term&) { return Report(); };
+  scheduler.Add("a", times, job).IgnoreError();       // fails: CoScheduler.*CoLeader
+  leader.Run(term).IgnoreError();                     // fails: CoScheduler.*CoLeader
+  leader.Start([] { return Task(); }).IgnoreError();  // fails: CoScheduler.*CoLeader
+}
+
+void PassCoroutines(const holdfast::BlockingClient& client) {
+  const auto generic = [](auto order) { return Ship(order); };
+  const auto checked = [] { return absl::StatusOr<asio::awaitable<void>>(Report()); };
+  Atomize(client, {}, Ship)(42).IgnoreError();               // fails: CoAtomize.*CoRunOnce
+  Atomize(client, kChannel, {}, generic)(42).IgnoreError();  // fails: CoAtomize.*CoRunOnce
+  Atomize(client, {}, &Shop::Ship)(Shop()).IgnoreError();    // fails: CoAtomize.*CoRunOnce
+  Atomize(client, {}, checked)().IgnoreError();              // fails: CoAtomize.*CoRunOnce
+  RunOnce(client, "a", {}, Report).IgnoreError();            // fails: CoAtomize.*CoRunOnce
+  RunOnce(client, "a", {}, OtherTask, {}).IgnoreError();     // fails: CoAtomize.*CoRunOnce
+}
+
+std::future<int> Upload();
+std::shared_future<void> UploadShared();
+absl::StatusOr<std::vector<std::future<int>>> UploadAll();
+asio::awaitable<std::future<int>> CoUpload();
+
+void PassFutures(const holdfast::BlockingClient& client, const holdfast::Client& async) {
+  Atomize(client, {}, Upload)().IgnoreError();           // fails: call its get()
+  Atomize(client, {}, UploadAll)().IgnoreError();        // fails: call its get()
+  RunOnce(client, "a", {}, UploadShared).IgnoreError();  // fails: call its get()
+  const auto run = CoRunOnce(async, "a", {}, CoUpload);  // fails: await it inside
 }
 #endif

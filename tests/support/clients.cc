@@ -51,6 +51,10 @@ void AwaitNodes(const BlockingClient& client, int count) {
   abort();
 }
 
+bool IsRefusedForThreeTtls(const BlockingClient& rival, const std::string& name) {
+  return IsHeldByOther(rival.Acquire(name, {.wait = 3 * AcquireOptions().ttl}).status());
+}
+
 bool TicketsHavePassed(RedisServer& node) {
   constexpr char kCountFutureTickets[] =
       "local now = redis.call('TIME') "

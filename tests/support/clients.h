@@ -45,6 +45,9 @@ BlockingClient NewClient(const Nodes& nodes, const std::string& owner = "alice")
 // Waits until exactly `count` nodes grant the client locks. Aborts the program on timeout.
 void AwaitNodes(const BlockingClient& client, int count);
 
+// Whether `rival` is refused the lock `name` throughout three default TTLs, which take 30 s.
+bool IsRefusedForThreeTtls(const BlockingClient& rival, const std::string& name);
+
 // Whether a new waiter for the lock "a" is sure to queue behind all others. A ticket can be in the
 // future, because a client's estimate of the node's clock can be ahead by a round trip.
 bool TicketsHavePassed(RedisServer& node);

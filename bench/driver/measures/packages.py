@@ -84,7 +84,7 @@ class Contest:
         progress(f"C, beside C++, {self.distance}")
         with one_server(self.bench, self.distance) as (workers, url):
             ours = workers.start_package("C", url)
-            cpp = workers.start_ours("extending", [url], "waited", name=peers.CPP)
+            cpp = workers.start_ours("blocking", [url], "waited", name=peers.CPP)
             self._compare("C", ours, cpp)
             if self.distance == DISTANT:
                 background = workers.start_background("C", url)

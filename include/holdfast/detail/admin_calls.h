@@ -59,6 +59,12 @@ struct AdminCalls {
                               absl::Status result, Completion<absl::Status> done);
   static void RecordIfRefused(const BlockingClient& client, std::string_view name,
                               const Firing& run, const absl::Status& result);
+  // The forms of these two calls for the event loops that use a BlockingClient.
+  static void StartSyncJob(const BlockingClient& client, const std::string& name,
+                           Completion<absl::Status> done);
+  static void StartRecordIfRefused(const BlockingClient& client, const std::string& name,
+                                   const Firing& run, const absl::Status& result,
+                                   Completion<absl::Status> done);
 
   // For the scheduler, which sends requests from a loop of its own.
   static const Client& Async(const BlockingClient& client);

@@ -1,10 +1,8 @@
-// Recognizes coroutines, without including Asio or <coroutine>. Not for direct use.
+// Recognizes coroutines and futures, without including their headers. Not for direct use.
 #ifndef HOLDFAST_DETAIL_COROUTINE_CHECK_H_
 #define HOLDFAST_DETAIL_COROUTINE_CHECK_H_
 
-#include <functional>
 #include <type_traits>
-#include <utility>
 
 #include "holdfast/detail/standard.h"
 
@@ -33,21 +31,34 @@ template <class Result>
 concept CoroutineResult =
     HasPromiseType<std::remove_cvref_t<Result>> || Awaiter<std::remove_cvref_t<Result>>;
 
-// These give the type that a function returns, unless that depends on the arguments, as it may for
-// a generic lambda. They are only for decltype. Unlike std::function, they accept a result type
-// that is still incomplete.
-template <class Result, class... Args>
-Result DeclaredResultOf(Result (*)(Args...));
-template <class Result, class Class, class... Args>
-Result DeclaredResultOf(Result (Class::*)(Args...));
-template <class Result, class Class, class... Args>
-Result DeclaredResultOf(Result (Class::*)(Args...) const);
-template <class Function>
-auto DeclaredResultOf(const Function&) -> decltype(detail::DeclaredResultOf(&Function::operator()));
+// Such as std::future, std::shared_future and boost::future.
+template <class Result>
+concept FutureResult = requires(std::remove_cvref_t<Result>& future) {
+  future.get();
+  future.wait();
+  future.valid();
+};
 
-template <class Function>
-concept DeclaredCoroutine = CoroutineResult<decltype(detail::DeclaredResultOf(
-    std::declval<std::unwrap_reference_t<Function>>()))>;
+// The type inside an absl::StatusOr, a std::optional or a container, or else `Type` itself.
+template <class Type>
+struct Content {
+  using type = Type;
+};
+template <class Type>
+requires requires { typename Type::value_type; }
+struct Content<Type> {
+  using type = typename Type::value_type;
+};
+template <class Type>
+using ContentOf = typename Content<std::remove_cvref_t<Type>>::type;
+
+// These also look two levels deep, as into an absl::StatusOr of a vector.
+template <class Result>
+concept HasCoroutine = CoroutineResult<Result> || CoroutineResult<ContentOf<Result>> ||
+    CoroutineResult<ContentOf<ContentOf<Result>>>;
+template <class Result>
+concept HasFuture = FutureResult<Result> || FutureResult<ContentOf<Result>> ||
+    FutureResult<ContentOf<ContentOf<Result>>>;
 
 }  // namespace holdfast::detail
 

@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "holdfast/detail/coroutine_check.h"
+#include "holdfast/detail/ttl.h"
 #include "holdfast/held.h"
 #include "holdfast/names.h"
 #include "holdfast/options.h"
@@ -57,9 +58,6 @@ using CallReturns = decltype(CallHeld(std::declval<const Function&>(), std::decl
                                       std::declval<Args>()...));
 
 template <class Function, class... Args>
-concept CallsCoroutine = CoroutineResult<CallReturns<Function, Args...>>;
-
-template <class Function, class... Args>
 using HeldResult = ResultOf<CallReturns<Function, Args...>>;
 
 template <class Result, class Function, class... Args>
@@ -72,11 +70,20 @@ Result CallForResult(const Function& function, const Held& held, Args&&... args)
   }
 }
 
+// Returns the result of a user's function as its wrapper may pass it on. The errors that would mean
+// that the function has not run are replaced (see GetInnerLockError).
+absl::Status AsResultOfFunction(absl::Status result);
+template <class R>
+absl::StatusOr<R> AsResultOfFunction(absl::StatusOr<R> result) {
+  if (result.ok()) return result;
+  return AsResultOfFunction(std::move(result).status());
+}
+
 // The loss of the lock replaces a success, but never the function's own error.
 template <class Result>
 Result UnlessLost(absl::Status lost, Result result) {
   if (result.ok() && !lost.ok()) return lost;
-  return result;
+  return detail::AsResultOfFunction(std::move(result));
 }
 
 inline const absl::Status& StatusOf(const absl::Status& result) { return result; }
@@ -132,6 +139,14 @@ template <class Channel, class Function, class... Args>
 HeldResult<Function, Args...> CallUnderLock(
     const Decoration<BlockingClient, Channel, Function>& state, const std::stop_token& cancel,
     Args&&... args) {
+  static_assert(!HasCoroutine<CallReturns<Function, Args...>>,
+                "the lock would be released before the coroutine has run: use holdfast::CoAtomize "
+                "(holdfast/co_atomize.h) or holdfast::CoRunOnce (holdfast/co_schedule.h). For "
+                "Boost.Asio, both are in holdfast/sync/boost_asio.h");
+  static_assert(!HasFuture<CallReturns<Function, Args...>>,
+                "the lock would be released before the future is ready: call its get() inside the "
+                "function, or pass the call of Atomize or RunOnce to std::async. For work that "
+                "needs no lock, return the future inside a struct");
   using Result = HeldResult<Function, Args...>;
   const Names names(state.channel(std::as_const(args)...));
   absl::StatusOr<BlockingLock> lock = state.client.Acquire(names, state.options, cancel);
@@ -151,11 +166,12 @@ HeldResult<Function, Args...> CallUnderLock(
 
 template <class Limits>
 AcquireOptions ToAcquire(const Limits& limits) {
-  return {.ttl = TtlWithin(limits.ttl, limits.max_hold, Limits{}.ttl),
+  const TtlTerms terms = {
+      .ttl = limits.ttl, .is_default = limits.ttl == Limits{}.ttl, .max_hold = limits.max_hold};
+  return {.ttl = ResolveTtl(terms),
           .wait = limits.wait,
           .retry_delay = limits.retry_delay,
           .retry_jitter = limits.retry_jitter,
-          .auto_extend = true,
           .max_hold = limits.max_hold,
           .shared = limits.shared,
           .max_holders = limits.max_holders,

@@ -12,10 +12,8 @@
 //       [&](int order) { … });
 //
 // For a coroutine, use CoAtomize (holdfast/co_atomize.h, or holdfast/sync/boost_asio.h for
-// Boost.Asio), because Atomize would release the lock before the coroutine runs. The compiler warns
-// of this mistake. However, if the coroutine is a generic lambda or a result of std::bind, the
-// warning appears only where your own code calls the wrapped function, and not if std::async calls
-// it.
+// Boost.Asio). A function that returns a coroutine or a future does not compile with Atomize,
+// because its work would run after the release.
 #ifndef HOLDFAST_SYNC_ATOMIZE_H_
 #define HOLDFAST_SYNC_ATOMIZE_H_
 
@@ -26,17 +24,11 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "holdfast/detail/coroutine_check.h"
 #include "holdfast/detail/held_call.h"
 #include "holdfast/held.h"
 #include "holdfast/names.h"
 #include "holdfast/options.h"
 #include "holdfast/sync/client.h"
-
-#define HOLDFAST_USE_CO_ATOMIZE                                                        \
-  [[deprecated(                                                                        \
-      "Atomize releases the lock before a coroutine has run: use holdfast::CoAtomize " \
-      "from holdfast/co_atomize.h, or for Boost.Asio from holdfast/sync/boost_asio.h")]]
 
 namespace holdfast {
 
@@ -176,9 +168,9 @@ class Atomized {
   //   - If the lock cannot be acquired, your function is not called, and you get the error of
   //     `Client::Acquire`. For example, IsHeldByOther(status) is true if the lock stayed busy.
   //   - If your function returns an error or throws, you get that error or exception, even if the
-  //     release fails. So if your function fails to acquire a second lock, it should not return
-  //     that error unchanged: the caller would see IsHeldByOther or IsNoQuorum, and conclude that
-  //     your function never ran (docs/cpp.md, Nested locks).
+  //     release fails. But IsHeldByOther, IsNoQuorum, IsUndecided and IsAlreadyRun always mean that
+  //     your function was not called. If it returns such an error of a second lock, you get
+  //     kUnknown instead, and GetInnerLockError returns the original.
   //   - If your function succeeds, but the lock was lost while it ran, you get an error for which
   //     IsLost(status) is true. Another holder may have worked at the same time.
   // Time: the call waits for the lock for up to the option `wait`, or makes one attempt if that is
@@ -188,14 +180,6 @@ class Atomized {
   //   `CancelledBy(stop_token)(args...)`. A running function is never interrupted.
   template <class... Args>
   detail::HeldResult<Function, Args...> operator()(Args&&... args) const {
-    return detail::CallUnderLock(*state_, cancel_, std::forward<Args>(args)...);
-  }
-
-  // This overload only exists to warn you at compile time that the wrapped function is a coroutine.
-  // The lock would be released before the coroutine runs, so wrap it with CoAtomize instead.
-  template <class... Args>
-  HOLDFAST_USE_CO_ATOMIZE auto operator()(Args&&... args) const
-      requires(detail::CallsCoroutine<Function, Args...>) {
     return detail::CallUnderLock(*state_, cancel_, std::forward<Args>(args)...);
   }
 
@@ -254,26 +238,6 @@ template <class Channel, class Function>
   return detail::MakeAtomized(std::move(client), std::move(channel), limits, std::move(function));
 }
 
-// Warns at compile time that `function` is a coroutine. Atomize would release the lock before the
-// coroutine runs, so use CoAtomize instead. (The warning needs its own overload, because compilers
-// suppress warnings that arise inside system headers.)
-template <detail::DeclaredCoroutine Function>
-HOLDFAST_USE_CO_ATOMIZE auto Atomize(BlockingClient client, AtomizeOptions options,
-                                     Function function) {
-  return detail::MakeAtomized(std::move(client), detail::FixedChannel{std::move(options.channel)},
-                              options, std::move(function));
-}
-
-// Warns at compile time that `function` is a coroutine. Atomize would release the lock before the
-// coroutine runs, so use CoAtomize instead.
-template <class Channel, detail::DeclaredCoroutine Function>
-HOLDFAST_USE_CO_ATOMIZE auto Atomize(BlockingClient client, Channel channel, AtomizeLimits limits,
-                                     Function function) {
-  return detail::MakeAtomized(std::move(client), std::move(channel), limits, std::move(function));
-}
-
 }  // namespace holdfast
-
-#undef HOLDFAST_USE_CO_ATOMIZE
 
 #endif  // HOLDFAST_SYNC_ATOMIZE_H_

@@ -25,6 +25,7 @@ With an older Boost, call BlockingClient::StartAcquire, and post its result to y
 #include <chrono>
 #include <stop_token>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -41,6 +42,7 @@ With an older Boost, call BlockingClient::StartAcquire, and post its result to y
 #include "holdfast/held.h"
 #include "holdfast/sync/atomize.h"
 #include "holdfast/sync/client.h"
+#include "holdfast/sync/run_once.h"
 
 namespace holdfast {
 
@@ -174,6 +176,8 @@ class BoostClient {
   }
 
  private:
+  friend struct detail::Awaiting<BoostClient>;
+
   executor_type executor_;
   BlockingClient client_;
 };
@@ -187,6 +191,7 @@ template <>
 struct Awaiting<BoostClient> {
   template <class Result>
   using Awaitable = boost::asio::awaitable<Result>;
+  using AnyLock = BlockingLock;
 
   static constexpr auto kNotCancelled = boost::asio::cancellation_type::none;
   static auto CancellationState() { return boost::asio::this_coro::cancellation_state; }
@@ -202,7 +207,21 @@ struct Awaiting<BoostClient> {
   static Awaitable<absl::Status> Finish(const BoostClient& client, BlockingLock& lock) {
     return client.Finish(lock, boost::asio::use_awaitable);
   }
-  static void FinishInBackground(BlockingLock& lock) { lock.StartFinish(nullptr); }
+  static Awaitable<absl::Status> SyncJob(const BoostClient& client, const std::string& job) {
+    return boost_asio::Initiate<absl::Status>(
+        boost::asio::use_awaitable, client.executor_,
+        [blocking = client.client_, job](const std::stop_token&, auto done) {
+          AdminCalls::StartSyncJob(blocking, job, std::move(done));
+        });
+  }
+  static Awaitable<absl::Status> RecordIfRefused(const BoostClient& client, const std::string& job,
+                                                 const Firing& run, const absl::Status& result) {
+    return boost_asio::Initiate<absl::Status>(
+        boost::asio::use_awaitable, client.executor_,
+        [blocking = client.client_, job, run, result](const std::stop_token&, auto done) {
+          AdminCalls::StartRecordIfRefused(blocking, job, run, result, std::move(done));
+        });
+  }
 };
 
 }  // namespace detail
@@ -237,6 +256,21 @@ template <class Channel, class Function>
   using Result = BasicCoAtomized<Function, Channel, BoostClient>;
   return detail::MakeCoAtomized<Result>(std::move(client), std::move(channel), limits,
                                         std::move(function));
+}
+
+// Runs a job on only one of the hosts that call CoRunOnce with the same `job` name and the same
+// scheduled time (`options.instant`). That host awaits `function`, which must return a
+// boost::asio::awaitable, under the lock named `job`.
+// Result: as with RunOnce, awaiting the call yields the function's result as an absl::Status or
+//   absl::StatusOr. If another host has already started the job, IsAlreadyRun(status) is true.
+// Limits: if `function` owns memory, such as a captured string, store it in a variable before the
+//   `co_await`, because gcc 12 would destroy a temporary twice.
+// Cancellation: if the call is cancelled before the function has started, it ends with kCancelled,
+//   and another host may run the job. A running function must handle the cancellation itself.
+template <class Function>
+auto CoRunOnce(const BoostClient& client, std::string_view job, RunOnceOptions options,
+               Function function) {
+  return detail::RunJobHeld(client, Names(job), detail::ToAcquire(options), std::move(function));
 }
 
 #endif  // BOOST_ASIO_HAS_CO_AWAIT

@@ -2,11 +2,9 @@
 //
 //   auto client = BlockingClient::Create({.nodes = {"redis://a", "redis://b", "redis://c:6380"}});
 //   if (!client.ok()) return client.status();
-//   auto lock = client->Acquire("order:42", {.wait = 5s, .auto_extend = true});
+//   auto lock = client->Acquire("order:42", {.wait = 5s});
 //   if (!lock.ok()) return lock.status();
 //   …                                       // The destructor of `lock` releases it.
-//
-// Without `auto_extend`, the lock expires after its TTL, by default 10 s, even during your work.
 #ifndef HOLDFAST_SYNC_CLIENT_H_
 #define HOLDFAST_SYNC_CLIENT_H_
 
@@ -93,7 +91,7 @@ class BlockingLock {
 
   // Returns the fencing token, a number that is larger than those of all earlier holders of this
   // name. Send it with each write, so that your database can reject a former holder. The token is 0
-  // if the lock comes from Attach or TakeOver, or if `ClientOptions::fencing` is off.
+  // if the lock comes from TakeOver, or if `ClientOptions::fencing` is off.
   std::uint64_t fence() const;
 
   // Returns one fencing token for each of names(), in the same order.
@@ -143,7 +141,7 @@ class BlockingLock {
 
   // Releases the lock as Release does, unless you acquired it with `keep_for` and that time is not
   // over yet. In that case, the lock stays taken until the time is over. This exception does not
-  // apply to a lock from Attach or TakeOver.
+  // apply to a lock from TakeOver.
   absl::Status Finish();
 
   // Extends the lock as Extend does, but without blocking. The client later passes the result to
@@ -177,7 +175,6 @@ class BlockingLock {
 
  private:
   friend class BlockingClient;
-  friend absl::Status detail::Finish(BlockingLock& lock, bool in_background) noexcept;
   friend void detail::CheckHandOver(absl::StatusOr<BlockingLock>& lock, bool is_cancelled);
   BlockingLock(std::shared_ptr<detail::IoThread> thread, Lock&& lock);
 
@@ -186,7 +183,7 @@ class BlockingLock {
   void StartCall(Callback done, Start start);
   absl::Status CheckUnexpired();
   void LetGo() noexcept;
-  void TrackRelease();
+  void TrackRelease() noexcept;
 
   std::shared_ptr<detail::IoThread> thread_;  // Declared first, so that it outlives lock_.
   std::unique_ptr<Lock> lock_;
@@ -205,8 +202,8 @@ class BlockingLock {
 //   to the callbacks of StartAcquire and the other Start calls. Follow these rules:
 //   - Do not hold a mutex while you call the client if a callback locks the same mutex.
 //   - Do not let a callback wait for a thread that may be calling the client.
-//   - In a callback, use only the calls that do not block: the Start calls, Attach, redis() and
-//     Close. Other calls of the same client fail at once with kFailedPrecondition.
+//   - In a callback, use only the calls that do not block: the Start calls, redis() and Close.
+//     Other calls of the same client fail at once with kFailedPrecondition.
 // Destruction: when the last copy of the client and its last BlockingLock are destroyed, the
 //   destructor waits for unfinished releases. It waits for up to 200 ms, or for up to 1 s if a lock
 //   would otherwise stay taken. Locks that are not released by then expire with their TTL. If a
@@ -250,9 +247,9 @@ class BlockingClient {
   // Errors: kInvalidArgument if an option is invalid. The message names the option.
   static absl::StatusOr<BlockingClient> Create(ClientOptions options);
 
-  // Acquires the lock of one name ("order:42"), or of several names together ({"from", "to"}). By
-  // default, the call tries only once, and the lock expires after 10 s. Set `options.wait` to wait
-  // for a busy lock, and `options.auto_extend` to hold the lock until you release it.
+  // Acquires the lock of one name ("order:42"), or of several names together ({"from", "to"}). The
+  // client extends the lock until you release it. By default, the call tries only once, so set
+  // `options.wait` to wait for a busy lock.
   // Errors: IsHeldByOther(status) is true if the lock stayed busy, and IsNoQuorum(status) is true
   //   if Redis is unavailable. `Client::Acquire` lists the less common errors.
   // Cancellation: a stop request on `cancel` ends the call with kCancelled, unless the lock has
@@ -283,13 +280,19 @@ class BlockingClient {
                                         AcquireOptions options = {},
                                         const std::stop_token& cancel = {}) const;
 
-  // Returns a BlockingLock with which you can extend or release a lock that was acquired elsewhere.
-  // `token` is that lock's release token (`BlockingLock::token`). Destroying the result releases
-  // the lock, unless you call Detach first.
-  //
-  // Several processes can attach the same lock at once, so Attach does not give you exclusive
-  // access. To work under the lock, call TakeOver instead.
-  absl::StatusOr<BlockingLock> Attach(const Names& names, std::string_view token) const;
+  // Makes a lock that was acquired elsewhere last for `ttl` from now, but never shortens it.
+  // `token` is that lock's release token, and `names` are all its names. Returns how long the lock
+  // is now certain to last. The call does not make you its holder: to work under the lock, call
+  // TakeOver.
+  // Errors: IsLost(status) is true if the lock has ended, or if `token` does not belong to it.
+  absl::StatusOr<std::chrono::nanoseconds> ExtendByToken(const Names& names, std::string_view token,
+                                                         std::chrono::milliseconds ttl) const;
+
+  // Releases a lock that was acquired elsewhere, even if a worker has taken it over. `token` is
+  // that lock's release token, and `names` are all its names.
+  // Errors: IsLost(status) is true if the lock had ended before, or if `token` does not belong to
+  //   it.
+  absl::Status ReleaseByToken(const Names& names, std::string_view token) const;
 
   // Changes the number of permits of the semaphore `name`. Current holders keep their permits. From
   // then on, a caller that passes a different `max_holders` gets an error for which

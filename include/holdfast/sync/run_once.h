@@ -7,8 +7,8 @@
 // `due` is the scheduled time of the run, which is the same on all hosts. If each host has its own
 // timer, set `instant` to the local start time, and `apart` to how much the start times may differ.
 //
-// For coroutines, see holdfast/co_schedule.h. The exact rules are in docs/internals/jobs.md, Once
-// per scheduled time.
+// For coroutines, see CoRunOnce in holdfast/co_schedule.h, or in holdfast/sync/boost_asio.h for
+// Boost.Asio. The exact rules are in docs/internals/jobs.md, Once per scheduled time.
 #ifndef HOLDFAST_SYNC_RUN_ONCE_H_
 #define HOLDFAST_SYNC_RUN_ONCE_H_
 
@@ -90,20 +90,8 @@ inline Firing ToFiring(const RunOnceOptions& options) {
 inline AcquireOptions ToAcquire(const RunOnceOptions& options) {
   return {.ttl = options.ttl,
           .wait = options.wait,
-          .auto_extend = true,
           .max_hold = options.max_run,
           .firing = ToFiring(options)};
-}
-
-template <class Function>
-auto RunJobOnce(const BlockingClient& client, std::string_view job, const RunOnceOptions& options,
-                Function function, const std::stop_token& cancel) {
-  AdminCalls::SyncJob(client, job);
-  const Decoration<BlockingClient, FixedChannel, Function> run = {
-      client, ToAcquire(options), {Names(job)}, std::move(function)};
-  auto result = detail::CallUnderLock(run, cancel);
-  AdminCalls::RecordIfRefused(client, job, ToFiring(options), detail::StatusOf(result));
-  return result;
 }
 
 }  // namespace detail
@@ -129,18 +117,13 @@ auto RunJobOnce(const BlockingClient& client, std::string_view job, const RunOnc
 template <class Function>
 auto RunOnce(const BlockingClient& client, std::string_view job, RunOnceOptions options,
              Function function, std::stop_token cancel = {}) {
-  return detail::RunJobOnce(client, job, options, std::move(function), cancel);
-}
-
-// Warns at compile time that `function` is a coroutine. RunOnce would release the lock before the
-// coroutine runs, so use CoRunOnce instead.
-template <detail::CallsCoroutine Function>
-[[deprecated(
-    "RunOnce records success and releases the lock before a coroutine has run: use "
-    "holdfast::CoRunOnce from holdfast/co_schedule.h")]] auto
-RunOnce(const BlockingClient& client, std::string_view job, RunOnceOptions options,
-        Function function, std::stop_token cancel = {}) {
-  return detail::RunJobOnce(client, job, options, std::move(function), cancel);
+  detail::AdminCalls::SyncJob(client, job);
+  const detail::Decoration<BlockingClient, detail::FixedChannel, Function> run = {
+      client, detail::ToAcquire(options), {Names(job)}, std::move(function)};
+  auto result = detail::CallUnderLock(run, cancel);
+  detail::AdminCalls::RecordIfRefused(client, job, detail::ToFiring(options),
+                                      detail::StatusOf(result));
+  return result;
 }
 
 }  // namespace holdfast

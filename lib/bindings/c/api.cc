@@ -467,6 +467,10 @@ void holdfast_cancel(holdfast_client* client, holdfast_lock lock) {
   c::CallClientQuietly(client, [&](c::NativeClient& native) { native.Cancel(lock); });
 }
 
+void holdfast_abandon(holdfast_client* client, holdfast_lock lock) {
+  c::CallClientQuietly(client, [&](c::NativeClient& native) { native.ReportForgotten(lock); });
+}
+
 // --- Metrics ------------------------------------------------------------------------------------
 
 holdfast_error* holdfast_metrics(holdfast_client* client, const char* labels, char** text) {

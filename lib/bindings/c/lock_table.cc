@@ -2,14 +2,17 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdio>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/assert.h"
 #include "base/remedies.h"
+#include "base/text.h"
+#include "base/time.h"
 #include "bindings/c/errors.h"
 #include "lock/core/failure.h"
+#include "lock/lock_state.h"
+#include "net/stderr_log.h"
 
 namespace holdfast::c {
 namespace {
@@ -115,6 +118,20 @@ bool LockTable::Use(holdfast_lock number, UseLock use) {
   if (entry == nullptr) return false;
   use(*entry->lock, entry->loss);
   return true;
+}
+
+void LockTable::LimitForgotten(holdfast_lock number) {
+  const detail::MutexLock guard(mutex_);
+  Entry* const entry = Find(number);
+  if (entry == nullptr || entry->state != State::kHeld) return;
+  const std::chrono::milliseconds limit = std::exchange(entry->call.max_hold_if_forgotten, {});
+  if (limit.count() == 0) return;
+  detail::LockState::LimitHold(*entry->lock, limit);
+  NoticeQueueOf(*entry)->PushNotice(
+      absl::StrCat("the lock \"", core::Printable(entry->lock->name()),
+                   "\" was garbage-collected without having been released, so it ends ",
+                   core::FormatDuration(limit),
+                   " after it was acquired; keep a reference to it until you release it"));
 }
 
 // The client names a lost lock only by its name, which several readers or permits may have.
@@ -241,7 +258,7 @@ void LockTable::AddEndNotice(std::string_view name, std::string line) {
   if (std::ranges::any_of(ended_by_close_, deliver)) return;
   if (is_closed_) {
     // The lock is that of an abandoned call. Its program is probably exiting, and reads no queue.
-    std::fprintf(stderr, "holdfast: %s\n", line.c_str());
+    net::LogToStderr(line);
     return;
   }
   if (client_queue_ != nullptr && client_queue_->PushNotice(line)) return;

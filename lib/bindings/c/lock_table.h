@@ -49,6 +49,7 @@ class LockTable {
     std::shared_ptr<Queue> queue;
     std::uint64_t tag = 0;
     bool needs_confirmation = false;
+    std::chrono::milliseconds max_hold_if_forgotten{0};  // 0 is no limit.
   };
 
   // `loss` is the first report of a lock's loss, which has the precise reason, or else OK.
@@ -79,6 +80,8 @@ class LockTable {
 
   // Calls `use` with a lock of the program. Returns false if it has none with this number.
   bool Use(holdfast_lock number, UseLock use);
+  // See holdfast_abandon.
+  void LimitForgotten(holdfast_lock number);
   // Removes a lock of the program, and returns it.
   std::optional<RemovedLock> Remove(holdfast_lock number);
 

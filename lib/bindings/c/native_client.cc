@@ -42,6 +42,7 @@ NativeClient::NativeClient(std::shared_ptr<Queue> client_queue)
 absl::Status NativeClient::Open(Config config, bool asks_password) {
   defaults_ = {.options = config.lock,
                .sets_ttl = config.sets_lock_ttl,
+               .lifts_max_hold = config.lifts_lock_max_hold,
                .style = config.locks.setting_style};
   ReportNotices(std::move(config.notices));
 
@@ -54,9 +55,7 @@ absl::Status NativeClient::Open(Config config, bool asks_password) {
   // The loop is running already, and only its handlers may use these objects.
   const auto open_in_loop = [this, &thread](auto done) {
     acquire_calls_.Open(*client_, thread->io());
-    detail::ClientState& state = detail::AdminCalls::StateOf(*client_);
-    state.TolerateDeniedTakeovers();
-    done(state.NewSocketsDescriptor());
+    done(detail::AdminCalls::StateOf(*client_).NewSocketsDescriptor());
   };
   ASSIGN_OR_RETURN(auto sockets, thread_->Await<absl::StatusOr<net::UniqueFd>>(open_in_loop));
   sockets_ = std::make_shared<const MarkedFd>(std::move(sockets));
@@ -148,7 +147,8 @@ absl::StatusOr<holdfast_lock> NativeClient::Acquire(AcquireRequest request) {
   const holdfast_lock number =
       locks_->Add({.queue = request.receiver.queue(),
                    .tag = request.receiver.tag(),
-                   .needs_confirmation = request.options.needs_confirmation});
+                   .needs_confirmation = request.options.needs_confirmation,
+                   .max_hold_if_forgotten = request.options.max_hold_if_forgotten});
   request.receiver.Begin(loop(), Kind::kOther);
   loop().Submit(Kind::kOther, [this, number, request = std::move(request)]() mutable {
     acquire_calls_.Start(number, std::move(request));
@@ -240,6 +240,14 @@ void NativeClient::Cancel(holdfast_lock number) {
 void NativeClient::CancelLocked(holdfast_lock number) {
   if (!locks_->Abandon(number)) return;
   loop().Submit(Kind::kOther, [this, number] { acquire_calls_.Cancel(number); });
+  loop().RequestTurn();
+}
+
+// A finalizer calls this, so the notice must not wake the program on the caller's thread.
+void NativeClient::ReportForgotten(holdfast_lock number) {
+  const detail::MutexLock guard(mutex_);
+  if (!is_open()) return;
+  loop().Submit(Kind::kOther, [this, number] { locks_->LimitForgotten(number); });
   loop().RequestTurn();
 }
 

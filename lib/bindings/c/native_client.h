@@ -61,6 +61,7 @@ class NativeClient {
   absl::Status Inspect(std::string name, Receiver receiver);
 
   void Cancel(holdfast_lock number);
+  void ReportForgotten(holdfast_lock number);
   absl::StatusOr<std::string> Detach(holdfast_lock number);
   absl::StatusOr<Stats> GetStats();
 

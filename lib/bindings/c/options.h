@@ -16,6 +16,7 @@ namespace holdfast::c {
 struct LockDefaults {
   AcquireOptions options;
   bool sets_ttl = false;
+  bool lifts_max_hold = false;               // Whether `maxHold` is `forever`.
   SettingStyle style = SettingStyle::kKeys;  // How errors name the options of a call.
 };
 
@@ -24,6 +25,7 @@ struct CallOptions {
   std::string owner = {};
   bool needs_confirmation = false;
   bool detaches_on_failure = false;
+  std::chrono::milliseconds max_hold_if_forgotten{0};  // 0 is no limit.
 };
 
 // `given` may be null, or have the size that it has in another version of holdfast/c.h.

@@ -28,6 +28,7 @@
 #include "cli/common/logins.h"
 #include "cli/common/report.h"
 #include "holdfast/detail/admin_calls.h"
+#include "holdfast/detail/ttl.h"
 #include "lock/core/failure.h"
 #include "lock/core/share.h"
 
@@ -69,7 +70,9 @@ std::string ClientsText(const LoadPlan& plan) {
 std::vector<BenchRun> RunsOf(const BenchPlan& bench, const ClientOptions& client) {
   milliseconds ttl = bench.ttl.value_or(std::min(AcquireOptions().ttl, client.max_ttl));
   // A shorter hold is not extended automatically, and so is not subject to `minTtl`.
-  if (!bench.ttl && bench.hold > ttl / 3) ttl = std::max(ttl, client.min_ttl);
+  if (!bench.ttl && bench.hold > ttl / 3) {
+    ttl = detail::ResolveTtl({.ttl = ttl, .min_ttl = client.min_ttl});
+  }
   LoadPlan alone = LoadOf(bench, ttl, 1, {"one"});
   alone.is_requested_workload = bench.clients == 1;
   std::vector<BenchRun> runs = {{"one_client", ClientsText(alone), alone}};

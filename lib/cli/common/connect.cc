@@ -20,6 +20,7 @@
 #include "config/guessed_variables.h"
 #include "config/passwords.h"
 #include "config/sources.h"
+#include "holdfast/observer.h"
 #include "net/system.h"
 
 namespace holdfast::cli {
@@ -165,6 +166,7 @@ void WarnOfIgnoredFlags(const CommonOptions& options, const config::Sources& sou
 
 void WarnOfGuessedVariables(const CommonOptions& options, ClientOptions client) {
   client.setting_style = SettingStyle::kFlags;
+  client.observer = SilentObserver();  // Each command prints its own messages.
   for (const std::string& notice : config::NoticesOfGuessedVariables(client)) Warn(options, notice);
 }
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/time.h"
 #include "cli/common/report.h"
+#include "holdfast/detail/ttl.h"
 #include "lock/core/nodes/failover_cost.h"
 
 namespace holdfast::cli {
@@ -81,10 +82,11 @@ std::optional<FailoverForecast> ForecastFailover(std::span<const NodeStatus> nod
     for (const NodeStatus& node : group) {
       if (!node.failover || !NeedsServerForQuorum(group, node.server, quorum)) continue;
       if (longest && longest->cost.grant_pause >= node.failover->grant_pause) continue;
-      longest = FailoverForecast{.server = node.server,
-                                 .cost = *node.failover,
-                                 .ttl = std::max(settings.lock.ttl, settings.client.min_ttl),
-                                 .jobs = settings.jobs};
+      longest = FailoverForecast{
+          .server = node.server,
+          .cost = *node.failover,
+          .ttl = detail::ResolveTtl({.ttl = settings.lock.ttl, .min_ttl = settings.client.min_ttl}),
+          .jobs = settings.jobs};
     }
   }
   return longest;

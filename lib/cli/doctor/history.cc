@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "base/time.h"
 #include "holdfast/endpoint.h"
+#include "holdfast/observer.h"
 #include "holdfast/sync/client.h"
 #include "holdfast/sync/redis.h"
 #include "lock/core/nodes/server_info.h"
@@ -77,7 +78,7 @@ bool MayBeRefused(const JobRecord& job) {
 bool MayRefuseStoredJob(ClientOptions options) {
   options.read_only = true;
   options.new_installation = false;
-  options.observer = nullptr;
+  options.observer = SilentObserver();
   const auto client = BlockingClient::Create(std::move(options));
   if (!client.ok()) return false;
   auto listing = std::async(std::launch::async, [&] { return client->ListJobs(); });

@@ -188,7 +188,8 @@ ExitStatus AcquireHere(AcquireCommand& command, BackgroundHolder* holder) {
   if (holder != nullptr) {
     command.acquire.auto_extend = true;
     command.acquire.max_hold = {};
-    command.acquire.ttl = core::RaisedTtl(command.acquire.ttl, context.min_ttl(), /*max_hold=*/{});
+    command.acquire.ttl =
+        detail::ResolveTtl({.ttl = command.acquire.ttl, .min_ttl = context.min_ttl()});
   }
   if (opened.ok() && command.wait.ttl) {
     opened = CheckTtl(command.acquire.ttl, context.max_ttl(), RemediesForLongTtl(command.wait));

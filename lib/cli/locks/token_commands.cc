@@ -45,16 +45,20 @@ Names NamesOf(const TokenCommand& command) {
   return std::vector<std::string>(words.begin(), words.end() - 1);
 }
 
-int PrintExtended(const BlockingLock& lock, milliseconds ttl, const TokenCommand& command) {
-  const auto valid = std::chrono::floor<milliseconds>(lock.valid_for());
-  if (command.common.json) {
+// An invalid argument is named by its own message.
+absl::Status AboutLock(const Names& names, const absl::Status& error) {
+  return absl::IsInvalidArgument(error) ? error : About(NamesText(names.list()), error);
+}
+
+int PrintExtended(const Names& names, milliseconds ttl, milliseconds valid, bool as_json) {
+  if (as_json) {
     return PrintJson(
-               {{"names", lock.names()}, {"ttl_ms", ttl.count()}, {"valid_ms", valid.count()}})
+               {{"names", names.list()}, {"ttl_ms", ttl.count()}, {"valid_ms", valid.count()}})
                ? kExitOk
                : kExitSystem;
   }
   // "At least", because an extension never shortens the lease.
-  PrintStderr(absl::StrCat("extended ", Printable(NamesText(lock.names())), ", valid for at least ",
+  PrintStderr(absl::StrCat("extended ", Printable(NamesText(names.list())), ", valid for at least ",
                            core::FormatDuration(valid)));
   return kExitOk;
 }
@@ -70,13 +74,13 @@ struct KeysLeftBehind final : Observer {
   std::vector<std::string> nodes;
 };
 
-int PrintReleased(const BlockingLock& lock, const KeysLeftBehind& left, bool as_json) {
+int PrintReleased(const Names& names, bool is_kept, const KeysLeftBehind& left, bool as_json) {
   if (as_json) {
-    nlohmann::ordered_json json = {{"names", lock.names()}, {"released", true}};
-    if (lock.kept()) json["keys_left_on"] = left.nodes;
+    nlohmann::ordered_json json = {{"names", names.list()}, {"released", true}};
+    if (is_kept) json["keys_left_on"] = left.nodes;
     return PrintJson(json) ? kExitOk : kExitSystem;
   }
-  PrintStderr(absl::StrCat("released ", Printable(NamesText(lock.names()))));
+  PrintStderr(absl::StrCat("released ", Printable(NamesText(names.list()))));
   return kExitOk;
 }
 
@@ -122,15 +126,10 @@ CommandResult Extend(const TokenCommand& command) {
   RETURN_IF_ERROR(CheckTtl(ttl, made.max_ttl,
                            {"For a lock that lasts longer, acquire it with --keep-for TIME"}));
   ASSIGN_OR_RETURN(const auto client, OpenBlockingClient(command.common, std::move(made)));
-  ASSIGN_OR_RETURN(auto lock, client.Attach(NamesOf(command), token));
-  const absl::Status extended = lock.Extend(ttl);
-  if (!extended.ok()) {
-    lock.Detach();
-    return About(NamesText(lock.names()), extended);
-  }
-  const int code = PrintExtended(lock, ttl, command);
-  lock.Detach();
-  return code;
+  const Names names = NamesOf(command);
+  const auto valid = client.ExtendByToken(names, token, ttl);
+  if (!valid.ok()) return AboutLock(names, valid.status());
+  return PrintExtended(names, ttl, std::chrono::floor<milliseconds>(*valid), command.common.json);
 }
 
 CommandResult Release(const TokenCommand& command) {
@@ -139,12 +138,14 @@ CommandResult Release(const TokenCommand& command) {
   const auto left = std::make_shared<KeysLeftBehind>();
   made.observer = left;
   ASSIGN_OR_RETURN(const auto client, OpenBlockingClient(command.common, std::move(made)));
-  ASSIGN_OR_RETURN(auto lock, client.Attach(NamesOf(command), token));
-  DismissBackgroundHolder(lock.token());
-  const absl::Status released = lock.Release();
-  if (released.ok()) return PrintReleased(lock, *left, command.common.json);
-  const absl::Status error = About(NamesText(lock.names()), released);
-  return lock.kept() ? WithRemovedKeys(error) : error;
+  const Names names = NamesOf(command);
+  RETURN_IF_ERROR(core::CheckNames(names.list()));
+  DismissBackgroundHolder(token);
+  const absl::Status released = client.ReleaseByToken(names, token);
+  const bool is_kept = core::IsTokenOfKeptLock(token);
+  if (released.ok()) return PrintReleased(names, is_kept, *left, command.common.json);
+  const absl::Status error = AboutLock(names, released);
+  return is_kept ? WithRemovedKeys(error) : error;
 }
 
 CLI::App* AddTokenCommand(CLI::App& app, TokenCommand& command, const std::string& name,

@@ -154,11 +154,9 @@ absl::Status OpenAndCheck(CommandContext& context, RunCommand& run, bool is_firs
   absl::Status status = context.Open(run.common, is_first_start);
   run.acquire = context.lock_defaults();
   if (!run.unknown) run.unknown = context.job_defaults().unknown;
-  // For a job of a file, the configured TTL is a default too, which its maxHold lowers.
-  if (!context.has_configured_ttl() || run.order) {
-    run.acquire.ttl = detail::DefaultTtlWithin(run.acquire.ttl, run.max_hold);
-  }
   run.wait.SetTimes(run.acquire);
+  // For a job of a file, the configured TTL is a default too, which its maxHold lowers.
+  const bool has_default_ttl = !run.wait.ttl && (!context.has_configured_ttl() || run.order);
   if (is_first_start && !run.order) {
     AcquireOptions times = run.acquire;
     times.max_hold = run.max_hold;
@@ -167,7 +165,10 @@ absl::Status OpenAndCheck(CommandContext& context, RunCommand& run, bool is_firs
   if (status.ok() && run.wait.ttl) {
     status = CheckTtl(run.acquire.ttl, context.max_ttl(), RemediesForLongRunTtl(run));
   }
-  run.acquire.ttl = core::RaisedTtl(run.acquire.ttl, context.min_ttl(), run.max_hold);
+  run.acquire.ttl = detail::ResolveTtl({.ttl = run.acquire.ttl,
+                                        .is_default = has_default_ttl,
+                                        .max_hold = run.max_hold,
+                                        .min_ttl = context.min_ttl()});
   if (status.ok()) status = CheckTimes(run);
   return status;
 }

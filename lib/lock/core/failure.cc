@@ -139,27 +139,6 @@ bool HasFailureKind(const absl::Status& status, Failure::Kind kind) {
   return failure && failure->kind == kind;
 }
 
-absl::StatusCode CodeOf(Failure::Kind kind) {
-  switch (kind) {
-    case Failure::Kind::kHeld:
-      return absl::StatusCode::kAborted;
-    case Failure::Kind::kUndecided:
-      return absl::StatusCode::kDeadlineExceeded;
-    case Failure::Kind::kNoQuorum:
-      return absl::StatusCode::kUnavailable;
-    case Failure::Kind::kLost:
-    case Failure::Kind::kMisconfigured:
-      return absl::StatusCode::kFailedPrecondition;
-    case Failure::Kind::kCancelled:
-      return absl::StatusCode::kCancelled;
-    case Failure::Kind::kAlreadyRun:
-      return absl::StatusCode::kAlreadyExists;
-    case Failure::Kind::kOther:
-      break;
-  }
-  return absl::StatusCode::kPermissionDenied;
-}
-
 }  // namespace
 
 const char* VoteName(Vote vote) {
@@ -248,6 +227,27 @@ absl::Status MakeError(std::string_view name, const Failure& failure) {
 }
 
 namespace core {
+
+absl::StatusCode CodeOf(Failure::Kind kind) {
+  switch (kind) {
+    case Failure::Kind::kHeld:
+      return absl::StatusCode::kAborted;
+    case Failure::Kind::kUndecided:
+      return absl::StatusCode::kDeadlineExceeded;
+    case Failure::Kind::kNoQuorum:
+      return absl::StatusCode::kUnavailable;
+    case Failure::Kind::kLost:
+    case Failure::Kind::kMisconfigured:
+      return absl::StatusCode::kFailedPrecondition;
+    case Failure::Kind::kCancelled:
+      return absl::StatusCode::kCancelled;
+    case Failure::Kind::kAlreadyRun:
+      return absl::StatusCode::kAlreadyExists;
+    case Failure::Kind::kOther:
+      break;
+  }
+  return absl::StatusCode::kPermissionDenied;
+}
 
 std::string QueueUnavailableText(std::string_view node, std::string_view why) {
   return "waiters poll, which is slower and unfair, because they cannot subscribe or queue on " +

@@ -28,6 +28,8 @@ inline constexpr char kCheckWorkAfterLoss[] =
 // number 3 of 5 in the queue". Empty if the caller was not queued.
 std::string QueuePositionText(const Failure& failure);
 
+absl::StatusCode CodeOf(Failure::Kind kind);
+
 // Returns an error whose code follows from the kind of `failure`; for kOther it is
 // kPermissionDenied. The message is "<name>: <summary><position> (<node> <vote>: <reason>; ...)".
 // It also describes `kept_until` and `may_stay_taken`, and ends with the nodes' remedies. It omits

@@ -215,12 +215,6 @@ absl::Status CheckNameCount(std::size_t names, const AcquireOptions& options, Se
       {"Acquire each name by itself"});
 }
 
-milliseconds RaisedTtl(milliseconds ttl, milliseconds min_ttl, milliseconds max_hold) {
-  if (ttl < kMinTtl) return ttl;  // It must still be refused.
-  const bool has_limit = max_hold.count() > 0;
-  return std::max(ttl, has_limit ? std::min(min_ttl, max_hold) : min_ttl);
-}
-
 absl::Status CheckAcquire(const AcquireOptions& options, milliseconds max_ttl, SettingStyle style) {
   const milliseconds hour = std::chrono::hours(1);
   RETURN_IF_ERROR(CheckTtl(options.ttl, max_ttl, style));

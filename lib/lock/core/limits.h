@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "base/time.h"
+#include "holdfast/detail/ttl.h"
 #include "holdfast/options.h"
 
 namespace holdfast::core {
@@ -37,10 +38,6 @@ inline constexpr std::string_view kTakeoverLockPrefix = "holdfast:takeover:";
 // Returns the outcome of a job as nodes can store it: truncated, and with spaces instead of colons
 // and control characters.
 std::string StorableOutcome(std::string_view how);
-
-// Returns the TTL of a lock that is extended automatically, under `ClientOptions::min_ttl`. A
-// `max_hold` of 0 is no limit.
-milliseconds RaisedTtl(milliseconds ttl, milliseconds min_ttl, milliseconds max_hold);
 
 absl::Status CheckName(std::string_view name);
 absl::Status CheckNames(std::span<const std::string> names);

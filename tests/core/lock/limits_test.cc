@@ -324,12 +324,24 @@ TEST(LimitsTest, MinTtlIsAtMostMaxTtl) {
 }
 
 TEST(LimitsTest, MinTtlNeitherLowersATtlNorExceedsMaxHold) {
-  EXPECT_EQ(RaisedTtl(10s, 0s, 0s), 10s);
-  EXPECT_EQ(RaisedTtl(10s, 30s, 0s), 30s);
-  EXPECT_EQ(RaisedTtl(10s, 30s, 20s), 20s);
-  EXPECT_EQ(RaisedTtl(10s, 30s, 1h), 30s);
-  EXPECT_EQ(RaisedTtl(10s, 5s, 20s), 10s);
-  EXPECT_EQ(RaisedTtl(5ms, 30s, 0s), 5ms);
+  using detail::ResolveTtl;
+  EXPECT_EQ(ResolveTtl({.ttl = 8s}), 8s);
+  EXPECT_EQ(ResolveTtl({.ttl = 8s, .min_ttl = 30s}), 30s);
+  EXPECT_EQ(ResolveTtl({.ttl = 8s, .max_hold = 20s, .min_ttl = 30s}), 20s);
+  EXPECT_EQ(ResolveTtl({.ttl = 8s, .max_hold = 1h, .min_ttl = 30s}), 30s);
+  EXPECT_EQ(ResolveTtl({.ttl = 8s, .max_hold = 20s, .min_ttl = 5s}), 8s);
+  EXPECT_EQ(ResolveTtl({.ttl = 8s, .auto_extend = false, .min_ttl = 30s}), 8s);
+  EXPECT_EQ(ResolveTtl({.ttl = 5ms, .min_ttl = 30s}), 5ms);
+}
+
+TEST(LimitsTest, MaxHoldLowersOnlyADefaultTtl) {
+  using detail::ResolveTtl;
+  EXPECT_EQ(ResolveTtl({.max_hold = 1h}), 10s);
+  EXPECT_EQ(ResolveTtl({.max_hold = 3s, .min_ttl = 30s}), 3s);
+  EXPECT_EQ(ResolveTtl({.max_hold = 1ms}), kMinTtl);
+  EXPECT_EQ(ResolveTtl({.ttl = 5s, .is_default = true, .max_hold = 3s}), 3s);
+  EXPECT_EQ(ResolveTtl({.ttl = 10s, .is_default = false, .max_hold = 3s}), 10s);
+  EXPECT_EQ(ResolveTtl({.ttl = 5s, .max_hold = 3s}), 5s);
 }
 
 }  // namespace

@@ -35,7 +35,8 @@ void Play(Stage& stage, const std::string& command, const Texts& words) {
     stage.log().Take();
   } else if (command == "acquire") {
     const milliseconds wait = words.size() > 2 ? ParseDuration(words[2]).value() : 0ms;
-    stage.player(words.at(0)).Acquire(words.at(1), {.ttl = 10s, .wait = wait});
+    stage.player(words.at(0))
+        .Acquire(words.at(1), {.ttl = 10s, .wait = wait, .auto_extend = false});
   } else if (command == "extend") {
     stage.player(words.at(0)).Extend();
   } else if (command == "release") {

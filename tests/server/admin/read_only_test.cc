@@ -59,8 +59,9 @@ TEST(ReadOnlyTest, RefusesCallsThatWrite) {
   const Nodes nodes(1);
   const BlockingClient reader = NewClient({.nodes = nodes.urls(), .read_only = true}, kNoWait);
   for (const absl::Status& status :
-       {reader.Acquire("a").status(), reader.Attach("a", std::string(32, 'a')).status(),
-        reader.Resize("a", 2), reader.Probe().status(), reader.Reconfigure().status(),
+       {reader.Acquire("a").status(), reader.ReleaseByToken("a", std::string(32, 'a')),
+        reader.ExtendByToken("a", std::string(32, 'a'), 1s).status(), reader.Resize("a", 2),
+        reader.Probe().status(), reader.Reconfigure().status(),
         reader.Break(reader.PrepareBreak("a").value()).status(),
         reader.PauseJob("a", "me").status()}) {
     EXPECT_THAT(status.message(), HasSubstr("read_only"));

@@ -129,12 +129,10 @@ TEST_P(AcquireTest, DetachedLockIsExtendedAndReleasedByItsToken) {
   const std::string token = lock->Detach();
   { const auto gone = std::move(*lock); }  // Destroying it releases nothing.
 
-  auto attached = NewClient(nodes_, "bob").Attach("order:42", token);
-  ASSERT_THAT(attached, IsOk());
-  EXPECT_EQ(attached->valid_for(), 0s);
-  EXPECT_THAT(attached->Extend(9s), IsOk());
-  EXPECT_THAT(attached->valid_for(), Gt(0s));
-  EXPECT_THAT(attached->Release(), IsOk());
+  const BlockingClient bob = NewClient(nodes_, "bob");
+  EXPECT_THAT(bob.ExtendByToken("order:42", token, 9s).value(), Gt(0s));
+  EXPECT_EQ(bob.GetStats().value().held, 0U);
+  EXPECT_THAT(bob.ReleaseByToken("order:42", token), IsOk());
   EXPECT_TRUE(nodes_.AwaitNoKey("lock:order:42"));
 }
 

@@ -91,7 +91,8 @@ TEST_F(BadCallTest, NameOutOfBounds) {
   EXPECT_THAT(Acquire(std::string(2048, 'x')), StatusIs(kInvalid, HasSubstr("name")));
   EXPECT_THAT(Acquire(std::string(1024, 'x')), IsOk());
   EXPECT_THAT(client_.Inspect(""), StatusIs(kInvalid, HasSubstr("name")));
-  EXPECT_THAT(client_.Attach("", std::string(32, 'a')), StatusIs(kInvalid, HasSubstr("name")));
+  EXPECT_THAT(client_.ReleaseByToken("", std::string(32, 'a')),
+              StatusIs(kInvalid, HasSubstr("name")));
 }
 
 TEST_F(BadCallTest, TtlOutOfBounds) {
@@ -118,7 +119,9 @@ TEST_F(BadCallTest, WaitAndDelaysOutOfBounds) {
 
 TEST_F(BadCallTest, TokenThatIsNone) {
   for (const std::string token : {"", "x", "0123456789abcdef0123456789abcdeg"}) {
-    EXPECT_THAT(client_.Attach("a", token), StatusIs(kInvalid, HasSubstr("token"))) << token;
+    EXPECT_THAT(client_.ReleaseByToken("a", token), StatusIs(kInvalid, HasSubstr("token")))
+        << token;
+    EXPECT_THAT(client_.ExtendByToken("a", token, 1s), StatusIs(kInvalid, HasSubstr("token")));
   }
 }
 

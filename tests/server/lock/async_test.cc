@@ -170,9 +170,13 @@ asio::awaitable<void> CallEverything(Client client) {
   EXPECT_THAT(stats, IsOk());
   auto configured = co_await client.Reconfigure(asio::use_awaitable);
   EXPECT_THAT(configured, IsOk());
-  auto attached = client.Attach(LongName("x"), std::string(lock->Detach()));
-  EXPECT_THAT(attached, IsOk());
-  EXPECT_THAT(co_await attached->Release(asio::use_awaitable), IsOk());
+  const std::string token = lock->Detach();
+  auto valid_for =
+      co_await client.ExtendByToken(LongName("x"), std::string(token), 5s, asio::use_awaitable);
+  EXPECT_THAT(valid_for, IsOk());
+  auto released =
+      co_await client.ReleaseByToken(LongName("x"), std::string(token), asio::use_awaitable);
+  EXPECT_THAT(released, IsOk());
 }
 
 TEST_F(AsyncTest, CoroutinesMayUseTemporaries) { Run(CallEverything(*client_)); }

@@ -42,10 +42,8 @@ TEST_F(BlockingTurnsTest, DetachedLocksAreToldOf) {
     ASSERT_THAT(lock, IsOk());
     const std::string token = lock->Detach();
     EXPECT_TRUE(Eventually([&] { return lock->lost().stop_requested(); }));
-    auto attached = client_.Attach("a", token);
-    ASSERT_THAT(attached, IsOk());
-    EXPECT_THAT(attached->Extend(kLong.ttl), IsOk());
-    EXPECT_THAT(attached->Release(), IsOk());
+    EXPECT_THAT(client_.ExtendByToken("a", token, kLong.ttl), IsOk());
+    EXPECT_THAT(client_.ReleaseByToken("a", token), IsOk());
   }
 }
 

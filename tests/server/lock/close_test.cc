@@ -60,8 +60,7 @@ TEST_F(CloseTest, EndsTheLoop) {
   copy.Inspect("a", Into(inspected));
   EXPECT_TRUE(Ends());
   for (const absl::Status& status :
-       {waiting->status(), late->status(), inspected->status(),
-        copy.Attach("a", std::string(32, 'a')).status(), copy.redis().status()}) {
+       {waiting->status(), late->status(), inspected->status(), copy.redis().status()}) {
     EXPECT_TRUE(absl::IsCancelled(status)) << status;
     EXPECT_THAT(std::string(status.message()), ::testing::HasSubstr("the client was closed"));
   }
@@ -131,13 +130,11 @@ TEST_F(CloseTest, AProbeEndsThoughNobodyAnswers) {
 }
 
 // The first connections are still under way.
-TEST_F(CloseTest, ReleasesAnAttachedLockOfANewClient) {
+TEST_F(CloseTest, EndsTheReleaseByTokenOfANewClient) {
   const std::string token = NewClient(nodes_).Acquire("a", {.ttl = 20s})->Detach();
-  absl::StatusOr<Lock> lock = client_->Attach("a", token);
-  ASSERT_THAT(lock, IsOk());
-  client_->Close();
   std::optional<absl::Status> released;
-  lock->Release([&](absl::Status status) { released = std::move(status); });
+  client_->ReleaseByToken("a", token, [&](absl::Status status) { released = std::move(status); });
+  client_->Close();
   EXPECT_TRUE(Ends());
   ASSERT_TRUE(released);
   EXPECT_THAT(*released, IsOk());

@@ -82,7 +82,7 @@ TEST_P(ExtensionWritesTest, AMasterThatRefusesWritesConfirmsNoHolder) {
   std::vector<BlockingLock> locks;
   locks.push_back(client_.Acquire("ordinary", {.ttl = 30s}).value());
   locks.push_back(client_.Acquire("kept", kKeptForAnHour).value());
-  locks.push_back(client_.Attach("attached", token_of("attached")).value());
+  const std::string token = token_of("by token");
   locks.push_back(client_.TakeOver("taken", token_of("taken"), {.ttl = 30s}).value());
   locks.push_back(client_.Acquire("reader", {.ttl = 30s, .shared = true}).value());
   locks.push_back(client_.Acquire("permit", {.ttl = 30s, .max_holders = 2}).value());
@@ -92,19 +92,20 @@ TEST_P(ExtensionWritesTest, AMasterThatRefusesWritesConfirmsNoHolder) {
   for (BlockingLock& lock : locks) {
     EXPECT_THAT(lock.Extend(5s).ToString(), HasSubstr("NOREPLICAS")) << lock.name();
   }
+  EXPECT_THAT(client_.ExtendByToken("by token", token, 5s).status().ToString(),
+              HasSubstr("NOREPLICAS"));
   nodes_[0].Command({"CONFIG", "SET", "min-replicas-to-write", "0"});
 }
 
 TEST_P(ExtensionWritesTest, TenThousandExtensionsLeaveTheKeptTime) {
   const std::string token = client_.Acquire("a", kKeptForAnHour).value().Detach();
   const std::int64_t kept_until = ExpiryMs(nodes_[0]);
-  BlockingLock lock = client_.Attach("a", token).value();
   // The expiry moves by the time between two commands, which is long if the server is preempted.
   // So this counts the moves. If extensions rounded up, each would be one.
   int moves = 0;
   std::int64_t last = kept_until;
   for (int i = 0; i < 10'000; ++i) {
-    ASSERT_THAT(lock.Extend(30s), IsOk());
+    ASSERT_THAT(client_.ExtendByToken("a", token, 30s), IsOk());
     const std::int64_t expiry = ExpiryMs(nodes_[0]);
     ASSERT_GE(expiry, last);
     if (expiry > last) ++moves;
@@ -170,7 +171,7 @@ TEST_F(KeptLocksTest, AWaiterKeepsTheLockThatIsHandedToIt) {
     EXPECT_THAT(bob_.Acquire("a", {.ttl = 30s, .wait = kPatience, .keep_for = 2h}), IsOk());
   });
   EXPECT_TRUE(Eventually([&] { return alice_.Inspect("a").value().verdict.queue_length == 1; }));
-  EXPECT_THAT(alice_.Attach("a", token).value().Release(), IsOk());
+  EXPECT_THAT(alice_.ReleaseByToken("a", token), IsOk());
   waiter.join();
   const LockVerdict verdict = alice_.Inspect("a").value().verdict;
   EXPECT_EQ(verdict.holder, "bob");
@@ -215,11 +216,11 @@ TEST_F(KeptLocksTest, ErrorsTellAWrongNameAReleaseAndABreakApart) {
   const auto expect_loss = [&](const std::string& name, const std::string& token, const char* why) {
     const auto says_why = AllOf(FailsAs(IsLost), ::testing::ResultOf(text_of, HasSubstr(why)));
     EXPECT_THAT(bob_.TakeOver(name, token, {}).status(), says_why);
-    EXPECT_THAT(bob_.Attach(name, token).value().Release(), says_why);
+    EXPECT_THAT(bob_.ReleaseByToken(name, token), says_why);
   };
   const std::string released = alice_.Acquire("a", kKeptForAnHour).value().Detach();
   expect_loss("b", released, "the name or the release token is wrong");
-  ASSERT_THAT(bob_.Attach("a", released).value().Release(), IsOk());
+  ASSERT_THAT(bob_.ReleaseByToken("a", released), IsOk());
   expect_loss("a", released, "it was already released");
 
   const std::string broken = alice_.Acquire("a", kKeptForAnHour).value().Detach();
@@ -229,7 +230,7 @@ TEST_F(KeptLocksTest, ErrorsTellAWrongNameAReleaseAndABreakApart) {
 
 TEST_F(KeptLocksTest, ARepeatedReleaseWithAMisspelledNameDoesNotCallAllNamesReleased) {
   const std::string token = alice_.Acquire({"a", "b"}, kKeptForAnHour).value().Detach();
-  const auto release = [&] { return bob_.Attach({"a", "x"}, token).value().Release().ToString(); };
+  const auto release = [&] { return bob_.ReleaseByToken({"a", "x"}, token).ToString(); };
   EXPECT_THAT(release(), HasSubstr("the name or the release token is wrong"));
   EXPECT_THAT(release(), HasSubstr("except for any name that was misspelled"));
 }
@@ -253,13 +254,13 @@ TEST_F(KeptLocksTest, AReleaseReportsTheServerThatItMissesAndCanBeRepeated) {
     const BlockingClient client =
         NewClient({.nodes = nodes_.urls(), .observer = left_behind}, kNoWait);
     AwaitNodes(client, 2);
-    EXPECT_THAT(client.Attach("a", token).value().Release(), IsOk());
+    EXPECT_THAT(client.ReleaseByToken("a", token), IsOk());
   }
   EXPECT_THAT(left_behind->nodes(), ElementsAre(nodes_[2].address()));
 
   nodes_[2].Restart();
   ASSERT_EQ(nodes_.CountWith("lock:a"), 1);
-  EXPECT_THAT(NewClient(nodes_).Attach("a", token).value().Release(), FailsAs(IsLost));
+  EXPECT_THAT(NewClient(nodes_).ReleaseByToken("a", token), FailsAs(IsLost));
   EXPECT_EQ(nodes_.CountWith("lock:a"), 0);
 }
 

@@ -80,16 +80,12 @@ TEST_F(LossTest, OldTokenNeitherExtendsNorReleases) {
   ASSERT_THAT(lock, IsOk());
   ASSERT_TRUE(Expired(*lock));
   ASSERT_TRUE(Freed());
-  auto old = other_.Attach("a", lock->token());
-  ASSERT_THAT(old, IsOk());
-  EXPECT_THAT(old->Extend(10s), FailsAs(IsLost));
+  EXPECT_THAT(other_.ExtendByToken("a", lock->token(), 10s).status(), FailsAs(IsLost));
   EXPECT_EQ(nodes_.CountWith("lock:a"), 0);
 
   auto next = client_.Acquire("a");
   ASSERT_THAT(next, IsOk());
-  auto older = other_.Attach("a", lock->token());
-  ASSERT_THAT(older, IsOk());
-  EXPECT_THAT(older->Release(), FailsAs(IsLost));
+  EXPECT_THAT(other_.ReleaseByToken("a", lock->token()), FailsAs(IsLost));
   EXPECT_THAT(next->Extend(20s), IsOk());
 }
 

@@ -50,6 +50,18 @@ class LostAnswerTest : public ::testing::Test {
     return released;
   }
 
+  // The extension makes sure that the client has connected.
+  absl::Status ReleaseByTokenAcrossReset(
+      const Names& names, const std::string& token, const std::function<void()>& before = [] {}) {
+    const BlockingClient client = Connect();
+    EXPECT_THAT(client.ExtendByToken(names, token, 30s), IsOk());
+    before();
+    proxy_.ResetAt(token.substr(0, 32), Fate::kExecuted);
+    absl::Status released = client.ReleaseByToken(names, token);
+    EXPECT_TRUE(proxy_.has_reset());
+    return released;
+  }
+
   // Returns the lock of a job that has started.
   static BlockingLock StartJob(const BlockingClient& client, const std::string& name,
                                Overlap overlap = Overlap::kSkip) {
@@ -103,15 +115,14 @@ TEST_F(LostAnswerTest, AReleaseThatHasHandedTheLockOverReportsNoLoss) {
   }
 }
 
-TEST_F(LostAnswerTest, AnAttachedLockTellsItsOwnTombstoneFromThatOfABreak) {
+TEST_F(LostAnswerTest, AReleaseByTokenTellsItsOwnTombstoneFromThatOfABreak) {
   for (const Kind& kind : Kinds()) {
     for (const bool broken : {false, true}) {
       SCOPED_TRACE(kind.name);
       const std::string token = other_.Acquire(kind.names, kind.options).value().Detach();
-      BlockingLock lock = Connect().Attach(kind.names, token).value();
-      ASSERT_THAT(lock.Extend(30s), IsOk());
-      if (broken) Break(kind.names.front());
-      const absl::Status released = ReleaseAcrossReset(lock, Fate::kExecuted);
+      const absl::Status released = ReleaseByTokenAcrossReset(kind.names, token, [&] {
+        if (broken) Break(kind.names.front());
+      });
       EXPECT_EQ(IsLost(released), broken) << released;
     }
   }
@@ -122,10 +133,8 @@ TEST_F(LostAnswerTest, AReleaseByTokenIsNotLostByTheReleaseOfAnotherName) {
     const std::vector<std::string> names = {"a", "b"};
     const std::string token =
         other_.Acquire(names, {.ttl = 30s, .shared = shared}).value().Detach();
-    ASSERT_THAT(other_.Attach("a", token).value().Release(), IsOk());
-    BlockingLock lock = Connect().Attach("b", token).value();
-    ASSERT_THAT(lock.Extend(30s), IsOk());
-    EXPECT_THAT(ReleaseAcrossReset(lock, Fate::kExecuted), IsOk());
+    ASSERT_THAT(other_.ReleaseByToken("a", token), IsOk());
+    EXPECT_THAT(ReleaseByTokenAcrossReset("b", token), IsOk());
     EXPECT_FALSE(IsHeld("b"));
   }
 }

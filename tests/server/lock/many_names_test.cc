@@ -180,7 +180,7 @@ class Operations {
   }
 
   void ReleaseByToken(const std::string& token) const {
-    EXPECT_THAT(alice_.Attach(names_, token).value().Release(), IsOk());
+    EXPECT_THAT(alice_.ReleaseByToken(names_, token), IsOk());
   }
 
   Nodes nodes_;

@@ -71,13 +71,13 @@ TEST_F(RepairTest, ANodeThatConnectsLateGetsTheLockAtOnce) {
   EXPECT_EQ(nodes_.CountWith("lock:a"), 0);
 }
 
-TEST_F(RepairTest, AManualExtensionRepairsAnAcquiredLockButNoAttachedLock) {
+TEST_F(RepairTest, AManualExtensionRepairsAnAcquiredLockButOneByTokenDoesNot) {
   const BlockingClient client = Connect();
-  BlockingLock acquired = client.Acquire("a", {.ttl = kTtl}).value();
-  BlockingLock attached = client.Attach("b", client.Acquire("b", {.ttl = kTtl})->Detach()).value();
+  BlockingLock acquired = client.Acquire("a", {.ttl = kTtl, .auto_extend = false}).value();
+  const std::string token = client.Acquire("b", {.ttl = kTtl})->Detach();
   ConnectLateNode(client);
   EXPECT_EQ(nodes_.CountWith("lock:a"), 2);
-  EXPECT_THAT(attached.Extend(kTtl), IsOk());
+  EXPECT_THAT(client.ExtendByToken("b", token, kTtl), IsOk());
   EXPECT_THAT(acquired.Extend(kTtl), IsOk());
   ASSERT_TRUE(Repaired(client, 1));
   EXPECT_EQ(nodes_.CountWith("lock:a"), 3);
@@ -133,7 +133,7 @@ class RepairRightsTest : public RepairTest {
     ASSERT_TRUE(Eventually([&] { return HasSpare(client); }));
     for (const char* key : {"lock:a", "lock:b", "lock:c"}) EXPECT_EQ(nodes_.CountWith(key), 3);
     const std::string token = writer->Detach();
-    EXPECT_THAT(client.Attach("a", token)->Release(), IsOk());
+    EXPECT_THAT(client.ReleaseByToken("a", token), IsOk());
     EXPECT_TRUE(nodes_.AwaitKey("holdfast:guard:revoked:" + token));
   }
 

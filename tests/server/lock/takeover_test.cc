@@ -148,7 +148,7 @@ TEST_F(TakeoverTest, TheLossOfEitherLockIsALoss) {
   EXPECT_TRUE(lock.lost().stop_requested());
 
   BlockingLock next = bob_.TakeOver("a", token_, kLong).value();
-  EXPECT_THAT(alice_.Attach("a", token_).value().Release(), IsOk());
+  EXPECT_THAT(alice_.ReleaseByToken("a", token_), IsOk());
   EXPECT_THAT(next.Extend(30s), FailsAs(IsLost));
 }
 

@@ -54,10 +54,9 @@ TEST_F(PermitsTest, TheFirstWaiterGetsWhicheverSlotBecomesFree) {
   EXPECT_EQ(next->slot(), two.slot());
   EXPECT_GT(next->fence(), two.fence());
   EXPECT_TRUE(Waits(second));
-  auto attached = bob_.Attach("a", one.Detach());
-  EXPECT_EQ(attached->slot(), one.slot());
-  EXPECT_THAT(attached->Extend(kPatience), IsOk());
-  EXPECT_THAT(attached->Release(), IsOk());
+  const std::string token = one.Detach();
+  EXPECT_THAT(bob_.ExtendByToken("a", token, kPatience), IsOk());
+  EXPECT_THAT(bob_.ReleaseByToken("a", token), IsOk());
   EXPECT_EQ(second.get().value().slot(), one.slot());
 }
 
@@ -65,7 +64,7 @@ TEST_F(PermitsTest, ThePermitOfADeadHolderExpiresBesideALivingOne) {
   const BlockingLock living = Take(OneOf(2));
   const std::string dead = Take({.ttl = 1s, .max_holders = 2}).Detach();
   EXPECT_THAT(Semaphore(bob_, "a", 2).Acquire(15s), IsOk());
-  EXPECT_THAT(bob_.Attach("a", dead)->Extend(1s), FailsAs(IsLost));
+  EXPECT_THAT(bob_.ExtendByToken("a", dead, 1s).status(), FailsAs(IsLost));
 }
 
 TEST_F(PermitsTest, RoomAtDifferentSlotsIsNoPermit) {
@@ -95,7 +94,7 @@ TEST_F(PermitsTest, ANodeThatGrantedAnotherSlotComesToHaveTheRightOne) {
   EXPECT_TRUE(Ends(2, permit, ":-2:alice"));
   nodes_[0].Kill();
   EXPECT_FALSE(permit.Extend(kPatience).ok()) << "a claim confirms nothing";
-  bob_.Attach("a", std::string(32, '2') + "-2")->Release().IgnoreError();
+  bob_.ReleaseByToken("a", std::string(32, '2') + "-2").IgnoreError();
   EXPECT_TRUE(Eventually([&] { return permit.Extend(kPatience).ok(); }));
   EXPECT_TRUE(Ends(2, permit, ":2:alice"));
 }
@@ -162,7 +161,7 @@ TEST_F(PermitsTest, AHolderWhoseClockHasDriftedDoesNotUndoAResize) {
 }
 
 TEST_F(PermitsTest, TheNumberOfADetachedPermitIsRemembered) {
-  ASSERT_THAT(bob_.Attach("a", Take(OneOf(2)).Detach())->Release(), IsOk());
+  ASSERT_THAT(bob_.ReleaseByToken("a", Take(OneOf(2)).Detach()), IsOk());
   ASSERT_TRUE(BecomesFree());
   EXPECT_THAT(bob_.Acquire("a", OneOf(50)), FailsAs(IsMisconfigured));
 }

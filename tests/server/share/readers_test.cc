@@ -45,7 +45,7 @@ TEST_F(ReadersTest, TheKeyEndsWithTheLastReaderThatIsLeft) {
   EXPECT_GT(std::stoi(nodes_[0].Command({"PTTL", "lock:a"})), 1'000);
   ASSERT_THAT(lasting.Release(), IsOk());
   EXPECT_TRUE(BecomesFree());
-  EXPECT_THAT(bob_.Attach("a", token)->Extend(1s), FailsAs(IsLost));
+  EXPECT_THAT(bob_.ExtendByToken("a", token, 1s).status(), FailsAs(IsLost));
 }
 
 TEST_F(ReadersTest, ReadersWaitBehindAWriterAndEnterTogether) {
@@ -158,22 +158,19 @@ TEST_F(ReadersTest, ADowngradeAdmitsReadersAndNoWriter) {
   ASSERT_THAT(lock.Downgrade(), IsOk());
   EXPECT_TRUE(lock.shared());
   EXPECT_THAT(reader.get(), IsOk());
-  auto attached = bob_.Attach("a", lock.Detach());
-  EXPECT_THAT(attached->Extend(kPatience), IsOk());
+  const std::string token = lock.Detach();
+  EXPECT_THAT(bob_.ExtendByToken("a", token, kPatience), IsOk());
   EXPECT_TRUE(Waits(writer));
-  EXPECT_THAT(attached->Release(), IsOk());
+  EXPECT_THAT(bob_.ReleaseByToken("a", token), IsOk());
   EXPECT_THAT(writer.get(), IsOk());
 }
 
 TEST_F(ReadersTest, OnlyAHeldExclusiveLockIsDowngraded) {
   constexpr auto kRefused = absl::StatusCode::kFailedPrecondition;
   EXPECT_THAT(alice_.Acquire("b", OneOf(2))->Downgrade(), StatusIs(kRefused));
-  auto attached = bob_.Attach("a", Take(kToWrite).Detach());
-  EXPECT_THAT(attached->Downgrade(), StatusIs(kRefused));
-  EXPECT_FALSE(attached->shared());
-  ASSERT_THAT(attached->Extend(kPatience), IsOk());
+  auto writer = bob_.Acquire("a", kToWrite);
   ASSERT_TRUE(OnAllNodes({"DEL", "lock:a"}, "0"));
-  EXPECT_THAT(attached->Downgrade(), FailsAs(IsLost));
+  EXPECT_THAT(writer->Downgrade(), FailsAs(IsLost));
   EXPECT_EQ(nodes_.CountWith("lock:a"), 0);
 }
 

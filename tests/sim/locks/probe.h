@@ -18,9 +18,11 @@ inline void Probe(ModelClient& client, bool must_succeed) {
   const milliseconds node_timeout = stage.shape.seats ? stage.shape.node_timeout : milliseconds(0);
   const milliseconds slack =
       std::max(milliseconds(1'800), node_timeout + 2 * kGuardPollInterval + milliseconds(400));
-  const auto wanted = std::make_shared<Wanted>(Wanted{
-      {"of " + client.name()},
-      {.ttl = milliseconds(400), .wait = stage.shape.max_ttl + slack, .fair = stage.shape.queues}});
+  const auto wanted = std::make_shared<Wanted>(Wanted{{"of " + client.name()},
+                                                      {.ttl = milliseconds(400),
+                                                       .wait = stage.shape.max_ttl + slack,
+                                                       .fair = stage.shape.queues,
+                                                       .auto_extend = false}});
   const auto release = [&client, &stage, must_succeed, wanted](Engine& engine,
                                                                absl::StatusOr<LeaseId> id) {
     if (id.ok()) return engine.Release(*id, nullptr, client.now());
@@ -41,8 +43,11 @@ inline void ProbeJob(ModelClient& client, bool must_succeed) {
     AcquireOptions options;
   };
   const Firing firing = {.instant = Firing::Time(milliseconds(stage.last_run))};
-  const auto wanted = std::make_shared<Wanted>(
-      Wanted{{"job"}, {.ttl = milliseconds(400), .wait = milliseconds(1'000), .firing = firing}});
+  const auto wanted = std::make_shared<Wanted>(Wanted{{"job"},
+                                                      {.ttl = milliseconds(400),
+                                                       .wait = milliseconds(1'000),
+                                                       .auto_extend = false,
+                                                       .firing = firing}});
   const auto check = [&client, &stage, must_succeed, wanted](Engine& engine,
                                                              absl::StatusOr<LeaseId> id) {
     const bool ran = stage.runs.contains(stage.last_run);
@@ -64,7 +69,6 @@ class PermitProbe {
       : client_(client),
         stage_(client.stage()),
         options_{.ttl = milliseconds(500), .wait = milliseconds(5'000)} {
-    options_.auto_extend = true;
     options_.fair = stage_.shape.queues;
     options_.max_holders = stage_.shape.permits;
     const bool disputed = stage_.shape.resizes || stage_.shape.other_limits;

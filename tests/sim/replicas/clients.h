@@ -81,7 +81,7 @@ class User final : public ServiceClient, private LeaseObserver {
   void OnLost() override;
 
   std::vector<std::string> names_;
-  AcquireOptions options_;
+  AcquireOptions options_ = {.auto_extend = false};
   std::optional<LeaseId> lease_;
   int releases_ = 0;
   TimePoint valid_until_;
@@ -97,7 +97,7 @@ class CronRun final : public ServiceClient {
   void Run();
 
   const std::vector<std::string> names_ = {"job"};
-  AcquireOptions options_;
+  AcquireOptions options_ = {.auto_extend = false};
 };
 
 }  // namespace holdfast::core::replica_sim

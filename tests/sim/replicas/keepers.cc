@@ -17,7 +17,8 @@ constexpr milliseconds kKeepersRoundTrips{50};
 // The TTL may be shorter than the wait for the replicas.
 void Keeper::Keep(const std::string& name, milliseconds wait) {
   names_ = {name};
-  options_ = {.ttl = milliseconds(200 + site_.random.Below(3'000)), .wait = wait};
+  options_ = {
+      .ttl = milliseconds(200 + site_.random.Below(3'000)), .wait = wait, .auto_extend = false};
   options_.keep_for = kKeptTime;
   result_.reset();
   const auto done = [this](Engine& engine, const absl::StatusOr<LeaseId>& id) {

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "asio/post.hpp"
 #include "cli/common/admin_client.h"
+#include "holdfast/observer.h"
 #include "jobs/admin/jobs.h"
 #include "jobs/core/heartbeats.h"
 #include "jobs/job_stats.h"
@@ -57,7 +58,7 @@ JobMetricsCache::JobMetricsCache(asio::io_context& io, JobLog& log)
 void JobMetricsCache::UseServers(ClientOptions options, bool has_changed) {
   options_ = std::move(options);
   options_.read_only = true;
-  options_.observer = nullptr;  // It belongs to the scheduler's thread.
+  options_.observer = SilentObserver();  // It belongs to the scheduler's thread.
   if (has_changed) {
     names_ = own_names_;
     listing_due_at_ = {};

@@ -8,6 +8,7 @@
 #include "base/time.h"
 #include "cli/jobs/file/crontab_hints.h"
 #include "config/choices.h"
+#include "holdfast/detail/ttl.h"
 #include "holdfast/options.h"
 #include "lock/core/limits.h"
 
@@ -214,24 +215,29 @@ milliseconds TtlOfJob(const ConfigValue& map, const JobOptions& options) {
   // A small number without a unit is most likely meant as seconds, and must stay an error.
   const ConfigValue* const max_hold = map.Find("maxHold");
   if (max_hold != nullptr && config::WholeNumber(*max_hold)) return AcquireOptions().ttl;
-  return detail::DefaultTtlWithin(AcquireOptions().ttl, options.max_run);
+  return detail::ResolveTtl({.max_hold = options.max_run});
 }
 
 // Returns the TTL to which `minTtl` raises the job's, or 0 if it does not.
 milliseconds RaisedTtlOfJob(const JobEntry& entry) {
   const JobOptions& options = entry.options;
-  const milliseconds usual = options.ttl.count() > 0
-                                 ? options.ttl
-                                 : detail::DefaultTtlWithin(entry.configured.ttl, options.max_run);
-  const milliseconds raised = core::RaisedTtl(usual, entry.configured.min_ttl, options.max_run);
+  const bool has_own_ttl = options.ttl.count() > 0;
+  detail::TtlTerms terms = {.ttl = has_own_ttl ? options.ttl : entry.configured.ttl,
+                            .is_default = !has_own_ttl,
+                            .max_hold = options.max_run};
+  const milliseconds usual = detail::ResolveTtl(terms);
+  terms.min_ttl = entry.configured.min_ttl;
+  const milliseconds raised = detail::ResolveTtl(terms);
   return raised > usual ? raised : milliseconds(0);
 }
 
 // This is no error, because the configuration can change, and can differ between hosts.
 void WarnOfConfiguredTtl(const ConfigValue& map, const JobEntry& entry, ConfigReader& reader) {
   const auto& grace = entry.settings.grace;
-  const milliseconds ttl =
-      core::RaisedTtl(entry.configured.ttl, entry.configured.min_ttl, entry.options.max_run);
+  const milliseconds ttl = detail::ResolveTtl({.ttl = entry.configured.ttl,
+                                               .is_default = false,
+                                               .max_hold = entry.options.max_run,
+                                               .min_ttl = entry.configured.min_ttl});
   if (entry.options.ttl.count() > 0 || !grace || *grace * 2 < ttl) return;
   reader.Notice(map, absl::StrCat("every run will fail, because grace is not under half of the "
                                   "configuration's ttl (",

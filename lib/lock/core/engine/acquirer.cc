@@ -480,7 +480,7 @@ void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoi
     return;
   }
   if (can_queue_now) context_.SetTimer(Timer::kAcquisition, call.number, now);
-  if (event_reporter_.has_observer()) {
+  if (event_reporter_.reports_attempts()) {
     event_reporter_.OnAttemptFailed(call, MakeFailure(Joined(call.names), LastFailureOf(call)));
   }
 }

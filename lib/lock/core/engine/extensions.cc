@@ -68,6 +68,14 @@ void Extensions::StartAutoExtend(Lease& lease, milliseconds max_hold, TimePoint 
   ExtendAfterDelay(lease, now);
 }
 
+void Extensions::LimitHold(LeaseId id, milliseconds max_hold) {
+  Lease* const lease = leases_.FindById(id);
+  if (lease == nullptr || !lease->extension.is_automatic()) return;
+  TimePoint& hold_until = lease->extension.hold_until;
+  hold_until = std::min(hold_until, lease->times.held_since + max_hold);
+  if (lease->takeover.partner) lease->takeover.partner->extension.hold_until = hold_until;
+}
+
 void Extensions::ExtendNoLaterThan(Lease& lease, TimePoint when) {
   if (when >= lease.extension.next_at) return;
   lease.extension.next_at = when;

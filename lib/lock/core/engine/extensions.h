@@ -28,6 +28,8 @@ class Extensions {
   void Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint now);
   // Starts to extend a newly acquired lock automatically, for at most `max_hold` unless that is 0.
   void StartAutoExtend(Lease& lease, milliseconds max_hold, TimePoint now);
+  // See Engine::LimitHold().
+  void LimitHold(LeaseId id, milliseconds max_hold);
   // If the held lock is extended automatically, brings its next extension forward to `when`. That
   // early extension is skipped if all voting nodes have the keys by then.
   void ExtendNoLaterThan(Lease& lease, TimePoint when);

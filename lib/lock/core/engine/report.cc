@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "base/text.h"
-#include "lock/core/limits.h"
 
 namespace holdfast::core {
 
@@ -63,9 +62,9 @@ void EventReporter::OnAcquired(Lease& lease, const Acquisition& acquisition, Tim
   const milliseconds max_hold = acquisition.options->max_hold;
   // A lock counts as near its max_hold after 80 % of it.
   if (max_hold.count() > 0) lease.times.near_max_hold_at = now + max_hold * 4 / 5;
-  if (observer_ == nullptr) return;
+  if (call_observer_ == nullptr) return;
   const std::string name = lease.keys.Text();
-  observer_->OnAcquired(EventOf(name, lease), took, acquisition.attempts);
+  call_observer_->OnAcquired(EventOf(name, lease), took, acquisition.attempts);
 }
 
 void EventReporter::CountIfNearMaxHold(Lease& lease, TimePoint now) {
@@ -88,8 +87,8 @@ void EventReporter::OnAcquireFailed(const Acquisition& call, Failure::Kind kind,
   RecordDuration(waited, labels_->Of(call.names.front()).wait);
   ++FailureCounterOf(kind, counters_);
   if (kind == Failure::Kind::kAlreadyRun) ++counters_.already_run;
-  if (observer_ != nullptr) {
-    observer_->OnRefused({.name = Joined(call.names), .waited = waited}, status);
+  if (call_observer_ != nullptr) {
+    call_observer_->OnRefused({.name = Joined(call.names), .waited = waited}, status);
   }
 }
 
@@ -102,13 +101,13 @@ void EventReporter::OnExtended(const Round& round, const absl::Status& status, T
   } else {
     ++counters_.extend_failed;
   }
-  if (observer_ == nullptr) return;
+  if (call_observer_ == nullptr) return;
   const Lease& lease = round.lease();
   const std::string name = lease.keys.Text();
   if (status.ok()) {
-    observer_->OnExtended(EventOf(name, lease), lease.valid_until() - now, round.is_automatic);
+    call_observer_->OnExtended(EventOf(name, lease), lease.valid_until() - now, round.is_automatic);
   } else {
-    observer_->OnExtendFailed(EventOf(name, lease), status, round.is_automatic);
+    call_observer_->OnExtendFailed(EventOf(name, lease), status, round.is_automatic);
   }
 }
 
@@ -119,9 +118,10 @@ void EventReporter::OnReleased(const Lease& lease, const absl::Status& status) {
   } else {
     ++counters_.release_failed;
   }
-  if (observer_ == nullptr) return;
+  Observer* const observer = status.ok() ? call_observer_ : observer_;
+  if (observer == nullptr) return;
   const std::string name = lease.keys.Text();
-  observer_->OnReleased(EventOf(name, lease), status);
+  observer->OnReleased(EventOf(name, lease), status);
 }
 
 void EventReporter::OnKeyLeftBehind(const Lease& lease, std::string_view node) {
@@ -138,15 +138,6 @@ void EventReporter::OnKeptWithoutSpare(const Lease& lease, std::span<const std::
       "kept with no node to spare, because it is missing on " + Joined(lacking) +
           ". It ends early if another server loses its data, so restart no server without "
           "persistence until it has ended");
-}
-
-void EventReporter::OnTakeoverLockDenied(std::string_view node, std::string_view key_prefix) {
-  if (observer_ == nullptr || std::exchange(has_reported_denied_takeover_lock_, true)) return;
-  observer_->OnNodeWarning(
-      node, "the ACL denies the keys " + std::string(key_prefix) +
-                std::string(kTakeoverLockPrefix) +
-                "*, so two workers with the same release token can attach a lock at the same time. "
-                "Allow these keys to prevent that");
 }
 
 void EventReporter::OnQueueUnavailable(std::string_view node, std::string_view why) {

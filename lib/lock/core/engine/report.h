@@ -47,10 +47,11 @@ class EventReporter {
  public:
   explicit EventReporter(Context& context)
       : observer_(context.options.observer),
+        call_observer_(context.options.call_observer()),
         counters_(context.counters),
         labels_(context.options.labels ? context.options.labels : std::make_shared<LabelTable>()) {}
 
-  bool has_observer() const { return observer_ != nullptr; }
+  bool reports_attempts() const { return call_observer_ != nullptr; }
 
   void OnAcquired(Lease& lease, const Acquisition& acquisition, TimePoint now);
   // Starts the hold time of a lock that was taken over by its release token.
@@ -64,8 +65,8 @@ class EventReporter {
   void OnAcquireFailed(const Acquisition& call, Failure::Kind kind, const absl::Status& status,
                        TimePoint now);
   void OnAttemptFailed(const Acquisition& call, const absl::Status& status) {
-    if (observer_ == nullptr || !IsReported(call)) return;
-    observer_->OnAttemptFailed({.name = Joined(call.names)}, status);
+    if (call_observer_ == nullptr || !IsReported(call)) return;
+    call_observer_->OnAttemptFailed({.name = Joined(call.names)}, status);
   }
   void OnExtended(const Round& round, const absl::Status& status, TimePoint now);
   void OnReleased(const Lease& lease, const absl::Status& status);
@@ -73,8 +74,6 @@ class EventReporter {
   void OnKeyLeftBehind(const Lease& lease, std::string_view node);
   // Reports that the loss of one more server would end a kept lock, which `lacking` do not keep.
   void OnKeptWithoutSpare(const Lease& lease, std::span<const std::string> lacking);
-  // Reports, only once, that a lock was attached although `node` denies its takeover lock.
-  void OnTakeoverLockDenied(std::string_view node, std::string_view key_prefix);
   // Reports, only once, that waiters poll, and one of the nodes that cause that.
   void OnQueueUnavailable(std::string_view node, std::string_view why);
   void RecordReleaseTime(nanoseconds took) { release_times_.Record(took); }
@@ -91,6 +90,7 @@ class EventReporter {
 
  private:
   Observer* const observer_;
+  Observer* const call_observer_;  // See EngineOptions::call_observer().
   Stats& counters_;
   // The statistics for each label, a name under which callers group their locks.
   const std::shared_ptr<LabelTable> labels_;
@@ -98,7 +98,6 @@ class EventReporter {
   Histogram extend_times_;
   Histogram release_times_;
   Histogram queue_wait_times_;
-  bool has_reported_denied_takeover_lock_ = false;
   bool has_reported_polling_ = false;
 };
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <memory>
 #include <utility>
-#include <vector>
 
 #include "base/text.h"
 #include "lock/core/failure.h"
@@ -23,12 +22,6 @@ absl::Status AsErrorOf(std::string_view name, const absl::Status& status) {
     failure->summary = "another worker has attached it with the same token: " + failure->summary;
   }
   return MakeFailure(name, *failure);
-}
-
-std::string DenyingNodeOf(const absl::Status& denial) {
-  const std::vector<NodeVote> votes = GetFailure(denial).value_or(Failure()).votes;
-  const auto vote = std::ranges::find(votes, Vote::kDenied, &NodeVote::vote);
-  return vote == votes.end() ? "" : vote->node;
 }
 
 // Joins the results of two operations. The first error wins.
@@ -76,7 +69,7 @@ void Takeovers::Advance(TimePoint now) {
   }
 }
 
-// --- Taking a lock over (T1, T2, T6) ------------------------------------------------------------
+// --- Taking a lock over (T1, T2) ----------------------------------------------------------------
 
 void Takeovers::TakeOver(std::uint64_t call_id, TakeoverRequest request, AcquireDone done,
                          TimePoint now) {
@@ -109,12 +102,6 @@ void Takeovers::OnTakeoverLockResult(CallHandle call, TimePoint now) {
     StartProof(call, now);
     return;
   }
-  const bool may_go_alone = request.tolerates_denial && !IsTokenOfKeptLock(request.token);
-  if (absl::IsPermissionDenied(call->result) && may_go_alone) {
-    call->denying_node = DenyingNodeOf(call->result);
-    StartProof(call, now);
-    return;
-  }
   // The first attempt has the caller's own deadline, which allows for connecting to the nodes.
   milliseconds& wait = call->takeover_lock_options.wait;
   if (IsHeldByOther(call->result) && wait < kShortestWaitForTakeoverLock && !call->is_cancelled) {
@@ -134,16 +121,15 @@ void Takeovers::StartProof(CallHandle call, TimePoint now) {
 
 void Takeovers::OnProofResult(CallHandle call, TimePoint now) {
   Lease& attached = leases_.at(call->attached.slot);
-  Lease* const takeover_lock = leases_.FindById(call->takeover_lock);  // Null if it was denied.
-  if (takeover_lock != nullptr) leases_.CheckExpiry(*takeover_lock, now);
+  Lease& takeover_lock = leases_.at(call->takeover_lock.slot);
+  leases_.CheckExpiry(takeover_lock, now);
   absl::Status status = call->result;
   // Nodes may have confirmed different repetitions of the proof. Together they make the lease valid
   // before the proof ends, so it can also expire by then.
   const bool is_proven = status.ok() || !attached.is_unconfirmed();
-  const bool is_takeover_lock_lost = takeover_lock != nullptr && !takeover_lock->is_held();
   if (call->is_cancelled) {
     status = leases_.ErrorOf(attached, Failure::Kind::kCancelled, "cancelled");
-  } else if (is_proven && (is_takeover_lock_lost || !attached.is_held())) {
+  } else if (is_proven && (!takeover_lock.is_held() || !attached.is_held())) {
     // The lock may still exist. A report of its loss would make the worker drop its task.
     status = leases_.ErrorOf(attached, Failure::Kind::kUndecided,
                              "its validity ran out while it was attached");
@@ -157,13 +143,11 @@ void Takeovers::OnProofResult(CallHandle call, TimePoint now) {
 
   const AcquireOptions& options = call->request.options;
   Leases::SetTtl(attached, options.ttl);
-  if (takeover_lock == nullptr) {
-    event_reporter_.OnTakeoverLockDenied(call->denying_node, context_.options.key_prefix);
-  } else {
-    leases_.Pair(attached, *takeover_lock, now);
-    if (options.auto_extend) extensions_.StartAutoExtend(*takeover_lock, options.max_hold, now);
+  leases_.Pair(attached, takeover_lock, now);
+  if (options.auto_extend) {
+    extensions_.StartAutoExtend(takeover_lock, options.max_hold, now);
+    extensions_.StartAutoExtend(attached, options.max_hold, now);
   }
-  if (options.auto_extend) extensions_.StartAutoExtend(attached, options.max_hold, now);
   Finish(call, call->attached);
 }
 

@@ -1,5 +1,5 @@
 // Takeovers: lets one worker at a time use a lock by its release token (docs/internals/kept.md,
-// rules T1 to T6). All workers have the same token, so the lock itself cannot tell them apart. Each
+// rules T1 to T5). All workers have the same token, so the lock itself cannot tell them apart. Each
 // therefore first acquires the takeover lock: an ordinary lock whose name is derived from the
 // token. The lock that the worker wants is called the attached lock.
 // Owns: the TakeOver calls and the releases of attached locks that are under way.
@@ -28,19 +28,16 @@ struct TakeoverRequest {
   std::string token;
   std::string takeover_lock_name;  // All workers must derive the same name from the token.
   AcquireOptions options;          // The caller owns the text of `owner`.
-  // Whether a lock that is not kept is attached even if the ACL denies its takeover lock (T6).
-  bool tolerates_denial = false;
 };
 
 // Carries out the TakeOver calls of one engine, and the later calls for the locks that they return.
 class Takeovers {
  public:
   // `engine` is only passed on to each AcquireDone.
-  Takeovers(Engine& engine, Context& context, EventReporter& report, Leases& leases,
-            Extensions& extensions, Releases& releases, Acquirer& acquirer)
+  Takeovers(Engine& engine, Context& context, Leases& leases, Extensions& extensions,
+            Releases& releases, Acquirer& acquirer)
       : engine_(engine),
         context_(context),
-        event_reporter_(report),
         leases_(leases),
         extensions_(extensions),
         releases_(releases),
@@ -87,9 +84,8 @@ class Takeovers {
     // For TakeOver().
     std::uint64_t call_id = 0;
     bool is_cancelled = false;
-    TimePoint deadline = {};        // The end of the caller's wait.
-    TimePoint retry_at = kNever;    // kNever unless the call waits for the timer.
-    std::string denying_node = {};  // A node that has denied the takeover lock.
+    TimePoint deadline = {};      // The end of the caller's wait.
+    TimePoint retry_at = kNever;  // kNever unless the call waits for the timer.
     TakeoverRequest request = {};
     AcquireOptions takeover_lock_options = {};
     AcquireDone on_taken_over = nullptr;
@@ -118,7 +114,6 @@ class Takeovers {
 
   Engine& engine_;
   Context& context_;
-  EventReporter& event_reporter_;
   Leases& leases_;
   Extensions& extensions_;
   Releases& releases_;

@@ -35,11 +35,16 @@ struct EngineOptions {
   // Whether a lock's queue pauses at times, so that clients that only poll can get the lock.
   PauseForPollers pause_for_pollers = PauseForPollers::kAuto;
   Observer* observer = nullptr;
+  // Set for the default log, which ignores the events of healthy calls and returns at once.
+  bool reports_only_problems = false;
   // The labels under which statistics group locks. All engines of a client share this table. If
   // null, the engine makes its own.
   std::shared_ptr<LabelTable> labels = {};
   // If null, the scripts on a server that evicts keys hash all keys themselves, which is slower.
   Sha1Function sha1 = nullptr;
+
+  // Returns the observer for the events that every call has, or null.
+  Observer* call_observer() const { return reports_only_problems ? nullptr : observer; }
 };
 
 // The kinds of timers. Engine::OnTimer() passes each kind to the part of the engine that sets it.

@@ -222,7 +222,7 @@ TEST(EngineRedirectTest, ExtensionThatWasRedirectedDeniesNothing) {
 TEST(EngineSeatsTest, SeatIsAskedForExtensionsOnceItsOldServerHasStopped) {
   SeatHarness h;
   h.UpAll();
-  const LeaseId id = h.Hold({.ttl = 30s});
+  const LeaseId id = h.Hold({.ttl = 30s, .auto_extend = false});
   h.Down(0);
   h.Connect(0);
   h.AnswerState(0, "", ":45000");

@@ -120,7 +120,7 @@ TEST_F(EventsTest, LossBeforeMaxHoldDoesNotNameTheLimit) {
 }
 
 TEST_F(EventsTest, LossIsToldOnce) {
-  h_.Hold({.ttl = 1s});
+  h_.Hold({.ttl = 1s, .auto_extend = false});
   log_.Take();
   h_.Advance(10s);
   EXPECT_THAT(log_.Take(), ElementsAre("lost a/1: it was not extended in time"));

@@ -130,6 +130,21 @@ TEST(AutoExtensionTest, MaxHoldShortensTheLastExtensionAndThenTheLockRunsOut) {
   EXPECT_EQ(h.engine()->next_timer(), kNever);
 }
 
+TEST(AutoExtensionTest, ALaterLimitCountsFromTheGrant) {
+  for (const std::chrono::seconds limited_after : {0s, 30s, 100s}) {
+    Connected h(1);
+    const TimePoint start = h.now();
+    const LeaseId id = h.Hold({.ttl = 9s});
+    while (h.losses() == 0 && h.now() < start + 200s) {
+      if (h.now() == start + limited_after) h.engine()->LimitHold(id, 60s);
+      if (h.Waiting(0) == "extend") h.Extended(0);
+      h.Advance(100ms);
+    }
+    EXPECT_GE(h.now(), start + std::max(58s, limited_after));
+    EXPECT_LE(h.now(), start + std::max(60s, limited_after + 9s));
+  }
+}
+
 TEST(AutoExtensionTest, MaxHoldOfTheTtlIsNoExtensionToSpeakOf) {
   Connected h(1);
   const TimePoint start = h.now();
@@ -185,9 +200,9 @@ TEST(AutoExtensionTest, ReleaseDuringAnExtensionEndsIt) {
   EXPECT_EQ(h.engine()->next_timer(), kNever);
 }
 
-TEST(AutoExtensionTest, LeavesLocksAloneThatDidNotAskForIt) {
+TEST(AutoExtensionTest, LeavesLocksAloneThatHaveTurnedItOff) {
   Connected h(1);
-  h.Hold({.ttl = 9s});
+  h.Hold({.ttl = 9s, .auto_extend = false});
   h.Advance(8s);
   EXPECT_EQ(Extensions(h), 0);
 }
@@ -221,7 +236,7 @@ TEST(AutoExtensionTest, NextLockInTheSameSlotIsNotKept) {
   options.max_hold = 9s;
   const LeaseId first = h.Hold(options);
   h.engine()->Forget(first, h.now());
-  const LeaseId second = h.Hold({.ttl = 9s});
+  const LeaseId second = h.Hold({.ttl = 9s, .auto_extend = false});
   h.Advance(8s);
   EXPECT_EQ(Extensions(h), 0);
   h.engine()->Forget(second, h.now());

@@ -4,7 +4,7 @@
 namespace holdfast::core::kept_test {
 namespace {
 
-const AcquireOptions kKept = {.ttl = 10s, .keep_for = 1h};
+const AcquireOptions kKept = {.ttl = 10s, .auto_extend = false, .keep_for = 1h};
 
 class KeptTest : public testing::Test {
  protected:
@@ -154,7 +154,7 @@ TEST_F(KeptTest, FinishIsRepeatedOnlyUntilItsDeadline) {
 }
 
 TEST_F(KeptTest, FinishAfterTheKeptTimeIsAnOrdinaryRelease) {
-  const LeaseId id = Keep({.ttl = 10s, .keep_for = 4s});
+  const LeaseId id = Keep({.ttl = 10s, .auto_extend = false, .keep_for = 4s});
   h_.Advance(4s);
   Finish(id);
   EXPECT_EQ(h_.Waiting(0), "release");

@@ -47,7 +47,7 @@ TEST(MessagesTest, OptionsOfACallAreNamedInTheCallersStyle) {
                                                         {SettingStyle::kKeys, "max_hold"},
                                                         {SettingStyle::kCamelCase, "maxHold"},
                                                         {SettingStyle::kFlags, "--max-hold"}};
-  const AcquireOptions wrong[] = {{.max_hold = 1min},
+  const AcquireOptions wrong[] = {{.auto_extend = false, .max_hold = 1min},
                                   {.auto_extend = true, .max_hold = 1s},
                                   {.max_holders = kMaxPermits + 1},
                                   {.shared = true, .max_holders = 2}};

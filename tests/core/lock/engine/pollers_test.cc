@@ -14,7 +14,7 @@ class Holder {
 
   Connected& harness() { return h_; }
   LeaseId HoldFor(milliseconds time, bool gives_way = true) {
-    h_.Acquire({.ttl = 20s, .gives_way = gives_way});
+    h_.Acquire({.ttl = 20s, .gives_way = gives_way, .auto_extend = false});
     h_.AnswerText(0, fencing_ ? ":9000000000000000" : ":0");  // Far ahead of all clocks.
     h_.Advance(time);
     return h_.id();

@@ -207,7 +207,7 @@ TEST(ReleaseTest, OfALockLostBeforeItExpiredSweepsTheRest) {
 
 TEST(ReleaseTest, OfALostLockSweepsWhatALateExtensionMayHaveProlonged) {
   Connected h(3);
-  const LeaseId id = h.Hold({.ttl = 1s});
+  const LeaseId id = h.Hold({.ttl = 1s, .auto_extend = false});
   h.Advance(900ms);
   h.Extend(id, 30s);
   h.Advance(150ms);

@@ -11,7 +11,7 @@ constexpr AcquireOptions kKept = {.ttl = 9s, .auto_extend = true};
 class RepairTest : public ::testing::Test {
  protected:
   // Node 2 refuses the lock.
-  LeaseId HoldOnTwo(AcquireOptions options = {.ttl = 9s}) {
+  LeaseId HoldOnTwo(AcquireOptions options = {.ttl = 9s, .auto_extend = false}) {
     h_.Acquire(options);
     h_.Grant(0, ":7");
     h_.Grant(1, ":7");

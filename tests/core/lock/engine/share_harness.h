@@ -43,7 +43,7 @@ class ShareHarness : public Connected {
 
   // Slot 2 of 3, with the fence 7.
   LeaseId HoldPermit() {
-    Acquire({.max_holders = 3});
+    Acquire({.auto_extend = false, .max_holders = 3});
     for (int node = 0; node < kNodes; ++node) Slot(node, "7,2");
     engine()->Observe(id(), this);
     return id();

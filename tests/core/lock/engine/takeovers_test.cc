@@ -1,4 +1,4 @@
-// One worker at a time takes a lock over (docs/internals/kept.md, T1 to T6).
+// One worker at a time takes a lock over (docs/internals/kept.md, T1 to T5).
 #include "core/suite.h"
 
 namespace holdfast::core::takeovers_test {
@@ -17,11 +17,8 @@ class TakeoverTest : public testing::Test {
   void Start(AcquireOptions options = {.ttl = 10s}) {
     log_.Take();
     options.fair = false;
-    TakeoverRequest request = {.names = names_,
-                               .token = token_,
-                               .takeover_lock_name = "takeover",
-                               .options = options,
-                               .tolerates_denial = tolerates_denial_};
+    TakeoverRequest request = {
+        .names = names_, .token = token_, .takeover_lock_name = "takeover", .options = options};
     auto done = [this](Engine&, absl::StatusOr<LeaseId> id) { result_ = std::move(id); };
     h_.engine()->TakeOver(kCallId, std::move(request), done, h_.now());
   }
@@ -70,52 +67,15 @@ class TakeoverTest : public testing::Test {
 
   const std::vector<std::string> names_ = {"a"};
   std::string token_ = std::string(32, 'a');
-  bool tolerates_denial_ = false;
   std::optional<absl::StatusOr<LeaseId>> result_;
   EventLog log_;
   Connected h_{ObservedBy(log_)};
 };
 
-TEST_F(TakeoverTest, DeniedTakeoverLockIsAnErrorByDefault) {
+TEST_F(TakeoverTest, DeniedTakeoverLockIsAnError) {
   Start();
   DenyAll();
   EXPECT_TRUE(absl::IsPermissionDenied(status())) << status();
-}
-
-TEST_F(TakeoverTest, DeniedTakeoverLockIsAnErrorForAKeptLock) {
-  tolerates_denial_ = true;
-  token_.replace(0, kKeptNonceMark.size(), kKeptNonceMark);
-  Start();
-  DenyAll();
-  EXPECT_TRUE(absl::IsPermissionDenied(status())) << status();
-}
-
-TEST_F(TakeoverTest, ToleratedDenialAttachesTheLockAloneAndWarnsOnce) {
-  tolerates_denial_ = true;
-  for (const int warnings : {1, 0}) {
-    Start({.ttl = 3s, .auto_extend = true});
-    DenyAll();
-    h_.AnswerAll("EXTENDED");
-    ASSERT_THAT(status(), IsOk());
-    EXPECT_THAT(log_.Take(), Contains(HasSubstr("the ACL denies the keys")).Times(warnings));
-    h_.Advance(1s);
-    EXPECT_THAT(Asked(), ElementsAre("extend lock:a"));
-    EXPECT_EQ(h_.At(0).arguments.at(1), "3000");
-    h_.AnswerAll("EXTENDED");
-    h_.Release(result_->value());
-    EXPECT_THAT(Asked(), ElementsAre("release lock:a"));
-    h_.AnswerAll(EngineHarness::kDeleted);
-  }
-}
-
-TEST_F(TakeoverTest, ToleratedDenialStillNeedsTheProof) {
-  tolerates_denial_ = true;
-  Start();
-  DenyAll();
-  h_.AnswerAll("ABSENT");
-  EXPECT_TRUE(IsLost(status())) << status();
-  EXPECT_THAT(log_.Take(), Not(Contains(HasSubstr("ACL"))));
-  EXPECT_EQ(h_.engine()->leases_in_use(), 0U);
 }
 
 TEST_F(TakeoverTest, TakesTheTakeoverLockAndThenProvesTheToken) {
@@ -268,6 +228,14 @@ TEST_F(TakeoverTest, BothLocksAreExtendedAutomatically) {
   const TimePoint before = h_.valid_until();
   h_.AnswerAll("EXTENDED");
   EXPECT_GT(h_.valid_until(), before);
+}
+
+TEST_F(TakeoverTest, ALaterLimitEndsTheExtensionOfBothLocks) {
+  const LeaseId id = TakeOver({.ttl = 3s});
+  h_.engine()->LimitHold(id, 1s);
+  h_.Advance(3s);
+  EXPECT_THAT(Asked(), IsEmpty());
+  EXPECT_EQ(h_.losses(), 1);
 }
 
 TEST_F(TakeoverTest, ExtensionThatMissesTheTakeoverLockFailsAndAddsNoValidity) {

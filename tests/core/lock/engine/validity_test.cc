@@ -317,7 +317,7 @@ TEST(ExtendTest, LateAnswerCorrectsTheNodesClock) {
 // The lock's validity is unchanged; only the margin changes.
 TEST(LossTest, HolderWhoWasToldOtherwiseWhileTheMarginChangesHasLostTheLock) {
   Connected h(3);
-  const LeaseId id = h.Hold({.ttl = 10s});
+  const LeaseId id = h.Hold({.ttl = 10s, .auto_extend = false});
   const TimePoint valid_until = h.valid_until();
   h.Advance(8910ms);
   h.TellOtherwise();

@@ -56,10 +56,9 @@ TEST_F(ClientOfGroupsTest, LocksOfAllGroupsAreExtendedDetachedAndTakenOver) {
     auto lock = client_.Acquire(name, {.ttl = 5s});
     ASSERT_THAT(lock, IsOk());
     EXPECT_THAT(lock->Extend(10s), IsOk());
-    auto taken = client_.Attach(name, lock->Detach());
-    ASSERT_THAT(taken, IsOk());
-    EXPECT_THAT(taken->Extend(10s), IsOk());
-    EXPECT_THAT(taken->Release(), IsOk());
+    const std::string token = lock->Detach();
+    EXPECT_THAT(client_.ExtendByToken(name, token, 10s), IsOk());
+    EXPECT_THAT(client_.ReleaseByToken(name, token), IsOk());
     EXPECT_THAT(client_.Acquire(name, {.wait = kPatience}), IsOk());
   }
 }

@@ -170,10 +170,8 @@ TEST_F(ClusterLocksTest, ADetachedLockIsReleasedByItsToken) {
   auto lock = client_.Acquire("a", {.ttl = 30s});
   ASSERT_THAT(lock, IsOk());
   const std::string token = lock->Detach();
-  auto again = other_.Attach("a", token);
-  ASSERT_THAT(again, IsOk());
-  EXPECT_THAT(again->Extend(30s), IsOk());
-  EXPECT_THAT(again->Release(), IsOk());
+  EXPECT_THAT(other_.ExtendByToken("a", token, 30s), IsOk());
+  EXPECT_THAT(other_.ReleaseByToken("a", token), IsOk());
   EXPECT_TRUE(Freed(cluster_, "a"));
 }
 

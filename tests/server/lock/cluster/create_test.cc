@@ -101,8 +101,10 @@ TEST(ClusterCreateTest, NamesOfDifferentGroupsCannotBeOneLock) {
   ASSERT_THAT(client, IsOk());
   const Names names = {"a", "b", "c", "d", "e"};
   EXPECT_THAT(client->Acquire(names), IsRefusedFor("hash tag"));
-  EXPECT_THAT(client->Attach(names, std::string(32, 'a')), IsRefusedFor("different groups"));
-  EXPECT_THAT(client->Attach({"{x}a", "{x}b", "{x}c"}, std::string(32, 'a')), IsOk());
+  EXPECT_THAT(client->ReleaseByToken(names, std::string(32, 'a')),
+              IsRefusedFor("different groups"));
+  EXPECT_THAT(client->ReleaseByToken({"{x}a", "{x}b", "{x}c"}, std::string(32, 'a')),
+              ::testing::Not(IsRefusedFor("different groups")));
 }
 
 }  // namespace

@@ -40,8 +40,7 @@ TEST_F(FullServerTest, AClientIsAdmittedAfterTheFirstReplica) {
   replica.Command({"REPLICAOF", "127.0.0.1", std::to_string(server().port())});
   ASSERT_TRUE(Eventually([&] { return replica.Command({"EXISTS", kGuard}) == "1"; }));
   Fill(server());
-  BlockingLock lock = NewClient(nodes_).Attach("a", token).value();
-  EXPECT_THAT(lock.Extend(30s), IsOk());
+  EXPECT_THAT(NewClient(nodes_).ExtendByToken("a", token, 30s), IsOk());
 }
 
 TEST_F(FullServerTest, AQuarantineBeginsAndEnds) {
@@ -63,7 +62,7 @@ TEST_F(FullServerTest, ASecondReleaseByTokenSaysThatTheLockHasEnded) {
   const std::string token(lock.token());
   ASSERT_THAT(lock.Release(), IsOk());
   Fill(server());
-  EXPECT_TRUE(IsLost(bob_.Attach("a", token).value().Release()));
+  EXPECT_TRUE(IsLost(bob_.ReleaseByToken("a", token)));
 }
 
 }  // namespace

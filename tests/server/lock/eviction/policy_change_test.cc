@@ -89,7 +89,7 @@ TEST_F(NoEvictionTest, AKeptLockStaysEndedAlthoughItsClientKnowsOfNoShadows) {
   ASSERT_THAT(NamesOfLocks(carol, "*"), SizeIs(3));
 
   EXPECT_THAT(released.Release(), IsOk());
-  EXPECT_THAT(alice_.Attach("by token", token).value().Release(), IsOk());
+  EXPECT_THAT(alice_.ReleaseByToken("by token", token), IsOk());
   EXPECT_TRUE(bob_.Break(plan).value().removed);
   EXPECT_THAT(NamesOfLocks(carol, "*"), IsEmpty());
 }

@@ -35,10 +35,9 @@ void ExpectOnlyGrantsAreRefused(const ClientOptions& options, const std::string&
   ASSERT_THAT(lock, IsOk());
 
   EXPECT_THAT(refused.Inspect("a"), IsOk());
-  auto attached = refused.Attach("a", lock->Detach());
-  ASSERT_THAT(attached, IsOk());
-  EXPECT_THAT(attached->Extend(30s), IsOk());
-  EXPECT_THAT(attached->Release(), IsOk());
+  const std::string token = lock->Detach();
+  EXPECT_THAT(refused.ExtendByToken("a", token, 30s), IsOk());
+  EXPECT_THAT(refused.ReleaseByToken("a", token), IsOk());
   EXPECT_THAT(accepted.Acquire("a"), IsOk());
 }
 

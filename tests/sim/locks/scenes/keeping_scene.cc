@@ -31,7 +31,10 @@ KeepingScene::KeepingScene(ModelClient& client)
       random_(world_.NewStream()),
       obstacle_(stage_.shape.obstacle),
       odd_node_(random_.Below(stage_.shape.nodes)),
-      options_{.ttl = client.max_ttl(), .retry_delay = 50ms, .keep_for = kSceneKeepFor} {
+      options_{.ttl = client.max_ttl(),
+               .retry_delay = 50ms,
+               .auto_extend = false,
+               .keep_for = kSceneKeepFor} {
   options_.retry_jitter = 0ms;
   if (random_.Chance(50) || obstacle_ == Obstacle::kSlowConnect) options_.wait = 400ms;
   if (obstacle_ == Obstacle::kSlowConnect) {
@@ -179,21 +182,14 @@ void KeepingScene::OnFailed(const absl::Status& status) {
 }
 
 void KeepingScene::TakeOver() {
-  const bool is_kept = IsTokenOfKeptLock(token_);
-  const bool tolerates_denial = random_.Chance(70);
-  const auto done = [=, this](Engine& engine, const absl::StatusOr<LeaseId>& id) {
-    if (is_kept || !tolerates_denial) {
-      Expect(absl::IsPermissionDenied(id.status()), "a worker goes on without its takeover lock");
-    } else {
-      Expect(id.ok(), "an ACL that allows the lock keeps a worker from attaching it");
-    }
+  const auto done = [this](Engine& engine, const absl::StatusOr<LeaseId>& id) {
+    Expect(absl::IsPermissionDenied(id.status()), "a worker goes on without its takeover lock");
     if (id.ok()) engine.Forget(*id, client_.now());
   };
   TakeoverRequest request = {.names = names_,
                              .token = token_,
                              .takeover_lock_name = "takeover:" + token_,
-                             .options = {.ttl = options_.ttl},
-                             .tolerates_denial = tolerates_denial};
+                             .options = {.ttl = options_.ttl}};
   client_.engine().TakeOver(kSceneCallId + 1, std::move(request), done, client_.now());
 }
 

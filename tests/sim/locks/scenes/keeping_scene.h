@@ -1,5 +1,5 @@
 // Scenes in which one call keeps a lock, and meets one obstacle (docs/internals/kept.md, K5, K7, K8
-// and T6, and rule 6). Nothing else goes wrong, so the result is known exactly.
+// and T1, and rule 6). Nothing else goes wrong, so the result is known exactly.
 #ifndef HOLDFAST_TESTS_SIM_LOCKS_SCENES_KEEPING_SCENE_H_
 #define HOLDFAST_TESTS_SIM_LOCKS_SCENES_KEEPING_SCENE_H_
 

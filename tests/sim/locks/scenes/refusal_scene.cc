@@ -55,7 +55,8 @@ void RefusalScene::AddHolder() {
 
 void RefusalScene::AddWaiters() {
   for (std::size_t i = 1; i < clients_.size(); ++i) {
-    AcquireOptions options = {.ttl = once_.ttl, .wait = 2 * stage_.shape.trouble};
+    AcquireOptions options = {
+        .ttl = once_.ttl, .wait = 2 * stage_.shape.trouble, .auto_extend = false};
     options.gives_way = false;
     if (random_.Chance(50)) options.ttl = milliseconds(500);  // Shorter than the refusal.
     const int kind = random_.Below(100);

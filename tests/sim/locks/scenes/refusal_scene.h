@@ -38,7 +38,7 @@ class RefusalScene {
   bool cycles_ = false;
   const std::vector<std::string> other_name_ = {"b"};
   const std::vector<std::string> retaken_name_ = {"c"};
-  const AcquireOptions once_ = {.ttl = stage_.shape.max_ttl};
+  const AcquireOptions once_ = {.ttl = stage_.shape.max_ttl, .auto_extend = false};
   std::optional<SteadyHolder> holder_;
   std::deque<SteadyHolder> waiters_;
 };

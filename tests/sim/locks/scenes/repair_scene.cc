@@ -59,7 +59,6 @@ void RepairScene::When(std::function<bool()> condition, Step step) {
 void RepairScene::AddHolders() {
   std::vector<std::string> names = {"a"};
   AcquireOptions options = {.ttl = ttl_, .wait = shape_.trouble};
-  options.auto_extend = true;
   options.shared = shape_.cast == Cast::kReaders;
   if (shape_.cast == Cast::kPermits) options.max_holders = shape_.holders;
   const bool several = shape_.cast == Cast::kNames || (options.shared && random_.Chance(30));
@@ -76,7 +75,7 @@ void RepairScene::AddHolders() {
 void RepairScene::AddStandbys() {
   const std::vector<std::string>& held = holders_.front().names();
   for (std::size_t i = holders_.size(); i + 1 < clients_.size(); ++i) {
-    AcquireOptions options = {.ttl = shape_.max_ttl, .wait = shape_.trouble};
+    AcquireOptions options = {.ttl = shape_.max_ttl, .wait = shape_.trouble, .auto_extend = false};
     options.fair = random_.Chance(85);
     options.retry_delay = milliseconds(300);
     const int kind = random_.Below(100);
@@ -96,7 +95,7 @@ void RepairScene::Begin() {
     return AwaitHolders();
   }
   predecessor_.emplace(*clients_.back(), std::vector<std::string>{"a"},
-                       AcquireOptions{.ttl = ttl_, .wait = ttl_}, false);
+                       AcquireOptions{.ttl = ttl_, .wait = ttl_, .auto_extend = false}, false);
   predecessor_->Acquire();
   After(milliseconds(30), [this] { AddHolders(); });
   After(milliseconds(200), [this] { HandOver(); });

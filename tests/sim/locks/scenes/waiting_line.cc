@@ -48,7 +48,6 @@ void WaitingLine::Say(const Caller& caller, const std::string& what) const {
 AcquireOptions WaitingLine::Options(const Caller& caller) {
   const Shape& shape = stage_.shape;
   AcquireOptions options = {.ttl = shape.max_ttl, .wait = milliseconds(60'000)};
-  options.auto_extend = true;
   // Q1: only a caller that polls, as it does without its subscriptions, may cause a pause.
   options.gives_way = line_ != Line::kPollingWriter && line_ != Line::kBrokenEars;
   options.retry_delay = milliseconds(1'000);  // A fallback to polling shows as a stall.
@@ -130,7 +129,7 @@ void WaitingLine::Release(Caller& caller) {
 
 // A client's first call always uses the queue. After this one, its next call tries without it.
 void WaitingLine::TryOnce(Caller& caller) {
-  caller.options = {.ttl = stage_.shape.max_ttl};
+  caller.options = {.ttl = stage_.shape.max_ttl, .auto_extend = false};
   const auto done = [&caller](Engine& engine, const absl::StatusOr<LeaseId>& id) {
     if (id.ok()) engine.Release(*id, nullptr, caller.client.now());
   };

@@ -35,7 +35,7 @@ async function tokenOfKeptLock(locks, names) {
 }
 
 // A test waits for less than the ttl, so it notices a worker that has not detached.
-const detaching = { detachOnFailure: true, autoExtend: true, ttl: 30_000, wait: 20_000 };
+const detaching = { detachOnFailure: true, ttl: 30_000, wait: 20_000 };
 
 async function assertLeftToNextWorker(locks, name, token) {
   await locks.attach(name, token, detaching, () => assertKept(locks, name));
@@ -104,7 +104,7 @@ const BEHAVIOURS = {
     const token = await tokenOfKeptLock(one, 'a');
     let inside = 0;
     const work = async (locks) => {
-      const lock = await locks.attach('a', token, { wait, autoExtend: true });
+      const lock = await locks.attach('a', token, { wait });
       inside += 1;
       await assertKept(locks, 'a');
       assert.equal(inside, 1);
@@ -115,7 +115,7 @@ const BEHAVIOURS = {
   },
   async 'an attach that is refused or aborted leaves the lock alone'(one, other) {
     const token = await tokenOfKeptLock(one, 'a');
-    const first = await one.attach('a', token, { owner: 'ann', autoExtend: true });
+    const first = await one.attach('a', token, { owner: 'ann' });
     await assert.rejects(other.attach('a', token), { ...code('HELD'), holder: 'ann' });
     const signal = AbortSignal.timeout(50);
     await assert.rejects(other.attach('a', token, { wait, signal }), { name: 'TimeoutError' });
@@ -191,9 +191,9 @@ const BEHAVIOURS = {
   },
   async 'a worker that has lost the lock is told, and leaves it to the next'(one, other) {
     const token = await tokenOfKeptLock(one, 'a');
-    const options = { ttl: 2000, autoExtend: true, maxHold: 2000 };
+    const options = { ttl: 2000, maxHold: 2000 };
     const hung = await one.attach('a', token, options);
-    const next = await other.attach('a', token, { wait, autoExtend: true });
+    const next = await other.attach('a', token, { wait });
     await until(() => hung.signal.aborted);
     await assert.rejects(hung[Symbol.asyncDispose](), code('LOST'));
     await one.close();
@@ -201,7 +201,7 @@ const BEHAVIOURS = {
   },
   async 'a break aborts the signal of a worker'(one, other) {
     const token = await tokenOfKeptLock(one, 'a');
-    const lock = await one.attach('a', token, { ttl: 3000, autoExtend: true });
+    const lock = await one.attach('a', token, { ttl: 3000 });
     assert.equal(await other.breakLock('a'), true);
     await until(() => lock.signal.aborted);
     await assert.rejects(other.attach('a', token, { wait }), code('LOST'));
@@ -233,7 +233,7 @@ const BEHAVIOURS = {
     for (const options of [
       { keepFor },
       { shared: true },
-      { maxHold: 60_000 },
+      { maxHold: 60_000, autoExtend: false },
       { detachOnFailure: 1 },
     ]) {
       await assert.rejects(one.attach('a', token, options), invalid);
@@ -300,7 +300,7 @@ async function holdAndEnd({ config, wait, keepFor, ending }) {
   const locks = require('holdfast').open(config, { log() {} });
   await locks.acquire(`${ending}:kept`, { keepFor, wait });
   const handed = await locks.acquire(`${ending}:attached`, { keepFor, wait });
-  await locks.attach(handed.names, handed.detach(), { autoExtend: true });
+  await locks.attach(handed.names, handed.detach());
   await locks.acquire(`${ending}:brief`, { ttl: 30_000, keepFor: 3000, wait });
   if (ending === 'exit') process.exit();
   if (ending === 'throw') throw new Error('uncaught');

@@ -102,9 +102,10 @@ test('a lost lock is freed without a release, and an unreferenced lock stays hel
     programOf(
       async ({ config, wait, say, hear }) => {
         const locks = require('holdfast').open(config, { log() {} });
+        // The client keeps a lock's signal for as long as it keeps anything of the lock.
         const acquire = async (name, options) =>
-          new WeakRef(await locks.acquire(name, { wait, ...options }));
-        const held = await acquire('unreferenced');
+          new WeakRef((await locks.acquire(name, { wait, ...options })).signal);
+        await acquire('unreferenced');
         const lost = await acquire('lost', { ttl: 2000, autoExtend: false });
         say('acquired');
         await hear();
@@ -112,7 +113,7 @@ test('a lost lock is freed without a release, and an unreferenced lock stays hel
           await new Promise((resolve) => setTimeout(resolve, 20));
           globalThis.gc();
         }
-        say(held.deref().held);
+        say((await locks.inspect('unreferenced')).held);
       },
       { config, wait: PATIENCE },
     ),

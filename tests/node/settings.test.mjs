@@ -69,6 +69,14 @@ for (const [kind, urls] of Object.entries({ fake: ['fake://'], real: nodes })) {
     });
   }
 
+  test(`${kind}: the configuration cannot turn extension off`, (t) => {
+    assert.throws(() => open({ nodes: urls, lock: { autoExtend: false } }), {
+      name: 'InvalidArgumentError',
+      message: /'autoExtend: false' would end locks during their work; remove it/,
+    });
+    client(t, { nodes: urls, lock: { autoExtend: true } });
+  });
+
   test(`${kind}: a wrong maxHold in the configuration is refused`, () => {
     for (const lock of [{ maxHold: '2s', ttl: '3s' }, { maxHold: 'never' }, { maxHold: '60w' }]) {
       assert.throws(() => open({ nodes: urls, lock }), InvalidArgumentError);

@@ -1,5 +1,13 @@
 // Uses the installed declarations. docs.test.mjs compiles this file, and does not run it.
-import { HeldError, type Client, type Lock, alovaLocker, joinMetrics, open } from 'holdfast';
+import {
+  HeldError,
+  InnerLockError,
+  type Client,
+  type Lock,
+  alovaLocker,
+  joinMetrics,
+  open,
+} from 'holdfast';
 import { FakeServers } from 'holdfast/testing';
 import type { AlovaStorageAdapterLocker } from 'alova';
 
@@ -24,7 +32,8 @@ export const double: Client = { ...({} as { [K in keyof Client]: Client[K] }) };
 export const fake: Lock | null = await new FakeServers().open().tryAcquire('a');
 export const names: readonly string[] | undefined = fake?.names;
 const kept = await locks.acquire('a', { keepFor: 60_000, owner: 'ann' });
-await using attached = await locks.attach('a', kept.detach(), { wait: 1, autoExtend: true });
+await using attached = await locks.attach('a', kept.detach(), { wait: 1, autoExtend: false });
+export const cause: unknown = new InnerLockError().cause;
 export const removed: boolean = await locks.breakLock(attached.names[0]);
 export const slot: number = await locks.attach(
   'a',

@@ -53,14 +53,14 @@ export function alovaLocker(client: Client, options: LockerOptions = {}) {
   return {
     async lock(names: Names): Promise<undefined> {
       const lock = await acquireForRequest(client, names, { ...options, wait });
-      lock.throwIfTooLate?.(); // Other code may have blocked the event loop since the grant.
+      lock.state?.throwIfTooLate(); // Other code may have blocked the event loop since the grant.
       const key = keyOf(names);
       if (locksInUse.has(key)) {
         // An earlier caller has lost the lock, but still works. Its unlock would release this one.
         await giveBack(lock, options);
         throw new HeldError(`${key} is still in use in this process`);
       }
-      lock.beginBlock?.();
+      lock.state?.beginBlock();
       locksInUse.set(key, lock);
     },
 

@@ -3,6 +3,7 @@
 import type { Block } from './block';
 import { NO_CONTEXT } from './context';
 import { CancelledError } from './errors';
+import { ForgottenLocks } from './forgotten';
 import { checkOptions, checkText } from './input';
 import { Listener } from './listener';
 import {
@@ -79,6 +80,9 @@ export class Channel implements NativeEvents {
   readonly #pendingCalls = new TagTable<PendingCall>();
   /** By the tag of their acquire. */
   readonly #holders = new TagTable<Holder>();
+  readonly #forgottenLocks = new ForgottenLocks(({ tag, lockId }) => {
+    if (this.#holders.get(tag)) this.#native?.abandon(lockId);
+  });
   readonly #options: ClientOptions;
   readonly #listener: Listener | undefined;
 
@@ -229,7 +233,7 @@ export class Channel implements NativeEvents {
     }
   }
 
-  // Held locks. While a lock is listed here, neither it nor its client is garbage-collected.
+  // Held locks. While a lock is listed here, its client is not garbage-collected.
 
   addHolder(tag: Tag, holder: Holder): void {
     this.#holders.add(tag, holder);
@@ -237,6 +241,12 @@ export class Channel implements NativeEvents {
 
   removeHolder(tag: Tag): void {
     this.#holders.delete(tag);
+    this.#forgottenLocks.onEnded(tag);
+  }
+
+  /** Limits the extension of a lock if it is still held when `lock` is garbage-collected. */
+  abandonWith(lock: object, tag: Tag, lockId: LockId): void {
+    this.#forgottenLocks.watch(lock, { tag, lockId });
   }
 
   holders(): Holder[] {

@@ -1,7 +1,7 @@
 // The client that programs use. Each call that takes a lock has the same three steps:
 // 1. toRequest checks its arguments.
 // 2. waitForGrant starts the acquire, and waits for the servers.
-// 3. LockImpl.confirm accepts the grant, right before the caller's code gets the lock.
+// 3. LockState.confirm accepts the grant, right before the caller's code gets the lock.
 // A call with a callback then runs it in #runBlock, which ends the lock.
 import { randomUUID } from 'node:crypto';
 import { type Channel, describe } from './channel';
@@ -11,6 +11,7 @@ import { type Grant, type LockRequest, toRequest, waitForGrant } from './grant';
 import { errorForCaller } from './inner-lock';
 import { type OptionName, checkBody, checkNames, checkOptions, checkText, demand } from './input';
 import { type Lock, LockImpl } from './lock';
+import { LockState } from './lock-state';
 import { formatLabels } from './metrics';
 import { orThrow, toError } from './native';
 import { refusePendingWork } from './pending-work';
@@ -114,11 +115,14 @@ export class ClientImpl {
     return { ran: true, value: await this.#runBlock(grant, body) };
   }
 
-  /** Locks all names together. Release the lock when its work has ended. */
+  /**
+   * Locks all names together, until you release the lock. If it is garbage-collected before that,
+   * and has no `maxHold`, it ends an hour after it was acquired.
+   */
   async acquire(names: Names, ...args: Settings): Promise<Lock> {
     const request = toRequest(names, toLockOptions(args), LOCK_OPTIONS);
     const grant = await waitForGrant(this, this.#channel, request);
-    return LockImpl.confirm(this, this.#channel, grant);
+    return this.#handOut(grant);
   }
 
   /** As `acquire`, but returns null if the lock is held. Other failures still reject. */
@@ -134,7 +138,8 @@ export class ClientImpl {
   /** Takes over a lock, and runs `body` under it, as `using` does. */
   attach<T>(names: Names, token: string, options: AttachOptions, body: Body<T>): Promise<T>;
   /**
-   * Takes over a lock by the result of its `detach()`, and extends it by `ttl`. Its `fence` is 0.
+   * Takes over a lock by the result of its `detach()`, and extends it as `acquire` does.
+   * Its `fence` is 0.
    * Rejects with a HeldError while another worker has it, and with a LostError if it has ended.
    * The end of `await using`, close() and an exit release it even if it is kept, unless it is lost
    * or has `detachOnFailure`.
@@ -151,11 +156,10 @@ export class ClientImpl {
     const request = toRequest(names, options, ATTACH_OPTIONS);
     request.releaseToken = releaseToken;
     request.options.wait ??= 0;
-    request.options.autoExtend ??= false;
     request.checksDeadlock = false; // It waits for a worker, not for the holder of the name.
     const grant = await waitForGrant(this, this.#channel, request);
     if (body) return await this.#runBlock(grant, body);
-    return LockImpl.confirm(this, this.#channel, grant);
+    return this.#handOut(grant);
   }
 
   /** Waits until the servers grant locks, by default for 60 s. A wrong login rejects at once. */
@@ -167,7 +171,7 @@ export class ClientImpl {
     const name = `holdfast-ready:${randomUUID()}`;
     const request = toRequest(name, { ...options, wait }, READY_OPTIONS);
     const grant = await waitForGrant(this, this.#channel, request);
-    await LockImpl.confirm(this, this.#channel, grant).endAfterSuccess();
+    await LockState.confirm(this, this.#channel, grant).endAfterSuccess();
   }
 
   /** Tells who holds a lock. Use it only for diagnosis, because that may change at any time. */
@@ -234,22 +238,34 @@ export class ClientImpl {
     this.#channel.log(message);
   }
 
-  /** Accepts the grant, runs `body` under the lock, and ends the lock. */
+  /** Accepts the grant for a caller who must end the lock, and may forget to. */
+  #handOut(grant: Grant): Lock {
+    const state = LockState.confirm(this, this.#channel, grant);
+    const lock = new LockImpl(state);
+    state.abandonWith(lock);
+    return lock;
+  }
+
+  /**
+   * Accepts the grant, runs `body` under the lock, and ends the lock. Such a lock is never
+   * abandoned: `body` may await a promise that never settles, while its timers or server work on.
+   */
   async #runBlock<T>(grant: Grant, body: Body<T>): Promise<T> {
-    const lock = LockImpl.confirm(this, this.#channel, grant);
-    const block = lock.beginBlock();
+    const state = LockState.confirm(this, this.#channel, grant);
+    const lock = new LockImpl(state);
+    const block = state.beginBlock();
     this.#channel.ref(); // Node stays alive while the block runs.
     let value: T;
     try {
       value = await block.run(() => body(lock));
       refusePendingWork(value, (error) => this.#logFailureOfRefusedWork(lock.names, error));
     } catch (error) {
-      await lock.endAfterFailure(error);
+      await state.endAfterFailure(error);
       throw errorForCaller(error);
     } finally {
       this.#channel.unref();
     }
-    await lock.endAfterSuccess();
+    await state.endAfterSuccess();
     return value;
   }
 

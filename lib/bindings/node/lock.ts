@@ -1,34 +1,9 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { Block, type BlockLock, enclosingBlocks } from './block';
-import { CLIENT_CLOSED, type Channel } from './channel';
+// The lock that programs get. The client keeps only its LockState, so this object's
+// garbage collection shows that the program can no longer release it.
 import { currentContext } from './context';
-import { CancelledError, LostError, UndecidedError } from './errors';
-import type { Grant } from './grant';
-import { checkTtl } from './input';
-import { type Failure, type LockId, type Tag, orThrow, toError } from './native';
-
-/** The outcome of a job that has succeeded. */
-const OK = 'ok';
-
-/** Both release the lock, but 'finish' spares one with `keepFor` or `detachOnFailure`. */
-type Ending = 'release' | 'finish';
-
-/**
- * Programs often let a lock expire instead of releasing it, but the native client keeps a lost lock
- * for its release. Once nothing refers to the lock, `detach` frees it there, and keeps its keys.
- */
-const lostLocks = new FinalizationRegistry<{ channel: Channel; id: LockId }>(({ channel, id }) => {
-  if (channel.state !== 'closed') channel.detach(id);
-});
-
-/** Returns the error for a granted lock that has ended before its caller could use it. */
-function tooLateError(channel: Channel, names: readonly string[]): Error {
-  if (channel.state !== 'open') return new CancelledError(CLIENT_CLOSED);
-  return new UndecidedError(
-    `the lock ${JSON.stringify(names)} ended before its work began, ` +
-      'perhaps because the event loop was blocked. Try again, or raise its ttl',
-  );
-}
+import type { LostError } from './errors';
+import type { LockState } from './lock-state';
 
 /** A lock that was acquired. A plain object can have this type. */
 export type Lock = Pick<LockImpl, keyof LockImpl>;
@@ -42,69 +17,33 @@ export class LockImpl {
   /** The number of a permit, from 1 to `maxHolders`. For other locks it is 0. */
   readonly slot: number;
 
-  /** This reference also keeps the garbage collector from closing the client. */
-  readonly #client: object;
-  readonly #channel: Channel;
-  readonly #id: LockId;
-  readonly #tag: Tag;
-  readonly #shared: boolean;
-  readonly #releasesInBackground: boolean;
-  readonly #isKept: boolean;
-  readonly #detachesOnFailure: boolean;
-  readonly #blocksAtAcquire = enclosingBlocks();
-  /** The listeners of `signal` run in this context, whoever causes the abort. */
+  readonly #state: LockState;
+  /** It is not in the state, because a program may keep this lock in its async context. */
   readonly #contextOfCaller = currentContext();
-  #block?: Block;
-  /** Is made on demand, because that is slow. */
-  #controller?: AbortController;
-  /** Why the work must stop: the lock is lost, the client is closed, or the program exits. */
-  #stopReason?: LostError;
-  #lost = false;
-  /** Is set as soon as the release starts, or the lock is detached. */
-  #released?: Promise<void>;
-  #ending?: Ending;
 
-  /** @internal Accepts a grant. Call this only when the caller's code is sure to get the lock. */
-  static confirm(client: object, channel: Channel, grant: Grant): LockImpl {
-    const { lockId } = grant.call;
-    if (channel.state === 'open' && channel.native.confirm(lockId)) {
-      return new LockImpl(client, channel, grant);
-    }
-    channel.cancel(lockId);
-    throw tooLateError(channel, grant.request.names);
+  /** @internal */
+  constructor(state: LockState) {
+    this.#state = state;
+    this.names = state.names;
+    this.fence = state.fence();
+    this.fences =
+      this.names.length === 1 ? [this.fence] : this.names.map((name) => state.fence(name));
+    this.slot = state.slot;
   }
 
   /** @internal */
-  constructor(client: object, channel: Channel, { request, call }: Grant) {
-    this.#client = client;
-    this.#channel = channel;
-    this.#id = call.lockId;
-    this.#tag = call.tag;
-    this.#shared = request.options.shared ?? false;
-    this.#releasesInBackground = request.releasesInBackground;
-    this.#isKept = Boolean(request.options.keepFor);
-    this.#detachesOnFailure = request.options.detachOnFailure ?? false;
-
-    const { native } = channel;
-    this.names = request.names;
-    this.fence = native.fence(this.#id);
-    this.fences =
-      this.names.length === 1
-        ? [this.fence]
-        : this.names.map((name) => native.fence(this.#id, name));
-    this.slot = native.slot(this.#id);
-    channel.addHolder(this.#tag, this);
+  get state(): LockState {
+    return this.#state;
   }
 
   /** For how many milliseconds the lock is certain to be held, by the local clock. */
   get validFor(): number {
-    if (this.#stopReason || this.#released) return 0;
-    return this.#channel.state === 'closed' ? 0 : this.#channel.native.validFor(this.#id);
+    return this.#state.validFor;
   }
 
   /** Unlike `signal`, this is also correct while the event loop is blocked. */
   get held(): boolean {
-    return this.validFor > 0;
+    return this.#state.held;
   }
 
   /** The opposite of `held`, for routines that were written for node-redlock. */
@@ -114,27 +53,22 @@ export class LockImpl {
 
   /** Why the lock is not held. */
   get error(): LostError | undefined {
-    return this.held ? undefined : this.#whyNotHeld();
+    return this.held ? undefined : this.#state.whyNotHeld();
   }
 
   /** Throws a LostError unless the lock is held. */
   check(): void {
-    if (!this.held) throw this.#whyNotHeld();
+    if (!this.held) throw this.#state.whyNotHeld();
   }
 
   /** Aborts with a LostError when the lock is lost, or before it expires or the client ends. */
   get signal(): AbortSignal {
-    this.#controller ??= this.#newController();
-    if (this.#stopReason) this.#controller.abort(this.#stopReason);
-    return this.#controller.signal;
+    return this.#state.signal(this.#contextOfCaller);
   }
 
   /** Makes the lock last for at least `ttl` milliseconds from now. */
   async extend(ttl: number): Promise<Lock> {
-    const wholeTtl = checkTtl(ttl);
-    if (this.#released || this.#isEndedByClose()) throw this.#whyNotHeld();
-    const failure = await this.#channel.extend(this.#id, wholeTtl);
-    if (failure) throw toError(failure);
+    await this.#state.extend(ttl);
     return this;
   }
 
@@ -143,192 +77,20 @@ export class LockImpl {
    * calls return the first result.
    */
   release(): Promise<void> {
-    if (this.#isLeftToExpire()) return Promise.reject(this.#whyNotHeld());
-    return this.#endOnce('release', OK);
+    return this.#state.release();
   }
 
   /**
    * Releases the lock, but leaves one that was acquired with `keepFor` until its kept time, and
    * detaches one with `detachOnFailure`. Only a loss is an error; other failures go to the log.
    */
-  async [Symbol.asyncDispose](): Promise<void> {
-    if (this.#mayReleaseInBackground()) return this.#finishInBackground(OK);
-    try {
-      await this.#endOnce('finish', OK);
-    } catch (error) {
-      if (error instanceof LostError) throw error;
-      this.#logFailedRelease(error);
-    }
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#state.finish();
   }
 
   /** Stops extending the lock without releasing it, and returns the release token for `attach`. */
   detach(): string {
     this.check();
-    const releaseToken = orThrow(this.#channel.detach(this.#id));
-    this.#released = Promise.resolve();
-    this.#unregister();
-    return releaseToken;
-  }
-
-  // The beginning and the end of a block, which is the code that runs under the lock.
-
-  /** @internal */
-  get block(): Block | undefined {
-    return this.#block;
-  }
-
-  /** @internal From now on, close() leaves the lock to its block. */
-  beginBlock(): Block {
-    this.#block = new Block({ client: this.#client, names: this.names, kind: this.#kind() });
-    return this.#block;
-  }
-
-  /** @internal Gives the lock up, and throws, if it has ended before any work under it. */
-  throwIfTooLate(): void {
-    if (this.held) return;
-    this.#channel.cancel(this.#id);
-    this.#unregister();
-    throw tooLateError(this.#channel, this.names);
-  }
-
-  /** @internal Ends the lock after its work has succeeded. */
-  endAfterSuccess(): Promise<void> {
-    // With this option, the caller takes a block without an error for a released lock.
-    if (this.#detachesOnFailure) return this.#endOnce('release', OK);
-    return this[Symbol.asyncDispose]();
-  }
-
-  /** @internal Finishes the lock after its work has thrown. Never rejects, so that error wins. */
-  async endAfterFailure(thrown: unknown): Promise<void> {
-    const outcome = this.#outcomeOf(thrown);
-    if (this.#mayReleaseInBackground()) return this.#finishInBackground(outcome);
-    await this.#endOnce('finish', outcome).catch((error) => this.#logFailedRelease(error));
-  }
-
-  // What the channel and close() need: see Holder in channel.ts.
-
-  /** @internal */
-  outerBlocks(): Block[] {
-    return this.#blocksAtAcquire.filter(
-      (block) => block.lock.client === this.#client && !block.over.reached,
-    );
-  }
-
-  /** @internal */
-  onLost(failure: Failure): void {
-    this.#lost = true;
-    this.#unregister();
-    if (!this.#released) lostLocks.register(this, { channel: this.#channel, id: this.#id });
-    this.#stop(toError(failure));
-  }
-
-  /** @internal */
-  tellToStop(why: string): void {
-    if (this.#released || this.#stopReason) return;
-    this.#stop(new LostError(`${this.names.join(', ')}: ${why}`));
-  }
-
-  /** @internal */
-  async finishForClose(): Promise<void> {
-    this.#unregister();
-    try {
-      await this.#channel.finish(this.#id, CLIENT_CLOSED);
-    } catch {
-      // The lock's owner has already started a release, or has detached the lock.
-    }
-  }
-
-  /** A blocked event loop delays the report of a loss. A new signal has no listeners to run. */
-  #newController(): AbortController {
-    const controller = new AbortController();
-    if (!this.#released && !this.held) controller.abort(this.#whyNotHeld());
-    return controller;
-  }
-
-  #kind(): BlockLock['kind'] {
-    if (this.slot > 0) return 'permit';
-    return this.#shared ? 'shared' : 'exclusive';
-  }
-
-  #stop(reason: LostError): void {
-    this.#stopReason = reason;
-    const abort = () => this.#controller?.abort(reason);
-    // A block may wait for its signal's listeners, so a close() in one must not wait for the block.
-    const owner = this.#block ?? this.outerBlocks().at(-1);
-    this.#contextOfCaller.runInAsyncScope(owner ? () => owner.enclose(abort) : abort);
-  }
-
-  /** Makes the client forget the lock: it gets no more events, and close() does not wait for it. */
-  #unregister(): void {
-    this.#channel.removeHolder(this.#tag);
-    this.#block?.over.reach();
-  }
-
-  /** close() takes a lock outside a block at once, and leaves the others to their blocks. */
-  #isEndedByClose(): boolean {
-    const { state } = this.#channel;
-    if (state !== 'closing') return state === 'closed';
-    return !this.#block && this.outerBlocks().length === 0;
-  }
-
-  /** The native client has forgotten such a lock, so nothing here can release it any more. */
-  #isLeftToExpire(): boolean {
-    return (this.#isKept || this.#detachesOnFailure) && this.#ending === 'finish';
-  }
-
-  #endOnce(ending: Ending, outcome: string): Promise<void> {
-    if (this.#released) return this.#released;
-    this.#ending = ending;
-    this.#released = this.#sendEnding(ending, outcome);
-    return this.#released;
-  }
-
-  async #sendEnding(ending: Ending, outcome: string): Promise<void> {
-    if (this.#isEndedByClose()) throw this.#whyNotHeld();
-    try {
-      const failure = await this.#channel[ending](this.#id, outcome);
-      if (failure) throw toError(failure);
-    } finally {
-      this.#unregister();
-    }
-  }
-
-  /** A known loss must be reported, and costs no time: the release of a lost lock fails at once. */
-  #mayReleaseInBackground(): boolean {
-    return this.#releasesInBackground && this.held;
-  }
-
-  #finishInBackground(outcome: string): void {
-    this.#endOnce('finish', outcome).catch((error) => this.#logFailedRelease(error));
-    this.#block?.over.reach();
-  }
-
-  #logFailedRelease(error: unknown): void {
-    this.#channel.log(`the release of ${JSON.stringify(this.names)} failed: ${error}`);
-  }
-
-  /** Returns what a job's history shows for a run that has thrown: usually the error's class. */
-  #outcomeOf(thrown: unknown): string {
-    const error = thrown as Error | null | undefined;
-    const reason = this.#stopReason;
-    const obeyedSignal = reason !== undefined && (error === reason || error?.cause === reason);
-    // After close(), the signal's reason is a LostError although the lock was never lost.
-    if (obeyedSignal && !this.#lost) return CLIENT_CLOSED;
-    return String(error?.constructor?.name || 'Error');
-  }
-
-  #whyNotHeld(): LostError {
-    if (this.#stopReason) return this.#stopReason;
-    const names = JSON.stringify(this.names);
-    if (this.#isLeftToExpire() && this.#detachesOnFailure) {
-      return new LostError(`the end of its block has detached the lock ${names}. Attach it again`);
-    }
-    if (this.#isLeftToExpire()) {
-      return new LostError(
-        `the block of the lock ${names} has ended, which leaves it until its kept time. ` +
-          'To end it earlier, release it inside the block, or call breakLock',
-      );
-    }
-    return new LostError(`the lock ${names} was ${this.#released ? 'released' : 'lost'}`);
+    return this.#state.detach();
   }
 }

@@ -63,6 +63,8 @@ export interface NativeClient {
   cancel(lock: LockId): void;
   /** Frees the lock without releasing it, and returns its release token. */
   detach(lock: LockId): string | Failure;
+  /** Says that nobody can release the lock any more. Unless it has a `maxHold`, it gets one. */
+  abandon(lock: LockId): void;
   validFor(lock: LockId): number;
   /** Without a name, returns the fencing token of the first name in byte order. */
   fence(lock: LockId, name?: string): number;

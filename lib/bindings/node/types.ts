@@ -44,7 +44,7 @@ export interface CommonOptions {
   wait?: number | undefined;
   /** Whether the client extends the lock. Default: true. */
   autoExtend?: boolean | undefined;
-  /** When extension ends, so that a hung process loses its lock. Default: 1 hour. */
+  /** When extension ends, so that a hung process loses its lock. Default: no limit. */
   maxHold?: number | undefined;
   /** Cancels the wait, which rejects with `signal.reason`. Has no effect on a held lock. */
   signal?: AbortSignal | undefined;
@@ -70,11 +70,9 @@ export type LockOptions = CommonOptions & {
   keepFor?: number | undefined;
 };
 
-export type AttachOptions = Pick<CommonOptions, 'ttl' | 'maxHold' | 'signal'> & {
+export type AttachOptions = Pick<CommonOptions, 'ttl' | 'autoExtend' | 'maxHold' | 'signal'> & {
   /** How long to wait while another worker has the lock; may be Infinity. Default: 500 ms. */
   wait?: number | undefined;
-  /** Whether the client extends the lock. Default: false. */
-  autoExtend?: boolean | undefined;
   /** The `holder` that refused workers see. The lock keeps its own owner. */
   owner?: string | undefined;
   /**

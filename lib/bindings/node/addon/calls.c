@@ -193,6 +193,14 @@ static napi_value Detach(napi_env env, napi_callback_info call) {
   return error ? TakeFailure(env, error) : MakeText(env, release_token);
 }
 
+static napi_value Abandon(napi_env env, napi_callback_info call) {
+  napi_value lock = NULL;
+  const Client* client = ReadArguments(env, call, 1, &lock);
+  holdfast_abandon(client->library, ReadLock(env, lock));
+  DriveSoon(client->driver);
+  return NULL;
+}
+
 static napi_value ValidFor(napi_env env, napi_callback_info call) {
   napi_value lock = NULL;
   const Client* client = ReadArguments(env, call, 1, &lock);
@@ -260,6 +268,7 @@ void AddCallMethods(Client* client, napi_value object) {
   AddMethod(env, object, "confirm", Confirm, client);
   AddMethod(env, object, "cancel", Cancel, client);
   AddMethod(env, object, "detach", Detach, client);
+  AddMethod(env, object, "abandon", Abandon, client);
   AddMethod(env, object, "validFor", ValidFor, client);
   AddMethod(env, object, "fence", Fence, client);
   AddMethod(env, object, "slot", Slot, client);

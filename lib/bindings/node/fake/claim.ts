@@ -1,8 +1,8 @@
 // What fake servers know of one call, and how they report to its client.
 import { randomBytes } from 'node:crypto';
-import type { RealDeadline } from './clock';
 import type { Terms } from './terms';
 import type { Failure, NativeEvents } from '../native';
+import type { RealDeadline } from '../real-time';
 import type { LockEvent } from '../types';
 
 /** The client that has made a claim. */
@@ -28,6 +28,8 @@ export class Claim {
   /** Whether the lock is extended automatically. */
   isExtended = false;
   ttl: number;
+  /** When the hold has begun, in real time. */
+  heldSince = 0;
   fence = 0;
   slot = 0;
   /** Ends the wait, and then the lock. */

@@ -1,8 +1,8 @@
 // A native client (native.ts) that keeps its locks in a FakeStore instead of on servers.
 import { Claim, type ClaimOwner } from './claim';
-import { RealDeadline } from './clock';
 import type { FakeStore } from './store';
 import {
+  HOUR,
   type Settings,
   checkNameLength,
   checkReleaseToken,
@@ -10,8 +10,13 @@ import {
   toTerms,
 } from './terms';
 import type { Failure, LockId, NativeClient, NativeEvents, NativeOptions, Tag } from '../native';
+import { RealDeadline } from '../real-time';
 
 const NOT_HELD: Failure = { errorClass: 'LostError', message: 'the lock was released before' };
+
+function formatDuration(milliseconds: number): string {
+  return milliseconds % HOUR === 0 ? `${milliseconds / HOUR} h` : `${milliseconds / 1000} s`;
+}
 
 export class FakeClient implements NativeClient {
   readonly #store: FakeStore;
@@ -101,6 +106,18 @@ export class FakeClient implements NativeClient {
     if (!claim) return NOT_HELD;
     this.#store.detach(claim);
     return claim.releaseToken;
+  }
+
+  abandon(lock: LockId): void {
+    const claim = this.#claims.get(lock);
+    if (!claim) return;
+    const limit = this.#store.abandon(claim);
+    if (limit === Infinity) return;
+    const notice =
+      `the lock ${JSON.stringify(claim.name)} was garbage-collected without having been ` +
+      `released, so it ends ${formatDuration(limit)} after it was acquired; ` +
+      'keep a reference to it until you release it';
+    this.#queueEvent(() => this.#events.onNotice(notice));
   }
 
   validFor(lock: LockId): number {

@@ -2,12 +2,14 @@
 // One lock may consist of several claims with the same release token: that of its first holder,
 // one that lasts for its kept time, and those of the workers that have attached it.
 import { Claim } from './claim';
-import { MovableDeadline, RealDeadline } from './clock';
+import { MovableDeadline } from './clock';
 import { type Run, RunRecords, isDue, recordEnd } from './jobs';
-import { DEFAULT_HOLDER } from './terms';
+import { DEFAULT_HOLDER, HOUR } from './terms';
 import type { Failure } from '../native';
+import { RealDeadline, realNow } from '../real-time';
 
 const JOB_POLL_INTERVAL = 50;
+const MAX_HOLD_OF_FORGOTTEN_LOCK = HOUR;
 // Real fencing tokens are microseconds since 1970. These bounds apply if a test has set the clock.
 const FIRST_FENCE = 1_700_000_000_000_000;
 const LATEST_CLOCK_FENCE = 2 ** 52;
@@ -145,6 +147,16 @@ export class FakeStore {
     claim.isExtended = false;
     if (claim.isHeld) this.#expireIn(claim, claim.validFor);
     if (this.#dismissWorker(claim)) this.#serveWaiters();
+  }
+
+  /** Limits a lock that nobody can release. Returns its limit, which is Infinity for none. */
+  abandon(claim: Claim): number {
+    const { maxHold, choseMaxHold, ttl } = claim.terms;
+    if (maxHold === undefined || !claim.isHeld) return Infinity;
+    if (choseMaxHold) return maxHold;
+    const limit = Math.max(MAX_HOLD_OF_FORGOTTEN_LOCK, ttl);
+    this.#expireIn(claim, Math.max(claim.heldSince + limit - realNow(), 0));
+    return limit;
   }
 
   /** Returns a LostError if nobody held the name. */
@@ -361,6 +373,7 @@ export class FakeStore {
   #beginHold(claim: Claim): void {
     const { names, ttl, maxHold } = claim.terms;
     claim.heldNames = names;
+    claim.heldSince = realNow();
     for (const name of names) this.#holders.set(name, [...this.#holdersOf(name), claim]);
     claim.isExtended = maxHold !== undefined;
     this.#expireIn(claim, maxHold ?? ttl);

@@ -3,13 +3,13 @@ import type { Run } from './jobs';
 import { demand } from '../input';
 import type { NativeOptions } from '../native';
 
-export const DAY = 86_400_000;
+export const HOUR = 3_600_000;
+export const DAY = 24 * HOUR;
 export const SHORTEST_TTL = 10;
 /** The name under which fake clients hold their locks, unless a call has an `owner`. */
 export const DEFAULT_HOLDER = 'fake';
 export const YEAR = 365 * DAY;
 const DEFAULT_TTL = 10_000;
-const DEFAULT_MAX_HOLD = 3_600_000;
 const DEFAULT_JOB_WAIT = 10_000;
 const SHORTEST_PERIOD = 2000;
 const MOST_NAMES = 256;
@@ -36,6 +36,8 @@ export interface Terms {
   wait: number;
   /** Is undefined if the lock is not extended automatically. */
   maxHold: number | undefined;
+  /** Whether the call or the configuration has set `maxHold`, perhaps to no limit. */
+  choseMaxHold: boolean;
   shared: boolean;
   /** The number of permits of a semaphore, and otherwise 0. */
   permits: number;
@@ -109,7 +111,7 @@ function maxHoldOf(options: NativeOptions, settings: Settings, ttl: number): num
     );
     return undefined;
   }
-  if (maxHold === undefined) return Math.max(settings.maxHold || DEFAULT_MAX_HOLD, ttl);
+  if (maxHold === undefined) return Math.max(settings.maxHold || Infinity, ttl);
   if (isUnlimited) return Infinity;
   checkRange('maxHold', maxHold, ttl, YEAR);
   return maxHold;
@@ -180,6 +182,7 @@ export function toTerms(
     ttl: Math.max(ttl, minTtl),
     wait: waitOf(options, run ? DEFAULT_JOB_WAIT : (settings.wait ?? 0)),
     maxHold,
+    choseMaxHold: options.maxHold !== undefined || Boolean(settings.maxHold),
     shared: options.shared ?? false,
     permits: permitsOf(options, names),
     run,

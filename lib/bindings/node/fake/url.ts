@@ -2,7 +2,7 @@
 import { isMainThread } from 'node:worker_threads';
 import { FakeClient } from './client';
 import { FakeStore } from './store';
-import { DAY, SHORTEST_TTL, type Settings, YEAR, checkRange, checkTtlLimits } from './terms';
+import { DAY, HOUR, SHORTEST_TTL, type Settings, YEAR, checkRange, checkTtlLimits } from './terms';
 import { demand } from '../input';
 import type { NativeClient, NativeEvents } from '../native';
 
@@ -55,7 +55,7 @@ const UNITS: Record<string, number> = {
   ms: 1,
   s: 1000,
   m: 60_000,
-  h: 3_600_000,
+  h: HOUR,
   d: DAY,
   w: 7 * DAY,
 };
@@ -65,7 +65,7 @@ const DURATION_PART = /(\d+(?:\.\d+)?)(ms|[smhdw])/g;
  * Bundlers and development servers load this module several times, so the store is kept on
  * globalThis. A version of the package whose FakeStore has other methods needs another key.
  */
-const STORE_KEY = Symbol.for('holdfast.FakeStore.2');
+const STORE_KEY = Symbol.for('holdfast.FakeStore.3');
 const globals = globalThis as { [STORE_KEY]?: FakeStore };
 
 export function isMap(value: unknown): value is Config {
@@ -99,6 +99,11 @@ function toMinTtl(value: unknown): number {
 function toSettings(config: Config): Settings {
   const lock = config.lock ?? {};
   demand(isMap(lock), "lock in the configuration must be an object, such as { wait: '5s' }");
+  demand(
+    String(lock.autoExtend) !== 'false',
+    "'autoExtend: false' would end locks during their work; remove it, and turn extension off in " +
+      'the calls that need it',
+  );
   const settings = {
     maxTtl: toDuration('maxTtl', config.maxTtl) ?? DEFAULT_MAX_TTL,
     minTtl: Math.max(toMinTtl(config.minTtl), toMinTtl(process.env.HOLDFAST_MIN_TTL || undefined)),

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "holdfast/detail/admin_calls.h"
 #include "lock/connector.h"
 #include "lock/core/failure.h"
 #include "lock/core/limits.h"
@@ -141,6 +142,7 @@ void LockState::EndInEngine(core::Engine& engine, LockEnd end, Completion<absl::
                             core::TimePoint now) {
   if (is_unused_) engine.WithdrawRunAtRelease(id_);
   if (outcome_ != nullptr) engine.SetHowEnded(id_, std::move(*outcome_));
+  if (does_loss_replace_outcome_) engine.SetLossReplacesOutcome(id_, *does_loss_replace_outcome_);
   if (end == LockEnd::kFinish && !is_unused_) {
     engine.Finish(id_, std::move(done), now);
   } else if (end == LockEnd::kFinish && is_taken_over_) {
@@ -202,6 +204,10 @@ void LockState::OnLost() {
   const bool has_notified_listeners = term_.End();
   // The user's stop callbacks may have run for long, so the event loop's cached time may be old.
   if (has_notified_listeners) client_.ForgetCachedTime();
+}
+
+void AdminCalls::SetLossReplacesOutcome(Lock& lock, bool replaces) {
+  LockState::SetLossReplacesOutcome(lock, replaces);
 }
 
 }  // namespace detail

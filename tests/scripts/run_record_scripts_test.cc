@@ -176,6 +176,17 @@ TEST_F(RunRecordsScriptsTest, TheLastRunsAreKeptWithTheirEnds) {
   EXPECT_EQ(End(kA, "ok"), "GONE");
 }
 
+TEST_F(RunRecordsScriptsTest, OnlyALossReplacesAnOutcomeAndGetsALaterEnd) {
+  Hold(kA);
+  ASSERT_EQ(Fire(kA, kNowMs), "FIRED");
+  ASSERT_EQ(End(kA, "ok"), "NOTED");
+  EXPECT_EQ(End(kB, "lost"), "GONE") << "another attempt";
+  EXPECT_EQ(End(kA, "lost"), "NOTED");
+  EXPECT_EQ(End(kA, "lost"), "GONE") << "a repetition";
+  EXPECT_EQ(End(kA, "ok"), "GONE") << "a request that was overtaken";
+  EXPECT_TRUE(Runs().ends_with(":1700000000000:1700000000001:lost:host:1")) << Runs();
+}
+
 TEST_F(RunRecordsScriptsTest, ARunThatGoesOnIsTold) {
   Hold(kA);
   ASSERT_EQ(Fire(kA, kNowMs - kMinute), "FIRED");

@@ -18,6 +18,7 @@
 namespace holdfast {
 class BlockingClient;
 class Client;
+class Lock;
 }  // namespace holdfast
 
 namespace holdfast::detail {
@@ -65,6 +66,10 @@ struct AdminCalls {
   static void StartRecordIfRefused(const BlockingClient& client, const std::string& name,
                                    const Firing& run, const absl::Status& result,
                                    Completion<absl::Status> done);
+
+  // If the release of a job's lock finds that the lock is gone, "lost" normally replaces only the
+  // outcome of a run that has succeeded (J24). This makes it replace any outcome, or none.
+  static void SetLossReplacesOutcome(Lock& lock, bool replaces);
 
   // For the scheduler, which sends requests from a loop of its own.
   static const Client& Async(const BlockingClient& client);

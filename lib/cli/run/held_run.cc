@@ -3,15 +3,32 @@
 #include <signal.h>
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "asio/posix/stream_descriptor.hpp"
 #include "asio/steady_timer.hpp"
+#include "cli/common/exit_codes.h"
 #include "cli/common/report.h"
+#include "holdfast/detail/admin_calls.h"
+#include "lock/core/revocation.h"
 
 namespace holdfast::cli {
+namespace {
+
+// Until the handler is replaced, a signal that asks the program to exit is noted in `result`.
+void NoteExitSignals(CommandContext& context, RunResult& result) {
+  context.signals().OnSignal([&result](int signal) {
+    if (!IsExitSignal(signal)) return;
+    result.interrupted = true;
+    result.is_final = true;
+  });
+}
+
+}  // namespace
 
 bool IsExitSignal(int signal) {
   return signal == SIGTERM || signal == SIGINT || signal == SIGHUP || signal == SIGQUIT;
@@ -56,20 +73,63 @@ void HeldRun::Release(RunResult& result) {
   } else {
     lock_.SetOutcome(result.outcome);
   }
-  context_.signals().OnSignal([&result](int signal) {
-    if (!IsExitSignal(signal)) return;
-    result.interrupted = true;
-    result.is_final = true;
-  });
+  const bool may_reveal_loss = SeemsToHaveRunUnderLock(result);
+  detail::AdminCalls::SetLossReplacesOutcome(lock_,
+                                             may_reveal_loss && policy_.on_lost != OnLost::kIgnore);
+  NoteExitSignals(context_, result);
   const absl::Status released = context_.Await([&](auto done) { lock_.Finish(done); });
+  const bool reveals_loss = may_reveal_loss && core::WhyGone(released).has_value();
+  if (reveals_loss) NoteLockIsGone(released, result);
   context_.signals().OnSignal(nullptr);
-  // A loss was already printed. This failure does not change the exit status of the command.
-  if (lost || released.ok()) return;
+  if (lost || reveals_loss || released.ok()) return;
+  // This failure proves no loss, so it does not change the exit status of the command.
   const bool stays = lock_.kept() && !result.outcome.empty() && !IsLost(released);
   const std::string what =
       stays ? name + " stays kept, and may last for one TTL longer" : "could not release " + name;
   PrintStderr(absl::StrCat("warning: ", what, ": ", Brief(released)));
   PrintErrorsOfNodes(released);
+}
+
+// There is no release that could reveal a loss, so a last extension takes its place.
+void HeldRun::Detach(RunResult& result) {
+  if (SeemsToHaveRunUnderLock(result)) {
+    NoteExitSignals(context_, result);
+    const auto extend = [&](auto done) { lock_.Extend(policy_.ttl, done); };
+    const absl::Status extended = context_.Await(extend);
+    if (core::WhyGone(extended)) NoteLockIsGone(extended, result);
+    context_.signals().OnSignal(nullptr);
+  }
+  lock_.Detach();
+}
+
+bool HeldRun::SeemsToHaveRunUnderLock(const RunResult& result) const {
+  return !result.outcome.empty() && !result.lost && !lock_.lost().stop_requested();
+}
+
+void HeldRun::NoteLockIsGone(const absl::Status& gone, RunResult& result) {
+  if (WasReleasedByToken(gone)) return;
+  report_.RecordExtension(gone);
+  if (policy_.on_lost == OnLost::kIgnore) {
+    PrintStderr(absl::StrCat("warning: ", report_.Loss(), "; ", kEndedTooLate));
+    return;
+  }
+  result.status = report_.AsStatus(kEndedTooLate);
+  result.ending = kExitLost;
+  result.outcome = kOutcomeLost;
+  result.lost = true;
+}
+
+// To be fast, most requests of a holder do not ask why their lock is gone. A release by token
+// always does, and finds nothing left to release.
+bool HeldRun::WasReleasedByToken(const absl::Status& gone) {
+  std::optional<core::Revocation> why = core::WhyGone(gone);
+  if (why == core::Revocation::kNone) {
+    const std::vector<std::string> names(lock_.names().begin(), lock_.names().end());
+    absl::StatusOr<Lock> same_lock = context_.client().Attach(names, lock_.token());
+    if (!same_lock.ok()) return false;
+    why = core::WhyGone(context_.Await([&](auto done) { same_lock->Release(done); }));
+  }
+  return why == core::Revocation::kReleased;
 }
 
 }  // namespace holdfast::cli

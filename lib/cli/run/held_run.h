@@ -37,13 +37,21 @@ class HeldRun {
 
   // Records the outcome, or that the job has not run, and releases the lock. A kept lock stays
   // for its kept time if the command has started. A signal that arrives meanwhile is noted in
-  // `result`.
+  // `result`, and so is a loss that only the release reveals.
   void Release(RunResult& result);
 
-  // Leaves the lock to the next process that has its token.
-  void Detach() { lock_.Detach(); }
+  // Leaves the lock to the next process that has its token. A loss since the last extension is
+  // noted in `result`.
+  void Detach(RunResult& result);
 
  private:
+  // Returns whether the command has ended, and nothing has shown so far that it lacked the lock.
+  bool SeemsToHaveRunUnderLock(const RunResult& result) const;
+  // Turns `result` into a loss, because the nodes have replied to a request with the error `gone`.
+  // Does nothing if the command has released the lock itself.
+  void NoteLockIsGone(const absl::Status& gone, RunResult& result);
+  bool WasReleasedByToken(const absl::Status& gone);
+
   CommandContext& context_;
   const LossPolicy policy_;
   LossReport report_;

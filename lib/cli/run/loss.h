@@ -8,10 +8,14 @@
 #include "absl/status/status.h"
 #include "base/time.h"
 #include "cli/run/watchdog.h"
+#include "lock/core/revocation.h"
 
 namespace holdfast::cli {
 
 enum class OnLost { kTerm, kKill, kIgnore };
+
+inline constexpr char kEndedTooLate[] =
+    "the command has ended, but may have run on without the lock";
 
 struct LossPolicy {
   OnLost on_lost = OnLost::kTerm;
@@ -35,6 +39,7 @@ class LossReport {
   // The --max-hold begins now.
   LossReport(const std::string& name, const LossPolicy& policy);
 
+  // A release that finds the lock gone is recorded like an extension that does.
   void RecordExtension(const absl::Status& status) { last_extension_ = status; }
   void RecordWatchdogGone() { watchdog_gone_ = true; }
   // This process did not run for so long, and the lock could not be extended in that time. Zero
@@ -42,6 +47,8 @@ class LossReport {
   void RecordSuspension(std::chrono::nanoseconds pause) { pause_ = pause; }
 
   bool LastExtensionFailed() const { return !last_extension_.ok(); }
+  // Returns whether the nodes have replied to the last extension that they lack the lock.
+  bool IsLockGone() const { return core::WhyGone(last_extension_).has_value(); }
 
   // Returns the end of the --max-hold, or kNever.
   core::TimePoint HoldEnd() const { return hold_end_; }

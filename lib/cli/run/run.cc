@@ -188,7 +188,7 @@ RunResult HoldOnce(CommandContext& context, const RunCommand& run) {
       hold.Run(plan, {.leftovers = run.is_leader ? Leftovers::kStop : Leftovers::kKeep,
                       .signal_command_only = run.signal_command_only});
   if (run.token) {
-    hold.Detach();
+    hold.Detach(result);
   } else {
     hold.Release(result);
   }
@@ -355,7 +355,8 @@ Command AddElect(CLI::App& app, const std::vector<std::string>& behind_mark) {
   sub->allow_extras();
   sub->footer(
       "Start elect on every host. If the leader loses the lock, it stops the command and waits to "
-      "become the leader again. If the command exits on its own, elect exits with the same status. "
+      "become the leader again. If the command exits on its own, elect exits with the same status, "
+      "or with 74 if it then finds that the lock was lost. "
       "HOLDFAST_FENCE identifies the leader's term.\n"
       "Variables for the command: holdfast help environment\n"
       "Example:\n"

@@ -41,8 +41,6 @@ constexpr std::chrono::seconds kTimeToDie{1};
 // Processes that end this soon after the command's first one are not worth a message.
 constexpr std::chrono::seconds kQuietWaitForRest{1};
 
-constexpr char kEndedTooLate[] = "the command has ended, but may have run on without the lock";
-
 }  // namespace
 
 Supervisor::Supervisor(CommandContext& context, Lock& lock, const LossPolicy& policy,
@@ -385,9 +383,10 @@ void Supervisor::OnReport(const WatchdogReport& report) {
 }
 
 // If the whole host was paused, the command can resume first, work without the lock, and end before
-// the watchdog can stop it.
+// the watchdog can stop it. A lock that is found gone may have been removed long before that.
 void Supervisor::CheckEndWasUnderLock(core::TimePoint ended_by) {
-  const bool was_under_lock = ended_by <= valid_until_ || lock_.valid_for().count() > 0;
+  const bool was_in_time = ended_by <= valid_until_ || lock_.valid_for().count() > 0;
+  const bool was_under_lock = was_in_time && !report_.IsLockGone();
   const bool is_loss_known = stopping_ || refusal_told_ == Refusal::kLostTheLock;
   if (was_under_lock || is_loss_known) return;
   if (policy_.on_lost != OnLost::kIgnore) {

@@ -4,13 +4,15 @@
 --       the job's entries: lines "scheduled_time:nonce:fence:began:ended:outcome:owner" (fire.lua)
 -- ARGV  nonce         identifies the attempt that ran the job
 --       retention_ms  how long the entries are kept
---       outcome       how the run ended
+--       outcome       how the run ended. Only 'lost' replaces an outcome that the record already has (J24).
 --       ago_ms        how long ago it ended. Left out, it is 0.
 --
 -- Returns one of the answers below.
 
-local NOTED = 'NOTED'  -- The run record now has its end.
-local GONE = 'GONE'    -- The run record is missing, or already has an end. Nothing has changed.
+local NOTED = 'NOTED'  -- The run record now has this outcome.
+local GONE = 'GONE'    -- The run record is missing, or keeps its outcome. Nothing has changed.
+
+local LOST = 'lost'  -- The outcome of a run whose release has found that its lock was gone.
 
 local guard_key, entries_key = KEYS[1], KEYS[3]
 local nonce, retention_ms, outcome, ago_ms = unpack(ARGV)
@@ -20,20 +22,24 @@ local nonce, retention_ms, outcome, ago_ms = unpack(ARGV)
 -- include text_of
 --   brings: text_of()
 
--- Matches this attempt's record while `ended` and `outcome` are empty. Captures three things: all fields before
--- `ended`, the field `began`, and the owner.
-local unfinished_run_pattern = '^(%d+:' .. nonce .. ':%d*:(%d*):)::(.*)$'
+-- Matches this attempt's record. Captures all fields before `ended`, and then the fields `began`, `ended`, `outcome`
+-- and `owner`.
+local own_run_pattern = '^(%d+:' .. nonce .. ':%d*:(%d*):)(%d*):([^:]*):(.*)$'
 
 local entries = {}
 local is_found = false
 for line in string.gmatch(text_of(entries_key), '[^\n]+') do
-  local fields_before_end, began, owner = string.match(line, unfinished_run_pattern)
-  if fields_before_end then
+  local fields_before_end, began, old_end, old_outcome, owner = string.match(line, own_run_pattern)
+  local is_unfinished = old_end == '' and old_outcome == ''
+  local is_correction = fields_before_end and outcome == LOST and old_outcome ~= LOST
+  if is_unfinished or is_correction then
     local time = redis.call('TIME')
     local seconds, microseconds = time[1], time[2]
     local now_ms = seconds * 1000 + math.floor(microseconds / 1000)
     local ended = now_ms - (tonumber(ago_ms) or 0)
     ended = math.max(ended, tonumber(began) or 0)  -- No run ends before it began.
+    -- A client may have copied the old outcome into the job record, where the copy with the later end wins.
+    ended = math.max(ended, (tonumber(old_end) or 0) + 1)
     line = string.format('%s%.0f:%s:%s', fields_before_end, ended, outcome, owner)
     is_found = true
   end

@@ -389,7 +389,9 @@ absl::Status Leases::FailureOf(const Round& round) const {
   const std::string name = round.lease().keys.Text();
   if (failure.kind != Failure::Kind::kLost) return MakeFailure(name, failure);
   failure.summary += CauseOfLoss(round);
-  return WithRemedies(MakeFailure(name, failure), RemediesForLoss(round));
+  absl::Status loss = WithRemedies(MakeFailure(name, failure), RemediesForLoss(round));
+  MarkAsGone(loss, round.votes.revocation);
+  return loss;
 }
 
 absl::Status Leases::ErrorOf(const Lease& lease, Failure::Kind kind, const char* summary,

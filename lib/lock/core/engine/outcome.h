@@ -15,11 +15,9 @@
 #include "holdfast/errors.h"
 #include "holdfast/nodes.h"
 #include "lock/core/nodes/quorum.h"
+#include "lock/core/revocation.h"
 
 namespace holdfast::core {
-
-// How somebody has ended a lock by its release token, according to a node's tombstone (R9).
-enum class Revocation : std::uint8_t { kNone, kReleasedOrBroken, kReleased, kBroken };
 
 // The nodes' votes on one request, with the details of their answers.
 struct Votes : Tally {

@@ -44,7 +44,9 @@ class Releases {
   // Reports each node that has not confirmed the release of a kept lock (K5).
   void ReportKeysLeftBehind(const Round& release);
   // Writes the outcome of a job's run into its run records, in the background if `done` is null.
-  void RecordOutcome(Lease& lease, StatusDone done, TimePoint now);
+  void RecordOutcome(Lease& lease, StatusDone done, TimePoint deadline, TimePoint now);
+  // Ends a release that has found its job's lock gone, and replaces the stored outcome (J24).
+  void CorrectOutcome(Round& release, absl::Status loss, TimePoint now);
   // Calls back once a quorum has stored the outcome of a job's run, or no answer is pending.
   // Reports success even without a quorum: the run holds no lock that could stay taken, and the
   // request is repeated in the background.

@@ -194,7 +194,14 @@ void RunRecords::WithdrawRunAtRelease(LeaseId id) {
 
 void RunRecords::SetHowEnded(LeaseId id, std::string how) {
   const Lease* const lease = leases_.FindById(id);
-  if (lease != nullptr && lease->job != nullptr) lease->job->how_ended = std::move(how);
+  if (lease == nullptr || lease->job == nullptr) return;
+  lease->job->does_loss_replace_outcome = how.empty() || how == "ok";
+  lease->job->how_ended = std::move(how);
+}
+
+void RunRecords::SetLossReplacesOutcome(LeaseId id, bool replaces) {
+  const Lease* const lease = leases_.FindById(id);
+  if (lease != nullptr && lease->job != nullptr) lease->job->does_loss_replace_outcome = replaces;
 }
 
 }  // namespace holdfast::core

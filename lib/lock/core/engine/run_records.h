@@ -44,7 +44,10 @@ class RunRecords {
   // Notes that the job did not start, so the release must remove the records of its run.
   void WithdrawRunAtRelease(LeaseId id);
   // Notes the outcome of the job's run, which the nodes record at the release.
+  // A loss that the release reveals replaces a success, but not the run's own failure (J24).
   void SetHowEnded(LeaseId id, std::string how);
+  // Overrules what SetHowEnded() has decided about a loss.
+  void SetLossReplacesOutcome(LeaseId id, bool replaces);
 
  private:
   Context& context_;

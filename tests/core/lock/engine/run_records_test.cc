@@ -23,6 +23,19 @@ class RunRecordsTest : public ::testing::Test {
   }
   void Done(int node) { nodes_.Answer(node, {"DONE", "other:1"}); }
 
+  // Runs the job with this outcome, and lets all nodes reply to its release with `answer`.
+  void RunAndRelease(const std::string& outcome, const std::string& answer) {
+    nodes_.Acquire(kJob);
+    for (int node = 0; node < 3; ++node) GrantFree(node);
+    for (int node = 0; node < 3; ++node) nodes_.AnswerText(node, "FIRED");
+    nodes_.engine()->SetHowEnded(nodes_.id(), outcome);
+    nodes_.Release(nodes_.id());
+    for (int node = 0; node < 3; ++node) {
+      nodes_.AnswerText(node, "NOTED");
+      nodes_.AnswerText(node, answer);
+    }
+  }
+
   EngineHarness nodes_{3};
 };
 
@@ -40,6 +53,29 @@ TEST_F(RunRecordsTest, TheLockIsGrantedWhenAQuorumHasMarkedTheInstant) {
   ASSERT_TRUE(nodes_.acquired());
   nodes_.Release(nodes_.id());
   EXPECT_EQ(nodes_.Waiting(0), "ended release") << "the job has run, so the mark stays";
+}
+
+TEST_F(RunRecordsTest, ALossThatTheReleaseRevealsReplacesASuccess) {
+  RunAndRelease("ok", "FOREIGN");
+  ASSERT_EQ(nodes_.Waiting(0), "ended");
+  EXPECT_EQ(nodes_.At(0).arguments.at(2), "lost");
+  nodes_.AnswerText(0, "NOTED");
+  ASSERT_FALSE(nodes_.released()) << "a sync could still find the success";
+  nodes_.AnswerText(1, "NOTED");
+  ASSERT_TRUE(nodes_.released());
+  EXPECT_TRUE(IsLost(*nodes_.released())) << *nodes_.released();
+  nodes_.AnswerText(2, "NOTED");
+  EXPECT_EQ(nodes_.engine()->leases_in_use(), 0U);
+}
+
+TEST_F(RunRecordsTest, ALossThatTheReleaseRevealsLeavesTheRunsOwnFailure) {
+  RunAndRelease("exception", "BROKEN");
+  EXPECT_EQ(nodes_.Waiting(0), "");
+}
+
+TEST_F(RunRecordsTest, AJobThatHasReleasedItsLockByTokenKeepsItsSuccess) {
+  RunAndRelease("ok", "ENDED");
+  EXPECT_EQ(nodes_.Waiting(0), "");
 }
 
 TEST_F(RunRecordsTest, WhoComesTooLateHearsSoAfterOneRoundTrip) {

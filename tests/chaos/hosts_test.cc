@@ -17,7 +17,8 @@ constexpr nanoseconds kSkew = 130ms;  // Between the clocks of two hosts.
 class ScheduleTest : public ::testing::Test {
  protected:
   void SetUp() override {
-    const Finished first = Process({HOLDFAST_PROGRAM, "acquire", "any"}, Environment()).Wait();
+    const Finished first =
+        Process({HOLDFAST_PROGRAM, "acquire", "--ttl", "10s", "any"}, Environment()).Wait();
     ASSERT_EQ(first.exit_status, 0) << first;
   }
 

@@ -72,7 +72,8 @@ class Worker {
       return {.ttl = ttl / (1 + random_() % 8),
               .wait = kWait,
               .retry_delay = 50ms,
-              .retry_jitter = 40ms};
+              .retry_jitter = 40ms,
+              .auto_extend = false};
     }
     if (role_ == Role::kSlow) {
       return {.ttl = ttl,
@@ -81,7 +82,8 @@ class Worker {
               .retry_jitter = 40ms,
               .auto_extend = random_() % 2 == 0};
     }
-    return {.ttl = ttl, .wait = kWait, .retry_delay = 40ms, .retry_jitter = 35ms};
+    return {
+        .ttl = ttl, .wait = kWait, .retry_delay = 40ms, .retry_jitter = 35ms, .auto_extend = false};
   }
 
   bool Use(BlockingLock& lock, std::int64_t asked, bool extended) {

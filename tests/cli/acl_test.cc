@@ -45,7 +45,7 @@ TEST(Rights, ThoseOfTheDocsAreEnough) {
   const Finished doctor = RunAlone({"doctor"}, env);
   EXPECT_EQ(doctor.exit_status, 0) << doctor;
   EXPECT_EQ(RunAlone({"run", "-n", "a", "--", "true"}, env).exit_status, 0);
-  EXPECT_EQ(RunAlone({"acquire", "a", "--owner", "alice"}, env).exit_status, 0);
+  EXPECT_EQ(RunAlone({"acquire", "--ttl", "10s", "a", "--owner", "alice"}, env).exit_status, 0);
   const Finished list = RunAlone({"list"}, env);
   EXPECT_EQ(list.exit_status, 0) << list;
   EXPECT_THAT(list.out, HasSubstr("alice"));

@@ -116,7 +116,7 @@ TEST_F(AddressesTest, AnotherClusterAtOneAddressOfTheNameHasToWait) {
     return words;
   };
   ASSERT_EQ(Run(with_cluster({"acquire", "--keep-for", "1h", "a"})).exit_status, 0);
-  const auto waiter = Start(with_cluster({"acquire", "-w", "8s", "a"}));
+  const auto waiter = Start(with_cluster({"acquire", "--ttl", "10s", "-w", "8s", "a"}));
   ASSERT_TRUE(Eventually([&] { return !own[0].Command({"KEYS", "*holdfast:wait:*"}).empty(); }));
   ASSERT_EQ(other[0].Command({"CONFIG", "SET", "bind", "127.0.0.7", "port", port}), "OK");
   own.Kill(0);
@@ -166,7 +166,7 @@ TEST_F(AddressesTest, WaiterSubscribesAtTheMaster) {
 TEST_F(AddressesTest, ReplicaIsNamedIfNoMasterAnswers) {
   MakeFirstAReplica();
   NameLeadsTo({"127.0.0.2", "127.0.0.4"});
-  const Finished end = Run({"acquire", "-n", "a"});
+  const Finished end = Run({"acquire", "--ttl", "10s", "-n", "a"});
   EXPECT_EQ(end.exit_status, 78) << end;
   EXPECT_THAT(end.err, HasSubstr("it is a replica"));
 }

@@ -48,14 +48,14 @@ TEST_F(ClosedStreamsTest, AreDevNullForTheCommand) {
 }
 
 TEST_F(ClosedStreamsTest, TokenThatNobodyCanReadIsAnError) {
-  EXPECT_EQ(StartWith(">&-", {"acquire", "a"})->Wait().exit_status, 71);
+  EXPECT_EQ(StartWith(">&-", {"acquire", "--ttl", "10s", "a"})->Wait().exit_status, 71);
   EXPECT_TRUE(Freed("a"));
 }
 
 TEST_F(ClosedStreamsTest, ResultThatCannotBeWrittenIsAnErrorWithItsReason) {
-  for (const Words& words :
-       {Words{"acquire", "a"}, Words{"doctor"}, Words{"doctor", "--json"}, Words{"inspect", "a"},
-        Words{"reconfigure"}, Words{"acquire", "a", "--nonsense", "--json"}}) {
+  for (const Words& words : {Words{"acquire", "--ttl", "10s", "a"}, Words{"doctor"},
+                             Words{"doctor", "--json"}, Words{"inspect", "a"}, Words{"reconfigure"},
+                             Words{"acquire", "--ttl", "10s", "a", "--nonsense", "--json"}}) {
     const Finished end = StartWith(">/dev/full", words)->Wait();
     EXPECT_EQ(end.exit_status, words.back() == "--json" && words.size() > 2 ? 64 : 71) << end;
     EXPECT_THAT(end.err, StartsWith("holdfast: cannot write to stdout: No space left on device\n"))

@@ -15,7 +15,7 @@ Words With(Words words, const Words& more) {
 
 // No server runs here, so the error names the nodes that the program used.
 Finished Acquire(const Words& flags, const std::vector<std::string>& env = {}) {
-  return RunAlone(With({"acquire", "-n", "a"}, flags), env);
+  return RunAlone(With({"acquire", "--ttl", "10s", "-n", "a"}, flags), env);
 }
 
 auto Asks(const Words& names) {
@@ -211,7 +211,7 @@ TEST_F(ClusterProgramTest, ReconfigureShowsTheServersOfTheSeats) {
   const Json outcome = Json::parse(end.out);
   EXPECT_EQ(outcome["taken"], true);
   EXPECT_EQ(outcome["nodes"][1]["server"], ServerOf("{fjl}"));
-  const Finished refused = Run({"acquire", "-n", "a"});
+  const Finished refused = Run({"acquire", "--ttl", "10s", "-n", "a"});
   EXPECT_EQ(refused.exit_status, 78) << refused;
   EXPECT_THAT(refused.err, HasSubstr("maxTtl of 20000 ms"));
 }
@@ -233,7 +233,8 @@ TEST_F(ClusterProgramTest, DoctorAdvisesAnOddNumberOfGroups) {
 }
 
 TEST_F(ClusterProgramTest, TheAdviceToUseClusterModeMentionsKeptLocks) {
-  const Finished end = RunAlone({"acquire", "-n", "--nodes", cluster_[0].url(), "a"});
+  const Finished end =
+      RunAlone({"acquire", "--ttl", "10s", "-n", "--nodes", cluster_[0].url(), "a"});
   EXPECT_EQ(end.exit_status, 78) << end;
   EXPECT_THAT(end.err, AllOf(HasSubstr("--cluster"), HasSubstr("kept locks")));
 }
@@ -295,12 +296,14 @@ TEST(ClusterRightsTest, LeastRightsAreEnough) {
   const Finished end =
       RunAlone({"run", "--new-installation", "--cluster", url, "a", "--", "echo", "done"});
   EXPECT_EQ(end.exit_status, 0) << end;
-  EXPECT_EQ(RunAlone({"acquire", "--cluster", url, "a", "--owner", "alice"}).exit_status, 0);
+  EXPECT_EQ(
+      RunAlone({"acquire", "--ttl", "10s", "--cluster", url, "a", "--owner", "alice"}).exit_status,
+      0);
   const Finished list = RunAlone({"list", "--cluster", url});
   EXPECT_EQ(list.exit_status, 0) << list;
   EXPECT_THAT(list.out, HasSubstr("alice"));
-  const Finished denied =
-      RunAlone({"acquire", "-n", "--cluster", cluster[0].url("holdfast:wrong@"), "a"});
+  const Finished denied = RunAlone(
+      {"acquire", "--ttl", "10s", "-n", "--cluster", cluster[0].url("holdfast:wrong@"), "a"});
   EXPECT_EQ(denied.exit_status, 77) << denied;
 }
 

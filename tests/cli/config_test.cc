@@ -23,6 +23,7 @@ class ConfigFileTest : public ProgramTest {
 
   Finished Acquire(const std::vector<std::string>& env, Words more = {}) {
     Words words = {"acquire", "-n", "a"};
+    if (std::ranges::count(more, "--ttl") == 0) words.insert(words.end(), {"--ttl", "10s"});
     words.insert(words.end(), more.begin(), more.end());
     return RunAlone(words, env);
   }
@@ -63,7 +64,7 @@ TEST_F(ConfigFileTest, AVariableRaisesTheBoundOfTheTtlsInFiles) {
   const std::string path = Write("program: {ttl: 2m}\n"), bound = "HOLDFAST_MAX_TTL=5m";
   EXPECT_EQ(Acquire({}, {"--config", path}).exit_status, 78);
   const auto is_long = HasSubstr("\"ttl_ms\":120000");
-  EXPECT_THAT(Acquire({bound}, {"--config", path, "--json"}).out, is_long);
+  EXPECT_THAT(RunAlone({"acquire", "--json", "--config", path, "a"}, {bound}).out, is_long);
   const Words as_default = {bound, Env()[0], "XDG_CONFIG_HOME=" + dir_.path()};
   EXPECT_THAT(RunAlone({"acquire", "--json", "b"}, as_default).out, is_long);
   const std::string jobs = dir_.Write("jobs.yaml", "jobs: {a: {every: 1h, ttl: 2m, command: ls}}");
@@ -105,9 +106,9 @@ TEST_F(ConfigFileTest, TheUsersFileHasTheTimesAlsoForOtherNodes) {
   std::vector<std::string> env = Env();
   env.push_back("XDG_CONFIG_HOME=" + dir_.path());
   EXPECT_EQ(RunAlone({"acquire", "--ttl", "30s", "a"}, env).exit_status, 0);
-  EXPECT_EQ(RunAlone({"acquire", "a"}, env).exit_status, 75);
+  EXPECT_EQ(RunAlone({"acquire", "--ttl", "10s", "a"}, env).exit_status, 75);
   std::ofstream(dir_.File("holdfast.yaml")) << "program: {wait: 300}\n";
-  const Finished end = RunAlone({"acquire", "b"}, env);
+  const Finished end = RunAlone({"acquire", "--ttl", "10s", "b"}, env);
   EXPECT_EQ(end.exit_status, 0) << "released versions do not read this file\n" << end;
   EXPECT_THAT(end.err, HasSubstr("holdfast.yaml:1: wait: needs a unit, such as 30s or 5m"));
 }

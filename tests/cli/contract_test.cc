@@ -63,8 +63,9 @@ TEST_F(ContractTest, CommandsEndWithTheirStatusAndTheirJson) {
       {"run -n -E 0 held -- true", 0, ""},
       {"run a -- /dev/null", 126, ""},
       {"run a -- ./nothing", 127, ""},
-      {"acquire --json b", 0, "fence fences max_holders mode names slot token ttl_ms valid_ms"},
-      {"acquire --json -n held", 75, kError},
+      {"acquire --ttl 10s --json b", 0,
+       "fence fences max_holders mode names slot token ttl_ms valid_ms"},
+      {"acquire --ttl 10s --json -n held", 75, kError},
       {"inspect --json held", 0,
        "holder holders leases max_holders mode name nodes other_key_prefixes queue_length quorum "
        "quorum_votes "
@@ -82,7 +83,7 @@ TEST_F(ContractTest, CommandsEndWithTheirStatusAndTheirJson) {
       {"init --json", 0, "ready"},
       {"doctor --json", 0, "flawless nodes other_key_prefixes quorum quorum_votes restart version"},
       {"resize --json c 2", 0, "holders max_holders name"},
-      {"acquire --json --max-holders 3 c", 78, kError},
+      {"acquire --ttl 10s --json --max-holders 3 c", 78, kError},
       {"reconfigure --json", 0, "nodes taken"},
       {"extend --json held $TOKEN", 0, "names ttl_ms valid_ms"},
       {"release --json held $TOKEN", 0, "names released"},
@@ -93,11 +94,11 @@ TEST_F(ContractTest, CommandsEndWithTheirStatusAndTheirJson) {
       {"nodes status --json", 0, "HOLDFAST_NODES dir nodes"},
       {"nodes down --json", 0, "dir stopped"},
       {"run --json", 64, kError},
-      {"acquire --json -n a --nodes redis://127.0.0.1:1", 69, kError},
+      {"acquire --ttl 10s --json -n a --nodes redis://127.0.0.1:1", 69, kError},
       {"inspect --json a --config ./nothing.yaml", 78, kError},
   });
   for (const auto& node : nodes_) node->Command({"CONFIG", "SET", "requirepass", "secret"});
-  Expect({{"acquire --json -n a", 77, kError}, {"doctor --json", 77, ""}});
+  Expect({{"acquire --ttl 10s --json -n a", 77, kError}, {"doctor --json", 77, ""}});
   // 70 is for what should not happen.
   manual::Set documented = manual::Matches(RunAlone({"--help"}).out, "\n  ([0-9]+)\t");
   documented.erase("70");

@@ -167,7 +167,7 @@ TEST_F(DoctorTest, AJobThatWaitsSaysWhatTheServersSay) {
 }
 
 TEST_F(DoctorTest, AJobThatWaitsSaysWhenTheReasonChanges) {
-  ASSERT_EQ(Run({"acquire", "job"}).exit_status, 0);
+  ASSERT_EQ(Run({"acquire", "--ttl", "10s", "job"}).exit_status, 0);
   const auto job = StartHeard("run job -- true");
   ASSERT_TRUE(job->WaitForOutput("waiting for job: held by"));
   SetEverywhere("maxmemory", "1mb");

@@ -28,7 +28,7 @@ class ExcludeTest : public ::testing::Test {
 TEST_F(ExcludeTest, LocksAndJobsAvoidTheServerAndOtherCommandsUseIt) {
   ASSERT_EQ(Run({"init"}).exit_status, 0);
   EXPECT_EQ(cluster_[0].Command({"KEYS", "*"}), "{54h}holdfast:guard\n");
-  const Finished acquired = Run({"acquire", "a"});
+  const Finished acquired = Run({"acquire", "--ttl", "10s", "a"});
   ASSERT_EQ(acquired.exit_status, 0) << acquired;
   EXPECT_EQ(Run({"run", "b", "--", "true"}).exit_status, 0);
 

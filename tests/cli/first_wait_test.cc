@@ -38,7 +38,7 @@ TEST_F(FirstWaitTest, CommandsThatWaitSayTheProblemAndTwoRemedies) {
   const TempDir folder;
   std::ofstream(folder.File("jobs.yaml")) << "jobs: {a: {every: 1h, command: \"true\"}}\n";
   std::vector<std::unique_ptr<Process>> waiting;
-  for (const Words& words : {Words{"run", "a", "--", "true"}, Words{"acquire", "a"},
+  for (const Words& words : {Words{"run", "a", "--", "true"}, Words{"acquire", "--ttl", "10s", "a"},
                              Words{"elect", "a", "--", "true"}, Words{"wait", "a"}}) {
     waiting.push_back(Begin(words));
   }
@@ -58,7 +58,7 @@ TEST_F(FirstWaitTest, AJobIsWarnedOfItsLongerRefusal) {
 }
 
 TEST_F(FirstWaitTest, OtherCommandsAndTheLibrarySayItOnce) {
-  for (const Words& words : {Words{"acquire", "-n", "a"}, Words{"doctor"},
+  for (const Words& words : {Words{"acquire", "--ttl", "10s", "-n", "a"}, Words{"doctor"},
                              Words{"doctor", "--can-restart"}, Words{"inspect", "a"}, Words{"list"},
                              Words{"top", "--once"}, Words{"jobs"}, Words{"bench"}}) {
     SCOPED_TRACE(words[0]);
@@ -71,7 +71,7 @@ TEST_F(FirstWaitTest, OtherCommandsAndTheLibrarySayItOnce) {
 
 TEST_F(FirstWaitTest, AServerThatIsDownIsNamedInstead) {
   nodes_[2].Kill();
-  EXPECT_THAT(Begin({"acquire", "-n", "a"})->Wait().out,
+  EXPECT_THAT(Begin({"acquire", "--ttl", "10s", "-n", "a"})->Wait().out,
               AllOf(HasSubstr(nodes_[2].address()), Not(HasSubstr(kWait))));
 }
 

@@ -61,7 +61,7 @@ TEST_F(HiddenLossTest, CounterThatWentBackOnTheSameServerIsQuarantined) {
 }
 
 TEST_F(HiddenLossTest, EvictedGuardIsNamedAndCannotBeDeclaredNew) {
-  ASSERT_EQ(Run({"acquire", "a"}).exit_status, 0);
+  ASSERT_EQ(Run({"acquire", "--ttl", "10s", "a"}).exit_status, 0);
   blue_.Command({"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"});
   blue_.Command({"CONFIG", "SET", "maxmemory", "1"});
   ASSERT_TRUE(Eventually([this] { return blue_.Command({"DBSIZE"}) == "0"; }));

@@ -79,7 +79,7 @@ TEST_F(LoginsTest, MistakesEndAtOnceAndShowNoSecret) {
       {{"--password-command", "echo s3cr3t >&2; false"}, 77, "exited with 1"},
       {{"--password-command", "echo s3cr3t"}, 77, "WRONGPASS"}};
   for (auto [words, status, text] : cases) {
-    words.insert(words.begin(), {"acquire", "a", "--nodes", url});
+    words.insert(words.begin(), {"acquire", "--ttl", "10s", "a", "--nodes", url});
     const Finished end = Run(words);
     EXPECT_EQ(end.exit_status, status) << end;
     EXPECT_THAT(end.err, AllOf(HasSubstr(text), Not(HasSubstr("s3cr3t"))));

@@ -179,7 +179,7 @@ TEST_F(ManagedTest, ACommandThatBeginsTheTrustedPauseWaitsItOutAndTriesOnce) {
   const std::string token = RunForJson({"acquire", "--keep-for", "1h", "held"})["token"];
   ASSERT_TRUE(Eventually([this] { return service_->replica_uptime() > seconds(2); }));
   const std::pair<Words, int> commands[] = {
-      {{"acquire", "-n", "a"}, 0},
+      {{"acquire", "--ttl", "2s", "-n", "a"}, 0},
       {{"run", "-w", "500ms", "b", "--", "true"}, 0},
       {{"run", "-n", "held", "--", "true"}, 75},
       {{"run", "-n", "--token", token, "held", "--", "true"}, 0},

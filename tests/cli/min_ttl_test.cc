@@ -40,7 +40,7 @@ TEST_F(ProgramTtlTest, MinTtlRaisesTheTtlOfRunButNotBeyondMaxHold) {
 }
 
 TEST_F(ProgramTtlTest, MinTtlRaisesTheTtlOfAcquireOnlyIfAProcessExtendsIt) {
-  EXPECT_EQ(Json::parse(Run({"acquire", "--json", "plain"}).out)["ttl_ms"], 10'000);
+  EXPECT_EQ(Json::parse(Run({"acquire", "--ttl", "10s", "--json", "plain"}).out)["ttl_ms"], 10'000);
   const Json kept =
       Json::parse(Run({"acquire", "--json", "--keep", std::to_string(getpid()), "a"}).out);
   EXPECT_EQ(kept["ttl_ms"], 3'600'000);

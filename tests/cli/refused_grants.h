@@ -19,7 +19,7 @@ inline void ExpectOnlyGrantsAreRefused(const RunOnSetup& run, const std::string&
   const Words refused[] = {{"run", "-w", "1h", "a", "--", "true"},
                            {"run", "-w", "1h", "--shared", "a", "--", "true"},
                            {"run", "--once-per", "1m", "job", "--", "true"},
-                           {"acquire", "-w", "1h", "a"},
+                           {"acquire", "--ttl", "10s", "-w", "1h", "a"},
                            {"elect", "a", "--", "true"},
                            {"init", "-w", "1h"},
                            {"init", "--new-installation"},

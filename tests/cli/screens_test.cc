@@ -72,7 +72,7 @@ rest  -  -  TIME  -  -  free: 1 of 3 nodes has a key of bob, from an attempt or 
 
 // As in a cron job.
 TEST_F(ScreensTest, NamesStayTheSameInAnEmptyEnvironment) {
-  ASSERT_EQ(Run({"acquire", "prüfung"}).exit_status, 0);
+  ASSERT_EQ(Run({"acquire", "--ttl", "10s", "prüfung"}).exit_status, 0);
   const Finished end =
       Process({"env", "-i", "LC_ALL=C", Env()[0], HOLDFAST_PROGRAM, "list", "pr*"}).Wait();
   EXPECT_EQ(end.exit_status, 0) << end;
@@ -82,7 +82,9 @@ TEST_F(ScreensTest, NamesStayTheSameInAnEmptyEnvironment) {
 TEST_F(ScreensTest, NamesInAnyScriptAreAligned) {
   // Each takes six columns. The last has a combining accent.
   const std::vector<std::string> names = {"x:abcdef", "x:größer", "x:日本語", "x:cafe\u0301xy"};
-  for (const std::string& name : names) ASSERT_EQ(Run({"acquire", name}).exit_status, 0);
+  for (const std::string& name : names) {
+    ASSERT_EQ(Run({"acquire", "--ttl", "10s", name}).exit_status, 0);
+  }
   const Finished end =
       Process({"env", "-i", "LC_ALL=C", Env()[0], HOLDFAST_PROGRAM, "list", "x:*"}).Wait();
   EXPECT_THAT(end.out, ::testing::ContainsRegex("^NAME {6}[^ ]"));
@@ -92,7 +94,7 @@ TEST_F(ScreensTest, NamesInAnyScriptAreAligned) {
 }
 
 TEST_F(ScreensTest, JsonIsAsciiAndValidForAnyName) {
-  ASSERT_EQ(Run({"acquire", "x:ö😀\x7f\xff"}).exit_status, 0);
+  ASSERT_EQ(Run({"acquire", "--ttl", "10s", "x:ö😀\x7f\xff"}).exit_status, 0);
   EXPECT_THAT(Run({"list", "--json", "x:*"}).out,
               ::testing::HasSubstr(R"("x:\u00f6\ud83d\ude00\u007f\ufffd")"));
 }

@@ -34,7 +34,7 @@ TEST_F(SentinelProgramTest, EveryCommandWorks) {
       "h.yaml", "sentinel: {name: mymaster, passwordFile: secret, sentinels: [" + list_ + "]}");
   const Words flags = {"--sentinel", list_, "--sentinel-master=mymaster", "--password-file",
                        secret};
-  ExpectEnd(RunAlone(With({"acquire", "-n", "a"}, flags)), 75, "held by");
+  ExpectEnd(RunAlone(With({"acquire", "--ttl", "10s", "-n", "a"}, flags)), 75, "held by");
   ExpectEnd(RunAlone({"list", "--names", "--config", file}), 0, "a\n");
   ExpectEnd(Run({"inspect", "a", "--json"}), 0, "mymaster");
   ExpectEnd(Run({"acquire", "--keep", std::to_string(leader.pid()), "b"}), 0, "");
@@ -60,7 +60,8 @@ TEST_F(SentinelProgramTest, DoctorChecksTheMasterAndItsReplicas) {
   servers_.server(0).Command({"CONFIG", "SET", "min-replicas-to-write", "0"});
   ExpectEnd(Run({"doctor"}), 78, "set min-replicas-to-write 1");
   ExpectEnd(Run({"run", "a", "--", "true"}), 78, "set min-replicas-to-write 1");
-  ExpectEnd(Run({"acquire", "a", "--sentinel-master", "other"}), 78, "no group of this name");
+  ExpectEnd(Run({"acquire", "--ttl", "10s", "a", "--sentinel-master", "other"}), 78,
+            "no group of this name");
 }
 
 TEST_F(SentinelProgramTest, ASentinelUnderTwoNamesCountsOnce) {

@@ -58,7 +58,7 @@ TEST(ManagedServices, UnverifiableCertificateNeedsTheUnsafeSetting) {
   const std::string variable = "HOLDFAST_UNSAFE_SKIP_TLS_VERIFICATION=true";
   ExpectEnd(RunOn(node.tls_url()), 69, flag + " or " + variable);
   ExpectEnd(RunOn(node.tls_url() + "?ssl_ca_certs=" + setup.tls_ca_file), 69, "tls.serverName");
-  ExpectEnd(RunAlone({"acquire", "a", "--nodes", node.tls_url()},
+  ExpectEnd(RunAlone({"acquire", "--ttl", "10s", "a", "--nodes", node.tls_url()},
                      {"SSL_CERT_FILE=" + dir.File("none"), "SSL_CERT_DIR="}),
             69, "no CA was found");
   EXPECT_EQ(RunOn(node.tls_url(), flag).exit_status, 0);
@@ -76,7 +76,7 @@ TEST(ManagedServices, WaitsOfAChosenLengthOutlastAPlaceholderCertificate) {
   EXPECT_EQ(RunAlone({"wait", "a"}, env).exit_status, 69);
   std::vector<std::unique_ptr<Process>> waiters;
   for (const std::string words : {"run -w 1h a -- true", "run -w 1h --once-per 2s b -- true",
-                                  "acquire -w 1h c", "wait -w 1h d", "init -w 1h"}) {
+                                  "acquire --ttl 10s -w 1h c", "wait -w 1h d", "init -w 1h"}) {
     const Words shell = {"sh", "-c", "exec \"$0\" " + words + " 2>&1", HOLDFAST_PROGRAM};
     waiters.push_back(std::make_unique<Process>(shell, env));
   }
@@ -206,7 +206,7 @@ TEST(ServerWarnings, HaveNamesAndAreSilencedByQuiet) {
                      {"HOLDFAST_ACKNOWLEDGED_WARNINGS=io-threads, eviction"}),
             0, "");
   EXPECT_EQ(RunOn(node.url(), "-q").err, "");
-  EXPECT_EQ(RunAlone({"acquire", "-q", "--nodes", node.url(), "a"}).err, "");
+  EXPECT_EQ(RunAlone({"acquire", "--ttl", "10s", "-q", "--nodes", node.url(), "a"}).err, "");
 }
 
 // Returns the warning about the first node, or the error.

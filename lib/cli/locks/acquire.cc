@@ -149,9 +149,26 @@ void HoldSignalsBack() {
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
 }
 
-// A server that is empty while the lock is kept has lost its data, and must not count as new.
-absl::Status OpenToKeep(CommandContext& context, const CommonOptions& common) {
+// No process is left to extend the lock, so a default TTL could end it in the middle of the work.
+absl::Status CheckLifetimeIsGiven(const AcquireCommand& command, const Settings& settings) {
+  const WaitOptions& flags = command.wait;
+  if (command.keep != 0 || flags.ttl || flags.keep_for || settings.sets_ttl) {
+    return absl::OkStatus();
+  }
+  core::Remedies remedies = {"To hold the lock until your script exits, use --keep $$",
+                             "If your work takes only seconds, use --ttl TIME"};
+  if (flags.sharing.is_exclusive()) {
+    remedies.emplace_back("To hold the lock for minutes or days, use --keep-for TIME");
+  }
+  return core::InvalidArgument("acquire needs to know how long the lock should last", remedies);
+}
+
+absl::Status OpenToAcquire(CommandContext& context, const AcquireCommand& command) {
+  const CommonOptions& common = command.common;
   ASSIGN_OR_RETURN(auto settings, ReadSettings(common));
+  RETURN_IF_ERROR(CheckLifetimeIsGiven(command, settings));
+  if (command.keep == 0) return context.Open(common, std::move(settings), /*is_first_start=*/true);
+  // A server that is empty while the lock is kept has lost its data, and must not count as new.
   if (settings.client.new_installation) DeclareNewInstallation(common, settings.client);
   return context.Open(common, std::move(settings), /*is_first_start=*/false);
 }
@@ -180,13 +197,12 @@ ExitStatus AcquireHere(AcquireCommand& command, BackgroundHolder* holder) {
     context.events().HideWarnings();
     command.common.has_warned |= !command.wait.verbose;
   }
-  absl::Status opened =
-      holder == nullptr ? context.Open(command.common) : OpenToKeep(context, command.common);
+  absl::Status opened = OpenToAcquire(context, command);
   command.acquire = command.wait.sharing.AppliedTo(context.lock_defaults());
   command.wait.SetTimes(command.acquire);
   WarnOfGuessedTimes(command.common, command.acquire);
+  command.acquire.auto_extend = holder != nullptr;
   if (holder != nullptr) {
-    command.acquire.auto_extend = true;
     command.acquire.max_hold = {};
     command.acquire.ttl =
         detail::ResolveTtl({.ttl = command.acquire.ttl, .min_ttl = context.min_ttl()});
@@ -214,7 +230,7 @@ ExitStatus AcquireHere(AcquireCommand& command, BackgroundHolder* holder) {
     return {code, obtained.signal == SIGINT ? SIGINT : 0};
   }
   HoldSignalsBack();
-  if (holder != nullptr) holder->Listen(obtained.lock->token());
+  if (holder != nullptr) holder->OnGranted(obtained.lock->token());
   // Without the token, nobody could release the lock.
   if (!PrintLock(*obtained.lock, command, granted_at)) {
     PrintStderr("nobody has the token: " + Brief(GiveBack(context, *obtained.lock)));
@@ -254,22 +270,24 @@ Command AddAcquire(CLI::App& app, const std::vector<std::string>& behind_mark) {
   AddNames(*sub, command->names);
   AddWaitOptions(*sub, command->wait);
   AddSharing(*sub, command->wait.sharing);
-  AddDuration(*sub, "--ttl", command->wait.ttl,
-              "How long the lock lasts unless it is extended (default: 10s)");
+  AddDuration(*sub, "--ttl", command->wait.ttl, "How long the lock lasts unless it is extended");
   AddDuration(*sub, "--keep-for", command->wait.keep_for,
               "Keep the lock for this long (up to 30d), without any process. With --keep: for at "
               "least this long");
-  sub->add_option("--keep", command->keep,
-                  "Extend the lock until process PID exits, and then release it. If the lock is "
-                  "lost, send SIGTERM to that process")
+  sub->add_option(
+         "--keep", command->keep,
+         "Extend the lock until process PID exits, and then release it. If the lock is "
+         "lost, send SIGTERM to that process, and to the commands that it has started since")
       ->type_name("PID")
       ->check(RefuseTime, "", "")
       ->check(CLI::Range(1, 1 << 22).description(""));  // The kernel has no higher numbers.
   AddCommonOptions(*sub, command->common);
   command->common.takes_locks = true;
   sub->footer(
+      "Say how long the lock should last: pass --ttl, --keep or --keep-for, or set program.ttl in "
+      "the configuration file.\n"
       "Examples:\n"
-      "  TOKEN=$(holdfast acquire -w 30s order:42) || exit\n"
+      "  TOKEN=$(holdfast acquire -w 30s --ttl 20s order:42) || exit\n"
       "  holdfast release order:42 \"$TOKEN\"\n"
       "  holdfast acquire --keep $$ deploy >/dev/null || exit  # until the script exits\n"
       "  TOKEN=$(holdfast acquire --keep-for 2h deploy) || exit  # even after it exits");

@@ -17,6 +17,7 @@
 #include <filesystem>
 #include <stop_token>
 #include <string>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "asio/posix/stream_descriptor.hpp"
@@ -112,12 +113,12 @@ class HolderWatch : public std::enable_shared_from_this<HolderWatch> {
 
 ExitStatus BackgroundHolder::Fork(pid_t process, bool json,
                                   const std::function<ExitStatus(BackgroundHolder&)>& acquire) {
-  if (!HasProc()) PrintStderr("warning: mount /proc, or a lost lock ends the process in silence");
-  BackgroundHolder holder;
-  holder.inherited_ = OpenFiles();
-  holder.number_ = process;
-  holder.process_.Reset(PidfdOpen(process));
-  if (!holder.process_ || !PidfdSignal(holder.process_.get(), 0)) {
+  if (!HasProc())
+    PrintStderr("warning: mount /proc, or a lost lock silently ends only the process");
+  std::vector<int> inherited = OpenFiles();
+  BackgroundHolder holder(process);
+  holder.inherited_ = std::move(inherited);
+  if (!holder.script_.IsReachable()) {
     return ReportError(
         absl::InvalidArgumentError(absl::StrCat("--keep: process ", process, ": ", ErrnoText(errno),
                                                 " (in a script, $$ is its own number)")),
@@ -143,7 +144,7 @@ ExitStatus BackgroundHolder::Fork(pid_t process, bool json,
 }
 
 ExitStatus BackgroundHolder::AwaitChild(pid_t child, int signals) const {
-  pollfd events[] = {{pipe_.get(), POLLIN, 0}, {signals, POLLIN, 0}, {process_.get(), POLLIN, 0}};
+  pollfd events[] = {{pipe_.get(), POLLIN, 0}, {signals, POLLIN, 0}, {script_.pidfd(), POLLIN, 0}};
   while (events[0].revents == 0) {
     if (poll(events, 3, -1) < 0) continue;
     signalfd_siginfo arrived{};
@@ -163,7 +164,8 @@ ExitStatus BackgroundHolder::AwaitChild(pid_t child, int signals) const {
   return {kExitSignal + WTERMSIG(status), WTERMSIG(status)};
 }
 
-void BackgroundHolder::Listen(std::string_view token) {
+void BackgroundHolder::OnGranted(std::string_view token) {
+  script_.SpareCurrentDescendants();
   const Address address(token);
   calls_.Reset(socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK, 0));
   if (bind(calls_.get(), address.get(), address.size) != 0 || listen(calls_.get(), 1) != 0) {
@@ -191,7 +193,7 @@ void BackgroundHolder::LeaveParent() const {
 void BackgroundHolder::Hold(CommandContext& context, Lock& lock) {
   using End = HolderWatch::End;
   const auto watch = std::make_shared<HolderWatch>(context.io(), lock.token());
-  watch->Start(process_.get(), calls_.get());
+  watch->Start(script_.pidfd(), calls_.get());
   const std::stop_callback on_loss(
       lock.lost(), [&] { asio::post(context.io(), [watch] { watch->Finish(End::kLost); }); });
   absl::Status extended;
@@ -205,12 +207,13 @@ void BackgroundHolder::Hold(CommandContext& context, Lock& lock) {
   }
   if (watch->end() != End::kLost) return;
   // A stderr of our own would have kept others from seeing the end of the process's output.
-  const net::UniqueFd err(open(absl::StrCat("/proc/", number_, "/fd/2").c_str(),
+  const net::UniqueFd err(open(absl::StrCat("/proc/", script_.pid(), "/fd/2").c_str(),
                                O_WRONLY | O_APPEND | O_NOCTTY | O_NONBLOCK));
   if (err) dup2(err.get(), STDERR_FILENO);
   PrintStderr(absl::StrCat("lost ", Printable(NamesText(lock.names())), ", and ends process ",
-                           number_, ": ", extended.ok() ? "the lease ran out" : Brief(extended)));
-  PidfdSignal(process_.get(), SIGTERM);
+                           script_.pid(), ": ",
+                           extended.ok() ? "the lease ran out" : Brief(extended)));
+  script_.Terminate();
 }
 
 void DismissBackgroundHolder(std::string_view token) {

@@ -12,6 +12,7 @@
 
 #include "cli/common/context.h"
 #include "cli/common/exit_codes.h"
+#include "cli/locks/kept_script.h"
 #include "holdfast/lock.h"
 #include "net/system.h"
 
@@ -25,21 +26,22 @@ class BackgroundHolder {
   static ExitStatus Fork(pid_t process, bool json,
                          const std::function<ExitStatus(BackgroundHolder&)>& acquire);
 
-  // Prepares for DismissBackgroundHolder(). Must be called before anybody else has the token.
-  void Listen(std::string_view token);
+  // Prepares for DismissBackgroundHolder(), and notes which processes have started before the
+  // grant. Must be called before anybody else has the token.
+  void OnGranted(std::string_view token);
 
   // Lets the parent exit with 0, and returns when the process has ended, the holder is dismissed,
-  // or the lock is lost. In the last case the process gets SIGTERM.
+  // or the lock is lost. In the last case the process gets SIGTERM, and so do those of its
+  // descendants that have started since the grant.
   void Hold(CommandContext& context, Lock& lock);
 
  private:
-  BackgroundHolder() = default;
+  explicit BackgroundHolder(pid_t process) : script_(process) {}
   ExitStatus AwaitChild(pid_t child, int signals) const;
   void LeaveParent() const;
 
-  pid_t number_ = 0;
-  net::UniqueFd process_;  // The pidfd of `number_`.
-  net::UniqueFd pipe_;     // The child writes a byte when it keeps the lock.
+  KeptScript script_;
+  net::UniqueFd pipe_;  // The child writes a byte when it keeps the lock.
   net::UniqueFd calls_;
   std::vector<int> inherited_;  // The files that the program was started with.
 };

@@ -18,8 +18,8 @@
 #include "absl/strings/str_cat.h"
 #include "asio/error_code.hpp"
 #include "cli/common/process.h"
+#include "cli/common/process_tree.h"
 #include "cli/common/report.h"
-#include "cli/run/process_tree.h"
 #include "net/passwords.h"
 #include "net/system.h"
 

@@ -21,10 +21,10 @@
 #include "cli/common/connect.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/process.h"
+#include "cli/common/process_tree.h"
 #include "cli/common/report.h"
 #include "cli/jobs/job_log.h"
 #include "cli/run/child.h"
-#include "cli/run/process_tree.h"
 #include "cli/run/watchdog.h"
 #include "holdfast/job_health.h"
 

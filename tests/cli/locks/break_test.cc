@@ -80,11 +80,11 @@ TEST(BreakOnACluster, FindsTheSeatsOfTheLock) {
     return RunAlone(words);
   };
   for (const std::string name : {"a", "b", "c"}) {
-    ASSERT_EQ(run({"acquire", name}).exit_status, 0);
+    ASSERT_EQ(run({"acquire", "--ttl", "10s", name}).exit_status, 0);
     const Finished end = run({"break", name, "--yes", "--json"});
     EXPECT_EQ(end.exit_status, 0) << end;
     EXPECT_EQ(Json::parse(end.out)["removed"], true) << end;
-    EXPECT_EQ(run({"acquire", "-n", name}).exit_status, 0);
+    EXPECT_EQ(run({"acquire", "--ttl", "10s", "-n", name}).exit_status, 0);
   }
 }
 

@@ -103,6 +103,41 @@ TEST_P(LostKeepTest, EndsTheScriptAndSaysWhy) {
 INSTANTIATE_TEST_SUITE_P(By, LostKeepTest, ::testing::Values("break", "flush", "stop"),
                          [](const auto& by) { return std::string(by.param); });
 
+// Returns the process ID that a script has printed after `label`.
+pid_t PidAfter(const std::string& label, const std::string& output) {
+  return std::stoi(output.substr(output.find(label) + label.size()));
+}
+
+TEST_F(KeepTest, ALossEndsOnlyTheDescendantsThatStartedUnderTheLock) {
+  const auto script = StartScript(
+      "sleep 60 >&- 2>&- & echo earlier $!; $keep >/dev/null\n"
+      "setsid sleep 60 & echo other session $!\n"
+      "sleep 60 & echo suspended $!; kill -STOP $!\n"
+      "sh -c 'sleep 60 & echo grandchild $! up; wait'; echo went on");
+  ASSERT_TRUE(script->WaitForOutput("up"));
+  const std::string output = script->out();
+  ASSERT_EQ(Run({"break", "--yes", "a"}).exit_status, 0);
+  for (const std::string label : {"other session", "suspended", "grandchild"}) {
+    EXPECT_TRUE(Eventually([&] { return !Running(PidAfter(label, output)); })) << label;
+  }
+  EXPECT_TRUE(Eventually([&] { return !HasBackgroundHolder(script->pid()); }));
+  EXPECT_TRUE(Running(PidAfter("earlier", output)));
+  SendSignal(PidAfter("earlier", output), SIGKILL);
+  EXPECT_THAT(script->Wait().out, Not(HasSubstr("went on")));
+}
+
+// A shell runs a trap only when its current command has ended.
+TEST_F(KeepTest, ALossLetsTheScriptCleanUp) {
+  const auto script = StartScript(
+      "trap 'sleep 0.1 && echo cleaned; exit 5' TERM; $keep >/dev/null\n"
+      "sh -c 'echo up; exec sleep 600'");
+  ASSERT_TRUE(script->WaitForOutput("up"));
+  ASSERT_EQ(Run({"break", "--yes", "a"}).exit_status, 0);
+  const Finished end = script->Wait();
+  EXPECT_EQ(end.exit_status, 5) << end;
+  EXPECT_EQ(end.out, "up\ncleaned\n");
+}
+
 TEST_F(KeepTest, WithoutTheProcessNothingIsTaken) {
   const Finished end = Run({"acquire", "--keep", "4194304", "a"});
   EXPECT_EQ(end.exit_status, 64) << end;

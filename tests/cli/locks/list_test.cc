@@ -121,7 +121,7 @@ TEST(ListOnAShardingService, FindsTheLocksBehindTheTag) {
   RedisServer server;
   const ShardingProxy service(server.port());
   const std::vector<std::string> env = {"HOLDFAST_NODES=" + UrlWithTimeout(service.url())};
-  const Finished acquired = RunAlone({"acquire", "--new-installation", "a"}, env);
+  const Finished acquired = RunAlone({"acquire", "--ttl", "10s", "--new-installation", "a"}, env);
   ASSERT_EQ(acquired.exit_status, 0) << acquired;
   const Finished end = RunAlone({"list", "--json"}, env);
   EXPECT_EQ(end.exit_status, 0) << end;

@@ -38,7 +38,8 @@ TEST_F(EndingTest, CtrlCEndsAShellsLoop) {
 }
 
 TEST_F(EndingTest, CtrlCEndsAShellsLoopAlsoWhileItWaitsForTheLock) {
-  for (const Words& arguments : {Words{"run", "a", "--", "true"}, Words{"acquire", "a"}}) {
+  for (const Words& arguments :
+       {Words{"run", "a", "--", "true"}, Words{"acquire", "--ttl", "10s", "a"}}) {
     const auto waiting = StartWaiting(arguments);
     waiting->Signal(SIGINT);
     const Finished end = waiting->Wait();

@@ -144,6 +144,19 @@ TEST_F(RunLossTest, StoppedWrappersCommandEndsInTimeAlsoAfterExtensions) {
   EXPECT_EQ(run->Wait().exit_status, 74);
 }
 
+TEST_F(RunLossTest, DoesNotHappenInThreeTtlsWithNoOptionAtAll) {
+  const auto run = Start({"run", "a", "--", "sh", "-c", "echo up; exec sleep 600"});
+  ASSERT_TRUE(run->WaitForOutput("up"));
+  const auto three_ttls = 3 * AcquireOptions().ttl;
+  const Finished other =
+      Start({"run", "-w", absl::StrCat(three_ttls.count(), "ms"), "a", "--", "true"})
+          ->Wait(2 * three_ttls);
+  EXPECT_EQ(other.exit_status, 75) << other;
+  run->Signal(SIGTERM);
+  const Finished end = run->Wait();
+  EXPECT_EQ(end.signal, SIGTERM) << end;
+}
+
 TEST_F(RunLossTest, GraceMustFitIntoTheTtl) {
   const Finished end = Run({"run", "--ttl", "1s", "--grace", "2s", "a", "--", "true"});
   EXPECT_EQ(end.exit_status, 64) << end;

@@ -1,13 +1,13 @@
-#include "cli/run/process_tree.h"
+#include "cli/common/process_tree.h"
 
 #include <dirent.h>
 #include <fcntl.h>
 #include <unistd.h>
 
 #include <array>
-#include <cstdio>
 #include <cstdlib>
 #include <memory>
+#include <sstream>
 #include <utility>
 
 #include "absl/strings/numbers.h"
@@ -48,7 +48,12 @@ ProcessStat ReadStat(pid_t pid) {
   ProcessStat stat;
   if (open == std::string::npos || close == std::string::npos) return stat;
   stat.program = text.substr(open + 1, close - open - 1);
-  std::sscanf(&text[close], ") %c %d %d", &stat.state, &stat.parent, &stat.group);
+  std::istringstream fields(text.substr(close + 1));
+  fields >> stat.state >> stat.parent >> stat.group;
+  constexpr int kFieldsBeforeStartTime = 16;
+  std::string skipped;
+  for (int i = 0; i < kFieldsBeforeStartTime; ++i) fields >> skipped;
+  fields >> stat.started;
   return stat;
 }
 

@@ -1,10 +1,11 @@
 // Reads what /proc says about other processes. All numbers of processes are those of /proc, which
 // may belong to an outer PID namespace.
-#ifndef HOLDFAST_CLI_RUN_PROCESS_TREE_H_
-#define HOLDFAST_CLI_RUN_PROCESS_TREE_H_
+#ifndef HOLDFAST_CLI_COMMON_PROCESS_TREE_H_
+#define HOLDFAST_CLI_COMMON_PROCESS_TREE_H_
 
 #include <sys/types.h>
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -26,6 +27,7 @@ struct ProcessStat {
   char state = 0;
   pid_t parent = 0;
   pid_t group = 0;
+  std::uint64_t started = 0;  // In clock ticks since the boot.
 };
 
 ProcessStat ReadStat(pid_t pid);
@@ -45,4 +47,4 @@ class ProcessTree {
 
 }  // namespace holdfast::cli
 
-#endif  // HOLDFAST_CLI_RUN_PROCESS_TREE_H_
+#endif  // HOLDFAST_CLI_COMMON_PROCESS_TREE_H_

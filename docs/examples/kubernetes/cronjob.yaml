@@ -6,7 +6,7 @@
 # Keep backoffLimit at 0: a second pod would skip the report and make a failed Job look successful.
 # Retry inside ./report, or use scheduler.yaml.
 #
-# - A started report finishes even if it loses its lock in an outage (docs/cron.md). It is stopped after an hour.
+# - The report is stopped after an hour (--max-hold), or if it loses its lock in an outage (docs/cron.md).
 # - If the report fails or its pod dies, that Job fails, and no other cluster repeats it.
 # - If a majority of the Redis servers are unreachable, new or just emptied, the pods exit with 69 without a report.
 # - `holdfast jobs history nightly-report` shows the pod and the result.
@@ -21,13 +21,14 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 0
-      activeDeadlineSeconds: 3600
+      activeDeadlineSeconds: 4500  # Ends a pod that cannot start. Keep it 15 minutes above --max-hold.
       template:
         spec:
           restartPolicy: Never
           containers:
             - name: report
               image: registry.example.com/shop:1.0
-              command: [holdfast, run, --once-per, 30m, --wait, 5m, --on-lost, ignore, nightly-report, --, ./report]
+              command:
+                [holdfast, run, --once-per, 30m, --wait, 5m, --ttl, 30s, --max-hold, 1h, nightly-report, --, ./report]
               envFrom:
                 - secretRef: {name: holdfast}

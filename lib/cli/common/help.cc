@@ -30,7 +30,8 @@ First steps:
 
 To run a cron job on only one host, put this into the crontab of each:
   HOLDFAST_NODES=redis://redis.example
-  0 3 * * * /usr/bin/holdfast run --once-per 1m --on-lost ignore job -- ./job.sh
+  0 3 * * * holdfast run --once-per 1m --ttl 30s --max-hold 1h job -- ./job.sh
+This also stops the job if it still runs after an hour.
 )";
 
 struct CommandGroup {
@@ -213,7 +214,7 @@ std::string TimesHelp(const CLI::App& /*program*/) {
   const std::string entries =
       Entry("--ttl TIME",
             "How long a lock lasts unless it is extended. run extends its lock, which therefore "
-            "expires only after a crash or an outage (default: 10s)") +
+            "expires only after a crash or an outage (default for run: 10s)") +
       Entry("--max-ttl TIME",
             "The limit of --ttl, for all clients. A server that may have lost locks grants none "
             "for this long (default: 30s)") +

@@ -137,13 +137,11 @@ void WarnOfLongRun(CommandContext& context, const RunCommand& run) {
   if (job.schedule) patience = std::max(patience, job.schedule->time_limit);
   const std::chrono::milliseconds lasted = job.read_at - holder->since;
   if (lasted < patience) return;
-  const char* const advice = run.on_lost == OnLost::kIgnore
-                                 ? "To limit a run, put timeout(1) before holdfast"
-                                 : "--max-hold TIME limits a run, and allows it that long";
   PrintStderr(absl::StrCat("warning: ", Printable(job.name), " is skipped, because ",
                            Printable(HolderText(holder->owner)), " has been running it since ",
                            core::FormatUtc(holder->since), " (", core::FormatDuration(lasted),
-                           "). If that process hangs, end it. ", advice));
+                           "). If that process hangs, end it. ",
+                           "--max-hold TIME limits a run, and allows it that long"));
 }
 
 // Returns why the command cannot start, in words that the servers may store. An error in the

@@ -322,9 +322,9 @@ Command AddRun(CLI::App& app, const std::vector<std::string>& behind_mark) {
   sub->footer(
       "Releases the lock when the command exits, and exits with the command's status.\n"
       "Variables for the command, such as HOLDFAST_FENCE: holdfast help environment\n"
-      "Examples:\n"
+      "Examples (the second one stops its job after an hour):\n"
       "  holdfast run -w 30s deploy -- ./deploy.sh --all\n"
-      "  holdfast run --once-per 1m --on-lost ignore nightly-report -- ./report.sh\n"
+      "  holdfast run --once-per 1m --ttl 30s --max-hold 1h report -- ./report.sh\n"
       "  holdfast run -- -name-with-a-dash -- ./job.sh");
   return {sub, [run, sub] {
             const Arguments unexpected = sub->remaining();

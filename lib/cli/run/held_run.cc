@@ -125,9 +125,10 @@ bool HeldRun::WasReleasedByToken(const absl::Status& gone) {
   std::optional<core::Revocation> why = core::WhyGone(gone);
   if (why == core::Revocation::kNone) {
     const std::vector<std::string> names(lock_.names().begin(), lock_.names().end());
-    absl::StatusOr<Lock> same_lock = context_.client().Attach(names, lock_.token());
-    if (!same_lock.ok()) return false;
-    why = core::WhyGone(context_.Await([&](auto done) { same_lock->Release(done); }));
+    const auto release = [&](auto done) {
+      context_.client().ReleaseByToken(names, lock_.token(), done);
+    };
+    why = core::WhyGone(context_.Await(release));
   }
   return why == core::Revocation::kReleased;
 }

@@ -22,7 +22,7 @@
 #include "jobs/scheduler_io.h"
 #include "lock/client_state.h"
 #include "lock/core/failure.h"
-#include "lock/core/limits.h"
+#include "lock/core/revocation.h"
 #include "net/async.h"
 #include "net/background.h"
 
@@ -238,6 +238,10 @@ void InProcessRun::EndRun() {
 }
 
 void InProcessRun::OnReleased(const absl::Status& released) {
+  // The engine has corrected the run records likewise (J24).
+  if (has_no_error_of_its_own() && core::WasGoneWithoutRelease(released)) {
+    started_run_.run.outcome = "lost";
+  }
   context_.scheduler.OnRunStartedOrEnded(attempt_.id, started_run_);
   if (const absl::Status lost = LossOf(attempt_.job, released);
       has_no_error_of_its_own() && !lost.ok()) {

@@ -193,11 +193,11 @@ class CForgottenTest : public CInterfaceTest {
     Settings patient = settings;
     patient.emplace_back(&O::wait_ms, kPatience.count());
     EXPECT_THAT(Acquire({"a"}, patient), Is(HOLDFAST_OK));
-    holdfast_abandon(client_, lock_);
-    holdfast_abandon(client_, lock_);
+    holdfast_report_forgotten(client_, lock_);
+    holdfast_report_forgotten(client_, lock_);
     EXPECT_THAT(Result(holdfast_extend(client_, lock_, 5'000)), Is(HOLDFAST_OK));
     EXPECT_THAT(Release(lock_), Is(HOLDFAST_OK));
-    holdfast_abandon(client_, lock_);
+    holdfast_report_forgotten(client_, lock_);
     std::vector<std::string> notices;
     holdfast_event event;
     do {

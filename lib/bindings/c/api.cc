@@ -467,7 +467,7 @@ void holdfast_cancel(holdfast_client* client, holdfast_lock lock) {
   c::CallClientQuietly(client, [&](c::NativeClient& native) { native.Cancel(lock); });
 }
 
-void holdfast_abandon(holdfast_client* client, holdfast_lock lock) {
+void holdfast_report_forgotten(holdfast_client* client, holdfast_lock lock) {
   c::CallClientQuietly(client, [&](c::NativeClient& native) { native.ReportForgotten(lock); });
 }
 

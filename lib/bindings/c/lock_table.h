@@ -80,7 +80,7 @@ class LockTable {
 
   // Calls `use` with a lock of the program. Returns false if it has none with this number.
   bool Use(holdfast_lock number, UseLock use);
-  // See holdfast_abandon.
+  // See holdfast_report_forgotten.
   void LimitForgotten(holdfast_lock number);
   // Removes a lock of the program, and returns it.
   std::optional<RemovedLock> Remove(holdfast_lock number);

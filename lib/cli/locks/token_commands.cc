@@ -157,8 +157,9 @@ CLI::App* AddTokenCommand(CLI::App& app, TokenCommand& command, const std::strin
                   "All names of the lock, followed by its release TOKEN. acquire prints the token, "
                   "and run sets it in HOLDFAST_TOKEN. env:VAR reads it from a variable")
       ->required();
-  sub->footer(absl::StrCat("Example:\n  TOKEN=$(holdfast acquire order:42) || exit\n  holdfast ",
-                           name, " order:42 \"$TOKEN\""));
+  sub->footer(
+      absl::StrCat("Example:\n  TOKEN=$(holdfast acquire --ttl 20s order:42) || exit\n  holdfast ",
+                   name, " order:42 \"$TOKEN\""));
   return sub;
 }
 

@@ -146,7 +146,8 @@ TEST_F(CoRunsTest, TheEndOfTheLeadersFunctionIsTheResult) {
 // With temporaries in the expressions of co_await, and state in the functions: gcc 12 destroys some
 // kinds of temporaries twice, which the address sanitizer shows.
 asio::awaitable<std::string> AwaitEverySignature(Client client) {
-  const auto lock = co_await client.Acquire("short", {.ttl = 2s, .wait = 30s}, asio::use_awaitable);
+  const auto lock = co_await client.Acquire("short", {.ttl = 2s, .wait = 30s, .auto_extend = false},
+                                            asio::use_awaitable);
   const auto work = [text = std::string(100, 'x')]() -> asio::awaitable<void> {
     if (!text.empty()) {
       co_await WorkForEver();

@@ -364,6 +364,17 @@ TEST_F(JobOutcomesTest, AStopEndsTheWaitForARetry) {
   EXPECT_EQ(Record("job").runs.at(0).outcome, "DATA_LOSS");
 }
 
+// J24. The job ends long before its first extension.
+TEST_F(JobOutcomesTest, ALossThatOnlyTheReleaseRevealsIsNoSuccess) {
+  RunAt("job", last_ - period_);
+  const auto job = [&] { EXPECT_THAT(client_.Break(client_.PrepareBreak("job").value()), IsOk()); };
+  Host host(client_);
+  ASSERT_THAT(host->Add("job", Every(period_), job, {.ttl = 30s}), IsOk());
+  ASSERT_TRUE(Eventually([&] { return host->GetStats().at(0).lost == 1; }));
+  ASSERT_THAT(host->Stop(), IsOk());
+  EXPECT_EQ(Record("job").runs.at(0).outcome, "lost");
+}
+
 TEST_F(JobOutcomesTest, AnExpiredMaxRunIsNotShownAsLost) {
   RunAt("job", last_ - period_);
   const auto job = [](const JobRun& run) {

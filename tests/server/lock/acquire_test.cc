@@ -98,7 +98,7 @@ TEST_P(AcquireTest, RefusesTheSameClientToo) {
 }
 
 TEST_P(AcquireTest, ExpiryLetsTheNextOneIn) {
-  auto lock = client_.Acquire("order:42", {.ttl = 1s});
+  auto lock = client_.Acquire("order:42", {.ttl = 1s, .auto_extend = false});
   ASSERT_THAT(lock, IsOk());
   auto next =
       NewClient(nodes_, "bob")

@@ -115,7 +115,7 @@ TEST_F(BlockingTurnsTest, LocksAreExtendedWhileACallWaits) {
 }
 
 TEST_F(BlockingTurnsTest, LossIsToldWhileNobodyCalls) {
-  const auto lock = client_.Acquire("a", {.ttl = 1s, .wait = kPatience});
+  const auto lock = client_.Acquire("a", {.ttl = 1s, .wait = kPatience, .auto_extend = false});
   ASSERT_THAT(lock, IsOk());
   EXPECT_TRUE(Eventually([&] { return lock->lost().stop_requested(); }));
 }

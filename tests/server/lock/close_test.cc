@@ -91,7 +91,7 @@ TEST_F(CloseTest, KeepsHeldLocks) {
 
 // The holder may come back late, when it is slow to hear of the loss.
 TEST_F(CloseTest, ReleasesWhatALateExtensionProlonged) {
-  std::optional<Lock> lock = Hold({.ttl = 1s});
+  std::optional<Lock> lock = Hold({.ttl = 1s, .auto_extend = false});
   client_->Close();
   for (int node = 0; node < 3; ++node) nodes_[node].Stop();
   lock->Extend(20s, [](const absl::Status&) {});

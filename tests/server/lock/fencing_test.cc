@@ -123,7 +123,7 @@ TEST_F(FencingTest, WithoutItThereIsNoTokenAndNoSecondKey) {
 
 // The token belongs to the acquisition and does not change with later holders.
 TEST_F(FencingTest, TokenOfALostLockStaysWhatItWas) {
-  auto lock = alice_.Acquire("a", {.ttl = 1s});
+  auto lock = alice_.Acquire("a", {.ttl = 1s, .auto_extend = false});
   ASSERT_THAT(lock, IsOk());
   const std::uint64_t token = lock->fence();
   const auto next = bob_.Acquire("a", kContend);

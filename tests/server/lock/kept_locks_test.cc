@@ -155,7 +155,7 @@ TEST_F(KeptLocksTest, AfterTheKeptTimeFinishReleases) {
 }
 
 TEST_F(KeptLocksTest, ALostLockStaysKeptUntilItIsReleased) {
-  const AcquireOptions brief = {.ttl = 1s, .wait = kPatience, .keep_for = 1h};
+  const AcquireOptions brief = {.ttl = 1s, .wait = kPatience, .auto_extend = false, .keep_for = 1h};
   BlockingLock finished = alice_.Acquire("b", brief).value();
   BlockingLock released = alice_.Acquire("a", brief).value();
   ASSERT_TRUE(Eventually([&] { return released.lost().stop_requested(); }));

@@ -73,7 +73,8 @@ TEST_F(LogObserverTest, LogsOnceThatWaitersPollBecauseTheServerIsFullOfClients) 
 TEST_F(LogObserverTest, LogsALostLockOnOneLineWhoeverNoticesTheLoss) {
   RedisServer server;
   const BlockingClient client = Connect(server);
-  const BlockingLock expiring = client.Acquire("a\nb", {.ttl = 1s, .wait = kPatience}).value();
+  const BlockingLock expiring =
+      client.Acquire("a\nb", {.ttl = 1s, .wait = kPatience, .auto_extend = false}).value();
   EXPECT_TRUE(Logs(": the lock was lost: "));
   EXPECT_EQ(std::ranges::count(Log(), '\n'), 1) << Log();
 

@@ -21,7 +21,7 @@ class LossTest : public ::testing::Test {
 TEST_F(LossTest, IsToldBeforeTheLockExpires) {
   using Clock = std::chrono::steady_clock;
   const Clock::time_point start = Clock::now();
-  auto lock = client_.Acquire("a", {.ttl = 4s});
+  auto lock = client_.Acquire("a", {.ttl = 4s, .auto_extend = false});
   ASSERT_THAT(lock, IsOk());
   std::atomic<Clock::time_point> told = Clock::time_point::max();
   const std::stop_callback on_loss(lock->lost(), [&] {
@@ -53,7 +53,7 @@ TEST_F(LossTest, IsToldInTimeWithEveryNodeStopped) {
 
 // Other libraries retry for two seconds and then report a confusing quorum error.
 TEST_F(LossTest, ReleaseOfAnExpiredLockAsksNobody) {
-  auto lock = client_.Acquire("a", {.ttl = 1s});
+  auto lock = client_.Acquire("a", {.ttl = 1s, .auto_extend = false});
   ASSERT_THAT(lock, IsOk());
   ASSERT_TRUE(Freed());
   ASSERT_THAT(client_.Inspect("a"), IsOk());
@@ -64,7 +64,7 @@ TEST_F(LossTest, ReleaseOfAnExpiredLockAsksNobody) {
 }
 
 TEST_F(LossTest, ReleaseOfAnExpiredLockSparesTheNextHolder) {
-  auto lock = client_.Acquire("a", {.ttl = 1s});
+  auto lock = client_.Acquire("a", {.ttl = 1s, .auto_extend = false});
   ASSERT_THAT(lock, IsOk());
   auto next = other_.Acquire("a", {.wait = kPatience, .retry_delay = 20ms, .retry_jitter = 5ms});
   ASSERT_THAT(next, IsOk());
@@ -76,7 +76,7 @@ TEST_F(LossTest, ReleaseOfAnExpiredLockSparesTheNextHolder) {
 
 // A token is not taken for that of the present holder, and no missing key is made anew.
 TEST_F(LossTest, OldTokenNeitherExtendsNorReleases) {
-  auto lock = client_.Acquire("a", {.ttl = 1s});
+  auto lock = client_.Acquire("a", {.ttl = 1s, .auto_extend = false});
   ASSERT_THAT(lock, IsOk());
   ASSERT_TRUE(Expired(*lock));
   ASSERT_TRUE(Freed());

@@ -32,12 +32,12 @@ TEST_F(MinTtlTest, RaisesOnlyLocksThatAreExtendedAndNotBeyondMaxHold) {
     options.wait = kPatience;
     return client_.Acquire("a", options).value().valid_for();
   };
-  EXPECT_THAT(validity_of({.ttl = 10ms, .auto_extend = true}), AllOf(IsRaised(), Le(1h)));
-  EXPECT_THAT(validity_of({.ttl = 2h, .auto_extend = true}), Gt(1h));
-  EXPECT_THAT(validity_of({.auto_extend = true, .max_hold = 10min}), AllOf(Gt(5min), Le(10min)));
-  EXPECT_THAT(validity_of({.auto_extend = true, .max_hold = 8s}), Le(8s));
-  EXPECT_THAT(validity_of({}), Le(10s));
-  EXPECT_THAT(client_.Acquire("a", {.ttl = 1ms, .auto_extend = true}), IsRefusedFor("ttl"));
+  EXPECT_THAT(validity_of({.ttl = 10ms}), AllOf(IsRaised(), Le(1h)));
+  EXPECT_THAT(validity_of({.ttl = 2h}), Gt(1h));
+  EXPECT_THAT(validity_of({.max_hold = 10min}), AllOf(Gt(5min), Le(10min)));
+  EXPECT_THAT(validity_of({.max_hold = 8s}), Le(8s));
+  EXPECT_THAT(validity_of({.auto_extend = false}), Le(10s));
+  EXPECT_THAT(client_.Acquire("a", {.ttl = 1ms}), IsRefusedFor("ttl"));
 }
 
 TEST_F(MinTtlTest, RaisesBothLocksOfATakeover) {

@@ -131,7 +131,7 @@ TEST_F(TakeoverTest, ACancelledOrUnusedTakeoverLeavesTheLockAlone) {
 }
 
 TEST_F(TakeoverTest, AWorkerThatHasLostTheLockDoesNotReleaseItUnderTheNext) {
-  BlockingLock stalled = alice_.TakeOver("a", token_, {.ttl = 1s}).value();
+  BlockingLock stalled = alice_.TakeOver("a", token_, {.ttl = 1s, .auto_extend = false}).value();
   BlockingLock next = bob_.TakeOver("a", token_, {.ttl = 30s, .wait = kPatience}).value();
   EXPECT_EQ(stalled.valid_for(), 0s);
   EXPECT_THAT(stalled.Release(), FailsAs(IsLost));
@@ -223,7 +223,7 @@ TEST(LateReleaseTest, ItDoesNotDeleteTheLockUnderTheNextWorker) {
   const BlockingClient alice = NewImpatientClient({.nodes = {"redis://" + proxy.address()}});
   const std::string token = bob.Acquire("a", {.keep_for = 1h}).value().Detach();
 
-  BlockingLock first = alice.TakeOver("a", token, {.ttl = 2s}).value();
+  BlockingLock first = alice.TakeOver("a", token, {.ttl = 2s, .auto_extend = false}).value();
   proxy.Refuse();
   proxy.ResetAt(token, Fate::kHeldBack);
   EXPECT_THAT(first.Release(), Not(IsOk()));

@@ -59,7 +59,7 @@ TEST_F(HeldTrap, LockMayBeDestroyedDuringItsRenewal) {
 
 // A callback that used the lock waited for the mutex under which it was called.
 TEST_F(HeldTrap, CallbackMayUseTheLock) {
-  auto lock = alice_.Acquire("a", {.ttl = 1s});
+  auto lock = alice_.Acquire("a", {.ttl = 1s, .auto_extend = false});
   ASSERT_THAT(lock, IsOk());
   std::atomic<bool> done = false;
   const std::stop_callback on_loss(lock->lost(), [&] {
@@ -107,7 +107,7 @@ TEST_F(HeldTrap, ExtensionCreatesNoKey) {
 
 // Counters of names nobody uses stayed for ever, and a token was read that was the next holder's.
 TEST_F(HeldTrap, CountersExpireAndATokenIsThatOfItsHolder) {
-  auto lock = alice_.Acquire("a", {.ttl = 1s});
+  auto lock = alice_.Acquire("a", {.ttl = 1s, .auto_extend = false});
   ASSERT_THAT(lock, IsOk());
   const std::uint64_t token = lock->fence();
   const auto next = bob_.Acquire("a", kContend);

@@ -9,7 +9,9 @@ using namespace asio::experimental::awaitable_operators;
 class WaitLostTest : public AsyncRuns {
  protected:
   Lock Take(const std::string& name, std::chrono::milliseconds ttl = 30s) {
-    return Await(client_->Acquire(name, {.ttl = ttl, .wait = kPatience}, asio::use_future)).value();
+    return Await(client_->Acquire(name, {.ttl = ttl, .wait = kPatience, .auto_extend = false},
+                                  asio::use_future))
+        .value();
   }
 };
 

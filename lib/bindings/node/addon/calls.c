@@ -196,7 +196,7 @@ static napi_value Detach(napi_env env, napi_callback_info call) {
 static napi_value Abandon(napi_env env, napi_callback_info call) {
   napi_value lock = NULL;
   const Client* client = ReadArguments(env, call, 1, &lock);
-  holdfast_abandon(client->library, ReadLock(env, lock));
+  holdfast_report_forgotten(client->library, ReadLock(env, lock));
   DriveSoon(client->driver);
   return NULL;
 }

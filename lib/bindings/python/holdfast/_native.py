@@ -167,7 +167,7 @@ class Library(Protocol):
     def holdfast_cancel(self, client: Handle, lock: LockNumber, /) -> None:
         ...
 
-    def holdfast_abandon(self, client: Handle, lock: LockNumber, /) -> None:
+    def holdfast_report_forgotten(self, client: Handle, lock: LockNumber, /) -> None:
         ...
 
     def holdfast_start_extend(

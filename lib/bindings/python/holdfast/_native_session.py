@@ -142,7 +142,7 @@ class NativeSession(Session):
         self._lib.holdfast_cancel(self._client, lock)
 
     def abandon(self, lock: c_uint64) -> None:
-        self._lib.holdfast_abandon(self._client, lock)
+        self._lib.holdfast_report_forgotten(self._client, lock)
 
     def start_extend(self, call: Call, lock: c_uint64, ttl_ms: int) -> None:
         refusal = self._lib.holdfast_start_extend(self._client, lock, ttl_ms, call.queue, call.tag)

@@ -61,7 +61,7 @@ class LostGrantTest : public ::testing::Test {
     const BlockingClient first = Client("first", ttl);
     AwaitNodes(first, 3);
     CutOffReplicas();
-    auto lock = first.Acquire("a", {.ttl = ttl});
+    auto lock = first.Acquire("a", {.ttl = ttl, .auto_extend = false});
     ReplaceMasters();
     EXPECT_TRUE(ForgotTheLock());
     return lock;

@@ -31,7 +31,7 @@ bool Quarantined(const BlockingClient& client, int node) {
 absl::StatusOr<BlockingLock> AcquireOnTwo(const BlockingClient& alice, Nodes& nodes,
                                           milliseconds ttl) {
   nodes[2].Command({"SET", "lock:a", "in the way"});
-  auto lock = alice.Acquire("a", {.ttl = ttl});
+  auto lock = alice.Acquire("a", {.ttl = ttl, .auto_extend = false});
   // The inspection follows the acquire in each stream, so the third node has refused by then.
   EXPECT_THAT(alice.Inspect("a"), IsOk());
   nodes[2].Command({"DEL", "lock:a"});

@@ -55,7 +55,7 @@ TEST_F(OneSlot, ServiceThatIsShardedLaterWaitsUntilItsLocksAreOver) {
   ShardingProxy grows(server_.port(), false);
   ClientOptions options{.nodes = {grows.url()}, .max_ttl = 2s, .new_installation = true};
   const BlockingClient client = NewClient(options);
-  auto lock = client.Acquire("a", {.ttl = 2s});
+  auto lock = client.Acquire("a", {.ttl = 2s, .auto_extend = false});
   ASSERT_THAT(lock, IsOk());
   grows.Shard();
   options.new_installation = false;

@@ -82,7 +82,7 @@ TEST_F(SetupTest, WithANameOfItsOwnMayHaveOtherAddresses) {
 // The old leases are still valid, so their locks must not be granted again yet.
 TEST_F(SetupTest, IsReplacedByReconfigureOnceTheOldLeasesHaveExpired) {
   const BlockingClient old = NewClient(options_);
-  auto lock = old.Acquire("a", {.ttl = 2s});
+  auto lock = old.Acquire("a", {.ttl = 2s, .auto_extend = false});
   ASSERT_THAT(lock, IsOk());
   options_.max_ttl = 3s;
   const BlockingClient client = NewClient(options_, kNoWait);
@@ -107,7 +107,7 @@ TEST_F(SetupTest, IsReplacedByReconfigureOnceTheOldLeasesHaveExpired) {
 TEST(MoreNodes, WaitForTheLocksOfTheOneThatWasThereBefore) {
   Nodes nodes(3);
   const BlockingClient old = NewClient({.nodes = {nodes[0].url()}, .max_ttl = 3s});
-  auto lock = old.Acquire("a", {.ttl = 3s});
+  auto lock = old.Acquire("a", {.ttl = 3s, .auto_extend = false});
   ASSERT_THAT(lock, IsOk());
   const BlockingClient client = NewClient({.nodes = nodes.urls(), .max_ttl = 1s}, kNoWait);
   EXPECT_THAT(client.Acquire("a", {.ttl = 1s}), FailsAs(IsMisconfigured));

@@ -166,7 +166,6 @@ void WarnOfIgnoredFlags(const CommonOptions& options, const config::Sources& sou
 
 void WarnOfGuessedVariables(const CommonOptions& options, ClientOptions client) {
   client.setting_style = SettingStyle::kFlags;
-  client.observer = SilentObserver();  // Each command prints its own messages.
   for (const std::string& notice : config::NoticesOfGuessedVariables(client)) Warn(options, notice);
 }
 
@@ -185,6 +184,7 @@ std::optional<LoginFile> LoginFileOf(const config::Sources& sources,
 
 void DescribeCaller(const CommonOptions& options, ClientOptions& client) {
   client.setting_style = SettingStyle::kFlags;
+  client.observer = SilentObserver();  // Each command prints its own messages.
   client.prefix_check.setting = setting::kKeyPrefix.flag;
   client.prefix_check.records = options.takes_locks;
   if (client.owner.empty() && client.label.empty()) client.label = LabelFor(options.job);

@@ -2,6 +2,7 @@
 
 #include <signal.h>
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,6 +15,7 @@
 #include "cli/common/exit_codes.h"
 #include "cli/common/report.h"
 #include "holdfast/detail/admin_calls.h"
+#include "lock/core/limits.h"
 #include "lock/core/revocation.h"
 
 namespace holdfast::cli {
@@ -26,6 +28,17 @@ void NoteExitSignals(CommandContext& context, RunResult& result) {
     result.interrupted = true;
     result.is_final = true;
   });
+}
+
+Names NamesOfLock(const Lock& lock) {
+  return std::vector(lock.names().begin(), lock.names().end());
+}
+
+// Whether a reply has ended the lock. A loss for lack of replies comes before the lock's expiry.
+bool ShowsMissingKey(const absl::Status& extended) {
+  if (!IsLost(extended)) return false;
+  const Failure failure = GetFailure(extended).value_or(Failure());
+  return std::ranges::count(failure.votes, Vote::kAbsent, &NodeVote::vote) > 0;
 }
 
 }  // namespace
@@ -79,7 +92,7 @@ void HeldRun::Release(RunResult& result) {
   NoteExitSignals(context_, result);
   const absl::Status released = context_.Await([&](auto done) { lock_.Finish(done); });
   const bool reveals_loss = may_reveal_loss && core::WhyGone(released).has_value();
-  if (reveals_loss) NoteLockIsGone(released, result);
+  if (reveals_loss && !WasReleasedByToken(released)) NoteLoss(released, result);
   context_.signals().OnSignal(nullptr);
   if (lost || reveals_loss || released.ok()) return;
   // This failure proves no loss, so it does not change the exit status of the command.
@@ -96,7 +109,7 @@ void HeldRun::Detach(RunResult& result) {
     NoteExitSignals(context_, result);
     const auto extend = [&](auto done) { lock_.Extend(policy_.ttl, done); };
     const absl::Status extended = context_.Await(extend);
-    if (core::WhyGone(extended)) NoteLockIsGone(extended, result);
+    if (ShowsMissingKey(extended) && !WasAttachedLockReleased()) NoteLoss(extended, result);
     context_.signals().OnSignal(nullptr);
   }
   lock_.Detach();
@@ -106,8 +119,7 @@ bool HeldRun::SeemsToHaveRunUnderLock(const RunResult& result) const {
   return !result.outcome.empty() && !result.lost && !lock_.lost().stop_requested();
 }
 
-void HeldRun::NoteLockIsGone(const absl::Status& gone, RunResult& result) {
-  if (WasReleasedByToken(gone)) return;
+void HeldRun::NoteLoss(const absl::Status& gone, RunResult& result) {
   report_.RecordExtension(gone);
   if (policy_.on_lost == OnLost::kIgnore) {
     PrintStderr(absl::StrCat("warning: ", report_.Loss(), "; ", kEndedTooLate));
@@ -124,13 +136,23 @@ void HeldRun::NoteLockIsGone(const absl::Status& gone, RunResult& result) {
 bool HeldRun::WasReleasedByToken(const absl::Status& gone) {
   std::optional<core::Revocation> why = core::WhyGone(gone);
   if (why == core::Revocation::kNone) {
-    const std::vector<std::string> names(lock_.names().begin(), lock_.names().end());
     const auto release = [&](auto done) {
-      context_.client().ReleaseByToken(names, lock_.token(), done);
+      context_.client().ReleaseByToken(NamesOfLock(lock_), lock_.token(), done);
     };
     why = core::WhyGone(context_.Await(release));
   }
   return why == core::Revocation::kReleased;
+}
+
+// If only the takeover lock is gone, the next worker may have the attached lock, which must then
+// not be released (T3). So the shortest possible extension first shows whether that lock exists.
+bool HeldRun::WasAttachedLockReleased() {
+  const auto extend = [&](auto done) {
+    context_.client().ExtendByToken(NamesOfLock(lock_), lock_.token(), core::kMinTtl, done);
+  };
+  const absl::Status extended =
+      context_.Await<absl::StatusOr<std::chrono::nanoseconds>>(extend).status();
+  return core::WhyGone(extended) && WasReleasedByToken(extended);
 }
 
 }  // namespace holdfast::cli

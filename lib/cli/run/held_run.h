@@ -48,9 +48,10 @@ class HeldRun {
   // Returns whether the command has ended, and nothing has shown so far that it lacked the lock.
   bool SeemsToHaveRunUnderLock(const RunResult& result) const;
   // Turns `result` into a loss, because the nodes have replied to a request with the error `gone`.
-  // Does nothing if the command has released the lock itself.
-  void NoteLockIsGone(const absl::Status& gone, RunResult& result);
+  void NoteLoss(const absl::Status& gone, RunResult& result);
+  // These return whether the command has released the lock itself, which is no loss.
   bool WasReleasedByToken(const absl::Status& gone);
+  bool WasAttachedLockReleased();
 
   CommandContext& context_;
   const LossPolicy policy_;

@@ -55,6 +55,11 @@ TEST_P(LateLossOfKindTest, ABreakEndsTheRunWith74) {
   EXPECT_EQ(Run({"inspect", "-q", "job"}).exit_status, 1) << "the other holder keeps its lock";
 }
 
+TEST_P(LateLossOfKindTest, AFlushEndsTheRunWith74) {
+  const Finished end = RunUnderLock(Redis("FLUSHALL") + "exit 0");
+  EXPECT_EQ(end.exit_status, 74) << end;
+}
+
 TEST_P(LateLossOfKindTest, AReleaseByTheCommandIsNoLoss) {
   const Finished end = RunUnderLock(absl::StrCat(kRelease, kOtherHolder, "exit 0"));
   EXPECT_EQ(end.exit_status, 0) << end;
@@ -85,6 +90,15 @@ INSTANTIATE_TEST_SUITE_P(All, LateLossOfKindTest,
                                            Kind{"job", {"--once-per", "1m"}},
                                            Kind{"token", {}, /*takes_over=*/true}),
                          [](const auto& kind) { return std::string(kind.param.name); });
+
+TEST_F(LateLossTest, AWorkerThatHasLostOnlyItsTakeoverLockLeavesTheLockToTheNext) {
+  const Finished taken = Run({"acquire", "--json", "--ttl", "1h", "job"});
+  const std::string script =
+      "key=$(" + Redis("KEYS 'lock:holdfast:takeover:*'") + "); " + Redis("DEL $key") + "exit 0";
+  const Finished end = RunScript({"--token", Json::parse(taken.out)["token"]}, script);
+  EXPECT_EQ(end.exit_status, 74) << end;
+  EXPECT_EQ(server_.Command({"EXISTS", "lock:job"}), "1");
+}
 
 TEST_F(LateLossTest, TheHistoryHasTheLossAndNoSuccess) {
   RunScript({"--once-per", "1m"}, kBreak);

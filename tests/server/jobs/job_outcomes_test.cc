@@ -368,10 +368,11 @@ TEST_F(JobOutcomesTest, AStopEndsTheWaitForARetry) {
 TEST_F(JobOutcomesTest, ALossThatOnlyTheReleaseRevealsIsNoSuccess) {
   RunAt("job", last_ - period_);
   const auto job = [&] { EXPECT_THAT(client_.Break(client_.PrepareBreak("job").value()), IsOk()); };
-  Host host(client_);
-  ASSERT_THAT(host->Add("job", Every(period_), job, {.ttl = 30s}), IsOk());
-  ASSERT_TRUE(Eventually([&] { return host->GetStats().at(0).lost == 1; }));
-  ASSERT_THAT(host->Stop(), IsOk());
+  {
+    Host host(client_);
+    ASSERT_THAT(host->Add("job", Every(period_), job, {.ttl = 30s}), IsOk());
+    ASSERT_TRUE(Eventually([&] { return host->GetStats().at(0).lost == 1; }));
+  }
   EXPECT_EQ(Record("job").runs.at(0).outcome, "lost");
 }
 

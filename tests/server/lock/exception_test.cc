@@ -9,6 +9,9 @@ struct Thrower final : Observer {
   void OnAcquired(const LockEvent& lock, std::chrono::nanoseconds, int) override {
     if (lock.name == "bad") throw std::runtime_error("from the observer");
   }
+  void OnExtended(const LockEvent& lock, std::chrono::nanoseconds, bool) override {
+    if (lock.name == "bad") throw std::runtime_error("from the observer");
+  }
 };
 
 class ExceptionTest : public ::testing::Test {
@@ -54,6 +57,16 @@ TEST_F(ExceptionTest, EndsTheClientAndItsLocks) {
   Start("other", late, {.wait = kWaitForever});
   Run(late);
   EXPECT_TRUE(IsMisconfigured(late->status())) << late->status();
+}
+
+TEST_F(ExceptionTest, EndsAnExtensionByToken) {
+  const std::string token = NewClient(nodes_).Acquire("bad", {.ttl = 30s}).value().Detach();
+  std::optional<absl::Status> extended;
+  client_->ExtendByToken("bad", token, 30s, [&](auto result) { extended = result.status(); });
+  EXPECT_THROW(io_.run_for(kPatience), std::runtime_error);
+  io_.restart();
+  while (!extended && io_.run_one_for(kPatience) > 0) continue;
+  EXPECT_TRUE(absl::IsCancelled(extended.value())) << *extended;
 }
 
 }  // namespace

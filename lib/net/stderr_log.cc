@@ -1,5 +1,6 @@
 #include "net/stderr_log.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <cstddef>
@@ -17,6 +18,13 @@
 
 namespace holdfast::net {
 namespace {
+
+// If the program has closed stderr, its number may belong to a connection to Redis by now, in which
+// a line would be a command. The library's descriptors close on exec, and a real stderr does not.
+bool HasStderr() {
+  const int flags = fcntl(STDERR_FILENO, F_GETFD);
+  return flags >= 0 && (flags & FD_CLOEXEC) == 0;
+}
 
 // The lines that wait for stderr. A thread writes them, and exists only while there are any. Like
 // all threads of the library, it blocks SIGPIPE.
@@ -68,6 +76,7 @@ class StderrLog {
 
   void WriteAll() {
     while (const std::optional<std::string> line = TakeLineOrEnd()) {
+      if (!HasStderr()) continue;
       // A single write keeps the line apart from the output of other threads. If it fails, there is
       // nowhere to report that.
       const std::string text = absl::StrCat("holdfast: ", *line, "\n");

@@ -23,9 +23,13 @@ class ScriptLineTest : public ProgramTest {
 
 TEST_F(ScriptLineTest, TheScriptStopsAtItsFirstFailure) {
   const std::pair<std::string, std::string> starts[] = {
-      {"#!/bin/sh -e", "./script"},       {"#!/bin/bash -eu", "./script"},
-      {"#!/bin/sh", "sh -e script"},      {"#!/bin/sh", "bash -e script"},
-      {"#!/bin/sh\nset -e", "sh script"}, {"#!/bin/sh", "bash -ec '. \"$0\"' ./script"}};
+      {"#!/bin/sh -e", "./script"},
+      {"#!/bin/bash -eu", "./script"},
+      {"#!/bin/sh", "sh -e script"},
+      {"#!/bin/sh", "bash -e script"},
+      {"#!/bin/sh\nset -e", "sh script"},
+      {"#!/bin/bash\nset -euo pipefail; IFS=$'\\n\\t'", "./script"},
+      {"#!/bin/sh", "bash -ec '. \"$0\"' ./script"}};
   for (const auto& [first_line, start] : starts) {
     WriteScript(first_line, "echo $HOLDFAST_NAME; false; echo went on");
     const Finished end = RunLine(start);

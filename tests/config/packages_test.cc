@@ -181,7 +181,7 @@ TEST_F(PackageConfigTest, AVariableThatWouldChangeNothingIsNotReported) {
                                 {{"HOLDFAST_CONFIG", dir_.Write("p.yaml", "program: {ttl: 5s}")}},
                                 {{"HOLDFAST_CONFIG", dir_.Write("k.yaml", "keyPrefix: 'a:'")}},
                                 {{"HOLDFAST_MAX_TTL", "60s"}},
-                                {{"HOLDFAST_MAX_HOLD", "1h"}},
+                                {{"HOLDFAST_MAX_HOLD", "forever"}},
                                 {{"HOLDFAST_DB", "0"}},
                                 {{"HOLDFAST_PASSWORD_FILE", "/p"}},
                                 {{"HOLDFAST_PASSWORD", "pw"}},

@@ -69,6 +69,16 @@ TEST_F(StderrLogTest, AClosedPipeRaisesNoSignal) {
   EXPECT_EQ(signal_count, 0);
 }
 
+TEST_F(StderrLogTest, LeavesADescriptorAloneThatHasOnlyTakenTheNumberOfStderr) {
+  ASSERT_EQ(fcntl(STDERR_FILENO, F_SETFD, FD_CLOEXEC), 0);
+  net::LogToStderr("one");
+  net::FlushStderrLog(kPatience);
+  ASSERT_EQ(fcntl(STDERR_FILENO, F_SETFD, 0), 0);
+  net::LogToStderr("two");
+  ASSERT_TRUE(ReadsUntil("two\n"));
+  EXPECT_EQ(text_, "holdfast: two\n");
+}
+
 // Exit handlers run in reverse order, so this one runs after that of the log.
 [[noreturn]] void LogBeforeAndDuringExit() {
   static_cast<void>(std::atexit([] { net::LogToStderr("late"); }));

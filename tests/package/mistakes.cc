@@ -113,9 +113,10 @@ absl::StatusOr<std::vector<std::future<int>>> UploadAll();
 asio::awaitable<std::future<int>> CoUpload();
 
 void PassFutures(const holdfast::BlockingClient& client, const holdfast::Client& async) {
-  Atomize(client, {}, Upload)().IgnoreError();           // fails: call its get()
-  Atomize(client, {}, UploadAll)().IgnoreError();        // fails: call its get()
-  RunOnce(client, "a", {}, UploadShared).IgnoreError();  // fails: call its get()
-  const auto run = CoRunOnce(async, "a", {}, CoUpload);  // fails: await it inside
+  Atomize(client, {}, Upload)().IgnoreError();              // fails: call its get()
+  Atomize(client, {}, UploadAll)().IgnoreError();           // fails: call its get()
+  RunOnce(client, "a", {}, UploadShared).IgnoreError();     // fails: call its get()
+  holdfast::Leader(client, "a").Run(Upload).IgnoreError();  // fails: call its get()
+  const auto run = CoRunOnce(async, "a", {}, CoUpload);     // fails: await it inside
 }
 #endif

@@ -31,8 +31,11 @@ StatusCall<Argument> ToStatusCall(Function function) {
     static_assert(!kIsCoroutine,
                   "Scheduler and Leader cannot run a coroutine: use holdfast::CoScheduler from "
                   "holdfast/co_scheduler.h, or holdfast::CoLeader from holdfast/co_leader.h");
-    // A coroutine takes this branch too, so that no second error follows.
-    if constexpr (std::is_void_v<Result> || kIsCoroutine) {
+    static_assert(!FutureResult<Result>,
+                  "the lock would be released before the future is ready: call its get() inside "
+                  "the function");
+    // These mistakes take this branch too, so that no second error follows.
+    if constexpr (std::is_void_v<Result> || kIsCoroutine || FutureResult<Result>) {
       static_cast<void>(call());
       return absl::OkStatus();
     } else {

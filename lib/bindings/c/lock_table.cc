@@ -123,9 +123,10 @@ bool LockTable::Use(holdfast_lock number, UseLock use) {
 void LockTable::LimitForgotten(holdfast_lock number) {
   const detail::MutexLock guard(mutex_);
   Entry* const entry = Find(number);
-  if (entry == nullptr || entry->state != State::kHeld) return;
-  const std::chrono::milliseconds limit = std::exchange(entry->call.max_hold_if_forgotten, {});
+  if (entry == nullptr || entry->state != State::kHeld || entry->is_forgotten) return;
+  const std::chrono::milliseconds limit = entry->call.max_hold_if_forgotten;
   if (limit.count() == 0) return;
+  entry->is_forgotten = true;
   detail::LockState::LimitHold(*entry->lock, limit);
   NoticeQueueOf(*entry)->PushNotice(
       absl::StrCat("the lock \"", core::Printable(entry->lock->name()),
@@ -143,9 +144,11 @@ void LockTable::ReportLosses(std::string_view name, std::string_view why) {
     ++next;  // MarkLost() erases the present element.
     Entry& entry = entries_.at(number);
     if (IsValid(*entry.lock)) continue;
-    NoticeQueueOf(entry)->PushNotice(absl::StrCat("lost the lock ", LossOf(name, why).message()));
+    const std::string_view cause =
+        entry.is_forgotten ? "it was garbage-collected without having been released" : why;
+    NoticeQueueOf(entry)->PushNotice(absl::StrCat("lost the lock ", LossOf(name, cause).message()));
     MarkLost(number, entry,
-             core::Explanation{std::string(why), {core::kCheckWorkAfterLoss}}.line());
+             core::Explanation{std::string(cause), {core::kCheckWorkAfterLoss}}.line());
   }
 }
 

@@ -114,9 +114,10 @@ class LockTable {
     bool belongs_to_program() const { return state == State::kHeld || state == State::kLost; }
 
     State state = State::kWaiting;
-    NewCall call;                 // From kHeld on, its queue is the one for the loss.
-    std::optional<Lock> lock;     // Set in all states but kWaiting.
-    absl::Status loss;            // Set in kLost.
+    NewCall call;              // From kHeld on, its queue is the one for the loss.
+    std::optional<Lock> lock;  // Set in all states but kWaiting.
+    absl::Status loss;         // Set in kLost.
+    bool is_forgotten = false;
     bool is_grant_taken = false;  // The program has taken the event, but may not have confirmed.
     Clock::time_point confirm_by = Clock::time_point::max();
   };

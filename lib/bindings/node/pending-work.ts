@@ -76,7 +76,7 @@ function pendingWorkOfArray(array: unknown[]): PendingWork | undefined {
   if (thenables.length === 0) return undefined;
   return {
     description: 'an array of promises',
-    remedy: 'Await them inside the function, for example with Promise.all',
+    remedy: 'Pass the array to Promise.all, and return that result',
     catchFailures: (onFailure) => catchRejections(thenables, onFailure),
   };
 }

@@ -6,6 +6,7 @@
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/time.h>
 #include <sys/un.h>
 #include <sys/wait.h>
@@ -173,15 +174,18 @@ void BackgroundHolder::OnGranted(std::string_view token) {
   }
 }
 
-void BackgroundHolder::LeaveParent() const {
+void BackgroundHolder::LeaveParent() {
   // Neither the terminal nor a service manager's signal to all processes may end the holder.
   for (int number = 1; number < NSIG; ++number) signal(number, SIG_IGN);
   setsid();
   prctl(PR_SET_NAME, "holdfast-keep");
   std::error_code ignored;
   std::filesystem::current_path("/", ignored);
-  // A reader of the parent's output must see its end.
+  // A reader of the parent's output must see its end. Files and terminals have no such reader.
   for (const int file : inherited_) close(file);
+  struct stat info {};
+  const bool is_file = fstat(STDERR_FILENO, &info) == 0 && S_ISREG(info.st_mode);
+  if (is_file || isatty(STDERR_FILENO) != 0) log_.Reset(dup(STDERR_FILENO));
   const net::UniqueFd null(open("/dev/null", O_RDWR));
   for (const int file : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
     if (dup2(null.get(), file) < 0) close(file);
@@ -201,19 +205,31 @@ void BackgroundHolder::Hold(CommandContext& context, Lock& lock) {
   LeaveParent();
   context.RunUntil([&] { return watch->end() != End::kNone; });
   context.events().OnExtension(nullptr);
+  const std::string name = Printable(NamesText(lock.names()));
   if (watch->end() == End::kDismissed) lock.Detach();
   if (watch->end() == End::kProcessEnded) {
-    context.Await([&](auto done) { lock.Finish(done); }).IgnoreError();  // Nobody reads an error.
+    const absl::Status released = context.Await([&](auto done) { lock.Finish(done); });
+    if (!IsLost(released)) return;
+    Report(absl::StrCat("lost ", name, " before process ", script_.pid(),
+                        " ended: ", Brief(released)));
   }
   if (watch->end() != End::kLost) return;
-  // A stderr of our own would have kept others from seeing the end of the process's output.
-  const net::UniqueFd err(open(absl::StrCat("/proc/", script_.pid(), "/fd/2").c_str(),
-                               O_WRONLY | O_APPEND | O_NOCTTY | O_NONBLOCK));
-  if (err) dup2(err.get(), STDERR_FILENO);
-  PrintStderr(absl::StrCat("lost ", Printable(NamesText(lock.names())), ", and ends process ",
-                           script_.pid(), ": ",
-                           extended.ok() ? "the lease ran out" : Brief(extended)));
+  Report(absl::StrCat("lost ", name, ", and ends process ", script_.pid(), ": ",
+                      extended.ok() ? "the lease ran out" : Brief(extended)));
   script_.Terminate();
+}
+
+// The message goes to the stderr that the script has now. If that is the file in `log_`, only the
+// shared position keeps the script's later output from overwriting the message.
+void BackgroundHolder::Report(const std::string& message) const {
+  const std::string path = absl::StrCat("/proc/", script_.pid(), "/fd/2");
+  const net::UniqueFd current(open(path.c_str(), O_WRONLY | O_APPEND | O_NOCTTY | O_NONBLOCK));
+  std::error_code ignored;
+  const bool is_log = log_ && std::filesystem::equivalent(
+                                  path, absl::StrCat("/proc/self/fd/", log_.get()), ignored);
+  const net::UniqueFd& target = current && !is_log ? current : log_;
+  if (target) dup2(target.get(), STDERR_FILENO);
+  PrintStderr(message);
 }
 
 void DismissBackgroundHolder(std::string_view token) {

@@ -7,6 +7,7 @@
 #include <sys/types.h>
 
 #include <functional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -38,11 +39,13 @@ class BackgroundHolder {
  private:
   explicit BackgroundHolder(pid_t process) : script_(process) {}
   ExitStatus AwaitChild(pid_t child, int signals) const;
-  void LeaveParent() const;
+  void LeaveParent();
+  void Report(const std::string& message) const;
 
   KeptScript script_;
   net::UniqueFd pipe_;  // The child writes a byte when it keeps the lock.
   net::UniqueFd calls_;
+  net::UniqueFd log_;           // The parent's stderr, if that is a file or a terminal.
   std::vector<int> inherited_;  // The files that the program was started with.
 };
 

@@ -25,6 +25,12 @@ class KeepTest : public ProgramTest {
     return false;
   }
 
+  static std::string TextOf(const std::string& path) {
+    std::ostringstream text;
+    text << std::ifstream(path).rdbuf();
+    return text.str();
+  }
+
   bool IsHeld() { return Run({"inspect", "-q", "a"}).exit_status == 1; }
 };
 
@@ -136,6 +142,28 @@ TEST_F(KeepTest, ALossLetsTheScriptCleanUp) {
   const Finished end = script->Wait();
   EXPECT_EQ(end.exit_status, 5) << end;
   EXPECT_EQ(end.out, "up\ncleaned\n");
+}
+
+TEST_F(KeepTest, ALossThatOnlyTheReleaseRevealsGoesToTheLogFile) {
+  const TempDir folder;
+  const std::string log = folder.Write("log", "");
+  StartScript("export HOLDFAST_MIN_TTL=30s; exec 2>" + log +
+              "; $keep >/dev/null; " HOLDFAST_PROGRAM " break --yes a")
+      ->Wait();
+  EXPECT_TRUE(Eventually([&] { return TextOf(log).find("lost a before") != std::string::npos; }))
+      << TextOf(log);
+}
+
+TEST_F(KeepTest, TheScriptsOutputDoesNotOverwriteTheReportOfALoss) {
+  const TempDir folder;
+  const std::string log = folder.Write("log", "");
+  const auto script = StartScript("exec 2>" + log +
+                                  "; trap 'printf %0200d 0 >&2; exit' TERM\n"
+                                  "$keep >/dev/null; sh -c 'echo up; exec sleep 600'");
+  ASSERT_TRUE(script->WaitForOutput("up"));
+  ASSERT_EQ(Run({"break", "--yes", "a"}).exit_status, 0);
+  script->Wait();
+  EXPECT_THAT(TextOf(log), HasSubstr("lost a, and ends process"));
 }
 
 TEST_F(KeepTest, WithoutTheProcessNothingIsTaken) {

@@ -55,8 +55,9 @@ TEST_P(LateLossOfKindTest, ABreakEndsTheRunWith74) {
   EXPECT_EQ(Run({"inspect", "-q", "job"}).exit_status, 1) << "the other holder keeps its lock";
 }
 
-TEST_P(LateLossOfKindTest, AFlushEndsTheRunWith74) {
-  const Finished end = RunUnderLock(Redis("FLUSHALL") + "exit 0");
+TEST_P(LateLossOfKindTest, TheDeletionOfAllLocksEndsTheRunWith74) {
+  const std::string keys = "keys=$(" + Redis("KEYS 'lock:*'") + "); ";
+  const Finished end = RunUnderLock(keys + Redis("DEL $keys") + "exit 0");
   EXPECT_EQ(end.exit_status, 74) << end;
 }
 

@@ -370,7 +370,7 @@ TEST_F(JobOutcomesTest, ALossThatOnlyTheReleaseRevealsIsNoSuccess) {
   const auto job = [&] { EXPECT_THAT(client_.Break(client_.PrepareBreak("job").value()), IsOk()); };
   {
     Host host(client_);
-    ASSERT_THAT(host->Add("job", Every(period_), job, {.ttl = 30s}), IsOk());
+    ASSERT_THAT(host->Add("job", Every(period_), job), IsOk());
     ASSERT_TRUE(Eventually([&] { return host->GetStats().at(0).lost == 1; }));
   }
   EXPECT_EQ(Record("job").runs.at(0).outcome, "lost");

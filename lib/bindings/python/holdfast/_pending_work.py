@@ -59,6 +59,6 @@ def _close_if_never_started(work: object) -> None:
 
 def _refusal(what: str, remedy: str) -> TypeError:
     return TypeError(
-        f"the function has returned work that would run without the lock ({what}): {remedy}, or, "
-        "if that is intended, return it inside an object such as a dict"
+        f"the function has returned work that would run without the lock ({what}): {remedy}. If "
+        "that result needs no lock, return it inside an object such as a dict"
     )

@@ -35,9 +35,8 @@ void StartWithCallback(detail::IoThread& thread, BlockingLock::Callback done, St
     CallOnce(done, net::ForkedError());
     return;
   }
-  const std::shared_ptr<detail::CallbackCalls> calls = thread.callback_calls();
-  calls->Begin();
-  start([calls, done = std::move(done)](absl::Status status) mutable {
+  thread.callback_calls()->Begin();
+  start([calls = thread.callback_calls(), done = std::move(done)](absl::Status status) mutable {
     CallOnce(done, std::move(status));
     calls->End();
   });

@@ -114,8 +114,9 @@ class HolderWatch : public std::enable_shared_from_this<HolderWatch> {
 
 ExitStatus BackgroundHolder::Fork(pid_t process, bool json,
                                   const std::function<ExitStatus(BackgroundHolder&)>& acquire) {
-  if (!HasProc())
+  if (!HasProc()) {
     PrintStderr("warning: mount /proc, or a lost lock silently ends only the process");
+  }
   std::vector<int> inherited = OpenFiles();
   BackgroundHolder holder(process);
   holder.inherited_ = std::move(inherited);

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <set>
+#include <tuple>
 #include <vector>
 
 #include "net/system.h"
@@ -35,7 +36,9 @@ class KeptScript {
     pid_t pid = 0;
     std::uint64_t started = 0;
 
-    auto operator<=>(const Identity&) const = default;
+    bool operator<(const Identity& other) const {
+      return std::tie(pid, started) < std::tie(other.pid, other.started);
+    }
   };
 
   // Returns the descendants that are not spared, each before its children.

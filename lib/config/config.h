@@ -32,15 +32,22 @@ absl::StatusOr<FileConfig> LoadConfigFile(const std::string& path, ConfigFormat 
                                           const Overrides& overrides);
 
 // ReadConfigFile and ParseConfig for the packages. `trusts_failover` applies unless they have the
-// key `trustFailover`. The second adds a notice about a bare {host, port}.
-absl::StatusOr<Config> ReadConfigFileInCode(const std::string& path, bool trusts_failover);
-absl::StatusOr<Config> ParseConfigInCode(std::string_view text, bool trusts_failover = false);
+// key `trustFailover`. `if_ambiguous` is the format of a text that can be read in two ways.
+absl::StatusOr<Config> ReadConfigFileInCode(const std::string& path, bool trusts_failover,
+                                            ConfigFormat if_ambiguous);
+absl::StatusOr<Config> ParseConfigInCode(std::string_view text, bool trusts_failover = false,
+                                         ConfigFormat if_ambiguous = ConfigFormat::kAuto);
 
-// Returns the contents of a package's configuration if that is an *overlay*: Holdfast's own options
-// without any key for servers, not even an empty one.
-std::optional<ConfigValue> ParseOverlay(std::string_view text);
+// A package's configuration with Holdfast's own options, but without any key for servers, not even
+// an empty one.
+struct Overlay {
+  ConfigValue tree = {};
+  Overrides overrides = {};
+};
+
+std::optional<Overlay> ParseOverlay(std::string_view text);
 // Returns `config` with the values of `overlay` in place of its own.
-absl::StatusOr<Config> ApplyOverlay(const ConfigValue& overlay, Config config);
+absl::StatusOr<Config> ApplyOverlay(const Overlay& overlay, Config config);
 
 }  // namespace holdfast::config
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <string_view>
+#include <unordered_set>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -43,13 +44,6 @@ bool IsAddress(std::string_view entry) {
   return core::ParseNumber<std::uint16_t>(entry.substr(colon + 1)).has_value();
 }
 
-bool IsZone(const std::string& entry, const ClientOptions& options) {
-  return std::ranges::any_of(options.zones, [&](const auto& address_and_zone) {
-    const auto& [address, zone] = address_and_zone;
-    return zone == entry;
-  });
-}
-
 }  // namespace
 
 bool ExcludesServer(const std::string& entry, const NodeInfo& server) {
@@ -88,8 +82,10 @@ absl::Status CheckExclude(Config& config) {
         "applies only to a single cluster. With independent servers, remove the server from the "
         "list instead, in all clients");
   }
+  std::unordered_set<std::string_view> zones;
+  for (const auto& [address, zone] : config.locks.zones) zones.insert(zone);
   for (const std::string& entry : entries) {
-    if (IsAddress(entry) || IsZone(entry, config.locks)) continue;
+    if (IsAddress(entry) || zones.contains(entry)) continue;
     config.notices.push_back(
         absl::StrCat(kNoticeStart, core::Printable(entry),
                      "\" has no effect, because it is neither host:port nor a name in `zones`"));

@@ -116,13 +116,9 @@ Table ClientRows(RedisOptions& redis) {
 // Reads those of Holdfast's own settings that its messages advise, and that no other tool has. They
 // may stand beside the address in any format. Returns rows that skip them.
 Table ReadOwnSettings(const ConfigValue& map, ConfigReader& reader, ClientOptions& locks) {
-  constexpr std::string_view kKeys[] = {"exclude",      "maxTtl",          "minTtl",
-                                        "membership",   "newInstallation", "acknowledgedWarnings",
-                                        "trustFailover"};
   Table skipped;
-  for (const Row& row : SettingRows(locks)) {
-    if (std::ranges::count(kKeys, row.key) == 0) continue;
-    if (map.Has(row.key)) reader.Put(*map.Find(row.key), row);
+  for (const Row& row : SettingRows(locks, Setting::kAllFiles)) {
+    if (map.Has(row.key)) reader.PutOwnSetting(*map.Find(row.key), row);
     skipped.push_back({row.key, &Skip});
   }
   return skipped;
@@ -269,7 +265,9 @@ void ReadIoRedis(const ConfigValue& map, ConfigReader& reader, const std::string
   const ConfigValue* const list = map.Find("sentinels");
   if (list == nullptr || (list->kind <= ConfigValue::kText && list->text.empty())) {
     const Table unused = Join({{{"sentinels", &Skip}}, WithoutEffect(group)});
-    return reader.Read(&map, what, Join({IoServerRows(redis), more, unused}));
+    reader.Read(&map, what, Join({IoServerRows(redis), more, unused}));
+    if (redis.cluster.empty()) CheckAddressIsNotBlank(map, reader);
+    return;
   }
   reader.Read(&map, what, Join({IoServerRows(redis), more, group}));
   if (redis.server.tls && !from.data_tls) {
@@ -328,6 +326,7 @@ void ReadNodeRedisOptions(const ConfigValue& map, ConfigReader& reader, const Ta
                      {"useReplicas", &redis.read_from_replicas},
                      {"maxCommandRedirections", &redis.max_redirections, 0, 1'000},
                      {"nodeAddressMap", ToAddressMap(redis.node_address)}}}));
+  if (redis.cluster.empty()) CheckAddressIsNotBlank(map, reader);
 }
 
 // Returns `value` with the variables of this process in the place of each ${NAME}.

@@ -8,6 +8,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/remedies.h"
+#include "base/status.h"
 #include "base/time.h"
 #include "config/passwords.h"
 #include "config/settings.h"
@@ -33,11 +35,19 @@ std::string NoSuchVariable(const std::string& variable, const std::string& advic
   return absl::StrCat(variable, " has no effect, because Holdfast has no such variable: ", advice);
 }
 
+// Obeying the variable would move or shorten the locks of a setup that has always ignored it.
+absl::Status Refusal(const std::string& variable, const std::string& advice) {
+  return core::InvalidArgument(
+      absl::StrCat(variable, " is set, but Holdfast has no such variable"),
+      {absl::StrCat("To keep the locks as they are, run `unset ", variable, "`"),
+       "To apply its value, " + advice});
+}
+
 std::string AdviceToSetKey(const std::string& key) {
   return absl::StrCat("set ", key, " in the configuration, such as the file of HOLDFAST_CONFIG");
 }
 
-void AddGuessedSettings(const ClientOptions& locks, Notices& notices) {
+absl::Status CheckGuessedSettings(const ClientOptions& locks, Notices& notices) {
   for (const Setting& setting : AllSettings()) {
     const SettingNames& names = setting.names;
     if (*names.variable != '\0') continue;
@@ -48,8 +58,10 @@ void AddGuessedSettings(const ClientOptions& locks, Notices& notices) {
     if (locks.setting_style == SettingStyle::kFlags && *names.flag != '\0') {
       advice = absl::StrCat("use ", names.flag, ", or ", advice);
     }
+    if (std::string_view(names.key) == setting::kKeyPrefix.key) return Refusal(variable, advice);
     notices.push_back(NoSuchVariable(variable, advice));
   }
+  return absl::OkStatus();
 }
 
 void AddGuessedTlsSettings(const TlsOptions& tls, Notices& notices) {
@@ -74,19 +86,26 @@ void AddGuessedTlsSwitch(const TlsOptions& tls, Notices& notices) {
       NoSuchVariable(variable, absl::StrCat("its name is ", setting::kSkipVerification.variable)));
 }
 
-void AddGuessedPartsOfUrl(const ClientOptions& locks, Notices& notices) {
+absl::Status CheckGuessedDatabase(const ClientOptions& locks) {
   const std::vector<Endpoint> logins = LockLoginsOf(locks);
-  const auto add = [&](const char* key, const auto& part_of) {
+  const auto database_of = [](const Endpoint& login) { return absl::StrCat(login.database); };
+  for (const char* const key : {"db", "database"}) {
     const std::string variable = VariableSpelling(key);
     const std::string text = GetVariable(variable.c_str());
-    if (text.empty() || std::ranges::count(logins, text, part_of) > 0) return;
-    notices.push_back(
-        NoSuchVariable(variable, "put it into the URL, as in redis://USER:PASSWORD@HOST:PORT/DB"));
-  };
-  const auto database_of = [](const Endpoint& login) { return absl::StrCat(login.database); };
-  add("db", database_of);
-  add("database", database_of);
-  add("username", &Endpoint::username);
+    if (text.empty() || logins.empty()) continue;
+    if (std::ranges::count(logins, text, database_of) > 0) continue;
+    return Refusal(variable, "put it into the URL, as in redis://HOST:PORT/DB");
+  }
+  return absl::OkStatus();
+}
+
+void AddGuessedUsername(const ClientOptions& locks, Notices& notices) {
+  const std::string variable = VariableSpelling("username");
+  const std::string text = GetVariable(variable.c_str());
+  if (text.empty() || std::ranges::count(LockLoginsOf(locks), text, &Endpoint::username) > 0)
+    return;
+  notices.push_back(
+      NoSuchVariable(variable, "put it into the URL, as in redis://USER:PASSWORD@HOST:PORT/DB"));
 }
 
 void AddGuessedPassword(const ClientOptions& locks, Notices& notices) {
@@ -112,27 +131,30 @@ struct LockTime {
   const char* flag;
   std::chrono::milliseconds value;
   bool is_endless = false;
+  bool limits_lock = true;
 };
 
 }  // namespace
 
-std::vector<std::string> NoticesOfGuessedVariables(const ClientOptions& locks,
-                                                   bool has_password_function) {
+absl::StatusOr<Notices> CheckGuessedVariables(const ClientOptions& locks,
+                                              bool has_password_function) {
   Notices notices;
-  AddGuessedSettings(locks, notices);
+  RETURN_IF_ERROR(CheckGuessedSettings(locks, notices));
+  RETURN_IF_ERROR(CheckGuessedDatabase(locks));
   AddGuessedTlsSettings(locks.tls, notices);
   AddGuessedTlsSwitch(locks.tls, notices);
-  AddGuessedPartsOfUrl(locks, notices);
+  AddGuessedUsername(locks, notices);
   if (!has_password_function) AddGuessedPassword(locks, notices);
   return notices;
 }
 
-std::vector<std::string> NoticesOfGuessedVariables(const AcquireOptions& lock, Consumer consumer) {
+absl::StatusOr<Notices> CheckGuessedVariables(const AcquireOptions& lock, Consumer consumer) {
   const LockTime times[] = {{.key = "ttl", .flag = "--ttl", .value = lock.ttl},
                             {.key = "wait",
                              .flag = "--wait",
                              .value = lock.wait,
-                             .is_endless = lock.wait == kWaitForever},
+                             .is_endless = lock.wait == kWaitForever,
+                             .limits_lock = false},
                             {.key = "maxHold",
                              .flag = "--max-hold",
                              .value = lock.max_hold,
@@ -146,6 +168,7 @@ std::vector<std::string> NoticesOfGuessedVariables(const AcquireOptions& lock, C
       const std::string text = GetVariable(variable.c_str());
       if (text.empty() || SpellsTime(text, time.value)) continue;
       if (text == "forever" && time.is_endless) continue;
+      if (time.limits_lock) return Refusal(variable, advice);
       notices.push_back(NoSuchVariable(variable, advice));
     }
   }

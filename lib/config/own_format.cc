@@ -169,6 +169,18 @@ void ReadLockSection(const ConfigValue* section, ConfigReader& reader, Config& c
   CheckAutoExtend(*section, reader, lock);
 }
 
+// The section is for C++. In the packages, `config.atomize.wait` is the wait of Python's `atomize`,
+// which follows `lock.wait` if that is set. Must be read after the section `lock`.
+void ReadAtomizeSection(const ConfigValue& file, ConfigReader& reader, Config& config) {
+  const std::chrono::milliseconds earlier_wait = config.atomize.wait;
+  ReadTimes(file.Find("atomize"), reader, config.locks.max_ttl, config.atomize, /*had_ttl=*/false,
+            {{"channel", ToChannel(config.atomize)}});
+  if (reader.overrides().consumer != Consumer::kPackages) return;
+  const ConfigValue* const lock = file.Find("lock");
+  const bool sets_wait = lock != nullptr && lock->Has("wait");
+  config.atomize.wait = sets_wait ? config.lock.wait : earlier_wait;
+}
+
 // Takes the data to the cluster of `list`.
 void UseOwnCluster(const ConfigValue& list, ConfigReader& reader, RedisOptions& redis) {
   PasswordTable passwords;
@@ -296,6 +308,10 @@ void ReadData(const ConfigValue& file, ConfigReader& reader, Config& config,
   if (*problem != '\0') return reader.Report(*cache, problem);
   const Row cluster_row = {"cluster", cluster ? Refuse("also given at the top") : to_cluster};
   reader.Read(cache, "cache", Join({CacheRows(redis, config.cache), {cluster_row}}));
+  const bool uses_cache = reader.overrides().consumer == Consumer::kLibrary;
+  if (settings != 0 && uses_cache && !reader.overrides().names_data_server) {
+    CheckAddressIsNotBlank(*cache, reader);
+  }
   if (!redis.cluster.empty() && redis.server.database != 0) {
     reader.Report(*cache->Find("database"), "a cluster has no database but 0");
   }
@@ -315,8 +331,7 @@ void ReadLocks(const ConfigValue& file, ConfigReader& reader, Config& config,
                "For all other keys, see docs/reference/configuration.md"});
   const std::chrono::milliseconds max_ttl = config.locks.max_ttl;
   ReadLockSection(file.Find("lock"), reader, config);
-  ReadTimes(file.Find("atomize"), reader, max_ttl, config.atomize, /*had_ttl=*/false,
-            {{"channel", ToChannel(config.atomize)}});
+  ReadAtomizeSection(file, reader, config);
   const std::int64_t longest = reader.overrides().TtlBound(max_ttl);
   AcquireOptions& program = config.program;
   reader.Read(file.Find("program"), "program",

@@ -19,6 +19,7 @@
 #include "base/text.h"
 #include "config/config.h"
 #include "config/guessed_variables.h"
+#include "config/hidden_file.h"
 #include "config/passwords.h"
 #include "config/settings.h"
 #include "config/sources.h"
@@ -88,7 +89,7 @@ class IgnoredVariables {
     const std::string variable = setting.names.variable;
     const std::string text = variables_.Text(variable);
     if (variable == setting::kConfig.variable) return FileWouldMatter();
-    if (variable == setting::kConfigFormat.variable) return text != "auto" && FileWouldMatter();
+    if (variable == setting::kConfigFormat.variable) return !ReadFormatName("", text).ok();
     if (variable == setting::kPasswordFile.variable) {
       return PasswordWouldMatter(Anchored({.file = text}, ""));
     }
@@ -161,14 +162,30 @@ void AddAcknowledgedWarnings(Config& config) {
   }
 }
 
+// Returns the file of HOLDFAST_CONFIG, unless the argument is that file.
+HiddenFile FileHiddenBy(const PackageArguments& arguments, ConfigFormat format) {
+  std::string path = GetVariable(setting::kConfig.variable);
+  if (arguments.path != nullptr && path == arguments.path) return {};
+  return {.path = std::move(path), .format = format};
+}
+
 absl::StatusOr<Config> ReadArgument(const PackageArguments& arguments) {
   // Unlike the others, the variables for failovers apply in any case. One client that does not
   // trust failovers would bring the full pause back for all.
   ASSIGN_OR_RETURN(const ClientOptions by_variables, ReadFailoverVariables());
   const bool trusts_failover = by_variables.trust_failover;
-  ASSIGN_OR_RETURN(Config config, arguments.path != nullptr
-                                      ? ReadConfigFileInCode(arguments.path, trusts_failover)
-                                      : ParseConfigInCode(arguments.text, trusts_failover));
+  const char* const of_format = setting::kConfigFormat.variable;
+  ConfigFormat format =
+      ReadFormatName(of_format, GetVariable(of_format)).value_or(ConfigFormat::kAuto);
+  const HiddenFile hidden = FileHiddenBy(arguments, format);
+  // LoopBack's format accepts ioredis's options too. If it is meant for the hidden file, it must
+  // not move the locks of the argument.
+  if (format == ConfigFormat::kLoopBack && !hidden.path.empty()) format = ConfigFormat::kAuto;
+  ASSIGN_OR_RETURN(Config config,
+                   arguments.path != nullptr
+                       ? ReadConfigFileInCode(arguments.path, trusts_failover, format)
+                       : ParseConfigInCode(arguments.text, trusts_failover, format));
+  RETURN_IF_ERROR(CheckHiddenFile(hidden, config.locks, Consumer::kPackages));
   AddAcknowledgedWarnings(config);
   if (by_variables.min_ttl > config.locks.min_ttl) {
     config.locks.min_ttl = by_variables.min_ttl;
@@ -189,7 +206,7 @@ bool VariablesLackServers() {
   return merged.ok() && core::CountListedVoters(merged->config.locks) == 0;
 }
 
-absl::StatusOr<Config> ReadVariables(const std::optional<ConfigValue>& overlay) {
+absl::StatusOr<Config> ReadVariables(const std::optional<Overlay>& overlay) {
   Sources variables;
   variables.AddProcessVariables();
   if (overlay) variables.Set(setting::kAcknowledgedWarnings.variable, {});
@@ -201,9 +218,6 @@ absl::StatusOr<Config> ReadVariables(const std::optional<ConfigValue>& overlay) 
   }
   if (core::CountListedVoters(config.locks) == 0) {
     return NoServersError("Or pass a URL or a configuration when you open the client");
-  }
-  if (variables.Has(setting::kConfigFormat.variable) && !variables.Has(setting::kConfig.variable)) {
-    config.notices.emplace_back("HOLDFAST_CONFIG_FORMAT has no effect without HOLDFAST_CONFIG");
   }
   const bool has_other_servers =
       variables.Has(setting::kNodes.variable) || merged.has_servers_of_file;
@@ -237,7 +251,7 @@ void NoticeOtherVariables(const Variables& of_runtime, const char* runtime_name,
 }  // namespace
 
 absl::StatusOr<Config> ReadPackageConfig(const PackageArguments& arguments) {
-  std::optional<ConfigValue> overlay;
+  std::optional<Overlay> overlay;
   if (arguments.text != nullptr && arguments.path == nullptr) {
     overlay = ParseOverlay(arguments.text);
   }
@@ -256,13 +270,11 @@ absl::StatusOr<Config> ReadPackageConfig(const PackageArguments& arguments) {
   if (!GetVariable(setting::kCache.variable).empty()) {
     config.notices.emplace_back("HOLDFAST_CACHE has no effect: only the C++ library has a cache");
   }
-  for (std::string& notice :
-       NoticesOfGuessedVariables(config.locks, arguments.has_password_function)) {
-    config.notices.push_back(std::move(notice));
-  }
-  for (std::string& notice : NoticesOfGuessedVariables(config.lock, Consumer::kPackages)) {
-    config.notices.push_back(std::move(notice));
-  }
+  ASSIGN_OR_RETURN(auto of_client,
+                   CheckGuessedVariables(config.locks, arguments.has_password_function));
+  ASSIGN_OR_RETURN(auto of_times, CheckGuessedVariables(config.lock, Consumer::kPackages));
+  for (std::string& notice : of_client) config.notices.push_back(std::move(notice));
+  for (std::string& notice : of_times) config.notices.push_back(std::move(notice));
   return config;
 }
 

@@ -21,8 +21,9 @@ struct PackageArguments {
   const char* name_of_runtime_variables = "";
 };
 
-// The result has a notice for each variable that is set but has no effect. Such a variable cannot
-// be applied instead, because that could move the locks of an existing application.
+// A variable that is set but has no effect gives an error if it would decide where a lock lives or
+// how long it lasts, and otherwise a notice. Such a variable cannot be applied instead, because
+// that could move the locks of an existing application.
 absl::StatusOr<Config> ReadPackageConfig(const PackageArguments& arguments);
 
 }  // namespace holdfast::config

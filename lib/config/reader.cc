@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "base/text.h"
 #include "base/time.h"
@@ -15,10 +16,26 @@ namespace {
 
 using std::chrono::milliseconds;
 
+std::string NoDuration(const Row& row) {
+  return absl::StrCat("must be a duration from ", TimeBounds(row),
+                      ", such as 500ms, 10s, 2m, 1h, 1d or 2w");
+}
+
+// Offers only the readings of `number` that `row` would accept.
+std::string MissingUnit(std::int64_t number, const Row& row) {
+  const auto fits = [&row](std::int64_t time) { return time >= row.low && time <= row.high; };
+  std::vector<std::string> readings;
+  if (fits(number)) readings.push_back(absl::StrCat(number, "ms for milliseconds"));
+  if (fits(number * 1'000)) readings.push_back(absl::StrCat(number, "s for seconds"));
+  if (readings.empty()) return "needs a unit, and " + NoDuration(row);
+  return "needs a unit: write " + absl::StrJoin(readings, ", or ");
+}
+
 // Sets the target of a row. Each function returns what is wrong with the value, or "".
 struct Setter {
   const ConfigValue& value;
   const Row& row;
+  bool needs_unit = false;
 
   std::string operator()(std::string* to) const {
     if (value.kind == ConfigValue::kNull) return "has no value";
@@ -71,15 +88,14 @@ struct Setter {
     return "";
   }
 
-  // A number of milliseconds, or a text with a unit. 0 may always say that what is off stays off.
+  // A text with a unit, or a number of milliseconds. 0 may always say that what is off stays off.
   std::string operator()(milliseconds* to) const {
     const auto number = WholeNumber(value);
+    if (needs_unit && number.value_or(0) != 0) return MissingUnit(*number, row);
     const auto time = number ? milliseconds(*number) : core::ParseDuration(value.text);
     const bool stays_off = number == 0 && to->count() == 0;
     if (!time.ok() || time->count() > row.high || (time->count() < row.low && !stays_off)) {
-      return absl::StrCat(
-          "must be a duration from ", TimeBounds(row),
-          ": a number of milliseconds, or a text such as 500ms, 10s, 2m, 1h, 1d, 2w");
+      return NoDuration(row);
     }
     *to = *time;
     return "";
@@ -155,9 +171,8 @@ void Skip(const ConfigValue&, ConfigReader&) {}
 
 Reading WithUnit(const Row& row) {
   return [row](const ConfigValue& time, ConfigReader& reader) {
-    if (std::ranges::all_of(time.text, absl::ascii_isdigit)) {
-      return reader.Report(time, "needs a unit, such as 30s or 5m");
-    }
+    const std::int64_t number = WholeNumber(time).value_or(0);
+    if (number != 0) return reader.Report(time, MissingUnit(number, row));
     reader.Put(time, row);
   };
 }
@@ -167,10 +182,10 @@ std::string TimeBounds(const Row& row) {
                       absl::FormatDuration(absl::Milliseconds(row.high)));
 }
 
-ConfigReader::ConfigReader(std::string name, bool blank_is_unset, FileOrigin origin,
+ConfigReader::ConfigReader(std::string name, bool of_other_tool, FileOrigin origin,
                            Overrides overrides)
     : name_(std::move(name)),
-      blank_is_unset_(blank_is_unset),
+      of_other_tool_(of_other_tool),
       origin_(std::move(origin)),
       overrides_(overrides) {}
 
@@ -183,7 +198,7 @@ void ConfigReader::Read(const ConfigValue* map, const std::string& what, const T
     if (value == nullptr) continue;
     const bool blank = value->text.empty() && value->kind <= ConfigValue::kText;
     const bool unset = blank || (row.key == "port" && value->text == "0");
-    if (blank_is_unset_ && unset) continue;
+    if (of_other_tool_ && unset) continue;
     Put(*value, row);
     if (row.key == "host" || row.key == "port" || row.key == "path" || row.key == "url") {
       has_read_address_ = true;
@@ -223,10 +238,6 @@ std::vector<std::string> ConfigReader::notices() const {
   return all;
 }
 
-void ConfigReader::NoticeFirst(const ConfigValue& value, const std::string& text) {
-  notices_.insert(notices_.begin(), AtLine(value.line, text));
-}
-
 void ConfigReader::Notice(const ConfigValue& value, const std::string& text) {
   std::string notice = AtLine(value.line, text);
   // Joined tables may have a key twice.
@@ -238,8 +249,15 @@ void ConfigReader::Put(const ConfigValue& value, const Row& row) {
   if (const auto* const table = std::get_if<Table>(&row.to)) {
     return Read(&value, std::string(row.key), *table);
   }
-  const std::string problem = std::visit(Setter{value, row}, row.to);
+  const bool needs_unit = !of_other_tool_ && !overrides_.numbers_are_milliseconds;
+  const std::string problem = std::visit(Setter{value, row, needs_unit}, row.to);
   if (!problem.empty()) Report(value, problem);
+}
+
+void ConfigReader::PutOwnSetting(const ConfigValue& value, const Row& row) {
+  const bool is_time = std::holds_alternative<milliseconds*>(row.to);
+  if (is_time && !overrides_.numbers_are_milliseconds) return WithUnit(row)(value, *this);
+  Put(value, row);
 }
 
 void ConfigReader::Report(const ConfigValue& value, const std::string& why,

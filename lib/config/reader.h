@@ -51,7 +51,7 @@ Reading Refuse(std::string why, std::string_view accepted = "");  // Reports `wh
 Reading Opposite(bool& option);                                   // The flag says the opposite.
 void Skip(const ConfigValue& value, ConfigReader& reader);        // The key is read elsewhere.
 
-// Reads a time that must have its unit, because "300" could mean seconds.
+// Reads a time that needs its unit in any format, because "300" could mean seconds. 0 needs none.
 Reading WithUnit(const Row& row);
 
 std::string TimeBounds(const Row& row);  // Such as "10ms to 24h".
@@ -70,7 +70,10 @@ struct Overrides {
   bool names_data_server = false;
   bool key_prefix = false;
   std::optional<std::chrono::milliseconds> max_ttl = {};
-  bool in_code = false;          // The text is no file, but the argument of holdfast_open().
+  // A time without a unit is in milliseconds, as in a JavaScript object. Otherwise it is an error,
+  // unless the key belongs to another tool.
+  bool numbers_are_milliseconds = false;
+  bool accepts_guess = false;    // The detected format counts as named.
   bool trusts_failover = false;  // The value of `trustFailover`, unless the file has that key.
   Consumer consumer = Consumer::kLibrary;
 
@@ -81,6 +84,7 @@ struct Overrides {
             .names_data_server = true,
             .key_prefix = true,
             .max_ttl = max_ttl,
+            .numbers_are_milliseconds = true,
             .consumer = Consumer::kProgram};
   }
 
@@ -93,9 +97,9 @@ struct Overrides {
 // Reads one file, and collects what is to be told about it.
 class ConfigReader {
  public:
-  // `name` stands for the file in messages. With `blank_is_unset`, null, "" and port 0 count as not
-  // set, because generators write them.
-  ConfigReader(std::string name, bool blank_is_unset, FileOrigin origin = {},
+  // `name` stands for the file in messages. In a file `of_other_tool`, plain numbers are
+  // milliseconds. Null, "" and port 0 count as not set there, because generators write them.
+  ConfigReader(std::string name, bool of_other_tool, FileOrigin origin = {},
                Overrides overrides = {});
 
   const FileOrigin& origin() const { return origin_; }
@@ -110,13 +114,15 @@ class ConfigReader {
   // Reads `value` to where `row` says. After an error the target is as before.
   void Put(const ConfigValue& value, const Row& row);
 
+  // As Put, for one of Holdfast's own settings in the file of another tool, which gives it no unit.
+  void PutOwnSetting(const ConfigValue& value, const Row& row);
+
   // Reports an error as "key: why" at the line of `value`. The value is not shown, because it may
   // be a secret.
   void Report(const ConfigValue& value, const std::string& why,
               const core::Remedies& remedies = {});
-  // These add to `Config::notices`, at their end or before all others.
+  // Adds to `Config::notices`.
   void Notice(const ConfigValue& value, const std::string& text);
-  void NoticeFirst(const ConfigValue& value, const std::string& text);
 
   // Whether a host, port, path or url has been read.
   bool has_read_address() const { return has_read_address_; }
@@ -130,7 +136,7 @@ class ConfigReader {
   std::string AtLine(int line, const std::string& text) const;
 
   const std::string name_;
-  const bool blank_is_unset_;
+  const bool of_other_tool_;
   const FileOrigin origin_;
   const Overrides overrides_;
   bool has_read_address_ = false;

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/text.h"
@@ -110,6 +111,27 @@ void ReadUrl(const ConfigValue& value, ConfigReader& reader, Endpoint& server, s
   server = *std::move(parsed);
 }
 
+// Returns the entries of a server's options that could name its host or its socket.
+std::vector<const ConfigValue*> AddressEntries(const ConfigValue& map) {
+  std::vector<const ConfigValue*> entries;
+  for (const ConfigValue* const part : {&map, map.Find("socket"), map.Find("tls")}) {
+    if (part == nullptr) continue;
+    for (const char* const key : {"url", "host", "path"}) {
+      if (const ConfigValue* const entry = part->Find(key)) entries.push_back(entry);
+    }
+  }
+  return entries;
+}
+
+std::string AdviceForLocalhost(const ConfigValue& blank, const ConfigValue& map) {
+  if (blank.key == "host") return R"(If you mean localhost, write "host": "localhost")";
+  // A URL overrides the other keys, so it must repeat their port.
+  const ConfigValue& place = map.Has("socket") ? *map.Find("socket") : map;
+  const std::int64_t port = place.Has("port") ? WholeNumber(*place.Find("port")).value_or(0) : 0;
+  return absl::StrCat(R"(If you mean localhost, write "url": "redis://localhost)",
+                      port == 0 ? "" : absl::StrCat(":", port), "\"");
+}
+
 Endpoint ReadServer(const ConfigValue& item, ConfigReader& reader, const ServerRules& rules) {
   Endpoint server = {.port = item.Has("path") ? Endpoint().port : rules.port};
   if (item.kind == ConfigValue::kText) {
@@ -121,6 +143,7 @@ Endpoint ReadServer(const ConfigValue& item, ConfigReader& reader, const ServerR
                       {"database", &server.database, 0, core::kMaxDatabase},
                       UrlRow(server, rules.port)};
   reader.Read(&item, "a node", Join({address, LoginRows(server), rest, rules.more}));
+  CheckAddressIsNotBlank(item, reader);
   return server;
 }
 
@@ -161,6 +184,24 @@ std::vector<Endpoint> ReadRoots(const ConfigValue& list, ConfigReader& reader,
     reader.Report(list.children[i], "a cluster's node has a host, and no database but 0");
   }
   return roots;
+}
+
+void CheckAddressIsNotBlank(const ConfigValue& map, ConfigReader& reader) {
+  const Overrides& overrides = reader.overrides();
+  // Any variable for servers takes the place of a tool's default server.
+  const bool is_replaced =
+      overrides.replaces_servers || (overrides.names_servers && !reader.has_read_address());
+  const std::vector<const ConfigValue*> entries = AddressEntries(map);
+  const auto is_blank = [](const ConfigValue* entry) {
+    return entry->kind <= ConfigValue::kText && entry->text.empty();
+  };
+  if (is_replaced || !std::ranges::all_of(entries, is_blank)) return;
+  for (const ConfigValue* const entry : entries) {
+    if (entry->key == "path") continue;
+    reader.Report(*entry, "is empty, and nothing else names the server",
+                  {"Fill in the server's address, or set the variable that should supply it",
+                   AdviceForLocalhost(*entry, map)});
+  }
 }
 
 ConfigValue ListOfUrls(std::string_view list) {

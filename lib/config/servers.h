@@ -35,6 +35,10 @@ std::vector<Endpoint> ReadNodes(const ConfigValue& list, ConfigReader& reader,
 std::vector<Endpoint> ReadRoots(const ConfigValue& list, ConfigReader& reader,
                                 const ServerRules& rules);
 
+// Reports an empty or null `url` or `host` in the options of one server, unless something else
+// names the server. A template leaves such values, and they would mean localhost on each host.
+void CheckAddressIsNotBlank(const ConfigValue& map, ConfigReader& reader);
+
 // Returns URLs with commas between them as a list.
 ConfigValue ListOfUrls(std::string_view list);
 

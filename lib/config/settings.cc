@@ -121,7 +121,7 @@ constexpr Setting kSettingsTable[] = {
     {setting::kExclude, "ADDRESS,ZONE",
      "Take no locks on these servers of a single cluster: host:port as the cluster announces it, "
      "or names from the file's zones. Commands that take no locks use all servers",
-     Using<ReadExclude>, Setting::kRepeatable},
+     Using<ReadExclude>, Setting::kRepeatable, Setting::kAllFiles},
     {setting::kPasswordFile, "FILE",
      "File that contains the password for servers that have none in their URL, except Sentinels. "
      "The file is reread every 10s and for each new connection"},
@@ -135,17 +135,20 @@ constexpr Setting kSettingsTable[] = {
     {setting::kMaxTtl, "TIME",
      "Longest TTL that a lock may have, 10ms to 24h. A server that may have lost locks grants none "
      "for this long. Must be the same for all clients (default: 30s)",
-     Into<&ClientOptions::max_ttl, core::kMinTtl.count(), kDay>},
+     Into<&ClientOptions::max_ttl, core::kMinTtl.count(), kDay>, Setting::kSingle,
+     Setting::kAllFiles},
     {setting::kMinTtl, "TIME",
      "Shortest TTL of every lock that is extended automatically, up to maxTtl. A longer one helps "
      "holders to survive a failover, but a crashed holder blocks others for that long (default: "
      "0s)",
-     Using<ReadMinTtl>},
+     Using<ReadMinTtl>, Setting::kSingle, Setting::kAllFiles},
     {{"membership", "--membership", "HOLDFAST_MEMBERSHIP"},
      "TEXT",
      "Name for this set of servers. Set it if clients reach the servers under different addresses "
      "(default: the list of addresses)",
-     Into<&ClientOptions::membership, 0, core::kMaxMembershipBytes>},
+     Into<&ClientOptions::membership, 0, core::kMaxMembershipBytes>,
+     Setting::kSingle,
+     Setting::kAllFiles},
     {{"pauseForPollers", "--pause-for-pollers", "HOLDFAST_PAUSE_FOR_POLLERS"},
      "WHEN:auto|always|never",
      "When a lock's queue pauses for 300ms every 9s, so that polling clients can get the lock: "
@@ -155,7 +158,7 @@ constexpr Setting kSettingsTable[] = {
      "Skip the one-time quarantine (--max-ttl) of new servers. Use this only if the servers have "
      "never granted a lock. If a server is empty because it has lost its data, two clients may get "
      "the same lock",
-     Into<&ClientOptions::new_installation>},
+     Into<&ClientOptions::new_installation>, Setting::kSingle, Setting::kAllFiles},
     {setting::kKeyPrefix, "TEXT", "Prefix of the Redis keys of locks (default: lock:)",
      Using<ReadKeyPrefix>, Setting::kMayBeEmpty},
     {setting::kOwner, "TEXT",
@@ -169,7 +172,7 @@ constexpr Setting kSettingsTable[] = {
     {setting::kAcknowledgedWarnings, "NAME,NAME",
      "Warnings to suppress, and risks to accept. The variable is comma-separated, and adds to the "
      "file's list. The name fail-over also turns off the protection against a replaced master",
-     Using<AddWarningNames>},
+     Using<AddWarningNames>, Setting::kSingle, Setting::kAllFiles},
     {{"clientName"},
      "TEXT",
      "Name of the connections in CLIENT LIST",
@@ -209,7 +212,7 @@ constexpr Setting kSettingsTable[] = {
      "Whether your service stops the old master before it promotes a replica, and loses no write. "
      "The quarantine after a failover then lasts only 2s. If a failover does lose a lock, two "
      "clients can hold it. Set this for all clients (default: false)",
-     Using<ReadTrustFailover>},
+     Using<ReadTrustFailover>, Setting::kSingle, Setting::kAllFiles},
     {{"busyPoll", "", "HOLDFAST_BUSY_POLL"},
      "",
      "Whether a busy client of nearby servers polls briefly for replies, which trades CPU time for "
@@ -217,7 +220,7 @@ constexpr Setting kSettingsTable[] = {
      Using<ReadBusyPoll>},
 };
 
-// Only a file may give a time as a plain number.
+// Unlike a file, a flag or a variable needs a unit even for 0.
 absl::Status CheckTimeText(const char* source, const std::string& text, const Row& row) {
   const auto time = core::ParseDuration(text);
   if (!time.ok()) {
@@ -233,10 +236,11 @@ absl::Status CheckTimeText(const char* source, const std::string& text, const Ro
 
 std::span<const Setting> AllSettings() { return kSettingsTable; }
 
-Table SettingRows(ClientOptions& options) {
+Table SettingRows(ClientOptions& options, Setting::Files files) {
   Table rows;
   for (const Setting& setting : kSettingsTable) {
     if (setting.parser == nullptr || *setting.names.key == '\0') continue;
+    if (files == Setting::kAllFiles && setting.files != Setting::kAllFiles) continue;
     rows.push_back(setting.parser(options));
     rows.back().key = setting.names.key;
   }

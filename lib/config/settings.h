@@ -59,6 +59,12 @@ struct Setting {
     kRepeatable,
   };
 
+  // The files that may have the key.
+  enum Files {
+    kOwnFiles,
+    kAllFiles,  // Holdfast's messages advise the setting, and no other tool has such a key.
+  };
+
   SettingNames names;
   // The placeholder in --help, with the choices, if any: "WHEN:always|never". Empty for a Boolean.
   const char* value;
@@ -67,12 +73,13 @@ struct Setting {
   // servers and their password, which depend on each other (sources.cc and own_format.cc).
   Row (*parser)(ClientOptions& options) = nullptr;
   Form form = kSingle;
+  Files files = kOwnFiles;
 };
 
 std::span<const Setting> AllSettings();
 
-// Returns the rows that read these settings from a file.
-Table SettingRows(ClientOptions& options);
+// Returns the rows that read these settings from Holdfast's own file, or from that of any tool.
+Table SettingRows(ClientOptions& options, Setting::Files files = Setting::kOwnFiles);
 
 // Applies the text of a flag or a variable. Errors begin with `source`, its name.
 absl::Status ParseSetting(const Setting& setting, const char* source, const std::string& text,

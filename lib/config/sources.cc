@@ -179,14 +179,7 @@ absl::StatusOr<FileConfig> ReadNamedFile(const Sources& sources, Consumer consum
   if (!format.ok()) return CausedBy(of_format, format.status());
   const std::string path = sources.Text(setting::kConfig);
   if (path.empty()) return FileConfig{.format = *format};
-  Overrides overrides = {
-      .names_servers = sources.NameServers(),
-      .replaces_servers = sources.FlagsNameServers() || sources.Has(setting::kNodes.variable),
-      .names_data_server = sources.Has(setting::kCache.variable) ||
-                           sources.Has(setting::kCluster.variable) ||
-                           sources.Has(setting::kSentinel.variable),
-      .key_prefix = sources.Has(setting::kKeyPrefix.flag),
-      .consumer = consumer};
+  Overrides overrides = OverridesOf(sources, consumer);
   ClientOptions given;
   RETURN_IF_ERROR(ApplySettings(sources, given));
   if (!sources.Text(setting::kMaxTtl).empty()) overrides.max_ttl = given.max_ttl;
@@ -250,6 +243,17 @@ const char* Sources::VariableOfServers() const {
     if (Has(names.variable)) return names.variable;
   }
   return nullptr;
+}
+
+Overrides OverridesOf(const Sources& sources, Consumer consumer) {
+  return {.names_servers = sources.NameServers(),
+          .replaces_servers = sources.FlagsNameServers() || sources.Has(setting::kNodes.variable),
+          .names_data_server = sources.Has(setting::kCache.variable) ||
+                               sources.Has(setting::kCluster.variable) ||
+                               sources.Has(setting::kSentinel.variable),
+          .key_prefix = sources.Has(setting::kKeyPrefix.flag),
+          .accepts_guess = sources.has_file_of_scheduler,
+          .consumer = consumer};
 }
 
 absl::StatusOr<MergedConfig> MergeSources(const Sources& sources, Consumer consumer) {
@@ -324,8 +328,7 @@ absl::StatusOr<holdfast::Config> holdfast::ConfigFromEnvironment() {
   config::Sources sources;
   sources.AddProcessVariables();
   ASSIGN_OR_RETURN(auto merged, config::MergeSources(sources));
-  for (std::string& notice : config::NoticesOfGuessedVariables(merged.config.locks)) {
-    merged.config.notices.push_back(std::move(notice));
-  }
+  ASSIGN_OR_RETURN(auto notices, config::CheckGuessedVariables(merged.config.locks));
+  for (std::string& notice : notices) merged.config.notices.push_back(std::move(notice));
   return std::move(merged.config);
 }

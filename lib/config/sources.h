@@ -19,6 +19,8 @@ namespace holdfast::config {
 struct Sources {
   // Such as {"--seats", "5"} and {"HOLDFAST_MAX_TTL", "1m"}. A flag may occur several times.
   std::vector<std::pair<std::string, std::string>> entries = {};
+  // The scheduler that has started this process uses the file, and may have named its format.
+  bool has_file_of_scheduler = false;
 
   void AddProcessVariables();
   void Set(std::string_view name, const std::vector<std::string>& texts);
@@ -43,6 +45,9 @@ struct MergedConfig {
   FileConfig file;  // What the file alone says.
   bool has_servers_of_file = true;
 };
+
+// Returns what `sources` say about the servers and the key prefix, which a file need not settle.
+Overrides OverridesOf(const Sources& sources, Consumer consumer);
 
 // Reads the file that `sources` name, applies the variables and the flags, and validates the
 // result, which need not name a server. A variable may be invalid if a flag overrides it.

@@ -110,7 +110,7 @@ TEST_F(ConfigFileTest, TheUsersFileHasTheTimesAlsoForOtherNodes) {
   std::ofstream(dir_.File("holdfast.yaml")) << "program: {wait: 300}\n";
   const Finished end = RunAlone({"acquire", "--ttl", "10s", "b"}, env);
   EXPECT_EQ(end.exit_status, 0) << "released versions do not read this file\n" << end;
-  EXPECT_THAT(end.err, HasSubstr("holdfast.yaml:1: wait: needs a unit, such as 30s or 5m"));
+  EXPECT_THAT(end.err, HasSubstr("holdfast.yaml:1: wait: needs a unit: write 300ms"));
 }
 
 TEST_F(ConfigFileTest, SettingsWithoutEffectAreToldOnce) {
@@ -179,7 +179,7 @@ TEST_F(ConfigFileTest, WithoutServersTheErrorHasACommandToPaste) {
 }
 
 TEST_F(ConfigFileTest, AFileWithoutAServerDoesNotOutrankOtherSources) {
-  for (const char* const text : {"connectTimeout: 1000", "socket: {connectTimeout: 1000}"}) {
+  for (const char* const text : {"connectTimeout: 1s", "socket: {connectTimeout: 1000}"}) {
     const Finished end = RunAlone({"run", "--config", WriteText(text), "a", "--", "true"}, Env());
     EXPECT_EQ(end.exit_status, 0) << end;
     EXPECT_THAT(end.err, Not(HasSubstr("warning")));

@@ -130,7 +130,7 @@ inline std::string TextOf(const Config& config) {
   text.Add("cache ttl", config.cache.ttl, std::chrono::milliseconds(0));
   for (const std::string& notice : config.notices) {
     const std::size_t line = notice.find(':') + 1;
-    const std::size_t end = std::min(notice.find(" has no effect"), notice.find(", so both can"));
+    const std::size_t end = notice.find(" has no effect");
     text.Add("notice " + notice.substr(line, end - line));
   }
   return text.Join();

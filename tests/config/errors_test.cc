@@ -50,7 +50,7 @@ TEST(ConfigErrorsTest, EachKindOfValueIsChecked) {
       {"maxTtl: 9ms", "maxTtl: must be a duration from 10ms to 24h"},
       {"maxTtl: 25h", "maxTtl: must be a duration"},
       {"maxTtl: 5 s", "maxTtl: must be a duration"},
-      {"maxTtl: -5", "maxTtl: must be a duration"},
+      {"maxTtl: -5", "maxTtl: needs a unit, and must be a duration"},
       {"maxTtl: 99999999999999999999h", "maxTtl: must be a duration"},
       {"maxTtl: 9223372036854775807h", "maxTtl: must be a duration"},
       {"maxTtl: [5s]", "maxTtl: must be a duration"},

@@ -10,8 +10,8 @@
 namespace holdfast::testing {
 
 // Reads `text`, which must be valid.
-inline Config MustParse(std::string_view text) {
-  auto config = ParseConfig(text, "test.yaml");
+inline Config MustParse(std::string_view text, ConfigFormat format = ConfigFormat::kAuto) {
+  auto config = ParseConfig(text, "test.yaml", format);
   EXPECT_TRUE(config.ok()) << config.status();
   return config.ok() ? *std::move(config) : Config();
 }

@@ -42,7 +42,7 @@ TEST(AdvisedKeysTest, TheyWorkBesideTheAddressInEachFormat) {
   for (const char* file :
        {"{nodes: ['rediss://a'], %}", "{url: 'rediss://a', %}", "{socket: {host: a}, %}",
         "{rootNodes: [{url: 'rediss://a'}], %}", "{name: g, sentinelRootNodes: [{host: a}], %}",
-        "{host: a, %}", "{connector: redis, host: a, %}",
+        "{host: a, redlockOptions: {}, %}", "{connector: redis, host: a, %}",
         "{cache: {name: redis, options: {host: a, %}}}"}) {
     SCOPED_TRACE(file);
     const Config config = MustParse(absl::StrReplaceAll(file, {{"%", kAdvised}}));
@@ -108,13 +108,13 @@ Settings OfIoRedis() {
 TEST(ToolKeysTest, IoRedis) {
   const Settings unused = {.noticed = "role: master | sentinelPassword: a | sentinelTLS: {}"};
   for (const char* const file :
-       {"{connector: kv-redis, %}", "{cache: {name: redis, options: {%}}}", "{host: a, %}",
-        "{nodes: [redis://a], options: {redisOptions: {%}}}"}) {
+       {"{connector: kv-redis, %}", "{cache: {name: redis, options: {%}}}",
+        "{host: a, redlockOptions: {}, %}", "{nodes: [redis://a], options: {redisOptions: {%}}}"}) {
     ExpectFates(file, OfIoRedis() + unused + Settings{"keyPrefix: a | tls: {}"});
   }
-  ExpectFates("{host: a, tls: {%}}", OfTls() + Settings{"host: a | port: 1"});
-  ExpectFates("{name: m, sentinels: [{host: a}], sentinelTLS: {%}}", OfTls());
-  ExpectFates("{name: m, sentinels: [{host: a}], %}",
+  ExpectFates("{host: a, redlockOptions: {}, tls: {%}}", OfTls() + Settings{"host: a | port: 1"});
+  ExpectFates("{name: m, sentinels: [{host: a}], redlockOptions: {}, sentinelTLS: {%}}", OfTls());
+  ExpectFates("{name: m, sentinels: [{host: a}], redlockOptions: {}, %}",
               OfIoRedis() + Settings{"role: master | sentinelUsername: a | sentinelPassword: a | "
                                      "enableTLSForSentinelMode: true | natMap: {}",
                                      "tls: {} | host: b", "role: slave | natMap: f"});
@@ -145,7 +145,7 @@ TEST(ToolKeysTest, NodeRedis) {
           "commandOptions: {timeout: 0} | commandOptions: {asap: true} | modules: {}",
           "modules: f | functions: f | credentialsProvider: f | readonly: true | "
           "commandOptions: {typeMapping: f} | commandOptions: {abortSignal: f}"};
-  ExpectFates("{url: redis://a, %}", client);
+  ExpectFates("{socket: {host: a}, %}", client);
   ExpectFates("{rootNodes: [redis://a], defaults: {%}}", client);
   ExpectFates("{name: m, sentinelRootNodes: [{host: a}], nodeClientOptions: {%}}", client);
   ExpectFates("{socket: {%}}",

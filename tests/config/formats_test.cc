@@ -11,15 +11,13 @@ constexpr absl::StatusCode kInvalid = absl::StatusCode::kInvalidArgument;
 constexpr char kAddresses[] = R"({"nodes": [{"host": "a", "port": 1}, {"host": "b"}]})";
 
 // Each is a tool's file that means localhost:6379 if nothing else names a server.
-constexpr const char* kWithoutServer[] = {
-    "socket: {connectTimeout: 1000}",
-    "socket: {}\npassword: p\ndatabase: 2",
-    "url: ''",
-    "connector: redis",
-    R"({"r": {"connector": "kv-redis", "url": "", "host": null, "port": 0}})",
-    "connector: redis\noptions: {host: a}",
-    "cache: {name: redis, options: {ttl: 5}}",
-    "redlockTTL: 5000"};
+constexpr const char* kWithoutServer[] = {"socket: {connectTimeout: 1000}",
+                                          "socket: {}\npassword: p\ndatabase: 2",
+                                          "connector: redis",
+                                          R"({"r": {"connector": "kv-redis", "port": 0}})",
+                                          "connector: redis\noptions: {host: a}",
+                                          "cache: {name: redis, options: {ttl: 5}}",
+                                          "redlockTTL: 5000"};
 
 class ConfigFormatsTest : public ::testing::Test {
  protected:
@@ -41,13 +39,13 @@ class ConfigFormatsTest : public ::testing::Test {
 };
 
 TEST_F(ConfigFormatsTest, ATimeoutAloneNamesNoServer) {
-  for (const char* const text : {"connectTimeout: 1000", R"({"connectTimeout": "1000"})"}) {
+  for (const char* const text : {R"({"connectTimeout": 1000})", R"({"connectTimeout": "1000"})"}) {
     const Config alone = testing::MustParse(text);
     EXPECT_THAT(alone.locks.nodes, IsEmpty());
     EXPECT_FALSE(alone.locks.cache.has_value());
     EXPECT_THAT(alone.notices,
                 ElementsAre(AllOf(HasSubstr("names no server"), HasSubstr("localhost:6379"),
-                                  HasSubstr("--config-format"))));
+                                  HasSubstr("ConfigFormat::kNodeRedis"))));
     const Config beside = MustRead(text, {{"HOLDFAST_CLUSTER", "redis://c"}});
     EXPECT_THAT(beside.locks.nodes, IsEmpty());
     EXPECT_THAT(beside.locks.clusters, SizeIs(1));
@@ -76,8 +74,9 @@ TEST_F(ConfigFormatsTest, TheDefaultServerOfAToolRanksLast) {
 
 TEST_F(ConfigFormatsTest, AServerThatIsNamedKeepsItsRank) {
   for (const char* const text :
-       {"host: localhost", "port: 6379", "url: redis://localhost", "socket: {host: localhost}",
-        "{connector: redis, port: 6379}", "cache: {name: redis, options: {host: localhost}}"}) {
+       {"{host: localhost, redlockOptions: {}}", "{port: 6379, redlockOptions: {}}",
+        "url: redis://localhost", "socket: {host: localhost}", "{connector: redis, port: 6379}",
+        "cache: {name: redis, options: {host: localhost}}"}) {
     SCOPED_TRACE(text);
     EXPECT_THAT(MustRead(text, {{"HOLDFAST_CLUSTER", "redis://c"}}).locks.nodes,
                 ElementsAre("redis://localhost:6379"));

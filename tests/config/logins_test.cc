@@ -92,7 +92,8 @@ TEST_F(LoginsTest, Files) {
        ":p@m/1+tls by u:s@a:26379+tls as n via out for all"},
       {"cache: {name: redis, options: {name: m, sentinels: [{host: a, port: 1}], tls: {}}}",
        ":@m/0 by :@a:1 for all"},
-      {"{name: m, sentinels: [redis://a], db: 1}", ":@m/0 by :@a:26379; data :@m/1 by :@a:26379"},
+      {"{name: m, sentinels: [redis://a], db: 1, redlockOptions: {}}",
+       ":@m/0 by :@a:26379; data :@m/1 by :@a:26379"},
       {"{name: m, sentinelRootNodes: [{host: a}], sentinelClientOptions: {password: s}, "
        "nodeClientOptions: {password: p, database: 1, socket: {tls: true}}}",
        ":p@m/1+tls by :s@a:26379 for all"}};

@@ -22,7 +22,7 @@ owner: me
 label: here
 clientName: app
 maxTtl: 1m
-connectTimeout: 250
+connectTimeout: 250ms
 commandTimeout: 1s
 driftFactor: 0.05
 tolerateForgetful: 1
@@ -79,7 +79,7 @@ TEST(ConfigOwnTest, NodesAreIndependent) {
 TEST(ConfigOwnTest, HowLocksAreTakenIsRead) {
   const Config config = MustParse(R"(
 lock: {ttl: 20s, wait: 1h, retryDelay: 50ms, retryJitter: 0, maxAttempts: 3, autoExtend: true, maxHold: 2m}
-atomize: {channel: orders, ttl: 2s, wait: 500, maxHold: 10s, retryDelay: 20, retryJitter: 10}
+atomize: {channel: orders, ttl: 2s, wait: 500ms, maxHold: 10s, retryDelay: 20ms, retryJitter: 10ms}
 )");
   EXPECT_EQ(config.lock.ttl, 20s);
   EXPECT_EQ(config.lock.wait, 1h);

@@ -33,15 +33,20 @@ class PackageConfigTest : public ::testing::Test {
     return config.value_or(Config());
   }
 
-  Config Open(Way way, Variables variables) {
+  absl::StatusOr<Config> TryToOpen(Way way, Variables variables) {
     const std::string text = absl::StrCat("nodes: ['", kUrl, "']");
     const std::string path = dir_.Write("own.yaml", text);
-    if (way == Way::kUrl) return Read({.text = kUrl}, variables);
-    if (way == Way::kText) return Read({.text = text.c_str()}, variables);
-    if (way == Way::kFile) return Read({.path = path.c_str()}, variables);
+    if (way == Way::kUrl) return TryToRead({.text = kUrl}, variables);
+    if (way == Way::kText) return TryToRead({.text = text.c_str()}, variables);
+    if (way == Way::kFile) return TryToRead({.path = path.c_str()}, variables);
     variables.emplace("HOLDFAST_NODES", kUrl);
-    if (way == Way::kOverlay) return Read({.text = "lock: {wait: 7s}"}, variables);
-    return Read({}, variables);
+    if (way == Way::kOverlay) return TryToRead({.text = "lock: {wait: 7s}"}, variables);
+    return TryToRead({}, variables);
+  }
+  Config Open(Way way, const Variables& variables) {
+    const auto config = TryToOpen(way, variables);
+    EXPECT_THAT(config, IsOk());
+    return config.value_or(Config());
   }
 
   // A value for each variable, and for each that spells a setting, that is not the default.
@@ -90,6 +95,13 @@ class PackageConfigTest : public ::testing::Test {
   testing::TempDir dir_;
 };
 
+Variables RefusedVariables() {
+  return {{"HOLDFAST_KEY_PREFIX", "staging:"}, {"HOLDFAST_DB", "3"},
+          {"HOLDFAST_DATABASE", "3"},          {"HOLDFAST_TTL", "20"},
+          {"HOLDFAST_LOCK_TTL", "20s"},        {"HOLDFAST_MAX_HOLD", "6h"},
+          {"HOLDFAST_LOCK_MAX_HOLD", "6h"}};
+}
+
 bool AreAlike(const Config& one, const Config& other) {
   return config::HaveSameSettings(one.locks, other.locks) &&
          config::HaveSameServers(one.locks, other.locks) && one.lock.ttl == other.lock.ttl &&
@@ -127,6 +139,8 @@ TEST_F(PackageConfigTest, EachVariableTakesEffectOrIsReported) {
     EXPECT_THAT(plain.notices, IsEmpty());
     for (const auto& [name, text] : Changes()) {
       SCOPED_TRACE(absl::StrCat(name, " in way ", static_cast<int>(way)));
+      // The tests below cover these.
+      if (name == "HOLDFAST_CONFIG_FORMAT" || RefusedVariables().contains(name)) continue;
       Variables variables = {{name, text}};
       if (name == "HOLDFAST_SENTINEL") variables["HOLDFAST_SENTINEL_MASTER"] = "main";
       const Config config = Open(way, variables);
@@ -234,12 +248,71 @@ TEST_F(PackageConfigTest, LocksHaveNoLimitByDefault) {
   }
 }
 
-TEST_F(PackageConfigTest, TheRiskOfABareAddressComesBeforeOneLineOfUnusedKeys) {
-  const char* const text = "{lazyConnect: true, enableReadyCheck: true, host: a, port: 1, db: 3}";
-  EXPECT_THAT(
-      Read({.text = text}).notices,
-      ElementsAre(StartsWith("configuration:1: these locks do not exclude those of a client"),
-                  AllOf(HasSubstr("'lazyConnect'"), HasSubstr("'enableReadyCheck'"))));
+TEST_F(PackageConfigTest, UnusedKeysShareOneLine) {
+  const char* const text = "{lazyConnect: true, enableReadyCheck: true, url: 'redis://a'}";
+  EXPECT_THAT(Read({.text = text}).notices,
+              ElementsAre(AllOf(HasSubstr("'lazyConnect'"), HasSubstr("'enableReadyCheck'"))));
+}
+
+TEST_F(PackageConfigTest, AVariableForThePlaceOrTheLengthOfLocksIsRefused) {
+  for (const Way way : kWays) {
+    for (const auto& [name, text] : RefusedVariables()) {
+      EXPECT_THAT(TryToOpen(way, {{name, text}}),
+                  StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("unset " + name)));
+    }
+  }
+}
+
+TEST_F(PackageConfigTest, TheFormatOfTheVariableSettlesAnAmbiguousArgument) {
+  const std::string text = "{host: a, db: 3}";
+  const std::string path = dir_.Write("bare.yaml", text);
+  for (const config::PackageArguments& arguments :
+       {config::PackageArguments{.text = text.c_str()}, {.path = path.c_str()}}) {
+    EXPECT_THAT(TryToRead(arguments, {}), StatusIs(absl::StatusCode::kInvalidArgument,
+                                                   HasSubstr("HOLDFAST_CONFIG_FORMAT=alova")));
+    const Config config = Read(arguments, {{"HOLDFAST_CONFIG_FORMAT", "alova"}});
+    EXPECT_THAT(config.locks.nodes, ElementsAre("redis://a:6379"));
+    EXPECT_EQ(config.locks.key_prefix, "");
+    EXPECT_THAT(config.notices, IsEmpty());
+  }
+}
+
+TEST_F(PackageConfigTest, TheFormatOfTheVariableMovesNoOtherClient) {
+  for (const Way way : kWays) {
+    const Config config = Open(way, {{"HOLDFAST_CONFIG_FORMAT", "alova"}});
+    EXPECT_TRUE(AreAlike(config, Open(way, {})));
+    EXPECT_THAT(config.notices, IsEmpty());
+  }
+  const Variables of_other_file = {
+      {"HOLDFAST_CONFIG", dir_.Write("sources.json", "connector: redis")},
+      {"HOLDFAST_CONFIG_FORMAT", "loopback"}};
+  EXPECT_FALSE(TryToRead({.text = "host: a"}, of_other_file).ok());
+}
+
+TEST_F(PackageConfigTest, AnArgumentMustNotHideThePrefixOfItsServer) {
+  const Variables variables = {
+      {"HOLDFAST_CONFIG", dir_.Write("shop.yaml", "{nodes: ['redis://a:1'], keyPrefix: 'shop:'}")}};
+  for (const Way way : {Way::kUrl, Way::kText, Way::kFile}) {
+    EXPECT_THAT(TryToOpen(way, variables),
+                StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("'shop:'")));
+  }
+  for (const char* const text :
+       {"redis://a:1/2", "redis://b:1", "{nodes: ['redis://a:1'], keyPrefix: 'lock:'}",
+        "{url: 'redis://a:1', keyPrefix: 'lock:'}"}) {
+    EXPECT_EQ(Read({.text = text}, variables).locks.key_prefix, "lock:") << text;
+  }
+  EXPECT_THAT(TryToOpen(Way::kUrl, {{"HOLDFAST_CONFIG", dir_.Write("broken.yaml", "[")}}), IsOk());
+}
+
+TEST_F(PackageConfigTest, OnlyAJavaScriptObjectHasTimesWithoutAUnit) {
+  const Variables variables = {{"HOLDFAST_NODES", kUrl}};
+  for (const std::string json :
+       {R"({"lock": {"wait": 600}})", R"({"nodes": ["redis://a"], "lock": {"wait": 600}})"}) {
+    EXPECT_THAT(TryToRead({.text = json.c_str()}, variables),
+                StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("600ms")));
+    const std::string object = "/* JavaScript object */" + json;
+    EXPECT_EQ(Read({.text = object.c_str()}, variables).lock.wait, 600ms);
+  }
 }
 
 TEST_F(PackageConfigTest, AnArgumentWithoutServersIsLaidOverTheVariablesAndTheirFile) {
@@ -286,7 +359,7 @@ TEST_F(PackageConfigTest, AMistakeInAnArgumentWithoutServersIsNamed) {
 }
 
 TEST_F(PackageConfigTest, APrefixThatOnlyACacheWouldUseIsReportedAndMovesNoLock) {
-  const Config config = Read({.text = "{url: 'redis://a', keyPrefix: 'staging:'}"});
+  const Config config = Read({.text = "{socket: {host: a}, keyPrefix: 'staging:'}"});
   EXPECT_EQ(config.locks.key_prefix, ClientOptions().key_prefix);
   EXPECT_THAT(config.notices, Contains(AllOf(HasSubstr("keyPrefix"), HasSubstr("nodes"))));
 }

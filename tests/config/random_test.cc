@@ -68,7 +68,7 @@ std::string RandomPieces(std::mt19937& random) {
 // Changes, removes or inserts one byte of a valid file.
 std::string Damaged(std::mt19937& random) {
   std::string text = R"({"nodes": ["redis://:p@a:1/2", {"host": "b", "port": 3, "tls": true}],
- "cache": {"url": "redis://c", "prefix": "x", "ttl": "5s"}, "lock": {"ttl": 1000, "wait": "1m"},
+ "cache": {"url": "redis://c", "prefix": "x", "ttl": "5s"}, "lock": {"ttl": "1s", "wait": "1m"},
  "atomize": {"channel": ["a", "b"]}, "tls": {"ca": "x"}, "driftFactor": 0.01})";
   for (std::uint32_t i = random() % 3 + 1; i > 0; --i) {
     const std::size_t at = random() % text.size();

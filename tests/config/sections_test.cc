@@ -36,7 +36,7 @@ TEST(ConfigSectionsTest, WithoutAUsefulNameTheErrorListsThem) {
 }
 
 TEST(ConfigSectionsTest, AnApplicationsOwnFileHasASectionForRedis) {
-  constexpr char kSettings[] = "web: {port: 80}\nredis: {host: a, port: 7000}\n";
+  constexpr char kSettings[] = "web: {port: 80}\nredis: {socket: {host: a, port: 7000}}\n";
   EXPECT_THAT(ParseConfig(kSettings, "app.yaml"),
               StatusIs(absl::StatusCode::kInvalidArgument,
                        "app.yaml: no section is chosen; app.yaml#NAME chooses one of 'redis'"));

@@ -48,10 +48,11 @@ TEST(ConfigLoopBackTest, WhatTheUrlLacksIsTheFields) {
 }
 
 TEST(ConfigLoopBackTest, EmptyTextsOfAGeneratorAreNotSet) {
-  EXPECT_EQ(DataOf(MustParse(R"({"name": "r", "connector": "kv-redis", "url": "", "host": "",
+  EXPECT_EQ(
+      DataOf(MustParse(R"({"name": "r", "connector": "kv-redis", "url": "", "host": "localhost",
                                  "password": "", "db": 0})"))
-                .server,
-            Endpoint());
+          .server,
+      Endpoint());
 }
 
 TEST(ConfigLoopBackTest, ADataSourceIsFoundByItsConnector) {
@@ -268,7 +269,8 @@ TEST(ConfigAlovaTest, AStorageAdapterIsRead) {
   const Config config = MustParse(R"({
     "host": "localhost", "port": "6379", "username": "default", "password": "my-top-secret",
     "db": 5, "keyPrefix": "my-app:"
-  })");
+  })",
+                                  ConfigFormat::kAlova);
   EXPECT_EQ(DataOf(config).server,
             (Endpoint{.username = "default", .password = "my-top-secret", .database = 5}));
   EXPECT_EQ(config.cache.prefix, "my-app:");
@@ -278,7 +280,7 @@ TEST(ConfigAlovaTest, AStorageAdapterIsRead) {
 }
 
 TEST(ConfigAlovaTest, LocksAreAsTheirPackageHasThem) {
-  const Config config = MustParse("host: localhost");
+  const Config config = MustParse("host: localhost", ConfigFormat::kAlova);
   EXPECT_EQ(config.lock.ttl, 5s);
   EXPECT_EQ(config.lock.max_attempts, 11);
   EXPECT_EQ(config.lock.wait, kWaitForever);

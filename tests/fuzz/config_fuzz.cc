@@ -175,6 +175,8 @@ void CheckJson(const ConfigValue& tree, bool read) {
   Check(IsSame(*again, tree), "as JSON it says the same", json);
   // In JSON alone, `nodes` may be those of alova's cluster.
   if (tree.Has("nodes") && !tree.is_json) return;
+  // And a `connectTimeout` alone may be that of node-redis, which needs no unit.
+  if (tree.Has("connectTimeout") && tree.children.size() == 1 && !tree.is_json) return;
   Check(ParseConfig(json, std::string(kName)).ok() == read, "as JSON it means the same", json);
 }
 

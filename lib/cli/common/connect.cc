@@ -18,6 +18,7 @@
 #include "cli/common/logins.h"
 #include "cli/common/report.h"
 #include "config/guessed_variables.h"
+#include "config/hidden_file.h"
 #include "config/passwords.h"
 #include "config/sources.h"
 #include "holdfast/observer.h"
@@ -70,7 +71,7 @@ bool IsRelativeToScheduler(const std::string& path, const std::string& of_schedu
 
 // Returns the flags and the variables. A default file, or else that of the scheduler which has
 // started this process, counts as the value of HOLDFAST_CONFIG.
-config::Sources SourcesOf(const CommonOptions& options) {
+config::Sources SourcesWithFile(const CommonOptions& options) {
   config::Sources sources = options.flags;
   sources.AddProcessVariables();
   const char* const variable = setting::kConfig.variable;
@@ -91,6 +92,14 @@ config::Sources SourcesOf(const CommonOptions& options) {
   } else if (!files.empty()) {
     sources.Set(variable, {files.front()});
   }
+  return sources;
+}
+
+config::Sources SourcesOf(const CommonOptions& options) {
+  config::Sources sources = SourcesWithFile(options);
+  const std::string path = sources.Text(setting::kConfig);
+  sources.has_file_of_scheduler =
+      !path.empty() && net::AbsolutePath(path) == config::GetVariable(kSchedulerConfigVariable);
   return sources;
 }
 
@@ -164,9 +173,35 @@ void WarnOfIgnoredFlags(const CommonOptions& options, const config::Sources& sou
   }
 }
 
-void WarnOfGuessedVariables(const CommonOptions& options, ClientOptions client) {
+absl::StatusOr<std::vector<std::string>> CheckGuessedVariables(ClientOptions client) {
   client.setting_style = SettingStyle::kFlags;
-  for (const std::string& notice : config::NoticesOfGuessedVariables(client)) Warn(options, notice);
+  return config::CheckGuessedVariables(client);
+}
+
+// Returns the files that would apply without the flags, or without the flags and the variables.
+std::vector<config::HiddenFile> HiddenFiles(const config::Sources& sources) {
+  const std::string of_variable = config::GetVariable(setting::kConfig.variable);
+  const bool names_file = sources.Has(setting::kConfig.flag) || !of_variable.empty();
+  if (!names_file && !sources.NameServers()) return {};
+  const char* const of_format = setting::kConfigFormat.variable;
+  const ConfigFormat format = config::ReadFormatName(of_format, config::GetVariable(of_format))
+                                  .value_or(ConfigFormat::kAuto);
+  std::vector<config::HiddenFile> files = {{.path = of_variable, .format = format}};
+  const std::vector<std::string> defaults = DefaultFiles();
+  if (!defaults.empty()) files.push_back({.path = defaults.front()});
+  const std::string used = sources.Text(setting::kConfig);
+  std::erase_if(files, [&used](const config::HiddenFile& file) { return file.path == used; });
+  return files;
+}
+
+// Refuses a variable or a hidden file that is meant to put the locks elsewhere. Returns the
+// warnings about other variables.
+absl::StatusOr<std::vector<std::string>> CheckIgnoredSources(const config::Sources& sources,
+                                                             const ClientOptions& client) {
+  for (const config::HiddenFile& file : HiddenFiles(sources)) {
+    RETURN_IF_ERROR(config::CheckHiddenFile(file, client, config::Consumer::kProgram));
+  }
+  return CheckGuessedVariables(client);
 }
 
 // Returns the file whose logins the client must follow, if any.
@@ -237,7 +272,11 @@ absl::StatusOr<Settings> ReadSettings(const CommonOptions& options) {
   status.Update(CheckPasswordFiles(client));
   if (!status.ok()) return WithExitCode(status, kExitConfig);
   WarnOfIgnoredFlags(options, sources, *merged);
-  WarnOfGuessedVariables(options, client);
+  if (!options.private_servers) {
+    const auto warnings = CheckIgnoredSources(sources, client);
+    if (!warnings.ok()) return WithExitCode(warnings.status(), kExitConfig);
+    for (const std::string& warning : *warnings) Warn(options, warning);
+  }
   DescribeCaller(options, client);
   client.cluster_hints = options.cluster_hints;
   PrefetchPasswords(client);
@@ -248,11 +287,11 @@ absl::StatusOr<Settings> ReadSettings(const CommonOptions& options) {
   return Settings{client, lock, file.sets_program_ttl, JobDefaultsOf(file, client)};
 }
 
-void WarnOfGuessedTimes(const CommonOptions& options, const AcquireOptions& lock) {
-  for (const std::string& notice :
-       config::NoticesOfGuessedVariables(lock, config::Consumer::kProgram)) {
-    Warn(options, notice);
-  }
+absl::Status CheckGuessedTimes(const CommonOptions& options, const AcquireOptions& lock) {
+  const auto warnings = config::CheckGuessedVariables(lock, config::Consumer::kProgram);
+  if (!warnings.ok()) return WithExitCode(warnings.status(), kExitConfig);
+  for (const std::string& warning : *warnings) Warn(options, warning);
+  return absl::OkStatus();
 }
 
 JobDefaults ConfiguredJobDefaults(const CommonOptions& options) {
@@ -261,18 +300,28 @@ JobDefaults ConfiguredJobDefaults(const CommonOptions& options) {
   if (!merged.ok()) return {};
   for (const std::string& notice : merged->config.notices) Warn(options, notice);
   WarnOfIgnoredFlags(options, sources, *merged);
-  WarnOfGuessedVariables(options, merged->config.locks);
+  if (const auto warnings = CheckGuessedVariables(merged->config.locks); warnings.ok()) {
+    for (const std::string& warning : *warnings) Warn(options, warning);
+  }
   return JobDefaultsOf(FileOfProgramSection(options, sources, *merged), merged->config.locks);
 }
 
 absl::Status CheckConfigFile(const CommonOptions& options) {
   const config::Sources sources = SourcesOf(options);
   const std::string path = sources.Text(setting::kConfig);
-  if (path.empty()) return absl::OkStatus();
-  const char* const of_format = sources.Winner(setting::kConfigFormat);
-  ASSIGN_OR_RETURN(const ConfigFormat format,
-                   config::ReadFormatName(of_format, sources.Text(of_format)));
-  return config::LoadConfigFile(path, format, config::Overrides::All()).status();
+  if (!path.empty()) {
+    const char* const of_format = sources.Winner(setting::kConfigFormat);
+    ASSIGN_OR_RETURN(const ConfigFormat format,
+                     config::ReadFormatName(of_format, sources.Text(of_format)));
+    // The scheduler may get these from variables that the check lacks.
+    config::Overrides overrides = config::OverridesOf(sources, config::Consumer::kProgram);
+    overrides.names_data_server = true;
+    overrides.max_ttl = config::Overrides::All().max_ttl;
+    RETURN_IF_ERROR(config::LoadConfigFile(path, format, overrides).status());
+  }
+  const auto merged = config::MergeSources(sources, config::Consumer::kProgram);
+  if (!merged.ok()) return absl::OkStatus();
+  return CheckIgnoredSources(sources, merged->config.locks).status();
 }
 
 absl::StatusOr<ClientOptions> MakeClientOptions(const CommonOptions& options) {

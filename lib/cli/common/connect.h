@@ -26,15 +26,16 @@ struct Settings {
 absl::StatusOr<Settings> ReadSettings(const CommonOptions& options);
 absl::StatusOr<ClientOptions> MakeClientOptions(const CommonOptions& options);
 
-// Warns of variables such as HOLDFAST_TTL, which do not exist, unless `lock` has their values.
-void WarnOfGuessedTimes(const CommonOptions& options, const AcquireOptions& lock);
+// Refuses variables such as HOLDFAST_TTL, which do not exist, unless `lock` has their values.
+// HOLDFAST_WAIT gives only a warning.
+absl::Status CheckGuessedTimes(const CommonOptions& options, const AcquireOptions& lock);
 
 // Returns Settings::jobs, or the built-in defaults after an error. The settings need not name a
 // server. Prints the warnings about them, as ReadSettings() does.
 JobDefaults ConfiguredJobDefaults(const CommonOptions& options);
 
-// Returns an error if the configuration file is missing or invalid. It need not name a server, and
-// the secrets that it refers to need not exist.
+// Returns an error if the configuration file is missing or invalid, or if a setting would be lost.
+// The file need not name a server, and the secrets that it refers to need not exist.
 absl::Status CheckConfigFile(const CommonOptions& options);
 
 // Returns the default file if flags or variables name the servers in its place, or else "".

@@ -9,6 +9,7 @@
 #include <memory>
 #include <new>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,7 @@
 #include "cli/common/exit_codes.h"
 #include "cli/common/help.h"
 #include "cli/common/process.h"
+#include "cli/common/process_list.h"
 #include "cli/common/report.h"
 #include "cli/common/secrets.h"
 #include "cli/common/usage.h"
@@ -135,8 +137,10 @@ int main(int argc, char** argv) {
   using namespace holdfast::cli;
   OccupyStandardStreams();
   std::set_terminate(OnTerminate);
-  const Arguments arguments(argv + std::min(argc, 1), argv + argc);
+  const std::span<char*> given(argv + std::min(argc, 1), argv + argc);
+  const Arguments arguments(given.begin(), given.end());
   try {
+    HidePasswordsInProcessList(given);
     RecordSecrets(arguments);
     return End(Main(arguments));
   } catch (...) {

@@ -14,6 +14,7 @@
 #include "cli/common/exit_codes.h"
 #include "cli/common/help.h"
 #include "cli/common/instants.h"
+#include "cli/common/process_list.h"
 #include "lock/core/limits.h"
 
 namespace holdfast::cli {
@@ -121,7 +122,10 @@ absl::Status CheckLockFlags(const WaitOptions& options, std::size_t names) {
 
 absl::StatusOr<std::string> ReadToken(const std::string& word) {
   constexpr std::string_view kVariableMark = "env:";
-  if (!word.starts_with(kVariableMark)) return word;
+  if (!word.starts_with(kVariableMark)) {
+    HideInProcessList(word);
+    return word;
+  }
   const std::string variable = word.substr(kVariableMark.size());
   std::string token = config::GetVariable(variable.c_str());
   if (!token.empty()) return token;

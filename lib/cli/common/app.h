@@ -109,8 +109,8 @@ void AddSharing(CLI::App& app, Sharing& sharing);
 // Refuses flags that contradict each other, or this number of names.
 absl::Status CheckLockFlags(const WaitOptions& options, std::size_t names);
 
-// Returns the release token that a word of the command line gives. `env:NAME` stands for the value
-// of that variable, which ps does not show.
+// Returns the release token that a word of the command line gives, and hides it from ps. `env:NAME`
+// stands for the value of that variable.
 absl::StatusOr<std::string> ReadToken(const std::string& word);
 
 // Returns the value of the option `name`. Throws an error of the parser if it is no time.

@@ -190,4 +190,23 @@ std::string HideSecrets(std::string text, Secrecy secrecy) {
   return text;
 }
 
+std::string OverwriteUrlPasswords(const std::string& word) {
+  std::string result = word;
+  const auto overwrite = [&result](std::size_t from, std::size_t to) {
+    if (from < to) result.replace(from, to - from, to - from, '*');
+  };
+  for (std::size_t at = 0; (at = word.find(kBehindScheme, at)) != kNowhere;) {
+    const bool is_redis = IsRedisScheme(word, at);
+    const std::size_t end = EndOfUrl(word, at, word.size());
+    at += kBehindScheme.size();
+    if (!is_redis) continue;
+    const std::size_t end_of_login = word.rfind('@', end - 1);
+    if (end_of_login != kNowhere) overwrite(at, end_of_login);
+    // What seems to be the next parameter may be the rest of a password with an '&'.
+    overwrite(FindPasswordValue(word, at), end);
+    at = end;
+  }
+  return result;
+}
+
 }  // namespace holdfast::cli

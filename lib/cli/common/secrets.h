@@ -21,6 +21,9 @@ enum class Secrecy {
 // Returns `text` with `***` instead of passwords.
 std::string HideSecrets(std::string text, Secrecy secrecy);
 
+// Returns `word` with a `*` for each byte of the logins and password parameters in its Redis URLs.
+std::string OverwriteUrlPasswords(const std::string& word);
+
 }  // namespace holdfast::cli
 
 #endif  // HOLDFAST_CLI_COMMON_SECRETS_H_

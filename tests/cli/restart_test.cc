@@ -64,7 +64,7 @@ TEST_F(SpareTest, WithoutThePermissionToListDoctorCannotTell) {
 }
 
 TEST_F(SpareTest, WithoutThePermissionToCopyJobsDoctorWarns) {
-  ASSERT_EQ(Run({"jobs", "pause", "report"}).exit_status, 0);
+  ASSERT_EQ(Run({"jobs", "pause", "--yes", "report"}).exit_status, 0);
   EXPECT_EQ(Run({"doctor", "--can-restart"}).err, "");
   const auto expect_warning = [&] {
     const Finished end = Run({"doctor", "--can-restart"});

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <fstream>
+#include <iterator>
 #include <memory>
 #include <string>
 #include <utility>
@@ -47,17 +48,28 @@ struct AcquireCommand {
   std::vector<std::string> behind_mark;  // Those of the names that stand behind `--`.
 };
 
-// `acquire NAME -- CMD` is meant as `run NAME -- CMD`, but takes a lock of the name CMD. Names that
-// begin with `-` have to stand behind `--`, so with them it is no mistake.
-void WarnOfCommand(const AcquireCommand& command) {
-  const std::vector<std::string>& words = command.behind_mark;
-  if (words.empty() || words.size() == command.names.size()) return;
-  const auto word = std::find_if(words.begin(), words.end(),
-                                 [](const auto& name) { return !name.starts_with('-'); });
-  if (word == words.end()) return;
-  PrintStderr(
-      absl::StrCat("warning: acquire runs no command, and takes '", Printable(*word),
-                   "' as the name of a lock; to run a command: holdfast run NAME -- CMD ARGS"));
+// `acquire NAME -- CMD` is meant as `run NAME -- CMD`, but would take a lock of the name CMD. So
+// would `acquire -- NAME -- CMD`. No command begins with `-`, so such a word is meant as a name.
+absl::Status CheckHasNoCommand(const AcquireCommand& command) {
+  const std::vector<std::string>& words = command.names;
+  const bool has_name_before_mark = words.size() > command.behind_mark.size();
+  auto end_of_names = words.end() - std::ssize(command.behind_mark);
+  auto program = end_of_names;
+  if (!has_name_before_mark) {
+    end_of_names = std::find(words.begin(), words.end(), "--");
+    if (end_of_names == words.begin() || end_of_names == words.end()) return absl::OkStatus();
+    program = end_of_names + 1;
+  }
+  if (program == words.end() || program->starts_with('-')) return absl::OkStatus();
+  const std::string names = Printable(absl::StrJoin(words.begin(), end_of_names, " "));
+  // The command's arguments may be secret.
+  const std::string rest = Printable(*program) + (program + 1 == words.end() ? "" : " ...");
+  return core::InvalidArgument(
+      "acquire does not run a command",
+      {absl::StrCat("To run the command under the lock, use `holdfast run ",
+                    has_name_before_mark ? "" : "-- ", names, " -- ", rest, "`"),
+       absl::StrCat("If these are all lock names, use `holdfast acquire -- ", names, " ", rest,
+                    "`")});
 }
 
 std::string FencesText(const Lock& lock) {
@@ -155,6 +167,8 @@ absl::Status CheckLifetimeIsGiven(const AcquireCommand& command, const Settings&
   if (command.keep != 0 || flags.ttl || flags.keep_for || settings.sets_ttl) {
     return absl::OkStatus();
   }
+  // The user may believe that a variable gives the TTL.
+  RETURN_IF_ERROR(CheckGuessedTimes(command.common, settings.lock));
   core::Remedies remedies = {"To hold the lock until your script exits, use --keep $$",
                              "If your work takes only seconds, use --ttl TIME"};
   if (flags.sharing.is_exclusive()) {
@@ -200,7 +214,7 @@ ExitStatus AcquireHere(AcquireCommand& command, BackgroundHolder* holder) {
   absl::Status opened = OpenToAcquire(context, command);
   command.acquire = command.wait.sharing.AppliedTo(context.lock_defaults());
   command.wait.SetTimes(command.acquire);
-  WarnOfGuessedTimes(command.common, command.acquire);
+  if (opened.ok()) opened = CheckGuessedTimes(command.common, command.acquire);
   command.acquire.auto_extend = holder != nullptr;
   if (holder != nullptr) {
     command.acquire.max_hold = {};
@@ -246,8 +260,8 @@ ExitStatus AcquireHere(AcquireCommand& command, BackgroundHolder* holder) {
 }
 
 ExitStatus Acquire(AcquireCommand& command) {
-  WarnOfCommand(command);
-  const absl::Status checked = CheckLockFlags(command.wait, command.names.size());
+  absl::Status checked = CheckHasNoCommand(command);
+  if (checked.ok()) checked = CheckLockFlags(command.wait, command.names.size());
   if (!checked.ok()) return ReportError(checked, command.common.json);
   // If nobody reads the token, the program must survive to release the lock.
   signal(SIGPIPE, SIG_IGN);

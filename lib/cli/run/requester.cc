@@ -44,16 +44,7 @@ std::string TimeOfRunText(absl::Time time) {
   return absl::StrCat("its time, ", core::FormatUtc(exact), ",");
 }
 
-// Returns why no option helps if the time of --once-at is too old for the servers, or else "".
-std::string WhyTooOld(const RunCommand& run) {
-  if (!run.once_at) return "";
-  if (absl::Now() - *run.once_at < absl::FromChrono(core::kMaxScheduledTimeAge)) return "";
-  return TimeOfRunText(*run.once_at) +
-         " is too old: the servers refuse a time that is more than 31 days ago. To run the command "
-         "anyway, omit --once-at and start it on only one host";
-}
-
-// Likewise, if the servers have refused that time as too far ahead.
+// Returns why no option helps if the servers have refused --once-at as too far ahead, or else "".
 std::string WhyTooEarly(const RunCommand& run, const Failure& failure) {
   const bool is_early = std::ranges::count(failure.votes, Vote::kLate, &NodeVote::vote) > 0;
   if (!run.once_at || !is_early) return "";
@@ -76,24 +67,21 @@ ExitStatus ReportRefusal(CommandContext& context, const RunCommand& run, const O
     if (run.wait.verbose || (is_foreign && !run.wait.is_silent())) {
       PrintStderr(Printable(std::string(status.message())));
     }
-    const std::string too_old = run.wait.is_silent() ? "" : WhyTooOld(run);
-    if (!too_old.empty()) PrintStderr(Printable(run.names.front()) + ": not run: " + too_old);
     return kExitOk;
   }
   context.events().PrintServerWarnings();
-  const std::string out_of_range =
-      failure.refused_up_to ? WhyTooOld(run) : WhyTooEarly(run, failure);
-  if (!out_of_range.empty() && obtained.signal == 0) {
+  const std::string too_early = failure.refused_up_to ? "" : WhyTooEarly(run, failure);
+  if (!too_early.empty() && obtained.signal == 0) {
     // The servers are healthy, so their votes would only mislead a reader.
     const absl::Status shown = run.common.json ? status : WithoutNodes(status);
-    return ReportNotRun(run, shown, out_of_range, NotTakenCode(status, run.wait));
+    return ReportNotRun(run, shown, too_early, NotTakenCode(status, run.wait));
   }
   if (!failure.refused_up_to) {
     return {ReportNotObtained(obtained, run.names, run.wait, run.common.json), obtained.signal};
   }
   if (run.unknown == Unknown::kRun) {
     return ReportNotRun(run, status, "its time is more than 31 days ago, by the servers' clocks",
-                        NotTakenCode(status, run.wait));
+                        kExitUsage);
   }
   const std::string why = absl::StrCat(
       "the servers refuse runs up to ", core::FormatUtc(*failure.refused_up_to),

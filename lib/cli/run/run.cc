@@ -15,6 +15,7 @@
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "base/remedies.h"
 #include "base/status.h"
@@ -38,6 +39,7 @@
 #include "cli/run/run_command.h"
 #include "cli/run/supervisor.h"
 #include "holdfast/options.h"
+#include "jobs/core/job_nodes.h"
 #include "lock/core/limits.h"
 
 namespace holdfast::cli {
@@ -89,8 +91,23 @@ absl::Status CheckNamesAndCommand(const RunCommand& run, const std::string& name
   return absl::OkStatus();
 }
 
+// Returns how a plain lock gets the effect of this policy.
+const char* RemedyForOverlap(Overlap overlap) {
+  if (overlap == Overlap::kSkip) {
+    return "To skip the command while the lock is held, replace --overlap skip with -n -E 0";
+  }
+  if (overlap == Overlap::kQueue) return "To wait for the lock, omit --overlap queue";
+  return "To let several commands run at the same time, replace --overlap allow with --shared";
+}
+
 absl::Status CheckJobFlags(const RunCommand& run) {
   if (!run.is_once()) {
+    if (run.has_overlap_flag) {
+      return core::InvalidArgument(
+          "--overlap applies only to jobs",
+          {RemedyForOverlap(run.overlap),
+           "To run the command on only one of several hosts, add --once-per 1m or --once-at TIME"});
+    }
     if (run.unknown != Unknown::kRun) return absl::OkStatus();
     return core::InvalidArgument("--unknown applies only to jobs",
                                  {"Add --once-per or --once-at, or omit --unknown"});
@@ -110,9 +127,22 @@ absl::Status CheckJobFlags(const RunCommand& run) {
                     " for timers that fire together, or -n --keep-for for calls at any time")});
 }
 
+// The times of a scheduler are not the user's mistake, so the scheduler reports them itself.
+absl::Status CheckAgeOfScheduledTime(const RunCommand& run) {
+  if (!run.once_at || run.order) return absl::OkStatus();
+  const absl::Duration age = absl::Now() - *run.once_at;
+  if (age < absl::FromChrono(core::kMaxScheduledTimeAge)) return absl::OkStatus();
+  const auto time = std::chrono::floor<milliseconds>(absl::ToChronoTime(*run.once_at));
+  return core::InvalidArgument(
+      absl::StrCat("--once-at ", core::FormatUtc(time),
+                   " is too old: the servers refuse a time that is more than 31 days ago"),
+      {"To run the command anyway, omit --once-at and start it on only one host"});
+}
+
 absl::Status CheckRun(const RunCommand& run, const std::string& name) {
   RETURN_IF_ERROR(CheckNamesAndCommand(run, name));
   RETURN_IF_ERROR(CheckJobFlags(run));
+  RETURN_IF_ERROR(CheckAgeOfScheduledTime(run));
   return CheckLockFlags(run.wait, run.names.size());
 }
 
@@ -160,7 +190,7 @@ absl::Status OpenAndCheck(CommandContext& context, RunCommand& run, bool is_firs
   if (is_first_start && !run.order) {
     AcquireOptions times = run.acquire;
     times.max_hold = run.max_hold;
-    WarnOfGuessedTimes(run.common, times);
+    if (status.ok()) status = CheckGuessedTimes(run.common, times);
   }
   if (status.ok() && run.wait.ttl) {
     status = CheckTtl(run.acquire.ttl, context.max_ttl(), RemediesForLongRunTtl(run));
@@ -273,7 +303,11 @@ void AddOnceOptions(CLI::App& app, RunCommand& run) {
       ->type_name("DATETIME")
       ->excludes(once_per);
   app.add_option_function<std::string>(
-         "--overlap", [&run](const std::string& text) { run.overlap = ParseOverlap(text); },
+         "--overlap",
+         [&run](const std::string& text) {
+           run.overlap = ParseOverlap(text);
+           run.has_overlap_flag = true;
+         },
          "With --once-per or --once-at, if the previous run is still in progress: skip (default), "
          "queue or allow")
       ->type_name("POLICY:skip|queue|allow");

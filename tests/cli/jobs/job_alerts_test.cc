@@ -220,12 +220,12 @@ TEST_F(JobAlertsTest, TheCheckGivesNoFalseSuccess) {
 
 TEST_F(JobAlertsTest, AMisspeltNameIsReportedEachTime) {
   RunOnce("report");
-  for (const char* command : {"pause", "pause", "resume", "resume"}) {
+  EXPECT_THAT(Run({"jobs", "pause", "--yes", "reprot"}).err, HasSubstr("no job has stopped"));
+  for (const std::string command : {"pause", "resume", "resume", "pause"}) {
     const Finished end = Run({"jobs", command, "reprot"});
-    EXPECT_EQ(end.exit_status, 0) << end;
-    EXPECT_THAT(end.err, ContainsRegex("warning: no job reprot .*did you mean report"));
+    EXPECT_EQ(end.exit_status, command == "pause" ? 78 : 0) << end;
+    EXPECT_THAT(end.err, ContainsRegex("no job reprot .*did you mean report"));
   }
-  EXPECT_THAT(Run({"jobs", "pause", "typo"}).err, HasSubstr("no job has stopped"));
   EXPECT_EQ(Run({"jobs", "retire", "reprot"}).exit_status, 78) << "it only has a resume";
   for (const char* command : {"reset", "retire"}) {
     const Finished end = Run({"jobs", command, "repor"});
@@ -234,8 +234,8 @@ TEST_F(JobAlertsTest, AMisspeltNameIsReportedEachTime) {
   }
   const std::string file = File("jobs: {new: {every: 1h, command: 'true'}}");
   EXPECT_THAT(Run({"jobs", "pause", "--file", file, "new"}).err, Not(HasSubstr("warning")));
-  EXPECT_EQ(Run({"jobs", "pause", "--file", File("jobs: ["), "other"}).exit_status, 0);
-  EXPECT_FALSE(History("other")["paused_by"].is_null());
+  EXPECT_EQ(Run({"jobs", "pause", "--file", File("jobs: ["), "report"}).exit_status, 0);
+  EXPECT_FALSE(History("report")["paused_by"].is_null());
 }
 
 TEST_F(JobAlertsTest, NamesAndSubcommandsAreNotConfused) {

@@ -100,7 +100,7 @@ TEST_F(LockAlertsTest, AJobThatHasRunOrIsPausedIsNoOtherRefusal) {
   const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
   const AcquireOptions once = {.wait = std::chrono::minutes(1), .firing = Firing{.instant = now}};
   ASSERT_TRUE(client_.Acquire("job", once).value().Release().ok());
-  ASSERT_EQ(Run({"jobs", "pause", "paused"}).exit_status, 0);
+  ASSERT_EQ(Run({"jobs", "pause", "--yes", "paused"}).exit_status, 0);
   for (const char* const job : {"job", "paused"}) {
     EXPECT_TRUE(IsAlreadyRun(client_.Acquire(job, once).status())) << job;
   }

@@ -16,6 +16,7 @@
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "base/remedies.h"
 #include "base/status.h"
 #include "cli/common/connect.h"
 #include "cli/common/exit_codes.h"
@@ -53,8 +54,9 @@ struct JobEdit {
   const char* if_unchanged;
   const char* key;  // The state afterwards, for JSON.
   bool value;
-  // A job may be paused before its first deploy, so an unknown name is only worth a warning.
+  bool reads_file = false;  // A job counts as known if the jobs file has it.
   bool accepts_unknown = false;
+  core::Remedies remedies_for_unknown = {};
 };
 
 // Returns a message if neither the servers nor the file know the job.
@@ -63,7 +65,7 @@ std::optional<std::string> UnknownJobText(const JobsCommand& command, const Admi
   const auto found = admin.client.InspectJob(command.name);
   const bool may_be_known = !found.ok() || IsKnownJob(found->job) || found->job.blocked_until;
   if (may_be_known && !command.names_file) return std::nullopt;
-  // A broken file must not keep anybody from pausing a job.
+  // A broken file must not keep anybody from pausing a job that the servers know.
   const auto read = uses_file ? ReadOptionalJobs(command) : JobsByName();
   if (!read.ok()) PrintStderr(absl::StrCat("warning: ", read.status().message()));
   if (may_be_known) return std::nullopt;
@@ -79,13 +81,14 @@ CommandResult EditJob(const JobsCommand& command, const JobEdit& edit) {
   ASSIGN_OR_RETURN(const auto admin,
                    AdminClient::Open(command.common, AdminClient::Access::kWrite));
   // Before the change, because retiring makes a job known.
-  const auto unknown = UnknownJobText(command, admin, edit.accepts_unknown);
+  const auto unknown = UnknownJobText(command, admin, edit.reads_file);
   if (unknown && !edit.accepts_unknown) {
-    return WithExitCode(absl::NotFoundError(*unknown), kExitConfig);
+    const absl::Status error = absl::NotFoundError(Printable(*unknown));
+    return WithExitCode(core::WithRemedies(error, edit.remedies_for_unknown), kExitConfig);
   }
   const absl::StatusOr<bool> changed = edit.apply(admin.client, command);
   if (!changed.ok()) return About(command.name, changed.status());
-  if (unknown) PrintStderr("warning: " + Printable(*unknown));
+  if (unknown && !command.yes) PrintStderr("warning: " + Printable(*unknown));
   if (json) {
     const bool printed =
         PrintJson({{"name", command.name}, {edit.key, edit.value}, {"changed", *changed}});
@@ -401,16 +404,31 @@ CommandResult PauseNamedJob(const JobsCommand& command) {
   const auto pause = [](const BlockingClient& client, const JobsCommand& job) {
     return client.PauseJob(job.name, WhoAsks(job.common));
   };
-  return EditJob(command, {pause, "paused; a run that goes on is not stopped", "was paused already",
-                           "paused", true, /*accepts_unknown=*/true});
+  const std::string in_advance =
+      absl::StrCat("To pause a job before its first deploy, use `holdfast jobs pause --yes ",
+                   command.name.starts_with('-') ? "-- " : "", Printable(command.name), "`");
+  return EditJob(command, {.apply = pause,
+                           .if_changed = "paused; a run that goes on is not stopped",
+                           .if_unchanged = "was paused already",
+                           .key = "paused",
+                           .value = true,
+                           .reads_file = true,
+                           .accepts_unknown = command.yes,
+                           .remedies_for_unknown = {in_advance}});
 }
 
 CommandResult ResumeNamedJob(const JobsCommand& command) {
   const auto resume = [](const BlockingClient& client, const JobsCommand& job) {
     return client.ResumeJob(job.name, WhoAsks(job.common));
   };
-  return EditJob(command, {resume, "runs again at its next time", "was not paused", "paused", false,
-                           /*accepts_unknown=*/true});
+  // A job that was paused before its first deploy is still unknown.
+  return EditJob(command, {.apply = resume,
+                           .if_changed = "runs again at its next time",
+                           .if_unchanged = "was not paused",
+                           .key = "paused",
+                           .value = false,
+                           .reads_file = true,
+                           .accepts_unknown = true});
 }
 
 CommandResult ResetNamedJob(const JobsCommand& command) {
@@ -491,6 +509,10 @@ std::vector<Command> AddJobs(CLI::App& app) {
     sub->add_option("NAME", command->name, "Name of the job")->required(!is_ack);
     sub->fallthrough(is_ack);
     if (each.run == RunNow) AddRepeatedTime(*sub, *command);
+    if (each.run == PauseNamedJob) {
+      sub->add_flag("-y,--yes", command->yes,
+                    "Pause the job even if its name is unknown, as before its first deploy");
+    }
     if (each.reads_file) AddJobsFile(*sub, *command);
     AddCommonOptions(*sub, command->common);
     const char* const note = each.run != RunNow

@@ -24,6 +24,7 @@ struct JobsCommand {
   std::string name;                     // Of a subcommand.
   std::vector<std::string> names;       // Of --check and --prometheus. Empty: all jobs.
   std::optional<std::string> repeated;  // Of `run --for`.
+  bool yes = false;                     // Of `pause`: the job need not be known.
   bool wide = false;
   bool schedulers = false;
   bool check = false;

@@ -305,7 +305,7 @@ TEST_F(ManagedTest, AJobsFileOverridesTheConfiguredDefaults) {
                 "jobs:\n"
                 "  a: {every: 1h, command: a}\n"
                 "  b: {every: 1h, command: b, unknown: skip, missed: none}\n");
-  folder_.Write("crontab", "@hourly a\n# holdfast: unknown=skip missed=none\n@hourly b\n");
+  folder_.Write("crontab", "@every 1h a\n# holdfast: unknown=skip missed=none\n@every 1h b\n");
   for (const char* const file : {"jobs.yaml", "crontab"}) {
     Json jobs = RunForJson({"schedule", "--check", file})["jobs"];
     EXPECT_EQ(jobs[0]["unknown"], "run") << file;

@@ -40,7 +40,7 @@ spec:
       initContainers:
         - name: check
           image: registry.example.com/shop:1.0
-          command: [holdfast, schedule, --check, /etc/jobs/jobs.yaml]  # Logs the jobs' commands.
+          command: [holdfast, schedule, --check, /etc/jobs/jobs.yaml]
           envFrom:
             - secretRef: {name: holdfast}
           volumeMounts:

@@ -144,6 +144,17 @@ absl::StatusOr<std::optional<JobRecord>> JobInProgress(const RunCommand& run,
   return in_progress ? std::optional(found.job) : std::nullopt;
 }
 
+// Whether the `holdfast run` that holds the job's lock, above this process, has this --max-hold.
+bool JobHasMaxHold(const std::string& planned, std::chrono::milliseconds max_hold) {
+  const std::string time = '\0' + ("--once-at=" + planned) + '\0';
+  const std::string limit = '\0' + absl::StrCat("--max-hold=", max_hold.count(), "ms") + '\0';
+  for (pid_t pid = ReadStat(SelfInProc()).parent; pid > 0; pid = ReadStat(pid).parent) {
+    const std::string words = ReadProcFile(absl::StrCat("/proc/", pid, "/cmdline"));
+    if (absl::StrContains(words, time)) return absl::StrContains(words, limit);
+  }
+  return false;
+}
+
 absl::Status RefuseEndlessWait(const RunCommand& run, const std::string& name,
                                const std::string& planned) {
   if (run.once_at || run.wait.once || run.wait.wait) return absl::OkStatus();
@@ -173,7 +184,8 @@ absl::Status JoinScheduledRun(RunCommand& run) {
         core::FormatDuration(*run.once_per),
         ", because --once-per has no effect within the job's own run; change its schedule"));
   }
-  if (run.max_hold.count() > 0) {
+  // A call inside of a script is not seen when the jobs file is read.
+  if (run.max_hold.count() > 0 && !JobHasMaxHold(planned, run.max_hold)) {
     PrintStderr("warning: --max-hold has no effect within the job's own run; set its maxHold");
   }
   if (run.signal_command_only) {

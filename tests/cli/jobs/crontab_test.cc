@@ -37,7 +37,8 @@ class CrontabTest : public ::testing::Test {
  protected:
   Finished CheckFile(const std::string& path, const std::string& format, const std::string& zone) {
     before_ = absl::Now();
-    return RunAlone({"schedule", "--check", "--json", "--format", format, path}, {"TZ=" + zone});
+    return RunAlone({"schedule", "--check", "--verbose", "--json", "--format", format, path},
+                    {"TZ=" + zone});
   }
 
   Finished Check(const std::string& text, const std::string& format = "auto",
@@ -184,17 +185,14 @@ TEST_F(CrontabTest, OnlyCronTzSetsTheZone) {
       {{"./in-utc", Daily(9, 30)}, {"./in-tokyo", Daily(9, 30)}, {"./in-new-york", Daily(9, 30)}});
   EXPECT_EQ(All("zone"), Json({"UTC", "Asia/Tokyo", "America/New_York"}));
   EXPECT_EQ(jobs_[2]["env"]["TZ"], "Europe/Berlin");
-  Keep(Check("@daily ./a\n@daily ./b\n", "auto", "Europe/London"));
-  EXPECT_EQ(All("zone"), Json({"UTC", "UTC"}));
-  EXPECT_THAT(warnings_, ElementsAre(HasSubstr(":1: the times are in UTC")));
+  EXPECT_EQ(Check("@daily ./a\n", "auto", "Europe/London").exit_status, 78);
   Keep(Check("CRON_TZ=UTC\n@daily ./a\n", "auto", "Europe/London"));
   EXPECT_THAT(warnings_, IsEmpty());
 }
 
 TEST_F(CrontabTest, NicknamesAndWhatHasNoMeaningForAFleet) {
   Load("nicknames");
-  EXPECT_THAT(warnings_, ElementsAre(MatchesRegex(".*:1: MAILTO has no effect.*onFailure.*"),
-                                     MatchesRegex(".*:2: @reboot is skipped.*holdfast elect")));
+  EXPECT_THAT(warnings_, ElementsAre(MatchesRegex(".*:1: MAILTO has no effect.*onFailure.*")));
   ASSERT_EQ(jobs_.size(), 6U);
   EXPECT_THAT(jobs_[5]["next"][0].get<std::string>(), HasSubstr("-01-01T00:00:00"));
   jobs_.erase(5);  // Trying each minute of three years would take seconds.
@@ -286,9 +284,8 @@ TEST_F(CrontabTest, WhatIsProbablyMeantOtherwiseGetsAWarning) {
       {"# holdfast: name=c\n#@daily ./a\n@daily ./b", ":3: the settings of line 1 do not apply"},
       {"0 9 * * mon fri /bin/true", "'fri' is not part of the times"},
       {"@daily ./a\nCRON_TZ=Asia/Tokyo\nA=b", ":2: the line has no effect"},
-      {"@daily ./a\n# holdfast-defaults: timeout=1h", ":2: the line has no effect"},
       {"CRONTZ=Asia/Tokyo\n@daily ./a", "did you mean CRON_TZ?"},
-      {"# holdfst: name=z\n@daily ./a", "did you mean holdfast?"},
+      {"# holdfst: size=2\n@daily ./a", "begin it with # holdfast:"},
       {"PATH=/nothing\n@daily cat a b", ":2: 'cat' is not in the PATH that this file sets"},
       {"MAILTO=\n", "there are no jobs"},
       {"0 0 31 2 * ./a", "never comes, so the job is disabled"},

@@ -87,7 +87,11 @@ class SchedulerProgramTest : public ::testing::Test {
   std::unique_ptr<Process> Start(const Words& arguments, const std::string& line) const {
     Words argv = {"sh", "-c", "cd \"$0\" || exit; " + line, folder_.path()};
     for (const std::string& word : ProgramWith(arguments)) argv.push_back(word);
-    return std::make_unique<Process>(argv, env_);
+    // A crontab without a zone is accepted only on a host that is on UTC.
+    Words env = env_;
+    const auto is_zone = [](const std::string& entry) { return entry.starts_with("TZ="); };
+    if (std::ranges::none_of(env, is_zone)) env.emplace_back("TZ=UTC");
+    return std::make_unique<Process>(argv, env);
   }
 
   std::vector<std::unique_ptr<Process>> hosts_;

@@ -292,7 +292,7 @@ void SchedulerDaemon::Reload() {
   settings_.Check(/*always=*/true);
   const core::JobTime start = detail::UnixNow();
   absl::StatusOr<JobsFile> file =
-      ReadJobs(options_.file, options_.format, context_.job_defaults(), jobs_, options_.group);
+      ReadJobs(options_.file, options_.format, context_.job_defaults(), jobs_, options_.flags);
   SetHasReloadedWell(file.ok() && file->errors.empty());
   if (!file.ok()) {
     return log_.Write("reload_failed", "",

@@ -54,7 +54,7 @@ struct RunnerOptions {
   CommonOptions common;
   std::string file;
   JobsFormat format = JobsFormat::kAuto;
-  std::string group;  // Of --group. JobsFile::group is the one in force.
+  ScheduleFlags flags;  // JobsFile has the group and the zones that are in force.
   std::chrono::milliseconds stop_timeout{25'000};  // Kubernetes kills after 30 s.
   std::size_t max_running = 0;                     // 0: no limit.
   bool prefix_output = false;

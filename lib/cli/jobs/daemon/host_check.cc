@@ -13,7 +13,9 @@
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "cli/common/exit_codes.h"
+#include "cli/common/report.h"
 #include "cli/common/shell_line.h"
+#include "cli/jobs/daemon/shown_job.h"
 #include "cli/run/job_launch.h"
 
 namespace holdfast::cli {
@@ -82,7 +84,30 @@ const passwd* UnreachableAccount(const std::string& user) {
   return account != nullptr && account->pw_uid != geteuid() ? account : nullptr;
 }
 
-absl::Status CheckAsARunWould(StartQuestion question) {
+// An `error` of CheckStart() shows paths after their expansion, and the argument of a `cd`. This
+// names them as the file does, or not at all.
+absl::Status WithoutValues(const absl::Status& error, const ChildPlan& plan,
+                           const JobSettings& settings) {
+  const auto vague = [](const std::string& text) {
+    return absl::FailedPreconditionError(text + "; --verbose shows the details");
+  };
+  if (!CheckDirectory(plan).ok()) {
+    if (plan.dir == settings.dir) return error;
+    return vague(absl::StrCat("cannot enter the directory '", Printable(settings.dir), "'"));
+  }
+  if (!CheckStart(plan, /*is_shell_line=*/false).ok()) return error;
+  const ProgramWord program = FirstProgramIn(plan.command.back());
+  const bool is_about_program = program.start == 0 || ExitCodeOf(error) == kExitNotFound;
+  if (is_about_program && IsPlainProgram(program.text) && !program.text.starts_with('~')) {
+    return error;
+  }
+  const std::string name = Printable(ShownProgram(plan.command, /*is_shell_line=*/true));
+  return vague(absl::StrCat(
+      is_about_program ? "cannot execute '" : "cannot enter the directory of a cd, or execute '",
+      name, "'"));
+}
+
+absl::Status CheckAsARunWould(StartQuestion question, bool verbose) {
   JobSettings& settings = question.settings;
   // Anybody may check the file of a scheduler that runs as root.
   const passwd* const other_user = UnreachableAccount(settings.user);
@@ -93,16 +118,20 @@ absl::Status CheckAsARunWould(StartQuestion question) {
   ASSIGN_OR_RETURN(ChildPlan plan, PlanFor(std::move(question.command), settings));
   if (question.is_on_failure && !CheckDirectory(plan).ok()) plan.dir = "/";
   absl::Status status = CheckStart(plan, settings.is_shell_line);
-  if (other_user == nullptr || ExitCodeOf(status) == kExitNotFound) return status;
-  // The other user may have permissions that this one lacks.
-  const bool lacks_dir =
-      !plan.dir.empty() && access(plan.dir.c_str(), F_OK) != 0 && errno == ENOENT;
-  return lacks_dir ? status : absl::OkStatus();
+  if (other_user != nullptr && ExitCodeOf(status) != kExitNotFound) {
+    // The other user may have permissions that this one lacks.
+    const bool lacks_dir =
+        !plan.dir.empty() && access(plan.dir.c_str(), F_OK) != 0 && errno == ENOENT;
+    if (!lacks_dir) return absl::OkStatus();
+  }
+  return status.ok() || verbose ? status : WithoutValues(status, plan, settings);
 }
 
 // Collects the jobs that have the same obstacle.
 class StartObstacles {
  public:
+  explicit StartObstacles(bool verbose) : verbose_(verbose) {}
+
   void Check(const Job& job) {
     const absl::Status& of_command = AnswerTo(QuestionAbout(job, /*is_on_failure=*/false));
     if (!of_command.ok()) Add(job, absl::StrCat("the job: ", of_command.message()));
@@ -125,7 +154,7 @@ class StartObstacles {
  private:
   const absl::Status& AnswerTo(StartQuestion question) {
     const auto [answer, is_new] = answers_.try_emplace(question.Key());
-    if (is_new) answer->second = CheckAsARunWould(std::move(question));
+    if (is_new) answer->second = CheckAsARunWould(std::move(question), verbose_);
     return answer->second;
   }
 
@@ -133,6 +162,7 @@ class StartObstacles {
     if (++job_counts_[text] == 1) in_order_.emplace_back(&job, text);
   }
 
+  const bool verbose_;
   std::unordered_map<std::string, absl::Status> answers_;     // By StartQuestion::Key().
   std::map<std::string, std::size_t> job_counts_;             // By the obstacle's text.
   std::vector<std::pair<const Job*, std::string>> in_order_;  // Each text, with its first job.
@@ -140,8 +170,8 @@ class StartObstacles {
 
 }  // namespace
 
-std::vector<std::string> WarningsAboutHost(const std::vector<Job>& jobs) {
-  StartObstacles obstacles;
+std::vector<std::string> WarningsAboutHost(const std::vector<Job>& jobs, bool verbose) {
+  StartObstacles obstacles(verbose);
   for (const Job& job : jobs) {
     if (job.enabled) obstacles.Check(job);
   }

@@ -11,7 +11,8 @@ namespace holdfast::cli {
 
 // Returns a warning for each user, directory and program that enabled jobs need and this host
 // lacks. Each begins with the file and line of the first such job.
-std::vector<std::string> WarningsAboutHost(const std::vector<Job>& jobs);
+// Only with `verbose` may a warning have the value of a variable, or an argument.
+std::vector<std::string> WarningsAboutHost(const std::vector<Job>& jobs, bool verbose);
 
 }  // namespace holdfast::cli
 

@@ -1,13 +1,12 @@
 // `holdfast schedule`: a crontab for many hosts.
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "CLI/App.hpp"
 #include "absl/status/statusor.h"
-#include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
@@ -19,9 +18,9 @@
 #include "cli/common/exit_codes.h"
 #include "cli/common/process.h"
 #include "cli/common/report.h"
-#include "cli/common/secrets.h"
 #include "cli/jobs/daemon/daemon.h"
 #include "cli/jobs/daemon/host_check.h"
+#include "cli/jobs/daemon/shown_job.h"
 #include "cli/jobs/file/files.h"
 #include "cli/jobs/file/jobs.h"
 #include "cli/jobs/job_log.h"
@@ -61,15 +60,6 @@ std::vector<std::string> InZoneOf(const Job& job, const std::vector<sys_seconds>
   return texts;
 }
 
-std::string ShownVariable(const std::string& name, const std::string& value) {
-  const std::string upper = absl::AsciiStrToUpper(name);
-  for (const char* const part :
-       {"PASS", "_PWD", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "AUTH", "WEBHOOK"}) {
-    if (!value.empty() && absl::StrContains(upper, part)) return "***";
-  }
-  return HideSecrets(value, Secrecy::kMessage);
-}
-
 const char* OverlapWord(Overlap overlap) {
   if (overlap == Overlap::kSkip) return "skip";
   return overlap == Overlap::kQueue ? "queue" : "allow";
@@ -89,7 +79,7 @@ nlohmann::ordered_json PreviewAsJson(const Job& job, sys_seconds now) {
     return value.count() == 0 ? Json() : Json(value.count());
   };
   Json env = Json::object();
-  for (const auto& [name, value] : settings.env) env[name] = ShownVariable(name, value);
+  for (const auto& [name, value] : settings.env) env[name] = value;
   return {{"name", job.name},
           {"cron", job.when},
           {"zone", job.zone},
@@ -185,7 +175,7 @@ std::string JobDetails(const Job& job) {
   };
   add("settings:  ", absl::StrJoin(ChangedSettings(job), " "));
   for (const auto& [name, value] : job.settings.env) {
-    add("env:       ", absl::StrCat(name, "=", ShownWord(ShownVariable(name, value))));
+    add("env:       ", absl::StrCat(name, "=", ShownWord(value)));
   }
   add("input:     ", absl::StrReplaceAll(job.settings.input, {{"\n", "\\n"}}));
   add("onFailure: ", ShownCommand(job.settings.on_failure, false));
@@ -255,8 +245,10 @@ int CheckJobsFile(const ScheduleCommand& command) {
     const std::string path = command.common.flags.Text(setting::kConfig);
     return ReportFileErrors({{path, config}}, kExitConfig, json);
   }
-  absl::StatusOr<JobsFile> jobs = ReadJobs(
-      command.file, command.format, ConfiguredJobDefaults(command.common), {}, command.group);
+  // Names do not depend on the flags, so they can be written before the file has a zone.
+  const auto flags = command.check ? std::optional(command.flags) : std::nullopt;
+  absl::StatusOr<JobsFile> jobs =
+      ReadJobs(command.file, command.format, ConfiguredJobDefaults(command.common), {}, flags);
   if (!jobs.ok()) return ReportFileErrors({{command.file, jobs.status()}}, kExitConfig, json);
   if (!config.ok()) {
     const char* const effect =
@@ -266,7 +258,8 @@ int CheckJobsFile(const ScheduleCommand& command) {
     const std::string warning = absl::StrCat(effect, config.message());
     jobs->warnings.insert(jobs->warnings.begin(), Printable(warning));
   }
-  if (command.check) AddWarnings(command.file, WarningsAboutHost(jobs->jobs), *jobs);
+  if (command.check)
+    AddWarnings(command.file, WarningsAboutHost(jobs->jobs, command.verbose), *jobs);
   for (const std::string& warning : jobs->warnings) PrintStderr("warning: " + warning);
   if (const std::string warning = WritersWarning(command.file); !warning.empty()) {
     PrintStderr("warning: " + warning);
@@ -275,6 +268,7 @@ int CheckJobsFile(const ScheduleCommand& command) {
     return ReportFileErrors(errors, kExitConfig, json);
   }
   if (command.write_names) return NameJobsInFile(*jobs, json);
+  if (!command.verbose) std::ranges::for_each(jobs->jobs, HideValuesOf);
   return PrintJobsFile(*jobs, json) ? kExitOk : kExitSystem;
 }
 
@@ -290,9 +284,10 @@ int Schedule(const ScheduleCommand& command) {
   SchedulerDaemon::CatchSignals(context);
   const core::JobTime start = detail::UnixNow();
   absl::StatusOr<JobsFile> jobs =
-      ReadJobs(command.file, command.format, settings->jobs, {}, command.group);
+      ReadJobs(command.file, command.format, settings->jobs, {}, command.flags);
   if (!jobs.ok()) return ReportError(jobs.status(), kExitConfig, json);
-  if (jobs->jobs.empty() && !jobs->errors.empty()) {
+  // To skip a file without a zone would lose jobs that have no mistake.
+  if (jobs->lacks_zone || (jobs->jobs.empty() && !jobs->errors.empty())) {
     return ReportFileErrors(jobs->errors, kExitConfig, json);
   }
   auto listening = command.listen ? ListenOn(*command.listen) : ListeningSocket();
@@ -327,7 +322,9 @@ void AddRunnerOptions(CLI::App& app, RunnerOptions& options) {
       ->type_name("ADDRESS");
   app.add_flag("--prefix-output", options.prefix_output,
                "Put the job's name before each line of its output");
-  app.add_flag("--verbose", options.verbose, "Also log the runs of other hosts");
+  app.add_flag("--verbose", options.verbose,
+               "Also log the runs of other hosts. With --check, also show arguments and the values "
+               "of variables");
 }
 
 }  // namespace
@@ -346,7 +343,8 @@ Command AddSchedule(CLI::App& app) {
                 "edits, and exit")
       ->excludes("--check");
   AddJobsFormat(*sub, command->format);
-  AddJobsGroup(*sub, command->group);
+  AddJobsGroup(*sub, command->flags.group);
+  AddJobsZone(*sub, command->flags.zone);
   AddRunnerOptions(*sub, *command);
   AddCommonOptions(*sub, command->common);
   command->common.takes_locks = true;

@@ -1,8 +1,8 @@
 #include "cli/jobs/file/crontab.h"
 
 #include <algorithm>
-#include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -18,6 +18,8 @@
 #include "cli/jobs/file/crontab_hints.h"
 #include "cli/jobs/file/crontab_line.h"
 #include "cli/jobs/file/job_keys.h"
+#include "cli/jobs/file/job_names.h"
+#include "cli/jobs/file/job_zones.h"
 #include "cli/jobs/file/jobs.h"
 #include "config/sources.h"
 
@@ -26,117 +28,22 @@ namespace {
 
 using config::ConfigReader;
 using config::ConfigValue;
-using std::chrono::milliseconds;
-
-// Names for the jobs of a crontab. They name the jobs' locks, so they must stay the same on all
-// hosts and in all versions.
-
-// Returns the name of the program that a line for the shell is about, or "job".
-std::string ProgramOf(std::string_view line);
-
-constexpr std::size_t kLongestProgramName = 32;
-
-// Commands that only prepare for the next command of the line.
-constexpr std::string_view kPreparations[] = {
-    "cd", "test", "[", "[[", "if", ".", "source", "export", "sleep", "umask", "command", "set"};
-// Programs that run what their arguments name.
-constexpr std::string_view kLaunchers[] = {
-    "then", "exec", "env", "nice",   "ionice", "nohup", "timeout", "chronic",
-    "sh",   "bash", "php", "python", "perl",   "ruby",  "node",    "bundle"};
-
-// Returns the file name at the front of `word`, without quotes and signs of the shell.
-std::string_view FileNameIn(std::string_view word) {
-  word.remove_prefix(std::min(word.find_first_not_of("'\"({!"), word.size()));
-  word = word.substr(0, word.find_first_of(";&|<>)"));
-  word.remove_prefix(word.rfind('/') + 1);
-  return word.substr(0, word.find_first_of("'\""));
-}
-
-bool IsProgramName(std::string_view name) {
-  const std::string_view unversioned = name.substr(0, name.find_last_not_of("0123456789.") + 1);
-  return !name.empty() && absl::ascii_isalpha(name.front()) &&
-         std::ranges::count(kLaunchers, unversioned) == 0 && std::ranges::all_of(name, [](char c) {
-           return absl::ascii_isalnum(c) || c == '.' || c == '_' || c == '-';
-         });
-}
-
-// What the hash of a name covers, each in addition to those before it.
-enum class NameBasis : std::uint8_t { kCommand, kTimes, kVariables };
-
-// Returns the job's program, and a hash of the texts.
-std::string HashedName(const Job& job, const std::vector<std::string>& texts) {
-  std::uint64_t hash = 0xCBF2'9CE4'8422'2325;  // FNV-1a
-  for (const std::string& text : texts) {
-    for (const char c : text + '\0') {
-      hash = (hash ^ static_cast<unsigned char>(c)) * 0x0000'0100'0000'01B3;
-    }
-  }
-  const auto folded = static_cast<std::uint32_t>(hash ^ hash >> 32);
-  return absl::StrCat(ProgramOf(job.command.back()), "-", absl::Hex(folded, absl::kZeroPad8));
-}
-
-std::string NameOf(const Job& job, NameBasis basis) {
-  std::vector<std::string> texts = {job.settings.user, job.command.back(), job.settings.input};
-  if (basis >= NameBasis::kTimes) {
-    texts.push_back(absl::AsciiStrToLower(job.when));
-    texts.push_back(job.zone);
-  }
-  if (basis >= NameBasis::kVariables) {
-    for (const auto& [name, value] : std::map(job.settings.env.begin(), job.settings.env.end())) {
-      texts.push_back(absl::StrCat(name, "=", value));
-    }
-  }
-  return HashedName(job, texts);
-}
-
-std::string ProgramOf(std::string_view line) {
-  bool preparing = false;
-  for (line = WithoutBlanks(line); !line.empty() && !line.starts_with('#');) {
-    const std::string_view word = TakeWord(line);
-    const bool is_assignment = word.find('=') != word.npos;
-    // The next words belong to the value, which may be a secret.
-    if (is_assignment && IsUnfinished(word.substr(word.find('=')))) break;
-    const std::string_view name = is_assignment ? "" : FileNameIn(word);
-    preparing = preparing || std::ranges::count(kPreparations, name) > 0;
-    if (!preparing && IsProgramName(name)) return std::string(name.substr(0, kLongestProgramName));
-    if (word.ends_with(';') || word.ends_with("&&") || word.ends_with("||")) preparing = false;
-  }
-  return "job";
-}
-
-// Gives each job without a name one such as "backup.sh-1a2b3c4d". The hash is that of the user, the
-// command and the input. If jobs would share a name, their times count too, then their variables,
-// and at last their order.
-void NameJobs(std::vector<Job>& jobs) {
-  std::vector<Job*> open;
-  for (Job& job : jobs) {
-    if (job.has_generated_name) open.push_back(&job);
-  }
-  std::map<std::string, int> uses;
-  for (const NameBasis basis : {NameBasis::kCommand, NameBasis::kTimes, NameBasis::kVariables}) {
-    if (open.empty()) return;
-    for (Job* const job : open) job->name = NameOf(*job, basis);
-    uses.clear();
-    for (const Job& job : jobs) ++uses[job.name];
-    std::erase_if(open, [&](const Job* job) { return uses[job->name] == 1; });
-  }
-  uses.clear();
-  for (Job* const job : open) {
-    if (const int number = ++uses[job->name]; number > 1) absl::StrAppend(&job->name, "-", number);
-  }
-}
 
 constexpr char kCronShell[] = "/bin/sh";
+constexpr char kNotAboveJob[] =
+    "a holdfast comment must stand directly above its job; for all later jobs, write # "
+    "holdfast-defaults:";
+constexpr char kNotOnOwnLine[] =
+    "a holdfast comment must stand on a line of its own, above its job";
 
 // Returns the keys of a comment.
-config::Table CommentKeys(JobEntry& entry, milliseconds max_ttl) {
+config::Table CommentKeys(JobEntry& entry, const JobsFileContext& context) {
   return config::Join(
       {{{"env", config::Refuse("a variable has a line of its own, as in LANG=C")},
         {"group", config::Refuse("a crontab cannot set it; pass --group to holdfast schedule")}},
-       SettingKeys(entry, max_ttl, BareNumbers::kRefused)});
+       SettingKeys(entry, context, SpreadFractions::kRefused)});
 }
 
-// Reads a crontab line by line, up to the first error.
 std::string_view TextOfComment(std::string_view line) {
   return WithoutBlanks(line.substr(std::min(line.find_first_not_of('#'), line.size())));
 }
@@ -148,14 +55,16 @@ bool IsCommentedOutJob(std::string_view line) {
   return times.ok() && ReadTimes(*times, "UTC").ok();
 }
 
+// Reads a crontab line by line, up to the first error.
 class CrontabReader {
  public:
-  CrontabReader(JobsFormat format, const JobDefaults& configured, ConfigReader& reader)
+  CrontabReader(JobsFormat format, const JobsFileContext& context, ConfigReader& reader)
       : format_(format),
+        context_(context),
         reader_(reader),
-        default_keys_(CommentKeys(defaults_, configured.max_ttl)),
-        job_keys_(config::Join({{{"name", &name_}}, CommentKeys(entry_, configured.max_ttl)})) {
-    defaults_ = InitialEntry(configured);
+        default_keys_(CommentKeys(defaults_, context)),
+        job_keys_(config::Join({{{"name", &name_}}, CommentKeys(entry_, context)})) {
+    defaults_ = InitialEntry(context);
     defaults_.settings.dir = "~";
     defaults_.shell = kCronShell;
     defaults_.SetVariable("SHELL", kCronShell);
@@ -179,6 +88,11 @@ class CrontabReader {
     CheckNoSettingsWait();
     if (!reader_.status().ok()) return {};
     if (doubt_.line != 0 && !is_user_format_) reader_.Notice(doubt_, doubt_.text);
+    if (unused_defaults_line_ != 0 && !file_.jobs.empty()) {
+      Ignore(unused_defaults_line_,
+             "# holdfast-defaults: applies only to the jobs below it, and there are none; move it "
+             "above the jobs, or remove it");
+    }
     if (unused_line_ != 0 && !file_.jobs.empty()) {
       reader_.Notice(
           {.line = unused_line_},
@@ -192,6 +106,10 @@ class CrontabReader {
   void Fail(const std::string& why) { reader_.Report({.line = line_}, why); }
   void Warn(const std::string& text) {
     if (!text.empty()) reader_.Notice({.line = line_}, text);
+  }
+
+  void Ignore(int line, const std::string& text) {
+    ReportIgnoredLine(line, text, context_.in_folder, reader_);
   }
 
   // Returns the front of `line` in which a blank would have a meaning.
@@ -217,22 +135,62 @@ class CrontabReader {
 
   void CheckNoSettingsWait() {
     dropped_line_ = 0;
+    CheckNoMisspellingWaits();
     if (waiting_.children.empty()) return;
-    reader_.Report({.line = waiting_.children.front().line},
-                   "a holdfast comment must stand directly above its job; for all later jobs, "
-                   "write # holdfast-defaults:");
+    stray_line_ = waiting_.children.front().line;
+    waiting_.children.clear();
+    Ignore(stray_line_, kNotAboveJob);
+  }
+
+  void CheckNoMisspellingWaits() {
+    const int line = std::exchange(misspelled_line_, 0);
+    if (line != 0) Ignore(line, MisspellingText(/*is_default=*/false));
+  }
+
+  static std::string MisspellingText(bool is_default) {
+    return absl::StrCat("this is an ordinary comment, which sets nothing; begin it with # holdfast",
+                        is_default ? "-defaults:" : ":", " or remove it");
+  }
+
+  bool IsKey(const std::string& key) const {
+    return std::ranges::find(job_keys_, key, &config::Row::key) != job_keys_.end();
+  }
+
+  // Whether a comment with settings follows other text.
+  bool EndsWithSettings(std::string_view line) const {
+    const std::size_t start = line.rfind('#');
+    if (start == line.npos) return false;
+    const std::string_view comment = line.substr(start);
+    if (AsSettingsComment(comment)) return true;
+    const auto misspelled = AsMisspelledComment(TextOfComment(comment));
+    return misspelled && IsKey(misspelled->first_key);
+  }
+
+  void ReadProse(std::string_view line) {
+    if (const auto misspelled = AsMisspelledComment(TextOfComment(line))) {
+      if (!IsKey(misspelled->first_key)) {
+        Warn(MisspellingText(misspelled->is_default));  // It may really be prose.
+      } else if (misspelled->is_default) {
+        Ignore(line_, MisspellingText(/*is_default=*/true));
+      } else if (misspelled_line_ == 0) {
+        misspelled_line_ = line_;
+      }
+    }
+    const bool settings_wait =
+        !waiting_.children.empty() || misspelled_line_ != 0 || unused_defaults_line_ != 0;
+    if (!settings_wait || !IsCommentedOutJob(line)) return;
+    // The settings of a job that is commented out are no mistake, and must not pass to the next
+    // job.
+    misspelled_line_ = 0;
+    unused_defaults_line_ = 0;
+    if (waiting_.children.empty()) return;
+    dropped_line_ = waiting_.children.front().line;
+    waiting_.children.clear();
   }
 
   void ReadComment(std::string_view line) {
     const std::optional<SettingsComment> comment = AsSettingsComment(line);
-    if (!comment) {
-      // The settings of a job that is commented out must not pass to the next job.
-      Warn(ProseWarning(TextOfComment(line)));
-      if (waiting_.children.empty() || !IsCommentedOutJob(line)) return;
-      dropped_line_ = waiting_.children.front().line;
-      waiting_.children.clear();
-      return;
-    }
+    if (!comment) return ReadProse(line);
     const auto settings = ParseSettings(comment->text);
     if (!settings.ok()) return Fail(config::MessageOf(settings.status()));
     ConfigValue own = {.kind = ConfigValue::kMap};
@@ -246,8 +204,9 @@ class CrontabReader {
           {.kind = ConfigValue::kText, .line = line_, .key = setting.name, .text = setting.value});
     }
     reader_.Read(&own, "the defaults", default_keys_);
-    if (comment->is_default && unused_line_ == 0) unused_line_ = line_;
-    names_zone_ = names_zone_ || own.Has("zone");
+    if (comment->is_default && !own.children.empty() && unused_defaults_line_ == 0) {
+      unused_defaults_line_ = line_;
+    }
   }
 
   void ReadVariable(std::string_view line) {
@@ -257,7 +216,11 @@ class CrontabReader {
     if (!variable->quoted && variable->value.starts_with(config::kNoBreakSpace)) {
       return Fail(config::kNoBreakSpaceError);
     }
-    Warn(VariableWarning(*variable));
+    if (!variable->quoted && EndsWithSettings(variable->value)) {
+      Ignore(line_, kNotOnOwnLine);
+    } else {
+      Warn(VariableWarning(*variable));
+    }
     const std::string& name = variable->name;
     const std::string& value = variable->value;
     if (name == "LOGNAME") return;
@@ -270,16 +233,19 @@ class CrontabReader {
       }
       defaults_.shell = value;
     } else if (name == "CRON_TZ") {
-      defaults_.zone = value.empty() ? "UTC" : value;
-      names_zone_ = true;
-      const absl::Status known = CronTimes::Parse("@daily", defaults_.zone).status();
+      defaults_.zone = value.empty() ? InitialEntry(context_).zone : value;
+      defaults_.has_stated_zone = !value.empty();
+      const absl::Status known = CheckZoneName(defaults_.zone);
       if (!known.ok()) Fail("CRON_TZ: " + config::MessageOf(known));
     }
   }
 
   void ReadJob(std::string_view line) {
     ConfigValue map = std::exchange(waiting_, {.kind = ConfigValue::kMap});
+    CheckNoMisspellingWaits();
     unused_line_ = 0;
+    unused_defaults_line_ = 0;
+    const int stray_line = std::exchange(stray_line_, 0);
     if (const int dropped = std::exchange(dropped_line_, 0); dropped != 0 && map.children.empty()) {
       Warn(absl::StrCat("the settings of line ", dropped,
                         " do not apply to this job, because a comment in between reads as a job; "
@@ -288,9 +254,10 @@ class CrontabReader {
     const absl::StatusOr<std::string> times = TakeTimes(line);
     if (!times.ok()) return Fail(config::MessageOf(times.status()));
     if (absl::EqualsIgnoreCase(*times, "@reboot")) {
-      return Warn(
-          "@reboot is skipped, because a fleet has no single boot. Leave the line in the "
-          "host's crontab, or keep a service running on one host with holdfast elect");
+      return Ignore(
+          line_,
+          "@reboot cannot run, because a fleet has no single boot. Move the line to the "
+          "host's own crontab, or keep a service running on one host with holdfast elect");
     }
     entry_ = defaults_;
     entry_.cron = *times;
@@ -306,14 +273,28 @@ class CrontabReader {
     ReadCommand(line);
     name_.clear();
     reader_.Read(&map, "a holdfast comment", job_keys_);
-    if (!names_zone_ && !map.Has("zone")) WarnOfZone();
+    WarnOfTzVariable();
     const bool is_named = map.Has("name");
     if (is_named) RecordName(*map.Find("name"));
-    map.key = is_named ? name_ : ProgramOf(entry_.command.line);
+    // Errors begin with this key, so it must not be an argument.
+    const std::string& command = entry_.command.line;
+    const std::string program = PassesArgumentToVariable(command) ? "job" : ProgramOf(command);
+    map.key = is_named ? name_ : program;
     map.line = line_;
     if (file_.jobs.empty()) file_.zone = defaults_.zone;
     AddJob(map, entry_, reader_, file_.jobs, total_size_);
-    if (reader_.status().ok()) file_.jobs.back().has_generated_name = !is_named;
+    if (!reader_.status().ok()) return;
+    Job& job = file_.jobs.back();
+    job.has_generated_name = !is_named;
+    // Without the settings that were meant for it, a job could run under another name or user.
+    if (stray_line != 0 && map.children.empty()) {
+      job.error = config::ConfigError(context_.path, kNotAboveJob, stray_line);
+    } else if (const std::size_t sign = line.rfind('#');
+               sign != line.npos && AsSettingsComment(line.substr(sign))) {
+      job.error = config::ConfigError(context_.path, kNotOnOwnLine, line_);
+    } else if (EndsWithSettings(line)) {
+      Ignore(line_, kNotOnOwnLine);
+    }
   }
 
   void RecordName(const ConfigValue& key) {
@@ -368,36 +349,27 @@ class CrontabReader {
     if (!parts.input && !parts.command.ends_with("\\ ")) {
       absl::StripTrailingAsciiWhitespace(&parts.command);
     }
-    const std::size_t comment = line.rfind('#');
     if (parts.command.empty() || parts.command.starts_with('#')) {
       Fail("the job has no command");
     } else if (parts.command.starts_with('-')) {
       Fail("options before the command are not supported; use a holdfast comment");
     } else if ((line.size() - line.find_last_not_of('\\')) % 2 == 0) {
       Fail("the line ends with a backslash, but a job of a crontab has only one line");
-    } else if (comment != line.npos && AsSettingsComment(line.substr(comment))) {
-      Fail("a holdfast comment must stand on a line of its own, above its job");
     }
     entry_.command.line = std::move(parts.command);
     entry_.settings.input = std::move(parts.input).value_or("");
   }
 
-  void WarnOfZone() {
-    if (warned_of_zone_) return;
+  void WarnOfTzVariable() {
+    if (warned_of_zone_ || entry_.has_stated_zone || !context_.zone.empty()) return;
     const std::string* const variable = entry_.FindVariable("TZ");
-    if (variable != nullptr && !variable->ends_with("UTC")) {
-      Warn("the times are in UTC, because TZ only sets the variable; add CRON_TZ=" + *variable);
-      warned_of_zone_ = true;
-    } else if (!host_uses_utc_) {
-      Warn(
-          "the times are in UTC, not in the time zone of this host as with cron; name the zone "
-          "above this line, as in CRON_TZ=Europe/Berlin or CRON_TZ=UTC");
-      warned_of_zone_ = true;
-    }
+    if (variable == nullptr || variable->ends_with("UTC")) return;
+    Warn(TzWarning(*variable, "CRON_TZ="));
+    warned_of_zone_ = true;
   }
 
   const JobsFormat format_;
-  const bool host_uses_utc_ = HostUsesUtc();
+  const JobsFileContext& context_;
   ConfigReader& reader_;
   JobEntry defaults_;  // For the next job.
   JobEntry entry_;     // The job of this line.
@@ -407,26 +379,24 @@ class CrontabReader {
   ConfigValue waiting_ = {.kind = ConfigValue::kMap};  // The keys of the comments above this line.
   int line_ = 0;
   int dropped_line_ = 0;  // Of the settings of a job that is commented out just above this line.
-  int unused_line_ = 0;   // Of the first variable or default since the last job.
+  int unused_line_ = 0;   // Of the first variable since the last job.
+  int unused_defaults_line_ = 0;  // Of the first defaults since the last job.
+  int misspelled_line_ = 0;       // Of a misspelled comment above this line.
+  int stray_line_ = 0;            // Of settings since the last job that stand above no job.
   JobsFile file_;
   std::size_t total_size_ = 0;
   std::map<std::string, int> name_lines_;
   std::set<std::string> checked_words_;
   ConfigValue doubt_;            // A warning that the file may be a system crontab.
   bool is_user_format_ = false;  // Some line cannot be of a system crontab.
-  bool names_zone_ = false;
   bool warned_of_zone_ = false;
 };
 
 }  // namespace
 
-std::string NameWithFile(const Job& job) {
-  return HashedName(job, {job.name, job.file.substr(job.file.rfind('/') + 1)});
-}
-
-JobsFile ReadCrontab(const std::string& text, JobsFormat format, const JobDefaults& configured,
+JobsFile ReadCrontab(const std::string& text, JobsFormat format, const JobsFileContext& context,
                      ConfigReader& reader) {
-  CrontabReader crontab(format, configured, reader);
+  CrontabReader crontab(format, context, reader);
   for (const absl::string_view line : absl::StrSplit(text, '\n')) {
     crontab.ReadLine(core::ToStd(line));
     if (!reader.status().ok()) return {};

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "cli/jobs/file/job_keys.h"
 #include "cli/jobs/file/jobs.h"
 #include "config/reader.h"
 
@@ -11,11 +12,8 @@ namespace holdfast::cli {
 
 // With kAuto it is a user's crontab, and a line that may be of the system format is an error.
 // Errors and warnings go to `reader`.
-JobsFile ReadCrontab(const std::string& text, JobsFormat format, const JobDefaults& configured,
+JobsFile ReadCrontab(const std::string& text, JobsFormat format, const JobsFileContext& context,
                      config::ConfigReader& reader);
-
-// Returns a generated name that also covers the name of the job's file, but not its folder.
-std::string NameWithFile(const Job& job);
 
 }  // namespace holdfast::cli
 

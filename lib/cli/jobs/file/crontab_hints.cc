@@ -10,11 +10,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "absl/time/clock.h"
-#include "absl/time/time.h"
-#include "cli/common/process.h"
 #include "cli/common/usage.h"
 #include "cli/jobs/file/job_keys.h"
+#include "cli/jobs/file/job_zones.h"
 #include "config/tree.h"
 
 namespace holdfast::cli {
@@ -80,13 +78,23 @@ std::string ExpansionWarning(const std::string& name, const std::string& value) 
   return "";
 }
 
-std::string ProseWarning(std::string_view comment) {
-  const std::size_t end = comment.find_first_of(": \t");
-  const std::size_t keys = comment.find_first_not_of(": \t", end);
-  if (keys == comment.npos || !IsAssignment(comment.substr(keys))) return "";
-  return NearMiss("this is an ordinary comment, which sets nothing",
-                  absl::AsciiStrToLower(std::string(comment.substr(0, end))),
-                  {"holdfast", "holdfast-defaults"});
+std::optional<MisspelledComment> AsMisspelledComment(std::string_view comment) {
+  // The colon may be missing, and what precedes it may have a blank.
+  for (const std::size_t end : {comment.find_first_of(": \t"), comment.find(':')}) {
+    const std::size_t keys = comment.find_first_not_of(": \t", end);
+    if (keys == comment.npos || !IsAssignment(comment.substr(keys))) continue;
+    const std::string typed = absl::AsciiStrToLower(std::string(comment.substr(0, end)));
+    const bool is_default = !NearMiss("", typed, {"holdfast-defaults"}).empty();
+    if (!is_default && NearMiss("", typed, {"holdfast"}).empty()) continue;
+    const std::string_view key = comment.substr(keys, comment.find_first_of("= \t", keys) - keys);
+    return MisspelledComment{.is_default = is_default, .first_key = std::string(key)};
+  }
+  return std::nullopt;
+}
+
+std::string TzWarning(const std::string& value, const std::string& key) {
+  return absl::StrCat("the times are in UTC, because TZ only sets the variable; add ", key,
+                      CheckZoneName(value).ok() ? value : "ZONE");
 }
 
 std::string CommandWarning(std::string_view typed, const CommandAndInput& parts) {
@@ -125,16 +133,6 @@ bool IsKnownProgram(const std::string& name, const std::string& path) {
          std::ranges::any_of(folders, [&](const std::string& folder) {
            return access(absl::StrCat(folder, "/", name).c_str(), X_OK) == 0;
          });
-}
-
-bool HostUsesUtc() {
-  if (LacksLocalZone()) return false;
-  const absl::TimeZone zone = absl::LocalTimeZone();
-  const absl::Time now = absl::Now();
-  // London has the offset 0 for five months.
-  return std::ranges::all_of(std::vector{0, 90, 180, 270}, [&](int days) {
-    return zone.At(now + absl::Hours(24) * days).offset == 0;
-  });
 }
 
 }  // namespace holdfast::cli

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/jobs/file/crontab.h"
 #include "cli/jobs/file/files.h"
 #include "cli/jobs/file/job_keys.h"
+#include "cli/jobs/file/job_names.h"
 #include "config/tree.h"
 
 namespace holdfast::cli {
@@ -75,6 +75,7 @@ class FolderContents {
       if (folder.jobs.empty() && !errors_.contains(path)) folder.zone = file.zone;
       std::ranges::move(file.jobs, std::back_inserter(folder.jobs));
       std::ranges::move(file.warnings, std::back_inserter(folder.warnings));
+      errors_.merge(file.errors);
     }
     folder.errors = std::move(errors_);
   }

@@ -14,6 +14,7 @@ namespace holdfast::cli {
 using ReadFolderEntry = std::function<absl::StatusOr<JobsFile>(const std::string& path)>;
 
 // Reads those of `entries` that cron would read. A file with an error keeps its `previous` jobs.
+// If it has none, and the error is that of a single job, its other jobs are loaded.
 JobsFile ReadJobsFolder(const FileStamps& entries, const std::vector<Job>& previous,
                         const ReadFolderEntry& read);
 

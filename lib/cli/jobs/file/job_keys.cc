@@ -7,6 +7,7 @@
 #include "absl/time/time.h"
 #include "base/time.h"
 #include "cli/jobs/file/crontab_hints.h"
+#include "cli/jobs/file/job_zones.h"
 #include "config/choices.h"
 #include "holdfast/detail/ttl.h"
 #include "holdfast/options.h"
@@ -46,7 +47,6 @@ std::string TypedText(const ConfigValue& value, ConfigReader& reader) {
   } else {
     reader.Put(value, {"", &text});
   }
-  if (value.comment == ConfigValue::Comment::kTight) reader.Notice(value, kCutAtHash);
   if (text.find(config::kNoBreakSpace) != std::string::npos) {
     reader.Notice(value, "the text has a no-break space (U+00A0), which does not separate words");
   }
@@ -91,6 +91,24 @@ std::vector<std::string> CommandWords(const ConfigValue& list, ConfigReader& rea
   return words;
 }
 
+// A # without a blank after it is more likely a part of the text, such as #ops, than a comment.
+void CheckUncut(const ConfigValue& value, bool in_folder, ConfigReader& reader) {
+  if (value.comment != ConfigValue::Comment::kTight) return;
+  ReportIgnoredLine(value.line,
+                    "YAML drops the rest of the line from ' #' as a comment; put the whole text in "
+                    "quotes, as in 'chat #ops', or write '# ' with a blank to begin a comment",
+                    in_folder, reader);
+}
+
+// For a text that goes to the job's process, or a list or map of such texts.
+Reading Uncut(Reading read, bool in_folder) {
+  return [read = std::move(read), in_folder](const ConfigValue& value, ConfigReader& reader) {
+    read(value, reader);
+    CheckUncut(value, in_folder, reader);
+    for (const ConfigValue& child : value.children) CheckUncut(child, in_folder, reader);
+  };
+}
+
 Reading ToText(std::string& to, std::string (*read)(const ConfigValue&, ConfigReader&)) {
   return [&to, read](const ConfigValue& value, ConfigReader& reader) { to = read(value, reader); };
 }
@@ -121,19 +139,17 @@ Reading ToVariables(JobEntry& entry) {
         return reader.Report(variable, "is not the name of a variable; write NAME: value");
       }
       entry.SetVariable(variable.key, ProcessText(variable, reader));
-      const std::string warning =
-          variable.key == "CRON_TZ"
-              ? "CRON_TZ only sets the variable; the key zone sets the time zone of the times"
-              : ExpansionWarning(variable.key, variable.text);
+      const std::string warning = ExpansionWarning(variable.key, variable.text);
       if (!warning.empty()) reader.Notice(variable, warning);
     }
   };
 }
 
-Reading ToZone(std::string& zone) {
-  return [&zone](const ConfigValue& value, ConfigReader& reader) {
-    reader.Put(value, {"", &zone});
-    const absl::Status known = CronTimes::Parse("@daily", zone).status();
+Reading ToZone(JobEntry& entry) {
+  return [&entry](const ConfigValue& value, ConfigReader& reader) {
+    reader.Put(value, {"", &entry.zone});
+    entry.has_stated_zone = true;
+    const absl::Status known = CheckZoneName(entry.zone);
     if (!known.ok()) reader.Report(value, config::MessageOf(known));
   };
 }
@@ -141,28 +157,20 @@ Reading ToZone(std::string& zone) {
 struct DurationRule {
   milliseconds low;
   milliseconds high;
-  BareNumbers bare = BareNumbers::kRefused;
 };
 
 milliseconds ReadJobDuration(const ConfigValue& value, ConfigReader& reader, DurationRule rule) {
   const auto number = config::WholeNumber(value);
-  const auto time = number ? milliseconds(*number) : core::ParseDuration(value.text);
-  const std::string bounds = absl::StrCat("must be a duration from ", WithUnit(rule.low), " to ",
-                                          WithUnit(rule.high), ", such as 10s, 2m or 1h30m");
-  if (number && rule.bare == BareNumbers::kRefused) {
-    reader.Report(value, absl::StrCat("needs a unit, such as ", *number, "s"));
-  } else if (number == 0) {
+  if (number == 0) return milliseconds(0);
+  if (number) {
+    reader.Report(value, absl::StrCat("needs a unit, such as ", *number, "s for seconds or ",
+                                      *number, "ms for milliseconds"));
     return milliseconds(0);
-  } else if (!time.ok() || *time < rule.low || *time > rule.high) {
-    reader.Report(value, bounds + (number ? "; a number without a unit means milliseconds" : ""));
-  } else {
-    if (number) {
-      reader.Notice(value, absl::StrCat(value.key, ": ", *number, " means ", WithUnit(*time),
-                                        ", because a number without a unit is in milliseconds; "
-                                        "write the unit"));
-    }
-    return *time;
   }
+  const auto time = core::ParseDuration(value.text);
+  if (time.ok() && *time >= rule.low && *time <= rule.high) return *time;
+  reader.Report(value, absl::StrCat("must be a duration from ", WithUnit(rule.low), " to ",
+                                    WithUnit(rule.high), ", such as 10s, 2m or 1h30m"));
   return milliseconds(0);
 }
 
@@ -175,26 +183,18 @@ Reading ToDuration(Target& to, DurationRule rule) {
 
 Reading ToPeriod(milliseconds& to) {
   return [&to](const ConfigValue& value, ConfigReader& reader) {
-    to = ReadJobDuration(value, reader, {seconds(1), kOneYear, BareNumbers::kWarned});
+    to = ReadJobDuration(value, reader, {seconds(1), kOneYear});
     if (to.count() % 1'000 == 0) return;
-    const std::string cause =
-        config::WholeNumber(value)
-            ? absl::StrCat(
-                  ", because a number without a unit is in milliseconds; for seconds, "
-                  "write ",
-                  to.count(), "s")
-            : "";
-    reader.Report(value,
-                  absl::StrCat("must be a whole number of seconds, and is ", WithUnit(to), cause));
+    reader.Report(value, "must be a whole number of seconds, and is " + WithUnit(to));
   };
 }
 
-Reading ToSpread(seconds& to, BareNumbers bare) {
-  return [&to, bare](const ConfigValue& value, ConfigReader& reader) {
-    const milliseconds spread = ReadJobDuration(value, reader, {milliseconds(0), kOneDay, bare});
+Reading ToSpread(seconds& to, SpreadFractions fractions) {
+  return [&to, fractions](const ConfigValue& value, ConfigReader& reader) {
+    const milliseconds spread = ReadJobDuration(value, reader, {milliseconds(0), kOneDay});
     to = std::chrono::floor<seconds>(spread);
     if (to == spread) return;
-    if (bare == BareNumbers::kRefused) {
+    if (fractions == SpreadFractions::kRefused) {
       return reader.Report(value, "must be a whole number of seconds");
     }
     reader.Notice(value, absl::StrCat("spread: ", WithUnit(spread), " is rounded down to ",
@@ -210,11 +210,8 @@ void ReportKey(const ConfigValue& map, const char* key, const std::string& why,
 }
 
 // Returns the TTL that the job's lock gets, unless the configuration sets one.
-milliseconds TtlOfJob(const ConfigValue& map, const JobOptions& options) {
+milliseconds TtlOfJob(const JobOptions& options) {
   if (options.ttl.count() > 0) return options.ttl;
-  // A small number without a unit is most likely meant as seconds, and must stay an error.
-  const ConfigValue* const max_hold = map.Find("maxHold");
-  if (max_hold != nullptr && config::WholeNumber(*max_hold)) return AcquireOptions().ttl;
   return detail::ResolveTtl({.max_hold = options.max_run});
 }
 
@@ -255,7 +252,7 @@ void CheckJobEntry(const ConfigValue& map, const JobEntry& entry, ConfigReader& 
     reader.Report(map, "needs its times, either cron: \"30 2 * * *\" or every: 10m");
   }
   if (entry.shell.empty()) ReportKey(map, "shell", "must be a program, such as /bin/bash", reader);
-  const milliseconds ttl = TtlOfJob(map, entry.options);
+  const milliseconds ttl = TtlOfJob(entry.options);
   if (entry.options.max_run.count() > 0 && entry.options.max_run < ttl) {
     ReportKey(map, "maxHold", "must be at least the ttl, " + core::FormatDuration(ttl), reader);
   }
@@ -336,32 +333,44 @@ void JobEntry::SetVariable(const std::string& name, const std::string& value) {
   settings.env.emplace_back(name, value);
 }
 
-JobEntry InitialEntry(const JobDefaults& configured) {
+void ReportIgnoredLine(int line, const std::string& text, bool in_folder, ConfigReader& reader) {
+  if (in_folder) {
+    reader.Notice({.line = line}, text);
+  } else {
+    reader.Report({.line = line}, text);
+  }
+}
+
+JobEntry InitialEntry(const JobsFileContext& context) {
+  const JobDefaults& configured = context.configured;
   JobEntry entry;
+  if (!context.zone.empty()) entry.zone = context.zone;
   entry.options.unknown = configured.unknown;
   entry.options.missed = configured.missed;
   entry.configured = configured;
   return entry;
 }
 
-config::Table SettingKeys(JobEntry& entry, milliseconds max_ttl, BareNumbers bare) {
+config::Table SettingKeys(JobEntry& entry, const JobsFileContext& context,
+                          SpreadFractions fractions) {
+  const bool in_folder = context.in_folder;
   JobOptions& options = entry.options;
   JobSettings& settings = entry.settings;
   const milliseconds zero{0};
   return {
-      {"zone", ToZone(entry.zone)},
+      {"zone", ToZone(entry)},
       {"overlap", ToChoice<Overlap>(options.overlap, {{"skip", Overlap::kSkip},
                                                       {"queue", Overlap::kQueue},
                                                       {"allow", Overlap::kAllow}})},
       {"missed", config::ToMissed(options.missed)},
       {"unknown", config::ToUnknown(options.unknown)},
-      {"spread", ToSpread(options.spread, bare)},
-      {"ttl", ToDuration(options.ttl, {kShortestJobTtl, max_ttl, bare})},
-      {"maxHold", ToDuration(options.max_run, {zero, kOneYear, bare})},
-      {"env", ToVariables(entry)},
-      {"dir", ToText(settings.dir, ProcessText)},
-      {"shell", ToText(entry.shell, TypedText)},
-      {"user", ToText(settings.user, TypedText)},
+      {"spread", ToSpread(options.spread, fractions)},
+      {"ttl", ToDuration(options.ttl, {kShortestJobTtl, context.configured.max_ttl})},
+      {"maxHold", ToDuration(options.max_run, {zero, kOneYear})},
+      {"env", Uncut(ToVariables(entry), in_folder)},
+      {"dir", Uncut(ToText(settings.dir, ProcessText), in_folder)},
+      {"shell", Uncut(ToText(entry.shell, TypedText), in_folder)},
+      {"user", Uncut(ToText(settings.user, TypedText), in_folder)},
       {"timeout", ToDuration(settings.timeout, {zero, kOneYear})},
       {"retries", &options.retries, 0, kMostRetries},
       {"retryDelay", ToDuration(options.retry_delay, {zero, kOneDay})},
@@ -371,14 +380,14 @@ config::Table SettingKeys(JobEntry& entry, milliseconds max_ttl, BareNumbers bar
       {"signalCommandOnly", &settings.signal_command_only},
       {"keepOutput", &settings.keep_output},
       {"enabled", &entry.enabled},
-      {"onFailure", ToCommand(entry.on_failure)},
+      {"onFailure", Uncut(ToCommand(entry.on_failure), in_folder)},
   };
 }
 
-config::Table OwnKeys(JobEntry& entry) {
+config::Table OwnKeys(JobEntry& entry, const JobsFileContext& context) {
   return {{"cron", &entry.cron},
           {"every", ToPeriod(entry.every)},
-          {"command", ToCommand(entry.command)}};
+          {"command", Uncut(ToCommand(entry.command), context.in_folder)}};
 }
 
 void AddJob(const ConfigValue& map, JobEntry entry, ConfigReader& reader, std::vector<Job>& jobs,
@@ -402,7 +411,8 @@ void AddJob(const ConfigValue& map, JobEntry entry, ConfigReader& reader, std::v
                   .settings = std::move(entry.settings),
                   .enabled = entry.enabled && !times->never,
                   .line = map.line,
-                  .raised_ttl = RaisedTtlOfJob(entry)});
+                  .raised_ttl = RaisedTtlOfJob(entry),
+                  .has_stated_zone = entry.has_stated_zone});
   jobs.back().text_size = CheckJobTexts(map, jobs.back(), reader);
   total_size += jobs.back().text_size;
   if (jobs.size() > kMostJobs || total_size > kMostTotalSize) {

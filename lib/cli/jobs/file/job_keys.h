@@ -31,10 +31,25 @@ struct JobCommand {
   bool empty() const { return line.empty() && words.empty(); }
 };
 
+// The circumstances in which one file is read.
+struct JobsFileContext {
+  std::string path = {};
+  JobDefaults configured = {};
+  std::string zone = {};  // That of --zone, if any.
+  bool in_folder = false;
+  bool is_for_scheduler = false;
+};
+
+// Reports a line that will not be obeyed. It is an error in a single file. In a folder it is a
+// warning, because such files often belong to packages, and an error would cost their other jobs.
+void ReportIgnoredLine(int line, const std::string& text, bool in_folder,
+                       config::ConfigReader& reader);
+
 // What a file says of a job, or of all its jobs.
 struct JobEntry {
   std::string cron = {};
   std::string zone = "UTC";
+  bool has_stated_zone = false;
   std::chrono::milliseconds every{0};
   std::string shell = "sh";
   JobCommand command = {};
@@ -51,16 +66,17 @@ struct JobEntry {
 };
 
 // Returns what a job inherits before its file says anything.
-JobEntry InitialEntry(const JobDefaults& configured);
+JobEntry InitialEntry(const JobsFileContext& context);
 
-// Whether a duration may be a number without a unit, which means milliseconds.
-enum class BareNumbers { kRefused, kWarned };
+// What becomes of a `spread` that is not a whole number of seconds.
+enum class SpreadFractions { kRefused, kRoundedDown };
 
-// Returns the keys that a job can inherit. `bare` applies to spread, ttl and maxHold.
-config::Table SettingKeys(JobEntry& entry, std::chrono::milliseconds max_ttl, BareNumbers bare);
+// Returns the keys that a job can inherit.
+config::Table SettingKeys(JobEntry& entry, const JobsFileContext& context,
+                          SpreadFractions fractions);
 
 // Returns cron, every and command.
-config::Table OwnKeys(JobEntry& entry);
+config::Table OwnKeys(JobEntry& entry, const JobsFileContext& context);
 
 // Checks the job as a whole and appends it to `jobs`, or reports to `reader`. `map` has the job's
 // name, line and own keys. `total_size` counts the texts of all jobs.

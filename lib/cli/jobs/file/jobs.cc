@@ -10,15 +10,20 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "cli/common/shell_line.h"
 #include "cli/jobs/file/crontab.h"
+#include "cli/jobs/file/crontab_hints.h"
 #include "cli/jobs/file/crontab_line.h"
 #include "cli/jobs/file/files.h"
 #include "cli/jobs/file/folder.h"
 #include "cli/jobs/file/job_keys.h"
+#include "cli/jobs/file/job_names.h"
+#include "cli/jobs/file/job_zones.h"
+#include "cli/jobs/file/own_run_flags.h"
 #include "config/reader.h"
 #include "config/tree.h"
 #include "jobs/core/scheduler_heartbeat.h"
@@ -104,22 +109,33 @@ void CheckIndentation(const ConfigValue& jobs, const config::Table& keys, Config
 bool WarnOfTz(const ConfigValue& job, const JobEntry& entry, ConfigReader& reader) {
   const std::string* const tz = entry.FindVariable("TZ");
   if (entry.cron.empty() || job.Has("zone") || tz == nullptr || tz->ends_with("UTC")) return false;
-  reader.Notice(job, "the times are in UTC, because TZ only sets the variable; add zone: " +
-                         core::Printable(*tz));
+  reader.Notice(job, TzWarning(*tz, "zone: "));
   return true;
 }
 
-JobsFile ReadYamlJobs(const ConfigValue& tree, const JobDefaults& configured,
+void CheckCronTzVariable(const ConfigValue& job, const JobEntry& entry, bool in_folder,
+                         ConfigReader& reader) {
+  const std::string* const zone = entry.FindVariable("CRON_TZ");
+  if (zone == nullptr || *zone == entry.zone) return;
+  const std::string meant = CheckZoneName(*zone).ok() ? *zone : "ZONE";
+  ReportIgnoredLine(
+      job.line,
+      absl::StrCat("CRON_TZ under env only sets the variable; remove it to keep the times in ",
+                   entry.zone, ", or move them with zone: ", meant),
+      in_folder, reader);
+}
+
+JobsFile ReadYamlJobs(const ConfigValue& tree, const JobsFileContext& context,
                       ConfigReader& reader) {
   JobsFile file;
-  JobEntry defaults = InitialEntry(configured);
+  JobEntry defaults = InitialEntry(context);
   JobEntry entry;
   const config::Reading no_group = config::Refuse(
       "stands only at the top level, where it names the file's schedulers; a job has the Unix "
       "groups of its user");
   const config::Table keys =
-      config::Join({OwnKeys(entry),
-                    SettingKeys(entry, configured.max_ttl, BareNumbers::kWarned),
+      config::Join({OwnKeys(entry, context),
+                    SettingKeys(entry, context, SpreadFractions::kRoundedDown),
                     {{"group", no_group}}});
   const auto to_group = [&file](const ConfigValue& value, ConfigReader& of) {
     if (value.kind != ConfigValue::kText || !core::IsGroupName(value.text)) {
@@ -141,7 +157,7 @@ JobsFile ReadYamlJobs(const ConfigValue& tree, const JobDefaults& configured,
     }
     CheckIndentation(jobs, keys, of);
     if (!of.status().ok()) return;
-    bool is_zone_clear = tree.Has("zone");
+    bool is_zone_clear = tree.Has("zone") || !context.zone.empty();
     std::size_t total_size = 0;
     file.jobs.reserve(jobs.children.size());
     for (const ConfigValue& job : jobs.children) {
@@ -149,13 +165,14 @@ JobsFile ReadYamlJobs(const ConfigValue& tree, const JobDefaults& configured,
       CheckSplitTexts(job, keys, of);
       of.Read(&job, "a job", keys);
       is_zone_clear = is_zone_clear || WarnOfTz(job, entry, of);
+      CheckCronTzVariable(job, entry, context.in_folder, of);
       AddJob(job, entry, of, file.jobs, total_size);
       if (!of.status().ok()) return;
     }
   };
   // The defaults come first in the table, so they are known when the jobs are read.
   reader.Read(&tree, "a schedule",
-              config::Join({SettingKeys(defaults, configured.max_ttl, BareNumbers::kRefused),
+              config::Join({SettingKeys(defaults, context, SpreadFractions::kRefused),
                             {{"group", to_group}, {"jobs", to_jobs}}}));
   if (reader.status().ok() && tree.Find("jobs") == nullptr) {
     reader.Report({}, "there are no jobs: they stand under jobs:");
@@ -243,8 +260,68 @@ void CheckMayNameGroup(const ConfigValue& tree, const std::string& owner, bool i
   reader.Report(*group, "a user's file or a file in a folder cannot set it; pass --group");
 }
 
-absl::StatusOr<JobsFile> ReadJobsFile(const std::string& path, JobsFormat named_format,
-                                      const JobDefaults& configured, bool in_folder) {
+absl::Status CheckOwnRunFlags(const Job& job, const JobsFileContext& context, bool is_yaml) {
+  std::vector<std::string> flags;
+  std::vector<std::string> keys;
+  for (const UnheededFlag& each : UnheededFlagsOf(job, context)) {
+    flags.push_back(each.flag);
+    keys.push_back(absl::StrCat(each.key, is_yaml ? ": " : "=", each.value));
+  }
+  if (flags.empty()) return absl::OkStatus();
+  const std::string setting =
+      is_yaml ? absl::StrJoin(keys, ", ") : "# holdfast: " + absl::StrJoin(keys, " ");
+  return config::ConfigError(
+      job.file,
+      absl::StrCat("the scheduler takes this job's lock itself, so holdfast run would ignore ",
+                   absl::StrJoin(flags, " and "), "; remove ",
+                   flags.size() == 1 ? "the flag" : "the flags", ", or give the job ", setting),
+      job.line);
+}
+
+// A generated name goes to the servers, the log and the metrics.
+absl::Status CheckGeneratedName(const Job& job) {
+  if (!job.has_generated_name || !PassesArgumentToVariable(job.command.back())) {
+    return absl::OkStatus();
+  }
+  return config::ConfigError(
+      job.file,
+      "the job needs a name, because its program is a variable and a generated name could show an "
+      "argument; above this line, add # holdfast: name=" +
+          NeutralNameFor(job),
+      job.line);
+}
+
+absl::Status CheckZoneIsStated(const std::vector<Job>& jobs) {
+  const Job* const job = FirstJobThatNeedsZone(jobs);
+  if (job == nullptr) return absl::OkStatus();
+  // CRON_TZ is also a variable, so it would rename such jobs.
+  const bool names_cover_variables = std::ranges::any_of(jobs, NameCoversVariables);
+  return config::ConfigError(
+      job->file,
+      absl::StrCat("this host is not on UTC, so the crontab must state its time zone; pass --zone "
+                   "UTC, or begin the file with ",
+                   names_cover_variables ? "# holdfast-defaults: zone=UTC" : "CRON_TZ=UTC",
+                   " to keep the times of a scheduler that already runs it. For the times of cron, "
+                   "name this host's zone instead of UTC"),
+      job->line);
+}
+
+// Moves the first error of a job to the file, and removes the jobs that have one. This runs after
+// the jobs have their names, which therefore do not depend on it.
+void RemoveFaultyJobs(const JobsFileContext& context, bool is_yaml, JobsFile& file) {
+  for (Job& job : file.jobs) {
+    job.error.Update(CheckGeneratedName(job));
+    job.error.Update(CheckOwnRunFlags(job, context, is_yaml));
+    if (!job.error.ok()) file.errors.emplace(context.path, job.error);
+  }
+  std::erase_if(file.jobs, [](const Job& job) { return !job.error.ok(); });
+}
+
+// Sets `lacks_zone` if the error is that the file must state its time zone.
+absl::StatusOr<JobsFile> ReadJobsFile(const JobsFileContext& context, JobsFormat named_format,
+                                      bool& lacks_zone) {
+  const std::string& path = context.path;
+  const bool in_folder = context.in_folder;
   ASSIGN_OR_RETURN(const std::string text, ReadJobsText(path));
   // A failed template or an unfinished copy must not pass for the deletion of all jobs.
   if (!in_folder && IsBlank(text)) {
@@ -266,13 +343,21 @@ absl::StatusOr<JobsFile> ReadJobsFile(const std::string& path, JobsFormat named_
   JobsFile file;
   if (is_yaml) {
     ASSIGN_OR_RETURN(const auto tree, config::ParseConfigTree(text, path, kMostJobsFileMib));
-    file = ReadYamlJobs(tree, configured, reader);
+    file = ReadYamlJobs(tree, context, reader);
     CheckMayNameGroup(tree, owner, in_folder, reader);
   } else {
-    file = ReadCrontab(text, format, configured, reader);
+    file = ReadCrontab(text, format, context, reader);
   }
   PlaceJobs(path, owner, file.jobs, reader);
   if (!reader.status().ok()) return reader.status();
+  if (!is_yaml && context.is_for_scheduler && context.zone.empty()) {
+    if (absl::Status stated = CheckZoneIsStated(file.jobs); !stated.ok()) {
+      lacks_zone = true;
+      return stated;
+    }
+  }
+  RemoveFaultyJobs(context, is_yaml, file);
+  if (!in_folder && !file.errors.empty()) return file.errors.at(path);
   file.warnings = reader.notices();
   WarnOfSignalledShells(file);
   WarnOfSurprisingUser(path, owner, file);
@@ -334,6 +419,18 @@ void AddJobsGroup(CLI::App& app, std::string& group) {
       ->type_name("NAME");
 }
 
+void AddJobsZone(CLI::App& app, std::string& zone) {
+  const auto take = [&zone](const std::string& name) {
+    const absl::Status known = CheckZoneName(name);
+    if (!known.ok()) throw CLI::ValidationError("--zone", config::MessageOf(known));
+    zone = name;
+  };
+  app.add_option_function<std::string>(
+         "--zone", take,
+         "Time zone of the jobs whose file states none, such as UTC or Europe/Berlin")
+      ->type_name("ZONE");
+}
+
 void AddJobsFormat(CLI::App& app, JobsFormat& format) {
   const auto choose = [&format](const std::string& word) {
     for (const auto& [name, meaning] : kJobsFormats) {
@@ -351,16 +448,25 @@ void AddJobsFormat(CLI::App& app, JobsFormat& format) {
 
 absl::StatusOr<JobsFile> ReadJobs(const std::string& path, JobsFormat format,
                                   const JobDefaults& configured, const std::vector<Job>& previous,
-                                  const std::string& group) {
+                                  const std::optional<ScheduleFlags>& flags) {
   ASSIGN_OR_RETURN(FileStamps stamps, StampsAt(path));
+  const auto [group, zone] = flags.value_or(ScheduleFlags());
+  JobsFileContext context = {.configured = configured,
+                             .zone = zone,
+                             .in_folder = !stamps.contains(path),
+                             .is_for_scheduler = flags.has_value()};
+  bool lacks_zone = false;
+  const auto read = [&](const std::string& entry) {
+    context.path = entry;
+    return ReadJobsFile(context, format, lacks_zone);
+  };
   JobsFile file;
-  if (stamps.contains(path)) {
-    ASSIGN_OR_RETURN(file, ReadJobsFile(path, format, configured, /*in_folder=*/false));
+  if (context.in_folder) {
+    file = ReadJobsFolder(stamps, previous, read);
   } else {
-    file = ReadJobsFolder(stamps, previous, [&](const std::string& entry) {
-      return ReadJobsFile(entry, format, configured, /*in_folder=*/true);
-    });
+    ASSIGN_OR_RETURN(file, read(path));
   }
+  file.lacks_zone = lacks_zone;
   if (file.group.empty()) file.group = group;
   if (!group.empty() && group != file.group) {
     return config::ConfigError(path, absl::StrCat("the group is '", file.group, "' here, but '",

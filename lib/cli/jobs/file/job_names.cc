@@ -1,0 +1,168 @@
+#include "cli/jobs/file/job_names.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "cli/jobs/file/crontab_line.h"
+#include "cli/jobs/file/job_keys.h"
+
+namespace holdfast::cli {
+namespace {
+
+constexpr std::size_t kLongestProgramName = 32;
+constexpr std::size_t kHashDigits = 8;
+
+// Commands that only prepare for the next command of the line.
+constexpr std::string_view kPreparations[] = {
+    "cd", "test", "[", "[[", "if", ".", "source", "export", "sleep", "umask", "command", "set"};
+// Programs that run what their arguments name.
+constexpr std::string_view kLaunchers[] = {
+    "then", "exec", "env", "nice",   "ionice", "nohup", "timeout", "chronic",
+    "sh",   "bash", "php", "python", "perl",   "ruby",  "node",    "bundle"};
+
+// Returns the file name at the front of `word`, without quotes and signs of the shell.
+std::string_view FileNameIn(std::string_view word) {
+  word.remove_prefix(std::min(word.find_first_not_of("'\"({!"), word.size()));
+  word = word.substr(0, word.find_first_of(";&|<>)"));
+  word.remove_prefix(word.rfind('/') + 1);
+  return word.substr(0, word.find_first_of("'\""));
+}
+
+bool IsProgramName(std::string_view name) {
+  const std::string_view unversioned = name.substr(0, name.find_last_not_of("0123456789.") + 1);
+  return !name.empty() && absl::ascii_isalpha(name.front()) &&
+         std::ranges::count(kLaunchers, unversioned) == 0 && std::ranges::all_of(name, [](char c) {
+           return absl::ascii_isalnum(c) || c == '.' || c == '_' || c == '-';
+         });
+}
+
+// What the hash of a name covers, each in addition to those before it.
+enum class NameBasis : std::uint8_t { kCommand, kTimes, kVariables };
+
+// Returns the job's program, and a hash of the texts.
+std::string HashedName(const Job& job, const std::vector<std::string>& texts) {
+  std::uint64_t hash = 0xCBF2'9CE4'8422'2325;  // FNV-1a
+  for (const std::string& text : texts) {
+    for (const char c : text + '\0') {
+      hash = (hash ^ static_cast<unsigned char>(c)) * 0x0000'0100'0000'01B3;
+    }
+  }
+  const auto folded = static_cast<std::uint32_t>(hash ^ hash >> 32);
+  return absl::StrCat(ProgramOf(job.command.back()), "-", absl::Hex(folded, absl::kZeroPad8));
+}
+
+std::string NameOf(const Job& job, NameBasis basis) {
+  std::vector<std::string> texts = {job.settings.user, job.command.back(), job.settings.input};
+  if (basis >= NameBasis::kTimes) {
+    texts.push_back(absl::AsciiStrToLower(job.when));
+    // Other commands read the file without --zone, and must find the same names.
+    texts.push_back(job.has_stated_zone ? job.zone : "UTC");
+  }
+  if (basis >= NameBasis::kVariables) {
+    for (const auto& [name, value] : std::map(job.settings.env.begin(), job.settings.env.end())) {
+      texts.push_back(absl::StrCat(name, "=", value));
+    }
+  }
+  return HashedName(job, texts);
+}
+
+bool IsVariableWord(std::string_view word) {
+  const std::string_view name = FileNameIn(word);
+  const bool has_braces = word.find("${") != word.npos && name.ends_with('}');
+  return has_braces || (name.find('$') != name.npos && name.find("$(") == name.npos);
+}
+
+// As in "timeout $LIMIT" and "nice -n $LEVEL".
+bool IsFollowedByValue(std::string_view word) {
+  return FileNameIn(word) == "timeout" || word == "-n" || word == "-k" || word == "-s";
+}
+
+// Whether the rest of a command has more than redirections.
+bool HasArgument(std::string_view rest) {
+  while (!rest.empty()) {
+    const std::string_view word = TakeWord(rest);
+    const std::size_t sign = word.find_first_not_of("0123456789&");
+    const bool redirects = sign != word.npos && (word[sign] == '<' || word[sign] == '>');
+    if (!redirects) return word.find_first_of("#;&|)}") != 0;
+    const bool has_target = !word.ends_with('<') && !word.ends_with('>');
+    const std::string_view target = has_target ? word : TakeWord(rest);
+    if (target.ends_with(';')) return false;
+  }
+  return false;
+}
+
+struct ProgramOfLine {
+  std::string name = "job";
+  bool follows_variable = false;  // A variable with an argument stands where a program would.
+};
+
+ProgramOfLine FindProgramOf(std::string_view line) {
+  ProgramOfLine program;
+  bool preparing = false;
+  std::string_view previous;
+  for (line = WithoutBlanks(line); !line.empty() && !line.starts_with('#');) {
+    const std::string_view word = TakeWord(line);
+    const bool is_assignment = word.find('=') != word.npos;
+    // The next words belong to the value, which may be a secret.
+    if (is_assignment && IsUnfinished(word.substr(word.find('=')))) break;
+    const std::string_view name = is_assignment ? "" : FileNameIn(word);
+    preparing = preparing || std::ranges::count(kPreparations, name) > 0;
+    if (!preparing && IsProgramName(name)) {
+      program.name = name.substr(0, kLongestProgramName);
+      break;
+    }
+    const bool ends_command = word.ends_with(';') || word.ends_with("&&") || word.ends_with("||");
+    const bool may_be_program = !preparing && !is_assignment && !IsFollowedByValue(previous);
+    if (may_be_program && !ends_command && IsVariableWord(word) && HasArgument(line)) {
+      program.follows_variable = true;
+    }
+    if (ends_command) preparing = false;
+    previous = word;
+  }
+  return program;
+}
+
+}  // namespace
+
+std::string ProgramOf(std::string_view line) { return FindProgramOf(line).name; }
+
+bool PassesArgumentToVariable(std::string_view line) {
+  return FindProgramOf(line).follows_variable;
+}
+
+void NameJobs(std::vector<Job>& jobs) {
+  std::vector<Job*> open;
+  for (Job& job : jobs) {
+    if (job.has_generated_name) open.push_back(&job);
+  }
+  std::map<std::string, int> uses;
+  for (const NameBasis basis : {NameBasis::kCommand, NameBasis::kTimes, NameBasis::kVariables}) {
+    if (open.empty()) return;
+    for (Job* const job : open) job->name = NameOf(*job, basis);
+    uses.clear();
+    for (const Job& job : jobs) ++uses[job.name];
+    std::erase_if(open, [&](const Job* job) { return uses[job->name] == 1; });
+  }
+  uses.clear();
+  for (Job* const job : open) {
+    if (const int number = ++uses[job->name]; number > 1) absl::StrAppend(&job->name, "-", number);
+  }
+}
+
+std::string NameWithFile(const Job& job) {
+  return HashedName(job, {job.name, job.file.substr(job.file.rfind('/') + 1)});
+}
+
+bool NameCoversVariables(const Job& job) {
+  return job.has_generated_name && job.name.starts_with(NameOf(job, NameBasis::kVariables));
+}
+
+std::string NeutralNameFor(const Job& job) {
+  const std::string name = NameWithFile(job);
+  return "job-" + name.substr(name.size() - kHashDigits);
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,174 @@
+#include "cli/jobs/file/own_run_flags.h"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <optional>
+#include <span>
+#include <string_view>
+
+#include "CLI/App.hpp"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "base/time.h"
+#include "cli/common/app.h"
+#include "cli/common/shell_line.h"
+#include "holdfast/detail/ttl.h"
+
+namespace holdfast::cli {
+namespace {
+
+using CallWords = std::vector<std::string>;
+
+// These run the command that follows their options.
+constexpr std::string_view kCallPrefixes[] = {"exec",   "env",   "then",    "else",    "nice",
+                                              "ionice", "nohup", "timeout", "chronic", "time"};
+
+// The names and flags of a `holdfast run`.
+struct RunCall {
+  std::vector<std::string> names = {};
+  std::map<std::string, std::string> flags = {};
+  CallWords command = {};
+};
+
+std::string ProgramFileName(const std::string& word) { return word.substr(word.rfind('/') + 1); }
+
+// Removes the quotes around a word or a flag's value, and expands it if it is a job's variable.
+std::string ValueOfWord(std::string word, const Job& job) {
+  if (const std::size_t sign = word.find('='); word.starts_with("--") && sign != word.npos) {
+    return word.substr(0, sign + 1) + ValueOfWord(word.substr(sign + 1), job);
+  }
+  const bool is_literal = word.starts_with('\'');
+  const bool is_quoted = (is_literal || word.starts_with('"')) && word.ends_with(word.front());
+  if (is_quoted) word = word.substr(1, word.size() - 2);
+  if (is_literal || !word.starts_with('$')) return word;
+  for (const auto& [name, value] : job.settings.env) {
+    if (word == "$" + name || word == absl::StrCat("${", name, "}")) return value;
+  }
+  return word;
+}
+
+// Returns the words of each command of a shell line.
+std::vector<CallWords> CallsInLine(const std::string& line, const Job& job) {
+  const std::string outline = OutlineOf(line);
+  std::vector<CallWords> calls;
+  for (const absl::string_view part : absl::StrSplit(outline, absl::ByAnyChar(";&|\n"))) {
+    CallWords& words = calls.emplace_back();
+    for (const auto word : absl::StrSplit(part, absl::ByAnyChar(" \t"), absl::SkipEmpty())) {
+      std::string typed = line.substr(word.data() - outline.data(), word.size());
+      if (typed != "\\\n") words.push_back(ValueOfWord(std::move(typed), job));
+    }
+  }
+  return calls;
+}
+
+bool PrecedesProgram(const std::string& word) {
+  return word.empty() || word.starts_with('-') || absl::ascii_isdigit(word.front()) ||
+         absl::StrContains(word, '=') ||
+         std::ranges::count(kCallPrefixes, ProgramFileName(word)) > 0;
+}
+
+// Asks the parser of `run`, so that its flags are listed in only one place.
+bool RunFlagTakesValue(const std::string& flag) {
+  static CLI::App parser;
+  static const CallWords no_command;
+  static const Command run = AddRun(parser, no_command);
+  const CLI::Option* const option = run.app->get_option_no_throw(flag);
+  return option != nullptr && option->get_items_expected_max() > 0;
+}
+
+// Takes the words after `holdfast`. Returns nothing for other commands than `run`.
+std::optional<RunCall> ParseRunCall(std::span<const std::string> words) {
+  RunCall call;
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    const std::string& word = words[i];
+    const std::size_t sign = word.find('=');
+    if (word == "--") {
+      if (call.names.size() < 2) continue;  // As in: run -- NAME -- COMMAND
+      call.command.assign(words.begin() + static_cast<std::ptrdiff_t>(i) + 1, words.end());
+      break;
+    }
+    if (!word.starts_with('-')) {
+      call.names.push_back(word);
+    } else if (sign != word.npos) {
+      call.flags[word.substr(0, sign)] = word.substr(sign + 1);
+    } else if (i + 1 < words.size() && RunFlagTakesValue(word)) {
+      call.flags[word] = words[++i];
+    }
+  }
+  if (call.names.empty() || call.names.front() != "run") return std::nullopt;
+  call.names.erase(call.names.begin());
+  return call;
+}
+
+// Also looks into the line of a shell, and into the command of another lock.
+std::optional<RunCall> FindOwnRun(const CallWords& words, const Job& job, int depth) {
+  constexpr int kDeepestCall = 8;
+  const auto program = std::ranges::find_if_not(words, PrecedesProgram);
+  if (program == words.end() || depth > kDeepestCall) return std::nullopt;
+  const std::span<const std::string> arguments(program + 1, words.end());
+  if (ProgramFileName(*program) == "holdfast") {
+    std::optional<RunCall> call = ParseRunCall(arguments);
+    if (!call) return std::nullopt;
+    if (call->flags.contains("--once-per") && call->names == CallWords{job.name}) return call;
+    return FindOwnRun(call->command, job, depth + 1);
+  }
+  const Shell shell = {.path = *program, .has_variable = [](const std::string&) { return false; }};
+  const bool is_jobs_shell = depth == 0 && job.settings.is_shell_line;
+  if (!is_jobs_shell && !shell.IsKnown()) return std::nullopt;
+  const auto option = std::ranges::find_if(arguments, [](const std::string& word) {
+    return word.starts_with('-') && word.ends_with('c');
+  });
+  if (arguments.end() - option < 2) return std::nullopt;
+  for (const CallWords& inner : CallsInLine(option[1], job)) {
+    if (std::optional<RunCall> call = FindOwnRun(inner, job, depth + 1)) return call;
+  }
+  return std::nullopt;
+}
+
+std::optional<std::chrono::milliseconds> TimeOfFlag(const std::string& value) {
+  if (value == "0") return std::chrono::milliseconds(0);
+  const auto time = core::ParseDuration(value);
+  return time.ok() ? std::optional(*time) : std::nullopt;
+}
+
+bool IsTtlOfJob(std::chrono::milliseconds ttl, const Job& job, const JobsFileContext& context) {
+  if (job.options.ttl.count() > 0) return ttl == job.options.ttl;
+  if (!context.is_for_scheduler) return true;  // The default is in the scheduler's configuration.
+  const JobDefaults& configured = context.configured;
+  const auto in_force = detail::ResolveTtl({.ttl = configured.ttl,
+                                            .is_default = true,
+                                            .max_hold = job.options.max_run,
+                                            .min_ttl = configured.min_ttl});
+  return ttl == configured.ttl || ttl == in_force;
+}
+
+}  // namespace
+
+std::vector<UnheededFlag> UnheededFlagsOf(const Job& job, const JobsFileContext& context) {
+  const auto mentions_flag = [](const std::string& word) {
+    return absl::StrContains(word, "--once-per");
+  };
+  if (std::ranges::none_of(job.command, mentions_flag)) return {};
+  std::optional<RunCall> call = FindOwnRun(job.command, job, 0);
+  if (!call) return {};
+  std::vector<UnheededFlag> unheeded;
+  const std::string& max_hold = call->flags["--max-hold"];
+  if (const auto time = TimeOfFlag(max_hold); time && *time != job.options.max_run) {
+    unheeded.push_back({.flag = "--max-hold", .key = "maxHold", .value = max_hold});
+  }
+  const std::string& ttl = call->flags["--ttl"];
+  if (const auto time = TimeOfFlag(ttl); time && !IsTtlOfJob(*time, job, context)) {
+    unheeded.push_back({.flag = "--ttl", .key = "ttl", .value = ttl});
+  }
+  const std::string& on_lost = call->flags["--on-lost"];
+  const bool is_action = on_lost == "term" || on_lost == "kill" || on_lost == "ignore";
+  if (is_action && on_lost != (job.settings.on_lost.empty() ? "term" : job.settings.on_lost)) {
+    unheeded.push_back({.flag = "--on-lost", .key = "onLost", .value = on_lost});
+  }
+  return unheeded;
+}
+
+}  // namespace holdfast::cli

@@ -8,7 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "base/remedies.h"
 #include "base/text.h"
-#include "config/config.h"
 
 namespace holdfast::config {
 namespace {
@@ -62,11 +61,15 @@ core::Remedies RemediesFor(const std::string& path, Consumer consumer) {
 
 }  // namespace
 
+HiddenFile LoadHiddenFile(const std::string& path, ConfigFormat format,
+                          const Overrides& overrides) {
+  return {.path = path, .contents = LoadConfigFile(path, format, overrides)};
+}
+
 absl::Status CheckHiddenFile(const HiddenFile& hidden, const ClientOptions& locks,
                              Consumer consumer) {
-  if (hidden.path.empty() || StatesPrefix(locks)) return absl::OkStatus();
-  const auto file = LoadConfigFile(hidden.path, hidden.format, Overrides::All());
-  if (!file.ok() || !file->names_servers()) return absl::OkStatus();
+  const absl::StatusOr<FileConfig>& file = hidden.contents;
+  if (StatesPrefix(locks) || !file.ok() || !file->names_servers()) return absl::OkStatus();
   const ClientOptions& of_file = file->config.locks;
   if (of_file.key_prefix == locks.key_prefix || !ShareAPlace(of_file, locks)) {
     return absl::OkStatus();

@@ -6,6 +6,8 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "config/config.h"
 #include "config/reader.h"
 #include "holdfast/options.h"
 #include "holdfast/sync/config.h"
@@ -13,9 +15,12 @@
 namespace holdfast::config {
 
 struct HiddenFile {
-  std::string path = {};
-  ConfigFormat format = ConfigFormat::kAuto;
+  std::string path;
+  absl::StatusOr<FileConfig> contents;
 };
+
+HiddenFile LoadHiddenFile(const std::string& path, ConfigFormat format,
+                          const Overrides& overrides = Overrides::All());
 
 // Errors: kInvalidArgument if the file names a server and database of `locks` with another key
 //   prefix, and `locks` has its prefix only by default. A file that cannot be read is no error.

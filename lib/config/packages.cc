@@ -163,10 +163,10 @@ void AddAcknowledgedWarnings(Config& config) {
 }
 
 // Returns the file of HOLDFAST_CONFIG, unless the argument is that file.
-HiddenFile FileHiddenBy(const PackageArguments& arguments, ConfigFormat format) {
-  std::string path = GetVariable(setting::kConfig.variable);
-  if (arguments.path != nullptr && path == arguments.path) return {};
-  return {.path = std::move(path), .format = format};
+std::optional<HiddenFile> FileHiddenBy(const PackageArguments& arguments, ConfigFormat format) {
+  const std::string path = GetVariable(setting::kConfig.variable);
+  if (path.empty() || (arguments.path != nullptr && path == arguments.path)) return std::nullopt;
+  return LoadHiddenFile(path, format);
 }
 
 absl::StatusOr<Config> ReadArgument(const PackageArguments& arguments) {
@@ -177,15 +177,15 @@ absl::StatusOr<Config> ReadArgument(const PackageArguments& arguments) {
   const char* const of_format = setting::kConfigFormat.variable;
   ConfigFormat format =
       ReadFormatName(of_format, GetVariable(of_format)).value_or(ConfigFormat::kAuto);
-  const HiddenFile hidden = FileHiddenBy(arguments, format);
+  const std::optional<HiddenFile> hidden = FileHiddenBy(arguments, format);
   // LoopBack's format accepts ioredis's options too. If it is meant for the hidden file, it must
   // not move the locks of the argument.
-  if (format == ConfigFormat::kLoopBack && !hidden.path.empty()) format = ConfigFormat::kAuto;
+  if (format == ConfigFormat::kLoopBack && hidden) format = ConfigFormat::kAuto;
   ASSIGN_OR_RETURN(Config config,
                    arguments.path != nullptr
                        ? ReadConfigFileInCode(arguments.path, trusts_failover, format)
                        : ParseConfigInCode(arguments.text, trusts_failover, format));
-  RETURN_IF_ERROR(CheckHiddenFile(hidden, config.locks, Consumer::kPackages));
+  if (hidden) RETURN_IF_ERROR(CheckHiddenFile(*hidden, config.locks, Consumer::kPackages));
   AddAcknowledgedWarnings(config);
   if (by_variables.min_ttl > config.locks.min_ttl) {
     config.locks.min_ttl = by_variables.min_ttl;

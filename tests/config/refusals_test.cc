@@ -86,7 +86,8 @@ TEST(ConfigPlacesTest, ABlankAddressMayStandBesideAnother) {
 TEST(ConfigPlacesTest, AHiddenFileIsComparedByAddressAndDatabase) {
   const testing::TempDir dir;
   const auto conflicts = [&dir](const std::string& hidden, const char* used) {
-    const config::HiddenFile file = {.path = dir.Write("hidden.yaml", hidden + "\nkeyPrefix: x")};
+    const std::string path = dir.Write("hidden.yaml", hidden + "\nkeyPrefix: x");
+    const config::HiddenFile file = config::LoadHiddenFile(path, ConfigFormat::kAuto);
     return !config::CheckHiddenFile(file, MustParse(used).locks, config::Consumer::kProgram).ok();
   };
   EXPECT_TRUE(conflicts("nodes: ['rediss://:p@A:6379/0']", "nodes: [redis://a]"));

@@ -117,14 +117,36 @@ absl::Status WithRemedyForFile(const absl::Status& status, const config::Sources
   return core::WithRemedies(status, {"Check the path in --config or HOLDFAST_CONFIG"});
 }
 
+// The files that would apply if no flag or variable took their place.
+struct HiddenFiles {
+  std::optional<config::HiddenFile> of_variable = {};
+  std::optional<config::HiddenFile> by_default = {};
+};
+
+HiddenFiles LoadHiddenFiles(const config::Sources& sources, const config::MergedConfig& merged) {
+  const std::string used = sources.Text(setting::kConfig);
+  const std::string of_variable = config::GetVariable(setting::kConfig.variable);
+  HiddenFiles hidden;
+  if (!of_variable.empty() && of_variable != used) {
+    const char* const variable = setting::kConfigFormat.variable;
+    const auto format = config::ReadFormatName(variable, config::GetVariable(variable));
+    hidden.of_variable = config::LoadHiddenFile(of_variable, format.value_or(ConfigFormat::kAuto));
+  }
+  const std::vector<std::string> defaults = DefaultFiles();
+  if (!defaults.empty() && defaults.front() != used) {
+    // A named format describes the file in use, if there is one.
+    const ConfigFormat format = used.empty() ? merged.file.format : ConfigFormat::kAuto;
+    hidden.by_default = config::LoadHiddenFile(defaults.front(), format,
+                                               config::Overrides::All(merged.config.locks.max_ttl));
+  }
+  return hidden;
+}
+
 // Returns the file whose section `program` applies. That of a default file applies to any servers.
 Config FileOfProgramSection(const CommonOptions& options, const config::Sources& sources,
-                            const config::MergedConfig& merged) {
-  if (!sources.Text(setting::kConfig).empty()) return merged.config;
-  const std::vector<std::string> files = DefaultFiles();
-  if (files.empty()) return merged.config;
-  const auto file = config::LoadConfigFile(files.front(), merged.file.format,
-                                           config::Overrides::All(merged.config.locks.max_ttl));
+                            const config::MergedConfig& merged, const HiddenFiles& hidden) {
+  if (!sources.Text(setting::kConfig).empty() || !hidden.by_default) return merged.config;
+  const absl::StatusOr<config::FileConfig>& file = hidden.by_default->contents;
   if (file.ok()) return file->config;
   Warn(options, Printable(std::string(file.status().message())));
   return merged.config;
@@ -178,28 +200,13 @@ absl::StatusOr<std::vector<std::string>> CheckGuessedVariables(ClientOptions cli
   return config::CheckGuessedVariables(client);
 }
 
-// Returns the files that would apply without the flags, or without the flags and the variables.
-std::vector<config::HiddenFile> HiddenFiles(const config::Sources& sources) {
-  const std::string of_variable = config::GetVariable(setting::kConfig.variable);
-  const bool names_file = sources.Has(setting::kConfig.flag) || !of_variable.empty();
-  if (!names_file && !sources.NameServers()) return {};
-  const char* const of_format = setting::kConfigFormat.variable;
-  const ConfigFormat format = config::ReadFormatName(of_format, config::GetVariable(of_format))
-                                  .value_or(ConfigFormat::kAuto);
-  std::vector<config::HiddenFile> files = {{.path = of_variable, .format = format}};
-  const std::vector<std::string> defaults = DefaultFiles();
-  if (!defaults.empty()) files.push_back({.path = defaults.front()});
-  const std::string used = sources.Text(setting::kConfig);
-  std::erase_if(files, [&used](const config::HiddenFile& file) { return file.path == used; });
-  return files;
-}
-
 // Refuses a variable or a hidden file that is meant to put the locks elsewhere. Returns the
 // warnings about other variables.
-absl::StatusOr<std::vector<std::string>> CheckIgnoredSources(const config::Sources& sources,
+absl::StatusOr<std::vector<std::string>> CheckIgnoredSources(const HiddenFiles& hidden,
                                                              const ClientOptions& client) {
-  for (const config::HiddenFile& file : HiddenFiles(sources)) {
-    RETURN_IF_ERROR(config::CheckHiddenFile(file, client, config::Consumer::kProgram));
+  for (const auto* const file : {&hidden.of_variable, &hidden.by_default}) {
+    if (!file->has_value()) continue;
+    RETURN_IF_ERROR(config::CheckHiddenFile(**file, client, config::Consumer::kProgram));
   }
   return CheckGuessedVariables(client);
 }
@@ -272,8 +279,9 @@ absl::StatusOr<Settings> ReadSettings(const CommonOptions& options) {
   status.Update(CheckPasswordFiles(client));
   if (!status.ok()) return WithExitCode(status, kExitConfig);
   WarnOfIgnoredFlags(options, sources, *merged);
+  const HiddenFiles hidden = LoadHiddenFiles(sources, *merged);
   if (!options.private_servers) {
-    const auto warnings = CheckIgnoredSources(sources, client);
+    const auto warnings = CheckIgnoredSources(hidden, client);
     if (!warnings.ok()) return WithExitCode(warnings.status(), kExitConfig);
     for (const std::string& warning : *warnings) Warn(options, warning);
   }
@@ -281,7 +289,7 @@ absl::StatusOr<Settings> ReadSettings(const CommonOptions& options) {
   client.cluster_hints = options.cluster_hints;
   PrefetchPasswords(client);
   FollowLogins(LoginFileOf(sources, *merged), client);
-  const Config file = FileOfProgramSection(options, sources, *merged);
+  const Config file = FileOfProgramSection(options, sources, *merged, hidden);
   AcquireOptions lock = file.program;
   if (!file.sets_program_ttl) lock.ttl = std::min(lock.ttl, client.max_ttl);
   return Settings{client, lock, file.sets_program_ttl, JobDefaultsOf(file, client)};
@@ -303,7 +311,9 @@ JobDefaults ConfiguredJobDefaults(const CommonOptions& options) {
   if (const auto warnings = CheckGuessedVariables(merged->config.locks); warnings.ok()) {
     for (const std::string& warning : *warnings) Warn(options, warning);
   }
-  return JobDefaultsOf(FileOfProgramSection(options, sources, *merged), merged->config.locks);
+  const Config file =
+      FileOfProgramSection(options, sources, *merged, LoadHiddenFiles(sources, *merged));
+  return JobDefaultsOf(file, merged->config.locks);
 }
 
 absl::Status CheckConfigFile(const CommonOptions& options) {
@@ -321,7 +331,7 @@ absl::Status CheckConfigFile(const CommonOptions& options) {
   }
   const auto merged = config::MergeSources(sources, config::Consumer::kProgram);
   if (!merged.ok()) return absl::OkStatus();
-  return CheckIgnoredSources(sources, merged->config.locks).status();
+  return CheckIgnoredSources(LoadHiddenFiles(sources, *merged), merged->config.locks).status();
 }
 
 absl::StatusOr<ClientOptions> MakeClientOptions(const CommonOptions& options) {

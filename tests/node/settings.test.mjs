@@ -29,7 +29,7 @@ for (const [way, openClient] of Object.entries(WAYS)) {
   test(`${way}: a variable takes effect, or is reported once`, async (t) => {
     setVariable(t, 'HOLDFAST_NODES', nodes.join());
     setVariable(t, 'HOLDFAST_CONFIG', 'managed.yaml');
-    setVariable(t, 'HOLDFAST_KEY_PREFIX', 'staging:');
+    setVariable(t, 'HOLDFAST_OWNER', 'alice');
     const logged = [];
     const locks = openClient({ log: (line) => logged.push(line) });
     await locks.ready();
@@ -37,20 +37,28 @@ for (const [way, openClient] of Object.entries(WAYS)) {
     await locks.close();
     const reported = logged.flatMap((line) => line.match(/^HOLDFAST_\w+/) ?? []);
     const ignored = way === 'variables' ? [] : ['HOLDFAST_CONFIG'];
-    assert.deepEqual(reported, [...ignored, 'HOLDFAST_KEY_PREFIX']);
+    assert.deepEqual(reported, [...ignored, 'HOLDFAST_OWNER']);
     assert.equal(validFor > 10_000, way === 'variables');
   });
 }
 
-test('the options of ioredis get the warning of a second holder first', async (t) => {
+test('the options of ioredis need their format', async (t) => {
   const redis = new Redis({ host: '127.0.0.1', port: servers[0].port, db: 3, lazyConnect: true });
   const advisesOnlyUrl = ({ message }) => message.includes('URL') && !message.includes('options');
   assert.throws(() => open(redis), advisesOnlyUrl);
+  assert.throws(() => open(redis.options), /two ways.*HOLDFAST_CONFIG_FORMAT=alova/);
+  setVariable(t, 'HOLDFAST_CONFIG_FORMAT', 'alova');
   const { logged } = client(t, redis.options);
-  await until(() => logged.length >= 3);
-  assert.match(logged[0], /these locks do not exclude those of a client that has the server's URL/);
-  assert.match(logged[1], /'lazyConnect', .* have no effect$/);
-  assert.match(logged[2], /^retryStrategy.* ignored/);
+  await until(() => logged.length >= 2);
+  assert.match(logged[0], /'lazyConnect', .* have no effect$/);
+  assert.match(logged[1], /^retryStrategy.* ignored/);
+});
+
+test('a number is milliseconds in an object, but needs a unit in a text', async (t) => {
+  const config = { nodes, lock: { ttl: 25_000 } };
+  const validFor = await client(t, config).using('number', { wait }, (lock) => lock.validFor);
+  assert.ok(validFor > 10_000 && validFor <= 25_000);
+  assert.throws(() => open(JSON.stringify(config)), /needs a unit: write 25000ms/);
 });
 
 for (const [kind, urls] of Object.entries({ fake: ['fake://'], real: nodes })) {

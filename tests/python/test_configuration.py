@@ -205,10 +205,10 @@ def test_no_bundled_library_has_the_name_of_a_system_library():
         assert re.search(rf"-([0-9a-f]{{8}}|{holdfast.__version__})\.so", name)
 
 
-def test_a_time_without_a_unit_is_logged(nodes, caplog):
+def test_a_time_without_a_unit_is_refused(nodes):
     times = {"ttl": timedelta(seconds=20), "wait": 30}
-    holdfast.Client({"nodes": [node.url for node in nodes], "lock": times}).close()
-    assert caplog.text.count("has no unit") == 1 and "30 milliseconds" in caplog.text
+    with pytest.raises(INVALID, match="wait: needs a unit: write 30ms .* or 30s"):
+        holdfast.Client({"nodes": [node.url for node in nodes], "lock": times})
 
 
 def test_a_subclass_may_have_a_metaclass(name):

@@ -43,9 +43,15 @@ def test_an_ignored_variable_is_reported_once(argument, tmp_path, monkeypatch, c
 
 
 def test_a_variable_that_does_not_exist_is_reported(monkeypatch, caplog):
-    monkeypatch.setenv("HOLDFAST_KEY_PREFIX", "staging:")
+    monkeypatch.setenv("HOLDFAST_OWNER", "alice")
     [line] = warnings_of(caplog)
-    assert line.startswith("HOLDFAST_KEY_PREFIX has no effect")
+    assert line.startswith("HOLDFAST_OWNER has no effect")
+
+
+def test_a_variable_for_the_prefix_is_refused(monkeypatch):
+    monkeypatch.setenv("HOLDFAST_KEY_PREFIX", "staging:")
+    with pytest.raises(holdfast.InvalidArgumentError, match="unset HOLDFAST_KEY_PREFIX"):
+        holdfast.Client()
 
 
 @pytest.mark.parametrize("flags", [[], ["--max-holders", "2"], ["--once-per", "1m"]])
@@ -102,7 +108,9 @@ def test_an_argument_without_servers_is_laid_over_the_variables(nodes_variable, 
             holdfast.Client(empty)
 
 
-def test_a_prefix_beside_url_is_reported(server, caplog):
-    with holdfast.Client({"url": server().url, "keyPrefix": "staging:"}) as locks:
-        locks.ready()
-    assert any("keyPrefix" in line and "nodes" in line for line in caplog.messages)
+def test_a_prefix_beside_url_needs_its_format(server, monkeypatch):
+    config = {"url": server().url, "keyPrefix": "staging:"}
+    with pytest.raises(holdfast.InvalidArgumentError, match="keyPrefix.*nodes"):
+        holdfast.Client(config)
+    monkeypatch.setenv("HOLDFAST_CONFIG_FORMAT", "node-redis")
+    holdfast.Client(config).close()

@@ -9,7 +9,12 @@ import { runInNextTurn } from './next-turn';
 export interface ConfigSource {
   config?: string;
   path?: string;
+  /** `config` is the JSON of an object, whose times may be numbers of milliseconds. */
+  isObject?: boolean;
 }
+
+/** Tells the library that the JSON after it was made of an object (lib/config/config.cc). */
+const MARK_OF_OBJECT = '/* JavaScript object */';
 
 interface OpenRequest extends ConfigSource, Subscription {
   /** The certificates of trusted CAs, in PEM form. */
@@ -110,7 +115,8 @@ export function connectToServers(source: ConfigSource, subscription: Subscriptio
   // steady load of calls would starve other I/O.
   const wakeLater = () => runInNextTurn(wakeNow);
   const client = loadAddon().open({
-    ...source,
+    config: source.isObject ? `${MARK_OF_OBJECT}${source.config}` : source.config,
+    path: source.path,
     ...subscription,
     authorities: trustedAuthorities(),
     hasVariables,

@@ -2,6 +2,7 @@
 // An object may be the options of ioredis or node-redis, which can contain functions.
 import { InvalidArgumentError } from './errors';
 import { hasOnlySettings, isMap } from './fake/url';
+import { SETTINGS_IN_OTHER_FORMATS } from './fake/table';
 import { checkText, demand } from './input';
 
 /** Functions that only tune another library's connections. Holdfast works without them. */
@@ -57,10 +58,7 @@ const VALUE_KEYS = new Set([
   'cert',
   'key',
   'servername',
-  'maxTtl',
-  'minTtl',
-  'membership',
-  'trustFailover',
+  ...SETTINGS_IN_OTHER_FORMATS,
 ]);
 
 /** The keys that name servers. */
@@ -142,6 +140,8 @@ function checkJsonValue(key: string, value: unknown): void {
 export interface ConfigText {
   /** Is undefined if the environment variables apply. */
   text: string | undefined;
+  /** Whether the text was made of an object. Only then are plain numbers milliseconds. */
+  isObject?: boolean;
   /** Names the keys that were left out, if any. */
   warning?: string;
 }
@@ -195,7 +195,7 @@ export function toConfigText(config: unknown): ConfigText {
   if (typeof config === 'object' && config !== null) {
     const converted = objectToJson(config);
     checkThatNoServersAreLost(config, converted.text);
-    return converted;
+    return { ...converted, isObject: converted.text !== undefined };
   }
   return { text: checkText(config, 'the configuration') };
 }

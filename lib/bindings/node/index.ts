@@ -49,7 +49,7 @@ function trackUntilClosed(channel: Channel): Closer {
 
 function connect(source: ConfigSource, subscription: Subscription): NativeClient {
   const isFile = source.path !== undefined;
-  const fake = isFile ? undefined : connectIfFake(source.config, subscription.events);
+  const fake = isFile ? undefined : connectIfFake(source, subscription.events);
   return fake ?? connectToServers(source, subscription);
 }
 
@@ -63,8 +63,8 @@ function openClient(source: ConfigSource, options: ClientOptions): ClientImpl {
 
 /** `config` is a URL, an object, or YAML or JSON. Without it, HOLDFAST_NODES and so on apply. */
 export function open(config?: object | string, options: ClientOptions = {}): Client {
-  const { text, warning } = toConfigText(config);
-  const client = openClient({ config: text }, options);
+  const { text, isObject, warning } = toConfigText(config);
+  const client = openClient({ config: text, isObject }, options);
   if (warning) client.log(warning);
   return client;
 }

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { joinMetrics } from 'holdfast';
 import { FakeServers } from 'holdfast/testing';
-import { PATIENCE, client, startServer, until, withRedis } from './support.mjs';
+import { PATIENCE, client, startServer, until, withRedis, wholeSecond } from './support.mjs';
 
 const wait = PATIENCE,
   code = (name) => ({ code: `HOLDFAST_${name}` });
@@ -113,7 +113,7 @@ const BEHAVIOURS = {
     assert.equal(reason.code, 'HOLDFAST_ALREADY_RUN');
   },
   async 'a refused run has the outcome of the earlier one'(one, other) {
-    const options = { at: Math.floor(Date.now() / 1000) * 1000 };
+    const options = { at: wholeSecond() };
     const outcomeOf = async (job) =>
       (await other.runOnce(job, options, assert.fail)).reason.outcome;
     await one.runOnce('good', options, async () =>
@@ -122,19 +122,14 @@ const BEHAVIOURS = {
     await assert.rejects(one.runOnce('bad', options, () => Promise.reject(new RangeError())));
     assert.deepEqual([await outcomeOf('good'), await outcomeOf('bad')], ['ok', 'RangeError']);
   },
-  async 'a scheduled time that looks like the present gets one warning'(_, __, servers) {
-    const logged = [];
-    const locks = servers.open({ log: (line) => logged.push(line) });
-    const second = Math.floor(Date.now() / 1000) * 1000;
-    const run = (job, options) => locks.runOnce(job, options, () => {});
-    assert.ok((await run('now', { at: new Date(second + 1) })).ran);
-    await run('now', { at: second + 2 });
-    await run('whole', { at: second });
-    await run('earlier', { at: second - 60_001 });
-    await run('periodic', { at: second + 1, per: 60_000 });
-    const warnings = logged.filter((line) => line.includes('each replica'));
-    assert.equal(warnings.length, 1);
-    assert.match(warnings[0], /"now".*scheduled time.*per/);
+  async 'a scheduled time must be a whole second, unless there is a period'(one) {
+    const second = wholeSecond();
+    const run = (job, options) => one.runOnce(job, options, () => {});
+    for (const at of [new Date(second + 1), second - 0.5, second - 3_600_001]) {
+      await assert.rejects(run('now', { at }), code('INVALID_ARGUMENT'));
+    }
+    assert.ok((await run('whole', { at: new Date(second) })).ran);
+    assert.ok((await run('periodic', { at: second - 1, per: 60_000 })).ran);
   },
   async 'a release token hands a lock over'(one, other) {
     const [old, token] = await one.using('a', 30_000, (lock) => [lock, lock.detach()]);

@@ -23,12 +23,13 @@ test('the package has a license, and neither dependencies nor install scripts', 
   assert.match(readFileSync('node_modules/holdfast/LICENSE', 'utf8'), /MIT/);
 });
 
-test('{host, port} always warns, and a client with a URL warns of it', async (t) => {
+test('{host, port} needs a key of alova, and a client with a URL warns of its locks', async (t) => {
   const server = await startServer(),
     { hostname: host, port } = new URL(server.url);
-  const bare = client(t, { host, port: Number(port) });
-  await bare.using('a', { wait: PATIENCE }, () => {});
-  await until(() => bare.logged.some((line) => line.includes('no key prefix')));
+  const address = { host, port: Number(port) };
+  assert.throws(() => holdfast.open(address), invalid(/two ways/));
+  const ofAlova = client(t, { ...address, redlockOptions: {} });
+  await ofAlova.using('a', { wait: PATIENCE }, () => {});
   const byUrl = client(t, { nodes: [server.url] });
   await byUrl.using('a', { wait: PATIENCE }, () => {});
   await until(() => byUrl.logged.some((line) => /key prefix "".*set `keyPrefix`/.test(line)));
@@ -73,11 +74,11 @@ test('a bad configuration is refused', () => {
 
 test("functions in another library's options are ignored, with a warning", async (t) => {
   const { port, url } = await startServer();
-  const host = '127.0.0.1';
+  const alova = { host: '127.0.0.1', port, redlockOptions: {} };
   for (const [options, keys] of [
-    [{ host, port, retryStrategy() {}, reconnectOnError() {} }, 'retryStrategy, reconnectOnError'],
+    [{ ...alova, retryStrategy() {}, reconnectOnError() {} }, 'retryStrategy, reconnectOnError'],
     [{ url, socket: { reconnectStrategy() {} } }, 'reconnectStrategy'],
-    [{ host, port, retry_strategy() {}, Promise }, 'retry_strategy, Promise'],
+    [{ ...alova, retry_strategy() {}, Promise }, 'retry_strategy, Promise'],
     [{ url, socket: { onConnect() {} } }, 'onConnect'],
     // node-redis adds a provider to the options of a client that has a password.
     [

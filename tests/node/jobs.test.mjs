@@ -9,13 +9,14 @@ import {
   startServer,
   startServers,
   until,
+  wholeSecond,
 } from './support.mjs';
 
 const { config, nodes } = await startServers();
 
 test('one of several clients runs a job for each scheduled time', async (t) => {
   const clients = [1, 2, 3].map(() => client(t, config));
-  for (const at of [Date.now() - 5000, new Date()]) {
+  for (const at of [wholeSecond() - 5000, new Date(wholeSecond())]) {
     const results = await Promise.all(clients.map((c) => c.runOnce('tick', { at }, () => 42)));
     assert.deepEqual(
       results.filter(({ ran }) => ran),
@@ -35,7 +36,7 @@ test('runs within half a period count as the same run', async (t) => {
 test('overlap skips, allows or queues a run', async (t) => {
   const locks = client(t, config),
     other = client(t, config),
-    at = Date.now() - 60_000;
+    at = wholeSecond() - 60_000;
   let queued;
   await locks.runOnce('slow', { at }, async () => {
     const skipped = await other.runOnce('slow', { at: at + 1000 }, assert.fail);
@@ -53,15 +54,17 @@ test("a job's error rejects, and its class is the outcome", async (t) => {
   const body = () => {
     throw new HeldError('from another lock');
   };
-  await assert.rejects(locks.runOnce('bad', { at: Date.now() }, body), { name: 'InnerLockError' });
-  await locks.runOnce('good', { at: Date.now() }, () => {});
+  await assert.rejects(locks.runOnce('bad', { at: wholeSecond() }, body), {
+    name: 'InnerLockError',
+  });
+  await locks.runOnce('good', { at: wholeSecond() }, () => {});
   assert.match(runProgram(nodes, 'jobs', 'history', 'bad'), /HeldError/);
   assert.match(runProgram(nodes, 'jobs', 'history', 'good'), /\bok\b/);
 });
 
 test('a job that another block delays beyond its ttl is left to other replicas', async (t) => {
   const locks = client(t, config),
-    options = { at: Date.now(), ttl: 1000, autoExtend: false };
+    options = { at: wholeSecond(), ttl: 1000, autoExtend: false };
   await locks.using('connected', { wait: PATIENCE }, Object);
   const beganHeld = new Map(),
     names = ['first', 'second'];

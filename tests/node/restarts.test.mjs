@@ -15,6 +15,7 @@ import {
   startLockServer,
   until,
   withRedis,
+  wholeSecond,
 } from './support.mjs';
 
 const BLOCKS = readFileSync('manual.md', 'utf8').match(/(?<=^```js\n)[^]*?(?=^```)/gm);
@@ -40,7 +41,7 @@ test('a job that is the only client waits out the quarantine of a restart', asyn
   const config = { nodes: [server.env.HOLDFAST_NODES], maxTtl: '12s' }; // Above the default wait.
   async function run() {
     const locks = client(t, config);
-    const result = await locks.runOnce('report', { at: new Date() }, () => {});
+    const result = await locks.runOnce('report', { at: wholeSecond() }, () => {});
     await locks.close();
     assert.ok(result.ran, result.reason?.message);
   }

@@ -10,7 +10,7 @@ import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 import * as holdfast from 'holdfast';
 import { FakeServers } from 'holdfast/testing';
-import { PATIENCE, child, client, gate, startServers, until } from './support.mjs';
+import { PATIENCE, child, client, gate, startServers, until, wholeSecond } from './support.mjs';
 
 const { HeldError, HoldfastError, InnerLockError } = holdfast;
 const JOB = { per: 3_600_000 };
@@ -98,7 +98,7 @@ const INNER_FAILURES = {
     return servers.open().acquire('inner');
   },
   UndecidedError: (servers) =>
-    servers.open().runOnce('inner', { at: Date.now() + 3_600_000, wait: 0 }, assert.fail),
+    servers.open().runOnce('inner', { at: wholeSecond() + 3_600_000, wait: 0 }, assert.fail),
   async AlreadyRunError(servers) {
     await servers.open().runOnce('inner', JOB, () => {});
     throw (await servers.open().runOnce('inner', JOB, assert.fail)).reason;

@@ -4,7 +4,15 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { HoldfastError, open } from 'holdfast';
 import { FakeServers } from 'holdfast/testing';
-import { PATIENCE, PATIENT_TIMEOUT, gate, startServer, until, withRedis } from './support.mjs';
+import {
+  PATIENCE,
+  PATIENT_TIMEOUT,
+  gate,
+  startServer,
+  until,
+  withRedis,
+  wholeSecond,
+} from './support.mjs';
 
 class Failure extends Error {}
 
@@ -81,7 +89,8 @@ class Scenario {
     acquire: async (locks, [names], options) =>
       handleOf(await locks.acquire(toNames(names), options)),
     job: (locks, [names], options) => {
-      const at = options.at === undefined ? undefined : this.#start + options.at;
+      const firstSecond = wholeSecond(this.#start);
+      const at = options.at === undefined ? undefined : firstSecond + options.at;
       return startJob(locks, toNames(names), { ...options, at });
     },
     attach: async (locks, [names, source], options) => {

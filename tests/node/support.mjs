@@ -123,6 +123,9 @@ export async function until(condition) {
   }
 }
 
+/** Rounds a time down, as the option `at` needs it. */
+export const wholeSecond = (time = Date.now()) => Math.floor(time / 1000) * 1000;
+
 /** `open(value)` resolves the promise `opened`. */
 export function gate() {
   let open;

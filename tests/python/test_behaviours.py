@@ -227,17 +227,13 @@ def test_a_refused_run_knows_how_the_earlier_one_has_ended(locks):
     assert (outcome("good"), outcome("bad")) == ("ok", "KeyError")
 
 
-def test_the_present_moment_as_a_scheduled_time_is_logged_once(locks, caplog):
+def test_a_scheduled_time_must_be_a_whole_second_unless_there_is_a_period(locks):
     second = int(time.time())
-    with freeze_time(datetime.fromtimestamp(second, timezone.utc)):
-        locks.run_once("whole second", at=second)
-        locks.run_once("earlier", at=second - 60.5)
-        locks.run_once("with a period", at=second - 0.5, per=60)
-        assert "each replica" not in caplog.text
-        for at in second - 0.5, datetime.fromtimestamp(second - 0.25, timezone.utc):
-            with locks.run_once("now", at=at) as run:
-                assert run.held
-    assert caplog.text.count("each replica") == 1 and "'now'" in caplog.text
+    for at in second + 0.0001, second - 3600.5, datetime.fromtimestamp(second - 0.25, timezone.utc):
+        with pytest.raises(holdfast.InvalidArgumentError, match="whole second"):
+            locks.run_once("now", at=at)
+    assert locks.run_once("whole second", at=float(second)).acquire().held
+    assert locks.run_once("with a period", at=second - 0.5, per=60).acquire().held
 
 
 def test_a_lost_lock_is_freed_but_a_held_one_stays(locks):

@@ -29,7 +29,7 @@ def test_a_moved_clock_ends_no_lock_and_a_frozen_one_hangs_no_call(date):
 
 def test_a_job_is_due_by_the_clock_of_the_test():
     async def main(clock):
-        job = locks.run_once("j", at=time.time() + DAY, wait=PATIENCE)
+        job = locks.run_once("j", at=int(time.time()) + DAY, wait=PATIENCE)
         waiting = asyncio.create_task(job.acquire_async())
         await asyncio.sleep(0)
         assert not waiting.done()

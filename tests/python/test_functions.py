@@ -45,7 +45,50 @@ def test_atomize_waits_by_default(locks, other, name, queued):
         assert await call == "done"
 
     asyncio.run(main())
-    assert inspect.signature(locks.atomize).parameters["wait"].default == 5
+
+
+def seconds_until_refusal(locks, name, **options):
+    started = time.monotonic()
+    with pytest.raises(holdfast.HeldError):
+        locks.atomize(name, **options)(pytest.fail)()
+    return time.monotonic() - started
+
+
+@pytest.fixture(params=["fake", "real"])
+def held_name(request, name, monkeypatch):
+    """A name that another client holds, on the servers that the environment names."""
+    if request.param == "fake":
+        monkeypatch.setenv("HOLDFAST_NODES", "fake://")
+    with holdfast.Client() as holder, holder.lock(name, wait=PATIENCE):
+        yield name
+
+
+@pytest.mark.parametrize(
+    "config, options, least, most",
+    [
+        ({"lock": {"wait": "6s"}}, {}, 5.8, PATIENCE),
+        ({"lock": {"wait": 0}}, {}, 0, 4),
+        ({"lock": {"wait": "1h"}}, {"wait": 0}, 0, 4),
+        ({"lock": {"ttl": "20s"}, "atomize": {"wait": "1h"}}, {}, 4.8, PATIENCE),
+    ],
+)
+def test_atomize_takes_its_default_wait_from_the_section_lock(
+    held_name, config, options, least, most
+):
+    with holdfast.Client(config) as locks:
+        locks.ready()
+        assert least <= seconds_until_refusal(locks, held_name, **options) < most
+
+
+def test_atomize_takes_its_default_wait_from_a_file(other, nodes, name, tmp_path, monkeypatch):
+    path = tmp_path / "holdfast.json"
+    urls = [node.patient_url for node in nodes]
+    path.write_text(json.dumps({"nodes": urls, "lock": {"wait": 0}}))
+    monkeypatch.setenv("HOLDFAST_CONFIG", str(path))
+    for arguments in {"file": path}, {}, {"config": {"lock": {"ttl": "20s"}}}:
+        with other.lock(name, wait=PATIENCE), holdfast.Client(**arguments) as locks:
+            locks.ready()
+            assert seconds_until_refusal(locks, name) < 4
 
 
 def test_atomize_refuses_work_that_would_run_after_the_release(locks, name):
@@ -95,7 +138,7 @@ def test_run_once_runs_each_time_once_and_records_the_outcome(locks, other, name
     with pytest.raises(holdfast.AlreadyRunError) as refused:
         other.run_once(name, at=due.timestamp(), wait=PATIENCE).acquire()
     assert refused.value.holder
-    with pytest.raises(ZeroDivisionError), locks.run_once(name, at=time.time(), wait=PATIENCE):
+    with pytest.raises(ZeroDivisionError), locks.run_once(name, at=int(time.time()), wait=PATIENCE):
         1 / 0
     assert "ZeroDivisionError" in outcome_of(name)
 
@@ -111,7 +154,7 @@ def test_run_once_per_period_in_asyncio(locks, name):
 
 
 def test_overlap(locks, name):
-    now = time.time()
+    now = int(time.time())
     with locks.run_once(name, at=now - 30, wait=PATIENCE):
         with pytest.raises(holdfast.HeldError) as refused:
             locks.run_once(name, at=now - 20, wait=PATIENCE).acquire()

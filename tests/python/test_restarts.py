@@ -7,7 +7,6 @@ import logging
 import os
 import subprocess
 import time
-from datetime import datetime, timezone
 from types import SimpleNamespace
 
 import holdfast
@@ -171,7 +170,7 @@ def test_a_job_that_is_the_only_client_waits_out_the_quarantine_of_a_restart(ser
 
     def run():
         with holdfast.Client(config) as locks:
-            with locks.run_once("report", at=datetime.now(timezone.utc)) as lock:
+            with locks.run_once("report", at=int(time.time())) as lock:
                 return lock.fence
 
     first = run()

@@ -87,7 +87,7 @@ class Verbs:
         return state_of(await locks.lock(to_names(names), **options).acquire_async())
 
     async def job(self, locks, names, at=None, **options):
-        scheduled = None if at is None else self.start + at
+        scheduled = None if at is None else int(self.start) + at
         request = locks.run_once(to_names(names), at=scheduled, **options)
         return state_of(await request.acquire_async())
 

@@ -43,7 +43,8 @@ absl::Status NativeClient::Open(Config config, bool asks_password) {
   defaults_ = {.options = config.lock,
                .sets_ttl = config.sets_lock_ttl,
                .lifts_max_hold = config.lifts_lock_max_hold,
-               .style = config.locks.setting_style};
+               .style = config.locks.setting_style,
+               .atomize_wait = config.atomize.wait};
   ReportNotices(std::move(config.notices));
 
   ASSIGN_OR_RETURN(auto thread, detail::IoThread::Start(config.locks.busy_poll));

@@ -12,12 +12,18 @@
 
 namespace holdfast::c {
 
+// The `wait_ms` that stands for `LockDefaults::atomize_wait`. It is no part of the C interface:
+// only the Python package passes it, which contains its own copy of this library.
+inline constexpr std::int64_t kWaitOfAtomize = -(std::int64_t{1} << 62);
+
 // The `lock` section of a client's configuration.
 struct LockDefaults {
   AcquireOptions options;
   bool sets_ttl = false;
   bool lifts_max_hold = false;               // Whether `maxHold` is `forever`.
   SettingStyle style = SettingStyle::kKeys;  // How errors name the options of a call.
+  // The configured wait, or else the default of Python's `atomize`.
+  std::chrono::milliseconds atomize_wait{0};
 };
 
 struct CallOptions {

@@ -7,7 +7,7 @@ import { randomUUID } from 'node:crypto';
 import { type Channel, describe } from './channel';
 import type { Closer } from './closer';
 import { AlreadyRunError, DeadlockError, HeldError } from './errors';
-import { type Grant, type LockRequest, toRequest, waitForGrant } from './grant';
+import { type Grant, toRequest, waitForGrant } from './grant';
 import { errorForCaller } from './inner-lock';
 import { type OptionName, checkBody, checkNames, checkOptions, checkText, demand } from './input';
 import { type Lock, LockImpl } from './lock';
@@ -44,9 +44,6 @@ const LOCK_OPTIONS: OptionName[] = [
 const READY_OPTIONS = LOCK_OPTIONS.filter((name) => name !== 'keepFor');
 const LOCK_OPTIONS_AFTER_TTL = LOCK_OPTIONS.filter((name) => name !== 'ttl');
 
-/** How many job names a client remembers, so that it warns only once of each. */
-const MOST_WARNED_JOBS = 1000;
-
 /** Merges a leading ttl, if there is one, into the options. */
 function toLockOptions([ttlOrOptions = {}, optionsAfterTtl = {}]: Settings): LockOptions {
   if (typeof ttlOrOptions !== 'number') return ttlOrOptions;
@@ -54,9 +51,13 @@ function toLockOptions([ttlOrOptions = {}, optionsAfterTtl = {}]: Settings): Loc
   return { ...optionsAfterTtl, ttl: ttlOrOptions };
 }
 
-/** Scheduled times are whole seconds. `new Date()` rarely is, and lies within seconds of now. */
-function looksLikeNow(time: number): boolean {
-  return time % 1000 !== 0 && Math.abs(time - Date.now()) < 5000;
+/** With `at: new Date()`, each replica would have its own scheduled time, and run the job. */
+function checkScheduledTime({ at, per }: JobOptions): void {
+  demand(
+    per || Number(at ?? 0) % 1000 === 0,
+    'at must be a whole second. The current time differs between replicas, so each of them ' +
+      'would run the job: pass the scheduled time, or add per: 60_000',
+  );
 }
 
 /** A client for locks. A plain object can have this type. */
@@ -72,7 +73,6 @@ function looksLikeTimeout(argument: unknown): boolean {
 export class ClientImpl {
   readonly #channel: Channel;
   readonly #closer: Closer;
-  readonly #warnedJobs = new Set<string>();
 
   /** @internal */
   constructor(channel: Channel, closer: Closer) {
@@ -102,7 +102,7 @@ export class ClientImpl {
     demand((options?.at ?? options?.per) !== undefined, 'runOnce needs the option at or per');
     checkBody(body);
     const request = toRequest(name, options, JOB_OPTIONS);
-    this.#warnIfScheduledForNow(request);
+    checkScheduledTime(options);
     let grant: Grant;
     try {
       grant = await waitForGrant(this, this.#channel, request);
@@ -272,22 +272,5 @@ export class ClientImpl {
   #logFailureOfRefusedWork(names: readonly string[], error: unknown): void {
     const work = `work that the function under ${JSON.stringify(names)} has returned`;
     this.log(`${work} has failed: ${describe(error)}`);
-  }
-
-  /** With `at: new Date()`, each replica has its own scheduled time, so all of them run the job. */
-  #warnIfScheduledForNow({ names, options: { at, per } }: LockRequest): void {
-    if (at === undefined || per || !looksLikeNow(at)) return;
-    const job = names.join(', ');
-    if (this.#warnedJobs.has(job)) return;
-    this.#warnedJobs.add(job);
-    if (this.#warnedJobs.size > MOST_WARNED_JOBS) {
-      const [oldest] = this.#warnedJobs;
-      this.#warnedJobs.delete(oldest);
-    }
-    this.log(
-      `the option at of the job ${JSON.stringify(job)} looks like the present moment. ` +
-        'That differs between replicas, so each replica will run the job. ' +
-        'Pass the scheduled time as at, or set per',
-    );
   }
 }

@@ -82,7 +82,10 @@ export type AttachOptions = Pick<CommonOptions, 'ttl' | 'autoExtend' | 'maxHold'
   detachOnFailure?: boolean | undefined;
 };
 
-/** `at` is the scheduled time, the same on all hosts: a Date, or milliseconds since 1970. */
+/**
+ * `at` is the scheduled time, the same on all hosts: a Date, or milliseconds since 1970. Without
+ * `per`, it must be a whole second.
+ */
 export type JobOptions = CommonOptions & {
   /** What happens while the previous run continues. Default: 'skip'. */
   overlap?: 'skip' | 'queue' | 'allow';

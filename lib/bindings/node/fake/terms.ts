@@ -8,7 +8,7 @@ export const DAY = 24 * HOUR;
 export const SHORTEST_TTL = 10;
 /** The name under which fake clients hold their locks, unless a call has an `owner`. */
 export const DEFAULT_HOLDER = 'fake';
-export const YEAR = 365 * DAY;
+const YEAR = 365 * DAY;
 const DEFAULT_TTL = 10_000;
 const DEFAULT_JOB_WAIT = 10_000;
 const SHORTEST_PERIOD = 2000;
@@ -88,10 +88,15 @@ function namesOf(given: readonly string[]): string[] {
   return names;
 }
 
+/** Returns the TTL of a call that sets none. */
+export function defaultTtl(settings: Settings, maxHold = Infinity): number {
+  const longestHold = Math.min(maxHold, settings.maxHold || Infinity);
+  const withinMaxHold = Math.max(longestHold, SHORTEST_TTL);
+  return settings.ttl ?? Math.min(DEFAULT_TTL, settings.maxTtl, withinMaxHold);
+}
+
 function ttlOf(options: NativeOptions, settings: Settings): number {
-  const maxHold = Math.min(options.maxHold || Infinity, settings.maxHold || Infinity);
-  const withinMaxHold = Math.max(maxHold, SHORTEST_TTL);
-  const ttl = options.ttl ?? settings.ttl ?? Math.min(DEFAULT_TTL, settings.maxTtl, withinMaxHold);
+  const ttl = options.ttl ?? defaultTtl(settings, options.maxHold || Infinity);
   checkTtlLimits(ttl, settings);
   return ttl;
 }

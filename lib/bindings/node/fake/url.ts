@@ -1,12 +1,26 @@
 // The server fake://, with which an application starts without Redis or the addon.
 import { isMainThread } from 'node:worker_threads';
 import { FakeClient } from './client';
+import {
+  type Config,
+  checkOtherFormat,
+  checkOwnFormat,
+  checkValue,
+  hasOnlySettings,
+  isInOtherFormat,
+  isMap,
+  withUnits,
+} from './config';
 import { FakeStore } from './store';
-import { DAY, HOUR, SHORTEST_TTL, type Settings, YEAR, checkRange, checkTtlLimits } from './terms';
+import { RULES } from './table';
+import { DAY, SHORTEST_TTL, type Settings, checkRange, checkTtlLimits } from './terms';
+import { isForever, parseTime } from './times';
+import { checkGuessedVariables } from './variables';
+import type { ConfigSource } from '../addon';
 import { demand } from '../input';
 import type { NativeClient, NativeEvents } from '../native';
 
-type Config = Record<string, unknown>;
+export { hasOnlySettings, isMap };
 
 const SCHEME = 'fake://';
 const DEFAULT_MAX_TTL = 30_000;
@@ -20,46 +34,6 @@ const OTHER_SERVER_KEYS = [
   'host',
   'path',
 ];
-/** A configuration with only these keys is laid over the environment. */
-const SETTING_KEYS = new Set([
-  'atomize',
-  'program',
-  'lock',
-  'tls',
-  'zones',
-  'seats',
-  'groups',
-  'exclude',
-  'passwordFile',
-  'maxTtl',
-  'minTtl',
-  'membership',
-  'pauseForPollers',
-  'newInstallation',
-  'keyPrefix',
-  'owner',
-  'label',
-  'acknowledgedWarnings',
-  'clientName',
-  'connectTimeout',
-  'commandTimeout',
-  'clusterNodeTimeout',
-  'driftFactor',
-  'tolerateForgetful',
-  'fencing',
-  'trustPersistence',
-  'trustFailover',
-  'busyPoll',
-]);
-const UNITS: Record<string, number> = {
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: HOUR,
-  d: DAY,
-  w: 7 * DAY,
-};
-const DURATION_PART = /(\d+(?:\.\d+)?)(ms|[smhdw])/g;
 
 /**
  * Bundlers and development servers load this module several times, so the store is kept on
@@ -68,56 +42,52 @@ const DURATION_PART = /(\d+(?:\.\d+)?)(ms|[smhdw])/g;
 const STORE_KEY = Symbol.for('holdfast.FakeStore.3');
 const globals = globalThis as { [STORE_KEY]?: FakeStore };
 
-export function isMap(value: unknown): value is Config {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+function toTime(value: unknown): number | undefined {
+  if (value === undefined) return undefined;
+  return isForever(value) ? Infinity : parseTime(value);
 }
 
-function toDuration(key: string, value: unknown): number | undefined {
-  if (value === undefined || value === null) return undefined;
-  const text = String(value).trim();
-  if (/^\d+(\.\d+)?$/.test(text)) return Number(text);
+function timeOfVariable(variable: string, key: string): number | undefined {
+  const text = process.env[variable]?.replace(/[\r\n]+$/, '');
+  if (!text) return undefined;
+  checkValue(variable, text, RULES[key]);
+  return parseTime(text);
+}
+
+function maxTtlOfEnvironment(): number {
+  const hasFile = process.env.HOLDFAST_CONFIG; // It may allow any ttl.
+  return timeOfVariable('HOLDFAST_MAX_TTL', 'maxTtl') ?? (hasFile ? DAY : DEFAULT_MAX_TTL);
+}
+
+function checkTimesFit(section: Config, settings: Settings): void {
+  const ttl = toTime(section.ttl) ?? SHORTEST_TTL;
+  checkTtlLimits(ttl, settings);
   demand(
-    text !== '' && text.replace(DURATION_PART, '') === '',
-    `${key} must be a number of milliseconds, or a text such as 500ms, 10s or 1h30m`,
+    (toTime(section.maxHold) || Infinity) >= ttl,
+    'maxHold in the configuration is shorter than the ttl',
   );
-  const parts = [...text.matchAll(DURATION_PART)];
-  return parts.reduce((sum, [, number, unit]) => sum + Number(number) * UNITS[unit], 0);
 }
 
-function toDurationOrForever(key: string, value: unknown): number | undefined {
-  if (value === 'forever' || value === '.inf' || value === 'Infinity') return Infinity;
-  const duration = toDuration(key, value);
-  checkRange(key, duration ?? 0, 0, YEAR);
-  return duration;
-}
-
-function toMinTtl(value: unknown): number {
-  demand(!/^\d+$/.test(String(value)), 'minTtl needs a unit, such as 30s or 5m');
-  return toDuration('minTtl', value) ?? 0;
-}
-
-function toSettings(config: Config): Settings {
-  const lock = config.lock ?? {};
-  demand(isMap(lock), "lock in the configuration must be an object, such as { wait: '5s' }");
+/** Checks that the settings fit each other. Each of them is known to be valid. */
+function toSettings(config: Config, usesEnvironment: boolean): Settings {
+  const lock = isMap(config.lock) ? config.lock : {};
   demand(
-    String(lock.autoExtend) !== 'false',
+    lock.autoExtend !== false,
     "'autoExtend: false' would end locks during their work; remove it, and turn extension off in " +
       'the calls that need it',
   );
+  const defaultMaxTtl = usesEnvironment ? maxTtlOfEnvironment() : DEFAULT_MAX_TTL;
   const settings = {
-    maxTtl: toDuration('maxTtl', config.maxTtl) ?? DEFAULT_MAX_TTL,
-    minTtl: Math.max(toMinTtl(config.minTtl), toMinTtl(process.env.HOLDFAST_MIN_TTL || undefined)),
-    ttl: toDuration('ttl', lock.ttl),
-    wait: toDurationOrForever('wait', lock.wait),
-    maxHold: toDurationOrForever('maxHold', lock.maxHold),
+    maxTtl: toTime(config.maxTtl) ?? defaultMaxTtl,
+    minTtl: Math.max(toTime(config.minTtl) ?? 0, timeOfVariable('HOLDFAST_MIN_TTL', 'minTtl') ?? 0),
+    ttl: toTime(lock.ttl),
+    wait: toTime(lock.wait),
+    maxHold: toTime(lock.maxHold),
   };
-  checkRange('maxTtl', settings.maxTtl, SHORTEST_TTL, DAY);
   checkRange('minTtl', settings.minTtl, 0, settings.maxTtl);
-  if (settings.ttl !== undefined) checkTtlLimits(settings.ttl, settings);
-  demand(
-    !settings.maxHold || settings.maxHold >= (settings.ttl ?? SHORTEST_TTL),
-    'maxHold in the configuration is shorter than the ttl',
-  );
+  for (const section of [config.lock, config.atomize, config.program].filter(isMap)) {
+    checkTimesFit(section, settings);
+  }
   return settings;
 }
 
@@ -132,22 +102,12 @@ function toServers(value: unknown): unknown[] {
   return value === undefined || value === null ? [] : [value];
 }
 
-function isFakeUrl(server: unknown): boolean {
+function isFakeUrl(server: unknown): server is string {
   return typeof server === 'string' && server.startsWith(SCHEME);
 }
 
-export function hasOnlySettings(config: object): boolean {
-  return Object.keys(config).every((key) => SETTING_KEYS.has(key));
-}
-
-function configOfEnvironment(): Config {
-  const { HOLDFAST_NODES, HOLDFAST_MAX_TTL, HOLDFAST_CONFIG } = process.env;
-  const maxTtlOfFile = HOLDFAST_CONFIG ? DAY : undefined; // The file may allow any ttl.
-  return { nodes: HOLDFAST_NODES, maxTtl: HOLDFAST_MAX_TTL || maxTtlOfFile };
-}
-
 function configOfText(text: string): Config | undefined {
-  if (isFakeUrl(text.trim())) return { nodes: text };
+  if (text.trim().startsWith(SCHEME)) return { nodes: toServers(text) };
   try {
     const parsed: unknown = JSON.parse(text);
     return isMap(parsed) ? parsed : undefined;
@@ -167,21 +127,31 @@ function warningOfFake({ usesEnvironment }: { usesEnvironment: boolean }): strin
 
 /** Returns undefined unless `text`, or else the environment, names the server fake://. */
 export function connectIfFake(
-  text: string | undefined,
+  { config: text, isObject }: ConfigSource,
   events: NativeEvents,
 ): NativeClient | undefined {
-  const given = text === undefined ? {} : configOfText(text);
-  if (given === undefined) return undefined;
+  const parsed = text === undefined ? {} : configOfText(text);
+  if (parsed === undefined) return undefined;
+  const given = isObject ? withUnits(parsed) : parsed;
   const usesEnvironment = hasOnlySettings(given);
-  const config = usesEnvironment ? { ...configOfEnvironment(), ...given } : given;
-  const servers = toServers([config.nodes, config.url]);
+  const servers = toServers(
+    usesEnvironment ? process.env.HOLDFAST_NODES : [given.nodes, given.url],
+  );
   if (!servers.some(isFakeUrl)) return undefined;
   demand(
-    servers.every(isFakeUrl) && !OTHER_SERVER_KEYS.some((key) => config[key]),
+    servers.every(isFakeUrl) && !OTHER_SERVER_KEYS.some((key) => given[key]),
     'fake:// stands beside a real server, but its locks hold only within this process: ' +
       'remove one of them',
   );
-  const settings = toSettings(config);
+  if (isInOtherFormat(given)) {
+    checkOtherFormat(given);
+  } else {
+    checkOwnFormat(given);
+  }
+  const settings = toSettings(given, usesEnvironment);
+  // A file is not read, and a variable may agree with what it sets.
+  const hasFile = usesEnvironment && process.env.HOLDFAST_CONFIG;
+  if (!hasFile) checkGuessedVariables(given, servers, settings);
   if (!globals[STORE_KEY]) {
     globals[STORE_KEY] = new FakeStore();
     events.onNotice(warningOfFake({ usesEnvironment }));

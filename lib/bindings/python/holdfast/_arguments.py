@@ -1,19 +1,18 @@
 """Converts arguments for the C interface, which has the defaults and the bounds."""
 from __future__ import annotations
 
+import copy
 import ctypes
 import json
 import math
 import os
-import re
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from functools import lru_cache
 from typing import Union
 
 from ._errors import InvalidArgumentError
-from ._native import DEFAULT, OVERLAP, UNKNOWN, WAIT_FOREVER, Options
-from ._threads import log
+from ._native import DEFAULT, OVERLAP, UNKNOWN, WAIT_FOREVER, WAIT_OF_ATOMIZE, Options
 
 Time = Union[float, timedelta]
 Names = Union[str, Sequence[str]]
@@ -22,10 +21,6 @@ _LARGEST_MS = (
     2**42
 )  # The C interface still converts this time, and refuses it by the option's name.
 _NO_HOLD_LIMIT = 0
-_TIME_WITHOUT_UNIT = re.compile(
-    r"""\b(?P<key>ttl|wait|maxTtl|maxHold|retryDelay|retryJitter|[a-z]\w+Timeout)"""
-    r"""["']?:\s*["']?(?P<number>[1-9][\d.]*)["']?[ \t]*(?:[,}#\r\n]|$)"""
-)
 
 
 def _check_type(option: str, value: object, expected: str, *types: type) -> None:
@@ -63,11 +58,6 @@ def encode_configuration(config: Mapping[str, object] | str) -> bytes:
     _check_type("config", config, expected, Mapping, str)
     if not isinstance(config, str):
         config = json.dumps(dict(config), ensure_ascii=False, default=_to_json_string)
-    for key, number in _TIME_WITHOUT_UNIT.findall(config):
-        log.warning(
-            f"{key} in the configuration has no unit, and means {number} milliseconds, not "
-            f"seconds: write '{number}ms', '{number}s' or a timedelta"
-        )
     return encode("config", config)
 
 
@@ -198,6 +188,13 @@ def lock_options(
     return _new_options(*given)
 
 
+def with_wait_of_atomize(options: Options) -> Options:
+    """Returns a copy that leaves the wait to the session, which knows the configuration."""
+    changed = copy.copy(options)
+    changed.wait_ms = WAIT_OF_ATOMIZE
+    return changed
+
+
 def job_options(
     *,
     at: datetime | float | None,
@@ -212,15 +209,22 @@ def job_options(
     if at is None and per is None:
         raise TypeError("run_once needs `at`, the scheduled time, or `per`, the job's period")
     options = _new_options(ttl=ttl, wait=wait, max_hold=max_hold, owner=owner)
-    if at is not None:
-        options.once_at_ms = milliseconds("at", timestamp(at))
     options.once_per_ms = milliseconds("per", per)
+    if at is not None:
+        seconds = _timestamp(at)
+        options.once_at_ms = milliseconds("at", seconds)
+        has_period = options.once_per_ms > 0
+        if not has_period and seconds % 1 > 0:
+            raise InvalidArgumentError(
+                "at must be a whole second. The current time differs between replicas, so each "
+                "of them would run the job: pass the scheduled time, or add per=60"
+            )
     options.overlap = _choice("overlap", overlap, OVERLAP)
     options.unknown = _choice("unknown", unknown, UNKNOWN)
     return options
 
 
-def timestamp(at: datetime | float) -> float:
+def _timestamp(at: datetime | float) -> float:
     """Returns a job's scheduled time in seconds since 1970."""
     _check_type("at", at, "a datetime or seconds since 1970", datetime, int, float)
     if not isinstance(at, datetime):

@@ -16,7 +16,6 @@ from __future__ import annotations
 import asyncio
 import math
 import os
-import time
 from collections.abc import Callable, Mapping
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from datetime import datetime
@@ -34,7 +33,7 @@ from ._arguments import (
     job_options,
     lock_options,
     milliseconds,
-    timestamp,
+    with_wait_of_atomize,
 )
 from ._atomize import Function, atomized
 from ._errors import Error, HeldError, LostError
@@ -48,8 +47,6 @@ from ._request import LockRequest
 from ._session import RETRY_SECONDS, Call, Listener, Session
 
 SomeClient = TypeVar("SomeClient", bound="Client")
-
-_NEAR_NOW_SECONDS = 5
 
 
 class LockLike(Protocol):
@@ -283,7 +280,8 @@ class Client:
     ) -> LockRequest:
         """Describes a job's lock: one caller for each time enters, others get AlreadyRunError.
 
-        `at` is a datetime with a time zone, or seconds since 1970. The default is now.
+        `at` is a datetime with a time zone, or seconds since 1970. Without `per`, it must be a
+        whole second. With `per`, the default is now.
         If a restart or failover may have erased the run's record, `unknown="run"` risks a repeat.
         """
         names = encode_names(name)
@@ -297,11 +295,6 @@ class Client:
             max_hold=max_hold,
             owner=owner,
         )
-        if at is not None and per is None and _looks_like_now(timestamp(at)):
-            self._session().warn_once(
-                f"the job {name!r} has the present moment as `at`, which differs between "
-                "replicas, so each replica will run the job: pass the scheduled time, or set `per`"
-            )
         return LockRequest(self._session, names, options)
 
     def atomize(
@@ -309,7 +302,7 @@ class Client:
         name: Names | Callable[..., Names],
         *,
         ttl: Time | None = None,
-        wait: Time | None = 5,
+        wait: Time | None = None,
         max_hold: Time | None = None,
         fair: bool | None = None,
         shared: bool | None = None,
@@ -320,6 +313,7 @@ class Client:
     ) -> Callable[[Function], Function]:
         """Runs each call of a function under a lock. A callable `name` gets its arguments.
 
+        The default `wait` is the configured `lock.wait`, or else 5 s.
         If the function fails to get another lock, its caller gets InnerLockError. If it returns
         unfinished work, such as a generator or a future, its caller gets TypeError.
         """
@@ -334,6 +328,8 @@ class Client:
             keep_for=keep_for,
             owner=owner,
         )
+        if wait is None:
+            options = with_wait_of_atomize(options)
 
         def request(*args: Any, **kwargs: Any) -> LockRequest:
             names = name(*args, **kwargs) if callable(name) else name
@@ -465,8 +461,3 @@ def _to_inspection(error: Error | None) -> Inspection:
     if isinstance(error, HeldError):
         return Inspection(held=True, holder=error.holder, remaining=error.remaining)
     raise error
-
-
-def _looks_like_now(at: float) -> bool:
-    """Whether a time was probably read from the clock. A scheduled time is a whole second."""
-    return at % 1 > 0 and abs(at - time.time()) < _NEAR_NOW_SECONDS

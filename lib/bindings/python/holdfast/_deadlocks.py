@@ -16,7 +16,7 @@ from . import _greenlets
 from ._claim import Claim, held_claims
 from ._errors import DeadlockError, Error, HeldError
 from ._loop_calls import is_loop_queue_callback
-from ._native import DEFAULT, OVERLAP, Options
+from ._native import DEFAULT, WAIT_OF_ATOMIZE, OVERLAP, Options
 from ._threads import program_has_other_threads
 from ._tokens import is_of_exclusive_lock
 
@@ -105,7 +105,7 @@ def _outlasts(held: Claim, wanted: Claim) -> bool:
         seconds_left = held.granted_at + held.options.max_hold_ms / 1000 - time.monotonic()
     else:
         return True
-    if wanted.options.wait_ms == DEFAULT:
+    if wanted.options.wait_ms in (DEFAULT, WAIT_OF_ATOMIZE):
         return False  # The configuration may set any wait.
     return bool(wanted.options.wait_ms / 1000 < seconds_left)
 

@@ -12,6 +12,8 @@ from ._errors import BY_CODE, AlreadyRunError, Error, OtherError
 
 DEFAULT = -1
 WAIT_FOREVER = 31_536_000_000
+#: The configured wait, or else 5 s. It is kWaitOfAtomize in lib/bindings/c/options.h.
+WAIT_OF_ATOMIZE = -(2**62)
 TOKEN_SIZE = 64
 OVERLAP = {"skip": 0, "queue": 1, "allow": 2}
 UNKNOWN = {"skip": 0, "run": 1}

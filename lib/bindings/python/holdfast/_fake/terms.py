@@ -7,7 +7,7 @@ import time
 from typing import NamedTuple
 
 from .._errors import InvalidArgumentError
-from .._native import DEFAULT, OVERLAP, WAIT_FOREVER, Options
+from .._native import DEFAULT, OVERLAP, WAIT_FOREVER, WAIT_OF_ATOMIZE, Options
 from .jobs import Run
 
 DAY_MS = 86_400_000
@@ -15,6 +15,7 @@ SHORTEST_TTL_MS = 10
 _DEFAULT_TTL_MS = 10_000
 _HOLD_IF_FORGOTTEN_MS = 3_600_000
 _DEFAULT_JOB_WAIT_MS = 10_000
+_DEFAULT_ATOMIZE_WAIT_MS = 5000
 _SHORTEST_PERIOD_MS = 2000
 _MOST_NAMES = 256
 _LONGEST_KEEP_MS = 30 * DAY_MS
@@ -140,28 +141,32 @@ def _keep_for_ms(options: Options) -> float:
     return float(options.keep_for_ms)
 
 
+def default_ttl_ms(settings: Settings, max_hold_ms: float = math.inf) -> float:
+    """Returns the TTL of a call that sets none."""
+    if settings.ttl_ms is not None:
+        return settings.ttl_ms
+    longest_hold_ms = min(max_hold_ms, settings.max_hold_ms or math.inf)
+    return min(_DEFAULT_TTL_MS, settings.max_ttl_ms, max(longest_hold_ms, SHORTEST_TTL_MS))
+
+
 def _ttl_ms(options: Options, settings: Settings) -> float:
-    ttl_ms: float
-    if options.ttl_ms != DEFAULT:
-        ttl_ms = options.ttl_ms
-    elif settings.ttl_ms is not None:
-        ttl_ms = settings.ttl_ms
-    else:
-        ttl_ms = min(_DEFAULT_TTL_MS, settings.max_ttl_ms)
-        for max_hold_ms in (settings.max_hold_ms or 0, options.max_hold_ms):
-            if max_hold_ms > 0:
-                ttl_ms = min(ttl_ms, max(max_hold_ms, SHORTEST_TTL_MS))
+    ttl_ms: float = options.ttl_ms
+    if ttl_ms == DEFAULT:
+        max_hold_ms = options.max_hold_ms if options.max_hold_ms > 0 else math.inf
+        ttl_ms = default_ttl_ms(settings, max_hold_ms)
     check_ttl(ttl_ms, settings)
     return ttl_ms
 
 
 def _wait_ms(options: Options, settings: Settings) -> float:
-    if options.wait_ms != DEFAULT:
+    if options.wait_ms not in (DEFAULT, WAIT_OF_ATOMIZE):
         check_range("wait", options.wait_ms, 0, WAIT_FOREVER)
         return float(options.wait_ms)
     if options.is_job:
         return _DEFAULT_JOB_WAIT_MS
-    return min(settings.wait_ms or 0, WAIT_FOREVER)
+    if settings.wait_ms is not None:
+        return min(settings.wait_ms, WAIT_FOREVER)
+    return _DEFAULT_ATOMIZE_WAIT_MS if options.wait_ms == WAIT_OF_ATOMIZE else 0
 
 
 def _max_hold_ms(options: Options, settings: Settings, ttl_ms: float) -> float | None:

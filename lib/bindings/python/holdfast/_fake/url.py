@@ -4,56 +4,31 @@ from __future__ import annotations
 import json
 import math
 import os
-import re
 import sys
 from contextlib import suppress
 from typing import Any
 
 from .._errors import InvalidArgumentError
-from .._native import WAIT_FOREVER
 from .._session import Listener
 from .._threads import log, warn
+from .config import (
+    check_other_format,
+    check_own_format,
+    check_value,
+    has_only_settings,
+    is_in_other_format,
+)
 from .session import FakeSession
 from .store import FakeStore
+from .table import RULES
 from .terms import DAY_MS, SHORTEST_TTL_MS, Settings, check_range, check_ttl
+from .times import is_forever, parse_time_ms
+from .variables import check_guessed_variables
 
 _SCHEME = "fake://"
 _DEFAULT_MAX_TTL_MS = 30_000
 #: Besides `nodes` and `url`, these keys of a configuration name servers.
 _OTHER_SERVER_KEYS = ("cluster", "clusters", "sentinel", "sentinels", "rootNodes", "host", "path")
-#: A configuration with only these keys is laid over the environment.
-_SETTING_KEYS = {
-    "atomize",
-    "program",
-    "lock",
-    "tls",
-    "zones",
-    "seats",
-    "groups",
-    "exclude",
-    "passwordFile",
-    "maxTtl",
-    "minTtl",
-    "membership",
-    "pauseForPollers",
-    "newInstallation",
-    "keyPrefix",
-    "owner",
-    "label",
-    "acknowledgedWarnings",
-    "clientName",
-    "connectTimeout",
-    "commandTimeout",
-    "clusterNodeTimeout",
-    "driftFactor",
-    "tolerateForgetful",
-    "fencing",
-    "trustPersistence",
-    "trustFailover",
-    "busyPoll",
-}
-_UNIT_MS = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": DAY_MS, "w": 7 * DAY_MS}
-_DURATION_PART = r"(\d+(?:\.\d+)?)(ms|[smhdw])"
 
 _stores: dict[int, FakeStore] = {}  # The keys are process IDs, so a forked child starts afresh.
 
@@ -63,10 +38,19 @@ def open_if_fake(config: bytes | None, listener: Listener | None) -> FakeSession
     given = {} if config is None else _parse(os.fsdecode(config))
     if given is None:
         return None
-    uses_environment = given.keys() <= _SETTING_KEYS
-    settings = _from_mapping({**_read_environment(), **given} if uses_environment else given)
-    if settings is None:
+    uses_environment = has_only_settings(given)
+    servers = {"nodes": os.environ.get("HOLDFAST_NODES")} if uses_environment else given
+    urls = _fake_urls(servers)
+    if not urls:
         return None
+    if is_in_other_format(given):
+        check_other_format(given)
+    else:
+        check_own_format(given)
+    settings = _to_settings(given, uses_environment)
+    # A file is not read, and a variable may agree with what it sets.
+    if not (uses_environment and os.environ.get("HOLDFAST_CONFIG")):
+        check_guessed_variables(given, urls, settings)
     return FakeSession(_store_of_this_process(uses_environment), settings, listener)
 
 
@@ -95,18 +79,9 @@ def _warn_even_without_logger(message: str) -> None:
         sys.stderr.write(f"holdfast: {message}\n")
 
 
-def _read_environment() -> dict[str, Any]:
-    config = {"nodes": os.environ.get("HOLDFAST_NODES", "")}
-    if os.environ.get("HOLDFAST_MAX_TTL"):
-        config["maxTtl"] = os.environ["HOLDFAST_MAX_TTL"]
-    elif os.environ.get("HOLDFAST_CONFIG"):
-        config["maxTtl"] = "24h"  # The file may allow any ttl.
-    return config
-
-
 def _parse(text: str) -> dict[str, Any] | None:
     if text.strip().startswith(_SCHEME):
-        return {"nodes": text}
+        return {"nodes": _to_servers(text)}
     try:
         config = json.loads(text)
     except ValueError:
@@ -114,17 +89,17 @@ def _parse(text: str) -> dict[str, Any] | None:
     return config if isinstance(config, dict) else None
 
 
-def _from_mapping(config: dict[str, Any]) -> Settings | None:
+def _fake_urls(config: dict[str, Any]) -> list[str]:
     servers = _to_servers(config.get("nodes")) + _to_servers(config.get("url"))
     fakes = [server for server in servers if str(server).startswith(_SCHEME)]
     if not fakes:
-        return None
+        return []
     if len(fakes) < len(servers) or any(config.get(key) for key in _OTHER_SERVER_KEYS):
         raise InvalidArgumentError(
             "fake:// stands beside a real server, but its locks hold only within this process: "
             "remove one of them"
         )
-    return _to_settings(config)
+    return fakes
 
 
 def _to_servers(value: object) -> list[Any]:
@@ -138,56 +113,48 @@ def _to_servers(value: object) -> list[Any]:
     return [] if value is None else [value]
 
 
-def _to_settings(config: dict[str, Any]) -> Settings:
-    lock = config.get("lock") or {}
-    if not isinstance(lock, dict):
-        raise InvalidArgumentError("lock in the configuration must be a map, such as {wait: 5s}")
-    if str(lock.get("autoExtend")).lower() == "false":
+def _to_settings(config: dict[str, Any], uses_environment: bool) -> Settings:
+    """Checks that the settings fit each other. Each of them is known to be valid."""
+    lock = config.get("lock", {})
+    if lock.get("autoExtend") is False:
         raise InvalidArgumentError(
             "'autoExtend: false' would end locks during their work; remove it, and turn extension "
             "off in the calls that need it"
         )
-    max_ttl_ms = _duration_ms("maxTtl", config.get("maxTtl"))
-    min_ttl_of_variable = os.environ.get("HOLDFAST_MIN_TTL") or None
+    default_max_ttl_ms = _max_ttl_ms_of_environment() if uses_environment else _DEFAULT_MAX_TTL_MS
+    min_ttls_ms = _to_ms(config.get("minTtl")), _variable_ms("HOLDFAST_MIN_TTL", "minTtl")
     settings = Settings(
-        max_ttl_ms=_DEFAULT_MAX_TTL_MS if max_ttl_ms is None else max_ttl_ms,
-        min_ttl_ms=max(_min_ttl_ms(config.get("minTtl")), _min_ttl_ms(min_ttl_of_variable)),
-        ttl_ms=_duration_ms("ttl", lock.get("ttl")),
-        wait_ms=_duration_or_forever_ms("wait", lock.get("wait")),
-        max_hold_ms=_duration_or_forever_ms("maxHold", lock.get("maxHold")),
+        max_ttl_ms=_to_ms(config.get("maxTtl")) or default_max_ttl_ms,
+        min_ttl_ms=max(time_ms or 0 for time_ms in min_ttls_ms),
+        ttl_ms=_to_ms(lock.get("ttl")),
+        wait_ms=_to_ms(lock.get("wait")),
+        max_hold_ms=_to_ms(lock.get("maxHold")),
     )
-    check_range("maxTtl", settings.max_ttl_ms, SHORTEST_TTL_MS, DAY_MS)
     check_range("minTtl", settings.min_ttl_ms, 0, settings.max_ttl_ms)
-    if settings.ttl_ms is not None:
-        check_ttl(settings.ttl_ms, settings)
-    if settings.max_hold_ms and settings.max_hold_ms < (settings.ttl_ms or SHORTEST_TTL_MS):
-        raise InvalidArgumentError("maxHold in the configuration is shorter than the ttl")
+    for section in "lock", "atomize", "program":
+        _check_times_fit(config.get(section) or {}, settings)
     return settings
 
 
-def _min_ttl_ms(value: object) -> float:
-    if str(value).isdigit():
-        raise InvalidArgumentError("minTtl needs a unit, such as 30s or 5m")
-    return _duration_ms("minTtl", value) or 0
+def _check_times_fit(section: dict[str, Any], settings: Settings) -> None:
+    ttl_ms = _to_ms(section.get("ttl")) or SHORTEST_TTL_MS
+    check_ttl(ttl_ms, settings)
+    if (_to_ms(section.get("maxHold")) or math.inf) < ttl_ms:
+        raise InvalidArgumentError("maxHold in the configuration is shorter than the ttl")
 
 
-def _duration_or_forever_ms(key: str, value: object) -> float | None:
-    if value in ("forever", ".inf", "Infinity", math.inf):
-        return math.inf
-    duration_ms = _duration_ms(key, value)
-    check_range(key, duration_ms or 0, 0, WAIT_FOREVER)
-    return duration_ms
+def _max_ttl_ms_of_environment() -> float:
+    has_file = os.environ.get("HOLDFAST_CONFIG")  # It may allow any ttl.
+    default_ms = DAY_MS if has_file else _DEFAULT_MAX_TTL_MS
+    return _variable_ms("HOLDFAST_MAX_TTL", "maxTtl") or default_ms
 
 
-def _duration_ms(key: str, value: object) -> float | None:
-    if value is None:
-        return None
-    text = str(value).strip()
-    if re.fullmatch(r"\d+(\.\d+)?", text):
-        return float(text)
-    if not re.fullmatch(f"({_DURATION_PART})+", text):
-        raise InvalidArgumentError(
-            f"{key} must be a number of milliseconds, or a text such as 500ms, 10s or 1h30m"
-        )
-    parts = re.findall(_DURATION_PART, text)
-    return sum(float(number) * _UNIT_MS[unit] for number, unit in parts)
+def _variable_ms(variable: str, key: str) -> float | None:
+    text = os.environ.get(variable, "").rstrip("\r\n")
+    if text:
+        check_value(variable, text, RULES[key])
+    return _to_ms(text)
+
+
+def _to_ms(value: object) -> float | None:
+    return math.inf if is_forever(value) else parse_time_ms(value)

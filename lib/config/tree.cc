@@ -202,7 +202,8 @@ ConfigValue::Comment CommentAfter(std::string_view typed, std::string_view text)
   }
   at = typed.find_first_not_of(" \t", at);
   if (at == typed.npos || typed[at] != '#') return ConfigValue::Comment::kNone;
-  const bool tight = at + 1 < typed.size() && !absl::ascii_isspace(typed[at + 1]);
+  at = typed.find_first_not_of('#', at);
+  const bool tight = at != typed.npos && !absl::ascii_isspace(typed[at]);
   return tight ? ConfigValue::Comment::kTight : ConfigValue::Comment::kSpaced;
 }
 

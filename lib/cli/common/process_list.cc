@@ -17,12 +17,15 @@ std::span<char*> shown_arguments;
 
 // Returns `word` with the same length, but without passwords. `previous` is the word before it.
 std::string WithoutPasswords(const std::string& previous, std::string word) {
-  // A command such as `echo PASSWORD` may have the password anywhere.
-  const std::string flag = config::setting::kPasswordCommand.flag;
-  if (previous == flag) return std::string(word.size(), '*');
-  if (!word.starts_with(flag + "=")) return OverwriteUrlPasswords(word);
-  const std::size_t length = word.size() - flag.size() - 1;
-  return word.replace(flag.size() + 1, length, length, '*');
+  // A command such as `echo PASSWORD` may have the password anywhere. A --token may be that of
+  // another holdfast command, which this one starts.
+  for (const std::string flag : {config::setting::kPasswordCommand.flag, "--token"}) {
+    if (previous == flag) return std::string(word.size(), '*');
+    if (!word.starts_with(flag + "=")) continue;
+    const std::size_t length = word.size() - flag.size() - 1;
+    return word.replace(flag.size() + 1, length, length, '*');
+  }
+  return OverwriteUrlPasswords(word);
 }
 
 }  // namespace

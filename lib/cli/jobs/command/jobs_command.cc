@@ -202,9 +202,9 @@ absl::StatusOr<JobRecord> ReadJobRecord(const JobsCommand& command) {
 
 // The repeat takes the place of this process.
 absl::Status RepeatRun(const JobsCommand& command, const Job& job) {
-  ASSIGN_OR_RETURN(const JobRecord::Time given, ReadRepeatedTime(*command.repeated, job));
   const JobRecord::Time now = TimeOfTimerRun();
   ASSIGN_OR_RETURN(const JobRecord record, ReadJobRecord(command));
+  ASSIGN_OR_RETURN(const JobRecord::Time given, ReadRepeatedTime(*command.repeated, job, record));
   RETURN_IF_ERROR(CheckNoRunIsPending(record, now));
   return ExecJobNow(job, now, command.common, FindRepeatedRun(given, job, record));
 }

@@ -65,9 +65,12 @@ absl::Status CheckRepeatedTime(const std::string& text) {
   return IsClockText(text) ? absl::OkStatus() : CheckIsPast(text, ReadInstant(text));
 }
 
-absl::StatusOr<JobRecord::Time> ReadRepeatedTime(const std::string& text, const Job& job) {
+absl::StatusOr<JobRecord::Time> ReadRepeatedTime(const std::string& text, const Job& job,
+                                                 const JobRecord& record) {
+  // If the file states no zone, only the servers know that of `schedule --zone`.
+  const bool has_zone_of_scheduler = !job.has_stated_zone && record.schedule;
   absl::TimeZone zone;
-  absl::LoadTimeZone(job.zone, &zone);  // The file's parser has checked the name.
+  absl::LoadTimeZone(has_zone_of_scheduler ? record.schedule->zone : job.zone, &zone);
   const absl::StatusOr<absl::Time> time = ReadInstant(text, zone);
   RETURN_IF_ERROR(CheckIsPast(text, time));
   return std::chrono::floor<std::chrono::milliseconds>(absl::ToChronoTime(*time));

@@ -14,7 +14,8 @@ namespace holdfast::cli {
 absl::Status CheckRepeatedTime(const std::string& text);
 
 // Parses the value of --for. Errors: kInvalidArgument, also for a time in the future.
-absl::StatusOr<JobRecord::Time> ReadRepeatedTime(const std::string& text, const Job& job);
+absl::StatusOr<JobRecord::Time> ReadRepeatedTime(const std::string& text, const Job& job,
+                                                 const JobRecord& record);
 
 // Returns the scheduled time that the user means. That is `time`, unless the history has a run
 // later in that second, because tables omit the milliseconds. Warns if the job was never due then.

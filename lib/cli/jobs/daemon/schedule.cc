@@ -217,7 +217,6 @@ bool PrintJobsFile(const JobsFile& file, bool json) {
 
 struct ScheduleCommand : RunnerOptions {
   bool check = false;
-  bool write_names = false;
 };
 
 int NameJobsInFile(const JobsFile& file, bool json) {
@@ -241,14 +240,13 @@ int CheckJobsFile(const ScheduleCommand& command) {
   // A file with a password may be readable only for the scheduler's user.
   const bool is_unreadable = absl::IsPermissionDenied(config);
   // Another file may be meant for the scheduler's host, and be missing where the check runs.
-  if (!config.ok() && !is_unreadable && command.common.flags.Has(setting::kConfig.flag)) {
+  const bool is_named = command.common.flags.Has(setting::kConfig.flag);
+  if (absl::IsInvalidArgument(config) || (!config.ok() && !is_unreadable && is_named)) {
     const std::string path = command.common.flags.Text(setting::kConfig);
     return ReportFileErrors({{path, config}}, kExitConfig, json);
   }
-  // Names do not depend on the flags, so they can be written before the file has a zone.
-  const auto flags = command.check ? std::optional(command.flags) : std::nullopt;
-  absl::StatusOr<JobsFile> jobs =
-      ReadJobs(command.file, command.format, ConfiguredJobDefaults(command.common), {}, flags);
+  absl::StatusOr<JobsFile> jobs = ReadJobs(
+      command.file, command.format, ConfiguredJobDefaults(command.common), {}, command.flags);
   if (!jobs.ok()) return ReportFileErrors({{command.file, jobs.status()}}, kExitConfig, json);
   if (!config.ok()) {
     const char* const effect =
@@ -258,8 +256,9 @@ int CheckJobsFile(const ScheduleCommand& command) {
     const std::string warning = absl::StrCat(effect, config.message());
     jobs->warnings.insert(jobs->warnings.begin(), Printable(warning));
   }
-  if (command.check)
+  if (command.check) {
     AddWarnings(command.file, WarningsAboutHost(jobs->jobs, command.verbose), *jobs);
+  }
   for (const std::string& warning : jobs->warnings) PrintStderr("warning: " + warning);
   if (const std::string warning = WritersWarning(command.file); !warning.empty()) {
     PrintStderr("warning: " + warning);
@@ -267,7 +266,7 @@ int CheckJobsFile(const ScheduleCommand& command) {
   if (const FileErrors errors = AllErrors(*jobs); !errors.empty()) {
     return ReportFileErrors(errors, kExitConfig, json);
   }
-  if (command.write_names) return NameJobsInFile(*jobs, json);
+  if (command.flags.writes_names) return NameJobsInFile(*jobs, json);
   if (!command.verbose) std::ranges::for_each(jobs->jobs, HideValuesOf);
   return PrintJobsFile(*jobs, json) ? kExitOk : kExitSystem;
 }
@@ -338,7 +337,7 @@ Command AddSchedule(CLI::App& app) {
       ->required();
   sub->add_flag("--check", command->check,
                 "Check the file, show the next scheduled times and exit");
-  sub->add_flag("--write-names", command->write_names,
+  sub->add_flag("--write-names", command->flags.writes_names,
                 "Write the generated names into the crontab as comments, so that they survive "
                 "edits, and exit")
       ->excludes("--check");
@@ -358,8 +357,8 @@ Command AddSchedule(CLI::App& app) {
       "      cron: \"30 2 * * *\"\n"
       "      command: ./report.sh --all");
   return {sub, [command] {
-            return command->check || command->write_names ? CheckJobsFile(*command)
-                                                          : Schedule(*command);
+            return command->check || command->flags.writes_names ? CheckJobsFile(*command)
+                                                                 : Schedule(*command);
           }};
 }
 

@@ -138,6 +138,7 @@ class CrontabReader {
     CheckNoMisspellingWaits();
     if (waiting_.children.empty()) return;
     stray_line_ = waiting_.children.front().line;
+    stray_has_name_ = waiting_.Has("name");
     waiting_.children.clear();
     Ignore(stray_line_, kNotAboveJob);
   }
@@ -158,12 +159,14 @@ class CrontabReader {
 
   // Whether a comment with settings follows other text.
   bool EndsWithSettings(std::string_view line) const {
-    const std::size_t start = line.rfind('#');
-    if (start == line.npos) return false;
-    const std::string_view comment = line.substr(start);
-    if (AsSettingsComment(comment)) return true;
-    const auto misspelled = AsMisspelledComment(TextOfComment(comment));
-    return misspelled && IsKey(misspelled->first_key);
+    // A remark may follow the settings.
+    for (std::size_t at = line.find('#'); at != line.npos; at = line.find('#', at + 1)) {
+      const std::string_view comment = line.substr(at, line.find('#', at + 1) - at);
+      if (AsSettingsComment(comment)) return true;
+      const auto misspelled = AsMisspelledComment(TextOfComment(comment));
+      if (misspelled && IsKey(misspelled->first_key)) return true;
+    }
+    return false;
   }
 
   void ReadProse(std::string_view line) {
@@ -287,7 +290,8 @@ class CrontabReader {
     Job& job = file_.jobs.back();
     job.has_generated_name = !is_named;
     // Without the settings that were meant for it, a job could run under another name or user.
-    if (stray_line != 0 && map.children.empty()) {
+    const bool stray_is_of_other_job = stray_has_name_ && is_named;
+    if (stray_line != 0 && !stray_is_of_other_job) {
       job.error = config::ConfigError(context_.path, kNotAboveJob, stray_line);
     } else if (const std::size_t sign = line.rfind('#');
                sign != line.npos && AsSettingsComment(line.substr(sign))) {
@@ -383,6 +387,7 @@ class CrontabReader {
   int unused_defaults_line_ = 0;  // Of the first defaults since the last job.
   int misspelled_line_ = 0;       // Of a misspelled comment above this line.
   int stray_line_ = 0;            // Of settings since the last job that stand above no job.
+  bool stray_has_name_ = false;
   JobsFile file_;
   std::size_t total_size_ = 0;
   std::map<std::string, int> name_lines_;

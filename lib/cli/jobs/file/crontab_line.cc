@@ -236,6 +236,7 @@ CommandAndInput SplitAtPercent(std::string_view text) {
 
 std::optional<SettingsComment> AsSettingsComment(std::string_view comment) {
   comment = WithoutBlanks(comment.substr(std::min(comment.find_first_not_of('#'), comment.size())));
+  if (comment.starts_with("HOLDFAST_")) return std::nullopt;  // A variable that is commented out.
   if (!TakePrefix(comment, "holdfast")) return std::nullopt;
   const bool is_default = TakePrefix(comment, "-defaults") || TakePrefix(comment, "-default") ||
                           TakePrefix(comment, "defaults");

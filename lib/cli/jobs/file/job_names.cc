@@ -75,9 +75,11 @@ bool IsVariableWord(std::string_view word) {
   return has_braces || (name.find('$') != name.npos && name.find("$(") == name.npos);
 }
 
-// As in "timeout $LIMIT" and "nice -n $LEVEL".
-bool IsFollowedByValue(std::string_view word) {
-  return FileNameIn(word) == "timeout" || word == "-n" || word == "-k" || word == "-s";
+// As in "nice -n $LEVEL". The -c of a shell is followed by a program.
+bool IsOptionWithValue(std::string_view word, std::string_view launcher) {
+  if (word == "-c") return launcher == "ionice";
+  if (word == "-u") return launcher == "env";
+  return word == "-n" || word == "-k" || word == "-s";
 }
 
 // Whether the rest of a command has more than redirections.
@@ -103,6 +105,7 @@ ProgramOfLine FindProgramOf(std::string_view line) {
   ProgramOfLine program;
   bool preparing = false;
   std::string_view previous;
+  std::string_view launcher;  // The one whose options are being read.
   for (line = WithoutBlanks(line); !line.empty() && !line.starts_with('#');) {
     const std::string_view word = TakeWord(line);
     const bool is_assignment = word.find('=') != word.npos;
@@ -115,7 +118,10 @@ ProgramOfLine FindProgramOf(std::string_view line) {
       break;
     }
     const bool ends_command = word.ends_with(';') || word.ends_with("&&") || word.ends_with("||");
-    const bool may_be_program = !preparing && !is_assignment && !IsFollowedByValue(previous);
+    const bool is_option = word.starts_with('-') || IsOptionWithValue(previous, launcher);
+    const bool is_time_limit = !is_option && launcher == "timeout";
+    if (!is_option) launcher = name;
+    const bool may_be_program = !preparing && !is_assignment && !is_option && !is_time_limit;
     if (may_be_program && !ends_command && IsVariableWord(word) && HasArgument(line)) {
       program.follows_variable = true;
     }
@@ -161,6 +167,7 @@ bool NameCoversVariables(const Job& job) {
 }
 
 std::string NeutralNameFor(const Job& job) {
+  if (ProgramOf(job.command.back()) == ProgramOfLine().name) return job.name;
   const std::string name = NameWithFile(job);
   return "job-" + name.substr(name.size() - kHashDigits);
 }

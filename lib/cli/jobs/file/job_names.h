@@ -28,7 +28,8 @@ bool NameCoversVariables(const Job& job);
 // Returns a generated name that also covers the name of the job's file, but not its folder.
 std::string NameWithFile(const Job& job);
 
-// Returns a name that the user can give to the job, and that has no word of its command.
+// Returns a name that the user can give to the job, and that has no word of its command. It is
+// the generated name if that has none.
 std::string NeutralNameFor(const Job& job);
 
 }  // namespace holdfast::cli

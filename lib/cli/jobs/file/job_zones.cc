@@ -18,8 +18,11 @@ namespace {
 
 // Asks the C library, as cron does, because it also understands rules such as TZ=CET-1CEST.
 bool HostUsesUtc() {
-  // Without tzdata, a name such as Asia/Tokyo still says where the host is.
+  // Without tzdata, a name such as Etc/GMT or Asia/Tokyo still says where the host is.
   const std::string name = config::GetVariable("TZ");
+  for (const char* const alias : {"/GMT", "/GMT0", "/Greenwich", "/UCT", "/Universal", "/Zulu"}) {
+    if (name.ends_with(alias)) return true;
+  }
   const bool names_place = absl::StrContains(name, '/') && !name.ends_with("/localtime");
   if (names_place && LacksLocalZone()) return false;
   tzset();

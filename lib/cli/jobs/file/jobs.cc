@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "cli/common/shell_line.h"
@@ -116,7 +117,8 @@ bool WarnOfTz(const ConfigValue& job, const JobEntry& entry, ConfigReader& reade
 void CheckCronTzVariable(const ConfigValue& job, const JobEntry& entry, bool in_folder,
                          ConfigReader& reader) {
   const std::string* const zone = entry.FindVariable("CRON_TZ");
-  if (zone == nullptr || *zone == entry.zone) return;
+  if (zone == nullptr || entry.cron.empty()) return;
+  if (absl::StripPrefix(*zone, "Etc/") == absl::StripPrefix(entry.zone, "Etc/")) return;
   const std::string meant = CheckZoneName(*zone).ok() ? *zone : "ZONE";
   ReportIgnoredLine(
       job.line,
@@ -269,7 +271,7 @@ absl::Status CheckOwnRunFlags(const Job& job, const JobsFileContext& context, bo
   }
   if (flags.empty()) return absl::OkStatus();
   const std::string setting =
-      is_yaml ? absl::StrJoin(keys, ", ") : "# holdfast: " + absl::StrJoin(keys, " ");
+      is_yaml ? absl::StrJoin(keys, " and ") : "# holdfast: " + absl::StrJoin(keys, " ");
   return config::ConfigError(
       job.file,
       absl::StrCat("the scheduler takes this job's lock itself, so holdfast run would ignore ",
@@ -283,11 +285,16 @@ absl::Status CheckGeneratedName(const Job& job) {
   if (!job.has_generated_name || !PassesArgumentToVariable(job.command.back())) {
     return absl::OkStatus();
   }
+  const std::string name = NeutralNameFor(job);
+  const char* const to_keep_name =
+      name == job.name ? ""
+                       : ". If a scheduler already runs the job, keep its name with holdfast "
+                         "schedule --write-names instead, or it could run under both names";
   return config::ConfigError(
       job.file,
-      "the job needs a name, because its program is a variable and a generated name could show an "
-      "argument; above this line, add # holdfast: name=" +
-          NeutralNameFor(job),
+      absl::StrCat("the job needs a name, because its program is a variable and a generated name "
+                   "could show an argument; above this line, add # holdfast: name=",
+                   name, to_keep_name),
       job.line);
 }
 
@@ -296,23 +303,28 @@ absl::Status CheckZoneIsStated(const std::vector<Job>& jobs) {
   if (job == nullptr) return absl::OkStatus();
   // CRON_TZ is also a variable, so it would rename such jobs.
   const bool names_cover_variables = std::ranges::any_of(jobs, NameCoversVariables);
+  const bool clears_zone = std::ranges::any_of(
+      job->settings.env, [](const auto& variable) { return variable.first == "CRON_TZ"; });
   return config::ConfigError(
       job->file,
       absl::StrCat("this host is not on UTC, so the crontab must state its time zone; pass --zone "
-                   "UTC, or begin the file with ",
+                   "UTC, or ",
+                   clears_zone ? "follow the empty CRON_TZ with " : "begin the file with ",
                    names_cover_variables ? "# holdfast-defaults: zone=UTC" : "CRON_TZ=UTC",
                    " to keep the times of a scheduler that already runs it. For the times of cron, "
                    "name this host's zone instead of UTC"),
       job->line);
 }
 
-// Moves the first error of a job to the file, and removes the jobs that have one. This runs after
-// the jobs have their names, which therefore do not depend on it.
+// Removes the jobs that have an error. The first error becomes the file's, and the others become
+// warnings. This runs after the jobs have their names, which therefore do not depend on it.
 void RemoveFaultyJobs(const JobsFileContext& context, bool is_yaml, JobsFile& file) {
   for (Job& job : file.jobs) {
-    job.error.Update(CheckGeneratedName(job));
+    if (!context.writes_names) job.error.Update(CheckGeneratedName(job));
     job.error.Update(CheckOwnRunFlags(job, context, is_yaml));
-    if (!job.error.ok()) file.errors.emplace(context.path, job.error);
+    if (job.error.ok() || file.errors.emplace(context.path, job.error).second) continue;
+    file.warnings.push_back("a further job of this file has an error: " +
+                            config::MessageOf(job.error));
   }
   std::erase_if(file.jobs, [](const Job& job) { return !job.error.ok(); });
 }
@@ -356,9 +368,9 @@ absl::StatusOr<JobsFile> ReadJobsFile(const JobsFileContext& context, JobsFormat
       return stated;
     }
   }
+  file.warnings = reader.notices();
   RemoveFaultyJobs(context, is_yaml, file);
   if (!in_folder && !file.errors.empty()) return file.errors.at(path);
-  file.warnings = reader.notices();
   WarnOfSignalledShells(file);
   WarnOfSurprisingUser(path, owner, file);
   return file;
@@ -450,11 +462,12 @@ absl::StatusOr<JobsFile> ReadJobs(const std::string& path, JobsFormat format,
                                   const JobDefaults& configured, const std::vector<Job>& previous,
                                   const std::optional<ScheduleFlags>& flags) {
   ASSIGN_OR_RETURN(FileStamps stamps, StampsAt(path));
-  const auto [group, zone] = flags.value_or(ScheduleFlags());
+  const auto [group, zone, writes_names] = flags.value_or(ScheduleFlags());
   JobsFileContext context = {.configured = configured,
                              .zone = zone,
                              .in_folder = !stamps.contains(path),
-                             .is_for_scheduler = flags.has_value()};
+                             .is_for_scheduler = flags && !writes_names,
+                             .writes_names = writes_names};
   bool lacks_zone = false;
   const auto read = [&](const std::string& entry) {
     context.path = entry;

@@ -70,6 +70,8 @@ inline constexpr char kUsualJobsFile[] = "/etc/holdfast-jobs.yaml";
 struct ScheduleFlags {
   std::string group = {};
   std::string zone = {};  // For the jobs whose file states none.
+  // The file is read only to write its names, so it may still lack a zone or a demanded name.
+  bool writes_names = false;
 };
 
 // Reads a file, or a folder of crontabs. In a folder, a file with an error keeps its `previous`

@@ -6,6 +6,7 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <utility>
 
 #include "CLI/App.hpp"
 #include "absl/strings/ascii.h"
@@ -23,8 +24,9 @@ namespace {
 using CallWords = std::vector<std::string>;
 
 // These run the command that follows their options.
-constexpr std::string_view kCallPrefixes[] = {"exec",   "env",   "then",    "else",    "nice",
-                                              "ionice", "nohup", "timeout", "chronic", "time"};
+constexpr std::string_view kCallPrefixes[] = {"exec",    "env",  "if",     "then",  "else",
+                                              "!",       "nice", "ionice", "nohup", "timeout",
+                                              "chronic", "time", "setsid", "flock"};
 
 // The names and flags of a `holdfast run`.
 struct RunCall {
@@ -64,10 +66,28 @@ std::vector<CallWords> CallsInLine(const std::string& line, const Job& job) {
   return calls;
 }
 
-bool PrecedesProgram(const std::string& word) {
-  return word.empty() || word.starts_with('-') || absl::ascii_isdigit(word.front()) ||
-         absl::StrContains(word, '=') ||
-         std::ranges::count(kCallPrefixes, ProgramFileName(word)) > 0;
+// Commands in brackets are a single word.
+bool IsCommandGroup(const std::string& word) {
+  return (word.starts_with('(') && word.ends_with(')')) ||
+         (word.starts_with('{') && word.ends_with('}'));
+}
+
+// Skips assignments, and the commands that only run another one, with their options.
+CallWords::const_iterator FindProgramWord(const CallWords& words) {
+  std::string_view previous;
+  bool lock_file_follows = false;
+  for (auto word = words.begin(); word != words.end(); previous = *word++) {
+    if (IsCommandGroup(*word)) return word;
+    const bool is_value = !lock_file_follows && (previous == "-s" || previous == "-u");
+    if (is_value || word->empty() || word->starts_with('-') || absl::ascii_isdigit(word->front()) ||
+        absl::StrContains(*word, '=') || std::exchange(lock_file_follows, false)) {
+      continue;
+    }
+    const std::string name = ProgramFileName(*word);
+    if (std::ranges::count(kCallPrefixes, name) == 0) return word;
+    lock_file_follows = name == "flock";
+  }
+  return words.end();
 }
 
 // Asks the parser of `run`, so that its flags are listed in only one place.
@@ -103,11 +123,23 @@ std::optional<RunCall> ParseRunCall(std::span<const std::string> words) {
   return call;
 }
 
+std::optional<RunCall> FindOwnRun(const CallWords& words, const Job& job, int depth);
+
+std::optional<RunCall> FindOwnRunInLine(const std::string& line, const Job& job, int depth) {
+  for (const CallWords& words : CallsInLine(line, job)) {
+    if (std::optional<RunCall> call = FindOwnRun(words, job, depth + 1)) return call;
+  }
+  return std::nullopt;
+}
+
 // Also looks into the line of a shell, and into the command of another lock.
 std::optional<RunCall> FindOwnRun(const CallWords& words, const Job& job, int depth) {
   constexpr int kDeepestCall = 8;
-  const auto program = std::ranges::find_if_not(words, PrecedesProgram);
+  const auto program = FindProgramWord(words);
   if (program == words.end() || depth > kDeepestCall) return std::nullopt;
+  if (IsCommandGroup(*program)) {
+    return FindOwnRunInLine(program->substr(1, program->size() - 2), job, depth);
+  }
   const std::span<const std::string> arguments(program + 1, words.end());
   if (ProgramFileName(*program) == "holdfast") {
     std::optional<RunCall> call = ParseRunCall(arguments);
@@ -122,10 +154,7 @@ std::optional<RunCall> FindOwnRun(const CallWords& words, const Job& job, int de
     return word.starts_with('-') && word.ends_with('c');
   });
   if (arguments.end() - option < 2) return std::nullopt;
-  for (const CallWords& inner : CallsInLine(option[1], job)) {
-    if (std::optional<RunCall> call = FindOwnRun(inner, job, depth + 1)) return call;
-  }
-  return std::nullopt;
+  return FindOwnRunInLine(option[1], job, depth);
 }
 
 std::optional<std::chrono::milliseconds> TimeOfFlag(const std::string& value) {

@@ -17,6 +17,8 @@ def look(world: World, span: Block) -> None:
     program = [words[0], *named[:1]] if words[0] == "holdfast" else [str(world.root / words[0])]
     end = world.run([*program, "--help"])
     text = end.stdout
+    if named[:1] == ["jobs"] and len(named) > 1 and not named[1].startswith("-"):
+        text += world.run([*program, named[1], "--help"]).stdout
     if "holdfast help servers" in text:
         text += world.run(["holdfast", "help", "servers"]).stdout
     unknown = [word for word in named if word not in text]

@@ -252,6 +252,9 @@ TEST_P(HandoverRightsTest, WithoutThemCallersOfAllKindsPoll) {
     const std::vector<std::string>& names = call.first;
     auto lock = holder_.Acquire(names.front(), {.ttl = 20s});
     ASSERT_THAT(lock, IsOk());
+    // A node that the waiter reaches first would grant the lock. The holder's repair would then
+    // put a pause into that node's queue (R6).
+    ASSERT_TRUE(nodes_.AwaitKey("lock:" + names.front()));
     AcquireOptions options = call.second;
     options.wait = 20s;
     options.retry_delay = 5ms;

@@ -102,8 +102,9 @@ absl::Status CheckGuessedDatabase(const ClientOptions& locks) {
 void AddGuessedUsername(const ClientOptions& locks, Notices& notices) {
   const std::string variable = VariableSpelling("username");
   const std::string text = GetVariable(variable.c_str());
-  if (text.empty() || std::ranges::count(LockLoginsOf(locks), text, &Endpoint::username) > 0)
+  if (text.empty() || std::ranges::count(LockLoginsOf(locks), text, &Endpoint::username) > 0) {
     return;
+  }
   notices.push_back(
       NoSuchVariable(variable, "put it into the URL, as in redis://USER:PASSWORD@HOST:PORT/DB"));
 }

@@ -24,8 +24,8 @@ CHECKS = Checks(
         "client->StartAcquire(": "EXPECT(reply_loop.Run().ok()); EXPECT(shipments == 1);",
         "placed = place();": (
             'EXPECT(placed.ok()); auto stock = client->Acquire("stock", {.ttl = 30s, .wait = 5s});'
-            "EXPECT(holdfast::GetInnerLockError(placed = place()).has_value()); EXPECT(charges == 2);"
-            "EXPECT(!holdfast::IsHeldByOther(placed));"
+            "EXPECT(holdfast::GetInnerLockError(placed = place()).has_value());"
+            "EXPECT(charges == 2); EXPECT(!holdfast::IsHeldByOther(placed));"
         ),
         'cache->Get("USD");': 'EXPECT(dollar.value() == "0.93"); EXPECT(euro.value() == "1 EUR");',
         'nodes.Hold("cart");': "EXPECT(holdfast::IsHeldByOther(refused.status()));",

@@ -31,6 +31,9 @@ struct CronRule;
 //   - Any other job is neither skipped nor run twice. If the clocks skip one or more of its times,
 //     the job is due once, right after the change. If the clocks repeat one of its times, the job
 //     is due only the first time.
+//
+// A schedule follows updates of tzdata. Its zone is read again by each call of Parse for that zone,
+// and every few seconds while a scheduler runs in the process.
 class CronTimes {
  public:
   // Parses a cron expression such as "30 2 * * mon-fri", whose times are local times in `zone`.

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "holdfast/version.h"
 #include "jobs/admin/job_record.h"
+#include "jobs/cron/zone.h"
 #include "lock/client_state.h"
 #include "net/clock.h"
 #include "net/system.h"
@@ -17,6 +18,10 @@ namespace holdfast::detail {
 namespace {
 
 using std::chrono::seconds;
+
+// The least time between two readings of the zones. An idle scheduler reads them with each
+// heartbeat.
+constexpr seconds kZoneCheckInterval{1};
 
 absl::StatusOr<std::vector<std::string>> JobNamesOf(const absl::StatusOr<JobList>& list) {
   if (!list.ok()) return list.status();
@@ -142,6 +147,7 @@ void SchedulerIo::Advance() {
     scheduler_.OnReconnected(state().options().key_prefix, state().options().max_ttl);
   }
   if (!client_) return;
+  WatchZones();
   const core::JobTime advance_at = scheduler_.Advance();
   timer_.expires_after(advance_at - std::chrono::system_clock::now());
   timer_.async_wait([address = address_](const asio::error_code& error) {
@@ -149,6 +155,15 @@ void SchedulerIo::Advance() {
     SchedulerIo* const scheduler = address->Find();
     if (!error && scheduler != nullptr) scheduler->Wake();
   });
+}
+
+void SchedulerIo::WatchZones() {
+  const auto now = std::chrono::steady_clock::now();
+  if (now < next_zone_check_at_) return;
+  next_zone_check_at_ = now + kZoneCheckInterval;
+  RereadZones();
+  const std::uint64_t changes = CountZoneChanges();
+  if (std::exchange(zone_changes_, changes) != changes) scheduler_.OnZonesChanged();
 }
 
 core::NextJobTime SchedulerIo::ParseStoredSchedule(const std::string& times) {

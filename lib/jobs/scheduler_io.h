@@ -96,6 +96,8 @@ class SchedulerIo final : private core::JobHost {
   void ReadmitNodes() override;
 
   void Advance();
+  // Lets the jobs follow an update of tzdata.
+  void WatchZones();
   ClientState& state() const { return *state_; }
 
   const asio::any_io_executor strand_;
@@ -110,6 +112,8 @@ class SchedulerIo final : private core::JobHost {
   int connecting_clients_ = 0;  // How many clients are still trying to connect to their nodes.
   int last_client_number_ = 0;  // Numbers the calls of UseClient(), so that the last one wins.
   bool is_advance_posted_ = false;
+  std::chrono::steady_clock::time_point next_zone_check_at_{};
+  std::uint64_t zone_changes_ = 0;  // The last result of CountZoneChanges().
 };
 
 }  // namespace holdfast::detail

@@ -108,8 +108,8 @@ class Heartbeats {
   // Whether a scheduler stands by with this schedule of the job, or did until it ended just now.
   bool HasStandbyWith(const std::string& job, const std::string& zone_and_expression) const;
 
-  // Whether the heartbeats show the last load of `self`, and so prove which jobs it lacks.
-  bool ShowsLoadOf(const SchedulerHeartbeat& self) const;
+  // Returns the complete load that the heartbeat of this scheduler shows, or zero.
+  JobTime LoadOf(const std::string& id) const;
   // Returns the IDs of the schedulers that `self` has replaced, and that had other jobs. Of several
   // successors with the same jobs, only the one with the latest load gets them (J17).
   std::vector<std::string> ReplacedBy(const SchedulerHeartbeat& self) const;
@@ -137,12 +137,16 @@ struct KnownSchedulers {
   // This scheduler's own details. Here, `loaded_at` changes as soon as the jobs are reloaded. The
   // heartbeats that are sent to the nodes show the new time only later.
   SchedulerHeartbeat self = {};
+  // The load of the last start or reload. Later loads have only added or removed single jobs.
+  JobTime reloaded_at{};
   Heartbeats heartbeats = {};  // The latest heartbeats of all schedulers, as read from the nodes.
   // Since when each of this scheduler's heartbeats has reached a quorum. kJobNever if the latest
   // heartbeat has failed.
   JobTime heartbeats_succeed_since = kJobNever;
   std::optional<JobTime> reload_failed_since = {};  // Unset by a reload that succeeds.
 
+  // Whether the heartbeats show the last start or reload, and so prove which jobs it lacks.
+  bool IsReloadShown() const { return heartbeats.LoadOf(self.id) >= reloaded_at; }
   // Whether other schedulers have had the time to show that they are alive. An outage of the nodes
   // silences all of them.
   bool MayJudgeAbsence(JobTime now) const {

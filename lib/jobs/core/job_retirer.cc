@@ -38,9 +38,10 @@ const char* RetirementLogLine(RetirementGuess guess) {
 }  // namespace
 
 void JobRetirer::OnHeartbeatsRead() {
-  if (!schedulers_.heartbeats.ShowsLoadOf(schedulers_.self)) return;
-  if (examined_load_ != schedulers_.self.loaded_at) {
-    examined_load_ = schedulers_.self.loaded_at;
+  if (!schedulers_.IsReloadShown()) return;
+  const JobTime shown_load = schedulers_.heartbeats.LoadOf(schedulers_.self.id);
+  if (examined_load_ != shown_load) {
+    examined_load_ = shown_load;
     candidates_.merge(std::exchange(guessed_, {}));
   }
   ListJobsOfPredecessors();
@@ -99,14 +100,21 @@ void JobRetirer::Examine(const std::string& name, const std::string& lock_key) {
 
 void JobRetirer::OnJobRead(const std::string& name, const std::string& lock_key,
                            const JobNodes& nodes) {
-  if (!nodes.has_quorum() || !schedulers_.heartbeats.ShowsLoadOf(schedulers_.self)) {
+  if (!nodes.has_quorum() || !schedulers_.IsReloadShown()) {
     candidates_.insert(name);
     return;
   }
   JobState state;
   nodes.MergeInto(state);
   const std::optional<SchedulerAbsence> absence = schedulers_.heartbeats.AbsenceOf(state);
-  if (!absence) return;
+  const ResponsibleScheduler* const responsible = state.responsible_scheduler();
+  const bool was_own_job =
+      responsible != nullptr && responsible->heartbeat.id == schedulers_.self.id;
+  if (!absence) {
+    // The heartbeat does not show the load that has removed the job yet.
+    if (was_own_job) candidates_.insert(name);
+    return;
+  }
   if (absence->is_drop_guessed) guessed_.insert(name);
   const RetirementGuess guess = GuessToStore(state, *absence);
   const auto has_stored = [guess](const JobNode& node) {
@@ -118,6 +126,10 @@ void JobRetirer::OnJobRead(const std::string& name, const std::string& lock_key,
     state.NoteDroppedAt(absence->since);
     state.NoteGuess(guess);
     StoreRetirement(name, lock_key, std::move(state));
+    return;
+  }
+  if (was_own_job && !responsible->RemovedAt() && !has_job_(name)) {
+    StoreRemoval(name, lock_key, std::move(state));
     return;
   }
   // Until the job is unattended, it is open whether another scheduler takes it over.
@@ -146,18 +158,32 @@ void JobRetirer::StoreRetirement(const std::string& name, const std::string& loc
   Assert(state.responsible_scheduler() != nullptr, "only a scheduler's job is dropped");
   const RetirementGuess guess = state.responsible_scheduler()->guess;
   if (guess == RetirementGuess::kOpen) guessed_.insert(name);
+  Store(name, lock_key, std::move(state), [this, name, guess](const JobState& stored) {
+    if (IsStoredAsDropped(stored, guess)) runner_.OnLogLine(name, RetirementLogLine(guess));
+  });
+}
+
+void JobRetirer::StoreRemoval(const std::string& name, const std::string& lock_key,
+                              JobState state) {
+  state.NoteRemovedAt(schedulers_.heartbeats.LoadOf(schedulers_.self.id));
+  Store(name, lock_key, std::move(state),
+        [this, name](const JobState&) { candidates_.insert(name); });
+}
+
+void JobRetirer::Store(const std::string& name, const std::string& lock_key, JobState state,
+                       std::function<void(const JobState&)> on_stored) {
   ++jobs_in_progress_;
   const auto send = [this, group = host_.GroupOf(name)](Query query, QueryDone done) {
     host_.Send(group, std::move(query), std::move(done));
   };
   const auto kept_state = std::make_shared<JobState>(std::move(state));
   SyncJob(send, lock_key, *kept_state, std::nullopt,
-          [this, name, guess, kept_state](const JobSyncResult& result) {
+          [this, name, kept_state, on_stored = std::move(on_stored)](const JobSyncResult& result) {
             --jobs_in_progress_;
-            if (!result.is_complete) {
+            if (result.is_complete) {
+              on_stored(*kept_state);
+            } else {
               candidates_.insert(name);
-            } else if (IsStoredAsDropped(*kept_state, guess)) {
-              runner_.OnLogLine(name, RetirementLogLine(guess));
             }
           });
 }

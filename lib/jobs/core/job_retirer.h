@@ -52,6 +52,13 @@ class JobRetirer {
   // Whether this scheduler's jobs are certainly those of its group, and nobody wants the job back.
   bool SpeaksForGroup(const std::string& name, const JobState& state) const;
   void StoreRetirement(const std::string& name, const std::string& lock_key, JobState state);
+  // Stores when this scheduler removed the job, so that its later loads do not prolong the time
+  // until the job is unattended (J15).
+  void StoreRemoval(const std::string& name, const std::string& lock_key, JobState state);
+  // Merges `state` with the nodes' copies. If that fails, the job is examined again. Otherwise
+  // `on_stored` gets the merged record.
+  void Store(const std::string& name, const std::string& lock_key, JobState state,
+             std::function<void(const JobState&)> on_stored);
 
   JobHost& host_;
   JobRunner& runner_;

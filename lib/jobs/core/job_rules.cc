@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "holdfast/errors.h"
+#include "jobs/core/zone_shift.h"
 
 namespace holdfast::core {
 namespace {
@@ -101,7 +102,7 @@ bool WasRefusedRunDue(JobTime time, const JobNodes& nodes, const JobState& state
 
 JobTime AdvanceToPendingTime(JobState& state, const NextJobTime& next_time_after) {
   while (true) {
-    const JobTime time = next_time_after(state.settled_up_to());
+    const JobTime time = FirstUnsettledTime(state, next_time_after);
     const JobTime outcome_end = state.EndOfRunOrGapCovering(time);
     if (outcome_end == JobTime() && !HasTimerRunFor(state, next_time_after, time)) return time;
     state.SettleUpTo(std::max(time, outcome_end));

@@ -164,6 +164,8 @@ class JobState {
                                std::string user = "");
   // Notes that the job was deleted after its responsible scheduler last had it, at `time` (J17).
   void NoteDroppedAt(JobTime time) { responsible_scheduler_.dropped_at = time; }
+  // Notes that the responsible scheduler's load at `time` has removed the job (J15).
+  void NoteRemovedAt(JobTime time) { responsible_scheduler_.NoteRemovedAt(time); }
   void NoteGuess(RetirementGuess guess) { responsible_scheduler_.guess = guess; }
   // Notes that a scheduler started or reloaded at `time`, and that this job was among its jobs.
   void NoteLoadedAt(JobTime time) { last_loaded_at_ = std::max(last_loaded_at_, time); }

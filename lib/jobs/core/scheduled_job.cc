@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/assert.h"
+#include "jobs/core/zone_shift.h"
 
 namespace holdfast::core {
 namespace {
@@ -50,6 +51,8 @@ void ScheduledJob::Define(JobSpec spec, JobTime defined_at, std::vector<JobSpec>
   const bool is_first_definition = spec_.name.empty();
   if (is_first_definition) {
     was_added_by_reload_ = schedulers_.self.loaded_at != JobTime();
+    // The last load did not have this job, so its announcement need not wait for it.
+    last_handled_reload_at_ = schedulers_.self.loaded_at;
   } else {
     Assert(spec.name == spec_.name, "a job keeps its name");
   }
@@ -298,7 +301,7 @@ ScheduledJob::NextStep ScheduledJob::RegisterOrHandleDueRun(const JobNodes& node
   }
   if (!spec_.next_time_after) return kNothingToDo;
 
-  const JobTime time = AdvanceToPendingTime(state_, spec_.next_time_after);
+  const JobTime time = FindPendingTime();
   const JobTime due_at = time + spec_.delay;
   if (due_at > host_.Now()) {
     reporter_.ForgetLastLine();
@@ -317,6 +320,21 @@ ScheduledJob::NextStep ScheduledJob::RegisterOrHandleDueRun(const JobNodes& node
         rules.GiveUp(no_catch_up_before_ - spec_.delay, GapReasonForScheduleChange()));
   }
   return ApplyVerdict(rules.Decide(spec_, now, own_run));
+}
+
+JobTime ScheduledJob::FindPendingTime() {
+  const JobTime time = AdvanceToPendingTime(state_, spec_.next_time_after);
+  const JobTime since = state_.schedule().since;
+  const JobTime settled = state_.settled_up_to();
+  // New rules of the zone may have moved the awaited run to a time that the nodes refuse, such as
+  // one before the job's registration. The run then keeps its previous time (J26).
+  const bool is_still_awaited =
+      awaited_.schedule_since == since && awaited_.settled_up_to == settled;
+  const bool was_moved_out_of_reach =
+      is_still_awaited && awaited_.time < time &&
+      NearestOwnTime(awaited_.time, spec_.next_time_after) <= settled;
+  if (!was_moved_out_of_reach) awaited_ = {time, since, settled};
+  return awaited_.time;
 }
 
 ScheduledJob::NextStep ScheduledJob::WaitWhileBlocked(const JobNodes& nodes,
@@ -527,7 +545,7 @@ void ScheduledJob::BeginAttempt(std::uint64_t id) {
       std::clamp(std::max(until_next_run, waited), kShortestLockWait, kLongestLockWait);
   const bool is_catch_up =
       due_at < std::max(schedule_effective_from_ - seconds(1), now - kCountsAsCatchUpAfter);
-  attempt_ = {id, now};
+  attempt_ = {id, now, state_.schedule().since};
   runner_.StartAttempt({id, spec_.name, pending_run_.time, lock_wait, is_catch_up, spec_.user});
 }
 
@@ -542,7 +560,11 @@ bool ScheduledJob::MayStartRun(std::uint64_t id) {
 }
 
 void ScheduledJob::OnRunStartedOrEnded(std::uint64_t id, const StartedRun& run) {
-  if (IsCurrentAttempt(id)) attempt_.reset();
+  if (IsCurrentAttempt(id)) {
+    // A host with other rules for the zone recognizes the run only once its time is settled (J26).
+    if (attempt_->schedule_since == state_.schedule().since) state_.SettleUpTo(run.run.planned);
+    attempt_.reset();
+  }
   state_.MergeFact(run);
   if (run.run.ended) {
     own_runs_.erase(id);

@@ -115,6 +115,13 @@ class ScheduledJob {
   struct Attempt {
     std::uint64_t id = 0;
     JobTime began{};
+    JobTime schedule_since{};  // Identifies the stored schedule for which the attempt is made.
+  };
+  // The last result of FindPendingTime(), and the state of the job record that it was for.
+  struct AwaitedTime {
+    JobTime time{};
+    JobTime schedule_since{};
+    JobTime settled_up_to{};
   };
 
   // If the host's clock was set back, the times that the job has noted are in the future. Moves
@@ -156,6 +163,8 @@ class ScheduledJob {
   // to start, put off or give up the oldest outstanding run. A quorum must have answered. `now` is
   // the host's time, capped at the latest time that the nodes accept.
   NextStep RegisterOrHandleDueRun(const JobNodes& nodes, JobTime now);
+  // Returns the oldest time without an outcome. This scheduler's schedule must be the stored one.
+  JobTime FindPendingTime();
   // Logs that a wrong clock has recorded a run in the future, which blocks the job (J11). Then
   // waits until the log line is to be repeated, or the block ends.
   NextStep WaitWhileBlocked(const JobNodes& nodes, JobTime blocked_until);
@@ -226,6 +235,7 @@ class ScheduledJob {
   JobState state_;  // This scheduler's copy of the job record.
   // The range of scheduled times whose runs are being given up. The nodes are to refuse them.
   std::optional<JobGap> gap_to_give_up_;
+  AwaitedTime awaited_;
   PendingRun pending_run_;  // The oldest run without an outcome, once it is due.
   // When the job fell behind its schedule: some run has been due ever since. kJobNever while no run
   // is due.

@@ -65,6 +65,7 @@ void SchedulerCore::StartHeartbeat(std::string id, SchedulerRecord self) {
   self.group = schedulers_.self.scheduler.group;
   schedulers_.self = {std::move(id), std::move(self)};
   have_jobs_changed_ = true;
+  is_reloading_ = true;
 }
 
 void SchedulerCore::SetGroup(std::string_view group) {
@@ -72,6 +73,7 @@ void SchedulerCore::SetGroup(std::string_view group) {
   Assert(group.empty() || IsGroupName(group), "the group's name has been checked");
   schedulers_.self.scheduler.group = group;
   have_jobs_changed_ = true;
+  is_reloading_ = true;
 }
 
 void SchedulerCore::SetHasUnreadableJobs(bool is_incomplete) {
@@ -129,6 +131,11 @@ void SchedulerCore::OnReconnected(std::string key_prefix, milliseconds max_ttl) 
   SyncAllSoon();
 }
 
+void SchedulerCore::OnZonesChanged() {
+  const ReentryCheck check(*this);
+  SyncAllSoon();
+}
+
 bool SchedulerCore::EraseIfRemovedAndIdle(JobEntry& entry) {
   if (!entry.is_removed || entry.is_syncing || entry.has_unsynced_run ||
       entry.attempts_in_progress > 0) {
@@ -165,8 +172,10 @@ JobTime SchedulerCore::Advance() {
                node_watch_.is_healthy() ? kLongestPeriodicWorkInterval : kIntervalWhileNodesFail);
   if (have_jobs_changed_) {
     have_jobs_changed_ = false;
-    NoteStartOrReload();
+    needs_load_ = true;
+    DescribeJobs();
   }
+  BeginLoadIfDue();
   const JobTime next_heartbeat_at = SendHeartbeatIfDue(now);
   // After the clock was set back, the jobs' timers would fire too late.
   const bool was_clock_set_back = now < last_periodic_work_at_;
@@ -222,7 +231,7 @@ void SchedulerCore::SyncDueJobs() {
   }
 }
 
-void SchedulerCore::NoteStartOrReload() {
+void SchedulerCore::DescribeJobs() {
   std::vector<std::string_view> names;
   for (const auto& [name, entry] : entries_) {
     if (!entry.is_removed) names.push_back(name);
@@ -231,7 +240,18 @@ void SchedulerCore::NoteStartOrReload() {
   self.scheduler.jobs = names.size();
   self.job_name_sample = SampleOfJobNames(names);
   self.job_set_hash = HashOfJobSet(names);
-  self.loaded_at = std::max(host_.Now(), self.loaded_at + milliseconds(1));
+}
+
+void SchedulerCore::BeginLoadIfDue() {
+  JobTime& loaded_at = schedulers_.self.loaded_at;
+  // A load is announced once the periodic sync has reached all jobs. If each change of a single job
+  // began a new load, a scheduler whose jobs keep changing would never announce one.
+  const bool is_announced =
+      std::max(announced_loaded_at_, announced_loaded_partly_at_) == loaded_at;
+  if (!needs_load_ || !(is_announced || is_reloading_)) return;
+  needs_load_ = false;
+  loaded_at = std::max(host_.Now(), loaded_at + milliseconds(1));
+  if (std::exchange(is_reloading_, false)) schedulers_.reloaded_at = loaded_at;
 }
 
 JobTime SchedulerCore::SendHeartbeatIfDue(JobTime now) {

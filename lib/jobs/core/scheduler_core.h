@@ -78,6 +78,9 @@ class SchedulerCore {
   // with these nodes. is_syncing() must be false.
   void OnReconnected(std::string key_prefix, milliseconds max_ttl);
 
+  // Call this when the rules of a time zone have changed, so that the jobs' times may have moved.
+  void OnZonesChanged();
+
   // Starts the work that is due: syncs of jobs with the nodes, and the heartbeat. Returns when to
   // call it again.
   JobTime Advance();
@@ -149,9 +152,10 @@ class SchedulerCore {
   // Erases a removed job that has nothing in progress or left to record. Returns whether it did.
   bool EraseIfRemovedAndIdle(JobEntry& entry);
 
-  // Notes that the scheduler has just started or reloaded its jobs: updates the time, the job count
-  // and the sample of job names for the heartbeat.
-  void NoteStartOrReload();
+  // Updates the job count and the sample of job names for the heartbeat.
+  void DescribeJobs();
+  // Begins a new load after a start or reload, or after jobs were put or removed (J17).
+  void BeginLoadIfDue();
   // Sends a heartbeat if one is due (J14). Returns when the next one is due, or kJobNever while one
   // is in progress or none will follow.
   JobTime SendHeartbeatIfDue(JobTime now);
@@ -208,6 +212,8 @@ class SchedulerCore {
   // The conflicts about job names that the last heartbeat has reported.
   std::map<std::uint64_t, std::string> reported_name_conflicts_;
   bool have_jobs_changed_ = false;  // Whether a job was put or removed since the last Advance().
+  bool is_reloading_ = false;       // Whether all jobs were put since the last Advance().
+  bool needs_load_ = false;         // Whether a job was put or removed since the last load began.
   // Whether some job definitions could not be read at the last start or reload.
   bool has_unreadable_jobs_ = false;
   bool is_sending_heartbeat_ = false;

@@ -88,6 +88,18 @@ struct ResponsibleScheduler {
   JobTime dropped_at{};
   RetirementGuess guess = RetirementGuess::kNone;
 
+  // Notes that the scheduler's load at `time` has removed the job (J15). The copy of its heartbeat
+  // then says that it has stopped, and had the job until just before that load. All versions keep
+  // such a copy, and prefer it to the earlier one, but not to a takeover.
+  void NoteRemovedAt(JobTime time) {
+    heartbeat.stopped = true;
+    heartbeat.loaded_at = time - milliseconds(1);
+  }
+  std::optional<JobTime> RemovedAt() const {
+    if (!heartbeat.stopped) return std::nullopt;
+    return heartbeat.loaded_at + milliseconds(1);
+  }
+
   // Returns the user who owns the job, or "" for a system file.
   std::string User() const;
   // Whether another job, which `user` has defined at `job_origin`, has the same owner as this

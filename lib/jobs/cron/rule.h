@@ -10,8 +10,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/time/time.h"
 #include "base/text.h"
+#include "jobs/cron/zone.h"
 
 namespace holdfast::detail {
 
@@ -43,7 +43,7 @@ struct CronRule {
   // Whether the job follows real time when the clocks change. It then does not run for skipped
   // local times, and runs twice for repeated ones. Other jobs run once in both cases.
   bool follows_real_time = false;
-  absl::TimeZone zone;
+  const ZoneRules* zone = nullptr;
   // The interval of an `@every` schedule. If it is not zero, the members above have no meaning.
   std::chrono::seconds period{0};
   std::string text;
@@ -60,9 +60,6 @@ absl::StatusOr<CronRule> ParseCronRule(std::string_view text);
 
 // Parses the text of one field, and adds its values to `rule`.
 absl::Status ParseCronField(CronFieldIndex index, std::string_view text, CronRule& rule);
-
-// Loads the zone of an IANA name. Refuses names whose meaning depends on the host.
-absl::StatusOr<absl::TimeZone> LoadCronZone(std::string_view name);
 
 }  // namespace holdfast::detail
 

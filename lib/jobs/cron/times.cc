@@ -130,9 +130,9 @@ absl::CivilMinute NextCronMatch(const CronRule& rule, absl::CivilSecond from) {
 
 // Returns the first moment after `time` at which a job is due for the local time `local`. A change
 // of the clocks may skip or repeat that local time.
-std::optional<absl::Time> CronDueAt(const CronRule& rule, absl::CivilMinute local,
-                                    absl::Time time) {
-  const absl::TimeZone::TimeInfo at = rule.zone.At(absl::CivilSecond(local));
+std::optional<absl::Time> CronDueAt(const CronRule& rule, absl::TimeZone zone,
+                                    absl::CivilMinute local, absl::Time time) {
+  const absl::TimeZone::TimeInfo at = zone.At(absl::CivilSecond(local));
   const bool is_skipped = at.kind == absl::TimeZone::TimeInfo::SKIPPED;
   if (is_skipped && rule.follows_real_time) return std::nullopt;
   const absl::Time first = is_skipped ? at.trans : at.pre;
@@ -144,10 +144,11 @@ std::optional<absl::Time> CronDueAt(const CronRule& rule, absl::CivilMinute loca
 
 // Returns the first moment after `time` at which the job is due. The search begins at the local
 // time `from`.
-absl::Time FirstCronDue(const CronRule& rule, absl::CivilSecond from, absl::Time time) {
+absl::Time FirstCronDue(const CronRule& rule, absl::TimeZone zone, absl::CivilSecond from,
+                        absl::Time time) {
   absl::CivilMinute local = NextCronMatch(rule, from);
   while (local.year() <= kLastCronYear) {
-    if (const auto due = CronDueAt(rule, local, time)) return *due;
+    if (const auto due = CronDueAt(rule, zone, local, time)) return *due;
     local = NextCronMatch(rule, absl::CivilSecond(local + 1));
   }
   return absl::InfiniteFuture();
@@ -160,8 +161,8 @@ bool IsAlwaysSkipped(const CronRule& rule) {
   // zone's permanent rule applies, so that the answer does not depend on today's date.
   constexpr int kYearsPerCalendarCycle = 400;
   const absl::CivilSecond from(kLastCronYear - kYearsPerCalendarCycle);
-  return rule.follows_real_time &&
-         FirstCronDue(rule, from, absl::InfinitePast()) == absl::InfiniteFuture();
+  return rule.follows_real_time && FirstCronDue(rule, rule.zone->load(), from,
+                                                absl::InfinitePast()) == absl::InfiniteFuture();
 }
 
 }  // namespace
@@ -173,9 +174,8 @@ absl::StatusOr<CronTimes> CronTimes::Parse(std::string_view fields, std::string_
   };
   auto rule = detail::ParseCronRule(fields);
   if (!rule.ok()) return refuse(rule.status().message());
-  ASSIGN_OR_RETURN(const auto loaded, detail::LoadCronZone(zone));
+  ASSIGN_OR_RETURN(rule->zone, detail::FindZone(zone));
   if (rule->period.count() > 0) return Every(rule->period);
-  rule->zone = loaded;
   rule->zone_name = zone;
   if (!HasCronDate(*rule)) {
     // To find the cause, the rule is checked again with all days of the week. If it still matches
@@ -216,13 +216,14 @@ std::chrono::sys_seconds CronTimes::After(std::chrono::sys_seconds time) const {
   }
   const absl::Time start =
       absl::FromUnixSeconds(std::max(time, kFirstCronTime).time_since_epoch().count());
-  const absl::CivilSecond local = rule_->zone.At(start).cs;
-  absl::Time due = FirstCronDue(*rule_, local + 1, start);
-  const absl::TimeZone::TimeInfo here = rule_->zone.At(local);
+  const absl::TimeZone zone = rule_->zone->load();
+  const absl::CivilSecond local = zone.At(start).cs;
+  absl::Time due = FirstCronDue(*rule_, zone, local + 1, start);
+  const absl::TimeZone::TimeInfo here = zone.At(local);
   // In the first of two repeated hours, earlier local times than `local` are still to come.
   if (rule_->follows_real_time && here.kind == absl::TimeZone::TimeInfo::REPEATED &&
       start < here.trans) {
-    due = std::min(due, FirstCronDue(*rule_, rule_->zone.At(here.trans).cs, start));
+    due = std::min(due, FirstCronDue(*rule_, zone, zone.At(here.trans).cs, start));
   }
   return std::chrono::sys_seconds(std::chrono::seconds(absl::ToUnixSeconds(due)));
 }

@@ -37,6 +37,18 @@ class JobDeploysTest : public ::testing::Test {
     Wait(1s);
     return host;
   }
+  // Keeps adding and removing the last job, as an application does with Scheduler::Add and Remove.
+  void KeepChanging(Host& host, milliseconds interval, milliseconds duration) {
+    JobSpec spec = stage_.jobs.back().spec;
+    spec.zone_and_expression = "UTC rare";
+    spec.next_time_after = TimesOf("UTC rare", stage_.period);
+    for (const JobTime end = world_.now() + duration; world_.now() < end;) {
+      host.Tell([&](SchedulerCore& scheduler) { scheduler.Put(spec, world_.now()); });
+      Wait(interval);
+      host.Tell([&](SchedulerCore& scheduler) { scheduler.Remove(spec.name); });
+      Wait(interval);
+    }
+  }
   int CountServersWithRetirement(const std::string& job = "job0") const {
     const auto has_line = [&job](const Server& server) {
       const std::string* const record = server.node.redis().Peek("holdfast:job:" + job, 0);
@@ -66,6 +78,41 @@ TEST_F(JobDeploysTest, AReloadStoresTheRetirementWithoutListingTheJobs) {
   EXPECT_EQ(CountServersWithRetirement("job1"), 0);
   EXPECT_EQ(CountNotices(host, "retired, because it was deleted"), 1);
   EXPECT_EQ(host.listings, 0);
+}
+
+TEST_F(JobDeploysTest, LaterChangesDoNotDelayTheTakeoverOfARemovedJob) {
+  AddJobs(3);
+  stage_.StartHost({"standby", ""}, {.times = {{"job0", "UTC odd"}}});
+  Wait(1s);
+  Host& busy =
+      stage_.StartHost({"busy", ""}, {.times = {{"job0", "UTC rare"}, {"job1", "UTC rare"}}});
+  Wait(15s);
+  ASSERT_EQ(world_.Record("job0").schedule().zone_and_expression, "UTC rare");
+  busy.Tell([](SchedulerCore& scheduler) { scheduler.Remove("job0"); });
+  KeepChanging(busy, 4s, 56s);
+  EXPECT_EQ(world_.Record("job0").schedule().zone_and_expression, "UTC odd");
+}
+
+TEST_F(JobDeploysTest, ASchedulerThatNeverRestsLetsGoOfARemovedJob) {
+  AddJobs(600);  // More than one batch of the periodic sync.
+  JobsFile file = JobsFrom(0);
+  file.group.clear();
+  Host& busy = stage_.StartHost({"busy", ""}, file);
+  KeepChanging(busy, 500ms, 5s);
+  busy.Tell([](SchedulerCore& scheduler) { scheduler.Remove("job0"); });
+  KeepChanging(busy, 500ms, 90s);
+  EXPECT_TRUE(stage_.HealthOf("job0").is_unattended);
+  EXPECT_FALSE(stage_.HealthOf("job1").is_unattended);
+}
+
+TEST_F(JobDeploysTest, ASchedulerThatNeverRestsRetiresARemovedJob) {
+  AddJobs(3);
+  Host& busy = StartPod(JobsFrom(0));
+  KeepChanging(busy, 50ms, 1s);
+  busy.Tell([](SchedulerCore& scheduler) { scheduler.Remove("job0"); });
+  KeepChanging(busy, 50ms, 30s);
+  EXPECT_EQ(CountServersWithRetirement("job0"), 3);
+  EXPECT_EQ(CountServersWithRetirement("job1"), 0);
 }
 
 TEST_F(JobDeploysTest, AGuessIsMarkedUntilALaterLoadProvesIt) {

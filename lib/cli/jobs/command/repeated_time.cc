@@ -11,6 +11,7 @@
 #include "cli/common/instants.h"
 #include "cli/common/report.h"
 #include "cli/jobs/job_log.h"
+#include "jobs/cron/zone.h"
 #include "jobs/job_health.h"
 #include "jobs/scheduler_io.h"
 
@@ -69,8 +70,8 @@ absl::StatusOr<JobRecord::Time> ReadRepeatedTime(const std::string& text, const 
                                                  const JobRecord& record) {
   // If the file states no zone, only the servers know that of `schedule --zone`.
   const bool has_zone_of_scheduler = !job.has_stated_zone && record.schedule;
-  absl::TimeZone zone;
-  absl::LoadTimeZone(has_zone_of_scheduler ? record.schedule->zone : job.zone, &zone);
+  const absl::TimeZone zone =
+      detail::ZoneOrUtc(has_zone_of_scheduler ? record.schedule->zone : job.zone);
   const absl::StatusOr<absl::Time> time = ReadInstant(text, zone);
   RETURN_IF_ERROR(CheckIsPast(text, time));
   return std::chrono::floor<std::chrono::milliseconds>(absl::ToChronoTime(*time));

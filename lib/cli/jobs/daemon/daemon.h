@@ -105,9 +105,10 @@ class SchedulerDaemon final : private core::JobRunner {
   asio::steady_timer folder_timer_;
   asio::steady_timer report_timer_;
   std::optional<SchedulerListener> listener_;
-  FileStamps stamps_;              // Of the last reading.
-  std::vector<Job> jobs_;          // Sorted by name.
-  bool has_reloaded_well_ = true;  // The last start or reload could read all files.
+  FileStamps stamps_;               // Of the last reading.
+  std::uint64_t zone_changes_ = 0;  // The last result of CountZoneChanges().
+  std::vector<Job> jobs_;           // Sorted by name.
+  bool has_reloaded_well_ = true;   // The last start or reload could read all files.
   bool stopping_ = false;
 };
 

@@ -25,6 +25,7 @@
 #include "cli/jobs/file/jobs.h"
 #include "cli/jobs/job_log.h"
 #include "holdfast/options.h"
+#include "jobs/cron/zone.h"
 #include "jobs/scheduler_io.h"
 
 namespace holdfast::cli {
@@ -50,8 +51,7 @@ std::vector<sys_seconds> NextStarts(const Job& job, sys_seconds now) {
 
 std::vector<std::string> InZoneOf(const Job& job, const std::vector<sys_seconds>& times,
                                   const char* format) {
-  absl::TimeZone zone;
-  absl::LoadTimeZone(job.zone, &zone);  // Has succeeded before.
+  const absl::TimeZone zone = detail::ZoneOrUtc(job.zone);
   std::vector<std::string> texts;
   texts.reserve(times.size());
   for (const sys_seconds time : times) {

@@ -12,6 +12,7 @@
 #include "cli/common/process.h"
 #include "config/sources.h"
 #include "holdfast/cron.h"
+#include "jobs/cron/zone.h"
 
 namespace holdfast::cli {
 namespace {
@@ -78,9 +79,7 @@ bool IsSameInAllZones(const CronTimes& times) {
 
 }  // namespace
 
-absl::Status CheckZoneName(const std::string& zone) {
-  return CronTimes::Parse("@daily", zone).status();
-}
+absl::Status CheckZoneName(const std::string& zone) { return detail::FindZone(zone).status(); }
 
 const Job* FirstJobThatNeedsZone(const std::vector<Job>& jobs) {
   if (HostUsesUtc()) return nullptr;

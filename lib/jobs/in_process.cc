@@ -329,7 +329,6 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
       scheduler_->Remove(job);
       return;
     }
-    jobs().ReportWarning(job, *entry);
     scheduler_->Put(SpecOf(job, entry->times, entry->options, jobs().options().source),
                     entry->added_at);
   }

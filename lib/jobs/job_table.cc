@@ -1,7 +1,5 @@
 #include "jobs/job_table.h"
 
-#include <cstdio>
-
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
 #include "base/text.h"
@@ -31,14 +29,16 @@ absl::Status CheckJobToAdd(const std::string& job, const JobOptions& options) {
   return status;
 }
 
-// Returns why the client will refuse every run of the job, or nothing.
-std::string WhyJobNeverRuns(const JobOptions& options, std::chrono::milliseconds max_ttl) {
-  const std::chrono::milliseconds ttl =
-      ResolveTtl({.ttl = options.ttl, .max_hold = options.max_run});
-  if (ttl <= max_ttl) return "";
-  return absl::StrCat("can never run, because JobOptions::ttl of ", core::FormatDuration(ttl),
-                      " is above ClientOptions::max_ttl of ", core::FormatDuration(max_ttl),
-                      ": set a shorter ttl, since the lock is extended while the job runs");
+// Returns the TTL with which the job's runs ask for their lock.
+absl::StatusOr<std::chrono::milliseconds> TtlOfJob(const JobOptions& options,
+                                                   std::chrono::milliseconds max_ttl) {
+  const TtlTerms terms = {.ttl = options.ttl, .max_hold = options.max_run};
+  if (ResolveTtl(terms) <= max_ttl) return options.ttl;
+  if (terms.is_default) return max_ttl;
+  return core::InvalidArgument(
+      absl::StrCat("JobOptions::ttl of ", core::FormatDuration(options.ttl),
+                   " exceeds ClientOptions::max_ttl of ", core::FormatDuration(max_ttl)),
+      {"Set a shorter ttl, even for a long job, because its lock is extended while it runs"});
 }
 
 }  // namespace
@@ -52,29 +52,27 @@ absl::StatusOr<SoleRun::Ticket> JobTable::BeginRun() {
 }
 
 absl::Status JobTable::Add(const std::string& job, CronTimes times, AsyncCall<JobRun> call,
-                           const JobOptions& options) {
+                           JobOptions options) {
   RETURN_IF_ERROR(CheckJobToAdd(job, options));
-  const std::string warning = WhyJobNeverRuns(options, max_ttl_);
-  MutexLock lock(mutex_);
+  ASSIGN_OR_RETURN(options.ttl, TtlOfJob(options, max_ttl_));
+  if (is_read_only_) {
+    return core::InvalidArgument("a client with the option `read_only` cannot run jobs",
+                                 {"Give the scheduler another client"});
+  }
+  const MutexLock lock(mutex_);
   ++last_job_number_;
   const auto entry = std::make_shared<Entry>(Entry{.times = std::move(times),
                                                    .call = std::move(call),
                                                    .options = options,
                                                    .added_at = UnixNow(),
                                                    .number = last_job_number_,
-                                                   .stats = {.job = job},
-                                                   .warning = warning});
+                                                   .stats = {.job = job}});
   const bool is_new = entries_.try_emplace(job, entry).second;
   if (!is_new) {
     return core::InvalidArgument(
         absl::StrCat("there is a job \"", core::Printable(job), "\" already"));
   }
   if (watcher_) watcher_(job);
-  lock.unlock();
-  if (!warning.empty() && !options_.on_notice) {
-    std::fprintf(stderr, "holdfast: the job \"%s\" %s\n", core::Printable(job).c_str(),
-                 warning.c_str());
-  }
   return absl::OkStatus();
 }
 
@@ -112,13 +110,6 @@ void JobTable::Report(Entry* entry, const JobEvent& event) {
     CountEvent(event, entry->stats);
   }
   if (options_.on_event) options_.on_event(event);
-}
-
-void JobTable::ReportWarning(const std::string& job, Entry& entry) {
-  MutexLock lock(mutex_);
-  const std::string warning = std::exchange(entry.warning, "");
-  lock.unlock();
-  if (!warning.empty() && options_.on_notice) options_.on_notice(job, warning);
 }
 
 }  // namespace holdfast::detail

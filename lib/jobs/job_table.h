@@ -30,17 +30,16 @@ class JobTable {
     core::JobTime added_at;
     std::uint64_t number;  // Orders the jobs as they were added.
     JobStats stats;        // Guarded by mutex_.
-    std::string warning;   // Guarded by mutex_. Empty once it has been reported.
   };
   using Watcher = std::function<void(const std::string& job)>;
 
-  // `max_ttl` is that of the client.
-  JobTable(SchedulerOptions options, std::chrono::milliseconds max_ttl)
-      : options_(std::move(options)), max_ttl_(max_ttl) {}
+  // `client` has the options of the client that runs the jobs.
+  JobTable(SchedulerOptions options, const ClientOptions& client)
+      : options_(std::move(options)), max_ttl_(client.max_ttl), is_read_only_(client.read_only) {}
 
   // These three implement Scheduler's functions of the same names.
   absl::Status Add(const std::string& job, CronTimes times, AsyncCall<JobRun> call,
-                   const JobOptions& options);
+                   JobOptions options);
   bool Remove(const std::string& job);
   std::vector<JobStats> GetStats() const;
 
@@ -56,12 +55,11 @@ class JobTable {
   // Adds the event to the job's counters, unless `entry` is null, and passes it to the
   // application's SchedulerOptions::on_event.
   void Report(Entry* entry, const JobEvent& event);
-  // Passes the job's warning to SchedulerOptions::on_notice, once.
-  void ReportWarning(const std::string& job, Entry& entry);
 
  private:
   const SchedulerOptions options_;
   const std::chrono::milliseconds max_ttl_;
+  const bool is_read_only_;
   SoleRun run_;
   mutable CheckedMutex mutex_;
   std::map<std::string, std::shared_ptr<Entry>> entries_ ABSL_GUARDED_BY(mutex_);

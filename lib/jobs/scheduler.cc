@@ -27,9 +27,10 @@ class SchedulerState {
   SchedulerState(BlockingClient client, SchedulerOptions options)
       : client_(std::move(client)),
         jobs_(std::make_shared<JobTable>(std::move(options),
-                                         AdminCalls::StateOf(client_).options().max_ttl)) {}
+                                         AdminCalls::StateOf(client_).options())) {}
 
   JobTable& jobs() { return *jobs_; }
+  absl::Status CheckClientIsOpen() const { return AdminCalls::StateOf(client_).CheckOpen(); }
 
   absl::Status Run(const std::stop_token& stop) {
     auto run_loop = MakeLoopFunction(/*background=*/nullptr);
@@ -106,6 +107,7 @@ Scheduler::~Scheduler() {
 
 absl::Status Scheduler::AddJob(const std::string& job, CronTimes times,
                                detail::StatusCall<JobRun> call, const JobOptions& options) {
+  RETURN_IF_ERROR(state_->CheckClientIsOpen());
   auto blocking = [call = std::move(call)](const asio::any_io_executor&, const JobRun& run,
                                            detail::Completion<detail::CallEnd> done) {
     done(detail::CallCatching(call, run));
@@ -125,14 +127,15 @@ std::vector<JobStats> Scheduler::GetStats() const { return state_->jobs().GetSta
 
 CoScheduler::CoScheduler(Client client, SchedulerOptions options)
     : parts_{std::move(client), nullptr, std::stop_source()} {
-  const auto max_ttl = detail::AdminCalls::StateOf(parts_.client).options().max_ttl;
-  parts_.jobs = std::make_shared<detail::JobTable>(std::move(options), max_ttl);
+  const ClientOptions& client_options = detail::AdminCalls::StateOf(parts_.client).options();
+  parts_.jobs = std::make_shared<detail::JobTable>(std::move(options), client_options);
 }
 
 CoScheduler::~CoScheduler() { parts_.destroyed.request_stop(); }
 
 absl::Status CoScheduler::AddJob(const std::string& job, CronTimes times,
                                  detail::AsyncCall<JobRun> call, const JobOptions& options) {
+  RETURN_IF_ERROR(detail::AdminCalls::StateOf(parts_.client).CheckOpen());
   return parts_.jobs->Add(job, std::move(times), std::move(call), options);
 }
 

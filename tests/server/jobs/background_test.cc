@@ -98,38 +98,6 @@ TEST_F(BackgroundTest, ASchedulerStopsFromAJobStartsAgainAndStopsWhenItIsDestroy
   EXPECT_EQ(reports, 2);
 }
 
-TEST_F(BackgroundTest, WithoutACallbackAJobThatCanNeverRunIsReportedOnStderr) {
-  Scheduler scheduler(client_);
-  ::testing::internal::CaptureStderr();
-  EXPECT_THAT(scheduler.Add("long", each_second_, [] {}, {.ttl = 31s}), IsOk());
-  EXPECT_FALSE(scheduler.Add("long", each_second_, [] {}, {.ttl = 31s}).ok());
-  EXPECT_THAT(scheduler.Add("short", each_second_, [] {}, {.ttl = 30s}), IsOk());
-  EXPECT_EQ(::testing::internal::GetCapturedStderr(),
-            "holdfast: the job \"long\" can never run, because JobOptions::ttl of 31 s is above "
-            "ClientOptions::max_ttl of 30 s: set a shorter ttl, since the lock is extended while "
-            "the job runs\n");
-}
-
-TEST_F(BackgroundTest, ACallbackGetsOneWarningOfAJobThatCanNeverRun) {
-  std::atomic<int> warnings = 0;
-  std::atomic<int> runs = 0;
-  const auto on_notice = [&](std::string_view job, std::string_view text) {
-    if (job == "long" && text.starts_with("can never run")) ++warnings;
-  };
-  Scheduler scheduler(client_, {.on_notice = on_notice});
-  ::testing::internal::CaptureStderr();
-  EXPECT_THAT(scheduler.Add("long", each_second_, [] {}, {.ttl = 31s}), IsOk());
-  EXPECT_EQ(::testing::internal::GetCapturedStderr(), "");
-  EXPECT_THAT(scheduler.Add("short", each_second_, [&] { ++runs; }), IsOk());
-  for (int start = 0; start < 2; ++start) {
-    runs = 0;
-    EXPECT_THAT(scheduler.Start(), IsOk());
-    EXPECT_TRUE(Eventually([&] { return runs > 0; }));
-    EXPECT_THAT(scheduler.Stop(), IsOk());
-    EXPECT_EQ(warnings, 1);
-  }
-}
-
 TEST_F(BackgroundTest, StopReturnsWhyALeaderHasEnded) {
   Leader leader(client_, "office");
   EXPECT_THAT(leader.Start([] { throw std::runtime_error("mine"); }), IsOk());

@@ -24,6 +24,7 @@
 #include "cli/common/process_list.h"
 #include "cli/common/report.h"
 #include "cli/common/secrets.h"
+#include "cli/common/signals.h"
 #include "cli/common/usage.h"
 #include "holdfast/version.h"
 
@@ -136,6 +137,7 @@ int End(const ExitStatus& ending) {
 int main(int argc, char** argv) {
   using namespace holdfast::cli;
   OccupyStandardStreams();
+  ExitOnStopSignalsAsProcess1();
   std::set_terminate(OnTerminate);
   const std::span<char*> given(argv + std::min(argc, 1), argv + argc);
   const Arguments arguments(given.begin(), given.end());

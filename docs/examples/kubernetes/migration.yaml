@@ -3,6 +3,7 @@
 #
 # - If it fails, or the wait ends (status 75), Kubernetes restarts the init container.
 # - A stopping pod forwards SIGTERM to ./migrate alone, and keeps the lock until its children have exited too.
+# - If the image's stop signal is SIGWINCH, ./migrate gets SIGTERM. If it is SIGQUIT, ./migrate gets SIGQUIT.
 # - If the host crashes, the next pod migrates within 30 s.
 # - Without a majority of the Redis servers, new pods cannot start, and a running migration is stopped.
 #   Use transactions: stopping ./migrate does not always cancel a statement that the database is executing.

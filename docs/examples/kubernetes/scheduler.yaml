@@ -4,6 +4,7 @@
 # rollout, old pods keep their own file if they restart, and `kubectl rollout undo` restores the old jobs.
 #
 # - A stopping pod gives its jobs --stop-timeout to finish. Keep terminationGracePeriodSeconds about 30 s longer.
+#   The image's stop signal may also be SIGQUIT or SIGWINCH, as long as holdfast is process 1 and has no tty.
 # - If a pod dies, its run is not repeated. The other replica takes the future runs.
 # - If both were down, the first to return starts the most recent missed run.
 # - A jobs file with an error fails the init container, so the rollout stops and the old pods go on.

@@ -5,6 +5,7 @@
 #
 # - A stopping pod forwards SIGTERM to the worker alone, so that its children can finish their tasks. It keeps the lock
 #   until all of them have exited, or Kubernetes kills them after 60 s.
+# - If the image's stop signal is SIGWINCH, ./worker gets SIGTERM. If it is SIGQUIT, ./worker gets SIGQUIT.
 # - The standby takes over immediately if the worker crashes, and within 30 s if its host does.
 # - A pod that loses a majority of the Redis servers stops its worker (SIGKILL after 5 s), and becomes a standby.
 apiVersion: apps/v1

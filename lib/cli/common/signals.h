@@ -14,8 +14,12 @@
 
 namespace holdfast::cli {
 
+// The kernel drops the signals that process 1 of a container does not catch. This makes the stop
+// signals end it, as they end any other process, until Signals catches them.
+void ExitOnStopSignalsAsProcess1();
+
 // Catches signals for as long as it lives. Signals that the program's parent ignores stay ignored,
-// as under nohup.
+// as under nohup. Where SIGWINCH can only be a container's stop signal, it arrives as SIGTERM.
 class Signals {
  public:
   explicit Signals(asio::io_context& io) : set_(io) {}
@@ -35,12 +39,14 @@ class Signals {
   void Stop();
 
  private:
+  void Add(int signal);
   bool IsCaught(int signal) const;
   void Wait();
 
   asio::signal_set set_;
   std::function<void(int)> handler_;
   std::vector<int> caught_;
+  bool stops_on_sigwinch_ = false;
   bool waiting_ = false;
   bool stopped_ = false;
 };

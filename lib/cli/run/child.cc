@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <signal.h>
+#include <sys/fsuid.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -10,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <fstream>
@@ -78,6 +80,20 @@ bool BecomeUser(const Identity& identity) {
          setgid(identity.group) == 0 && setuid(identity.user) == 0;
 }
 
+Identity OwnIdentity() {
+  std::vector<gid_t> groups(std::max(getgroups(0, nullptr), 0));
+  const int count = getgroups(static_cast<int>(groups.size()), groups.data());
+  groups.resize(std::max(count, 0));
+  return {geteuid(), getegid(), std::move(groups)};
+}
+
+// If this is not permitted, BecomeUser() fails too, and reports it.
+void AccessFilesAs(const Identity& identity) {
+  setgroups(identity.groups.size(), identity.groups.data());
+  setfsgid(identity.group);
+  setfsuid(identity.user);
+}
+
 std::string InDirOf(const ChildPlan& plan, const std::string& file) {
   return file.starts_with('/') || plan.dir.empty() ? file : plan.dir + "/" + file;
 }
@@ -98,7 +114,13 @@ std::vector<std::string> FilesOfProgram(const ChildPlan& plan, const std::string
 int ErrorOfProgram(const std::string& file) {
   struct stat info {};
   if (stat(file.c_str(), &info) != 0) return errno;
-  return S_ISREG(info.st_mode) && access(file.c_str(), X_OK) == 0 ? 0 : EACCES;
+  const bool may_execute = faccessat(AT_FDCWD, file.c_str(), X_OK, AT_EACCESS) == 0;
+  return S_ISREG(info.st_mode) && may_execute ? 0 : EACCES;
+}
+
+bool IsVisible(const std::string& file) {
+  struct stat info {};
+  return stat(file.c_str(), &info) == 0;
 }
 
 // Returns why the #! line of the file cannot work, or "".
@@ -133,12 +155,26 @@ std::optional<std::string> ChildPlan::Variable(const std::string& name) const {
   return std::nullopt;
 }
 
+FileAccessAsUser::FileAccessAsUser(const ChildPlan& plan) {
+  if (!plan.identity) return;
+  own_ = OwnIdentity();
+  AccessFilesAs(*plan.identity);
+}
+
+FileAccessAsUser::~FileAccessAsUser() {
+  if (own_) AccessFilesAs(*own_);
+}
+
 absl::Status CheckProgram(const ChildPlan& plan, const std::string& program) {
   const std::vector<std::string> files = FilesOfProgram(plan, program);
   if (files.empty()) return absl::OkStatus();
+  const FileAccessAsUser as_user(plan);
+  // Another user inherits root's PATH, whose private directories say nothing about the program.
+  const bool skips_private_dirs = plan.identity && program.find('/') == program.npos;
   int error = ENOENT;
   std::string cause;
   for (const std::string& file : files) {
+    if (skips_private_dirs && !IsVisible(file)) continue;
     const int of_file = ErrorOfProgram(file);
     if (of_file == EACCES) error = EACCES;
     if (of_file != 0) continue;

@@ -16,7 +16,6 @@
 
 namespace holdfast::cli {
 
-// Starts the command that `run` runs.
 struct Identity {
   uid_t user = 0;
   gid_t group = 0;
@@ -40,8 +39,21 @@ struct ChildPlan {
   int err = -1;
 };
 
+// While it lives, this thread accesses files as the plan's user. Root is no substitute, because on
+// NFS it cannot enter a private home directory. access() ignores this, unlike stat() and open().
+class FileAccessAsUser {
+ public:
+  explicit FileAccessAsUser(const ChildPlan& plan);
+  FileAccessAsUser(const FileAccessAsUser&) = delete;
+  FileAccessAsUser& operator=(const FileAccessAsUser&) = delete;
+  ~FileAccessAsUser();
+
+ private:
+  std::optional<Identity> own_;  // Empty if the command runs as the user of this process.
+};
+
 // Returns an error if the program or its interpreter is certainly missing. Looks where execvp()
-// does.
+// does, as the plan's user.
 absl::Status CheckProgram(const ChildPlan& plan, const std::string& program);
 
 // Returns the first word of a command for messages and for the servers. By mistake, that word may

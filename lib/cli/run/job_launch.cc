@@ -2,6 +2,7 @@
 
 #include <grp.h>
 #include <pwd.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -54,6 +55,13 @@ absl::Status TakeUser(const std::string& name, ChildPlan& plan) {
   }
   plan.identity = IdentityOf(*user);
   return absl::OkStatus();
+}
+
+// Returns an errno, or 0 if the plan's user can enter its directory.
+int ErrorOfDirectory(const ChildPlan& plan) {
+  const FileAccessAsUser as_user(plan);
+  struct stat info {};
+  return stat((plan.dir + "/.").c_str(), &info) == 0 ? 0 : errno;
 }
 
 // cron always sets these, but a service manager may not.
@@ -116,8 +124,7 @@ bool FollowCd(const std::string& dir, ChildPlan& plan) {
   if (dir.empty() || dir.starts_with('-') || absl::StrContains(dir, "..")) return false;
   if (!dir.starts_with('/') && plan.Variable("CDPATH")) return false;
   plan.dir = dir.starts_with('/') || plan.dir.empty() ? dir : plan.dir + "/" + dir;
-  // On NFS, the job's user may enter what root cannot.
-  return !plan.identity || access(plan.dir.c_str(), X_OK) == 0 || errno != EACCES;
+  return true;
 }
 
 std::string FileNameOf(const std::string& path) { return path.substr(path.rfind('/') + 1); }
@@ -153,7 +160,7 @@ absl::StatusOr<ChildPlan> PlanFor(std::vector<std::string> command, const JobSet
     plan.dir.replace(0, 1, plan.Variable("HOME").value_or("/"));
   }
   // Debian's cron also runs the jobs of users without a home directory, such as nobody.
-  if (settings.dir == "~" && access(plan.dir.c_str(), F_OK) != 0 && errno == ENOENT) plan.dir = "/";
+  if (settings.dir == "~" && ErrorOfDirectory(plan) == ENOENT) plan.dir = "/";
   // A job's own PATH need not include the default shell.
   if (!settings.env.empty() && plan.command.front() == "sh" && !CheckProgram(plan, "sh").ok()) {
     plan.command.front() = "/bin/sh";
@@ -173,8 +180,8 @@ void ReplaceShellByProgram(ChildPlan& plan) {
 }
 
 absl::Status CheckDirectory(const ChildPlan& plan) {
-  if (plan.dir.empty() || access((plan.dir + "/.").c_str(), X_OK) == 0) return absl::OkStatus();
-  return CannotEnter(plan.dir, errno);
+  const int error = plan.dir.empty() ? 0 : ErrorOfDirectory(plan);
+  return error == 0 ? absl::OkStatus() : CannotEnter(plan.dir, error);
 }
 
 absl::Status CheckStart(const ChildPlan& plan, bool is_shell_line) {

@@ -102,6 +102,13 @@ TEST_F(ExampleTest, ServiceRunsOnOneMachine) {
                 ValueIn("nightly-report.service", "Environment"));
 }
 
+// By default, systemd also signals the command, to which holdfast forwards the signal.
+TEST_F(ExampleTest, UnitsSendSigtermOnlyToHoldfast) {
+  for (const char* const unit : {"nightly-report.service", "leader.service", "jobs.service"}) {
+    EXPECT_EQ(ValueIn(unit, "KillMode"), "mixed") << unit;
+  }
+}
+
 TEST_F(ExampleTest, UnitsAreValid) {
   if (!IsInstalled("systemd-analyze")) GTEST_SKIP() << "systemd is not installed";
   const Finished end =

@@ -96,6 +96,12 @@ bool IsNameOfLeftover(const std::string& name) {
          absl::StrContains(name, ".dpkg-") || std::ranges::any_of(kEndings, ends_name);
 }
 
+// cronie, the cron of RHEL and Fedora, runs every file of cron.d but these.
+bool IsSkippedByCronie(const std::string& name) {
+  return name.starts_with('#') || name.ends_with('~') || name.ends_with(".rpmnew") ||
+         name.ends_with(".rpmorig") || name.ends_with(".rpmsave");
+}
+
 // chmod and chown follow a link, whose target may need its mode and owner for another purpose.
 std::string Remedy(const std::string& path, const char* for_no_link) {
   std::error_code ignored;
@@ -253,7 +259,10 @@ std::optional<IgnoredEntry> WhyIgnored(const std::string& path) {
   const std::string user = SpoolUser(path);
   const auto is_allowed = [](char c) { return absl::ascii_isalnum(c) || c == '_' || c == '-'; };
   if (user.empty() && !std::ranges::all_of(name, is_allowed)) {
-    return IgnoredEntry{"ignored, as by cron: its name may have only letters, digits, _ and -"};
+    if (IsSkippedByCronie(name)) return IgnoredEntry{"ignored, as by cron: it is a backup copy"};
+    return IgnoredEntry{
+        "ignored, because its name may have only letters, digits, _ and -. Only Debian's cron "
+        "skips such a file too; to run its jobs, rename it"};
   }
   const bool lacks_account = !user.empty() && !HasAccount(name);
   const bool may_have_jobs = !lacks_account || !IsNameOfLeftover(name);

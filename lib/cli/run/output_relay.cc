@@ -14,6 +14,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "cli/common/process.h"
 #include "cli/run/watchdog.h"
 
@@ -25,6 +26,24 @@ enum RelayFile { kRelayControl = kFirstKept, kOutPipe, kErrPipe, kRealOut, kReal
 
 // A longer line is split, so that the memory is bounded.
 constexpr std::size_t kLongestRelayedLine = std::size_t{64} * 1024;
+
+struct stat InfoOfStream(int fd) {
+  struct stat info {};
+  fstat(fd, &info);
+  return info;
+}
+
+bool CanReopenStream(int fd) {
+  const mode_t mode = InfoOfStream(fd).st_mode;
+  if (S_ISSOCK(mode) || S_ISREG(mode)) return false;
+  return access(absl::StrCat("/proc/self/fd/", fd).c_str(), W_OK) == 0;
+}
+
+bool IsStdoutSameAsStderr() {
+  const struct stat out = InfoOfStream(STDOUT_FILENO);
+  const struct stat err = InfoOfStream(STDERR_FILENO);
+  return out.st_dev == err.st_dev && out.st_ino == err.st_ino;
+}
 
 class StreamCopier {
  public:
@@ -63,13 +82,27 @@ class StreamCopier {
 
   void Write(bool unfinished_too) {
     if (prefix_.empty()) {
-      WriteAll(to_, std::exchange(rest_, {}));
+      WriteUnchanged();
     } else {
       WriteLines(unfinished_too);
     }
   }
 
-  // Pipes keep a write of up to PIPE_BUF bytes apart from the output of other jobs.
+  // Pipes keep a write of up to PIPE_BUF bytes apart from the output of other jobs. So both of the
+  // following functions write batches of whole lines.
+  void WriteUnchanged() {
+    std::string_view rest = rest_;
+    while (rest.size() > PIPE_BUF) {
+      std::size_t line_end = rest.rfind('\n', PIPE_BUF - 1);
+      if (line_end == rest.npos) line_end = rest.find('\n');  // Files keep a longer line whole too.
+      if (line_end == rest.npos) break;
+      WriteAll(to_, rest.substr(0, line_end + 1));
+      rest.remove_prefix(line_end + 1);
+    }
+    WriteAll(to_, rest);
+    rest_.clear();
+  }
+
   void WriteLines(bool unfinished_too) {
     std::string batch;
     std::string_view rest = rest_;
@@ -122,6 +155,15 @@ class StreamCopier {
 
 }  // namespace
 
+bool IsOutputASocket() {
+  return S_ISSOCK(InfoOfStream(STDOUT_FILENO).st_mode) ||
+         S_ISSOCK(InfoOfStream(STDERR_FILENO).st_mode);
+}
+
+bool CanReopenOutput(const ChildPlan& plan) {
+  return !plan.identity && CanReopenStream(STDOUT_FILENO) && CanReopenStream(STDERR_FILENO);
+}
+
 absl::StatusOr<OutputRelay> OutputRelay::Start(const Options& options) {
   int control[2] = {-1, -1}, out[2] = {-1, -1}, err[2] = {-1, -1};
   const bool made = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, control) == 0 &&
@@ -131,7 +173,9 @@ absl::StatusOr<OutputRelay> OutputRelay::Start(const Options& options) {
   relay.control_.Reset(control[1]);
   relay.out_.Reset(out[1]);
   relay.err_.Reset(err[1]);
-  if (options.prefix.empty()) relay.out_.Reset();
+  if (!options.copies_stdout()) relay.out_.Reset();
+  // Only a single pipe keeps the order of the lines of both streams.
+  relay.shares_pipe_ = options.prefix.empty() && !options.keeps_tail && IsStdoutSameAsStderr();
   relay.tail_file_.Reset(memfd_create("output", MFD_CLOEXEC));
   const int tail_file = relay.tail_file_.get();
   if (options.keeps_tail) relay.tail_.emplace(tail_file, relay.err_.get());
@@ -143,7 +187,7 @@ absl::StatusOr<OutputRelay> OutputRelay::Start(const Options& options) {
 }
 
 void OutputRelay::Attach(ChildPlan& plan) const {
-  plan.out = out_.get();
+  plan.out = shares_pipe_ ? err_.get() : out_.get();
   plan.err = err_.get();
   if (!plan.identity) return;
   // Otherwise another user cannot open /dev/stdout and /dev/stderr.

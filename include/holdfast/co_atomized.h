@@ -48,7 +48,7 @@ typename Asio::template Awaitable<absl::StatusOr<typename Asio::AnyLock>> Acquir
   auto acquire = Asio::Acquire(client, std::move(names), options);
   auto lock = co_await std::move(acquire);
   const auto after = co_await Asio::CancellationState();
-  if (IsNoQuorum(lock.status()) && after.cancelled() == Asio::kNotCancelled) {
+  if (!lock.ok() && after.cancelled() == Asio::kNotCancelled) {
     auto record = Asio::RecordIfRefused(client, job, run, lock.status());
     const absl::Status refusal = co_await std::move(record);
     co_return refusal;

@@ -18,6 +18,7 @@
 //                        or the client was created before fork(2).
 //   kAlreadyExists       IsAlreadyRun: the job was started for this scheduled time or a later
 //                        one, or is paused.
+//   kOutOfRange          IsRunRefused: the servers will never accept this run of a job.
 //   kCancelled           The caller cancelled the operation, or the client was closed.
 //   kInvalidArgument     A name or an option is invalid. The message says which.
 //   kPermissionDenied    The servers refuse the credentials or a command (ACL).
@@ -128,7 +129,8 @@ struct Failure {
     kLost,           // The lock was lost, released, or given up with Detach (IsLost).
     kCancelled,      // The caller cancelled the operation, or the client was closed.
     kMisconfigured,  // The client's configuration does not fit the servers (IsMisconfigured).
-    kAlreadyRun      // The job was already started for this time, or is paused (IsAlreadyRun).
+    kAlreadyRun,     // The job was already started for this time, or is paused (IsAlreadyRun).
+    kRunRefused      // The servers will never accept this run of a job (IsRunRefused).
   };
 
   // Why the operation failed. It determines which of the other fields are set.
@@ -174,9 +176,7 @@ struct Failure {
   // If `kind` is kAlreadyRun, whether the run was refused because the job is paused.
   bool paused = false;
 
-  // Set if a run of a job was refused because Redis cannot tell whether the job has already run.
-  // That happens if too many servers may have lost their records of past runs, as in a restart or
-  // failover. The servers refuse all runs that are scheduled up to this time.
+  // If `kind` is kRunRefused, the servers refuse all runs that are scheduled up to this time.
   std::optional<std::chrono::sys_time<std::chrono::milliseconds>> refused_up_to = {};
 
   // When the lock expires, if `kind` is kHeld and the holder has acquired the lock for a fixed time
@@ -193,7 +193,22 @@ struct Failure {
   // does not succeed, nobody can acquire the lock until `keep_for` is over, or until somebody
   // removes the lock with `holdfast break`.
   bool may_stay_taken = false;
+
+  // If RunOnce or CoRunOnce has failed with kAlreadyRun, what became of the run that you asked for:
+  //   - "ok", or the text of its failure, if another call has made the run and it has ended.
+  //   - kOutcomeOvertaken, if nobody has made the run, and a later run now keeps it from starting.
+  //   - kOutcomeUnknown, if a later run keeps it from starting, and the job's records do not reach
+  //     back far enough to tell whether it has taken place.
+  //   - Empty otherwise: the run is in progress, its process has died, the job is paused, or a
+  //     scheduler has given the run up.
+  std::string outcome = {};
 };
+
+// The `Failure::outcome` of a run that has not taken place, because a later one was started first.
+inline constexpr char kOutcomeOvertaken[] = "overtaken";
+
+// The `Failure::outcome` of a run that can no longer start, and may or may not have taken place.
+inline constexpr char kOutcomeUnknown[] = "unknown";
 
 // Returns the details of a lock error, or nullopt if `status` has none. There are always details if
 // a predicate such as IsHeldByOther or IsLost returns true. There are none for OK, kInvalidArgument
@@ -230,16 +245,23 @@ bool IsMisconfigured(const absl::Status& status);
 
 // Returns whether a run of a scheduled job was refused because a client has already started the
 // job, or because the job is paused. A start counts if it was for the same scheduled time
-// (`Firing::instant`) or a later time.
+// (`Firing::instant`) or a later time. `Failure::outcome` tells these cases apart.
 bool IsAlreadyRun(const absl::Status& status);
+
+// Returns whether the servers refuse a run of a job for good, because they cannot tell whether it
+// has already taken place. Either they may have lost its record, as in a restart or failover, or
+// its time is more than 31 days ago. A retry never succeeds. In the first case, a call with
+// Unknown::kRun can still make the run, at the risk of repeating it.
+bool IsRunRefused(const absl::Status& status);
 
 // Returns the error with which your function has failed to get another lock, or nullopt if `status`
 // is any other result.
 //
 // From a call that wraps a function, such as Atomize, RunOnce or GetOrCompute, the errors
-// IsHeldByOther, IsNoQuorum, IsUndecided and IsAlreadyRun mean that the function has not run. So if
-// the function itself returns such an error, the call fails with kUnknown instead, and `status`
-// contains the original error. Do not repeat such a call unless it is safe to repeat the function.
+// IsHeldByOther, IsNoQuorum, IsUndecided, IsAlreadyRun and IsRunRefused mean that the function has
+// not run. So if the function itself returns such an error, the call fails with kUnknown instead,
+// and `status` contains the original error. Do not repeat such a call unless it is safe to repeat
+// the function.
 std::optional<absl::Status> GetInnerLockError(const absl::Status& status);
 
 // Returns an error for the lock `name` that satisfies IsHeldByOther, for mocks and tests.

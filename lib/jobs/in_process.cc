@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
+#include "holdfast/detail/admin_calls.h"
 #include "holdfast/detail/stoppable.h"
 #include "holdfast/errors.h"
 #include "holdfast/sync/run_once.h"
@@ -22,7 +23,7 @@
 #include "jobs/scheduler_io.h"
 #include "lock/client_state.h"
 #include "lock/core/failure.h"
-#include "lock/core/revocation.h"
+#include "lock/core/run_outcome.h"
 #include "net/async.h"
 #include "net/background.h"
 
@@ -67,9 +68,6 @@ class InProcessRun : public std::enable_shared_from_this<InProcessRun> {
   void End();
 
   const asio::any_io_executor& strand() const { return context_.setup.strand; }
-  // Whether the function has succeeded or was interrupted. Only then does a lost lock become the
-  // run's outcome. Otherwise the function's own error does.
-  bool has_no_error_of_its_own() const { return event_.status.ok() || was_interrupted_; }
 
   const Context context_;
   const core::JobAttempt attempt_;
@@ -88,9 +86,7 @@ class InProcessRun : public std::enable_shared_from_this<InProcessRun> {
   core::StartedRun started_run_;
   std::chrono::steady_clock::time_point began_at_;
   JobEvent event_;
-  int retry_count_ = 0;
-  // Whether the function was cancelled, or lost its lock before it began.
-  bool was_interrupted_ = false;
+  core::RunEnd end_;  // How the latest call of the function has ended.
 };
 
 void InProcessRun::Begin() {
@@ -158,14 +154,12 @@ void InProcessRun::StartRun() {
                    .overlaps = entry_->options.overlap == Overlap::kAllow,
                    .may_repeat = lock_->may_repeat()},
                   std::string(lock_->token())};
-  context_.scheduler.OnRunStartedOrEnded(attempt_.id, started_run_);
   event_ = {.job = attempt_.job,
             .planned = std::chrono::floor<std::chrono::seconds>(attempt_.planned),
             .late = attempt_.late,
             .fence = lock_->fence()};
   held_.emplace(*lock_);
   stop_function_.emplace({context_.patience_over, held_->lost()});
-  run_.emplace(event_.planned, *held_, stop_function_->token());
   began_at_ = std::chrono::steady_clock::now();
   CallFunction();
 }
@@ -179,39 +173,48 @@ void InProcessRun::CallFunction() {
 // Calls the job's function. The worker later starts the release of the lock, too, because a user's
 // callback may be blocking the scheduler's strand.
 void InProcessRun::CallOnWorker() {
-  if (held_->valid_for().count() > 0) {
-    entry_->call(worker_.strand, *run_,
-                 [self = shared_from_this()](const CallEnd& end) { self->OnReturned(end); });
+  const bool is_retry = run_.has_value();
+  // The worker may have been busy for so long that the lock is gone.
+  if (held_->valid_for().count() == 0) {
+    if (is_retry) {
+      EndRun();
+    } else {
+      Withdraw("the lock was lost before the job could start", /*failed_start=*/false);
+    }
     return;
   }
-  // The worker was busy for so long that the lock is gone, so the function is not called. If this
-  // was to be a retry, the error of the previous call remains the outcome.
-  if (retry_count_ == 0) {
-    was_interrupted_ = true;
-    event_.status = absl::CancelledError("the lock was lost before the job could start");
+  if (is_retry) {
+    event_.retried_errors.push_back(event_.status);
+    ++started_run_.run.retries;
+  } else {
+    // A run whose start is reported can no longer be withdrawn (J2).
+    asio::post(strand(), [self = shared_from_this(), started = started_run_] {
+      self->context_.scheduler.OnRunStartedOrEnded(self->attempt_.id, started);
+    });
   }
-  EndRun();
+  run_.emplace(event_.planned, *held_, stop_function_->token(), started_run_.run.retries + 1);
+  entry_->call(worker_.strand, *run_,
+               [self = shared_from_this()](const CallEnd& end) { self->OnReturned(end); });
 }
 
 void InProcessRun::OnReturned(const CallEnd& end) {
-  was_interrupted_ = WasInterrupted(end, run_->stop());
-  event_.status = was_interrupted_ ? absl::CancelledError("the job was cancelled before its end")
-                                   : StatusOfCall(end, "the job");
-  if (event_.status.ok() || retry_count_ == entry_->options.retries) {
+  const std::stop_token stop = stop_function_->token();
+  // A function that was cancelled has no error of its own. The reason for the cancellation counts.
+  event_.status = WasInterrupted(end, stop) ? absl::OkStatus() : StatusOfCall(end, "the job");
+  end_ = {.result = OutcomeOf(event_.status), .was_told_to_stop = stop.stop_requested()};
+  if (event_.status.ok() || started_run_.run.retries == entry_->options.retries) {
     EndRun();
     return;
   }
-  ++retry_count_;
   net::AwaitStop(
-      strand(), {context_.stop, run_->stop()}, [self = shared_from_this()] { self->Retry(); },
+      strand(), {context_.stop, stop}, [self = shared_from_this()] { self->Retry(); },
       entry_->options.retry_delay);
 }
 
 void InProcessRun::Retry() {
-  if (context_.stop.stop_requested() || run_->stop().stop_requested()) {
+  if (context_.stop.stop_requested() || stop_function_->requested()) {
     EndRun();
   } else {
-    started_run_.run.retries = retry_count_;
     CallFunction();
   }
 }
@@ -220,35 +223,25 @@ void InProcessRun::EndRun() {
   // The release fires the lock's lost() token, which must not look like a request to stop the run.
   stop_function_.reset();
   event_.took = std::chrono::steady_clock::now() - began_at_;
-  event_.kind = event_.status.ok() ? JobEvent::Kind::kRan : JobEvent::Kind::kFailed;
   started_run_.run.ended = UnixNow();
-  started_run_.run.outcome = OutcomeOf(event_.status);
-  if (has_no_error_of_its_own() && held_->valid_for().count() == 0) {
-    // A lock that reaches `max_run` is reported as lost a little before that limit: by less than
-    // `ttl`, or than a tenth of a `min_ttl` that has replaced it.
-    const JobOptions& options = entry_->options;
-    const auto raised_ttl = AdminCalls::StateOf(context_.setup.client)
-                                .TtlOf({.ttl = options.ttl, .max_hold = options.max_run});
-    const auto earliest_end = options.max_run - std::max(options.ttl, raised_ttl / 10);
-    const bool has_reached_max_run = options.max_run.count() > 0 && event_.took > earliest_end;
-    started_run_.run.outcome = has_reached_max_run ? "max hold" : "lost";
-  }
-  lock_->SetOutcome(started_run_.run.outcome);
+  AdminCalls::SetRunEnd(*lock_, end_);
   lock_->Release(net::WeakHandler(strand(), weak_from_this(), &InProcessRun::OnReleased));
 }
 
 void InProcessRun::OnReleased(const absl::Status& released) {
-  // The engine has corrected the run records likewise (J24).
-  if (has_no_error_of_its_own() && core::WasGoneWithoutRelease(released)) {
-    started_run_.run.outcome = "lost";
-  }
+  const core::Loss loss = core::LossShownBy(released);
+  started_run_.run.outcome = core::OutcomeOfRun(end_, loss);
   context_.scheduler.OnRunStartedOrEnded(attempt_.id, started_run_);
-  if (const absl::Status lost = LossOf(attempt_.job, released);
-      has_no_error_of_its_own() && !lost.ok()) {
+  if (!event_.status.ok()) {
+    event_.kind = JobEvent::Kind::kFailed;
+    event_.status = AsResultOfFunction(std::move(event_.status));
+  } else if (loss != core::Loss::kNone) {
     event_.kind = JobEvent::Kind::kLost;
-    event_.status = lost;
+    event_.status = LossOf(attempt_.job, released);
+  } else if (end_.was_told_to_stop) {
+    event_.kind = JobEvent::Kind::kFailed;
+    event_.status = absl::CancelledError("the job was told to stop, because its scheduler stops");
   }
-  event_.status = AsResultOfFunction(std::move(event_.status));
   asio::post(worker_.strand, [self = shared_from_this()] {
     self->context_.setup.jobs->Report(self->entry_.get(), self->event_);
     asio::post(self->strand(), [self] { self->End(); });

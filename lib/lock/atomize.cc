@@ -10,6 +10,7 @@
 #include "holdfast/detail/held_call.h"
 #include "holdfast/errors.h"
 #include "lock/core/failure.h"
+#include "lock/core/run_outcome.h"
 
 namespace holdfast {
 namespace {
@@ -37,8 +38,8 @@ std::optional<absl::Status> GetInnerLockError(const absl::Status& status) {
 namespace holdfast::detail {
 
 absl::Status AsResultOfFunction(absl::Status result) {
-  const bool means_not_run =
-      IsHeldByOther(result) || IsNoQuorum(result) || IsUndecided(result) || IsAlreadyRun(result);
+  const bool means_not_run = IsHeldByOther(result) || IsNoQuorum(result) || IsUndecided(result) ||
+                             IsAlreadyRun(result) || IsRunRefused(result);
   if (!means_not_run) return result;
   absl::Status outer = absl::UnknownError(
       absl::StrCat("the function has run, and failed to get another lock: ", result.message()));
@@ -50,7 +51,7 @@ absl::Status AsResultOfFunction(absl::Status result) {
 }
 
 std::string OutcomeOf(const absl::Status& result) {
-  return result.ok() ? "ok" : absl::StatusCodeToString(result.code());
+  return result.ok() ? core::kOutcomeOk : absl::StatusCodeToString(result.code());
 }
 
 absl::Status LossOf(const std::string& name, const absl::Status& release) {

@@ -141,8 +141,7 @@ void LockState::Run(ReleaseCall& call) {
 void LockState::EndInEngine(core::Engine& engine, LockEnd end, Completion<absl::Status> done,
                             core::TimePoint now) {
   if (is_unused_) engine.WithdrawRunAtRelease(id_);
-  if (outcome_ != nullptr) engine.SetHowEnded(id_, std::move(*outcome_));
-  if (does_loss_replace_outcome_) engine.SetLossReplacesOutcome(id_, *does_loss_replace_outcome_);
+  if (run_end_ != nullptr) engine.SetRunEnd(id_, std::move(*run_end_));
   if (end == LockEnd::kFinish && !is_unused_) {
     engine.Finish(id_, std::move(done), now);
   } else if (end == LockEnd::kFinish && is_taken_over_) {
@@ -206,8 +205,15 @@ void LockState::OnLost() {
   if (has_notified_listeners) client_.ForgetCachedTime();
 }
 
-void AdminCalls::SetLossReplacesOutcome(Lock& lock, bool replaces) {
-  LockState::SetLossReplacesOutcome(lock, replaces);
+void LockState::SetRunEnd(Lock& lock, core::RunEnd end) {
+  LockState& state = *lock.parts_.state;
+  if (!state.is_job_lock_) return;
+  end.result = core::StorableOutcome(end.result);
+  state.run_end_ = std::make_unique<core::RunEnd>(std::move(end));
+}
+
+void AdminCalls::SetRunEnd(Lock& lock, core::RunEnd end) {
+  LockState::SetRunEnd(lock, std::move(end));
 }
 
 }  // namespace detail
@@ -269,7 +275,7 @@ bool Lock::ended() const noexcept { return parts_.state->ended(); }
 void Lock::NotRun() noexcept { parts_.state->NotRun(); }
 
 void Lock::SetOutcome(std::string_view how) {
-  parts_.state->SetOutcome(core::StorableOutcome(how));
+  detail::LockState::SetRunEnd(*this, {.result = std::string(how)});
 }
 
 std::string Lock::Detach() {

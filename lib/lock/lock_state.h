@@ -93,11 +93,7 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
 
   void NotRun() { is_unused_ = true; }  // See Lock::NotRun().
   // Records how the job under this lock ended. The release stores that on the nodes.
-  void SetOutcome(std::string how) { outcome_ = std::make_unique<std::string>(std::move(how)); }
-  // See AdminCalls::SetLossReplacesOutcome().
-  static void SetLossReplacesOutcome(Lock& lock, bool replaces) {
-    lock.parts_.state->does_loss_replace_outcome_ = replaces;
-  }
+  static void SetRunEnd(Lock& lock, core::RunEnd end);
 
   // Must be called before other threads know this object.
   void SetToken(std::string_view nonce, const core::Share& share);
@@ -157,8 +153,7 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   bool may_repeat_ = false;
   absl::InlinedVector<std::uint64_t, 1> fences_;
   std::atomic<bool> is_unused_ = false;
-  std::optional<bool> does_loss_replace_outcome_;  // Unless it is set, the engine decides.
-  std::unique_ptr<std::string> outcome_;           // Null unless SetOutcome() was called.
+  std::unique_ptr<core::RunEnd> run_end_;  // Null unless SetRunEnd() was called.
   LeaseTerm term_;
   Completion<absl::StatusOr<Lock>> on_acquired_;  // Null once the acquisition has ended.
   Completion<absl::Status> on_released_;

@@ -44,6 +44,21 @@ TEST_F(ExcludeTest, LocksAndJobsAvoidTheServerAndOtherCommandsUseIt) {
   EXPECT_THAT(inspected.out, AllOf(HasSubstr(cluster_[0].address()), Not(HasSubstr("filter"))));
 }
 
+TEST_F(ExcludeTest, ARunThatOneOfTheTwoOtherSeatsRefusesIsGivenUpAtOnce) {
+  ASSERT_EQ(Run({"init"}).exit_status, 0);
+  // This seat looks as if its quarantine had ended a minute ago.
+  std::string guard = cluster_[2].Command({"KEYS", "*guard"});
+  guard.pop_back();
+  const absl::Time now = absl::Now();
+  const std::string till = absl::StrCat(absl::ToUnixMillis(now - absl::Minutes(1)));
+  cluster_[2].Command({"HSET", guard, "till", till});
+  const std::string due =
+      absl::FormatTime(absl::RFC3339_sec, now - absl::Minutes(2), absl::UTCTimeZone());
+  const Finished refused = Run({"run", "-w", "1h", "--once-at", due, "job", "--", "true"});
+  EXPECT_EQ(refused.exit_status, 69) << refused;
+  EXPECT_THAT(refused.err, HasSubstr("the servers refuse runs up to"));
+}
+
 TEST_F(ExcludeTest, DoctorNotesWhatAFailoverCosts) {
   ASSERT_EQ(Run({"init"}).exit_status, 0);
   // CLUSTER SLOTS lists a replica only once the cluster knows that it has replicated something.

@@ -1,7 +1,7 @@
 # The programs of docs/examples/cpp, with this project's warnings.
 link_libraries(holdfast_flags)
 add_subdirectory(${PROJECT_SOURCE_DIR}/docs/examples/cpp programs)
-add_dependencies(examples_test first_lock coroutine_service worker unit_test)
+add_dependencies(examples_test first_lock coroutine_service worker worker_pool unit_test)
 if(TARGET libuv_task)  # The quick tests do without libuv.
   add_dependencies(examples_test libuv_task)
 endif()

@@ -40,7 +40,7 @@ def report(task: Task, due: int) -> None:
         log.warning("report %d: skipped: %s", due, error)
         if error.outcome is None:  # The run is still in progress, or its worker has died.
             raise task.retry(exc=error)
-        if error.outcome != "ok":  # The run has failed, and run_once does not repeat it.
+        if error.outcome != "ok":  # The run has failed or was overtaken, and no retry can help.
             raise
         return
     # The work has its own `try`, because it may raise the errors above for other locks.

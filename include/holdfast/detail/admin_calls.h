@@ -21,6 +21,10 @@ class Client;
 class Lock;
 }  // namespace holdfast
 
+namespace holdfast::core {
+struct RunEnd;
+}  // namespace holdfast::core
+
 namespace holdfast::detail {
 
 class ClientState;
@@ -50,16 +54,12 @@ struct AdminCalls {
                       const std::optional<JobRecord::Run>& ran, const std::string& token,
                       Completion<absl::Status> done);
   static void SyncJob(const BlockingClient& client, std::string_view name);
-  // Restores the record likewise, and returns the recent runs that have ended, the latest first.
-  // A failure gives no runs.
-  static void SyncJobAndListRuns(const Client& client, const std::string& name,
-                                 Completion<std::vector<JobRecord::Run>> done);
-  // Adds `run` to the job's history if `result` says that the nodes have refused it, because they
-  // may have lost data (J20). Completes with `result`.
+  // If `result` says that the nodes have refused `run`, notes that in the job's history, and adds
+  // to `result` what the history knows of the run (J20). Completes with `result`.
   static void RecordIfRefused(const Client& client, const std::string& name, const Firing& run,
                               absl::Status result, Completion<absl::Status> done);
-  static void RecordIfRefused(const BlockingClient& client, std::string_view name,
-                              const Firing& run, const absl::Status& result);
+  static absl::Status RecordIfRefused(const BlockingClient& client, std::string_view name,
+                                      const Firing& run, const absl::Status& result);
   // The forms of these two calls for the event loops that use a BlockingClient.
   static void StartSyncJob(const BlockingClient& client, const std::string& name,
                            Completion<absl::Status> done);
@@ -67,9 +67,8 @@ struct AdminCalls {
                                    const Firing& run, const absl::Status& result,
                                    Completion<absl::Status> done);
 
-  // If the release of a job's lock finds that the lock is gone, "lost" normally replaces only the
-  // outcome of a run that has succeeded (J24). This makes it replace any outcome, or none.
-  static void SetLossReplacesOutcome(Lock& lock, bool replaces);
+  // As Lock::SetOutcome(), with all that decides the outcome of the run (J24).
+  static void SetRunEnd(Lock& lock, core::RunEnd end);
 
   // For the scheduler, which sends requests from a loop of its own.
   static const Client& Async(const BlockingClient& client);

@@ -103,9 +103,12 @@ inline AcquireOptions ToAcquire(const RunOnceOptions& options) {
 // Result: what the function returns, as an absl::Status or absl::StatusOr.
 // Errors: the function's own error, or an error of the lock as for `Atomized`. In particular:
 //   - IsAlreadyRun(status) is true if another client has started the job for this scheduled time or
-//     a later time, or if the job is paused. GetFailure(status) names that client.
+//     a later time, or if the job is paused. GetFailure(status) names that client, and its
+//     `outcome` says whether this run has succeeded, has failed, or was overtaken by a later one.
 //   - IsHeldByOther(status) is true if the job's previous run is still in progress.
-//     GetFailure(status) names the client that is running it.
+//     GetFailure(status) names the client that is running it. The job's history shows this run as
+//     skipped, unless a later call makes it after all.
+//   - IsRunRefused(status) is true if the servers will never accept this run. Do not try again.
 //
 // If IsHeldByOther, IsUndecided or IsNoQuorum is true for the error, it is possible that no host
 // has run the job for this scheduled time. You can call RunOnce again, or skip the run.
@@ -121,9 +124,9 @@ auto RunOnce(const BlockingClient& client, std::string_view job, RunOnceOptions 
   const detail::Decoration<BlockingClient, detail::FixedChannel, Function> run = {
       client, detail::ToAcquire(options), {Names(job)}, std::move(function)};
   auto result = detail::CallUnderLock(run, cancel);
-  detail::AdminCalls::RecordIfRefused(client, job, detail::ToFiring(options),
-                                      detail::StatusOf(result));
-  return result;
+  if (result.ok()) return result;
+  return decltype(result)(detail::AdminCalls::RecordIfRefused(
+      client, job, detail::ToFiring(options), detail::StatusOf(result)));
 }
 
 }  // namespace holdfast

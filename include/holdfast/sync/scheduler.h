@@ -53,7 +53,8 @@ struct JobOptions {
   // for every run of the job. The delay does not change `JobRun::planned`.
   std::chrono::seconds spread{0};
   // The TTL of the job's lock, which is how long the lock stays taken if the host crashes during a
-  // run. The lock is extended automatically while the function runs, up to `max_run`.
+  // run. The lock is extended automatically while the function runs, up to `max_run`. The default
+  // is lowered to `ClientOptions::max_ttl` if necessary.
   std::chrono::milliseconds ttl = AcquireOptions{}.ttl;
   // The longest time for which a run holds the job's lock. After that, the lock is lost even if the
   // function is still running. 0 means no limit, so a function that hangs blocks the job on all
@@ -75,8 +76,8 @@ class JobRun {
  public:
   // Creates a JobRun. The scheduler creates one for each run, so you need this constructor only to
   // call a job's function in a test.
-  JobRun(std::chrono::sys_seconds planned, const Held& held, std::stop_token stop)
-      : planned_(planned), held_(held), stop_(std::move(stop)) {}
+  JobRun(std::chrono::sys_seconds planned, const Held& held, std::stop_token stop, int attempt = 1)
+      : planned_(planned), held_(held), stop_(std::move(stop)), attempt_(attempt) {}
 
   // Returns the time for which this run was scheduled, which is the same on all hosts.
   std::chrono::sys_seconds planned() const { return planned_; }
@@ -90,13 +91,18 @@ class JobRun {
 
   // Returns a stop token that fires when the job should end: either its lock is about to be lost,
   // or the scheduler was asked to stop and the grace period for running jobs
-  // (`SchedulerOptions::patience`) is over.
+  // (`SchedulerOptions::patience`) is over. The run then counts as failed even if the function
+  // returns success, and is not retried.
   std::stop_token stop() const { return stop_; }
+
+  // Returns 1 for the first call of the function in this run, 2 for its first retry, and so on.
+  int attempt() const { return attempt_; }
 
  private:
   std::chrono::sys_seconds planned_;
   const Held& held_;
   std::stop_token stop_;
+  int attempt_;
 };
 
 // What happened to one scheduled run of a job, as this host saw it. A Scheduler passes it to
@@ -105,7 +111,7 @@ struct JobEvent {
   // The ways in which a scheduled run can end on this host.
   enum class Kind : std::uint8_t {
     kRan,        // The function returned success.
-    kFailed,     // The function returned an error, or threw an exception.
+    kFailed,     // The function returned an error or threw, or a shutdown cut it short.
     kLost,       // The function ran, but its lock was lost before it returned.
     kElsewhere,  // The job did not run here, because another host ran it or it is paused.
     kSkipped,    // The run was skipped, because the job's previous run was still in progress.
@@ -130,6 +136,10 @@ struct JobEvent {
   // times, for example after an outage. One event covers that whole range of times, and `planned`
   // is the last of them.
   std::optional<JobRecord::Gap> gap = {};
+  // The errors of the attempts that were retried (`JobOptions::retries`), the first one first.
+  // `status` describes only the last attempt, so this list is not empty for a run that has
+  // succeeded on a retry.
+  std::vector<absl::Status> retried_errors = {};
 };
 
 // Returns the name of a kind of event: "ran", "failed", "lost", "elsewhere", "skipped" or
@@ -180,7 +190,7 @@ struct SchedulerOptions {
 struct JobStats {
   std::string job;              // The job's name.
   std::uint64_t ran = 0;        // The runs whose function returned success.
-  std::uint64_t failed = 0;     // The runs whose function returned an error or threw.
+  std::uint64_t failed = 0;     // The runs whose function failed, or was cut short by a shutdown.
   std::uint64_t lost = 0;       // The runs that lost their lock before the function returned.
   std::uint64_t elsewhere = 0;  // The runs that another host took, or that were due while paused.
   std::uint64_t skipped = 0;    // The runs skipped because the previous one was in progress.
@@ -225,10 +235,10 @@ class Scheduler {
   // running. `function` takes a `const JobRun&` or no arguments, and returns void or absl::Status.
   // An exception counts as a failure of the job. Two runs of the job never overlap, unless a lock
   // was lost or JobOptions::overlap allows it.
-  // Errors: kInvalidArgument if the name is invalid or taken, or an option is out of bounds.
-  // Limits: if `options.ttl` exceeds `ClientOptions::max_ttl`, Add succeeds, but the job never
-  //   runs, and each scheduled run is reported as kNotRun. One warning about this goes to
-  //   `SchedulerOptions::on_notice`, or to stderr if that callback is not set.
+  // Errors: kInvalidArgument if the name is invalid or taken, if an option is out of bounds, such
+  // as
+  //   a `ttl` above `ClientOptions::max_ttl`, or if the client is `read_only`. kCancelled if the
+  //   client is closed, and kFailedPrecondition if it was created before a fork.
   template <class Function>
   absl::Status Add(const std::string& job, CronTimes times, Function function,
                    JobOptions options = {}) {

@@ -63,12 +63,11 @@ std::string AcquireCalls::LabelOf(std::string_view name) const {
 // Nodes that have lost the job's record would otherwise allow a second run.
 void AcquireCalls::RestoreJobRecordAndSend(const CallPtr& call) {
   // After a failure the call goes on, because the acquire reports the same cause.
-  auto then_send = [this, call, executor = client_->get_executor()](auto ended_runs) {
-    call->ended_runs = std::move(ended_runs);
+  auto then_send = [this, call, executor = client_->get_executor()](const absl::Status&) {
     asio::post(executor, [this, call] { Send(call); });
   };
   const std::string& job = call->request.names.list().front();
-  detail::AdminCalls::SyncJobAndListRuns(*client_, job, std::move(then_send));
+  detail::AdminCalls::SyncJob(*client_, job, std::nullopt, "", std::move(then_send));
 }
 
 void AcquireCalls::Send(const CallPtr& call) {
@@ -97,7 +96,7 @@ void AcquireCalls::OnResult(const CallPtr& call, absl::StatusOr<Lock> result) {
   cancellable_.erase(call->number);
   if (call->label) labels_.erase(*call->label);
   if (!result.ok()) {
-    RecordRefusalAndFail(call, Explained(*call, result.status()));
+    RecordRefusalAndFail(call, result.status());
     return;
   }
   // Finish and the destructor then leave the lock to the next worker, however the program ends.
@@ -113,7 +112,8 @@ void AcquireCalls::OnResult(const CallPtr& call, absl::StatusOr<Lock> result) {
 
 void AcquireCalls::RecordRefusalAndFail(const CallPtr& call, absl::Status failure) {
   const std::optional<Firing>& run = call->request.options.acquire.firing;
-  if (!run || !IsNoQuorum(failure) || client_ == nullptr) {
+  if (run && run->unknown == Unknown::kSkip) failure = WithQuarantineAdvice(failure);
+  if (!run || client_ == nullptr) {
     Fail(*call, std::move(failure));
     return;
   }
@@ -123,14 +123,6 @@ void AcquireCalls::RecordRefusalAndFail(const CallPtr& call, absl::Status failur
   const std::string& job = call->request.names.list().front();
   detail::AdminCalls::RecordIfRefused(*client_, job, *run, std::move(failure),
                                       std::move(then_fail));
-}
-
-absl::Status AcquireCalls::Explained(const Call& call, const absl::Status& failure) {
-  const std::optional<Firing>& run = call.request.options.acquire.firing;
-  if (!run) return failure;
-  // The refusal itself describes the job's latest run, which may be for a later time.
-  if (IsAlreadyRun(failure)) return WithEarlierOutcome(failure, *run, call.ended_runs);
-  return run->unknown == Unknown::kSkip ? WithQuarantineAdvice(failure) : failure;
 }
 
 // --- Results ------------------------------------------------------------------------------------

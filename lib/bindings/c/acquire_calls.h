@@ -57,7 +57,6 @@ class AcquireCalls {
     AcquireRequest request;
     asio::cancellation_signal cancel = {};
     std::optional<Labels::iterator> label = {};
-    std::vector<JobRecord::Run> ended_runs = {};  // Those of its job, when the call began.
   };
   using CallPtr = std::shared_ptr<Call>;
 
@@ -65,7 +64,6 @@ class AcquireCalls {
   void Send(const CallPtr& call);
   void OnResult(const CallPtr& call, absl::StatusOr<Lock> result);
   void RecordRefusalAndFail(const CallPtr& call, absl::Status failure);
-  static absl::Status Explained(const Call& call, const absl::Status& failure);
 
   void Succeed(const Call& call, std::string name, Clock::time_point confirm_by);
   void Fail(const Call& call, absl::Status status);

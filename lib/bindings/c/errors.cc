@@ -6,7 +6,6 @@
 #include <optional>
 #include <string>
 
-#include "absl/strings/cord.h"
 #include "base/remedies.h"
 #include "holdfast/errors.h"
 
@@ -22,9 +21,6 @@ struct holdfast_error {
 namespace holdfast::c {
 namespace {
 
-// The key of the status's payload that becomes holdfast_error_outcome.
-constexpr char kOutcomePayload[] = "holdfast/c/outcome";
-
 // This error is never freed.
 holdfast_error out_of_memory = {.message = "out of memory"};
 
@@ -35,19 +31,11 @@ holdfast_code CodeOf(const absl::Status& status) {
   if (IsLost(status)) return HOLDFAST_LOST;
   if (IsMisconfigured(status)) return HOLDFAST_MISCONFIGURED;
   if (IsAlreadyRun(status)) return HOLDFAST_ALREADY_RUN;
+  if (IsRunRefused(status)) return HOLDFAST_RUN_REFUSED;
   if (absl::IsCancelled(status)) return HOLDFAST_CANCELLED;
   if (absl::IsInvalidArgument(status)) return HOLDFAST_INVALID_ARGUMENT;
   if (absl::IsPermissionDenied(status)) return HOLDFAST_PERMISSION_DENIED;
   return HOLDFAST_OTHER;
-}
-
-// Returns the first of `runs` that counts as the same run as `wanted`, or null.
-const JobRecord::Run* FindSameRun(const std::vector<JobRecord::Run>& runs, const Firing& wanted) {
-  for (const JobRecord::Run& run : runs) {
-    const auto distance = std::chrono::abs(run.planned - wanted.instant);
-    if (distance.count() == 0 || distance < wanted.apart) return &run;
-  }
-  return nullptr;
 }
 
 }  // namespace
@@ -96,31 +84,20 @@ absl::Status WithQuarantineAdvice(const absl::Status& status) {
   const Failure failure = GetFailure(status).value_or(Failure());
   const bool is_in_quarantine =
       std::ranges::count(failure.votes, Vote::kQuarantined, &NodeVote::vote) > 0;
-  if (!is_in_quarantine || failure.refused_up_to) return status;
+  if (!is_in_quarantine) return status;
   return core::WithRemedies(
       status,
       {"To run the job after this wait, set its option `unknown` to run, which risks a repeat"});
 }
 
-absl::Status WithEarlierOutcome(absl::Status status, const Firing& run,
-                                const std::vector<JobRecord::Run>& ended_runs) {
-  const JobRecord::Run* const earlier = FindSameRun(ended_runs, run);
-  if (earlier == nullptr) return status;
-  // A run that has ended without an outcome counts as a success.
-  const std::string outcome = earlier->outcome.empty() ? "ok" : earlier->outcome;
-  status.SetPayload(kOutcomePayload, absl::Cord(outcome));
-  return status;
-}
-
 holdfast_error* ToError(const absl::Status& status) noexcept try {
   if (status.ok()) return nullptr;
   const Failure failure = GetFailure(status).value_or(Failure());
-  const absl::Cord outcome = status.GetPayload(kOutcomePayload).value_or(absl::Cord());
   return new holdfast_error{.code = CodeOf(status),
                             .message = std::string(status.message()),
                             .holder = failure.holder,
                             .remaining_ms = failure.remaining ? failure.remaining->count() : -1,
-                            .outcome = std::string(outcome)};
+                            .outcome = failure.outcome};
 } catch (const std::exception&) {
   return &out_of_memory;
 }

@@ -30,10 +30,6 @@ absl::Status StatusOf(const BreakResult& result);
 
 // Adds the way out to the failure of a job that has waited for servers in quarantine.
 absl::Status WithQuarantineAdvice(const absl::Status& status);
-// Adds to the refusal of `run` how the earlier run for its time has ended, if it is in
-// `ended_runs`.
-absl::Status WithEarlierOutcome(absl::Status status, const Firing& run,
-                                const std::vector<JobRecord::Run>& ended_runs);
 
 // These return null for a success, and a static error if the memory is exhausted.
 holdfast_error* ToError(const absl::Status& status) noexcept;

@@ -8,6 +8,7 @@
 #include "bindings/c/errors.h"
 #include "holdfast/detail/admin_calls.h"
 #include "lock/client_state.h"
+#include "lock/core/run_outcome.h"
 
 namespace holdfast::c {
 namespace {
@@ -17,17 +18,6 @@ auto FinishUnlessLost(Receiver receiver, absl::Status loss) {
   return [receiver = std::move(receiver), loss = std::move(loss)](const absl::Status& status) {
     receiver.Finish(loss.ok() ? status : loss);
   };
-}
-
-// A job that has lost its lock is no success, whatever its program says.
-void SetJobOutcome(Lock& lock, const char* outcome) {
-  const bool claims_success =
-      outcome == nullptr || *outcome == '\0' || std::string_view(outcome) == "ok";
-  if (claims_success && lock.valid_for().count() == 0) {
-    lock.SetOutcome("lock lost");
-  } else if (outcome != nullptr) {
-    lock.SetOutcome(outcome);
-  }
 }
 
 }  // namespace
@@ -177,7 +167,8 @@ absl::Status NativeClient::End(holdfast_lock number, detail::LockEnd end, const 
     CancelLocked(number);  // The call may still wait for its lock.
     return NotHeldError(number);
   }
-  SetJobOutcome(removed->lock, outcome);
+  detail::AdminCalls::SetRunEnd(removed->lock,
+                                {.result = outcome == nullptr ? "" : outcome, .is_from_c = true});
   receiver.Begin(loop(), Kind::kRelease);
   std::shared_ptr<const LockTable::Ending> ending;
   if (removed->lock.kept()) {

@@ -26,9 +26,14 @@ export class LostError extends HoldfastError {}
 export class MisconfiguredError extends HoldfastError {}
 /** This run of the job has already started, or the job is paused. */
 export class AlreadyRunError extends HoldfastError {
-  /** How that run ended: 'ok', or the text of its failure. Absent if no end is recorded. */
+  /**
+   * How that run ended: 'ok', or the text of its failure. If a later run keeps it from starting,
+   * this is 'overtaken', or 'unknown' if it may have taken place. Absent if no end is recorded.
+   */
   declare outcome?: string;
 }
+/** The servers cannot tell whether this run has taken place, and will never accept it. */
+export class RunRefusedError extends HoldfastError {}
 /** The client was closed. */
 export class CancelledError extends HoldfastError {}
 /** A name, an option or the configuration is invalid. */

@@ -43,6 +43,7 @@ export class LockState implements Holder {
   readonly #shared: boolean;
   readonly #releasesInBackground: boolean;
   readonly #isKept: boolean;
+  readonly #isJob: boolean;
   readonly #detachesOnFailure: boolean;
   readonly #blocksAtAcquire = enclosingBlocks();
   #block?: Block;
@@ -74,6 +75,7 @@ export class LockState implements Holder {
     this.#shared = request.options.shared ?? false;
     this.#releasesInBackground = request.releasesInBackground;
     this.#isKept = Boolean(request.options.keepFor);
+    this.#isJob = (request.options.at ?? request.options.per) !== undefined;
     this.#detachesOnFailure = request.options.detachOnFailure ?? false;
 
     this.names = request.names;
@@ -263,8 +265,11 @@ export class LockState implements Holder {
 
   async #sendEnding(ending: Ending, outcome: string): Promise<void> {
     if (this.#isEndedByClose()) throw this.whyNotHeld();
+    // A job that was asked to stop often returns normally, however far it has got.
+    const wasCutShort = this.#isJob && outcome === OK && this.#stopReason && !this.#lost;
     try {
-      const failure = await this.#channel[ending](this.#id, outcome);
+      const failure = await this.#channel[ending](this.#id, wasCutShort ? CLIENT_CLOSED : outcome);
+      if (wasCutShort) throw this.whyNotHeld();
       if (failure) throw toError(failure);
     } finally {
       this.#unregister();

@@ -30,7 +30,8 @@ struct Meaning {
 constexpr std::array kMeanings = {
     Meaning{kExitOk, "ok", "success (run and elect exit with the status of their command)"},
     Meaning{kExitFlaws, "flaws",
-            "inspect -q: the lock is held; doctor, bench, jobs: a check failed"},
+            "inspect -q: the lock is held; doctor, bench, jobs: a check failed; run: this run "
+            "of the job has already failed"},
     Meaning{kExitUsage, "usage", "invalid command line, such as a bad option, lock name or TTL"},
     Meaning{kExitNoQuorum, "no_quorum",
             "too many servers are unreachable, or waiting after a restart"},
@@ -64,6 +65,7 @@ absl::Status WithExitCode(absl::Status status, int code) {
 int ExitCodeOf(const absl::Status& status) {
   if (const auto code = ExplicitCode(status)) return *code;
   if (IsMisconfigured(status)) return kExitConfig;
+  if (IsRunRefused(status)) return kExitNoQuorum;
   switch (status.code()) {
     case absl::StatusCode::kOk:
       return kExitOk;

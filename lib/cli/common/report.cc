@@ -59,6 +59,7 @@ std::string KindName(const absl::Status& status, int exit_code) {
     case Failure::Kind::kUndecided:
       return "undecided";
     case Failure::Kind::kNoQuorum:
+    case Failure::Kind::kRunRefused:
       return "no_quorum";
     case Failure::Kind::kLost:
       return "lost";

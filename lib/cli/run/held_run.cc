@@ -81,14 +81,14 @@ bool HeldRun::AllowsStartAfter(std::chrono::milliseconds pause) const {
 void HeldRun::Release(RunResult& result) {
   const std::string name = Printable(NamesText(lock_.names()));
   const bool lost = result.lost || lock_.lost().stop_requested();
-  if (result.outcome.empty()) {
-    lock_.NotRun();
-  } else {
-    lock_.SetOutcome(result.outcome);
-  }
   const bool may_reveal_loss = SeemsToHaveRunUnderLock(result);
-  detail::AdminCalls::SetLossReplacesOutcome(lock_,
-                                             may_reveal_loss && policy_.on_lost != OnLost::kIgnore);
+  // The supervisor has judged all other losses, because it knows when the command has ended.
+  const bool counts_loss = may_reveal_loss && policy_.on_lost != OnLost::kIgnore;
+  if (result.outcome.empty()) lock_.NotRun();
+  detail::AdminCalls::SetRunEnd(
+      lock_, {.result = result.outcome,
+              .loss_replaces =
+                  counts_loss ? core::LossReplaces::kAnyResult : core::LossReplaces::kNothing});
   NoteExitSignals(context_, result);
   const absl::Status released = context_.Await([&](auto done) { lock_.Finish(done); });
   const bool reveals_loss = may_reveal_loss && core::WhyGone(released).has_value();
@@ -123,6 +123,7 @@ void HeldRun::NoteLoss(const absl::Status& gone, RunResult& result) {
   report_.RecordExtension(gone);
   if (policy_.on_lost == OnLost::kIgnore) {
     PrintStderr(absl::StrCat("warning: ", report_.Loss(), "; ", kEndedTooLate));
+    result.is_loss_ignored = true;
     return;
   }
   result.status = report_.AsStatus(kEndedTooLate);

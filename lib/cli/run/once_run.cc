@@ -61,7 +61,7 @@ ExitStatus OnceRun::Run(const absl::Status& opened) {
   if (!requester_->syncs_job()) Sync(std::nullopt);
   Obtained obtained = AcquireForRun(context_, run_, options_, requester_->verbosity());
   if (!obtained.lock.ok()) {
-    if (!requester_->syncs_job()) RecordIfRefused(obtained.lock.status());
+    if (!requester_->syncs_job()) obtained.lock = RecordIfRefused(obtained.lock.status());
     return requester_->ReportNotObtained(obtained);
   }
   HeldRun hold(context_, *std::move(obtained.lock), PolicyFor(run_));
@@ -91,6 +91,11 @@ ExitStatus OnceRun::RunHolding(HeldRun& hold, ChildPlan plan) {
   started_.run.ended = started_.run.began + took_;
   started_.run.outcome = result.outcome;
   started_.run.retries = tries_ - 1;
+  started_.run.lock_lost = result.is_loss_ignored;
+  // The command's status of 0 would tell the caller that the job has done its work.
+  if (result.outcome == kOutcomeStopped) {
+    result.ending = {kExitSignal + result.stopped_by, result.stopped_by};
+  }
   Record();
   FlushOutput(result);
   if (!result.status.ok()) requester_->ReportRunError(result);
@@ -186,19 +191,21 @@ void OnceRun::Sync(const std::optional<JobRecord::Run>& ended) {
   context_.Await(sync).IgnoreError();
 }
 
-void OnceRun::RecordIfRefused(const absl::Status& failure) {
+absl::Status OnceRun::RecordIfRefused(const absl::Status& failure) {
   const auto record = [&](auto done) {
     detail::AdminCalls::RecordIfRefused(context_.client(), name(), *options_.firing, failure, done);
   };
-  context_.Await(record).IgnoreError();
+  return context_.Await(record);
 }
 
 absl::Status OnceRun::RelayOutput(ChildPlan& plan) {
-  if (!order_.prefix_output && !order_.settings.keep_output) return absl::OkStatus();
   if (!relay_) {
     const OutputRelay::Options options = {
         .prefix = order_.prefix_output ? Printable(name()) + " | " : "",
-        .keeps_tail = order_.settings.keep_output};
+        .keeps_tail = order_.settings.keep_output,
+        // A file or pipe that the user has given to `run` is meant for this very command.
+        .needs_pipes = run_.order ? !CanReopenOutput(plan) : IsOutputASocket()};
+    if (!options.copies_stderr()) return absl::OkStatus();
     ASSIGN_OR_RETURN(OutputRelay relay, OutputRelay::Start(options));
     relay_.emplace(std::move(relay));
   }

@@ -38,7 +38,7 @@ class OnceRun {
   bool AwaitRetry(const HeldRun& hold, RunResult& result);
   void Record();
   void Sync(const std::optional<JobRecord::Run>& ended);
-  void RecordIfRefused(const absl::Status& failure);
+  absl::Status RecordIfRefused(const absl::Status& failure);
 
   absl::Status RelayOutput(ChildPlan& plan);
   void FlushOutput(RunResult& result);

@@ -32,6 +32,12 @@ bool IsRoutine(const RunCommand& run, const absl::Status& status) {
          (run.once_per && run.overlap == Overlap::kSkip && IsHeldByOther(status));
 }
 
+// Whether the refused run has already taken place, and is known to have failed.
+bool HasFailedBefore(const Failure& refusal) {
+  return !core::IsSuccess(refusal.outcome) && refusal.outcome != kOutcomeOvertaken &&
+         refusal.outcome != kOutcomeUnknown;
+}
+
 ExitStatus ReportNotRun(const RunCommand& run, const absl::Status& status, const std::string& why,
                         int exit_code, const core::Remedies& remedies = {}) {
   const std::string message = absl::StrCat(Printable(run.names.front()), ": not run: ", why);
@@ -61,10 +67,16 @@ ExitStatus ReportRefusal(CommandContext& context, const RunCommand& run, const O
                          const char* unknown_run) {
   const absl::Status& status = obtained.lock.status();
   const Failure failure = GetFailure(status).value_or(Failure());
+  // Kubernetes and systemd start a failed job again, and would take a status of 0 for a recovery.
+  if (HasFailedBefore(failure)) {
+    return ReportNotRun(run, WithoutNodes(status), failure.summary, kExitFlaws,
+                        {"`holdfast jobs history` shows the job's runs"});
+  }
   if (IsRoutine(run, status)) {
     // A key without a holder is another program's, and may keep the job from ever running.
     const bool is_foreign = IsHeldByOther(status) && failure.holder.empty();
-    if (run.wait.verbose || (is_foreign && !run.wait.is_silent())) {
+    const bool is_unusual = is_foreign || !core::IsSuccess(failure.outcome);
+    if (run.wait.verbose || (is_unusual && !run.wait.is_silent())) {
       PrintStderr(Printable(std::string(status.message())));
     }
     return kExitOk;

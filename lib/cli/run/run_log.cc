@@ -10,6 +10,7 @@ namespace holdfast::cli {
 
 std::string FailureText(const RunCommand& run, const RunResult& result) {
   if (result.outcome == kOutcomeLost) return "its lock was lost";
+  if (result.outcome == kOutcomeStopped) return "its command was told to stop";
   if (result.outcome == kOutcomeMaxHold) {
     return absl::StrCat("its maxHold of ", core::FormatDuration(run.max_hold), " was over");
   }

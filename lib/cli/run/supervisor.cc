@@ -118,18 +118,24 @@ RunResult Supervisor::Finish() {
   }
   RunResult result;
   result.lost = stopping_ || refusal_told_ == Refusal::kLostTheLock;
+  core::RunEnd end = {.was_told_to_stop = stopped_by_ != 0,
+                      .loss_replaces = core::LossReplaces::kAnyResult};
+  core::Loss loss = core::Loss::kNone;
   if (result.lost) {
     AwaitVotes();
-    result.outcome = report_.IsOnlyMaxHold() ? kOutcomeMaxHold : kOutcomeLost;
+    loss = report_.IsOnlyMaxHold() ? core::Loss::kMaxHold : core::Loss::kLost;
     result.status = report_.AsStatus(Outcome());
     result.ending = kExitLost;
   } else if (timed_out_) {
-    result.outcome = kOutcomeTimeout;
+    end.result = kOutcomeTimeout;
     result.ending = kExitTimeout;
   } else if (ending_) {
-    result.outcome = OutcomeOf(*ending_);
+    end.result = OutcomeOf(*ending_);
     result.ending = {ending_->exit_code, EndsUsToo(ending_->signal) ? ending_->signal : 0};
   }
+  result.outcome = core::OutcomeOfRun(end, loss);
+  result.is_loss_ignored = lost_ && policy_.on_lost == OnLost::kIgnore;
+  result.stopped_by = stopped_by_;
   context_.events().OnExtension(nullptr);
   result.interrupted = interrupted_;
   result.is_final = is_final_ || interrupted_;
@@ -145,6 +151,9 @@ void Supervisor::OnSignal(int signal, bool by_watchdog) {
   if (interrupts || (may_interrupt && is_winding_down)) interrupted_ = true;
   if (interrupts || may_interrupt) stop_requested_ = true;
   if (ended_) return;
+  // For process 1 of a container, SIGQUIT is the stop signal of its image.
+  const bool is_shutdown = interrupts || (signal == SIGQUIT && getpid() == 1);
+  if (is_shutdown && !HasWorkEnded()) stopped_by_ = signal;
   if (watchdog_gone_) return KillWithoutWatchdog();
   if (signal == SIGCHLD) return watchdog_->Wake();
   if (signal == SIGCONT) return OnContinued();

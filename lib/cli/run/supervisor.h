@@ -26,25 +26,30 @@
 #include "cli/run/loss.h"
 #include "cli/run/watchdog.h"
 #include "holdfast/lock.h"
+#include "lock/core/run_outcome.h"
 #include "net/clock.h"
 
 namespace holdfast::cli {
 
-// Outcomes, beside "exit 3" and "signal 9".
-inline constexpr char kOutcomeOk[] = "ok";
+using core::kOutcomeLost;
+using core::kOutcomeMaxHold;
+using core::kOutcomeOk;
+using core::kOutcomeStopped;
+
+// An outcome that only a command can have, like "exit 3" and "signal 9".
 inline constexpr char kOutcomeTimeout[] = "timeout";
-inline constexpr char kOutcomeLost[] = "lost";
-inline constexpr char kOutcomeMaxHold[] = "max hold";
 
 inline constexpr int kExitTimeout = 124;  // As timeout(1).
 
 struct RunResult {
-  absl::Status status = {};  // OK unless the command could not start, or was `lost`.
-  ExitStatus ending = 0;     // How the program must end.
-  std::string outcome = {};  // For the job's history. Empty if the command has not started.
-  bool lost = false;         // The lock was lost, or its --max-hold was over.
-  bool interrupted = false;  // A signal asked the program to exit.
-  bool is_final = false;     // It was `interrupted`, or the command ended by itself.
+  absl::Status status = {};      // OK unless the command could not start, or was `lost`.
+  ExitStatus ending = 0;         // How the program must end.
+  std::string outcome = {};      // For the job's history. Empty if the command has not started.
+  bool lost = false;             // The lock was lost, or its --max-hold was over.
+  bool is_loss_ignored = false;  // The lock was lost, and --on-lost ignore let the command go on.
+  int stopped_by = 0;            // The signal with which the command was asked to end, or 0.
+  bool interrupted = false;      // A signal asked the program to exit.
+  bool is_final = false;         // It was `interrupted`, or the command ended by itself.
 };
 
 inline ExitStatus EndingOf(int wait_status) {
@@ -159,6 +164,7 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   SignalDeduplicator deduplicator_;
   std::string refusal_;  // Which processes could not be signalled; may be empty.
   Refusal refusal_told_ = Refusal::kNone;
+  int stopped_by_ = 0;  // See RunResult.
   bool signal_command_only_ = false;
   bool stop_requested_ = false;  // A signal has come that may have asked the command to end.
   bool awaits_rest_ = false;     // The first process has ended, and the others finish their work.

@@ -10,8 +10,8 @@
 #include "holdfast/client.h"
 #include "holdfast/detail/admin_calls.h"
 #include "jobs/admin/job_record.h"
-#include "jobs/core/job_rules.h"
 #include "jobs/core/job_sync.h"
+#include "jobs/core/refused_run.h"
 #include "lock/admin/operation.h"
 #include "lock/core/failure.h"
 
@@ -285,7 +285,7 @@ void AdminCalls::SyncJob(const Client& client, const std::string& name,
 
 void AdminCalls::RecordIfRefused(const Client& client, const std::string& name, const Firing& run,
                                  absl::Status result, Completion<absl::Status> done) {
-  if (!core::IsRefusedRun(result)) {
+  if (!core::IsRefusal(result)) {
     done(std::move(result));
     return;
   }
@@ -295,33 +295,17 @@ void AdminCalls::RecordIfRefused(const Client& client, const std::string& name, 
     return;
   }
   const std::shared_ptr<admin::JobSyncer>& syncer = *created;
-  core::JobSyncDone finish = [syncer, result = std::move(result),
-                              done = std::move(done)](auto&&) mutable { done(result); };
-  syncer->Sync([syncer, run, finish = std::move(finish)](core::JobSyncResult read) mutable {
-    if (!core::WasRefusedRunDue(run.instant, read.nodes, syncer->record())) {
-      finish(std::move(read));
+  syncer->Sync([syncer, name, run, result = std::move(result),
+                done = std::move(done)](const core::JobSyncResult& read) mutable {
+    const core::ExplainedRefusal refusal = core::ExplainRefusal(
+        run, GetFailure(result).value_or(Failure()), read.nodes, syncer->record());
+    if (IsAlreadyRun(result)) result = core::MakeFailure(name, refusal.failure);
+    if (!refusal.trace) {
+      done(std::move(result));
       return;
     }
-    syncer->record().MergeFact(core::RefusedRun{
-        .time = run.instant, .window = run.apart, .refused_at = read.nodes.QuorumClock()});
-    syncer->Sync(std::move(finish));
-  });
-}
-
-void AdminCalls::SyncJobAndListRuns(const Client& client, const std::string& name,
-                                    Completion<std::vector<JobRecord::Run>> done) {
-  const auto created = admin::JobSyncer::Create(client, name);
-  if (!created.ok()) {
-    done(std::vector<JobRecord::Run>());
-    return;
-  }
-  const std::shared_ptr<admin::JobSyncer>& syncer = *created;
-  syncer->Sync([syncer, done = std::move(done)](auto&&) mutable {
-    std::vector<JobRecord::Run> runs;
-    for (const auto& [time, started] : syncer->record().runs()) {
-      if (started.run.ended) runs.insert(runs.begin(), started.run);
-    }
-    done(std::move(runs));
+    syncer->record().MergeFact(*refusal.trace);
+    syncer->Sync([syncer, result, done = std::move(done)](auto&&) mutable { done(result); });
   });
 }
 

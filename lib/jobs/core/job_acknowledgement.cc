@@ -11,20 +11,6 @@ struct BadOutcome {
   JobTime run_time{};  // See AcknowledgementOf().
 };
 
-// Returns the runs of the job record, and those that only the nodes' run records show, as after the
-// death of a host without a scheduler.
-std::vector<StartedRun> KnownRuns(const JobNodes& nodes, const JobState& state) {
-  std::vector<StartedRun> runs;
-  for (const auto& [time, started] : state.runs()) runs.push_back(started);
-  for (const JobNode& node : nodes.all()) {
-    for (const RunEntry& entry : node.run_entries.lines()) {
-      if (!entry.is_run_record() || state.runs().contains(entry.scheduled_time)) continue;
-      if (nodes.MayQuorumHaveRunRecord(entry.nonce)) runs.push_back(entry.AsRun());
-    }
-  }
-  return runs;
-}
-
 // Whether a run without an end may be in progress. One that may overlap others releases its lock
 // before it says so.
 bool MayBeInProgress(const JobNodes& nodes, const StartedRun& started) {
@@ -37,7 +23,7 @@ bool MayBeInProgress(const JobNodes& nodes, const StartedRun& started) {
 std::vector<BadOutcome> BadOutcomesSoFar(const JobNodes& nodes, const JobState& state) {
   std::vector<BadOutcome> outcomes;
   JobTime open_from = nodes.QuorumClock() + kJobClockSlack;
-  for (const StartedRun& started : KnownRuns(nodes, state)) {
+  for (const StartedRun& started : nodes.KnownRuns(state)) {
     const JobRecord::Run& run = started.run;
     if (started.failed_at() != JobTime()) outcomes.push_back({run.planned, started.failed_at()});
     if (run.ended || run.overlaps) continue;
@@ -48,6 +34,7 @@ std::vector<BadOutcome> BadOutcomesSoFar(const JobNodes& nodes, const JobState& 
     if (gap.AsPublicGap().kind != JobRecord::Gap::Kind::kSkipped) outcomes.push_back({gap.last});
   }
   for (const RefusedRun& refused : state.refused_runs()) {
+    if (refused.reason == GapReason::kOverlap) continue;
     outcomes.push_back({refused.time, refused.refused_at});
   }
   // The metrics still show the latest outcomes that were trimmed from the history.

@@ -135,6 +135,12 @@ class JobNodes {
   int CountRunRecords(const std::string& nonce) const;
   // Whether a quorum has that run record, if the nodes that have not answered have it too.
   bool MayQuorumHaveRunRecord(const std::string& nonce) const;
+  // Returns the runs of the job record, and those that only the nodes' run records show, such as a
+  // run in progress on a host without a scheduler.
+  std::vector<StartedRun> KnownRuns(const JobState& state) const;
+  // Whether KnownRuns() lacks no run from `time` on, because a quorum has neither lost nor trimmed
+  // the run records of those times.
+  bool RemembersRunsFrom(JobTime time) const;
   // Returns the run that holds the job's lock on a quorum.
   std::optional<StartedRun> RunHoldingLock(const JobState& state) const;
   // Returns why some nodes do not vote, for a message.

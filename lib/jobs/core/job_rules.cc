@@ -87,19 +87,6 @@ bool HasTimerRunFor(const JobState& state, const NextJobTime& next_time_after, J
 
 }  // namespace
 
-bool IsRefusedRun(const absl::Status& failure) {
-  if (!IsNoQuorum(failure)) return false;
-  const std::vector<NodeVote> votes = GetFailure(failure).value_or(Failure()).votes;
-  return std::ranges::count(votes, Vote::kQuarantined, &NodeVote::vote) > 0;
-}
-
-bool WasRefusedRunDue(JobTime time, const JobNodes& nodes, const JobState& state) {
-  if (!nodes.has_quorum()) return false;
-  const JobTime now = nodes.QuorumClock();
-  const bool is_timely = now - kMaxScheduledTimeAge < time && time <= now + kJobClockSlack;
-  return is_timely && !state.pause().paused && state.LatestDecidedTime() < time;
-}
-
 JobTime AdvanceToPendingTime(JobState& state, const NextJobTime& next_time_after) {
   while (true) {
     const JobTime time = FirstUnsettledTime(state, next_time_after);

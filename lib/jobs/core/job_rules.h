@@ -46,14 +46,6 @@ struct JobSpec {
 // `state.settled_up_to()` past all earlier scheduled times.
 JobTime AdvanceToPendingTime(JobState& state, const NextJobTime& next_time_after);
 
-// Whether a call for a job's lock has failed because nodes may have lost data: they are in
-// quarantine, or refuse the scheduled time (J3).
-bool IsRefusedRun(const absl::Status& failure);
-
-// Whether a quorum shows that a refused run would have started if the nodes had had their data.
-// Only such a run is recorded (J20).
-bool WasRefusedRunDue(JobTime time, const JobNodes& nodes, const JobState& state);
-
 // What a scheduler does about the oldest scheduled run of a job that has no outcome yet.
 struct JobVerdict {
   enum class Kind {

@@ -125,6 +125,14 @@ JobRecord::Gap JobGap::AsPublicGap() const {
 }
 
 JobRecord::Gap RefusedRun::AsPublicGap() const {
+  if (reason) {
+    const GapReasonInfo& info = InfoOfGapReason(*reason);
+    return {.first = time,
+            .last = time,
+            .kind = info.kind,
+            .reason = info.text,
+            .refused_at = refused_at};
+  }
   return {.first = time,
           .last = time,
           .kind = GapKind::kUnknown,
@@ -214,6 +222,8 @@ void JobState::ParseHistoryLine(std::string_view text) {
     if (absl::Base64Unescape(line.NextText(), &details.output)) MergeRunDetails(details);
   } else if (line.Matches("retries:", /*field_count=*/2)) {
     MergeRunDetails({.planned = line.NextTime(), .retries = static_cast<int>(line.NextNumber())});
+  } else if (line.Matches("unlocked:", /*field_count=*/1)) {
+    MergeRunDetails({.planned = line.NextTime(), .lock_lost = true});
   } else if (line.Matches("unstartable:", /*field_count=*/3)) {
     MergeFact(JobRecord::FailedStart{
         .planned = line.NextTime(), .host = line.NextText(), .reason = line.NextText()});
@@ -231,6 +241,11 @@ void JobState::ParseHistoryLine(std::string_view text) {
     MergeFact(RefusedRun{.time = line.NextTime(),
                          .window = milliseconds(line.NextNumber()),
                          .refused_at = line.NextTime()});
+  } else if (line.Matches("unrun:", /*field_count=*/4)) {
+    MergeFact(RefusedRun{.time = line.NextTime(),
+                         .window = milliseconds(line.NextNumber()),
+                         .refused_at = line.NextTime(),
+                         .reason = ParseGapReasonWord(line.NextText())});
   }
 }
 
@@ -293,6 +308,7 @@ std::string JobState::HistoryText(bool with_outputs) const {
     if (run.retries > 0) {
       absl::StrAppend(&text, "retries:", UnixMs(planned), ":", run.retries, "\n");
     }
+    if (run.lock_lost) absl::StrAppend(&text, "unlocked:", UnixMs(planned), "\n");
     if (with_outputs && !run.output.empty()) {
       absl::StrAppend(&text, "output:", UnixMs(planned), ":", absl::Base64Escape(run.output), "\n");
     }
@@ -302,8 +318,10 @@ std::string JobState::HistoryText(bool with_outputs) const {
                     UnixMs(gap.last), ":", ToAbsl(GapReasonWord(gap.reason)), "\n");
   }
   for (const RefusedRun& refused : refused_runs_) {
-    absl::StrAppend(&text, "refused:", UnixMs(refused.time), ":", refused.window.count(), ":",
-                    UnixMs(refused.refused_at), "\n");
+    absl::StrAppend(&text, refused.reason ? "unrun:" : "refused:", UnixMs(refused.time), ":",
+                    refused.window.count(), ":", UnixMs(refused.refused_at));
+    if (refused.reason) absl::StrAppend(&text, ":", ToAbsl(GapReasonWord(*refused.reason)));
+    text += "\n";
   }
   for (const JobRecord::FailedStart& start : failed_starts_) {
     absl::StrAppend(&text, "unstartable:", UnixMs(start.planned), ":", start.host, ":",
@@ -374,6 +392,7 @@ void JobState::MergeRunDetails(const JobRecord::Run& details) {
   if (found == runs_.end()) return;
   JobRecord::Run& run = found->second.run;
   run.may_repeat |= details.may_repeat;
+  run.lock_lost |= details.lock_lost;
   run.trigger = std::max(run.trigger, details.trigger);
   run.repeat_of = std::max(run.repeat_of, details.repeat_of);
   run.retries = std::max(run.retries, details.retries);
@@ -420,19 +439,30 @@ void JobState::MergeFact(const RefusedRun& refused) {
 }
 
 void JobState::TidyRefusedRuns() {
-  std::ranges::sort(refused_runs_, {}, [](const RefusedRun& refused) {
-    return std::tuple(refused.time, -refused.window, -UnixMs(refused.refused_at));
+  // Of the entries for one run, the first in this order stays: that with the most precise reason.
+  std::ranges::sort(refused_runs_, std::greater(), [](const RefusedRun& refused) {
+    return std::tuple(refused.reason, -UnixMs(refused.time), refused.window, refused.refused_at);
   });
   std::vector<RefusedRun> kept;
   for (const RefusedRun& refused : refused_runs_) {
     const auto is_its_run = [&refused](const auto& run) { return refused.Covers(run.first); };
+    const auto lists_it = [&refused](const RefusedRun& other) {
+      return other.Covers(refused.time);
+    };
     const bool has_outcome =
         std::ranges::any_of(runs_, is_its_run) || EndOfRunOrGapCovering(refused.time) != JobTime();
-    const bool is_listed = !kept.empty() && kept.back().Covers(refused.time);
-    if (!has_outcome && !is_listed) kept.push_back(refused);
+    if (!has_outcome && std::ranges::none_of(kept, lists_it)) kept.push_back(refused);
   }
-  if (kept.size() > kMostRunsOrGaps) kept.erase(kept.begin(), kept.end() - kMostRunsOrGaps);
-  refused_runs_ = std::move(kept);
+  std::ranges::stable_sort(kept, {}, &RefusedRun::time);
+  // Skips are counted apart, so that they cannot displace the outcomes that raise an alert.
+  std::size_t skips = 0;
+  std::size_t others = 0;
+  refused_runs_.clear();
+  for (auto latest = kept.rbegin(); latest != kept.rend(); ++latest) {
+    std::size_t& count = latest->reason == GapReason::kOverlap ? skips : others;
+    ++count;
+    if (count <= kMostRunsOrGaps) refused_runs_.insert(refused_runs_.begin(), *latest);
+  }
 }
 
 bool JobState::CanJoinGaps(const JobGap& earlier, const JobGap& later) const {

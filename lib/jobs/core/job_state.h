@@ -19,6 +19,7 @@
 #include "holdfast/admin.h"
 #include "jobs/core/job_time.h"
 #include "jobs/core/scheduler_heartbeat.h"
+#include "lock/core/run_outcome.h"
 
 namespace holdfast::core {
 
@@ -60,22 +61,24 @@ struct StartedRun {
 
   // Returns when the run ended if it has failed, or else zero.
   JobTime failed_at() const {
-    return run.outcome.empty() || run.outcome == "ok" ? JobTime() : run.ended.value_or(JobTime());
+    return IsSuccess(run.outcome) ? JobTime() : run.ended.value_or(JobTime());
   }
 };
 
-// A run that a caller with its own timer could not start, because the nodes may have lost data
-// (J20). Unlike a gap, it does not settle its time, which may still run.
+// A run that the nodes have refused to a caller without a scheduler (J20). Unlike a gap, it does
+// not settle its time, which may still run.
 struct RefusedRun {
   JobTime time{};
   milliseconds window{0};  // The caller's deduplication window.
   JobTime refused_at{};    // By the nodes' clocks.
+  // Absent if the nodes have refused the run because they may have lost data.
+  std::optional<GapReason> reason = {};
 
   // Whether a run at `other` is this very run.
   bool Covers(JobTime other) const {
     return other == time || std::chrono::abs(other - time) < window;
   }
-  // The public API reports it as a gap with an unknown outcome.
+  // The public API reports it as a gap.
   JobRecord::Gap AsPublicGap() const;
 };
 

@@ -116,6 +116,12 @@ JobTime RunEntries::OldestTime() const {
   return lines_.empty() || lines_.back().is_pause() ? JobTime() : lines_.back().scheduled_time;
 }
 
+bool RunEntries::MayBeTrimmed() const {
+  // A full list shrinks again when a run record is withdrawn, and when a pause ends.
+  constexpr std::size_t kRemovableEntries = 2;
+  return lines_.size() + kRemovableEntries >= kMostRunEntries;
+}
+
 // A node that has granted a later run already refuses `time`, but only until that run's host takes
 // the grant back. So the cutoff, which blocks `time` for good, is added even then (J5).
 void RunEntries::AddGapCutoff(JobTime time, GapReason reason, JobTime now) {

@@ -64,6 +64,8 @@ class RunEntries {
   // a pause, whose time is a placeholder in the far future.
   JobTime LatestTime() const;
   JobTime OldestTime() const;
+  // Whether the list is so long that older entries may have been dropped.
+  bool MayBeTrimmed() const;
 
   // Each of the next three functions adds a cutoff, a line that makes the node refuse all scheduled
   // times up to `time`. It adds none that is needless, or older than all other lines.

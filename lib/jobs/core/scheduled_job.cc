@@ -327,7 +327,7 @@ JobTime ScheduledJob::FindPendingTime() {
   const JobTime since = state_.schedule().since;
   const JobTime settled = state_.settled_up_to();
   // New rules of the zone may have moved the awaited run to a time that the nodes refuse, such as
-  // one before the job's registration. The run then keeps its previous time (J26).
+  // one before the job's registration. The run then keeps its previous time (J25).
   const bool is_still_awaited =
       awaited_.schedule_since == since && awaited_.settled_up_to == settled;
   const bool was_moved_out_of_reach =
@@ -561,7 +561,7 @@ bool ScheduledJob::MayStartRun(std::uint64_t id) {
 
 void ScheduledJob::OnRunStartedOrEnded(std::uint64_t id, const StartedRun& run) {
   if (IsCurrentAttempt(id)) {
-    // A host with other rules for the zone recognizes the run only once its time is settled (J26).
+    // A host with other rules for the zone recognizes the run only once its time is settled (J25).
     if (attempt_->schedule_since == state_.schedule().since) state_.SettleUpTo(run.run.planned);
     attempt_.reset();
   }

@@ -1,5 +1,5 @@
 // Lets one local time have one run, although hosts may disagree on when it is. They do while they
-// have different versions of tzdata, and so does one host before and after an update (J26 in
+// have different versions of tzdata, and so does one host before and after an update (J25 in
 // docs/internals/jobs.md).
 //
 // The job record has only Unix times. An *own* time is one that this host's rules give. Any other

@@ -72,13 +72,15 @@ void detail::AdminCalls::SyncJob(const BlockingClient& client, std::string_view 
   client.thread_->Await<absl::Status>(start).IgnoreError();
 }
 
-void detail::AdminCalls::RecordIfRefused(const BlockingClient& client, std::string_view name,
-                                         const Firing& run, const absl::Status& result) {
-  if (!IsNoQuorum(result)) return;
+absl::Status detail::AdminCalls::RecordIfRefused(const BlockingClient& client,
+                                                 std::string_view name, const Firing& run,
+                                                 const absl::Status& result) {
+  // Any other error is the function's own, or says that this thread must not wait for the client.
+  if (!GetFailure(result) || absl::IsCancelled(result)) return result;
   const auto start = [&](auto handler) {
     RecordIfRefused(*client.client_, std::string(name), run, result, std::move(handler));
   };
-  client.thread_->Await<absl::Status>(start).IgnoreError();
+  return client.thread_->Await<absl::Status>(start);
 }
 
 const detail::ClientState& detail::AdminCalls::StateOf(const BlockingClient& client) {

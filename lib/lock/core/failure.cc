@@ -88,6 +88,7 @@ std::string Encode(const Failure& failure) {
   writer.Add(failure.refused_up_to ? failure.refused_up_to->time_since_epoch().count() : -1);
   writer.Add(failure.kept_until ? failure.kept_until->time_since_epoch().count() : -1);
   writer.Add(failure.may_stay_taken ? 1 : 0);
+  writer.Add(failure.outcome);
   for (const NodeVote& vote : failure.votes) {
     writer.Add(vote.node);
     writer.Add(static_cast<int>(vote.vote));
@@ -103,7 +104,7 @@ std::string Encode(const Failure& failure) {
 std::optional<Failure> Decode(std::string_view bytes) {
   Reader reader(bytes);
   Failure failure;
-  failure.kind = reader.Value(Failure::Kind::kAlreadyRun);
+  failure.kind = reader.Value(Failure::Kind::kRunRefused);
   failure.summary = reader.ReadField();
   failure.holder = reader.ReadField();
   const std::int64_t remaining = reader.Number();
@@ -118,6 +119,7 @@ std::optional<Failure> Decode(std::string_view bytes) {
   const std::chrono::milliseconds kept_until(reader.Number());
   if (kept_until.count() >= 0) failure.kept_until.emplace(kept_until);
   failure.may_stay_taken = reader.Number() != 0;
+  failure.outcome = reader.ReadField();
   while (reader.ok() && !reader.done()) {
     NodeVote& vote = failure.votes.emplace_back();
     vote.node = reader.ReadField();
@@ -192,6 +194,9 @@ bool IsMisconfigured(const absl::Status& status) {
 bool IsAlreadyRun(const absl::Status& status) {
   return HasFailureKind(status, Failure::Kind::kAlreadyRun);
 }
+bool IsRunRefused(const absl::Status& status) {
+  return HasFailureKind(status, Failure::Kind::kRunRefused);
+}
 
 absl::Status HeldByOtherError(std::string_view name, std::string_view holder) {
   return MakeError(name, {.kind = Failure::Kind::kHeld,
@@ -243,6 +248,8 @@ absl::StatusCode CodeOf(Failure::Kind kind) {
       return absl::StatusCode::kCancelled;
     case Failure::Kind::kAlreadyRun:
       return absl::StatusCode::kAlreadyExists;
+    case Failure::Kind::kRunRefused:
+      return absl::StatusCode::kOutOfRange;
     case Failure::Kind::kOther:
       break;
   }

@@ -20,12 +20,6 @@ void MarkAsGone(absl::Status& loss, Revocation why);
 // the client has only concluded from its clock.
 std::optional<Revocation> WhyGone(const absl::Status& status);
 
-// Whether `status` shows that the lock is gone, although nobody has released it by its token.
-inline bool WasGoneWithoutRelease(const absl::Status& status) {
-  const std::optional<Revocation> why = WhyGone(status);
-  return why && *why != Revocation::kReleased;
-}
-
 }  // namespace holdfast::core
 
 #endif  // HOLDFAST_LOCK_CORE_REVOCATION_H_

@@ -4,7 +4,7 @@
 --       the job's entries: lines "scheduled_time:nonce:fence:began:ended:outcome:owner" (fire.lua)
 -- ARGV  nonce         identifies the attempt that ran the job
 --       retention_ms  how long the entries are kept
---       outcome       how the run ended. Only 'lost' replaces an outcome that the record already has (J24).
+--       outcome       how the run ended. Only a loss replaces an outcome that the record already has (J24).
 --       ago_ms        how long ago it ended. Left out, it is 0.
 --
 -- Returns one of the answers below.
@@ -12,10 +12,9 @@
 local NOTED = 'NOTED'  -- The run record now has this outcome.
 local GONE = 'GONE'    -- The run record is missing, or keeps its outcome. Nothing has changed.
 
-local LOST = 'lost'  -- The outcome of a run whose release has found that its lock was gone.
-
 local guard_key, entries_key = KEYS[1], KEYS[3]
 local nonce, retention_ms, outcome, ago_ms = unpack(ARGV)
+local is_loss = outcome == 'lost' or outcome == 'lock lost'  -- A release may reveal these after the first outcome.
 
 -- include read_any_type
 --   brings: read_any_type()
@@ -31,7 +30,7 @@ local is_found = false
 for line in string.gmatch(text_of(entries_key), '[^\n]+') do
   local fields_before_end, began, old_end, old_outcome, owner = string.match(line, own_run_pattern)
   local is_unfinished = old_end == '' and old_outcome == ''
-  local is_correction = fields_before_end and outcome == LOST and old_outcome ~= LOST
+  local is_correction = fields_before_end and is_loss and old_outcome ~= outcome
   if is_unfinished or is_correction then
     local time = redis.call('TIME')
     local seconds, microseconds = time[1], time[2]

@@ -36,6 +36,26 @@ TEST_F(OncePerTest, AHostThatCannotStartTheCommandLeavesItToAnother) {
   EXPECT_EQ(Run(Job("job")).out, "ran\n");
 }
 
+TEST_F(OncePerTest, ARepeatedStartReportsThatTheRunHasFailed) {
+  const Words fail = {"run", "--once-per", "10m", "--owner", "web-1",
+                      "job", "--",         "sh",  "-c",      "exit 3"};
+  ASSERT_EQ(Run(fail).exit_status, 3);
+  const Finished again = Run(Job("job"));
+  EXPECT_EQ(again.exit_status, 1) << again;
+  EXPECT_EQ(again.out, "");
+  EXPECT_THAT(again.err, AllOf(HasSubstr("web-1"), HasSubstr("exit 3")));
+}
+
+TEST_F(OncePerTest, ARunThatALaterOneHasOvertakenSaysSo) {
+  ASSERT_EQ(Run(Job("job")).out, "ran\n");
+  const std::string earlier =
+      absl::FormatTime(absl::RFC3339_sec, absl::Now() - absl::Hours(1), absl::UTCTimeZone());
+  const Finished late = Run({"run", "--once-at", earlier, "job", "--", "echo", "ran"});
+  EXPECT_EQ(late.exit_status, 0) << late;
+  EXPECT_THAT(late.err, HasSubstr("has overtaken it"));
+  EXPECT_THAT(Run({"jobs", "history", "job"}).out, HasSubstr("missed"));
+}
+
 TEST_F(OncePerTest, VerboseSaysWhoHasRunIt) {
   ASSERT_EQ(Run(Job("job")).out, "ran\n");
   Words words = Job("job");

@@ -4,6 +4,7 @@
 #include "core/suite.h"
 #include "jobs/core/job_rules.h"
 #include "jobs/core/job_sync.h"
+#include "jobs/core/refused_run.h"
 #include "lock/core/failure.h"
 
 namespace holdfast::core::job_nodes_test {
@@ -127,24 +128,76 @@ TEST(JobNodesTest, AfterATrustedFailoverARunWaitsForThePreviousOne) {
   EXPECT_FALSE(waits(33'000)) << "the pause is long over";
 }
 
-TEST(JobNodesTest, OnlyAQuarantinedVoteMakesAFailureARefusedRun) {
+TEST(JobNodesTest, OnlyAQuarantinedVoteMakesALackOfVotesARefusal) {
   const auto failure = [](Vote vote) {
     return MakeFailure("job", {.kind = Failure::Kind::kNoQuorum, .votes = {{.vote = vote}}});
   };
-  EXPECT_TRUE(IsRefusedRun(failure(Vote::kQuarantined)));
-  EXPECT_FALSE(IsRefusedRun(failure(Vote::kError)));
-  EXPECT_FALSE(IsRefusedRun(absl::OkStatus()));
+  EXPECT_TRUE(IsRefusal(failure(Vote::kQuarantined)));
+  EXPECT_FALSE(IsRefusal(failure(Vote::kError)));
+  EXPECT_FALSE(IsRefusal(absl::OkStatus()));
+}
+
+ExplainedRefusal Explained(Failure::Kind kind, const Firing& run, const std::vector<Node>& nodes) {
+  return ExplainRefusal(run, {.kind = kind}, JobNodes(Answers(nodes)), Merged(nodes));
 }
 
 TEST(JobNodesTest, ARefusedRunIsRecordedOnlyIfItWasDue) {
-  const JobNodes nodes(Answers({{.now = "9000000000"}}));
-  JobState state;
-  EXPECT_TRUE(WasRefusedRunDue(At(9'000'000'000), nodes, state));
-  EXPECT_FALSE(WasRefusedRunDue(At(9'100'000'000), nodes, state)) << "it is in the future";
-  EXPECT_FALSE(WasRefusedRunDue(At(1'000), nodes, state)) << "it is too old";
-  EXPECT_FALSE(WasRefusedRunDue(At(9'000'000'000), JobNodes(Answers({kDown})), state));
-  state.MergeFact(StartedRun{{.planned = At(9'000'000'000)}, "ab"});
-  EXPECT_FALSE(WasRefusedRunDue(At(9'000'000'000), nodes, state)) << "it has run";
+  const auto is_recorded = [](std::int64_t time, const Node& node) {
+    return Explained(Failure::Kind::kRunRefused, {At(time)}, {node}).trace.has_value();
+  };
+  const Node node = {.now = "9000000000"};
+  EXPECT_TRUE(is_recorded(9'000'000'000, node));
+  EXPECT_FALSE(is_recorded(9'100'000'000, node)) << "it is in the future";
+  EXPECT_FALSE(is_recorded(1'000, node)) << "it is too old";
+  EXPECT_FALSE(is_recorded(9'000'000'000, kDown));
+  EXPECT_FALSE(is_recorded(9'000'000'000, {.entries = "9000000000:ab:1:1:2:ok:a", .now = node.now}))
+      << "it has run";
+}
+
+TEST(JobNodesTest, ASkipIsRecordedUnlessItIsTheRunInProgress) {
+  const Node running = {.entries = "10000:ab:1:10000:::alice"};
+  const auto trace = [](const Firing& run, const Node& node) {
+    return Explained(Failure::Kind::kHeld, run, {node}).trace;
+  };
+  EXPECT_EQ(trace({At(20'000)}, running).value().reason, GapReason::kOverlap);
+  EXPECT_FALSE(trace({At(10'000)}, running));
+  EXPECT_FALSE(trace({.instant = At(12'000), .apart = milliseconds(3'000)}, running));
+  const Node forgetful = {.entries = running.entries, .refused_up_to = "21000"};
+  EXPECT_EQ(trace({At(20'000)}, forgetful).value().reason, GapReason::kForgotten);
+}
+
+TEST(JobNodesTest, ATakenTimeIsExplainedByItsOwnRun) {
+  const Node node = {.entries = "20000:cd:2:20000:::bob\n10000:ab:1:10000:11000:exit 3:alice"};
+  const auto explained = [&](const Firing& run) {
+    return Explained(Failure::Kind::kAlreadyRun, run, {node});
+  };
+  const ExplainedRefusal failed = explained({.instant = At(9'000), .apart = milliseconds(2'000)});
+  EXPECT_EQ(failed.failure.outcome, "exit 3");
+  EXPECT_EQ(failed.failure.holder, "alice");
+  EXPECT_FALSE(failed.trace);
+  EXPECT_EQ(explained({At(20'000)}).failure.outcome, "");
+  EXPECT_FALSE(explained({At(20'000)}).trace);
+  for (const std::int64_t time : {5'000, 15'000}) {
+    EXPECT_EQ(explained({At(time)}).failure.outcome, kOutcomeOvertaken);
+    EXPECT_EQ(explained({At(time)}).trace.value().reason, GapReason::kOvertaken);
+  }
+}
+
+TEST(JobNodesTest, ARunIsNotCalledOvertakenIfItsRecordMayBeGone) {
+  const Node restarted = {.entries = "20000:cd:2:20000:::bob", .refused_up_to = "16000"};
+  const ExplainedRefusal lost = Explained(Failure::Kind::kAlreadyRun, {At(15'000)}, {restarted});
+  EXPECT_EQ(lost.failure.outcome, kOutcomeUnknown);
+  EXPECT_EQ(lost.trace.value().reason, GapReason::kForgotten);
+
+  Node full;
+  for (int time = 24'000; time > 4'000; time -= 1'000) {
+    absl::StrAppend(&full.entries, time, ":", time, ":1:1:2:ok:bob\n");
+  }
+  const ExplainedRefusal trimmed = Explained(Failure::Kind::kAlreadyRun, {At(4'000)}, {full});
+  EXPECT_EQ(trimmed.failure.outcome, kOutcomeUnknown);
+  EXPECT_FALSE(trimmed.trace) << "it may be a late duplicate of a run that has succeeded";
+  EXPECT_EQ(Explained(Failure::Kind::kAlreadyRun, {At(5'500)}, {full}).failure.outcome,
+            kOutcomeOvertaken);
 }
 
 TEST(JobNodesTest, RefusedNodeDoesNotCount) {

@@ -38,7 +38,9 @@ JobState DrawState(Random& random) {
                            static_cast<GapReason>(random.Below(9))});
   }
   for (int i = random.Below(25); i > 0; --i) {
-    state.MergeFact(RefusedRun{time() + milliseconds(5), milliseconds(4 * random.Below(4))});
+    RefusedRun refused = {time() + milliseconds(5), milliseconds(4 * random.Below(4))};
+    if (random.Below(2) == 0) refused.reason = static_cast<GapReason>(random.Below(9));
+    state.MergeFact(refused);
   }
   return state;
 }
@@ -59,6 +61,20 @@ TEST(JobStateTest, ARefusedRunSettlesNothingAndYieldsToAnyOutcome) {
   state.MergeFact(JobGap{At(1'500), At(2'000), At(2'000), GapReason::kForgotten});
   state.Merge(outdated);
   EXPECT_TRUE(state.refused_runs().empty());
+}
+
+TEST(JobStateTest, ASkipReplacesALessPreciseRefusalButDisplacesNoOther) {
+  JobState state;
+  state.MergeFact(RefusedRun{At(1)});
+  state.MergeFact(RefusedRun{.time = At(2), .reason = GapReason::kOvertaken});
+  state.MergeFact(RefusedRun{.time = At(2), .reason = GapReason::kOverlap});
+  EXPECT_EQ(JobState::Parse(state.Text()).Text(), "refused:1:0:0\nunrun:2:0:0:overlap\n");
+  for (int time = 3; time <= 200; ++time) {
+    state.MergeFact(RefusedRun{.time = At(time), .reason = GapReason::kOverlap});
+  }
+  EXPECT_EQ(state.refused_runs().size(), JobState::kMostRunsOrGaps + 1);
+  EXPECT_EQ(state.refused_runs().front().time, At(1));
+  EXPECT_EQ(state.LatestDecidedTime(), JobTime());
 }
 
 TEST(JobStateTest, OnlyTheLatestRefusedRunsStayAndNoneAfterAReset) {
@@ -218,7 +234,8 @@ TEST(JobStateTest, SizeIsBounded) {
     const std::string host = absl::StrCat(UnixMs(time), long_text);
     state.MergeFact(JobRecord::FailedStart{time, host, long_text});
     state.MergeFact(JobRecord::Acknowledgement{time, time, long_text});
-    state.MergeFact(RefusedRun{time + 25ms, 1ms});
+    state.MergeFact(RefusedRun{time + 25ms, 1ms, time, GapReason::kOverlap});
+    state.MergeFact(RefusedRun{time + 26ms, 1ms, time, GapReason::kOvertaken});
   }
   EXPECT_EQ(state.failed_starts().size(), JobState::kMostFailedStarts);
   EXPECT_EQ(state.acknowledgements().size(), JobState::kMostAcknowledgements);

@@ -1,4 +1,4 @@
-// One local time has one run, although the rules of its zone change or differ between hosts (J26).
+// One local time has one run, although the rules of its zone change or differ between hosts (J25).
 #include "core/suite.h"
 #include "sim/jobs/stage.h"
 

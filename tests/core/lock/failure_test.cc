@@ -29,6 +29,7 @@ Failure Example() {
   failure.votes[2].remedies = {"Try 1:this", "Or that"};
   failure.paused = true;
   failure.refused_up_to.emplace(std::chrono::seconds(8));
+  failure.outcome = "exit 3";
   failure.kept_until.emplace(std::chrono::seconds(9));
   failure.may_stay_taken = true;
   return failure;
@@ -45,6 +46,7 @@ void ExpectSame(const Failure& a, const Failure& b) {
   EXPECT_EQ(a.max_holders, b.max_holders);
   EXPECT_EQ(a.paused, b.paused);
   EXPECT_EQ(a.refused_up_to, b.refused_up_to);
+  EXPECT_EQ(a.outcome, b.outcome);
   EXPECT_EQ(a.kept_until, b.kept_until);
   EXPECT_EQ(a.may_stay_taken, b.may_stay_taken);
   ASSERT_EQ(a.votes.size(), b.votes.size());

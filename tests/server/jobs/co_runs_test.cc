@@ -92,6 +92,59 @@ TEST_F(CoRunsTest, EachEndOfAJobIsAnEvent) {
   EXPECT_TRUE(IsFree("endless"));
 }
 
+// Blocks an executor for longer than a TTL of 1 s, a number of handlers after the first grant.
+class Staller : public Observer {
+ public:
+  Staller(asio::io_context& io, int handlers) : io_(io), handlers_(handlers) {}
+
+  void OnAcquired(const LockEvent& /*lock*/, std::chrono::nanoseconds /*waited*/,
+                  int /*attempts*/) override {
+    if (!std::exchange(has_stalled_, true)) StallAfter(handlers_);
+  }
+
+ private:
+  void StallAfter(int handlers) {
+    if (handlers == 0) {
+      std::this_thread::sleep_for(1100ms);
+    } else {
+      asio::post(io_, [this, handlers] { StallAfter(handlers - 1); });
+    }
+  }
+
+  asio::io_context& io_;
+  const int handlers_;
+  bool has_stalled_ = false;
+};
+
+TEST_F(CoRunsTest, AFunctionThatWasNeverCalledIsNotReportedAsRun) {
+  const auto run_with_stall = [this](int handlers) {
+    asio::io_context io;
+    const ClientOptions options = {.nodes = nodes_.urls(),
+                                   .observer = std::make_shared<Staller>(io, handlers)};
+    const Client client = Client::Create(io.get_executor(), options).value();
+    std::set<std::uint64_t> called;
+    std::stop_source stop;
+    const auto check = [&](const JobEvent& event) {
+      if (event.fence == 0) return;
+      EXPECT_THAT(called, Contains(event.fence)) << event.status;
+      stop.request_stop();
+    };
+    CoScheduler jobs(client, {.on_event = check});
+    const auto note = [&](const JobRun& run) -> asio::awaitable<void> {
+      called.insert(run.fence());
+      co_return;
+    };
+    const std::string job = absl::StrCat("job", handlers);
+    EXPECT_THAT(jobs.Add(job, each_second_, note, {.ttl = 1s}), IsOk());
+    jobs.Run(stop.get_token(), [&](const absl::Status&) { client.Close(); });
+    io.run();
+    const JobRecord record = other_.InspectJob(job).value().job;
+    for (const JobRecord::Run& run : record.runs) EXPECT_THAT(called, Contains(run.fence));
+  };
+  std::vector<std::jthread> hosts;
+  for (int handlers = 1; handlers <= 8; ++handlers) hosts.emplace_back(run_with_stall, handlers);
+}
+
 TEST_F(CoRunsTest, ADestroyedSchedulerLetsItsJobFinish) {
   std::optional<CoScheduler> jobs(std::in_place, *client_, Options(1h));
   const auto job = [&]() -> asio::awaitable<void> {

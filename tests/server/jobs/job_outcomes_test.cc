@@ -351,6 +351,39 @@ TEST_F(JobOutcomesTest, AFailedRunIsRepeatedUnderTheSameLock) {
   EXPECT_EQ(fences, std::vector<std::uint64_t>(3, Record("job").runs.at(0).fence));
 }
 
+TEST_F(JobOutcomesTest, EachAttemptKnowsItsNumberAndTheEventHasTheEarlierErrors) {
+  RunAt("job", last_ - period_);
+  std::promise<JobEvent> ended;
+  Scheduler scheduler(client_,
+                      {.on_event = [&](const JobEvent& event) { ended.set_value(event); }});
+  const auto job = [](const JobRun& run) {
+    return run.attempt() < 3 ? absl::DataLossError(absl::StrCat(run.attempt())) : absl::OkStatus();
+  };
+  ASSERT_THAT(scheduler.Add("job", Every(period_), job, {.retries = 5, .retry_delay = 1ms}),
+              IsOk());
+  ASSERT_THAT(scheduler.Start(), IsOk());
+  const JobEvent event = ended.get_future().get();
+  EXPECT_EQ(event.kind, JobEvent::Kind::kRan);
+  EXPECT_THAT(event.retried_errors,
+              ElementsAre(absl::DataLossError("1"), absl::DataLossError("2")));
+}
+
+TEST_F(JobOutcomesTest, ARunThatAShutdownCutsShortIsNeitherASuccessNorRetried) {
+  RunAt("job", last_ - period_);
+  std::atomic<int> calls = 0;
+  const auto job = [&](const JobRun& run) {
+    ++calls;
+    while (!run.stop().stop_requested()) Yield();
+  };
+  {
+    Host host(client_);
+    ASSERT_THAT(host->Add("job", Every(period_), job, {.retries = 5, .retry_delay = 1ms}), IsOk());
+    ASSERT_TRUE(Eventually([&] { return calls > 0; }));
+  }
+  EXPECT_EQ(calls, 1);
+  EXPECT_EQ(Record("job").runs.at(0).outcome, "stopped");
+}
+
 TEST_F(JobOutcomesTest, AStopEndsTheWaitForARetry) {
   RunAt("job", last_ - period_);
   std::atomic<int> calls = 0;

@@ -66,6 +66,46 @@ TEST_F(RunOnceTest, ARefusalNamesOnlyItsOwnCause) {
   const absl::Status recent =
       RunOnce(client, "job", {.instant = now_ - 5s, .wait = kPatience, .ttl = 2s}, [] { FAIL(); });
   EXPECT_THAT(recent.ToString(), AllOf(HasSubstr("`unknown`"), Not(HasSubstr("31 days"))));
+  for (const absl::Status& refusal : {old, recent}) {
+    EXPECT_TRUE(IsRunRefused(refusal)) << refusal;
+    EXPECT_FALSE(IsNoQuorum(refusal)) << "callers retry that error";
+  }
+}
+
+TEST_F(RunOnceTest, ASkippedRunIsInTheHistoryOnceAndUntilItTakesPlace) {
+  const RunOnceOptions next = {.instant = now_ - 2s, .apart = 1s};
+  const auto gaps = [&] { return other_.InspectJob("job").value().job.gaps; };
+  const auto overlap = [&] {
+    EXPECT_TRUE(IsAlreadyRun(RunOnce(other_, "job", {.instant = now_ - 4s}, [] { FAIL(); })));
+    EXPECT_THAT(gaps(), IsEmpty()) << "a duplicate of the run in progress is no skip";
+    EXPECT_TRUE(IsHeldByOther(RunOnce(other_, "job", next, [] { FAIL(); })));
+    const RunOnceOptions same = {.instant = next.instant + 500ms, .apart = 1s};
+    EXPECT_TRUE(IsHeldByOther(RunOnce(other_, "job", same, [] { FAIL(); })));
+  };
+  ASSERT_THAT(RunOnce(client_, "job", {.instant = now_ - 4s}, overlap), IsOk());
+  ASSERT_EQ(gaps().size(), 1U);
+  EXPECT_EQ(gaps()[0].kind, JobRecord::Gap::Kind::kSkipped);
+  EXPECT_EQ(gaps()[0].first, next.instant);
+  EXPECT_THAT(RunOnce(other_, "job", next, [] {}), IsOk());
+  EXPECT_THAT(gaps(), IsEmpty());
+}
+
+TEST_F(RunOnceTest, ALateCallerLearnsWhatBecameOfItsRun) {
+  const auto fail = [] { return absl::DataLossError("mine"); };
+  ASSERT_FALSE(RunOnce(client_, "job", {.instant = now_ - 2s}, fail).ok());
+  ASSERT_THAT(RunOnce(client_, "job", {.instant = now_}, [] {}), IsOk());
+  const auto outcome_of = [&](Instant time) {
+    const absl::Status status = RunOnce(other_, "job", {.instant = time}, [] { FAIL(); });
+    EXPECT_TRUE(IsAlreadyRun(status)) << status;
+    return GetFailure(status).value().outcome;
+  };
+  EXPECT_TRUE(Eventually([&] { return outcome_of(now_) == "ok"; }));
+  EXPECT_EQ(outcome_of(now_ - 2s), "DATA_LOSS");
+  EXPECT_EQ(outcome_of(now_ - 1s), kOutcomeOvertaken);
+  const JobRecord job = other_.InspectJob("job").value().job;
+  ASSERT_EQ(job.gaps.size(), 1U);
+  EXPECT_EQ(job.gaps[0].kind, JobRecord::Gap::Kind::kMissed);
+  EXPECT_EQ(job.gaps[0].first, now_ - 1s);
 }
 
 TEST_F(RunOnceTest, WithoutAnInstantNothingRuns) {

@@ -53,7 +53,7 @@ void ModelUser::RunOnWithoutLock() {
 }
 
 void ModelUser::EndJob() {
-  if (random_.Chance(30)) engine().SetHowEnded(id_, "ok");
+  if (random_.Chance(30)) engine().SetRunEnd(id_, {.result = "ok"});
   NoteEndOfRun();
   engine().Release(id_, nullptr, client_.now());
   Pause(100);

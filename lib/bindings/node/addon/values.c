@@ -119,6 +119,8 @@ static const char* ErrorClassOf(holdfast_code code) {
       return "MisconfiguredError";
     case HOLDFAST_ALREADY_RUN:
       return "AlreadyRunError";
+    case HOLDFAST_RUN_REFUSED:
+      return "RunRefusedError";
     case HOLDFAST_CANCELLED:
       return "CancelledError";
     case HOLDFAST_INVALID_ARGUMENT:

@@ -44,9 +44,14 @@ export class RunRecords {
     return latest !== undefined && run.at < latest.at + run.window;
   }
 
-  /** Returns how the run for the same time has ended, if there was one. */
+  /** Returns what has become of a run whose time is taken. */
   earlierOutcome(job: string, run: Run): string | undefined {
-    return this.#runsOf(job).find(({ at }) => Math.abs(at - run.at) < run.window)?.outcome;
+    const runs = this.#runsOf(job);
+    const same = runs.find(({ at }) => Math.abs(at - run.at) < run.window);
+    if (same) return same.outcome;
+    const mayBeTrimmed =
+      runs.length === MOST_RECORDS_PER_JOB && runs.every(({ at }) => run.at < at);
+    return mayBeTrimmed ? 'unknown' : 'overtaken';
   }
 
   #runsOf(job: string): Run[] {

@@ -14,6 +14,7 @@ from ._errors import (
     NoQuorumError,
     OtherError,
     PermissionDeniedError,
+    RunRefusedError,
     UndecidedError,
 )
 from ._lock import Lock
@@ -38,6 +39,7 @@ __all__ = [
     "NoQuorumError",
     "OtherError",
     "PermissionDeniedError",
+    "RunRefusedError",
     "UndecidedError",
     "AsyncClientLike",
     "ClientLike",

@@ -57,6 +57,7 @@ class Claim:
         self._chosen_end: StartEnd | None = None
         self.must_stop = False  #: The client is closing, and keeps the lock until the block ends.
         #: Set when the work must end. It has an error, unless the program has released the lock.
+        self._was_cut_short = False  # It is a job's, whose success came after a request to stop.
         self.ended = Notification()
 
     @property
@@ -117,7 +118,7 @@ class Claim:
         self._refuse_if_left_by_block()
         call = self.session.blocking_call()
         is_first = self._start_release(call, encode("outcome", outcome))
-        error = call.wait()
+        error = call.wait() or self._error_of_stopped_job()
         if error and is_first:
             raise self._best_reason(error)
 
@@ -125,7 +126,7 @@ class Claim:
         self._refuse_if_left_by_block()
         call = self.session.async_call()
         is_first = self._start_release(call, encode("outcome", outcome))
-        error = await call.wait_async()
+        error = await call.wait_async() or self._error_of_stopped_job()
         if error and is_first:
             raise self._best_reason(error)
 
@@ -158,10 +159,17 @@ class Claim:
         if is_first:
             self._chosen_end = start
         self.is_released = True
+        # Work that was asked to stop often returns normally, however far it has got.
+        if self.must_stop and self.options.is_job and outcome in (b"", b"ok"):
+            self._was_cut_short = True
+            outcome = CLIENT_CLOSED.encode()
         # The end of a block must not keep a lock whose release() was interrupted.
         (self._chosen_end or start)(call, self.number, outcome)
         self._deactivate()
         return is_first
+
+    def _error_of_stopped_job(self) -> Error | None:
+        return self.loss_error(CLIENT_CLOSED) if self._was_cut_short else None
 
     def _best_reason(self, error: Error) -> Error:
         """Explains a failed release. After a close or a fork, the session knows no reason."""
@@ -204,7 +212,7 @@ class Claim:
         call = self.session.blocking_call()
         is_first = self._start_end_of_block(call, outcome, has_succeeded=exception is None)
         self._forget_block()
-        error = call.wait()
+        error = call.wait() or self._error_of_stopped_job()
         if error and is_first:
             self._report_failed_release(error, exception)
 
@@ -224,7 +232,7 @@ class Claim:
     async def _await_end_of_block(
         self, call: AsyncCall, exception: type[BaseException] | None
     ) -> None:
-        error = await call.wait_async()
+        error = await call.wait_async() or self._error_of_stopped_job()
         if error:
             self._report_failed_release(error, exception)
 

@@ -35,11 +35,17 @@ class MisconfiguredError(Error):
 class AlreadyRunError(Error):
     """The job was started for this time, or is paused.
 
-    `outcome` is how that run has ended: "ok", or the text of its failure. It is None if no end is
-    recorded: the run goes on, its process has died, the job is paused, or the time was passed over.
+    `outcome` is how that run has ended: "ok", or the text of its failure. If a later run keeps it
+    from starting, it is "overtaken", or "unknown" if the run may have taken place. It is None if no
+    end is recorded: the run goes on, its process has died, the job is paused, or a scheduler has
+    given the run up.
     """
 
     outcome: "str | None" = None
+
+
+class RunRefusedError(Error):
+    """The servers cannot tell whether this run has taken place, and will never accept it."""
 
 
 class InnerLockError(Error):
@@ -73,4 +79,5 @@ BY_CODE: dict[int, type[Error]] = {
     7: CancelledError,
     8: InvalidArgumentError,
     9: PermissionDeniedError,
+    11: RunRefusedError,
 }

@@ -31,7 +31,8 @@ JobJson PastRunAsJson(const JobRecord::Run& run, JobOutcome::Kind kind) {
           {"trigger", TriggerWord(run.trigger)},
           {"repeat_of", TimeOrNull(run.repeat_of)},
           {"output", run.output.empty() ? JobJson() : JobJson(run.output)},
-          {"retries", run.retries}};
+          {"retries", run.retries},
+          {"lock_lost", run.lock_lost}};
 }
 
 // A failed start counts as a run, for scripts that only look at the result of the last run.
@@ -52,6 +53,7 @@ JobJson JobOutcomeAsJson(const JobOutcome& outcome) {
                   {"last", InUtc(outcome.last)},
                   {"outcome", OutcomeWord(outcome)}};
   if (outcome.run) json["result"] = RunResultText(*outcome.run, outcome.kind);
+  if (outcome.run && outcome.run->lock_lost) json["lock_lost"] = true;
   if (outcome.gap) json["reason"] = outcome.gap->reason;
   if (const auto& acknowledgement = outcome.acknowledgement) {
     json["acknowledged"] = {{"by", acknowledgement->by}, {"at", InUtc(acknowledgement->at)}};

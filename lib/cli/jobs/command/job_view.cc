@@ -46,6 +46,7 @@ std::string DetailedRunText(const JobRecord& job, const JobRecord::Run& run,
   if (run.trigger == Trigger::kRepeat) {
     text += run.repeat_of ? " (repeat of " + ClockText(*run.repeat_of) + ")" : " (repeat)";
   }
+  if (run.lock_lost) text += " (its lock was lost)";
   return text + (run.may_repeat ? " (may be a repeat)" : "");
 }
 

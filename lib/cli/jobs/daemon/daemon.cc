@@ -23,6 +23,7 @@
 #include "cli/jobs/daemon/run_words.h"
 #include "cli/jobs/file/files.h"
 #include "config/exclude.h"
+#include "jobs/cron/zone.h"
 #include "lock/core/nodes/lock_timing.h"
 #include "net/system.h"
 
@@ -177,7 +178,8 @@ void SchedulerDaemon::CatchSignals(CommandContext& context) {
   // Under nohup, too: SIGHUP does not end the scheduler.
   const SignalHold hold({SIGHUP});
   signal(SIGHUP, SIG_DFL);
-  context.signals().Catch({SIGCHLD, SIGINT, SIGTERM, SIGHUP});
+  // SIGQUIT is the stop signal of images with PHP-FPM or nginx.
+  context.signals().Catch({SIGCHLD, SIGINT, SIGQUIT, SIGTERM, SIGHUP});
   signal(SIGPIPE, SIG_IGN);  // Nobody may read the log.
 }
 
@@ -319,8 +321,12 @@ void SchedulerDaemon::WatchFolder(FileStamps seen) {
     if (error || stopping_) return;
     FileStamps now = StampsAt(options_.file).value_or(FileStamps());
     const bool has_settled = now == seen;
-    if (has_settled && now != stamps_) {
+    // A file may have been skipped because its zone was missing.
+    const std::uint64_t zone_changes = detail::CountZoneChanges();
+    const bool may_be_cured = !has_reloaded_well_ && zone_changes != zone_changes_;
+    if (has_settled && (now != stamps_ || may_be_cured)) {
       stamps_ = now;
+      zone_changes_ = zone_changes;
       Reload();
     }
     WatchFolder(std::move(now));

@@ -219,7 +219,8 @@ NextAction Acquirer::DecideStage(Acquisition& call, TimePoint now) {
   if (call.stage == Stage::kFinalisingFence) return DecideFenceRound(round);
   if (call.stage == Stage::kSettingOwner) return DecideOwnerRound(round);
   if (call.stage == Stage::kRecordingRun) {
-    return RunRecords::DecideRunRecord(round, nodes_.WallTime());
+    const NodeSet unusable = nodes_.RefusingNodes({.replica_role = true, .bad_certificate = true});
+    return RunRecords::DecideRunRecord(round, unusable, nodes_.WallTime());
   }
   if (call.stage == Stage::kKeeping) return kept_locks_.Decide(call, now);
   if (call.stage == Stage::kCheckingServer) return SurvivalCheck::DecideBeforeAttempt(call, now);
@@ -536,7 +537,7 @@ bool Acquirer::IsRetryHopeless(const Acquisition& call, TimePoint now) const {
       .bad_certificate = options.wait < kWaitForever && !options.ends_at_refused_certificate};
   const bool lacks_nodes = call.failure_kind == Failure::Kind::kMisconfigured ||
                            call.failure_kind == Failure::Kind::kNoQuorum;
-  return lacks_nodes && call.votes.PreventsQuorum(nodes_.CountRefusingNodes(tolerable));
+  return lacks_nodes && call.votes.PreventsQuorum(nodes_.RefusingNodes(tolerable).count());
 }
 
 bool Acquirer::ScheduleRetry(Acquisition& call, bool has_only_tried, TimePoint now) {

@@ -335,6 +335,7 @@ void Leases::Expire(Lease& lease) {
   // extensions, so it can expire only by reaching max_hold.
   std::string why = "it was not extended in time";
   if (has_reached_max_hold || lease.state_.runs_without_lock) {
+    lease.state_.has_reached_max_hold = true;
     why = "it was held for its " +
           kMaxHoldOption.ForStyle(context_.options.admission.setting_style) +
           "; raise that limit if the work takes longer";
@@ -406,6 +407,11 @@ absl::Status Leases::ErrorOf(const Lease& lease, Failure::Kind kind, const char*
 absl::Status Leases::LostStatus(const Lease& lease, const Round* round) const {
   if (lease.phase() == Lease::Phase::kEnded) {
     return ErrorOf(lease, Failure::Kind::kLost, "it was released");
+  }
+  if (lease.state_.has_reached_max_hold) {
+    absl::Status loss = ErrorOf(lease, Failure::Kind::kLost, "lost: it has reached its time limit");
+    MarkAsMaxHold(loss);
+    return loss;
   }
   constexpr char kNotExtended[] = "lost: it could not be extended in time";
   if (round != nullptr) {

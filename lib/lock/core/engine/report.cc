@@ -39,6 +39,7 @@ std::uint64_t& FailureCounterOf(Failure::Kind kind, Stats& stats) {
     case Failure::Kind::kUndecided:
       return stats.refused_undecided;
     case Failure::Kind::kNoQuorum:
+    case Failure::Kind::kRunRefused:
       return stats.refused_no_quorum;
     default:
       return stats.refused_other;

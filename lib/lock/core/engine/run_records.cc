@@ -50,8 +50,9 @@ const char* WhyTimeIsRefused(const Firing& run, Firing::Time wall_time) {
     return "the servers refuse a run whose time is more than 31 days ago; check that time and the "
            "clocks";
   }
-  return "the servers may have forgotten whether the job has run; start it again after the time "
-         "that they name, or set its option `unknown` to run, which risks a repeat";
+  return "the servers refuse this run for good, because they may have forgotten whether it has "
+         "taken place. They accept runs after the time that they name. To make this one, set its "
+         "option `unknown` to run, which risks a repeat";
 }
 
 }  // namespace
@@ -95,18 +96,19 @@ Round& RunRecords::NewRunRecordRound(Acquisition& call, TimePoint deadline) {
   return round;
 }
 
-NextAction RunRecords::DecideRunRecord(const Round& round, Firing::Time wall_time) {
+NextAction RunRecords::DecideRunRecord(const Round& round, NodeSet unusable,
+                                       Firing::Time wall_time) {
   const Votes& votes = round.votes;
   if (votes.verdict() == Verdict::kUndecided) return {};
   if (votes.verdict() == Verdict::kWon) return {NextAction::Step::kProceed};
   if (votes.count(Vote::kHeld) >= votes.quorum()) return {NextAction::Step::kRefuseJob};
-  // The attempt has failed. The failure is final if the nodes that have lost their run records
-  // prevent a quorum by themselves. Wait while the pending answers could still show that. Do not
-  // wait if a node says that the run is not due yet (kLate), since it will accept a later attempt.
-  const int forgot = round.job.forgot.count();
-  const bool is_final = votes.PreventsQuorum(forgot);
-  const bool may_be_final =
-      forgot > 0 && votes.PreventsQuorum(forgot + votes.count(Vote::kPending));
+  // The attempt has failed. The failure is final if no quorum is left without the nodes that have
+  // lost their run records. Wait while the pending answers could still show that. Do not wait if a
+  // node says that the run is not due yet (kLate), since it will accept a later attempt.
+  const NodeSet ruled_out = round.job.forgot | unusable;
+  const NodeSet may_be_ruled_out = ruled_out | votes.nodes_with(Vote::kPending);
+  const bool is_final = round.job.forgot.any() && votes.PreventsQuorum(ruled_out.count());
+  const bool may_be_final = ruled_out.any() && votes.PreventsQuorum(may_be_ruled_out.count());
   if (!is_final && may_be_final && votes.count(Vote::kLate) == 0) return {};
   // A node that refused has written no run record. If all refused, a plain release is enough, which
   // needs fewer ACL permissions than a withdrawal.
@@ -114,15 +116,16 @@ NextAction RunRecords::DecideRunRecord(const Round& round, Firing::Time wall_tim
                       votes.count(Vote::kLate) + votes.count(Vote::kQuarantined) +
                       votes.count(Vote::kDenied);
   round.lease().job->must_withdraw_record = refused < votes.node_count();
-  NextAction next = NextAction::Fail(FailureKindOf(votes));
-  if (next.kind == Failure::Kind::kHeld || next.kind == Failure::Kind::kLost) {
-    next =
-        NextAction::Fail(Failure::Kind::kUndecided, "the start of the job could not be recorded");
+  if (is_final) {
+    // A retry cannot help, because a node never recovers run records that it has lost.
+    NextAction refusal = NextAction::Fail(
+        Failure::Kind::kRunRefused, WhyTimeIsRefused(round.lease().job->scheduled_run, wall_time));
+    refusal.is_final = true;
+    return refusal;
   }
-  // A retry cannot help, because a node never recovers run records that it has lost.
-  next.is_final = is_final;
-  if (is_final) next.summary = WhyTimeIsRefused(round.lease().job->scheduled_run, wall_time);
-  return next;
+  const Failure::Kind kind = FailureKindOf(votes);
+  if (kind != Failure::Kind::kHeld && kind != Failure::Kind::kLost) return NextAction::Fail(kind);
+  return NextAction::Fail(Failure::Kind::kUndecided, "the start of the job could not be recorded");
 }
 
 Failure RunRecords::RefusalOf(const Round& round) const {
@@ -192,16 +195,9 @@ void RunRecords::WithdrawRunAtRelease(LeaseId id) {
   if (lease != nullptr && lease->job != nullptr) lease->job->must_withdraw_record = true;
 }
 
-void RunRecords::SetHowEnded(LeaseId id, std::string how) {
+void RunRecords::SetRunEnd(LeaseId id, RunEnd end) {
   const Lease* const lease = leases_.FindById(id);
-  if (lease == nullptr || lease->job == nullptr) return;
-  lease->job->does_loss_replace_outcome = how.empty() || how == "ok";
-  lease->job->how_ended = std::move(how);
-}
-
-void RunRecords::SetLossReplacesOutcome(LeaseId id, bool replaces) {
-  const Lease* const lease = leases_.FindById(id);
-  if (lease != nullptr && lease->job != nullptr) lease->job->does_loss_replace_outcome = replaces;
+  if (lease != nullptr && lease->job != nullptr) lease->job->end = std::move(end);
 }
 
 }  // namespace holdfast::core

@@ -30,8 +30,9 @@ class RunRecords {
   // Returns the round that writes the run records, once the lock is granted. The caller starts it.
   Round& NewRunRecordRound(Acquisition& call, TimePoint deadline);
   // Returns what the call must do next, given the nodes' answers to writing its run record.
+  // The `unusable` nodes never vote for this client, for example because its filter excludes them.
   // `wall_time` only chooses the message.
-  static NextAction DecideRunRecord(const Round& round, Firing::Time wall_time);
+  static NextAction DecideRunRecord(const Round& round, NodeSet unusable, Firing::Time wall_time);
   // Returns why the job must not run, after NextAction::Step::kRefuseJob.
   Failure RefusalOf(const Round& round) const;
   // Called when the caller gets the job's lock, so the run records must stay. Releases the lock at
@@ -43,11 +44,8 @@ class RunRecords {
 
   // Notes that the job did not start, so the release must remove the records of its run.
   void WithdrawRunAtRelease(LeaseId id);
-  // Notes the outcome of the job's run, which the nodes record at the release.
-  // A loss that the release reveals replaces a success, but not the run's own failure (J24).
-  void SetHowEnded(LeaseId id, std::string how);
-  // Overrules what SetHowEnded() has decided about a loss.
-  void SetLossReplacesOutcome(LeaseId id, bool replaces);
+  // Notes how the job's run has ended. The release makes the run's outcome of it (J24).
+  void SetRunEnd(LeaseId id, RunEnd end);
 
  private:
   Context& context_;

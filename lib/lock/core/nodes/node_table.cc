@@ -509,10 +509,10 @@ void NodeTable::FillNodeStats(Stats& stats, TimePoint now) const {
   }
 }
 
-int NodeTable::CountRefusingNodes(TolerableProblems tolerable) const {
-  int refusing = 0;
+NodeSet NodeTable::RefusingNodes(TolerableProblems tolerable) const {
+  NodeSet refusing;
   for (int node = 0; node < context_.node_count(); ++node) {
-    if (IsRefusing(node, tolerable)) ++refusing;
+    if (IsRefusing(node, tolerable)) refusing.set(node);
   }
   return refusing;
 }

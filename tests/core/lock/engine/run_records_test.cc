@@ -28,7 +28,7 @@ class RunRecordsTest : public ::testing::Test {
     nodes_.Acquire(kJob);
     for (int node = 0; node < 3; ++node) GrantFree(node);
     for (int node = 0; node < 3; ++node) nodes_.AnswerText(node, "FIRED");
-    nodes_.engine()->SetHowEnded(nodes_.id(), outcome);
+    nodes_.engine()->SetRunEnd(nodes_.id(), {.result = outcome});
     nodes_.Release(nodes_.id());
     for (int node = 0; node < 3; ++node) {
       nodes_.AnswerText(node, "NOTED");
@@ -138,7 +138,7 @@ TEST_F(RunRecordsTest, ARunThatAllowsOthersFreesTheLockWhenItBegins) {
   nodes_.AnswerAll("ABSENT");
   nodes_.Advance(24h);
   EXPECT_EQ(nodes_.Waiting(0), "") << "there is nothing to extend";
-  nodes_.engine()->SetHowEnded(nodes_.id(), "ok");
+  nodes_.engine()->SetRunEnd(nodes_.id(), {.result = "ok"});
   nodes_.Release(nodes_.id());
   EXPECT_EQ(nodes_.Waiting(0), "ended");
   nodes_.AnswerText(0, "NOTED");
@@ -241,7 +241,7 @@ TEST_F(RunRecordsTest, NodesThatForgotEndTheWaitSinceTheyWillNotRemember) {
   nodes_.Answer(0, {"FORGOT"});
   EXPECT_FALSE(nodes_.done());
   nodes_.Answer(1, {"FORGOT"});
-  ASSERT_TRUE(IsNoQuorum(nodes_.status())) << nodes_.status();
+  ASSERT_TRUE(IsRunRefused(nodes_.status())) << nodes_.status();
   EXPECT_THAT(GetFailure(nodes_.status())->summary, ::testing::HasSubstr("may have forgotten"));
 }
 

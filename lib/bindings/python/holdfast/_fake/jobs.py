@@ -58,8 +58,10 @@ class RunRecords:
         return self._runs[job][0].owner
 
     def earlier_outcome(self, job: str, run: Run) -> str | None:
-        """Returns how the run for the same time has ended, if there was one."""
-        for earlier in self._runs.get(job, []):
+        """Returns what has become of a run whose time is taken."""
+        runs = self._runs[job]
+        for earlier in runs:
             if abs(earlier.at_ms - run.at_ms) < run.window_ms:
                 return earlier.outcome
-        return None
+        may_be_trimmed = len(runs) == _MOST_RECORDS_PER_JOB and run.at_ms < runs[-1].at_ms
+        return "unknown" if may_be_trimmed else "overtaken"

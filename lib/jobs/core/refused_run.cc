@@ -1,0 +1,101 @@
+#include "jobs/core/refused_run.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "lock/core/run_outcome.h"
+
+namespace holdfast::core {
+namespace {
+
+// Returns the run whose scheduled time is closest to `time`, or null if there is no run.
+const JobRecord::Run* ClosestRun(const std::vector<StartedRun>& runs, JobTime time) {
+  const auto distance = [time](const StartedRun& started) {
+    return std::chrono::abs(started.run.planned - time);
+  };
+  const auto closest = std::ranges::min_element(runs, {}, distance);
+  return closest == runs.end() ? nullptr : &closest->run;
+}
+
+// Whether the job would have started if the nodes had not refused the run.
+bool WasDue(const RefusedRun& refused, const JobState& state) {
+  const JobTime now = refused.refused_at;
+  const bool is_timely =
+      now - kMaxScheduledTimeAge < refused.time && refused.time <= now + kJobClockSlack;
+  return is_timely && !state.pause().paused;
+}
+
+// The nodes' refusal describes the job's latest run, which may be for a later time.
+void DescribeSameRun(const JobRecord::Run& run, Failure& failure) {
+  failure.holder = run.owner;
+  failure.summary = "already run by " + Visible(run.owner);
+  if (!run.ended) return;
+  if (IsSuccess(run.outcome)) {
+    failure.outcome = kOutcomeOk;
+    return;
+  }
+  failure.outcome = run.outcome;
+  absl::StrAppend(&failure.summary, ", and that run ended at ", FormatUtc(*run.ended),
+                  " with: ", Printable(run.outcome));
+}
+
+void DescribeLaterRun(const JobRecord::Run& later, bool is_certain, Failure& failure) {
+  const std::string later_run =
+      absl::StrCat("the later run of ", FormatUtc(later.planned), " by ", Visible(later.owner));
+  failure.holder = later.owner;
+  failure.outcome = is_certain ? kOutcomeOvertaken : kOutcomeUnknown;
+  failure.summary =
+      is_certain
+          ? absl::StrCat("this run has not taken place, and never will: ", later_run,
+                         " has overtaken it")
+          : absl::StrCat("it is unknown whether this run has taken place, because the job's ",
+                         "records do not reach back to it. It cannot start after ", later_run);
+}
+
+}  // namespace
+
+bool IsRefusal(const absl::Status& result) {
+  if (IsRunRefused(result) || IsHeldByOther(result) || IsAlreadyRun(result)) return true;
+  if (!IsNoQuorum(result)) return false;
+  const std::vector<NodeVote> votes = GetFailure(result).value_or(Failure()).votes;
+  return std::ranges::count(votes, Vote::kQuarantined, &NodeVote::vote) > 0;
+}
+
+ExplainedRefusal ExplainRefusal(const Firing& run, Failure refusal, const JobNodes& nodes,
+                                const JobState& state) {
+  if (!nodes.has_quorum() || refusal.paused) return {std::move(refusal)};
+  RefusedRun trace = {.time = run.instant, .window = run.apart, .refused_at = nodes.QuorumClock()};
+  const bool is_taken = refusal.kind == Failure::Kind::kAlreadyRun;
+  if (!is_taken && refusal.kind != Failure::Kind::kHeld) {
+    const bool is_open = WasDue(trace, state) && state.LatestDecidedTime() < trace.time;
+    return {std::move(refusal), is_open ? std::optional(trace) : std::nullopt};
+  }
+
+  std::vector<StartedRun> runs = nodes.KnownRuns(state);
+  const JobRecord::Run* const closest = ClosestRun(runs, trace.time);
+  if (closest != nullptr && trace.Covers(closest->planned)) {
+    if (is_taken) DescribeSameRun(*closest, refusal);
+    return {std::move(refusal)};
+  }
+  const bool has_certainly_not_run = nodes.RemembersRunsFrom(trace.time - trace.window);
+  if (!is_taken) {
+    trace.reason = has_certainly_not_run ? GapReason::kOverlap : GapReason::kForgotten;
+    return {std::move(refusal), WasDue(trace, state) ? std::optional(trace) : std::nullopt};
+  }
+
+  std::erase_if(runs, [&](const StartedRun& started) { return started.run.planned < trace.time; });
+  // Without a later run, a cutoff has blocked the time, and the refusal gives its reason.
+  if (runs.empty()) return {std::move(refusal)};
+  DescribeLaterRun(*ClosestRun(runs, trace.time), has_certainly_not_run, refusal);
+  trace.reason = has_certainly_not_run ? GapReason::kOvertaken : GapReason::kForgotten;
+  // A late duplicate of a run that the history has trimmed must not look like a new problem.
+  const bool may_be_trimmed = !has_certainly_not_run && runs.size() >= JobState::kMostRunsOrGaps;
+  const bool leaves_trace = WasDue(trace, state) && !may_be_trimmed;
+  return {std::move(refusal), leaves_trace ? std::optional(trace) : std::nullopt};
+}
+
+}  // namespace holdfast::core

@@ -1,0 +1,45 @@
+// The rule that decides the outcome of a job's run (J24).
+#include "lock/core/run_outcome.h"
+
+#include "core/suite.h"
+#include "lock/core/revocation.h"
+
+namespace holdfast::core::run_outcome_test {
+namespace {
+
+TEST(RunOutcomeTest, ARunIsASuccessOnlyIfItKeptItsLockAndWasLeftAlone) {
+  struct Case {
+    RunEnd end;
+    Loss loss;
+    std::string outcome;
+  };
+  const std::vector<Case> cases = {
+      {{"ok"}, Loss::kNone, "ok"},
+      {{""}, Loss::kNone, ""},
+      {{"ok"}, Loss::kLost, "lost"},
+      {{""}, Loss::kMaxHold, "max hold"},
+      {{"mine"}, Loss::kLost, "mine"},
+      {{.result = "ok", .was_told_to_stop = true}, Loss::kNone, "stopped"},
+      {{.result = "mine", .was_told_to_stop = true}, Loss::kNone, "mine"},
+      {{.result = "ok", .was_told_to_stop = true}, Loss::kLost, "lost"},
+      {{.result = "exit 3", .loss_replaces = LossReplaces::kAnyResult}, Loss::kLost, "lost"},
+      {{.result = "ok", .loss_replaces = LossReplaces::kNothing}, Loss::kLost, "ok"},
+      {{.result = "ok", .is_from_c = true}, Loss::kMaxHold, "lock lost"},
+  };
+  for (const Case& each : cases) EXPECT_EQ(OutcomeOfRun(each.end, each.loss), each.outcome);
+}
+
+TEST(RunOutcomeTest, TheResultOfTheReleaseCarriesTheCauseOfALoss) {
+  EXPECT_EQ(LossShownBy(absl::OkStatus()), Loss::kNone);
+  EXPECT_EQ(LossShownBy(NoQuorumError("job")), Loss::kNone);
+  EXPECT_EQ(LossShownBy(LostError("job")), Loss::kLost);
+  absl::Status limited = LostError("job");
+  MarkAsMaxHold(limited);
+  EXPECT_EQ(LossShownBy(limited), Loss::kMaxHold);
+  absl::Status released = LostError("job");
+  MarkAsGone(released, Revocation::kReleased);
+  EXPECT_EQ(LossShownBy(released), Loss::kNone);
+}
+
+}  // namespace
+}  // namespace holdfast::core::run_outcome_test

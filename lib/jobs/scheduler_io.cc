@@ -43,21 +43,24 @@ core::JobTime UnixNow() {
 
 core::JobSpec SpecOf(const std::string& name, const std::optional<CronTimes>& times,
                      const JobOptions& options, const std::string& origin) {
+  const core::JobTimes job_times = times ? admin::JobTimesOf(*times) : core::JobTimes();
   return {.name = name,
           .zone_and_expression = times ? admin::FormatStoredTimes(*times) : "",
-          .next_time_after = times ? admin::NextTimeFunctionOf(*times) : nullptr,
+          .next_time_after = job_times.next_time_after,
           .delay = DelayOf(name, options.spread),
           .overlap = options.overlap,
           .missed = options.missed,
           .lost_votes_policy = options.unknown,
           .origin = origin,
-          .time_limit = options.max_run};
+          .time_limit = options.max_run,
+          .utc_offset_at = job_times.utc_offset_at};
 }
 
 SchedulerIo::SchedulerIo(const asio::any_io_executor& strand, Client client,
                          core::JobRunner& runner, std::size_t max_running)
     : strand_(strand), scheduler_(*this, runner, {.max_running = max_running}), timer_(strand) {
   address_->scheduler = this;
+  zone_changes_ = CountZoneChanges();
   UseClient(std::move(client));
 }
 
@@ -166,7 +169,7 @@ void SchedulerIo::WatchZones() {
   if (std::exchange(zone_changes_, changes) != changes) scheduler_.OnZonesChanged();
 }
 
-core::NextJobTime SchedulerIo::ParseStoredSchedule(const std::string& times) {
+core::JobTimes SchedulerIo::ParseStoredSchedule(const std::string& times) {
   return admin::ParseStoredTimes(times);
 }
 

@@ -89,7 +89,7 @@ class SchedulerIo final : private core::JobHost {
   };
 
   core::JobTime Now() override { return UnixNow(); }
-  core::NextJobTime ParseStoredSchedule(const std::string& times) override;
+  core::JobTimes ParseStoredSchedule(const std::string& times) override;
   int GroupOf(const std::string& job) override;
   void Send(int group, core::Query query, core::QueryDone done) override;
   void ListJobs(core::JobNamesDone done) override;

@@ -19,11 +19,10 @@ JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
 
 // Returns a schedule as the nodes store it: "<zone> <cron expression>".
 std::string FormatStoredTimes(const CronTimes& times);
-// Parses the result of FormatStoredTimes(), and returns a function that gives the next scheduled
-// time after any time. Returns null if the text is invalid.
-core::NextJobTime ParseStoredTimes(const std::string& times);
-// Returns a function that gives the next scheduled time of `times` after any time.
-core::NextJobTime NextTimeFunctionOf(const CronTimes& times);
+// Parses the result of FormatStoredTimes(). The result has no functions if the text is invalid.
+core::JobTimes ParseStoredTimes(const std::string& times);
+// Converts a schedule to the functions that the core needs. They follow updates of tzdata.
+core::JobTimes JobTimesOf(const CronTimes& times);
 
 }  // namespace holdfast::admin
 

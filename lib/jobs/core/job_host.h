@@ -56,8 +56,8 @@ class JobHost {
 
   virtual JobTime Now() = 0;
   // Parses a schedule as the nodes store it: a time zone, a blank, and an expression, such as
-  // "UTC 0 3 * * *". Returns null if this process cannot parse it.
-  virtual NextJobTime ParseStoredSchedule(const std::string& zone_and_expression) = 0;
+  // "UTC 0 3 * * *". The result has no functions if this process cannot parse it.
+  virtual JobTimes ParseStoredSchedule(const std::string& zone_and_expression) = 0;
 
   // Locks may be spread over several groups of nodes. Returns the number of the group that stores
   // the job's lock and records.

@@ -87,12 +87,15 @@ bool HasTimerRunFor(const JobState& state, const NextJobTime& next_time_after, J
 
 }  // namespace
 
-JobTime AdvanceToPendingTime(JobState& state, const NextJobTime& next_time_after) {
+JobTime AdvanceToPendingTime(JobState& state, const JobTimes& own_times) {
   while (true) {
-    const JobTime time = FirstUnsettledTime(state, next_time_after);
+    const JobTimes times = UnsettledTimes(state, own_times);
+    const NextJobTime& next_time_after = times.next_time_after;
+    const JobTime time = next_time_after(state.settled_up_to());
     const JobTime outcome_end = state.EndOfRunOrGapCovering(time);
     if (outcome_end == JobTime() && !HasTimerRunFor(state, next_time_after, time)) return time;
-    state.SettleUpTo(std::max(time, outcome_end));
+    const JobTime settled = std::max(time, outcome_end);
+    state.SettleUpTo(settled, times.UtcOffsetAt(settled));
   }
 }
 

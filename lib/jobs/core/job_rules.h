@@ -21,6 +21,20 @@ namespace holdfast::core {
 // the last scheduled time, it returns kJobNever.
 using NextJobTime = std::function<JobTime(JobTime)>;
 
+// The rules of a time zone, as a function that returns how far local time is ahead of UTC.
+using UtcOffsets = std::function<milliseconds(JobTime)>;
+
+// A job's schedule, by one version of the rules of its zone.
+struct JobTimes {
+  NextJobTime next_time_after = {};
+  UtcOffsets utc_offset_at = {};  // Null for a schedule in UTC, whose rules never change.
+
+  std::optional<milliseconds> UtcOffsetAt(JobTime time) const {
+    if (!utc_offset_at) return std::nullopt;
+    return utc_offset_at(time);
+  }
+};
+
 // The definition of a job, as one scheduler has it.
 struct JobSpec {
   std::string name = {};
@@ -35,7 +49,9 @@ struct JobSpec {
   std::string origin = {};     // Where the job is defined, such as a file and a line.
   std::string user = {};       // The user whose crontab has the job. Empty for a system file (J19).
   milliseconds time_limit{0};  // How long a run may last with all its retries. 0 means no limit.
+  UtcOffsets utc_offset_at = {};  // The rules of the job's zone. Null for UTC.
 
+  JobTimes times() const { return {next_time_after, utc_offset_at}; }
   // Returns the first moment after `time` at which a run is due, including the delay.
   JobTime NextDueAfter(JobTime time) const {
     return next_time_after ? next_time_after(time - delay) + delay : kJobNever;
@@ -44,7 +60,7 @@ struct JobSpec {
 
 // Returns the first scheduled time that has neither been run nor given up. Also advances
 // `state.settled_up_to()` past all earlier scheduled times.
-JobTime AdvanceToPendingTime(JobState& state, const NextJobTime& next_time_after);
+JobTime AdvanceToPendingTime(JobState& state, const JobTimes& own_times);
 
 // What a scheduler does about the oldest scheduled run of a job that has no outcome yet.
 struct JobVerdict {

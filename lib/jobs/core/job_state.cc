@@ -92,6 +92,16 @@ class JobRecordLineReader {
   std::size_t next_field_ = 0;
 };
 
+// Parses a UTC offset in milliseconds, which may be negative. Returns nothing if it is invalid.
+std::optional<milliseconds> ParseUtcOffset(std::string_view text) {
+  constexpr milliseconds kLargestOffset = std::chrono::hours(24);
+  const std::optional<std::int64_t> number = ParseNumber<std::int64_t>(text);
+  if (!number) return std::nullopt;
+  const milliseconds offset(*number);
+  if (offset < -kLargestOffset || offset > kLargestOffset) return std::nullopt;
+  return offset;
+}
+
 // Parses the fields of a line that begins with "run:".
 StartedRun ReadRunLine(JobRecordLineReader& line) {
   StartedRun started;
@@ -163,6 +173,11 @@ void JobState::ParseLine(std::string_view text) {
     schedule.delay = milliseconds(line.NextNumber());
     schedule.zone_and_expression = line.NextText();
     MergeFact(schedule, settled);
+  } else if (line.Matches("offset:", /*field_count=*/3)) {
+    const std::int64_t schedule_number = line.NextNumber();
+    const JobTime settled = line.NextTime();
+    const bool is_current = schedule_number == schedule_.number && settled == settled_up_to_;
+    if (is_current) SettleUpTo(settled, ParseUtcOffset(line.NextText()));
   } else if (line.Matches("pause:", /*field_count=*/4)) {
     JobPause pause;
     pause.version = line.NextNumber();
@@ -255,6 +270,10 @@ std::string JobState::Text() const {
     absl::StrAppend(&text, "schedule:", schedule_.number, ":", UnixMs(schedule_.since), ":",
                     UnixMs(settled_up_to_), ":", schedule_.delay.count(), ":",
                     schedule_.zone_and_expression, "\n");
+    if (settled_utc_offset_) {
+      absl::StrAppend(&text, "offset:", schedule_.number, ":", UnixMs(settled_up_to_), ":",
+                      settled_utc_offset_->count(), "\n");
+    }
   }
   if (pause_.version > 0) {
     absl::StrAppend(&text, "pause:", pause_.version, ":", pause_.paused ? 1 : 0, ":",
@@ -337,6 +356,9 @@ void JobState::Merge(JobState other) {
   MergeFact(other.reset_);
   other.MergeFact(reset_);
   MergeFact(other.schedule_, other.settled_up_to_);
+  if (other.schedule_.rank() == schedule_.rank()) {
+    SettleUpTo(other.settled_up_to_, other.settled_utc_offset_);
+  }
   MergeFact(other.pause_);
   MergeFact(other.time_limit_);
   last_success_ = std::max(last_success_, other.last_success_);
@@ -551,8 +573,16 @@ void JobState::MergeFact(JobRecord::Acknowledgement acknowledgement) {
 void JobState::MergeFact(const JobSchedule& schedule, JobTime settled) {
   if (schedule.rank() < schedule_.rank()) return;
   const bool is_same_schedule = schedule.rank() == schedule_.rank();
+  if (!is_same_schedule || settled > settled_up_to_) settled_utc_offset_.reset();
   settled_up_to_ = is_same_schedule ? std::max(settled_up_to_, settled) : settled;
   schedule_ = schedule;
+}
+
+void JobState::SettleUpTo(JobTime time, std::optional<milliseconds> utc_offset) {
+  // Of two offsets for one time, the larger one stays, because it settles the later local time.
+  if (std::tie(time, utc_offset) <= std::tie(settled_up_to_, settled_utc_offset_)) return;
+  settled_up_to_ = time;
+  settled_utc_offset_ = utc_offset;
 }
 
 // An operator resets a job when a wrong clock has dated its history in the future. So history after
@@ -561,6 +591,7 @@ void JobState::MergeFact(const JobSchedule& schedule, JobTime settled) {
 void JobState::MergeFact(const JobReset& reset) {
   if (reset.rank() <= reset_.rank()) return;
   reset_ = reset;
+  if (settled_up_to_ > reset.at) settled_utc_offset_.reset();
   for (JobTime* const time :
        {&settled_up_to_, &schedule_.since, &pause_.at, &last_success_, &last_trimmed_failure_at_,
         &latest_trimmed_unknown_run_, &time_limit_.loaded_at}) {

@@ -173,11 +173,14 @@ class JobState {
   // Notes that a scheduler started or reloaded at `time`, and that this job was among its jobs.
   void NoteLoadedAt(JobTime time) { last_loaded_at_ = std::max(last_loaded_at_, time); }
   // Notes that each scheduled time up to `time` is settled: it has a run, or a reason for none.
-  void SettleUpTo(JobTime time) { settled_up_to_ = std::max(settled_up_to_, time); }
+  // `utc_offset` is that of the schedule's zone at `time`, by the rules that gave that time.
+  void SettleUpTo(JobTime time, std::optional<milliseconds> utc_offset = std::nullopt);
 
   const JobSchedule& schedule() const { return schedule_; }
   // Each scheduled time up to this one has a recorded run, or a recorded reason for having none.
   JobTime settled_up_to() const { return settled_up_to_; }
+  // The UTC offset by which settled_up_to() was settled, if the record has it (J25).
+  std::optional<milliseconds> settled_utc_offset() const { return settled_utc_offset_; }
   const JobPause& pause() const { return pause_; }  // The last pause or resume.
   // An operator's last command to remove history that a wrong clock has dated in the future.
   const JobReset& last_reset() const { return reset_; }
@@ -249,6 +252,7 @@ class JobState {
   JobTime settled_up_to_{};  // Each scheduled time up to this one has a recorded outcome.
   JobPause pause_;           // The last pause or resume.
   JobReset reset_;           // The last reset by an operator.
+  std::optional<milliseconds> settled_utc_offset_;
   JobTimeLimit time_limit_;
   JobTime last_success_{};  // When the last successful run ended.
   // `runs_` and `gaps_` keep only recent history. Of what they have discarded, this is when the

@@ -258,8 +258,9 @@ bool ScheduledJob::IsStoredScheduleAbandoned(const JobNodes& nodes) {
   }
   // A record of format 3 names no scheduler, so only an overdue run shows that all of them are
   // gone.
-  const NextJobTime stored_times = host_.ParseStoredSchedule(state_.schedule().zone_and_expression);
-  if (!stored_times || nodes.RunHoldingLock(state_) || !nodes.QuorumAgrees(&JobNode::is_open)) {
+  const JobTimes stored_times = host_.ParseStoredSchedule(state_.schedule().zone_and_expression);
+  if (!stored_times.next_time_after || nodes.RunHoldingLock(state_) ||
+      !nodes.QuorumAgrees(&JobNode::is_open)) {
     return false;
   }
   const JobTime pending_time = AdvanceToPendingTime(state_, stored_times);
@@ -301,7 +302,10 @@ ScheduledJob::NextStep ScheduledJob::RegisterOrHandleDueRun(const JobNodes& node
   }
   if (!spec_.next_time_after) return kNothingToDo;
 
-  const JobTime time = FindPendingTime();
+  const JobTime time = AdvanceToPendingTime(state_, spec_.times());
+  const JobTimes times = UnsettledTimes(state_, spec_.times());
+  LogZoneShift();
+  NoteAwaitedTime(time, times);
   const JobTime due_at = time + spec_.delay;
   if (due_at > host_.Now()) {
     reporter_.ForgetLastLine();
@@ -313,28 +317,36 @@ ScheduledJob::NextStep ScheduledJob::RegisterOrHandleDueRun(const JobNodes& node
   behind_schedule_since_ = std::min(behind_schedule_since_, now);
   std::optional<StartedRun> own_run;
   if (!own_runs_.empty()) own_run = own_runs_.rbegin()->second;
-  const JobRules rules({state_, nodes, spec_.next_time_after, time, synced_gap,
+  const JobRules rules({state_, nodes, times.next_time_after, time, synced_gap,
                         behind_schedule_since_, pending_run_.time_failing_with_refusals});
   if (due_at < no_catch_up_before_) {
     return ApplyVerdict(
-        rules.GiveUp(no_catch_up_before_ - spec_.delay, GapReasonForScheduleChange()));
+        rules.GiveUp(no_catch_up_before_ - spec_.delay, GapReasonForScheduleChange()), times);
   }
-  return ApplyVerdict(rules.Decide(spec_, now, own_run));
+  return ApplyVerdict(rules.Decide(spec_, now, own_run), times);
 }
 
-JobTime ScheduledJob::FindPendingTime() {
-  const JobTime time = AdvanceToPendingTime(state_, spec_.next_time_after);
+void ScheduledJob::LogZoneShift() {
+  const milliseconds shift = ZoneShift(state_, spec_.times());
+  if (shift.count() == 0 || shift == logged_zone_shift_) return;
+  logged_zone_shift_ = shift;
+  reporter_.Log(
+      spec_, absl::StrCat("the rules of the job's time zone have changed, or differ between hosts: "
+                          "this host's rules make it due ",
+                          absl::FormatDuration(absl::FromChrono(std::chrono::abs(shift))),
+                          shift.count() > 0 ? " later" : " earlier",
+                          ". Install the same version of tzdata on all hosts"));
+}
+
+void ScheduledJob::NoteAwaitedTime(JobTime time, const JobTimes& times) {
   const JobTime since = state_.schedule().since;
   const JobTime settled = state_.settled_up_to();
-  // New rules of the zone may have moved the awaited run to a time that the nodes refuse, such as
-  // one before the job's registration. The run then keeps its previous time (J25).
-  const bool is_still_awaited =
-      awaited_.schedule_since == since && awaited_.settled_up_to == settled;
-  const bool was_moved_out_of_reach =
-      is_still_awaited && awaited_.time < time &&
-      NearestOwnTime(awaited_.time, spec_.next_time_after) <= settled;
-  if (!was_moved_out_of_reach) awaited_ = {time, since, settled};
-  return awaited_.time;
+  const bool is_same_run = awaited_.schedule_since == since && awaited_.settled_up_to == settled;
+  if (!is_same_run) awaited_ = {time - ZoneShift(state_, times), since, settled};
+}
+
+bool ScheduledJob::WasMovedIntoPast(JobTime time) const {
+  return time < awaited_.time && host_.Now() < awaited_.time + spec_.delay;
 }
 
 ScheduledJob::NextStep ScheduledJob::WaitWhileBlocked(const JobNodes& nodes,
@@ -367,9 +379,10 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
   // scheduled time, differs. Runs that are still outstanding are then kept.
   const bool has_same_times = stored.zone_and_expression == spec_.zone_and_expression;
   JobTime settled = has_same_times ? state_.settled_up_to() : schedule_effective_from_;
-  const NextJobTime old_times =
-      has_same_times ? nullptr : host_.ParseStoredSchedule(stored.zone_and_expression);
-  const JobTime old_pending_time = old_times ? AdvanceToPendingTime(state_, old_times) : kJobNever;
+  const JobTimes old_times =
+      has_same_times ? JobTimes() : host_.ParseStoredSchedule(stored.zone_and_expression);
+  const JobTime old_pending_time =
+      old_times.next_time_after ? AdvanceToPendingTime(state_, old_times) : kJobNever;
   if (!has_same_times && !displaces_owner) InheritTimesOfStandby();
   if (owes_times_of_standby_ && !has_same_times) {
     const std::optional<JobVerdict> verdict =
@@ -378,8 +391,10 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
   }
   if (old_pending_time <= schedule_effective_from_) {
     SetPendingTime(old_pending_time);
-    const JobRules old_rules({state_, nodes, old_times, old_pending_time, synced_gap});
-    return ApplyVerdict(old_rules.GiveUp(schedule_effective_from_, GapReasonForScheduleChange()));
+    const JobTimes times = UnsettledTimes(state_, old_times);
+    const JobRules old_rules({state_, nodes, times.next_time_after, old_pending_time, synced_gap});
+    return ApplyVerdict(old_rules.GiveUp(schedule_effective_from_, GapReasonForScheduleChange()),
+                        times);
   }
   if (stored.number == 0) settled = StartOfFirstSchedule(nodes);
   if (owes_times_of_standby_) settled = std::min(settled, state_.settled_up_to());
@@ -391,10 +406,14 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
     // Schedulers tell schedules apart by their dates, and the later one applies (J7).
     schedule_effective_from_ = std::max(schedule_effective_from_, stored.since + milliseconds(1));
   }
+  const bool keeps_offset = has_same_times && settled == state_.settled_up_to();
+  const std::optional<milliseconds> utc_offset =
+      keeps_offset ? state_.settled_utc_offset() : spec_.times().UtcOffsetAt(settled);
   ReportOutcomes();
   state_.MergeFact(JobSchedule{stored.number + 1, schedule_effective_from_, spec_.delay,
                                spec_.zone_and_expression},
                    settled);
+  state_.SettleUpTo(settled, utc_offset);
   reporter_.SkipOutcomesUpTo(settled);
   reporter_.Log(
       spec_,
@@ -422,7 +441,8 @@ std::optional<JobVerdict> ScheduledJob::GiveUpTimesOfStandby(
                              ? old_pending_time
                              : std::min(standby_ended_at_, schedule_effective_from_) - spec_.delay;
   JobState advanced = state_;
-  const JobTime time = AdvanceToPendingTime(advanced, spec_.next_time_after);
+  // The stored UTC offset belongs to the other schedule, whose zone may differ.
+  const JobTime time = AdvanceToPendingTime(advanced, {.next_time_after = spec_.next_time_after});
   if (time >= before) return std::nullopt;
   SetPendingTime(time);
   const JobRules rules({advanced, nodes, spec_.next_time_after, time, synced_gap});
@@ -457,7 +477,7 @@ GapReason ScheduledJob::GapReasonForScheduleChange() const {
   return state_.pause().paused ? GapReason::kPaused : GapReason::kScheduleChanged;
 }
 
-ScheduledJob::NextStep ScheduledJob::ApplyVerdict(JobVerdict verdict) {
+ScheduledJob::NextStep ScheduledJob::ApplyVerdict(JobVerdict verdict, const JobTimes& times) {
   if (verdict.kind == JobVerdict::Kind::kWait) {
     return PostponeRun(verdict.why, verdict.lacks_quorum ? "servers" : nullptr);
   }
@@ -474,10 +494,13 @@ ScheduledJob::NextStep ScheduledJob::ApplyVerdict(JobVerdict verdict) {
   if (is_late && pending_run_.failed_start) {
     gap.reason = GapReason::kFailedStart;
     gap.last = gap.first;
+  } else if (is_late && WasMovedIntoPast(gap.first)) {
+    gap.reason = GapReason::kScheduleChanged;
+    pending_run_.wait_reason = "new rules of its time zone have moved it into the past";
   }
   if (verdict.kind == JobVerdict::Kind::kRecordGap) {
     state_.MergeFact(gap);
-    state_.SettleUpTo(gap.last);
+    state_.SettleUpTo(gap.last, times.UtcOffsetAt(gap.last));
     ReportOutcomes();
   } else {
     gap_to_give_up_ = gap;
@@ -488,7 +511,7 @@ ScheduledJob::NextStep ScheduledJob::ApplyVerdict(JobVerdict verdict) {
 ScheduledJob::NextStep ScheduledJob::AwaitServers(const JobNodes& nodes) {
   if (!spec_.next_time_after) return kNothingToDo;
   const bool has_same_times = state_.schedule().zone_and_expression == spec_.zone_and_expression;
-  const JobTime time = has_same_times ? AdvanceToPendingTime(state_, spec_.next_time_after)
+  const JobTime time = has_same_times ? AdvanceToPendingTime(state_, spec_.times())
                                       : spec_.next_time_after(schedule_effective_from_);
   const JobTime due_at = time + spec_.delay;
   if (due_at > host_.Now()) return {.sync_at = due_at};
@@ -545,7 +568,8 @@ void ScheduledJob::BeginAttempt(std::uint64_t id) {
       std::clamp(std::max(until_next_run, waited), kShortestLockWait, kLongestLockWait);
   const bool is_catch_up =
       due_at < std::max(schedule_effective_from_ - seconds(1), now - kCountsAsCatchUpAfter);
-  attempt_ = {id, now, state_.schedule().since};
+  const JobTimes times = UnsettledTimes(state_, spec_.times());
+  attempt_ = {id, now, state_.schedule().since, times.UtcOffsetAt(pending_run_.time)};
   runner_.StartAttempt({id, spec_.name, pending_run_.time, lock_wait, is_catch_up, spec_.user});
 }
 
@@ -562,7 +586,9 @@ bool ScheduledJob::MayStartRun(std::uint64_t id) {
 void ScheduledJob::OnRunStartedOrEnded(std::uint64_t id, const StartedRun& run) {
   if (IsCurrentAttempt(id)) {
     // A host with other rules for the zone recognizes the run only once its time is settled (J25).
-    if (attempt_->schedule_since == state_.schedule().since) state_.SettleUpTo(run.run.planned);
+    if (attempt_->schedule_since == state_.schedule().since) {
+      state_.SettleUpTo(run.run.planned, attempt_->utc_offset);
+    }
     attempt_.reset();
   }
   state_.MergeFact(run);

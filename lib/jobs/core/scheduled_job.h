@@ -116,8 +116,10 @@ class ScheduledJob {
     std::uint64_t id = 0;
     JobTime began{};
     JobTime schedule_since{};  // Identifies the stored schedule for which the attempt is made.
+    std::optional<milliseconds> utc_offset = {};  // By the rules that gave the run's time.
   };
-  // The last result of FindPendingTime(), and the state of the job record that it was for.
+  // The time that the pending run had before any change of the zone's rules, and the state of the
+  // job record that identifies that run.
   struct AwaitedTime {
     JobTime time{};
     JobTime schedule_since{};
@@ -163,8 +165,12 @@ class ScheduledJob {
   // to start, put off or give up the oldest outstanding run. A quorum must have answered. `now` is
   // the host's time, capped at the latest time that the nodes accept.
   NextStep RegisterOrHandleDueRun(const JobNodes& nodes, JobTime now);
-  // Returns the oldest time without an outcome. This scheduler's schedule must be the stored one.
-  JobTime FindPendingTime();
+  // Logs that the job record was settled by other rules of the zone, unless that is known (J25).
+  void LogZoneShift();
+  // Updates `awaited_`. `time` is the pending time, and the first of `times`.
+  void NoteAwaitedTime(JobTime time, const JobTimes& times);
+  // Whether the run at `time` is late only because new rules of the zone have moved it.
+  bool WasMovedIntoPast(JobTime time) const;
   // Logs that a wrong clock has recorded a run in the future, which blocks the job (J11). Then
   // waits until the log line is to be repeated, or the block ends.
   NextStep WaitWhileBlocked(const JobNodes& nodes, JobTime blocked_until);
@@ -185,7 +191,8 @@ class ScheduledJob {
   // Returns the reason to record for runs that a change of the schedule makes obsolete.
   GapReason GapReasonForScheduleChange() const;
   // Carries out what JobRules has decided about the due run: to attempt it, wait, or give it up.
-  NextStep ApplyVerdict(JobVerdict verdict);
+  // `times` are those that the verdict is about, if they belong to the stored schedule.
+  NextStep ApplyVerdict(JobVerdict verdict, const JobTimes& times = {});
   // Waits until a quorum of nodes can vote. The job polls only while a run is due, because the
   // scheduler reads all jobs again anyway when the nodes return.
   NextStep AwaitServers(const JobNodes& nodes);
@@ -236,6 +243,7 @@ class ScheduledJob {
   // The range of scheduled times whose runs are being given up. The nodes are to refuse them.
   std::optional<JobGap> gap_to_give_up_;
   AwaitedTime awaited_;
+  milliseconds logged_zone_shift_{0};
   PendingRun pending_run_;  // The oldest run without an outcome, once it is due.
   // When the job fell behind its schedule: some run has been due ever since. kJobNever while no run
   // is due.

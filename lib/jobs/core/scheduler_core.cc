@@ -133,6 +133,7 @@ void SchedulerCore::OnReconnected(std::string key_prefix, milliseconds max_ttl) 
 
 void SchedulerCore::OnZonesChanged() {
   const ReentryCheck check(*this);
+  runner_.OnLogLine("", "the rules of a time zone have changed in tzdata, and apply from now on");
   SyncAllSoon();
 }
 

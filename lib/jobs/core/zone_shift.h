@@ -2,9 +2,9 @@
 // have different versions of tzdata, and so does one host before and after an update (J25 in
 // docs/internals/jobs.md).
 //
-// The job record has only Unix times. An *own* time is one that this host's rules give. Any other
-// scheduled time that a scheduler has settled must come from other rules, and stands for an own
-// time nearby. The difference between the two is the *shift*.
+// The job record says up to which Unix time the job is settled, and by which UTC offset. Together
+// they give the last settled local time. The *shift* is how much later this host's rules reach that
+// local time. It is zero whenever the rules agree.
 #ifndef HOLDFAST_JOBS_CORE_ZONE_SHIFT_H_
 #define HOLDFAST_JOBS_CORE_ZONE_SHIFT_H_
 
@@ -13,11 +13,13 @@
 
 namespace holdfast::core {
 
-// Returns the first scheduled time after `state.settled_up_to()` whose local time is not settled.
-JobTime FirstUnsettledTime(const JobState& state, const NextJobTime& next_time_after);
+// Returns the shift of `times`, which must be those of the stored schedule. Returns zero if the
+// record has no offset, or if both rules give the same Unix times, as for "*/5 * * * *".
+milliseconds ZoneShift(const JobState& state, const JobTimes& times);
 
-// Returns the own time that is nearest to `time`, or `time` if no shift could explain the distance.
-JobTime NearestOwnTime(JobTime time, const NextJobTime& next_time_after);
+// Returns the times at which this host handles the local times that are not settled yet. The result
+// is valid until `state.settled_up_to()` changes.
+JobTimes UnsettledTimes(const JobState& state, const JobTimes& own);
 
 }  // namespace holdfast::core
 

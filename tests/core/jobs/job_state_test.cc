@@ -201,6 +201,7 @@ TEST(JobStateTest, SizeIsBounded) {
   JobState state;
   state.MergeFact(JobReset{1, start});
   state.MergeFact(JobSchedule{1, start, 24h, "UTC " + std::string(300, '*')}, start);
+  state.SettleUpTo(start, -12h);
   const SchedulerRecord scheduler = {.host = std::string(64, 'h'),
                                      .file = std::string(300, 'f'),
                                      .seen = start,
@@ -242,6 +243,28 @@ TEST(JobStateTest, SizeIsBounded) {
   EXPECT_EQ(state.acknowledgements().front().at, start + 870ms) << "the latest are kept";
   EXPECT_LT(state.Text().size(), 24'000U);
   EXPECT_THAT(state.Text(), Not(HasSubstr("\noutput:"))) << "the outputs make room";
+}
+
+TEST(JobStateTest, TheUtcOffsetStaysWithItsScheduleAndSettledTime) {
+  const auto expect_merge_keeps = [](const std::string& winner, const std::string& loser) {
+    JobState forwards = JobState::Parse(winner);
+    forwards.Merge(JobState::Parse(loser));
+    EXPECT_EQ(forwards.Text(), winner);
+    JobState backwards = JobState::Parse(loser);
+    backwards.Merge(JobState::Parse(winner));
+    EXPECT_EQ(backwards.Text(), winner);
+  };
+  const std::string schedule = "schedule:1:5:50:0:Test/City x\n";
+  const std::string with_offset = schedule + "offset:1:50:-3600000\n";
+  expect_merge_keeps(with_offset, schedule);
+  expect_merge_keeps(schedule + "offset:1:50:0\n", with_offset);
+  expect_merge_keeps("schedule:1:5:60:0:Test/City x\n", with_offset);
+  expect_merge_keeps("schedule:2:9:50:0:Test/City y\n", with_offset);
+  expect_merge_keeps("schedule:1:5:20:0:Test/City x\nreset:1:20\n", with_offset);
+  for (const char* ignored :
+       {"offset:1:40:0", "offset:2:50:0", "offset:1:50:x", "offset:1:50:90000000"}) {
+    EXPECT_EQ(JobState::Parse(schedule + ignored).Text(), schedule);
+  }
 }
 
 TEST(JobStateTest, RetriesFailedStartsAndAcknowledgementsMergeInAnyOrder) {

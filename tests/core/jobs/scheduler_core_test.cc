@@ -563,7 +563,7 @@ TEST_F(SchedulerCoreTest, ASystemJobIsDatedAfterTheUsersJobThatItDisplaces) {
 class SchedulerMisuseTest : public ::testing::Test, public JobHost, public JobRunner {
  protected:
   JobTime Now() override { return kEpoch; }
-  NextJobTime ParseStoredSchedule(const std::string&) override { return nullptr; }
+  JobTimes ParseStoredSchedule(const std::string&) override { return {}; }
   int GroupOf(const std::string&) override { return 0; }
   void Send(int, Query, QueryDone done) override {
     if (answers_at_once_) {

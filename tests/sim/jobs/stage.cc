@@ -88,8 +88,8 @@ void Host::WakeIn(milliseconds delay) {
 
 JobTime Host::Now() { return world_.now() + process.skew; }
 
-NextJobTime Host::ParseStoredSchedule(const std::string& times) {
-  return TimesOf(times, stage_.period);
+JobTimes Host::ParseStoredSchedule(const std::string& times) {
+  return {.next_time_after = TimesOf(times, stage_.period)};
 }
 
 void Host::Send(int, Query query, QueryDone done) {

@@ -74,7 +74,7 @@ class Host : JobHost, JobRunner {
 
  private:
   JobTime Now() override;
-  NextJobTime ParseStoredSchedule(const std::string& times) override;
+  JobTimes ParseStoredSchedule(const std::string& times) override;
   int GroupOf(const std::string& job) override { return job.back() % 2; }
   void Send(int group, Query query, QueryDone done) override;
   void ListJobs(JobNamesDone done) override;

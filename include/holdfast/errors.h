@@ -197,17 +197,17 @@ struct Failure {
   // If RunOnce or CoRunOnce has failed with kAlreadyRun, what became of the run that you asked for:
   //   - "ok", or the text of its failure, if another call has made the run and it has ended.
   //   - kOutcomeOvertaken, if nobody has made the run, and a later run now keeps it from starting.
-  //   - kOutcomeUnknown, if a later run keeps it from starting, and the job's records do not reach
-  //     back far enough to tell whether it has taken place.
-  //   - Empty otherwise: the run is in progress, its process has died, the job is paused, or a
-  //     scheduler has given the run up.
+  //   - kOutcomeUnknown, if the records cannot tell: the run has started and its process has died,
+  //     or they do not reach back to it.
+  //   - Empty otherwise: the run may be in progress, the job is paused, or a scheduler has given
+  //     the run up.
   std::string outcome = {};
 };
 
 // The `Failure::outcome` of a run that has not taken place, because a later one was started first.
 inline constexpr char kOutcomeOvertaken[] = "overtaken";
 
-// The `Failure::outcome` of a run that can no longer start, and may or may not have taken place.
+// The `Failure::outcome` of a run that can no longer start, and may or may not have done its work.
 inline constexpr char kOutcomeUnknown[] = "unknown";
 
 // Returns the details of a lock error, or nullopt if `status` has none. There are always details if

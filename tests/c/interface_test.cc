@@ -89,7 +89,8 @@ TEST_F(CInterfaceTest, RefusedJobHasTheOutcomeOfTheRunForItsTime) {
   ASSERT_THAT(Release(lock_), Is(HOLDFAST_OK));
   EXPECT_EQ(run(2).outcome, "ok");
   EXPECT_EQ(run(0).outcome, "ConnectionError") << "a later success hides no failure";
-  EXPECT_THAT(run(1), AllOf(Is(HOLDFAST_ALREADY_RUN), ::testing::Field(&Result::outcome, "")));
+  EXPECT_THAT(run(1),
+              AllOf(Is(HOLDFAST_ALREADY_RUN), ::testing::Field(&Result::outcome, "overtaken")));
 }
 
 TEST_F(CInterfaceTest, FailedPasswordFunctionIsAskedAgainWhileTheCallWaits) {

@@ -24,8 +24,8 @@ set(folders
   "cache: base net redis/core redis lock/core lock"
   "jobs/core: base lock/core"
   "jobs/cron: base net"
-  "jobs/admin: base net lock/core lock lock/admin jobs/core"
-  "jobs: base metrics net lock/core lock jobs/core jobs/admin"
+  "jobs/admin: base net lock/core lock lock/admin jobs/core jobs/cron"
+  "jobs: base metrics net lock/core lock jobs/core jobs/cron jobs/admin"
   "testing/model: base redis/core scripts"
   "testing: base net redis/core lock/core lock testing/model"
   "config: base net redis/core lock/core"
@@ -35,11 +35,11 @@ set(folders
   "cli/doctor: base net redis/core lock/core config cli/common cli/jobs"
   "cli/locks: base net redis/core lock/core cli/common"
   "cli/run: base net lock/core jobs/core cli/common cli/jobs"
-  "cli/jobs/file: base net lock/core jobs/core config cli/common cli/jobs"
-  "cli/jobs/daemon: base metrics net lock/core jobs/core jobs/admin jobs config cli/common cli/jobs
-    cli/run cli/jobs/file"
-  "cli/jobs/command: base net lock/core jobs/core jobs config cli/common cli/jobs cli/jobs/file
-    cli/jobs/daemon"
+  "cli/jobs/file: base net lock/core jobs/core jobs/cron config cli/common cli/jobs"
+  "cli/jobs/daemon: base metrics net lock/core jobs/core jobs/cron jobs/admin jobs config cli/common
+    cli/jobs cli/run cli/jobs/file"
+  "cli/jobs/command: base net lock/core jobs/core jobs/cron jobs config cli/common cli/jobs
+    cli/jobs/file cli/jobs/daemon"
   "cli/nodes: base net lock/core cli/common"
   "cli/bench: base metrics net lock/core cli/common cli/nodes"
   "cli: base cli/common")

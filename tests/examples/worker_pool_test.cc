@@ -76,12 +76,12 @@ class WorkerPoolTest : public ::testing::Test {
 TEST_F(WorkerPoolTest, EachOf300RunsHasOneTrueOutcomeDespiteACrash) {
   const std::vector<std::string> runs = DueRuns(/*jobs=*/20, /*times=*/15);
   std::mt19937 random(1);  // NOLINT(cert-msc51-cpp,cert-msc32-c): The order must be repeatable.
+  // One job's latest run comes before all its others, and so overtakes them.
+  AddReports(StartPool({runs.back()})->Wait().out);
   std::vector<std::unique_ptr<Process>> pools;
   for (int host = 0; host < 3; ++host) {
-    // The latest run of one job arrives first, and so overtakes the others.
     std::vector<std::string> arrivals = runs;
-    std::swap(arrivals.front(), arrivals.back());
-    std::shuffle(arrivals.begin() + 1, arrivals.end(), random);
+    std::shuffle(arrivals.begin(), arrivals.end(), random);
     pools.push_back(StartPool(arrivals));
   }
   ASSERT_TRUE(pools[0]->WaitForOutput("attempt 2"));
@@ -110,7 +110,8 @@ TEST_F(WorkerPoolTest, EachOf300RunsHasOneTrueOutcomeDespiteACrash) {
     retries += reports.retries;
     EXPECT_LE(reports.starts, 1);
     EXPECT_GE(reports.outcomes.size(), 2U) << "each surviving pool reports each run";
-    if (kind == Kind::kMissed) {
+    // A run that has waited too long for the crashed pool's lock is listed as skipped.
+    if (kind == Kind::kMissed || kind == Kind::kSkipped) {
       EXPECT_EQ(reports.starts, 0);
       EXPECT_THAT(reports.outcomes, Each("overtaken"));
     } else if (kind == Kind::kSucceeded) {
@@ -122,7 +123,7 @@ TEST_F(WorkerPoolTest, EachOf300RunsHasOneTrueOutcomeDespiteACrash) {
     }
   }
   EXPECT_GT(counts[Kind::kSucceeded], 100);
-  EXPECT_GT(counts[Kind::kMissed], 0);
+  EXPECT_GE(counts[Kind::kMissed], 14);
   EXPECT_LE(counts[Kind::kUnknown], 4) << "only the runs of the crashed pool's workers";
   EXPECT_GT(retries, 0);
   std::cout << counts[Kind::kSucceeded] << " succeeded, " << counts[Kind::kMissed] << " overtaken, "

@@ -179,7 +179,7 @@ for (const [name, check] of Object.entries(CASES)) {
 }
 
 for (const [job, body, outcome] of [
-  ['finishes', (lock) => once(lock.signal, 'abort'), 'ok'],
+  ['finishes', (lock) => once(lock.signal, 'abort'), 'the client was closed'],
   [
     'checks',
     (lock) => once(lock.signal, 'abort').then(() => lock.check()),
@@ -196,7 +196,7 @@ for (const [job, body, outcome] of [
     });
     await entered.opened;
     const [{ status }] = await Promise.allSettled([run, locks.close()]);
-    assert.equal(status, outcome === 'ok' ? 'fulfilled' : 'rejected');
+    assert.equal(status, 'rejected');
     const { runs } = JSON.parse(runProgram(nodes, 'jobs', 'history', '--json', job));
     assert.equal(runs[0].result, outcome);
   });

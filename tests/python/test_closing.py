@@ -127,15 +127,15 @@ def test_a_block_whose_lock_is_lost_is_not_awaited(locks, pool):
     assert isinstance(working.exception(), holdfast.LostError)
 
 
-@pytest.mark.parametrize("checks, outcome", [(False, "ok"), (True, "the client was closed")])
-def test_the_outcome_of_a_job_that_is_told_to_stop(locks, other, checks, outcome):
-    with suppress(holdfast.LostError), locks.run_once("job", per=3600) as run:
+@pytest.mark.parametrize("checks", [False, True])
+def test_a_job_that_is_told_to_stop_is_no_success(locks, other, checks):
+    with pytest.raises(holdfast.LostError), locks.run_once("job", per=3600) as run:
         locks.close()
         if checks:
             run.check()
     with pytest.raises(holdfast.AlreadyRunError) as refused:
         other.run_once("job", per=3600).acquire()
-    assert refused.value.outcome == outcome
+    assert refused.value.outcome == "the client was closed"
 
 
 def test_an_awaited_close_waits_for_other_tasks(locks, other):

@@ -38,9 +38,9 @@ def report(task: Task, due: int) -> None:
         raise task.retry(exc=error)  # Redis is down, or has restarted.
     except holdfast.AlreadyRunError as error:
         log.warning("report %d: skipped: %s", due, error)
-        if error.outcome is None:  # The run is still in progress, or its worker has died.
+        if error.outcome is None:  # The run may still be in progress.
             raise task.retry(exc=error)
-        if error.outcome != "ok":  # The run has failed or was overtaken, and no retry can help.
+        if error.outcome != "ok":  # It has failed, was overtaken or has died. No retry can help.
             raise
         return
     # The work has its own `try`, because it may raise the errors above for other locks.

@@ -27,8 +27,8 @@ export class MisconfiguredError extends HoldfastError {}
 /** This run of the job has already started, or the job is paused. */
 export class AlreadyRunError extends HoldfastError {
   /**
-   * How that run ended: 'ok', or the text of its failure. If a later run keeps it from starting,
-   * this is 'overtaken', or 'unknown' if it may have taken place. Absent if no end is recorded.
+   * How that run ended: 'ok', or the text of its failure. It is 'overtaken' if a later run came
+   * first, and 'unknown' if the records cannot tell. Absent while the run may be in progress.
    */
   declare outcome?: string;
 }

@@ -29,9 +29,7 @@ struct Meaning {
 
 constexpr std::array kMeanings = {
     Meaning{kExitOk, "ok", "success (run and elect exit with the status of their command)"},
-    Meaning{kExitFlaws, "flaws",
-            "inspect -q: the lock is held; doctor, bench, jobs: a check failed; run: this run "
-            "of the job has already failed"},
+    Meaning{kExitFlaws, "flaws", "a check or a job's run has failed; inspect -q: the lock is held"},
     Meaning{kExitUsage, "usage", "invalid command line, such as a bad option, lock name or TTL"},
     Meaning{kExitNoQuorum, "no_quorum",
             "too many servers are unreachable, or waiting after a restart"},

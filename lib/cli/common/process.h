@@ -56,15 +56,16 @@ inline std::vector<char*> PointersTo(std::vector<std::string>& strings) {
   return pointers;
 }
 
-// Waits for a slow reader, even if `fd` is non-blocking. Gives up after an error.
-inline void WriteAll(int fd, std::string_view text) {
+// Waits for a slow reader, even if `fd` is non-blocking. Returns false after an error.
+inline bool WriteAll(int fd, std::string_view text) {
   while (!text.empty()) {
     const ssize_t size = write(fd, text.data(), text.size());
-    if (size < 0 && errno != EINTR && errno != EAGAIN) return;
+    if (size < 0 && errno != EINTR && errno != EAGAIN) return false;
     pollfd room{fd, POLLOUT, 0};
     if (size < 0) poll(&room, 1, -1);
     if (size > 0) text.remove_prefix(static_cast<std::size_t>(size));
   }
+  return true;
 }
 
 // Sets the soft limit on open files, at most to the hard limit. Returns the previous value.

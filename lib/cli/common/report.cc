@@ -54,6 +54,7 @@ std::string KindName(const absl::Status& status, int exit_code) {
   const auto failure = GetFailure(status);
   switch (failure ? failure->kind : Failure::Kind::kOther) {
     case Failure::Kind::kAlreadyRun:
+      return exit_code == kExitFlaws && !failure->outcome.empty() ? "already_failed" : "held";
     case Failure::Kind::kHeld:
       return "held";
     case Failure::Kind::kUndecided:

@@ -91,7 +91,7 @@ void HeldRun::Release(RunResult& result) {
                   counts_loss ? core::LossReplaces::kAnyResult : core::LossReplaces::kNothing});
   NoteExitSignals(context_, result);
   const absl::Status released = context_.Await([&](auto done) { lock_.Finish(done); });
-  const bool reveals_loss = may_reveal_loss && core::WhyGone(released).has_value();
+  const bool reveals_loss = may_reveal_loss && IsLost(released);
   if (reveals_loss && !WasReleasedByToken(released)) NoteLoss(released, result);
   context_.signals().OnSignal(nullptr);
   if (lost || reveals_loss || released.ok()) return;
@@ -128,7 +128,8 @@ void HeldRun::NoteLoss(const absl::Status& gone, RunResult& result) {
   }
   result.status = report_.AsStatus(kEndedTooLate);
   result.ending = kExitLost;
-  result.outcome = kOutcomeLost;
+  result.outcome = core::OutcomeOfRun({.loss_replaces = core::LossReplaces::kAnyResult},
+                                      core::LossShownBy(gone));
   result.lost = true;
 }
 

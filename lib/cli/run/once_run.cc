@@ -95,6 +95,8 @@ ExitStatus OnceRun::RunHolding(HeldRun& hold, ChildPlan plan) {
   // The command's status of 0 would tell the caller that the job has done its work.
   if (result.outcome == kOutcomeStopped) {
     result.ending = {kExitSignal + result.stopped_by, result.stopped_by};
+    result.status = absl::CancelledError(absl::StrCat(
+        Printable(name()), ": the run counts as failed, because a signal has told it to stop"));
   }
   Record();
   FlushOutput(result);
@@ -200,11 +202,14 @@ absl::Status OnceRun::RecordIfRefused(const absl::Status& failure) {
 
 absl::Status OnceRun::RelayOutput(ChildPlan& plan) {
   if (!relay_) {
+    const bool is_log = run_.is_scheduled();
+    const bool needs_pipes = is_log ? NeedsPipesForLog(plan) : NeedsPipesForCaller(plan);
     const OutputRelay::Options options = {
         .prefix = order_.prefix_output ? Printable(name()) + " | " : "",
         .keeps_tail = order_.settings.keep_output,
-        // A file or pipe that the user has given to `run` is meant for this very command.
-        .needs_pipes = run_.order ? !CanReopenOutput(plan) : IsOutputASocket()};
+        .needs_pipes = needs_pipes,
+        // As under cron, a broken log does not fail a job.
+        .passes_errors_on = needs_pipes && !is_log};
     if (!options.copies_stderr()) return absl::OkStatus();
     ASSIGN_OR_RETURN(OutputRelay relay, OutputRelay::Start(options));
     relay_.emplace(std::move(relay));

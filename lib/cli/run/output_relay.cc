@@ -47,8 +47,11 @@ bool IsStdoutSameAsStderr() {
 
 class StreamCopier {
  public:
-  StreamCopier(const std::string& prefix, int from, int to)
-      : prefix_(prefix), from_(from), to_(to) {}
+  StreamCopier(const OutputRelay::Options& options, int from, int to)
+      : prefix_(options.prefix),
+        passes_errors_on_(options.passes_errors_on),
+        from_(from),
+        to_(to) {}
 
   void KeepTailIn(int file) { tail_.emplace(file, from_); }
 
@@ -63,7 +66,7 @@ class StreamCopier {
       if (size < 0) return;
       rest_.append(buffer.data(), size);
       Write(/*unfinished_too=*/size == 0);
-      if (size == 0) Close();
+      if (size == 0 || (has_failed_ && passes_errors_on_)) Close();
     }
   }
 
@@ -76,8 +79,12 @@ class StreamCopier {
  private:
   // The reader of this stream must see its end, even if the other stream stays open.
   void Close() {
-    from_ = -1;
+    close(std::exchange(from_, -1));
     close(to_);
+  }
+
+  void Send(std::string_view text) {
+    if (!WriteAll(to_, text)) has_failed_ = true;
   }
 
   void Write(bool unfinished_too) {
@@ -96,10 +103,10 @@ class StreamCopier {
       std::size_t line_end = rest.rfind('\n', PIPE_BUF - 1);
       if (line_end == rest.npos) line_end = rest.find('\n');  // Files keep a longer line whole too.
       if (line_end == rest.npos) break;
-      WriteAll(to_, rest.substr(0, line_end + 1));
+      Send(rest.substr(0, line_end + 1));
       rest.remove_prefix(line_end + 1);
     }
-    WriteAll(to_, rest);
+    Send(rest);
     rest_.clear();
   }
 
@@ -115,18 +122,20 @@ class StreamCopier {
       } else if (size == rest.size() && !unfinished_too) {
         break;
       }
-      if (batch.size() + prefix_.size() + size >= PIPE_BUF) WriteAll(to_, std::exchange(batch, {}));
+      if (batch.size() + prefix_.size() + size >= PIPE_BUF) Send(std::exchange(batch, {}));
       batch.append(prefix_).append(rest.substr(0, size)).push_back('\n');
       rest.remove_prefix(size);
       if (rest.starts_with('\n')) rest.remove_prefix(1);
     }
-    WriteAll(to_, batch);
+    Send(batch);
     rest_.erase(0, rest_.size() - rest.size());
   }
 
   const std::string& prefix_;
+  const bool passes_errors_on_;
   int from_;
   const int to_;
+  bool has_failed_ = false;
   std::string rest_;
   std::optional<OutputTail> tail_;
 };
@@ -134,8 +143,8 @@ class StreamCopier {
 // All signals are blocked. The relay ends when the last writer has closed the pipes.
 [[noreturn]] void BeRelay(const OutputRelay::Options& options) {
   prctl(PR_SET_NAME, "job-output");
-  StreamCopier out(options.prefix, kOutPipe, kRealOut);
-  StreamCopier err(options.prefix, kErrPipe, kRealErr);
+  StreamCopier out(options, kOutPipe, kRealOut);
+  StreamCopier err(options, kErrPipe, kRealErr);
   if (options.keeps_tail) err.KeepTailIn(kTailFile);
   for (const int pipe : {kOutPipe, kErrPipe}) fcntl(pipe, F_SETFL, O_NONBLOCK);
   for (int control = kRelayControl; out.from() >= 0 || err.from() >= 0;) {
@@ -155,13 +164,14 @@ class StreamCopier {
 
 }  // namespace
 
-bool IsOutputASocket() {
-  return S_ISSOCK(InfoOfStream(STDOUT_FILENO).st_mode) ||
-         S_ISSOCK(InfoOfStream(STDERR_FILENO).st_mode);
+bool NeedsPipesForLog(const ChildPlan& plan) {
+  return plan.identity || !CanReopenStream(STDOUT_FILENO) || !CanReopenStream(STDERR_FILENO);
 }
 
-bool CanReopenOutput(const ChildPlan& plan) {
-  return !plan.identity && CanReopenStream(STDOUT_FILENO) && CanReopenStream(STDERR_FILENO);
+bool NeedsPipesForCaller(const ChildPlan& plan) {
+  const mode_t out = InfoOfStream(STDOUT_FILENO).st_mode;
+  if (S_ISREG(out)) return false;
+  return plan.identity || S_ISSOCK(out) || S_ISSOCK(InfoOfStream(STDERR_FILENO).st_mode);
 }
 
 absl::StatusOr<OutputRelay> OutputRelay::Start(const Options& options) {

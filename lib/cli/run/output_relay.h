@@ -13,13 +13,14 @@
 
 namespace holdfast::cli {
 
-// Returns whether stdout or stderr is a socket, such as that of systemd's journal. Linux cannot
-// open a socket as /dev/stdout or /dev/stderr.
-bool IsOutputASocket();
+// Returns whether a job that the scheduler starts needs pipes, so that `> /dev/stdout` and
+// `> /dev/stderr` work. Linux cannot open a socket, such as that of systemd's journal, by these
+// names. It also takes the permission to open the stream, and would truncate a log file.
+bool NeedsPipesForLog(const ChildPlan& plan);
 
-// Returns whether `> /dev/stdout` and `> /dev/stderr` would work in a command that inherits these
-// streams. That also takes the permission to open them, and it would truncate a log file.
-bool CanReopenOutput(const ChildPlan& plan);
+// The same for a job that a user or a timer starts. If its stdout is a file, that may be the job's
+// very result. The command then writes to the file itself, and so notices a full disk.
+bool NeedsPipesForCaller(const ChildPlan& plan);
 
 // A process of its own copies the output to stdout and stderr. So a slow reader blocks only the
 // command, and processes that the command leaves behind can still write after the run has ended.
@@ -29,6 +30,8 @@ class OutputRelay {
     std::string prefix = {};  // Empty: the output is copied as it is.
     bool keeps_tail = false;
     bool needs_pipes = false;  // The command cannot inherit the streams.
+    // After a failed write, the command's further writes fail too. Otherwise its output is dropped.
+    bool passes_errors_on = false;
 
     bool copies_stdout() const { return needs_pipes || !prefix.empty(); }
     bool copies_stderr() const { return copies_stdout() || keeps_tail; }

@@ -69,8 +69,11 @@ ExitStatus ReportRefusal(CommandContext& context, const RunCommand& run, const O
   const Failure failure = GetFailure(status).value_or(Failure());
   // Kubernetes and systemd start a failed job again, and would take a status of 0 for a recovery.
   if (HasFailedBefore(failure)) {
-    return ReportNotRun(run, WithoutNodes(status), failure.summary, kExitFlaws,
-                        {"`holdfast jobs history` shows the job's runs"});
+    Failure shown = failure;
+    shown.votes.clear();
+    const absl::Status error = core::WithRemedies(MakeError(run.names.front(), shown),
+                                                  {"`holdfast jobs history` shows the job's runs"});
+    return ReportError(error, kExitFlaws, run.common.json);
   }
   if (IsRoutine(run, status)) {
     // A key without a holder is another program's, and may keep the job from ever running.

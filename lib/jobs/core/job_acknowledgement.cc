@@ -11,14 +11,6 @@ struct BadOutcome {
   JobTime run_time{};  // See AcknowledgementOf().
 };
 
-// Whether a run without an end may be in progress. One that may overlap others releases its lock
-// before it says so.
-bool MayBeInProgress(const JobNodes& nodes, const StartedRun& started) {
-  const auto has_its_lock = [&](const JobNode& node) { return node.lock_nonce == started.nonce; };
-  const bool has_just_begun = nodes.QuorumClock() < started.run.began + kJobClockSlack;
-  return has_just_begun || nodes.Count(has_its_lock) > 0;
-}
-
 // Leaves out a run in progress, and all times after it, which an acknowledgement must not cover.
 std::vector<BadOutcome> BadOutcomesSoFar(const JobNodes& nodes, const JobState& state) {
   std::vector<BadOutcome> outcomes;
@@ -28,7 +20,7 @@ std::vector<BadOutcome> BadOutcomesSoFar(const JobNodes& nodes, const JobState& 
     if (started.failed_at() != JobTime()) outcomes.push_back({run.planned, started.failed_at()});
     if (run.ended || run.overlaps) continue;
     outcomes.push_back({run.planned, run.began});
-    if (MayBeInProgress(nodes, started)) open_from = std::min(open_from, run.planned);
+    if (nodes.MayBeInProgress(started)) open_from = std::min(open_from, run.planned);
   }
   for (const JobGap& gap : state.gaps()) {
     if (gap.AsPublicGap().kind != JobRecord::Gap::Kind::kSkipped) outcomes.push_back({gap.last});

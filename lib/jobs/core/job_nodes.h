@@ -141,6 +141,10 @@ class JobNodes {
   // Whether KnownRuns() lacks no run from `time` on, because a quorum has neither lost nor trimmed
   // the run records of those times.
   bool RemembersRunsFrom(JobTime time) const;
+  // Whether a run without an end may be in progress under its lock.
+  bool MayBeInProgress(const StartedRun& started) const;
+  // Whether no run was wanted for `time`, because the job was paused or did not exist yet.
+  bool WasInactiveAt(JobTime time) const;
   // Returns the run that holds the job's lock on a quorum.
   std::optional<StartedRun> RunHoldingLock(const JobState& state) const;
   // Returns why some nodes do not vote, for a message.

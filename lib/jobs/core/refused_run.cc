@@ -13,12 +13,12 @@ namespace holdfast::core {
 namespace {
 
 // Returns the run whose scheduled time is closest to `time`, or null if there is no run.
-const JobRecord::Run* ClosestRun(const std::vector<StartedRun>& runs, JobTime time) {
+const StartedRun* ClosestRun(const std::vector<StartedRun>& runs, JobTime time) {
   const auto distance = [time](const StartedRun& started) {
     return std::chrono::abs(started.run.planned - time);
   };
   const auto closest = std::ranges::min_element(runs, {}, distance);
-  return closest == runs.end() ? nullptr : &closest->run;
+  return closest == runs.end() ? nullptr : &*closest;
 }
 
 // Whether the job would have started if the nodes had not refused the run.
@@ -30,23 +30,27 @@ bool WasDue(const RefusedRun& refused, const JobState& state) {
 }
 
 // The nodes' refusal describes the job's latest run, which may be for a later time.
-void DescribeSameRun(const JobRecord::Run& run, Failure& failure) {
+void DescribeSameRun(const JobRecord::Run& run, bool may_be_running, Failure& failure) {
   failure.holder = run.owner;
   failure.summary = "already run by " + Visible(run.owner);
-  if (!run.ended) return;
-  if (IsSuccess(run.outcome)) {
+  if (!run.ended && may_be_running) return;
+  if (!run.ended) {
+    failure.outcome = kOutcomeUnknown;
+    failure.summary += ", with an unknown result: that process has died, or has lost its lock";
+  } else if (IsSuccess(run.outcome)) {
     failure.outcome = kOutcomeOk;
-    return;
+  } else {
+    failure.outcome = run.outcome;
+    absl::StrAppend(&failure.summary, ", where it failed at ", FormatUtc(*run.ended),
+                    " with: ", Printable(run.outcome));
   }
-  failure.outcome = run.outcome;
-  absl::StrAppend(&failure.summary, ", and that run ended at ", FormatUtc(*run.ended),
-                  " with: ", Printable(run.outcome));
 }
 
 void DescribeLaterRun(const JobRecord::Run& later, bool is_certain, Failure& failure) {
   const std::string later_run =
       absl::StrCat("the later run of ", FormatUtc(later.planned), " by ", Visible(later.owner));
   failure.holder = later.owner;
+  failure.votes.clear();  // They show the result of another run.
   failure.outcome = is_certain ? kOutcomeOvertaken : kOutcomeUnknown;
   failure.summary =
       is_certain
@@ -76,9 +80,11 @@ ExplainedRefusal ExplainRefusal(const Firing& run, Failure refusal, const JobNod
   }
 
   std::vector<StartedRun> runs = nodes.KnownRuns(state);
-  const JobRecord::Run* const closest = ClosestRun(runs, trace.time);
-  if (closest != nullptr && trace.Covers(closest->planned)) {
-    if (is_taken) DescribeSameRun(*closest, refusal);
+  const StartedRun* const closest = ClosestRun(runs, trace.time);
+  if (closest != nullptr && trace.Covers(closest->run.planned)) {
+    const bool needs_no_lock = run.overlap == Overlap::kAllow || closest->run.overlaps;
+    const bool may_be_running = needs_no_lock || nodes.MayBeInProgress(*closest);
+    if (is_taken) DescribeSameRun(closest->run, may_be_running, refusal);
     return {std::move(refusal)};
   }
   const bool has_certainly_not_run = nodes.RemembersRunsFrom(trace.time - trace.window);
@@ -90,11 +96,12 @@ ExplainedRefusal ExplainRefusal(const Firing& run, Failure refusal, const JobNod
   std::erase_if(runs, [&](const StartedRun& started) { return started.run.planned < trace.time; });
   // Without a later run, a cutoff has blocked the time, and the refusal gives its reason.
   if (runs.empty()) return {std::move(refusal)};
-  DescribeLaterRun(*ClosestRun(runs, trace.time), has_certainly_not_run, refusal);
+  DescribeLaterRun(ClosestRun(runs, trace.time)->run, has_certainly_not_run, refusal);
   trace.reason = has_certainly_not_run ? GapReason::kOvertaken : GapReason::kForgotten;
   // A late duplicate of a run that the history has trimmed must not look like a new problem.
   const bool may_be_trimmed = !has_certainly_not_run && runs.size() >= JobState::kMostRunsOrGaps;
-  const bool leaves_trace = WasDue(trace, state) && !may_be_trimmed;
+  const bool leaves_trace =
+      WasDue(trace, state) && !may_be_trimmed && !nodes.WasInactiveAt(trace.time);
   return {std::move(refusal), leaves_trace ? std::optional(trace) : std::nullopt};
 }
 

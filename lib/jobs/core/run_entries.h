@@ -38,6 +38,7 @@ struct RunEntry {
   bool is_run_record() const { return !nonce.empty(); }
   bool is_pause() const { return !is_run_record() && result == "paused"; }
   bool is_resume() const { return !is_run_record() && result == "resumed"; }
+  bool is_start_of_job() const { return !is_run_record() && result == "new"; }
   // Whether the line makes the node refuse all scheduled times up to `scheduled_time`, for good.
   bool is_cutoff() const { return !is_run_record() && !is_pause(); }
   // If a scheduler wrote this line to give up runs, returns why it gave them up.

@@ -114,7 +114,8 @@ TEST_F(JobAlertsTest, ShowsEachOutcomeWithItsReason) {
                                   {"trigger", "schedule"},
                                   {"repeat_of", nullptr},
                                   {"output", nullptr},
-                                  {"retries", 0}}));
+                                  {"retries", 0},
+                                  {"lock_lost", false}}));
   EXPECT_THAT(Run({"jobs", "--wide"}).out,
               HasSubstr("missed: its command could not be started, then skipped: the job was"));
   EXPECT_THAT(Run({"jobs", "history", "j"}).out,

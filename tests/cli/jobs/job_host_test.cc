@@ -142,6 +142,19 @@ TEST_F(JobStreamsTest, SoDoesAJobOfATimer) {
   EXPECT_TRUE(Logs(run, kWritten));
 }
 
+TEST_F(JobStreamsTest, AJobThatAUserStartsNoticesThatItsOutputCannotBeWritten) {
+  WriteJobs("job: {every: 1h, command: 'seq 2000'}");
+  const auto run = [&](const std::string& line) {
+    return Process({"sh", "-c", "cd \"$1\"; " + line, HOLDFAST_PROGRAM, folder_.File("")}, env_)
+        .Wait();
+  };
+  const Finished full = run("ulimit -f 1; exec \"$0\" jobs run --file jobs.yaml job >dump");
+  EXPECT_THAT(full.err, HasSubstr("failed: its command")) << full;
+  if (geteuid() != 0 || getpwnam("daemon") == nullptr) return;
+  WriteJobs("endless: {every: 1h, dir: /, user: daemon, command: 'yes'}");
+  EXPECT_EQ(run("\"$0\" jobs run --file jobs.yaml endless | head -n 1").exit_status, 0);
+}
+
 TEST_F(JobStreamsTest, AJobDoesNotTruncateTheLogFile) {
   folder_.Write("log", "earlier\n");
   WriteWritingJob();

@@ -33,12 +33,14 @@ class CommandOnlyTest : public SchedulerProgramTest {
     ASSERT_TRUE(Logs(holder, "second signal"));
   }
 
-  void ExpectTheTaskIsAwaited(Process& holder) {
+  // `signal` is the one by which the program must end, or 0.
+  void ExpectTheTaskIsAwaited(Process& holder, int signal = 0) {
     ASSERT_TRUE(Logs(holder, "the lock is kept for its process"));
     EXPECT_EQ(server_.Command({"EXISTS", "lock:job"}), "1");
     Go();
     const Finished end = holder.Wait();
-    EXPECT_EQ(end.exit_status, 0) << end;
+    EXPECT_EQ(end.exit_status, signal == 0 ? 0 : -1) << end;
+    EXPECT_EQ(end.signal, signal) << end;
     EXPECT_THAT(end.out, AllOf(HasSubstr("task is done"), Not(HasSubstr("signalled"))));
     EXPECT_EQ(server_.Command({"EXISTS", "lock:job"}), "0");
   }
@@ -51,7 +53,8 @@ TEST_P(CommandOnlyTableTest, AnOrphanedTaskOutlastsTheGraceUnderTheLock) {
   const auto& [how, signal] = GetParam();
   Process& holder = StartService(absl::StrCat(how, " --grace 10ms"));
   EndService(holder, signal);
-  ExpectTheTaskIsAwaited(holder);
+  const bool is_job = std::string_view(how).starts_with("run --once-per");
+  ExpectTheTaskIsAwaited(holder, is_job ? signal : 0);  // A job that was stopped is no success.
 }
 
 INSTANTIATE_TEST_SUITE_P(All, CommandOnlyTableTest,

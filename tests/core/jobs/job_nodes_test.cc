@@ -167,7 +167,8 @@ TEST(JobNodesTest, ASkipIsRecordedUnlessItIsTheRunInProgress) {
 }
 
 TEST(JobNodesTest, ATakenTimeIsExplainedByItsOwnRun) {
-  const Node node = {.entries = "20000:cd:2:20000:::bob\n10000:ab:1:10000:11000:exit 3:alice"};
+  const Node node = {.entries = "20000:cd:2:20000:::bob\n10000:ab:1:10000:11000:exit 3:alice",
+                     .lock = "cd:2:bob"};
   const auto explained = [&](const Firing& run) {
     return Explained(Failure::Kind::kAlreadyRun, run, {node});
   };
@@ -180,6 +181,25 @@ TEST(JobNodesTest, ATakenTimeIsExplainedByItsOwnRun) {
   for (const std::int64_t time : {5'000, 15'000}) {
     EXPECT_EQ(explained({At(time)}).failure.outcome, kOutcomeOvertaken);
     EXPECT_EQ(explained({At(time)}).trace.value().reason, GapReason::kOvertaken);
+  }
+}
+
+TEST(JobNodesTest, ARunWithNeitherAnEndNorItsLockHasAnUnknownOutcome) {
+  const auto outcome = [](const std::string& lock, Overlap overlap) {
+    const Node node = {.entries = "20000:cd:2:20000:::bob", .lock = lock};
+    const Firing run = {.instant = At(20'000), .overlap = overlap};
+    return Explained(Failure::Kind::kAlreadyRun, run, {node}).failure.outcome;
+  };
+  EXPECT_EQ(outcome("", Overlap::kSkip), kOutcomeUnknown);
+  EXPECT_EQ(outcome("cd:2:bob", Overlap::kSkip), "");
+  EXPECT_EQ(outcome("", Overlap::kAllow), "");
+}
+
+TEST(JobNodesTest, ATimeInAPauseOrBeforeANewJobIsNotRecordedAsMissed) {
+  for (const std::string cutoff : {"resumed", "new"}) {
+    const Node node = {.entries = "20000:cd:2:20000:::bob\n15000::1:15000::" + cutoff + ":eve"};
+    EXPECT_FALSE(Explained(Failure::Kind::kAlreadyRun, {At(14'000)}, {node}).trace) << cutoff;
+    EXPECT_TRUE(Explained(Failure::Kind::kAlreadyRun, {At(16'000)}, {node}).trace) << cutoff;
   }
 }
 

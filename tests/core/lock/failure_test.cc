@@ -165,10 +165,10 @@ TEST(FailureTest, CutPayloadIsNoneOrEndsBetweenTwoVotes) {
 }
 
 TEST(FailureTest, NumbersThatAreNoKindAndNoVoteAreNone) {
-  EXPECT_TRUE(Decoded("1:10:0:2:-11:01:01:01:01:02:-12:-11:01:n1:11:00:2:-11:0"));
-  EXPECT_EQ(Decoded("1:80:0:2:-11:01:01:01:01:02:-12:-11:0"), std::nullopt) << "kind 8";
-  EXPECT_EQ(Decoded("2:-10:0:2:-11:01:01:01:01:02:-12:-11:0"), std::nullopt) << "kind -1";
-  EXPECT_EQ(Decoded("1:10:0:2:-11:01:01:01:01:02:-12:-11:01:n2:111:00:2:-11:0"), std::nullopt)
+  EXPECT_TRUE(Decoded("1:10:0:2:-11:01:01:01:01:02:-12:-11:00:1:n1:11:00:2:-11:0"));
+  EXPECT_EQ(Decoded("1:90:0:2:-11:01:01:01:01:02:-12:-11:00:"), std::nullopt) << "kind 9";
+  EXPECT_EQ(Decoded("2:-10:0:2:-11:01:01:01:01:02:-12:-11:00:"), std::nullopt) << "kind -1";
+  EXPECT_EQ(Decoded("1:10:0:2:-11:01:01:01:01:02:-12:-11:00:1:n2:111:00:2:-11:0"), std::nullopt)
       << "vote 11";
 }
 

@@ -35,10 +35,9 @@ class MisconfiguredError(Error):
 class AlreadyRunError(Error):
     """The job was started for this time, or is paused.
 
-    `outcome` is how that run has ended: "ok", or the text of its failure. If a later run keeps it
-    from starting, it is "overtaken", or "unknown" if the run may have taken place. It is None if no
-    end is recorded: the run goes on, its process has died, the job is paused, or a scheduler has
-    given the run up.
+    `outcome` is how that run has ended: "ok", or the text of its failure. It is "overtaken" if a
+    later run came first, and "unknown" if the records cannot tell, as after the death of the run's
+    process. It is None if the run may go on, the job is paused, or a scheduler has given it up.
     """
 
     outcome: "str | None" = None

@@ -29,7 +29,7 @@ TEST_F(TurningEvictionOnTest, AnEvictionBeforeTheFirstClientIsALossOfData) {
   const BlockingClient client = NewClient(options_, kNoWait);
   ASSERT_THAT(client.Acquire("a", {.ttl = 1s, .wait = kPatience}), IsOk());
   EXPECT_GE(std::chrono::steady_clock::now(), valid_until_);
-  EXPECT_THAT(RunOnce(client, "job", run_, [] { FAIL(); }), FailsAs(IsNoQuorum));
+  EXPECT_THAT(RunOnce(client, "job", run_, [] { FAIL(); }), FailsAs(IsRunRefused));
 
   const std::string quarantine_end = Field("till");
   Evict(server_);

@@ -34,6 +34,8 @@ def report(task: Task, due: int) -> None:
         run = locks.run_once("report", at=due, unknown="run", wait=60).acquire()
     except holdfast.HeldError as error:  # The previous run is still in progress.
         raise task.retry(exc=error)
+    except holdfast.RunRefusedError:  # The servers will never accept this run.
+        raise
     except (holdfast.NoQuorumError, holdfast.UndecidedError) as error:
         raise task.retry(exc=error)  # Redis is down, or has restarted.
     except holdfast.AlreadyRunError as error:

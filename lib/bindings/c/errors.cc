@@ -27,11 +27,10 @@ holdfast_error out_of_memory = {.message = "out of memory"};
 holdfast_code CodeOf(const absl::Status& status) {
   if (IsHeldByOther(status)) return HOLDFAST_HELD;
   if (IsUndecided(status)) return HOLDFAST_UNDECIDED;
-  if (IsNoQuorum(status)) return HOLDFAST_NO_QUORUM;
+  if (IsNoQuorum(status) || IsRunRefused(status)) return HOLDFAST_NO_QUORUM;
   if (IsLost(status)) return HOLDFAST_LOST;
   if (IsMisconfigured(status)) return HOLDFAST_MISCONFIGURED;
   if (IsAlreadyRun(status)) return HOLDFAST_ALREADY_RUN;
-  if (IsRunRefused(status)) return HOLDFAST_RUN_REFUSED;
   if (absl::IsCancelled(status)) return HOLDFAST_CANCELLED;
   if (absl::IsInvalidArgument(status)) return HOLDFAST_INVALID_ARGUMENT;
   if (absl::IsPermissionDenied(status)) return HOLDFAST_PERMISSION_DENIED;
@@ -97,7 +96,7 @@ holdfast_error* ToError(const absl::Status& status) noexcept try {
                             .message = std::string(status.message()),
                             .holder = failure.holder,
                             .remaining_ms = failure.remaining ? failure.remaining->count() : -1,
-                            .outcome = failure.outcome};
+                            .outcome = IsRunRefused(status) ? kOutcomeUnknown : failure.outcome};
 } catch (const std::exception&) {
   return &out_of_memory;
 }

@@ -33,7 +33,9 @@ export class AlreadyRunError extends HoldfastError {
   declare outcome?: string;
 }
 /** The servers cannot tell whether this run has taken place, and will never accept it. */
-export class RunRefusedError extends HoldfastError {}
+export class RunRefusedError extends NoQuorumError {
+  override code = 'HOLDFAST_NO_QUORUM';
+}
 /** The client was closed. */
 export class CancelledError extends HoldfastError {}
 /** A name, an option or the configuration is invalid. */

@@ -5,11 +5,10 @@ import {
   HeldError,
   InnerLockError,
   NoQuorumError,
-  RunRefusedError,
   UndecidedError,
 } from './errors';
 
-const REFUSALS = [HeldError, NoQuorumError, UndecidedError, AlreadyRunError, RunRefusedError];
+const REFUSALS = [HeldError, NoQuorumError, UndecidedError, AlreadyRunError];
 /** Another copy of this package has other classes, but the same codes. */
 const REFUSAL_CODES = new Set<unknown>(REFUSALS.map((Refusal) => new Refusal().code));
 

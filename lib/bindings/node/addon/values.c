@@ -104,23 +104,21 @@ napi_value MakeLock(napi_env env, holdfast_lock lock) {
   return value;
 }
 
-// Returns the name of the class in errors.ts that stands for `code`.
-static const char* ErrorClassOf(holdfast_code code) {
-  switch (code) {
+// Returns the name of the class in errors.ts that stands for `error`.
+static const char* ErrorClassOf(const holdfast_error* error) {
+  switch (holdfast_error_code(error)) {
     case HOLDFAST_HELD:
       return "HeldError";
     case HOLDFAST_UNDECIDED:
       return "UndecidedError";
     case HOLDFAST_NO_QUORUM:
-      return "NoQuorumError";
+      return holdfast_error_outcome(error)[0] == '\0' ? "NoQuorumError" : "RunRefusedError";
     case HOLDFAST_LOST:
       return "LostError";
     case HOLDFAST_MISCONFIGURED:
       return "MisconfiguredError";
     case HOLDFAST_ALREADY_RUN:
       return "AlreadyRunError";
-    case HOLDFAST_RUN_REFUSED:
-      return "RunRefusedError";
     case HOLDFAST_CANCELLED:
       return "CancelledError";
     case HOLDFAST_INVALID_ARGUMENT:
@@ -143,7 +141,7 @@ napi_value MakeFailure(napi_env env, const holdfast_error* error) {
     napi_get_undefined(env, &failure);
     return failure;
   }
-  const char* error_class = ErrorClassOf(holdfast_error_code(error));
+  const char* error_class = ErrorClassOf(error);
   const int64_t remaining = holdfast_error_remaining_ms(error);
   napi_create_object(env, &failure);
   napi_set_named_property(env, failure, "errorClass", MakeText(env, error_class));

@@ -12,7 +12,6 @@ from ._errors import (
     HeldError,
     InnerLockError,
     NoQuorumError,
-    RunRefusedError,
     UndecidedError,
 )
 from ._pending_work import refuse_pending_work
@@ -21,7 +20,7 @@ from ._request import LockRequest
 Function = TypeVar("Function", bound=Callable[..., Any])
 
 #: These errors tell the wrapper's caller that the function has not run, so that a retry is safe.
-_REFUSALS = (HeldError, NoQuorumError, UndecidedError, AlreadyRunError, RunRefusedError)
+_REFUSALS = (HeldError, NoQuorumError, UndecidedError, AlreadyRunError)
 
 
 def atomized(function: Function, request: Callable[..., LockRequest]) -> Function:

@@ -43,7 +43,7 @@ class AlreadyRunError(Error):
     outcome: "str | None" = None
 
 
-class RunRefusedError(Error):
+class RunRefusedError(NoQuorumError):
     """The servers cannot tell whether this run has taken place, and will never accept it."""
 
 
@@ -78,5 +78,4 @@ BY_CODE: dict[int, type[Error]] = {
     7: CancelledError,
     8: InvalidArgumentError,
     9: PermissionDeniedError,
-    11: RunRefusedError,
 }

@@ -8,7 +8,7 @@ from ctypes import POINTER, c_char, c_char_p, c_int, c_int64, c_size_t, c_uint64
 from functools import cache, partial
 from typing import Annotated, Any, Optional, Protocol, cast, get_args
 
-from ._errors import BY_CODE, AlreadyRunError, Error, OtherError
+from ._errors import BY_CODE, AlreadyRunError, Error, NoQuorumError, OtherError, RunRefusedError
 
 DEFAULT = -1
 WAIT_FOREVER = 31_536_000_000
@@ -313,12 +313,15 @@ def read_error(pointer: int) -> Error:
     """Converts a holdfast_error to an exception."""
     lib = library()
     error_class = BY_CODE.get(lib.holdfast_error_code(pointer), OtherError)
+    outcome = _decode(lib.holdfast_error_outcome(pointer))
+    if error_class is NoQuorumError and outcome:
+        error_class = RunRefusedError
     error = error_class(_decode(lib.holdfast_error_message(pointer)))
     error.holder = _decode(lib.holdfast_error_holder(pointer)) or None
     remaining_ms = lib.holdfast_error_remaining_ms(pointer)
     error.remaining = remaining_ms / 1000 if remaining_ms >= 0 else None
     if isinstance(error, AlreadyRunError):
-        error.outcome = _decode(lib.holdfast_error_outcome(pointer)) or None
+        error.outcome = outcome or None
     return error
 
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
+#include <functional>
 #include <memory>
 #include <sstream>
 #include <string>
@@ -18,7 +19,7 @@
 namespace holdfast::bench {
 namespace {
 
-using Maker = std::unique_ptr<Contestant> (*)(const Setup&);
+using Maker = std::function<std::unique_ptr<Contestant>(const Setup&)>;
 
 void Connect(Contestant& contestant) {
   Times times;
@@ -36,7 +37,7 @@ std::unique_ptr<Contestant> MakeLimit(const Setup& setup) {
 }
 
 // Each benchmark makes a new client, because no thread would run the client between benchmarks.
-void BM_Pairs(benchmark::State& state, Maker make, const Setup& setup, int in_flight) {
+void BM_Pairs(benchmark::State& state, const Maker& make, const Setup& setup, int in_flight) {
   const std::unique_ptr<Contestant> contestant = make(setup);
   const int pairs = std::max(100, 4 * in_flight);
   Times times;
@@ -56,7 +57,7 @@ void BM_Pairs(benchmark::State& state, Maker make, const Setup& setup, int in_fl
   contestant->Drain();
 }
 
-void Register(const std::string& name, Maker make, const Setup& setup, int in_flight) {
+void Register(const std::string& name, const Maker& make, const Setup& setup, int in_flight) {
   const std::string whole = "BM_Pairs/" + name + "/in_flight:" + std::to_string(in_flight);
   benchmark::RegisterBenchmark(whole.c_str(), BM_Pairs, make, setup, in_flight)
       ->UseRealTime()

@@ -3,7 +3,7 @@
 # The script of SUBJECT/some_name.lua is kSomeNameScript. A line `-- include part` stands for SUBJECT/parts/part.lua, of
 # any subject. The files in eviction/ are wrappers, which list scripts in a line `-- Wraps:`. Each of these gets a
 # second version, which is the wrapper with the script in place of the line `-- include WRAPPED_SCRIPT`.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 set(folder ${CMAKE_CURRENT_LIST_DIR})
 
 # Sets PREFIX_NAME to the text of each file NAME.lua, and `names` to these names in alphabetical order.

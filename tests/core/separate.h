@@ -46,19 +46,20 @@ inline std::size_t KeysOfLocks(const ScriptCall& call, const std::vector<std::st
 }
 
 // Returns the last arguments of the call, with the buckets of its locks, if it has them.
-inline std::vector<std::string> BucketArgumentsOf(const ScriptCall& call, std::size_t calls) {
-  if (!call.is_wrapped()) return {};
+inline std::vector<std::string> BucketArgumentsOf(const ScriptCall& call) {
+  const Script* const script = &call.script();
+  const bool has_buckets = script == &kAcquireScript || script == &kAcquireAllScript ||
+                           script == &kExtendScript || script == &kReleaseScript;
+  if (!call.is_wrapped() || !has_buckets) return {};
   const std::vector<std::string> words = WordsOf(call);
-  const std::size_t first_argument = 3 + std::stoul(words.at(2));
-  const bool is_usual_release =
-      &call.script() == &kReleaseScript && words.at(first_argument + 1) == "usual";
-  if (&call.script() != &kAcquireScript && !is_usual_release) return {};
-  return {words.end() - static_cast<std::ptrdiff_t>(calls + 1), words.end()};
+  const std::size_t keys_per_lock = script == &kExtendScript ? 1 : 2;
+  const std::size_t lock_count = (KeysOfLocks(call, words) - 1) / keys_per_lock;
+  return {words.end() - static_cast<std::ptrdiff_t>(lock_count + 1), words.end()};
 }
 
 inline std::vector<AskedAlone> Separate(const ScriptCall& call, std::size_t calls) {
   std::vector<std::string> words = WordsOf(call);
-  words.resize(words.size() - BucketArgumentsOf(call, calls).size());
+  words.resize(words.size() - BucketArgumentsOf(call).size());
   const std::size_t key_count = std::stoul(words.at(2));
   const auto keys = words.begin() + 3;
   const auto arguments = keys + static_cast<std::ptrdiff_t>(key_count);

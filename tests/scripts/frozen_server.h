@@ -116,7 +116,10 @@ class FrozenServer {
       while start <= #bucket do
         local expiry_ms, key_length, value_length, key_start = string.match(bucket, '^(%d+)%a(%d+):(%d+):()', start)
         local shadow = string.sub(bucket, start, key_start + key_length + value_length - 1)
-        if expiry_ms + 0 >= now_ms then
+        local key = string.sub(bucket, key_start, key_start + key_length - 1)
+        if string.find(key, '^holdfast:limit:') then  -- Its time may differ, as explained below.
+          add('shadow of', key, tostring(string.sub(shadow, -value_length) == server.call('GET', key)))
+        elseif expiry_ms + 0 >= now_ms then
           add('shadow', shadow)
         end
         count, start = count + 1, start + #shadow

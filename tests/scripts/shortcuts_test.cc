@@ -41,8 +41,8 @@ const Shortcut kShortcuts[] = {
     {"Release",
      &core::kReleaseScript,
      false,
-     {"local usual_answers = is_usual_call and", "local usual_answers = false and"},
-     {"is_usual_call and not queues and", "is_usual_call and"}},
+     {"local usual_answers = not queues and", "local usual_answers = false and"},
+     {"local usual_answers = not queues and", "local usual_answers ="}},
     {"WrappedRelease",
      &core::kReleaseScript,
      true,
@@ -76,8 +76,33 @@ const Shortcut kShortcuts[] = {
     {"QueueForPermit",
      &core::kShareAcquireScript,
      false,
-     {"if waits_for_permit and is_open", "if false"},
+     {"if limit ~= 0 then\n", "if false then\n"},
      {"is_full and left_ms >= 0 and", "is_full and"}},
+    {"RefuseShare",
+     &core::kShareAcquireScript,
+     false,
+     {"redis.pcall('MGET', lock_key)[1]", "nil"},
+     {"describe_holder(value), redis.call('PTTL', lock_key)", "describe_holder(value), 1"}},
+    {"GrantShare",
+     &core::kShareAcquireScript,
+     false,
+     {"local _, answer = grant_usual_share()", "local answer"},
+     {"if found.err or writer_waits or", "if found.err or"}},
+    {"WrappedGrantShare",
+     &core::kShareAcquireScript,
+     true,
+     {"= shadow_usual_share(grant_usual_share, COUNT_CHANGE)", ""},
+     {"if share.own_holder then", "if false then"}},
+    {"ReleaseShare",
+     &core::kShareReleaseScript,
+     false,
+     {"if release_usual_share() then", "if false then"},
+     {"count < MANY_HOLDERS and expiry_ms == last_ms and", "false and"}},
+    {"WrappedReleaseShare",
+     &core::kShareReleaseScript,
+     true,
+     {"= shadow_usual_share(release_usual_share, COUNT_CHANGE)", ""},
+     {"if line_start then", "if false then"}},
 };
 
 std::string Edited(std::string_view text, const Edit& edit) {
@@ -97,7 +122,6 @@ const std::vector<std::string> kQueuedNames = {"a", "b"};
 // Only a nonce with this mark gets a shadow (E7).
 constexpr char kNonceStart[] = "e71caaaaaaaaaaaa";
 constexpr char kSemaphore[] = "s";
-constexpr char kPermits[] = "2";
 constexpr char kRetentionMs[] = "3600000";
 constexpr char kWriterWaitsKey[] = "holdfast:wanted:lock:s";
 constexpr char kWaitsKey[] = "holdfast:guard:waits";
@@ -120,6 +144,7 @@ class Callers {
         random_(seed),
         has_shadows_(shortcut.is_in_wrapper),
         uses_permits_(shortcut.script->name.starts_with("share_")),
+        has_free_shares_(std::string_view(shortcut.name).ends_with("Share")),
         needs_waiters_(shortcut.script == &core::kLeaveScript ||
                        shortcut.script == &core::kWaitScript) {}
 
@@ -133,6 +158,14 @@ class Callers {
           {"HSET", kGuard, "shadows", Pick({"1:0", "2:0", "4:0", "256:0"}), "job_shadows", "1:0"});
     }
     has_waiters_ = needs_waiters_ || random_.Chance(40);
+    // 0 stands for readers. Many holders need pages (E14), and change how expiries are found.
+    permits_ = has_free_shares_ ? Pick({"0", "0", "2", "12", "40"}) : "2";
+    if (!has_free_shares_) return;
+    for (int holders = random_.Chance(50) ? random_.Below(36) : 0; holders > 0; --holders) {
+      const Call call = AcquirePermit();
+      server_.Run((has_shadows_ ? call.script->wrapped : call.script)->text, call.keys,
+                  call.arguments);
+    }
   }
 
   Call Next() {
@@ -142,6 +175,7 @@ class Callers {
     if (has_waiters_ && !needs_waiters_ && random_.Chance(10)) ChangeQueue();
     const bool uses_queue = has_waiters_ && random_.Chance(needs_waiters_ ? 90 : 30);
     if (uses_queue) return random_.Chance(60) ? Wait() : Leave();
+    if (random_.Chance(15)) return AcquireOrReleasePair();
     return random_.Chance(50) ? Acquire() : Release();
   }
 
@@ -219,12 +253,28 @@ class Callers {
       }
       call.arguments.push_back(IsOdd() ? "polls" : holder.fence);
     }
-    if (!is_usual) {
+    AddBuckets(call);
+    if (is_usual) {
+      AddKeysToFindQueues(call);
+    } else {
       call.keys.emplace_back(kWaitsKey);
-      return call;
+    }
+    return call;
+  }
+
+  // Returns a call for one lease of two locks, which takes them if they are free.
+  Call AcquireOrReleasePair() {
+    const Holder first = HolderOf("d");
+    const bool is_free = server_.Command({"EXISTS", LockKey("d")}) == "0";
+    Call call = {is_free ? &core::kAcquireAllScript : &core::kReleaseScript,
+                 {kGuard, LockKey("d"), CounterKey("d"), LockKey("e"), CounterKey("e")},
+                 {first.nonce, kRetentionMs, first.fence, HolderOf("e").fence}};
+    if (is_free) {
+      call.arguments = {NewNonce(),      Ttl(),        Deadline(), Pass(),
+                        ProposedFence(), kRetentionMs, "dan"};
     }
     AddBuckets(call);
-    AddKeysToFindQueues(call);
+    if (!is_free) call.keys.emplace_back(kWaitsKey);
     return call;
   }
 
@@ -289,23 +339,26 @@ class Callers {
 
   Call AcquirePermit() {
     constexpr char kNoPreviousEntry[] = "0";
-    // While a writer waits, the two paths suggest different times for the next poll. Both are safe.
-    server_.Command({"DEL", kWriterWaitsKey});
+    // While a writer waits, the two paths of a refusal suggest different times for the next poll.
+    // Both are safe.
+    if (!has_free_shares_ || permits_ != "0") server_.Command({"DEL", kWriterWaitsKey});
     const std::string ttl = Ttl();
-    const std::string limit = IsOdd() ? "3" : kPermits;
-    const std::string slot = Pick({"1", "2"});
+    const std::string limit = IsOdd() ? "3" : permits_;
+    const std::string slot = limit == "0" ? "0" : IsOdd() ? "-1" : Pick({"1", "2"});
+    const bool queues = random_.Chance(has_free_shares_ ? 3 : 80);
     const std::string entry_tail =
-        absl::StrCat(":", Client(), ":", ttl, ":", kPass, "/", limit, "/", slot);
+        queues ? absl::StrCat(":", Client(), ":", ttl, ":", kPass, "/", limit, "/", slot) : "";
+    const std::string ticket = queues ? NowUs() : Pick({"0", "9007199254740992"});
     return PermitCall(
         core::kShareAcquireScript, ttl,
-        {NewNonce(), ProposedFence(), limit, slot, entry_tail, NowUs(), kNoPreviousEntry});
+        {NewNonce(), ProposedFence(), limit, slot, entry_tail, ticket, kNoPreviousEntry});
   }
 
   Call ReleasePermit() {
     const Holder holder = HolderOfPermit();
     const std::string limit_confirmed_at_ms = absl::StrCat(server_.now_us() / 1000);
     return PermitCall(core::kShareReleaseScript, "0",
-                      {holder.nonce, ProposedFence(), kPermits, holder.slot, "",
+                      {holder.nonce, ProposedFence(), permits_, holder.slot, "",
                        limit_confirmed_at_ms, holder.fence});
   }
 
@@ -343,7 +396,9 @@ class Callers {
   core::Random random_;
   const bool has_shadows_;
   const bool uses_permits_;
+  const bool has_free_shares_;
   const bool needs_waiters_;
+  std::string permits_;
   bool has_waiters_ = false;
   int proposal_count_ = 0;
 };

@@ -21,19 +21,23 @@ end
 
 local guard_key = KEYS[1]
 -- include bucket_field
---   brings: LOCK_BUCKET_FORMAT, bucket_field()
--- include shadows
---   brings: LOCK_TABLE, run_protected(), sweep(), look_up_keys(), update_shadows()
+--   brings: HASH_DIGITS, LOCK_BUCKET_FORMAT, bucket_field()
+-- include run_protected
+--   brings: run_protected()
 
 if not answer then
   local lock_keys = {}
   for i = 1, lock_count do
     lock_keys[i] = KEYS[2 * i]
   end
-  return run_protected({locks = lock_keys})
+  return run_protected({locks = lock_keys, are_exclusive = true}, run_script)
 end
-update_shadows(look_up_keys({locks = odd_keys}))
+if odd_keys then
+  run_protected({locks = odd_keys})
+end
 if is_sweep_due then
-  sweep(LOCK_TABLE)
+  -- include sweep_locks
+  --   brings: sweep_locks()
+  sweep_locks()
 end
 return answer

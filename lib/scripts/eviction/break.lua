@@ -8,10 +8,10 @@ end
 
 local guard_key = table.remove(KEYS)  -- The client adds it to the script's own keys.
 -- include bucket_field
---   brings: LOCK_BUCKET_FORMAT, bucket_field()
--- include shadows
+--   brings: HASH_DIGITS, LOCK_BUCKET_FORMAT, bucket_field()
+-- include run_protected
 --   brings: run_protected()
 -- include limit_keys
 --   brings: limit_keys_of()
 
-return run_protected({locks = KEYS, limits = limit_keys_of(KEYS)})
+return run_protected({locks = KEYS, limits = limit_keys_of(KEYS)}, run_script)

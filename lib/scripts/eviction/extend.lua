@@ -1,6 +1,7 @@
--- Protects the locks of a script whose KEYS are the guard and any number of locks.
+-- Protects exclusive locks while they are extended. extend.lua lists KEYS and ARGV, and
+-- parts/given_buckets.lua the further arguments.
 --
--- Wraps: extend, set_owner
+-- Wraps: extend
 
 local function run_script(redis)
   -- include WRAPPED_SCRIPT
@@ -8,8 +9,10 @@ end
 
 local guard_key = KEYS[1]
 -- include bucket_field
---   brings: LOCK_BUCKET_FORMAT, bucket_field()
--- include shadows
---   brings: run_protected()
+--   brings: HASH_DIGITS, LOCK_BUCKET_FORMAT, bucket_field()
 
-return run_protected({locks = {unpack(KEYS, 2)}})
+local lock_keys = {unpack(KEYS, 2)}
+local keeps_values = true
+-- include protect_exclusive
+--   brings: result
+return result

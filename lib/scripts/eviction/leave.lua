@@ -3,7 +3,7 @@
 -- Wraps: leave
 
 -- include bucket_field
---   brings: LOCK_BUCKET_FORMAT, bucket_field()
+--   brings: HASH_DIGITS, LOCK_BUCKET_FORMAT, bucket_field()
 
 -- Shortcut for the usual call: it releases one lock, without a pause of the queue or a deadline (E10).
 local HAND_OVER = '0'  -- A value of the argument `mode`.
@@ -25,7 +25,7 @@ end
 local guard_key = KEYS[1]
 -- include count_locks
 --   brings: count_locks()
--- include shadows
+-- include run_protected
 --   brings: run_protected()
 -- include limit_keys
 --   brings: limit_keys_of()
@@ -34,4 +34,4 @@ local lock_keys = {}
 for i = 1, count_locks() do
   lock_keys[i] = KEYS[2 * i]
 end
-return run_protected({locks = lock_keys, limits = limit_keys_of(lock_keys)})
+return run_protected({locks = lock_keys, limits = limit_keys_of(lock_keys)}, run_script)

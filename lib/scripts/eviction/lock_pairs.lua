@@ -1,7 +1,7 @@
 -- Protects the locks of a script whose KEYS are the guard, pairs of a lock and its counter, and any further keys. Also
 -- protects the locks' numbers of permits, because each handover may grant a permit.
 --
--- Wraps: acquire_all, finalise, finish, repair, share_resize
+-- Wraps: finalise, finish, repair, share_resize
 
 local function run_script(redis)
   -- include WRAPPED_SCRIPT
@@ -9,8 +9,8 @@ end
 
 local guard_key = KEYS[1]
 -- include bucket_field
---   brings: LOCK_BUCKET_FORMAT, bucket_field()
--- include shadows
+--   brings: HASH_DIGITS, LOCK_BUCKET_FORMAT, bucket_field()
+-- include run_protected
 --   brings: run_protected()
 -- include limit_keys
 --   brings: hash_tag, limit_keys_of()
@@ -24,4 +24,4 @@ for i = 2, #KEYS - 1, 2 do
   end
   lock_keys[#lock_keys + 1] = lock_key
 end
-return run_protected({locks = lock_keys, limits = limit_keys_of(lock_keys)})
+return run_protected({locks = lock_keys, limits = limit_keys_of(lock_keys)}, run_script)

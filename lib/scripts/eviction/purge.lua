@@ -8,8 +8,8 @@ end
 
 local guard_key = table.remove(KEYS)  -- The client adds it to the script's own keys.
 -- include bucket_field
---   brings: LOCK_BUCKET_FORMAT, bucket_field()
--- include shadows
+--   brings: HASH_DIGITS, LOCK_BUCKET_FORMAT, bucket_field()
+-- include run_protected
 --   brings: run_protected()
 
-return run_protected({limits = KEYS})
+return run_protected({locks = {}, limits = KEYS}, run_script)

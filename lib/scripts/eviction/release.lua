@@ -1,5 +1,5 @@
--- Protects exclusive locks from eviction until they are released. release.lua lists KEYS and ARGV. A usual call also
--- has the arguments of parts/given_buckets.lua.
+-- Protects exclusive locks from eviction until they are released. release.lua lists KEYS and ARGV.
+-- parts/given_buckets.lua lists the further arguments.
 --
 -- Wraps: release
 
@@ -23,18 +23,21 @@ end
 
 local guard_key = KEYS[1]
 -- include bucket_field
---   brings: LOCK_BUCKET_FORMAT, bucket_field()
--- include shadows
---   brings: run_protected(), look_up_keys(), update_shadows()
+--   brings: HASH_DIGITS, LOCK_BUCKET_FORMAT, bucket_field()
 
 if answer then
-  update_shadows(look_up_keys({locks = odd_keys}))
+  -- include run_protected
+  --   brings: run_protected()
+  run_protected({locks = odd_keys})
   return answer
 end
 -- include count_locks
 --   brings: count_locks()
-local lock_keys = {}
+local lock_keys = {nil, nil}  -- A table that need not grow is faster.
 for i = 1, usual_lock_count or count_locks() do
   lock_keys[i] = KEYS[2 * i]
 end
-return run_protected({locks = lock_keys})
+local keeps_values = false
+-- include protect_exclusive
+--   brings: result
+return result

@@ -7,10 +7,9 @@ local function run_script(redis)
 end
 
 local guard_key, lock_key, entries_key = KEYS[1], KEYS[2], KEYS[3]
--- include bucket_field
---   brings: LOCK_BUCKET_FORMAT, bucket_field()
--- include shadows
---   brings: run_protected()
+-- include run_on_job_keys
+--   brings: run_on_job_keys()
 
 KEYS.are_protected = true  -- fire.lua checks this (E1).
-return run_protected({locks = {lock_key}, job_keys = {entries_key}})
+local WANTS_TO_WRITE = true
+return run_on_job_keys({locks = {lock_key}, job_keys = {entries_key}}, WANTS_TO_WRITE)

@@ -55,7 +55,7 @@ local MAX_KEYS = 300
 local MAX_KEY_BYTES = 20000
 local IS_UNFILTERED = 1
 
-local shadows = open_table(scanned == 'jobs' and JOB_TABLE or LOCK_TABLE)
+local shadows = open_table(scanned == 'jobs' and JOB_TABLE or LOCK_TABLE, {})
 if not shadows then
   return {FIRST_AND_LAST_CURSOR, {}, #key_start, IS_UNFILTERED}
 end

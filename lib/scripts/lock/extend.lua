@@ -18,6 +18,8 @@ local FOREIGN = 'FOREIGN'    -- Not all locks are ours, and the first such key h
 local LATE = 'LATE'          -- Returned as {LATE, now}. The deadline has passed.
 local SHUT = 'SHUT'          -- Returned as {SHUT}. The server has another configuration.
 
+local KEYS, ARGV, redis = KEYS, ARGV, redis  -- Locals are faster than globals.
+
 local guard_key = KEYS[1]
 local nonce, ttl_ms, deadline_ms, config = unpack(ARGV, 1, 4)
 local next_argument = 5
@@ -29,7 +31,7 @@ local seconds, microseconds = time[1], time[2]
 local now_ms = seconds * 1000 + math.floor(microseconds / 1000)
 
 local refusal
-if now_ms > tonumber(deadline_ms) then
+if now_ms > deadline_ms + 0 then
   -- A request that was left in a dead connection's buffer must not extend a lock that its holder has given up.
   refusal = {LATE, now_ms}
 elseif redis.call('HGET', guard_key, 'config') ~= config then
@@ -37,7 +39,7 @@ elseif redis.call('HGET', guard_key, 'config') ~= config then
   refusal = {SHUT}
 end
 
-local answers = {}
+local answers = {false}  -- A table that need not grow is faster.
 if refusal then
   for lease = 1, lease_count do
     answers[lease] = refusal
@@ -45,8 +47,7 @@ if refusal then
 else
   -- include extend_key
   --   brings: extend_key()
-  local lock_keys = {unpack(KEYS, 2)}
-  local values = redis.call('MGET', unpack(lock_keys))
+  local values = redis.call('MGET', unpack(KEYS, 2))
   for lease = 1, lease_count do
     local first, last = (lease - 1) * locks_per_lease + 1, lease * locks_per_lease
     local own_prefix = nonce .. ':'
@@ -54,10 +55,10 @@ else
     local answer = EXTENDED
     for i = first, last do
       local value = values[i]
-      local is_ours = value and string.sub(value, 1, #own_prefix) == own_prefix
+      local is_ours = value and string.find(value, own_prefix, 1, true) == 1
       if not is_ours then
         -- `value` is also false for a key that is no string, so TYPE must tell whether the key exists.
-        local exists = value or redis.call('TYPE', lock_keys[i]).ok ~= 'none'
+        local exists = value or redis.call('TYPE', KEYS[i + 1]).ok ~= 'none'
         answer = exists and FOREIGN or ABSENT
         -- include kept_nonce
         --   brings: is_kept_nonce()
@@ -73,7 +74,7 @@ else
 
     if answer == EXTENDED then
       for i = first, last do
-        extend_key(lock_keys[i], ttl_ms)
+        extend_key(KEYS[i + 1], ttl_ms)
       end
     end
     answers[lease] = answer

@@ -17,44 +17,65 @@
 local POLLS = '0'     -- In place of a ticket: the caller polls, and does not join the queue.
 local NO_ENTRY = '0'  -- In place of the queue entry of a previous attempt: there is none.
 
+-- Shortcut for a reader or a free permit. Redis pays for each function definition in each call, so it comes first.
+-- include is_single_share
+--   brings: is_single_share
+if is_single_share and ARGV[#ARGV] == NO_ENTRY then
+  -- include grant_usual_share
+  --   brings: grant_usual_share()
+  local _, answer = grant_usual_share()
+  if answer then
+    return answer
+  end
+end
+
 -- include node
 --   brings: NONCE_LENGTH, PTTL_NO_KEY, NO_FENCE, guard_key, now_us, now_ms, current_pass, largest_counter_text,
 --           fence_floor_text, hash_tag, lock_key, counter_key, lock_name, queue_key, lock_cache, select_lock()
 -- include share_call
 --   brings: ttl_ms, deadline_ms, retention_ms, owner, locks_per_lease, is_open, leases
 
--- Shortcut: if other callers hold all permits, none has expired, and the stored limit is the caller's, queue the caller
--- and answer BUSY at once. That is the usual case when permits are scarce, and saves a third of the time.
+-- Shortcut for the usual refusals, which saves a third of their time: other callers hold all permits, or a reader's
+-- first attempt meets an exclusive lock.
 local first_lease = leases[1]  -- A lease with a queue entry is always the only one of its call.
-local waits_for_permit = first_lease.entry and first_lease.limit ~= 0
-if waits_for_permit and is_open and now_ms <= deadline_ms then
-  local nonce, entry, limit = first_lease.nonce, first_lease.entry, first_lease.limit
-  local previous_entry = first_lease.fences[1]
-  local previous_nonce = string.sub(previous_entry, 1, NONCE_LENGTH)
-  local found = redis.pcall('HMGET', lock_key, 'holders', nonce, previous_nonce)
-  local summary = found[1] or ''  -- parts/holders.lua explains its fields.
-  local caller_has_permit = found[2] or found[3]
-
-  local count_text, limit_text, first_expiry_ms = string.match(summary, '^(%d+):(%d+):(%d+)')
-  local is_full = count_text and count_text == limit_text and limit_text + 0 == limit
-  local left_ms = is_full and first_expiry_ms - now_ms  -- Until the first permit expires.
-  if is_full and left_ms >= 0 and not caller_has_permit then
-    local limit_record = redis.call('GET', hash_tag .. 'holdfast:limit:' .. lock_name)
-    local knows_other_limit = limit_record and string.match(limit_record, '^%d+') ~= limit_text
-    if not knows_other_limit then
-      -- include queue
-      --   brings: numsub_command, is_pause(), is_listening(), extend_queue_ttl()
-      -- include refusal
-      --   brings: enqueue(), busy_answer()
-      local ticket, client = first_lease.time, string.match(entry, '^:(%x+):', #nonce + 1)
-      enqueue(entry, ticket, client, owner, left_ms)
-      if previous_entry ~= NO_ENTRY then
-        redis.call('ZREM', queue_key, previous_entry)
-      end
-      local LOCK_POSITION = 1  -- Tells the caller which of its locks is busy. A request for a permit has only one.
-      local holder = {owner = '', fence = 0, count = limit, limit = limit}
-      return busy_answer(LOCK_POSITION, left_ms, holder, entry)
+local asks_for_one = #leases == 1 and locks_per_lease == 1
+if asks_for_one and is_open and now_ms <= deadline_ms then
+  local limit, previous_entry = first_lease.limit, first_lease.fences[1]
+  local holder, left_ms  -- Who is in the way, and the time until that may change.
+  if limit ~= 0 then
+    local found = redis.pcall('HMGET', lock_key, 'holders', first_lease.nonce,
+                              string.sub(previous_entry, 1, NONCE_LENGTH))
+    local summary = found[1] or ''  -- parts/holders.lua explains its fields.
+    local caller_has_permit = found[2] or found[3]
+    local count_text, limit_text, first_expiry_ms = string.match(summary, '^(%d+):(%d+):(%d+)')
+    local is_full = count_text and count_text == limit_text and limit_text + 0 == limit
+    left_ms = is_full and first_expiry_ms - now_ms
+    if is_full and left_ms >= 0 and not caller_has_permit then
+      local limit_record = redis.call('GET', hash_tag .. 'holdfast:limit:' .. lock_name)
+      local knows_other_limit = limit_record and string.match(limit_record, '^%d+') ~= limit_text
+      holder = not knows_other_limit and {owner = '', fence = 0, count = limit, limit = limit}
     end
+  elseif previous_entry == NO_ENTRY then
+    local value = redis.pcall('MGET', lock_key)[1]  -- Unlike GET, it does not fail on a hash.
+    if value then
+      -- include describe_holder
+      --   brings: describe_holder()
+      holder, left_ms = describe_holder(value), redis.call('PTTL', lock_key)
+    end
+  end
+  if holder then
+    -- include queue
+    --   brings: numsub_command, is_pause(), is_listening(), extend_queue_ttl()
+    -- include refusal
+    --   brings: enqueue(), busy_answer()
+    -- include note_refused_share
+    --   brings: note_refused_share()
+    note_refused_share(first_lease, left_ms)
+    if previous_entry ~= NO_ENTRY then
+      redis.call('ZREM', queue_key, previous_entry)
+    end
+    local LOCK_POSITION = 1  -- Tells the caller which of its locks is busy.
+    return busy_answer(LOCK_POSITION, left_ms, holder, first_lease.entry)
   end
 end
 
@@ -144,18 +165,9 @@ local function refuse_lease(lease, lock_position, is_repeated)
     left_ms = block_ms
   end
 
-  if lease.entry then
-    local ticket, client = lease.time, string.match(lease.entry, '^:(%x+):', #lease.nonce + 1)
-    enqueue(lease.entry, ticket, client, owner, left_ms)
-  elseif lease.time == POLLS then
-    local queue = redis.pcall('ZRANGE', queue_key, '0', '0')
-    if queue[1] or queue.err then  -- If the ACL forbids reading the queue, assume that it has waiters.
-      local POLLING_FLAG_MS = 10000
-      -- include note_poller
-      --   brings: note_poller()
-      note_poller(counter_key, POLLING_FLAG_MS)
-    end
-  end
+  -- include note_refused_share
+  --   brings: note_refused_share()
+  note_refused_share(lease, left_ms)
 
   local holder = describe_holder(redis.pcall('GET', lock_key))
   if lock_cache.holders then

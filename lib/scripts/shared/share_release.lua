@@ -19,6 +19,17 @@ if is_past_deadline then
   return LATE
 end
 
+-- Shortcut for a lock that nobody waits for.
+-- include is_single_share
+--   brings: is_single_share
+if is_single_share then
+  -- include release_usual_share
+  --   brings: release_usual_share()
+  if release_usual_share() then
+    return RELEASED
+  end
+end
+
 -- include node
 --   brings: NONCE_LENGTH, PTTL_NO_KEY, NO_FENCE, guard_key, now_us, now_ms, current_pass, largest_counter_text,
 --           fence_floor_text, hash_tag, lock_key, counter_key, lock_name, queue_key, lock_cache, select_lock()
@@ -47,15 +58,15 @@ if is_one_permit and is_open then
     return nil
   end
 
-  -- Returns true if no writer blocks new permits, and the semaphore's stored limit equals the lease's and is at most a
-  -- minute old. An older one must be rewritten so that it does not expire, which only release() below does.
+  -- Returns true if no writer blocks new permits, and the semaphore's limit need not be stored, which only release()
+  -- below does.
   local function may_pass_permit_on()
-    local MINUTE_MS = 60000
     local found = redis.pcall('MGET', hash_tag .. 'holdfast:limit:' .. lock_name,
                               hash_tag .. 'holdfast:wanted:' .. lock_name)
-    local limit_record, writer_waits = found[1] or '', found[2]
-    local limit, since_ms = string.match(limit_record, '^(%d+):(%d+)$')
-    return not writer_waits and limit == limit_text and now_ms <= since_ms + MINUTE_MS
+    local limit_record, writer_waits = found[1], found[2]
+    -- include limit_is_recent
+    --   brings: is_limit_recent()
+    return not writer_waits and is_limit_recent(limit_record, limit_text, now_ms)
   end
 
   local first_expiry_ms, last_expiry_ms, slots = read_expiries_if_all_held()

@@ -29,7 +29,9 @@ Query AsSent(Query query, bool is_wrapped) {
     if (is_wrapped) query.keys.emplace_back(kGuardKey);
     query.arguments.emplace_back();  // The hash tag.
   }
-  if (is_wrapped && query.script == &kAcquireScript) {
+  const bool takes_buckets = query.script == &kAcquireScript || query.script == &kExtendScript ||
+                             query.script == &kReleaseScript;
+  if (is_wrapped && takes_buckets) {
     query.arguments.insert(query.arguments.end(),
                            {"", ""});  // The wrapper finds the bucket itself.
   }

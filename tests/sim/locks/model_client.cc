@@ -49,12 +49,14 @@ void AddDeclaredKeys(const ScriptCall& call, std::span<Request> requests) {
 
 void AddBuckets(const ScriptCall& call, std::span<Request> requests) {
   constexpr std::size_t kHashDigits = 7;
-  const std::vector<std::string> buckets = BucketArgumentsOf(call, requests.size());
+  const std::vector<std::string> buckets = BucketArgumentsOf(call);
   if (buckets.empty()) return;
   const std::string hashes = buckets.back().substr(requests.front().keys.front().size());
-  for (std::size_t i = 0; i < requests.size(); ++i) {
-    requests[i].bucket_field = buckets[i];
-    requests[i].bucket_hash = hashes.substr(i * kHashDigits, kHashDigits);
+  const std::size_t locks_per_request = (buckets.size() - 1) / requests.size();
+  for (std::size_t i = 0; i + 1 < buckets.size(); ++i) {
+    Request& request = requests[i / locks_per_request];
+    request.bucket_fields.push_back(buckets[i]);
+    request.bucket_hashes += hashes.substr(i * kHashDigits, kHashDigits);
   }
 }
 

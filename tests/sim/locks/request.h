@@ -53,8 +53,8 @@ struct Request {
   bool is_wrapped = false;     // The script is sent inside its wrapper against eviction.
   std::string queue_key = {};  // If the call has the queue of each lock in place of `declared`.
   // This request's part of the arguments that parts/given_buckets.lua lists, if the call has them.
-  std::optional<std::string> bucket_field = {};
-  std::string bucket_hash = {};
+  std::vector<std::string> bucket_fields = {};
+  std::string bucket_hashes = {};
 
   const Script& sent_script() const { return is_wrapped ? *script->wrapped : *script; }
   const std::string& nonce() const {
@@ -122,11 +122,11 @@ inline std::vector<std::string_view> ArgumentsOfCall(std::span<const Request> jo
   for (const Request& request : joined.subspan(1)) {
     arguments.insert(arguments.end(), request.own.begin(), request.own.end());
   }
-  if (!first.bucket_field) return arguments;
+  if (first.bucket_fields.empty()) return arguments;
   hashes = first.keys.front();
   for (const Request& request : joined) {
-    arguments.push_back(request.bucket_field.value());
-    hashes += request.bucket_hash;
+    arguments.insert(arguments.end(), request.bucket_fields.begin(), request.bucket_fields.end());
+    hashes += request.bucket_hashes;
   }
   arguments.push_back(hashes);
   return arguments;

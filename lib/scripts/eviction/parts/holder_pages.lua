@@ -5,12 +5,8 @@
 -- Takes:   guard_key, find_shadow()
 -- Defines: PAGE_COUNT, page_key(), all_page_keys(), read_pages()
 
-local PAGE_COUNT = 64
-
--- No such key exists. It begins like a tombstone, so that it is never listed as a lock.
-local function page_key(lock_key, number)
-  return string.format('%s:revoked:page:%d:', guard_key, number) .. lock_key
-end
+-- include page_key
+--   brings: PAGE_COUNT, page_key()
 
 local function all_page_keys(lock_key)
   local keys = {}

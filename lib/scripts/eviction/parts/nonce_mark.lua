@@ -1,8 +1,6 @@
--- Defines: NONCE_MARK, is_marked()
+-- Another library would release its lock without removing the shadow, so only Holdfast's own locks get one (E7).
+--
+-- Defines: NONCE_MARK, MARKED_LOCK_PATTERN
 
-local NONCE_MARK = 'e71c'  -- Begins the nonces of clients that keep shadows up to date (E7).
-
--- A lock's value may stand for its nonce.
-local function is_marked(lease_nonce)
-  return string.sub(lease_nonce, 1, #NONCE_MARK) == NONCE_MARK
-end
+local NONCE_MARK = 'e71c'  -- Begins the nonces of clients that keep shadows up to date.
+local MARKED_LOCK_PATTERN = '^e71c............................:%d+:'  -- Such a nonce of 32 digits, and a fence.

@@ -5,7 +5,8 @@
 --   <expiry_ms, 13 digits><type><length of the key>:<length of the value>:<key><value>
 --
 -- Takes:   guard_key, LOCK_BUCKET_FORMAT
--- Defines: LOCK_TABLE, JOB_TABLE, STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW, open_table(), parse_shadow()
+-- Defines: LOCK_TABLE, JOB_TABLE, JOB_BUCKET_FORMAT, STRING_SHADOW, HASH_SHADOW, BLOCKER_SHADOW, open_table(),
+--          parse_shadow()
 
 local LOCK_TABLE = 'shadows'     -- For locks and permit limits.
 local JOB_TABLE = 'job_shadows'  -- For run records, job records and heartbeats.
@@ -18,21 +19,29 @@ local HASH_SHADOW = 'h'  -- The value has a line for each field of the hash, and
 -- the value is their summary, and further shadows list them (parts/holder_pages.lua).
 local BLOCKER_SHADOW = 'b'
 
--- Returns the table with this name, without reading its buckets. Returns nil if the guard has no shadows.
-local function open_table(name)
-  local counts, swept_second = unpack(redis.call('HMGET', guard_key, name, name .. '_swept'))
+-- Returns the table with this name, or nil if the guard has no shadows. Of its buckets, it reads only those in the list
+-- `fields`.
+local function open_table(name, fields)
+  local reply = redis.call('HMGET', guard_key, name, name .. '_swept', unpack(fields))
+  local counts, swept_second = reply[1], reply[2]
   if not counts then
     return nil
   end
   local bucket_count, shadow_count = string.match(counts, '^(%d+):(%d+)$')
+  shadow_count = shadow_count + 0
+  local buckets = {}
+  for i = 1, #fields do
+    buckets[fields[i]] = reply[i + 2] or ''
+  end
   return {
     name = name,
     field_format = name == LOCK_TABLE and LOCK_BUCKET_FORMAT or JOB_BUCKET_FORMAT,
     bucket_count = bucket_count + 0,
-    shadow_count = shadow_count + 0,
+    shadow_count = shadow_count,
     swept_second = tonumber(swept_second),  -- See parts/sweep.lua.
-    buckets = {},  -- The text of each bucket that has been read, by its field.
-    changes = {},  -- Fields and their new texts in turn, as HSET takes them.
+    buckets = buckets,  -- The text of each bucket that has been read, by its field.
+    changes = {nil, nil, nil, nil},  -- Fields and their new texts in turn, as HSET takes them. It has room for two.
+    stored_count = shadow_count,
   }
 end
 

@@ -1,4 +1,4 @@
--- Takes:   guard_key, parse_shadow(), bucket_field(), set_bucket()
+-- Takes:   guard_key, parse_shadow(), bucket_field()
 -- Defines: split_next_bucket()
 
 -- Adds a bucket to a table of shadows, and moves into it the shadows that now belong there. They all come from one
@@ -19,6 +19,9 @@ local function split_next_bucket(shadows)
     texts[field] = texts[field] .. string.sub(bucket, start, next_start - 1)
     start = next_start
   end
-  set_bucket(shadows, old_field, texts[old_field])
-  set_bucket(shadows, new_field, texts[new_field])
+  for _, field in ipairs({old_field, new_field}) do
+    shadows.buckets[field] = texts[field]
+    table.insert(shadows.changes, field)
+    table.insert(shadows.changes, texts[field])
+  end
 end

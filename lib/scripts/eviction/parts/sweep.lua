@@ -2,7 +2,7 @@
 --   <table>_cursor  the number of the next bucket to sweep
 --   <table>_swept   the Unix second of the latest sweep, or '' if the next call should go on with it
 --
--- Takes:   guard_key, open_table(), replace_shadow(), save_table()
+-- Takes:   guard_key, open_table(), put_shadow(), save_table()
 -- Defines: sweep_table()
 
 -- include write_guard
@@ -12,8 +12,8 @@
 -- bytes it has read and freed.
 local function sweep_batch(table_name, number, now_ms)
   local BUCKETS_PER_BATCH = 64
-  local NO_KEY, NO_SHADOW = nil, ''
-  local shadows = open_table(table_name)
+  local NO_KEY = nil
+  local shadows = open_table(table_name, {})
   local fields = {}
   for i = 1, math.min(BUCKETS_PER_BATCH, shadows.bucket_count) do
     fields[i] = string.format(shadows.field_format, number % shadows.bucket_count)
@@ -25,7 +25,7 @@ local function sweep_batch(table_name, number, now_ms)
     if bucket then
       local field = fields[i]
       shadows.buckets[field] = bucket
-      replace_shadow(shadows, field, NO_KEY, NO_SHADOW, now_ms)
+      put_shadow(shadows, field, NO_KEY, now_ms)
       read_bytes = read_bytes + #bucket
       freed_bytes = freed_bytes + #bucket - #shadows.buckets[field]
       if shadows.buckets[field] == '' then

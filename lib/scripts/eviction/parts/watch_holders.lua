@@ -2,16 +2,20 @@
 --
 -- Defines: watch_holders()
 
--- Returns a replacement for the table `redis`. For each of these lookups, it notes the fields that the script writes to
--- the lock's hash in the set lookup.written_fields. That member is nil if other fields may differ from the pages, too.
-local function watch_holders(paged_lookups)
+-- Returns a replacement for the table `redis`. For each lookup of a lock with pages, it notes the fields that the
+-- script writes to the lock's hash in the set lookup.written_fields. That member is nil if other fields may differ from
+-- the pages, too.
+local function watch_holders(lookups)
   local lookup_by_key = {}
-  for _, lookup in ipairs(paged_lookups) do
+  for _, lookup in ipairs(lookups) do
     -- The summary differs if a script without a wrapper has added or removed a holder.
-    if redis.pcall('HGET', lookup.key, 'holders') == lookup.shadow.value then
+    if lookup.has_pages and redis.pcall('HGET', lookup.key, 'holders') == lookup.shadow.value then
       lookup.written_fields = {}
       lookup_by_key[lookup.key] = lookup
     end
+  end
+  if not next(lookup_by_key) then
+    return redis
   end
 
   -- A command that changes holders has their lock as its first key, and at most one nonce, as its first field.

@@ -3,7 +3,7 @@
 -- Takes:   guard_key, lock_count, is_usual_call
 -- Defines: lock_keys, values, queues
 
-local lock_keys = {false}  -- A table that need not grow is faster.
+local lock_keys = is_usual_call and {nil} or {nil, nil}  -- A table that need not grow is faster.
 for i = 1, lock_count do
   lock_keys[i] = KEYS[2 * i]
 end

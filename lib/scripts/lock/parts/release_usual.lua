@@ -1,20 +1,23 @@
--- The shortcut of release.lua for a usual call. If each lock has its lease's nonce and fence, and nobody waits for it,
--- one DEL releases them all. In all other cases, this part changes nothing, and `usual_answers` is false.
+-- The shortcut of release.lua for a usual call, or for one lease with several locks. If each lock has its lease's nonce
+-- and fence, and nobody waits for it, one DEL releases them all. In all other cases, this part changes nothing, and
+-- `usual_answers` is false.
 --
 -- Takes:   RELEASED, is_usual_call, lock_count, lock_keys, values, queues
 -- Defines: usual_answers
 
-local usual_answers = is_usual_call and not queues and {false}
+local usual_answers = not queues and (is_usual_call or #ARGV == lock_count + 2) and {RELEASED}
 if usual_answers then
   local nonce = ARGV[1]
   for i = 1, lock_count do
-    local value, fence, next_nonce = values[i], ARGV[2 * i + 1], ARGV[2 * i + 2]
+    local value, fence = values[i], ARGV[is_usual_call and 2 * i + 1 or i + 2]
     if not value or string.find(value, nonce .. ':' .. fence .. ':', 1, true) ~= 1 then
       usual_answers = false
       break
     end
-    usual_answers[i] = RELEASED
-    nonce = next_nonce
+    if is_usual_call then
+      usual_answers[i] = RELEASED
+      nonce = ARGV[2 * i + 2]
+    end
   end
 end
 if usual_answers then

@@ -20,7 +20,9 @@ local function find_free_slots(limit, slot)
   if holders.count >= limit then
     return nil
   end
-  local free_slots = holders.free_slots(limit, math.abs(slot))
+  -- include free_slots
+  --   brings: list_free_slots()
+  local free_slots = list_free_slots(holders.slots, limit, math.abs(slot))
   local first_free, takes_any_slot = free_slots[1], slot > 0
   if first_free and (takes_any_slot or first_free == -slot) then
     return free_slots

@@ -156,20 +156,6 @@ local function read_holders(key)
     end
   end
 
-  -- Lists the numbers of free permits. The search begins at `first_slot`, and wraps around from `limit` to 1.
-  function holders.free_slots(limit, first_slot)
-    local MAX_LISTED_SLOTS = 16
-    local slots = string.sub(holders.slots, 1, limit) .. string.rep('0', limit - #holders.slots)
-    local slots_twice = slots .. slots  -- So the search need not wrap around.
-    local free = {}
-    local index = string.find(slots_twice, '0', first_slot, true)
-    while index and index < first_slot + limit and #free < MAX_LISTED_SLOTS do
-      free[#free + 1] = (index - 1) % limit + 1
-      index = string.find(slots_twice, '0', index + 1, true)
-    end
-    return free
-  end
-
   if holders.count > 0 and now_ms > holders.first_expiry_ms then
     remove_expired_holders()
   end

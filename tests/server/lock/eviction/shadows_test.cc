@@ -116,6 +116,7 @@ TEST_F(EvictionTest, AUserWhoCannotWriteSeesEvictedLocksAndJobs) {
   EXPECT_THAT(monitor.Inspect("b").value().verdict.leases, SizeIs(1));
   EXPECT_THAT(NamesOfLocks(monitor, "*"), UnorderedElementsAre("a[1]", "b"));
   EXPECT_THAT(NamesOfLocks(monitor, "a\\[?]"), ElementsAre("a[1]"));
+  EXPECT_THAT(NamesOfLocks(monitor, "a\\[1]"), ElementsAre("a[1]"));
   const JobList list = monitor.ListJobs().value();
   ASSERT_THAT(list.jobs, SizeIs(1));
   EXPECT_EQ(list.jobs[0].paused_by, "alice");

@@ -1,0 +1,31 @@
+-- Protects the locks of readers and permits while they are taken. parts/share_call.lua lists KEYS and ARGV.
+--
+-- Wraps: share_acquire
+
+local guard_key = KEYS[1]
+-- include bucket_field
+--   brings: HASH_DIGITS, LOCK_BUCKET_FORMAT, bucket_field()
+
+-- include is_single_share
+--   brings: is_single_share
+local NO_ENTRY = '0'  -- As in share_acquire.lua.
+if is_single_share and ARGV[#ARGV] == NO_ENTRY then
+  -- include grant_usual_share
+  --   brings: grant_usual_share()
+  -- include shadow_usual_share
+  --   brings: shadow_usual_share()
+  local COUNT_CHANGE = 1
+  local answer = shadow_usual_share(grant_usual_share, COUNT_CHANGE)
+  if answer then
+    return answer
+  end
+  KEYS.has_tried_shortcut = true
+end
+
+local function run_script(redis)
+  -- include WRAPPED_SCRIPT
+end
+
+-- include run_on_shares
+--   brings: run_on_shares()
+return run_on_shares()

@@ -55,4 +55,17 @@ bool MatchesGlob(std::string_view pattern, std::string_view text) {
   return pattern.find_first_not_of('*') == pattern.npos;
 }
 
+std::optional<std::string> LiteralOfGlob(std::string_view pattern) {
+  std::string text;
+  while (!pattern.empty()) {
+    const char first = pattern[0];
+    if (first == '*' || first == '?' || first == '[') return std::nullopt;
+    const bool is_escape = first == '\\' && pattern.size() > 1;
+    if (is_escape) pattern.remove_prefix(1);
+    text += pattern[0];
+    pattern.remove_prefix(1);
+  }
+  return text;
+}
+
 }  // namespace holdfast::core

@@ -7,12 +7,14 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/hash/hash.h"
+#include "base/glob.h"
 #include "base/status.h"
 #include "base/time.h"
 #include "holdfast/detail/admin_calls.h"
 #include "lock/admin/lock_verdict.h"
 #include "lock/admin/operation.h"
 #include "lock/admin/takeover_index.h"
+#include "lock/core/limits.h"
 #include "scripts/scripts.h"
 
 namespace holdfast::admin {
@@ -26,7 +28,7 @@ Reply QueueLengthsIn(const Reply& reply) { return reply[reply.size() - 1]; }
 using PageCallback = absl::AnyInvocable<void(absl::StatusOr<LockPage>)>;
 
 // Produces the pages of one listing. A scan finds a batch of names on one node, and a read then
-// fetches the keys of these names from all nodes.
+// fetches the keys of these names from all nodes. A pattern that is just one name needs no scan.
 //
 // The Lister works ahead of its caller, but with at most one scan and two reads in flight on each
 // node. So a request to extend a lock never waits behind more than three of these short scripts.
@@ -37,7 +39,15 @@ class Lister final : public Operation {
       : Operation(client),
         pattern_(std::move(pattern)),
         time_limit_(limit),
-        takeovers_(std::move(takeovers)) {}
+        takeovers_(std::move(takeovers)) {
+    const std::optional<std::string> name = core::LiteralOfGlob(pattern_);
+    is_one_name_ = name && core::CheckName(*name).ok();
+    if (!is_one_name_) return;
+    // Like a scan, this also finds a key that is not in the group of its name.
+    for (int group = 0; group < client.group_count(); ++group) {
+      QueueNames({.group = group, .names = {*name}});
+    }
+  }
 
   // Passes the next page to `done` as soon as there is one. Only one call may wait at a time.
   void Next(PageCallback done) {
@@ -60,10 +70,12 @@ class Lister final : public Operation {
     bool is_deduplicated = false;
   };
 
+  bool needs_scan() const { return !is_one_name_ && can_scan(); }
+
   // Answers the waiting caller if that is possible, and starts further reads and scans.
   void Advance() {
     const bool is_finished =
-        !can_scan() && scans_in_flight_ == 0 && unread_batches_.empty() && reads_in_flight_ == 0;
+        !needs_scan() && scans_in_flight_ == 0 && unread_batches_.empty() && reads_in_flight_ == 0;
     const auto elapsed = std::chrono::floor<std::chrono::milliseconds>(
         std::chrono::steady_clock::now() - started_at_);
     if (!is_finished && time_limit_ && elapsed >= *time_limit_) {
@@ -83,12 +95,12 @@ class Lister final : public Operation {
     }
     // Scans that find no new names fill no buffer, so no limit would stop them. Therefore scans
     // start only while a caller waits or a read is in flight.
-    while ((waiting_caller_ || reads_in_flight_ > 0) && can_scan() &&
+    while ((waiting_caller_ || reads_in_flight_ > 0) && needs_scan() &&
            unread_batches_.size() < kMaxUnreadBatches) {
       ++scans_in_flight_;
       ScanNext(Scanned::kLocks, pattern_, [this](NamePage page) {
         --scans_in_flight_;
-        OnScanned(std::move(page));
+        QueueNames(std::move(page));
         Advance();
       });
     }
@@ -102,7 +114,7 @@ class Lister final : public Operation {
 
   // Queues the names of a page for reading, except those that another scan has found before. To
   // recognize these, it keeps 64-bit hashes of the names, until `name_hashes_` is full.
-  void OnScanned(NamePage page) {
+  void QueueNames(NamePage page) {
     const bool has_room = name_hashes_.size() < kMaxNameHashes;
     std::erase_if(page.names, [&](const std::string& name) {
       const std::size_t hash = absl::HashOf(page.group, name);
@@ -168,6 +180,7 @@ class Lister final : public Operation {
   const std::optional<std::chrono::milliseconds> time_limit_;
   const std::shared_ptr<TakeoverIndex> takeovers_;
   const std::chrono::steady_clock::time_point started_at_ = std::chrono::steady_clock::now();
+  bool is_one_name_ = false;
   // Null unless a call of Next() waits for a page.
   PageCallback waiting_caller_;
   absl::flat_hash_set<std::size_t> name_hashes_;

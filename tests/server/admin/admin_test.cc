@@ -145,6 +145,31 @@ TEST_F(AdminTest, ListsLocksThatOnlyLaterNodesHave) {
   EXPECT_EQ(ListAll(client_, "19?").size(), 10U);
 }
 
+TEST_F(AdminTest, ListsAnExactNameWithoutAScan) {
+  for (const char* const name : {"a", "ab", "a*", "a[1]", "a\\"}) Hold(2, kFirst, name);
+  const std::map<std::string, std::string> names_by_pattern = {{"a", "a"},       {"\\a", "a"},
+                                                               {"a\\*", "a*"},   {"a\\[1]", "a[1]"},
+                                                               {"a\\\\", "a\\"}, {"a\\", "a\\"}};
+  for (const auto& [pattern, name] : names_by_pattern) {
+    const Locks locks = ListAll(client_, pattern);
+    EXPECT_EQ(locks.size(), 1U) << pattern;
+    EXPECT_TRUE(locks.contains(name)) << pattern;
+  }
+  OnAll({"ZADD", "holdfast:wait:lock:free", "1", kSecond});
+  EXPECT_TRUE(ListAll(client_, "free").empty()) << "a queue alone is no lock";
+  for (const auto& node : nodes_) EXPECT_EQ(node->CallsOf("scan"), 0);
+
+  EXPECT_EQ(ListAll(client_, "a?").size(), 3U);
+  EXPECT_EQ(ListAll(client_, "a[b]").size(), 1U);
+  EXPECT_EQ(ListAll(client_, "a\\\\*").size(), 1U) << "only the backslash is escaped";
+}
+
+TEST_F(AdminTest, AnExactNameNeedsAQuorumToBeReportedAsFree) {
+  nodes_[1].Kill();
+  nodes_[2].Kill();
+  EXPECT_TRUE(IsNoQuorum(client_.ListLocks(LockCursor("a")).status()));
+}
+
 TEST_F(AdminTest, LongNamesAndValuesBreakNoConnection) {
   constexpr char kFill[] =
       "for i = 1, 400 do redis.call('SET', 'lock:' .. string.rep('n', 1000) .. i, string.rep('v', "
@@ -390,6 +415,7 @@ void Administer(const ClientOptions& options) {
   EXPECT_EQ(client.ListJobs().value().jobs.size(), kNames);
   for (const auto& [name, lock] : locks) {
     EXPECT_EQ(lock.holder, name == "order:0" ? "1 of 3 permits" : "alice");
+    EXPECT_EQ(ListAll(client, name)[name].holder, lock.holder);
     EXPECT_EQ(client.InspectJob(name).value().job.paused_by, "me");
     EXPECT_EQ(client.Break(client.PrepareBreak(name).value()).value().lock.state, State::kFree);
   }

@@ -127,11 +127,21 @@ TEST_F(BenchTest, CallsThatStartLateFailTheCheckIfTheServersAreTooSlow) {
   EXPECT_THAT(end.err, HasSubstr("--check: max of 1 client is "));
 }
 
-TEST_F(BenchTest, TheFirstRunsLateCallsCountIfTheServersAreTooSlowForTheSecondRunToo) {
-  const Words overload = {"bench", "--duration", "3s", "--rate", "1000000", "--check", "p95=2s"};
+// A hold delays nobody in the first run. In the second, each client waits for the two others.
+TEST_F(BenchTest, LimitsApplyToTheSecondRun) {
+  const Finished end = Run({"bench", "--duration", "2s", "--clients", "3", "--names", "1", "--hold",
+                            "300ms", "--check", "p50=250ms"});
+  EXPECT_EQ(end.exit_status, 1) << end;
+  EXPECT_THAT(end.err, HasSubstr("--check: p50 of 3 clients, 1 lock is "));
+  EXPECT_THAT(end.err, Not(HasSubstr("of 3 clients, the same lock"))) << "it has no limits";
+}
+
+TEST_F(BenchTest, AnOverloadedServerFailsEveryLimitOnLatency) {
+  const Words overload = {"bench", "--duration", "1s", "--rate", "1000000", "--check", "max=1m"};
   const Finished end = Run(overload);
   EXPECT_EQ(end.exit_status, 1) << end;
-  EXPECT_THAT(end.err, HasSubstr("did not reach --rate either"));
+  EXPECT_THAT(end.err, HasSubstr("--check: the run with 8 clients, each its own lock did not"));
+  EXPECT_THAT(end.err, Not(HasSubstr("--check: the run with 1 client")));
 
   Words impossible = overload;
   impossible.insert(impossible.end(), {"--hold", "20ms"});

@@ -23,12 +23,14 @@ std::optional<std::chrono::nanoseconds> ParseTimeLimit(const std::string& text) 
   return absl::ToChronoNanoseconds(time);
 }
 
-// A single client can miss a rate that was chosen for many, even on a fast server. But if the
-// requested workload misses it too, the server is overloaded. Returns that workload, or null.
-const BenchRun* OverloadedRun(const BenchResult& result) {
-  const auto found = std::ranges::find_if(
-      result.runs, [](const BenchRun& run) { return run.result.is_overloaded; });
-  return found == result.runs.end() ? nullptr : &*found;
+// The calls of an overloaded run start later and later, so its waits stay within a limit only
+// because the run ends.
+bool KeepsRate(const BenchRun& run) {
+  if (!run.result.is_overloaded) return true;
+  PrintStderr(
+      absl::StrCat("--check: the run with ", run.title,
+                   " did not reach --rate, so a longer run would exceed any latency limit"));
+  return false;
 }
 
 bool KeepsErrorLimit(std::uint64_t limit, const BenchResult& result) {
@@ -72,38 +74,33 @@ absl::Status BenchCheck::Add(const std::string& text) {
 
 bool BenchCheck::Passes(const BenchResult& result) const {
   bool passes = true;
-  for (const TimeLimit& limit : time_limits_) passes &= Keeps(limit, result);
+  for (const BenchRun& run : result.runs) {
+    const bool is_limited = run.plan.clients == 1 || run.plan.is_requested_workload;
+    if (!is_limited || time_limits_.empty()) continue;
+    for (const TimeLimit& limit : time_limits_) passes &= Keeps(limit, run);
+    passes &= KeepsRate(run);
+  }
   if (most_errors_) passes &= KeepsErrorLimit(*most_errors_, result);
   return passes;
 }
 
-bool BenchCheck::Keeps(const TimeLimit& limit, const BenchResult& result) {
+bool BenchCheck::Keeps(const TimeLimit& limit, const BenchRun& run) {
   using Milliseconds = std::chrono::duration<double, std::milli>;
-  const BenchRun& run = result.runs.front();
   const std::string what = absl::StrCat("--check: ", limit.quantile.name, " of ", run.title);
   if (run.result.acquired == 0) {
     PrintStderr(
         absl::StrCat(what, " is unknown, because no lock was granted in ", InMs(run.result.took)));
     return false;
   }
-  const BenchRun* const overloaded =
-      run.result.counts_from_due_time ? nullptr : OverloadedRun(result);
-  const core::Histogram& waits =
-      overloaded != nullptr ? run.result.from_due_time : run.result.acquire;
+  const core::Histogram& waits = run.result.acquire;
   if (waits.count() < limit.quantile.least_samples) {
     PrintStderr(absl::StrCat(what, " is uncertain: it needs ", limit.quantile.least_samples,
                              " locks and has ", waits.count(), "; use a longer --duration"));
   }
   const std::chrono::nanoseconds time = waits.Quantile(limit.quantile.share);
   if (time <= limit.time) return true;
-  std::string message =
-      absl::StrCat(what, " is ", Milliseconds(time).count(), " ms, above the limit of ",
-                   Milliseconds(limit.time).count(), " ms");
-  if (overloaded != nullptr) {
-    absl::StrAppend(&message, ". This includes the delay of late calls, because the run with ",
-                    overloaded->title, " did not reach --rate either");
-  }
-  PrintStderr(message);
+  PrintStderr(absl::StrCat(what, " is ", Milliseconds(time).count(), " ms, above the limit of ",
+                           Milliseconds(limit.time).count(), " ms"));
   return false;
 }
 

@@ -19,17 +19,17 @@ class BenchCheck {
   absl::Status Add(const std::string& text);
 
   // Returns whether all limits are kept. Prints those that are not, and those that rest on too few
-  // samples. `result` must have a run.
+  // samples.
   bool Passes(const BenchResult& result) const;
 
  private:
-  // A limit on the time to acquire a lock in the first run.
+  // A limit on the time to acquire a lock in the first two runs.
   struct TimeLimit {
     BenchQuantile quantile;
     std::chrono::nanoseconds time{};
   };
 
-  static bool Keeps(const TimeLimit& limit, const BenchResult& result);
+  static bool Keeps(const TimeLimit& limit, const BenchRun& run);
 
   std::vector<TimeLimit> time_limits_;
   std::optional<std::uint64_t> most_errors_;  // Of all runs together.

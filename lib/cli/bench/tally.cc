@@ -149,7 +149,6 @@ LoadResult Tally::Finish(Time now) {
   result_.is_overloaded = should_reach_rate && !is_paced && !is_limited_by_hold;
   const Waits& waits = result_.counts_from_due_time ? from_due_time_ : from_call_;
   result_.acquire = waits.times;
-  result_.from_due_time = from_due_time_.times;
   result_.median_call = from_call_.times.Quantile(0.5);
   result_.unfinished_waits = waits.unfinished;
   result_.longest_wait_is_unfinished =

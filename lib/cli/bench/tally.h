@@ -50,8 +50,7 @@ struct LoadResult {
   // is late for its next calls too. But a rate that is too high for the hold time, or was chosen
   // for more clients or names, says nothing about the servers if the run cannot reach it.
   bool counts_from_due_time = false;
-  bool is_overloaded = false;     // The servers have kept the requested workload from its rate.
-  core::Histogram from_due_time;  // The waits in that sense, whatever `acquire` has.
+  bool is_overloaded = false;  // The servers have kept the requested workload from its rate.
   std::chrono::nanoseconds median_call{};  // The median wait without any late start.
   std::uint64_t unfinished_waits = 0;
   bool longest_wait_is_unfinished = false;

@@ -40,7 +40,7 @@ for build; do
   mv "$native/libholdfast_c.so.1" "$library"
   # nodelete: Node unloads an addon with its worker, but the library has a thread for all clients.
   # shellcheck disable=SC2016  # $ORIGIN is for the dynamic linker.
-  "${compiler[@]}" -std=gnu11 -O2 -Wall -Wextra -fPIC -fvisibility=hidden -shared -s -Wl,--as-needed \
+  "${compiler[@]}" -std=gnu23 -O2 -Wall -Wextra -fPIC -fvisibility=hidden -shared -s -Wl,--as-needed \
     -I "$root/include" -isystem "$modules/node-api-headers/include" "${sources[@]}" \
     -x none "$library" -Wl,-rpath,'$ORIGIN' -Wl,-z,nodelete -o "$native/holdfast.node"
 done

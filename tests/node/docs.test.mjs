@@ -37,8 +37,7 @@ const EXAMPLES = {
   ],
   bullmq: [
     `const connection = { host: '127.0.0.1', port: ${servers[0].port} };
-    let buildReport;
-    const built = new Promise((resolve) => { buildReport = resolve; });`,
+    const { promise: built, resolve: buildReport } = Promise.withResolvers();`,
     `await locks.ready().then(() => enqueue(7)) && await built === 7`,
   ],
   sendReminders: [
@@ -47,15 +46,18 @@ const EXAMPLES = {
       (await locks.inspect('reminders')).remaining > 300_000`,
   ],
   '@opentelemetry': [
-    `${LOCKS} const sdk = await import('@opentelemetry/sdk-trace-base');
+    `${LOCKS} const sdk = await import('@opentelemetry/sdk-trace');
+    const api = await import('@opentelemetry/api');
     const { AsyncLocalStorageContextManager } = await import('@opentelemetry/context-async-hooks');
     const exporter = new sdk.InMemorySpanExporter();
-    new sdk.BasicTracerProvider({ spanProcessors: [new sdk.SimpleSpanProcessor(exporter)] })
-      .register({ contextManager: new AsyncLocalStorageContextManager().enable() });
+    const spanProcessors = [new sdk.SimpleSpanProcessor({ exporter })];
+    api.trace.setGlobalTracerProvider(new sdk.TracerProvider({ spanProcessors }));
+    api.context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
     function tree() {
       const spans = exporter.getFinishedSpans();
       const names = new Map(spans.map((span) => [span.spanContext().spanId, span.name]));
-      const describe = (span) => [span.name, names.get(span.parentSpanId), span.status.code];
+      const parentOf = (span) => names.get(span.parentSpanContext?.spanId);
+      const describe = (span) => [span.name, parentOf(span), span.status.code];
       return spans.map((span) => describe(span).join('/')).join();
     }`,
     `await tracedUsing('traced', { wait: 60_000 }, () =>
@@ -63,7 +65,7 @@ const EXAMPLES = {
       tree() === 'lock wait/lock/0,lock wait/lock/0,lock/lock hold/2,lock hold/lock/0,lock//0'`,
   ],
   campaign: [
-    'let lead; const leading = new Promise((resolve) => { lead = resolve; });',
+    'const { promise: leading, resolve: lead } = Promise.withResolvers();',
     'await leading instanceof AbortSignal',
   ],
   runOnce: [`${LOCKS} const cleanUp = see;`, 'result.ran && !seen[0].aborted'],
@@ -97,7 +99,7 @@ async function run(...args) {
 }
 
 /** Also checks types.mts, because each start of the compiler is slow. */
-async function compile(code) {
+async function checkTypes(code) {
   writeFileSync(
     'example.mts',
     `declare const locks: import('holdfast').Client, order: number;
@@ -105,15 +107,14 @@ async function compile(code) {
   );
   const compilerOptions = {
     strict: true,
-    module: 'node16',
-    target: 'es2022',
+    module: 'nodenext',
+    target: 'es2025',
     types: [],
     skipDefaultLibCheck: true,
-    outDir: 'compiled',
+    noEmit: true,
   };
   writeFileSync('tsconfig.json', JSON.stringify({ compilerOptions, include: ['*.mts'] }));
   await run('../node_modules/typescript/bin/tsc');
-  return readFileSync('compiled/example.mjs', 'utf8');
 }
 
 writeFileSync('holdfast.yaml', JSON.stringify(config));
@@ -127,11 +128,10 @@ for (const [, language, code] of fragments) {
   test(`the example with ${key}`, async () => {
     assert.ok(key, `no test knows this block:\n${code}`);
     const [before, condition] = EXAMPLES[key];
-    const native = language === 'js' || parseInt(process.versions.node) >= 24;
-    const compiled = language === 'ts' && (await compile(code));
+    if (language === 'ts') await checkTypes(code);
     writeFileSync(
       'example.mjs',
-      `${READER}\n${before}\n${native ? code : compiled}
+      `${READER}\n${before}\n${code}
       process.exit(${condition} ? 0 : 9);`,
     );
     await run('example.mjs');

@@ -4,8 +4,7 @@ export type Names = string | readonly string[];
 
 /** If a run was refused because it had been started, `reason.outcome` says how it ended. */
 export type RunResult<T> =
-  | { ran: true; value: T }
-  | { ran: false; reason: Error & { outcome?: string } };
+  { ran: true; value: T } | { ran: false; reason: Error & { outcome?: string } };
 
 export interface Inspection {
   held: boolean;

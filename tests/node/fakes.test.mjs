@@ -17,8 +17,7 @@ function withFakeTimers(t) {
   return [servers.open({ log() {} }), servers.open({ log() {} })];
 }
 
-/** Node 18 cannot mock Date. */
-const timerTest = { timeout: PATIENCE, skip: process.versions.node.startsWith('18.') };
+const timerTest = { timeout: PATIENCE };
 
 test('fake timers end no lock that is extended automatically', timerTest, async (t) => {
   const [one, other] = withFakeTimers(t);

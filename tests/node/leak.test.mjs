@@ -29,7 +29,7 @@ async function measureGrowth({ config, count, wait, say }) {
     );
     await new Promise(setImmediate);
     globalThis.gc();
-    globalThis.gc({ type: 'major', flavor: 'last-resort' }); // Newer V8 keeps spare pages.
+    globalThis.gc({ type: 'major', flavor: 'last-resort' }); // V8 keeps spare pages.
     say({ ...process.memoryUsage(), descriptors: require('fs').readdirSync('/proc/self/fd') });
   }
 }

@@ -146,19 +146,14 @@ for (const [name, wrap] of Object.entries(WRAPPERS)) {
 }
 
 test('iterator helpers are refused', async () => {
-  const flags = globalThis.Iterator ? '' : '--harmony-iterator-helpers';
-  const program = child(
-    async ({ flags, say }) => {
-      require('v8').setFlagsFromString(flags);
-      const numbers = require('vm').runInNewContext('[1].values()');
-      if (!numbers.map) return say(['TypeError', 'TypeError']); // Node 18 has no such helpers.
-      const locks = new (require('holdfast/testing').FakeServers)().open();
-      const refusalOf = (helper) => locks.using('a', () => helper).catch(({ name }) => name);
-      say([await refusalOf(numbers.map(String)), await refusalOf(numbers.filter(Boolean))]);
-    },
-    { flags },
-  );
-  assert.deepEqual(await program.next(), ['TypeError', 'TypeError']);
+  const locks = new FakeServers().open();
+  const numbers = runInNewContext('[1].values()');
+  for (const helper of [numbers.map(String), numbers.filter(Boolean)]) {
+    await assert.rejects(
+      locks.using('a', () => helper),
+      { name: 'TypeError', message: /a lazy iterator/ },
+    );
+  }
 });
 
 test('refused work that fails later is logged, and does not crash the program', async () => {

@@ -128,11 +128,8 @@ export const wholeSecond = (time = Date.now()) => Math.floor(time / 1000) * 1000
 
 /** `open(value)` resolves the promise `opened`. */
 export function gate() {
-  let open;
-  const opened = new Promise((resolve) => {
-    open = resolve;
-  });
-  return { open, opened };
+  const { resolve, promise } = Promise.withResolvers();
+  return { open: resolve, opened: promise };
 }
 
 /** Waits until a server has the queue of `name`. */

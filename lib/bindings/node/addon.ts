@@ -1,6 +1,6 @@
 // Loads the addon, which connects to real servers. A program that uses only the fake never does.
 import { existsSync, readFileSync } from 'node:fs';
-import * as tls from 'node:tls';
+import { getCACertificates } from 'node:tls';
 import { OtherError } from './errors';
 import { type Failure, type NativeClient, type Subscription, orThrow } from './native';
 import { runInNextTurn } from './next-turn';
@@ -75,11 +75,6 @@ export function loadAddon(): Addon {
   );
 }
 
-function builtInAuthorities(): readonly string[] {
-  const { getCACertificates } = tls as { getCACertificates?: () => string[] }; // Since Node 22.15.
-  return getCACertificates?.() ?? tls.rootCertificates;
-}
-
 function extraAuthorities(): string[] {
   const path = process.env.NODE_EXTRA_CA_CERTS;
   try {
@@ -91,7 +86,7 @@ function extraAuthorities(): string[] {
 
 /** Returns the CAs that Node trusts. Its built-in ones must not widen a choice by SSL_CERT_FILE. */
 function trustedAuthorities(): string {
-  const builtIn = process.env.SSL_CERT_FILE ? [] : builtInAuthorities();
+  const builtIn = process.env.SSL_CERT_FILE ? [] : getCACertificates();
   return [...builtIn, ...extraAuthorities()].join('\n');
 }
 

@@ -6,8 +6,7 @@ import { randomUUID } from 'node:crypto';
 /** Something that happens once. Few are awaited, so the promise is made on demand. */
 export class Milestone {
   #reached = false;
-  #promise?: Promise<void>;
-  #resolve?: () => void;
+  #waiting?: PromiseWithResolvers<void>;
 
   get reached(): boolean {
     return this.#reached;
@@ -15,15 +14,13 @@ export class Milestone {
 
   reach(): void {
     this.#reached = true;
-    this.#resolve?.();
+    this.#waiting?.resolve();
   }
 
   wait(): Promise<void> {
     if (this.#reached) return Promise.resolve();
-    this.#promise ??= new Promise((resolve) => {
-      this.#resolve = resolve;
-    });
-    return this.#promise;
+    this.#waiting ??= Promise.withResolvers();
+    return this.#waiting.promise;
   }
 }
 

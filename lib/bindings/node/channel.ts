@@ -225,7 +225,7 @@ export class Channel implements NativeEvents {
   #metricLabelOf(names: string[]): string | undefined {
     const { metricLabel } = this.#options;
     if (!metricLabel) return undefined;
-    const [firstName] = [...names].sort();
+    const [firstName] = names.toSorted();
     try {
       return checkText(metricLabel(firstName) ?? '', 'a label');
     } catch {

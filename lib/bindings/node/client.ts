@@ -167,11 +167,8 @@ export class ClientImpl {
     wait = 60_000,
     ...options
   }: Pick<LockOptions, 'wait' | 'signal'> = {}): Promise<void> {
-    // This avoids `using`, whose AsyncLocalStorage slows down all promises before Node 24.
-    const name = `holdfast-ready:${randomUUID()}`;
-    const request = toRequest(name, { ...options, wait }, READY_OPTIONS);
-    const grant = await waitForGrant(this, this.#channel, request);
-    await LockState.confirm(this, this.#channel, grant).endAfterSuccess();
+    checkOptions(options, READY_OPTIONS);
+    await this.using(`holdfast-ready:${randomUUID()}`, { ...options, wait }, () => {});
   }
 
   /** Tells who holds a lock. Use it only for diagnosis, because that may change at any time. */

@@ -15,7 +15,7 @@ export function checkText(text: unknown, what: string): string {
 
 /** UTF-8 has no lone surrogates, so names that differ only in those would become the same. */
 function isWellFormedString(name: unknown): name is string {
-  return typeof name === 'string' && !/\p{Surrogate}/u.test(name);
+  return typeof name === 'string' && name.isWellFormed();
 }
 
 /** Returns a new array with the one name, or the several names, of a lock. */

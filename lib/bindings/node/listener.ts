@@ -36,9 +36,7 @@ function isEnding(use: Use): boolean {
 }
 
 function findUse({ uses }: Name, isWanted: (use: Use) => boolean): Use | undefined {
-  for (const use of uses) {
-    if (isWanted(use)) return use;
-  }
+  return uses.values().find(isWanted);
 }
 
 export class Listener {

@@ -4,7 +4,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
 import { FakeServers } from 'holdfast/testing';
-import { PATIENCE, child, client, startServers, until } from './support.mjs';
+import { PATIENCE, client, node, programOf, startServers, until } from './support.mjs';
 
 const { config } = await startServers();
 const wait = PATIENCE;
@@ -112,12 +112,15 @@ for (const kind of ['fake', 'real']) {
   });
 }
 
-test('a request that loads the package lends its context to no log line', async () => {
-  const program = child(({ say }) => {
-    const request = new (require('node:async_hooks').AsyncLocalStorage)();
-    const log = () => say(request.getStore() ?? 'none');
-    request.run('loader', () => require('holdfast').open('fake://', { log }));
+for (const flags of [[], ['--no-async-context-frame']]) {
+  test(`a request that loads the package lends its context to no log line ${flags}`, async () => {
+    const main = ({ say }) => {
+      const request = new (require('node:async_hooks').AsyncLocalStorage)();
+      const log = () => say(request.getStore() ?? 'none');
+      request.run('loader', () => require('holdfast').open('fake://', { log }));
+    };
+    const program = node([...flags, '-e', programOf(main)]);
+    assert.equal(await program.next(), 'none');
+    await program.ended;
   });
-  assert.equal(await program.next(), 'none');
-  await program.ended;
-});
+}

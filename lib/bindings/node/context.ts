@@ -8,15 +8,17 @@ export function currentContext(): Context {
   return new AsyncResource('holdfast');
 }
 
+/** The symbols under which Node keeps the stores. The second is for --no-async-context-frame. */
+const STORE_KEYS = new Set<unknown>(['context_frame', 'kAsyncLocalStorageContext']);
+
 /**
  * Node has no call that makes an empty context, and even this module may be loaded by a request.
- * So this drops the properties in which Node keeps the stores: one each before Node 24, then one.
+ * So this drops the stores from the present context.
  */
 function emptyContext(): Context {
   const context = currentContext();
   for (const key of Object.getOwnPropertySymbols(context)) {
-    const holdsStores = key.description === 'kResourceStore' || key.description === 'context_frame';
-    if (holdsStores) Reflect.deleteProperty(context, key);
+    if (STORE_KEYS.has(key.description)) Reflect.deleteProperty(context, key);
   }
   return context;
 }

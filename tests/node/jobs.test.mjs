@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AlreadyRunError, HeldError } from 'holdfast';
+import { AlreadyRunError, HeldError, NoQuorumError, RunRefusedError } from 'holdfast';
 import {
   PATIENCE,
   block,
@@ -90,4 +90,20 @@ test("with unknown: 'run', a job runs once on a server that may have lost data",
   await assert.rejects(run('skip'), /`unknown` to run/);
   assert.ok((await run('run')).ran);
   assert.ok((await run('run')).reason instanceof AlreadyRunError);
+});
+
+test('only a run that is refused for good rejects with RunRefusedError', async (t) => {
+  const server = await startServer();
+  const locks = client(t, { nodes: [server.url], maxTtl: '2s' });
+  const run = () => locks.runOnce('daily', { per: 86_400_000, ttl: 2000, wait: 1000 }, assert.fail);
+  await locks.ready();
+  await assert.rejects(run(), (error) => {
+    assert.ok(error instanceof RunRefusedError, error);
+    assert.ok(error instanceof NoQuorumError);
+    assert.equal(error.code, 'HOLDFAST_NO_QUORUM');
+    return true;
+  });
+  server.kill('SIGKILL');
+  await until(() => server.signalCode);
+  await assert.rejects(run(), { name: 'NoQuorumError' });
 });

@@ -177,3 +177,16 @@ def test_unknown_run_on_a_server_that_may_have_lost_data(server, name):
         locks.run_once(name, per=3600, ttl=2, unknown="run").acquire().release()
         with pytest.raises(holdfast.AlreadyRunError):
             locks.run_once(name, per=3600, ttl=2, unknown="run").acquire()
+
+
+def test_only_a_run_that_is_refused_for_good_raises_run_refused_error(server, name):
+    redis = server(ready=False)
+    with holdfast.Client({"nodes": [redis.url], "maxTtl": "2s"}) as locks:
+        locks.lock(f"{name}:ready", ttl=2, wait=PATIENCE).acquire().release()
+        with pytest.raises(holdfast.RunRefusedError) as refused:
+            locks.run_once(name, per=3600, ttl=2, wait=1).acquire()
+        assert isinstance(refused.value, holdfast.NoQuorumError)
+        redis.stop()
+        with pytest.raises(holdfast.NoQuorumError) as unreachable:
+            locks.run_once(name, per=3600, ttl=2, wait=1).acquire()
+        assert type(unreachable.value) is holdfast.NoQuorumError

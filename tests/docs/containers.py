@@ -16,6 +16,7 @@ from pages import Block, Wrong, read
 from world import HOSTS, World, write
 
 CONTEXT = "/files"  # Where the scripts find the folder.
+NODE = "/opt/node"  # Where tests/package/release puts Node.js.
 APPLICATIONS = {"app.py": "docs/python.md", "app.mjs": "docs/node.md"}
 COMPOSE_HOST, COMPOSE_PORT = "a", 6600
 
@@ -25,6 +26,8 @@ def command_of(step: str) -> str:
     match instruction:
         case "FROM" if argument == "debian:12-slim":
             return "cd /"
+        case "FROM" if argument == "node:26-slim":
+            return f"cd /; PATH=$PATH:{NODE}/bin"
         case "RUN":
             return f"sh -c {shlex.quote(argument)} >/log 2>&1 || {{ cat /log; exit 1; }}"
         case "WORKDIR":

@@ -1,4 +1,4 @@
--- Protects exclusive locks while their owner is changed. KEYS are the guard and the locks.
+-- Protects locks of any mode while their owner is changed. KEYS are the guard and the locks.
 --
 -- Wraps: set_owner
 
@@ -12,4 +12,4 @@ local guard_key = KEYS[1]
 -- include run_protected
 --   brings: run_protected()
 
-return run_protected({locks = {unpack(KEYS, 2)}, are_exclusive = true}, run_script)
+return run_protected({locks = {unpack(KEYS, 2)}}, run_script)

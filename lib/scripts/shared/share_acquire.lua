@@ -64,6 +64,12 @@ if asks_for_one and is_open and now_ms <= deadline_ms then
     end
   end
   if holder then
+    -- include share_permissions
+    --   brings: permission_error()
+    local acl_error = permission_error()
+    if acl_error then
+      return acl_error
+    end
     -- include queue
     --   brings: numsub_command, is_pause(), is_listening(), extend_queue_ttl()
     -- include refusal

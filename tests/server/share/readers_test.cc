@@ -96,9 +96,8 @@ TEST_F(ReadersTest, AWriterThatPollsDoesNotStarve) {
 
 TEST_F(ReadersTest, AWriterOfSeveralNamesDoesNotStarve) {
   auto a = alice_.Acquire("a", kToRead), b = alice_.Acquire("b", kToRead);
-  Waiter writer = std::async(std::launch::async, [&] {
-    return bob_.Acquire({"a", "b"}, {.wait = 15s});
-  });
+  Waiter writer =
+      std::async(std::launch::async, [&] { return bob_.Acquire({"a", "b"}, {.wait = 15s}); });
   while (Waits(writer)) {
     auto next_a = alice_.Acquire("a", kToRead), next_b = alice_.Acquire("b", kToRead);
     a = std::move(next_a);
@@ -176,9 +175,8 @@ TEST_F(ReadersTest, OnlyAHeldExclusiveLockIsDowngraded) {
 
 TEST_F(ReadersTest, SeveralNamesAreReadAllOrNone) {
   BlockingLock writer = Take(kToWrite);
-  Waiter both = std::async(std::launch::async, [&] {
-    return bob_.Acquire({"A", "a"}, {.wait = 15s, .shared = true});
-  });
+  Waiter both = std::async(std::launch::async,
+                           [&] { return bob_.Acquire({"A", "a"}, {.wait = 15s, .shared = true}); });
   ASSERT_TRUE(OnAllNodes({"EXISTS", "holdfast:wait:lock:a"}, "1"));
   EXPECT_EQ(nodes_.CountWith("lock:A"), 0);
   Waiter later = Wait(kToWrite, 2);
@@ -197,6 +195,7 @@ TEST_F(ReadersTest, MissingRightsAreNamedAndCostNoLock) {
   EXPECT_THAT(denied, StatusIs(absl::StatusCode::kPermissionDenied));
   EXPECT_THAT(std::string(denied.message()), HasSubstr("+hdel"));
   BlockingLock lock = Take(kToWrite);
+  EXPECT_THAT(bob_.Acquire("a", kToRead), StatusIs(absl::StatusCode::kPermissionDenied));
   EXPECT_THAT(lock.Downgrade(), StatusIs(absl::StatusCode::kPermissionDenied));
   EXPECT_THAT(lock.Extend(kPatience), IsOk());
   EXPECT_THAT(lock.Release(), IsOk());
@@ -250,7 +249,9 @@ TEST_F(ReadersTest, ASharedMutexLetsNoWriterInAtADowngrade) {
       EXPECT_EQ(count, written);
     }
   };
-  { const std::jthread a(work, &mutexes[0]), b(work, &mutexes[0]), c(work, &mutexes[1]); }
+  {
+    const std::jthread a(work, &mutexes[0]), b(work, &mutexes[0]), c(work, &mutexes[1]);
+  }
   EXPECT_EQ(count, 30);
   EXPECT_TRUE(BecomesFree());
 }

@@ -51,6 +51,16 @@ TEST_F(EvictionTest, ReadersAndPermitsStayHeld) {
   EXPECT_THAT(bob_.Acquire("read"), IsOk());
 }
 
+TEST_F(EvictionTest, AReaderKeepsTheOwnerOfItsCall) {
+  const BlockingLock reader =
+      alice_.Acquire("a", {.ttl = 30s, .shared = true, .owner = "report"}).value();
+  const auto holders = [&] { return server().Command({"HVALS", "lock:a"}); };
+  ASSERT_TRUE(Eventually([&] { return holders().contains(":report"); }));
+  Evict(server());
+  ASSERT_THAT(bob_.Acquire("a", kReader), IsOk());
+  EXPECT_THAT(holders(), ::testing::HasSubstr(":report"));
+}
+
 TEST_F(EvictionTest, TooManyReadersLoseTheirLockButKeepWritersOut) {
   std::vector<BlockingLock> readers;
   for (int i = 0; i < 257; ++i) readers.push_back(alice_.Acquire("a", kReader).value());

@@ -66,11 +66,9 @@ using CacheCall = absl::AnyInvocable<void(Completion<Result>)>;
 //   use_awaitable. Errors are returned as values, and are not thrown.
 // Lifetime: a Cache must not outlive the context of its executor. A child of fork(2) must create
 //   its own, because operations on the parent's object fail with kFailedPrecondition.
-// Compilers: with gcc 12 and `co_await`, put a lambda or a braced struct in a variable first if it
-//   owns memory.
 //
-// The rules of `Client` (holdfast/client.h) on completion tokens, lifetime, fork(2) and gcc 12
-// apply here in full.
+// The rules of `Client` (holdfast/client.h) on completion tokens, lifetime and fork(2) apply here
+// in full.
 class Cache {
  public:
   // Creates a cache that stores its data through `redis`. All operations work except GetOrCompute,
@@ -212,9 +210,11 @@ class Cache {
   // too, even when it is stale.
   //
   // Signature: void(absl::StatusOr<std::string>).
-  // Waiting: while one caller computes, the other callers wait in the lock's queue, and read the
-  //   cache every 100 ms. A caller that finds a fresh value stops waiting and returns the value.
-  //   The lock client counts the abandoned wait in `Stats::cancelled`.
+  // Waiting: of the callers of one key in this cache and its copies, only the first asks for the
+  //   lock. It reads the cache every 100 ms, and passes a fresh value on to the others, which wait
+  //   in the process, each with its own `wait` and cancellation. If the first caller fails, gives
+  //   up or loses the lock, the next one takes its place. If the first caller finds a fresh value
+  //   while it waits for the lock, the lock client counts the abandoned wait in `Stats::cancelled`.
   // Limits: the lock's name may have at most 1 KiB, and consists of "compute:", the prefix and the
   //   key. If the name is too long, or `lock_ttl` or `max_hold` is invalid, the call fails with
   //   kInvalidArgument. These are checked only when the value is missing or stale.
@@ -265,9 +265,6 @@ class Cache {
   //   releases the lock before it completes.
   // Cancellation: completes with kCancelled, unless the call has found a fresh value or `compute`
   //   has begun. A computation is not interrupted, and the call returns its result.
-  // Compilers: with gcc 12 and `co_await`, put `compute` in a variable first if it captures an
-  //   object that owns memory, such as a string. That compiler would destroy a temporary lambda
-  //   twice.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::string>)) CompletionToken>
   auto GetOrCompute(std::string_view key, ComputeOptions options, Compute compute,
                     CompletionToken&& completion_token) const {

@@ -6,9 +6,10 @@
 #include <variant>
 
 #include "base/status.h"
-#include "cache/state.h"
 #include "holdfast/cache.h"
+#include "holdfast/detail/thrown.h"
 #include "holdfast/sync/cache.h"
+#include "net/callback_calls.h"
 #include "net/io_thread.h"
 
 namespace holdfast {
@@ -37,6 +38,20 @@ absl::Status CheckLockAccess(const std::shared_ptr<detail::IoThread>& locks_thre
   return locks_thread ? locks_thread->CheckCaller() : absl::OkStatus();
 }
 
+// Cancels the calls of StartGetOrCompute, and waits for their callbacks if this thread may block.
+// They are counted apart from the client's calls, because a cache may outlive its BlockingClient.
+void EndCallbackCalls(const std::shared_ptr<detail::CallbackCalls>& calls,
+                      const detail::IoThread& thread, const detail::IoThread* locks_thread) {
+  if (thread.loop()->forked()) {
+    // The destructor of its condition variable would hang if a thread of the parent was waiting.
+    static_cast<void>(new std::shared_ptr<detail::CallbackCalls>(calls));
+    return;
+  }
+  calls->Close();
+  const bool blocks_locks = locks_thread != nullptr && !locks_thread->CheckCaller().ok();
+  if (thread.CheckCaller().ok() && !blocks_locks) calls->AwaitAll();
+}
+
 ComputeResult ToResult(ComputeEvent event) {
   if (auto* value = std::get_if<ComputeResult>(&event)) return std::move(*value);
   return std::get<absl::Status>(event);
@@ -57,7 +72,15 @@ BlockingCache::BlockingCache(std::shared_ptr<detail::IoThread> locks_thread,
                              std::shared_ptr<detail::IoThread> thread, Cache&& cache)
     : locks_thread_(std::move(locks_thread)),
       thread_(std::move(thread)),
-      cache_(std::make_shared<const Cache>(std::move(cache))) {}
+      callback_calls_(std::make_shared<detail::CallbackCalls>(*thread_->loop())) {
+  // Each copy of this object owns the threads, so they still exist in the last copy's destructor.
+  const auto on_last_copy = [calls = callback_calls_, data_thread = thread_.get(),
+                             lock_thread = locks_thread_.get()](const Cache* last) {
+    EndCallbackCalls(calls, *data_thread, lock_thread);
+    delete last;
+  };
+  cache_.reset(new Cache(std::move(cache)), on_last_copy);
+}
 
 absl::StatusOr<BlockingCache> BlockingCache::Create(const BlockingRedis& redis,
                                                     CacheOptions options) {

@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <array>
+#include <asio/bind_executor.hpp>
 #include <cstdint>
 
 #include "absl/strings/str_cat.h"
 #include "holdfast/script.h"
 #include "net/clock.h"
 #include "net/fork.h"
+#include "net/sha1.h"
 #include "redis/core/slots.h"
 
 namespace holdfast::detail {
@@ -51,9 +53,15 @@ std::string ClaimOf(std::string_view key, std::string_view kind) {
 
 std::string NewClaimToken() { return absl::StrCat(net::RandomNumber(), "-", net::RandomNumber()); }
 
-// KEYS: the value's key and the claims. ARGV: the token, and to store a value: whether there was a
-// stale value, that value, and the arguments of SET. The value is compared, too, because other
-// programs do not revoke claims. Returns how many claims had the token.
+std::string DigestOf(std::optional<std::string_view> value) {
+  if (!value) return "";
+  const core::Sha1Digits digits = net::Sha1Hex(*value);
+  return {digits.begin(), digits.end()};
+}
+
+// KEYS: the value's key and the claims. ARGV: the token, and to store a value: the SHA-1 of the
+// stale value or '', and the arguments of SET. The value is compared, too, because other programs
+// do not revoke claims. Returns how many claims had the token.
 const Script& EndClaimScript() {
   static constexpr char kText[] = R"(
     local ours = {}
@@ -62,8 +70,8 @@ const Script& EndClaimScript() {
     end
     if #ARGV > 1 and #ours == #KEYS - 1 then
       local now = redis.pcall('GET', KEYS[1])
-      if not now or (ARGV[2] == '1' and now == ARGV[3]) then
-        redis.pcall('SET', KEYS[1], unpack(ARGV, 4))
+      if not now or (ARGV[2] ~= '' and type(now) == 'string' and redis.sha1hex(now) == ARGV[2]) then
+        redis.pcall('SET', KEYS[1], unpack(ARGV, 3))
       end
     end
     if #ours > 0 then redis.pcall('DEL', unpack(ours)) end
@@ -87,15 +95,16 @@ const Script& TakeFreeClaimScript() {
 
 }  // namespace
 
-Claim::Claim(Redis redis, std::string key, std::optional<std::string> stale,
-             std::chrono::milliseconds ttl)
+Claim::Claim(Redis redis, asio::any_io_executor strand, std::string key,
+             std::optional<std::string_view> stale, std::chrono::milliseconds ttl)
     : redis_(std::move(redis)),
+      strand_(std::move(strand)),
       key_(std::move(key)),
-      stale_(std::move(stale)),
+      stale_sha1_(DigestOf(stale)),
       ttl_(ttl),
       token_(NewClaimToken()),
       claims_{ClaimOf(key_, kComputeClaim)} {
-  if (stale_) claims_.push_back(ClaimOf(key_, kRefreshClaim));
+  if (stale) claims_.push_back(ClaimOf(key_, kRefreshClaim));
 }
 
 void Claim::Take(Done done) {
@@ -133,23 +142,23 @@ void Claim::Renew() const {
   }
 }
 
-void Claim::Store(std::string value, CacheExpiry expiry, Done done) {
+void Claim::Store(std::string_view value, CacheExpiry expiry, Done done) {
   if (unconfirmed_) return Drop(std::move(done));
-  Arguments arguments(token_, stale_ ? 1 : 0, stale_.value_or(""), value);
-  expiry.AddTo(arguments);
-  redis_.Run(EndClaimScript(), Arguments(key_).AddAll(claims_), arguments,
-             [weak = weak_from_this(), value = std::move(value), expiry,
-              done = std::move(done)](const absl::StatusOr<Reply>& reply) {
-               const absl::Status& status = reply.status();
-               const bool no_scripts =
-                   absl::IsPermissionDenied(status) || absl::IsUnimplemented(status);
-               const auto self = weak.lock();
-               if (!no_scripts || !self) return done();
-               Command set("SET", self->key_, value);
-               expiry.AddTo(set);
-               if (!self->stale_) set.Add("NX");
-               self->StoreWithoutScript(std::move(set), done);
-             });
+  // With EVALSHA, a server that does not know the script would need the value a second time.
+  Command eval("EVAL", EndClaimScript().text(), 1 + claims_.size(), key_);
+  eval.AddAll(claims_).Add(token_, stale_sha1_);
+  Arguments flags;
+  expiry.AddTo(flags);
+  auto on_reply = [weak = weak_from_this(), value, flags,
+                   done = std::move(done)](const absl::StatusOr<Reply>& reply) mutable {
+    const absl::Status& status = reply.status();
+    const bool no_scripts = absl::IsPermissionDenied(status) || absl::IsUnimplemented(status);
+    const auto self = weak.lock();
+    if (!no_scripts || !self) return done();
+    if (self->stale_sha1_.empty()) flags.Add("NX");
+    self->StoreWithoutScript(WithValue({"SET", self->key_}, value, flags), done);
+  };
+  redis_.Execute(WithValue(eval, value, flags), asio::bind_executor(strand_, std::move(on_reply)));
 }
 
 // For a user who may not run scripts. The check and the write are one round trip apart.

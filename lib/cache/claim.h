@@ -6,6 +6,7 @@
 #ifndef HOLDFAST_CACHE_CLAIM_H_
 #define HOLDFAST_CACHE_CLAIM_H_
 
+#include <asio/any_io_executor.hpp>
 #include <atomic>
 #include <chrono>
 #include <functional>
@@ -23,14 +24,14 @@
 namespace holdfast::detail {
 
 // The claims of one computation. Functions call `done` on any thread of the Redis client. To
-// give up a call, destroy the claim: no further step follows then.
+// give up a call, destroy the claim on its strand: no further step follows then.
 class Claim : public std::enable_shared_from_this<Claim> {
  public:
   using Done = std::function<void()>;
 
   // `key` has its prefix. `stale` is the stored form of the value that is to be replaced.
-  Claim(Redis redis, std::string key, std::optional<std::string> stale,
-        std::chrono::milliseconds ttl);
+  Claim(Redis redis, asio::any_io_executor strand, std::string key,
+        std::optional<std::string_view> stale, std::chrono::milliseconds ttl);
 
   // For the holder of the lock, who replaces the claims of others.
   void Take(Done done);
@@ -40,7 +41,8 @@ class Claim : public std::enable_shared_from_this<Claim> {
   void Renew() const;
 
   // Both end the claim. Store writes the value unless a later write has revoked the claim.
-  void Store(std::string value, CacheExpiry expiry, Done done);
+  // `value` must stay valid until `done` is called, or the call is given up.
+  void Store(std::string_view value, CacheExpiry expiry, Done done);
   void Drop(Done done);
 
   // After Drop: whether a later write had revoked the claim. False if that is unknown.
@@ -50,8 +52,9 @@ class Claim : public std::enable_shared_from_this<Claim> {
   void StoreWithoutScript(Command set, Done done) const;
 
   const Redis redis_;
+  const asio::any_io_executor strand_;
   const std::string key_;
-  const std::optional<std::string> stale_;
+  const std::string stale_sha1_;  // Empty if there is no stale value.
   const std::chrono::milliseconds ttl_;
   const std::string token_;
   std::vector<std::string> claims_;

@@ -23,17 +23,20 @@
 #include "cache/claim.h"
 #include "cache/error_listeners.h"
 #include "cache/expiry.h"
+#include "cache/lock_attempts.h"
 #include "cache/lookup.h"
+#include "cache/one_answer.h"
 #include "cache/outage.h"
 #include "cache/state.h"
+#include "cache/turns.h"
 #include "holdfast/cache.h"
 #include "holdfast/detail/held_call.h"
+#include "holdfast/detail/thrown.h"
 #include "holdfast/errors.h"
 #include "holdfast/lock.h"
 #include "lock/client_state.h"
 #include "net/async.h"
 #include "net/clock.h"
-#include "redis/core/errors.h"
 
 namespace holdfast {
 namespace {
@@ -41,75 +44,6 @@ namespace {
 using detail::Lookup;
 using std::chrono::milliseconds;
 
-// A call of Acquire that waits does not report that the nodes are away. So with
-// `compute_when_unavailable`, single attempts alternate with short waits.
-class LockAttempts {
- public:
-  LockAttempts() = default;
-  LockAttempts(core::milliseconds wait, bool detects_outage)
-      : deadline_(net::Now() + wait),
-        once_(wait.count() == 0),
-        endless_(wait == kWaitForever),
-        detects_outage_(detects_outage) {}
-
-  core::TimePoint deadline() const { return deadline_; }
-  bool is_endless() const { return endless_; }
-  // Why the lock was not acquired. OK before the first refusal.
-  const absl::Status& refusal() const { return refusal_; }
-  // Whether the last attempt has found too few nodes.
-  bool found_outage() const { return found_outage_; }
-
-  bool HasNext() const {
-    if (refusal_.ok() || Left().count() > 0) return true;
-    return detects_outage_ && (probes_next_ || connecting_);
-  }
-
-  // After the end of the wait, at least 1 ms is left: a `wait` of 0 would mean one attempt of up to
-  // the command timeout.
-  core::milliseconds NextWait() const {
-    const core::milliseconds left = std::max(Left(), core::milliseconds(1));
-    if (!detects_outage_) return once_ ? core::milliseconds(0) : left;
-    if (probes_next_) return core::milliseconds(0);
-    return connecting_ ? kConnectingWait : std::min(left, kLongestWait);
-  }
-
-  // `connecting`: nodes are still making their first connection, which is no outage.
-  void OnRefused(const absl::Status& refusal, bool connecting) {
-    // "Held" is kept, because the last attempt may be too short to find the holder again.
-    if (!IsHeldByOther(refusal_) || IsHeldByOther(refusal)) refusal_ = refusal;
-    // A refused certificate ends an endless wait. Further attempts would have no pauses.
-    const Failure failure = GetFailure(refusal).value_or(Failure());
-    if (endless_ && IsNoQuorum(refusal) &&
-        std::ranges::any_of(failure.votes, detail::IsAboutCertificate, &NodeVote::cause)) {
-      deadline_ = std::min(deadline_, net::Now());
-    }
-    connecting_ = connecting && Left() > -kLongestOvertime;
-    found_outage_ = detects_outage_ && probes_next_ && IsNoQuorum(refusal) && !connecting_;
-    probes_next_ = !probes_next_;
-  }
-
- private:
-  static constexpr core::milliseconds kLongestWait{1'000};
-  static constexpr core::milliseconds kConnectingWait{100};
-  static constexpr core::milliseconds kLongestOvertime{10'000};
-
-  core::milliseconds Left() const {
-    return std::chrono::floor<core::milliseconds>(deadline_ - net::Now());
-  }
-
-  core::TimePoint deadline_;
-  bool once_ = false;
-  bool endless_ = false;
-  bool detects_outage_ = false;
-  absl::Status refusal_;
-  bool probes_next_ = true;
-  bool connecting_ = false;
-  bool found_outage_ = false;
-};
-
-// How often a caller reads the cache while it waits for the lock. Without that, a crowd would get
-// the value one by one, and would miss a value that is stored without the lock.
-constexpr milliseconds kPeekPause{100};
 constexpr milliseconds kRetryDelay{100}, kRetryJitter{50};
 // A claim is renewed once per ttl of the lock, and lasts this much longer.
 constexpr milliseconds kClaimMargin{60'000};
@@ -120,23 +54,6 @@ bool GoesOnWithout(const absl::Status& status) {
 }
 
 absl::Status CancelledEarly() { return absl::CancelledError("cancelled before the computation"); }
-
-// Passes on the first answer. Answers with an error if the computation drops it.
-class OneAnswer {
- public:
-  explicit OneAnswer(Cache::Done done) : done_(std::move(done)) {}
-  ~OneAnswer() { Give(absl::CancelledError("the computation was dropped without an answer")); }
-  OneAnswer(const OneAnswer&) = delete;
-  OneAnswer& operator=(const OneAnswer&) = delete;
-
-  void Give(absl::StatusOr<std::string> answer) {
-    if (!std::exchange(given_, true)) done_(std::move(answer));
-  }
-
- private:
-  Cache::Done done_;
-  bool given_ = false;
-};
 
 // One call of GetOrCompute, which keeps itself alive until its end. All functions but Start and
 // Cancel run on its strand.
@@ -154,6 +71,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
         peek_timer_(strand_),
         claim_timer_(strand_),
         follow_timer_(strand_),
+        turn_timer_(strand_),
         compute_(std::move(compute)) {}
   ~Computation() {
     if (listener_) cache_->error_listeners->Remove(*listener_);
@@ -171,6 +89,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
       self->cancelled_ = true;
       self->cancel_.emit(asio::cancellation_type::terminal);
       self->follow_timer_.cancel();
+      self->turn_timer_.cancel();
     });
   }
 
@@ -201,21 +120,43 @@ class Computation : public std::enable_shared_from_this<Computation> {
   void Look() { Read(&Computation::OnLook); }
 
   void Read(void (Computation::*then)(Lookup)) {
-    detail::LookUp(
-        cache_, key_, options_.stale_for, strand_,
-        [self = shared_from_this(), then](Lookup found) { ((*self).*then)(std::move(found)); });
+    const detail::Turns::Ticket end_of_line = place_ ? place_->EndOfLine() : 0;
+    // The holder of the lock replaces a value that it finds stale, so it must not be mistaken.
+    const auto mode = lock_ ? detail::ReadMode::kTransaction : detail::ReadMode::kPipeline;
+    detail::LookUp(cache_, key_, options_.stale_for, mode, strand_,
+                   [self = shared_from_this(), then, end_of_line](Lookup found) {
+                     self->TellWaiters(found, end_of_line);
+                     ((*self).*then)(std::move(found));
+                   });
+  }
+
+  // After a failed read, all waiters read at once. In turns, each could take a command timeout.
+  void TellWaiters(const Lookup& found, detail::Turns::Ticket end_of_line) {
+    if (!place_ || found.needs_computation()) return;
+    if (found.kind == Lookup::Kind::kFresh) {
+      place_->ShareValue(found.value, end_of_line);
+    } else {
+      place_->WakeAll();
+    }
   }
 
   void OnLook(Lookup found) {
     if (found.kind == Lookup::Kind::kFailed) return Finish(found.error);
     if (found.kind == Lookup::Kind::kFresh) return Finish(std::move(found.value));
     found_ = std::move(found);
+    Decide();
+  }
+
+  void Decide() {
     if (cancelled_) return Finish(CancelledEarly());
     if (!shared_error_.ok()) return Finish(shared_error_);
     if (found_.kind == Lookup::Kind::kAway) return FollowOrLead();
     if (lock_) return Lead();
+    if (!attempts_.found_outage() && attempts_.HasNext()) return AwaitTurn();
+    if (place_ && attempts_.IsRefusalConclusive()) {
+      place_->ShareRefusal({attempts_.refusal(), attempts_.found_outage()});
+    }
     if (attempts_.found_outage()) return FollowOrLead();
-    if (attempts_.HasNext()) return Acquire();
     if (has_stale()) return Finish(std::move(found_.value));
     if (tolerates_outage() && !IsHeldByOther(attempts_.refusal())) return FollowOrLead();
     Finish(attempts_.refusal());
@@ -223,9 +164,48 @@ class Computation : public std::enable_shared_from_this<Computation> {
 
   bool has_stale() const { return found_.kind == Lookup::Kind::kStale; }
 
-  void Acquire() {
+  void AwaitTurn() {
     if (!lock_access_.ok()) return Finish(lock_access_);
     if (options_.share_errors && !listener_) ListenForErrors();
+    if (!place_) JoinLine();
+    if (ActOnNews()) return;
+    const bool is_late = attempts_.IsLate();
+    if (is_late && has_stale() && place_->IsBehindAsker()) return Finish(std::move(found_.value));
+    if (place_->TryTakeTurn(is_late)) return Acquire();
+    attempts_.OnWaitInLine();
+    // A late caller waits only for the reply to another caller's single attempt.
+    const core::nanoseconds left = attempts_.deadline() - net::Now();
+    turn_timer_.expires_after(is_late ? core::nanoseconds(kWaitForever) : left);
+    turn_timer_.async_wait(Then(&Computation::OnWoken));
+  }
+
+  void JoinLine() {
+    place_.emplace(*cache_->turns, key_, [weak = weak_from_this(), strand = strand_] {
+      asio::post(strand, [weak] {
+        if (const auto self = weak.lock()) self->turn_timer_.cancel();
+      });
+    });
+  }
+
+  void OnWoken(const asio::error_code&) {
+    if (ActOnNews()) return;
+    if (cancelled_) return Finish(CancelledEarly());
+    Look();
+  }
+
+  // Returns whether another caller has passed on a value or a refusal.
+  bool ActOnNews() {
+    const detail::Turns::News news = place_->TakeNews();
+    if (news.value) {
+      Finish(*news.value);
+    } else if (news.refusal) {
+      attempts_.Adopt(*news.refusal);
+      Decide();
+    }
+    return news.value || news.refusal;
+  }
+
+  void Acquire() {
     acquiring_ = true;
     ended_wait_early_ = false;
     PeekLater();
@@ -233,6 +213,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
         detail::kComputeLockPrefix + cache_->KeyOf(key_),
         {.ttl = options_.lock_ttl,
          .wait = attempts_.NextWait(),
+         .max_attempts = attempts_.IsNextSingle() ? 1 : 0,
          .retry_delay = kRetryDelay,
          .retry_jitter = kRetryJitter,
          .max_hold = options_.max_hold,
@@ -241,21 +222,24 @@ class Computation : public std::enable_shared_from_this<Computation> {
   }
 
   void PeekLater() {
-    peek_timer_.expires_after(kPeekPause);
+    peek_timer_.expires_after(detail::kPeekPause);
     peek_timer_.async_wait(Then(&Computation::Peek));
   }
 
+  // The holder of the lock goes on reading for its waiters, because its computation may hang.
   void Peek(const asio::error_code& error) {
-    if (!error && acquiring_) Read(&Computation::OnPeek);
+    if (error || !IsPeeking()) return;
+    if (IsLost()) return place_.reset();
+    if (acquiring_ || place_->HasWaiters()) return Read(&Computation::OnPeek);
+    PeekLater();
   }
 
   void OnPeek(Lookup found) {
-    if (!acquiring_) return;
-    if (found.kind == Lookup::Kind::kMissing || found.kind == Lookup::Kind::kStale) {
-      return PeekLater();
-    }
-    EndWaitEarly();
+    if (acquiring_ && !found.needs_computation()) return EndWaitEarly();
+    if (IsPeeking()) PeekLater();
   }
+
+  bool IsPeeking() const { return place_ && (acquiring_ || lock_); }
 
   void ListenForErrors() {
     listener_ = cache_->error_listeners->Add(key_, [weak = weak_from_this()](absl::Status error) {
@@ -266,6 +250,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
 
   void OnSharedError(const absl::Status& error) {
     shared_error_ = error;
+    turn_timer_.cancel();
     if (acquiring_) EndWaitEarly();
   }
 
@@ -281,6 +266,8 @@ class Computation : public std::enable_shared_from_this<Computation> {
     if (ended_wait_early_ && absl::IsCancelled(lock.status())) return Look();
     if (lock.ok()) {
       lock_.emplace(*std::move(lock));
+      place_->OnLocked();
+      PeekLater();
       return Look();
     }
     if (!GoesOnWithout(lock.status())) return Finish(lock.status());
@@ -310,6 +297,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
   }
 
   void FollowOrLead() {
+    LeaveLine();
     const auto own = NewFlight();
     if (!may_follow_) {
       cache_->flights->Lead(own);
@@ -369,9 +357,10 @@ class Computation : public std::enable_shared_from_this<Computation> {
   }
 
   void TakeClaim() {
-    claim_ = std::make_shared<detail::Claim>(
-        cache_->redis, cache_->KeyOf(key_),
-        has_stale() ? std::optional(found_.stored) : std::nullopt, ClaimInterval() + kClaimMargin);
+    claim_ =
+        std::make_shared<detail::Claim>(cache_->redis, strand_, cache_->KeyOf(key_),
+                                        has_stale() ? std::optional(found_.stored()) : std::nullopt,
+                                        ClaimInterval() + kClaimMargin);
     auto done = AfterClaim(&Computation::Compute);
     if (lock_) {
       claim_->Take(std::move(done));
@@ -397,30 +386,24 @@ class Computation : public std::enable_shared_from_this<Computation> {
     if (cancelled_) return OnComputed(CancelledEarly());
     if (claim_) RenewLater();
     Cache::Compute compute = std::move(compute_);
-    auto answer = std::make_unique<OneAnswer>([self = shared_from_this()](Result value) {
+    Cache::Done answer = detail::OneAnswer::For([self = shared_from_this()](Result value) {
       asio::post(self->strand_, [self, value = std::move(value)]() mutable {
         self->OnComputed(std::move(value));
       });
     });
     try {
-      compute([answer = std::move(answer)](Result value) { answer->Give(std::move(value)); });
-    } catch (const std::exception& error) {
-      OnThrown(std::string("the computation threw: ") + error.what());
+      compute(std::move(answer));
     } catch (...) {
-      OnThrown("the computation threw");
+      OnComputed(detail::ThrownError(std::current_exception()));
     }
-  }
-
-  void OnThrown(const std::string& message) {
-    threw_ = true;
-    OnComputed(absl::InternalError(message));
   }
 
   void OnComputed(Result value) {
     // A computation that throws also drops its answer, which comes here as a second result.
     if (computed_) return;
+    threw_ = detail::IsThrown(value.status());
+    if (threw_) value = absl::InternalError(value.status().message());
     computed_.emplace(detail::AsResultOfFunction(std::move(value)));
-    if (detail::IsThrown(computed_->status())) threw_ = true;
     claim_timer_.cancel();
     // The list is taken before the claim ends. So if one of these callers wrote the key before its
     // call, the claim shows that.
@@ -428,7 +411,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
     if (!claim_ || detail::SkipsServer(*cache_)) return OnClaimEnded();
     auto done = AfterClaim(&Computation::OnClaimEnded);
     if (!computed_->ok() || IsLost()) return claim_->Drop(std::move(done));
-    claim_->Store(cache_->Encode(**computed_), expiry_, std::move(done));
+    claim_->Store(cache_->Encode(**computed_, encoded_), expiry_, std::move(done));
   }
 
   // Whether the computation has failed for a reason that concerns only its own caller.
@@ -443,24 +426,33 @@ class Computation : public std::enable_shared_from_this<Computation> {
     if (!claim_ || !claim_->was_revoked()) {
       for (const auto& listener : waiting_callers_) listener(computed_->status());
     }
-    if (flight_) cache_->flights->End(flight_, ResultForFollowers());
+    if (flight_) EndFlight();
     Finish(*std::move(computed_));
   }
 
-  Result ResultForFollowers() const {
-    if (threw_) return detail::ThrownError();
-    return HasPersonalError() ? CancelledEarly() : *computed_;
+  void EndFlight() {
+    if (!HasPersonalError()) return cache_->flights->End(flight_, *computed_);
+    cache_->flights->End(flight_, threw_ ? detail::ThrownError() : CancelledEarly());
   }
 
   void Finish(Result result) {
     if (detail::SkipsServer(*cache_)) lock_.reset();  // Releases in the background.
-    if (!lock_) return std::exchange(done_, {})(std::move(result));
+    if (!lock_) return Complete(std::move(result));
     // The caller gets the value, whether the release succeeds or not.
     lock_->Release(asio::bind_executor(
-        strand_,
-        [self = shared_from_this(), result = std::move(result)](const absl::Status&) mutable {
-          std::exchange(self->done_, {})(std::move(result));
-        }));
+        strand_, [self = shared_from_this(), result = std::move(result)](
+                     const absl::Status&) mutable { self->Complete(std::move(result)); }));
+  }
+
+  // The turn passes on after the release, so the next caller need not queue for the lock.
+  void Complete(Result result) {
+    LeaveLine();
+    std::exchange(done_, {})(std::move(result));
+  }
+
+  void LeaveLine() {
+    place_.reset();
+    peek_timer_.cancel();
   }
 
   const detail::CachePointer cache_;
@@ -471,10 +463,12 @@ class Computation : public std::enable_shared_from_this<Computation> {
   asio::steady_timer peek_timer_;
   asio::steady_timer claim_timer_;
   asio::steady_timer follow_timer_;  // Cancelled to wake a caller that follows a flight.
+  asio::steady_timer turn_timer_;    // Cancelled to wake a caller that waits in line.
   Cache::Compute compute_;
 
   detail::CacheExpiry expiry_;  // How long the value is stored.
-  LockAttempts attempts_;
+  detail::LockAttempts attempts_;
+  std::optional<detail::Turns::Place> place_;
   detail::Completion<Result> done_;
   asio::cancellation_signal cancel_;
   bool cancelled_ = false;
@@ -488,6 +482,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
   // The leader of a flight may need the lock client, which a caller without access is blocking.
   bool may_follow_ = lock_access_.ok();
   std::optional<Result> computed_;
+  std::string encoded_;  // The computed value after the codec, if there is one.
   bool threw_ = false;
   std::optional<detail::ErrorListeners::Entry> listener_;  // Set if this caller accepts errors.
   absl::Status shared_error_;                              // The error of another caller.

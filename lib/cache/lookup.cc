@@ -21,6 +21,7 @@ Lookup DecodedLookup(const CacheState& cache, const std::string& key, const Repl
   if (!value.ok()) return {.kind = Lookup::Kind::kFailed, .error = value.status()};
   if (!*value) return {};
   if (fresh) return {Lookup::Kind::kFresh, **std::move(value)};
+  if (!cache.options.codec.decode) return {Lookup::Kind::kStale, **std::move(value)};
   return {Lookup::Kind::kStale, **std::move(value), std::string(reply.text())};
 }
 
@@ -31,10 +32,19 @@ Lookup LookupOf(const CacheState& cache, const std::string& key, std::chrono::mi
 
 Lookup LookupOf(const CacheState& cache, const std::string& key,
                 std::chrono::milliseconds stale_for, const std::vector<Reply>& replies) {
-  const Reply ttl = replies.size() == 2 ? replies.back() : Reply();
+  const Reply ttl = replies.size() == 2 ? replies.front() : Reply();
   if (!ttl.is_integer()) return FailedLookup(cache, absl::InternalError("PTTL: no number"));
   const bool expires = ttl.integer() >= 0;
-  return DecodedLookup(cache, key, replies.front(), !expires || ttl.integer() > stale_for.count());
+  return DecodedLookup(cache, key, replies.back(), !expires || ttl.integer() > stale_for.count());
+}
+
+absl::StatusOr<std::vector<Reply>> AllOrError(std::vector<absl::StatusOr<Reply>> results) {
+  std::vector<Reply> replies;
+  for (absl::StatusOr<Reply>& result : results) {
+    if (!result.ok()) return result.status();
+    replies.push_back(*std::move(result));
+  }
+  return replies;
 }
 
 // Returns the handler for a read whose result is a T.
@@ -57,7 +67,8 @@ auto LookupHandler(const CachePointer& cache, const std::string& key,
 }  // namespace
 
 void LookUp(const CachePointer& cache, const std::string& key, std::chrono::milliseconds stale_for,
-            const asio::any_io_executor& strand, const std::function<void(Lookup)>& done) {
+            ReadMode mode, const asio::any_io_executor& strand,
+            const std::function<void(Lookup)>& done) {
   if (SkipsServer(*cache)) {
     return asio::post(strand, [done] { done({.kind = Lookup::Kind::kAway}); });
   }
@@ -66,9 +77,16 @@ void LookUp(const CachePointer& cache, const std::string& key, std::chrono::mill
     return cache->redis.Execute({"GET", full_key},
                                 LookupHandler<Reply>(cache, key, stale_for, strand, done));
   }
-  // A transaction, because the expiry must be that of the value.
-  cache->redis.Transaction(Batch().Add({"GET", full_key}).Add({"PTTL", full_key}),
-                           LookupHandler<std::vector<Reply>>(cache, key, stale_for, strand, done));
+  // The expiry comes first, so that an old value never gets the expiry of its replacement.
+  Batch batch = Batch().Add({"PTTL", full_key}).Add({"GET", full_key});
+  auto handler = LookupHandler<std::vector<Reply>>(cache, key, stale_for, strand, done);
+  if (mode == ReadMode::kTransaction) {
+    return cache->redis.Transaction(std::move(batch), std::move(handler));
+  }
+  cache->redis.Pipeline(std::move(batch),
+                        [handler = std::move(handler)](std::vector<absl::StatusOr<Reply>> results) {
+                          handler(AllOrError(std::move(results)));
+                        });
 }
 
 }  // namespace holdfast::detail

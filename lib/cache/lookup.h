@@ -11,6 +11,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "cache/state.h"
@@ -25,15 +26,25 @@ struct Lookup {
     kFailed,
     kAway,  // The server is unavailable. Only with `compute_when_unavailable`.
   };
+
+  bool needs_computation() const { return kind == Kind::kMissing || kind == Kind::kStale; }
+  // kStale: the value as the server has it.
+  std::string_view stored() const { return encoded ? *encoded : value; }
+
   Kind kind = Kind::kMissing;
   std::string value = {};
-  std::string stored = {};  // kStale: the value before the codec has decoded it.
-  absl::Status error = {};  // kFailed.
+  std::optional<std::string> encoded = {};  // kStale: the value before a codec has decoded it.
+  absl::Status error = {};                  // kFailed.
 };
+
+// How a value and its expiry are read. A transaction takes two more commands. Without one, a value
+// that is written during the read may be mistaken for a stale one.
+enum class ReadMode { kPipeline, kTransaction };
 
 // Must be called on `strand`, and calls `done` there, never inside this call.
 void LookUp(const CachePointer& cache, const std::string& key, std::chrono::milliseconds stale_for,
-            const asio::any_io_executor& strand, const std::function<void(Lookup)>& done);
+            ReadMode mode, const asio::any_io_executor& strand,
+            const std::function<void(Lookup)>& done);
 
 }  // namespace holdfast::detail
 

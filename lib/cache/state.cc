@@ -1,18 +1,39 @@
 #include "cache/state.h"
 
+#include <exception>
 #include <utility>
 
 #include "absl/strings/cord.h"
+#include "holdfast/detail/thrown.h"
 
 namespace holdfast::detail {
 namespace {
 
 constexpr char kThrownPayload[] = "holdfast.cache/thrown";
 
+std::string DescribeThrown(const std::exception_ptr& thrown) {
+  constexpr char kThrew[] = "the computation threw";
+  if (!thrown) return kThrew;
+  try {
+    std::rethrow_exception(thrown);
+  } catch (const std::exception& error) {
+    return std::string(kThrew) + ": " + error.what();
+  } catch (...) {
+    return kThrew;
+  }
+}
+
 }  // namespace
 
-absl::Status ThrownError() {
-  absl::Status error = absl::CancelledError("the computation threw");
+Command WithValue(const Command& head, std::string_view value, const Command& tail) {
+  std::vector<std::string_view> words = head.words();
+  words.push_back(value);
+  for (const std::string_view word : tail.words()) words.push_back(word);
+  return Command(std::span<const std::string_view>(words));
+}
+
+absl::Status ThrownError(const std::exception_ptr& thrown) {
+  absl::Status error = absl::CancelledError(DescribeThrown(thrown));
   error.SetPayload(kThrownPayload, absl::Cord());
   return error;
 }

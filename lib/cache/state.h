@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "base/time.h"
 #include "cache/error_listeners.h"
+#include "cache/turns.h"
 #include "holdfast/batch.h"
 #include "holdfast/cache.h"
 #include "holdfast/cache_options.h"
@@ -29,10 +30,6 @@ namespace holdfast::detail {
 
 // The lock of a computation has this prefix, followed by the value's key.
 inline constexpr char kComputeLockPrefix[] = "compute:";
-
-// Stands for the exception of a computation. Its code is kCancelled, which is never shared.
-absl::Status ThrownError();
-bool IsThrown(const absl::Status& status);
 
 // One computation, owned by the caller that runs it.
 struct Flight {
@@ -77,6 +74,7 @@ struct CacheState {
   const std::shared_ptr<Flights> flights =
       options.compute_when_unavailable ? std::make_shared<Flights>() : nullptr;
   const std::shared_ptr<ErrorListeners> error_listeners = std::make_shared<ErrorListeners>();
+  const std::shared_ptr<Turns> turns = std::make_shared<Turns>();
 
   std::string KeyOf(std::string_view key) const { return options.prefix + std::string(key); }
 
@@ -87,11 +85,22 @@ struct CacheState {
     return options.codec.encode ? options.codec.encode(value) : std::string(value);
   }
 
+  // The same, but copies nothing if there is no codec. The result refers to one of the arguments.
+  std::string_view Encode(std::string_view value, std::string& buffer) const {
+    if (!options.codec.encode) return value;
+    buffer = options.codec.encode(value);
+    return buffer;
+  }
+
   // Returns the value in a reply, or nullopt for nil. `key` is for the message of an error.
   absl::StatusOr<std::optional<std::string>> Decode(std::string_view key, const Reply& reply) const;
 };
 
 using CachePointer = std::shared_ptr<const CacheState>;
+
+// Returns the command `head`, `value`, `tail`. It copies the value once, whereas Command::Add would
+// copy it twice, and again whenever the command grows.
+Command WithValue(const Command& head, std::string_view value, const Command& tail);
 
 // Completes with a result that is known before any command is sent.
 template <class Result>

@@ -32,10 +32,10 @@ absl::StatusOr<Values> DecodeAll(const CacheState& cache, const Keys& keys, cons
 }
 
 Command SetCommand(const CacheState& cache, std::string_view key, std::string_view value,
-                   const CacheExpiry& expiry) {
-  Command set("SET", cache.KeyOf(key), cache.Encode(value));
-  expiry.AddTo(set);
-  return set;
+                   const CacheExpiry& expiry, Arguments flags = {}) {
+  expiry.AddTo(flags);
+  std::string encoded;
+  return detail::WithValue({"SET", cache.KeyOf(key)}, cache.Encode(value, encoded), flags);
 }
 
 Keys KeysOf(const Entries& entries) {
@@ -88,9 +88,10 @@ Cache::Call<bool> Cache::MakeSet(std::string_view key, std::string_view value,
     // There is nothing to remove, but the command shows whether the server answers.
     return detail::Ask<Result>(state_, {"EXISTS", state_->KeyOf(key)}, not_stored);
   }
-  Command set = SetCommand(*state_, key, value, *expiry);
-  if (options.only_if_absent) set.Add("NX");
-  if (options.only_if_present) set.Add("XX");
+  Arguments flags;
+  if (options.only_if_absent) flags.Add("NX");
+  if (options.only_if_present) flags.Add("XX");
+  Command set = SetCommand(*state_, key, value, *expiry, std::move(flags));
   return detail::Revoking(state_, CacheWrite::kValue, key,
                           detail::AskFor<bool>(state_, std::move(set)));
 }

@@ -22,6 +22,7 @@ CHECKS = Checks(
         "status = ship(42);": "EXPECT(status.ok()); EXPECT(shipments == 1);",
         "co_await ship(42);": "EXPECT(result.ok()); EXPECT(shipments == 1);",
         "client->StartAcquire(": "EXPECT(reply_loop.Run().ok()); EXPECT(shipments == 1);",
+        "prices->StartGetOrCompute(": "EXPECT(reply_loop.Run().ok());",
         "placed = place();": (
             'EXPECT(placed.ok()); auto stock = client->Acquire("stock", {.ttl = 30s, .wait = 5s});'
             "EXPECT(holdfast::GetInnerLockError(placed = place()).has_value());"

@@ -99,6 +99,18 @@ TEST_F(BeastService, ABusyLockDelaysNoOtherRequestAndAClosedConnectionLeavesItsQ
   EXPECT_THAT(Get("/count"), EndsWith("\r\n\r\n1"));
 }
 
+TEST_F(BeastService, ASlowPageDelaysNoOtherRequest) {
+  const BlockingClient client = NewClient({.nodes = {server_.url()}});
+  BlockingLock ours = client.Acquire("compute:site:/slow", {.wait = kPatience}).value();
+  std::vector<TcpClient> crowd;
+  crowd.reserve(100);
+  for (int i = 0; i < 100; ++i) crowd.push_back(Request("/slow"));
+  EXPECT_THAT(Get("/about"), EndsWith("the page /about"));
+
+  EXPECT_THAT(ours.Release(), IsOk());
+  for (TcpClient& browser : crowd) EXPECT_THAT(browser.ReceiveAll(), EndsWith("the page /slow"));
+}
+
 TEST_F(CppExample, CoroutineServiceHandlesLossAndShutdown) {
   Process service = Start("coroutine_service");
   ASSERT_TRUE(service.WaitForOutput("working"));

@@ -103,7 +103,8 @@ class CallService final : public io::execution_context::service {
 };
 
 // Only the result of an acquire call can become outdated on its way to the handler.
-inline void CheckHandOver(absl::Status& /*result*/, bool /*is_cancelled*/) {}
+template <class Result>
+void CheckHandOver(Result& /*result*/, bool /*is_cancelled*/) {}
 using detail::CheckHandOver;
 
 // Whether an executor belongs to a context that the user runs, such as an io_context. That of a

@@ -1,13 +1,9 @@
-// Locks for Boost.Asio, with completion tokens: callbacks, futures and coroutines. This header
-// needs Boost 1.77 or later. The library itself does not depend on Boost.
+// Locks and GetOrCompute for Boost.Asio, with completion tokens: callbacks, futures and coroutines.
+// This header needs Boost 1.77 or later. The library itself does not depend on Boost.
 //
 //   holdfast::BoostClient locks(io.get_executor(), client);
 //   auto ship = holdfast::CoAtomize(locks, lock_name, {.wait = 30s}, ShipOrder);
 //   absl::Status shipped = co_await ship(42);
-//
-// gcc 11 and 12 destroy some temporaries twice in an expression with `co_await`. Temporaries of the
-// types Names and AcquireOptions are safe. But if a lambda or a struct owns memory, store it in a
-// variable before the `co_await`.
 #ifndef HOLDFAST_SYNC_BOOST_ASIO_H_
 #define HOLDFAST_SYNC_BOOST_ASIO_H_
 
@@ -39,8 +35,10 @@ With an older Boost, call BlockingClient::StartAcquire, and post its result to y
 #include "absl/status/statusor.h"
 #include "holdfast/co_atomized.h"
 #include "holdfast/detail/boost_call.h"
+#include "holdfast/detail/boost_compute.h"
 #include "holdfast/held.h"
 #include "holdfast/sync/atomize.h"
+#include "holdfast/sync/cache.h"
 #include "holdfast/sync/client.h"
 #include "holdfast/sync/run_once.h"
 
@@ -182,6 +180,59 @@ class BoostClient {
   BlockingClient client_;
 };
 
+// A cache for Boost.Asio, whose GetOrCompute occupies no thread while it waits. It wraps a
+// BlockingCache, which has the other operations. Copies are cheap.
+//
+//   holdfast::BoostCache prices(io.get_executor(), cache);
+//   auto ask_the_bank = []() -> boost::asio::awaitable<std::string> { … };
+//   auto euro = co_await prices.GetOrCompute("EUR", {}, ask_the_bank, boost::asio::use_awaitable);
+//
+// Handlers: the rules of BoostClient apply.
+// Threads: any member may be called from any thread.
+// Lifetime: you may destroy the io_context while calls are under way. Their handlers and
+//   computations are then destroyed, and their locks are released. A BoostCache holds a copy of the
+//   BlockingCache. Destroying the last copy of the BlockingCache ends all calls with kCancelled.
+class BoostCache {
+ public:
+  // The type of the executor on which handlers run by default.
+  using executor_type = boost::asio::any_io_executor;
+
+  // Creates a BoostCache that uses the connections and options of `cache`, and by default runs its
+  // handlers on `executor`.
+  BoostCache(executor_type executor, BlockingCache cache)
+      : executor_(std::move(executor)), cache_(std::move(cache)) {}
+
+  // Returns the executor on which handlers run by default.
+  executor_type get_executor() const noexcept { return executor_; }
+
+  // Returns the cached value of `key`, or computes and stores it if it is missing or stale. This is
+  // the asynchronous form of `BlockingCache::GetOrCompute`.
+  //
+  // `compute` runs on the handler's executor, and has one of two forms:
+  //   - It takes no arguments, and returns a boost::asio::awaitable of a std::string or an
+  //     absl::StatusOr<std::string>.
+  //   - It takes a `BlockingCache::Done`, returns nothing, and later passes its result to that
+  //     callback, on any thread.
+  //
+  // Signature: void(absl::StatusOr<std::string>).
+  // Errors: the same as for `BlockingCache::GetOrCompute`. If `compute` throws, the call fails with
+  //   kInternal.
+  // Cancellation: all types of cancellation are supported. The call ends with kCancelled, unless it
+  //   has found a fresh value or already has the lock. A computation is not interrupted, because
+  //   other callers may be waiting for its value.
+  template <class Compute, class CompletionToken>
+  auto GetOrCompute(std::string_view key, ComputeOptions options, Compute compute,
+                    CompletionToken&& token) const {
+    return boost::asio::async_initiate<CompletionToken, void(absl::StatusOr<std::string>)>(
+        detail::boost_asio::ComputeInitiation(executor_), token, cache_, std::string(key), options,
+        std::move(compute));
+  }
+
+ private:
+  executor_type executor_;
+  BlockingCache cache_;
+};
+
 // Boost.Asio turns its coroutines off for some compilers, such as clang with libstdc++ before 1.80.
 #if defined(BOOST_ASIO_HAS_CO_AWAIT) && defined(__cpp_exceptions)
 
@@ -263,8 +314,6 @@ template <class Channel, class Function>
 // boost::asio::awaitable, under the lock named `job`.
 // Result: as with RunOnce, awaiting the call yields the function's result as an absl::Status or
 //   absl::StatusOr. If another host has already started the job, IsAlreadyRun(status) is true.
-// Limits: if `function` owns memory, such as a captured string, store it in a variable before the
-//   `co_await`, because gcc 12 would destroy a temporary twice.
 // Cancellation: if the call is cancelled before the function has started, it ends with kCancelled,
 //   and another host may run the job. A running function must handle the cancellation itself.
 template <class Function>

@@ -43,8 +43,9 @@ namespace holdfast {
 class Cache;
 
 namespace detail {
+class CallbackCalls;
 class IoThread;
-}
+}  // namespace detail
 
 // A cache of byte strings in Redis, with blocking calls. Copies are cheap. For a missing key, calls
 // return nullopt, false or 0. If the server cannot be reached, calls return an error.
@@ -53,7 +54,7 @@ class IoThread;
 // described in more detail.
 //
 // Threads: any member may be called from any thread, and blocks that thread until the operation has
-//   ended.
+//   ended. For an event loop, StartGetOrCompute takes a callback instead.
 // Callbacks: do not use the cache in a callback of the client that stores its data, because calls
 //   fail there at once with kFailedPrecondition. If you created the cache with both a lock client
 //   and a separate BlockingRedis, the lock client's `Observer` may use the cache. Even then,
@@ -70,13 +71,16 @@ class BlockingCache {
 
   // Makes this object share the connections and options of `other`.
   BlockingCache& operator=(BlockingCache other) noexcept {
-    cache_ = std::move(other.cache_);  // First, because the threads wait for their last client.
-    thread_ = std::move(other.thread_);
-    locks_thread_ = std::move(other.locks_thread_);
+    // All change before the old cache is destroyed, because its callbacks may use this object.
+    locks_thread_.swap(other.locks_thread_);
+    thread_.swap(other.thread_);
+    callback_calls_.swap(other.callback_calls_);
+    cache_.swap(other.cache_);
     return *this;
   }
 
-  // Closes the connections, unless a copy or a client still uses them.
+  // Closes the connections, unless a copy or a client still uses them. Destroying the last copy
+  // also cancels the calls of StartGetOrCompute, and waits until their callbacks have returned.
   ~BlockingCache() = default;
 
   // Creates a cache that stores its data through `redis`. This cache has no lock client, so
@@ -156,6 +160,35 @@ class BlockingCache {
   absl::StatusOr<std::string> GetOrCompute(std::string_view key, ComputeOptions options,
                                            Compute compute, std::stop_token cancel = {}) const;
 
+  // The callback through which a StartCompute function passes on its value or error. Call it once,
+  // on any thread. If you destroy the callback without calling it, the computation fails with
+  // kCancelled. You may still call or destroy it after the cache is gone.
+  using Done = absl::AnyInvocable<void(absl::StatusOr<std::string>)>;
+
+  // A function that starts to compute a value for StartGetOrCompute, and later passes the result to
+  // its Done argument. It must not block, because it runs on the client's thread, so pass the work
+  // on to your event loop or thread pool. If it throws, the computation fails with kInternal.
+  using StartCompute = absl::AnyInvocable<void(Done)>;
+
+  // A function that receives the value or the error from StartGetOrCompute. It must not block,
+  // because it runs on the client's thread. If it throws, the process ends.
+  // Threads: the function is called exactly once, and never inside StartGetOrCompute itself, except
+  //   in a forked child. It may call StartGetOrCompute, but blocking calls of the same client fail
+  //   in it with kFailedPrecondition.
+  using Callback = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
+
+  // Gets or computes a value as GetOrCompute does, but returns at once, and later passes the value
+  // or the error to `done`. No thread is occupied while the call waits, so this suits any event
+  // loop. With Boost.Asio, you can use BoostCache (holdfast/sync/boost_asio.h) instead.
+  // Cancellation: a stop request on `cancel` ends the call with kCancelled, unless the call has
+  //   found a fresh value or `compute` has begun.
+  // Lifetime: let `compute` and `done` capture a reference to the cache, and not a copy, and do not
+  //   destroy the cache's last copy in a callback. Destroying the last copy ends all calls with
+  //   kCancelled, and waits until their `done` has returned. It does not wait for a computation:
+  //   the lock is released, and a later result is discarded.
+  void StartGetOrCompute(std::string_view key, ComputeOptions options, StartCompute compute,
+                         std::stop_token cancel, Callback done) const;
+
   // Adds `options.by`, by default 1, to the counter under `key`, and returns its new value. A
   // missing counter starts at 0.
   absl::StatusOr<std::int64_t> Increment(std::string_view key, IncrementOptions options = {}) const;
@@ -204,6 +237,7 @@ class BlockingCache {
   // The threads must outlive the cache.
   std::shared_ptr<detail::IoThread> locks_thread_;  // Null if `thread_` also runs the lock client.
   std::shared_ptr<detail::IoThread> thread_;
+  std::shared_ptr<detail::CallbackCalls> callback_calls_;
   std::shared_ptr<const Cache> cache_;
 };
 

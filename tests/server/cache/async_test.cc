@@ -59,8 +59,7 @@ TEST_F(CacheAsyncTest, FuturesAndDeferredOperations) {
 // These strings are too long for the buffer inside std::string.
 std::string Long(const char* start) { return start + std::string(60, '.'); }
 
-// gcc 12 destroys some temporaries twice if they are in an expression with a co_await. The address
-// sanitizer would report this.
+// The arguments are temporaries, whose lifetime AddressSanitizer checks.
 asio::awaitable<void> CallValues(Cache cache) {
   constexpr auto use = asio::use_awaitable;
   EXPECT_THAT(co_await cache.Set(Long("a"), Long("1"), {.ttl = 1h, .only_if_absent = true}, use),

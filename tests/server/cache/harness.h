@@ -32,6 +32,13 @@ inline BlockingCache NewLockingCache(RedisServer& server, CacheOptions options =
   return Must(BlockingCache::Create(client, std::move(options)));
 }
 
+// Returns when the calls of GetOrCompute that were started before have acted on their first read.
+inline void AwaitFirstReads(const BlockingCache& cache) {
+  // The first PING may overtake the start of a call, but the second one follows its read.
+  EXPECT_THAT(cache.Ping(), IsOk());
+  EXPECT_THAT(cache.Ping(), IsOk());
+}
+
 // Runs `call` in a callback of the lock client, whenever it has acquired a lock.
 struct CallOnAcquire : Observer {
   void OnAcquired(const LockEvent&, std::chrono::nanoseconds, int) override { call(); }

@@ -17,48 +17,35 @@ struct Write {
 };
 
 std::vector<Write> AllWrites() {
-  return {{"Set", [](Writer c, Key k) { return c.Set(k, "new").status(); }},
-          {"Set the same", [](Writer c, Key k) { return c.Set(k, "stale").status(); }},
-          {"Set if absent",
-           [](Writer c, Key k) { return c.Set(k, "new", {.only_if_absent = true}).status(); }},
-          {"Set if present",
-           [](Writer c, Key k) { return c.Set(k, "new", {.only_if_present = true}).status(); }},
-          {"Set briefly",
-           [](Writer c, Key k) {
-             const absl::Status status = c.Set(k, "new", {.ttl = 1ms}).status();
-             EXPECT_TRUE(Eventually([&] { return !Must(c.Exists(k)); }));
-             return status;
-           }},
-          {"Set expired", [](Writer c, Key k) { return c.Set(k, "new", {.ttl = 0ms}).status(); }},
-          {"SetMany",
-           [](Writer c, Key k) {
-             return c.SetMany({{"b", "1"}, {k, "stale"}});
-           }},
-          {"SetMany ttl",
-           [](Writer c, Key k) {
-             return c.SetMany({{k, "stale"}}, {.ttl = kLong});
-           }},
-          {"SetMany expired",
-           [](Writer c, Key k) {
-             return c.SetMany({{k, "1"}}, {.ttl = 0ms});
-           }},
-          {"Remove", [](Writer c, Key k) { return c.Remove(k).status(); }},
-          {"RemoveMany",
-           [](Writer c, Key k) {
-             return c.RemoveMany({"b", k, "c"}).status();
-           }},
-          {"Clear", [](Writer c, Key) { return c.Clear().status(); }},
-          {"Expire now", [](Writer c, Key k) { return c.Expire(k, 0ms).status(); }},
-          {"ExpireAt past",
-           [](Writer c, Key k) { return c.ExpireAt(k, system_clock::now() - 1h).status(); }},
-          {"SetFields expired",
-           [](Writer c, Key k) {
-             return c.SetFields(k, {{"f", "1"}}, {.ttl = 0ms}).status();
-           }},
-          {"Expire", [](Writer c, Key k) { return c.Expire(k, kLong / 4).status(); }, true},
-          {"ExpireAt",
-           [](Writer c, Key k) { return c.ExpireAt(k, system_clock::now() + 1h).status(); }, true},
-          {"Persist", [](Writer c, Key k) { return c.Persist(k).status(); }, true}};
+  return {
+      {"Set", [](Writer c, Key k) { return c.Set(k, "new").status(); }},
+      {"Set the same", [](Writer c, Key k) { return c.Set(k, "stale").status(); }},
+      {"Set if absent",
+       [](Writer c, Key k) { return c.Set(k, "new", {.only_if_absent = true}).status(); }},
+      {"Set if present",
+       [](Writer c, Key k) { return c.Set(k, "new", {.only_if_present = true}).status(); }},
+      {"Set briefly",
+       [](Writer c, Key k) {
+         const absl::Status status = c.Set(k, "new", {.ttl = 1ms}).status();
+         EXPECT_TRUE(Eventually([&] { return !Must(c.Exists(k)); }));
+         return status;
+       }},
+      {"Set expired", [](Writer c, Key k) { return c.Set(k, "new", {.ttl = 0ms}).status(); }},
+      {"SetMany", [](Writer c, Key k) { return c.SetMany({{"b", "1"}, {k, "stale"}}); }},
+      {"SetMany ttl", [](Writer c, Key k) { return c.SetMany({{k, "stale"}}, {.ttl = kLong}); }},
+      {"SetMany expired", [](Writer c, Key k) { return c.SetMany({{k, "1"}}, {.ttl = 0ms}); }},
+      {"Remove", [](Writer c, Key k) { return c.Remove(k).status(); }},
+      {"RemoveMany", [](Writer c, Key k) { return c.RemoveMany({"b", k, "c"}).status(); }},
+      {"Clear", [](Writer c, Key) { return c.Clear().status(); }},
+      {"Expire now", [](Writer c, Key k) { return c.Expire(k, 0ms).status(); }},
+      {"ExpireAt past",
+       [](Writer c, Key k) { return c.ExpireAt(k, system_clock::now() - 1h).status(); }},
+      {"SetFields expired",
+       [](Writer c, Key k) { return c.SetFields(k, {{"f", "1"}}, {.ttl = 0ms}).status(); }},
+      {"Expire", [](Writer c, Key k) { return c.Expire(k, kLong / 4).status(); }, true},
+      {"ExpireAt", [](Writer c, Key k) { return c.ExpireAt(k, system_clock::now() + 1h).status(); },
+       true},
+      {"Persist", [](Writer c, Key k) { return c.Persist(k).status(); }, true}};
 }
 
 // Computes "old" for `key`, and calls `meanwhile` during the computation.

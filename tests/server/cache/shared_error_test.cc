@@ -10,15 +10,11 @@ constexpr ComputeOptions kSharing = {.wait = kPatience, .share_errors = true};
 
 class SharedErrorTest : public ::testing::Test {
  protected:
-  // Starts a call whose own computation succeeds, and waits until it is in the lock's queue.
+  // Starts a call whose own computation succeeds, and returns when that call waits.
   void AddWaiter(const BlockingCache& cache, ComputeOptions options = kSharing) {
-    waiters_.push_back(std::async(std::launch::async, [cache, options] {
-      return cache.GetOrCompute("a", options, [] { return "own"; });
-    }));
-    ASSERT_TRUE(Eventually([&] {
-      const std::string length = server_.Command({"ZCARD", "holdfast:wait:lock:compute:p:a"});
-      return length == std::to_string(waiters_.size());
-    }));
+    const auto compute = [](Cache::Done done) { done("own"); };
+    waiters_.push_back(cache.async().GetOrCompute("a", options, compute, asio::use_future));
+    AwaitFirstReads(cache);
   }
 
   // Runs a computation that calls `meanwhile`, and then fails with `error`.
@@ -50,7 +46,8 @@ TEST_F(SharedErrorTest, AWaiterWithoutTheOptionComputes) {
 }
 
 TEST_F(SharedErrorTest, AWaiterOfAnotherCacheComputes) {
-  Fail(missing_, [&] { AddWaiter(NewLockingCache(server_)); });
+  const BlockingCache another = NewLockingCache(server_);
+  Fail(missing_, [&] { AddWaiter(another); });
   EXPECT_THAT(waiters_[0].get(), Yields("own"));
 }
 

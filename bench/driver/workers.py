@@ -25,9 +25,11 @@ def in_background(name: str) -> str:
 
 
 def configuration_for(url: str, busy_poll: bool) -> str:
-    return json.dumps(
-        {"nodes": [url], "membership": "bench", "newInstallation": True, "busyPoll": busy_poll}
-    )
+    settings = {"nodes": [url], "membership": "bench", "newInstallation": True}
+    if busy_poll:
+        return json.dumps(settings | {"busyPoll": True})
+    # Such a client is for counts, in which the server may run under Valgrind.
+    return json.dumps(settings | {"busyPoll": False, "commandTimeout": "15s"})
 
 
 class Pairs(TypedDict):

@@ -1,5 +1,8 @@
+#include <chrono>
+#include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -11,7 +14,7 @@
 namespace holdfast::bench {
 namespace {
 
-class Async final : public Contestant {
+class Async final : public VersatileContestant {
  public:
   explicit Async(const Setup& setup)
       : client_(Client::Create(io_.get_executor(), OptionsFor(setup))),
@@ -40,6 +43,23 @@ class Async final : public Contestant {
     RunUntilStopped();
   }
 
+  void SetOperation(const Operation& operation) override {
+    operation_ = operation;
+    options_.max_holders = operation.permits;
+    options_.shared = operation.is_reader;
+  }
+
+  void Occupy(int count) override {
+    AcquireOptions options = options_;
+    options.ttl = std::chrono::seconds(30);
+    std::string name;
+    for (int i = 0; i < count; ++i) {
+      absl::StatusOr<Lock> lock = AcquireAndWait(NextNames(name), options);
+      MustBeOk(lock.status());
+      lock->Detach();
+    }
+  }
+
  private:
   struct Slot {
     std::string name;
@@ -54,9 +74,9 @@ class Async final : public Contestant {
     io_.run();
   }
 
-  absl::StatusOr<Lock> AcquireAndWait(const std::string& name, const AcquireOptions& options) {
+  absl::StatusOr<Lock> AcquireAndWait(Names names, const AcquireOptions& options) {
     absl::StatusOr<Lock> result;
-    client_->Acquire(name, options, [&](absl::StatusOr<Lock> lock) {
+    client_->Acquire(std::move(names), options, [&](absl::StatusOr<Lock> lock) {
       result = std::move(lock);
       io_.stop();
     });
@@ -71,15 +91,34 @@ class Async final : public Contestant {
     while (!HasQueued(AcquireAndWait(name, kShortWait).status())) continue;
   }
 
+  // Returns the names for the next call of a caller whose previous name was `name`.
+  Names NextNames(std::string& name) const {
+    if (operation_.permits > 0 || operation_.is_reader) return "pool";
+    NextName(habit_, name);
+    if (operation_.names == 1) return name;
+    std::vector<std::string> names;
+    for (int i = 0; i < operation_.names; ++i) names.push_back(name + ":" + std::to_string(i));
+    return names;
+  }
+
   void Start(int i) {
     if (to_start_ == 0) return;
     --to_start_;
-    NextName(habit_, slots_[i].name);
+    Names names = NextNames(slots_[i].name);
     slots_[i].start = Clock::now();
-    client_->Acquire(slots_[i].name, options_, [this, i](absl::StatusOr<Lock> lock) {
+    client_->Acquire(std::move(names), options_, [this, i](absl::StatusOr<Lock> lock) {
       MustBeOk(lock.status());
       slots_[i].acquired = Clock::now();
-      Release(i, *lock);
+      if (operation_.extensions == 0) return Release(i, *lock);
+      Extend(i, std::make_shared<Lock>(*std::move(lock)), operation_.extensions);
+    });
+  }
+
+  void Extend(int i, const std::shared_ptr<Lock>& lock, int times) {
+    if (times == 0) return Release(i, *lock);
+    lock->Extend(options_.ttl, [this, i, lock, times](const absl::Status& status) {
+      MustBeOk(status);
+      Extend(i, lock, times - 1);
     });
   }
 
@@ -95,7 +134,8 @@ class Async final : public Contestant {
   asio::io_context io_{1};
   absl::StatusOr<Client> client_;
   const Habit habit_;
-  const AcquireOptions options_;
+  AcquireOptions options_;
+  Operation operation_;
   std::vector<Slot> slots_;
   Times* times_ = nullptr;
   int to_start_ = 0;
@@ -104,6 +144,8 @@ class Async final : public Contestant {
 
 }  // namespace
 
-std::unique_ptr<Contestant> MakeAsync(const Setup& setup) { return std::make_unique<Async>(setup); }
+std::unique_ptr<VersatileContestant> MakeAsync(const Setup& setup) {
+  return std::make_unique<Async>(setup);
+}
 
 }  // namespace holdfast::bench

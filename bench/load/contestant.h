@@ -23,6 +23,14 @@ struct Times {
   }
 };
 
+// What each pair does. By default, it locks one name exclusively.
+struct Operation {
+  int names = 1;
+  int permits = 0;  // The size of the semaphore from which the pair takes a permit, or 0.
+  bool is_reader = false;
+  int extensions = 0;  // Between the acquisition and the release.
+};
+
 class Contestant {
  public:
   virtual ~Contestant() = default;
@@ -37,8 +45,18 @@ class Contestant {
   virtual void Drain() = 0;
 };
 
+// A contestant that offers more than exclusive locks.
+class VersatileContestant : public Contestant {
+ public:
+  // Applies to all later calls. Permits and readers all use one name.
+  virtual void SetOperation(const Operation& operation) = 0;
+
+  // Acquires `count` times, and leaves the locks to expire after 30 s.
+  virtual void Occupy(int count) = 0;
+};
+
 // The library with callbacks, all on the thread that calls RunPairs.
-std::unique_ptr<Contestant> MakeAsync(const Setup& setup);
+std::unique_ptr<VersatileContestant> MakeAsync(const Setup& setup);
 
 // The library's blocking API, with a thread for each caller and one client for all.
 // kScoped is kOwnName, but leaves the release to the lock's destructor, which does not wait for it.

@@ -11,6 +11,7 @@
 
 #include "load/allocations.h"
 #include "load/busy_lock.h"
+#include "load/cache_misses.h"
 #include "load/contender.h"
 #include "load/contestant.h"
 #include "load/data_load.h"
@@ -89,6 +90,34 @@ Handler HandlerOf(std::shared_ptr<Contestant> contestant) {
   contestant->Drain();  // Connects, and takes no lock: others may be about to do the same.
   return [contestant](const std::string& word, std::istream& order, std::ostream& answer) {
     return HandlePairs(*contestant, word, order, answer);
+  };
+}
+
+Handler AsyncHandler(const Setup& setup) {
+  const std::shared_ptr<VersatileContestant> client = MakeAsync(setup);
+  return [client, handle_pairs = HandlerOf(client)](const std::string& word, std::istream& order,
+                                                    std::ostream& answer) {
+    if (word == "operation") {
+      client->SetOperation({.names = ReadNumber(order),
+                            .permits = ReadNumber(order),
+                            .is_reader = ReadNumber(order) != 0,
+                            .extensions = ReadNumber(order)});
+    } else if (word == "occupy") {
+      client->Occupy(ReadNumber(order));
+    } else {
+      return handle_pairs(word, order, answer);
+    }
+    answer << "{}";
+    return true;
+  };
+}
+
+Handler CacheHandler(const Setup& setup) {
+  auto misses = std::make_shared<CacheMisses>(setup);
+  return [misses](const std::string& word, std::istream& order, std::ostream& answer) {
+    if (word != "miss") return false;
+    answer << "{\"computations\": " << misses->MissTogether(ReadNumber(order)) << "}";
+    return true;
   };
 }
 
@@ -206,7 +235,7 @@ Handler MakeHandler(std::string_view kind, const Setup& setup) {
   };
   if (kind == "limit") return LimitHandler(setup, Limit::Protocol::kHoldfast);
   if (kind == "plain") return LimitHandler(setup, Limit::Protocol::kPlain);
-  if (kind == "async") return HandlerOf(MakeAsync(setup));
+  if (kind == "async") return AsyncHandler(setup);
   if (kind == "blocking") return HandlerOf(MakeBlocking(setup, Calls::kOwnName));
   if (kind == "scoped") return HandlerOf(MakeBlocking(setup, Calls::kScoped));
   if (kind == "hot") return HandlerOf(MakeBlocking(setup, Calls::kOneName));
@@ -225,6 +254,7 @@ Handler MakeHandler(std::string_view kind, const Setup& setup) {
   if (kind == "sharing") return BusyLockHandler(setup, BusyLock::Calls::kSharedGrant);
   if (kind == "ring") return ContenderHandler(std::make_shared<Ring>(setup));
   if (kind == "holder") return HolderHandler(setup);
+  if (kind == "cache") return CacheHandler(setup);
   if (kind == "data") return DataHandler(setup);
   Die("unknown kind of worker '" + std::string(kind) + "'");
 }

@@ -13,6 +13,8 @@ namespace holdfast::bench {
 //   plain, limit, async, blocking, scoped, hot, atomize, background
 //                            pairs IN_FLIGHT COUNT: seconds, cpu, allocations, acquires, pairs
 //                            drain: {}
+//   async                    operation NAMES PERMITS IS_READER EXTENSIONS, occupy COUNT: {}
+//   cache                    miss CALLERS: computations
 //   plain, limit             acquire COUNT, release COUNT: {}
 //   contender, polling, pausing, permit, ring
 //                            contend SECONDS HOLD_US: holds, failed

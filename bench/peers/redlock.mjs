@@ -14,6 +14,7 @@ const servers = urls.map((url) => new Redis(url, { enableAutoPipelining: pipelin
 const ttl = 10_000;
 const single = servers.length === 1;
 let drain = () => Promise.all(servers.map((server) => server.ping()));
+let locks; // Holdfast's client.
 
 const retryDelay = Number(retryMs);
 const endless = 1_000_000; // As many attempts, or milliseconds.
@@ -38,7 +39,7 @@ function usingRedlock(redlock, release) {
 
 async function usingHoldfast({ settings = {}, options = {}, hasWaited = true }) {
   const config = { nodes: urls, membership: 'bench', newInstallation: true, ...settings };
-  const locks = require('./package/').open(config, { log() {} });
+  locks = require('./package/').open(config, { log() {} });
   await locks.ready();
   drain = () => locks.inspect('free:0');
   const waitingOptions = { wait: 60_000, ...options }; // As in the manual.
@@ -52,7 +53,9 @@ async function usingHoldfast({ settings = {}, options = {}, hasWaited = true }) 
 const libraries = {
   holdfast: () => usingHoldfast({}),
 
-  'holdfast-sleeping': () => usingHoldfast({ settings: { busyPoll: false } }),
+  // This one is for counts, in which the server may run under Valgrind.
+  'holdfast-sleeping': () =>
+    usingHoldfast({ settings: { busyPoll: false, commandTimeout: '15s' } }),
 
   'holdfast-fresh': () => usingHoldfast({ hasWaited: false }),
 
@@ -108,7 +111,47 @@ const libraries = {
   },
 };
 
-const withLock = await libraries[library]();
+function namesLike(name, count) {
+  return Array.from({ length: count }, (_, i) => `${name}:${i}`);
+}
+
+// Each entry is like one of `libraries`, but performs an Operation (../load/contestant.h).
+const operations = {
+  'holdfast-sleeping'({ names, permits, isReader, extensions }) {
+    const options = { wait: 60_000, shared: isReader, maxHolders: permits || undefined };
+    const usesPool = permits > 0 || isReader;
+    return (name, work) =>
+      locks.using(usesPool ? 'pool' : namesLike(name, names), options, async (lock) => {
+        for (let i = 0; i < extensions; i++) await lock.extend(ttl);
+        await work();
+      });
+  },
+
+  'redlock-5'({ names, extensions }) {
+    const Redlock = require('redlock-5').default;
+    const redlock = new Redlock(servers);
+    return around(async (name) => {
+      let lock = await redlock.acquire(namesLike(name, names), ttl);
+      for (let i = 0; i < extensions; i++) lock = await lock.extend(ttl);
+      return () => lock.release();
+    });
+  },
+
+  // It has no read locks, so a reader takes one of countless permits.
+  'redis-semaphore'({ permits, isReader, extensions }) {
+    const { Semaphore } = require('redis-semaphore');
+    const limit = isReader ? endless : permits;
+    return around(async () => {
+      const permit = new Semaphore(servers[0], 'pool', limit, { lockTimeout: ttl });
+      await permit.acquire();
+      // Only its timer extends a permit, by calling this method.
+      for (let i = 0; i < extensions; i++) await permit._refresh();
+      return () => permit.release();
+    });
+  },
+};
+
+let withLock = await libraries[library]();
 const now = () => Number(process.hrtime.bigint());
 let nameCount = 0;
 
@@ -155,6 +198,24 @@ const orders = {
     const measured = await runPairs(inFlight, count);
     const { user, system } = process.cpuUsage(cpu);
     return { seconds: (now() - start) / 1e9, cpu: (user + system) / 1e6, ...measured };
+  },
+
+  operation(names, permits, isReader, extensions) {
+    withLock = operations[library]({ names, permits, isReader: isReader === 1, extensions });
+    return {};
+  },
+
+  async occupy(count) {
+    const forever = new Promise(() => {});
+    for (let i = 0; i < count; i++) {
+      await new Promise((onAcquired) => {
+        withLock(`occupied:${i}`, () => {
+          onAcquired();
+          return forever;
+        });
+      });
+    }
+    return {};
   },
 
   async drain() {

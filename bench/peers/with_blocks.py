@@ -13,6 +13,7 @@ import os
 import sys
 import time
 from collections.abc import Callable, Iterator
+from typing import Any
 
 from orders import TTL_S, Contention, Pairs, answer_orders
 
@@ -70,7 +71,24 @@ def run_sections(lock: MakeLock, end: int, hold_us: int) -> list[tuple[int, int,
     return holds
 
 
-def serve_threads(lock: MakeLock) -> None:
+def make_operation(
+    lock: Callable[..., Any], names: int, permits: int, is_reader: int, extensions: int
+) -> MakeLock:
+    """Makes Holdfast's `lock` perform an Operation (../load/contestant.h)."""
+
+    @contextlib.contextmanager
+    def perform(name: str) -> Iterator[None]:
+        wanted = ["pool"] if permits or is_reader else [f"{name}:{i}" for i in range(names)]
+        with lock(wanted, shared=bool(is_reader), max_holders=permits or None) as held:
+            for _ in range(extensions):
+                held.extend(TTL_S)
+            yield
+
+    return perform
+
+
+def serve_threads(exclusive_lock: MakeLock) -> None:
+    lock = exclusive_lock
     # The threads outlive a slice, as those of a server do. The first caller is the main thread.
     pool = concurrent.futures.ThreadPoolExecutor(max_workers=64)
 
@@ -87,7 +105,12 @@ def serve_threads(lock: MakeLock) -> None:
         running = [pool.submit(run_sections, lock, end, hold_us) for _ in range(callers)]
         return {"holds": [hold for caller in running for hold in caller.result()], "failed": 0}
 
-    answer_orders({"pairs": pairs, "compete": compete, "drain": dict})
+    def operation(*numbers: int) -> dict[str, object]:
+        nonlocal lock
+        lock = make_operation(exclusive_lock, *numbers)
+        return {}
+
+    answer_orders({"pairs": pairs, "compete": compete, "operation": operation, "drain": dict})
 
 
 def serve_tasks(lock: MakeAsyncLock) -> None:

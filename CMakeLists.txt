@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.22...3.25)
+cmake_minimum_required(VERSION 4.4)
 file(STRINGS include/holdfast/version.h version REGEX "^#define HOLDFAST_VERSION ")
 string(REGEX MATCH "[0-9.]+" version "${version}")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS include/holdfast/version.h)
@@ -15,9 +15,10 @@ option(HOLDFAST_PORTABLE "Link all libraries but the C library into the program"
 set(HOLDFAST_SANITIZE "" CACHE STRING
   "address (with undefined behaviour), thread, fuzzer or fuzzer-address (clang: the fuzz targets alone), or nothing")
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 if(NOT CMAKE_BUILD_TYPE)
@@ -76,17 +77,13 @@ add_library(holdfast::holdfast ALIAS holdfast)
 target_include_directories(holdfast PUBLIC $<INSTALL_INTERFACE:include>
   $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/include>
   PRIVATE lib)
+# The public headers need no more than this, so that a user may choose the standard.
 target_compile_features(holdfast PUBLIC cxx_std_20)
 # Whether Asio 1.22 finds std::aligned_alloc depends on what was included before it, and files that
 # differ in that free each other's memory.
 target_compile_definitions(holdfast PUBLIC ASIO_STANDALONE ASIO_DISABLE_STD_ALIGNED_ALLOC PRIVATE ASIO_NO_DEPRECATED)
-# clang 14 has coroutines, but not under the names by which Asio 1.22 and the standard library look for
-# them. Whoever includes the headers needs the same.
-set(old_clang $<AND:$<CXX_COMPILER_ID:Clang>,$<VERSION_LESS:$<CXX_COMPILER_VERSION>,17>>)
-target_compile_definitions(holdfast PUBLIC $<${old_clang}:__cpp_impl_coroutine=201902L>
-  $<${old_clang}:ASIO_HAS_CO_AWAIT=1> $<${old_clang}:ASIO_HAS_STD_COROUTINE=1>)
-target_compile_options(holdfast PUBLIC $<${old_clang}:-Wno-builtin-macro-redefined>
-  $<${old_clang}:-Wno-reserved-macro-identifier>)
+# Asio 1.22 does not find the coroutines of clang. Whoever includes the headers needs the same definitions.
+target_compile_definitions(holdfast PUBLIC "$<$<CXX_COMPILER_ID:Clang>:ASIO_HAS_CO_AWAIT=1;ASIO_HAS_STD_COROUTINE=1>")
 target_link_libraries(holdfast PUBLIC absl::status absl::statusor absl::any_invocable absl::flat_hash_map
   absl::inlined_vector absl::time
   Threads::Threads $<BUILD_INTERFACE:holdfast_asio>

@@ -9,7 +9,7 @@ target_link_libraries(holdfast_bench PRIVATE holdfast holdfast_flags benchmark::
 if(TARGET holdfast_c)
   # The project enables only C++, so that compiler takes the file as C.
   add_custom_command(OUTPUT c_worker.o
-    COMMAND ${CMAKE_CXX_COMPILER} -xc -std=c11 -O2 -fPIE -Wall -Wextra -Wpedantic
+    COMMAND ${CMAKE_CXX_COMPILER} -xc -std=c23 -O2 -fPIE -Wall -Wextra -Wpedantic
             -I${PROJECT_SOURCE_DIR}/include -c ${CMAKE_CURRENT_SOURCE_DIR}/load/c_worker.c -o c_worker.o
     DEPENDS load/c_worker.c ${PROJECT_SOURCE_DIR}/include/holdfast/c.h
     VERBATIM)

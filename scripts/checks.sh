@@ -47,7 +47,6 @@ define analyzer   soak   compiler .
 define package    builds compiler .
 define toolchains builds compiler "${product[@]}"
 define boost      builds compiler "${library[@]}" tests/{loops,support}
-define oldest     builds compiler .
 define conda      builds compiler .
 define arm64      builds compiler "${product[@]}" "${test_sources[@]}" docs/internals/transcripts
 # This lane ends last, so it ends with parts that use all processors.
@@ -94,7 +93,7 @@ can_cross_build() { has_apt && [[ $(os_release ID) == debian && $(uname -m) == x
 # shellcheck disable=SC2046  # Packages are words.
 install_packages_of_parts() {
   ! needs_release_build || need $(packages_for release all)
-  ! is_chosen format || need clang-format black ca-certificates nodejs npm
+  ! is_chosen format || need clang-format-22 black ca-certificates nodejs npm
   ! is_chosen tests || need $(packages_for quick tests)
   ! is_chosen demo || need $(packages_for quick program)
   ! is_chosen quick || need $(packages_for quick quick)
@@ -103,16 +102,15 @@ install_packages_of_parts() {
   fi
   ! is_chosen coverage asan tsan fuzz || need $(packages_for asan tests)
   ! is_chosen lint analyzer ||
-    need $(packages_for lint all) shellcheck lua-check flake8 mypy ca-certificates nodejs npm clang-tidy
+    need $(packages_for lint all) shellcheck lua-check flake8 mypy ca-certificates nodejs npm clang-tidy-22
   ! is_chosen lint || need doxygen
   ! is_chosen sources || need $(packages_for dev all)
   ! is_chosen package || need $(packages_for release package) python3-venv
   ! is_chosen bench || need $(packages_for release bench) $(packages_for release bindings) valgrind strace
-  ! is_chosen boost || need clang libclang-rt-dev
+  ! is_chosen boost || need clang-22 libclang-rt-22-dev
   ! is_chosen conda || need python3 tzdata
-  ! is_chosen oldest || ! has_apt || need $(packages_for quick quick) g++-11
   if is_chosen arm64 && can_cross_build; then
-    need cmake ninja-build g++-aarch64-linux-gnu qemu-user-static 'redis-server|valkey-server'
+    need cmake ninja-build clang-22 g++-aarch64-linux-gnu qemu-user-static 'redis-server|valkey-server'
   fi
 }
 
@@ -428,18 +426,6 @@ enter_copy() {
   rm -rf "$copy" && mkdir -p "$copy" || return
   git ls-files -z --cached --others --exclude-standard |
     tar --create --null --files-from - --ignore-failed-read | tar --extract --directory "$copy" && cd "$copy" || return
-}
-
-# test_with_oldest CMAKE-PREFIX
-test_with_oldest() {
-  enter_copy oldest && CXX=g++-11 PATH=$1/bin:$PATH scripts/test
-}
-
-part_oldest() {
-  local prefix=$root/build/toolchains/oldest
-  has_program g++-11 || { cannot_run 'g++-11 is not installed'; return; }
-  step 'installing CMake 3.22' install_newest "$prefix" cmake=3.22 || return 0
-  check 'the quick tests with gcc 11 and CMake 3.22' test_with_oldest "$prefix"
 }
 
 # test_with_conda PREFIX

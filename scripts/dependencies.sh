@@ -6,15 +6,18 @@
 # The columns of dependencies.txt.
 readonly probe_column=1 fedora_column=2 arch_column=3 conda_column=4
 
+# Debian's tools of LLVM have their plain names only here.
+[[ ! -e /etc/debian_version ]] || PATH=/usr/lib/llvm-22/bin:$PATH
+
 # packages_for CONFIG PART: the Debian packages that building and running this part takes.
 packages_for() {
   echo cmake ninja-build g++ libasio-dev libhiredis-dev libabsl-dev libssl-dev \
     libyaml-cpp-dev libcli11-dev nlohmann-json3-dev
   if has_tests "$2" || has_bench "$2"; then echo redis-server; else echo 'redis-server|valkey-server'; fi
-  [[ $1 != lint ]] || echo clang
-  [[ $1 != dev ]] || echo clang lld
-  [[ ! $1 =~ ^(coverage|.san)$ ]] || echo clang libclang-rt-dev llvm
-  [[ $1 != fuzz* ]] || echo clang libclang-rt-dev
+  [[ $1 != lint ]] || echo clang-22
+  [[ $1 != dev ]] || echo clang-22 lld-22
+  [[ ! $1 =~ ^(coverage|.san)$ ]] || echo clang-22 libclang-rt-22-dev llvm-22
+  [[ $1 != fuzz* ]] || echo clang-22 libclang-rt-22-dev
   ! has_tests "$2" || echo libgtest-dev libgmock-dev libjemalloc-dev liblua5.1-0-dev pkgconf \
     jq openssl python3 tzdata universal-ctags zsh
   ! has_tests "$2" || [[ $2 == quick ]] || echo "$(boost_package)" libuv1-dev
@@ -106,6 +109,7 @@ is_found() {
   name=${probe#*:}
   case $probe in
     program:*) has_program "${name%,*}" || has_program "${name#*,}" ;;
+    llvm:*) [[ $("$name" --version 2>/dev/null) =~ (version|LLD)\ ([0-9]+) ]] && (( BASH_REMATCH[2] >= 22 )) ;;
     header:*) has_header "$name" ;;
     file:*) [[ -e $name ]] ;;
     python:*) /usr/bin/python3 -c "import $name" 2>/dev/null ;;
@@ -116,7 +120,8 @@ is_found() {
         ! has_header "$name" 'define LUA_VERSION_NUM.*501' || return 0
       done
       return 1 ;;
-    sanitizers) clang++ -xc++ -fsanitize=address -o /dev/null - <<<'int main() {}' 2>/dev/null ;;
+    sanitizers)
+      is_found clang-22 && clang++ -xc++ -fsanitize=address -o /dev/null - <<<'int main() {}' 2>/dev/null ;;
     optional) ! can_install || uses_conda ;;
     *) return 1 ;;
   esac

@@ -43,6 +43,14 @@ build_dir() { echo "$root/build/$1"; }
 holdfast_version() { sed -n 's/^#define HOLDFAST_VERSION "\(.*\)"/\1/p' "$root/include/holdfast/version.h"; }
 release_tag() { echo "v$(holdfast_version)"; }
 
+# Prints the option with which clang uses the standard library of g++, wherever that is installed.
+clang_library_option() { echo "--gcc-install-dir=$(dirname "$(g++ -print-libgcc-file-name)")"; }
+
+# user_options COMPILER: what a test needs to compile a user's program without warnings. Abseil 20220623 has a #warning.
+user_options() { if [[ $1 == *clang* ]]; then echo "-Wno-cpp $(clang_library_option)"; else echo -Wno-cpp; fi; }
+
+with_clang() { echo "-DCMAKE_CXX_COMPILER=clang++ -DCMAKE_CXX_FLAGS=$(clang_library_option)"; }
+
 # options_for CONFIG
 options_for() {
   local developer="-DCMAKE_BUILD_TYPE=Debug -DHOLDFAST_DEVELOPER=ON"
@@ -52,21 +60,16 @@ options_for() {
     portable) echo "-DCMAKE_BUILD_TYPE=Release -DHOLDFAST_PORTABLE=ON" ;;
     debug) echo "$developer" ;;
     # clang takes less than half of gcc's time. The reports need lines and functions, and no more.
-    asan) echo "$developer -DHOLDFAST_SANITIZE=address -DCMAKE_CXX_FLAGS_DEBUG=-g1" \
-      "-DCMAKE_CXX_COMPILER=clang++" ;;
-    tsan) echo "$developer -DHOLDFAST_SANITIZE=thread -DCMAKE_CXX_FLAGS_DEBUG=-g1" \
-      "-DCMAKE_CXX_COMPILER=clang++" ;;
+    asan) echo "$developer -DHOLDFAST_SANITIZE=address -DCMAKE_CXX_FLAGS_DEBUG=-g1 $(with_clang)" ;;
+    tsan) echo "$developer -DHOLDFAST_SANITIZE=thread -DCMAKE_CXX_FLAGS_DEBUG=-g1 $(with_clang)" ;;
     # From a compiler's cache may come what names the sources of another checkout.
     coverage) echo "-DCMAKE_BUILD_TYPE=Coverage -DHOLDFAST_DEVELOPER=ON -DHOLDFAST_SANITIZE=address" \
-      "-DCMAKE_CXX_COMPILER=clang++ -DCMAKE_CXX_COMPILER_LAUNCHER=" ;;
+      "$(with_clang) -DCMAKE_CXX_COMPILER_LAUNCHER=" ;;
     # Each source alone, so that an edit recompiles little, and a missing include shows.
-    dev) echo "$developer -DCMAKE_CXX_COMPILER=clang++ -DHOLDFAST_UNITS=OFF" \
-      -DCMAKE_{EXE,SHARED}_LINKER_FLAGS=-fuse-ld=lld ;;
-    lint) echo "$developer -DCMAKE_CXX_COMPILER=clang++" ;;
-    fuzz) echo "$developer -DCMAKE_CXX_COMPILER=clang++ -DHOLDFAST_SANITIZE=fuzzer" \
-      "-DHOLDFAST_BUILD_PROGRAM=OFF" ;;
-    fuzz-asan) echo "$developer -DCMAKE_CXX_COMPILER=clang++ -DHOLDFAST_SANITIZE=fuzzer-address" \
-      "-DHOLDFAST_BUILD_PROGRAM=OFF" ;;
+    dev) echo "$developer $(with_clang) -DHOLDFAST_UNITS=OFF" -DCMAKE_{EXE,SHARED}_LINKER_FLAGS=-fuse-ld=lld ;;
+    lint) echo "$developer $(with_clang)" ;;
+    fuzz) echo "$developer $(with_clang) -DHOLDFAST_SANITIZE=fuzzer -DHOLDFAST_BUILD_PROGRAM=OFF" ;;
+    fuzz-asan) echo "$developer $(with_clang) -DHOLDFAST_SANITIZE=fuzzer-address -DHOLDFAST_BUILD_PROGRAM=OFF" ;;
   esac
 }
 
@@ -120,7 +123,7 @@ check_static_openssl() {
   for archive in "${archives[@]}"; do
     [[ $archive == *.a && ! -e $archive ]] || continue
     say "$script: the Node and Python packages need a static OpenSSL, but $archive does not exist."
-    say '  Build them in a Debian 12 container, or set OPENSSL_ROOT_DIR to an OpenSSL that has static libraries.'
+    say '  Build them in a Debian container, or set OPENSSL_ROOT_DIR to an OpenSSL that has static libraries.'
     say '  For Python, pip can also compile the package from a Git URL, with your shared OpenSSL (docs/install.md).'
     say '  The demo, the quick tests and scripts/build program do not need these packages.'
     exit 1
@@ -221,11 +224,13 @@ make_sysroot() {
 
 # cmake_for ARCHITECTURE SYSROOT CMAKE-ARGUMENT...: configures a build.
 cmake_for() {
-  local machine
+  local machine compiler=g++
   machine=$(machine_of "$1")
+  # Debian's cross-compiler is too old, so clang takes only its libraries and its linker.
+  [[ $1 == amd64 ]] || compiler="clang++;--target=$machine-linux-gnu"
   # Without -B, the compiler prefers its own C library to that of the sysroot.
   cmake -G Ninja -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR="$machine" -DCMAKE_SYSROOT="$2" \
-    -DCMAKE_CXX_COMPILER="$machine-linux-gnu-g++" \
+    -DCMAKE_CXX_COMPILER="$compiler" \
     -DCMAKE_CXX_FLAGS="-B'$2/usr/lib/$machine-linux-gnu' '-ffile-prefix-map=$root/='" \
     -DCMAKE_FIND_ROOT_PATH_MODE_{INCLUDE,LIBRARY,PACKAGE}=ONLY -DCMAKE_FIND_ROOT_PATH_MODE_PROGRAM=NEVER "${@:3}"
 }

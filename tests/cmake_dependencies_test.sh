@@ -65,14 +65,14 @@ write modules/FindOpenSSL.cmake 'set(OPENSSL_FOUND TRUE)' 'add_library(OpenSSL::
 configure "$project" -DCMAKE_MODULE_PATH="$folder/modules" -DHOLDFAST_BUILD_{PROGRAM,C}=OFF ||
   fail "a project's own OpenSSL is refused"
 
-write parent/CMakeLists.txt 'cmake_minimum_required(VERSION 3.22)' 'project(parent CXX)' \
+write parent/CMakeLists.txt 'cmake_minimum_required(VERSION 4.4)' 'project(parent CXX)' \
   'find_path(HIREDIS_INCLUDE_DIR hiredis.h PATH_SUFFIXES hiredis REQUIRED)' "add_subdirectory(\"$project\" holdfast)"
 configure parent -DHOLDFAST_UNITS=OFF || fail "a parent's HIREDIS_INCLUDE_DIR is refused"
 ninja -C build holdfast/CMakeFiles/holdfast_core.dir/lib/redis/core/resp.cc.o >log ||
   fail "a parent's HIREDIS_INCLUDE_DIR breaks the build"
 
 # CMake's functions are global, so one without Holdfast's prefix would replace that of the parent.
-write parent/CMakeLists.txt 'cmake_minimum_required(VERSION 3.22)' 'project(parent CXX)' \
+write parent/CMakeLists.txt 'cmake_minimum_required(VERSION 4.4)' 'project(parent CXX)' \
   'function(check_compiler)' 'message("the function of the parent")' 'endfunction()' \
   "add_subdirectory(\"$project\" holdfast)" 'check_compiler()'
 configure parent || fail "a parent's function is refused"

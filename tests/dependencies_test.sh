@@ -85,7 +85,7 @@ expect 'with sudo' 'Using sudo to install *: ninja-build redis-server
 program dpkg-query 'echo installed'
 expect 'with all packages' '*cmake in * -DHOLDFAST_BUILD_TESTS=ON*' scripts/test
 
-for refusal in 'Holdfast needs Abseil 20220623 or later' 'CMake 3.22 or higher is required'; do
+for refusal in 'Holdfast needs Abseil 20220623 or later' 'CMake 4.4 or higher is required'; do
   program cmake "echo $refusal; exit 1"
   expect 'with an old dependency' "$refusal*micromamba create *" scripts/demo
 done

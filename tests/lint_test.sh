@@ -69,7 +69,8 @@ release
 rm -rf .git
 expect 'without a repository' "$all"
 
-command -v clang-tidy >/dev/null || exit 0
+source "$scripts/dependencies.sh"
+root=$scripts/.. is_found clang-tidy-22 || exit 0
 cat >counter.cc <<'END'
 #include "holdfast/detail/checked_mutex.h"
 struct Counter {

@@ -33,5 +33,15 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # Debian's Node.js is too old. The official build needs libatomic.
+      - run: apt-get install -y --no-install-recommends libatomic1
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          generate-run-shell: false
+      - run: .ci/toolchain
       # GITHUB_BASE_REF is set only for a pull request.
       - run: scripts/check --no-skips ${{ matrix.parts }} ${GITHUB_BASE_REF:+--since "origin/$GITHUB_BASE_REF"}

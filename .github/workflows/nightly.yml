@@ -26,7 +26,7 @@ jobs:
           - mutants simulator fuzz
           - analyzer sources
           - package
-          - toolchains boost oldest conda arm64
+          - toolchains boost conda arm64
     container:
       image: debian:12
       # The tests create namespaces, and need an init process that reaps orphans.
@@ -39,11 +39,17 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # Debian's Node.js is too old. The official build needs libatomic.
+      - run: apt-get install -y --no-install-recommends libatomic1
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
       # The checks install the newest servers and compilers with it.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
           generate-run-shell: false
+      - run: .ci/toolchain
       - run: scripts/check ${{ matrix.parts }}
       - uses: actions/upload-artifact@v4
         if: failure()
@@ -63,5 +69,10 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          generate-run-shell: false
+      - run: .ci/toolchain
       - run: scripts/demo
       - run: scripts/test

@@ -34,6 +34,11 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # Debian's Node.js is too old. The official build needs libatomic.
+      - run: apt-get install -y --no-install-recommends libatomic1
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
       - name: Check that the tag is on main, and names the version
         if: github.event_name == 'push'
         run: |
@@ -47,11 +52,12 @@ jobs:
               "Delete the tag, and correct one of them."
             exit 1
           fi
-      # scripts/release installs zig with it.
+      # scripts/release also installs zig with it.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
           generate-run-shell: false
+      - run: .ci/toolchain
       - name: Build and test the files
         run: REPOSITORY_URL=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY scripts/release
       - uses: actions/upload-artifact@v4
@@ -144,10 +150,9 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
         run: gh release download "$GITHUB_REF_NAME" --pattern '*.tgz'
-      # Trusted publishing needs npm 11.5.1 or later.
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
           registry-url: https://registry.npmjs.org
       - name: Upload the tarball, unless npm has this version
         run: |

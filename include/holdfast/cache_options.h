@@ -1,7 +1,4 @@
 // The options and argument types of Cache (holdfast/cache.h) and BlockingCache.
-//
-// The options of single calls own no memory, so that gcc 12 compiles them correctly in a `co_await`
-// expression (see holdfast/client.h).
 #ifndef HOLDFAST_CACHE_OPTIONS_H_
 #define HOLDFAST_CACHE_OPTIONS_H_
 
@@ -237,7 +234,7 @@ class Keys {
 // twice, its last value counts. Functions that take Entries accept a map, a vector of pairs, and
 // these forms:
 //
-//   {{"EUR", "1.08"}, {"GBP", "0.86"}}     // With `co_await`, gcc 12 does not compile this.
+//   {{"EUR", "1.08"}, {"GBP", "0.86"}}
 //   Entries().Add("EUR", "1.08")
 class Entries {
  public:
@@ -254,7 +251,7 @@ class Entries {
 
   // Makes a list from copies of the elements of a map, or of another container of pairs.
   template <class Range>
-  requires requires(const Range& range) { Entry(*range.begin()); }
+    requires requires(const Range& range) { Entry(*range.begin()); }
   Entries(const Range& entries) {  // NOLINT(google-explicit-constructor)
     AddAll(entries);
   }

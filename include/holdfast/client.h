@@ -77,10 +77,6 @@ class ClientHandle;
 //   must create its own client. So that the child inherits no locked mutex, fork() waits for
 //   Holdfast's calls of OpenSSL (5 s at most, after which the child cannot use TLS) and DNS
 //   look-ups (1 s).
-// gcc 12: in an expression with a `co_await`, this compiler destroys a temporary twice if it is a
-//   braced struct or a lambda that owns memory, such as a captured string. Put it in a variable
-//   first. The library's own arguments are safe in braces: the options of single calls own no
-//   memory, and classes such as Names and Command have constructors.
 class Client {
  public:
   // Creates a client, after checking the options, and starts to connect. Does not block: the first

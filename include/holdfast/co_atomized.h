@@ -35,7 +35,7 @@ struct Yields<Awaitable<R, Executor>> {
   using type = R;
 };
 
-// Acquires the lock of a job, for CoRunOnce. It awaits only named variables, because of gcc 12.
+// Acquires the lock of a job, for CoRunOnce.
 template <class AnyClient, class Asio = Awaiting<AnyClient>>
 typename Asio::template Awaitable<absl::StatusOr<typename Asio::AnyLock>> AcquireForRun(
     AnyClient client, Names names, AcquireOptions options, Firing run) {
@@ -62,8 +62,7 @@ auto AcquireForCall(const AnyClient& client, Names names, const AcquireOptions& 
   return detail::AcquireForRun(client, std::move(names), options, *options.firing);
 }
 
-// The coroutine of a call. All its state is in parameters. It awaits only named variables and
-// trivially destructible values, because gcc 12 destroys other temporaries twice.
+// The coroutine of a call. All its state is in parameters.
 template <class State, class... Args, class Asio = Awaiting<decltype(State::client)>,
           class R = typename Yields<CallReturns<decltype(State::function), Args...>>::type>
 typename Asio::template Awaitable<ResultOf<R>> RunHeld(std::shared_ptr<const State> state,
@@ -144,16 +143,9 @@ class BasicCoAtomized {
   //     `ClientOptions::command_timeout`. If the awaiting coroutine is destroyed before that, the
   //     release continues in the background.
   template <class... Args>
-  auto operator()(Args&&... args) const& {
+  auto operator()(Args&&... args) const {
     return detail::RunHeld<State, std::decay_t<Args>...>(state_, std::forward<Args>(args)...);
   }
-
-  // Deleted, because gcc 12 miscompiles `co_await CoAtomize(…)(42)`. Store the result of CoAtomize
-  // in a variable, and call the variable. Likewise, if an argument is a lambda or a braced struct
-  // that owns memory, store it in a variable before the `co_await` (see the note on gcc 12 in
-  // holdfast/client.h).
-  template <class... Args>
-  void operator()(Args&&... args) const&& = delete;
 
  private:
   using State = detail::Decoration<AnyClient, Channel, Function>;

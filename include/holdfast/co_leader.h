@@ -36,8 +36,7 @@ class CoLeader {
   // Creates a candidate for the election `name`. The candidate does nothing until you call Run.
   // `function` is the coroutine that runs while this host leads. It takes a `const Term&` or no
   // arguments, and returns asio::awaitable<void> or asio::awaitable<absl::Status>. The CoLeader
-  // stores the function, so the captures of a lambda stay valid while it runs. (The function is not
-  // an argument of Run, because gcc 12 miscompiles captures in a co_await.)
+  // stores the function, so the captures of a lambda stay valid while it runs.
   // Cancellation: when the leadership is about to end (Term::stop() fires), the coroutine is
   //   cancelled. The operation that it awaits is aborted, and a later co_await throws. If the
   //   coroutine does not catch that exception, it is treated as having returned OK. To await

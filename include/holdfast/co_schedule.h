@@ -22,8 +22,6 @@ namespace holdfast {
 // asio::awaitable, under the lock named `job`.
 // Result: as with RunOnce, awaiting the call yields the function's result as an absl::Status or
 //   absl::StatusOr. If another host has already started the job, IsAlreadyRun(status) is true.
-// Limits: if `function` owns memory, such as a captured string, store it in a variable before the
-//   `co_await`, because gcc 12 would destroy a temporary twice (see holdfast/client.h).
 // Cancellation: if the call is cancelled before the function has started, it ends with kCancelled,
 //   and another host may run the job. A running function must handle the cancellation itself.
 template <class Function>

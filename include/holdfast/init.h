@@ -17,8 +17,7 @@
 namespace holdfast {
 
 // Waits until the servers grant locks, as InitServers does, but asynchronously. Construct it with
-// the options, and then call Run. (It is a class rather than a function because gcc 12 would
-// destroy the options twice if they were temporaries in a `co_await` expression.)
+// the options, and then call Run.
 class Initializer {
  public:
   // Stores the executor and the options for Run. It does not contact the servers yet.

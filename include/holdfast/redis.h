@@ -72,11 +72,9 @@ class Watch;
 //   use_awaitable. Errors are returned as values, and are not thrown.
 // Lifetime: a client must not outlive the context of its executor. A child of fork(2) must create
 //   its own, because operations on the parent's object fail with kFailedPrecondition.
-// Compilers: with gcc 12 and `co_await`, put a lambda or a braced struct in a variable first if it
-//   owns memory.
 //
-// The rules of `Client` (holdfast/client.h) on completion tokens, lifetime, fork(2) and gcc 12
-// apply here in full.
+// The rules of `Client` (holdfast/client.h) on completion tokens, lifetime and fork(2) apply here
+// in full.
 class Redis {
  public:
   // Creates a client, and starts to connect in the background. It checks the options and reads the

@@ -44,7 +44,7 @@ void CheckUrlsAreWhole(const std::vector<ConfigValue>& items, ConfigReader& read
 }
 
 // Reads the host or the path of a server, by the rules for URLs.
-Reading ToPlace(Endpoint& server, std::string Endpoint::*place) {
+Reading ToPlace(Endpoint& server, std::string Endpoint::* place) {
   return [&server, place](const ConfigValue& value, ConfigReader& reader) {
     Endpoint alone;
     reader.Put(value, {"", &(alone.*place)});

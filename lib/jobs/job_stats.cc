@@ -18,7 +18,7 @@ namespace {
 // The member of JobStats that counts one kind of event.
 struct JobCounter {
   JobEvent::Kind kind;
-  std::uint64_t JobStats::*count;
+  std::uint64_t JobStats::* count;
 };
 
 constexpr std::array<JobCounter, 6> kJobCounters = {

@@ -123,7 +123,7 @@ void WriteEachNode(MetricWriter& writer, const std::vector<NodeStats>& nodes) {
   const auto label = [](const NodeStats& node) {
     return core::MetricLabel("lock_node", node.node);
   };
-  const auto flag = [&](std::string_view name, std::string_view help, bool NodeStats::*value) {
+  const auto flag = [&](std::string_view name, std::string_view help, bool NodeStats::* value) {
     writer.Metric(name, "gauge", help);
     for (const NodeStats& node : nodes) writer.Sample("", label(node), node.*value ? "1" : "0");
   };

@@ -28,7 +28,7 @@ bool ScopedSignalMask::DelaysHandler() const {
   sigpending(&pending);
   for (int number = 1; number < NSIG; ++number) {
     if (sigismember(&pending, number) != 1 || sigismember(&before_, number) == 1) continue;
-    struct sigaction action {};
+    struct sigaction action{};
     sigaction(number, nullptr, &action);
     if (action.sa_handler != SIG_DFL && action.sa_handler != SIG_IGN) return true;
   }
@@ -54,7 +54,7 @@ std::string AbsolutePath(const std::string& path) {
 }
 
 absl::Status ReadRegularFile(const std::string& path, std::size_t most, std::string& text) {
-  struct stat info {};
+  struct stat info{};
   if (stat(path.c_str(), &info) != 0) return Unreadable();
   // A pipe, for example, might never end, and cannot be read twice.
   if (!S_ISREG(info.st_mode)) return absl::InvalidArgumentError("is not a file");

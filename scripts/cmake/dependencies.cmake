@@ -1,6 +1,5 @@
 # Finds the libraries that have a CMake package, and names what is missing or too old before anything compiles.
-# Only versions that are known not to compile are refused. A project that contains this one may bring its own targets.
-include(CheckCXXSourceCompiles)
+# A project that contains this one may bring its own targets.
 include(${CMAKE_CURRENT_LIST_DIR}/refuse_dependency.cmake)
 
 # find_unless_defined(PACKAGE TARGET NEEDED DEBIAN-PACKAGE): NEEDED is for the message.
@@ -34,29 +33,11 @@ function(holdfast_library_folders_beside result include_folder)
 endfunction()
 
 function(holdfast_check_compiler)
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 11)
-    holdfast_refuse_old("gcc 11 or later" "${CMAKE_CXX_COMPILER} is gcc ${CMAKE_CXX_COMPILER_VERSION}" CXX)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+    holdfast_refuse_old("gcc 16 or later" "${CMAKE_CXX_COMPILER} is gcc ${CMAKE_CXX_COMPILER_VERSION}" CXX)
   endif()
-  if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-    return()
-  endif()
-  # libc++ 18 and 19 work with this option, but the check below does not see a parent project's options.
-  get_directory_property(options COMPILE_OPTIONS)
-  if(options MATCHES "-fexperimental-library")
-    return()
-  endif()
-  # This compiles only with an old libc++, so that no other problem can be mistaken for one.
-  set(CMAKE_REQUIRED_QUIET ON)
-  check_cxx_source_compiles([[
-    #include <version>
-    #if !defined(_LIBCPP_VERSION) || defined(__cpp_lib_jthread)
-    #error
-    #endif
-    int main() {}
-  ]] HOLDFAST_HAS_OLD_LIBCXX)
-  if(HOLDFAST_HAS_OLD_LIBCXX)
-    unset(HOLDFAST_HAS_OLD_LIBCXX CACHE)
-    holdfast_refuse_old("libc++ 20 or later" "this one lacks std::stop_token" CXX)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 20)
+    holdfast_refuse_old("clang 20 or later" "${CMAKE_CXX_COMPILER} is clang ${CMAKE_CXX_COMPILER_VERSION}" CXX)
   endif()
 endfunction()
 

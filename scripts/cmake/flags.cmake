@@ -4,15 +4,16 @@ if(PROJECT_IS_TOP_LEVEL)
   target_compile_options(holdfast_flags INTERFACE -Wall -Wextra -Wpedantic
     $<$<BOOL:${HOLDFAST_DEVELOPER}>:-Werror>)
 endif()
+# Abseil 20220623 includes <ciso646>, which has a #warning.
+target_compile_options(holdfast_flags INTERFACE -Wno-cpp)
 # Assertions name their source files, but a package must not depend on where it was built.
 target_compile_options(holdfast_flags INTERFACE "$<$<CONFIG:Release>:-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=>")
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # gcc 12 sees mismatched allocations in coroutine frames and overlaps in `"x" + string`, where
-  # there are none, warns of fences that TSan does not follow, and takes the sources of a unit for
-  # headers, where a type must not depend on unnamed namespaces. Where it optimises, it takes values
-  # for unset, and short strings for too short.
+  # gcc sees mismatched allocations in coroutine frames where there are none, warns of fences that
+  # TSan does not follow, and takes the sources of a unit for headers, where a type must not depend
+  # on unnamed namespaces. Where it optimises, it takes values for unset, and short strings for too short.
   target_compile_options(holdfast_flags INTERFACE -Wshadow=local -Wno-mismatched-new-delete
-    -Wno-restrict -Wno-tsan -Wno-subobject-linkage
+    -Wno-tsan -Wno-subobject-linkage
     $<$<CONFIG:Release>:-Wno-maybe-uninitialized -Wno-array-bounds -Wno-stringop-overflow>)
 endif()
 

@@ -1,5 +1,5 @@
 # Writes the header OUTPUT with the version of Asio that the object file OBJECT names. See asio.cmake.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 include(${CMAKE_CURRENT_LIST_DIR}/refuse_dependency.cmake)
 
 file(STRINGS ${OBJECT} text REGEX "ASIO_VERSION=[0-9]+")

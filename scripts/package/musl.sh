@@ -90,6 +90,6 @@ make_tools
 cp -R "$sysroot"/usr/include/asio{,.hpp} "$prefix/include"
 build_hiredis
 build_abseil
-build_with_cmake yaml-cpp -DYAML_CPP_BUILD_{TESTS,TOOLS}=OFF
+build_with_cmake yaml-cpp -DYAML_CPP_BUILD_{TESTS,TOOLS}=OFF -DCMAKE_POLICY_VERSION_MINIMUM=3.5
 build_openssl
 build_holdfast

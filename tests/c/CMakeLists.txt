@@ -1,6 +1,6 @@
 # The build's C++ compiler takes the file as C, so that its sanitizers and its target apply.
 add_custom_command(OUTPUT stress.o
-  COMMAND ${CMAKE_CXX_COMPILER} -xc -std=c11 -g1 -fPIE -Wall -Wextra -Wpedantic -Werror ${sanitizers}
+  COMMAND ${CMAKE_CXX_COMPILER} -xc -std=c23 -g1 -fPIE -Wall -Wextra -Wpedantic -Werror ${sanitizers}
           -I${PROJECT_SOURCE_DIR}/include -c ${CMAKE_CURRENT_SOURCE_DIR}/stress.c -o stress.o
   DEPENDS stress.c ${PROJECT_SOURCE_DIR}/include/holdfast/c.h
   VERBATIM)

@@ -35,7 +35,7 @@ class CDrivingTest : public CInterfaceTest {
  protected:
   CDrivingTest() {
     OpenDriven("");
-    struct sigaction action {};
+    struct sigaction action{};
     action.sa_handler = BlockingHandler;
     action.sa_flags = SA_RESTART;
     sigaction(SIGUSR1, &action, &earlier_action_);
@@ -103,7 +103,7 @@ class CDrivingTest : public CInterfaceTest {
     caller.join();
   }
 
-  struct sigaction earlier_action_ {};
+  struct sigaction earlier_action_{};
 };
 
 TEST_F(CDrivingTest, EventLoopGetsTheLoopFromTheClientsThread) {

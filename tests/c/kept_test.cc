@@ -268,9 +268,8 @@ TEST_F(CTakeoverTest, AWaitCanBeCancelledAndCausesNoLockEvents) {
   EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_CANCELLED));
 
   StartAttach(2, waiting);
-  ASSERT_TRUE(Eventually([&] {
-    return !nodes_[0].Command({"KEYS", "?*lock:holdfast:*"}).empty();
-  }));
+  ASSERT_TRUE(
+      Eventually([&] { return !nodes_[0].Command({"KEYS", "?*lock:holdfast:*"}).empty(); }));
   first.Detach();
   EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 2), Is(HOLDFAST_OK));
   char token[HOLDFAST_TOKEN_SIZE];

@@ -62,9 +62,7 @@ class Script {
     until_ = &ledger_.Begin(hold).until;
     Stay(300);
     if (random_() % 3 == 0) Extend(token);
-    good_ = store_.Put(
-                hold, [this] { return Holds(); }, ledger_) &&
-            good_;
+    good_ = store_.Put(hold, [this] { return Holds(); }, ledger_) && good_;
     if (random_() % 8 != 0) Call({"release", LockName(name_), token});
   }
 

@@ -146,16 +146,14 @@ class Worker {
 
   bool PutSometimes(const BlockingLock& lock, const Hold& hold, std::int64_t& until) {
     if (store_ == nullptr || (role_ == Role::kOwn && random_() % 8 != 0)) return true;
-    return store_->Put(
-        hold, [&] { return Holds(lock, until); }, ledger_);
+    return store_->Put(hold, [&] { return Holds(lock, until); }, ledger_);
   }
 
   // Writes like a holder that is unaware of its expiry, so the store must detect a stale token.
   bool PutLate(const Hold& hold) {
     if (store_ == nullptr || role_ == Role::kOwn || random_() % 4 != 0) return true;
     Pause(50);
-    return store_->Put(
-        hold, [] { return false; }, ledger_);
+    return store_->Put(hold, [] { return false; }, ledger_);
   }
 
   bool Refused(const absl::Status& status) {

@@ -71,9 +71,8 @@ TEST_F(BenchTest, MeasuresAndLeavesNothingBehind) {
   for (const auto& node : nodes_) {
     // This key lasts for 10 minutes. The other keys of queues expire within 10 s.
     node->Command({"DEL", "holdfast:guard:waits"});
-    EXPECT_TRUE(Eventually([&] {
-      return node->Command({"KEYS", "*"}) == "holdfast:guard\n";
-    })) << "only what was there before";
+    EXPECT_TRUE(Eventually([&] { return node->Command({"KEYS", "*"}) == "holdfast:guard\n"; }))
+        << "only what was there before";
   }
 }
 

@@ -92,9 +92,8 @@ TEST_F(SentinelProgramTest, RunKeepsItsLockThroughAFailOver) {
               env_);
   ASSERT_TRUE(run.WaitForOutput("in"));
   for (const std::size_t replica : {1, 2}) {
-    ASSERT_TRUE(Eventually([&] {
-      return servers_.server(replica).Command({"EXISTS", "lock:a"}) == "1";
-    }));
+    ASSERT_TRUE(
+        Eventually([&] { return servers_.server(replica).Command({"EXISTS", "lock:a"}) == "1"; }));
   }
   RedisServer& master = servers_.server(servers_.FailOver());
   const auto expiry = [&] { return std::stoi(master.Command({"PTTL", "lock:a"})); };

@@ -239,8 +239,7 @@ TEST_P(ConfigFilesTest, GivesWhatItMeansOrNamesTheCause) {
 
 std::string NameOf(const ::testing::TestParamInfo<Sample>& sample) {
   std::string name = sample.param.file;
-  std::replace_if(
-      name.begin(), name.end(), [](char c) { return !absl::ascii_isalnum(c); }, '_');
+  std::replace_if(name.begin(), name.end(), [](char c) { return !absl::ascii_isalnum(c); }, '_');
   return name;
 }
 

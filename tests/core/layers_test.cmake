@@ -2,7 +2,7 @@
 # threads or reads a clock:
 #   cmake -DLIB=lib -P layers_test.cmake
 
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 
 # Each folder and what it may include, from the ground up: only folders that stand above it in this
 # list, so there is no circle. lock/core stands for scripts and lock/core/nodes, too.

@@ -11,7 +11,8 @@ INSTANTIATE_TEST_SUITE_P(Libraries, NamesTest,
 
 // Byte for byte: whatever could be taken for a pattern, a tag, an escape or another encoding.
 TEST_P(NamesTest, AreTheSameByteForByte) {
-  const Words names = {"order:42", "two words", "{tag}:x", "a*?[b]\\", "\"quoted\"\r\n\t", "ünï→🔒"};
+  const Words names = {"order:42", "two words",        "{tag}:x",
+                       "a*?[b]\\", "\"quoted\"\r\n\t", "ünï→🔒"};
   for (const std::string& name : names) {
     EXPECT_THAT(theirs_.Acquire({name}), Succeeds()) << name;
     EXPECT_THAT(ours_.Acquire({name}), IsRefused()) << name;

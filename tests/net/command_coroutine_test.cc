@@ -1,5 +1,4 @@
-// Commands made inside of a `co_await` expression, where gcc 12 destroys some temporaries twice; a
-// build with AddressSanitizer would see that.
+// Commands that are temporaries of a `co_await` expression. AddressSanitizer checks their lifetime.
 #include <asio.hpp>
 
 #include "net/suite.h"

@@ -115,7 +115,9 @@ TEST(LossWatchTest, WhatWasToldOfCanBeSetAgain) {
 TEST(LossWatchTest, RemovedDeadlineIsNotTold) {
   const auto callee = std::make_shared<Callee>();
   Standstill standstill;
-  { const Watched watched(callee, Now()); }
+  {
+    const Watched watched(callee, Now());
+  }
   standstill.End();
   AwaitWatch();
   EXPECT_EQ(callee->calls(), 0);

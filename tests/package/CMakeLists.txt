@@ -1,7 +1,7 @@
 # Builds the consumer as a user's project does: with the installed library, or, if HOLDFAST_GIT names a
 # repository, with the library as part of the project. OWN_LIBRARIES are folders that the project adds first.
-# Conan runs this project for its users. Only OWN_LIBRARIES needs CMake 3.25.
-cmake_minimum_required(VERSION 3.22...3.25)
+# Conan runs this project for its users.
+cmake_minimum_required(VERSION 4.4)
 project(consumer CXX)
 foreach(folder IN LISTS OWN_LIBRARIES)
   cmake_path(GET folder FILENAME name)

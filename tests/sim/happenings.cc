@@ -3,7 +3,7 @@
 namespace holdfast::core {
 
 void Happenings::Add(const Happenings& other) {
-  constexpr std::uint64_t Happenings::*kCounts[] = {
+  constexpr std::uint64_t Happenings::* kCounts[] = {
       &Happenings::runs,          &Happenings::acquired,
       &Happenings::several,       &Happenings::refused,
       &Happenings::extended,      &Happenings::kept,

@@ -143,9 +143,8 @@ bool RedisCluster::AllKnown() {
 }
 
 void RedisCluster::Replicate(int replica, int master) {
-  Await("replicate its master", [&] {
-    return (*this)[replica].Command({"CLUSTER", "REPLICATE", id(master)}) == "OK";
-  });
+  Await("replicate its master",
+        [&] { return (*this)[replica].Command({"CLUSTER", "REPLICATE", id(master)}) == "OK"; });
 }
 
 std::vector<std::string> RedisCluster::urls() const {

@@ -57,9 +57,8 @@ class ReplicatedMaster {
   void AwaitCopies() {
     const std::string replicas = std::to_string(links_.size());
     master().Command({"INCR", "holdfast-test:writes"});
-    EXPECT_TRUE(Eventually([&] {
-      return master().Command({"WAIT", replicas, "100"}) == replicas;
-    }));
+    EXPECT_TRUE(
+        Eventually([&] { return master().Command({"WAIT", replicas, "100"}) == replicas; }));
   }
 
   // Promotes the first replica, and moves the address to it. The old master stays writable, and

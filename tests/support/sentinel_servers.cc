@@ -75,9 +75,8 @@ void SentinelServers::Monitor(std::size_t sentinel, std::size_t server) {
 
 std::size_t SentinelServers::FailOver() {
   const std::string old_port = PortNamedBy(0);
-  AwaitOrAbort("a replica that can take over", [&] {
-    return sentinel(0).Command({"SENTINEL", "FAILOVER", kGroupName}) == "OK";
-  });
+  AwaitOrAbort("a replica that can take over",
+               [&] { return sentinel(0).Command({"SENTINEL", "FAILOVER", kGroupName}) == "OK"; });
   AwaitOrAbort("a new master", [&] { return PortNamedBy(0) != old_port; });
   const std::string port = PortNamedBy(0);
   for (std::size_t i = 1; i < sentinels_.size(); ++i) {

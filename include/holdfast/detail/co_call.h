@@ -26,13 +26,12 @@ auto CallWithOrWithout(Function& function, const Argument& argument) {
   }
 }
 
-// gcc 12 warns that the frame of this coroutine refers to the user's lambda, which has no linkage.
+// gcc warns that the frame of this coroutine refers to the user's lambda, which has no linkage.
 #pragma GCC diagnostic push
 #ifndef __clang__
 #pragma GCC diagnostic ignored "-Wsubobject-linkage"
 #endif
 
-// Awaits only named variables, because gcc 12 destroys some temporaries twice.
 template <class Function, class Argument>
 asio::awaitable<absl::Status> AwaitStatus(Function& function, const Argument& argument) {
   auto running = CallWithOrWithout(function, argument);

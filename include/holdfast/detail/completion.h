@@ -30,8 +30,8 @@ class Completion {
   Completion(std::nullptr_t) {}  // NOLINT(google-explicit-constructor)
   explicit Completion(std::unique_ptr<Pending<Result>> pending) : pending_(std::move(pending)) {}
   template <class Function>
-  requires(std::invocable<Function&, Result> && !std::same_as<Function, Completion>)
-      Completion(Function function)  // NOLINT(google-explicit-constructor)
+    requires(std::invocable<Function&, Result> && !std::same_as<Function, Completion>)
+  Completion(Function function)  // NOLINT(google-explicit-constructor)
       : pending_(std::make_unique<Call<Function>>(std::move(function))) {}
 
   explicit operator bool() const { return pending_ != nullptr; }

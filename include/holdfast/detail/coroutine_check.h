@@ -9,9 +9,7 @@
 namespace holdfast::detail {
 
 template <class Type>
-concept OptionalValue = requires(Type& value) {
-  value.has_value();
-};
+concept OptionalValue = requires(Type& value) { value.has_value(); };
 
 // Types such as folly::Optional have a promise_type too, but their functions run to the end at
 // once.
@@ -22,9 +20,7 @@ concept HasPromiseType = requires {
 };
 
 template <class Type>
-concept Awaiter = requires(Type& awaiter) {
-  awaiter.await_ready();
-};
+concept Awaiter = requires(Type& awaiter) { awaiter.await_ready(); };
 
 // What a coroutine returns. Most libraries give such types a promise_type, but Asio does not.
 template <class Result>
@@ -45,7 +41,7 @@ struct Content {
   using type = Type;
 };
 template <class Type>
-requires requires { typename Type::value_type; }
+  requires requires { typename Type::value_type; }
 struct Content<Type> {
   using type = typename Type::value_type;
 };
@@ -55,10 +51,10 @@ using ContentOf = typename Content<std::remove_cvref_t<Type>>::type;
 // These also look two levels deep, as into an absl::StatusOr of a vector.
 template <class Result>
 concept HasCoroutine = CoroutineResult<Result> || CoroutineResult<ContentOf<Result>> ||
-    CoroutineResult<ContentOf<ContentOf<Result>>>;
+                       CoroutineResult<ContentOf<ContentOf<Result>>>;
 template <class Result>
 concept HasFuture = FutureResult<Result> || FutureResult<ContentOf<Result>> ||
-    FutureResult<ContentOf<ContentOf<Result>>>;
+                    FutureResult<ContentOf<ContentOf<Result>>>;
 
 }  // namespace holdfast::detail
 

@@ -47,6 +47,8 @@ set(CMAKE_LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/bundled)
 add_c_library(holdfast_c_bundled ${openssl})
 # Unlike RUNPATH, RPATH also applies to the libraries that the dependencies need.
 set_target_properties(holdfast_c_bundled PROPERTIES EXCLUDE_FROM_ALL ON BUILD_RPATH "$ORIGIN" NO_SONAME ON SUFFIX .so.1)
+# The packages are deployed to hosts and images whose C++ runtime is older than the compiler's.
+target_link_options(holdfast_c_bundled PRIVATE $<$<CXX_COMPILER_ID:GNU>:-static-libstdc++>)
 # Its own soname lets it share a process with the host's libholdfast_c, and with other versions of the packages.
 target_link_options(holdfast_c_bundled PRIVATE -Wl,-soname,libholdfast_c-${PROJECT_VERSION}.so
   -Wl,--disable-new-dtags,--strip-all,--no-undefined)

@@ -189,7 +189,7 @@ absl::Status CheckPasswordFiles(const ClientOptions& options) {
   for (const auto& [key, login] : LoginsIn(options)) {
     const std::string path = login.source().file;
     if (path.empty()) continue;
-    struct stat info {};
+    struct stat info{};
     if (stat(path.c_str(), &info) == 0 && !S_ISREG(info.st_mode)) {
       return absl::InvalidArgumentError(
           absl::StrCat("the password file ", Printable(path),

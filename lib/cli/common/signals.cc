@@ -16,7 +16,7 @@ namespace holdfast::cli {
 namespace {
 
 bool IsIgnored(int signal) {
-  struct sigaction current {};
+  struct sigaction current{};
   sigaction(signal, nullptr, &current);
   return current.sa_handler == SIG_IGN;
 }

@@ -184,7 +184,7 @@ void BackgroundHolder::LeaveParent() {
   std::filesystem::current_path("/", ignored);
   // A reader of the parent's output must see its end. Files and terminals have no such reader.
   for (const int file : inherited_) close(file);
-  struct stat info {};
+  struct stat info{};
   const bool is_file = fstat(STDERR_FILENO, &info) == 0 && S_ISREG(info.st_mode);
   if (is_file || isatty(STDERR_FILENO) != 0) log_.Reset(dup(STDERR_FILENO));
   const net::UniqueFd null(open("/dev/null", O_RDWR));

@@ -308,8 +308,8 @@ class TopScreen {
 
   // Stops or ends the program. Returns when it goes on.
   static void ActAsUsual(int signal) {
-    struct sigaction usual {};
-    struct sigaction ours {};
+    struct sigaction usual{};
+    struct sigaction ours{};
     usual.sa_handler = SIG_DFL;
     sigaction(signal, &usual, &ours);
     raise(signal);

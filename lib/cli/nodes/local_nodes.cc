@@ -58,7 +58,7 @@ absl::StatusOr<net::UniqueFd> LockFolder(const std::string& folder, bool create)
     }
     net::UniqueFd fd(open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
     if (!fd) return OpenError(folder);
-    struct stat about {};
+    struct stat about{};
     fstat(fd.get(), &about);
     RETURN_IF_ERROR(CheckOwnership(about, folder));
     if (flock(fd.get(), LOCK_EX) != 0) return SystemError(absl::StrCat("cannot lock ", folder));

@@ -112,14 +112,14 @@ std::vector<std::string> FilesOfProgram(const ChildPlan& plan, const std::string
 
 // Returns an errno, or 0 for a file that can be executed.
 int ErrorOfProgram(const std::string& file) {
-  struct stat info {};
+  struct stat info{};
   if (stat(file.c_str(), &info) != 0) return errno;
   const bool may_execute = faccessat(AT_FDCWD, file.c_str(), X_OK, AT_EACCESS) == 0;
   return S_ISREG(info.st_mode) && may_execute ? 0 : EACCES;
 }
 
 bool IsVisible(const std::string& file) {
-  struct stat info {};
+  struct stat info{};
   return stat(file.c_str(), &info) == 0;
 }
 

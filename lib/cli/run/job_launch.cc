@@ -60,7 +60,7 @@ absl::Status TakeUser(const std::string& name, ChildPlan& plan) {
 // Returns an errno, or 0 if the plan's user can enter its directory.
 int ErrorOfDirectory(const ChildPlan& plan) {
   const FileAccessAsUser as_user(plan);
-  struct stat info {};
+  struct stat info{};
   return stat((plan.dir + "/.").c_str(), &info) == 0 ? 0 : errno;
 }
 

@@ -28,7 +28,7 @@ enum RelayFile { kRelayControl = kFirstKept, kOutPipe, kErrPipe, kRealOut, kReal
 constexpr std::size_t kLongestRelayedLine = std::size_t{64} * 1024;
 
 struct stat InfoOfStream(int fd) {
-  struct stat info {};
+  struct stat info{};
   fstat(fd, &info);
   return info;
 }

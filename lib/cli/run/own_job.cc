@@ -83,7 +83,7 @@ class WaitChain {
   // Whether the process waits for the end of our output, as in a pipeline or with $(...).
   bool ReadsOpenPipe(pid_t pid) const {
     const auto is_read_end = [&](int fd) {
-      struct stat link {};
+      struct stat link{};
       const bool exists = lstat(PathOf(pid, absl::StrCat("fd/", fd)).c_str(), &link) == 0;
       return exists && (link.st_mode & S_IRUSR) != 0 && open_pipes_.contains(TargetOf(pid, fd));
     };

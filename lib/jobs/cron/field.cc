@@ -23,7 +23,7 @@ namespace {
 
 struct CronField {
   absl::string_view name;
-  std::uint64_t CronRule::*bits;
+  std::uint64_t CronRule::* bits;
   int first;
   int last;
   int count;  // The number of distinct values. Sunday, which is both 0 and 7, counts once.

@@ -15,7 +15,7 @@ bool ProbedNodes::Group::KeepsQuorumWithoutAnyServer(core::NodeSet subset) const
   return true;
 }
 
-core::NodeSet ProbedNodes::Group::With(bool NodeStatus::*flag) const {
+core::NodeSet ProbedNodes::Group::With(bool NodeStatus::* flag) const {
   core::NodeSet found;
   for (int node = 0; node < std::ssize(nodes); ++node) {
     if (nodes[node].*flag) found.set(node);

@@ -18,7 +18,7 @@ class ProbedNodes {
     bool KeepsQuorumWithoutAnyServer(core::NodeSet subset) const;
     core::NodeSet Voters() const { return With(&NodeStatus::ready); }
     core::NodeSet MayRestartEmpty() const { return With(&NodeStatus::may_restart_empty); }
-    core::NodeSet With(bool NodeStatus::*flag) const;
+    core::NodeSet With(bool NodeStatus::* flag) const;
 
     std::span<const NodeStatus> nodes;
     int quorum = 0;

@@ -143,8 +143,7 @@ bool IsOneCluster(const ClientOptions& options) {
 
 std::string StorableOutcome(std::string_view how) {
   std::string text(how.substr(0, kMaxOutcomeBytes));
-  std::replace_if(
-      text.begin(), text.end(), [](char c) { return c == ':' || IsControl(c); }, ' ');
+  std::replace_if(text.begin(), text.end(), [](char c) { return c == ':' || IsControl(c); }, ' ');
   return text;
 }
 

@@ -31,11 +31,7 @@ class ReplyAccess::Tree {
     std::size_t bytes = 0;
     Measure(view, nodes, bytes);
     const std::size_t room = nodes + (bytes + sizeof(Node) - 1) / sizeof(Node);
-#if __cpp_lib_shared_ptr_arrays >= 201707L
     const auto block = std::make_shared<Node[]>(room);
-#else  // gcc 11 needs a second allocation.
-    const std::shared_ptr<Node[]> block = std::make_unique<Node[]>(room);
-#endif
     Tree tree(block.get(), reinterpret_cast<char*>(block.get() + nodes));
     return {block, tree.Add(view)};
   }

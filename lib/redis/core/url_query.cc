@@ -58,7 +58,7 @@ std::string SetOnce(const Value& value, Value& field) {
   return "";
 }
 
-template <std::string Endpoint::*kField>
+template <std::string Endpoint::* kField>
 std::string ReadLoginPart(const std::string& value, QueryState& query) {
   return SetOnce(value, query.endpoint.*kField);
 }
@@ -67,7 +67,7 @@ std::string ReadClientName(const std::string& value, QueryState& query) {
   return SetOnce(value, query.endpoint.settings.client_name);
 }
 
-template <std::string UrlSettings::*kField>
+template <std::string UrlSettings::* kField>
 std::string ReadTlsFile(const std::string& value, QueryState& query) {
   query.needs_tls = true;
   if (absl::StrContains(value, '\0')) return "has \\x00, which cannot be part of a path";
@@ -77,7 +77,7 @@ std::string ReadTlsFile(const std::string& value, QueryState& query) {
 enum class BareNumber { kSeconds, kMilliseconds };
 
 // A time of 0 or less means "no limit" elsewhere. Here the client's own limit stays.
-template <milliseconds UrlSettings::*kField, BareNumber kUnit>
+template <milliseconds UrlSettings::* kField, BareNumber kUnit>
 std::string ReadTimeout(const std::string& value, QueryState& query) {
   const bool in_seconds = kUnit == BareNumber::kSeconds;
   const bool bare = value.find_first_not_of("-.0123456789") == value.npos;

@@ -28,8 +28,7 @@ void PopToReply(lua_State* lua, Reply& reply, std::size_t parent = Reply::kNone)
 // The text of an error or status as it goes over the wire: one line.
 std::string OneLine(std::string_view text) {
   std::string line(text);
-  std::replace_if(
-      line.begin(), line.end(), [](char c) { return c == '\r' || c == '\n'; }, ' ');
+  std::replace_if(line.begin(), line.end(), [](char c) { return c == '\r' || c == '\n'; }, ' ');
   return line;
 }
 

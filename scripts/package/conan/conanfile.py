@@ -12,7 +12,6 @@ from conan import ConanFile
 from conan.tools.build import check_min_cppstd
 from conan.tools.cmake import CMake, CMakeDeps, CMakeToolchain
 from conan.tools.files import copy, load, rmdir
-from conan.tools.scm import Version
 
 required_conan_version = ">=2.3"
 
@@ -90,17 +89,8 @@ class Holdfast(ConanFile):
         self.cpp_info.set_property("cmake_config_version_compat", "AnyNewerVersion")
         # As CMakeLists.txt has them for every user of the library.
         self.cpp_info.defines = ["ASIO_STANDALONE", "ASIO_DISABLE_STD_ALIGNED_ALLOC"]
-        compiler = self.settings.compiler
-        if compiler == "clang" and Version(compiler.version) < 17:
-            self.cpp_info.defines += [
-                "__cpp_impl_coroutine=201902L",
-                "ASIO_HAS_CO_AWAIT=1",
-                "ASIO_HAS_STD_COROUTINE=1",
-            ]
-            self.cpp_info.cxxflags = [
-                "-Wno-builtin-macro-redefined",
-                "-Wno-reserved-macro-identifier",
-            ]
+        if self.settings.compiler == "clang":
+            self.cpp_info.defines += ["ASIO_HAS_CO_AWAIT=1", "ASIO_HAS_STD_COROUTINE=1"]
         self.cpp_info.system_libs = ["pthread"]
         self.cpp_info.requires = [
             "abseil::absl_any_invocable",

@@ -115,9 +115,8 @@ class Round {
       if (&servers_[i] == &next) continue;
       servers_[i].Command({"REPLICAOF", "127.0.0.1", std::to_string(next.port())});
     }
-    const bool writes = Await("the new master", [&] {
-      return next.Command({"DEL", "nothing"}) == "0";
-    });
+    const bool writes =
+        Await("the new master", [&] { return next.Command({"DEL", "nothing"}) == "0"; });
     const bool led = LeadAddressTo(next);
     cut_ = true;
     servers_[0].Command({"CLIENT", "KILL", "TYPE", "normal"});

@@ -10,8 +10,7 @@ struct Clock {
 };
 using Rule = std::function<bool(const Clock&)>;
 
-Rule Daily(
-    int hour, int minute, const Rule& day = [](const Clock&) { return true; }) {
+Rule Daily(int hour, int minute, const Rule& day = [](const Clock&) { return true; }) {
   return [=](const Clock& t) { return t.hour == hour && t.minute == minute && day(t); };
 }
 

@@ -16,9 +16,8 @@ TEST_F(DeployTest, AFirstStartAndARestartAreQuiet) {
   folder_.Write("jobs.yaml", "zone: Asia/Tokyo\njobs: {job: {cron: '0 0 29 2 *', command: date}}");
   Process& first = StartHost();
   ASSERT_TRUE(Logs(first, "registered"));
-  ASSERT_TRUE(Eventually([&] {
-    return server_.Command({"EXISTS", "holdfast:job:lock:job"}) == "1";
-  }));
+  ASSERT_TRUE(
+      Eventually([&] { return server_.Command({"EXISTS", "holdfast:job:lock:job"}) == "1"; }));
   EXPECT_THAT(Stop(first).out, MatchesRegex("holdfast: jobs: 1; time zone: Asia/Tokyo;[^\n]*\n"
                                             "holdfast: job: registered the schedule[^\n]*\n"));
   const int calls = server_.CallsOf("time");
@@ -177,9 +176,8 @@ TEST_F(DeployTest, ARunThatIsDueDuringTheQuarantineAfterARestartIsNotLost) {
   ASSERT_TRUE(Logs(host, "succeeded"));
   server_.Kill();
   server_.RestartEmpty();
-  ASSERT_TRUE(Eventually([&] {
-    return server_.Command({"HEXISTS", "holdfast:guard", "till"}) == "1";
-  }));
+  ASSERT_TRUE(
+      Eventually([&] { return server_.Command({"HEXISTS", "holdfast:guard", "till"}) == "1"; }));
   const absl::Time open =
       absl::FromUnixMillis(std::stoll(server_.Command({"HGET", "holdfast:guard", "till"})));
   EXPECT_TRUE(Logs(host, absl::FormatTime("ran for %Y-%m-%dT%H:%M:%S", open, absl::UTCTimeZone())));

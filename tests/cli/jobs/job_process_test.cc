@@ -107,9 +107,8 @@ TEST_F(JobProcessTest, ARunOutlivesItsSchedulerAndRecordsItsEnd) {
   ASSERT_TRUE(Eventually([&] { return !Running(host.pid()); }));
   EXPECT_EQ(server_.Command({"EXISTS", "lock:job"}), "1");
   Go();
-  EXPECT_TRUE(Eventually([&] {
-    return Count(server_.Command({"GET", "holdfast:job:lock:job"}), "exit 3") == 1;
-  }));
+  EXPECT_TRUE(Eventually(
+      [&] { return Count(server_.Command({"GET", "holdfast:job:lock:job"}), "exit 3") == 1; }));
 }
 
 TEST_F(JobProcessTest, SecretsAndTheChannelReachNeitherArgumentsNorTheCommand) {
@@ -167,11 +166,8 @@ TEST_F(JobProcessTest, ASlowReaderDoesNotCostTheLock) {
                                 "; grep -v ' | y'; echo EOF) <pipe & exec \"$@\" >pipe 2>&1");
   ASSERT_TRUE(Appears("up"));
   const std::string holder = server_.Command({"GET", "lock:job"});
-  EXPECT_FALSE(Eventually(
-      [&] {
-        return server_.Command({"GET", "lock:job"}) != holder;
-      },
-      std::chrono::milliseconds(2'500)));
+  EXPECT_FALSE(Eventually([&] { return server_.Command({"GET", "lock:job"}) != holder; },
+                          std::chrono::milliseconds(2'500)));
   Go();
   ASSERT_TRUE(Eventually([&] { return FirstResult() == "exit 1"; }));
   Stop(host);

@@ -48,9 +48,8 @@ class RunPauseTest : public ::testing::Test {
   }
 
   void AwaitTtlBelow(int milliseconds) {
-    ASSERT_TRUE(Eventually([&] {
-      return std::stoi(server_.Command({"PTTL", "lock:a"})) < milliseconds;
-    }));
+    ASSERT_TRUE(
+        Eventually([&] { return std::stoi(server_.Command({"PTTL", "lock:a"})) < milliseconds; }));
   }
 
   Finished EndAfterTheLockHasExpired(const std::vector<Role>& resumed) {

@@ -115,9 +115,8 @@ TEST_F(CredentialsTest, OpenConnectionsLogInAgainAndSubscriptionsAreReplaced) {
 
   // A login that the server does not know yet changes nothing.
   vault_->Set(Credentials{"bob", "early"}, 400ms);
-  EXPECT_TRUE(Eventually([&] {
-    return server_.Command({"ACL", "LOG"}).find("bob") != std::string::npos;
-  }));
+  EXPECT_TRUE(
+      Eventually([&] { return server_.Command({"ACL", "LOG"}).find("bob") != std::string::npos; }));
   EXPECT_TRUE(vault_->IsAskedAgain() && ComesToHave(3, "ann") && gaps == 0);
 
   server_.Command({"ACL", "SETUSER", "bob", ">early"});
@@ -141,9 +140,8 @@ TEST_F(CredentialsTest, AWaiterWhoseSubscriptionIsBeingReplacedKeepsItsTurn) {
           .value();
   auto turn = std::async(std::launch::async,
                          [&] { return waiter.Acquire("a", {.ttl = 30s, .wait = 2 * kPatience}); });
-  EXPECT_TRUE(Eventually([&] {
-    return server_.Command({"ZCARD", "holdfast:wait:lock:a"}) == "1";
-  }));
+  EXPECT_TRUE(
+      Eventually([&] { return server_.Command({"ZCARD", "holdfast:wait:lock:a"}) == "1"; }));
 
   // The server accepts the new login, but the next connection gets stuck before it subscribes.
   std::filesystem::remove(path);
@@ -178,10 +176,7 @@ TEST_F(CredentialsTest, TheLastGoodLoginOutlastsABadProvider) {
 
 TEST_F(CredentialsTest, WithoutAnyGoodLoginAWaitEndsAtOnce) {
   const std::pair<CredentialsProvider, const char*> cases[] = {
-      {[](const Endpoint&) {
-         return Credentials{"ann", "s3cret"};
-       },
-       "WRONGPASS"},
+      {[](const Endpoint&) { return Credentials{"ann", "s3cret"}; }, "WRONGPASS"},
       {[](const Endpoint&) { return absl::NotFoundError("no vault"); },
        "no password is available: no vault"},
       {[](const Endpoint&) -> Credentials { throw std::runtime_error("s3cret"); }, "exception"},

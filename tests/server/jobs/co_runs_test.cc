@@ -196,8 +196,7 @@ TEST_F(CoRunsTest, TheEndOfTheLeadersFunctionIsTheResult) {
   EXPECT_TRUE(IsFree("office"));
 }
 
-// With temporaries in the expressions of co_await, and state in the functions: gcc 12 destroys some
-// kinds of temporaries twice, which the address sanitizer shows.
+// With temporaries in the expressions of co_await, and state in the functions.
 asio::awaitable<std::string> AwaitEverySignature(Client client) {
   const auto lock = co_await client.Acquire("short", {.ttl = 2s, .wait = 30s, .auto_extend = false},
                                             asio::use_awaitable);

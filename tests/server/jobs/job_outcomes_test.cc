@@ -496,9 +496,8 @@ TEST_F(JobRestartTest, PauseHistoryAndScheduleSurviveARollingRestart) {
     for (const auto& node : nodes_) {
       node->Kill();
       node->RestartEmpty();
-      ASSERT_TRUE(Eventually([&] {
-        return node->Command({"EXISTS", "holdfast:job:lock:job"}) == "1";
-      }));
+      ASSERT_TRUE(
+          Eventually([&] { return node->Command({"EXISTS", "holdfast:job:lock:job"}) == "1"; }));
     }
   }
   const JobRecord record = client.InspectJob("job").value().job;

@@ -125,10 +125,7 @@ TEST_F(SchedulerTest, ARunThatGoesOnIsNotOverlappedAndIsAskedToStopAtTheEnd) {
 TEST_F(SchedulerTest, MistakesAreRefusedWhenTheJobIsAdded) {
   Scheduler scheduler(client_);
   const auto code = [&](const std::string& name, const JobOptions& options) {
-    return scheduler
-        .Add(
-            name, EachSecond(), [] {}, options)
-        .code();
+    return scheduler.Add(name, EachSecond(), [] {}, options).code();
   };
   EXPECT_EQ(code("job", {}), absl::StatusCode::kOk);
   EXPECT_EQ(code("job", {}), absl::StatusCode::kInvalidArgument) << "the name is taken";

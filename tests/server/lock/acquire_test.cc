@@ -127,7 +127,9 @@ TEST_P(AcquireTest, DetachedLockIsExtendedAndReleasedByItsToken) {
   auto lock = client_.Acquire("order:42", {.ttl = 8s});
   ASSERT_THAT(lock, IsOk());
   const std::string token = lock->Detach();
-  { const auto gone = std::move(*lock); }  // Destroying it releases nothing.
+  {
+    const auto gone = std::move(*lock);
+  }  // Destroying it releases nothing.
 
   const BlockingClient bob = NewClient(nodes_, "bob");
   EXPECT_THAT(bob.ExtendByToken("order:42", token, 9s).value(), Gt(0s));

@@ -149,8 +149,7 @@ TEST_F(AsyncTest, FuturesAreFulfilled) {
 
 std::string LongName(const char* end) { return std::string(60, 'n') + end; }
 
-// Every signature with temporaries in the expression of the co_await: gcc 12 destroys some kinds of
-// them twice, which the address sanitizer shows.
+// Every signature with temporaries in the expression of the co_await.
 asio::awaitable<void> CallEverything(Client client) {
   auto lock = co_await client.Acquire(LongName("x"), {.ttl = 10s, .wait = 5s}, asio::use_awaitable);
   EXPECT_THAT(lock, IsOk());

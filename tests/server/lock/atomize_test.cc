@@ -298,10 +298,7 @@ TEST_F(AtomizeTest, SeveralChannelsAreOneLock) {
 TEST_F(AtomizeTest, SeveralChannelsCanBeComputed) {
   const auto transfer = Atomize(
       client_,
-      [](int from, int to) {
-        return std::vector<std::string>{ChannelOf(from), ChannelOf(to)};
-      },
-      {},
+      [](int from, int to) { return std::vector<std::string>{ChannelOf(from), ChannelOf(to)}; }, {},
       [](const Held& held, int, int) {
         return std::vector<std::string>(held.names().begin(), held.names().end());
       });
@@ -328,8 +325,7 @@ TEST_F(AtomizeTest, BadOptionsAreToldAtTheCall) {
   bool called = false;
   const auto never = Atomize(client_, {.ttl = 1h}, [&] { called = true; });
   EXPECT_THAT(never(), StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("ttl")));
-  const auto nameless = Atomize(
-      client_, [] { return ""; }, {}, [&] { called = true; });
+  const auto nameless = Atomize(client_, [] { return ""; }, {}, [&] { called = true; });
   EXPECT_THAT(nameless(), StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("name")));
   EXPECT_FALSE(called);
 }

@@ -118,7 +118,9 @@ TEST_F(CloseTest, AReleaseEndsThoughNobodyAnswers) {
 }
 
 TEST_F(CloseTest, AProbeEndsThoughNobodyAnswers) {
-  { const std::optional<Lock> connected = Hold({.ttl = 20s}); }
+  {
+    const std::optional<Lock> connected = Hold({.ttl = 20s});
+  }
   io_.run_for(100ms);
   for (int node = 0; node < 3; ++node) nodes_[node].Stop();
   Result<std::vector<NodeVote>> probed;

@@ -57,8 +57,7 @@ asio::awaitable<bool> AwaitCancellation(bool& waiting) {
 
 std::string LongText(const char* end) { return std::string(60, 'n') + end; }
 
-// With temporaries in the expression of the co_await, and state in the function: gcc 12 destroys
-// some kinds of them twice, which the address sanitizer shows.
+// With temporaries in the expression of the co_await, and state in the function.
 asio::awaitable<void> CallEveryKind(Client client) {
   const auto nothing = CoAtomize(client, {}, []() -> asio::awaitable<void> { co_return; });
   static_assert(std::is_same_v<decltype(nothing()), asio::awaitable<absl::Status>>);
@@ -109,9 +108,8 @@ asio::awaitable<void> CallEveryKind(Client client) {
   EXPECT_THAT(pointer, IsOk());
   EXPECT_EQ(**pointer, 7);
 
-  // What gcc 12 would miscompile does not compile.
-  static_assert(std::is_invocable_v<decltype(nothing)&>);
-  static_assert(!std::is_invocable_v<decltype(nothing)>);
+  const auto echo = [](int number) -> asio::awaitable<int> { co_return number; };
+  EXPECT_EQ((co_await CoAtomize(client, {}, echo)(42)).value_or(0), 42) << "a temporary wrapper";
 }
 
 TEST_F(CoAtomizeTest, EveryKindOfFunctionAndTemporary) { Run(CallEveryKind(*client_)); }

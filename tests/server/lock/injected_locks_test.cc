@@ -48,8 +48,7 @@ class InjectedLocksTest : public ::testing::TestWithParam<StepFault> {
     return true;
   }
   bool AllFree(FaultProxy& proxy, const std::string& name) {
-    return InTheEnd(
-        proxy, [&] { return IsFree(name); }, kLongBeforeTheTtl);
+    return InTheEnd(proxy, [&] { return IsFree(name); }, kLongBeforeTheTtl);
   }
 
   // Checks that no attempt was sent twice, and that a run without a fault sent all `scripts`.

@@ -116,7 +116,9 @@ TEST_F(LossTest, DestructionFreesTheNameOnEveryNode) {
 }
 
 TEST_F(LossTest, DestructionOfTheLastClientFreesTheNameToo) {
-  { ASSERT_THAT(NewClient(nodes_).Acquire("a", {.ttl = 30s}), IsOk()); }
+  {
+    ASSERT_THAT(NewClient(nodes_).Acquire("a", {.ttl = 30s}), IsOk());
+  }
   EXPECT_TRUE(Freed());
 }
 

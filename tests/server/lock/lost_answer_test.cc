@@ -106,9 +106,8 @@ TEST_F(LostAnswerTest, AReleaseThatHasHandedTheLockOverReportsNoLoss) {
       auto next = std::async(std::launch::async, [this] {
         return other_.Acquire("a", {.ttl = 30s, .wait = kPatience});
       });
-      ASSERT_TRUE(Eventually([&] {
-        return server_.Command({"ZCARD", "holdfast:wait:lock:a"}) == "1";
-      }));
+      ASSERT_TRUE(
+          Eventually([&] { return server_.Command({"ZCARD", "holdfast:wait:lock:a"}) == "1"; }));
       EXPECT_THAT(ReleaseAcrossReset(lock, fate), IsOk());
       EXPECT_THAT(next.get().value().Release(), IsOk());
     }

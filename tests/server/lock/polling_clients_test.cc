@@ -172,9 +172,8 @@ TEST_P(PollingClientsTest, AnotherLibraryGetsALockThatIsAlwaysWanted) {
   for (std::jthread& contender : contenders) contender = std::jthread(contend);
   const std::string key = options.key_prefix + "a";
   ASSERT_TRUE(Eventually([&] { return server.Command({"ZCARD", "holdfast:wait:" + key}) == "3"; }));
-  EXPECT_TRUE(Eventually([&] {
-    return server.Command({"SET", key, "foreign", "NX", "PX", "100"}) == "OK";
-  }));
+  EXPECT_TRUE(Eventually(
+      [&] { return server.Command({"SET", key, "foreign", "NX", "PX", "100"}) == "OK"; }));
 }
 
 INSTANTIATE_TEST_SUITE_P(All, PollingClientsTest,

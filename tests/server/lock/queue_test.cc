@@ -167,9 +167,8 @@ TEST_F(QueueTest, AUserThatCannotSkipADeadWaiterPolls) {
   ASSERT_THAT(holder_.Nodes(), IsOk());
   for (const auto& node : nodes_) {
     std::string place = std::string(32, 'e') + ":feed:20000:";
-    ASSERT_TRUE(Eventually([&] {
-      return node->Command({"HSTRLEN", "holdfast:guard", "pass"}) != "0";
-    }));
+    ASSERT_TRUE(
+        Eventually([&] { return node->Command({"HSTRLEN", "holdfast:guard", "pass"}) != "0"; }));
     place += node->Command({"HGET", "holdfast:guard", "pass"});
     node->Command({"ZADD", "holdfast:wait:lock:a", "1", place});
     node->Command({"SET", "holdfast:client:feed", "dead"});

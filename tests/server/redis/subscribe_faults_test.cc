@@ -360,9 +360,8 @@ TEST_F(SubscribeFaultsTest, SubscribesToWhatIsWantedWhateverBreaks) {
   EXPECT_TRUE(Eventually([&] { return server_.Command({"PUBSUB", "NUMSUB", "1"}) == "1\n0\n"; }));
   EXPECT_TRUE(ear.AwaitCount(kept.size()));
   for (int i = 0; i < 60; i += 3) {
-    EXPECT_TRUE(Eventually([&] {
-      return server_.Command({"PUBLISH", std::to_string(i), "x"}) == "1";
-    }));
+    EXPECT_TRUE(
+        Eventually([&] { return server_.Command({"PUBLISH", std::to_string(i), "x"}) == "1"; }));
   }
 }
 
@@ -376,9 +375,8 @@ TEST_F(SubscribeFaultsTest, WhoReadsTooSlowlyIsToldOfTheGap) {
   const auto subscription = redis.Subscribe("b", ear.handler());
   ASSERT_THAT(subscription, IsOk());
   const std::string large(100'000, 'x');
-  EXPECT_TRUE(Eventually([&] {
-    return server_.Command({"PUBLISH", "a", large}) == "0";
-  })) << "the server has dropped it";
+  EXPECT_TRUE(Eventually([&] { return server_.Command({"PUBLISH", "a", large}) == "0"; }))
+      << "the server has dropped it";
   stuck = false;
   EXPECT_TRUE(ear.AwaitGaps(1));
 }

@@ -23,9 +23,8 @@ class PermitsTest : public ShareTest {
     }
   }
   bool Ends(int node, const BlockingLock& permit, const std::string& end) {
-    return Eventually([&] {
-      return nodes_[node].Command({"HGET", "lock:a", NonceOf(permit)}).ends_with(end);
-    });
+    return Eventually(
+        [&] { return nodes_[node].Command({"HGET", "lock:a", NonceOf(permit)}).ends_with(end); });
   }
 };
 

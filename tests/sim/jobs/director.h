@@ -108,7 +108,7 @@ class Director : public Stage {
   void Finish(milliseconds rest = 3s);
 
   // Waits, and fails with `finding` if the first job's health has this flaw at any moment.
-  void WaitWithout(bool Health::*flaw, milliseconds time, const std::string& finding);
+  void WaitWithout(bool Health::* flaw, milliseconds time, const std::string& finding);
   void CheckRunsSince(JobTime time);
   // Ends a scene whose hosts do not all have the same jobs. The first job must run again.
   void FinishWithFirstJob();

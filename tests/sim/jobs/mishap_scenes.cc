@@ -29,7 +29,7 @@ void Director::Mishap() {
   std::invoke(kMishaps[Below(kMishaps.size())], *this);
 }
 
-void Director::WaitWithout(bool Health::*flaw, milliseconds time, const std::string& finding) {
+void Director::WaitWithout(bool Health::* flaw, milliseconds time, const std::string& finding) {
   const JobTime end = world.now() + time;
   while (world.now() < end) {
     Wait(500ms, 1500ms);

@@ -25,8 +25,8 @@ namespace holdfast::cli {
 namespace {
 
 std::string StampOf(const std::string& path) {
-  struct stat info {};
-  struct stat link {};
+  struct stat info{};
+  struct stat link{};
   if (stat(path.c_str(), &info) != 0 || lstat(path.c_str(), &link) != 0) return "";
   return absl::StrCat(info.st_ino, " ", info.st_size, " ", info.st_ctim.tv_sec, " ",
                       info.st_ctim.tv_nsec, " ", link.st_uid);
@@ -69,7 +69,7 @@ std::vector<std::filesystem::path> StepsTo(const std::filesystem::path& path) {
 }
 
 bool IsLinkOfOtherUser(const std::filesystem::path& path) {
-  struct stat info {};
+  struct stat info{};
   if (lstat(path.c_str(), &info) != 0 || !S_ISLNK(info.st_mode)) return false;
   return info.st_uid != 0 && info.st_uid != geteuid();
 }
@@ -123,7 +123,7 @@ bool ModeLetsOthersWrite(mode_t mode) {
 }
 
 bool IsFolderThatOthersWrite(const std::filesystem::path& path) {
-  struct stat info {};
+  struct stat info{};
   if (lstat(path.c_str(), &info) != 0 || !S_ISDIR(info.st_mode)) return false;
   return (ModeLetsOthersWrite(info.st_mode) || info.st_uid != 0) && !IsMountedReadOnly(path);
 }
@@ -134,7 +134,7 @@ std::string HowOthersWrite(const std::string& path) {
   if (const auto link = std::ranges::find_if(steps, IsLinkOfOtherUser); link != steps.end()) {
     return absl::StrCat("the link ", link->string(), " belongs to another user; use chown -h root");
   }
-  struct stat info {};
+  struct stat info{};
   if (stat(path.c_str(), &info) != 0 || IsMountedReadOnly(path)) return "";
   if (ModeLetsOthersWrite(info.st_mode)) return Remedy(path, "run chmod go-w on it");
   const bool may_be_of_user = info.st_uid != 0 || S_ISDIR(info.st_mode);
@@ -179,7 +179,7 @@ absl::Status ReplaceCrontab(const std::string& path, const std::string& text,
   const auto failure = [&](const char* step) {
     return SystemError(absl::StrCat(path, " is unchanged: cannot ", step));
   };
-  struct stat info {};
+  struct stat info{};
   if (stat(target.c_str(), &info) != 0 || access(target.c_str(), W_OK) != 0) {
     return failure("write it");
   }
@@ -236,7 +236,7 @@ std::string SpoolName(const std::string& path) {
 std::string SpoolUser(const std::string& path) {
   std::string name = SpoolName(path);
   // Root may install the crontab of any user. Others cannot choose one by the file's name.
-  struct stat info {};
+  struct stat info{};
   if (name.empty() || stat(path.c_str(), &info) != 0 || info.st_uid == 0) return name;
   const passwd* const owner = getpwuid(info.st_uid);
   return owner != nullptr ? owner->pw_name : absl::StrCat(info.st_uid);
@@ -250,7 +250,7 @@ std::string SpoolNamesake(const std::string& path) {
 }
 
 bool BelongsToRoot(const std::string& path) {
-  struct stat info {};
+  struct stat info{};
   return stat(path.c_str(), &info) == 0 && info.st_uid == 0 && LinkOfOtherUser(path).empty();
 }
 
@@ -282,14 +282,14 @@ std::optional<IgnoredEntry> WhyIgnored(const std::string& path) {
 }
 
 bool IsMasked(const std::string& path) {
-  struct stat info {};
-  struct stat null {};
+  struct stat info{};
+  struct stat null{};
   if (stat(path.c_str(), &info) != 0 || stat("/dev/null", &null) != 0) return false;
   return S_ISCHR(info.st_mode) && info.st_rdev == null.st_rdev;
 }
 
 absl::Status CheckFolderEntry(const std::string& path) {
-  struct stat info {};
+  struct stat info{};
   if (stat(path.c_str(), &info) != 0) return absl::ErrnoToStatus(errno, path);
   if (!S_ISREG(info.st_mode)) return config::ConfigError(path, "not a regular file");
   if (ModeLetsOthersWrite(info.st_mode)) {

@@ -106,7 +106,7 @@ class FolderContents {
   }
 
   // Refuses the largest files until the total fits, or only previous jobs are left.
-  void Limit(std::size_t JobsWeight::*measure, std::size_t most) {
+  void Limit(std::size_t JobsWeight::* measure, std::size_t most) {
     const auto size_of = [measure](const auto& entry) { return entry.second.*measure; };
     while (total_.*measure > most && !weights_.empty()) {
       const auto [path, weight] = *std::ranges::max_element(weights_, {}, size_of);

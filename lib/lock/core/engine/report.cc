@@ -169,7 +169,7 @@ void EventReporter::OnLost(const Lease& lease, std::string_view why) {
 namespace {
 
 // The members of Stats that are added up over all engines.
-constexpr std::uint64_t Stats::*kCounters[] = {
+constexpr std::uint64_t Stats::* kCounters[] = {
     &Stats::attempts,
     &Stats::acquired,
     &Stats::refused_held,
@@ -198,10 +198,10 @@ constexpr std::uint64_t Stats::*kCounters[] = {
     &Stats::already_run,
 };
 // The members for which the largest value of any engine counts.
-constexpr std::uint64_t Stats::*kMaxima[] = {&Stats::queue_position, &Stats::queue_length};
+constexpr std::uint64_t Stats::* kMaxima[] = {&Stats::queue_position, &Stats::queue_length};
 // The members that are taken from the engine with the fewest voting nodes.
-constexpr std::uint64_t Stats::*kNodeCountMembers[] = {&Stats::nodes, &Stats::nodes_voting,
-                                                       &Stats::quorum};
+constexpr std::uint64_t Stats::* kNodeCountMembers[] = {&Stats::nodes, &Stats::nodes_voting,
+                                                        &Stats::quorum};
 static_assert(sizeof(Stats) ==
                   (std::size(kCounters) + std::size(kMaxima) + std::size(kNodeCountMembers)) *
                           sizeof(std::uint64_t) +

@@ -144,8 +144,7 @@ TEST(AllocationTest, RefusedAttemptsNeedNone) {
   nodes.Answer(GrantingNodes::kAdmit, engine, now);
   const std::vector<std::string> names = {"a.name.that.does.not.fit.into.a.short.string"};
   const AcquireOptions patient = {.wait = kWaitForever};
-  engine.Acquire(
-      1, names, patient, [](Engine&, const absl::StatusOr<LeaseId>&) {}, now);
+  engine.Acquire(1, names, patient, [](Engine&, const absl::StatusOr<LeaseId>&) {}, now);
   const auto refuse = [&](int times) {
     for (int i = 0; i < times; ++i) {
       nodes.Answer(GrantingNodes::kBusy, engine, now);

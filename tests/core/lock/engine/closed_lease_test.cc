@@ -13,8 +13,7 @@ class ClosedLeaseTest : public ::testing::Test, public LeaseObserver {
     EXPECT_TRUE(IsLost(h_.extended().value())) << *h_.extended();
     EXPECT_THAT(std::string(h_.extended()->message()), HasSubstr("it was released before"));
     absl::Status released;
-    h_.engine()->Release(
-        id, [&](absl::Status status) { released = std::move(status); }, h_.now());
+    h_.engine()->Release(id, [&](absl::Status status) { released = std::move(status); }, h_.now());
     EXPECT_TRUE(IsLost(released)) << released;
     h_.engine()->Release(id, nullptr, h_.now());
     h_.engine()->Observe(id, this);

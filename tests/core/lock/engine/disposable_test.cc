@@ -122,8 +122,7 @@ TEST(DisposableTest, OtherQueriesAreNotRepeated) {
   const auto shows_quarantine = [](const holdfast::Reply& reply) { return reply.text() != "open"; };
   int finished = 0;
   const auto ask = [&](Declared& h, const Query& query) {
-    h.engine()->Run(
-        query, [&](const QueryResult&) { ++finished; }, h.now());
+    h.engine()->Run(query, [&](const QueryResult&) { ++finished; }, h.now());
   };
   const Query of_job = {.script = &kJobScript, .keys = {"a"}, .shows_quarantine = shows_quarantine};
   Declared open;

@@ -204,13 +204,11 @@ class EngineHarness : public Transport, public Randomness, public WallClock, pub
 
   void Extend(LeaseId id, milliseconds ttl) {
     extended_.reset();
-    engine()->Extend(
-        id, ttl, [this](absl::Status status) { extended_ = status; }, now_);
+    engine()->Extend(id, ttl, [this](absl::Status status) { extended_ = status; }, now_);
   }
   void Release(LeaseId id) {
     released_.reset();
-    engine()->Release(
-        id, [this](absl::Status status) { released_ = status; }, now_);
+    engine()->Release(id, [this](absl::Status status) { released_ = status; }, now_);
   }
   const std::optional<absl::Status>& extended() const { return extended_; }
   const std::optional<absl::Status>& released() const { return released_; }

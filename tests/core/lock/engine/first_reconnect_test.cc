@@ -88,11 +88,9 @@ TEST_F(FirstReconnectTest, ABrokenExtensionIsRepeated) {
 TEST_F(FirstReconnectTest, ABrokenQueryIsRepeatedUnlessItBreaksALock) {
   int ended = 0;
   for (const Script* script : {&kInspectScript, &kBreakScript}) {
-    h_.engine()->Run(
-        {script, {"a"}}, [&](const QueryResult&) { ++ended; }, h_.now());
+    h_.engine()->Run({script, {"a"}}, [&](const QueryResult&) { ++ended; }, h_.now());
   }
-  h_.engine()->Resize(
-      "a", 2, [&](const absl::Status&) { ++ended; }, h_.now());
+  h_.engine()->Resize("a", 2, [&](const absl::Status&) { ++ended; }, h_.now());
   h_.Interrupt(0);
   EXPECT_EQ(ended, 1);
   h_.Up(0);

@@ -240,8 +240,7 @@ TEST_F(JoinedCallsTest, QueriesAreApart) {
   h_.history().clear();
   InOneTurn([&] {
     for (const char* name : {"a", "b"}) {
-      h_.engine()->Run(
-          {.script = &kInspectScript, .keys = {name}}, [](auto) {}, h_.now());
+      h_.engine()->Run({.script = &kInspectScript, .keys = {name}}, [](auto) {}, h_.now());
     }
   });
   EXPECT_THAT(Calls(), ElementsAre(1, 1));

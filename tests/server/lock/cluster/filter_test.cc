@@ -120,7 +120,9 @@ TEST_F(ClusterFilterTest, AFilterIsShownTheMastersAsTheirClusterKnowsThem) {
     shown[node.address] = node;
     return true;
   });
-  { const BlockingClient client = NewClient(options); }
+  {
+    const BlockingClient client = NewClient(options);
+  }
   const std::lock_guard guard(mutex);
   EXPECT_THAT(shown, SizeIs(3));
   for (int i = 0; i < 3; ++i) {

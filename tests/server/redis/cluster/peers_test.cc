@@ -81,9 +81,8 @@ TEST_P(HostileRedirectTest, IsNotFollowedAndClosesTheConnection) {
     EXPECT_THAT(reply, StatusIs(absl::StatusCode::kInternal,
                                 AllOf(HasSubstr("protocol error from " + cluster.address(0)),
                                       HasSubstr("was not executed"))));
-    EXPECT_TRUE(Eventually([&] {
-      return redis.Execute({"SET", "a", "1"}).ok();
-    })) << "there is no new connection";
+    EXPECT_TRUE(Eventually([&] { return redis.Execute({"SET", "a", "1"}).ok(); }))
+        << "there is no new connection";
   }
   const std::lock_guard lock(mutex);
   EXPECT_THAT(errors, Contains(HasSubstr("protocol error")));

@@ -152,9 +152,8 @@ TEST(ClusterEndTest, QuitLetsCommandsEnd) {
   RedisCluster cluster(2, 0);
   const BlockingRedis redis = NewRedis(cluster);
   ASSERT_EQ(TextOf(redis.Execute({"SET", KeyIn(0), "1"})), "OK");
-  std::thread slow([&] {
-    EXPECT_EQ(TextOf(redis.Execute({"BLPOP", KeyIn(0, "list"), "1"})), "(nil)");
-  });
+  std::thread slow(
+      [&] { EXPECT_EQ(TextOf(redis.Execute({"BLPOP", KeyIn(0, "list"), "1"})), "(nil)"); });
   ASSERT_TRUE(Eventually([&] {
     return cluster[0].Command({"INFO", "clients"}).find("blocked_clients:1") != std::string::npos;
   }));
@@ -167,9 +166,8 @@ TEST(ClusterEndTest, QuitLetsCommandsEnd) {
 
 TEST(ClusterEndTest, DisconnectFailsWhatWaits) {
   const BlockingRedis redis = NewRedis(ClusterOptions({"redis://127.0.0.1:1"}));
-  std::thread waits([&] {
-    EXPECT_THAT(redis.Execute({"GET", "a"}), StatusIs(absl::StatusCode::kCancelled));
-  });
+  std::thread waits(
+      [&] { EXPECT_THAT(redis.Execute({"GET", "a"}), StatusIs(absl::StatusCode::kCancelled)); });
   std::thread lists([&] { EXPECT_FALSE(redis.Nodes().ok()); });
   while (redis.is_open()) {
     Yield();

@@ -43,9 +43,7 @@ TEST(ClusterRootsTest, ARootThatIsSilentIsNamedInTime) {
   RedisOptions options = ClusterOptions({"redis://" + silent.address()});
   options.command_timeout = 500ms;
   absl::Status status;
-  EXPECT_THAT(TimeOf([&] {
-                status = NewRedis(options).Execute({"GET", "a"}).status();
-              }),
+  EXPECT_THAT(TimeOf([&] { status = NewRedis(options).Execute({"GET", "a"}).status(); }),
               Lt(options.connect_timeout));
   EXPECT_THAT(status, StatusIs(absl::StatusCode::kUnavailable, HasSubstr(silent.address())));
 }

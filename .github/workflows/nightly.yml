@@ -39,11 +39,6 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # Debian's Node.js is too old. The official build needs libatomic.
-      - run: apt-get install -y --no-install-recommends libatomic1
-      - uses: actions/setup-node@v7
-        with:
-          node-version: 26
       # The checks install the newest servers and compilers with it.
       - uses: mamba-org/setup-micromamba@v2
         with:

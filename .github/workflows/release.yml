@@ -34,11 +34,6 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # Debian's Node.js is too old. The official build needs libatomic.
-      - run: apt-get install -y --no-install-recommends libatomic1
-      - uses: actions/setup-node@v7
-        with:
-          node-version: 26
       - name: Check that the tag is on main, and names the version
         if: github.event_name == 'push'
         run: |

@@ -130,6 +130,13 @@ check_static_openssl() {
   done
 }
 
+check_node() {
+  local version
+  version=$(node --version)
+  [[ $version =~ ^v([0-9]+) ]] && (( BASH_REMATCH[1] >= 26 )) ||
+    die "this needs Node.js 26 or later, but node is $version. Install a newer one, for example from nodejs.org"
+}
+
 # configure CONFIG PART: installs what is missing, too.
 configure() {
   local dir
@@ -141,6 +148,7 @@ configure() {
   # shellcheck disable=SC2046
   run_cmake "$dir" -S "$root" -B "$dir" -G Ninja $(options_for "$1") $(parts_for "$2")
   ! has_bindings "$1" "$2" || check_static_openssl "$dir"
+  ! has_bindings "$1" "$2" || check_node
   run_cmake "$dir" --build "$dir" --target holdfast_asio_version  # This refuses an old Asio.
 }
 
@@ -200,6 +208,7 @@ make_api_reference() {
 # install_modules FROM TO: modules of Node into the folder TO, just as FROM's lock file names them.
 install_modules() {
   ! cmp -s "$1/package-lock.json" "$2/installed.json" || return 0
+  check_node
   mkdir -p "$2"
   cp "$1/package.json" "$1/package-lock.json" "$2"
   say "Installing modules of Node, for ${1#"$root/"}"

@@ -69,6 +69,7 @@ release
 rm -rf .git
 expect 'without a repository' "$all"
 
+# shellcheck source=../scripts/dependencies.sh
 source "$scripts/dependencies.sh"
 root=$scripts/.. is_found clang-tidy-22 || exit 0
 cat >counter.cc <<'END'

@@ -8,7 +8,6 @@
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -35,7 +34,7 @@ static _Noreturn void Die(const char* what) {
 }
 
 static void MustBeOk(const holdfast_error* error) {
-  if (error != NULL) Die(holdfast_error_message(error));
+  if (error != nullptr) Die(holdfast_error_message(error));
 }
 
 static int64_t Nanoseconds(clockid_t clock) {
@@ -68,7 +67,7 @@ static void CheckReleases(Releases* releases, int timeout_ms) {
 // With a driving queue, the request goes out together with the next acquire.
 static void StartRelease(holdfast_client* client, holdfast_lock lock, Releases* releases) {
   CheckReleases(releases, /*timeout_ms=*/0);
-  MustBeOk(holdfast_start_release(client, lock, NULL, releases->queue, /*tag=*/0));
+  MustBeOk(holdfast_start_release(client, lock, nullptr, releases->queue, /*tag=*/0));
   releases->unfinished += 1;
 }
 
@@ -85,12 +84,12 @@ static void RunPairs(Slice* slice) {
     snprintf(text, sizeof text, "new:%d:%d", process, next_name++);
     const int64_t start = Nanoseconds(CLOCK_MONOTONIC);
     holdfast_lock lock = 0;
-    MustBeOk(holdfast_acquire(slice->client, &name, NULL, 1, &options, &lock));
+    MustBeOk(holdfast_acquire(slice->client, &name, nullptr, 1, &options, &lock));
     slice->acquires[i] = Nanoseconds(CLOCK_MONOTONIC) - start;
     if (releases_in_background) {
       StartRelease(slice->client, lock, &releases);
     } else {
-      MustBeOk(holdfast_release(slice->client, lock, NULL));
+      MustBeOk(holdfast_release(slice->client, lock, nullptr));
     }
     slice->pairs[i] = Nanoseconds(CLOCK_MONOTONIC) - start;
   }
@@ -102,22 +101,22 @@ static void* RunCaller(void* argument) {
   Slice* slice = argument;
   pthread_barrier_wait(&slice->start);
   RunPairs(slice);
-  return NULL;
+  return nullptr;
 }
 
 // Prints the fields `seconds` and `cpu`. This thread is the first caller.
 static void Measure(Slice* slice, int in_flight) {
   pthread_t callers[kMaxCallers];
-  pthread_barrier_init(&slice->start, NULL, (unsigned)in_flight);
+  pthread_barrier_init(&slice->start, nullptr, (unsigned)in_flight);
   for (int i = 1; i < in_flight; ++i) {
-    if (pthread_create(&callers[i], NULL, RunCaller, slice) != 0) Die("cannot start a thread");
+    if (pthread_create(&callers[i], nullptr, RunCaller, slice) != 0) Die("cannot start a thread");
   }
 
   const int64_t cpu_at_start = Nanoseconds(CLOCK_PROCESS_CPUTIME_ID);
   const int64_t start = Nanoseconds(CLOCK_MONOTONIC);
   pthread_barrier_wait(&slice->start);
   RunPairs(slice);
-  for (int i = 1; i < in_flight; ++i) pthread_join(callers[i], NULL);
+  for (int i = 1; i < in_flight; ++i) pthread_join(callers[i], nullptr);
   const double seconds = SecondsSince(CLOCK_MONOTONIC, start);
   const double cpu = SecondsSince(CLOCK_PROCESS_CPUTIME_ID, cpu_at_start);
 
@@ -137,7 +136,7 @@ static void AnswerPairs(holdfast_client* client, int in_flight, int count) {
   Slice slice = {.client = client, .count = count};
   slice.acquires = calloc((size_t)count, sizeof(int64_t));
   slice.pairs = calloc((size_t)count, sizeof(int64_t));
-  if (slice.acquires == NULL || slice.pairs == NULL) Die("no memory for the times");
+  if (slice.acquires == nullptr || slice.pairs == nullptr) Die("no memory for the times");
 
   printf("{");
   Measure(&slice, in_flight);
@@ -167,13 +166,13 @@ static void WaitOnce(holdfast_client* client) {
   holdfast_options options = HOLDFAST_OPTIONS_INIT;
   options.wait_ms = 60000;
   holdfast_lock lock = 0;
-  MustBeOk(holdfast_acquire(client, &name, NULL, 1, &options, &lock));
+  MustBeOk(holdfast_acquire(client, &name, nullptr, 1, &options, &lock));
   options.wait_ms = 500;
   holdfast_lock second = 0;
-  holdfast_error* refusal = holdfast_acquire(client, &name, NULL, 1, &options, &second);
-  if (refusal == NULL) Die("a call for a held lock was not refused");
+  holdfast_error* refusal = holdfast_acquire(client, &name, nullptr, 1, &options, &second);
+  if (refusal == nullptr) Die("a call for a held lock was not refused");
   holdfast_error_free(refusal);
-  MustBeOk(holdfast_release(client, lock, NULL));
+  MustBeOk(holdfast_release(client, lock, nullptr));
 }
 
 int main(int argc, char** argv) {
@@ -181,14 +180,14 @@ int main(int argc, char** argv) {
   if (argc != 2 && !releases_in_background) {
     Die("usage: holdfast_bench_c CONFIGURATION [background]");
   }
-  holdfast_client* client = NULL;
+  holdfast_client* client = nullptr;
   MustBeOk(holdfast_open(argv[1], &client));
   WaitOnce(client);
   printf("{}\n");
   fflush(stdout);
 
   char order[64];
-  while (fgets(order, sizeof order, stdin) != NULL) {
+  while (fgets(order, sizeof order, stdin) != nullptr) {
     Answer(client, order);
     fflush(stdout);
   }

@@ -38,7 +38,7 @@ std::string WithoutBrackets(const std::string& address) {
 }
 
 bool IsAddress(std::string_view entry) {
-  if (entry.find(' ') != std::string_view::npos) return false;
+  if (entry.contains(' ')) return false;
   const std::size_t colon = entry.rfind(':');
   if (colon == std::string_view::npos) return false;
   return core::ParseNumber<std::uint16_t>(entry.substr(colon + 1)).has_value();

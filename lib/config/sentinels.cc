@@ -27,7 +27,7 @@ std::string ReadMasterUrl(const std::string& url, ConfigReader& reader, Sentinel
   }
   // As typed, because the names of groups are case-sensitive.
   const std::string name(AddressIn(url));
-  if (name.empty() || name.find(':') != name.npos || data->settings != UrlSettings()) {
+  if (name.empty() || name.contains(':') || data->settings != UrlSettings()) {
     reader.Report({},
                   "the host of this URL must be the name of the group, without a port or "
                   "settings, as in rediss://USER:PASSWORD@mymaster/2. Put settings such as a CA "
@@ -130,9 +130,9 @@ absl::Status ReadSentinelUrls(const char* source, std::string_view list, Sentine
 absl::Status ReadSentinelMaster(const char* source, std::string_view text, SentinelGroup& group) {
   ConfigReader reader(source, false);
   std::string name(absl::StripAsciiWhitespace(core::ToAbsl(text)));
-  if (name.find("://") != name.npos) {
+  if (name.contains("://")) {
     name = ReadMasterUrl(name, reader, group);
-  } else if (name.empty() || name.find('@') != name.npos) {
+  } else if (name.empty() || name.contains('@')) {
     // Messages show the name, so it must not be a login without a scheme.
     reader.Report({}, "must be the name of the group, or a URL: redis://USER:PASSWORD@NAME");
   }

@@ -15,7 +15,7 @@
 namespace holdfast::config {
 namespace {
 
-bool IsUrl(const ConfigValue& item) { return item.text.find("://") != item.text.npos; }
+bool IsUrl(const ConfigValue& item) { return item.text.contains("://"); }
 
 // MaskUrl knows where URLs have a password, but not other forms, such as "host,password=secret".
 bool MayShowSecret(std::string_view url) {
@@ -64,7 +64,7 @@ Reading ToPlace(Endpoint& server, std::string Endpoint::* place) {
 // Reads the path of a PEM file. Errors about a path show it, so it must not be the key itself.
 Reading ToPemPath(std::string& path) {
   return [&path](const ConfigValue& value, ConfigReader& reader) {
-    if (value.text.find("-----BEGIN") == value.text.npos) return reader.Put(value, {"", &path});
+    if (!value.text.contains("-----BEGIN")) return reader.Put(value, {"", &path});
     reader.Report(value, "must be the path of a file; ca, cert and key take texts in PEM form");
   };
 }
@@ -295,7 +295,7 @@ Reading ToPem(std::string& text) {
     std::vector<std::string> texts;
     reader.Put(value, {"", &texts});
     text = absl::StrJoin(texts, "\n");
-    if (text.find("-----BEGIN") == text.npos && text.find_first_of("./\\") != text.npos) {
+    if (!text.contains("-----BEGIN") && text.find_first_of("./\\") != text.npos) {
       reader.Report(value, "must be the text of a file in PEM form, not its path");
     }
   };
@@ -303,7 +303,7 @@ Reading ToPem(std::string& text) {
 
 Reading ToReconnect(ReconnectStrategy& reconnect) {
   return [&reconnect](const ConfigValue& value, ConfigReader& reader) {
-    if (value.text.find("=>") != value.text.npos) {
+    if (value.text.contains("=>")) {
       reader.Report(value,
                     "must be false or a number of milliseconds (only C++ can give a function)");
     }

@@ -106,7 +106,7 @@ std::string JsonAsYaml(std::string_view text) {
 
 // Returns a parsed text with its hidden surrogate pairs: decoded in double quotes, else as typed.
 std::string WithSurrogates(std::string text, bool in_double_quotes) {
-  if (text.find(kHiddenBackslash) == text.npos) return text;
+  if (!text.contains(kHiddenBackslash)) return text;
   std::string result;
   for (std::string_view rest = text; !rest.empty();) {
     const std::uint32_t code = PairedCode(rest, kHiddenBackslash);
@@ -390,7 +390,7 @@ absl::StatusOr<std::string> PlainText(std::string_view text, const std::string& 
 
 std::string ShownKey(std::string_view key) {
   // Without a scheme, what precedes an '@' may begin with the password.
-  if (key.find('@') != key.npos && key.find("://") > key.find('@')) return "...";
+  if (key.contains('@') && key.find("://") > key.find('@')) return "...";
   const auto end = std::find_if_not(key.begin(), key.end(), [](char c) {
     return absl::ascii_isalnum(c) || c == '_' || c == '-' || c == '.' || c == '$';
   });

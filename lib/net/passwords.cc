@@ -233,7 +233,7 @@ absl::StatusOr<Credentials> PasswordIn(std::string text, const std::string& sour
   text.erase(text.find_last_not_of("\r\n") + 1);
   if (text.starts_with("\xEF\xBB\xBF")) text.erase(0, 3);  // A byte order mark.
   if (text.empty()) return refuse("is empty");
-  if (text.find('\0') != std::string::npos) return refuse("has NUL bytes: it must be UTF-8 text");
+  if (text.contains('\0')) return refuse("has NUL bytes: it must be UTF-8 text");
   if (text.find_first_of("\r\n") != std::string::npos) {
     return refuse("has several lines: it must have only the password");
   }

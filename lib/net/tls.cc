@@ -70,7 +70,7 @@ void TlsSession::VerifyName(const std::string& name) {
   }
   X509_VERIFY_PARAM_set_hostflags(expected, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
   // An empty name, or a name with a zero byte, would verify less than the caller asked for.
-  if (name.empty() || name.find('\0') != std::string::npos ||
+  if (name.empty() || name.contains('\0') ||
       X509_VERIFY_PARAM_set1_host(expected, name.data(), name.size()) != 1 ||
       SSL_set_tlsext_host_name(ssl_.get(), name.c_str()) != 1) {
     End(State::kFailed, "no certificate can be for '" + core::Printable(name) + "'");

@@ -8,7 +8,6 @@
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -21,7 +20,7 @@ static atomic_int inside[kNames];
 static atomic_ullong last_fence[kNames];
 static atomic_int rounds_left;
 static atomic_bool closing;  // From then on, the locks protect nothing.
-static _Thread_local bool has_event_loop;
+static thread_local bool has_event_loop;
 
 #define CHECK(condition) ((condition) ? (void)0 : Fail(#condition, __LINE__))
 
@@ -48,7 +47,7 @@ static holdfast_code Await(holdfast_queue* queue, uint64_t tags) {
   while (tags != 0) {
     holdfast_event event;
     if (has_event_loop) Poll(queue);
-    CHECK(holdfast_queue_next(queue, kPatienceMs, &event) == NULL);
+    CHECK(holdfast_queue_next(queue, kPatienceMs, &event) == nullptr);
     CHECK(event.type != HOLDFAST_EVENT_NONE);
     code = CodeOf(event.error);
     if (event.type != HOLDFAST_EVENT_DONE) continue;
@@ -68,17 +67,17 @@ static void Work(holdfast_lock lock, int name) {
 
 static void Block(int name, const holdfast_options* options) {
   holdfast_lock lock = 0;
-  if (CodeOf(holdfast_acquire(client, &kName[name], NULL, 1, options, &lock))) {
+  if (CodeOf(holdfast_acquire(client, &kName[name], nullptr, 1, options, &lock))) {
     CHECK(closing);
     return;
   }
   Work(lock, name);
-  CHECK(CodeOf(holdfast_release(client, lock, NULL)) == HOLDFAST_OK || closing);
+  CHECK(CodeOf(holdfast_release(client, lock, nullptr)) == HOLDFAST_OK || closing);
 }
 
 static void UseQueue(holdfast_queue* queue, int name, const holdfast_options* options, int way) {
   holdfast_lock lock = 0;
-  if (CodeOf(holdfast_start_acquire(client, &kName[name], NULL, 1, options, queue, 1, &lock))) {
+  if (CodeOf(holdfast_start_acquire(client, &kName[name], nullptr, 1, options, queue, 1, &lock))) {
     return;
   }
   if (way == 0) holdfast_cancel(client, lock);
@@ -99,10 +98,10 @@ static void Abandon(void) {
   options.auto_extend = 0;
   options.shared = 1;
   const char* name = "abandoned";
-  holdfast_queue* queue = NULL;
+  holdfast_queue* queue = nullptr;
   holdfast_lock lock = 0;
-  CHECK(holdfast_queue_new(&queue) == NULL);
-  CodeOf(holdfast_start_acquire(client, &name, NULL, 1, &options, queue, 1, &lock));
+  CHECK(holdfast_queue_new(&queue) == nullptr);
+  CodeOf(holdfast_start_acquire(client, &name, nullptr, 1, &options, queue, 1, &lock));
   holdfast_queue_free(queue);
 }
 
@@ -110,10 +109,10 @@ static void* Run(void* seed) {
   holdfast_options options = HOLDFAST_OPTIONS_INIT;
   options.ttl_ms = 20000;
   options.wait_ms = kPatienceMs;
-  holdfast_queue* queue = NULL;
-  holdfast_queue* driving = NULL;
-  CHECK(holdfast_queue_new(&queue) == NULL);
-  CHECK(holdfast_queue_new_driving(client, &driving) == NULL);
+  holdfast_queue* queue = nullptr;
+  holdfast_queue* driving = nullptr;
+  CHECK(holdfast_queue_new(&queue) == nullptr);
+  CHECK(holdfast_queue_new_driving(client, &driving) == nullptr);
   for (; !closing; --rounds_left) {
     const bool drives = rand_r(seed) % 4 != 0;
     has_event_loop = rand_r(seed) % 2 == 0;
@@ -126,23 +125,23 @@ static void* Run(void* seed) {
   holdfast_close(client);
   holdfast_queue_free(queue);
   holdfast_queue_free(driving);
-  return NULL;
+  return nullptr;
 }
 
 int main(int argc, char** argv) {
   CHECK(argc == 4);
   unsigned seeds[kThreads];
-  for (int i = 0; i < kThreads; ++i) seeds[i] = strtoul(argv[3], NULL, 10) * kThreads + i;
+  for (int i = 0; i < kThreads; ++i) seeds[i] = strtoul(argv[3], nullptr, 10) * kThreads + i;
   for (int life = 0; life < kClients; ++life) {
-    CHECK(holdfast_open(argv[1], &client) == NULL);
+    CHECK(holdfast_open(argv[1], &client) == nullptr);
     rounds_left = atoi(argv[2]) / kClients;
     closing = 0;
     pthread_t threads[kThreads];
-    for (int i = 0; i < kThreads; ++i) CHECK(!pthread_create(&threads[i], NULL, Run, &seeds[i]));
-    while (rounds_left > 0) nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+    for (int i = 0; i < kThreads; ++i) CHECK(!pthread_create(&threads[i], nullptr, Run, &seeds[i]));
+    while (rounds_left > 0) nanosleep(&(struct timespec){.tv_nsec = 1000000}, nullptr);
     closing = 1;
     holdfast_close(client);
-    for (int i = 0; i < kThreads; ++i) pthread_join(threads[i], NULL);
+    for (int i = 0; i < kThreads; ++i) pthread_join(threads[i], nullptr);
     holdfast_free(client);
   }
   return 0;

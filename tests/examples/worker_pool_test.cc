@@ -75,7 +75,7 @@ class WorkerPoolTest : public ::testing::Test {
 
 TEST_F(WorkerPoolTest, EachOf300RunsHasOneTrueOutcomeDespiteACrash) {
   const std::vector<std::string> runs = DueRuns(/*jobs=*/20, /*times=*/15);
-  std::mt19937 random(1);  // NOLINT(cert-msc51-cpp,cert-msc32-c): The order must be repeatable.
+  std::mt19937 random(1);  // The order must be repeatable.
   // One job's latest run comes before all its others, and so overtakes them.
   AddReports(StartPool({runs.back()})->Wait().out);
   std::vector<std::unique_ptr<Process>> pools;

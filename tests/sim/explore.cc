@@ -83,7 +83,8 @@ void PrintFaults(const FaultCounts& faults) {
   printf("faults:");
   for (int i = 0; i < kFaults; ++i) {
     const Fault fault = static_cast<Fault>(i);
-    printf("%s %" PRIu64 " x %s", i == 0 ? "" : ",", faults[fault], NameOf(fault).data());
+    printf("%s %" PRIu64 " x %s", i == 0 ? "" : ",", faults[fault],
+           std::string(NameOf(fault)).c_str());
   }
   printf("\n");
 }

@@ -308,7 +308,7 @@ std::string CommandHelp(const CLI::App& command) {
 
 // Returns the fields PLACEHOLDER and CHOICES.
 std::string IndexOfValue(const std::string& value) {
-  if (value.find(':') == value.npos) return value + "|";
+  if (!value.contains(':')) return value + "|";
   return absl::StrReplaceAll(value, {{"|", " "}, {":", "|"}});
 }
 

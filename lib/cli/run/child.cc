@@ -100,7 +100,7 @@ std::string InDirOf(const ChildPlan& plan, const std::string& file) {
 
 // Returns the files that execvp() tries, or none if the C library uses a path of its own.
 std::vector<std::string> FilesOfProgram(const ChildPlan& plan, const std::string& program) {
-  if (program.find('/') != program.npos) return {InDirOf(plan, program)};
+  if (program.contains('/')) return {InDirOf(plan, program)};
   const std::optional<std::string> path = plan.Variable("PATH");
   std::vector<std::string> files;
   if (!path) return files;
@@ -170,7 +170,7 @@ absl::Status CheckProgram(const ChildPlan& plan, const std::string& program) {
   if (files.empty()) return absl::OkStatus();
   const FileAccessAsUser as_user(plan);
   // Another user inherits root's PATH, whose private directories say nothing about the program.
-  const bool skips_private_dirs = plan.identity && program.find('/') == program.npos;
+  const bool skips_private_dirs = plan.identity && !program.contains('/');
   int error = ENOENT;
   std::string cause;
   for (const std::string& file : files) {
@@ -198,7 +198,7 @@ absl::Status CannotExecute(const std::string& program, int error, std::string ca
     const bool for_shell = error == ENOENT && program.find_first_of(" =") != program.npos;
     if (for_shell) {
       cause += "; for shell syntax: -- sh -c '...'";
-    } else if (error == ENOENT && program.find('/') == program.npos) {
+    } else if (error == ENOENT && !program.contains('/')) {
       remedies = {"Check the name and PATH. For a file in the working directory, write ./NAME"};
     } else if (error == EACCES) {
       remedies = {"Check that it is a file that this user may execute (chmod +x)"};

@@ -39,7 +39,7 @@ void DropPasswordCommands(std::vector<pid_t>& children) {
   if (mark.empty()) return;
   std::erase_if(children, [entry = '\0' + mark + '\0'](pid_t pid) {
     const std::string environment = '\0' + ReadProcFile(absl::StrCat("/proc/", pid, "/environ"));
-    return environment.find(entry) != std::string::npos;
+    return environment.contains(entry);
   });
 }
 

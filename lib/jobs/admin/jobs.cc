@@ -312,7 +312,7 @@ void AdminCalls::RecordIfRefused(const Client& client, const std::string& name, 
 void AdminCalls::ChangeJob(ClientState& client, const std::string& name, JobChange change,
                            const std::string& by, Done<bool> done) {
   absl::Status status = core::CheckName(name);
-  if (status.ok() && by.find('\n') != by.npos) {
+  if (status.ok() && by.contains('\n')) {
     status = absl::InvalidArgumentError("the name of who changes a job must be one line");
   }
   if (status.ok()) status = client.CheckWritable();

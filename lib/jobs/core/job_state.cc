@@ -51,8 +51,7 @@ constexpr std::size_t kLongestShortField = 100;
 void SanitizeField(std::string& text, std::string_view separators = "\n",
                    std::size_t longest = kLongestField) {
   if (text.size() > longest) text.resize(longest);
-  std::replace_if(
-      text.begin(), text.end(), [&](char c) { return separators.find(c) != separators.npos; }, ' ');
+  std::replace_if(text.begin(), text.end(), [&](char c) { return separators.contains(c); }, ' ');
 }
 
 // Orders two copies of one run. A merge keeps the higher one, and so prefers a copy with an end.

@@ -202,8 +202,7 @@ bool ScheduledJob::RecordReloadAndResponsibility(const JobNodes& nodes) {
     taking_back_from_.clear();
     SchedulerHeartbeat self = schedulers_.self;
     self.scheduler.seen = nodes.QuorumClock();
-    const bool is_system_file_in_spool =
-        spec_.user.empty() && spec_.origin.find(kSpoolFolder) != std::string::npos;
+    const bool is_system_file_in_spool = spec_.user.empty() && spec_.origin.contains(kSpoolFolder);
     state_.SetResponsibleScheduler(
         self, spec_.origin, is_system_file_in_spool ? std::string(kSystemOwner) : spec_.user);
   }

@@ -153,7 +153,7 @@ std::string ResponsibleScheduler::User() const {
   if (!recorded_user.empty()) return recorded_user;
   // A record of format 4 has no user. But a crontab in the spool folder is named after its user.
   const std::string_view file = FileOfOrigin(origin);
-  if (file.find(kSpoolFolder) == file.npos) return "";
+  if (!file.contains(kSpoolFolder)) return "";
   return std::string(file.substr(file.rfind('/') + 1));
 }
 

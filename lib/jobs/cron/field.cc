@@ -117,7 +117,7 @@ absl::Status AddCronRange(CronFieldIndex index, std::string_view item, CronRule&
   ASSIGN_OR_RETURN(auto range, ParseCronRange(field, base));
   ASSIGN_OR_RETURN(const auto step, ParseCronStep(field, item));
   // A single value with a step, such as 5/15, runs from that value to the end of the field.
-  const bool is_value_with_step = base != item && base != "*" && base.find('-') == base.npos;
+  const bool is_value_with_step = base != item && base != "*" && !base.contains('-');
   if (is_value_with_step) {
     range.last = field.last;
     const bool steps_onto_day_7 =
@@ -208,7 +208,7 @@ bool HasSpecialCronLetter(std::string_view upper, char letter) {
 // Adds one item of a field's comma-separated list to `rule`.
 absl::Status AddCronItem(CronFieldIndex index, std::string_view item, CronRule& rule) {
   const std::string upper = absl::AsciiStrToUpper(core::ToAbsl(item));
-  const auto has = [&](char c) { return upper.find(c) != upper.npos; };
+  const auto has = [&](char c) { return upper.contains(c); };
   if (has('?')) {
     return CronItemError(item, "is not allowed: ? must be the whole day of month or day of week; ",
                          "write * for any value");

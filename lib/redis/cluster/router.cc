@@ -328,6 +328,7 @@ void ClusterRouter::End(const absl::Status& why) {
   if (!open_.exchange(false)) return;
   end_ = why;
   const auto waiting = cluster_->waiting;
+  // NOLINTNEXTLINE(bugprone-nondeterministic-pointer-iteration-order): all fail alike.
   for (const auto& [key, command] : waiting) command->Cancel(why);
   cluster_->map->Stop(why);
   cluster_->nodes->Disconnect();

@@ -66,9 +66,7 @@ bool IsDenial(std::string_view error_reply) {
   const std::string_view code = FirstWordOf(error_reply);
   const auto is_code = [&](std::string_view denial) { return code == denial; };
   // Before Redis 7 the message starts with the script's name and line.
-  const auto is_said = [&](std::string_view denial) {
-    return error_reply.find(denial) != std::string_view::npos;
-  };
+  const auto is_said = [&](std::string_view denial) { return error_reply.contains(denial); };
   return std::any_of(std::begin(kDenialCodes), std::end(kDenialCodes), is_code) ||
          std::any_of(std::begin(kDenials), std::end(kDenials), is_said);
 }
@@ -83,8 +81,8 @@ bool LacksCommand(std::string_view error_reply) {
   const std::string_view code = ErrorCodeOf(error_reply);
   if (code != "ERR" && std::ranges::all_of(code, absl::ascii_isupper)) return false;
   const std::string lower = absl::AsciiStrToLower(ToAbsl(error_reply));
-  return std::ranges::any_of(
-      kLackingWords, [&](std::string_view words) { return lower.find(words) != lower.npos; });
+  return std::ranges::any_of(kLackingWords,
+                             [&](std::string_view words) { return lower.contains(words); });
 }
 
 bool IsLoading(std::string_view error_reply) {

@@ -30,7 +30,7 @@ bool IsIpv6(std::string_view host) {
 }  // namespace
 
 std::string NodeAddress::name() const {
-  const bool ipv6 = host.find(':') != std::string::npos;
+  const bool ipv6 = host.contains(':');
   return (ipv6 ? "[" + host + "]" : host) + ":" + std::to_string(port);
 }
 
@@ -38,9 +38,8 @@ std::optional<std::string> CleanHost(std::string_view host) {
   if (host.empty() || host.size() > kMaxHostBytes) return std::nullopt;
   // One spelling for each host, so that a node is the same wherever it is named.
   std::string clean = absl::AsciiStrToLower(ToAbsl(host));
-  const bool valid = clean.find(':') != std::string::npos
-                         ? IsIpv6(clean)
-                         : std::all_of(clean.begin(), clean.end(), IsNameCharacter);
+  const bool valid = clean.contains(':') ? IsIpv6(clean)
+                                         : std::all_of(clean.begin(), clean.end(), IsNameCharacter);
   if (!valid) return std::nullopt;
   return clean;
 }

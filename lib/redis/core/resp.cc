@@ -367,7 +367,7 @@ bool ReplyReader::FreeBuffers() {
 void ReplyReader::Feed(std::string_view bytes) {
   if (!error_.empty()) return;
   if (start_.size() < kStartBytes) start_.append(bytes.substr(0, kStartBytes - start_.size()));
-  if (builder_->awaits_line_end) builder_->awaits_line_end = bytes.find('\n') == bytes.npos;
+  if (builder_->awaits_line_end) builder_->awaits_line_end = !bytes.contains('\n');
   if (!IsPartial()) {
     fed_.append(bytes);
   } else if (redisReaderFeed(reader_, bytes.data(), bytes.size()) != REDIS_OK) {

@@ -70,7 +70,7 @@ bool EndsInQuery(std::string_view text) {
 
 bool HasSentinelScheme(std::string_view url) {
   const std::string_view scheme = url.substr(0, url.find(':'));
-  return scheme.find("sentinel") != scheme.npos && url.substr(scheme.size()).starts_with("://");
+  return scheme.contains("sentinel") && url.substr(scheme.size()).starts_with("://");
 }
 
 // Each of these functions removes its part from the front of `rest`, and returns a problem or "".
@@ -106,7 +106,7 @@ std::string TakeUserInfo(std::string_view& rest, Endpoint& endpoint) {
   rest.remove_prefix(at + 1);
   const std::size_t colon = user_info.find(':');
   const bool has_password = colon != std::string_view::npos;
-  if (user_info.find('@') != std::string_view::npos) {
+  if (user_info.contains('@')) {
     return "an '@' in the user name or the password must be written as %40";
   }
   auto username = PercentDecode(user_info.substr(0, colon));
@@ -196,7 +196,7 @@ std::string ParseRest(std::string_view rest, Endpoint& endpoint, bool may_quote 
   std::string problem = TakeScheme(rest, scheme);
   if (!problem.empty()) return problem;
   endpoint.tls = scheme->tls;
-  if (scheme->unix_socket && rest.starts_with('/') && rest.find('@') != std::string_view::npos) {
+  if (scheme->unix_socket && rest.starts_with('/') && rest.contains('@')) {
     return "an '@' in the path must be written as %40, and so must one in a parameter";
   }
   const std::span<const Take> parts =
@@ -256,7 +256,7 @@ std::string FormatUrl(const Endpoint& endpoint) {
   if (is_unix) return "unix://" + user_info + PercentEncode(endpoint.unix_socket, "/") + query;
   // A host with an '@' is invalid. The empty login keeps the text before that '@' from being parsed
   // as a login.
-  if (user_info.empty() && endpoint.host.find('@') != std::string::npos) user_info = "@";
+  if (user_info.empty() && endpoint.host.contains('@')) user_info = "@";
   // So is one with a '?', which must not begin a query.
   const std::string address = absl::StrReplaceAll(endpoint.name(), {{"?", "%3F"}});
   return (endpoint.tls ? "rediss://" : "redis://") + user_info + address +
@@ -284,7 +284,7 @@ std::string MaskUrl(std::string_view url) {
   if (port == rest.npos || port > query) return Printable(front) + MaskParameters(rest);
   const bool has_query = query != rest.npos && core::StartsWithParameter(rest.substr(query + 1));
   const std::string_view behind = rest.substr(0, has_query ? query : rest.npos).substr(port + 1);
-  if (AreDigits(behind.substr(0, behind.find('/'))) && behind.find(':') == std::string_view::npos) {
+  if (AreDigits(behind.substr(0, behind.find('/'))) && !behind.contains(':')) {
     return Printable(front) + MaskParameters(rest);
   }
   return Printable(front) + Printable(rest.substr(0, port)) + ":***";

@@ -249,9 +249,9 @@ std::optional<std::string> PercentDecode(std::string_view text) {
       continue;
     }
     const std::string_view digits = text.substr(i + 1, 2);
-    const char* const end = digits.data() + digits.size();
     unsigned char byte = 0;
-    if (digits.size() != 2 || std::from_chars(digits.data(), end, byte, 16).ptr != end) {
+    const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), byte, 16);
+    if (parsed.ptr - digits.data() != 2) {
       return std::nullopt;
     }
     decoded.push_back(static_cast<char>(byte));
@@ -264,7 +264,7 @@ std::string PercentEncode(std::string_view text, std::string_view plain) {
   std::string encoded;
   for (const char c : text) {
     if (absl::ascii_isalnum(static_cast<unsigned char>(c)) || absl::StrContains("-._~", c) ||
-        plain.find(c) != plain.npos) {
+        plain.contains(c)) {
       encoded.push_back(c);
     } else {
       encoded += "%" + absl::AsciiStrToUpper(absl::BytesToHexString({&c, 1}));

@@ -173,7 +173,7 @@ int MakeErrorReply(lua_State* lua) {
   }
   std::string_view text(lua_tostring(lua, 1));
   if (text.starts_with('-')) text.remove_prefix(1);
-  if (text.find(' ') != text.npos) {
+  if (text.contains(' ')) {
     PushError(lua, text);
   } else {
     PushError(lua, "ERR " + std::string(text));

@@ -184,10 +184,11 @@ void AddConflicts(const std::vector<Hold>& holds, std::vector<std::string>& text
 void AddStaleFences(const std::vector<Hold>& holds, std::vector<std::string>& texts) {
   std::vector<Hold> records;  // Each has a larger fence than all holds before it.
   for (const Hold& hold : holds) {
-    auto known = std::partition_point(records.begin(), records.end(),
-                                      [&](const Hold& record) { return record.from < hold.asked; });
-    if (known != records.begin() && (--known)->fence >= hold.fence) {
-      texts.push_back("a fence is not above one from before its call" + LineOf(*known) +
+    const auto later =
+        std::partition_point(records.begin(), records.end(),
+                             [&](const Hold& record) { return record.from < hold.asked; });
+    if (later != records.begin() && later[-1].fence >= hold.fence) {
+      texts.push_back("a fence is not above one from before its call" + LineOf(later[-1]) +
                       LineOf(hold));
     }
     if (records.empty() || hold.fence > records.back().fence) records.push_back(hold);

@@ -84,7 +84,7 @@ std::string TextOf(const std::set<int>& numbers) {
   for (auto number = numbers.begin(); number != numbers.end();) {
     const int first = *number;
     int last = first;
-    while (++number != numbers.end() && *number == last + 1) ++last;
+    for (++number; number != numbers.end() && *number == last + 1; ++number) ++last;
     text += (text.empty() ? "" : ",") + std::to_string(first);
     if (last > first) text += "-" + std::to_string(last);
   }

@@ -198,7 +198,8 @@ bool AddMutant(std::string_view name, Settings& settings) {
   const auto all = mutants::All();
   const auto found = std::find_if(all.begin(), all.end(),
                                   [name](const Mutant& mutant) { return mutant.name == name; });
-  if (found == all.end()) return fprintf(stderr, "no mutant '%s'\n", name.data()), false;
+  if (found == all.end())
+    return fprintf(stderr, "no mutant '%s'\n", std::string(name).c_str()), false;
   settings.mutants.push_back(&*found);
   return true;
 }

@@ -55,7 +55,7 @@ static void SetOption(napi_env env, holdfast_options* options, ShortText name, n
   if (Equals(name, "overlap")) options->overlap = ReadOverlap(env, value);
   if (Equals(name, "unknown")) options->unknown = ReadUnknown(env, value);
   if (Equals(name, "keepFor")) options->keep_for_ms = ReadInteger(env, value);
-  if (Equals(name, "owner")) options->owner = ReadText(env, value, NULL);
+  if (Equals(name, "owner")) options->owner = ReadText(env, value, nullptr);
   if (Equals(name, "detachOnFailure")) options->detach_on_failure = ReadFlag(env, value);
 }
 
@@ -64,15 +64,15 @@ static void SetOption(napi_env env, holdfast_options* options, ShortText name, n
 static holdfast_options ReadOptions(napi_env env, napi_value object) {
   holdfast_options options = HOLDFAST_OPTIONS_INIT;
   options.needs_confirmation = 1;
-  napi_value keys = NULL;
+  napi_value keys = nullptr;
   uint32_t count = 0;
   napi_get_all_property_names(env, object, napi_key_own_only,
                               napi_key_enumerable | napi_key_skip_symbols, napi_key_keep_numbers,
                               &keys);
   napi_get_array_length(env, keys, &count);
   for (uint32_t i = 0; i < count; ++i) {
-    napi_value key = NULL;
-    napi_value value = NULL;
+    napi_value key = nullptr;
+    napi_value value = nullptr;
     napi_get_element(env, keys, i, &key);
     napi_get_property(env, object, key, &value);
     SetOption(env, &options, ReadShortText(env, key), value);
@@ -88,8 +88,8 @@ static napi_value StartAcquire(napi_env env, napi_callback_info call) {
   const int64_t tag = ReadInteger(env, arguments[0]);
   const TextList names = ReadTextList(env, arguments[1]);
   const holdfast_options options = ReadOptions(env, arguments[2]);
-  char* metric_label = ReadText(env, arguments[3], NULL);
-  char* release_token = ReadText(env, arguments[4], NULL);
+  char* metric_label = ReadText(env, arguments[3], nullptr);
+  char* release_token = ReadText(env, arguments[4], nullptr);
 
   holdfast_lock lock = 0;
   holdfast_error* error = holdfast_start_acquire_with(client->library, names.texts, names.lengths,
@@ -125,7 +125,7 @@ static napi_value StartEnd(napi_env env, napi_callback_info call, EndFunction* s
   const Client* client = ReadArguments(env, call, 3, arguments);
   const int64_t tag = ReadInteger(env, arguments[0]);
   const holdfast_lock lock = ReadLock(env, arguments[1]);
-  char* outcome = ReadText(env, arguments[2], NULL);
+  char* outcome = ReadText(env, arguments[2], nullptr);
 
   holdfast_error* error = start(client->library, lock, outcome, client->call_queue, tag);
   DriveSoon(client->driver);
@@ -169,7 +169,7 @@ static napi_value StartBreak(napi_env env, napi_callback_info call) {
 // --- Calls that return their result at once -----------------------------------------------------
 
 static napi_value Confirm(napi_env env, napi_callback_info call) {
-  napi_value lock = NULL;
+  napi_value lock = nullptr;
   const Client* client = ReadArguments(env, call, 1, &lock);
   const bool held = holdfast_confirm(client->library, ReadLock(env, lock), client->call_queue);
   if (!held) DriveSoon(client->driver);
@@ -177,15 +177,15 @@ static napi_value Confirm(napi_env env, napi_callback_info call) {
 }
 
 static napi_value Cancel(napi_env env, napi_callback_info call) {
-  napi_value lock = NULL;
+  napi_value lock = nullptr;
   const Client* client = ReadArguments(env, call, 1, &lock);
   holdfast_cancel(client->library, ReadLock(env, lock));
   DriveSoon(client->driver);
-  return NULL;
+  return nullptr;
 }
 
 static napi_value Detach(napi_env env, napi_callback_info call) {
-  napi_value lock = NULL;
+  napi_value lock = nullptr;
   const Client* client = ReadArguments(env, call, 1, &lock);
   char release_token[HOLDFAST_TOKEN_SIZE];
   holdfast_error* error = holdfast_detach(client->library, ReadLock(env, lock), release_token);
@@ -194,15 +194,15 @@ static napi_value Detach(napi_env env, napi_callback_info call) {
 }
 
 static napi_value Abandon(napi_env env, napi_callback_info call) {
-  napi_value lock = NULL;
+  napi_value lock = nullptr;
   const Client* client = ReadArguments(env, call, 1, &lock);
   holdfast_report_forgotten(client->library, ReadLock(env, lock));
   DriveSoon(client->driver);
-  return NULL;
+  return nullptr;
 }
 
 static napi_value ValidFor(napi_env env, napi_callback_info call) {
-  napi_value lock = NULL;
+  napi_value lock = nullptr;
   const Client* client = ReadArguments(env, call, 1, &lock);
   return MakeNumber(env, (double)holdfast_valid_ms(client->library, ReadLock(env, lock)));
 }
@@ -220,17 +220,17 @@ static napi_value Fence(napi_env env, napi_callback_info call) {
 }
 
 static napi_value Slot(napi_env env, napi_callback_info call) {
-  napi_value lock = NULL;
+  napi_value lock = nullptr;
   const Client* client = ReadArguments(env, call, 1, &lock);
   return MakeNumber(env, holdfast_slot(client->library, ReadLock(env, lock)));
 }
 
 static napi_value Metrics(napi_env env, napi_callback_info call) {
-  napi_value argument = NULL;
+  napi_value argument = nullptr;
   const Client* client = ReadArguments(env, call, 1, &argument);
-  char* labels = ReadText(env, argument, NULL);
+  char* labels = ReadText(env, argument, nullptr);
 
-  char* text = NULL;
+  char* text = nullptr;
   holdfast_error* error = holdfast_metrics(client->library, labels, &text);
   free(labels);
   return TakeTextOrFailure(env, text, error);
@@ -241,7 +241,7 @@ static void AnswerPasswordRequest(napi_env env, napi_callback_info call, bool fa
   napi_value arguments[2];
   const Client* client = ReadArguments(env, call, 2, arguments);
   const int64_t tag = ReadInteger(env, arguments[0]);
-  char* text = ReadText(env, arguments[1], NULL);
+  char* text = ReadText(env, arguments[1], nullptr);
 
   holdfast_give_password(client->library, tag, text, failed);
   free(text);
@@ -249,12 +249,12 @@ static void AnswerPasswordRequest(napi_env env, napi_callback_info call, bool fa
 
 static napi_value GivePassword(napi_env env, napi_callback_info call) {
   AnswerPasswordRequest(env, call, /*failed=*/false);
-  return NULL;
+  return nullptr;
 }
 
 static napi_value FailPassword(napi_env env, napi_callback_info call) {
   AnswerPasswordRequest(env, call, /*failed=*/true);
-  return NULL;
+  return nullptr;
 }
 
 void AddCallMethods(Client* client, napi_value object) {

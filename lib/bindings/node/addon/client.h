@@ -21,7 +21,7 @@ typedef struct Client {
   // Gets the results of calls, losses and the listener's events, so that they stay in order.
   // With a driver it is a driving queue, and otherwise the same as `waking_queue`.
   holdfast_queue* call_queue;
-  Driver* driver;                    // NULL on Bun and Deno.
+  Driver* driver;                    // nullptr on Bun and Deno.
   napi_async_context async_context;  // In which the driver calls JavaScript.
 
   napi_async_work closing;  // Set while the thread pool closes the client.

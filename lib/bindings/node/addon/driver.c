@@ -60,11 +60,11 @@ static void FindUvFunctions(void) {
   uv.idle_stop = FindUvFunction("uv_idle_stop");
 }
 
-// Returns the event loop of this thread, or NULL if libuv cannot be used.
+// Returns the event loop of this thread, or nullptr if libuv cannot be used.
 static UvLoop* FindUvLoop(napi_env env) {
   static pthread_once_t once = PTHREAD_ONCE_INIT;
   pthread_once(&once, FindUvFunctions);
-  UvLoop* loop = NULL;
+  UvLoop* loop = nullptr;
   if (!uv_is_unusable) napi_get_uv_event_loop(env, &loop);
   return loop;
 }
@@ -72,7 +72,7 @@ static UvLoop* FindUvLoop(napi_env env) {
 // --- The driver ---------------------------------------------------------------------------------
 
 struct Driver {
-  holdfast_queue* queue;  // NULL once the driver is stopped.
+  holdfast_queue* queue;  // nullptr once the driver is stopped.
   EventsCallback* on_events;
   void* data;
   UvHandle* poll;
@@ -130,13 +130,13 @@ static void OnReadable(UvHandle* poll, int status, int events) {
 
 Driver* StartDriver(napi_env env, holdfast_queue* queue, EventsCallback* on_events, void* data) {
   UvLoop* loop = FindUvLoop(env);
-  if (!loop) return NULL;
+  if (!loop) return nullptr;
   const int descriptor = holdfast_queue_fd(queue);
-  if (descriptor < 0) return NULL;
+  if (descriptor < 0) return nullptr;
   UvHandle* poll = Allocate(1, uv.handle_size(kUvPollType));
   if (uv.poll_init(loop, poll, descriptor) != 0) {
     free(poll);
-    return NULL;
+    return nullptr;
   }
   UvHandle* idle = Allocate(1, uv.handle_size(kUvIdleType));
   uv.idle_init(loop, idle);
@@ -173,7 +173,7 @@ static void OnHandleClosed(UvHandle* handle) {
 
 void StopDriver(Driver* driver) {
   if (!driver) return;
-  driver->queue = NULL;
+  driver->queue = nullptr;
   uv.close(driver->poll, OnHandleClosed);
   uv.close(driver->idle, OnHandleClosed);
 }

@@ -11,7 +11,7 @@ typedef struct Handlers {
 
 static void CallHandler(napi_env env, Handlers handlers, napi_value method, size_t count,
                         const napi_value* arguments) {
-  napi_value ignored = NULL;
+  napi_value ignored = nullptr;
   napi_call_function(env, handlers.object, method, count, arguments, &ignored);
 }
 
@@ -84,7 +84,7 @@ static void ReportException(napi_env env) {
   bool pending = false;
   napi_is_exception_pending(env, &pending);
   if (!pending) return;
-  napi_value exception = NULL;
+  napi_value exception = nullptr;
   napi_get_and_clear_last_exception(env, &exception);
   napi_fatal_exception(env, exception);
 }
@@ -113,10 +113,11 @@ void DeliverEvents(Client* client, size_t count) {
 void DeliverEventsFromLoop(void* data, size_t count) {
   Client* client = data;
   napi_env env = client->env;
-  napi_handle_scope handle_scope = NULL;
-  napi_callback_scope callback_scope = NULL;
+  napi_handle_scope handle_scope = nullptr;
+  napi_callback_scope callback_scope = nullptr;
   napi_open_handle_scope(env, &handle_scope);
-  napi_open_callback_scope(env, /*resource_object=*/NULL, client->async_context, &callback_scope);
+  napi_open_callback_scope(env, /*resource_object=*/nullptr, client->async_context,
+                           &callback_scope);
   DeliverEvents(client, count);
   // This runs the microtasks, in which the callers go on. They may free the client.
   napi_close_callback_scope(env, callback_scope);

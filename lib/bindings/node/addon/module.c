@@ -29,7 +29,7 @@ static void RemoveFromAllClients(Client* client) {
 
 static void CloseAllClients(void) {
   pthread_mutex_lock(&all_clients_mutex);
-  for (const Client* client = all_clients; client != NULL; client = client->next) {
+  for (const Client* client = all_clients; client != nullptr; client = client->next) {
     holdfast_close(client->library);
   }
   pthread_mutex_unlock(&all_clients_mutex);
@@ -43,23 +43,23 @@ __attribute__((constructor)) static void CloseAllClientsAtExit(void) {
 // --- The methods of NativeClient (native.ts) that do not concern a lock -------------------------
 
 static napi_value Ref(napi_env env, napi_callback_info call) {
-  const Client* client = ReadArguments(env, call, 0, NULL);
+  const Client* client = ReadArguments(env, call, 0, nullptr);
   napi_ref_threadsafe_function(env, client->waker);
-  return NULL;
+  return nullptr;
 }
 
 static napi_value Unref(napi_env env, napi_callback_info call) {
-  const Client* client = ReadArguments(env, call, 0, NULL);
+  const Client* client = ReadArguments(env, call, 0, nullptr);
   napi_unref_threadsafe_function(env, client->waker);
-  return NULL;
+  return nullptr;
 }
 
 // Passes the events of both queues to their handlers.
 static napi_value Dispatch(napi_env env, napi_callback_info call) {
-  Client* client = ReadArguments(env, call, 0, NULL);
+  Client* client = ReadArguments(env, call, 0, nullptr);
   DeliverEvents(client, holdfast_queue_drive(client->call_queue));
   DriveSoon(client->driver);  // More events may have arrived meanwhile.
-  return NULL;
+  return nullptr;
 }
 
 static void CloseOnThreadPool(napi_env env, void* data) {
@@ -72,19 +72,19 @@ static void OnClosed(napi_env env, napi_status status, void* data) {
   (void)status;  // Nothing cancels the work.
   Client* client = data;
   napi_delete_async_work(env, client->closing);
-  client->closing = NULL;
-  napi_value undefined = NULL;
+  client->closing = nullptr;
+  napi_value undefined = nullptr;
   napi_get_undefined(env, &undefined);
   napi_resolve_deferred(env, client->closed, undefined);
 }
 
 // Returns a promise, and closes on the thread pool: servers that do not answer cost a second.
 static napi_value Close(napi_env env, napi_callback_info call) {
-  Client* client = ReadArguments(env, call, 0, NULL);
-  napi_value promise = NULL;
+  Client* client = ReadArguments(env, call, 0, nullptr);
+  napi_value promise = nullptr;
   napi_create_promise(env, &client->closed, &promise);
-  napi_create_async_work(env, NULL, MakeText(env, "holdfast"), CloseOnThreadPool, OnClosed, client,
-                         &client->closing);
+  napi_create_async_work(env, nullptr, MakeText(env, "holdfast"), CloseOnThreadPool, OnClosed,
+                         client, &client->closing);
   napi_queue_async_work(env, client->closing);
   return promise;
 }
@@ -114,23 +114,25 @@ static void DestroyClient(void* data) {
 }
 
 static napi_value Free(napi_env env, napi_callback_info call) {
-  Client* client = ReadArguments(env, call, 0, NULL);
+  Client* client = ReadArguments(env, call, 0, nullptr);
   napi_remove_env_cleanup_hook(env, DestroyClient, client);
   DestroyClient(client);
-  return NULL;
+  return nullptr;
 }
 
 // --- Opening a client ---------------------------------------------------------------------------
 
 // Runs on any thread, and makes the JavaScript thread call the function `wake`.
-static void Wake(void* waker) { napi_call_threadsafe_function(waker, NULL, napi_tsfn_nonblocking); }
+static void Wake(void* waker) {
+  napi_call_threadsafe_function(waker, nullptr, napi_tsfn_nonblocking);
+}
 
 // Creates the queue whose events call the JavaScript function `wake`.
 static holdfast_error* CreateWakingQueue(Client* client, napi_value wake) {
   napi_env env = client->env;
-  napi_create_threadsafe_function(env, wake, NULL, MakeText(env, "holdfast"), /*max_queue_size=*/0,
-                                  /*initial_thread_count=*/1, NULL, NULL, NULL, NULL,
-                                  &client->waker);
+  napi_create_threadsafe_function(
+      env, wake, nullptr, MakeText(env, "holdfast"), /*max_queue_size=*/0,
+      /*initial_thread_count=*/1, nullptr, nullptr, nullptr, nullptr, &client->waker);
   napi_unref_threadsafe_function(env, client->waker);
   holdfast_error* error = holdfast_queue_new(&client->waking_queue);
   if (!error) holdfast_queue_set_waker(client->waking_queue, Wake, client->waker);
@@ -140,9 +142,9 @@ static holdfast_error* CreateWakingQueue(Client* client, napi_value wake) {
 // Opens the client of the C library, as the OpenRequest of addon.ts says.
 static holdfast_error* OpenLibraryClient(Client* client, napi_value request) {
   napi_env env = client->env;
-  char* authorities = ReadText(env, GetField(env, request, "authorities"), NULL);
-  char* config = ReadText(env, GetField(env, request, "config"), NULL);
-  char* path = ReadText(env, GetField(env, request, "path"), NULL);
+  char* authorities = ReadText(env, GetField(env, request, "authorities"), nullptr);
+  char* config = ReadText(env, GetField(env, request, "config"), nullptr);
+  char* path = ReadText(env, GetField(env, request, "path"), nullptr);
   const bool asks_password = ReadFlag(env, GetField(env, request, "asksPassword"));
   const bool has_variables = ReadFlag(env, GetField(env, request, "hasVariables"));
   const TextList variables = ReadTextList(env, GetField(env, request, "variables"));
@@ -166,7 +168,7 @@ static holdfast_error* OpenLibraryClient(Client* client, napi_value request) {
 // which is only slower.
 static void TryToDriveCalls(Client* client) {
   napi_env env = client->env;
-  holdfast_queue* queue = NULL;
+  holdfast_queue* queue = nullptr;
   holdfast_error* error = holdfast_queue_new_driving(client->library, &queue);
   if (error) {
     holdfast_error_free(error);
@@ -178,12 +180,12 @@ static void TryToDriveCalls(Client* client) {
     return;
   }
   client->call_queue = queue;
-  napi_async_init(env, NULL, MakeText(env, "holdfast"), &client->async_context);
+  napi_async_init(env, nullptr, MakeText(env, "holdfast"), &client->async_context);
 }
 
 static napi_value MakeNativeClient(Client* client) {
   napi_env env = client->env;
-  napi_value object = NULL;
+  napi_value object = nullptr;
   napi_create_object(env, &object);
   AddCallMethods(client, object);
   AddMethod(env, object, "ref", Ref, client);
@@ -196,7 +198,7 @@ static napi_value MakeNativeClient(Client* client) {
 
 // open(request) returns a NativeClient or a Failure.
 static napi_value Open(napi_env env, napi_callback_info call) {
-  napi_value request = NULL;
+  napi_value request = nullptr;
   ReadArguments(env, call, 1, &request);
   Client* client = Allocate(1, sizeof(Client));
   client->env = env;
@@ -226,11 +228,11 @@ static napi_value Open(napi_env env, napi_callback_info call) {
 
 // joinMetrics(texts) returns a text or a Failure.
 static napi_value JoinMetrics(napi_env env, napi_callback_info call) {
-  napi_value array = NULL;
+  napi_value array = nullptr;
   ReadArguments(env, call, 1, &array);
   const TextList pages = ReadTextList(env, array);
 
-  char* joined = NULL;
+  char* joined = nullptr;
   holdfast_error* error = holdfast_join_metrics(pages.texts, pages.count, &joined);
   FreeTextList(pages);
   return TakeTextOrFailure(env, joined, error);
@@ -238,7 +240,7 @@ static napi_value JoinMetrics(napi_env env, napi_callback_info call) {
 
 NAPI_MODULE_INIT() {
   holdfast_use_camel_case();
-  AddMethod(env, exports, "open", Open, NULL);
-  AddMethod(env, exports, "joinMetrics", JoinMetrics, NULL);
+  AddMethod(env, exports, "open", Open, nullptr);
+  AddMethod(env, exports, "joinMetrics", JoinMetrics, nullptr);
   return exports;
 }

@@ -4,26 +4,26 @@
 #include <stdlib.h>
 
 void* Allocate(size_t count, size_t size) {
-  void* memory = calloc(count == 0 ? 1 : count, size);  // A count of 0 may give NULL.
+  void* memory = calloc(count == 0 ? 1 : count, size);  // A count of 0 may give nullptr.
   if (!memory) napi_fatal_error("holdfast", NAPI_AUTO_LENGTH, "out of memory", NAPI_AUTO_LENGTH);
   return memory;
 }
 
 void AddMethod(napi_env env, napi_value object, const char* name, napi_callback function,
                void* data) {
-  napi_value method = NULL;
+  napi_value method = nullptr;
   napi_create_function(env, name, NAPI_AUTO_LENGTH, function, data, &method);
   napi_set_named_property(env, object, name, method);
 }
 
 void* ReadArguments(napi_env env, napi_callback_info call, size_t count, napi_value* arguments) {
-  void* data = NULL;
-  napi_get_cb_info(env, call, &count, arguments, NULL, &data);
+  void* data = nullptr;
+  napi_get_cb_info(env, call, &count, arguments, nullptr, &data);
   return data;
 }
 
 napi_value GetField(napi_env env, napi_value object, const char* name) {
-  napi_value field = NULL;
+  napi_value field = nullptr;
   napi_get_named_property(env, object, name, &field);
   return field;
 }
@@ -49,7 +49,7 @@ holdfast_lock ReadLock(napi_env env, napi_value value) {
 
 char* ReadText(napi_env env, napi_value value, size_t* length) {
   size_t size = 0;
-  if (napi_get_value_string_utf8(env, value, NULL, 0, &size) != napi_ok) return NULL;
+  if (napi_get_value_string_utf8(env, value, nullptr, 0, &size) != napi_ok) return nullptr;
   char* text = Allocate(size + 1, sizeof(char));
   napi_get_value_string_utf8(env, value, text, size + 1, &size);
   if (length) *length = size;
@@ -61,11 +61,11 @@ TextList ReadTextList(napi_env env, napi_value array) {
   napi_get_array_length(env, array, &count);
   const TextList list = {
       .count = count,
-      .texts = Allocate(count, sizeof(char*)),
+      .texts = (const char**)Allocate(count, sizeof(char*)),
       .lengths = Allocate(count, sizeof(size_t)),
   };
   for (uint32_t i = 0; i < count; ++i) {
-    napi_value element = NULL;
+    napi_value element = nullptr;
     napi_get_element(env, array, i, &element);
     list.texts[i] = ReadText(env, element, &list.lengths[i]);
     // A worker that is being terminated can no longer read arrays.
@@ -81,25 +81,25 @@ void FreeTextList(TextList list) {
 }
 
 napi_value MakeNumber(napi_env env, double number) {
-  napi_value value = NULL;
+  napi_value value = nullptr;
   napi_create_double(env, number, &value);
   return value;
 }
 
 napi_value MakeFlag(napi_env env, bool flag) {
-  napi_value value = NULL;
+  napi_value value = nullptr;
   napi_get_boolean(env, flag, &value);
   return value;
 }
 
 napi_value MakeText(napi_env env, const char* text) {
-  napi_value value = NULL;
+  napi_value value = nullptr;
   napi_create_string_utf8(env, text, NAPI_AUTO_LENGTH, &value);
   return value;
 }
 
 napi_value MakeLock(napi_env env, holdfast_lock lock) {
-  napi_value value = NULL;
+  napi_value value = nullptr;
   napi_create_bigint_uint64(env, lock, &value);
   return value;
 }
@@ -136,7 +136,7 @@ static void SetTextUnlessEmpty(napi_env env, napi_value object, const char* name
 }
 
 napi_value MakeFailure(napi_env env, const holdfast_error* error) {
-  napi_value failure = NULL;
+  napi_value failure = nullptr;
   if (!error) {
     napi_get_undefined(env, &failure);
     return failure;

@@ -19,7 +19,8 @@ bool ReadFlag(napi_env env, napi_value value);
 int64_t ReadInteger(napi_env env, napi_value value);
 holdfast_lock ReadLock(napi_env env, napi_value value);
 
-// Returns a copy in UTF-8, which the caller frees, or NULL for undefined. `length` may be NULL.
+// Returns a copy in UTF-8, which the caller frees, or nullptr for undefined. `length` may be
+// nullptr.
 char* ReadText(napi_env env, napi_value value, size_t* length);
 
 typedef struct TextList {
@@ -36,7 +37,7 @@ napi_value MakeFlag(napi_env env, bool flag);
 napi_value MakeText(napi_env env, const char* text);
 napi_value MakeLock(napi_env env, holdfast_lock lock);
 
-// Returns a Failure of native.ts, or undefined if `error` is NULL.
+// Returns a Failure of native.ts, or undefined if `error` is nullptr.
 napi_value MakeFailure(napi_env env, const holdfast_error* error);
 // As MakeFailure, but also frees the error.
 napi_value TakeFailure(napi_env env, holdfast_error* error);

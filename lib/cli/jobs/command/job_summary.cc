@@ -113,7 +113,7 @@ std::string StripLegend(const std::string& strips) {
   if (strips.empty()) return "";
   std::string legend = "HISTORY, newest last:";
   for (const OutcomeSymbol& each : kOutcomeSymbols) {
-    if (strips.find(each.symbol) == std::string::npos) continue;
+    if (!strips.contains(each.symbol)) continue;
     absl::StrAppend(&legend, "  ", std::string(1, each.symbol), " ", each.meaning);
   }
   return legend + "\n";

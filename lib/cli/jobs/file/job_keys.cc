@@ -68,7 +68,7 @@ std::string ShellLine(const ConfigValue& value, ConfigReader& reader) {
 std::string ProcessText(const ConfigValue& value, ConfigReader& reader) {
   if (value.eaten == '~') return "~";
   // After a single word, a comment is much more likely than a text with " # ".
-  const bool is_phrase = value.text.find(' ') != std::string::npos || IsUnfinished(value.text);
+  const bool is_phrase = value.text.contains(' ') || IsUnfinished(value.text);
   if (value.comment == ConfigValue::Comment::kSpaced && is_phrase) reader.Notice(value, kCutAtHash);
   return TypedText(value, reader);
 }
@@ -135,7 +135,7 @@ Reading ToVariables(JobEntry& entry) {
     }
     if (map.children.size() > kMostVariables) return reader.Report(map, kTooManyVariables);
     for (const ConfigValue& variable : map.children) {
-      if (variable.key.empty() || variable.key.find('=') != std::string::npos) {
+      if (variable.key.empty() || variable.key.contains('=')) {
         return reader.Report(variable, "is not the name of a variable; write NAME: value");
       }
       entry.SetVariable(variable.key, ProcessText(variable, reader));
@@ -273,7 +273,7 @@ std::vector<std::string> WordsOf(JobCommand command, const std::string& shell) {
 // Returns the size of a job's texts, and reports those that a process cannot be given.
 std::size_t CheckJobTexts(const ConfigValue& map, const Job& job, ConfigReader& reader) {
   const auto size_of = [&](const std::string& text) {
-    if (text.find('\0') != std::string::npos) {
+    if (text.contains('\0')) {
       reader.Report(map, "has a NUL character, which cannot be passed to a program");
     }
     return text.size() + 1;

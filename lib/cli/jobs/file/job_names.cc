@@ -71,8 +71,8 @@ std::string NameOf(const Job& job, NameBasis basis) {
 
 bool IsVariableWord(std::string_view word) {
   const std::string_view name = FileNameIn(word);
-  const bool has_braces = word.find("${") != word.npos && name.ends_with('}');
-  return has_braces || (name.find('$') != name.npos && name.find("$(") == name.npos);
+  const bool has_braces = word.contains("${") && name.ends_with('}');
+  return has_braces || (name.contains('$') && !name.contains("$("));
 }
 
 // As in "nice -n $LEVEL". The -c of a shell is followed by a program.
@@ -108,7 +108,7 @@ ProgramOfLine FindProgramOf(std::string_view line) {
   std::string_view launcher;  // The one whose options are being read.
   for (line = WithoutBlanks(line); !line.empty() && !line.starts_with('#');) {
     const std::string_view word = TakeWord(line);
-    const bool is_assignment = word.find('=') != word.npos;
+    const bool is_assignment = word.contains('=');
     // The next words belong to the value, which may be a secret.
     if (is_assignment && IsUnfinished(word.substr(word.find('=')))) break;
     const std::string_view name = is_assignment ? "" : FileNameIn(word);

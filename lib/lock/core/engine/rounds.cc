@@ -23,8 +23,7 @@ constexpr milliseconds kFirstConnectsWait{1'000};
 // or the key is missing while its hash slot is being moved. The key may belong to another request
 // in the same script call. A denial inside the script does not count: it may have made changes.
 bool IsRefusedForKeys(std::string_view error) {
-  const bool has_started =
-      error.find("@user_script") != error.npos || error.find("in script") != error.npos;
+  const bool has_started = error.contains("@user_script") || error.contains("in script");
   const bool is_key_denied = error.starts_with("NOPERM") && !has_started;
   return is_key_denied || error.starts_with("TRYAGAIN") || error.starts_with("ASK ");
 }

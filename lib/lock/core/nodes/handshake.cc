@@ -104,7 +104,7 @@ std::string_view ConfigValue(ReplyView reply, std::string_view name) {
 
 // Redis and most services answer CROSSSLOT; other proxies only say "keys must be in same slot".
 bool IsCrossSlot(std::string_view error_reply) {
-  return error_reply.starts_with("CROSSSLOT") || error_reply.find("same slot") != error_reply.npos;
+  return error_reply.starts_with("CROSSSLOT") || error_reply.contains("same slot");
 }
 
 void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bool is_seat,

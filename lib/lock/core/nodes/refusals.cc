@@ -38,11 +38,11 @@ std::string RefusedCommand(std::string_view error_reply, const Script& script) {
   if (!number) {
     // Scripts return the refusal of SET instead of raising it, so the server adds no line.
     const bool is_bare = error_reply.ends_with("script") || error_reply.ends_with("subcommand");
-    const bool names_command = error_reply.find("run the '") != error_reply.npos;
+    const bool names_command = error_reply.contains("run the '");
     return is_bare && !names_command ? "SET" : "";
   }
   std::string plain = CommandInLine(script, *number);
-  if (script.wrapped == nullptr || error_reply.find(script.sha1) != error_reply.npos) return plain;
+  if (script.wrapped == nullptr || error_reply.contains(script.sha1)) return plain;
   std::string wrapped = CommandInLine(*script.wrapped, *number);
   if (plain.empty() || error_reply.find(script.wrapped->sha1) != error_reply.npos) return wrapped;
   // Valkey 9.1 leaves out the SHA-1, which would show whether the script ran inside its wrapper.
@@ -73,9 +73,7 @@ NodeProblem ProblemOfScript(std::string_view error_reply, const Script& script,
     problem.remedies = missing.remedies;
   }
   if (problem.cause != NodeCause::kLacksPermission) return problem;
-  const auto mentions = [error_reply](std::string_view word) {
-    return error_reply.find(word) != error_reply.npos;
-  };
+  const auto mentions = [error_reply](std::string_view word) { return error_reply.contains(word); };
   if (mentions(" key")) {
     const char* const any_tag = hash_tag.empty() ? "" : "{*}";
     absl::StrAppend(&problem.reason, "; the ACL must allow the keys ", any_tag, "holdfast:* and ",

@@ -82,8 +82,8 @@ bool WasCalled(std::string_view statistics) {
 // Whether the line describes a backup with `redis-cli --rdb`, which INFO lists as a replica without
 // a port. It never comes online, so it does not count towards min-replicas-to-write.
 bool IsRdbBackupClient(const Line& line) {
-  return line.key.starts_with("slave") && line.value.find(",port=0,") != line.value.npos &&
-         line.value.find(",state=online") == line.value.npos;
+  return line.key.starts_with("slave") && line.value.contains(",port=0,") &&
+         !line.value.contains(",state=online");
 }
 
 // Whether the line describes a replica in the form that watch.lua reads. Some services list a
@@ -102,8 +102,8 @@ class SyncChannels {
  public:
   void Count(const Line& line) {
     if (!line.key.starts_with("slave") || IsRdbBackupClient(line)) return;
-    if (line.value.find(",type=rdb-channel") != line.value.npos) ++for_snapshots_;
-    if (line.value.find(",type=main-channel") != line.value.npos) ++for_changes_;
+    if (line.value.contains(",type=rdb-channel")) ++for_snapshots_;
+    if (line.value.contains(",type=main-channel")) ++for_changes_;
   }
 
   int replicas_listed_twice() const { return std::min(for_snapshots_, for_changes_); }

@@ -147,7 +147,7 @@ absl::Status ErrorOf(const std::string& where, std::string_view error) {
   if (IsDenial(error)) {
     return detail::WithCause(absl::PermissionDeniedError(message), CauseOfReply(error));
   }
-  if (error.find("cluster support disabled") != std::string_view::npos) {
+  if (error.contains("cluster support disabled")) {
     return absl::FailedPreconditionError(
         message + " (it is not a cluster, so for locks, list it in `nodes` or --nodes)");
   }

@@ -62,6 +62,12 @@ auto AcquireForCall(const AnyClient& client, Names names, const AcquireOptions& 
   return detail::AcquireForRun(client, std::move(names), options, *options.firing);
 }
 
+// gcc warns that the frame of this coroutine refers to the user's lambda, which has no linkage.
+#pragma GCC diagnostic push
+#ifndef __clang__
+#pragma GCC diagnostic ignored "-Wsubobject-linkage"
+#endif
+
 // The coroutine of a call. All its state is in parameters.
 template <class State, class... Args, class Asio = Awaiting<decltype(State::client)>,
           class R = typename Yields<CallReturns<decltype(State::function), Args...>>::type>
@@ -111,6 +117,8 @@ typename Asio::template Awaitable<ResultOf<R>> RunHeld(std::shared_ptr<const Sta
   if (error != nullptr) std::rethrow_exception(error);
   co_return UnlessLost(LossOf(lock->name(), released), *std::move(result));
 }
+
+#pragma GCC diagnostic pop
 
 }  // namespace detail
 

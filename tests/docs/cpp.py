@@ -57,7 +57,7 @@ CHECKS = Checks(
             'EXPECT(cache->GetOrCompute("EUR", {}, [] { return AskTheBank("EUR"); }).ok());'
             "EXPECT(asked == 1);"
         ),
-        "holdfast::BlockingCache::Create(": "ExpectToServeThroughFlushes(*cache);",
+        "cache = holdfast::BlockingCache::Create(": "ExpectToServeThroughFlushes(*cache);",
         # Configuration files.
         "atomize: {channel: orders, wait: 5s}": (
             'EXPECT(config->locks.tls.ca_file == "/etc/ca.pem");'

@@ -67,10 +67,10 @@ std::vector<Argv> CallsOf(const Argv& argv) {
     --keys;
   }
   std::size_t arguments = argv.size() - start;
-  const bool has_buckets =
-      IsCallOf(argv, core::kAcquireScript.wrapped) ||
-      (IsCallOf(argv, core::kReleaseScript.wrapped) && argv[start + 1] == "usual");
-  const std::size_t lock_count = (keys - 1) / 2;
+  const bool has_buckets = IsCallOf(argv, core::kAcquireScript.wrapped) ||
+                           IsCallOf(argv, core::kExtendScript.wrapped) ||
+                           IsCallOf(argv, core::kReleaseScript.wrapped);
+  const std::size_t lock_count = name == "extend" ? keys - 1 : (keys - 1) / 2;
   if (has_buckets) arguments -= lock_count + 1;
   const std::size_t calls = name == "acquire"  ? (arguments - 5) / 2
                             : name == "extend" ? arguments - 3

@@ -113,7 +113,7 @@ void AcquireCalls::OnResult(const CallPtr& call, absl::StatusOr<Lock> result) {
 void AcquireCalls::RecordRefusalAndFail(const CallPtr& call, absl::Status failure) {
   const std::optional<Firing>& run = call->request.options.acquire.firing;
   if (run && run->unknown == Unknown::kSkip) failure = WithQuarantineAdvice(failure);
-  if (!run || client_ == nullptr) {
+  if (!run || client_ == nullptr || call->request.names.list().empty()) {
     Fail(*call, std::move(failure));
     return;
   }

@@ -8,7 +8,8 @@ local guard_key = KEYS[1]
 
 -- include is_single_share
 --   brings: is_single_share
-if is_single_share then
+local has_fence = ARGV[#ARGV] ~= '0'  -- An attempt has none, and rarely has anything to release.
+if is_single_share and has_fence then
   -- include release_usual_share
   --   brings: release_usual_share()
   -- include shadow_usual_share

@@ -47,7 +47,7 @@ if refusal then
 else
   -- include extend_key
   --   brings: extend_key()
-  local values = redis.call('MGET', unpack(KEYS, 2))
+  local values = KEYS.lock_values or redis.call('MGET', unpack(KEYS, 2))  -- A wrapper may have read them.
   for lease = 1, lease_count do
     local first, last = (lease - 1) * locks_per_lease + 1, lease * locks_per_lease
     local own_prefix = nonce .. ':'

@@ -22,7 +22,8 @@ end
 -- Shortcut for a lock that nobody waits for.
 -- include is_single_share
 --   brings: is_single_share
-if is_single_share then
+local has_fence = ARGV[#ARGV] ~= '0'  -- An attempt has none, and rarely has anything to release.
+if is_single_share and has_fence then
   -- include release_usual_share
   --   brings: release_usual_share()
   if release_usual_share() then

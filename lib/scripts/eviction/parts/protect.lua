@@ -6,7 +6,7 @@
 --   job_keys         a list in place of these two, because it has another table of shadows
 --   fields           optionally, the locks' buckets as the client has sent them (parts/given_buckets.lua)
 --   are_exclusive    whether the script changes nothing but exclusive locks of its caller
---   keeps_values     whether it changes only their TTLs
+--   keeps_values     whether it changes only their TTLs. It then finds their values in KEYS.lock_values, if known.
 --   is_close_enough  optionally a function of (shadow, value, expiry_ms): whether a shadow that differs may stay (E12)
 -- given_hashes is the argument that the client sends with those fields, or false.
 --
@@ -94,6 +94,8 @@ if lookups then
 end
 
 -- Step 3: run the script. Redis replaces pcall() with a version that turns errors into text. xpcall() keeps them.
+local known_values = keys.keeps_values and not lookups and old_values
+KEYS.lock_values = known_values  -- luacheck: ignore 122
 local has_succeeded, result = true, nil
 if run then
   has_succeeded, result = xpcall(function() return run(server) end, function(failure) return failure end)
@@ -101,7 +103,7 @@ end
 
 -- Step 4: make each shadow match its key. After a failed read, the other keys still get theirs: one of them may have
 -- been granted to a waiter.
-local values = keys.keeps_values and not lookups and old_values or redis.pcall('MGET', unpack(names))
+local values = known_values or redis.pcall('MGET', unpack(names))
 local ttls = {false, false}
 for i = 1, #names do
   ttls[i] = values[i] and redis.pcall('PTTL', names[i])

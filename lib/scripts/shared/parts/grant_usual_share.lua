@@ -54,10 +54,11 @@ local function grant_usual_share(may_change)
     return nil
   end
 
-  -- Step 2: add the holder. The expiry is formatted in two halves: %f is slow, and %d has only 32 bits on some servers.
+  -- Step 2: add the holder.
+  -- include format_ms
+  --   brings: format_ms()
   local expiry_ms = share.now_ms + ttl_ms
-  local low_digits = expiry_ms % 1000000
-  local expiry_text = string.format('%d%06d', (expiry_ms - low_digits) / 1000000, low_digits)
+  local expiry_text = format_ms(expiry_ms)
   if not share.summary or expiry_ms < share.first_ms + 0 then
     share.first_ms = expiry_text
   end

@@ -38,6 +38,12 @@ local function read_holders(key)
   local MANY_HOLDERS = 32  -- Above this number, reading all holders takes too long to do it often.
   local DIGIT_ZERO = 48    -- The character code of '0'.
 
+  -- How many holders are known to expire last. Those of one call share their expiry, and often leave together too.
+  local last_holder_count = 0
+
+  -- include format_ms
+  --   brings: format_ms()
+
   -- Returns the holder, or nil if `text` is missing or invalid.
   local function parse_holder(text)
     local fence, expiry_ms, slot, owner = string.match(text or '', '^(%d+):(%d+):(%-?%d+):(.*)$')
@@ -49,9 +55,8 @@ local function read_holders(key)
 
   -- Returns the value for the hash's field `holders`.
   local function summary_text()
-    local numbers = string.format('%d:%d:%.0f:%.0f:', holders.count, holders.limit, holders.first_expiry_ms,
-                                  holders.last_expiry_ms)
-    return numbers .. holders.slots
+    return string.format('%d:%d:', holders.count, holders.limit) .. format_ms(holders.first_expiry_ms) .. ':' ..
+      format_ms(holders.last_expiry_ms) .. ':' .. holders.slots
   end
 
   -- Returns how many holders have the permit with this number (slot), or have reserved it. A holder reserves, or
@@ -75,6 +80,11 @@ local function read_holders(key)
 
   -- Counts the holder, and widens the summary's range of expiry times to include it.
   local function add_to_summary(holder)
+    if holders.count == 0 or holder.expiry_ms > holders.last_expiry_ms then
+      last_holder_count = 1
+    elseif holder.expiry_ms == holders.last_expiry_ms then
+      last_holder_count = last_holder_count + 1
+    end
     if holders.count > 0 then
       holders.first_expiry_ms = math.min(holders.first_expiry_ms, holder.expiry_ms)
       holders.last_expiry_ms = math.max(holders.last_expiry_ms, holder.expiry_ms)
@@ -87,7 +97,7 @@ local function read_holders(key)
 
   -- Makes the key expire together with its last holder (S1).
   function holders.set_expiry()
-    redis.call('PEXPIRE', key, math.max(holders.last_expiry_ms - now_ms, 1))
+    redis.call('PEXPIRE', key, format_ms(math.max(holders.last_expiry_ms - now_ms, 1)))
   end
 
   -- Removes the expired holders, and works out the summary again. Only this function reads all holders. If many
@@ -131,9 +141,10 @@ local function read_holders(key)
   function holders.put(nonce, holder, old_holder)
     if old_holder then
       change_holder_counts(old_holder, -1)
+      last_holder_count = 0
     end
     add_to_summary(holder)
-    local text = string.format('%s:%.0f:%d:', holder.fence, holder.expiry_ms, holder.slot) .. holder.owner
+    local text = string.format('%s:%s:%d:', holder.fence, format_ms(holder.expiry_ms), holder.slot) .. holder.owner
     redis.call('HSET', key, nonce, text, 'holders', summary_text())
     holders.set_expiry()
   end
@@ -148,7 +159,11 @@ local function read_holders(key)
     -- The key must not outlast the remaining holders, who may have died, so remove_expired_holders() works out its TTL
     -- again. That reads all holders, and so is skipped while there are more than MANY_HOLDERS.
     local have_become_few = holders.count == MANY_HOLDERS
-    local expires_last_of_few = holders.count < MANY_HOLDERS and holder.expiry_ms >= holders.last_expiry_ms
+    local expires_last = holder.expiry_ms >= holders.last_expiry_ms
+    if expires_last and last_holder_count > 0 then
+      last_holder_count = last_holder_count - 1
+    end
+    local expires_last_of_few = holders.count < MANY_HOLDERS and expires_last and last_holder_count == 0
     if have_become_few or expires_last_of_few then
       remove_expired_holders()
     else

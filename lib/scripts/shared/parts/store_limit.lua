@@ -6,8 +6,13 @@
 
 local function write_permit_limit(limit, since_ms)
   local WEEK_MS = '604800000'  -- How long the record is kept after the last use of a permit.
-  lock_cache.limit_record = string.format('%d:%.0f', limit, since_ms)
-  redis.call('SET', hash_tag .. 'holdfast:limit:' .. lock_name, lock_cache.limit_record, 'PX', WEEK_MS)
+  -- include format_ms
+  --   brings: format_ms()
+  local record = string.format('%d:', limit) .. format_ms(since_ms)
+  if record ~= lock_cache.written_limit_record then  -- The leases of a call often report the same.
+    redis.call('SET', hash_tag .. 'holdfast:limit:' .. lock_name, record, 'PX', WEEK_MS)
+    lock_cache.limit_record, lock_cache.written_limit_record = record, record
+  end
 end
 
 -- Stores the semaphore's limit as a holder reports it, unless the server has stored a different limit that is newer.

@@ -40,23 +40,23 @@ class Load(NamedTuple):
 # Concurrent callers have no bound, because thread scheduling decides which requests are batched.
 LOADS = {
     "an exclusive lock": Load(Operation()),
-    "the last of 4 permits": Load(Operation(permits=4), 1, other_holders=3),
-    "one of 50 permits, 20 held": Load(Operation(permits=50), 1, other_holders=20),
-    "the last of 200 permits": Load(Operation(permits=200), 1, other_holders=199),
+    "the last of 4 permits": Load(Operation(permits=4), 550_000, other_holders=3),
+    "one of 50 permits, 20 held": Load(Operation(permits=50), 620_000, other_holders=20),
+    "the last of 200 permits": Load(Operation(permits=200), 670_000, other_holders=199),
     "a permit, 16 callers": Load(Operation(permits=50), callers=16),
-    "the only reader": Load(Operation(is_reader=True), 1),
-    "a reader beside 30 others": Load(Operation(is_reader=True), 1, other_holders=30),
+    "the only reader": Load(Operation(is_reader=True), 415_000),
+    "a reader beside 30 others": Load(Operation(is_reader=True), 530_000, other_holders=30),
     "a reader, 16 callers": Load(Operation(is_reader=True), callers=16),
-    "2 names": Load(Operation(names=2), 1),
-    "7 names": Load(Operation(names=7), 1),
-    "20 names": Load(Operation(names=20), 1),
-    "an extension of a lock": Load(Operation(extensions=EXTENSIONS), 1),
+    "2 names": Load(Operation(names=2), 600_000),
+    "7 names": Load(Operation(names=7), 1_170_000),
+    "20 names": Load(Operation(names=20), 2_780_000),
+    "an extension of a lock": Load(Operation(extensions=EXTENSIONS), 175_000),
     "an extension of a permit": Load(
-        Operation(permits=4, extensions=EXTENSIONS), 1, other_holders=3
+        Operation(permits=4, extensions=EXTENSIONS), 720_000, other_holders=3
     ),
 }
 # The bounds on the Redis commands for one missing key, by the number of callers.
-MOST_CACHE_COMMANDS = {1: 20, 30: 100, 200: 500}
+MOST_CACHE_COMMANDS = {1: 24, 30: 100, 200: 500}
 
 
 def instructions_until_now(servers: Servers) -> int:

@@ -17,7 +17,7 @@ local ALLOCATOR_ROUNDING = 1.1
 
 local bytes = 0
 for _, table_name in ipairs({LOCK_TABLE, JOB_TABLE}) do
-  local shadows = open_table(table_name)
+  local shadows = open_table(table_name, {})
   if not shadows then
     return nil
   end

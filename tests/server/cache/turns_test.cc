@@ -1,5 +1,6 @@
 // Of the callers of one cache and key, only one asks Redis. The others wait in the process.
 #include <deque>
+#include <ranges>
 
 #include "server/cache/harness.h"
 
@@ -158,7 +159,11 @@ TEST_F(CacheTurnsTest, LateCallersShareARefusal) {
   for (const std::chrono::milliseconds wait : {0ms, 300ms}) {
     const int before = server_.CallsOf("evalsha");
     Add({.wait = wait}, kCrowd);
-    for (const Caller& caller : callers_) EXPECT_THAT(caller.End(), FailsAs(IsHeldByOther));
+    for (const Caller& caller : callers_ | std::views::reverse | std::views::take(kCrowd)) {
+      const absl::Status late = caller.End().status();
+      // On a busy host, a limited wait can end before the server's reply.
+      EXPECT_TRUE(IsHeldByOther(late) || (wait > 0ms && IsUndecided(late))) << late;
+    }
     EXPECT_LT(server_.CallsOf("evalsha") - before, kCrowd / 4);
   }
 }

@@ -1,7 +1,7 @@
 -- The shortcut of the wrappers for one reader or permit (E10). The script's own shortcut shows that neither the lock
 -- nor its limit is evicted, and says what it has changed. So nothing is read a second time.
 --
--- Takes:   guard_key, LOCK_BUCKET_FORMAT, bucket_field()
+-- Takes:   guard_key, HASH_DIGITS, LOCK_BUCKET_FORMAT, bucket_field()
 -- Defines: shadow_usual_share()
 
 -- Returns the bucket without the key's shadow and the expired ones, and how many shadows that removes. If the key has a
@@ -27,9 +27,9 @@ local function cut_shadow(bucket, key, now_ms)
   return others, removed_count, found_type, found_value
 end
 
--- `change` is grant_usual_share() or release_usual_share(), and count_change is 1 or -1 accordingly. Returns the answer
--- of `change`, or nil if nothing has changed.
-local function shadow_usual_share(change, count_change)
+local has_begun = false  -- Whether the lock has proved not to be evicted, and may have changed since.
+
+local function change_with_shadow(change, count_change)
   local MAX_HOLDERS_WITHOUT_PAGES, MAX_LISTED_HOLDERS = 8, 256  -- As in parts/holders_shadow.lua.
   local BUCKETS_OF_NEW_TABLE = 256
   local lock_key, nonce = KEYS[2], ARGV[8]
@@ -58,7 +58,8 @@ local function shadow_usual_share(change, count_change)
     local has_room = shadow_count + 2 <= MAX_SHADOWS_PER_BUCKET * bucket_count
     local is_evicted = old_type and not before.summary
     local max_count = has_pages and MAX_LISTED_HOLDERS or MAX_HOLDERS_WITHOUT_PAGES
-    return has_room and not is_evicted and before.count + count_change <= max_count
+    has_begun = has_room and not is_evicted and before.count + count_change <= max_count
+    return has_begun
   end)
   if not share then
     return nil
@@ -109,4 +110,21 @@ local function shadow_usual_share(change, count_change)
   end
   redis.call('HSET', guard_key, unpack(changes, 1, length))
   return answer
+end
+
+-- `change` is grant_usual_share() or release_usual_share(), and count_change is 1 or -1 accordingly. Returns the answer
+-- of `change`, or nil if nothing has changed.
+local function shadow_usual_share(change, count_change)
+  local has_succeeded, result =
+    xpcall(function() return change_with_shadow(change, count_change) end, function(failure) return failure end)
+  if not has_succeeded and has_begun then
+    -- A refused command may have left the change half done (E4).
+    -- include run_protected
+    --   brings: run_protected()
+    run_protected({locks = {KEYS[2]}})
+  end
+  if not has_succeeded then
+    error(result, 0)
+  end
+  return result
 end

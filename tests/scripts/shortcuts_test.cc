@@ -161,6 +161,10 @@ class Callers {
     // 0 stands for readers. Many holders need pages (E14), and change how expiries are found.
     permits_ = has_free_shares_ ? Pick({"0", "0", "2", "12", "40"}) : "2";
     if (!has_free_shares_) return;
+    if (random_.Chance(20)) {
+      server_.Command({"SET", LockKey(kSemaphore), NewNonce() + ":7:writer", "PX", "30"});
+      return;
+    }
     for (int holders = random_.Chance(50) ? random_.Below(36) : 0; holders > 0; --holders) {
       const Call call = AcquirePermit();
       server_.Run((has_shadows_ ? call.script->wrapped : call.script)->text, call.keys,

@@ -282,8 +282,8 @@ void AddResultOptions(CLI::App& app, BenchCommand& command) {
              if (!added.ok()) throw CLI::ValidationError("--check", std::string(added.message()));
            }
          },
-         "Exit with 1 above this latency in the first or second run (p50, p95, p99, p99.9 or max), "
-         "or above errors=N in total")
+         "Exit with 1 above this latency in run 1 or 2 (p50, p95, p99, p99.9, max), or above "
+         "errors=N")
       ->type_name("p99=TIME")
       ->allow_extra_args(false);
 }

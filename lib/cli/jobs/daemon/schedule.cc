@@ -332,14 +332,12 @@ Command AddSchedule(CLI::App& app) {
   CLI::App* const sub =
       app.add_subcommand("schedule", "Run scheduled jobs, as a cron daemon for many hosts");
   const auto command = std::make_shared<ScheduleCommand>();
-  sub->add_option("FILE", command->file,
-                  "The jobs file, or a folder of crontabs. Use the same on all hosts")
+  sub->add_option("FILE", command->file, "A jobs file or crontab folder, the same on all hosts")
       ->required();
   sub->add_flag("--check", command->check,
                 "Check the file, show the next scheduled times and exit");
   sub->add_flag("--write-names", command->flags.writes_names,
-                "Write the generated names into the crontab as comments, so that they survive "
-                "edits, and exit")
+                "Store the generated names in the crontab, and exit")
       ->excludes("--check");
   AddJobsFormat(*sub, command->format);
   AddJobsGroup(*sub, command->flags.group);

@@ -437,9 +437,8 @@ void AddJobsZone(CLI::App& app, std::string& zone) {
     if (!known.ok()) throw CLI::ValidationError("--zone", config::MessageOf(known));
     zone = name;
   };
-  app.add_option_function<std::string>(
-         "--zone", take,
-         "Time zone of the jobs whose file states none, such as UTC or Europe/Berlin")
+  app.add_option_function<std::string>("--zone", take,
+                                       "Time zone for files that state none, such as UTC")
       ->type_name("ZONE");
 }
 

@@ -133,7 +133,7 @@ check_static_openssl() {
 check_node() {
   local version
   version=$(node --version)
-  [[ $version =~ ^v([0-9]+) ]] && (( BASH_REMATCH[1] >= 26 )) ||
+  [[ $version =~ ^v([0-9]+) && ${BASH_REMATCH[1]} -ge 26 ]] ||
     die "this needs Node.js 26 or later, but node is $version. Install a newer one, for example from nodejs.org"
 }
 

@@ -4,8 +4,10 @@ file(GLOB bench_sources CONFIGURE_DEPENDS *.cc load/*.cc micro/*.cc)
 add_executable(holdfast_bench ${bench_sources})
 target_include_directories(holdfast_bench PRIVATE . ../lib ../docs/examples/cpp)
 target_link_libraries(holdfast_bench PRIVATE holdfast holdfast_flags benchmark::benchmark)
-# The macros of Google Benchmark use __COUNTER__.
-target_compile_options(holdfast_bench PRIVATE $<$<CXX_COMPILER_ID:Clang>:-Wno-c2y-extensions>)
+# The macros of Google Benchmark use __COUNTER__. A directory's or target's option would come before -Wpedantic.
+add_library(holdfast_bench_flags INTERFACE)
+target_compile_options(holdfast_bench_flags INTERFACE $<$<CXX_COMPILER_ID:Clang>:-Wno-c2y-extensions>)
+target_link_libraries(holdfast_bench PRIVATE holdfast_bench_flags)
 
 # The worker in C is a program of its own, so that the C++ workers do not load a second copy of the library.
 if(TARGET holdfast_c)

@@ -198,8 +198,10 @@ bool AddMutant(std::string_view name, Settings& settings) {
   const auto all = mutants::All();
   const auto found = std::find_if(all.begin(), all.end(),
                                   [name](const Mutant& mutant) { return mutant.name == name; });
-  if (found == all.end())
-    return fprintf(stderr, "no mutant '%s'\n", std::string(name).c_str()), false;
+  if (found == all.end()) {
+    fprintf(stderr, "no mutant '%s'\n", std::string(name).c_str());
+    return false;
+  }
   settings.mutants.push_back(&*found);
   return true;
 }

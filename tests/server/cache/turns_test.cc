@@ -1,4 +1,4 @@
-// Of the callers of one cache and key, only one asks Redis. The others wait in the process.
+// If several callers of a cache miss the same key, one asks Redis while the others wait locally.
 #include <deque>
 #include <ranges>
 

@@ -7,16 +7,18 @@
 
 local usual_answers = not queues and (is_usual_call or #ARGV == lock_count + 2) and {RELEASED}
 if usual_answers then
-  local nonce = ARGV[1]
+  local nonce, fence_index = ARGV[1], 3
   for i = 1, lock_count do
-    local value, fence = values[i], ARGV[is_usual_call and 2 * i + 1 or i + 2]
+    local value, fence = values[i], ARGV[fence_index]
     if not value or string.find(value, nonce .. ':' .. fence .. ':', 1, true) ~= 1 then
       usual_answers = false
       break
     end
-    if is_usual_call then
+    fence_index = fence_index + 1
+    if is_usual_call then  -- The next lock belongs to another lease, whose nonce comes before its fence.
       usual_answers[i] = RELEASED
-      nonce = ARGV[2 * i + 2]
+      nonce = ARGV[fence_index]
+      fence_index = fence_index + 1
     end
   end
 end

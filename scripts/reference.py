@@ -132,7 +132,7 @@ def man_regions(program: Program) -> Regions:
 
 def table_row(names: list[str], text: str) -> str:
     text = re.sub(
-        r"(--[a-z]|HOLDFAST_|rediss?:/|\\x|\$|~/|/etc/)[^\s,()]*(?<![.:])", r"`\g<0>`", text
+        r"(--[a-z]|HOLDFAST_|\[HOST|rediss?:/|\\x|\$|~/|/etc/)[^\s,()]*(?<![.:])", r"`\g<0>`", text
     )
     return "".join(f"| `{name}` " if name else "| " for name in names) + f"| {text}. |\n"
 

@@ -7,13 +7,24 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from pages import Wrong, pages, prose_of
+from pages import CODE_SPAN, Wrong, pages, prose_of
+
+DEFINITION = re.compile(r"^\[([^]\n]+)\]: +\S+$", re.MULTILINE)
+# [label], or the second half of [text][label].
+LABEL = re.compile(r"(?<!\\)\[([^][]+)\](?![(\[])")
 
 
 def anchors_of(text: str) -> set[str]:
     """The anchors that GitHub gives to the headings."""
     headings = re.findall(r"^#+ (.*)$", text, re.MULTILINE)
     return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def undefined_labels(text: str) -> list[str]:
+    """Markdown shows these links as plain text. A definition must have a line to itself."""
+    defined = {label.lower() for label in DEFINITION.findall(text)}
+    used = {label.lower() for label in LABEL.findall(CODE_SPAN.sub("code", text))}
+    return sorted(used - defined)
 
 
 def faults(root: Path) -> Iterator[str]:
@@ -24,6 +35,8 @@ def faults(root: Path) -> Iterator[str]:
             if not target.exists() or link[2] and link[2] not in anchors_of(texts.get(target, "")):
                 line = text.count("\n", 0, link.start()) + 1
                 yield f"{page.relative_to(root)}:{line}: the link {link[0][1:]} has no target"
+        for label in undefined_labels(text):
+            yield f"{page.relative_to(root)}: the link [{label}] has no definition on its own line"
     docs = root / "docs"
     lists = texts[docs / "README.md"] + texts[docs / "contributing.md"]
     for page in sorted(set(docs.rglob("*.md")) - {docs / "README.md"}):

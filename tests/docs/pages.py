@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 FENCE = re.compile(r"( *)(```+|~~~+) *(\S*)")
+CODE_SPAN = re.compile(r"(?<!`)`([^`]+)`(?!`)")
 # The blocks with these texts cannot run here.
 NOT_RUN = (
     "sudo systemctl enable",  # Needs systemd.
@@ -65,7 +66,7 @@ def prose_of(page: str, text: str) -> str:
 def spans_of(page: str, text: str) -> Iterator[Block]:
     """What stands between backticks in the running text."""
     prose = prose_of(page, text)
-    for span in re.finditer(r"(?<!`)`([^`]+)`(?!`)", prose):
+    for span in CODE_SPAN.finditer(prose):
         line = prose.count("\n", 0, span.start()) + 1
         yield Block(page, line, "span", " ".join(span[1].replace("\\|", "|").split()))
 

@@ -148,8 +148,8 @@ def entries_of_table() -> list[Entry]:
     for code in table.split("\n    {")[1:]:
         constant, literal, placeholder = re.findall(start, code)[0]
         entries.append(Entry(literal or keys[constant], placeholder, code))
-    # Only a file may name a command.
-    return [entry for entry in entries if entry.key not in ("", "passwordCommand")]
+    only_in_files = ("passwordCommand", "passwordLifetime")
+    return [entry for entry in entries if entry.key and entry.key not in only_in_files]
 
 
 def rules_of_table() -> dict[str, Rule]:

@@ -128,6 +128,10 @@ constexpr Setting kSettingsTable[] = {
     {setting::kPasswordCommand, "TEXT",
      "Shell command that prints the password, instead of --password-file. The command runs every "
      "150s, and whenever a server rejects the password"},
+    {{"passwordLifetime"},
+     "TIME",
+     "How long a password from the file's passwordCommand is valid, 1s to 24h. The command runs "
+     "again after half this time (default: 5m)"},
     {setting::kSkipVerification, "",
      "Accept any TLS certificate, as Heroku requires. Anybody on the network path can then read "
      "the password and change the locks",

@@ -128,6 +128,8 @@ TEST_F(PackageConfigTest, TheChangesCoverAllSettings) {
   for (const config::Setting& setting : config::AllSettings()) {
     // It needs a cluster, so it has a test of its own.
     if (std::string_view(setting.names.key) == config::setting::kExclude.key) continue;
+    // It belongs to a file's passwordCommand, and has no variable.
+    if (std::string_view(setting.names.key) == "passwordLifetime") continue;
     EXPECT_TRUE(changes.contains(setting.names.variable) || is_covered(setting.names.key))
         << setting.help;
   }

@@ -175,7 +175,8 @@ constexpr ParameterKind kParameterKinds[] = {
      "has different meanings and units in different libraries: write dial_timeout=5s for "
      "connecting, or read_timeout=5s for commands"},
     {"keyPrefix", nullptr,
-     "would change the keys of locks: set `key_prefix` (--key-prefix), or the cache's prefix"},
+     "would change the keys of locks: use the setting keyPrefix (--key-prefix), or the cache's "
+     "prefix"},
     {"credential_provider", nullptr,
      "names Python code: use HOLDFAST_PASSWORD_COMMAND, or see docs/advanced/security.md"},
     {"addr", nullptr, "names a further server: give each server a URL of its own"},

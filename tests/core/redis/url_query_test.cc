@@ -73,7 +73,7 @@ TEST(UrlQueryTest, RefusesWithoutShowingValues) {
       {"redis://a?timeout=5", "different meanings and units"},
       {"redis://a?ssl_ca_certs=f", "start it with rediss://"},
       {"unix:///s?tls=1", "unix socket"},
-      {"redis://a?keyPrefix=x", "--key-prefix"}};
+      {"redis://a?keyPrefix=x", "the setting keyPrefix (--key-prefix)"}};
   for (const auto& [url, words] : cases) {
     EXPECT_THAT(Spelled(url), AllOf(HasSubstr(words), Not(HasSubstr("s3cret")))) << url;
   }

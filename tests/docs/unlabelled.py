@@ -133,8 +133,11 @@ def compare_after_run(world: World, block: Block, command: str, *options: str) -
 def compare_job_table(world: World, block: Block) -> None:
     """With a scheduler, `holdfast jobs` prints a table with this heading.
 
-    tests/cli/jobs/job_table_test.cc compares the rows.
+    The rows are an excerpt of a file that tests/cli/jobs/job_table_test.cc compares.
     """
+    table = (world.root / "tests/cli/jobs/job_table.txt").read_text()
+    if missing := set(block.text.splitlines()) - set(table.splitlines()):
+        raise Wrong(f"tests/cli/jobs/job_table.txt lacks these lines: {missing}")
     (world.folder / "jobs.yaml").write_text("jobs: {cleanup: {every: 15m, command: exit 0}}")
     end = world.run(
         [

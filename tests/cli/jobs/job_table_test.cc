@@ -105,8 +105,8 @@ TEST_F(JobTableTest, FiveProblemsOfFifteenJobsFitATerminalAsInTheManual) {
   EXPECT_EQ(table.err, "");
   EXPECT_LT(LinesOf(table.out).size(), 24U) << "the prompt needs a line too";
   for (const std::string& line : LinesOf(table.out)) EXPECT_LE(line.size(), 80U) << line;
-  const std::string shown =
-      manual::Part(manual::Read("docs/advanced/scheduler.md"), "\nJOB  ", "```");
+  // The manual quotes lines of this file, which tests/docs/unlabelled.py checks.
+  const std::string shown = "\n" + manual::Read("tests/cli/jobs/job_table.txt");
   EXPECT_EQ(WithoutTimes("\n" + table.out), WithoutTimes(shown)) << table.out;
   EXPECT_THAT(shown, HasSubstr("5 problems"));
 }

@@ -1,7 +1,7 @@
 # Prometheus alert rules for the metrics of the libraries, which docs/reference/monitoring.md lists.
 # Each client reports its own view, so the rules also detect a host that cannot reach the servers.
 # The durations assume the default max_ttl of 30 s. `for` must be longer than the quarantine, which
-# is the time that a restarted server waits before it votes again.
+# is the time that a restarted server waits before it grants locks again.
 groups:
   - name: holdfast-locks
     rules:
@@ -37,6 +37,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} waits long for locks. Run holdfast top --sort waiting."
 
+      # Locks have no time limit by default, so this rule covers only those for which you set max_hold.
       - alert: HoldfastHoldNearLimit
         expr: increase(holdfast_near_max_hold_total[10m]) > 0
         labels: {severity: warning}

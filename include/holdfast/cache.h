@@ -203,7 +203,8 @@ class Cache {
   using Compute = absl::AnyInvocable<void(Done)>;
 
   // Returns the cached value, or computes and stores it if it is missing or stale. `compute` runs
-  // under a lock, so only one caller in all processes computes a key at a time.
+  // under a lock, so only one caller in all processes computes a key at a time. With the prefix
+  // "price:" and the key "EUR", that lock has the name "compute:price:EUR".
   //
   // A computed value is fresh for `ComputeOptions::ttl`, and then stays in the cache as a stale
   // value for `ComputeOptions::stale_for`. It is stored like any other value, so Get returns it
@@ -345,11 +346,27 @@ class Cache {
   // Signature: void(absl::StatusOr<std::int64_t>).
   // Locks: deleting the key of a held lock lets a second client acquire the lock. So give the cache
   //   its own database, or a prefix that does not overlap with the locks'
-  //   `ClientOptions::key_prefix`. If the cache shares a server and database with its lock client,
-  //   Clear skips Holdfast's internal keys. It also skips the lock keys if their prefix extends the
-  //   cache's prefix, as "shop:lock:" extends "shop:". Clear cannot detect every overlap, and so it
-  //   does delete locks, for example if the cache's prefix extends theirs (docs/reference/cpp.md,
-  //   Clearing a cache). If the cache has no prefix, Clear skips nothing.
+  //   `ClientOptions::key_prefix`.
+  // Precautions: if the cache uses the same server and database as its lock client, Clear protects
+  //   the locks as follows.
+  //   - It skips Holdfast's internal keys, such as the counters of the fencing tokens.
+  //   - If the locks' prefix extends the cache's prefix, as "shop:lock:" extends "shop:", it skips
+  //     all keys under the locks' prefix, even a cached value.
+  //   - If the two prefixes are equal, it fails.
+  // Clusters: on a cluster or a sharded service, the key of each lock begins with a hash tag, so
+  //   the prefixes cannot overlap, and only the first precaution applies. However, Clear takes all
+  //   three on a sharded service while it cannot ask the lock client: when that client is closed or
+  //   disconnected, and in its callbacks.
+  // Limits: in the following cases, Clear cannot recognize the locks under the cache's prefix, so
+  //   it deletes them.
+  //   - The cache's prefix extends the locks' prefix. For example, with the key prefix "shop:", the
+  //     lock "cache:a" has the key "shop:cache:a", which is under the cache prefix "shop:cache:".
+  //   - Another lock library, or a Holdfast client with different settings, stores locks under the
+  //     cache's prefix.
+  //   - The cache and the lock client use different addresses for the same server, such as
+  //     localhost and 127.0.0.1.
+  //   - The cache was created without a lock client.
+  //   - The cache has no prefix, and you pass `whole_database`.
   // Errors: kInvalidArgument if the cache has no prefix and `whole_database` is not set, or if the
   //   cache and the locks on its server have the same prefix. After any other error, some keys may
   //   be left.

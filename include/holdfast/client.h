@@ -96,10 +96,12 @@ class Client {
   //     credentials or a command.
   //   - IsAlreadyRun, only for a scheduled job (`options.firing`): the job has already been started
   //     for this time, or is paused.
+  //   - IsRunRefused, only for a scheduled job: the servers will never accept this run.
   //   - kInvalidArgument: a name or an option is invalid.
   //   - kCancelled: the call was cancelled, or the client was closed.
   // Cancellation: completes with kCancelled, unless the lock has been acquired by then.
-  // Time: at most `options.wait`, or the command timeout if `wait` is 0.
+  // Time: at most `options.wait`, or the command timeout if `wait` is 0. The options `keep_for` and
+  //   `firing` can make the call take longer, as their comments describe.
   // Waiting: by default, waiting callers get the lock in order of arrival (`AcquireOptions::fair`).
   //   The call also waits while too few servers can be reached.
   // Failure: if the call fails or is cancelled, the client removes the lock's key from all servers
@@ -217,6 +219,10 @@ class Client {
   // yes if, whichever server stops, enough servers remain to grant new locks and to keep every held
   // lock. The check takes a test lock on each server, lists all locks under `key_prefix`, and then
   // tests the servers again. It does not consider locks that are acquired meanwhile.
+  //
+  // Do not set `ClientOptions::new_installation` on a client that calls CheckRestart or SyncJobs
+  // during a rolling restart. A server that has restarted empty would count as new, and could grant
+  // a lock that is still held.
   // Signature: void(absl::StatusOr<RestartCheck>).
   // Errors: kInvalidArgument for a `read_only` client. If the locks cannot be listed, the result's
   //   state is kUnknown.

@@ -64,7 +64,7 @@ class CoLeader {
   //   with the exception's message if the function threw.
   // Cancellation: after a cancellation or a stop request on `stop`, Run completes as soon as the
   //   function has ended and the lock is released. If this host is not the leader, Run completes at
-  //   once with OK.
+  //   once with OK. At shutdown, wait until Run has completed before you close the client.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Run(std::stop_token stop, CompletionToken&& completion_token) {
     return detail::InitiateStoppable(

@@ -25,7 +25,8 @@
 //   kUnknown             With GetInnerLockError: your function has run under its lock, and has
 //                        failed to get another lock.
 //
-// Do not parse messages: they are for people, and may change.
+// Do not parse messages: they are for people, and may change. Log `status.message()` rather than
+// the whole status, because printing a status with `<<` also prints its raw payload.
 #ifndef HOLDFAST_ERRORS_H_
 #define HOLDFAST_ERRORS_H_
 

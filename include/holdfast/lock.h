@@ -80,8 +80,8 @@ class Lock {
   // paused, and does not know yet that it has lost the lock, can do no harm.
   //
   // The token never changes, and is below 2^53. It is 0 if `ClientOptions::fencing` is off, or if
-  // the Lock comes from `Client::TakeOver`. For a lock on several names, it is
-  // the token of the first name.
+  // the Lock comes from `Client::TakeOver`. For a lock on several names, it is the token of the
+  // first name.
   // Limits: holders that share a lock may have equal tokens. So for a semaphore, the resource must
   //   compare tokens separately for each permit number (`slot()`). For a read lock, it must not
   //   store the readers' tokens.

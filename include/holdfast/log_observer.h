@@ -2,9 +2,8 @@
 //
 // A client without an observer writes this log to stderr. To pass it to your logging library:
 //
-//   options.observer =
-//       std::make_shared<holdfast::LogObserver>([](std::string_view line) { LOG(WARNING) << line;
-//       });
+//   options.observer = std::make_shared<holdfast::LogObserver>(
+//       [](std::string_view line) { LOG(WARNING) << line; });
 #ifndef HOLDFAST_LOG_OBSERVER_H_
 #define HOLDFAST_LOG_OBSERVER_H_
 

@@ -24,6 +24,9 @@ struct SlotInterval {
 // decides whether the client may use that server for locks. For a server that is not part of a
 // cluster, only `address`, `host`, `port` and `zone` are set, because the filter is called before
 // the client connects.
+//
+// Qt defines `slots` as a macro. You can include this header after Qt's headers, but to use the
+// member `slots` in such a file, define QT_NO_KEYWORDS.
 struct NodeInfo {
   // The server's address, as `host:port` or `unix:/path`.
   std::string address = {};

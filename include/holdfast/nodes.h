@@ -15,8 +15,8 @@ namespace holdfast {
 
 // How long a failover would interrupt the locks on a server (docs/production.md, Failovers). After
 // a failover, the new master refuses to extend and to grant locks for a while. These pauses begin
-// when the first client reaches the new master. If you use several servers, locks are interrupted
-// only if the other servers are too few to grant a lock without this one.
+// when the first client that takes locks reaches the new master. If you use several servers, locks
+// are interrupted only if the other servers are too few to grant a lock without this one.
 struct FailoverCost {
   // How long the new master refuses to extend locks after a failover.
   std::chrono::milliseconds extension_pause{0};
@@ -46,7 +46,7 @@ struct FailoverCost {
 
 // The replicas of a master, as of the client's latest check. A master that hears fewer than half of
 // its replicas may have been replaced by one of them, so the client neither acquires nor extends
-// locks there (docs/advanced/servers.md, Failover).
+// locks there (docs/advanced/servers.md, The replica watch).
 struct WatchedReplicas {
   // How many replicas the master should hear. One that shuts down while a client is connected is no
   // longer expected.

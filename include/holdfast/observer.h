@@ -36,7 +36,7 @@ struct LockEvent {
   // failed, and in OnAttemptFailed it is 0.
   std::chrono::nanoseconds waited{};
 
-  // How long the lock was held, from the moment it was acquired or attached until Release was
+  // How long the lock was held, from the moment it was acquired or taken over until Release was
   // called or the lock was lost. It is set only in OnReleased and OnLost.
   std::chrono::nanoseconds held{};
 };
@@ -129,7 +129,8 @@ class Observer {
 
   // Called when a server is connected, but this client cannot use it for locks. The server is a
   // replica, may have been replaced by one, was set up by clients with a different configuration,
-  // or is already in this client's list under another address. `why` says which.
+  // is already in this client's list under another address, or has a risk that you have not
+  // acknowledged (`ClientOptions::acknowledged_warnings`). `why` says which.
   virtual void OnNodeRefused(std::string_view /*node*/, std::string_view /*why*/) {}
 
   // Called with a warning about a server that still grants locks. `what` is a message for people.

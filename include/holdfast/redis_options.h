@@ -210,7 +210,8 @@ struct RedisOptions {
   std::size_t max_reply_bytes = std::size_t{64} << 20;
 
   // The most elements that all arrays of one reply may have together, from 1 to 16,777,216. A
-  // larger reply is a protocol error, which closes the connection and fails all commands on it.
+  // larger reply is a protocol error, which closes the connection and fails all commands on it. So
+  // is a reply with more than eight levels of nested arrays, which is a fixed limit.
   std::size_t max_reply_elements = std::size_t{1} << 20;
 
   // A callback that is notified when a connection opens, becomes ready, fails or ends. It runs on

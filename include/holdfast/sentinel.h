@@ -1,8 +1,8 @@
 // A master with replicas that Redis Sentinel or Valkey Sentinel watches.
 //
 //   holdfast::SentinelGroup group = {
-//       .name = "mymaster", .sentinels = {"redis://a:26379", "redis://b:26379",
-//       "redis://c:26379"}};
+//       .name = "mymaster",
+//       .sentinels = {"redis://a:26379", "redis://b:26379", "redis://c:26379"}};
 //   auto client = holdfast::BlockingClient::Create({.sentinel_groups = {group}});
 #ifndef HOLDFAST_SENTINEL_H_
 #define HOLDFAST_SENTINEL_H_

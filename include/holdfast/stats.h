@@ -138,7 +138,8 @@ struct Stats {
   // The number of Acquire calls whose time ran out before enough servers had replied (IsUndecided).
   std::uint64_t refused_undecided = 0;
 
-  // The number of Acquire calls that failed because too few servers were available (IsNoQuorum).
+  // The number of Acquire calls that failed because too few servers were available (IsNoQuorum), or
+  // because the servers refused the run of a job for good (IsRunRefused).
   std::uint64_t refused_no_quorum = 0;
 
   // The number of Acquire calls that failed because the client's configuration does not fit the
@@ -174,8 +175,8 @@ struct Stats {
   // The number of locks that were lost before their holder released them.
   std::uint64_t lost = 0;
 
-  // The number of locks that were released. A release counts when the servers confirm it, except
-  // that a release by the Lock's destructor counts as soon as it starts.
+  // The number of locks that were released. A release counts when the servers confirm it, even if
+  // it runs in the background, as that of the Lock's destructor does.
   std::uint64_t released = 0;
 
   // The number of releases that the servers did not confirm.

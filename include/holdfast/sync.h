@@ -5,6 +5,9 @@
 // file as Boost.Asio. To compile even faster, include only those that you need.
 // holdfast/sync/boost_asio.h adds calls for Boost.Asio, and holdfast/log_observer.h redirects the
 // log.
+//
+// The headers in holdfast/sync compile with -fno-exceptions. If you use that flag, avoid Mutex and
+// SharedMutex, because they report errors by throwing exceptions.
 #ifndef HOLDFAST_SYNC_H_
 #define HOLDFAST_SYNC_H_
 

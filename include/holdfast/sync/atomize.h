@@ -13,7 +13,8 @@
 //
 // For a coroutine, use CoAtomize (holdfast/co_atomize.h, or holdfast/sync/boost_asio.h for
 // Boost.Asio). A function that returns a coroutine or a future does not compile with Atomize,
-// because its work would run after the release.
+// because its work would run after the release. Call the future's get() inside the function. If you
+// start work on purpose that needs no lock, return its future inside a struct.
 #ifndef HOLDFAST_SYNC_ATOMIZE_H_
 #define HOLDFAST_SYNC_ATOMIZE_H_
 
@@ -168,9 +169,9 @@ class Atomized {
   //   - If the lock cannot be acquired, your function is not called, and you get the error of
   //     `Client::Acquire`. For example, IsHeldByOther(status) is true if the lock stayed busy.
   //   - If your function returns an error or throws, you get that error or exception, even if the
-  //     release fails. But IsHeldByOther, IsNoQuorum, IsUndecided and IsAlreadyRun always mean that
-  //     your function was not called. If it returns such an error of a second lock, you get
-  //     kUnknown instead, and GetInnerLockError returns the original.
+  //     release fails. But IsHeldByOther, IsNoQuorum, IsUndecided, IsAlreadyRun and IsRunRefused
+  //     always mean that your function was not called. If it returns such an error of a second
+  //     lock, you get kUnknown instead, and GetInnerLockError returns the original.
   //   - If your function succeeds, but the lock was lost while it ran, you get an error for which
   //     IsLost(status) is true. Another holder may have worked at the same time.
   // Time: the call waits for the lock for up to the option `wait`, or makes one attempt if that is

@@ -151,7 +151,8 @@ class BlockingCache {
 
   // Returns the cached value of `key`. If the value is missing or stale (older than `options.ttl`),
   // calls `compute` on this thread, and stores the result. A lock lets only one caller on any host
-  // compute at a time, while the others wait for its value.
+  // compute at a time, while the others wait for its value. Of the threads that share this cache or
+  // its copies, only one asks Redis for the lock, and the others wait within the process.
   // Errors: if `compute` fails, the call returns that error, and stores nothing. The call also
   //   fails if the cache cannot be read, or if `options.wait` ends before there is either a lock or
   //   a value to return. `Cache::GetOrCompute` describes the less common cases.
@@ -180,6 +181,14 @@ class BlockingCache {
   // Gets or computes a value as GetOrCompute does, but returns at once, and later passes the value
   // or the error to `done`. No thread is occupied while the call waits, so this suits any event
   // loop. With Boost.Asio, you can use BoostCache (holdfast/sync/boost_asio.h) instead.
+  //
+  // `compute` is called only if this caller has to compute the value. Like `done`, it must not
+  // block, so it should pass the work on to your event loop or thread pool:
+  //
+  //   auto compute = [](BlockingCache::Done done) {
+  //     PostToLoop([done = std::move(done)]() mutable { done(AskTheBank("EUR")); });
+  //   };
+  //
   // Cancellation: a stop request on `cancel` ends the call with kCancelled, unless the call has
   //   found a fresh value or `compute` has begun.
   // Lifetime: let `compute` and `done` capture a reference to the cache, and not a copy, and do not
@@ -215,7 +224,7 @@ class BlockingCache {
   // Removes all keys that start with this cache's prefix, and returns their number. If the database
   // also has locks, make sure that their keys do not start with the cache's prefix. Clear cannot
   // always recognize a lock's key, and removing it lets a second client acquire the lock
-  // (docs/reference/cpp.md, Clearing a cache).
+  // (`Cache::Clear` lists the cases).
   // Errors: kInvalidArgument if the cache has no prefix and `whole_database` is not set.
   absl::StatusOr<std::int64_t> Clear(ClearOptions options = {}) const;
 

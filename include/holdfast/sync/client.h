@@ -160,7 +160,7 @@ class BlockingLock {
   // Declares that you did not start the work for which you acquired the lock. Call it before Finish
   // or the destructor. If the lock belongs to a scheduled job, another client may then run the job
   // for the same scheduled time. If the lock was acquired with `keep_for`, Finish and the
-  // destructor release it at once.
+  // destructor release it at once. A lock from TakeOver is instead left to the next worker.
   void NotRun() noexcept;
 
   // For the lock of a scheduled job, records how the run ended, such as "ok" or "exit 3". The
@@ -265,7 +265,11 @@ class BlockingClient {
   // Result: if you get a lock but do not use it, call its NotRun before you destroy it, so that
   //   another client can do the work. Do that too if the lock has expired (`valid_for()` is 0) by
   //   the time it reaches your event loop.
-  // Limits: each waiting call takes about 2.5 kB of memory.
+  // Event loops: your loop does not know that a call is waiting, so keep it running until `done`
+  //   has posted its result. With Boost.Asio, let `done` capture `make_work_guard(loop)` for that.
+  //   Destroy the client before the loop, because the client's destructor calls `done` for each
+  //   call that is still waiting.
+  // Limits: a waiting call takes about 4.5 kB of memory once it has joined the lock's queue.
   void StartAcquire(Names names, AcquireOptions options, std::stop_token cancel,
                     Callback done) const;
 

@@ -2,6 +2,8 @@
 //
 //   holdfast::Mutex from(client, "account:1"), to(client, "account:2");
 //   std::scoped_lock both(from, to);  // Excludes all other threads, processes and hosts.
+//
+// As with std::mutex, std::scoped_lock takes several mutexes without a deadlock, even across hosts.
 #ifndef HOLDFAST_SYNC_MUTEX_H_
 #define HOLDFAST_SYNC_MUTEX_H_
 

@@ -108,7 +108,8 @@ inline AcquireOptions ToAcquire(const RunOnceOptions& options) {
 //   - IsHeldByOther(status) is true if the job's previous run is still in progress.
 //     GetFailure(status) names the client that is running it. The job's history shows this run as
 //     skipped, unless a later call makes it after all.
-//   - IsRunRefused(status) is true if the servers will never accept this run. Do not try again.
+//   - IsRunRefused(status) is true if the servers will never accept this run, usually because they
+//     may have lost its record in a restart or failover. Do not try again.
 //
 // If IsHeldByOther, IsUndecided or IsNoQuorum is true for the error, it is possible that no host
 // has run the job for this scheduled time. You can call RunOnce again, or skip the run.

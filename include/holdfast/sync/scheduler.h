@@ -235,10 +235,9 @@ class Scheduler {
   // running. `function` takes a `const JobRun&` or no arguments, and returns void or absl::Status.
   // An exception counts as a failure of the job. Two runs of the job never overlap, unless a lock
   // was lost or JobOptions::overlap allows it.
-  // Errors: kInvalidArgument if the name is invalid or taken, if an option is out of bounds, such
-  // as
-  //   a `ttl` above `ClientOptions::max_ttl`, or if the client is `read_only`. kCancelled if the
-  //   client is closed, and kFailedPrecondition if it was created before a fork.
+  // Errors: kInvalidArgument if the name is invalid or taken, if an option is out of bounds (for
+  //   example, a `ttl` above `ClientOptions::max_ttl`), or if the client is `read_only`. kCancelled
+  //   if the client is closed, and kFailedPrecondition if it was created before a fork.
   template <class Function>
   absl::Status Add(const std::string& job, CronTimes times, Function function,
                    JobOptions options = {}) {

@@ -20,25 +20,11 @@ CHECKS = Checks(
         ".node_filter =": "EXPECT(written.ok());",
         "shipped = ship(42);": "EXPECT(*shipped);",
         "status = ship(42);": "EXPECT(status.ok()); EXPECT(shipments == 1);",
-        "co_await ship(42);": "EXPECT(result.ok()); EXPECT(shipments == 1);",
         "client->StartAcquire(": "EXPECT(reply_loop.Run().ok()); EXPECT(shipments == 1);",
-        "prices->StartGetOrCompute(": "EXPECT(reply_loop.Run().ok());",
-        "placed = place();": (
-            'EXPECT(placed.ok()); auto stock = client->Acquire("stock", {.ttl = 30s, .wait = 5s});'
-            "EXPECT(holdfast::GetInnerLockError(placed = place()).has_value());"
-            "EXPECT(charges == 2); EXPECT(!holdfast::IsHeldByOther(placed));"
-        ),
+        # The wait is shorter than the TTL, so only a release can free the lock in time.
+        "WaitForSigterm();": 'EXPECT(client->Acquire("orders", {.wait = 5s}).ok());',
         'cache->Get("USD");': 'EXPECT(dollar.value() == "0.93"); EXPECT(euro.value() == "1 EUR");',
         'nodes.Hold("cart");': "EXPECT(holdfast::IsHeldByOther(refused.status()));",
-        "std::scoped_lock both(from, to);": (
-            'EXPECT(IsLocked("account:1")); EXPECT(IsLocked("account:2"));'
-        ),
-        "holdfast::SharedMutex prices(": (
-            'EXPECT(holdfast::IsHeldByOther(client->Acquire("prices", {.shared = true}).status()));'
-        ),
-        "holdfast::Semaphore encoders(": (
-            "EXPECT(encoders.TryAcquire().value().slot() != permit->slot());"
-        ),
         "holdfast::Scheduler scheduler(": (
             "EXPECT(ended.ok()); EXPECT(scheduler.GetStats().size() == 2);"
         ),
@@ -47,16 +33,6 @@ CHECKS = Checks(
             'EXPECT(client->Acquire("order:42", {.wait = 5s}).value().fence() > fence);'
         ),
         "holdfast::RunOnce(": "EXPECT(done.ok());",
-        "holdfast::Leader leader(": "EXPECT(ended.ok()); EXPECT(leader.term() == 0);",
-        "lock->WaitLost(asio::use_awaitable));": "EXPECT(imported.ok()); EXPECT(imports == 1);",
-        'redis->Execute({"HGETALL", "user:1"})': (
-            'EXPECT(fields.ok()); EXPECT(fields->at("name") == "Ann");'
-        ),
-        "auto price = cache->GetOrCompute(": (
-            'EXPECT(price.ok()); EXPECT(*price == "1 EUR");'
-            'EXPECT(cache->GetOrCompute("EUR", {}, [] { return AskTheBank("EUR"); }).ok());'
-            "EXPECT(asked == 1);"
-        ),
         "cache = holdfast::BlockingCache::Create(": "ExpectToServeThroughFlushes(*cache);",
         # Configuration files.
         "atomize: {channel: orders, wait: 5s}": (

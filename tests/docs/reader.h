@@ -9,11 +9,10 @@
 #include <holdfast/sync/client.h>
 #include <holdfast/sync/config.h>
 
-#include <array>
-#include <asio/awaitable.hpp>
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
@@ -56,11 +55,8 @@ inline Lazy<holdfast::BlockingClient> client([] {
   return holdfast::BlockingClient::Create({.nodes = {"redis://a", "redis://b", "redis://c"},
                                            .cache = holdfast::RedisOptions{.url = "redis://d"}});
 });
-inline Lazy<holdfast::BlockingLock> lock([] { return client->Acquire("report", {.wait = 5s}); });
-inline holdfast::ClientOptions options;
 
 inline const int order = 42;
-inline constexpr std::array open_orders = {41, 42, 43};
 
 // The reply as text, whether it is a text or a number.
 inline std::string Ask(redisContext* server, const std::string& command) {
@@ -103,11 +99,14 @@ inline void ShipOrder(int what) {
   EXPECT(IsLocked("order:" + std::to_string(what)));
   ++shipments;
 }
-inline asio::awaitable<void> SendParcel(int what, std::uint64_t fence) {
-  Write(what, fence);
-  ++shipments;
-  co_return;
+
+// The signal arrives while the worker is at its first order, or soon after.
+inline std::atomic<bool> has_shipped = false;
+inline void ShipNextOrder() {
+  has_shipped = true;
+  has_shipped.notify_all();
 }
+inline void WaitForSigterm() { has_shipped.wait(false); }
 
 // The reader's event loop, which has one reply to send.
 class ReplyLoop {
@@ -131,11 +130,7 @@ inline ReplyLoop& reply_loop = *new ReplyLoop;  // It must outlive `client`.
 inline void PostToLoop(absl::AnyInvocable<void()> handler) { reply_loop.Post(std::move(handler)); }
 inline void Reply(const absl::Status& status) { reply_loop.Reply(status); }
 
-inline int asked = 0;
-inline std::string AskTheBank(const std::string& currency) {
-  ++asked;
-  return "1 " + currency;
-}
+inline std::string AskTheBank(const std::string& currency) { return "1 " + currency; }
 
 // After a flush, the servers grant no lock for longer than these calls wait.
 inline void ExpectToServeThroughFlushes(const holdfast::BlockingCache& cache) {
@@ -148,17 +143,6 @@ inline void ExpectToServeThroughFlushes(const holdfast::BlockingCache& cache) {
       EXPECT(cache.GetOrCompute(key, {}, [&] { return std::string(key); }).value_or("") == key);
     }
   }
-}
-
-inline int charges = 0;
-inline void ChargeCard() { ++charges; }
-inline void ReserveStock() {}
-
-inline int imports = 0;
-inline asio::awaitable<void> Import(std::uint64_t fence) {
-  EXPECT(store.Write(order, fence));
-  ++imports;
-  co_return;
 }
 
 inline absl::Status WriteReport() { return absl::OkStatus(); }

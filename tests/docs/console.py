@@ -33,6 +33,15 @@ VARYING = (
 )
 # On a busy host, any command may print this notice with its indented lines after a second.
 WAITING = re.compile(r"^holdfast: waiting for .*\n(    .*\n)*", re.MULTILINE)
+ALICE_KEEPS_DEPLOY = (
+    "export HOLDFAST_NODES=redis://redis.example\n"
+    "holdfast acquire --keep-for 90m --owner 'web-1:4711 alice' deploy\n"
+)
+# The state that a page describes before a block, by the page and the block's first command.
+SETUPS = {
+    ("docs/shell.md", "holdfast list"): ALICE_KEEPS_DEPLOY,
+    ("docs/shell.md", "holdfast break --yes deploy"): ALICE_KEEPS_DEPLOY,
+}
 
 
 def split(text: str) -> tuple[str, str]:
@@ -136,6 +145,8 @@ def run(world: World, block: Block) -> None:
         actual = tutorial_shell(world).run(commands)
     else:
         shell = Shell(world, world.folder, {})
+        if setup := SETUPS.get((block.page, commands.partition("\n")[0])):
+            shell.run(setup)
         actual = shell.run(commands)
         shell.close()
     if not matches(expected, actual):

@@ -32,7 +32,7 @@ constexpr std::array kMeanings = {
     Meaning{kExitFlaws, "flaws", "a check or a job's run has failed; inspect -q: the lock is held"},
     Meaning{kExitUsage, "usage", "invalid command line, such as a bad option, lock name or TTL"},
     Meaning{kExitNoQuorum, "no_quorum",
-            "too many servers are unreachable, or waiting after a restart"},
+            "too few servers are reachable and ready, or they refuse a job's run"},
     Meaning{kExitInternal, "internal", "internal error"},
     Meaning{kExitSystem, "system", "the operating system reported an error"},
     Meaning{kExitLost, "lost", "the lock was lost (run stops its command if it can)"},

@@ -141,9 +141,9 @@ Command AddBreak(CLI::App& app) {
   sub->footer(
       "Shows the holder, asks for confirmation, and removes the lock from all nodes, including all "
       "readers or permit holders. First make sure that the holder (HOST:PID) is no longer running: "
-      "a running holder continues its work until it detects the loss. Locks expire automatically, "
-      "so you need break only for a kept lock, a long TTL, or for a key that another program has "
-      "written.\n"
+      "a running holder continues its work until it detects the loss. The lock of a stopped holder "
+      "expires by itself, so you need break only for a kept lock, a long TTL, or a key that "
+      "another program has written.\n"
       "Example:\n"
       "  holdfast break nightly-report");
   return {sub, [command] { return Break(*command); }};

@@ -1,13 +1,12 @@
-// Runs the recipe of a unique task in docs/advanced/integrations.md with real BullMQ, through its
-// faults.
+// Runs the recipe docs/examples/node/bullmq.mjs with real BullMQ, through its faults.
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { Queue } from 'bullmq';
 import {
   LONG,
   PATIENCE,
   evaluator,
+  example,
   startLockServer,
   startServer,
   until,
@@ -15,11 +14,10 @@ import {
   withRedis,
 } from './support.mjs';
 
-const [, recipe] = readFileSync('manual.md', 'utf8').match(/^```js\n(.*'bullmq'[^]*?)^```/m);
-
 /** The options make BullMQ find stalled jobs sooner. */
-const recipeWith = (options) =>
-  recipe.replace('}, { connection });', `}, { connection, ${options} });`);
+const recipeWith = (options) => `
+  ${example('bullmq.mjs').replace('runJob, { connection', `$&, ${options}`)}
+  const { enqueue, worker } = startReports(connection, buildReport);`;
 
 const FATES = ['throws', 'always throws', 'is killed', 'is always killed', 'exits', 'is slow'];
 

@@ -1,18 +1,20 @@
-// Runs each JavaScript block of the manual as it stands, between what its reader has and a check.
-// The first block, and that of README.md, are complete programs.
+// Runs the JavaScript blocks of the manual and the files of docs/examples/node as they stand,
+// between what their reader has and a check. The first block, and that of README.md, are complete
+// programs.
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { node, runProgram, startServers, untilQueued } from './support.mjs';
+import { example, node, runProgram, startServers, untilQueued } from './support.mjs';
 
 const { config, nodes, servers } = await startServers();
 const READER = `
   const urls = ${JSON.stringify(nodes)}, seen = [], see = (value) => void seen.push(value);
-  const logger = { info: see, warn() {} };`;
+  const logger = { info: see, warn() {} };
+  const console = { ...globalThis.console, ...logger };`;
 const LOCKS = `
   const locks = (await import('holdfast')).open(${JSON.stringify(config)}, { log() {} });`;
 
-// By a text that the block contains: [the code before it, a condition that holds after it].
+// By a text that the code contains: [the code before it, a condition that holds after it].
 const EXAMPLES = {
   'oauth:refresh': [
     `${LOCKS} let saved = { expiresAt: 0, refreshToken: 'r' };
@@ -38,7 +40,8 @@ const EXAMPLES = {
   bullmq: [
     `const connection = { host: '127.0.0.1', port: ${servers[0].port} };
     const { promise: built, resolve: buildReport } = Promise.withResolvers();`,
-    `await locks.ready().then(() => enqueue(7)) && await built === 7`,
+    `await locks.ready().then(() => startReports(connection, buildReport).enqueue(7)) &&
+      await built === 7`,
   ],
   sendReminders: [
     `${LOCKS} const sendReminders = see, setInterval = see;`,
@@ -60,13 +63,14 @@ const EXAMPLES = {
       const describe = (span) => [span.name, parentOf(span), span.status.code];
       return spans.map((span) => describe(span).join('/')).join();
     }`,
-    `await tracedUsing('traced', { wait: 60_000 }, () =>
-      tracedUsing('traced', { detached: true }, see).catch(({ name }) => name)) === 'HeldError' &&
+    `await tracedUsing(locks, 'traced', { wait: 60_000 }, () =>
+      tracedUsing(locks, 'traced', { detached: true }, see).catch(({ name }) => name)
+    ) === 'HeldError' &&
       tree() === 'lock wait/lock/0,lock wait/lock/0,lock/lock hold/2,lock hold/lock/0,lock//0'`,
   ],
   campaign: [
     'const { promise: leading, resolve: lead } = Promise.withResolvers();',
-    'await leading instanceof AbortSignal',
+    'campaign(lead) && await leading instanceof AbortSignal',
   ],
   runOnce: [`${LOCKS} const cleanUp = see;`, 'result.ran && !seen[0].aborted'],
   SIGTERM: ['', 'process.listenerCount("SIGINT") + process.listenerCount("SIGTERM") === 2'],
@@ -80,9 +84,10 @@ const EXAMPLES = {
     'await response.text() === "HeldError"',
   ],
   'prom-client': [
-    'const port = 0, host = "127.0.0.1";',
-    `await locks.using('metrics:1', { wait: 60_000 }, () => true) && seen.length === 2 &&
-      (await (await fetch('http://127.0.0.1:' + server.address().port)).text())
+    '',
+    `metricsServer.listen(0, '127.0.0.1') &&
+      await locks.using('metrics:1', { wait: 60_000 }, () => true) && seen.length === 2 &&
+      (await (await fetch('http://127.0.0.1:' + metricsServer.address().port)).text())
         .includes('hold_seconds_count{client="billing",lock_label="metrics"} 1')`,
   ],
   FakeServers: ['', '!(await locks.inspect("order:42")).held'],
@@ -122,7 +127,8 @@ const unused = new Set(Object.keys(EXAMPLES));
 const blocksOf = (text) => [...text.matchAll(/^```(js|ts)\n([^]*?)^```/gm)];
 const page = readFileSync('manual.md', 'utf8');
 const [firstExample, ...fragments] = blocksOf(page);
-for (const [, language, code] of fragments) {
+const files = readdirSync('examples').map((file) => [file, 'js', example(file)]);
+for (const [, language, code] of [...fragments, ...files]) {
   const key = [...unused].find((text) => code.includes(text));
   unused.delete(key);
   test(`the example with ${key}`, async () => {
@@ -140,17 +146,18 @@ for (const [, language, code] of fragments) {
 test('the manual has all examples', () => assert.deepEqual([...unused], []));
 
 test('the leader hands over at shutdown, and after a loss', async () => {
-  const [code] = page.match(/(?<=^```js\n)[^`]*async function campaign[^]*?(?=^```)/m);
   writeFileSync(
     'leader.mjs',
-    `const say = (value) => console.log(JSON.stringify(value)), logger = { warn() {} };
+    `const say = (value) => console.log(JSON.stringify(value));
+    console.warn = () => {};
     async function lead(signal, fence) {
       say({ fence });
       await new Promise((resolve) => signal.addEventListener('abort', resolve));
       await sleep(100);
       say({ stoppedAt: Date.now() });
     }
-    ${code.replace("'leader'", "'handed over'")}`,
+    ${example('leader.mjs').replace("'leader'", "'handed over'")}
+    campaign(lead);`,
   );
   const env = { ...process.env, HOLDFAST_NODES: nodes.join() };
   const first = node(['leader.mjs'], { env });

@@ -12,6 +12,7 @@ import {
   SHORT_MAX_TTL,
   client,
   evaluator,
+  example,
   startLockServer,
   until,
   withRedis,
@@ -28,7 +29,8 @@ function recipeTest(title, code, body) {
   test(title, { timeout: 2 * PATIENCE }, async (t) => {
     const server = await startLockServer(t);
     const reader = `const urls = [process.env.HOLDFAST_NODES], warnings = [];
-      const logger = { info() {}, warn: (warning) => warnings.push(String(warning)) };`;
+      const logger = { info() {}, warn: (warning) => warnings.push(String(warning)) };
+      const console = { ...globalThis.console, ...logger };`;
     await body(evaluator(t, reader + code, server.env), server);
   });
 }
@@ -63,7 +65,8 @@ recipeTest(
     fences.push(fence);
     return new Promise((resolve) => signal.addEventListener('abort', resolve));
   }
-  ${blockWith('function campaign')}`,
+  ${example('leader.mjs')}
+  campaign(lead);`,
   async (program, server) => {
     await program.until('fences.length === 1');
     await server.restart();
@@ -87,7 +90,7 @@ recipeTest(
   },
 );
 
-recipeTest('the client of Next.js locks again', blockWith('getLocks'), async (program, server) => {
+recipeTest('the client of Next.js locks again', example('nextjs.mjs'), async (program, server) => {
   const use = `getLocks().using('page', { wait: ${PATIENCE} }, (lock) => lock.fence)`;
   const first = await program.run(use);
   await server.restart();
@@ -139,8 +142,8 @@ recipeTest(
 
 recipeTest(
   'scrapes succeed across a restart, and during and after close()',
-  `const port = 0, host = '127.0.0.1';
-  ${blockWith('prom-client')}
+  `${example('metrics.mjs')}
+  const server = metricsServer.listen(0, '127.0.0.1');
   new (await import('prom-client')).Counter({ name: 'own_total', help: 'Not of Holdfast.' });
   const scrape = async () => (await fetch('http://127.0.0.1:' + server.address().port)).text();
   const scrapeWhileClosing = () => locks.close().then(scrape);`,

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -149,6 +150,9 @@ export function node(args, options) {
   };
   return child;
 }
+
+/** The text of a file of docs/examples/node. */
+export const example = (file) => readFileSync(`examples/${file}`, 'utf8');
 
 /** Runs `code` as a module. `child.run(expression)` evaluates an expression in that module. */
 export function evaluator(t, code, env) {

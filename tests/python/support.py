@@ -4,6 +4,7 @@ import json
 import os
 import queue
 import re
+import runpy
 import signal
 import socket
 import subprocess
@@ -14,6 +15,7 @@ import time
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
+from types import SimpleNamespace
 
 import redis
 
@@ -68,6 +70,11 @@ def blocks_of(page, language="python", section=None):
         assert found, f"{page} has no section {section}"
         text = rest.partition("\n## ")[0]
     return re.findall(rf"^```{language}\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
+
+
+def example(file):
+    """Runs a file of docs/examples/python, and returns what it has defined."""
+    return SimpleNamespace(**runpy.run_path(str(ROOT / "docs/examples/python" / file)))
 
 
 def free_port():

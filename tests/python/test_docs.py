@@ -4,7 +4,6 @@ import os
 import re
 import subprocess
 import sys
-import textwrap
 import time
 from collections import Counter
 from types import SimpleNamespace
@@ -13,16 +12,13 @@ import celery
 import holdfast
 import pytest
 from prometheus_client import generate_latest
-from support import INTEGRATIONS, PATIENCE, ROOT, blocks_of, until
+from support import INTEGRATIONS, PATIENCE, ROOT, blocks_of, example, until
 
 EXAMPLES = ROOT / "docs/examples/python"
 
 
 FIRST_EXAMPLE = blocks_of("docs/python.md")[0]
-EXCERPTS = blocks_of(INTEGRATIONS, section="Celery")
-BLOCKS = [
-    code for page in ROOT.glob("docs/**/*.md") for code in blocks_of(page) if code not in EXCERPTS
-]
+BLOCKS = [code for page in ROOT.glob("docs/**/*.md") for code in blocks_of(page)]
 
 
 class Store(dict):
@@ -46,17 +42,6 @@ def check_import(page):
     with pytest.raises(holdfast.LostError):
         page.import_rows(rows())
     assert page.store == {"first": 1}
-
-
-def check_leader(page):
-    async def work(fence):
-        page.store.write("leader", "began", fence)
-        page.locks.close()
-        await asyncio.sleep(PATIENCE)
-        page.store["leader"] = "went on"
-
-    asyncio.run(asyncio.wait_for(page.campaign(work), 2 * PATIENCE))
-    assert page.store == {"leader": "began"}
 
 
 def check_atomize(page):
@@ -86,14 +71,6 @@ def check_throttle(page):
     assert not page.store
 
 
-def check_metrics(page):
-    with page.locks:
-        page.locks.lock("metrics:1", wait=PATIENCE).acquire().release()
-        assert b'hold_seconds_count{client="billing",lock_label="metrics"} 1' in generate_latest()
-    after_close = generate_latest()
-    assert b"python_info" in after_close and b"holdfast" not in after_close
-
-
 def check_fake(page):
     page.test_a_busy_order()
 
@@ -102,12 +79,10 @@ CHECKS = {
     "reindex": check_skipping,
     "def import_rows": check_import,
     "FakeServers": check_fake,
-    "def lead": check_leader,
     "def restock": check_atomize,
     "def nightly_report": check_job,
     "def encode": check_semaphore,
     "def alert_at_most_hourly": check_throttle,
-    "LockCollector": check_metrics,
 }
 
 
@@ -127,12 +102,25 @@ def test_block(locks, mark):
     CHECKS[mark](page)
 
 
-def test_the_celery_section_quotes_its_examples():
-    sources = "".join(path.read_text() for path in EXAMPLES.glob("celery_*.py"))
-    parts = [part for code in EXCERPTS for part in re.split(r"(?m)^ *\.\.\.\n", code)]
-    assert parts
-    for part in parts:
-        assert any(textwrap.indent(part, " " * depth) in sources for depth in (4, 8)), part
+def test_leader(locks):
+    store = Store()
+
+    async def work(fence):
+        store.write("leader", "began", fence)
+        locks.close()
+        await asyncio.sleep(PATIENCE)
+        store["leader"] = "went on"
+
+    asyncio.run(asyncio.wait_for(example("leader.py").campaign(locks, work), 2 * PATIENCE))
+    assert store == {"leader": "began"}
+
+
+def test_metrics():
+    with example("metrics.py").locks as locks:
+        locks.lock("metrics:1", wait=PATIENCE).acquire().release()
+        assert b'hold_seconds_count{client="billing",lock_label="metrics"} 1' in generate_latest()
+    after_close = generate_latest()
+    assert b"python_info" in after_close and b"holdfast" not in after_close
 
 
 def test_the_first_examples_run_as_they_are():

@@ -12,7 +12,7 @@ from types import SimpleNamespace
 import holdfast
 import pytest
 from prometheus_client import CollectorRegistry, generate_latest
-from support import INTEGRATIONS, PATIENCE, ROOT, SHORT_MAX_TTL, blocks_of, until
+from support import INTEGRATIONS, PATIENCE, ROOT, SHORT_MAX_TTL, blocks_of, example, until
 
 LOCKS = "docs/advanced/locks.md"
 DAY = 86_400
@@ -55,7 +55,7 @@ def test_a_python_leader_returns(locks, lock_server):
             finally:
                 working.remove(fence)
 
-        campaign = asyncio.create_task(paste(LOCKS, "Elect a leader", locks).campaign(work))
+        campaign = asyncio.create_task(example("leader.py").campaign(locks, work))
         first = await fences.get()
         lock_server.restart()
         assert await fences.get() > first
@@ -76,7 +76,7 @@ def test_a_python_leader_logs_a_failure_and_returns(locks, caplog):
             raise ConnectionError("no database")
         locks.close()
 
-    asyncio.run(asyncio.wait_for(paste(LOCKS, "Elect a leader", locks).campaign(work), PATIENCE))
+    asyncio.run(asyncio.wait_for(example("leader.py").campaign(locks, work), PATIENCE))
     assert len(terms) == 2
     assert "no database" in caplog.text
 
@@ -153,7 +153,7 @@ def test_the_redis_py_recipe_shares_its_locks_and_reports_a_loss(lock_server):
 def test_scrapes_succeed_across_a_restart_and_during_close(lock_server, monkeypatch):
     registry = CollectorRegistry()
     monkeypatch.setattr("prometheus_client.REGISTRY", registry)
-    locks = paste(INTEGRATIONS, "Metrics and tracing", None).locks
+    locks = example("metrics.py").locks
     with locks:
         locks.ready()
         lock_server.restart()

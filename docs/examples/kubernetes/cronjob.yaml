@@ -7,7 +7,8 @@
 # Keep backoffLimit at 0: a second pod would not repeat the report, and one after 15 minutes would begin a new run.
 # Retry inside ./report, or use scheduler.yaml.
 #
-# - The report is stopped after an hour (--max-hold), or if it loses its lock in an outage (docs/cron.md).
+# - The report is stopped after an hour (--max-hold), so that a report that hangs cannot block later runs.
+#   It is also stopped if it loses its lock in an outage (docs/cron.md).
 # - If the report fails or its pod dies, that Job fails, and no other cluster repeats it.
 # - If a majority of the Redis servers are unreachable, new or just emptied, the pods exit with 69 without a report.
 # - If the image's stop signal is SIGWINCH, ./report gets SIGTERM. If it is SIGQUIT, ./report gets SIGQUIT.

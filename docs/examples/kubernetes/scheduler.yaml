@@ -2,6 +2,8 @@
 # Jobs run inside this container, so give it enough memory and CPU, and tzdata for zones other than UTC.
 # With each change of the jobs, give the ConfigMap a new name, as Kustomize's configMapGenerator does. That starts a
 # rollout, old pods keep their own file if they restart, and `kubectl rollout undo` restores the old jobs.
+# Keep `group` in the jobs file. Holdfast otherwise recognizes a new version of the file by the host name, which
+# changes with each deploy, and would not retire the jobs that you have removed.
 #
 # - A stopping pod gives its jobs --stop-timeout to finish. Keep terminationGracePeriodSeconds about 30 s longer.
 #   The image's stop signal may also be SIGQUIT or SIGWINCH, as long as holdfast is process 1 and has no tty.
@@ -17,7 +19,7 @@ metadata:
 immutable: true
 data:
   jobs.yaml: |
-    group: shop  # Unique to this service. It lets a deleted job retire although the pods' names change.
+    group: shop  # Unique to this service.
     zone: Europe/Berlin
     jobs:
       nightly-report: {cron: "30 2 * * *", command: [./report], retries: 2}

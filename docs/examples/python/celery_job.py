@@ -5,6 +5,9 @@ Start a worker with beat on every host:
     export HOLDFAST_NODES=redis://a,redis://b,redis://c CELERY_BROKER_URL=redis://broker
     celery --app celery_job worker --beat
 
+Beat passes the scheduled time to the task as `due`. Of all the workers that receive the same `due`,
+`run_once` lets only one do the work.
+
 If Redis may have forgotten a run, as after a restart, this example risks a repeat. If a repeat does
 more harm than a lost run, remove `unknown="run"`. The task then fails instead.
 """
@@ -54,6 +57,7 @@ def report(task: Task, due: int) -> None:
 
 
 def scheduled_time() -> int:
+    """All hosts must compute the same time, so this rounds the current time down to the period."""
     return int(time.time()) // PERIOD * PERIOD
 
 

@@ -4,6 +4,14 @@
     celery --app celery_unique_task worker --time-limit 7200
     python -c 'import celery_unique_task as tasks; print(tasks.enqueue_import(7))'
 
+The sender acquires a lock with `keep_for`, so that it lasts while the task is queued. `detach()`
+returns the lock's release token, with which the worker takes the lock over in `attach`. A single
+Redis server needs an append-only file or a replica for such a lock.
+
+If the lock no longer exists, either Redis has lost it, or the task has already run and the broker
+has delivered it again. To tell these cases apart, each task takes a second lock when it ends. This
+end marker stays for KEEP_FOR, and a worker that finds it ignores the task.
+
 Set a time limit, because a task that hangs keeps its lock for as long as its worker lives.
 If you route `import_account` to another queue, route `unlock_import` there too. Stop a worker by
 signaling only its main process (`KillMode=mixed` in systemd), or Celery loses its running tasks.

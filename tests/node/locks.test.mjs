@@ -173,6 +173,18 @@ test("the body's own error wins over the loss", async (t) => {
   );
 });
 
+test("await using reports both the loss and the scope's own error", async (t) => {
+  async function scope() {
+    await using lock = await client(t, config).acquire('both', brief);
+    await once(lock.signal, 'abort');
+    throw new RangeError();
+  }
+  await assert.rejects(scope(), ({ name, error, suppressed }) => {
+    assert.equal(name, 'SuppressedError');
+    return error instanceof LostError && suppressed instanceof RangeError;
+  });
+});
+
 test('a release that gets no answer is logged, and does not fail the block', async (t) => {
   const locks = client(t, { ...config, commandTimeout: 500 });
   t.after(() => servers.forEach((server) => server.kill('SIGCONT')));

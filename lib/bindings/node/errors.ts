@@ -44,7 +44,10 @@ export class InvalidArgumentError extends HoldfastError {}
 export class PermissionDeniedError extends HoldfastError {}
 /** Anything else, such as a missing file. */
 export class OtherError extends HoldfastError {}
-/** A block awaits the lock that it holds. */
+/**
+ * A callback of `using` or `runOnce` has awaited its own lock for one second. With a shorter
+ * `wait`, the call fails with a HeldError instead. Deadlocks elsewhere are not detected.
+ */
 export class DeadlockError extends HoldfastError {}
 /** A callback has run, and failed to get another lock. `cause` is the error that it has thrown. */
 export class InnerLockError extends HoldfastError {}

@@ -61,7 +61,10 @@ export class LockImpl {
     if (!this.held) throw this.#state.whyNotHeld();
   }
 
-  /** Aborts with a LostError when the lock is lost, or before it expires or the client ends. */
+  /**
+   * Aborts with a LostError when the lock is lost, or before it expires or the client ends. Its
+   * handlers run in the AsyncLocalStorage context of the code that requested the lock.
+   */
   get signal(): AbortSignal {
     return this.#state.signal(this.#contextOfCaller);
   }

@@ -11,7 +11,7 @@ export function isSignal(value: unknown): value is AbortSignal {
   );
 }
 
-/** Older signals have no reason. */
+/** A polyfill's signal may have no reason. */
 export function reasonOf(signal: AbortSignal): unknown {
   if (signal.reason !== undefined) return signal.reason;
   return Object.assign(new Error('the wait for the lock was aborted'), { name: 'AbortError' });

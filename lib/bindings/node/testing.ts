@@ -7,7 +7,10 @@ import { FakeStore } from './fake/store';
 import type { Connect } from './native';
 import type { ClientOptions } from './types';
 
-/** Lock servers in this process, for unit tests on any system. */
+/**
+ * Lock servers in this process, for unit tests on any system. Waits and locks end in real time even
+ * if the clock is frozen. Advancing fake timers ends waits sooner, and locks without `autoExtend`.
+ */
 export class FakeServers {
   readonly #store = new FakeStore();
 

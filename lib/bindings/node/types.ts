@@ -22,9 +22,9 @@ export interface LockEvent {
 export interface ClientOptions {
   /** Receives notices, such as why a call waits. By default they go to stderr. */
   log?: ((message: string) => void) | undefined;
-  /** Returns the present password of a server, which is given as host:port. */
+  /** Returns the password of host:port. If it throws or takes over 30 s, the last one stays. */
   password?: ((server: string) => string | PromiseLike<string>) | undefined;
-  /** Is called whenever the client acquires, releases or loses a lock. */
+  /** Gets each LockEvent, in the AsyncLocalStorage context of the code that wanted the lock. */
   listener?: ((event: LockEvent) => unknown) | undefined;
   /** Maps a lock's name to its `lock_label` in the metrics, such as order:42 to order. */
   metricLabel?: ((name: string) => string | undefined) | undefined;

@@ -86,6 +86,10 @@ class Client:
     does not wait for the servers. Times are seconds or timedelta, but in `config` they need a unit.
     Unknown options and wrong types raise TypeError. `listener` gets each LockEvent, and must not
     block. `metric_label` maps a lock's name to its `lock_label` in the metrics.
+
+    `password` first runs when you first use the client, so a slow one can delay the first lock by
+    10 s unless each process calls `ready()`. If it raises or takes over 30 s, the last password
+    stays. In a subinterpreter, create the client in the interpreter that uses it.
     """
 
     _postponed: PostponedSession | None = None

@@ -78,7 +78,8 @@ class LockRequest:
             return None
 
     def release(self, outcome: str = "ok") -> None:
-        """Releases the lock that the caller has acquired with this object."""
+        """Releases the caller's lock. If another thread or task has acquired it, which
+        `asyncio.wait_for` can cause, call `release` on the result of `acquire` instead."""
         self._claim_to_release().release(outcome)
 
     async def release_async(self, outcome: str = "ok") -> None:

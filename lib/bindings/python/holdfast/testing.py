@@ -9,7 +9,7 @@ from ._session import Listener, Session
 
 
 class FakeServers:
-    """Lock servers in this process, for unit tests on any system."""
+    """Lock servers in this process, for unit tests. They keep real time if you freeze the clock."""
 
     def __init__(self, max_ttl: float = 30) -> None:
         self._store = FakeStore()

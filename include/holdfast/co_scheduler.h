@@ -58,11 +58,10 @@ class CoScheduler {
   // asio::awaitable<absl::Status>. The scheduler stores the function, so the captures of a lambda
   // stay valid while it runs.
   // Cancellation: when the job should end (JobRun::stop() fires), the coroutine is cancelled. The
-  //   operation that it awaits is aborted, and a later co_await throws. The run is reported as
-  //   kLost if its lock was lost, and otherwise as kFailed, even if the coroutine catches that
-  //   exception and returns success. If it does not catch the exception, the status of a failed run
-  //   is kCancelled. To await something after the cancellation, first call
-  //   asio::this_coro::reset_cancellation_state.
+  //   operation that it awaits is aborted, and a later co_await throws. Whether the coroutine lets
+  //   that exception escape or returns success, the run is reported as kLost if its lock was lost,
+  //   and otherwise as kFailed with the status kCancelled. To await something after the
+  //   cancellation, first call asio::this_coro::reset_cancellation_state.
   template <class Function>
   absl::Status Add(const std::string& job, CronTimes times, Function function,
                    JobOptions options = {}) {

@@ -25,6 +25,10 @@
 //   kUnknown             With GetInnerLockError: your function has run under its lock, and has
 //                        failed to get another lock.
 //
+// You can retry a call that fails with IsHeldByOther, IsNoQuorum or IsUndecided. From Atomize,
+// RunOnce and the other calls that wrap a function, these errors always mean that your function has
+// not run.
+//
 // Do not parse messages: they are for people, and may change. Log `status.message()` rather than
 // the whole status, because printing a status with `<<` also prints its raw payload.
 #ifndef HOLDFAST_ERRORS_H_

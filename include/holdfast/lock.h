@@ -72,8 +72,11 @@ class Lock {
   std::span<const std::string> names() const;
 
   // Returns the fencing token, a number that is larger than those of all earlier holders of this
-  // name. The order does not depend on clocks, unless Redis has lost data (docs/advanced/locks.md,
-  // Clocks).
+  // name. The order does not depend on clocks, unless a quorum of the servers has lost its data
+  // or the key `holdfast:guard`. Even then, the tokens keep increasing if the clock of one client
+  // or one server is hours off. However, a clock that is ahead can move them into the future, and
+  // they can fall if the data is lost again before that time. They also depend on the clocks if a
+  // loss goes unnoticed, or if you skip the quarantine.
   //
   // Send the token with each write, and have the resource refuse a token that is smaller than one
   // it has seen (`FencedSet` for Redis; `… WHERE fence <= :fence` in SQL). Then a holder that was

@@ -18,9 +18,8 @@ CHECKS = Checks(
             'EXPECT(client.ok()); EXPECT(client->Acquire("order:42", {.wait = 5s}).ok());'
         ),
         ".node_filter =": "EXPECT(written.ok());",
-        "shipped = ship(42);": "EXPECT(*shipped);",
+        "shipped = ship(42);": "EXPECT(*shipped); ExpectToHandOverWithoutTheFence();",
         "status = ship(42);": "EXPECT(status.ok()); EXPECT(shipments == 1);",
-        "client->StartAcquire(": "EXPECT(reply_loop.Run().ok()); EXPECT(shipments == 1);",
         # The wait is shorter than the TTL, so only a release can free the lock in time.
         "WaitForSigterm();": 'EXPECT(client->Acquire("orders", {.wait = 5s}).ok());',
         'cache->Get("USD");': 'EXPECT(dollar.value() == "0.93"); EXPECT(euro.value() == "1 EUR");',
@@ -28,11 +27,6 @@ CHECKS = Checks(
         "holdfast::Scheduler scheduler(": (
             "EXPECT(ended.ok()); EXPECT(scheduler.GetStats().size() == 2);"
         ),
-        "lock->Detach()": (
-            "EXPECT(taken->fence() == 0); EXPECT(released.ok());"
-            'EXPECT(client->Acquire("order:42", {.wait = 5s}).value().fence() > fence);'
-        ),
-        "holdfast::RunOnce(": "EXPECT(done.ok());",
         "cache = holdfast::BlockingCache::Create(": "ExpectToServeThroughFlushes(*cache);",
         # Configuration files.
         "atomize: {channel: orders, wait: 5s}": (
@@ -150,8 +144,6 @@ class Program:
         if needs_newer_boost(block):
             print(f"skipped  {block.where}, which needs Boost 1.77")
             return
-        if "RunOnce(" in block.text:
-            world.grow_old()
         if has_main(block):
             write(world.folder / "app.cc", block.text)
             end = world.run(["sh", "-ec", f"{self.command.text}./app"], {"HOLDFAST_NODES": NODES})

@@ -9,9 +9,6 @@
 #include <holdfast/sync/client.h>
 #include <holdfast/sync/config.h>
 
-#include <asio/executor_work_guard.hpp>
-#include <asio/io_context.hpp>
-#include <asio/post.hpp>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -56,8 +53,6 @@ inline Lazy<holdfast::BlockingClient> client([] {
                                            .cache = holdfast::RedisOptions{.url = "redis://d"}});
 });
 
-inline const int order = 42;
-
 // The reply as text, whether it is a text or a number.
 inline std::string Ask(redisContext* server, const std::string& command) {
   auto* reply = static_cast<redisReply*>(redisCommand(server, command.c_str()));
@@ -89,9 +84,14 @@ struct Store {
 };
 inline Store store;
 
-inline void Write(int what, std::uint64_t fence) {
-  EXPECT(IsLocked("order:" + std::to_string(what)));
-  EXPECT(store.Write(what, fence));
+// What docs/advanced/locks.md, Handing a lock over, says about fencing tokens.
+inline void ExpectToHandOverWithoutTheFence() {
+  auto lock = client->Acquire("task", {.wait = 5s, .keep_for = 1h}).value();
+  const std::uint64_t fence = lock.fence();
+  auto taken = client->TakeOver("task", lock.Detach()).value();
+  EXPECT(taken.fence() == 0);
+  EXPECT(taken.Release().ok());
+  EXPECT(client->Acquire("task", {.wait = 5s}).value().fence() > fence);
 }
 
 inline int shipments = 0;
@@ -107,28 +107,6 @@ inline void ShipNextOrder() {
   has_shipped.notify_all();
 }
 inline void WaitForSigterm() { has_shipped.wait(false); }
-
-// The reader's event loop, which has one reply to send.
-class ReplyLoop {
- public:
-  void Post(absl::AnyInvocable<void()> handler) { asio::post(io_, std::move(handler)); }
-  void Reply(const absl::Status& status) {
-    reply_ = status;
-    io_.stop();
-  }
-  absl::Status Run() {
-    const auto work = asio::make_work_guard(io_);
-    io_.run();
-    return reply_;
-  }
-
- private:
-  asio::io_context io_;
-  absl::Status reply_;
-};
-inline ReplyLoop& reply_loop = *new ReplyLoop;  // It must outlive `client`.
-inline void PostToLoop(absl::AnyInvocable<void()> handler) { reply_loop.Post(std::move(handler)); }
-inline void Reply(const absl::Status& status) { reply_loop.Reply(status); }
 
 inline std::string AskTheBank(const std::string& currency) { return "1 " + currency; }
 
@@ -146,8 +124,6 @@ inline void ExpectToServeThroughFlushes(const holdfast::BlockingCache& cache) {
 }
 
 inline absl::Status WriteReport() { return absl::OkStatus(); }
-inline const auto due =
-    std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
 // The program shall end.
 inline const std::stop_token stop = [] {
   std::stop_source source;

@@ -69,7 +69,11 @@ struct AtomizeLimits {
   // trip. The drawback is that a call can succeed although its lock was lost, because the call
   // reports only a loss that the client already knows of. Also, `Held::lost()` may fire after the
   // call has returned. To learn of releases that fail, use `Observer::OnReleased` or
-  // `Stats::release_failed` (docs/advanced/locks.md, Background release).
+  // `Stats::release_failed`.
+  //
+  // The same client can acquire the lock again immediately. Other clients may find it held for a
+  // moment, so they should set `wait`. A normal exit waits for the release, but if the process ends
+  // abruptly, the lock may stay taken until its TTL runs out.
   bool release_in_background = false;
   // If not 0, the lock stays taken for this long after it was acquired, even if the function
   // returns earlier. Together with `wait = 0ms`, this lets the function run at most once in that
@@ -121,7 +125,11 @@ struct AtomizeOptions {
   // trip. The drawback is that a call can succeed although its lock was lost, because the call
   // reports only a loss that the client already knows of. Also, `Held::lost()` may fire after the
   // call has returned. To learn of releases that fail, use `Observer::OnReleased` or
-  // `Stats::release_failed` (docs/advanced/locks.md, Background release).
+  // `Stats::release_failed`.
+  //
+  // The same client can acquire the lock again immediately. Other clients may find it held for a
+  // moment, so they should set `wait`. A normal exit waits for the release, but if the process ends
+  // abruptly, the lock may stay taken until its TTL runs out.
   bool release_in_background = false;
   // If not 0, the lock stays taken for this long after it was acquired, even if the function
   // returns earlier. Together with `wait = 0ms`, this lets the function run at most once in that

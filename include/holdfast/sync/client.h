@@ -59,6 +59,7 @@ void StartWaitLost(std::span<const std::string> names, const std::stop_token& lo
 // `Lock` (holdfast/lock.h) is the asynchronous form, and describes the members in more detail. A
 // BlockingLock differs from it in these ways:
 //   - Extend, Downgrade, Release and Finish block, for up to `ClientOptions::command_timeout`.
+//     The getters do not wait for Redis, nor does the destructor while the client exists.
 //   - In a callback that the client runs, such as a std::stop_callback on `lost()`, these four
 //     calls fail at once with kFailedPrecondition, and do nothing. Use StartExtend, StartRelease
 //     and StartFinish there.
@@ -137,6 +138,8 @@ class BlockingLock {
   // Errors: IsLost(status) is true if the lock had already been lost, released or detached.
   //   IsNoQuorum(status) is true if too few servers could be reached, in which case the lock
   //   expires by itself.
+  //   A loss does not undo your writes. If your database has checked the fencing token and accepted
+  //   them, log the error and treat the work as done, because a retry would do the work twice.
   absl::Status Release();
 
   // Releases the lock as Release does, unless you acquired it with `keep_for` and that time is not
@@ -170,7 +173,9 @@ class BlockingLock {
 
   // Disconnects this object from the lock without releasing the lock in Redis, and returns its
   // release token. Until the lock expires, another process can pass that token to
-  // `BlockingClient::TakeOver` to become the holder.
+  // `BlockingClient::TakeOver` to become the holder. Keep the token out of logs, because anybody
+  // who knows it can extend or release the lock. If the other process may start later than the TTL,
+  // acquire the lock with `keep_for`.
   std::string Detach();
 
  private:
@@ -276,6 +281,7 @@ class BlockingClient {
   // Makes you the holder of a lock that another holder has handed over with `BlockingLock::Detach`.
   // `token` is the release token that Detach returned, and `names` are all names of the lock. If
   // several workers call TakeOver with the same token, only one at a time gets the lock.
+  // Result: the lock's fence() is 0, so send the worker the original fencing token too.
   // Errors: the same as for Acquire. In addition, IsLost(status) is true if the lock has expired or
   //   was released, or if `token` does not belong to it.
   // Cancellation: a stop request on `cancel` ends the call with kCancelled, unless you have got the

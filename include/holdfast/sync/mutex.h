@@ -70,8 +70,8 @@ struct MutexOptions {
   std::chrono::milliseconds max_hold{0};
   // Whether unlock() returns without waiting for Redis to confirm the release, which saves a round
   // trip. The drawback is that `Mutex::status()` can then be OK although the lock was lost, because
-  // it reports only a loss that the client already knows of (docs/advanced/locks.md, Background
-  // release).
+  // it reports only a loss that the client already knows of (see
+  // `AtomizeOptions::release_in_background`).
   bool release_in_background = false;
 };
 static_assert(std::is_trivially_destructible_v<MutexOptions>);

@@ -83,7 +83,8 @@ export class ClientImpl {
   /**
    * Runs `body` under the lock. Rejects with a LostError if the lock was lost meanwhile, with an
    * InnerLockError if `body` fails to get another lock, and with a TypeError if `body` returns work
-   * that is not done yet, such as a generator, a read-only stream or an array of promises.
+   * that is not done yet, such as a generator, a read-only stream or an array of promises. Work
+   * that has started goes on without the lock. An error of `body` takes precedence over a loss.
    */
   using<T>(names: Names, body: Body<T>): Promise<T>;
   using<T>(names: Names, options: LockOptions | number, body: Body<T>): Promise<T>;
@@ -117,7 +118,8 @@ export class ClientImpl {
 
   /**
    * Locks all names together, until you release the lock. If it is garbage-collected before that,
-   * and has no `maxHold`, it ends an hour after it was acquired.
+   * and has no `maxHold`, it ends an hour after it was acquired. Keeping only its `signal` does not
+   * prevent that. In a generator, which its consumer may abandon, set a short `maxHold`.
    */
   async acquire(names: Names, ...args: Settings): Promise<Lock> {
     const request = toRequest(names, toLockOptions(args), LOCK_OPTIONS);
@@ -213,7 +215,8 @@ export class ClientImpl {
   /**
    * Cancels all waits, and aborts the signal of each lock. A running `using` or `runOnce` keeps its
    * locks until it ends, and is awaited unless it is the caller. Other locks are released at once.
-   * A lock that was acquired with `keepFor` stays until its kept time.
+   * A lock that was acquired with `keepFor` stays until its kept time. Install shutdown handlers at
+   * startup: one that is installed inside a callback counts as that callback, which is not awaited.
    */
   close(): Promise<void>;
   async close(options?: CloseOptions): Promise<void> {

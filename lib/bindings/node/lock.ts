@@ -86,6 +86,7 @@ export class LockImpl {
   /**
    * Releases the lock, but leaves one that was acquired with `keepFor` until its kept time, and
    * detaches one with `detachOnFailure`. Only a loss is an error; other failures go to the log.
+   * If the scope throws too, you get a SuppressedError: `error` is the loss, `suppressed` is yours.
    */
   [Symbol.asyncDispose](): Promise<void> {
     return this.#state.finish();

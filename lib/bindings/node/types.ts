@@ -2,7 +2,7 @@
 
 export type Names = string | readonly string[];
 
-/** If a run was refused because it had been started, `reason.outcome` says how it ended. */
+/** `reason` is a HeldError, or an AlreadyRunError, whose `outcome` says how that run ended. */
 export type RunResult<T> =
   { ran: true; value: T } | { ran: false; reason: Error & { outcome?: string } };
 
@@ -60,7 +60,10 @@ export type LockOptions = CommonOptions & {
   shared?: boolean;
   /** Takes one of this many permits. */
   maxHolders?: number;
-  /** A block ends without waiting for its release. A loss that only the servers know is logged. */
+  /**
+   * A block ends without waiting for its release. A loss that only the servers know is logged.
+   * Other clients may find the lock held for a moment, or for the TTL if the process is killed.
+   */
   releaseInBackground?: boolean | undefined;
   /**
    * An exclusive lock stays taken for this long after its grant, up to 30 days, even if its block
@@ -77,6 +80,7 @@ export type AttachOptions = Pick<CommonOptions, 'ttl' | 'autoExtend' | 'maxHold'
   /**
    * A callback that throws, close() and an exit detach the lock instead of releasing it. So does
    * the end of `await using`, which cannot see a failure: call `release()` there after a success.
+   * If the release after a successful callback fails, the call rejects with that error.
    */
   detachOnFailure?: boolean | undefined;
 };

@@ -89,7 +89,13 @@ class Client:
 
     `password` first runs when you first use the client, so a slow one can delay the first lock by
     10 s unless each process calls `ready()`. If it raises or takes over 30 s, the last password
-    stays. In a subinterpreter, create the client in the interpreter that uses it.
+    stays. In a subinterpreter, create the client in the interpreter that uses it. Trio is not
+    supported.
+
+    A fork is safe, although Python 3.12 and later warn about the client's thread. Each child reads
+    the configuration again, so do not change its servers while the parent runs. Under uWSGI, a new
+    worker can deadlock if the master forks while your password function, listener or log handler
+    holds a mutex, because nothing unlocks it in the worker.
     """
 
     _postponed: PostponedSession | None = None
@@ -186,7 +192,8 @@ class Client:
         One worker at a time gets it. Others raise HeldError after `wait`, and see its `owner`.
         LostError means that the lock has ended. The end of a `with` block on the result releases
         the lock, even a kept one. With `detach_on_failure`, a block that raises, `close()` and an
-        exit leave it to the next worker instead.
+        exit leave it to the next worker instead, and a failed release after a successful block
+        raises its error. Without that option, `close()` and an exit release the lock too.
         """
         request = self._attach_request(
             name, token, ttl, wait, max_hold, auto_extend, owner, detach_on_failure
@@ -253,6 +260,8 @@ class Client:
         With `keep_for`, the lock stays taken for that long after its grant, even after its block or
         its process has ended. Only `release()` and `break_lock()` end it sooner.
         Others see `owner` as the lock's holder.
+        With `release_in_background`, a block can succeed although its lock was lost. Other clients
+        may find the lock held for a moment after it, or for the TTL if the process is killed.
         """
         names = encode_names(name)
         options = lock_options(
@@ -319,7 +328,8 @@ class Client:
 
         The default `wait` is the configured `lock.wait`, or else 5 s.
         If the function fails to get another lock, its caller gets InnerLockError. If it returns
-        unfinished work, such as a generator or a future, its caller gets TypeError.
+        unfinished work, such as a generator or a future, its caller gets TypeError, and work that
+        has already started goes on without the lock.
         """
         options = lock_options(
             ttl=ttl,
@@ -347,6 +357,9 @@ class Client:
         Running blocks are asked to stop, but keep their locks. This waits until they have ended,
         except those that cannot end meanwhile, such as the caller's own. After `timeout`, it logs
         the blocks that still run, and returns. They keep their locks until they end.
+
+        An exit without `close()` leaves the locks of daemon threads to expire, because they may
+        still be working. With gevent's or eventlet's patches, that can apply to any greenlet.
         """
         seconds = _seconds_to_close(timeout)
         for session in self._sessions_to_close():

@@ -15,10 +15,12 @@ class Lock:
     """A lock that was acquired. Any thread or task may use it.
 
     As a context manager, it is released at the end of the `with` or `async with` block. If it
-    was acquired with `keep_for`, it stays until that time is over.
+    was acquired with `keep_for`, it stays until that time is over. If the block raises, you get its
+    error instead of LostError. A release that fails there without a loss is only logged.
 
     Keep this object, or its request, until you release the lock. If both are garbage-collected,
-    the lock ends an hour after it was acquired, unless you have chosen a `max_hold`.
+    the lock ends an hour after it was acquired, unless you have chosen a `max_hold`. Choose a
+    short one in a generator, because its consumer may abandon it without closing it.
     """
 
     names: tuple[str, ...]

@@ -9,7 +9,15 @@ from ._session import Listener, Session
 
 
 class FakeServers:
-    """Lock servers in this process, for unit tests. They keep real time if you freeze the clock."""
+    """Lock servers in this process, for unit tests. They keep real time if you freeze the clock.
+
+    They apply the limits, queueing and job rules of real servers, but ignore `fair` and `unknown`,
+    have no metrics, never call a password function, and word their messages differently. With the
+    URL `fake://`, only the settings `maxTtl`, `minTtl`, `lock.ttl`, `lock.wait` and `lock.maxHold`
+    apply. Unknown keys and malformed values are refused, but no file is read, and nothing checks
+    that settings fit your servers. To type your own test doubles, use the protocols ClientLike,
+    AsyncClientLike and LockLike.
+    """
 
     def __init__(self, max_ttl: float = 30) -> None:
         self._store = FakeStore()

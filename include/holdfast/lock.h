@@ -200,7 +200,8 @@ class Lock {
   //   - IsLost: the lock had already been lost, released or detached. If the client knows that, the
   //     call fails without waiting for a server. If a connection breaks during the call, a loss may
   //     go unreported: the client cannot tell then that the key had been deleted or evicted. It
-  //     does still detect a removal by `Client::Break` or with the release token.
+  //     does still detect a removal by `Client::Break` or with the release token, unless that
+  //     removal has reached only some of the servers.
   //   - IsNoQuorum: too few servers could be reached. Each of the missing servers releases the lock
   //     when the client reconnects to it, or else when the TTL or `keep_for` is over.
   //   - IsMisconfigured, kPermissionDenied: too many servers refuse this client.

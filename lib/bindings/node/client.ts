@@ -216,7 +216,7 @@ export class ClientImpl {
    * Cancels all waits, and aborts the signal of each lock. A running `using` or `runOnce` keeps its
    * locks until it ends, and is awaited unless it is the caller. Other locks are released at once.
    * A lock that was acquired with `keepFor` stays until its kept time. Install shutdown handlers at
-   * startup: one that is installed inside a callback counts as that callback, which is not awaited.
+   * startup, because a handler that a callback has installed does not wait for that callback.
    */
   close(): Promise<void>;
   async close(options?: CloseOptions): Promise<void> {

@@ -22,7 +22,7 @@ export class UndecidedError extends HoldfastError {}
 export class NoQuorumError extends HoldfastError {}
 /** The lock has expired, or was broken or released. */
 export class LostError extends HoldfastError {}
-/** The servers have another configuration or `maxHolders`. */
+/** The servers have another configuration or `maxHolders`, or their setup is unsafe. */
 export class MisconfiguredError extends HoldfastError {}
 /** This run of the job has already started, or the job is paused. */
 export class AlreadyRunError extends HoldfastError {

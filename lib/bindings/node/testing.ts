@@ -9,12 +9,14 @@ import type { ClientOptions } from './types';
 
 /**
  * Lock servers in this process, for unit tests on any system. Waits and locks end in real time even
- * if the clock is frozen. Advancing fake timers ends waits sooner, and locks without `autoExtend`.
- * They apply the limits, queueing and job rules of real servers, but ignore `fair` and `unknown`,
- * have no metrics, never call a password function, and word their messages differently. With the
- * URL `fake://`, only the settings `maxTtl`, `minTtl`, `lock.ttl`, `lock.wait` and `lock.maxHold`
- * apply. Unknown keys and malformed values are refused, but no file is read, and nothing checks
- * that settings fit your servers.
+ * if the clock is frozen. Advancing fake timers makes waits time out sooner, and expires locks that
+ * have `autoExtend: false`.
+ *
+ * Fake servers apply the limits, queueing and job rules of real ones. They ignore `fair` and
+ * `unknown`, have no metrics, never call a password function, and word their messages differently.
+ * With the URL `fake://`, only the settings `maxTtl`, `minTtl`, `lock.ttl`, `lock.wait` and
+ * `lock.maxHold` apply. Unknown keys and malformed values are refused, but no file is read, and
+ * nothing checks that settings fit your servers.
  */
 export class FakeServers {
   readonly #store = new FakeStore();

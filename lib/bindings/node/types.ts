@@ -22,7 +22,10 @@ export interface LockEvent {
 export interface ClientOptions {
   /** Receives notices, such as why a call waits. By default they go to stderr. */
   log?: ((message: string) => void) | undefined;
-  /** Returns the password of host:port. If it throws or takes over 30 s, the last one stays. */
+  /**
+   * Returns the password of host:port. If it throws or takes over 30 s, the client keeps the
+   * previous password.
+   */
   password?: ((server: string) => string | PromiseLike<string>) | undefined;
   /** Gets each LockEvent, in the AsyncLocalStorage context of the code that wanted the lock. */
   listener?: ((event: LockEvent) => unknown) | undefined;

@@ -88,9 +88,9 @@ class Client:
     block. `metric_label` maps a lock's name to its `lock_label` in the metrics.
 
     `password` first runs when you first use the client, so a slow one can delay the first lock by
-    10 s unless each process calls `ready()`. If it raises or takes over 30 s, the last password
-    stays. In a subinterpreter, create the client in the interpreter that uses it. Trio is not
-    supported.
+    10 s unless each process calls `ready()`. If it raises or takes over 30 s, the client keeps
+    the previous password. In a subinterpreter, create the client in the interpreter that uses it.
+    Trio is not supported.
 
     A fork is safe, although Python 3.12 and later warn about the client's thread. Each child reads
     the configuration again, so do not change its servers while the parent runs. Under uWSGI, a new
@@ -358,8 +358,10 @@ class Client:
         except those that cannot end meanwhile, such as the caller's own. After `timeout`, it logs
         the blocks that still run, and returns. They keep their locks until they end.
 
-        An exit without `close()` leaves the locks of daemon threads to expire, because they may
-        still be working. With gevent's or eventlet's patches, that can apply to any greenlet.
+        An exit without `close()` leaves the locks that daemon threads have acquired to expire,
+        because those threads may still be working. With gevent's or eventlet's patches, that can
+        apply to any greenlet. Other locks are released even if a daemon thread is using them. If
+        that thread is in `wait_lost`, the call returns first, and the thread gets 1 s to finish.
         """
         seconds = _seconds_to_close(timeout)
         for session in self._sessions_to_close():

@@ -29,7 +29,7 @@ class LostError(Error):
 
 
 class MisconfiguredError(Error):
-    """The servers have another configuration or `max_holders`."""
+    """The servers have another configuration or `max_holders`, or their setup is unsafe."""
 
 
 class AlreadyRunError(Error):

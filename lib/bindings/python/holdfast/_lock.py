@@ -19,8 +19,8 @@ class Lock:
     error instead of LostError. A release that fails there without a loss is only logged.
 
     Keep this object, or its request, until you release the lock. If both are garbage-collected,
-    the lock ends an hour after it was acquired, unless you have chosen a `max_hold`. Choose a
-    short one in a generator, because its consumer may abandon it without closing it.
+    the lock ends an hour after it was acquired, unless you have chosen a `max_hold`. In a
+    generator, set a short `max_hold`, because the consumer may abandon it without closing it.
     """
 
     names: tuple[str, ...]

@@ -9,6 +9,7 @@ import json
 import re
 import sys
 import textwrap
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -19,7 +20,7 @@ DAY = 24 * HOUR
 YEAR = 365 * DAY
 SHORTEST_TTL = 10
 
-# A rule has a `kind`, and may have the bounds `low` and `high`, or the allowed `words`.
+# The interface Rule in lib/bindings/node/fake/config.ts explains the fields.
 Rule = dict[str, Any]
 
 
@@ -36,22 +37,23 @@ def time(low: int, high: int) -> Rule:
 
 
 def time_with_unit(low: int, high: int) -> Rule:
-    """Such a time needs its unit even in a JavaScript object."""
-    return {"kind": "time with unit", "low": low, "high": high}
+    return {**time(low, high), "needsUnit": True}
 
 
 def count(low: int, high: int) -> Rule:
-    return {"kind": "count", "low": low, "high": high}
+    return {"kind": "number", "low": low, "high": high, "whole": True}
 
 
-def choice(*words: str) -> Rule:
-    return {"kind": "choice", "words": words}
+def choice(*values: object) -> Rule:
+    return {"kind": "choice", "values": list(values)}
 
 
-FLAG = {"kind": "flag"}
+FLAG = choice(True, False)
+SWITCH = choice(True, False, 1, 0, "1", "0")
 TEXT = {"kind": "text"}
+TEXTS = {"kind": "text", "list": True}
 UNCHECKED = {"kind": "unchecked"}
-TIME_OR_FOREVER = {"kind": "time or forever", "low": 0, "high": YEAR}
+TIME_OR_FOREVER = {**time(0, YEAR), "forever": True}
 LOCK_TIMES = {
     "ttl": time(SHORTEST_TTL, DAY),
     "wait": TIME_OR_FOREVER,
@@ -72,7 +74,7 @@ SECTIONS: dict[str, dict[str, Rule]] = {
         "maxAttempts": count(0, 1_000_000_000),
         **dict.fromkeys(["autoExtend", "fair", "givesWay"], FLAG),
     },
-    "atomize": {**LOCK_TIMES, "channel": {"kind": "texts"}},
+    "atomize": {**LOCK_TIMES, "channel": TEXTS},
     "program": {
         "ttl": time_with_unit(SHORTEST_TTL, DAY),
         "wait": time_with_unit(0, YEAR),
@@ -118,19 +120,19 @@ def rules_of_own_parsers() -> dict[str, Rule]:
         "cluster": UNCHECKED,
         "sentinel": UNCHECKED,
         "cache": {"kind": "section"},
-        "exclude": {"kind": "texts"},
+        "exclude": TEXTS,
         "passwordFile": TEXT,
         "minTtl": time_with_unit(0, DAY),
         "keyPrefix": {"kind": "text", "high": number("kMaxNameBytes")},
-        "acknowledgedWarnings": {"kind": "warnings"},
+        "acknowledgedWarnings": {"kind": "warning", "list": True},
         "clientName": {"kind": "word"},
-        "driftFactor": {"kind": "share"},
+        "driftFactor": {"kind": "number", "low": 0, "high": 0.5},
     }
 
 
 def rule_of_entry(placeholder: str, code: str) -> Rule:
     if placeholder == "":
-        return {"kind": "switch"} if "Using<" in code else FLAG  # A switch may also be 0 or 1.
+        return SWITCH if "Using<" in code else FLAG
     if ":" in placeholder:
         return choice(*placeholder.partition(":")[2].split("|"))
     low, high = map(number, re.findall(r"Into<&ClientOptions::\w+,([^,]+),([^,>]+)>", code)[0])
@@ -185,6 +187,7 @@ def all_lists() -> dict[str, list[str]]:
     warnings = source("lock/core/nodes/server_info.h") + source("lock/core/nodes/server_info.cc")
     in_all_files = [entry.key for entry in entries_of_table() if "kAllFiles" in entry.code]
     return {
+        "UNCHECKED_KEYS": [key for key, rule in all_rules().items() if rule == UNCHECKED],
         "WARNING_NAMES": words_in(re.findall(r"kWarningNames[^=;]*= \{([^;]*);", warnings)[0]),
         "SETTINGS_IN_OTHER_FORMATS": in_all_files,
         # A word that the readers of those formats never mention cannot be one of their keys.
@@ -192,8 +195,9 @@ def all_lists() -> dict[str, list[str]]:
     }
 
 
-def rows(indent: str) -> str:
-    return "".join(f'{indent}"{key}": {json.dumps(rule)},\n' for key, rule in all_rules().items())
+def rows(to_literal: Callable[[object], str], indent: str) -> str:
+    checked = [(key, rule) for key, rule in all_rules().items() if rule != UNCHECKED]
+    return "".join(f'{indent}"{key}": {to_literal(rule)},\n' for key, rule in checked)
 
 
 def wrapped(words: list[str], indent: str) -> str:
@@ -201,9 +205,13 @@ def wrapped(words: list[str], indent: str) -> str:
     return textwrap.indent(textwrap.fill(text, 96, break_on_hyphens=False), indent)
 
 
+def python_literal(value: object) -> str:
+    return repr(value).replace("'", '"')
+
+
 def python_module() -> str:
     text = f'"""{HEADING}"""\nfrom typing import Any\n\n# fmt: off\n'
-    text += f"RULES: dict[str, dict[str, Any]] = {{\n{rows('    ')}}}\n"
+    text += f"RULES: dict[str, dict[str, Any]] = {{\n{rows(python_literal, '    ')}}}\n"
     for name, words in all_lists().items():
         text += f"{name} = [\n{wrapped(words, '    ')}\n]\n"
     return text
@@ -211,7 +219,7 @@ def python_module() -> str:
 
 def typescript_module() -> str:
     text = f"// {HEADING}\nimport type {{ Rule }} from './config';\n\n// prettier-ignore\n"
-    text += f"export const RULES: Record<string, Rule> = {{\n{rows('  ')}}};\n"
+    text += f"export const RULES: Record<string, Rule> = {{\n{rows(json.dumps, '  ')}}};\n"
     for name, words in all_lists().items():
         text += f"\n// prettier-ignore\nexport const {name} = [\n{wrapped(words, '  ')}\n];\n"
     return text

@@ -41,8 +41,7 @@ function withSetting(name, value) {
 }
 
 test('each setting, with values of all kinds', async () => {
-  const checked = Object.keys(RULES).filter((name) => RULES[name].kind !== 'unchecked');
-  const names = checked.filter((name) => !CASES.keysThatFakesCheckInPart.includes(name));
+  const names = Object.keys(RULES).filter((name) => !CASES.keysThatFakesCheckInPart.includes(name));
   const configs = names.flatMap((name) => CASES.values.map((value) => withSetting(name, value)));
   assert.deepEqual(await differences(configs), []);
 });

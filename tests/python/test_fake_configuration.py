@@ -35,8 +35,7 @@ def with_setting(name, value):
 
 
 def test_each_setting_with_values_of_all_kinds(differences):
-    checked = [name for name, rule in RULES.items() if rule["kind"] != "unchecked"]
-    names = [name for name in checked if name not in CASES["keysThatFakesCheckInPart"]]
+    names = [name for name in RULES if name not in CASES["keysThatFakesCheckInPart"]]
     configs = [with_setting(name, value) for name in names for value in [*CASES["values"], 600.0]]
     assert differences(configs) == []
 

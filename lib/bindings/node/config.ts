@@ -1,7 +1,7 @@
 // Turns the configuration that `open` gets into text for the native client.
 // An object may be the options of ioredis or node-redis, which can contain functions.
 import { InvalidArgumentError } from './errors';
-import { hasOnlySettings, isMap } from './fake/url';
+import { hasOnlySettings, isMap } from './fake/config';
 import { SETTINGS_IN_OTHER_FORMATS } from './fake/table';
 import { checkText, demand } from './input';
 

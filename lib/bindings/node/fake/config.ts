@@ -1,6 +1,12 @@
 // Refuses the keys and values of a configuration that a real client would refuse.
 // A fake stands in for any kind of servers, so settings such as `seats` need not fit its `nodes`.
-import { RULES, SETTINGS_IN_OTHER_FORMATS, WARNING_NAMES, WORDS_OF_OTHER_FORMATS } from './table';
+import {
+  RULES,
+  SETTINGS_IN_OTHER_FORMATS,
+  UNCHECKED_KEYS,
+  WARNING_NAMES,
+  WORDS_OF_OTHER_FORMATS,
+} from './table';
 import { isForever, parseNumber, parseTime } from './times';
 import { demand } from '../input';
 
@@ -8,25 +14,29 @@ export type Config = Record<string, unknown>;
 
 /** The values that a key accepts. */
 export interface Rule {
-  kind: string;
+  kind: keyof typeof CHECKS;
+  /** The bounds of a number, of a time in milliseconds, or of the length of a text or list. */
   low?: number;
   high?: number;
-  words?: string[];
+  /** The values of a choice. */
+  values?: unknown[];
+  /** Whether a list of such values is accepted too. */
+  list?: boolean;
+  /** Whether a number must be whole. */
+  whole?: boolean;
+  /** Whether a time may be endless. */
+  forever?: boolean;
+  /** Whether a time needs its unit even in a JavaScript object. */
+  needsUnit?: boolean;
 }
 
-type Check = (name: string, value: unknown, rule: Rule) => void;
-
-/** The keys of Holdfast's own format that name servers. */
-const SERVER_KEYS = ['nodes', 'cluster', 'clusters', 'sentinel', 'cache'];
+/** These keys of RULES name servers. */
+const SERVER_KEYS = ['nodes', 'cache'];
 /** With one of these keys, `keyPrefix` is known to be meant for a cache. */
 const KEYS_OF_ALOVA_OR_LOOPBACK = ['redlockOptions', 'redlockTTL', 'options', 'connector'];
 
 export function isMap(value: unknown): value is Config {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-function toList(value: unknown): unknown[] {
-  return Array.isArray(value) ? value : [value];
 }
 
 function isWithin(number: number, { low = 0, high = Infinity }: Rule): boolean {
@@ -40,8 +50,10 @@ function demandOf(name: string, condition: unknown, problem: string): asserts co
 function checkKeys(section: Config, prefix: string): void {
   for (const [key, value] of Object.entries(section)) {
     const name = prefix + key;
-    demandOf(name, !key.includes('.') && Object.hasOwn(RULES, name), 'is an unknown key');
-    checkValue(name, value, RULES[name]);
+    const isChecked = Object.hasOwn(RULES, name);
+    const isKnown = isChecked || UNCHECKED_KEYS.includes(name);
+    demandOf(name, isKnown && !key.includes('.'), 'is an unknown key');
+    if (isChecked) checkValue(name, value, RULES[name]);
   }
 }
 
@@ -63,6 +75,7 @@ function checkServers(name: string, value: unknown, rule: Rule): void {
 }
 
 function checkTime(name: string, value: unknown, rule: Rule): void {
+  if (rule.forever && isForever(value)) return;
   const number = parseNumber(value);
   const lacksUnit = Number.isInteger(number) && number > 0;
   demandOf(name, !lacksUnit, `needs a unit: write '${number}s' or '${number}ms'`);
@@ -73,32 +86,19 @@ function checkTime(name: string, value: unknown, rule: Rule): void {
   );
 }
 
-function checkTimeOrForever(name: string, value: unknown, rule: Rule): void {
-  if (!isForever(value)) checkTime(name, value, rule);
-}
-
-function checkCount(name: string, value: unknown, rule: Rule): void {
+function checkNumber(name: string, value: unknown, rule: Rule): void {
   const number = parseNumber(value);
-  const isValid = Number.isInteger(number) && isWithin(number, rule);
-  demandOf(name, isValid, `must be a whole number from ${rule.low} to ${rule.high}`);
+  demandOf(name, isWithin(number, rule), `must be a number from ${rule.low} to ${rule.high}`);
+  if (rule.whole) demandOf(name, Number.isInteger(number), 'must be a whole number');
 }
 
-function checkShare(name: string, value: unknown): void {
-  const number = parseNumber(value);
-  demandOf(name, number >= 0 && number <= 0.5, 'must be a number from 0 to 0.5');
+function checkChoice(name: string, value: unknown, { values = [] }: Partial<Rule>): void {
+  const choices = values.map((choice) => JSON.stringify(choice));
+  demandOf(name, values.includes(value), `must be one of ${choices.join(', ')}`);
 }
 
-function checkFlag(name: string, value: unknown): void {
-  demandOf(name, typeof value === 'boolean', 'must be true or false');
-}
-
-function checkSwitch(name: string, value: unknown): void {
-  if (![0, 1, '0', '1'].some((digit) => digit === value)) checkFlag(name, value);
-}
-
-function checkChoice(name: string, value: unknown, { words = [] }: Partial<Rule>): void {
-  const isValid = typeof value === 'string' && words.includes(value);
-  demandOf(name, isValid, `must be one of ${words.join(', ')}`);
+function checkWarning(name: string, value: unknown): void {
+  if (value !== '') checkChoice(name, value, { values: WARNING_NAMES });
 }
 
 function checkText(name: string, value: unknown, { high }: Rule): void {
@@ -118,43 +118,27 @@ function checkWord(name: string, value: unknown, rule: Rule): void {
   demandOf(name, /^[!-~]*$/.test(String(value)), 'must be printable ASCII without spaces');
 }
 
-function checkTexts(name: string, value: unknown, rule: Rule): void {
-  for (const text of toList(value)) checkText(name, text, rule);
-}
-
 function checkLabels(name: string, value: unknown, rule: Rule): void {
   demandOf(name, isMap(value), 'must be a map from "host:port" to a label');
-  checkTexts(name, Object.values(value), rule);
+  for (const label of Object.values(value)) checkText(name, label, rule);
 }
 
-function checkWarnings(name: string, value: unknown): void {
-  for (const warning of toList(value)) {
-    if (warning !== '') checkChoice(name, warning, { words: WARNING_NAMES });
-  }
-}
-
-const CHECKS: Record<string, Check> = {
+const CHECKS = {
   section: checkSection,
   servers: checkServers,
   time: checkTime,
-  'time with unit': checkTime,
-  'time or forever': checkTimeOrForever,
-  count: checkCount,
-  share: checkShare,
-  flag: checkFlag,
-  switch: checkSwitch,
+  number: checkNumber,
   choice: checkChoice,
+  warning: checkWarning,
   text: checkText,
   word: checkWord,
-  texts: checkTexts,
   labels: checkLabels,
-  warnings: checkWarnings,
-  unchecked: () => {},
 };
 
 /** `name` is a key, such as lock.ttl, or a variable. */
 export function checkValue(name: string, value: unknown, rule: Rule): void {
-  CHECKS[rule.kind](name, value, rule);
+  const values = rule.list && Array.isArray(value) ? value : [value];
+  for (const each of values) CHECKS[rule.kind](name, each, rule);
 }
 
 function namesOtherFormat(): boolean {
@@ -171,7 +155,7 @@ export function withUnits(section: Config, prefix = ''): Config {
   const entries = Object.entries(section).map(([key, value]) => {
     const name = prefix + key;
     if (isMap(value)) return [key, withUnits(value, `${name}.`)];
-    const takesNumber = ['time', 'time or forever'].includes(RULES[name]?.kind);
+    const takesNumber = RULES[name]?.kind === 'time' && !RULES[name].needsUnit;
     const number = parseNumber(value);
     return [key, takesNumber && Number.isInteger(number) ? `${number}ms` : value];
   });

@@ -15,12 +15,10 @@ import { FakeStore } from './store';
 import { RULES } from './table';
 import { DAY, SHORTEST_TTL, type Settings, checkRange, checkTtlLimits } from './terms';
 import { isForever, parseTime } from './times';
-import { checkGuessedVariables } from './variables';
+import { checkGuessedVariables, textOfVariable } from './variables';
 import type { ConfigSource } from '../addon';
 import { demand } from '../input';
 import type { NativeClient, NativeEvents } from '../native';
-
-export { hasOnlySettings, isMap };
 
 const SCHEME = 'fake://';
 const DEFAULT_MAX_TTL = 30_000;
@@ -48,7 +46,7 @@ function toTime(value: unknown): number | undefined {
 }
 
 function timeOfVariable(variable: string, key: string): number | undefined {
-  const text = process.env[variable]?.replace(/[\r\n]+$/, '');
+  const text = textOfVariable(variable);
   if (!text) return undefined;
   checkValue(variable, text, RULES[key]);
   return parseTime(text);

@@ -6,6 +6,10 @@ import { demand } from '../input';
 
 const DATABASE_IN_URL = /(?:\/\/[^/?]*\/|[?&]db=)(\d+)/g;
 
+export function textOfVariable(name: string): string {
+  return (process.env[name] ?? '').replace(/[\r\n]+$/, '');
+}
+
 function databasesOf(config: Config, urls: string[]): string[] {
   const inUrls = urls.flatMap((url) => [...url.matchAll(DATABASE_IN_URL)]);
   const maps = [config, config.nodes].flat().filter(isMap);
@@ -25,7 +29,7 @@ function spellsTime(text: string, time: number): boolean {
 
 function checkVariables(names: string[], agrees: (text: string) => boolean, advice: string): void {
   for (const name of names) {
-    const text = (process.env[name] ?? '').replace(/[\r\n]+$/, '');
+    const text = textOfVariable(name);
     demand(
       text === '' || agrees(text),
       `Holdfast has no variable ${name}: unset it, and ${advice}`,

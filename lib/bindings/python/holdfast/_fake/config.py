@@ -4,19 +4,26 @@ A fake stands in for any kind of servers, so settings such as `seats` need not f
 """
 from __future__ import annotations
 
+import json
 import os
 import re
 from collections.abc import Callable
 from typing import Any
 
 from .._errors import InvalidArgumentError
-from .table import RULES, SETTINGS_IN_OTHER_FORMATS, WARNING_NAMES, WORDS_OF_OTHER_FORMATS
+from .table import (
+    RULES,
+    SETTINGS_IN_OTHER_FORMATS,
+    UNCHECKED_KEYS,
+    WARNING_NAMES,
+    WORDS_OF_OTHER_FORMATS,
+)
 from .times import is_forever, parse_number, parse_time_ms
 
 Rule = dict[str, Any]
 
-#: The keys of Holdfast's own format that name servers.
-_SERVER_KEYS = {"nodes", "cluster", "clusters", "sentinel", "cache"}
+#: These keys of RULES name servers.
+_SERVER_KEYS = {"nodes", "cache"}
 #: With one of these keys, `keyPrefix` is known to be meant for a cache.
 _KEYS_OF_ALOVA_OR_LOOPBACK = {"redlockOptions", "redlockTTL", "options", "connector"}
 
@@ -51,7 +58,9 @@ def check_other_format(config: dict[str, Any]) -> None:
 
 def check_value(name: str, value: Any, rule: Rule) -> None:
     """`name` is a key, such as lock.ttl, or a variable."""
-    _CHECKS[rule["kind"]](name, value, rule)
+    is_list = rule.get("list") and isinstance(value, list)
+    for each in value if is_list else [value]:
+        _CHECKS[rule["kind"]](name, each, rule)
 
 
 def _names_other_format() -> bool:
@@ -59,20 +68,18 @@ def _names_other_format() -> bool:
     return name in ("node-redis", "loopback")
 
 
-def _refusal(name: str, problem: str) -> InvalidArgumentError:
-    return InvalidArgumentError(f"configuration: {name} {problem}")
-
-
 def _demand(condition: object, name: str, problem: str) -> None:
     if not condition:
-        raise _refusal(name, problem)
+        raise InvalidArgumentError(f"configuration: {name} {problem}")
 
 
 def _check_keys(section: dict[str, Any], prefix: str) -> None:
     for key, value in section.items():
         name = prefix + key
-        _demand("." not in key and name in RULES, name, "is an unknown key")
-        check_value(name, value, RULES[name])
+        is_known = name in RULES or name in UNCHECKED_KEYS
+        _demand(is_known and "." not in key, name, "is an unknown key")
+        if name in RULES:
+            check_value(name, value, RULES[name])
 
 
 def _check_section(name: str, value: Any, _: Rule) -> None:
@@ -90,9 +97,11 @@ def _check_servers(name: str, value: Any, rule: Rule) -> None:
 
 
 def _check_time(name: str, value: Any, rule: Rule) -> None:
-    number = parse_number(value)
-    if number and number > 0 and number.is_integer():
-        raise _refusal(name, f"needs a unit: write '{number:.0f}s' or '{number:.0f}ms'")
+    if rule.get("forever") and is_forever(value):
+        return
+    number = parse_number(value) or 0.0
+    lacks_unit = number > 0 and number.is_integer()
+    _demand(not lacks_unit, name, f"needs a unit: write '{number:.0f}s' or '{number:.0f}ms'")
     time_ms = parse_time_ms(value)
     _demand(
         time_ms is not None and rule["low"] <= time_ms <= rule["high"],
@@ -101,33 +110,22 @@ def _check_time(name: str, value: Any, rule: Rule) -> None:
     )
 
 
-def _check_time_or_forever(name: str, value: Any, rule: Rule) -> None:
-    if not is_forever(value):
-        _check_time(name, value, rule)
-
-
-def _check_count(name: str, value: Any, rule: Rule) -> None:
+def _check_number(name: str, value: Any, rule: Rule) -> None:
     number = parse_number(value)
-    is_valid = number is not None and number.is_integer() and rule["low"] <= number <= rule["high"]
-    _demand(is_valid, name, f"must be a whole number from {rule['low']} to {rule['high']}")
-
-
-def _check_share(name: str, value: Any, _: Rule) -> None:
-    number = parse_number(value)
-    _demand(number is not None and 0 <= number <= 0.5, name, "must be a number from 0 to 0.5")
-
-
-def _check_flag(name: str, value: Any, _: Rule) -> None:
-    _demand(isinstance(value, bool), name, "must be true or false")
-
-
-def _check_switch(name: str, value: Any, rule: Rule) -> None:
-    if str(value) not in ("0", "1"):
-        _check_flag(name, value, rule)
+    is_valid = number is not None and rule["low"] <= number <= rule["high"]
+    _demand(is_valid, name, f"must be a number from {rule['low']} to {rule['high']}")
+    if number and rule.get("whole"):
+        _demand(number.is_integer(), name, "must be a whole number")
 
 
 def _check_choice(name: str, value: Any, rule: Rule) -> None:
-    _demand(value in rule["words"], name, f"must be one of {', '.join(rule['words'])}")
+    choices = [json.dumps(choice) for choice in rule["values"]]  # As values, 1 would equal True.
+    _demand(json.dumps(value) in choices, name, f"must be one of {', '.join(choices)}")
+
+
+def _check_warning(name: str, value: Any, _: Rule) -> None:
+    if value != "":
+        _check_choice(name, value, {"values": WARNING_NAMES})
 
 
 def _check_text(name: str, value: Any, rule: Rule) -> None:
@@ -147,41 +145,20 @@ def _check_word(name: str, value: Any, rule: Rule) -> None:
     _demand(re.fullmatch("[!-~]*", str(value)), name, "must be printable ASCII without spaces")
 
 
-def _check_texts(name: str, value: Any, rule: Rule) -> None:
-    for text in _to_list(value):
-        _check_text(name, text, rule)
-
-
 def _check_labels(name: str, value: Any, rule: Rule) -> None:
     _demand(isinstance(value, dict), name, 'must be a map from "host:port" to a label')
-    _check_texts(name, list(value.values()), rule)
-
-
-def _check_warnings(name: str, value: Any, _: Rule) -> None:
-    for warning in _to_list(value):
-        if warning != "":
-            _check_choice(name, warning, {"words": WARNING_NAMES})
-
-
-def _to_list(value: Any) -> list[Any]:
-    return value if isinstance(value, list) else [value]
+    for label in value.values():
+        _check_text(name, label, rule)
 
 
 _CHECKS: dict[str, Callable[[str, Any, Rule], None]] = {
     "section": _check_section,
     "servers": _check_servers,
     "time": _check_time,
-    "time with unit": _check_time,
-    "time or forever": _check_time_or_forever,
-    "count": _check_count,
-    "share": _check_share,
-    "flag": _check_flag,
-    "switch": _check_switch,
+    "number": _check_number,
     "choice": _check_choice,
+    "warning": _check_warning,
     "text": _check_text,
     "word": _check_word,
-    "texts": _check_texts,
     "labels": _check_labels,
-    "warnings": _check_warnings,
-    "unchecked": lambda name, value, rule: None,
 }

@@ -23,7 +23,7 @@ from .store import FakeStore
 from .table import RULES
 from .terms import DAY_MS, SHORTEST_TTL_MS, Settings, check_range, check_ttl
 from .times import is_forever, parse_time_ms
-from .variables import check_guessed_variables
+from .variables import check_guessed_variables, text_of_variable
 
 _SCHEME = "fake://"
 _DEFAULT_MAX_TTL_MS = 30_000
@@ -150,7 +150,7 @@ def _max_ttl_ms_of_environment() -> float:
 
 
 def _variable_ms(variable: str, key: str) -> float | None:
-    text = os.environ.get(variable, "").rstrip("\r\n")
+    text = text_of_variable(variable)
     if text:
         check_value(variable, text, RULES[key])
     return _to_ms(text)

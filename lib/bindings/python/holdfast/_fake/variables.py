@@ -15,10 +15,10 @@ _DATABASE_IN_URL = r"(?://[^/?]*/|[?&]db=)([0-9]+)"
 
 def check_guessed_variables(config: dict[str, Any], urls: list[str], settings: Settings) -> None:
     """A variable that agrees with the configuration is accepted."""
-    if _text("HOLDFAST_KEY_PREFIX") not in ("", str(config.get("keyPrefix", "lock:"))):
+    if text_of_variable("HOLDFAST_KEY_PREFIX") not in ("", str(config.get("keyPrefix", "lock:"))):
         raise _no_such_variable("HOLDFAST_KEY_PREFIX", "set keyPrefix in the configuration")
     for variable in "HOLDFAST_DB", "HOLDFAST_DATABASE":
-        if _text(variable) not in ("", *_databases(config, urls)):
+        if text_of_variable(variable) not in ("", *_databases(config, urls)):
             raise _no_such_variable(variable, "put the database into the URL")
     for variable in "HOLDFAST_TTL", "HOLDFAST_LOCK_TTL":
         if not _agrees(variable, default_ttl_ms(settings)):
@@ -28,7 +28,7 @@ def check_guessed_variables(config: dict[str, Any], urls: list[str], settings: S
             raise _no_such_variable(variable, "set lock.maxHold in the configuration")
 
 
-def _text(variable: str) -> str:
+def text_of_variable(variable: str) -> str:
     return os.environ.get(variable, "").rstrip("\r\n")
 
 
@@ -43,7 +43,7 @@ def _databases(config: dict[str, Any], urls: list[str]) -> list[str]:
 
 def _agrees(variable: str, time_ms: float) -> bool:
     """A plain number may be meant as seconds or as milliseconds."""
-    text = _text(variable)
+    text = text_of_variable(variable)
     meanings = [parse_time_ms(text + unit) for unit in ("", "s", "ms")]
     if text == "forever" or 0 in meanings:
         return time_ms == math.inf

@@ -245,7 +245,7 @@ export class Channel implements NativeEvents {
   }
 
   /** Limits the extension of a lock if it is still held when `lock` is garbage-collected. */
-  abandonWith(lock: object, tag: Tag, lockId: LockId): void {
+  abandonWith(lock: object, { tag, lockId }: AcquireCall): void {
     this.#forgottenLocks.watch(lock, { tag, lockId });
   }
 

@@ -240,9 +240,8 @@ export class ClientImpl {
 
   /** Accepts the grant for a caller who must end the lock, and may forget to. */
   #handOut(grant: Grant): Lock {
-    const state = LockState.confirm(this, this.#channel, grant);
-    const lock = new LockImpl(state);
-    state.abandonWith(lock);
+    const lock = new LockImpl(LockState.confirm(this, this.#channel, grant));
+    this.#channel.abandonWith(lock, grant.call);
     return lock;
   }
 

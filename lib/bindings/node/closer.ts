@@ -9,11 +9,10 @@
 // detach one with `detachOnFailure`.
 import { type Block, enclosingBlocks } from './block';
 import { CLIENT_CLOSED, type Channel, type Holder } from './channel';
+import { LONGEST_TIMER } from './real-time';
 
 /** After this time, the log says what close() waits for. */
 const LONG_WAIT_MS = 2000;
-/** About 25 days. Node fires a longer timer at once. */
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 /** Resolves when a call of close() need no longer wait for `block`. */
 async function waitForBlock(block: Block, callerIsInBlock: boolean): Promise<void> {
@@ -30,7 +29,7 @@ async function waitForBlock(block: Block, callerIsInBlock: boolean): Promise<voi
 async function endsWithin(milliseconds: number, work: Promise<unknown>): Promise<boolean> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const timeout = new Promise<boolean>((resolve) => {
-    if (milliseconds <= LONGEST_TIMER_MS) timer = setTimeout(() => resolve(false), milliseconds);
+    if (milliseconds <= LONGEST_TIMER) timer = setTimeout(() => resolve(false), milliseconds);
   });
   const hasEnded = await Promise.race([work.then(() => true), timeout]);
   clearTimeout(timer);

@@ -150,11 +150,6 @@ export class LockState implements Holder {
     return new LostError(`the lock ${names} was ${this.#released ? 'released' : 'lost'}`);
   }
 
-  /** Limits the extension once `lock`, by which the program releases it, is garbage-collected. */
-  abandonWith(lock: object): void {
-    this.#channel.abandonWith(lock, this.#tag, this.#id);
-  }
-
   // The beginning and the end of a block, which is the code that runs under the lock.
 
   get block(): Block | undefined {

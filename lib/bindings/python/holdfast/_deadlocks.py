@@ -16,7 +16,7 @@ from . import _greenlets
 from ._claim import Claim, held_claims
 from ._errors import DeadlockError, Error, HeldError
 from ._loop_calls import is_loop_queue_callback
-from ._native import DEFAULT, WAIT_OF_ATOMIZE, OVERLAP, Options
+from ._native import DEFAULT, OVERLAP, WAIT_OF_ATOMIZE, Options
 from ._threads import program_has_other_threads
 from ._tokens import is_of_exclusive_lock
 

@@ -138,6 +138,19 @@ def test_an_exit_releases_locks_after_all_handlers(python, name, taken, end, sta
     assert not taken(name)
 
 
+def test_a_job_that_a_signal_handler_ends_with_exit_status_0_has_failed(spawn, locks, name):
+    spawn(
+        """
+        signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
+        with locks.run_once(name, per=3600, wait=60):
+            signal.raise_signal(signal.SIGTERM)
+        """
+    ).finish(0)
+    with pytest.raises(holdfast.AlreadyRunError) as refused:
+        locks.run_once(name, per=3600, wait=60).acquire()
+    assert refused.value.outcome == "SystemExit"
+
+
 def test_exit_handlers_that_python_code_runs_release_locks(spawn, name, taken):
     spawn(
         """

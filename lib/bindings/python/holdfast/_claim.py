@@ -56,8 +56,8 @@ class Claim:
         self.is_detaching = False  #: The session may have ended the lock before `is_released`.
         self._chosen_end: StartEnd | None = None
         self.must_stop = False  #: The client is closing, and keeps the lock until the block ends.
-        #: Set when the work must end. It has an error, unless the program has released the lock.
         self._was_cut_short = False  # It is a job's, whose success came after a request to stop.
+        #: Set when the work must end. It has an error, unless the program has released the lock.
         self.ended = Notification()
 
     @property
@@ -240,6 +240,7 @@ class Claim:
         """Returns what a job's record says about a block that has raised this exception."""
         if exception is LostError and self.must_stop:
             return CLIENT_CLOSED.encode()  # `check` has stopped the block, but no lock was lost.
+        # Even sys.exit(0) is a failure, because a handler of SIGTERM calls it in mid-work.
         return exception.__name__.encode()
 
     def _report_failed_release(self, error: Error, exception: type[BaseException] | None) -> None:

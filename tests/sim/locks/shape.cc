@@ -147,6 +147,14 @@ void DrawMaintenance(std::uint64_t seed, Shape& shape) {
   SetScene(kScenes[random.Below(std::ssize(kScenes))], random, shape);
 }
 
+// Among the usual faults, a node is a master again before its quarantine is over.
+void DrawLongReplica(std::uint64_t seed, Shape& shape) {
+  Random random(~seed * 83);
+  if (shape.scene != Scene::kNone || shape.stranger || random.Below(1'000) >= 3) return;
+  shape = {.clients = 2, .users = 2};
+  SetScene(Scene::kLongReplica, random, shape);
+}
+
 // Runs of all kinds may have servers that evict keys.
 void DrawEvictions(std::uint64_t seed, Shape& shape) {
   Random random(~seed * 47);
@@ -195,6 +203,7 @@ Shape DrawShape(std::uint64_t seed, Random& random) {
   DrawSetUp(seed, shape);
   DrawResetReleases(seed, shape);
   DrawMaintenance(seed, shape);
+  DrawLongReplica(seed, shape);
   if (!shape.has_maintenance()) DrawEvictions(seed, shape);
   DrawFilters(seed, shape);
   return shape;

@@ -108,7 +108,7 @@ void Trouble::TroubleANode() {
   if (stage_.shape.seats && kind < 60) return Move(node);
   if (kind < 20) return CutOff(node);
   if (kind < 45) return FlushSoon(node);
-  if (kind < 51) return BecomeReplica(node);
+  if (kind < 51) return BecomeReplica(node, UpTo(stage_.shape.max_ttl));
   if (kind < 55) return FallBack(node);
   RestartSoon(node);
 }
@@ -181,9 +181,8 @@ void Trouble::CutOffFor(int index, nanoseconds pause) {
 }
 
 // Simulates an operator's mistake. Writes to the replica are lost when it copies its master's data.
-void Trouble::BecomeReplica(int index) {
+void Trouble::BecomeReplica(int index, nanoseconds pause) {
   const int master = (index + 1) % static_cast<int>(stage_.nodes.size());
-  const nanoseconds pause = UpTo(stage_.shape.max_ttl);
   ModelNode& node = NodeAt(index);
   if (stage_.shape.seats || node.durable() || master == index) return;
   if (!Strikes(Fault::kReplica, node.name() + ", of " + NodeAt(master).name())) return;

@@ -41,7 +41,7 @@ class Trouble {
   void BreakStale(int node);
   void CutOff(int node);
   void CutOffFor(int node, nanoseconds pause);
-  void BecomeReplica(int node);
+  void BecomeReplica(int node, nanoseconds pause);
   void FallBack(int node);
   void AnswerErrors(int node);
   void RefuseAgain();

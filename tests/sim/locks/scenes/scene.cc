@@ -204,6 +204,7 @@ void SetScene(Scene scene, Random& random, Shape& shape) {
     case Scene::kCarriedOutTwice:
       return SetCarriedOutTwice(shape);
     case Scene::kLateOpening:
+    case Scene::kLongReplica:
       SetPlainNodes(shape);
       shape.trouble = milliseconds(2'500);
       return;

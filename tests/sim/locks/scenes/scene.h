@@ -37,6 +37,7 @@ enum class Scene {
   kOlderFiles,        // Durable nodes start again from a backup of their files.
   kEvictionTurnedOn,  // Nodes get a policy, and evict keys that have no shadows yet (E1).
   kOneWrongClock,     // The nodes lose their tokens, while a client's or a node's clock is off.
+  kLongReplica,       // A node is made a writable replica, for longer than a quarantine lasts.
 };
 
 // What else happens in Scene::kTrustedFailovers: a loss of locks, whose quarantine must last.

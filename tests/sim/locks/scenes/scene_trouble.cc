@@ -62,6 +62,10 @@ bool Trouble::PlayScene() {
     case Scene::kEvictionTurnedOn:
       world_.After(milliseconds(200) + UpTo(milliseconds(1'000)), [this] { TurnEvictionOn(); });
       return true;
+    case Scene::kLongReplica:
+      world_.After(UpTo(milliseconds(300)),
+                   [this] { BecomeReplica(AnyNode(), stage_.shape.max_ttl * 4); });
+      return true;
     case Scene::kOwnAddresses:
       // After a flush, the first client stores its address. A stranger would store its max_ttl too.
       if (!stage_.shape.stranger) Repeat(milliseconds(800), [this] { FlushSoon(0); });

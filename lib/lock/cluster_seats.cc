@@ -8,6 +8,7 @@
 #include "base/status.h"
 #include "lock/core/failure.h"
 #include "lock/core/nodes/handshake.h"
+#include "lock/core/nodes/zones.h"
 #include "redis/core/slots.h"
 
 namespace holdfast::detail {
@@ -86,9 +87,10 @@ class ClusterSeats::SeatLocator final : public core::Locator,
     if (seats_->PassesFilter(owner)) return server;
     excluded_server_ = seats_->logins_ ? seats_->logins_->WithAcceptedLogin(server) : server;
     // This is an error, so that the client's subscriptions stay away from the server.
-    const auto zone = seats_->zones_.find(address.name());
-    const std::string where = zone == seats_->zones_.end() ? "" : " (zone " + zone->second + ")";
-    return absl::FailedPreconditionError("its master " + address.name() + where + kLeftOutByFilter);
+    const std::string zone = core::ZoneOfServer(seats_->zones_, address.name());
+    const std::string where = zone.empty() ? "" : " (zone " + zone + ")";
+    return absl::FailedPreconditionError("its master " + address.name() + where +
+                                         " is left out by the node filter");
   }
 
   const std::shared_ptr<ClusterSeats> seats_;
@@ -134,8 +136,7 @@ bool ClusterSeats::PassesFilter(int master) const {
                              .port = node.address.port,
                              .id = node.id,
                              .role = "master"};
-  const auto zone = zones_.find(info.address);
-  if (zone != zones_.end()) info.zone = zone->second;
+  info.zone = core::ZoneOfServer(zones_, info.address);
   for (const core::SlotRange& range : topology.RangesOf(master)) {
     info.slots.push_back({range.first, range.last});
   }

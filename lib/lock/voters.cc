@@ -11,6 +11,7 @@
 #include "lock/core/nodes/fingerprint.h"
 #include "lock/core/nodes/quorum.h"
 #include "lock/core/nodes/seats.h"
+#include "lock/core/nodes/zones.h"
 
 namespace holdfast::detail {
 namespace {
@@ -107,8 +108,7 @@ NodeInfo InfoOf(const Endpoint& endpoint, const ClientOptions& options) {
     info.host = endpoint.host;
     info.port = endpoint.port;
   }
-  const auto zone = options.zones.find(info.address);
-  if (zone != options.zones.end()) info.zone = zone->second;
+  info.zone = core::ZoneOfServer(options.zones, info.address);
   return info;
 }
 

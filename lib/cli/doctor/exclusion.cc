@@ -8,13 +8,13 @@
 #include "cli/doctor/failover.h"
 #include "config/exclude.h"
 #include "holdfast/node_filter.h"
+#include "lock/core/nodes/zones.h"
 
 namespace holdfast::cli {
 namespace {
 
 NodeInfo AsFilterSeesIt(const BlockingRedisNode& server, const ClientOptions& options) {
-  const auto zone = options.zones.find(server.address);
-  return {.address = server.address, .zone = zone == options.zones.end() ? "" : zone->second};
+  return {.address = server.address, .zone = core::ZoneOfServer(options.zones, server.address)};
 }
 
 // Adds the masters without which the filter leaves no quorum in this group of seats.

@@ -25,6 +25,7 @@ If Redis loses the locks, each queued task takes a new one when it starts. Until
 can be queued, and the two run one after the other.
 """
 import hashlib
+import math
 from contextlib import suppress
 from datetime import timedelta
 from typing import Any
@@ -93,13 +94,13 @@ class ImportRequest(Request):
 
 def take_lock(name: str, token: str) -> holdfast.Lock:
     try:
-        return locks.attach(name, token, detach_on_failure=True)
+        return locks.attach(name, token, max_hold=math.inf, detach_on_failure=True)
     except holdfast.LostError:
         if locks.inspect(end_marker(token)).held:
             log.warning("%s: ignored, because it has ended", name)
             raise Ignore()
         # A wait could block the only worker, while a queued duplicate has the lock.
-        return locks.lock(name, wait=0).acquire()
+        return locks.lock(name, wait=0, max_hold=math.inf).acquire()
 
 
 # Only `attempt` limits the retries, because waiting for the lock is no failure.

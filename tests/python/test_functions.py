@@ -69,6 +69,7 @@ def held_name(request, name, monkeypatch):
         ({"lock": {"wait": "6s"}}, {}, 5.8, PATIENCE),
         ({"lock": {"wait": 0}}, {}, 0, 4),
         ({"lock": {"wait": "1h"}}, {"wait": 0}, 0, 4),
+        ({}, {"wait": None}, 0, 4),
         ({"lock": {"ttl": "20s"}, "atomize": {"wait": "1h"}}, {}, 4.8, PATIENCE),
     ],
 )

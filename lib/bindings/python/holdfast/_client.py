@@ -18,7 +18,7 @@ import math
 import os
 from collections.abc import Callable, Mapping
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
-from datetime import datetime
+from datetime import datetime, timedelta
 from inspect import iscoroutinefunction
 from typing import Any, Literal, NamedTuple, Protocol, TypeVar
 
@@ -47,6 +47,8 @@ from ._request import LockRequest
 from ._session import RETRY_SECONDS, Call, Listener, Session
 
 SomeClient = TypeVar("SomeClient", bound="Client")
+# Recognized by its identity, because a configured wait replaces it, but not the caller's own 5 s.
+_DEFAULT_WAIT = timedelta(seconds=5)
 
 
 class LockLike(Protocol):
@@ -315,7 +317,7 @@ class Client:
         name: Names | Callable[..., Names],
         *,
         ttl: Time | None = None,
-        wait: Time | None = None,
+        wait: Time | None = _DEFAULT_WAIT,
         max_hold: Time | None = None,
         fair: bool | None = None,
         shared: bool | None = None,
@@ -342,7 +344,7 @@ class Client:
             keep_for=keep_for,
             owner=owner,
         )
-        if wait is None:
+        if wait is _DEFAULT_WAIT:
             options = with_wait_of_atomize(options)
 
         def request(*args: Any, **kwargs: Any) -> LockRequest:

@@ -20,10 +20,6 @@ namespace {
 // passed. The loop ends as soon as the client has closed its connections.
 constexpr std::chrono::milliseconds kCloseBound{1'500};
 
-bool AsksToExit(int signal) {
-  return signal == SIGINT || signal == SIGTERM || signal == SIGHUP || signal == SIGQUIT;
-}
-
 }  // namespace
 
 absl::Status CommandContext::Open(const CommonOptions& options, bool is_first_start) {
@@ -73,7 +69,7 @@ CommandContext::~CommandContext() {
   const auto deadline = start + options_.command_timeout + kCloseBound;
   events_->OnClosing();
   signals_.OnSignal([this](int signal) {
-    if (AsksToExit(signal)) SkipLastRelease();
+    if (IsExitSignal(signal)) SkipLastRelease();
   });
   client_.reset();
   RunUntilClosed(start + kSilentWait);

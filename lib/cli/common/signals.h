@@ -14,6 +14,11 @@
 
 namespace holdfast::cli {
 
+// Returns whether the signal asks the program to exit while no command is running.
+inline bool IsExitSignal(int signal) {
+  return signal == SIGTERM || signal == SIGINT || signal == SIGHUP || signal == SIGQUIT;
+}
+
 // The kernel drops the signals that process 1 of a container does not catch. This makes the stop
 // signals end it, as they end any other process, until Signals catches them.
 void ExitOnStopSignalsAsProcess1();

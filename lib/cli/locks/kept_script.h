@@ -4,9 +4,9 @@
 
 #include <sys/types.h>
 
+#include <compare>
 #include <cstdint>
 #include <set>
-#include <tuple>
 #include <vector>
 
 #include "net/system.h"
@@ -36,9 +36,7 @@ class KeptScript {
     pid_t pid = 0;
     std::uint64_t started = 0;
 
-    bool operator<(const Identity& other) const {
-      return std::tie(pid, started) < std::tie(other.pid, other.started);
-    }
+    auto operator<=>(const Identity& other) const = default;
   };
 
   // Returns the descendants that are not spared, each before its children.

@@ -43,10 +43,6 @@ bool ShowsMissingKey(const absl::Status& extended) {
 
 }  // namespace
 
-bool IsExitSignal(int signal) {
-  return signal == SIGTERM || signal == SIGINT || signal == SIGHUP || signal == SIGQUIT;
-}
-
 int AwaitInput(CommandContext& context, int fd, std::chrono::milliseconds limit,
                const std::function<bool()>& done) {
   const auto over = std::make_shared<bool>(false);

@@ -13,9 +13,6 @@
 
 namespace holdfast::cli {
 
-// Returns whether the signal asks the program to exit while no command is running.
-bool IsExitSignal(int signal);
-
 // Returns when `fd` is readable (-1: never), after `limit`, when `done` returns true, or when a
 // signal asks the program to exit. The result is that signal, or 0.
 int AwaitInput(CommandContext& context, int fd, std::chrono::milliseconds limit,

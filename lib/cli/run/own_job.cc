@@ -31,6 +31,16 @@
 namespace holdfast::cli {
 namespace {
 
+bool HasArgument(pid_t pid, const std::string& argument) {
+  return ReadProcFile(absl::StrCat("/proc/", pid, "/cmdline")).contains('\0' + argument + '\0');
+}
+
+// Whether this is the `holdfast run` that the scheduler or `jobs run` has started.
+bool IsRunOf(pid_t pid, const std::string& planned) {
+  if (ReadStat(pid).program == kWatchdogName) return false;  // It has its parent's arguments.
+  return HasArgument(pid, "--once-at=" + planned);
+}
+
 // Finds out whether a job cannot end before this process does. Nothing marks a process as being in
 // the background, so this looks at what the processes above it are doing. Any doubt means no.
 class WaitChain {
@@ -58,13 +68,6 @@ class WaitChain {
   static std::string TargetOf(pid_t pid, int fd) {
     std::error_code error;
     return std::filesystem::read_symlink(PathOf(pid, absl::StrCat("fd/", fd)), error).string();
-  }
-
-  // Whether this is the `holdfast run` that the scheduler or `jobs run` has started.
-  static bool IsRunOf(pid_t pid, const std::string& planned) {
-    const std::string argument = '\0' + ("--once-at=" + planned) + '\0';
-    if (ReadStat(pid).program == kWatchdogName) return false;  // It has its parent's arguments.
-    return absl::StrContains(ReadProcFile(PathOf(pid, "cmdline")), argument);
   }
 
   // Whether the process has one thread, which sleeps in this function of the kernel.
@@ -146,11 +149,9 @@ absl::StatusOr<std::optional<JobRecord>> JobInProgress(const RunCommand& run,
 
 // Whether the `holdfast run` that holds the job's lock, above this process, has this --max-hold.
 bool JobHasMaxHold(const std::string& planned, std::chrono::milliseconds max_hold) {
-  const std::string time = '\0' + ("--once-at=" + planned) + '\0';
-  const std::string limit = '\0' + absl::StrCat("--max-hold=", max_hold.count(), "ms") + '\0';
+  const std::string limit = absl::StrCat("--max-hold=", max_hold.count(), "ms");
   for (pid_t pid = ReadStat(SelfInProc()).parent; pid > 0; pid = ReadStat(pid).parent) {
-    const std::string words = ReadProcFile(absl::StrCat("/proc/", pid, "/cmdline"));
-    if (absl::StrContains(words, time)) return absl::StrContains(words, limit);
+    if (IsRunOf(pid, planned)) return HasArgument(pid, limit);
   }
   return false;
 }

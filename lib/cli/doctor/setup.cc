@@ -187,13 +187,15 @@ CommandResult Reconfigure(const CommonOptions& options) {
 // Explains the wait of `init` on stderr. It is called once per second.
 class InitCountdown {
  public:
+  explicit InitCountdown(bool is_endless) : way_out_(is_endless ? kHowToLimitWait : "") {}
+
   void operator()(const InitProgress& progress) {
     if (!progress.ready_in) {
       // The first call may just precede the end of the wait, or an error that says the same.
       const bool is_due = stalled_ % 30 == 1;
       ++stalled_;
       if (!is_due) return;
-      PrintStderr(Reasons(progress) + kHowToLimitWait);
+      PrintStderr(Reasons(progress) + way_out_);
       return;
     }
     stalled_ = 0;
@@ -212,6 +214,7 @@ class InitCountdown {
            RemedyLines(core::RemediesOf(progress.missing));
   }
 
+  const char* way_out_;
   int counted_ = 0;
   int stalled_ = 0;
 };
@@ -276,9 +279,9 @@ CommandResult Init(const InitCommand& command) {
   ASSIGN_OR_RETURN(const Settings settings, ReadSettings(command.common));
   ClientOptions observed = settings.client;
   observed.observer = std::make_shared<Events>();  // Prints warnings about the servers.
-  const absl::Status status =
-      InitServers(std::move(observed),
-                  {.wait = std::min(command.wait, kWaitForever), .on_progress = InitCountdown()});
+  const std::chrono::milliseconds wait = std::min(command.wait, kWaitForever);
+  const absl::Status status = InitServers(
+      std::move(observed), {.wait = wait, .on_progress = InitCountdown(wait == kWaitForever)});
   if (GetFailure(status)) return About("init", status);
   RETURN_IF_ERROR(BlameConfiguration(status, command.common));
 

@@ -70,27 +70,22 @@ std::vector<std::string> ExcludedBy(const ClientOptions& options) {
   return filter == nullptr ? std::vector<std::string>() : filter->entries;
 }
 
-absl::Status CheckExclude(Config& config) {
-  constexpr char kNoticeStart[] = "exclude: \"";
-  // A package's overlay may have added zones since the last check.
-  std::erase_if(config.notices,
-                [&](const std::string& notice) { return notice.starts_with(kNoticeStart); });
-  const std::vector<std::string> entries = ExcludedBy(config.locks);
-  if (entries.empty()) return absl::OkStatus();
-  if (!core::IsOneCluster(config.locks)) {
-    return absl::InvalidArgumentError(
-        "applies only to a single cluster. With independent servers, remove the server from the "
-        "list instead, in all clients");
-  }
+absl::Status CheckExclude(const ClientOptions& options) {
+  if (ExcludedBy(options).empty() || core::IsOneCluster(options)) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "applies only to a single cluster. With independent servers, remove the server from the "
+      "list instead, in all clients");
+}
+
+void NoticeUnknownExclusions(Config& config) {
   std::unordered_set<std::string_view> zones;
   for (const auto& [address, zone] : config.locks.zones) zones.insert(zone);
-  for (const std::string& entry : entries) {
+  for (const std::string& entry : ExcludedBy(config.locks)) {
     if (IsAddress(entry) || zones.contains(entry)) continue;
     config.notices.push_back(
-        absl::StrCat(kNoticeStart, core::Printable(entry),
+        absl::StrCat("exclude: \"", core::Printable(entry),
                      "\" has no effect, because it is neither host:port nor a name in `zones`"));
   }
-  return absl::OkStatus();
 }
 
 }  // namespace holdfast::config

@@ -22,9 +22,11 @@ void ReadExclude(const ConfigValue& value, ConfigReader& reader, ClientOptions& 
 // Returns the list from which ReadExclude() has made `options.node_filter`, or an empty one.
 std::vector<std::string> ExcludedBy(const ClientOptions& options);
 
-// Checks the setting against the final servers and zones. Adds a notice for each entry that can
-// never match. The error does not name the setting's source.
-absl::Status CheckExclude(Config& config);
+// Checks the setting against the final servers. The error does not name the setting's source.
+absl::Status CheckExclude(const ClientOptions& options);
+
+// Adds a notice for each entry that can never match. `config` must have its final zones.
+void NoticeUnknownExclusions(Config& config);
 
 }  // namespace holdfast::config
 

@@ -3,25 +3,22 @@
 #include <algorithm>
 #include <chrono>
 #include <string_view>
-#include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/remedies.h"
 #include "base/status.h"
 #include "base/time.h"
 #include "config/passwords.h"
 #include "config/settings.h"
-#include "config/sources.h"
-#include "net/system.h"
+#include "config/variables.h"
 
 namespace holdfast::config {
 namespace {
 
 using Notices = std::vector<std::string>;
 
-// Returns HOLDFAST_TLS_CA_FILE for tls.caFile.
+// Returns HOLDFAST_LOCK_MAX_HOLD for lock.maxHold.
 std::string VariableSpelling(std::string_view key) {
   std::string variable = "HOLDFAST_";
   for (const char letter : key) {
@@ -47,7 +44,7 @@ std::string AdviceToSetKey(const std::string& key) {
   return absl::StrCat("set ", key, " in the configuration, such as the file of HOLDFAST_CONFIG");
 }
 
-absl::Status CheckGuessedSettings(const ClientOptions& locks, Notices& notices) {
+absl::Status CheckGuessedSettings(const ClientOptions& locks, Consumer consumer, Notices& notices) {
   for (const Setting& setting : AllSettings()) {
     const SettingNames& names = setting.names;
     if (*names.variable != '\0') continue;
@@ -55,35 +52,13 @@ absl::Status CheckGuessedSettings(const ClientOptions& locks, Notices& notices) 
     const std::string text = GetVariable(variable.c_str());
     if (text.empty() || !WouldChange(setting, text, locks)) continue;
     std::string advice = AdviceToSetKey(names.key);
-    if (locks.setting_style == SettingStyle::kFlags && *names.flag != '\0') {
+    if (consumer == Consumer::kProgram && *names.flag != '\0') {
       advice = absl::StrCat("use ", names.flag, ", or ", advice);
     }
     if (std::string_view(names.key) == setting::kKeyPrefix.key) return Refusal(variable, advice);
     notices.push_back(NoSuchVariable(variable, advice));
   }
   return absl::OkStatus();
-}
-
-void AddGuessedTlsSettings(const TlsOptions& tls, Notices& notices) {
-  const std::pair<std::string, std::string> values[] = {{"tls.caFile", tls.ca_file},
-                                                        {"tls.certFile", tls.certificate_file},
-                                                        {"tls.keyFile", tls.key_file},
-                                                        {"tls.serverName", tls.server_name}};
-  for (const auto& [key, value] : values) {
-    const std::string variable = VariableSpelling(key);
-    const std::string text = GetVariable(variable.c_str());
-    if (text.empty() || net::AbsolutePath(text) == net::AbsolutePath(value)) continue;
-    notices.push_back(NoSuchVariable(variable, AdviceToSetKey(key)));
-  }
-}
-
-void AddGuessedTlsSwitch(const TlsOptions& tls, Notices& notices) {
-  const std::string variable = VariableSpelling("tls.unsafeSkipVerification");
-  bool is_on = false;
-  if (!absl::SimpleAtob(GetVariable(variable.c_str()), &is_on)) return;
-  if (is_on == tls.unsafe_skip_verification) return;
-  notices.push_back(
-      NoSuchVariable(variable, absl::StrCat("its name is ", setting::kSkipVerification.variable)));
 }
 
 absl::Status CheckGuessedDatabase(const ClientOptions& locks) {
@@ -97,25 +72,6 @@ absl::Status CheckGuessedDatabase(const ClientOptions& locks) {
     return Refusal(variable, "put it into the URL, as in redis://HOST:PORT/DB");
   }
   return absl::OkStatus();
-}
-
-void AddGuessedUsername(const ClientOptions& locks, Notices& notices) {
-  const std::string variable = VariableSpelling("username");
-  const std::string text = GetVariable(variable.c_str());
-  if (text.empty() || std::ranges::count(LockLoginsOf(locks), text, &Endpoint::username) > 0) {
-    return;
-  }
-  notices.push_back(
-      NoSuchVariable(variable, "put it into the URL, as in redis://USER:PASSWORD@HOST:PORT/DB"));
-}
-
-void AddGuessedPassword(const ClientOptions& locks, Notices& notices) {
-  const std::string variable = VariableSpelling("password");
-  const std::string text = GetVariable(variable.c_str());
-  if (text.empty() || locks.credentials) return;  // A password command may read the variable.
-  if (std::ranges::count(LockLoginsOf(locks), text, &Endpoint::password) > 0) return;
-  notices.push_back(NoSuchVariable(
-      variable, "put the password into the URL, or into the file of HOLDFAST_PASSWORD_FILE"));
 }
 
 // A plain number may be meant as seconds or as milliseconds.
@@ -137,19 +93,14 @@ struct LockTime {
 
 }  // namespace
 
-absl::StatusOr<Notices> CheckGuessedVariables(const ClientOptions& locks,
-                                              bool has_password_function) {
-  Notices notices;
-  RETURN_IF_ERROR(CheckGuessedSettings(locks, notices));
-  RETURN_IF_ERROR(CheckGuessedDatabase(locks));
-  AddGuessedTlsSettings(locks.tls, notices);
-  AddGuessedTlsSwitch(locks.tls, notices);
-  AddGuessedUsername(locks, notices);
-  if (!has_password_function) AddGuessedPassword(locks, notices);
-  return notices;
+absl::Status CheckGuessedVariables(const ClientOptions& locks, Consumer consumer,
+                                   Notices& notices) {
+  RETURN_IF_ERROR(CheckGuessedSettings(locks, consumer, notices));
+  return CheckGuessedDatabase(locks);
 }
 
-absl::StatusOr<Notices> CheckGuessedVariables(const AcquireOptions& lock, Consumer consumer) {
+absl::Status CheckGuessedVariables(const AcquireOptions& lock, Consumer consumer,
+                                   Notices& notices) {
   const LockTime times[] = {{.key = "ttl", .flag = "--ttl", .value = lock.ttl},
                             {.key = "wait",
                              .flag = "--wait",
@@ -160,7 +111,6 @@ absl::StatusOr<Notices> CheckGuessedVariables(const AcquireOptions& lock, Consum
                              .flag = "--max-hold",
                              .value = lock.max_hold,
                              .is_endless = lock.max_hold.count() == 0}};
-  Notices notices;
   for (const LockTime& time : times) {
     const std::string key = absl::StrCat("lock.", time.key);
     const std::string advice =
@@ -173,7 +123,7 @@ absl::StatusOr<Notices> CheckGuessedVariables(const AcquireOptions& lock, Consum
       notices.push_back(NoSuchVariable(variable, advice));
     }
   }
-  return notices;
+  return absl::OkStatus();
 }
 
 }  // namespace holdfast::config

@@ -9,22 +9,21 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "config/reader.h"
 #include "holdfast/options.h"
 
 namespace holdfast::config {
 
-// Returns the notices for the settings of a client. The style of `locks` decides whether the
-// messages advise flags.
+// Adds the notices for the settings of a client. Variables for credentials and certificates get
+// none, because the failed connection says where those belong.
 // Errors: kInvalidArgument for the key prefix and the database.
-absl::StatusOr<std::vector<std::string>> CheckGuessedVariables(const ClientOptions& locks,
-                                                               bool has_password_function = false);
+absl::Status CheckGuessedVariables(const ClientOptions& locks, Consumer consumer,
+                                   std::vector<std::string>& notices);
 
 // The same for the times of a lock.
 // Errors: kInvalidArgument for the TTL and the longest hold.
-absl::StatusOr<std::vector<std::string>> CheckGuessedVariables(const AcquireOptions& lock,
-                                                               Consumer consumer);
+absl::Status CheckGuessedVariables(const AcquireOptions& lock, Consumer consumer,
+                                   std::vector<std::string>& notices);
 
 }  // namespace holdfast::config
 

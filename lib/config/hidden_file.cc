@@ -66,18 +66,19 @@ HiddenFile LoadHiddenFile(const std::string& path, ConfigFormat format,
   return {.path = path, .contents = LoadConfigFile(path, format, overrides)};
 }
 
-absl::Status CheckHiddenFile(const HiddenFile& hidden, const ClientOptions& locks,
-                             Consumer consumer) {
+absl::Status CheckHiddenFile(const HiddenFile& hidden, const Sources& sources,
+                             const ClientOptions& locks, Consumer consumer) {
   const absl::StatusOr<FileConfig>& file = hidden.contents;
-  if (StatesPrefix(locks) || !file.ok() || !file->names_servers()) return absl::OkStatus();
+  if (StatesPrefix(locks) || !file.ok() || file->has_default_server) return absl::OkStatus();
   const ClientOptions& of_file = file->config.locks;
-  if (of_file.key_prefix == locks.key_prefix || !ShareAPlace(of_file, locks)) {
-    return absl::OkStatus();
-  }
+  if (of_file.key_prefix == locks.key_prefix) return absl::OkStatus();
+  const auto servers = file->names_servers() ? of_file : ServersNamedBy(sources);
+  if (!servers.ok() || !ShareAPlace(*servers, locks)) return absl::OkStatus();
   const std::string path = core::Printable(hidden.path);
+  const char* const claim =
+      file->names_servers() ? "names the same server and database with" : "sets";
   return core::InvalidArgument(
-      absl::StrCat(path, " names the same server and database with the key prefix '",
-                   core::Printable(of_file.key_prefix),
+      absl::StrCat(path, " ", claim, " the key prefix '", core::Printable(of_file.key_prefix),
                    "', but a variable or an argument hides that file, so these locks would have "
                    "the prefix '",
                    locks.key_prefix, "'"),

@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "config/config.h"
 #include "config/reader.h"
+#include "config/sources.h"
 #include "holdfast/options.h"
 #include "holdfast/sync/config.h"
 
@@ -23,9 +24,10 @@ HiddenFile LoadHiddenFile(const std::string& path, ConfigFormat format,
                           const Overrides& overrides = Overrides::All());
 
 // Errors: kInvalidArgument if the file names a server and database of `locks` with another key
-//   prefix, and `locks` has its prefix only by default. A file that cannot be read is no error.
-absl::Status CheckHiddenFile(const HiddenFile& hidden, const ClientOptions& locks,
-                             Consumer consumer);
+//   prefix, and `locks` has its prefix only by default. A file without servers is meant for those
+//   that `sources` name. A file that cannot be read is no error.
+absl::Status CheckHiddenFile(const HiddenFile& hidden, const Sources& sources,
+                             const ClientOptions& locks, Consumer consumer);
 
 }  // namespace holdfast::config
 

@@ -18,6 +18,7 @@
 #include "base/status.h"
 #include "base/text.h"
 #include "config/config.h"
+#include "config/exclude.h"
 #include "config/guessed_variables.h"
 #include "config/hidden_file.h"
 #include "config/passwords.h"
@@ -109,13 +110,8 @@ class IgnoredVariables {
   }
 
   bool ServersWouldMatter() const {
-    Sources servers;
-    for (const SettingNames& names :
-         {setting::kNodes, setting::kCluster, setting::kSentinel, setting::kSentinelMaster}) {
-      servers.Set(names.variable, variables_.All(names.variable));
-    }
-    const auto merged = MergeSources(servers, Consumer::kPackages);
-    return !merged.ok() || !HaveSameServers(merged->config.locks, config_.locks);
+    const auto servers = ServersNamedBy(variables_);
+    return !servers.ok() || !HaveSameServers(*servers, config_.locks);
   }
 
   // A file matters unless each of its parts is absent, or is as in the client.
@@ -185,7 +181,11 @@ absl::StatusOr<Config> ReadArgument(const PackageArguments& arguments) {
                    arguments.path != nullptr
                        ? ReadConfigFileInCode(arguments.path, trusts_failover, format)
                        : ParseConfigInCode(arguments.text, trusts_failover, format));
-  if (hidden) RETURN_IF_ERROR(CheckHiddenFile(*hidden, config.locks, Consumer::kPackages));
+  if (hidden) {
+    Sources variables;
+    variables.AddProcessVariables();
+    RETURN_IF_ERROR(CheckHiddenFile(*hidden, variables, config.locks, Consumer::kPackages));
+  }
   AddAcknowledgedWarnings(config);
   if (by_variables.min_ttl > config.locks.min_ttl) {
     config.locks.min_ttl = by_variables.min_ttl;
@@ -215,6 +215,8 @@ absl::StatusOr<Config> ReadVariables(const std::optional<Overlay>& overlay) {
   if (overlay) {
     ASSIGN_OR_RETURN(config, ApplyOverlay(*overlay, std::move(config)));
     AddAcknowledgedWarnings(config);
+  } else {
+    NoticeUnknownExclusions(config);
   }
   if (core::CountListedVoters(config.locks) == 0) {
     return NoServersError("Or pass a URL or a configuration when you open the client");
@@ -270,11 +272,8 @@ absl::StatusOr<Config> ReadPackageConfig(const PackageArguments& arguments) {
   if (!GetVariable(setting::kCache.variable).empty()) {
     config.notices.emplace_back("HOLDFAST_CACHE has no effect: only the C++ library has a cache");
   }
-  ASSIGN_OR_RETURN(auto of_client,
-                   CheckGuessedVariables(config.locks, arguments.has_password_function));
-  ASSIGN_OR_RETURN(auto of_times, CheckGuessedVariables(config.lock, Consumer::kPackages));
-  for (std::string& notice : of_client) config.notices.push_back(std::move(notice));
-  for (std::string& notice : of_times) config.notices.push_back(std::move(notice));
+  RETURN_IF_ERROR(CheckGuessedVariables(config.locks, Consumer::kPackages, config.notices));
+  RETURN_IF_ERROR(CheckGuessedVariables(config.lock, Consumer::kPackages, config.notices));
   return config;
 }
 

@@ -177,6 +177,17 @@ Reading WithUnit(const Row& row) {
   };
 }
 
+void CheckQuotes(const ConfigValue& value, ConfigReader& reader) {
+  constexpr std::string_view kMarks[] = {"\u2018", "\u2019", "\u201C", "\u201D", "\u201E"};
+  for (const ConfigValue& item : value.children) CheckQuotes(item, reader);
+  const auto is_first = [&value](std::string_view mark) { return value.text.starts_with(mark); };
+  if (!value.is_in_file() || value.quoted || std::ranges::none_of(kMarks, is_first)) return;
+  reader.Report(
+      value, "curly quotation marks would become part of the keys of locks",
+      {"To keep existing locks, which have these marks, put plain quotes around the whole value",
+       "To drop the marks, stop all clients of this configuration, and write plain quotes"});
+}
+
 std::string TimeBounds(const Row& row) {
   return absl::StrCat(absl::FormatDuration(absl::Milliseconds(row.low)), " to ",
                       absl::FormatDuration(absl::Milliseconds(row.high)));

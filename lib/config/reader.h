@@ -54,6 +54,10 @@ void Skip(const ConfigValue& value, ConfigReader& reader);        // The key is 
 // Reads a time that needs its unit in any format, because "300" could mean seconds. 0 needs none.
 Reading WithUnit(const Row& row);
 
+// Reports a value of a file that begins with a curly quotation mark, which YAML takes for a letter.
+// This is for parts of a lock's key, which the mark would change without any error.
+void CheckQuotes(const ConfigValue& value, ConfigReader& reader);
+
 std::string TimeBounds(const Row& row);  // Such as "10ms to 24h".
 
 // The part of Holdfast that uses a configuration. Some keys and defaults depend on it.

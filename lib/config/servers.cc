@@ -343,6 +343,7 @@ Reading ToAddressMap(NodeAddressMap& map) {
 Reading ToChannel(AtomizeOptions& atomize) {
   return [&atomize](const ConfigValue& value, ConfigReader& reader) {
     std::vector<std::string> names;
+    CheckQuotes(value, reader);
     reader.Put(value, {"", &names});
     const absl::Status status = core::CheckNames(names);
     if (!status.ok()) return reader.Report(value, MessageOf(status));

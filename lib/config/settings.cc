@@ -45,6 +45,7 @@ void ReadPause(const ConfigValue& value, ConfigReader& reader, ClientOptions& op
 // Only a file's prefix must be free of control characters.
 void ReadKeyPrefix(const ConfigValue& value, ConfigReader& reader, ClientOptions& options) {
   const std::int64_t most = value.is_in_file() ? core::kMaxNameBytes : 0;
+  CheckQuotes(value, reader);
   reader.Put(value, {"", &options.key_prefix, 0, most});
   options.prefix_check.implied.reset();
 }

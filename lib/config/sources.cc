@@ -186,10 +186,9 @@ absl::StatusOr<FileConfig> ReadNamedFile(const Sources& sources, Consumer consum
   return LoadConfigFile(path, *format, overrides);
 }
 
-absl::Status CheckMerged(const Sources& sources, Config& config) {
-  const ClientOptions& locks = config.locks;
+absl::Status CheckMerged(const Sources& sources, const ClientOptions& locks) {
   if (core::CountListedVoters(locks) == 0) return absl::OkStatus();
-  if (const absl::Status excluded = CheckExclude(config); !excluded.ok()) {
+  if (const absl::Status excluded = CheckExclude(locks); !excluded.ok()) {
     const char* const source = sources.Winner(setting::kExclude);
     if (sources.Has(source)) return SourceError(source, MessageOf(excluded));
     return ConfigError(sources.Text(setting::kConfig), "exclude: " + MessageOf(excluded));
@@ -271,11 +270,21 @@ absl::StatusOr<MergedConfig> MergeSources(const Sources& sources, Consumer consu
   if (consumer != Consumer::kProgram) status = ApplyCache(sources, config.locks);
   status.Update(ApplyPassword(sources, config.locks));
   status.Update(ApplySettings(sources, config.locks));
-  status.Update(CheckMerged(sources, config));
+  status.Update(CheckMerged(sources, config.locks));
   if (!status.ok()) return status;
+  // A package's overlay may still add zones.
+  if (consumer != Consumer::kPackages) NoticeUnknownExclusions(config);
   config.lock.ttl = std::min(config.lock.ttl, config.locks.max_ttl);
   config.atomize.ttl = std::min(config.atomize.ttl, config.locks.max_ttl);
   return merged;
+}
+
+absl::StatusOr<ClientOptions> ServersNamedBy(const Sources& sources) {
+  NamedServers named;
+  RETURN_IF_ERROR(ReadNamedServers(sources, named));
+  MergedConfig merged;
+  ApplyServers(sources, std::move(named), merged);
+  return std::move(merged.config.locks);
 }
 
 bool HaveSameServers(const ClientOptions& one, const ClientOptions& other) {
@@ -328,7 +337,8 @@ absl::StatusOr<holdfast::Config> holdfast::ConfigFromEnvironment() {
   config::Sources sources;
   sources.AddProcessVariables();
   ASSIGN_OR_RETURN(auto merged, config::MergeSources(sources));
-  ASSIGN_OR_RETURN(auto notices, config::CheckGuessedVariables(merged.config.locks));
-  for (std::string& notice : notices) merged.config.notices.push_back(std::move(notice));
-  return std::move(merged.config);
+  Config& result = merged.config;
+  RETURN_IF_ERROR(
+      config::CheckGuessedVariables(result.locks, config::Consumer::kLibrary, result.notices));
+  return std::move(result);
 }

@@ -54,6 +54,9 @@ Overrides OverridesOf(const Sources& sources, Consumer consumer);
 absl::StatusOr<MergedConfig> MergeSources(const Sources& sources,
                                           Consumer consumer = Consumer::kLibrary);
 
+// Returns default options with the servers that `sources` name, whatever their file says.
+absl::StatusOr<ClientOptions> ServersNamedBy(const Sources& sources);
+
 // Whether both name the same lock servers, with the same logins.
 bool HaveSameServers(const ClientOptions& one, const ClientOptions& other);
 

@@ -82,11 +82,7 @@ class PackageConfigTest : public ::testing::Test {
             {"HOLDFAST_TOLERATE_FORGETFUL", "1"},
             {"HOLDFAST_FENCING", "false"},
             {"HOLDFAST_TRUST_PERSISTENCE", "true"},
-            {"HOLDFAST_TLS_CA_FILE", "/ca.pem"},
-            {"HOLDFAST_TLS_UNSAFE_SKIP_VERIFICATION", "true"},
             {"HOLDFAST_DB", "3"},
-            {"HOLDFAST_USERNAME", "alice"},
-            {"HOLDFAST_PASSWORD", "secret"},
             {"HOLDFAST_TTL", "20"},
             {"HOLDFAST_LOCK_WAIT", "20s"},
             {"HOLDFAST_MAX_HOLD", "6h"}};
@@ -175,6 +171,8 @@ TEST_F(PackageConfigTest, ExcludeTakesEffectOrIsReported) {
               ElementsAre("c:1"));
   const Variables by_zone = {{"HOLDFAST_CLUSTER", "redis://a:1"}, {"HOLDFAST_EXCLUDE", "far"}};
   EXPECT_THAT(Read({.text = "{zones: {'b:1': far}}"}, by_zone).notices, IsEmpty());
+  EXPECT_THAT(Read({}, by_zone).notices, ElementsAre(HasSubstr("far")));
+  EXPECT_THAT(Read({.text = "{owner: me}"}, by_zone).notices, ElementsAre(HasSubstr("far")));
   const Config own = Read({.text = "{cluster: ['redis://a:1']}"}, variables);
   EXPECT_EQ(own.locks.node_filter, nullptr);
   EXPECT_THAT(own.notices, ElementsAre(HasSubstr("HOLDFAST_EXCLUDE")));
@@ -200,7 +198,6 @@ TEST_F(PackageConfigTest, AVariableThatWouldChangeNothingIsNotReported) {
                                 {{"HOLDFAST_MAX_HOLD", "forever"}},
                                 {{"HOLDFAST_DB", "0"}},
                                 {{"HOLDFAST_PASSWORD_FILE", "/p"}},
-                                {{"HOLDFAST_PASSWORD", "pw"}},
                                 {{"HOLDFAST_UNSAFE_SKIP_TLS_VERIFICATION", "true"}},
                                 {{"HOLDFAST_KEY_PREFIX", "a:"}},
                                 {{"HOLDFAST_TTL", "20"}}};
@@ -211,7 +208,6 @@ TEST_F(PackageConfigTest, AVariableThatWouldChangeNothingIsNotReported) {
   }
   const config::PackageArguments with_function = {.text = kUrl, .has_password_function = true};
   EXPECT_THAT(Read(with_function, {{"HOLDFAST_PASSWORD_FILE", "/p"}}).notices, IsEmpty());
-  EXPECT_THAT(Read(with_function, {{"HOLDFAST_PASSWORD", "pw"}}).notices, IsEmpty());
 }
 
 TEST_F(PackageConfigTest, MaxHoldNeedsNoAutoExtend) {
@@ -304,6 +300,17 @@ TEST_F(PackageConfigTest, AnArgumentMustNotHideThePrefixOfItsServer) {
     EXPECT_EQ(Read({.text = text}, variables).locks.key_prefix, "lock:") << text;
   }
   EXPECT_THAT(TryToOpen(Way::kUrl, {{"HOLDFAST_CONFIG", dir_.Write("broken.yaml", "[")}}), IsOk());
+}
+
+TEST_F(PackageConfigTest, AHiddenFileWithoutServersIsMeantForThoseOfTheVariables) {
+  Variables variables = {{"HOLDFAST_CONFIG", dir_.Write("shop.yaml", "keyPrefix: 'shop:'")}};
+  EXPECT_THAT(TryToOpen(Way::kUrl, variables), IsOk());
+  variables["HOLDFAST_NODES"] = "redis://b";
+  EXPECT_THAT(TryToOpen(Way::kUrl, variables), IsOk());
+  variables["HOLDFAST_NODES"] = kUrl;
+  EXPECT_THAT(TryToOpen(Way::kUrl, variables),
+              StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("'shop:'")));
+  EXPECT_EQ(Open(Way::kVariables, variables).locks.key_prefix, "shop:");
 }
 
 TEST_F(PackageConfigTest, OnlyAJavaScriptObjectHasTimesWithoutAUnit) {

@@ -59,6 +59,15 @@ TEST(ConfigPlacesTest, APrefixBesideAUrlNeedsItsFormat) {
   MustParse("{host: a, redlockTTL: 5000, keyPrefix: x}");
 }
 
+TEST(ConfigPlacesTest, CurlyQuotesMustNotEnterAKey) {
+  for (const char* const text : {"keyPrefix: “app”", "keyPrefix: ‘app:’", "keyPrefix: „app“",
+                                 "atomize: {channel: “a”}", "atomize: {channel: [a, “b”]}"}) {
+    EXPECT_THAT(ErrorOf(text), HasSubstr("curly quotation marks")) << text;
+  }
+  EXPECT_EQ(MustParse("keyPrefix: '“app”'").locks.key_prefix, "“app”");
+  EXPECT_EQ(MustParse("owner: “Al”").locks.owner, "“Al”");
+}
+
 TEST(ConfigPlacesTest, ABlankAddressIsRefused) {
   for (const char* const text :
        {"url: ''", "url:", "host:", "{host: '', redlockTTL: 5000}", "socket: {host: null, port: 1}",
@@ -88,7 +97,8 @@ TEST(ConfigPlacesTest, AHiddenFileIsComparedByAddressAndDatabase) {
   const auto conflicts = [&dir](const std::string& hidden, const char* used) {
     const std::string path = dir.Write("hidden.yaml", hidden + "\nkeyPrefix: x");
     const config::HiddenFile file = config::LoadHiddenFile(path, ConfigFormat::kAuto);
-    return !config::CheckHiddenFile(file, MustParse(used).locks, config::Consumer::kProgram).ok();
+    return !config::CheckHiddenFile(file, {}, MustParse(used).locks, config::Consumer::kProgram)
+                .ok();
   };
   EXPECT_TRUE(conflicts("nodes: ['rediss://:p@A:6379/0']", "nodes: [redis://a]"));
   EXPECT_TRUE(conflicts("nodes: [redis://localhost]", "nodes: [redis://127.0.0.1]"));

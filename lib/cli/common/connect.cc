@@ -40,6 +40,10 @@ void Warn(const CommonOptions& options, const std::string& text) {
   if (!options.has_warned) PrintStderr("warning: " + text);
 }
 
+void WarnOfEach(const CommonOptions& options, const std::vector<std::string>& texts) {
+  for (const std::string& text : texts) Warn(options, text);
+}
+
 absl::Status WithExitCodeOfSource(const absl::Status& status) {
   return config::IsFlagError(status) ? status : WithExitCode(status, kExitConfig);
 }
@@ -195,20 +199,15 @@ void WarnOfIgnoredFlags(const CommonOptions& options, const config::Sources& sou
   }
 }
 
-absl::StatusOr<std::vector<std::string>> CheckGuessedVariables(ClientOptions client) {
-  client.setting_style = SettingStyle::kFlags;
-  return config::CheckGuessedVariables(client);
-}
-
-// Refuses a variable or a hidden file that is meant to put the locks elsewhere. Returns the
-// warnings about other variables.
-absl::StatusOr<std::vector<std::string>> CheckIgnoredSources(const HiddenFiles& hidden,
-                                                             const ClientOptions& client) {
+// Refuses a variable or a hidden file that is meant to put the locks elsewhere. Adds the warnings
+// about other variables.
+absl::Status CheckIgnoredSources(const HiddenFiles& hidden, const config::Sources& sources,
+                                 const ClientOptions& client, std::vector<std::string>& warnings) {
   for (const auto* const file : {&hidden.of_variable, &hidden.by_default}) {
     if (!file->has_value()) continue;
-    RETURN_IF_ERROR(config::CheckHiddenFile(**file, client, config::Consumer::kProgram));
+    RETURN_IF_ERROR(config::CheckHiddenFile(**file, sources, client, config::Consumer::kProgram));
   }
-  return CheckGuessedVariables(client);
+  return config::CheckGuessedVariables(client, config::Consumer::kProgram, warnings);
 }
 
 // Returns the file whose logins the client must follow, if any.
@@ -271,7 +270,7 @@ absl::StatusOr<Settings> ReadSettings(const CommonOptions& options) {
   const config::Sources sources = SourcesOf(options);
   auto merged = config::MergeSources(sources, config::Consumer::kProgram);
   if (!merged.ok()) return WithExitCodeOfSource(WithRemedyForFile(merged.status(), sources));
-  for (const std::string& notice : merged->config.notices) Warn(options, notice);
+  WarnOfEach(options, merged->config.notices);
   ClientOptions& client = merged->config.locks;
   if (options.private_servers) client.credentials = nullptr;
   if (!options.takes_locks && !options.uses_filter) client.node_filter = nullptr;
@@ -281,9 +280,10 @@ absl::StatusOr<Settings> ReadSettings(const CommonOptions& options) {
   WarnOfIgnoredFlags(options, sources, *merged);
   const HiddenFiles hidden = LoadHiddenFiles(sources, *merged);
   if (!options.private_servers) {
-    const auto warnings = CheckIgnoredSources(hidden, client);
-    if (!warnings.ok()) return WithExitCode(warnings.status(), kExitConfig);
-    for (const std::string& warning : *warnings) Warn(options, warning);
+    std::vector<std::string> warnings;
+    status = CheckIgnoredSources(hidden, sources, client, warnings);
+    if (!status.ok()) return WithExitCode(status, kExitConfig);
+    WarnOfEach(options, warnings);
   }
   DescribeCaller(options, client);
   client.cluster_hints = options.cluster_hints;
@@ -296,23 +296,33 @@ absl::StatusOr<Settings> ReadSettings(const CommonOptions& options) {
 }
 
 absl::Status CheckGuessedTimes(const CommonOptions& options, const AcquireOptions& lock) {
-  const auto warnings = config::CheckGuessedVariables(lock, config::Consumer::kProgram);
-  if (!warnings.ok()) return WithExitCode(warnings.status(), kExitConfig);
-  for (const std::string& warning : *warnings) Warn(options, warning);
+  std::vector<std::string> warnings;
+  const absl::Status status =
+      config::CheckGuessedVariables(lock, config::Consumer::kProgram, warnings);
+  if (!status.ok()) return WithExitCode(status, kExitConfig);
+  WarnOfEach(options, warnings);
   return absl::OkStatus();
+}
+
+void WarnOfGuessedTimes(const CommonOptions& options, const AcquireOptions& lock) {
+  const absl::Status status = CheckGuessedTimes(options, lock);
+  if (status.ok()) return;
+  Warn(options, "`holdfast run` would refuse to start: " +
+                    WithRemedyLines(config::MessageOf(status), core::RemediesOf(status)));
 }
 
 JobDefaults ConfiguredJobDefaults(const CommonOptions& options) {
   const config::Sources sources = SourcesOf(options);
   const auto merged = config::MergeSources(sources, config::Consumer::kProgram);
   if (!merged.ok()) return {};
-  for (const std::string& notice : merged->config.notices) Warn(options, notice);
+  WarnOfEach(options, merged->config.notices);
   WarnOfIgnoredFlags(options, sources, *merged);
-  if (const auto warnings = CheckGuessedVariables(merged->config.locks); warnings.ok()) {
-    for (const std::string& warning : *warnings) Warn(options, warning);
-  }
-  const Config file =
-      FileOfProgramSection(options, sources, *merged, LoadHiddenFiles(sources, *merged));
+  const HiddenFiles hidden = LoadHiddenFiles(sources, *merged);
+  std::vector<std::string> warnings;
+  CheckIgnoredSources(hidden, sources, merged->config.locks, warnings).IgnoreError();
+  WarnOfEach(options, warnings);
+  const Config file = FileOfProgramSection(options, sources, *merged, hidden);
+  WarnOfGuessedTimes(options, file.program);
   return JobDefaultsOf(file, merged->config.locks);
 }
 
@@ -331,7 +341,9 @@ absl::Status CheckConfigFile(const CommonOptions& options) {
   }
   const auto merged = config::MergeSources(sources, config::Consumer::kProgram);
   if (!merged.ok()) return absl::OkStatus();
-  return CheckIgnoredSources(LoadHiddenFiles(sources, *merged), merged->config.locks).status();
+  std::vector<std::string> unused;
+  return CheckIgnoredSources(LoadHiddenFiles(sources, *merged), sources, merged->config.locks,
+                             unused);
 }
 
 absl::StatusOr<ClientOptions> MakeClientOptions(const CommonOptions& options) {

@@ -30,6 +30,10 @@ absl::StatusOr<ClientOptions> MakeClientOptions(const CommonOptions& options);
 // HOLDFAST_WAIT gives only a warning.
 absl::Status CheckGuessedTimes(const CommonOptions& options, const AcquireOptions& lock);
 
+// Prints that refusal as a warning. This is for commands that cannot know whether a script passes
+// the variable on to `run` as a flag, which is no mistake.
+void WarnOfGuessedTimes(const CommonOptions& options, const AcquireOptions& lock);
+
 // Returns Settings::jobs, or the built-in defaults after an error. The settings need not name a
 // server. Prints the warnings about them, as ReadSettings() does.
 JobDefaults ConfiguredJobDefaults(const CommonOptions& options);

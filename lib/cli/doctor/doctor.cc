@@ -318,6 +318,7 @@ std::vector<AddressFinding> CheckOtherServers(ClientOptions options,
 
 absl::StatusOr<Finding> Look(const CommonOptions& common) {
   ASSIGN_OR_RETURN(const Settings settings, ReadSettings(common));
+  WarnOfGuessedTimes(common, settings.lock);
   const ClientOptions& options = settings.client;
   ASSIGN_OR_RETURN(auto client, OpenBlockingClient(common, options));
   AwaitFailoverPause(client);

@@ -64,8 +64,7 @@ class LogObserver : public Observer {
   // Logs that a server grants locks again, if a problem with it was logged before.
   void OnNodeUp(std::string_view node) override;
 
-  // Logs that a server cannot be used, once for each outage. Nothing is logged if you have closed
-  // the client, or if `ClientOptions::node_filter` excludes the server.
+  // Logs that a server cannot be used, once for each outage.
   void OnNodeDown(std::string_view node, std::string_view why) override;
 
   // Logs that a server grants no locks yet, and why. A server that may have lost locks, for example

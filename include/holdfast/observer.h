@@ -118,7 +118,9 @@ class Observer {
   // Called when a server starts to grant locks, for the first time or after an interruption.
   virtual void OnNodeUp(std::string_view /*node*/) {}
 
-  // Called when the connection to a server is lost, or when the first attempt to connect fails.
+  // Called when the connection to a server is lost, or when the first attempt to connect fails. It
+  // is not called when you close the client, or for a server that `ClientOptions::node_filter`
+  // excludes from the start.
   virtual void OnNodeDown(std::string_view /*node*/, std::string_view /*why*/) {}
 
   // Called when a server is connected but grants no locks yet, because it may have lost locks that

@@ -22,9 +22,6 @@
 
 namespace holdfast::detail {
 
-// The end of the reason why an excluded seat does not vote.
-inline constexpr char kLeftOutByFilter[] = " is left out by the node filter";
-
 // Makes the locators for the seats of one cluster. The object must be created by std::make_shared,
 // and its locators keep it alive. Use it and its locators only on the strand `executor`.
 class ClusterSeats final : public std::enable_shared_from_this<ClusterSeats> {

@@ -4,7 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
-#include "lock/cluster_seats.h"
 #include "lock/core/failure.h"
 #include "net/stderr_log.h"
 
@@ -61,8 +60,6 @@ void LogObserver::OnNodeUp(std::string_view node) {
 }
 
 void LogObserver::OnNodeDown(std::string_view node, std::string_view why) {
-  const bool is_intended = why == core::kClosedByUser || why.ends_with(detail::kLeftOutByFilter);
-  if (is_intended) return;
   const State before = Record(node, State::kDown);
   if (before == State::kDown || before == State::kRefused) return;
   sink_(absl::StrCat(ToAbsl(node), " cannot be used: ", ToAbsl(why)));

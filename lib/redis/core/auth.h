@@ -33,6 +33,7 @@ struct NodeProblem {
   bool reconnects = false;      // A working connection has ended, and the next one may work too.
   bool is_unreachable = false;  // No connection could be made to the server's address.
   Remedies remedies = {};
+  bool is_intended = false;  // The user has closed the client, or excluded the server.
 };
 
 // Returns a problem whose reason ends with these remedies.

@@ -43,6 +43,17 @@ TEST_F(LogObserverTest, AHealthyClientLogsNothing) {
   EXPECT_EQ(Log(), "");
 }
 
+TEST_F(LogObserverTest, AClientThatIsClosedWhileItConnectsLogsNothing) {
+  RedisServer server;
+  server.Stop();
+  const auto observer =
+      std::make_shared<LogObserver>([](std::string_view line) { FAIL() << line; });
+  EXPECT_THAT(BlockingClient::Create({.nodes = {UrlWithTimeout(server.url())},
+                                      .connect_timeout = kPatience,
+                                      .observer = observer}),
+              IsOk());
+}
+
 TEST_F(LogObserverTest, LogsAnOutageItsEndAndAQuarantine) {
   RedisServer server;
   const BlockingClient client = Connect(server);

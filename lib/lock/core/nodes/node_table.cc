@@ -53,7 +53,10 @@ void NodeTable::OnExclusionChanged(int node, const std::optional<Exclusion>& exc
   admission_.SetExclusion(node, exclusion);
   SetProblem(node, {Vote::kDown, kStillConnecting});
   if (!exclusion) return;
-  nodes_[node].problem = {Vote::kRefused, exclusion->reason};
+  // An observer that has heard of the seat before must learn that it no longer votes.
+  const bool is_new = nodes_[node].reported_state == VotingState::kUnknown;
+  nodes_[node].problem = {
+      .vote = Vote::kRefused, .reason = exclusion->reason, .is_intended = is_new};
   expected_back_.reset(node);
   StopAwaitingReconnect(node);
   ReportStateChange(node, now);
@@ -340,9 +343,10 @@ void NodeTable::ReportStateChange(int node, TimePoint now) {
     if (!warning.empty()) observer->OnNodeWarning(name, warning);
     return;
   }
-  const std::string why = ProblemOf(node, now).reason;
+  const NodeProblem problem = ProblemOf(node, now);
+  const std::string& why = problem.reason;
   if (voting_state == VotingState::kDown) {
-    observer->OnNodeDown(name, why);
+    if (!problem.is_intended) observer->OnNodeDown(name, why);
   } else if (voting_state == VotingState::kQuarantined) {
     observer->OnNodeQuarantined(name, why,
                                 admission_.QuarantineTimeLeft(node, now).value_or(milliseconds(0)));

@@ -84,7 +84,7 @@ TEST_F(ExcludedSeatTest, IsReportedAlikeWhateverItsConnectionDoes) {
     const NodeStats stats = h_.engine()->GetStats().per_node.at(0);
     EXPECT_FALSE(stats.connected || stats.warning);
     EXPECT_EQ(stats.votes_in, 0ms);
-    EXPECT_THAT(events_.heard, ElementsAre("down {54h}", "up {fjl}", "up {1x3}"));
+    EXPECT_THAT(events_.heard, ElementsAre("up {fjl}", "up {1x3}"));
   };
   for (const int seat : {1, 2}) Up(seat);
   expect_excluded();
@@ -97,6 +97,13 @@ TEST_F(ExcludedSeatTest, IsReportedAlikeWhateverItsConnectionDoes) {
   expect_excluded();
   h_.engine()->OnNodeDown(0, {Vote::kDenied, "wrong password"}, h_.now());
   expect_excluded();
+}
+
+TEST_F(ExcludedSeatTest, IsReportedAsDownIfItHasVotedBefore) {
+  for (const int seat : {1, 2}) Up(seat);
+  h_.engine()->OnNodeDown(1, {.reason = "another answer", .reconnects = true}, h_.now());
+  h_.engine()->OnExclusionChanged(1, kFar, h_.now());
+  EXPECT_THAT(events_.heard, ElementsAre("up {fjl}", "up {1x3}", "down {fjl}"));
 }
 
 TEST_F(ExcludedSeatTest, GivesItsCounterToASeatThatLeavesItsQuarantine) {

@@ -48,8 +48,11 @@ class LockAttempts {
   }
 
   // Whether the refusal also holds for other callers. A short wait may have left no time for a
-  // reply.
-  bool IsRefusalConclusive() const { return has_waited_in_line_ || !IsUndecided(refusal_); }
+  // reply, and then makes even a healthy server look unavailable.
+  bool IsRefusalConclusive() const {
+    if (has_waited_in_line_ || found_outage_) return true;
+    return once_ ? !IsUndecided(refusal_) : IsHeldByOther(refusal_);
+  }
 
   // After the end of the wait, at least 1 ms is left: a `wait` of 0 would mean one attempt of up to
   // the command timeout.

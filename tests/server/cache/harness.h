@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_TESTS_SERVER_CACHE_HARNESS_H_
 #define HOLDFAST_TESTS_SERVER_CACHE_HARNESS_H_
 
+#include "holdfast/cache.h"
 #include "server/suite.h"
 
 namespace holdfast::testing {

@@ -2,6 +2,7 @@
 #include <deque>
 #include <ranges>
 
+#include "cache/lock_attempts.h"
 #include "server/cache/harness.h"
 
 namespace holdfast::testing::turns_test {
@@ -165,6 +166,32 @@ TEST_F(CacheTurnsTest, LateCallersShareARefusal) {
       EXPECT_TRUE(IsHeldByOther(late) || (wait > 0ms && IsUndecided(late))) << late;
     }
     EXPECT_LT(server_.CallsOf("evalsha") - before, kCrowd / 4);
+  }
+}
+
+TEST_F(CacheTurnsTest, ACallerWhoseWaitEndsWithoutAReplyPassesNoRefusalOn) {
+  const BlockingLock lock = HoldElsewhere();
+  Proxy way_of_locks(server_.port());
+  const BlockingClient locks = NewClient({.nodes = {way_of_locks.url()}});
+  cache_ = Must(BlockingCache::Create(locks, Must(other_.redis()), {.prefix = "p:"}));
+  way_of_locks.Freeze();
+  const Caller& unanswered = Add({.wait = 1s});
+  const Caller& late_asker = Add({.wait = 0ms});
+  const Caller& late_waiter = Add({.wait = 0ms});
+  EXPECT_THAT(unanswered.End(), FailsAs(IsNoQuorum));
+  way_of_locks.Thaw();
+  EXPECT_THAT(late_asker.End(), FailsAs(IsHeldByOther));
+  EXPECT_THAT(late_waiter.End(), FailsAs(IsHeldByOther));
+}
+
+// With several servers, the replies of some can leave an attempt undecided.
+TEST(CacheLockAttemptsTest, AnUndecidedAttemptHoldsForNoOtherCaller) {
+  for (const std::chrono::milliseconds wait : {0ms, 1ms}) {
+    detail::LockAttempts attempts(wait, /*detects_outage=*/false);
+    attempts.OnRefused(UndecidedError("a"), /*connecting=*/false);
+    EXPECT_FALSE(attempts.IsRefusalConclusive());
+    attempts.OnRefused(HeldByOtherError("a"), /*connecting=*/false);
+    EXPECT_TRUE(attempts.IsRefusalConclusive());
   }
 }
 

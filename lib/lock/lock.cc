@@ -51,17 +51,6 @@ absl::Status LockState::BecomeReader() {
   return absl::OkStatus();
 }
 
-void LockState::BindToLease(const std::shared_ptr<LockState>& lock, core::Engine& engine,
-                            core::LeaseId id) {
-  lock->id_ = id;
-  lock->may_repeat_ = lock->is_job_lock_ && engine.may_repeat(id);
-  engine.Observe(id, lock.get());
-  const ClientOptions& options = lock->client_.options();
-  if (options.connector) {
-    options.connector->OnLock(options.key_prefix, lock->names(), {lock, &lock->term_});
-  }
-}
-
 void LockState::Acquire(std::shared_ptr<LockState> lock, std::uint64_t call_id,
                         const AcquireOptions& options) {
   LockState& state = *lock;
@@ -187,7 +176,11 @@ void LockState::OnAcquired(std::shared_ptr<LockState>&& self, core::Engine& engi
   SetToken(engine.token(*id), engine.share(*id));
   const std::span<const std::int64_t> fences = engine.fences(*id);
   fences_.assign(fences.begin(), fences.end());
-  BindToLease(self, engine, *id);
+  id_ = *id;
+  may_repeat_ = is_job_lock_ && engine.may_repeat(id_);
+  engine.Observe(id_, this);  // The engine reports each change to OnValidity() and OnLost().
+  const ClientOptions& options = client_.options();
+  if (options.connector) options.connector->OnLock(options.key_prefix, names(), {self, &term_});
   auto done = std::exchange(on_acquired_, nullptr);
   done(Lock({std::move(client), std::move(self)}));
 }

@@ -128,10 +128,6 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   // Ends the lock in the engine, as Lock::Release() or Lock::Finish() does.
   void EndInEngine(core::Engine& engine, LockEnd end, Completion<absl::Status> done,
                    core::TimePoint now);
-  // Ties `lock` to the engine's lease `id`. The engine then reports each change of the lease's
-  // validity to OnValidity() and OnLost().
-  static void BindToLease(const std::shared_ptr<LockState>& lock, core::Engine& engine,
-                          core::LeaseId id);
   void OnAcquired(std::shared_ptr<LockState>&& self, core::Engine& engine,
                   const absl::StatusOr<core::LeaseId>& id);
 

@@ -150,7 +150,8 @@ class Lock {
   // The wait does not keep the lock held, and any number of waits may be pending.
   // Signature: void(absl::Status). The result is never OK:
   //   - An error for which IsLost is true: the lock was lost, released, detached or destroyed,
-  //     before or during the wait.
+  //     before or during the wait. The cause of a loss is in the client's log, and in the error of
+  //     Release.
   //   - kCancelled: the wait was cancelled by the handler's cancellation slot, with any type of
   //     cancellation. The lock is not affected.
   // Limits: the handler is delayed while the executor is busy, unlike a callback of `lost()`. In

@@ -175,8 +175,8 @@ struct LockVerdict {
   std::optional<std::string> worker = {};
 
   // Whether it is unknown if a client has taken the lock over with `Client::TakeOver`, so that an
-  // empty `worker` means nothing. This happens, for example, if the ACL denies access to the key
-  // that records the worker.
+  // empty `worker` means nothing. This happens, for example, during a quarantine, or if the ACL
+  // denies access to the key that records the worker.
   bool is_worker_unknown = false;
 
   // For an internal lock whose name begins with "holdfast:takeover:", the name of the lock that it

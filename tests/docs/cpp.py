@@ -18,7 +18,7 @@ CHECKS = Checks(
             'EXPECT(client.ok()); EXPECT(client->Acquire("order:42", {.wait = 5s}).ok());'
         ),
         ".node_filter =": "EXPECT(written.ok());",
-        "shipped = ship(42);": "EXPECT(*shipped); ExpectToHandOverWithoutTheFence();",
+        "shipped = ship(42);": "EXPECT(*shipped);",
         "status = ship(42);": "EXPECT(status.ok()); EXPECT(shipments == 1);",
         # The wait is shorter than the TTL, so only a release can free the lock in time.
         "WaitForSigterm();": 'EXPECT(client->Acquire("orders", {.wait = 5s}).ok());',

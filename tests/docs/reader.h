@@ -84,16 +84,6 @@ struct Store {
 };
 inline Store store;
 
-// What docs/advanced/locks.md, Handing a lock over, says about fencing tokens.
-inline void ExpectToHandOverWithoutTheFence() {
-  auto lock = client->Acquire("task", {.wait = 5s, .keep_for = 1h}).value();
-  const std::uint64_t fence = lock.fence();
-  auto taken = client->TakeOver("task", lock.Detach()).value();
-  EXPECT(taken.fence() == 0);
-  EXPECT(taken.Release().ok());
-  EXPECT(client->Acquire("task", {.wait = 5s}).value().fence() > fence);
-}
-
 inline int shipments = 0;
 inline void ShipOrder(int what) {
   EXPECT(IsLocked("order:" + std::to_string(what)));

@@ -46,6 +46,15 @@ TEST_F(TakeoverTest, ASecondWorkerIsRefusedAndLeavesTheLockAlone) {
   EXPECT_TRUE(Eventually([&] { return TakeoverKey().empty(); }));
 }
 
+TEST_F(TakeoverTest, AWorkerGetsNoFencingTokenAndTheNextHolderALargerOne) {
+  BlockingLock first = alice_.Acquire("task", {.keep_for = 1h}).value();
+  const std::uint64_t fence = first.fence();
+  BlockingLock taken = bob_.TakeOver("task", first.Detach(), kLong).value();
+  EXPECT_EQ(taken.fence(), 0U);
+  ASSERT_THAT(taken.Release(), IsOk());
+  EXPECT_GT(alice_.Acquire("task").value().fence(), fence);
+}
+
 TEST_F(TakeoverTest, AListingNamesTheLockOfEachWorkerAmongManyLocks) {
   server().Command({"EVAL",
                     "for i = 1, 30000 do redis.call('SET', 'lock:other' .. i, "

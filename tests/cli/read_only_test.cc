@@ -68,6 +68,9 @@ class ReadOnlyCommandsTest : public ::testing::Test {
 
 TEST_F(ReadOnlyCommandsTest, LeaveAFailoverToTheClientsThatTrustIt) {
   ManagedService service({});
+  // So there are no shadows, whose expiry a reader corrects if the server stalls in its script
+  // (E11). The new master does evict, and the readers must leave turning them on to others too.
+  ASSERT_EQ(service.master().Command({"CONFIG", "SET", "maxmemory-policy", "noeviction"}), "OK");
   ASSERT_NO_FATAL_FAILURE(Install(service.address().url()));
   ASSERT_TRUE(Eventually([&] { return service.replica_uptime() > 2s; }));
   ASSERT_NO_FATAL_FAILURE(service.FailOver());

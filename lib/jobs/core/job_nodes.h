@@ -133,10 +133,9 @@ class JobNodes {
   bool HasUnscheduledRunAt(JobTime time, const JobState& state) const;
   // Returns how many nodes have the run record of the attempt with this nonce.
   int CountRunRecords(const std::string& nonce) const;
-  // Whether a quorum has that run record, if the nodes that have not answered have it too.
-  bool MayQuorumHaveRunRecord(const std::string& nonce) const;
   // Returns the runs of the job record, and those that only the nodes' run records show, such as a
-  // run in progress on a host without a scheduler.
+  // run in progress on a host without a scheduler. A quorum must have such a record, or may have it
+  // on silent nodes. That is no proof, because a record can still be withdrawn (J2).
   std::vector<StartedRun> KnownRuns(const JobState& state) const;
   // Whether KnownRuns() lacks no run from `time` on, because a quorum has neither lost nor trimmed
   // the run records of those times.

@@ -195,6 +195,18 @@ TEST(JobNodesTest, ARunWithNeitherAnEndNorItsLockHasAnUnknownOutcome) {
   EXPECT_EQ(outcome("", Overlap::kAllow), "");
 }
 
+TEST(JobNodesTest, AStrayRunRecordIsNoRunOfATimeThatWasGivenUp) {
+  const Node stray = {.entries = "20000:cd:2:20000:::bob"};
+  const auto holder = [&](const Node& other) {
+    return Explained(Failure::Kind::kAlreadyRun, {At(20'000)}, {stray, other, kDown})
+        .failure.holder;
+  };
+  JobState missed;
+  missed.MergeFact(JobGap{At(10'000), At(20'000), At(20'000), GapReason::kTooLate});
+  EXPECT_EQ(holder({}), "bob") << "the node that is down may have the record too";
+  EXPECT_EQ(holder({.record = missed.Text()}), "");
+}
+
 TEST(JobNodesTest, ATimeInAPauseOrBeforeANewJobIsNotRecordedAsMissed) {
   for (const std::string cutoff : {"resumed", "new"}) {
     const Node node = {.entries = "20000:cd:2:20000:::bob\n15000::1:15000::" + cutoff + ":eve"};

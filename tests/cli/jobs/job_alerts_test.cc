@@ -222,9 +222,11 @@ TEST_F(JobAlertsTest, TheCheckGivesNoFalseSuccess) {
 TEST_F(JobAlertsTest, AMisspeltNameIsReportedEachTime) {
   RunOnce("report");
   EXPECT_THAT(Run({"jobs", "pause", "--yes", "reprot"}).err, HasSubstr("no job has stopped"));
-  for (const std::string command : {"pause", "resume", "resume", "pause"}) {
+  // Only the first resume has a pause to end.
+  for (const auto& [command, status] :
+       {std::pair("pause", 78), {"resume", 0}, {"resume", 78}, {"pause", 78}}) {
     const Finished end = Run({"jobs", command, "reprot"});
-    EXPECT_EQ(end.exit_status, command == "pause" ? 78 : 0) << end;
+    EXPECT_EQ(end.exit_status, status) << end;
     EXPECT_THAT(end.err, ContainsRegex("no job reprot .*did you mean report"));
   }
   EXPECT_EQ(Run({"jobs", "retire", "reprot"}).exit_status, 78) << "it only has a resume";

@@ -56,13 +56,14 @@ struct JobEdit {
   bool value;
   bool reads_file = false;  // A job counts as known if the jobs file has it.
   bool accepts_unknown = false;
+  bool accepts_unknown_if_paused = false;
   core::Remedies remedies_for_unknown = {};
 };
 
 // Returns a message if neither the servers nor the file know the job.
 std::optional<std::string> UnknownJobText(const JobsCommand& command, const AdminClient& admin,
+                                          const absl::StatusOr<JobInspection>& found,
                                           bool uses_file) {
-  const auto found = admin.client.InspectJob(command.name);
   const bool may_be_known = !found.ok() || IsKnownJob(found->job) || found->job.blocked_until;
   if (may_be_known && !command.names_file) return std::nullopt;
   // A broken file must not keep anybody from pausing a job that the servers know.
@@ -81,8 +82,10 @@ CommandResult EditJob(const JobsCommand& command, const JobEdit& edit) {
   ASSIGN_OR_RETURN(const auto admin,
                    AdminClient::Open(command.common, AdminClient::Access::kWrite));
   // Before the change, because retiring makes a job known.
-  const auto unknown = UnknownJobText(command, admin, edit.reads_file);
-  if (unknown && !edit.accepts_unknown) {
+  const absl::StatusOr<JobInspection> found = admin.client.InspectJob(command.name);
+  const auto unknown = UnknownJobText(command, admin, found, edit.reads_file);
+  const bool is_paused = found.ok() && found->job.paused_since;
+  if (unknown && !edit.accepts_unknown && !(edit.accepts_unknown_if_paused && is_paused)) {
     const absl::Status error = absl::NotFoundError(Printable(*unknown));
     return WithExitCode(core::WithRemedies(error, edit.remedies_for_unknown), kExitConfig);
   }
@@ -428,7 +431,7 @@ CommandResult ResumeNamedJob(const JobsCommand& command) {
                            .key = "paused",
                            .value = false,
                            .reads_file = true,
-                           .accepts_unknown = true});
+                           .accepts_unknown_if_paused = true});
 }
 
 CommandResult ResetNamedJob(const JobsCommand& command) {

@@ -298,10 +298,11 @@ TEST_F(CrontabTest, WhatIsProbablyMeantOtherwiseGetsAWarning) {
 }
 
 TEST_F(CrontabTest, WhatOnlyResemblesAMistakeGetsNoWarning) {
-  for (const char* text : {"# holdfast: name=c\n#@daily ./a\n\n@daily ./b",
-                           "# holdfast: name=c\n#@daily ./a\n# holdfast: name=d\n@daily ./b",
-                           "0 9 * * mon monitor --all", "@every 1h 7z a", "CRON_ID=1\n@daily ./a",
-                           "# holdfast runs these\n@daily ./a", "PATH=/nothing\n@daily echo a"}) {
+  for (const char* text :
+       {"# holdfast: name=c\n#@daily ./a\n\n@daily ./b",
+        "# holdfast: name=c\n#@daily ./a\n# holdfast: name=d\n@daily ./b",
+        "0 9 * * mon monitor --all", "# holdfast: name=a\n@every 1h 7z a", "CRON_ID=1\n@daily ./a",
+        "# holdfast runs these\n@daily ./a", "PATH=/nothing\n@daily echo a"}) {
     Keep(Check(text));
     EXPECT_THAT(warnings_, IsEmpty()) << text;
   }

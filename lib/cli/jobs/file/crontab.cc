@@ -150,7 +150,7 @@ class CrontabReader {
 
   static std::string MisspellingText(bool is_default) {
     return absl::StrCat("this is an ordinary comment, which sets nothing; begin it with # holdfast",
-                        is_default ? "-defaults:" : ":", " or remove it");
+                        is_default ? "-defaults:" : ":", " and write key=value, or remove it");
   }
 
   bool IsKey(const std::string& key) const {
@@ -172,7 +172,8 @@ class CrontabReader {
   void ReadProse(std::string_view line) {
     if (const auto misspelled = AsMisspelledComment(TextOfComment(line))) {
       if (!IsKey(misspelled->first_key)) {
-        Warn(MisspellingText(misspelled->is_default));  // It may really be prose.
+        // It may really be prose.
+        if (misspelled->has_equals_sign) Warn(MisspellingText(misspelled->is_default));
       } else if (misspelled->is_default) {
         Ignore(line_, MisspellingText(/*is_default=*/true));
       } else if (misspelled_line_ == 0) {
@@ -281,7 +282,7 @@ class CrontabReader {
     if (is_named) RecordName(*map.Find("name"));
     // Errors begin with this key, so it must not be an argument.
     const std::string& command = entry_.command.line;
-    const std::string program = PassesArgumentToVariable(command) ? "job" : ProgramOf(command);
+    const std::string program = NameMayShowArgument(command) ? "job" : ProgramOf(command);
     map.key = is_named ? name_ : program;
     map.line = line_;
     if (file_.jobs.empty()) file_.zone = defaults_.zone;

@@ -34,6 +34,14 @@ std::string NearMiss(const std::string& text, const std::string& typed, const Ar
   return hinted == text ? "" : hinted;
 }
 
+// Whether the text is such as "timeout: 5m" or "retries 3", rather than the start of a sentence.
+bool IsSettingWithoutEqualsSign(std::string_view text) {
+  const std::string_view key = TakeWord(text);
+  const std::string_view value = TakeWord(text);
+  if (value.empty() || !(key.ends_with(':') || absl::ascii_isdigit(value.front()))) return false;
+  return text.empty() || IsAssignment(text) || TakeWord(text).ends_with(':');
+}
+
 }  // namespace
 
 std::string VariableWarning(const Assignment& variable) {
@@ -80,14 +88,18 @@ std::string ExpansionWarning(const std::string& name, const std::string& value) 
 
 std::optional<MisspelledComment> AsMisspelledComment(std::string_view comment) {
   // The colon may be missing, and what precedes it may have a blank.
-  for (const std::size_t end : {comment.find_first_of(": \t"), comment.find(':')}) {
+  for (const std::size_t end : {comment.find(':'), comment.find_first_of(": \t")}) {
     const std::size_t keys = comment.find_first_not_of(": \t", end);
-    if (keys == comment.npos || !IsAssignment(comment.substr(keys))) continue;
+    if (keys == comment.npos) continue;
+    const std::string_view settings = comment.substr(keys);
+    const bool has_equals_sign = IsAssignment(settings);
+    if (!has_equals_sign && !IsSettingWithoutEqualsSign(settings)) continue;
     const std::string typed = absl::AsciiStrToLower(std::string(comment.substr(0, end)));
     const bool is_default = !NearMiss("", typed, {"holdfast-defaults"}).empty();
     if (!is_default && NearMiss("", typed, {"holdfast"}).empty()) continue;
-    const std::string_view key = comment.substr(keys, comment.find_first_of("= \t", keys) - keys);
-    return MisspelledComment{.is_default = is_default, .first_key = std::string(key)};
+    const std::string key(settings.substr(0, settings.find_first_of("=: \t")));
+    return MisspelledComment{
+        .is_default = is_default, .has_equals_sign = has_equals_sign, .first_key = key};
   }
   return std::nullopt;
 }

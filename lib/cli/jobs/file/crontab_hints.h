@@ -15,9 +15,10 @@ std::string VariableWarning(const Assignment& variable);
 std::string ExpansionWarning(const std::string& name, const std::string& value);
 std::string CommandWarning(std::string_view typed, const CommandAndInput& parts);
 
-// A comment such as "# holdfst: name=backup".
+// A comment such as "# holdfst: name=backup" or "# holdfast timeout: 5m".
 struct MisspelledComment {
   bool is_default = false;
+  bool has_equals_sign = false;
   std::string first_key = {};
 };
 

@@ -6,8 +6,10 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "base/time.h"
 #include "cli/jobs/file/crontab_line.h"
 #include "cli/jobs/file/job_keys.h"
+#include "jobs/core/heartbeats.h"
 
 namespace holdfast::cli {
 namespace {
@@ -31,10 +33,15 @@ std::string_view FileNameIn(std::string_view word) {
   return word.substr(0, word.find_first_of("'\""));
 }
 
+bool IsLauncher(std::string_view name) {
+  // A version may follow, or the backquote that ends `which php`.
+  return std::ranges::contains(kLaunchers,
+                               name.substr(0, name.find_last_not_of("0123456789.`") + 1));
+}
+
 bool IsProgramName(std::string_view name) {
-  const std::string_view unversioned = name.substr(0, name.find_last_not_of("0123456789.") + 1);
-  return !name.empty() && absl::ascii_isalpha(name.front()) &&
-         std::ranges::count(kLaunchers, unversioned) == 0 && std::ranges::all_of(name, [](char c) {
+  return !name.empty() && absl::ascii_isalpha(name.front()) && !IsLauncher(name) &&
+         std::ranges::all_of(name, [](char c) {
            return absl::ascii_isalnum(c) || c == '.' || c == '_' || c == '-';
          });
 }
@@ -44,12 +51,9 @@ enum class NameBasis : std::uint8_t { kCommand, kTimes, kVariables };
 
 // Returns the job's program, and a hash of the texts.
 std::string HashedName(const Job& job, const std::vector<std::string>& texts) {
-  std::uint64_t hash = 0xCBF2'9CE4'8422'2325;  // FNV-1a
-  for (const std::string& text : texts) {
-    for (const char c : text + '\0') {
-      hash = (hash ^ static_cast<unsigned char>(c)) * 0x0000'0100'0000'01B3;
-    }
-  }
+  std::string all;
+  for (const std::string& text : texts) all += text + '\0';
+  const std::uint64_t hash = core::HashOfJobName(all);
   const auto folded = static_cast<std::uint32_t>(hash ^ hash >> 32);
   return absl::StrCat(ProgramOf(job.command.back()), "-", absl::Hex(folded, absl::kZeroPad8));
 }
@@ -75,6 +79,16 @@ bool IsVariableWord(std::string_view word) {
   return has_braces || (name.contains('$') && !name.contains("$("));
 }
 
+// Whether a word that gives no name is a program nevertheless. Examples are 7z, and the second word
+// of `which tool`.
+bool IsNamelessProgram(std::string_view word) {
+  const std::string_view name = FileNameIn(word);
+  const bool opens_substitution =
+      (name.starts_with('`') || name.starts_with("$(")) && IsUnfinished(word);
+  return std::ranges::any_of(name, absl::ascii_isalpha) && !opens_substitution &&
+         !IsLauncher(name) && !core::ParseDuration(name).ok();
+}
+
 // As in "nice -n $LEVEL". The -c of a shell is followed by a program.
 bool IsOptionWithValue(std::string_view word, std::string_view launcher) {
   if (word == "-c") return launcher == "ionice";
@@ -98,12 +112,13 @@ bool HasArgument(std::string_view rest) {
 
 struct ProgramOfLine {
   std::string name = "job";
-  bool follows_variable = false;  // A variable with an argument stands where a program would.
+  bool may_be_argument = false;
 };
 
 ProgramOfLine FindProgramOf(std::string_view line) {
   ProgramOfLine program;
   bool preparing = false;
+  bool is_in_arguments = false;  // Of a program that gives no name.
   std::string_view previous;
   std::string_view launcher;  // The one whose options are being read.
   for (line = WithoutBlanks(line); !line.empty() && !line.starts_with('#');) {
@@ -115,6 +130,8 @@ ProgramOfLine FindProgramOf(std::string_view line) {
     preparing = preparing || std::ranges::count(kPreparations, name) > 0;
     if (!preparing && IsProgramName(name)) {
       program.name = name.substr(0, kLongestProgramName);
+      const bool is_redirection = previous.ends_with('<') || previous.ends_with('>');
+      if (is_in_arguments && !is_redirection) program.may_be_argument = true;
       break;
     }
     const bool ends_command = word.ends_with(';') || word.ends_with("&&") || word.ends_with("||");
@@ -123,8 +140,10 @@ ProgramOfLine FindProgramOf(std::string_view line) {
     if (!is_option) launcher = name;
     const bool may_be_program = !preparing && !is_assignment && !is_option && !is_time_limit;
     if (may_be_program && !ends_command && IsVariableWord(word) && HasArgument(line)) {
-      program.follows_variable = true;
+      program.may_be_argument = true;
     }
+    if (may_be_program && IsNamelessProgram(word)) is_in_arguments = true;
+    if (ends_command || word.ends_with('|') || word.ends_with('&')) is_in_arguments = false;
     if (ends_command) preparing = false;
     previous = word;
   }
@@ -135,9 +154,7 @@ ProgramOfLine FindProgramOf(std::string_view line) {
 
 std::string ProgramOf(std::string_view line) { return FindProgramOf(line).name; }
 
-bool PassesArgumentToVariable(std::string_view line) {
-  return FindProgramOf(line).follows_variable;
-}
+bool NameMayShowArgument(std::string_view line) { return FindProgramOf(line).may_be_argument; }
 
 void NameJobs(std::vector<Job>& jobs) {
   std::vector<Job*> open;

@@ -14,8 +14,9 @@ namespace holdfast::cli {
 // Returns the name of the program that a line for the shell is about, or "job".
 std::string ProgramOf(std::string_view line);
 
-// Whether that program is a variable with an argument, which ProgramOf() may take for the program.
-bool PassesArgumentToVariable(std::string_view line);
+// Whether ProgramOf() may take an argument for the program, which is then a variable, a command in
+// backquotes, or a file such as 7z.
+bool NameMayShowArgument(std::string_view line);
 
 // Gives each job without a name one such as "backup.sh-1a2b3c4d". The hash is that of the user, the
 // command and the input. If jobs would share a name, their times count too, then their variables,

@@ -259,7 +259,7 @@ void CheckMayNameGroup(const ConfigValue& tree, const std::string& owner, bool i
   const ConfigValue* const group = tree.Find("group");
   const bool is_of_user = !owner.empty() && owner != "root";
   if (group == nullptr || !(in_folder || is_of_user)) return;
-  reader.Report(*group, "a user's file or a file in a folder cannot set it; pass --group");
+  reader.Report(*group, "a user's file or a file in a directory cannot set it; pass --group");
 }
 
 absl::Status CheckOwnRunFlags(const Job& job, const JobsFileContext& context, bool is_yaml) {
@@ -282,7 +282,7 @@ absl::Status CheckOwnRunFlags(const Job& job, const JobsFileContext& context, bo
 
 // A generated name goes to the servers, the log and the metrics.
 absl::Status CheckGeneratedName(const Job& job) {
-  if (!job.has_generated_name || !PassesArgumentToVariable(job.command.back())) {
+  if (!job.has_generated_name || !NameMayShowArgument(job.command.back())) {
     return absl::OkStatus();
   }
   const std::string name = NeutralNameFor(job);
@@ -292,8 +292,8 @@ absl::Status CheckGeneratedName(const Job& job) {
                          "schedule --write-names instead, or it could run under both names";
   return config::ConfigError(
       job.file,
-      absl::StrCat("the job needs a name, because its program is a variable and a generated name "
-                   "could show an argument; above this line, add # holdfast: name=",
+      absl::StrCat("the job needs a name, because a generated name could show an argument of its "
+                   "program; above this line, add # holdfast: name=",
                    name, to_keep_name),
       job.line);
 }

@@ -264,7 +264,7 @@ TEST_F(JobOwnersTest, RootIsWarnedOfEachFolderAndLinkOnTheWay) {
   std::filesystem::create_symlink("top", link);
   for (const std::string path : {"link/cron.d", "link/cron.d/.yaml"}) {
     chmod(top.c_str(), 0777);
-    EXPECT_THAT(WarningsAbout(path), HasSubstr("/top, or let only root write that folder"));
+    EXPECT_THAT(WarningsAbout(path), HasSubstr("/top, or let only root write that directory"));
     chmod(top.c_str(), 01777);
     EXPECT_EQ(WarningsAbout(path), "");
     ASSERT_EQ(lchown(link.c_str(), nobody_, 0), 0);
@@ -292,7 +292,7 @@ TEST_F(JobOwnersTest, RootIsWarnedOfAFileThatOthersCanChange) {
   chmod(file.c_str(), 0644);
   EXPECT_EQ(WarningsAbout(file), "");
   chmod(folder_.path().c_str(), 0777);
-  EXPECT_THAT(WarningsAbout(file), HasSubstr("let only root write that folder"));
+  EXPECT_THAT(WarningsAbout(file), HasSubstr("let only root write that directory"));
   chmod(folder_.path().c_str(), 0755);
   ASSERT_EQ(chown(file.c_str(), nobody_, 0), 0);
   EXPECT_THAT(WarningsAbout(file), HasSubstr("chown it to root"));

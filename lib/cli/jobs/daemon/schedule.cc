@@ -332,7 +332,7 @@ Command AddSchedule(CLI::App& app) {
   CLI::App* const sub =
       app.add_subcommand("schedule", "Run scheduled jobs, as a cron daemon for many hosts");
   const auto command = std::make_shared<ScheduleCommand>();
-  sub->add_option("FILE", command->file, "A jobs file or crontab folder, the same on all hosts")
+  sub->add_option("FILE", command->file, "Jobs file or crontab directory, the same on all hosts")
       ->required();
   sub->add_flag("--check", command->check,
                 "Check the file, show the next scheduled times and exit");

@@ -142,7 +142,8 @@ std::string HowOthersWrite(const std::string& path) {
   if (info.st_uid != 0) return "it belongs to another user; " + Remedy(path, "chown it to root");
   const auto folder = std::ranges::find_if(steps, IsFolderThatOthersWrite);
   if (folder == steps.end()) return "";
-  return absl::StrCat("move it out of ", folder->string(), ", or let only root write that folder");
+  return absl::StrCat("move it out of ", folder->string(),
+                      ", or let only root write that directory");
 }
 
 std::string WithNames(const std::string& text, const std::map<int, std::string>& names) {
@@ -189,7 +190,7 @@ absl::Status ReplaceCrontab(const std::string& path, const std::string& text,
   }
   std::string copy = target.parent_path() / ".holdfast-XXXXXX";  // cron ignores hidden files.
   const net::UniqueFd file(mkstemp(copy.data()));
-  if (!file) return failure("create a copy in its folder");
+  if (!file) return failure("create a copy in its directory");
   WriteAll(file.get(), text);
   absl::Status status;
   if (lseek(file.get(), 0, SEEK_CUR) != std::ssize(text) || fsync(file.get()) != 0) {
@@ -307,7 +308,7 @@ std::string WritersWarning(const std::string& path) {
   if (geteuid() != 0) return "";
   const std::string how = HowOthersWrite(path);
   if (how.empty()) return "";
-  const char* const threat = IsFolder(path) ? "change which files this folder has"
+  const char* const threat = IsFolder(path) ? "change which files this directory has"
                                             : "write this file, and so run commands by it";
   return absl::StrCat(path, ": others can ", threat, ": ", how);
 }

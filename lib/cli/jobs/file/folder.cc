@@ -84,8 +84,8 @@ class FolderContents {
   static absl::Status TooLarge(const std::string& path) {
     return config::ConfigError(
         path,
-        "with this file, the folder has more than 8 MiB, 100,000 jobs, or 64 MiB of commands and "
-        "variables; shorten the file, or move it to another scheduler's folder");
+        "with this file, the directory has more than 8 MiB, 100,000 jobs, or 64 MiB of commands "
+        "and variables; shorten the file, or move it to another scheduler's directory");
   }
 
   bool Fits(const FolderEntry& entry) const {
@@ -151,7 +151,7 @@ void TellGeneratedNamesApart(JobsFile& folder) {
     folder.warnings.push_back(absl::StrCat(
         job->file, ":", job->line, ": the job is called ", job->name, " only while ", holder->file,
         ":", holder->line, " has its usual name; to keep both names, run holdfast schedule ",
-        "--write-names on the folder"));
+        "--write-names on the directory"));
   }
 }
 

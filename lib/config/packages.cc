@@ -174,9 +174,9 @@ absl::StatusOr<Config> ReadArgument(const PackageArguments& arguments) {
   ConfigFormat format =
       ReadFormatName(of_format, GetVariable(of_format)).value_or(ConfigFormat::kAuto);
   const std::optional<HiddenFile> hidden = FileHiddenBy(arguments, format);
-  // LoopBack's format accepts ioredis's options too. If it is meant for the hidden file, it must
-  // not move the locks of the argument.
-  if (format == ConfigFormat::kLoopBack && hidden) format = ConfigFormat::kAuto;
+  // LoopBack's format accepts ioredis's options too, but gives their locks other keys. A real
+  // LoopBack file is recognized without the variable.
+  if (format == ConfigFormat::kLoopBack) format = ConfigFormat::kAuto;
   ASSIGN_OR_RETURN(Config config,
                    arguments.path != nullptr
                        ? ReadConfigFileInCode(arguments.path, trusts_failover, format)

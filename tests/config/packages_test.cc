@@ -285,6 +285,7 @@ TEST_F(PackageConfigTest, TheFormatOfTheVariableMovesNoOtherClient) {
       {"HOLDFAST_CONFIG", dir_.Write("sources.json", "connector: redis")},
       {"HOLDFAST_CONFIG_FORMAT", "loopback"}};
   EXPECT_FALSE(TryToRead({.text = "host: a"}, of_other_file).ok());
+  EXPECT_FALSE(TryToRead({.text = "host: a"}, {{"HOLDFAST_CONFIG_FORMAT", "loopback"}}).ok());
 }
 
 TEST_F(PackageConfigTest, AnArgumentMustNotHideThePrefixOfItsServer) {

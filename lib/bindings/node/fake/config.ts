@@ -141,9 +141,8 @@ export function checkValue(name: string, value: unknown, rule: Rule): void {
   for (const each of values) CHECKS[rule.kind](name, each, rule);
 }
 
-function namesOtherFormat(): boolean {
-  const name = (process.env.HOLDFAST_CONFIG_FORMAT ?? '').trim().toLowerCase();
-  return name === 'node-redis' || name === 'loopback';
+function namesNodeRedis(): boolean {
+  return process.env.HOLDFAST_CONFIG_FORMAT?.trim().toLowerCase() === 'node-redis';
 }
 
 function isOfAlovaOrLoopBack(config: Config): boolean {
@@ -182,7 +181,7 @@ export function checkOtherFormat(config: Config): void {
     demandOf(key, WORDS_OF_OTHER_FORMATS.includes(key), 'is unknown in the formats of other tools');
     if (SETTINGS_IN_OTHER_FORMATS.includes(key)) checkValue(key, value, RULES[key]);
   }
-  if (namesOtherFormat() || isOfAlovaOrLoopBack(config)) return;
+  if (namesNodeRedis() || isOfAlovaOrLoopBack(config)) return;
   demandOf(
     'keyPrefix',
     (config.keyPrefix ?? 'lock:') === 'lock:',

@@ -47,7 +47,7 @@ def check_other_format(config: dict[str, Any]) -> None:
         _demand(key in WORDS_OF_OTHER_FORMATS, key, "is unknown in the formats of other tools")
         if key in SETTINGS_IN_OTHER_FORMATS:
             check_value(key, value, RULES[key])
-    if _names_other_format() or config.keys() & _KEYS_OF_ALOVA_OR_LOOPBACK:
+    if _names_node_redis() or config.keys() & _KEYS_OF_ALOVA_OR_LOOPBACK:
         return
     _demand(
         config.get("keyPrefix") in (None, "lock:"),
@@ -63,9 +63,8 @@ def check_value(name: str, value: Any, rule: Rule) -> None:
         _CHECKS[rule["kind"]](name, each, rule)
 
 
-def _names_other_format() -> bool:
-    name = os.environ.get("HOLDFAST_CONFIG_FORMAT", "").strip().lower()
-    return name in ("node-redis", "loopback")
+def _names_node_redis() -> bool:
+    return os.environ.get("HOLDFAST_CONFIG_FORMAT", "").strip().lower() == "node-redis"
 
 
 def _demand(condition: object, name: str, problem: str) -> None:

@@ -353,13 +353,19 @@ TEST_F(CrontabTest, MistakesAreNamedWithTheirLine) {
       {"#\u00a0holdfast: name=a\n@daily ./a", ":1: a no-break space"},
       {"# holdfast: name=a\u00a0\n@daily ./a", ":1: a no-break space"},
       {"# holdfast: name=a\n#\u00a0@daily ./a\n@daily ./b", ":2: a no-break space"},
-      {"@daily ./a\n\ufeffCRON_TZ=Asia/Tokyo\n@daily ./b", ":2: a byte order mark"},
+      {"@daily ./a\nCRON_TZ\ufeff=Asia/Tokyo\n@daily ./b", ":2: a byte order mark"},
   };
   for (const auto& [text, problem] : mistakes) {
     const Finished end = Check(text);
     EXPECT_EQ(end.exit_status, 78) << text;
     EXPECT_THAT(end.out, HasSubstr(problem)) << text;
   }
+}
+
+TEST_F(CrontabTest, JoinedFilesMayEachBeginWithAByteOrderMark) {
+  const Finished end = Check("\ufeff@daily ./a\n\ufeff# holdfast: name=second\n@daily ./b\n");
+  EXPECT_EQ(end.exit_status, 0) << end;
+  EXPECT_THAT(end.out, HasSubstr("second"));
 }
 
 TEST_F(CrontabTest, ProseMayHaveANoBreakSpaceEvenBelowSettings) {

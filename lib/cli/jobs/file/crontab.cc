@@ -72,6 +72,8 @@ class CrontabReader {
 
   void ReadLine(std::string_view line) {
     ++line_;
+    // Each of the files that were joined into this one may have begun with such a mark.
+    if (line.starts_with(config::kByteOrderMark)) line.remove_prefix(config::kByteOrderMark.size());
     line = WithoutBlanks(line);
     if (!HasPlainBlanks(SyntaxOf(line))) return;
     if (line.starts_with('#')) return ReadComment(line);
@@ -128,7 +130,7 @@ class CrontabReader {
   bool HasPlainBlanks(std::string_view text) {
     if (text.find(config::kNoBreakSpace) != text.npos) Fail(config::kNoBreakSpaceError);
     if (text.find(config::kByteOrderMark) != text.npos) {
-      Fail("a byte order mark (U+FEFF) after the start of the file; remove it");
+      Fail("a byte order mark (U+FEFF) within the line; remove it");
     }
     return reader_.status().ok();
   }

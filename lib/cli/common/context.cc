@@ -67,7 +67,6 @@ void CommandContext::RunUntilClosed(std::chrono::steady_clock::time_point deadli
 CommandContext::~CommandContext() {
   const auto start = std::chrono::steady_clock::now();
   const auto deadline = start + options_.command_timeout + kCloseBound;
-  events_->OnClosing();
   signals_.OnSignal([this](int signal) {
     if (IsExitSignal(signal)) SkipLastRelease();
   });

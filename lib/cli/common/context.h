@@ -58,9 +58,6 @@ class Events final : public Observer {
     }
   }
 
-  // Closing the client disconnects all nodes, which must not read like an outage.
-  void OnClosing() { is_closing_ = true; }
-
   // Says once why the program waits. It is hidden like a warning.
   void OnLongWaitForLastRelease() {
     if (has_explained_wait_) return;
@@ -112,7 +109,7 @@ class Events final : public Observer {
     RecordStanding(node, {"voting", true});
   }
   void OnNodeDown(std::string_view node, std::string_view why) override {
-    if (!is_closing_) PrintEvent(node, "down: " + std::string(why));
+    PrintEvent(node, "down: " + std::string(why));
     RecordStanding(node, {});
   }
   void OnNodeQuarantined(std::string_view node, std::string_view why,
@@ -152,7 +149,6 @@ class Events final : public Observer {
   bool prints_all_ = false;
   bool warns_ = true;
   bool holds_back_server_warnings_ = false;
-  bool is_closing_ = false;
   bool has_explained_wait_ = false;
   absl::Status refusal_;
   std::function<void(const absl::Status&)> on_extension_;

@@ -293,8 +293,8 @@ std::string WorkerClause(const LockVerdict& lock) {
 
 std::string UnknownWorkerNote(const LockVerdict& lock) {
   if (!lock.is_worker_unknown) return "";
-  return "note: a worker may be using this lock. To see that, the user needs ACL permissions for "
-         "the locks holdfast:takeover:*, and enough servers must answer";
+  return "note: a worker may be using this lock. Holdfast cannot tell while servers are down or "
+         "in quarantine, or if the ACL denies the locks holdfast:takeover:*";
 }
 
 void AddWorkerToJson(const LockVerdict& lock, nlohmann::ordered_json& json) {

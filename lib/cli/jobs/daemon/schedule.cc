@@ -280,6 +280,7 @@ int Schedule(const ScheduleCommand& command) {
   CommandContext context;
   absl::StatusOr<Settings> settings = ReadSettings(command.common);
   if (!settings.ok()) return ReportError(settings.status(), json);
+  WarnOfGuessedTimes(command.common, settings->lock);
   SchedulerDaemon::CatchSignals(context);
   const core::JobTime start = detail::UnixNow();
   absl::StatusOr<JobsFile> jobs =

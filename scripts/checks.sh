@@ -110,7 +110,7 @@ install_packages_of_parts() {
   ! is_chosen boost || need clang-22 libclang-rt-22-dev
   ! is_chosen conda || need python3 tzdata
   if is_chosen arm64 && can_cross_build; then
-    need cmake ninja-build clang-22 g++-aarch64-linux-gnu qemu-user-static 'redis-server|valkey-server'
+    need cmake ninja-build clang-22 binutils-aarch64-linux-gnu qemu-user-static 'redis-server|valkey-server'
   fi
 }
 

@@ -228,15 +228,24 @@ machine_of() { if [[ $1 == arm64 ]]; then echo aarch64; else echo x86_64; fi; }
 # make_sysroot DIR ARCHITECTURE [PACKAGE...]: Holdfast's dependencies, and these packages.
 make_sysroot() {
   unpack_packages "$1" "$2" install --download-only libc6-dev nlohmann-json3-dev \
-    lib{asio,hiredis,absl,ssl,yaml-cpp,cli11,lua5.1-0}-dev "${@:3}"
+    lib{asio,hiredis,absl,ssl,yaml-cpp,cli11,lua5.1-0}-dev "${@:3}" || return
+  [[ $2 == arm64 ]] || return 0
+  # No gcc 16 is packaged as a cross-compiler, but its libraries are, and clang can use them.
+  micromamba create --yes --quiet --prefix "$1/opt/gcc" --override-channels --channel conda-forge --no-deps \
+    lib{gcc,stdcxx}-devel_linux-aarch64=16 || return
+  cp -a "$(gcc_of_sysroot "$1")"/libstdc++.so.6* "$1/usr/lib/aarch64-linux-gnu" || return
+  # Debian's Abseil links libatomic, but uses nothing of it.
+  ar rc "$(gcc_of_sysroot "$1")/libatomic.a"
 }
+
+# gcc_of_sysroot DIR: the directory of gcc's libraries in a sysroot for arm64.
+gcc_of_sysroot() { echo "$1"/opt/gcc/lib/gcc/*/*; }
 
 # cmake_for ARCHITECTURE SYSROOT CMAKE-ARGUMENT...: configures a build.
 cmake_for() {
   local machine compiler=g++
   machine=$(machine_of "$1")
-  # Debian's cross-compiler is too old, so clang takes only its libraries and its linker.
-  [[ $1 == amd64 ]] || compiler="clang++;--target=$machine-linux-gnu"
+  [[ $1 == amd64 ]] || compiler="clang++;--target=$machine-linux-gnu;--gcc-install-dir=$(gcc_of_sysroot "$2")"
   # Without -B, the compiler prefers its own C library to that of the sysroot.
   cmake -G Ninja -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR="$machine" -DCMAKE_SYSROOT="$2" \
     -DCMAKE_CXX_COMPILER="$compiler" \

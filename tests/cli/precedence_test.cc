@@ -122,11 +122,12 @@ TEST_F(PrecedenceTest, OfTheKeyAndTheHolder) {
        "flag:a",
        "flag"},
       {{"keyPrefix: 'file:'", "owner: file", "~{keyPrefix: x, owner: x}"}, "file:a", "file"},
-      {{"~keyPrefix: x", "--owner=flag"}, "lock:a", "flag"}};
+      {{"~keyPrefix: x", "--key-prefix=lock:", "--owner=flag"}, "lock:a", "flag"}};
   for (const auto& [sources, key, owner] : cases) {
     EXPECT_EQ(Run({"acquire", first_node_, "--ttl=30s", "a"}, sources).exit_status, 0);
     EXPECT_THAT(nodes_[0].Command({"GET", key}), HasSubstr(owner));
   }
+  EXPECT_EQ(Run({"acquire", first_node_, "--ttl=30s", "b"}, {"~keyPrefix: x"}).exit_status, 78);
 }
 
 TEST_F(PrecedenceTest, AFlagHidesAnInvalidVariableButNoInvalidKey) {

@@ -31,14 +31,14 @@
 namespace holdfast::cli {
 namespace {
 
-bool HasArgument(pid_t pid, const std::string& argument) {
+bool WasStartedWith(pid_t pid, const std::string& argument) {
   return ReadProcFile(absl::StrCat("/proc/", pid, "/cmdline")).contains('\0' + argument + '\0');
 }
 
 // Whether this is the `holdfast run` that the scheduler or `jobs run` has started.
 bool IsRunOf(pid_t pid, const std::string& planned) {
   if (ReadStat(pid).program == kWatchdogName) return false;  // It has its parent's arguments.
-  return HasArgument(pid, "--once-at=" + planned);
+  return WasStartedWith(pid, "--once-at=" + planned);
 }
 
 // Finds out whether a job cannot end before this process does. Nothing marks a process as being in
@@ -151,7 +151,7 @@ absl::StatusOr<std::optional<JobRecord>> JobInProgress(const RunCommand& run,
 bool JobHasMaxHold(const std::string& planned, std::chrono::milliseconds max_hold) {
   const std::string limit = absl::StrCat("--max-hold=", max_hold.count(), "ms");
   for (pid_t pid = ReadStat(SelfInProc()).parent; pid > 0; pid = ReadStat(pid).parent) {
-    if (IsRunOf(pid, planned)) return HasArgument(pid, limit);
+    if (IsRunOf(pid, planned)) return WasStartedWith(pid, limit);
   }
   return false;
 }

@@ -32,7 +32,7 @@ TEST_F(BoostAtomizeTest, ResultsAreThoseOfAtomize) {
   EXPECT_THAT(Run(of_error()), StatusIs(absl::StatusCode::kNotFound));
 
   const BlockingLock held = Hold("busy");
-  const auto refused = CoAtomize(Locks(), {.channel = "busy", .wait = 10ms}, DoNothing);
+  const auto refused = CoAtomize(Locks(), {.channel = "busy", .wait = 0ms}, DoNothing);
   EXPECT_THAT(Run(refused()), FailsAs(IsHeldByOther));
 }
 

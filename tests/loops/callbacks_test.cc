@@ -216,7 +216,7 @@ TEST_F(CallbackTest, RacesOfAGrantWithACancellationLeaveNoLockBehind) {
 TEST_F(CallbackTest, TenThousandCallsWaitWithoutAThread) {
   constexpr int kCalls = 10'000;
   BlockingLock held = Hold("a");
-  ASSERT_THAT(client_->Acquire("a", {.wait = 100ms}),
+  ASSERT_THAT(client_->Acquire("a", {.wait = 1s}),
               FailsAs(IsHeldByOther));  // Starts all threads.
   const std::ptrdiff_t threads = ThreadCount();
   const std::size_t bytes = mallinfo2().uordblks;

@@ -25,7 +25,7 @@ class DefaultLogTest : public ::testing::Test {
 TEST_F(DefaultLogTest, AHealthyClientLogsNothing) {
   EXPECT_EQ(LogOf([&](const BlockingClient& client) {
               const BlockingLock lock = client.Acquire("a", patient_).value();
-              EXPECT_THAT(client.Acquire("a", {.wait = 50ms}), FailsAs(IsHeldByOther));
+              EXPECT_THAT(client.Acquire("a", {.wait = 1s}), FailsAs(IsHeldByOther));
             }),
             "");
 }

@@ -37,7 +37,7 @@ TEST_F(LogObserverTest, AHealthyClientLogsNothing) {
   {
     const BlockingClient client = Connect(server);
     BlockingLock lock = client.Acquire("a", {.wait = kPatience}).value();
-    EXPECT_THAT(client.Acquire("a", {.wait = 50ms}), FailsAs(IsHeldByOther));
+    EXPECT_THAT(client.Acquire("a", {.wait = 1s}), FailsAs(IsHeldByOther));
     EXPECT_THAT(lock.Release(), IsOk());
   }
   EXPECT_EQ(Log(), "");

@@ -174,7 +174,7 @@ class ClusterFilterRecoveryTest : public ::testing::Test {
     auto lock = client_.Acquire("a", kWaiting);
     EXPECT_THAT(lock, IsOk());
     if (!lock.ok()) return 0;
-    EXPECT_THAT(client_.Acquire("a", {.ttl = 2s, .wait = 50ms}), FailsAs(IsHeldByOther));
+    EXPECT_THAT(client_.Acquire("a", {.ttl = 2s, .wait = 500ms}), FailsAs(IsHeldByOther));
     return lock->fence();
   }
   void ExpectExcludedServerUnused() {

@@ -80,7 +80,9 @@ build_holdfast() {
   local features=(-DASIO_HAS_{CO_AWAIT,STD_COROUTINE,STD_INVOKE_RESULT}"=1")
   # zig would ask for stacks of 16 MiB, and musl would then enlarge those of all threads in the user's program.
   local linker=(-s '-Wl,--gc-sections' '-Wl,-z,stack-size=0')
+  # zig's linker refuses the option with which CMake would ask it for dependencies.
   cmake_for_musl "$root" "$output" -DHOLDFAST_BUILD_PROGRAM=OFF -DCMAKE_SKIP_RPATH=ON \
+    -DCMAKE_LINK_DEPENDS_USE_LINKER=OFF \
     -DCMAKE_CXX_FLAGS="${features[*]}" -DCMAKE_SHARED_LINKER_FLAGS="${linker[*]}"
   cmake --build "$output" --target holdfast_c holdfast_c_bundled
 }

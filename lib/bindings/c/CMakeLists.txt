@@ -7,11 +7,11 @@ target_include_directories(holdfast_c_objects PRIVATE ../..)
 target_compile_options(holdfast_c_objects PRIVATE $<$<CONFIG:Release>:-O2>)
 target_link_libraries(holdfast_c_objects PRIVATE holdfast holdfast_flags)
 
-# The target `holdfast` may link a static Abseil, and that of Debian cannot be part of a shared library.
-get_property(shared_abseil GLOBAL PROPERTY HOLDFAST_REPLACED_LIBRARIES)
+# The target `holdfast` may link a static Abseil and yaml-cpp, and those of Debian cannot be part of a shared library.
+get_property(shared_libraries GLOBAL PROPERTY HOLDFAST_REPLACED_LIBRARIES)
 set(dependencies holdfast)
-if(shared_abseil)
-  set(dependencies ${shared_abseil} ${hiredis_to_link} ${yaml_cpp} Threads::Threads ${CMAKE_DL_LIBS})
+if(shared_libraries)
+  set(dependencies ${shared_libraries} ${hiredis_to_link} ${yaml_cpp} Threads::Threads ${CMAKE_DL_LIBS})
 endif()
 
 # add_c_library(TARGET OPENSSL-LIBRARY...)
@@ -31,6 +31,7 @@ endfunction()
 add_c_library(holdfast_c OpenSSL::SSL OpenSSL::Crypto)
 add_library(holdfast::c ALIAS holdfast_c)
 set_target_properties(holdfast_c PROPERTIES EXPORT_NAME c INSTALL_RPATH_USE_LINK_PATH ON)
+target_link_options(holdfast_c PRIVATE ${static_runtime})
 
 # The copy for the Node and Python packages, which scripts/package/native.sh completes. Its OpenSSL is linked
 # statically, because the executable of Node exports another one.

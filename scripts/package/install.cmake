@@ -95,6 +95,7 @@ if(TARGET holdfast_program)
   # The manual has the layout of the checkout, so that its relative links work.
   install(FILES README.md DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT program)
   install(FILES bench/README.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/bench COMPONENT program)
+  install(DIRECTORY include DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT program)
   install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT program
     FILES_MATCHING PATTERN *.md PATTERN *.svg PATTERN *.png PATTERN *.txt PATTERN examples EXCLUDE)
   file(MAKE_DIRECTORY ${PROJECT_BINARY_DIR}/manual)

@@ -6,6 +6,7 @@
 #include "absl/strings/cord.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "base/payload.h"
 #include "base/status.h"
 
 namespace holdfast::core {
@@ -47,7 +48,7 @@ absl::Status WithRemedies(const absl::Status& status, const Remedies& remedies) 
   absl::Status advised = Reworded(status, status.code(), explanation.line());
   Remedies all = RemediesOf(status);
   AddRemedies(remedies, all);
-  advised.SetPayload(kRemediesUrl, absl::Cord(absl::StrJoin(all, "\n")));
+  SetTextPayload(advised, kRemediesUrl, absl::StrJoin(all, "\n"));
   return advised;
 }
 

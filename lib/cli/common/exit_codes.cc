@@ -11,8 +11,8 @@
 #include <system_error>
 
 #include "absl/status/status.h"
-#include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
+#include "base/payload.h"
 #include "holdfast/errors.h"
 #include "holdfast/redis_errors.h"
 
@@ -56,7 +56,7 @@ std::optional<int> ExplicitCode(const absl::Status& status) {
 }  // namespace
 
 absl::Status WithExitCode(absl::Status status, int code) {
-  status.SetPayload(kPayload, absl::Cord(absl::StrCat(code)));
+  core::SetTextPayload(status, kPayload, absl::StrCat(code));
   return status;
 }
 

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <string>
 
-#include "absl/strings/cord.h"
+#include "base/payload.h"
 #include "base/text.h"
 #include "base/time.h"
 
@@ -310,7 +310,7 @@ absl::Status MakeFailure(std::string_view name, Failure failure) {
   message += QueuePositionText(failure) + VotesText(failure);
   if (failure.may_stay_taken) message += kMayStayTakenText;
   absl::Status status(CodeOf(failure.kind), message);
-  status.SetPayload(kPayloadUrl, absl::Cord(Encode(failure)));
+  SetTextPayload(status, kPayloadUrl, Encode(failure));
   // Repairing the other nodes would not help a caller whom a holder keeps out.
   const bool is_taken =
       failure.kind == Failure::Kind::kHeld || failure.kind == Failure::Kind::kAlreadyRun;

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "absl/strings/cord.h"
+#include "base/payload.h"
 
 namespace holdfast::core {
 namespace {
@@ -13,7 +13,7 @@ constexpr char kRevocationPayloadUrl[] = "holdfast/revocation";
 
 void MarkAsGone(absl::Status& loss, Revocation why) {
   const char digit = static_cast<char>('0' + static_cast<int>(why));
-  loss.SetPayload(kRevocationPayloadUrl, absl::Cord(std::string(1, digit)));
+  SetTextPayload(loss, kRevocationPayloadUrl, std::string(1, digit));
 }
 
 std::optional<Revocation> WhyGone(const absl::Status& status) {

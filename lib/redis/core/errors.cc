@@ -6,6 +6,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
+#include "base/payload.h"
 #include "base/status.h"
 #include "base/text.h"
 
@@ -276,7 +277,7 @@ absl::Status WithoutDelivery(const absl::Status& status) {
 
 absl::Status WithCause(absl::Status status, NodeCause cause) {
   if (cause == NodeCause::kOther) return status;
-  status.SetPayload(kCauseUrl, absl::Cord(std::to_string(static_cast<int>(cause))));
+  core::SetTextPayload(status, kCauseUrl, std::to_string(static_cast<int>(cause)));
   return status;
 }
 

@@ -29,10 +29,12 @@ apply_upgrade_steps() {
     "$old/docs/examples/cpp/coroutine_service.cc" "$old/tests/docs/reader.h"
 }
 
-# `cmake --install` and the manual's test write into a build folder, so they get a stand-in for BUILD.
+# `cmake --install` and the manual's test write into a build folder, so they get a stand-in for BUILD. It has the
+# modules of Node in the versions for which the examples were written.
 make_stand_in() {
   mkdir build
-  ln -s "$new/bin" build/bin
+  install_modules "$old/tests/node" "$released/node"
+  ln -s "$new"/{bin,bindings} "$released/node" build
   sed "s|file(WRITE \".*/|file(WRITE \"$work/build/|" "$new/cmake_install.cmake" >build/cmake_install.cmake
 }
 
@@ -70,7 +72,7 @@ run_cpp() {
 apply_upgrade_steps
 make_stand_in
 run_cpp
-"$old/tests/node/run" "$new" docs
+"$old/tests/node/run" build docs
 # The omitted test runs no example, and expects the package to have the version number of that release.
 "$old/tests/python/run" "$new" -k 'test_docs and not manual_of_its_version'
 run_manual

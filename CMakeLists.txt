@@ -52,7 +52,7 @@ if(HOLDFAST_BUILD_PROGRAM)
   target_include_directories(holdfast_program PRIVATE lib)
   target_link_libraries(holdfast_program PRIVATE holdfast holdfast_flags CLI11::CLI11
     nlohmann_json::nlohmann_json)
-  target_link_options(holdfast_program PRIVATE ${static_runtime})
+  target_link_options(holdfast_program PRIVATE ${holdfast_static_runtime})
 endif()
 
 file(GLOB library_sources CONFIGURE_DEPENDS lib/net/*.cc lib/redis/*.cc lib/redis/wire/*.cc lib/redis/cluster/*.cc

@@ -41,7 +41,7 @@ CHECKS = Checks(
         f"apt install {CLONE}/build/packages/*.deb": on_server(
             "/usr/bin/holdfast run -w 1m a -- true\n"
             # Another host may have an older C++ runtime.
-            '[ -z "$(readelf -d /usr/bin/holdfast /usr/lib/libholdfast_c.so.1 | grep stdc++)" ]'
+            '[ -z "$(readelf -d /usr/bin/holdfast | grep stdc++)" ]'
         ),
         "pip install ": on_server(PYTHON_LOCK),
         "npm install ": on_server(NODE_LOCK),

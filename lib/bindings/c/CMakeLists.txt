@@ -31,7 +31,6 @@ endfunction()
 add_c_library(holdfast_c OpenSSL::SSL OpenSSL::Crypto)
 add_library(holdfast::c ALIAS holdfast_c)
 set_target_properties(holdfast_c PROPERTIES EXPORT_NAME c INSTALL_RPATH_USE_LINK_PATH ON)
-target_link_options(holdfast_c PRIVATE ${static_runtime})
 
 # The copy for the Node and Python packages, which scripts/package/native.sh completes. Its OpenSSL is linked
 # statically, because the executable of Node exports another one.

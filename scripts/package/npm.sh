@@ -32,8 +32,16 @@ folder_for() {
   echo "$folder"
 }
 
+# compiler_of BUILD: the command, with the arguments that choose its target, one part on each line.
+compiler_of() {
+  local description
+  description=$(printf '%s\n' "$1"/CMakeFiles/*/CMakeCXXCompiler.cmake | sort --version-sort | tail -n 1)
+  sed -nE 's/^set\(CMAKE_CXX_COMPILER(_ARG1)? "(.*)"\)$/\2/p' "$description"
+  sed -n 's/^CMAKE_SYSROOT:[A-Z]*=/--sysroot=/p' "$1/CMakeCache.txt"
+}
+
 for build; do
-  read -ra compiler < <(sed -nE 's/^CMAKE_CXX_COMPILER(_ARG1)?:[A-Z]*=//p' "$build/CMakeCache.txt" | paste -s)
+  read -ra compiler < <(compiler_of "$build" | paste -s)
   native=$package/native/$(folder_for "$("${compiler[@]}" -dumpmachine)")
   cp -R "$build/bindings/native" "$native"
   library=$native/$(patchelf --print-soname "$native/libholdfast_c.so.1")

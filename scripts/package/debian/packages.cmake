@@ -5,7 +5,6 @@ set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_COMPRESSION_TYPE xz)
 set(CPACK_DEBIAN_PACKAGE_SOURCE holdfast)
-set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_STRIP_FILES ON)
 set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_LIST_DIR}/documents.cmake)
 
@@ -31,6 +30,8 @@ if(TARGET holdfast_c)
   set(control ${PROJECT_BINARY_DIR}/debian)
   file(WRITE ${control}/shlibs "libholdfast_c 1 libholdfast-c1 (>= ${PROJECT_VERSION})\n")
   file(WRITE ${control}/triggers "activate-noawait ldconfig\n")
+  # CPack's setting for strict permissions would make the triggers executable.
+  file(CHMOD ${control}/shlibs ${control}/triggers PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
   set(CPACK_DEBIAN_RUNTIME_PACKAGE_CONTROL_EXTRA ${control}/shlibs ${control}/triggers)
   set(CPACK_COMPONENT_RUNTIME_DESCRIPTION
 "Holdfast provides locks across processes and hosts, on Redis or Valkey.

@@ -36,7 +36,7 @@ else()
   # Debian's packages are installed on hosts whose C++ runtime is older than the compiler's. So on a system with
   # multiarch directories, the program contains the runtime. The C library does not, because it must use the shared
   # yaml-cpp, whose exceptions would then upset std::uncaught_exceptions() in the user's program.
-  if(CMAKE_LIBRARY_ARCHITECTURE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT HOLDFAST_SANITIZE)
+  if(CMAKE_LIBRARY_ARCHITECTURE AND NOT HOLDFAST_SANITIZE)
     set(holdfast_static_runtime -static-libstdc++)
     link_statically("^yaml-cpp")  # The shared one would load a second runtime into the program.
   endif()

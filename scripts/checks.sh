@@ -342,7 +342,8 @@ part_analyzer() {
 # The usual builds compile several sources as one unit, which hides a missing include.
 check_syntax_alone() {
   configure dev all
-  jq --raw-output --arg lib "$root/lib/" '.[] | select(.file | startswith($lib)) | .command + " -fsyntax-only"' \
+  jq --raw-output --arg lib "$root/lib/" \
+    '.[] | select(.file | startswith($lib)) | .command | sub(" -c "; " -fsyntax-only ")' \
     "$(build_dir dev)/compile_commands.json" |
     xargs --delimiter '\n' --max-args 1 --max-procs "$CMAKE_BUILD_PARALLEL_LEVEL" sh -c
 }

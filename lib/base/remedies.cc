@@ -6,7 +6,6 @@
 #include "absl/strings/cord.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "base/payload.h"
 #include "base/status.h"
 
 namespace holdfast::core {

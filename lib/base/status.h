@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/strings/cord.h"
+#include "absl/strings/string_view.h"
 #include "base/text.h"
 #include "base/time.h"
 
@@ -36,6 +38,12 @@ absl::Status Reworded(const absl::Status& status, absl::StatusCode code,
                       const std::string& message);
 inline absl::Status WithCode(const absl::Status& status, absl::StatusCode code) {
   return Reworded(status, code, std::string(status.message()));
+}
+
+// Use this instead of making a Cord of a temporary string. gcc and clang give that constructor
+// different symbols, so clang could not link an Abseil that gcc has built.
+inline void SetTextPayload(absl::Status& status, absl::string_view url, absl::string_view text) {
+  status.SetPayload(url, absl::Cord(text));
 }
 
 // Range checks of options. Each error names the option and its bounds.

@@ -12,7 +12,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "base/payload.h"
+#include "base/status.h"
 #include "holdfast/errors.h"
 #include "holdfast/redis_errors.h"
 

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <string>
 
-#include "base/payload.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "base/time.h"
 

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "base/payload.h"
+#include "base/status.h"
 
 namespace holdfast::core {
 namespace {

@@ -6,7 +6,6 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
-#include "base/payload.h"
 #include "base/status.h"
 #include "base/text.h"
 

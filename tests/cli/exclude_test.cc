@@ -61,15 +61,7 @@ TEST_F(ExcludeTest, ARunThatOneOfTheTwoOtherSeatsRefusesIsGivenUpAtOnce) {
 
 TEST_F(ExcludeTest, DoctorNotesWhatAFailoverCosts) {
   ASSERT_EQ(Run({"init"}).exit_status, 0);
-  // A server lists a replica only once it has heard that the replica has replicated something, and
-  // the program may ask any server.
-  const std::string replica_id = cluster_.id(cluster_.ReplicaOf(1));
-  for (int node = 0; node < cluster_.size(); ++node) {
-    const auto lists_replica = [&] {
-      return cluster_[node].Command({"CLUSTER", "SLOTS"}).contains(replica_id);
-    };
-    ASSERT_TRUE(Eventually(lists_replica));
-  }
+  cluster_.AwaitListed(cluster_.ReplicaOf(1));
   const Finished text = Run({"doctor", "--exclude", "far", "--exclude", "gone:1"});
   EXPECT_EQ(text.exit_status, 0) << text;
   EXPECT_THAT(text.out, AllOf(HasSubstr("a failover of " + cluster_[1].address() + " pauses"),

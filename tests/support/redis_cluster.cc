@@ -239,6 +239,14 @@ void RedisCluster::AwaitPromoted(int node) {
   AwaitOk();
 }
 
+void RedisCluster::AwaitListed(int replica) {
+  for (int node = 0; node < size(); ++node) {
+    Await("list a replica", [this, node, replica] {
+      return (*this)[node].Command({"CLUSTER", "SLOTS"}).contains(id(replica));
+    });
+  }
+}
+
 // A fail-over for which the votes do not come in time ends silently: ask again.
 void RedisCluster::Failover(int replica) {
   Await("fail over", [this, replica] {

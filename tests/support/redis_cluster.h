@@ -89,6 +89,10 @@ class RedisCluster {
   // Waits until every node sees `node` as a master, and the cluster is OK.
   void AwaitPromoted(int node);
 
+  // Waits until CLUSTER SLOTS lists `replica` on every node. A node lists a replica only once it
+  // has heard that the replica has received a write.
+  void AwaitListed(int replica);
+
   // Moves a slot and its keys from one master to another.
   void MigrateSlot(int slot, int from, int to);
 

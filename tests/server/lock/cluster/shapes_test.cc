@@ -47,18 +47,6 @@ class ClusterShapeTest : public ::testing::TestWithParam<Shape> {
     return NewImpatientClient(options);
   }
 
-  // CLUSTER SLOTS lists a replica only after it has received a write.
-  void AwaitListedReplica() {
-    const int master = GetParam().failing_master;
-    cluster_[master].Command({"SET", kSeatTags[master] + "first", "1"});
-    for (int node = 0; node < cluster_.size(); ++node) {
-      ASSERT_TRUE(Eventually([&] {
-        return cluster_[node].Command({"CLUSTER", "SLOTS"}).find(cluster_.id(replica_)) !=
-               std::string::npos;
-      }));
-    }
-  }
-
   // Returns after a grant at a time when all seats have come back from a quarantine.
   Observation Observe(const BlockingClient& client, const BlockingLock& held) const {
     Observation seen;
@@ -84,16 +72,16 @@ class ClusterShapeTest : public ::testing::TestWithParam<Shape> {
   }
 
   void Measure(const std::function<void()>& failure) {
-    AwaitListedReplica();
+    const int master = GetParam().failing_master;
+    cluster_[master].Command({"SET", kSeatTags[master] + "first", "1"});
+    cluster_.AwaitListed(replica_);
     const BlockingClient holder = Client("holder");
     const BlockingClient observer = Client("observer");
     const auto held = holder.Acquire("held", {.ttl = times_.ttl, .auto_extend = true});
     ASSERT_THAT(held, IsOk());
     // A seat without its guard would count as a new installation.
-    ASSERT_TRUE(Eventually([this] {
-      return KeysOf(cluster_[replica_]).size() ==
-             KeysOf(cluster_[GetParam().failing_master]).size();
-    }));
+    ASSERT_TRUE(Eventually(
+        [&] { return KeysOf(cluster_[replica_]).size() == KeysOf(cluster_[master]).size(); }));
 
     auto observing = std::async(std::launch::async, [&] { return Observe(observer, *held); });
     failure();

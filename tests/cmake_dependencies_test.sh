@@ -36,6 +36,8 @@ write ssl/openssl/opensslv.h '# define OPENSSL_VERSION_NUMBER  0x1010117fL' \
 expect_refusal 'OpenSSL 3.0 or later, but .*1.1.1' -DOPENSSL_INCLUDE_DIR="$folder/ssl"
 write json/nlohmann_jsonConfig.cmake 'set(nlohmann_json_VERSION 3.7.3)'
 expect_refusal 'nlohmann-json 3.9 or later.*3.7.3' -Dnlohmann_json_DIR="$folder/json"
+write old-library/version
+expect_refusal 'a standard library for C++23.*--gcc-install-dir' -DCMAKE_CXX_FLAGS="-I$folder/old-library"
 
 # The compiler finds another Asio before the old one.
 write new-asio/asio/version.hpp '#define ASIO_VERSION 200000'

@@ -39,6 +39,14 @@ function(holdfast_check_compiler)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 20)
     holdfast_refuse_old("clang 20 or later" "${CMAKE_CXX_COMPILER} is clang ${CMAKE_CXX_COMPILER_VERSION}" CXX)
   endif()
+  # A new clang uses the system's standard library, which may be much older.
+  set(CMAKE_TRY_COMPILE_TARGET_TYPE STATIC_LIBRARY)
+  try_compile(has_library
+    SOURCE_FROM_CONTENT library.cc "#include <version>\nstatic_assert(__cpp_lib_ranges_contains > 0);" NO_CACHE)
+  if(NOT has_library)
+    holdfast_refuse_dependency("a standard library for C++23" "${CMAKE_CXX_COMPILER} uses an older one"
+      "Install gcc 16, add --gcc-install-dir=FOLDER-OF-ITS-libgcc.a to CXXFLAGS, and use a new build folder.")
+  endif()
 endfunction()
 
 holdfast_check_compiler()

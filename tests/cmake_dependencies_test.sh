@@ -47,6 +47,15 @@ configure "$project" -DCMAKE_CXX_FLAGS="-I$folder/new-asio -isystem $folder/asio
 configure "$project" -DHOLDFAST_LUA_INCLUDE_DIR= || fail 'CMake fails without Lua'
 grep -q 'holdfast::testing is not built' log || fail 'CMake does not say that Lua is missing'
 
+# An Abseil that was built from source has only static libraries.
+# shellcheck disable=SC2016  # The variables are CMake's.
+write static-absl/abslConfig.cmake "include($(sed -n 's/^absl_DIR:PATH=//p' build/CMakeCache.txt)/abslConfig.cmake)" \
+  'get_directory_property(targets IMPORTED_TARGETS)' 'list(FILTER targets INCLUDE REGEX ^absl::)' \
+  'set_target_properties(${targets} PROPERTIES IMPORTED_LOCATION_NONE /absl.a IMPORTED_LOCATION_RELEASE /absl.a)'
+configure "$project" -Dabsl_DIR="$folder/static-absl" || fail 'a static Abseil is refused'
+ninja -C build -t commands -s lib/bindings/c/libholdfast_c.so.1 >log
+grep -q ' /absl.a' log || fail 'the C library lacks a static Abseil'
+
 # A prefix whose libraries have less common names than those of the system, and one with another Lua.
 write own/include/hiredis/read.h
 write own/include/lua.h '#define LUA_VERSION_NUM 501'

@@ -12,6 +12,9 @@ get_property(shared_libraries GLOBAL PROPERTY HOLDFAST_REPLACED_LIBRARIES)
 set(dependencies holdfast)
 if(shared_libraries)
   set(dependencies ${shared_libraries} ${hiredis_to_link} ${yaml_cpp} Threads::Threads ${CMAKE_DL_LIBS})
+  if(NOT shared_libraries MATCHES "libabsl_")  # This Abseil has only static libraries.
+    list(APPEND dependencies "$<FILTER:$<TARGET_PROPERTY:holdfast,LINK_LIBRARIES>,INCLUDE,^absl::>")
+  endif()
 endif()
 
 # add_c_library(TARGET OPENSSL-LIBRARY...)
@@ -47,7 +50,8 @@ set(CMAKE_LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/bundled)
 add_c_library(holdfast_c_bundled ${openssl})
 # Unlike RUNPATH, RPATH also applies to the libraries that the dependencies need.
 set_target_properties(holdfast_c_bundled PROPERTIES EXCLUDE_FROM_ALL ON BUILD_RPATH "$ORIGIN" NO_SONAME ON SUFFIX .so.1)
-# The packages are deployed to hosts and images whose C++ runtime is older than the compiler's.
+# The packages are deployed to hosts and images whose C++ runtime is older than the compiler's. Beside a shared
+# yaml-cpp, a YAML error then leaves std::uncaught_exceptions() raised, but the callers here are Node.js and Python.
 target_link_options(holdfast_c_bundled PRIVATE $<$<CXX_COMPILER_ID:GNU>:-static-libstdc++>)
 # Its own soname lets it share a process with the host's libholdfast_c, and with other versions of the packages.
 target_link_options(holdfast_c_bundled PRIVATE -Wl,-soname,libholdfast_c-${PROJECT_VERSION}.so

@@ -110,9 +110,9 @@ def compile_library(build: str) -> Path:
     except (OSError, subprocess.CalledProcessError) as cause:
         sys.exit(
             f"holdfast-lock cannot be compiled: {cause}\n"
-            "Install a released wheel, or the build dependencies. On Debian:\n"
-            "  apt install cmake make g++ libasio-dev libhiredis-dev libabsl-dev libssl-dev "
-            "libyaml-cpp-dev"
+            "Install a released wheel, or the build dependencies. These are GCC 16 and CMake 4.4\n"
+            "(docs/install.md says how to get them), and on Debian:\n"
+            "  apt install make libasio-dev libhiredis-dev libabsl-dev libssl-dev libyaml-cpp-dev"
         )
     return Path(build, "lib/bindings/c/libholdfast_c.so.1")
 

@@ -103,7 +103,7 @@ def choose(units: list[Unit], files: set[Path]) -> list[Unit]:
 def analyzer_options(unit: Unit) -> list[str]:
     options = []
     if "co_await" in unit.text():
-        # The analyzer of clang 14 takes the promise of a coroutine for uninitialized.
+        # The analyzer of clang 22 takes the promise of a coroutine for uninitialized.
         misled = ["CallAndMessage"]
         if "boost/beast" in unit.text():
             misled.append("NullDereference")  # There, Boost reads a pointer from the promise.

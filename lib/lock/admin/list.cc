@@ -1,6 +1,7 @@
 // Client::ListLocks: scans the nodes for names, and reads the keys of each page of names.
 #include <algorithm>
 #include <chrono>
+#include <cstdint>  // The hash tables of Abseil 20220623 lack this include.
 #include <deque>
 #include <optional>
 #include <utility>

@@ -6,6 +6,7 @@
 #define HOLDFAST_LOCK_ADMIN_TAKEOVER_INDEX_H_
 
 #include <cstddef>
+#include <cstdint>  // The hash tables of Abseil 20220623 lack this include.
 #include <span>
 #include <string>
 #include <vector>

@@ -60,8 +60,10 @@ constexpr int kOpenAtOnce = O_NONBLOCK | O_NOCTTY | O_CLOEXEC;
 
 absl::Status PageFile::Open(const std::string& file) {
   file_ = file;
-  fd_.Reset(open(file.c_str(), O_WRONLY | kOpenAtOnce));
-  if (fd_) return absl::OkStatus();
+  if (const int fd = open(file.c_str(), O_WRONLY | kOpenAtOnce); fd >= 0) {
+    fd_.Reset(fd);
+    return absl::OkStatus();
+  }
   if (errno != ENOENT) return Error();
   const net::UniqueFd trial(open(file.c_str(), O_WRONLY | O_CREAT | kOpenAtOnce, 0666));
   if (!trial) return Error();

@@ -154,10 +154,10 @@ class StreamCopier {
     if (ready[1].revents != 0) err.Copy();
     if (ready[2].revents == 0) continue;
     char request = 0;
-    if (read(control, &request, 1) != 1) control = -1;
+    if (read(kRelayControl, &request, 1) != 1) control = -1;
     out.Flush();
     err.Flush();
-    send(control, &request, 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (control >= 0) send(control, &request, 1, MSG_DONTWAIT | MSG_NOSIGNAL);
   }
   _exit(0);
 }

@@ -80,6 +80,7 @@ TEST_F(KeepTest, ASilentCallerDoesNotStopTheBackgroundHolder) {
   const std::string name = "holdfast-keep-" + script->out().substr(0, 16);
   name.copy(address.sun_path + 1, name.size());
   const int caller = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+  ASSERT_TRUE(caller >= 0);
   const std::size_t size = offsetof(sockaddr_un, sun_path) + 1 + name.size();
   ASSERT_EQ(connect(caller, reinterpret_cast<const sockaddr*>(&address), size), 0);
   EXPECT_TRUE(script->WaitForOutput("up"));

@@ -74,6 +74,7 @@ TEST_F(TlsSidesTest, TlsClientOfAServerThatHangsUpLearnsOfRedis) {
     pollfd caller = {.fd = listener.get(), .events = POLLIN, .revents = 0};
     ASSERT_EQ(poll(&caller, 1, static_cast<int>(kPatience.count())), 1);
     const Fd client(accept(listener.get(), nullptr, nullptr));
+    ASSERT_TRUE(client.is_open());
     std::array<char, 4096> hello;
     EXPECT_GT(recv(client.get(), hello.data(), hello.size(), 0), 0);
   });

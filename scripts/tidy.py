@@ -100,8 +100,13 @@ def choose(units: list[Unit], files: set[Path]) -> list[Unit]:
     ]
 
 
+def analyzer_setting(setting: str) -> list[str]:
+    return [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", setting)]
+
+
 def analyzer_options(unit: Unit) -> list[str]:
-    options = []
+    # The analyzer of clang 22 destroys a temporary argument twice, and reports a double free.
+    options = analyzer_setting("c++-temp-dtor-inlining=false")
     if "co_await" in unit.text():
         # The analyzer of clang 22 takes the promise of a coroutine for uninitialized.
         misled = ["CallAndMessage"]
@@ -110,8 +115,7 @@ def analyzer_options(unit: Unit) -> list[str]:
         options.append("--checks=" + ",".join(f"-clang-analyzer-core.{name}" for name in misled))
     if all(source.name.endswith("_test.cc") for source in unit.sources):
         # A deep analysis spends its whole budget inside GoogleTest's macros.
-        shallow = ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow")
-        options += [f"--extra-arg={word}" for word in shallow]
+        options += analyzer_setting("mode=shallow")
     return options
 
 

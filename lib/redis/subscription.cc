@@ -71,8 +71,8 @@ void Redis::StartSubscribe(Channels channels, SubscriptionHandler handler,
   if (!status.ok()) return done(detail::WithContext(command, status));
   const auto listener = std::make_shared<wire::Listener>(std::move(handler));
   // An unfinished call must not keep the connections open.
-  wire::Subscriber::Done confirmed = [client = std::weak_ptr(handle_), listener, command,
-                                      done = std::move(done)](const absl::Status& result) mutable {
+  auto confirmed = [client = std::weak_ptr(handle_), listener, command,
+                    done = std::move(done)](const absl::Status& result) mutable {
     if (!result.ok()) return done(detail::WithContext(command, result));
     auto alive = client.lock();
     if (!alive) return done(absl::CancelledError(command + ": the last client is gone"));

@@ -84,7 +84,7 @@ void ScriptedPeer::SendPiece(Connection& connection, std::string_view bytes) {
   bytes_sent_ += bytes.size();
   while (!bytes.empty() && connection.socket.is_open()) {
     const ssize_t n = send(connection.socket.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
-    if (n > 0) {
+    if (n >= 0) {
       bytes.remove_prefix(static_cast<std::size_t>(n));
     } else if (errno == EAGAIN) {
       Yield();

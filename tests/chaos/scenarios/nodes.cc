@@ -116,10 +116,10 @@ std::string NetworkFaults::Spoil(const std::vector<Pair>& pairs) {
       if (kind == 5) way->mixed = true;
     }
   }
-  static constexpr const char* kKinds[] = {
+  static constexpr std::array kKinds = {
       "ways cut",       "ways to nodes cut", "ways from nodes cut",
       "ways with loss", "slow ways",         "ways that mix up packets"};
-  return kKinds[kind];
+  return kKinds.at(kind);
 }
 
 void NetworkFaults::Mend(const std::vector<Pair>& pairs) {

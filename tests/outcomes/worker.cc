@@ -53,8 +53,9 @@ void CheckOk(const absl::Status& status) {
 
 std::string Setting(const char* variable) {
   const char* const value = std::getenv(variable);
-  if (value == nullptr) CheckOk(absl::NotFoundError(variable));
-  return value;
+  if (value != nullptr) return value;
+  Say(absl::NotFoundError(variable).ToString());
+  std::abort();
 }
 
 seconds TimeSetting(const char* variable) { return seconds(std::stoll(Setting(variable))); }

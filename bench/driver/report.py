@@ -17,9 +17,11 @@ TITLES = {
     "background": "Releases in the background",
     "service": "Clients that have waited, with new names",
     "eviction": "Servers that evict keys",
+    "operations": "What permits, readers and several names cost a server",
     "others": "Beside redis-py on one server",
     "faults": "One of five nodes stopped, or slow",
     "contention": "One lock, many processes",
+    "busy lock": "One lock, many callers in two processes",
     "pause": "The pause for polling clients",
     "waiting": "One lock, many processes, while something fails",
     "permits": "Four permits, many processes",
@@ -66,7 +68,7 @@ def markdown(machine: Mapping[str, str], figures: Figures) -> str:
     if figures.lines():
         lines += ["## Bounds and goals", "", "```", *figures.lines(), "```", ""]
     for section, groups in grouped(figures.rows).items():
-        lines += [f"## {TITLES[section]}", "", "| case | figure | |", "|---|---|---|"]
+        lines += [f"## {TITLES.get(section, section)}", "", "| case | figure | |", "|---|---|---|"]
         for (metric, unit, case), rows in groups.items():
             lines.append(f"| {case} | {named(metric, unit)} | {'; '.join(map(cell, rows))} |")
         lines.append("")

@@ -134,8 +134,10 @@ static void AnswerPairs(holdfast_client* client, int in_flight, int count) {
   if (in_flight < 1 || in_flight > kMaxCallers) Die("`pairs` takes 1 to 64 callers");
   if (count < 1) Die("`pairs` takes a count of at least 1");
   Slice slice = {.client = client, .count = count};
+  // NOLINTBEGIN(clang-analyzer-optin.taint.TaintedAlloc): the count is from the benchmark's driver.
   slice.acquires = calloc((size_t)count, sizeof(int64_t));
   slice.pairs = calloc((size_t)count, sizeof(int64_t));
+  // NOLINTEND(clang-analyzer-optin.taint.TaintedAlloc)
   if (slice.acquires == nullptr || slice.pairs == nullptr) Die("no memory for the times");
 
   printf("{");

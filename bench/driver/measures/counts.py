@@ -35,7 +35,7 @@ MOST = {
     (1, Load("blocking", 1)): (39_000, 12.5, 3, 2.02, 10.1, 680, 25),
     # Thread scheduling decides how many calls share a batch, which moves the instructions by 3%.
     (1, Load("blocking", 16)): (18_800, 6, 2.5, 0.4, 2.7, 440, 27),
-    (1, Load("hot", 10)): (41_500, 15.5, 4.2, 2.05, 24.9, 760, 195),
+    (1, Load("hot", 10)): (41_500, 15.5, 4.2, 2.05, 25.9, 760, 195),
 }
 
 

@@ -9,7 +9,7 @@ script=${script#"$root"/}
 readonly script
 # The linter checks what has changed since this commit, and the soak runs its program beside today's.
 # shellcheck disable=SC2034  # Other scripts use it.
-readonly last_release=494f5db1
+readonly last_release=df8818e6
 
 say() { printf '%s\n' "$*" >&2; }
 die() { say "$script: $*"; exit 1; }

@@ -57,7 +57,8 @@ struct Endpoint {
   // The server's TCP port.
   std::uint16_t port = 6379;
 
-  // The absolute path of a Unix socket. If it is set, `host`, `port` and `tls` are ignored.
+  // The absolute path of a Unix socket. If it is set, `host` and `port` are ignored, and `tls` must
+  // be false.
   std::string unix_socket = {};
 
   // Whether the connection uses TLS, as with `rediss://`.

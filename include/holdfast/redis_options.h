@@ -122,13 +122,11 @@ const char* EventName(ConnectionEvent::Kind kind);
 // if one is out of range.
 struct RedisOptions {
   // The URL of a single server, such as "redis://user:password@host:6379/0", in any form that
-  // ParseUrl accepts. If it is set, it overrides all fields of `server`, even those that the URL
-  // does not mention.
+  // ParseUrl accepts. If it is set, it overrides the address and the database of `server`.
   std::string url = {};
 
-  // The address and credentials of a single server, which are used if `url` is empty. If you set
-  // `cluster`, this field only supplies the default credentials and TLS setting for the cluster's
-  // servers.
+  // The address and credentials of a single server. If you set `url` or `cluster`, this field only
+  // supplies the credentials for URLs that have no password, and can turn TLS on.
   Endpoint server = {};
 
   // The URLs of up to 100 servers of a Redis Cluster, which the client asks for the topology one
@@ -157,7 +155,8 @@ struct RedisOptions {
   bool read_from_replicas = false;
 
   // The certificates and other settings for TLS connections. Setting them does not turn TLS on. For
-  // that, use a `rediss://` URL or set `server.tls`.
+  // that, use a `rediss://` URL or set `server.tls`. Certificates are an error if no server or
+  // Sentinel uses TLS.
   TlsOptions tls = {};
 
   // The name under which the connections appear in CLIENT LIST, or empty for none. It must be

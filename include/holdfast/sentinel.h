@@ -49,7 +49,8 @@ struct SentinelGroup {
   CredentialsProvider credentials = {};
 
   // The TLS settings for Sentinels whose URL begins with `rediss://`. With nullopt, the `tls` field
-  // of the client's options applies to the Sentinels too.
+  // of the client's options applies to the Sentinels too. Certificates here are an error if no
+  // Sentinel uses TLS.
   std::optional<TlsOptions> sentinel_tls = {};
 
   // A function that supplies changing credentials for the Sentinels. Its argument is always the

@@ -10,8 +10,11 @@ namespace holdfast {
 // set, for example by `rediss://`. They do not turn TLS on. Connections use TLS 1.2 or later, and
 // never fall back to plain text.
 //
-// All files and strings are in PEM form. Creating a client fails with kInvalidArgument if a
-// certificate or key is invalid, or is given both as a file and as a string.
+// Creating a client fails with kInvalidArgument if any of these strings is set, but none of the
+// servers or Sentinels in the same options uses TLS.
+//
+// All files and strings are in PEM form. Creating a client also fails if a certificate or key is
+// invalid, or is given both as a file and as a string.
 //
 // The files are read again for each new connection, so you can renew certificates while the client
 // runs. If a file is then missing or incomplete, or the certificate and key do not match, the

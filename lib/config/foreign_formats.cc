@@ -177,7 +177,9 @@ void UseForeignGroup(ForeignGroup from, const ConfigValue& map, ConfigReader& re
   if (redis.server.name() != Endpoint().name()) {
     reader.Notice(map, "an address has no effect beside Sentinels, which name the master");
   }
-  if (from.sentinels.server.tls) from.group.sentinel_tls = from.sentinels.tls;
+  if (from.sentinels.server.tls || core::HasCertificates(from.sentinels.tls)) {
+    from.group.sentinel_tls = from.sentinels.tls;
+  }
   UseForDataServers(std::exchange(redis.server, {}), from.group);
   redis.sentinel = std::move(from.group);
 }
@@ -195,7 +197,7 @@ Reading ToCluster(RedisOptions& redis, const Table& client) {
       // `password: null` says that the node has none.
       const ConfigValue& item = list.children[i];
       const bool open = item.Find("password") != nullptr && !item.Has("password");
-      Complete(open ? Endpoint{.tls = redis.server.tls} : redis.server, node);
+      core::CompleteEndpoint(open ? Endpoint{.tls = redis.server.tls} : redis.server, node);
       if (node.username != redis.server.username || node.password != redis.server.password) {
         redis.cluster_credentials[node.name()] = {node.username, node.password};
       }
@@ -226,12 +228,13 @@ Table NodeClientRows(RedisOptions& redis, std::string& prefix) {
 // Holdfast's connections to Sentinels take only a login and TLS from the file.
 Table NodeSentinelClientRows(RedisOptions& sentinels) {
   std::string unused;
+  const Row tls = {"tls", ToNodeTls(sentinels.server.tls, sentinels.tls, {})};
   const Table secure =
-      Join({{{"tls", ToNodeTls(sentinels.server.tls, sentinels.tls, {})}},
+      Join({{tls},
             NodeTlsRows(sentinels.tls),
             WithoutEffect(Join({AddressRows(sentinels.server), ClientRows(sentinels)}))});
   return Join({LoginRows(sentinels.server),
-               {{"socket", secure}},
+               {tls, {"socket", secure}},
                CodeRows({"credentialsProvider"}),
                WithoutEffect(NodeClientRows(sentinels, unused))});
 }
@@ -272,7 +275,17 @@ void ReadIoRedis(const ConfigValue& map, ConfigReader& reader, const std::string
   reader.Read(&map, what, Join({IoServerRows(redis), more, group}));
   if (redis.server.tls && !from.data_tls) {
     redis.server.tls = false;
-    reader.Notice(map, "'tls' has no effect without enableTLSForSentinelMode, as in ioredis");
+    const std::string problem =
+        "'tls' has no effect without enableTLSForSentinelMode, as in ioredis";
+    if (core::UsesTls(from.group) || reader.overrides().replaces_servers) {
+      reader.Notice(map, problem);
+    } else {
+      reader.Report(
+          map, problem + ", so passwords and data would be sent in plain text",
+          {"To use TLS, set enableTLSForSentinelMode to true, and also sentinelTLS if the "
+           "Sentinels use TLS",
+           "To connect without TLS, remove `tls`"});
+    }
   }
   UseForeignGroup(std::move(from), map, reader, redis);
 }
@@ -349,6 +362,7 @@ ConfigValue WithVariables(ConfigValue value, ConfigReader& reader) {
 // Uses the server, the cluster or the Sentinel group of `redis` for data and for locks.
 void UseForAll(const RedisOptions& redis, const ConfigValue& file, ConfigReader& reader,
                ClientOptions& locks) {
+  reader.Report(file, core::CheckSocketHasNoTls(redis.server));
   if (redis.sentinel) {
     locks.sentinel_groups = {*redis.sentinel};
   } else if (redis.cluster.empty()) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <string_view>
+#include <variant>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -10,8 +11,11 @@
 #include "base/status.h"
 #include "base/time.h"
 #include "config/passwords.h"
+#include "config/servers.h"
 #include "config/settings.h"
+#include "config/sources.h"
 #include "config/variables.h"
+#include "lock/core/limits.h"
 
 namespace holdfast::config {
 namespace {
@@ -74,6 +78,47 @@ absl::Status CheckGuessedDatabase(const ClientOptions& locks) {
   return absl::OkStatus();
 }
 
+// Returns a variable that asks for TLS, such as HOLDFAST_TLS_CA_FILE, or "".
+std::string VariableThatAsksForTls() {
+  constexpr std::string_view kWordsForTrue[] = {"true", "t", "yes",     "y",
+                                                "on",   "1", "enabled", "required"};
+  std::string value = absl::AsciiStrToLower(GetVariable("HOLDFAST_TLS"));
+  absl::StripAsciiWhitespace(&value);
+  if (std::ranges::contains(kWordsForTrue, value)) return "HOLDFAST_TLS";
+  TlsOptions unused;
+  for (const Row& row : OwnTlsRows(unused)) {
+    if (std::holds_alternative<bool*>(row.to)) continue;  // It skips the verification.
+    std::string variable = VariableSpelling("tls." + std::string(row.key));
+    if (!GetVariable(variable.c_str()).empty()) return variable;
+  }
+  return "";
+}
+
+// Whether the variables alone would lead to a server with TLS.
+bool VariablesLeadToTls() {
+  Sources variables;
+  variables.AddProcessVariables();
+  const auto merged = MergeSources(variables);
+  if (!merged.ok()) return false;
+  const ClientOptions& locks = merged->config.locks;
+  return core::LocksUseTls(locks) || (locks.cache && core::UsesTls(*locks.cache));
+}
+
+// A variable that fits the servers of the other variables is only inherited by a client whose
+// servers come from a flag or an argument.
+absl::Status CheckGuessedTls(const ClientOptions& locks) {
+  const std::string variable = VariableThatAsksForTls();
+  if (variable.empty() || !core::NamesOnlyPlainServers(locks)) return absl::OkStatus();
+  if (VariablesLeadToTls()) return absl::OkStatus();
+  return core::InvalidArgument(
+      absl::StrCat(variable,
+                   " is set, but Holdfast has no such variable and no server uses TLS, so "
+                   "passwords and data would be sent in plain text"),
+      {"To use TLS, start the server's URL with rediss://, and name any certificates under `tls` "
+       "in the configuration",
+       absl::StrCat("To connect without TLS, run `unset ", variable, "`")});
+}
+
 // A plain number may be meant as seconds or as milliseconds.
 bool SpellsTime(const std::string& text, std::chrono::milliseconds time) {
   return std::ranges::any_of(std::initializer_list<const char*>{"", "s", "ms"},
@@ -96,6 +141,7 @@ struct LockTime {
 absl::Status CheckGuessedVariables(const ClientOptions& locks, Consumer consumer,
                                    Notices& notices) {
   RETURN_IF_ERROR(CheckGuessedSettings(locks, consumer, notices));
+  RETURN_IF_ERROR(CheckGuessedTls(locks));
   return CheckGuessedDatabase(locks);
 }
 

@@ -79,8 +79,8 @@ absl::Status CheckHiddenFile(const HiddenFile& hidden, const Sources& sources,
       file->names_servers() ? "names the same server and database with" : "sets";
   return core::InvalidArgument(
       absl::StrCat(path, " ", claim, " the key prefix '", core::Printable(of_file.key_prefix),
-                   "', but a variable or an argument hides that file, so these locks would have "
-                   "the prefix '",
+                   "', but a variable, an argument or another file hides that file, so these locks "
+                   "would have the prefix '",
                    locks.key_prefix, "'"),
       RemediesFor(path, consumer));
 }

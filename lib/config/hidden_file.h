@@ -1,5 +1,5 @@
-// A variable or an argument can take the place of a configuration file. If both name the same
-// server, the file's key prefix would be lost, and its clients would not see these locks.
+// A variable, an argument or another file can take the place of a configuration file. If both name
+// the same server, the file's key prefix would be lost, and its clients would not see these locks.
 #ifndef HOLDFAST_CONFIG_HIDDEN_FILE_H_
 #define HOLDFAST_CONFIG_HIDDEN_FILE_H_
 

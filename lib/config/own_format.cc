@@ -315,6 +315,7 @@ void ReadData(const ConfigValue& file, ConfigReader& reader, Config& config,
   if (!redis.cluster.empty() && redis.server.database != 0) {
     reader.Report(*cache->Find("database"), "a cluster has no database but 0");
   }
+  if (settings != 0) reader.Report(*cache, core::CheckSocketHasNoTls(redis.server));
   if (settings != 0) ReadCachePassword(*cache, reader, redis);
   if (settings != 0 && redis.sentinel) MoveFieldsToGroup(*cache, redis);
   if (settings != 0 || cluster != nullptr) locks.cache = std::move(redis);

@@ -40,10 +40,6 @@ bool WouldChangePassword(const PasswordSource& source, const ClientOptions& lock
   });
 }
 
-bool UsesTls(const ClientOptions& locks) {
-  return !locks.sentinel_groups.empty() || std::ranges::any_of(LockLoginsOf(locks), &Endpoint::tls);
-}
-
 // Returns what a configuration says about locks, besides the servers and their password.
 auto LockValuesOf(const Config& config) {
   const AcquireOptions& lock = config.lock;
@@ -100,7 +96,8 @@ class IgnoredVariables {
     if (variable == setting::kCache.variable) return false;  // It has a notice of its own.
     if (variable == setting::kAcknowledgedWarnings.variable) return false;  // It applies.
     if (variable == setting::kMinTtl.variable) return false;                // It applies.
-    if (variable == setting::kSkipVerification.variable && !UsesTls(config_.locks)) return false;
+    if (variable == setting::kSkipVerification.variable && !core::LocksUseTls(config_.locks))
+      return false;
     if (setting.parser == nullptr) return ServersWouldMatter();
     return WouldChange(setting, text, config_.locks);
   }

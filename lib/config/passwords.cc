@@ -97,7 +97,7 @@ Endpoint LoginRootOf(const std::vector<std::string>& roots) {
   for (const std::string& url : roots) {
     Endpoint root = ParseUrl(url).value_or(Endpoint());
     root.tls = false;
-    Complete(root, first);
+    core::CompleteEndpoint(root, first);
   }
   return first;
 }

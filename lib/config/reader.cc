@@ -122,6 +122,15 @@ std::string NearestKey(const std::string& unknown, const Table& table) {
   return nearest;
 }
 
+// Whether `entry` turns TLS on or has a certificate, at any depth.
+bool AsksForTls(const ConfigValue& entry) {
+  const bool is_set = entry.kind > ConfigValue::kText || !entry.text.empty();
+  if (entry.key == "tls") return is_set && FlagOf(entry) != false;
+  constexpr std::string_view kCertificateKeys[] = {"ca", "caFile", "cert", "certFile"};
+  if (std::ranges::contains(kCertificateKeys, entry.key)) return is_set;
+  return std::ranges::any_of(entry.children, AsksForTls);
+}
+
 }  // namespace
 
 std::optional<std::int64_t> WholeNumber(const ConfigValue& value) {
@@ -231,6 +240,7 @@ void ConfigReader::Read(const ConfigValue* map, const std::string& what, const T
 }
 
 void ConfigReader::NoticeUnusedKey(const ConfigValue& entry) {
+  if (!ignored_tls_ && AsksForTls(entry)) ignored_tls_ = entry;
   const std::string key = "'" + entry.key + "'";
   if (overrides_.consumer != Consumer::kPackages) return Notice(entry, key + " has no effect");
   if (unused_keys_.empty()) line_of_unused_keys_ = entry.line;
@@ -277,6 +287,12 @@ void ConfigReader::Report(const ConfigValue& value, const std::string& why,
   line_ = value.line;
   const std::string key = value.key.empty() ? "" : ShownKey(value.key) + ": ";
   status_ = core::WithRemedies(ConfigError(name_, key + why, line_), remedies);
+}
+
+void ConfigReader::Report(const ConfigValue& value, const absl::Status& status) {
+  if (status.ok() || (!status_.ok() && value.line >= line_)) return;
+  line_ = value.line;
+  status_ = ConfigError(name_, status, line_);
 }
 
 }  // namespace holdfast::config

@@ -125,11 +125,16 @@ class ConfigReader {
   // be a secret.
   void Report(const ConfigValue& value, const std::string& why,
               const core::Remedies& remedies = {});
+  // Reports an error of the core at the line of `value`, unless `status` is OK.
+  void Report(const ConfigValue& value, const absl::Status& status);
   // Adds to `Config::notices`.
   void Notice(const ConfigValue& value, const std::string& text);
 
   // Whether a host, port, path or url has been read.
   bool has_read_address() const { return has_read_address_; }
+
+  // The first entry that has no effect, but asks for TLS.
+  const std::optional<ConfigValue>& ignored_tls() const { return ignored_tls_; }
 
   // The error that comes first in the file, and `Config::notices`.
   const absl::Status& status() const { return status_; }
@@ -144,6 +149,7 @@ class ConfigReader {
   const FileOrigin origin_;
   const Overrides overrides_;
   bool has_read_address_ = false;
+  std::optional<ConfigValue> ignored_tls_;
   int line_ = 0;  // Of the error.
   absl::Status status_;
   std::vector<std::string> notices_;

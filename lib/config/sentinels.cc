@@ -49,7 +49,7 @@ Reading ToSentinels(SentinelGroup& group, const Endpoint& common, const Table& m
     std::vector<Endpoint> sentinels =
         ReadNodes(list, reader, {.more = more, .port = kUsualSentinelPort});
     for (std::size_t i = 0; i < sentinels.size(); ++i) {
-      Complete(common, sentinels[i]);
+      core::CompleteEndpoint(common, sentinels[i]);
       if (sentinels[i].database == 0) continue;
       reader.Report(list.children[i],
                     "a Sentinel has no databases; give the database with the name of the group");

@@ -105,7 +105,7 @@ void ReadUrl(const ConfigValue& value, ConfigReader& reader, Endpoint& server, s
                                     : UrlProblem(value.text, parsed.status());
     return reader.Report(value, problem + (word ? " (a placeholder?)" : ""));
   }
-  Complete(server, *parsed);
+  core::CompleteEndpoint(server, *parsed);
   if (parsed->database == 0 && !NamesDatabase(value.text)) parsed->database = server.database;
   if (parsed->port == Endpoint().port && !NamesPort(value.text)) parsed->port = port;
   server = *std::move(parsed);
@@ -144,6 +144,7 @@ Endpoint ReadServer(const ConfigValue& item, ConfigReader& reader, const ServerR
                       UrlRow(server, rules.port)};
   reader.Read(&item, "a node", Join({address, LoginRows(server), rest, rules.more}));
   CheckAddressIsNotBlank(item, reader);
+  reader.Report(item, core::CheckSocketHasNoTls(server));
   return server;
 }
 
@@ -241,15 +242,14 @@ std::vector<std::string> UrlsOf(const std::vector<Endpoint>& endpoints) {
   return urls;
 }
 
-void Complete(const Endpoint& from, Endpoint& to) {
-  to.tls = to.tls || from.tls;
-  if (!to.password.empty()) return;
-  if (to.username.empty()) to.username = from.username;
-  to.password = from.password;
+void DropInheritedCertificates(ClientOptions& locks) {
+  if (locks.cache) core::DropUnusedCertificates(*locks.cache);
+  if (!core::NamesOnlyPlainServers(locks)) return;
+  locks.tls = {.unsafe_skip_verification = locks.tls.unsafe_skip_verification};
 }
 
 void UseCluster(const std::vector<Endpoint>& roots, RedisOptions& redis) {
-  if (!roots.empty()) Complete(roots.front(), redis.server);
+  if (!roots.empty()) core::CompleteEndpoint(roots.front(), redis.server);
   redis.cluster = UrlsOf(roots);
 }
 

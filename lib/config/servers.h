@@ -58,8 +58,9 @@ std::string UrlProblem(std::string_view url, const absl::Status& status);
 std::vector<std::string> SplitUrls(std::string_view list);
 std::vector<std::string> UrlsOf(const std::vector<Endpoint>& endpoints);
 
-// Completes the login and the TLS of `to`.
-void Complete(const Endpoint& from, Endpoint& to);
+// Removes the certificates that plain servers have inherited, which a client would refuse. Call it
+// when the servers are final, and their use of TLS has been checked.
+void DropInheritedCertificates(ClientOptions& locks);
 
 // Takes the data to the cluster of `roots`, with the login and the TLS of the first one.
 void UseCluster(const std::vector<Endpoint>& roots, RedisOptions& redis);

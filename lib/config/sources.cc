@@ -186,6 +186,18 @@ absl::StatusOr<FileConfig> ReadNamedFile(const Sources& sources, Consumer consum
   return LoadConfigFile(path, *format, overrides);
 }
 
+// Returns the URLs in all flags and variables, even in those that others override.
+std::vector<std::string> AllUrlsIn(const Sources& sources) {
+  std::vector<std::string> urls = sources.All(setting::kCache.variable);
+  for (const SettingNames& names :
+       {setting::kNodes, setting::kCluster, setting::kSentinel, setting::kSentinelMaster}) {
+    urls.append_range(SplitUrls(sources.Text(names.flag)));
+    urls.append_range(SplitUrls(sources.Text(names.variable)));
+  }
+  std::erase_if(urls, [](const std::string& url) { return !url.contains("://"); });
+  return urls;
+}
+
 absl::Status CheckMerged(const Sources& sources, const ClientOptions& locks) {
   if (core::CountListedVoters(locks) == 0) return absl::OkStatus();
   if (const absl::Status excluded = CheckExclude(locks); !excluded.ok()) {
@@ -271,12 +283,30 @@ absl::StatusOr<MergedConfig> MergeSources(const Sources& sources, Consumer consu
   status.Update(ApplyPassword(sources, config.locks));
   status.Update(ApplySettings(sources, config.locks));
   status.Update(CheckMerged(sources, config.locks));
+  status.Update(CheckFileGetsTls(file, sources));
   if (!status.ok()) return status;
+  DropInheritedCertificates(config.locks);
   // A package's overlay may still add zones.
   if (consumer != Consumer::kPackages) NoticeUnknownExclusions(config);
   config.lock.ttl = std::min(config.lock.ttl, config.locks.max_ttl);
   config.atomize.ttl = std::min(config.atomize.ttl, config.locks.max_ttl);
   return merged;
+}
+
+absl::Status CheckFileGetsTls(const FileConfig& file, const Sources& sources) {
+  const std::vector<std::string> urls = AllUrlsIn(sources);
+  if (core::UsesTls(urls) || sources.has_private_servers) return absl::OkStatus();
+  const std::string path = sources.Text(setting::kConfig);
+  const ClientOptions& of_file = file.config.locks;
+  // The TLS of a tool's default server is meant for the servers that take its place.
+  if (file.has_default_server && sources.NameServers() && core::LocksUseTls(of_file)) {
+    return ConfigError(path, core::NoTlsError("`tls` is set"));
+  }
+  // Only the use of TLS counts here, so any kind of server can stand as a node.
+  ClientOptions named = of_file;
+  named.nodes.append_range(urls);
+  const absl::Status status = core::CheckCertificatesAreUsed(named);
+  return status.ok() ? status : ConfigError(path, status);
 }
 
 absl::StatusOr<ClientOptions> ServersNamedBy(const Sources& sources) {

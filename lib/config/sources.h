@@ -21,6 +21,8 @@ struct Sources {
   std::vector<std::pair<std::string, std::string>> entries = {};
   // The scheduler that has started this process uses the file, and may have named its format.
   bool has_file_of_scheduler = false;
+  // The program has started the servers of --nodes itself, so the file is not meant for them.
+  bool has_private_servers = false;
 
   void AddProcessVariables();
   void Set(std::string_view name, const std::vector<std::string>& texts);
@@ -53,6 +55,10 @@ Overrides OverridesOf(const Sources& sources, Consumer consumer);
 // result, which need not name a server. A variable may be invalid if a flag overrides it.
 absl::StatusOr<MergedConfig> MergeSources(const Sources& sources,
                                           Consumer consumer = Consumer::kLibrary);
+
+// Errors: kInvalidArgument if `file` asks for TLS, but neither its own servers use it, nor any that
+//   `sources` name. Part of MergeSources.
+absl::Status CheckFileGetsTls(const FileConfig& file, const Sources& sources);
 
 // Returns default options with the servers that `sources` name, whatever their file says.
 absl::StatusOr<ClientOptions> ServersNamedBy(const Sources& sources);

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "base/remedies.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "yaml-cpp/eventhandler.h"
@@ -405,6 +406,12 @@ std::string ShownEntry(const ConfigValue& entry) {
 absl::Status ConfigError(const std::string& name, const std::string& message, int line) {
   const std::string place = line == 0 ? "" : ":" + std::to_string(line);
   return core::InvalidArgument(name + place + ": " + message);
+}
+
+absl::Status ConfigError(const std::string& name, const absl::Status& error, int line) {
+  const core::Remedies remedies = core::RemediesOf(error);
+  const std::string problem = core::WithoutRemedies(MessageOf(error), remedies);
+  return core::WithRemedies(ConfigError(name, problem, line), remedies);
 }
 
 }  // namespace holdfast::config

@@ -75,6 +75,8 @@ std::string ShownEntry(const ConfigValue& entry);
 
 // "name:line: message" as kInvalidArgument. Without a line it is "name: message".
 absl::Status ConfigError(const std::string& name, const std::string& message, int line = 0);
+// The same for an error of the core, whose remedies are kept.
+absl::Status ConfigError(const std::string& name, const absl::Status& error, int line = 0);
 
 inline std::string MessageOf(const absl::Status& status) { return std::string(status.message()); }
 

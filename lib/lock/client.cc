@@ -12,6 +12,7 @@
 #include "lock/voters.h"
 #include "net/tls.h"
 #include "redis/cluster/hints.h"
+#include "redis/core/limits.h"
 #include "redis/core/resp.h"
 #include "redis/state.h"
 
@@ -56,6 +57,7 @@ absl::StatusOr<std::shared_ptr<detail::RedisHandle>> MakeRedis(
     if (!options.sentinel_groups.empty()) redis_options.sentinel = options.sentinel_groups.front();
     logins = voters.logins.front();
     redis_options.tls = options.tls;
+    core::DropUnusedCertificates(redis_options);  // A filter may have left only a plain node.
     redis_options.client_name = options.client_name;
     redis_options.connect_timeout = options.connect_timeout;
   } else {

@@ -232,7 +232,9 @@ bool Voters::uses_tls() const {
 absl::StatusOr<Voters> ReadVoters(ClientOptions& options) {
   Voters voters;
   DuplicateDetector duplicates;
-  absl::Status status = core::CheckDisposable(options);  // Before the filter shortens the list.
+  // These two checks come before the filter shortens the list.
+  absl::Status status = core::CheckDisposable(options);
+  if (status.ok()) status = core::CheckCertificatesAreUsed(options);
   if (status.ok()) status = ReadNodeUrls(options, duplicates, voters);
   if (status.ok()) status = core::CheckClient(options);
   if (status.ok()) status = ReadClusters(options, duplicates, voters);

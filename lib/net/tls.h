@@ -44,8 +44,8 @@ class TlsContext {
   static absl::StatusOr<std::shared_ptr<const TlsContext>> Create(
       const TlsOptions& options, TlsFileNames names = kTlsFileMembers);
 
-  // The same, but returns null if no connection needs TLS and there are no options to check,
-  // because reading the system's authorities takes long.
+  // The same, but returns null if no connection needs TLS, because reading the system's authorities
+  // takes long.
   static absl::StatusOr<std::shared_ptr<const TlsContext>> CreateIfNeeded(
       bool connects_by_tls, const TlsOptions& options, TlsFileNames names = kTlsFileMembers);
 

@@ -182,15 +182,6 @@ void Configure(ssl_ctx_st* context, bool verify) {
                                 SSL_MODE_RELEASE_BUFFERS | SSL_MODE_AUTO_RETRY);
 }
 
-bool AreGiven(const TlsOptions& options) {
-  for (const std::string* text :
-       {&options.ca_file, &options.ca, &options.certificate_file, &options.certificate,
-        &options.key_file, &options.key, &options.server_name}) {
-    if (!text->empty()) return true;
-  }
-  return false;
-}
-
 // Changes are found by digests, so that no further copy of a key stays in memory.
 std::string DigestOf(const Pem& pem) {
   std::string digest(SHA256_DIGEST_LENGTH, '\0');
@@ -300,7 +291,7 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Create(const TlsOp
 
 absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::CreateIfNeeded(
     bool connects_by_tls, const TlsOptions& options, TlsFileNames names) {
-  if (!connects_by_tls && !AreGiven(options)) return nullptr;
+  if (!connects_by_tls) return nullptr;
   return Create(options, names);
 }
 

@@ -1,6 +1,5 @@
 #include "redis/state.h"
 
-#include <algorithm>
 #include <asio/post.hpp>
 #include <string>
 
@@ -38,13 +37,9 @@ wire::SessionOptions MakeSessionOptions(const RedisOptions& options) {
   return session;
 }
 
-// All nodes of a cluster have TLS if one of the named nodes has.
-bool UsesTls(const RedisOptions& options) {
-  return options.server.tls || (options.sentinel && options.sentinel->tls) ||
-         std::any_of(options.cluster.begin(), options.cluster.end(), [](const std::string& url) {
-           const auto node = ParseUrl(url);
-           return node.ok() && node->tls;
-         });
+// Sentinels have a TLS context of their own.
+bool DataUsesTls(const RedisOptions& options) {
+  return options.sentinel ? options.sentinel->tls : core::UsesTls(options);
 }
 
 std::shared_ptr<wire::LoginSource> LoginsOf(const RedisOptions& options) {
@@ -68,7 +63,7 @@ absl::StatusOr<std::shared_ptr<RedisState>> RedisState::Make(
   RETURN_IF_ERROR(core::CheckRedisOptions(options));
   wire::SessionOptions session = MakeSessionOptions(options);
   ASSIGN_OR_RETURN(session.link.tls,
-                   net::TlsContext::CreateIfNeeded(UsesTls(options), options.tls));
+                   net::TlsContext::CreateIfNeeded(DataUsesTls(options), options.tls));
   session.link.shortcut = std::move(shortcut);
   session.link.logins = logins ? std::move(logins) : LoginsOf(options);
   std::optional<wire::SentinelSetup> sentinel;

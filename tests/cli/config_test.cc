@@ -152,10 +152,56 @@ TEST_F(ConfigFileTest, ABadOrMissingFileIs78AndNamed) {
 }
 
 TEST_F(ConfigFileTest, WhatTheFileNamesIsTheFilesFault) {
-  const std::string path = Write("tls: {caFile: /nowhere/ca.pem}\n");
+  const std::string path =
+      WriteText("{nodes: ['rediss://127.0.0.1:1'], tls: {caFile: /nowhere/ca.pem}}");
   const Finished end = Acquire({}, {"--config", path});
   EXPECT_EQ(end.exit_status, 78) << end;
   EXPECT_THAT(end.err, AllOf(HasSubstr(path), HasSubstr("/nowhere/ca.pem")));
+}
+
+TEST_F(ConfigFileTest, WhoAsksForTlsTakesNoLockInPlainText) {
+  const std::string path = Write("tls: {caFile: ca.pem}\n");
+  const std::string jobs = dir_.Write("crontab", "@daily true\n");
+  for (const Finished& end :
+       {Acquire({}, {"--config", path}), RunAlone({"schedule", "--check", "--config", path, jobs}),
+        Acquire({Env()[0], "HOLDFAST_TLS=true"}),
+        Acquire({Env()[0], "HOLDFAST_TLS_CA_FILE=ca.pem"})}) {
+    EXPECT_EQ(end.exit_status, 78) << end;
+    EXPECT_THAT(end.err, AllOf(HasSubstr("plain text"), HasSubstr("To use TLS")));
+  }
+  EXPECT_EQ(nodes_.CountWith("lock:a"), 0);
+}
+
+TEST_F(ConfigFileTest, APersonalFileDoesNotHideThePrefixOfTheSystemsFile) {
+  // The program gets an /etc that has only the configuration and what the loader needs.
+  const TempDir etc;
+  const auto run = [&](const Words& command, Words env) {
+    Words argv = {"unshare", "--map-root-user",
+                  "--mount", "sh",
+                  "-c",      R"(cp /etc/ld.so.cache "$0" && mount --bind "$0" /etc && exec "$@")",
+                  etc.path()};
+    argv.append_range(command);
+    env.push_back("XDG_CONFIG_HOME=" + dir_.path());
+    return Process(argv, env).Wait();
+  };
+  if (run({"true"}, {}).exit_status != 0) GTEST_SKIP() << "needs a mount namespace";
+  const std::string nodes = "nodes: ['" + UrlWithTimeout(nodes_.urls()[0]) + "']\n";
+  const Words variable = {"HOLDFAST_NODES=" + UrlWithTimeout(nodes_.urls()[0])};
+  const Words command = ProgramWith({"run", "-n", "a", "--", "true"});
+  etc.Write("holdfast.yaml", nodes + "keyPrefix: 'shop:'\n");
+  const std::pair<std::string, Words> hiding[] = {
+      {"program: {wait: 1m}", variable}, {"[", variable}, {nodes, variable}, {nodes, {}}};
+  for (const auto& [personal, env] : hiding) {
+    WriteText(personal);
+    const Finished end = run(command, env);
+    EXPECT_EQ(end.exit_status, 78) << personal << end;
+    EXPECT_THAT(end.err, AllOf(HasSubstr("/etc/holdfast.yaml"), HasSubstr("'shop:'")));
+  }
+  const std::string other_server = "nodes: ['" + UrlWithTimeout(nodes_.urls()[1]) + "']";
+  for (const std::string& personal : {nodes + "keyPrefix: 'lock:'", other_server}) {
+    WriteText(personal);
+    EXPECT_THAT(run(ProgramWith({"list"}), {}).err, Not(HasSubstr("/etc/holdfast.yaml")));
+  }
 }
 
 TEST_F(ConfigFileTest, AFileWithoutNodesLeavesThemToOthers) {

@@ -49,6 +49,21 @@ ServerSetup WithCertificateFor(const std::string& name, const TempDir& dir) {
           .tls_ca_file = authority.WriteTo(dir)};
 }
 
+TEST(MixedServers, DoctorReachesAPlainServerBesideOneWithTls) {
+  const TempDir dir;
+  const ServerSetup setup = WithCertificateFor("redis.example", dir);
+  const RedisServer secure(setup);
+  const RedisServer plain;
+  const std::string path = dir.Write(
+      "holdfast.yaml",
+      absl::StrCat("nodes: ['", UrlWithTimeout(secure.tls_url()), "', '",
+                   UrlWithTimeout(plain.url()),
+                   "']\ntls: {serverName: redis.example, caFile: ", setup.tls_ca_file, "}"));
+  const Finished end = RunAlone({"doctor", "--new-installation", "--config", path});
+  EXPECT_EQ(end.exit_status, 0) << end;
+  EXPECT_THAT(end.out, Not(HasSubstr("lacks")));
+}
+
 // As on Heroku.
 TEST(ManagedServices, UnverifiableCertificateNeedsTheUnsafeSetting) {
   const TempDir dir;

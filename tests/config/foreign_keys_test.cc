@@ -117,7 +117,7 @@ TEST(ToolKeysTest, IoRedis) {
   ExpectFates("{name: m, sentinels: [{host: a}], redlockOptions: {}, %}",
               OfIoRedis() + Settings{"role: master | sentinelUsername: a | sentinelPassword: a | "
                                      "enableTLSForSentinelMode: true | natMap: {}",
-                                     "tls: {} | host: b", "role: slave | natMap: f"});
+                                     "host: b", "tls: {} | role: slave | natMap: f"});
   const Settings cluster = {
       "scaleReads: master | scaleReads: all | maxRedirections: 1 | natMap: {} | keyPrefix: a | "
       "enableOfflineQueue: true | useSRVRecords: false",
@@ -148,17 +148,19 @@ TEST(ToolKeysTest, NodeRedis) {
   ExpectFates("{socket: {host: a}, %}", client);
   ExpectFates("{rootNodes: [redis://a], defaults: {%}}", client);
   ExpectFates("{name: m, sentinelRootNodes: [{host: a}], nodeClientOptions: {%}}", client);
-  ExpectFates("{socket: {%}}",
-              OfTls() + Settings{"host: a | port: 1 | path: /a | tls: True | connectTimeout: 1 | "
-                                 "noDelay: true | keepAlive: false | keepAliveInitialDelay: 1 | "
-                                 "reconnectStrategy: False | reconnectStrategy: 1",
-                                 "socketTimeout: 1 | keepAliveInitialDelay: 0",
-                                 "reconnectStrategy: () => 1"});
+  ExpectFates("{socket: {tls: true, %}}", OfTls());
+  ExpectFates(
+      "{socket: {%}}",
+      Settings{"host: a | port: 1 | path: /a | tls: True | connectTimeout: 1 | "
+               "noDelay: true | keepAlive: false | keepAliveInitialDelay: 1 | "
+               "reconnectStrategy: False | reconnectStrategy: 1",
+               "socketTimeout: 1 | keepAliveInitialDelay: 0", "reconnectStrategy: () => 1"});
   ExpectFates("{rootNodes: [redis://a], %}",
               {"useReplicas: true | maxCommandRedirections: 1 | nodeAddressMap: {}",
                "minimizeConnections: true", "nodeAddressMap: f"});
-  ExpectFates("{rootNodes: [{%}]}", {"socket: {host: a, tls: true}",
-                                     "name: a | socket: {connectTimeout: 1} | socket: {ca: x}"});
+  ExpectFates("{rootNodes: [{%}]}",
+              {"socket: {host: a, tls: true}",
+               "name: a | socket: {connectTimeout: 1} | socket: {tls: true, ca: x}"});
   ExpectFates("{name: m, sentinelRootNodes: [{host: a}], %}",
               {"nodeAddressMap: {} | sentinelClientOptions: {password: a, socket: {tls: true}}",
                "maxCommandRediscovers: 1 | masterPoolSize: 1 | replicaPoolSize: 1 | RESP: 3 | "

@@ -90,7 +90,7 @@ TEST_F(LoginsTest, Files) {
        "enableTLSForSentinelMode: true, sentinelUsername: u, sentinelPassword: s, "
        "sentinelTLS: {servername: n}, natMap: {'in:6379': {host: out}}}",
        ":p@m/1+tls by u:s@a:26379+tls as n via out for all"},
-      {"cache: {name: redis, options: {name: m, sentinels: [{host: a, port: 1}], tls: {}}}",
+      {"cache: {name: redis, options: {name: m, sentinels: [{host: a, port: 1}]}}",
        ":@m/0 by :@a:1 for all"},
       {"{name: m, sentinels: [redis://a], db: 1, redlockOptions: {}}",
        ":@m/0 by :@a:26379; data :@m/1 by :@a:26379"},

@@ -30,7 +30,7 @@ set(folders
   "testing: base net redis/core lock/core lock testing/model"
   "config: base net redis/core lock/core"
   "bindings/c: base net lock/core lock config"
-  "cli/common: base net redis/cluster lock/core config"
+  "cli/common: base net redis/core redis/cluster lock/core config"
   "cli/jobs: base net lock/core jobs/core cli/common"
   "cli/doctor: base net redis/core lock/core config cli/common cli/jobs"
   "cli/locks: base net redis/core lock/core cli/common"

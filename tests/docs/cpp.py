@@ -30,10 +30,10 @@ CHECKS = Checks(
         "cache = holdfast::BlockingCache::Create(": "ExpectToServeThroughFlushes(*cache);",
         # Configuration files.
         "atomize: {channel: orders, wait: 5s}": (
-            'EXPECT(config->locks.tls.ca_file == "/etc/ca.pem");'
             "EXPECT(config->locks.max_ttl == 30s);"
             "EXPECT(config->lock.wait == 5s); EXPECT(config->atomize.wait == 5s);"
         ),
+        "tls: {caFile: /etc/ca.pem}": 'EXPECT(config->locks.tls.ca_file == "/etc/ca.pem");',
         "lock: {ttl: 10s, wait: 5s": (
             "EXPECT(config->locks.nodes.size() == 3); EXPECT(config->lock.ttl == 10s);"
             "EXPECT(config->lock.wait == 5s);"

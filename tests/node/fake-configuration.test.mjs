@@ -58,6 +58,13 @@ for (const variables of CASES.variables) {
   });
 }
 
+test('a fake also stands in for a server with TLS', async (t) => {
+  process.env.HOLDFAST_TLS = 'true';
+  t.after(() => delete process.env.HOLDFAST_TLS);
+  const locks = client(t, { nodes: ['fake://'], tls: { caFile: 'ca.pem' } });
+  assert.ok((await locks.acquire('tls')).validFor > 0);
+});
+
 test('a number is milliseconds in an object, and is refused in a text', async (t) => {
   const config = { nodes: ['fake://'], lock: { ttl: 20_000 } };
   assert.equal((await client(t, config).acquire('a')).validFor, 20_000);

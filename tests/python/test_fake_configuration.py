@@ -51,6 +51,13 @@ def test_variables(differences, monkeypatch, variables):
     assert differences(CASES["configurationsBesideVariables"]) == []
 
 
+def test_a_fake_also_stands_in_for_a_server_with_tls(monkeypatch):
+    monkeypatch.setenv("HOLDFAST_TLS", "true")
+    with holdfast.Client({"nodes": ["fake://"], "tls": {"caFile": "ca.pem"}}) as locks:
+        with locks.lock("a") as lock:
+            assert lock.fence > 0
+
+
 def test_a_time_without_a_unit_is_refused_with_the_text_to_write():
     with pytest.raises(holdfast.InvalidArgumentError, match="maxHold needs a unit: write '600s'"):
         holdfast.Client({"nodes": ["fake://"], "lock": {"maxHold": 600.0}})

@@ -15,6 +15,7 @@
 #include "lock/core/limits.h"
 #include "lock/core/nodes/prefixes.h"
 #include "lock/core/nodes/quorum.h"
+#include "redis/core/limits.h"
 
 namespace holdfast::cli {
 namespace {
@@ -118,6 +119,7 @@ RedisOptions RedisOptionsOf(const ClientOptions& options, std::size_t index) {
   } else {
     made.sentinel = options.sentinel_groups[index - nodes - clusters];
   }
+  core::DropUnusedCertificates(made);
   return made;
 }
 
@@ -125,6 +127,7 @@ RedisOptions RedisOptionsAt(const ClientOptions& options, const Endpoint& server
                             const CredentialsProvider& provider, const Endpoint& named) {
   RedisOptions made = SideOptionsOf(options);
   made.server = server;
+  core::DropUnusedCertificates(made);
   made.reconnect = NeverReconnect();
   if (provider) made.credentials = [provider, named](const Endpoint&) { return provider(named); };
   return made;

@@ -104,6 +104,7 @@ config::Sources SourcesOf(const CommonOptions& options) {
   const std::string path = sources.Text(setting::kConfig);
   sources.has_file_of_scheduler =
       !path.empty() && net::AbsolutePath(path) == config::GetVariable(kSchedulerConfigVariable);
+  sources.has_private_servers = options.private_servers;
   return sources;
 }
 
@@ -121,10 +122,10 @@ absl::Status WithRemedyForFile(const absl::Status& status, const config::Sources
   return core::WithRemedies(status, {"Check the path in --config or HOLDFAST_CONFIG"});
 }
 
-// The files that would apply if no flag or variable took their place.
+// The files that would apply if no flag, variable or other file took their place.
 struct HiddenFiles {
   std::optional<config::HiddenFile> of_variable = {};
-  std::optional<config::HiddenFile> by_default = {};
+  std::vector<config::HiddenFile> by_default = {};  // In the order of DefaultFiles().
 };
 
 HiddenFiles LoadHiddenFiles(const config::Sources& sources, const config::MergedConfig& merged) {
@@ -136,12 +137,13 @@ HiddenFiles LoadHiddenFiles(const config::Sources& sources, const config::Merged
     const auto format = config::ReadFormatName(variable, config::GetVariable(variable));
     hidden.of_variable = config::LoadHiddenFile(of_variable, format.value_or(ConfigFormat::kAuto));
   }
-  const std::vector<std::string> defaults = DefaultFiles();
-  if (!defaults.empty() && defaults.front() != used) {
-    // A named format describes the file in use, if there is one.
-    const ConfigFormat format = used.empty() ? merged.file.format : ConfigFormat::kAuto;
-    hidden.by_default = config::LoadHiddenFile(defaults.front(), format,
-                                               config::Overrides::All(merged.config.locks.max_ttl));
+  const config::Overrides overrides = config::Overrides::All(merged.config.locks.max_ttl);
+  for (const std::string& path : DefaultFiles()) {
+    if (path == used) continue;
+    // A named format describes the file in use, or else the first default file.
+    const bool has_named_format = used.empty() && hidden.by_default.empty();
+    const ConfigFormat format = has_named_format ? merged.file.format : ConfigFormat::kAuto;
+    hidden.by_default.push_back(config::LoadHiddenFile(path, format, overrides));
   }
   return hidden;
 }
@@ -149,8 +151,8 @@ HiddenFiles LoadHiddenFiles(const config::Sources& sources, const config::Merged
 // Returns the file whose section `program` applies. That of a default file applies to any servers.
 Config FileOfProgramSection(const CommonOptions& options, const config::Sources& sources,
                             const config::MergedConfig& merged, const HiddenFiles& hidden) {
-  if (!sources.Text(setting::kConfig).empty() || !hidden.by_default) return merged.config;
-  const absl::StatusOr<config::FileConfig>& file = hidden.by_default->contents;
+  if (!sources.Text(setting::kConfig).empty() || hidden.by_default.empty()) return merged.config;
+  const absl::StatusOr<config::FileConfig>& file = hidden.by_default.front().contents;
   if (file.ok()) return file->config;
   Warn(options, Printable(std::string(file.status().message())));
   return merged.config;
@@ -199,15 +201,18 @@ void WarnOfIgnoredFlags(const CommonOptions& options, const config::Sources& sou
   }
 }
 
-// Refuses a variable or a hidden file that is meant to put the locks elsewhere. Adds the warnings
-// about other variables.
+// Refuses a variable or a hidden file that is meant to put the locks elsewhere, and a variable that
+// cannot turn TLS on. Adds the warnings about other variables.
 absl::Status CheckIgnoredSources(const HiddenFiles& hidden, const config::Sources& sources,
                                  const ClientOptions& client, std::vector<std::string>& warnings) {
-  for (const auto* const file : {&hidden.of_variable, &hidden.by_default}) {
-    if (!file->has_value()) continue;
-    RETURN_IF_ERROR(config::CheckHiddenFile(**file, sources, client, config::Consumer::kProgram));
+  constexpr config::Consumer kProgram = config::Consumer::kProgram;
+  if (hidden.of_variable) {
+    RETURN_IF_ERROR(config::CheckHiddenFile(*hidden.of_variable, sources, client, kProgram));
   }
-  return config::CheckGuessedVariables(client, config::Consumer::kProgram, warnings);
+  for (const config::HiddenFile& file : hidden.by_default) {
+    RETURN_IF_ERROR(config::CheckHiddenFile(file, sources, client, kProgram));
+  }
+  return config::CheckGuessedVariables(client, kProgram, warnings);
 }
 
 // Returns the file whose logins the client must follow, if any.
@@ -337,7 +342,9 @@ absl::Status CheckConfigFile(const CommonOptions& options) {
     config::Overrides overrides = config::OverridesOf(sources, config::Consumer::kProgram);
     overrides.names_data_server = true;
     overrides.max_ttl = config::Overrides::All().max_ttl;
-    RETURN_IF_ERROR(config::LoadConfigFile(path, format, overrides).status());
+    ASSIGN_OR_RETURN(const config::FileConfig file,
+                     config::LoadConfigFile(path, format, overrides));
+    RETURN_IF_ERROR(config::CheckFileGetsTls(file, sources));
   }
   const auto merged = config::MergeSources(sources, config::Consumer::kProgram);
   if (!merged.ok()) return absl::OkStatus();

@@ -40,7 +40,7 @@ std::vector<ReplicaFields> ListReplicas(const ClientOptions& options, const Sent
     Endpoint sentinel = ParseUrl(url).value_or(Endpoint());
     sentinel.settings = {};  // They are in the options.
     RedisOptions made = RedisOptionsAt(options, sentinel, group.sentinel_credentials, sentinel);
-    if (group.sentinel_tls) made.tls = *group.sentinel_tls;
+    if (group.sentinel_tls && sentinel.tls) made.tls = *group.sentinel_tls;
     made.client_name.clear();  // The documented ACL for Sentinels lacks CLIENT SETNAME.
     const auto redis = BlockingRedis::Create(std::move(made));
     const auto reply =

@@ -292,6 +292,22 @@ absl::Status CheckMinTtl(const ClientOptions& options, SettingStyle style) {
            " in the configuration of all clients, and run `holdfast reconfigure`"});
 }
 
+bool LocksUseTls(const ClientOptions& options) {
+  const auto uses_tls = [](const auto& servers) { return UsesTls(servers); };
+  return UsesTls(options.nodes) || std::ranges::any_of(options.clusters, uses_tls) ||
+         std::ranges::any_of(options.sentinel_groups, uses_tls);
+}
+
+bool NamesOnlyPlainServers(const ClientOptions& options) {
+  if (LocksUseTls(options)) return false;
+  return options.cache ? !UsesTls(*options.cache) : CountListedVoters(options) > 0;
+}
+
+absl::Status CheckCertificatesAreUsed(const ClientOptions& options) {
+  if (!HasCertificates(options.tls) || !NamesOnlyPlainServers(options)) return absl::OkStatus();
+  return NoTlsError("a certificate or a server name is set");
+}
+
 absl::Status CheckClient(const ClientOptions& options) {
   const milliseconds hour = std::chrono::hours(1);
   RETURN_IF_ERROR(CheckVoters(options));

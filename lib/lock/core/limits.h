@@ -59,6 +59,15 @@ absl::Status CheckMinTtl(const ClientOptions& options, SettingStyle style);
 // Checks that no URL has `disposable=true`, unless it names the only server. Part of CheckClient.
 absl::Status CheckDisposable(const ClientOptions& options);
 
+// Whether a lock server or one of its Sentinels uses TLS. An invalid URL counts.
+bool LocksUseTls(const ClientOptions& options);
+// Whether `options` names servers, for locks or for the cache, and none of them uses TLS.
+bool NamesOnlyPlainServers(const ClientOptions& options);
+
+// Checks that a server uses TLS if `options.tls` has certificates. Options that name no server yet
+// are valid. Not part of CheckClient, because it needs the nodes that a filter leaves out, too.
+absl::Status CheckCertificatesAreUsed(const ClientOptions& options);
+
 // Checks all options except the URLs, which are checked when they are parsed.
 absl::Status CheckClient(const ClientOptions& options);
 

@@ -5,9 +5,11 @@
 #include <cstddef>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/remedies.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "holdfast/endpoint.h"
@@ -45,9 +47,11 @@ absl::Status CheckNumbers(const RedisOptions& options) {
 
 // The fields take the same way as a URL, so that the same rules hold for both.
 absl::Status ReadServer(RedisOptions& options) {
-  const auto endpoint = ParseUrl(options.url.empty() ? FormatUrl(options.server) : options.url);
-  if (endpoint.ok()) options.server = *endpoint;
-  return endpoint.status();
+  ASSIGN_OR_RETURN(Endpoint server,
+                   ParseUrl(options.url.empty() ? FormatUrl(options.server) : options.url));
+  CompleteEndpoint(options.server, server);
+  options.server = std::move(server);
+  return CheckSocketHasNoTls(options.server);
 }
 
 absl::Status ReadUrlSettings(RedisOptions& options) {
@@ -153,7 +157,55 @@ absl::Status CheckRedisOptions(RedisOptions& options) {
   if (status.ok() && options.sentinel) status = CheckSentinel(options);
   if (status.ok() && !options.cluster.empty()) status = CheckCluster(options);
   if (status.ok()) status = ReadServer(options);
-  return status;
+  if (!status.ok() || !HasCertificates(options.tls) || UsesTls(options)) return status;
+  return NoTlsError("`RedisOptions::tls` has certificates or a server name");
+}
+
+void CompleteEndpoint(const Endpoint& from, Endpoint& to) {
+  to.tls = to.tls || from.tls;
+  if (!to.password.empty()) return;
+  if (to.username.empty()) to.username = from.username;
+  to.password = from.password;
+}
+
+absl::Status CheckSocketHasNoTls(const Endpoint& server) {
+  if (!server.tls || server.unix_socket.empty()) return absl::OkStatus();
+  return InvalidArgument("`tls` does not apply to a unix socket",
+                         {"Remove `tls`, or name the server by its host and port"});
+}
+
+bool UsesTls(std::span<const std::string> urls) {
+  return std::ranges::any_of(urls, [](const std::string& url) {
+    const absl::StatusOr<Endpoint> server = ParseUrl(url);
+    return !server.ok() || server->tls;
+  });
+}
+
+bool UsesTls(const SentinelGroup& group) { return group.tls || UsesTls(group.sentinels); }
+
+bool UsesTls(const RedisOptions& options) {
+  if (options.sentinel) return UsesTls(*options.sentinel);
+  if (options.server.tls) return true;
+  return options.url.empty() ? UsesTls(options.cluster) : UsesTls(std::span(&options.url, 1));
+}
+
+bool HasCertificates(const TlsOptions& tls) {
+  return !tls.ca_file.empty() || !tls.ca.empty() || !tls.certificate_file.empty() ||
+         !tls.certificate.empty() || !tls.key_file.empty() || !tls.key.empty() ||
+         !tls.server_name.empty();
+}
+
+void DropUnusedCertificates(RedisOptions& options) {
+  if (UsesTls(options)) return;
+  options.tls = {.unsafe_skip_verification = options.tls.unsafe_skip_verification};
+}
+
+absl::Status NoTlsError(std::string_view request) {
+  return InvalidArgument(
+      std::string(request) +
+          ", but no server uses TLS, so passwords and data would be sent in plain text",
+      {"To use TLS, start the server's URL with rediss://, or set `tls` to true beside its host",
+       "To connect without TLS, remove that setting"});
 }
 
 absl::Status ApplyUrlSettings(std::span<const std::string> urls, std::span<SentinelGroup> groups,

@@ -5,9 +5,11 @@
 #include <cstddef>
 #include <span>
 #include <string>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "base/time.h"
+#include "holdfast/endpoint.h"
 #include "holdfast/redis_options.h"
 #include "holdfast/sentinel.h"
 #include "holdfast/tls.h"
@@ -19,9 +21,32 @@ inline constexpr int kMaxDatabase = 1'000'000;
 
 absl::Status CheckClientName(const std::string& name);
 
-// Fills in `server` from `url`, applies the settings of all URLs, and checks the options without
+// Merges `url` into `server`, applies the settings of all URLs, and checks the options without
 // reading any file. kInvalidArgument names the wrong option.
 absl::Status CheckRedisOptions(RedisOptions& options);
+
+// Gives `to` the credentials of `from` unless it has a password, and TLS if `from` uses it.
+void CompleteEndpoint(const Endpoint& from, Endpoint& to);
+
+// Errors: kInvalidArgument if `server` is a unix socket with TLS, which its URL cannot express.
+absl::Status CheckSocketHasNoTls(const Endpoint& server);
+
+// Whether a server or a Sentinel uses TLS. An invalid URL counts, because its own error is the
+// better explanation.
+bool UsesTls(std::span<const std::string> urls);
+bool UsesTls(const SentinelGroup& group);
+bool UsesTls(const RedisOptions& options);
+
+// Whether `tls` has a CA, a client certificate or key, or the name in a server's certificate. A
+// user who sets one of these expects TLS. That does not follow from skipping the verification.
+bool HasCertificates(const TlsOptions& tls);
+
+// Removes the certificates if no server uses TLS. This is for options that have inherited them.
+void DropUnusedCertificates(RedisOptions& options);
+
+// Returns the error for a setting that asks for TLS, although no server uses it. `request` is the
+// first clause of the message, as in "`tls` is set".
+absl::Status NoTlsError(std::string_view request);
 
 // The options that URLs can set, which the lock client and the Redis client both have.
 struct UrlOptions {

@@ -6,9 +6,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/remedies.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "redis/core/errors.h"
+#include "redis/core/limits.h"
 
 namespace holdfast::core {
 namespace {
@@ -55,6 +57,13 @@ absl::StatusOr<std::vector<Endpoint>> CheckSentinelGroup(const SentinelGroup& gr
       return refuse("the Sentinel " + name + " is given twice");
     }
     sentinels.push_back(*std::move(sentinel));
+  }
+  if (group.sentinel_tls && HasCertificates(*group.sentinel_tls) && !UsesTls(group.sentinels)) {
+    return WithRemedies(
+        refuse(
+            "a certificate or a server name is set for the Sentinels, but none of them uses TLS"),
+        {"To use TLS, start the Sentinels' URLs with rediss://",
+         "To connect without TLS, remove that setting"});
   }
   return sentinels;
 }

@@ -153,8 +153,7 @@ class SentinelLocator final : public core::MasterLocator {
 absl::StatusOr<SentinelSetup> SentinelSetup::Of(const SentinelGroup& group, const TlsOptions& tls) {
   ASSIGN_OR_RETURN(auto sentinels, core::CheckSentinelGroup(group));
   const bool uses_tls = std::ranges::any_of(sentinels, &Endpoint::tls);
-  auto context = net::TlsContext::CreateIfNeeded(
-      uses_tls, group.sentinel_tls.value_or(uses_tls ? tls : TlsOptions()));
+  auto context = net::TlsContext::CreateIfNeeded(uses_tls, group.sentinel_tls.value_or(tls));
   if (!context.ok()) return detail::WithContext("Sentinel group " + group.name, context.status());
   return SentinelSetup{
       .data = core::DataEndpointOf(group),

@@ -18,6 +18,47 @@ TEST(RedisLimitsTest, TheUrlBecomesTheServer) {
   EXPECT_EQ(options.server.database, 2);
 }
 
+TEST(RedisLimitsTest, TheServerSuppliesOnlyTheCredentialsAndTlsThatTheUrlLacks) {
+  const std::pair<const char*, const char*> cases[] = {
+      {"redis://a", "rediss://alice:secret@a:6379"},
+      {"redis://bob@a", "rediss://bob:secret@a:6379"},
+      {"redis://:own@a/2", "rediss://:own@a:6379/2"}};
+  for (const auto& [url, merged] : cases) {
+    RedisOptions options = {
+        .url = url,
+        .server = {
+            .host = "b", .tls = true, .username = "alice", .password = "secret", .database = 1}};
+    ASSERT_THAT(CheckRedisOptions(options), IsOk());
+    EXPECT_EQ(FormatUrl(options.server), merged);
+  }
+}
+
+TEST(RedisLimitsTest, CertificatesNeedAServerWithTls) {
+  const TlsOptions tls = {.ca_file = "ca.pem"};
+  const SentinelGroup plain = {.name = "m", .sentinels = {"redis://a"}};
+  EXPECT_THAT(ErrorOf({.tls = tls}), HasSubstr("no server uses TLS"));
+  EXPECT_THAT(ErrorOf({.url = "redis://a", .tls = tls}), HasSubstr("no server uses TLS"));
+  EXPECT_THAT(ErrorOf({.cluster = {"redis://a"}, .tls = tls}), HasSubstr("no server uses TLS"));
+  EXPECT_THAT(ErrorOf({.tls = tls, .sentinel = plain}), HasSubstr("no server uses TLS"));
+  SentinelGroup group = plain;
+  group.tls = true;
+  group.sentinel_tls = tls;
+  EXPECT_THAT(ErrorOf({.sentinel = group}), HasSubstr("none of them uses TLS"));
+  RedisOptions valid[] = {
+      {.url = "redis://a", .tls = {.unsafe_skip_verification = true}},
+      {.server = {.tls = true}, .cluster = {"redis://a"}, .tls = tls},
+      {.cluster = {"redis://a", "rediss://b"}, .tls = tls},
+      {.tls = tls, .sentinel = SentinelGroup{.name = "m", .sentinels = {"rediss://a"}}},
+      {.tls = tls,
+       .sentinel = SentinelGroup{.name = "m", .sentinels = {"redis://a"}, .tls = true}}};
+  for (RedisOptions& options : valid) EXPECT_THAT(CheckRedisOptions(options), IsOk());
+}
+
+TEST(RedisLimitsTest, AUnixSocketHasNoTls) {
+  EXPECT_THAT(ErrorOf({.server = {.unix_socket = "/s", .tls = true}}), HasSubstr("unix socket"));
+  EXPECT_THAT(ErrorOf({.url = "unix:///s", .server = {.tls = true}}), HasSubstr("unix socket"));
+}
+
 TEST(RedisLimitsTest, EachOptionHasItsBounds) {
   EXPECT_THAT(ErrorOf({.url = "redis://a:0"}), HasSubstr("port"));
   EXPECT_THAT(ErrorOf({.connect_timeout = 0ms}), HasSubstr("connect_timeout"));

@@ -29,12 +29,11 @@ TEST(RedisEndpointsTest, FieldsInsteadOfAUrl) {
   EXPECT_THAT(server.Command({"INFO", "keyspace"}), HasSubstr("db2:keys=1"));
 }
 
-TEST(RedisEndpointsTest, UrlWinsOverTheFields) {
+TEST(RedisEndpointsTest, UrlWinsOverTheAddressAndTheDatabase) {
   RedisServer server(Durability::kNone);
   Endpoint elsewhere;
   elsewhere.host = "127.0.0.1";
   elsewhere.port = 1;
-  elsewhere.password = "x";
   elsewhere.database = 7;
   const BlockingRedis redis = NewRedis({.url = server.url(), .server = elsewhere});
   EXPECT_THAT(redis.Execute({"SET", "a", "1"}), IsOk());

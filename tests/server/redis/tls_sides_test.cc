@@ -19,19 +19,25 @@ class TlsSidesTest : public ::testing::Test {
             .more = {"--loglevel", "verbose", "--logfile", log_}};
   }
 
+  TlsOptions TlsFor(const std::string& url) const {
+    return url.starts_with("rediss://") ? trust_ : TlsOptions();
+  }
+
   // Pings once, without a retry.
   std::string Ping(const std::string& url) const {
-    const auto reply =
-        NewRedis(
-            {.url = url, .tls = trust_, .connect_timeout = 500ms, .reconnect = NeverReconnect()})
-            .Execute({"PING"});
+    const auto reply = NewRedis({.url = url,
+                                 .tls = TlsFor(url),
+                                 .connect_timeout = 500ms,
+                                 .reconnect = NeverReconnect()})
+                           .Execute({"PING"});
     EXPECT_TRUE(WasNotSent(reply.status())) << reply.status();
     return std::string(reply.status().message());
   }
 
   std::string Acquire(const std::string& url) const {
     const auto lock =
-        NewClient({.nodes = {url}, .tls = trust_, .command_timeout = 300ms}, kNoWait).Acquire("a");
+        NewClient({.nodes = {url}, .tls = TlsFor(url), .command_timeout = 300ms}, kNoWait)
+            .Acquire("a");
     EXPECT_TRUE(IsNoQuorum(lock.status())) << lock.status();
     return std::string(lock.status().message());
   }
@@ -51,6 +57,54 @@ TEST_F(TlsSidesTest, PlainClientOfATlsPortLearnsOfRediss) {
   const RedisServer server(SetupOfServer());
   EXPECT_THAT(Ping("redis://" + server.tls_address()), HasSubstr(kWriteRediss));
   EXPECT_THAT(Acquire("redis://" + server.tls_address()), HasSubstr(kWriteRediss));
+}
+
+TEST_F(TlsSidesTest, ALockClientRefusesCertificatesThatNoServerUses) {
+  const std::string plain = "redis://127.0.0.1:1";
+  const SentinelGroup group = {.name = "m", .sentinels = {plain}};
+  const ClientOptions refused[] = {
+      {.nodes = {plain}, .tls = trust_},
+      {.clusters = {{plain}}, .tls = trust_},
+      {.tls = trust_, .sentinel_groups = {group}},
+      {.nodes = {plain}, .tls = trust_, .cache = RedisOptions{.url = plain}},
+      {.nodes = {"rediss://127.0.0.1:1"}, .cache = RedisOptions{.url = plain, .tls = trust_}}};
+  for (const ClientOptions& options : refused) {
+    EXPECT_THAT(BlockingClient::Create(options),
+                StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("no server uses TLS")));
+  }
+}
+
+TEST_F(TlsSidesTest, LocksAndTheirCacheMayDifferInTls) {
+  const RedisServer server(SetupOfServer());
+  const std::pair<std::string, std::string> urls[] = {{server.tls_url(), server.url()},
+                                                      {server.url(), server.tls_url()}};
+  for (const auto& [locks, cache] : urls) {
+    const BlockingClient client =
+        NewClient({.nodes = {locks},
+                   .tls = trust_,
+                   .cache = RedisOptions{.url = cache, .tls = TlsFor(cache)}});
+    EXPECT_THAT(client.redis().value().Execute({"PING"}), IsOk()) << cache;
+  }
+}
+
+TEST_F(TlsSidesTest, AFilterMayLeaveOutTheOnlyNodeWithTls) {
+  const RedisServer server;
+  const BlockingClient client =
+      NewClient({.nodes = {server.url(), "rediss://127.0.0.1:1"},
+                 .node_filter = [](const NodeInfo& node) { return node.port != 1; },
+                 .tls = trust_},
+                kNoWait);
+  EXPECT_THAT(client.redis().value().Execute({"PING"}), IsOk());
+}
+
+TEST_F(TlsSidesTest, TheServerFieldsSupplyWhatTheUrlLacks) {
+  ServerSetup setup = SetupOfServer();
+  setup.password = "secret";
+  const RedisServer server(setup);
+  const BlockingRedis redis = NewRedis({.url = "redis://" + server.tls_address(),
+                                        .server = {.tls = true, .password = "secret"},
+                                        .tls = trust_});
+  EXPECT_THAT(redis.Execute({"SET", "k", "v"}), IsOk());
 }
 
 TEST_F(TlsSidesTest, AnAlertInsteadOfAReplyMeansTls) {
@@ -90,7 +144,7 @@ TEST_F(TlsSidesTest, AnAddressThatHasAnsweredGetsNoHint) {
   const Proxy secure(server.tls_port());
   const std::string urls[] = {plain.url(), "rediss://" + secure.address()};
   for (const std::string& url : urls) {
-    ASSERT_THAT(NewRedis({.url = url, .tls = trust_}).Execute({"PING"}), IsOk());
+    ASSERT_THAT(NewRedis({.url = url, .tls = TlsFor(url)}).Execute({"PING"}), IsOk());
   }
   server.Kill();
   for (const std::string& url : urls) {

@@ -1,6 +1,6 @@
 """Refuses the keys and values of a configuration that a real client would refuse.
 
-A fake stands in for any kind of servers, so settings such as `seats` need not fit its `nodes`.
+A fake stands in for any kind of servers, so keys like `seats` or `tls` need not fit `nodes`.
 """
 from __future__ import annotations
 

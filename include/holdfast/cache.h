@@ -56,6 +56,11 @@ using CacheCall = absl::AnyInvocable<void(Completion<Result>)>;
 //   - kInvalidArgument for options that contradict each other or are out of range;
 //   - the error that your `CacheCodec::decode` function returns for a stored value.
 //
+// Sizes: a value may have at most `RedisOptions::max_reply_bytes` bytes after encoding, because a
+//   larger one could not be read back. Set, SetMany and SetFields fail with kInvalidArgument if a
+//   value is too large, and then store none of their values.
+// Order: the writes that one thread starts for a key take effect in that order, even if the thread
+//   does not wait for their results. Clear is the exception.
 // Time: each operation ends within the Redis client's `command_timeout`, unless its comment says
 //   otherwise.
 // Cancellation: only GetOrCompute can be cancelled.
@@ -95,9 +100,16 @@ class Cache {
     return Start(MakeGet(key), std::forward<CompletionToken>(completion_token));
   }
 
-  // Returns the values of several keys, in the order of `keys` (MGET). A key that is missing, or
-  // has another Redis type, gives nullopt.
+  // Returns the values of several keys, in the order of `keys`. A key that is missing, or has
+  // another Redis type, gives nullopt. The values are read atomically (MGET), although on a cluster
+  // that holds only for the keys of each slot.
   // Signature: void(absl::StatusOr<std::vector<std::optional<std::string>>>).
+  // Limits: if there are more than 5,000 keys, or if the reply would exceed
+  //   `RedisOptions::max_reply_bytes` or `max_reply_elements`, the values are read in several
+  //   parts. That is not atomic, and may take several command timeouts.
+  // Permissions: a script measures the reply, so the ACL should allow +eval (with
+  //   `RedisOptions::read_from_replicas`, +eval_ro). Without scripts, values that together exceed
+  //   `max_reply_bytes` cause a protocol error.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<std::optional<std::string>>>))
                 CompletionToken>
   auto GetMany(const Keys& keys, CompletionToken&& completion_token) const {
@@ -202,9 +214,10 @@ class Cache {
   // computation fails with kInternal.
   using Compute = absl::AnyInvocable<void(Done)>;
 
-  // Returns the cached value, or computes and stores it if it is missing or stale. `compute` runs
-  // under a lock, so only one caller in all processes computes a key at a time. With the prefix
-  // "price:" and the key "EUR", that lock has the name "compute:price:EUR".
+  // Returns the cached value, or computes and stores it if it is missing or stale, or if the codec
+  // rejects it (CacheCodec). `compute` runs under a lock, so only one caller in all processes
+  // computes a key at a time. With the prefix "price:" and the key "EUR", that lock has the name
+  // "compute:price:EUR".
   //
   // A computed value is fresh for `ComputeOptions::ttl`, and then stays in the cache as a stale
   // value for `ComputeOptions::stale_for`. It is stored like any other value, so Get returns it
@@ -221,12 +234,15 @@ class Cache {
   //   kInvalidArgument. These are checked only when the value is missing or stale.
   // Errors: the result depends on the step that fails.
   //   - If the cache cannot be read, the call returns that error, and computes nothing.
-  //   - If `compute` fails, the call returns that error, and stores nothing. The waiting callers
-  //     then compute in turn, unless they have set `ComputeOptions::share_errors`.
+  //   - If `compute` fails, the call stores nothing. It returns that error, or the stale value with
+  //     `ComputeOptions::stale_on_error`. The waiting callers then compute in turn, unless they
+  //     have set `ComputeOptions::share_errors`.
   //   - If `wait` ends before the call has the lock, the call returns the stale value. If there is
   //     none, it returns the error of `Client::Acquire`. For example, IsHeldByOther(status) is true
   //     if another caller is still computing.
-  //   - If the computed value cannot be stored, the call still returns it.
+  //   - If the computed value cannot be stored, the call still returns it. If the value is larger
+  //     than `RedisOptions::max_reply_bytes`, the callers that wait in this cache and its copies
+  //     get it too, and the lock client logs a warning.
   // Outages: with `CacheOptions::compute_when_unavailable`, the call neither fails nor waits when
   //   the cache's server or the lock is unavailable, but computes without the lock. It still fails
   //   if the credentials are rejected, or if the lock client's configuration does not fit the
@@ -251,11 +267,9 @@ class Cache {
   // Permissions: the ACL should allow +get +set +del +pexpire +eval +evalsha on all keys with the
   //   prefix. With fewer permissions, GetOrCompute still stores the computed value, but misses some
   //   concurrent writes and overwrites them:
-  //   - Without +eval and +evalsha, it misses a write that arrives during its last round trip, and
-  //     a direct write to Redis that replaces a stale value.
+  //   - Without +eval and +evalsha, it misses a write that arrives during its last round trip.
   //   - If the client that makes the concurrent write lacks +del, GetOrCompute misses a change of
-  //     the TTL, and a Set of the same value. If scripts are forbidden too, it misses any Set that
-  //     replaces a stale value.
+  //     the TTL, and a Set of the same value.
   //   - If the ACL's key patterns exclude the claims, it misses the same writes as without +del,
   //     and can also bring back a key that was removed.
   //   - Without +pexpire, the claim is not extended. If a long computation outlasts the claim, the
@@ -310,6 +324,10 @@ class Cache {
   // Returns all fields of the hash `key` with their values, or an empty map if there is no such
   // key.
   // Signature: void(absl::StatusOr<std::map<std::string, std::string>>).
+  // Limits: if the reply would exceed `RedisOptions::max_reply_bytes` or `max_reply_elements`, the
+  //   call lists the fields (HKEYS), and reads them one by one. That is not atomic, and may take
+  //   several command timeouts. If even that list is too large, it fails with kResourceExhausted.
+  // Permissions: as for GetMany.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::map<std::string, std::string>>))
                 CompletionToken>
   auto GetAll(std::string_view key, CompletionToken&& completion_token) const {
@@ -342,7 +360,8 @@ class Cache {
   // Removes all keys that start with the cache's prefix, whatever their type, and returns their
   // number. Clear scans the keys twice. The first pass ensures that GetOrCompute calls that are in
   // progress do not store their values afterwards, and the second pass removes the keys. Like Scan,
-  // it can take many command timeouts, and may miss keys that are added meanwhile.
+  // it can take many command timeouts. A key that is written meanwhile may or may not be removed,
+  // so wait for the result before you store new values.
   // Signature: void(absl::StatusOr<std::int64_t>).
   // Locks: deleting the key of a held lock lets a second client acquire the lock. So give the cache
   //   its own database, or a prefix that does not overlap with the locks'

@@ -27,12 +27,21 @@ inline constexpr std::chrono::milliseconds kNoExpiry = std::chrono::milliseconds
 // this far in the future. For a key that never expires, use kNoExpiry.
 inline constexpr std::chrono::milliseconds kLongestTtl = std::chrono::hours(24 * 365 * 100);
 
+// The default of `ComputeOptions::wait`, which lets GetOrCompute wait longer where that option says
+// so. It differs from 5 s by a millisecond, so that a `wait` of 5 s that you set is never extended.
+inline constexpr std::chrono::milliseconds kDefaultComputeWait{5'001};
+
 // Converts cached values to the bytes that are stored in Redis, and back, for example to compress
 // them. Set both functions or neither.
-// Errors: if `decode` returns an error, the cache operation that read the value fails with that
-//   error, and adds the key to the message.
-// Threads: both functions must be thread-safe, and must not block or throw. They are called
-//   concurrently, on the threads that call the cache and on the threads of its executor.
+// Errors: if `decode` returns an error, a read such as Get fails with that error, and adds the key
+//   to the message. GetOrCompute instead logs the error, computes the value again, and replaces the
+//   rejected bytes. If `decode` cannot judge the bytes at present, for example because a key
+//   service is down, return kUnavailable. GetOrCompute then fails too, and replaces nothing.
+// Exceptions: an exception from either function counts as an error with the code kInternal.
+// Formats: if processes with different formats run at the same time, as in a rolling deployment,
+//   give each format its own `CacheOptions::prefix`. Otherwise they replace each other's values.
+// Threads: both functions must be thread-safe, and must not block. They are called concurrently, on
+//   the threads that call the cache and on the threads of its executor.
 struct CacheCodec {
   // Returns the bytes to store in Redis for `value`.
   std::function<std::string(std::string_view value)> encode = {};
@@ -137,7 +146,8 @@ static_assert(std::is_trivially_destructible_v<IncrementOptions>);
 // The options of `Cache::Scan`.
 struct ScanOptions {
   // How many keys the server examines for each SCAN command (COUNT), from 1 to 100,000. The server
-  // serves no other client during that command.
+  // serves no other client during that command. So that the reply fits, the cache asks for at most
+  // one key per KiB of `RedisOptions::max_reply_bytes`, and for a quarter of `max_reply_elements`.
   int page = 1'000;
 
   // The most keys that Scan may return. If more keys match, it fails with kResourceExhausted.
@@ -165,20 +175,26 @@ struct ComputeOptions {
 
   // How long the value stays in the cache after `ttl`, as a stale value that callers can fall back
   // on. This option needs a finite `ttl`, here or in CacheOptions. A caller gets the stale value
-  // only if its `wait` ends before it has the lock. To get the stale value at once while another
-  // caller computes, set `wait` to 0.
+  // if its `wait` ends before it has the lock. To get the stale value at once while another caller
+  // computes, set `wait` to 0.
   //
   // GetOrCompute treats a value as stale if its remaining TTL in Redis is within `stale_for`. All
   // callers must therefore use the same `stale_for` for a key. If you store a value with Set and a
   // TTL of at most `stale_for`, that value is stale from the start.
-  // Errors: the stale value does not hide every error. The call still fails if its own computation
-  //   fails, if Redis denies access (kPermissionDenied), or if the lock client's configuration does
-  //   not fit the servers (IsMisconfigured(status) is true).
+  // Errors: the stale value does not hide every error. The call still fails if Redis denies access
+  //   (kPermissionDenied), or if the lock client's configuration does not fit the servers
+  //   (IsMisconfigured(status) is true). Without `stale_on_error`, it also fails if the computation
+  //   fails.
   std::chrono::milliseconds stale_for{0};
 
   // How long GetOrCompute waits while another caller computes the value, from 0 to kWaitForever.
   // When the time runs out, the call returns the stale value if there is one, and fails otherwise.
-  std::chrono::milliseconds wait{5'000};
+  //
+  // By default, the call waits for 5 s. If it would then fail because another caller has the lock,
+  // it goes on waiting for the lock's TTL plus 10 s. So if the computing process has crashed, its
+  // lock expires in time for another caller to compute the value. A `wait` that you set is not
+  // extended.
+  std::chrono::milliseconds wait = kDefaultComputeWait;
 
   // The TTL of the lock that is held during the computation. The lock is extended automatically
   // until the computation ends, so this TTL is how long a crashed process can block the others.
@@ -198,9 +214,16 @@ struct ComputeOptions {
   // shared if the computing call was cancelled, threw an exception or lost its lock, or if it
   // detected that the key was written during the computation.
   //
-  // Do not combine this option with `stale_for`, because a waiting caller then gets the shared
-  // error even if there is a stale value.
+  // A waiting caller gets the shared error even if there is a stale value, unless that caller has
+  // set `stale_on_error`.
   bool share_errors = false;
+
+  // Whether the call returns the stale value if the computation that should refresh it returns an
+  // error or throws. The lock client then logs the error (`Observer::OnNodeWarning`). The value
+  // stays stale, so the next call tries to refresh it again. This option needs `stale_for`.
+  // Errors: the call still fails if the stale value has expired or was removed during the
+  //   computation, if the call was cancelled, or if the computation's error is kCancelled.
+  bool stale_on_error = false;
 };
 static_assert(std::is_trivially_destructible_v<ComputeOptions>);
 

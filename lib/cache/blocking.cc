@@ -62,7 +62,7 @@ ComputeResult Computed(BlockingCache::Compute& compute, std::exception_ptr& thro
     return compute();
   } catch (...) {
     thrown = std::current_exception();
-    return detail::ThrownError();
+    return detail::ThrownError(thrown);
   }
 }
 
@@ -188,7 +188,8 @@ ComputeResult BlockingCache::GetOrCompute(std::string_view key, ComputeOptions o
     caller->tell = std::move(handler);
     (*done)(std::move(value));
   }));
-  if (thrown != nullptr) std::rethrow_exception(thrown);
+  // With `stale_on_error`, there may be a value in spite of the exception.
+  if (thrown != nullptr && !value.ok()) std::rethrow_exception(thrown);
   if (!own_error.ok()) return own_error;
   return value;
 }

@@ -3,31 +3,10 @@
 #include <utility>
 
 #include "base/status.h"
-#include "base/text.h"
 #include "cache/expiry.h"
 #include "cache/state.h"
-#include "redis/core/errors.h"
 
 namespace holdfast {
-namespace detail {
-
-Command CacheState::WithKeys(std::string_view name, const Keys& keys) const {
-  Command command(name);
-  for (const std::string& key : keys.list()) command.Add(KeyOf(key));
-  return command;
-}
-
-absl::StatusOr<std::optional<std::string>> CacheState::Decode(std::string_view key,
-                                                              const Reply& reply) const {
-  auto stored = reply.As<std::optional<std::string>>();
-  if (!stored.ok() || !*stored || !options.codec.decode) return stored;
-  auto value = options.codec.decode(**stored);
-  if (value.ok()) return std::optional(*std::move(value));
-  return WithContext("the value of " + core::Printable(key) + " cannot be decoded", value.status());
-}
-
-}  // namespace detail
-
 namespace {
 
 absl::StatusOr<std::shared_ptr<const detail::CacheState>> MakeState(Redis redis,

@@ -53,15 +53,14 @@ std::string ClaimOf(std::string_view key, std::string_view kind) {
 
 std::string NewClaimToken() { return absl::StrCat(net::RandomNumber(), "-", net::RandomNumber()); }
 
-std::string DigestOf(std::optional<std::string_view> value) {
-  if (!value) return "";
-  const core::Sha1Digits digits = net::Sha1Hex(*value);
+std::string DigestOf(std::string_view value) {
+  const core::Sha1Digits digits = net::Sha1Hex(value);
   return {digits.begin(), digits.end()};
 }
 
 // KEYS: the value's key and the claims. ARGV: the token, and to store a value: the SHA-1 of the
-// stale value or '', and the arguments of SET. The value is compared, too, because other programs
-// do not revoke claims. Returns how many claims had the token.
+// value to replace or '', and the arguments of SET. The value is compared, too, because other
+// programs do not revoke claims. Returns how many claims had the token.
 const Script& EndClaimScript() {
   static constexpr char kText[] = R"(
     local ours = {}
@@ -95,16 +94,16 @@ const Script& TakeFreeClaimScript() {
 
 }  // namespace
 
-Claim::Claim(Redis redis, asio::any_io_executor strand, std::string key,
-             std::optional<std::string_view> stale, std::chrono::milliseconds ttl)
+Claim::Claim(Redis redis, asio::any_io_executor strand, std::string key, const Lookup& found,
+             std::chrono::milliseconds ttl)
     : redis_(std::move(redis)),
       strand_(std::move(strand)),
       key_(std::move(key)),
-      stale_sha1_(DigestOf(stale)),
+      replaced_sha1_(found.needs_replacement() ? DigestOf(found.stored()) : ""),
       ttl_(ttl),
       token_(NewClaimToken()),
       claims_{ClaimOf(key_, kComputeClaim)} {
-  if (stale) claims_.push_back(ClaimOf(key_, kRefreshClaim));
+  if (found.kind == Lookup::Kind::kStale) claims_.push_back(ClaimOf(key_, kRefreshClaim));
 }
 
 void Claim::Take(Done done) {
@@ -146,7 +145,7 @@ void Claim::Store(std::string_view value, CacheExpiry expiry, Done done) {
   if (unconfirmed_) return Drop(std::move(done));
   // With EVALSHA, a server that does not know the script would need the value a second time.
   Command eval("EVAL", EndClaimScript().text(), 1 + claims_.size(), key_);
-  eval.AddAll(claims_).Add(token_, stale_sha1_);
+  eval.AddAll(claims_).Add(token_, replaced_sha1_);
   Arguments flags;
   expiry.AddTo(flags);
   auto on_reply = [weak = weak_from_this(), value, flags,
@@ -155,7 +154,7 @@ void Claim::Store(std::string_view value, CacheExpiry expiry, Done done) {
     const bool no_scripts = absl::IsPermissionDenied(status) || absl::IsUnimplemented(status);
     const auto self = weak.lock();
     if (!no_scripts || !self) return done();
-    if (self->stale_sha1_.empty()) flags.Add("NX");
+    if (self->replaced_sha1_.empty()) flags.Add("NX");
     self->StoreWithoutScript(WithValue({"SET", self->key_}, value, flags), done);
   };
   redis_.Execute(WithValue(eval, value, flags), asio::bind_executor(strand_, std::move(on_reply)));
@@ -166,19 +165,30 @@ void Claim::StoreWithoutScript(Command set, Done done) const {
   Batch batch;
   // Checks and ends a claim on the master, with no other permission than that for SET.
   for (const std::string& claim : claims_) batch.Add({"SET", claim, "", "XX", "PX", 1});
-  redis_.Pipeline(std::move(batch), [redis = redis_, set = std::move(set), done = std::move(done)](
-                                        const std::vector<absl::StatusOr<Reply>>& replies) mutable {
-    const auto existed = [](const auto& reply) { return reply.ok() && reply->is_ok(); };
-    if (!std::all_of(replies.begin(), replies.end(), existed)) return done();
-    redis.Execute(std::move(set), [done](const absl::StatusOr<Reply>&) { done(); });
-  });
+  if (!replaced_sha1_.empty()) batch.Add({"GET", key_});
+  redis_.Pipeline(
+      std::move(batch), [self = shared_from_this(), set = std::move(set), done = std::move(done)](
+                            const std::vector<absl::StatusOr<Reply>>& replies) mutable {
+        if (!self->AllowStore(replies)) return done();
+        self->redis_.Execute(std::move(set), [done](const absl::StatusOr<Reply>&) { done(); });
+      });
+}
+
+// `replies` are those to the checks of StoreWithoutScript.
+bool Claim::AllowStore(std::span<const absl::StatusOr<Reply>> replies) const {
+  const auto existed = [](const auto& reply) { return reply.ok() && reply->is_ok(); };
+  if (!std::ranges::all_of(replies.first(claims_.size()), existed)) return false;
+  if (replaced_sha1_.empty()) return true;
+  const absl::StatusOr<Reply>& value = replies.back();
+  return value.ok() && (value->is_nil() || DigestOf(value->text()) == replaced_sha1_);
 }
 
 void Claim::Drop(Done done) {
   redis_.Run(EndClaimScript(), Arguments(key_).AddAll(claims_), token_,
              [weak = weak_from_this(), done = std::move(done)](const absl::StatusOr<Reply>& reply) {
                const auto self = weak.lock();
-               if (self && !self->unconfirmed_ && reply.ok() && reply->is_integer()) {
+               const bool had_claim = self && !self->unconfirmed_ && !self->claims_.empty();
+               if (had_claim && reply.ok() && reply->is_integer()) {
                  self->was_revoked_ = reply->integer() < std::ssize(self->claims_);
                }
                done();

@@ -12,6 +12,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -19,6 +20,7 @@
 
 #include "absl/status/status.h"
 #include "cache/expiry.h"
+#include "cache/lookup.h"
 #include "cache/state.h"
 
 namespace holdfast::detail {
@@ -29,9 +31,9 @@ class Claim : public std::enable_shared_from_this<Claim> {
  public:
   using Done = std::function<void()>;
 
-  // `key` has its prefix. `stale` is the stored form of the value that is to be replaced.
-  Claim(Redis redis, asio::any_io_executor strand, std::string key,
-        std::optional<std::string_view> stale, std::chrono::milliseconds ttl);
+  // `key` has its prefix. `found` is what the computed value is to replace.
+  Claim(Redis redis, asio::any_io_executor strand, std::string key, const Lookup& found,
+        std::chrono::milliseconds ttl);
 
   // For the holder of the lock, who replaces the claims of others.
   void Take(Done done);
@@ -45,22 +47,23 @@ class Claim : public std::enable_shared_from_this<Claim> {
   void Store(std::string_view value, CacheExpiry expiry, Done done);
   void Drop(Done done);
 
-  // After Drop: whether a later write had revoked the claim. False if that is unknown.
-  bool was_revoked() const { return was_revoked_; }
+  // After Drop: whether a later write had revoked the claim, or nullopt if that is unknown.
+  std::optional<bool> was_revoked() const { return was_revoked_; }
 
  private:
   void StoreWithoutScript(Command set, Done done) const;
+  bool AllowStore(std::span<const absl::StatusOr<Reply>> replies) const;
 
   const Redis redis_;
   const asio::any_io_executor strand_;
   const std::string key_;
-  const std::string stale_sha1_;  // Empty if there is no stale value.
+  const std::string replaced_sha1_;  // Empty if there is no value to replace.
   const std::chrono::milliseconds ttl_;
   const std::string token_;
   std::vector<std::string> claims_;
   // The claim was refused, or may arrive after a write that should have revoked it.
   bool unconfirmed_ = false;
-  bool was_revoked_ = false;
+  std::optional<bool> was_revoked_;
 };
 
 // Whether `key` is a claim, and a pattern for SCAN that matches the end of every claim.

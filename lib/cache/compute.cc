@@ -47,6 +47,8 @@ using std::chrono::milliseconds;
 constexpr milliseconds kRetryDelay{100}, kRetryJitter{50};
 // A claim is renewed once per ttl of the lock, and lasts this much longer.
 constexpr milliseconds kClaimMargin{60'000};
+// The default wait outlasts the lock of a crashed process by this much, for the next computation.
+constexpr milliseconds kTimeToRecompute{10'000};
 
 // Returns whether to go on without the lock: with a stale value, or with another attempt.
 bool GoesOnWithout(const absl::Status& status) {
@@ -149,7 +151,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
 
   void Decide() {
     if (cancelled_) return Finish(CancelledEarly());
-    if (!shared_error_.ok()) return Finish(shared_error_);
+    if (!shared_error_.ok()) return FinishWithStaleOr(shared_error_);
     if (found_.kind == Lookup::Kind::kAway) return FollowOrLead();
     if (lock_) return Lead();
     if (!attempts_.found_outage() && attempts_.HasNext()) return AwaitTurn();
@@ -159,7 +161,35 @@ class Computation : public std::enable_shared_from_this<Computation> {
     if (attempts_.found_outage()) return FollowOrLead();
     if (has_stale()) return Finish(std::move(found_.value));
     if (tolerates_outage() && !IsHeldByOther(attempts_.refusal())) return FollowOrLead();
+    if (may_extend_wait_ && !IsNoQuorum(attempts_.refusal())) return OutlastLock();
     Finish(attempts_.refusal());
+  }
+
+  // Extends the default wait once, because the holder of the lock may have crashed. The holder's
+  // options may give it a longer TTL than this caller would get.
+  void OutlastLock() {
+    may_extend_wait_ = false;
+    const Failure refusal = GetFailure(attempts_.refusal()).value_or(Failure());
+    const milliseconds remaining =
+        std::min(refusal.remaining.value_or(milliseconds(0)), lock_client().options().max_ttl);
+    attempts_ = {std::max(LockTtl(), remaining) + kTimeToRecompute, tolerates_outage()};
+    LeaveLine();  // The line counts this caller as late.
+    AwaitTurn();
+  }
+
+  const detail::ClientState& lock_client() const {
+    return detail::AdminCalls::StateOf(*cache_->locks);
+  }
+
+  milliseconds LockTtl() const {
+    return lock_client().TtlOf({.ttl = options_.lock_ttl, .max_hold = options_.max_hold});
+  }
+
+  // Not called for each read, so that the callers in a line do not all log the same error.
+  void LogRejectedValue() {
+    if (found_.kind != Lookup::Kind::kRejected || has_logged_rejection_) return;
+    has_logged_rejection_ = true;
+    cache_->LogHiddenError(key_, found_.error, "the value is computed again");
   }
 
   bool has_stale() const { return found_.kind == Lookup::Kind::kStale; }
@@ -206,6 +236,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
   }
 
   void Acquire() {
+    LogRejectedValue();
     acquiring_ = true;
     ended_wait_early_ = false;
     PeekLater();
@@ -333,7 +364,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
   }
 
   void OnFollowed(const asio::error_code&) {
-    if (shared_) return Finish(*std::move(shared_));
+    if (shared_) return FinishAfterComputation(*std::move(shared_));
     if (cancelled_) return Finish(CancelledEarly());
     const bool is_wait_over = net::Now() >= attempts_.deadline();
     if (is_wait_over && has_stale()) return Finish(std::move(found_.value));
@@ -349,18 +380,11 @@ class Computation : public std::enable_shared_from_this<Computation> {
     });
   }
 
-  // The claim must outlast every outage that the lock survives.
-  std::chrono::milliseconds ClaimInterval() const {
-    if (!cache_->locks) return options_.lock_ttl;
-    return detail::AdminCalls::StateOf(*cache_->locks)
-        .TtlOf({.ttl = options_.lock_ttl, .max_hold = options_.max_hold});
-  }
-
   void TakeClaim() {
-    claim_ =
-        std::make_shared<detail::Claim>(cache_->redis, strand_, cache_->KeyOf(key_),
-                                        has_stale() ? std::optional(found_.stored()) : std::nullopt,
-                                        ClaimInterval() + kClaimMargin);
+    LogRejectedValue();
+    // The claim must outlast every outage that the lock survives.
+    claim_ = std::make_shared<detail::Claim>(cache_->redis, strand_, cache_->KeyOf(key_), found_,
+                                             LockTtl() + kClaimMargin);
     auto done = AfterClaim(&Computation::Compute);
     if (lock_) {
       claim_->Take(std::move(done));
@@ -370,7 +394,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
   }
 
   void RenewLater() {
-    claim_timer_.expires_after(ClaimInterval());
+    claim_timer_.expires_after(LockTtl());
     claim_timer_.async_wait(Then(&Computation::Renew));
   }
 
@@ -411,7 +435,12 @@ class Computation : public std::enable_shared_from_this<Computation> {
     if (!claim_ || detail::SkipsServer(*cache_)) return OnClaimEnded();
     auto done = AfterClaim(&Computation::OnClaimEnded);
     if (!computed_->ok() || IsLost()) return claim_->Drop(std::move(done));
-    claim_->Store(cache_->Encode(**computed_, encoded_), expiry_, std::move(done));
+    const auto encoded = cache_->Encode(key_, **computed_, encoded_);
+    if (encoded.ok()) return claim_->Store(*encoded, expiry_, std::move(done));
+    cache_->LogHiddenError(key_, encoded.status(), "the computed value is not stored");
+    // As for an error, the end of the line is taken before the claim ends.
+    if (place_) unstored_value_until_ = place_->EndOfLine();
+    claim_->Drop(std::move(done));
   }
 
   // Whether the computation has failed for a reason that concerns only its own caller.
@@ -423,16 +452,50 @@ class Computation : public std::enable_shared_from_this<Computation> {
 
   // Runs before the release, so that the next holder of the lock knows the error already.
   void OnClaimEnded() {
-    if (!claim_ || !claim_->was_revoked()) {
+    if (!WasKeyWritten().value_or(false)) {
       for (const auto& listener : waiting_callers_) listener(computed_->status());
     }
+    if (unstored_value_until_ && place_ && !WasKeyWritten().value_or(true)) {
+      place_->ShareValue(**computed_, *unstored_value_until_);
+    }
     if (flight_) EndFlight();
-    Finish(*std::move(computed_));
+    FinishAfterComputation(*std::move(computed_));
+  }
+
+  // Whether the key was written during a computation that stored nothing, if that is known.
+  std::optional<bool> WasKeyWritten() const {
+    return claim_ ? claim_->was_revoked() : std::nullopt;
   }
 
   void EndFlight() {
     if (!HasPersonalError()) return cache_->flights->End(flight_, *computed_);
     cache_->flights->End(flight_, threw_ ? detail::ThrownError() : CancelledEarly());
+  }
+
+  bool HidesError(const absl::Status& error) const {
+    return options_.stale_on_error && has_stale() && !cancelled_ && !absl::IsCancelled(error);
+  }
+
+  // Reads the stale value again, because it may have expired or been removed during a computation.
+  void FinishAfterComputation(Result result) {
+    if (result.ok() || !HidesError(result.status())) return Finish(std::move(result));
+    refresh_error_ = result.status();
+    Read(&Computation::OnLookAfterError);
+  }
+
+  void OnLookAfterError(Lookup found) {
+    if (found.kind == Lookup::Kind::kFresh || found.kind == Lookup::Kind::kStale) {
+      found_.value = std::move(found.value);
+    } else if (found.needs_computation() || WasKeyWritten().value_or(false)) {
+      return Finish(refresh_error_);
+    }
+    FinishWithStaleOr(refresh_error_);
+  }
+
+  void FinishWithStaleOr(const absl::Status& error) {
+    if (!HidesError(error)) return Finish(error);
+    cache_->LogHiddenError(key_, error, "the refresh has failed, so the cached value is returned");
+    Finish(std::move(found_.value));
   }
 
   void Finish(Result result) {
@@ -474,7 +537,9 @@ class Computation : public std::enable_shared_from_this<Computation> {
   bool cancelled_ = false;
   bool acquiring_ = false;
   bool ended_wait_early_ = false;
+  bool may_extend_wait_ = options_.wait == kDefaultComputeWait;
   Lookup found_;
+  bool has_logged_rejection_ = false;
   std::optional<Lock> lock_;
   std::shared_ptr<detail::Claim> claim_;
   std::shared_ptr<detail::Flight> flight_;  // Set if this caller leads.
@@ -483,6 +548,9 @@ class Computation : public std::enable_shared_from_this<Computation> {
   bool may_follow_ = lock_access_.ok();
   std::optional<Result> computed_;
   std::string encoded_;  // The computed value after the codec, if there is one.
+  // Set if the computed value cannot be stored. The callers in line before this ticket get it.
+  std::optional<detail::Turns::Ticket> unstored_value_until_;
+  absl::Status refresh_error_;  // The error that a stale value may hide.
   bool threw_ = false;
   std::optional<detail::ErrorListeners::Entry> listener_;  // Set if this caller accepts errors.
   absl::Status shared_error_;                              // The error of another caller.

@@ -88,6 +88,9 @@ absl::StatusOr<CacheExpiry> ExpiryOfComputed(const ComputeOptions& options,
   if (options.stale_for.count() < 0 || options.stale_for > kLongestTtl) {
     return core::InvalidArgument("stale_for must be 0 to kLongestTtl");
   }
+  if (options.stale_on_error && options.stale_for.count() == 0) {
+    return core::InvalidArgument("stale_on_error needs stale_for: without it no value is stale");
+  }
   auto expiry = ExpiryOf(options.ttl, fallback);
   if (!expiry.ok()) return expiry;
   if (expiry->past()) return core::InvalidArgument("ttl must be more than 0");

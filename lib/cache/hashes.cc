@@ -2,25 +2,26 @@
 #include <utility>
 
 #include "base/status.h"
+#include "base/text.h"
+#include "cache/bounded_reads.h"
 #include "cache/claim.h"
 #include "cache/expiry.h"
 #include "cache/state.h"
 #include "holdfast/cache.h"
-#include "holdfast/script.h"
-#include "net/fork.h"
 
 namespace holdfast {
 namespace {
 
+using detail::CachePointer;
 using detail::CacheState;
 using detail::CacheWrite;
 using Value = std::optional<std::string>;
 using Fields = std::map<std::string, std::string>;
+using FieldsDone = detail::Completion<absl::StatusOr<Fields>>;
 
 // Sets fields and the expiry. After a MULTI, the expiry would also be set for a key that is not a
 // hash. Lua's stack has room for only some thousand arguments, so the script takes 1000 at a time.
-const Script& SetFieldsScript() {
-  static constexpr char kText[] = R"(
+constexpr char kSetFieldsScript[] = R"(
     local new = 0
     for i = 2, #ARGV, 1000 do
       new = new + redis.call('HSET', KEYS[1], unpack(ARGV, i, math.min(i + 999, #ARGV)))
@@ -31,9 +32,6 @@ const Script& SetFieldsScript() {
       redis.call('PEXPIRE', KEYS[1], ARGV[1])
     end
     return new)";
-  static constinit net::PerProcess<Script> script;
-  return script.Get([] { return Script(kText); });
-}
 
 // Names a field in messages.
 std::string FieldOf(std::string_view key, std::string_view field) {
@@ -52,6 +50,51 @@ absl::StatusOr<Fields> DecodeFields(const CacheState& cache, std::string_view ke
   return fields;
 }
 
+// `replies` are those to an HGET for each of the `names`.
+absl::StatusOr<Fields> DecodeEachField(const CacheState& cache, std::string_view key,
+                                       const std::vector<std::string>& names,
+                                       const std::vector<absl::StatusOr<Reply>>& replies) {
+  Fields fields;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    RETURN_IF_ERROR(replies[i].status());
+    ASSIGN_OR_RETURN(auto value, cache.Decode(FieldOf(key, names[i]), *replies[i]));
+    if (value) fields.emplace(names[i], *std::move(value));  // It may have been removed since.
+  }
+  return fields;
+}
+
+void ReadFieldByField(const CachePointer& cache, const std::string& key, FieldsDone done) {
+  auto on_names = [cache, key, done = std::move(done)](detail::BoundedReplies replies) mutable {
+    if (!replies.ok()) return done(replies.status());
+    const detail::BoundedReply& listed = replies->front();
+    if (!listed.fits()) {
+      return done(
+          detail::TooLargeToRead(*cache, "the list of the fields of " + core::Printable(key)));
+    }
+    const auto names = listed.reply.As<std::vector<std::string>>();
+    if (!names.ok()) return done(names.status());
+    Batch batch;
+    for (const std::string& name : *names) batch.Add({"HGET", cache->KeyOf(key), name});
+    auto decode = [cache, key, names = *names](const std::vector<absl::StatusOr<Reply>>& values) {
+      return DecodeEachField(*cache, key, names, values);
+    };
+    detail::AskEach<absl::StatusOr<Fields>>(cache, std::move(batch),
+                                            std::move(decode))(std::move(done));
+  };
+  detail::ReadBounded(cache, Batch().Add({"HKEYS", cache->KeyOf(key)}), std::move(on_names));
+}
+
+void ReadHash(const CachePointer& cache, const std::string& key, FieldsDone done) {
+  auto on_hash = [cache, key, done = std::move(done)](detail::BoundedReplies replies) mutable {
+    if (!replies.ok()) return done(replies.status());
+    const detail::BoundedReply& hash = replies->front();
+    if (hash.fits()) return done(DecodeFields(*cache, key, hash.reply));
+    if (!hash.oversized_element) return ReadFieldByField(cache, key, std::move(done));
+    done(detail::TooLargeToRead(*cache, "a field of " + core::Printable(key)));
+  };
+  detail::ReadBounded(cache, Batch().Add({"HGETALL", cache->KeyOf(key)}), std::move(on_hash));
+}
+
 }  // namespace
 
 Cache::Call<std::int64_t> Cache::MakeSetFields(std::string_view key, const Entries& fields,
@@ -64,24 +107,20 @@ Cache::Call<std::int64_t> Cache::MakeSetFields(std::string_view key, const Entri
     return detail::Removing<Result>(state_, key, [](const Reply&) { return 0; });
   }
   if (fields.list().empty()) return detail::Answered<Result>(0);
-  Command pairs;
-  for (const auto& [field, value] : fields.list()) pairs.Add(field, state_->Encode(value));
-  if (!options.ttl && state_->options.ttl == std::chrono::milliseconds(0)) {
-    return detail::Revoking(
-        state_, CacheWrite::kValue, key,
-        detail::AskFor<std::int64_t>(state_, Command("HSET", full).AddAll(pairs.words())));
+  Command set("HSET", full);
+  if (options.ttl || state_->options.ttl != std::chrono::milliseconds(0)) {
+    // Not EVALSHA: after NOSCRIPT, the second attempt would come after the caller's later writes.
+    const bool none = expiry->kind == detail::CacheExpiry::Kind::kNone;
+    set = Command("EVAL", kSetFieldsScript, 1, full, none ? "none" : std::to_string(expiry->ms));
   }
-  const bool none = expiry->kind == detail::CacheExpiry::Kind::kNone;
-  Arguments arguments = none ? Arguments("none") : Arguments(expiry->ms);
-  arguments.AddAll(pairs.words());
-  auto set = [cache = state_, full,
-              arguments = std::move(arguments)](detail::Completion<Result> done) {
-    cache->redis.Run(SetFieldsScript(), full, arguments,
-                     [done = std::move(done)](const absl::StatusOr<Reply>& reply) mutable {
-                       done(reply.ok() ? reply->As<std::int64_t>() : reply.status());
-                     });
-  };
-  return detail::Revoking<Result>(state_, CacheWrite::kValue, key, std::move(set));
+  std::string buffer;
+  for (const auto& [field, value] : fields.list()) {
+    const auto encoded = state_->Encode(FieldOf(key, field), value, buffer);
+    if (!encoded.ok()) return detail::Answered<Result>(encoded.status());
+    set.Add(field, *encoded);
+  }
+  return detail::Revoking(state_, CacheWrite::kValue, key,
+                          detail::AskFor<std::int64_t>(state_, std::move(set)));
 }
 
 Cache::Call<Value> Cache::MakeGetField(std::string_view key, std::string_view field) const {
@@ -93,11 +132,9 @@ Cache::Call<Value> Cache::MakeGetField(std::string_view key, std::string_view fi
 }
 
 Cache::Call<Fields> Cache::MakeGetAll(std::string_view key) const {
-  return detail::Ask<absl::StatusOr<Fields>>(
-      state_, {"HGETALL", state_->KeyOf(key)},
-      [cache = state_, key = std::string(key)](const Reply& reply) {
-        return DecodeFields(*cache, key, reply);
-      });
+  return [cache = state_, key = std::string(key)](FieldsDone done) {
+    ReadHash(cache, key, std::move(done));
+  };
 }
 
 Cache::Call<std::int64_t> Cache::MakeRemoveFields(std::string_view key, const Keys& fields) const {

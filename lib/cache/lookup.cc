@@ -18,7 +18,14 @@ Lookup FailedLookup(const CacheState& cache, const absl::Status& error) {
 Lookup DecodedLookup(const CacheState& cache, const std::string& key, const Reply& reply,
                      bool fresh) {
   auto value = cache.Decode(key, reply);
-  if (!value.ok()) return {.kind = Lookup::Kind::kFailed, .error = value.status()};
+  if (!value.ok()) {
+    // With kUnavailable, the codec says that it cannot judge the value at present.
+    const bool is_rejected = reply.is_string() && !absl::IsUnavailable(value.status());
+    if (!is_rejected) return {.kind = Lookup::Kind::kFailed, .error = value.status()};
+    return {.kind = Lookup::Kind::kRejected,
+            .encoded = std::string(reply.text()),
+            .error = value.status()};
+  }
   if (!*value) return {};
   if (fresh) return {Lookup::Kind::kFresh, **std::move(value)};
   if (!cache.options.codec.decode) return {Lookup::Kind::kStale, **std::move(value)};

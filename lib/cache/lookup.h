@@ -23,18 +23,20 @@ struct Lookup {
     kFresh,
     kStale,
     kMissing,
+    kRejected,  // The codec cannot decode the value.
     kFailed,
     kAway,  // The server is unavailable. Only with `compute_when_unavailable`.
   };
 
-  bool needs_computation() const { return kind == Kind::kMissing || kind == Kind::kStale; }
-  // kStale: the value as the server has it.
+  bool needs_computation() const { return kind == Kind::kMissing || needs_replacement(); }
+  bool needs_replacement() const { return kind == Kind::kStale || kind == Kind::kRejected; }
+  // With needs_replacement(): the value as the server has it.
   std::string_view stored() const { return encoded ? *encoded : value; }
 
   Kind kind = Kind::kMissing;
   std::string value = {};
-  std::optional<std::string> encoded = {};  // kStale: the value before a codec has decoded it.
-  absl::Status error = {};                  // kFailed.
+  std::optional<std::string> encoded = {};  // With a codec: the result of stored().
+  absl::Status error = {};                  // kFailed and kRejected.
 };
 
 // How a value and its expiry are read. A transaction takes two more commands. Without one, a value

@@ -1,4 +1,5 @@
 // The members of Cache that scan all keys.
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -120,6 +121,16 @@ absl::Status CheckPage(int page) {
   return core::InvalidArgument("page must be 1 to 100000");
 }
 
+// Returns the COUNT for SCAN. It leaves room in the reply, because the server may return more keys
+// than that, and their lengths are unknown.
+int PageThatFits(const detail::CacheState& cache, int page) {
+  constexpr std::size_t kBytesPerKey = 1024, kElementsPerKey = 4;
+  const RedisOptions& limits = cache.redis_options();
+  const std::size_t most =
+      std::min(limits.max_reply_bytes / kBytesPerKey, limits.max_reply_elements / kElementsPerKey);
+  return std::clamp(static_cast<int>(most), 1, page);
+}
+
 // Collects keys without duplicates and without their prefix.
 class FoundKeys {
  public:
@@ -199,7 +210,8 @@ Cache::Call<std::vector<std::string>> Cache::MakeScan(std::string_view pattern,
   const auto found = std::make_shared<FoundKeys>(prefix.size(), options.max_keys);
   const auto walk = std::make_shared<ScanWalk>(
       state_->redis, ScanWalk::Of::kValues, EscapedPattern(prefix) + std::string(pattern),
-      options.page, [found](const std::vector<std::string>& keys, const ScanWalk::Next& next) {
+      PageThatFits(*state_, options.page),
+      [found](const std::vector<std::string>& keys, const ScanWalk::Next& next) {
         next(found->Add(keys));
       });
   return [walk, found](detail::Completion<Result> done) {
@@ -218,7 +230,7 @@ Cache::Call<std::int64_t> Cache::MakeClear(const ClearOptions& options,
         "a cache without a prefix is the whole database: clearing it needs whole_database");
   }
   if (!status.ok()) return detail::Answered<Result>(status);
-  return [cache = state_, page = options.page,
+  return [cache = state_, page = PageThatFits(*state_, options.page),
           may_await_lock_client](detail::Completion<Result> done) {
     if (cache->flights) cache->flights->ForgetAll();
     // The lock client keeps this callback, which therefore must not own that client.

@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_CACHE_STATE_H_
 #define HOLDFAST_CACHE_STATE_H_
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -65,6 +66,12 @@ class Flights {
   std::map<std::string, std::weak_ptr<Flight>> flights_ ABSL_GUARDED_BY(mutex_);
 };
 
+// What the server's errors have shown about the script that measures a reply (bounded_reads.h).
+struct ScriptSupport {
+  std::atomic<bool> is_refused = false;
+  std::atomic<bool> needs_one_slot = false;  // A service that shards keys behind one address.
+};
+
 // Shared by all copies of a cache.
 struct CacheState {
   const Redis redis;
@@ -75,25 +82,27 @@ struct CacheState {
       options.compute_when_unavailable ? std::make_shared<Flights>() : nullptr;
   const std::shared_ptr<ErrorListeners> error_listeners = std::make_shared<ErrorListeners>();
   const std::shared_ptr<Turns> turns = std::make_shared<Turns>();
+  const std::shared_ptr<ScriptSupport> scripts = std::make_shared<ScriptSupport>();
+
+  const RedisOptions& redis_options() const;
 
   std::string KeyOf(std::string_view key) const { return options.prefix + std::string(key); }
 
   // Returns the command `name` with these keys.
   Command WithKeys(std::string_view name, const Keys& keys) const;
 
-  std::string Encode(std::string_view value) const {
-    return options.codec.encode ? options.codec.encode(value) : std::string(value);
-  }
-
-  // The same, but copies nothing if there is no codec. The result refers to one of the arguments.
-  std::string_view Encode(std::string_view value, std::string& buffer) const {
-    if (!options.codec.encode) return value;
-    buffer = options.codec.encode(value);
-    return buffer;
-  }
+  // Returns the bytes to store for `value`, or an error if they could not be read back. The result
+  // refers to `value` or `buffer`. `key` is for the message of an error.
+  absl::StatusOr<std::string_view> Encode(std::string_view key, std::string_view value,
+                                          std::string& buffer) const;
 
   // Returns the value in a reply, or nullopt for nil. `key` is for the message of an error.
   absl::StatusOr<std::optional<std::string>> Decode(std::string_view key, const Reply& reply) const;
+
+  // Writes an error that the caller of GetOrCompute does not see to the log of the lock client.
+  // `outcome` says what the call does instead.
+  void LogHiddenError(std::string_view key, const absl::Status& error,
+                      std::string_view outcome) const;
 };
 
 using CachePointer = std::shared_ptr<const CacheState>;

@@ -1,4 +1,4 @@
-// The members of Cache that read, store and count values.
+// The members of Cache that read a value, and that store and count values.
 #include <cstddef>
 #include <utility>
 
@@ -17,25 +17,14 @@ using detail::CacheExpiry;
 using detail::CacheState;
 using detail::CacheWrite;
 using Value = std::optional<std::string>;
-using Values = std::vector<Value>;
 
-absl::StatusOr<Values> DecodeAll(const CacheState& cache, const Keys& keys, const Reply& reply) {
-  if (reply.size() != keys.list().size()) {
-    return absl::InternalError("MGET: not as many values as keys");
-  }
-  Values values;
-  for (const std::string& key : keys.list()) {
-    ASSIGN_OR_RETURN(auto value, cache.Decode(key, reply[values.size()]));
-    values.push_back(std::move(value));
-  }
-  return values;
-}
-
-Command SetCommand(const CacheState& cache, std::string_view key, std::string_view value,
-                   const CacheExpiry& expiry, Arguments flags = {}) {
+absl::StatusOr<Command> SetCommand(const CacheState& cache, std::string_view key,
+                                   std::string_view value, const CacheExpiry& expiry,
+                                   Arguments flags = {}) {
+  std::string buffer;
+  ASSIGN_OR_RETURN(const std::string_view encoded, cache.Encode(key, value, buffer));
   expiry.AddTo(flags);
-  std::string encoded;
-  return detail::WithValue({"SET", cache.KeyOf(key)}, cache.Encode(value, encoded), flags);
+  return detail::WithValue({"SET", cache.KeyOf(key)}, encoded, flags);
 }
 
 Keys KeysOf(const Entries& entries) {
@@ -69,13 +58,6 @@ Cache::Call<Value> Cache::MakeGet(std::string_view key) const {
       });
 }
 
-Cache::Call<Values> Cache::MakeGetMany(const Keys& keys) const {
-  if (keys.list().empty()) return detail::Answered<absl::StatusOr<Values>>(Values());
-  return detail::Ask<absl::StatusOr<Values>>(
-      state_, state_->WithKeys("MGET", keys),
-      [cache = state_, keys](const Reply& reply) { return DecodeAll(*cache, keys, reply); });
-}
-
 Cache::Call<bool> Cache::MakeSet(std::string_view key, std::string_view value,
                                  const SetOptions& options) const {
   using Result = absl::StatusOr<bool>;
@@ -91,9 +73,10 @@ Cache::Call<bool> Cache::MakeSet(std::string_view key, std::string_view value,
   Arguments flags;
   if (options.only_if_absent) flags.Add("NX");
   if (options.only_if_present) flags.Add("XX");
-  Command set = SetCommand(*state_, key, value, *expiry, std::move(flags));
+  auto set = SetCommand(*state_, key, value, *expiry, std::move(flags));
+  if (!set.ok()) return detail::Answered<Result>(set.status());
   return detail::Revoking(state_, CacheWrite::kValue, key,
-                          detail::AskFor<bool>(state_, std::move(set)));
+                          detail::AskFor<bool>(state_, *std::move(set)));
 }
 
 Cache::StatusCall Cache::MakeSetMany(const Entries& entries, const SetManyOptions& options) const {
@@ -105,15 +88,20 @@ Cache::StatusCall Cache::MakeSetMany(const Entries& entries, const SetManyOption
   if (expiry->past()) return detail::Removing<absl::Status>(state_, keys, ok);
   if (expiry->kind == CacheExpiry::Kind::kNone) {
     Command mset("MSET");
+    std::string buffer;
     for (const auto& [key, value] : entries.list()) {
-      mset.Add(state_->KeyOf(key), state_->Encode(value));
+      const auto encoded = state_->Encode(key, value, buffer);
+      if (!encoded.ok()) return detail::Answered(encoded.status());
+      mset.Add(state_->KeyOf(key), *encoded);
     }
     return detail::Revoking(state_, CacheWrite::kValue, keys,
                             detail::Ask<absl::Status>(state_, std::move(mset), ok));
   }
   Batch batch;
   for (const auto& [key, value] : entries.list()) {
-    batch.Add(SetCommand(*state_, key, value, *expiry));
+    auto set = SetCommand(*state_, key, value, *expiry);
+    if (!set.ok()) return detail::Answered(set.status());
+    batch.Add(*std::move(set));
   }
   const auto first_error = [keys](const std::vector<absl::StatusOr<Reply>>& replies) {
     return FirstError(keys.list(), replies);

@@ -213,15 +213,17 @@ void ClientState::MakeGroups(const Voters& voters, const ConnectionOptions& conn
   }
 }
 
-void ClientState::WarnOfReplacedCluster(const std::string& root) {
+void ClientState::Warn(std::string node, std::string what) {
   if (observer_ == nullptr) return;
-  Run(0, [self = shared_from_this(), root](core::Engine&, core::TimePoint) {
-    self->observer_->OnNodeWarning(
-        root,
-        "no server of the previous cluster replies, so the client has moved to a different cluster "
-        "at this address, which lacks the previous locks. If you have not replaced the cluster, "
-        "correct the configured addresses and restart this process");
-  });
+  Run(0, [self = shared_from_this(), node = std::move(node), what = std::move(what)](
+             core::Engine&, core::TimePoint) { self->observer_->OnNodeWarning(node, what); });
+}
+
+void ClientState::WarnOfReplacedCluster(const std::string& root) {
+  Warn(root,
+       "no server of the previous cluster replies, so the client has moved to a different cluster "
+       "at this address, which lacks the previous locks. If you have not replaced the cluster, "
+       "correct the configured addresses and restart this process");
 }
 
 // Returns how to find, and log in to, each voter of one group. On a single cluster, the voters are

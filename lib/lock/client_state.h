@@ -142,6 +142,9 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   // See PollSet::NewDescriptor().
   absl::StatusOr<net::UniqueFd> NewSocketsDescriptor() { return poll_set_->NewDescriptor(); }
 
+  // Thread-safe. Calls Observer::OnNodeWarning() on the strand.
+  void Warn(std::string node, std::string what);
+
   // Thread-safe. Retries all broken connections at once, without waiting for their backoff.
   void Reconnect();
 

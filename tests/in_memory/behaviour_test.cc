@@ -78,6 +78,9 @@ TEST_P(Behaviour, ClientsShareACache) {
     EXPECT_EQ(cache.GetOrCompute("b", {.ttl = 1h}, compute).value(), "first");
   }
   EXPECT_EQ(other.Get("b").value(), "first");
+  EXPECT_THAT(other.GetMany({"a", "none"}).value(), ::testing::ElementsAre("2", std::nullopt));
+  EXPECT_EQ(cache.SetFields("h", {{"f", "1"}}, {.ttl = 1h}).value(), 1);
+  EXPECT_THAT(other.GetAll("h").value(), ::testing::ElementsAre(::testing::Pair("f", "1")));
   EXPECT_THAT(other.Clear(), IsOk());
   EXPECT_EQ(cache.Get("a").value(), std::nullopt);
 }

@@ -109,6 +109,8 @@ class BlockingCache {
   // Stores `value` under `key`, replacing any existing value. Returns false if the value was not
   // stored, because `only_if_absent` or `only_if_present` prevented it, or because the expiry is in
   // the past.
+  // Errors: kInvalidArgument if the value is larger than `RedisOptions::max_reply_bytes`, and so
+  //   could not be read back. The same applies to SetMany and SetFields.
   absl::StatusOr<bool> Set(std::string_view key, std::string_view value,
                            SetOptions options = {}) const;
 
@@ -157,6 +159,8 @@ class BlockingCache {
   //   fails if the cache cannot be read, or if `options.wait` ends before there is either a lock or
   //   a value to return. `Cache::GetOrCompute` describes the less common cases.
   // Exceptions: an exception from `compute` is rethrown after the lock is released.
+  // Stale values: with `options.stale_on_error`, a stale value takes the place of the error or
+  //   exception of `compute`.
   // Cancellation: a stop request on `cancel` cancels the call, unless `compute` has begun.
   absl::StatusOr<std::string> GetOrCompute(std::string_view key, ComputeOptions options,
                                            Compute compute, std::stop_token cancel = {}) const;

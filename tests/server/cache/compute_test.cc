@@ -226,6 +226,7 @@ TEST_F(CacheComputeTest, OptionsAreChecked) {
   refuses({.ttl = 1h, .stale_for = -1ms}, "stale_for");
   refuses({.ttl = 1h, .stale_for = kNoExpiry}, "stale_for");
   refuses({.stale_for = 1h}, "stale_for");
+  refuses({.ttl = 1h, .stale_on_error = true}, "stale_on_error");
   refuses({.wait = -1ms}, "wait");
   refuses({.lock_ttl = 0ms}, "ttl");
   const std::string long_key(1100, 'k');

@@ -2,7 +2,10 @@
 #ifndef HOLDFAST_TESTS_SERVER_CACHE_HARNESS_H_
 #define HOLDFAST_TESTS_SERVER_CACHE_HARNESS_H_
 
+#include <mutex>
+
 #include "holdfast/cache.h"
+#include "holdfast/log_observer.h"
 #include "server/suite.h"
 
 namespace holdfast::testing {
@@ -32,6 +35,26 @@ inline BlockingCache NewLockingCache(RedisServer& server, CacheOptions options =
   const auto client = Must(BlockingClient::Create({.nodes = {url}, .new_installation = true}));
   return Must(BlockingCache::Create(client, std::move(options)));
 }
+
+// Collects what clients log about their caches.
+class CacheLog {
+ public:
+  std::shared_ptr<Observer> NewObserver() {
+    return std::make_shared<LogObserver>([this](std::string_view line) {
+      const std::scoped_lock lock(mutex_);
+      if (line.starts_with("cache: ")) lines_.emplace_back(line);
+    });
+  }
+
+  std::vector<std::string> lines() {
+    const std::scoped_lock lock(mutex_);
+    return lines_;
+  }
+
+ private:
+  std::mutex mutex_;
+  std::vector<std::string> lines_;
+};
 
 // Returns when the calls of GetOrCompute that were started before have acted on their first read.
 inline void AwaitFirstReads(const BlockingCache& cache) {

@@ -198,6 +198,25 @@ TEST_F(CacheLaterWriteTest, SetSendsAllBeforeItsFirstReply) {
   EXPECT_EQ(Stored("p:a"), "new");
 }
 
+TEST_F(CacheLaterWriteTest, WritesKeepTheirOrderOnAServerThatKnowsNoScript) {
+  server_.Stop();
+  auto first = cache_.async().SetFields("h", {{"f", "first"}}, {.ttl = kLong}, asio::use_future);
+  auto second = cache_.async().SetFields("h", {{"f", "second"}}, {}, asio::use_future);
+  server_.Continue();
+  EXPECT_THAT(first.get(), Yields(1));
+  EXPECT_THAT(second.get(), Yields(0));
+  EXPECT_EQ(Show(cache_.GetField("h", "f")), "'second'");
+}
+
+TEST_F(CacheLaterWriteTest, AValueOfAnotherProgramWinsOverARefreshWithoutScripts) {
+  const BlockingCache cache = CacheOfUser({"~p:*", "+@all", "-@scripting"});
+  for (const char* const key : {"a", "b"}) Must(cache.Set(key, "stale", {.ttl = kLong / 2}));
+  ComputeOld(cache, "a", [&] { Command({"SET", "p:a", "theirs"}); });
+  ComputeOld(cache, "b", [] {});
+  EXPECT_EQ(Stored("p:a"), "theirs");
+  EXPECT_EQ(Stored("p:b"), "old");
+}
+
 TEST_F(CacheLaterWriteTest, UsersWithFewPermissionsStillStoreAndWin) {
   const std::vector<std::string> users[] = {
       {"~p:*", "+get", "+set", "+unlink", "+del", "+pexpire", "+eval", "+evalsha"},

@@ -2,9 +2,24 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { HeldError, InvalidArgumentError, LostError, alovaLocker } from 'holdfast';
-import { PATIENCE, child, client, startServers, until } from './support.mjs';
+import { ALOVA_ADAPTER, PATIENCE, child, client, node, startServers, until } from './support.mjs';
 
 const { config } = await startServers();
+
+test("the manual's line replaces the locker of an adapter in CommonJS too", async () => {
+  const [line] = readFileSync('manual.md', 'utf8').match(/^.*alovaLocker\(locks.*$/m);
+  const program = node([
+    '-e',
+    `const { alovaLocker, open } = require('holdfast');
+    const locks = open('fake://', { log() {} }), cache = ${ALOVA_ADAPTER};
+    ${line}
+    const response = async () => (await locks.inspect('orders')).held;
+    const requestAdapter = () => ({ response, headers: async () => ({}) });
+    const alova = require('alova').createAlova({ requestAdapter, l2Cache: cache });
+    require('alova/server').atomize(alova.Post('/'), { channel: 'orders' }).then(console.log);`,
+  ]);
+  assert.equal(await program.next(), true);
+});
 
 test("four processes lose none of 200 increments under alova's atomize", async () => {
   writeFileSync('counter', '0');

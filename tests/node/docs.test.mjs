@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { example, node, runProgram, startServers, untilQueued } from './support.mjs';
+import { ALOVA_ADAPTER, example, node, runProgram, startServers, untilQueued } from './support.mjs';
 
 const { config, nodes, servers } = await startServers();
 const READER = `
@@ -75,7 +75,7 @@ const EXAMPLES = {
   runOnce: [`${LOCKS} const cleanUp = see;`, 'result.ran && !seen[0].aborted'],
   SIGTERM: ['', 'process.listenerCount("SIGINT") + process.listenerCount("SIGTERM") === 2'],
   alovaLocker: [
-    `const cache = { get() {}, set() {}, remove() {}, clear() {} };
+    `const cache = ${ALOVA_ADAPTER};
     const unprefixed = (await import('holdfast')).open({ nodes: urls, keyPrefix: '' });
     const server = (await import('node:http')).createServer((_, reply) =>
       unprefixed.acquire('orders').catch((error) => reply.end(error.name))).listen(0, '127.0.0.1');

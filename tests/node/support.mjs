@@ -154,6 +154,12 @@ export function node(args, options) {
 /** The text of a file of docs/examples/node. */
 export const example = (file) => readFileSync(`examples/${file}`, 'utf8');
 
+/** The text of a storage adapter whose `locker` is only a getter, as in those of alova. */
+export const ALOVA_ADAPTER = `new (class {
+  get() {} set() {} remove() {} clear() {}
+  get locker() { return { lock() {}, unlock() {} }; }
+})()`;
+
 /** Runs `code` as a module. `child.run(expression)` evaluates an expression in that module. */
 export function evaluator(t, code, env) {
   const loop = `

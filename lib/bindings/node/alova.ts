@@ -43,7 +43,10 @@ function giveBack(lock: Lock, { keepFor }: LockerOptions): PromiseLike<void> {
   return keepFor ? lock.release() : lock[Symbol.asyncDispose]();
 }
 
-/** Returns a `locker` for the `l2Cache` of an alova instance, which `atomize` uses. */
+/**
+ * Returns a `locker` for the `l2Cache` of an alova instance, which `atomize` uses. Set it with
+ * `Object.defineProperty`, because alova's adapters have only a getter for that property.
+ */
 export function alovaLocker(client: Client, options: LockerOptions = {}) {
   checkOptions(options, LOCKER_OPTIONS);
   const { wait = DEFAULT_TIMEOUT_OF_ATOMIZE } = options;

@@ -1,9 +1,10 @@
 // The log of a client: why it waits, and which locks it has lost.
 //
-// A client without an observer writes this log to stderr. To pass it to your logging library:
+// A client without an observer writes this log to stderr. To pass it to a logging library that
+// queues its lines, and so never waits for output:
 //
 //   options.observer = std::make_shared<holdfast::LogObserver>(
-//       [](std::string_view line) { LOG(WARNING) << line; });
+//       [&async_logger](std::string_view line) { async_logger.Warn(line); });
 #ifndef HOLDFAST_LOG_OBSERVER_H_
 #define HOLDFAST_LOG_OBSERVER_H_
 
@@ -36,11 +37,11 @@ class LogObserver : public Observer {
 
   // Logs to stderr, with "holdfast: " at the start of each line. A separate thread writes the
   // lines, so that a full or closed pipe can neither delay the extension of a lock nor raise
-  // SIGPIPE. If 1,000 lines are waiting, further lines are dropped. The exit of the process waits
-  // for up to 200 ms for the remaining lines.
+  // SIGPIPE. The process writes at most 100 lines of one kind in 10 s, and then says how many it
+  // has dropped. Its exit waits for the remaining lines, but for only 200 ms if stderr is full.
   LogObserver();
 
-  // Passes the lines to `sink`, which can forward them to your logging library.
+  // Passes all lines to `sink`, which can forward them to your logging library.
   explicit LogObserver(Sink sink);
 
   // Logs that the key of a held lock was deleted or evicted on a server. From then on, the client
@@ -88,7 +89,7 @@ class LogObserver : public Observer {
   // Returns the state that was logged before.
   State Record(std::string_view node, State state);
 
-  const Sink sink_;
+  const Sink sink_;  // Null for stderr.
   detail::CheckedMutex mutex_;
   std::map<std::string, State> states_ ABSL_GUARDED_BY(mutex_);  // A missing server counts as up.
 };

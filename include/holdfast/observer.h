@@ -2,7 +2,7 @@
 //
 //   struct Log final : holdfast::Observer {
 //     void OnLost(const LockEvent& lock, std::string_view why) override {
-//       std::clog << "lost " << lock.name << ": " << why << "\n";
+//       async_logger.Warn("lost {}: {}", lock.name, why);  // Must not wait for output.
 //     }
 //   };
 //   auto client = BlockingClient::Create({.nodes = {…}, .observer = std::make_shared<Log>()});

@@ -105,6 +105,7 @@ ExitStatus Main(Arguments arguments) {
 // Ends the process by the signal, if there is one. Otherwise returns the exit code; so it does in
 // process 1 of a container, which the kernel does not end by its own signals.
 int End(const ExitStatus& ending) {
+  FinishStderr();
   if (ending.signal == 0) return ending.exit_code;
   std::fflush(nullptr);
   prctl(PR_SET_DUMPABLE, 0);  // Our core would overwrite that of the command.
@@ -119,6 +120,7 @@ int End(const ExitStatus& ending) {
 
 // Lack of memory in a destructor or on another thread is no bug, and needs no core dump.
 [[noreturn]] void OnTerminate() {
+  bool is_bug = true;
   try {
     if (std::current_exception()) throw;
     PrintStderr("unexpected error");
@@ -126,9 +128,11 @@ int End(const ExitStatus& ending) {
     std::fputs("holdfast: out of memory; check the limit (ulimit -v)\n", stderr);
     std::_Exit(kExitSystem);
   } catch (...) {
-    if (ReportError(StatusOfException(), false) == kExitSystem) std::_Exit(kExitSystem);
+    is_bug = ReportError(StatusOfException(), false) != kExitSystem;
   }
-  std::abort();
+  FinishStderr();
+  if (is_bug) std::abort();
+  std::_Exit(kExitSystem);
 }
 
 }  // namespace
@@ -146,6 +150,6 @@ int main(int argc, char** argv) {
     RecordSecrets(arguments);
     return End(Main(arguments));
   } catch (...) {
-    return ReportError(StatusOfException(), AsksForJson(arguments));
+    return End(ReportError(StatusOfException(), AsksForJson(arguments)));
   }
 }

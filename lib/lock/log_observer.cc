@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
+#include "holdfast/errors.h"
 #include "lock/core/failure.h"
 #include "net/stderr_log.h"
 
@@ -11,9 +12,18 @@ namespace holdfast {
 namespace {
 
 using core::ToAbsl;
+using net::LogTopic;
 
 std::string LineAbout(const LockEvent& lock, std::string_view text) {
   return absl::StrCat(core::Printable(lock.name), ": ", ToAbsl(text));
+}
+
+void LogLine(const LogObserver::Sink& sink, LogTopic topic, std::string_view line) {
+  if (sink) {
+    sink(line);
+  } else {
+    net::LogToStderr(line, topic);
+  }
 }
 
 }  // namespace
@@ -26,63 +36,69 @@ std::shared_ptr<Observer> SilentObserver() {
 
 LogObserver::LogObserver() : LogObserver(nullptr) {}
 
-LogObserver::LogObserver(Sink sink) : sink_(sink ? std::move(sink) : net::LogToStderr) {}
+LogObserver::LogObserver(Sink sink) : sink_(std::move(sink)) {}
 
 void LogObserver::OnRepairEnded(const LockEvent& lock, std::string_view why) {
-  sink_(LineAbout(lock, why));
+  LogLine(sink_, LogTopic::kOther, LineAbout(lock, why));
 }
 
 void LogObserver::OnLost(const LockEvent& lock, std::string_view why) {
-  sink_(LineAbout(lock, absl::StrCat("the lock was lost: ", ToAbsl(why))));
+  LogLine(sink_, LogTopic::kLoss,
+          LineAbout(lock, absl::StrCat("the lock was lost: ", ToAbsl(why))));
 }
 
 // A loss that only the release discovers is reported here, and not to OnLost.
 void LogObserver::OnReleased(const LockEvent& /*lock*/, const absl::Status& status) {
-  if (!status.ok()) sink_(absl::StrCat("a release has failed: ", status.message()));
+  if (status.ok()) return;
+  LogLine(sink_, IsLost(status) ? LogTopic::kLossAtRelease : LogTopic::kFailedRelease,
+          absl::StrCat("a release has failed: ", status.message()));
 }
 
 void LogObserver::OnKeyLeftBehind(const LockEvent& lock, std::string_view node) {
-  sink_(LineAbout(
-      lock,
-      absl::StrCat(ToAbsl(node),
-                   " has not confirmed the release, so its key may stay there for the rest of the "
-                   "kept time. This client tries again for an hour while it is open. Otherwise, "
-                   "once the server is back, run `holdfast break` while nobody holds the lock")));
+  LogLine(
+      sink_, LogTopic::kFailedRelease,
+      LineAbout(lock,
+                absl::StrCat(
+                    ToAbsl(node),
+                    " has not confirmed the release, so its key may stay there for the rest of the "
+                    "kept time. This client tries again for an hour while it is open. Otherwise, "
+                    "once the server is back, run `holdfast break` while nobody holds the lock")));
 }
 
 void LogObserver::OnKeptWithoutSpare(const LockEvent& lock, std::string_view why) {
-  sink_(LineAbout(lock, why));
+  LogLine(sink_, LogTopic::kOther, LineAbout(lock, why));
 }
 
 void LogObserver::OnNodeUp(std::string_view node) {
   const State before = Record(node, State::kUp);
-  if (before != State::kUp) sink_(absl::StrCat(ToAbsl(node), " grants locks again"));
+  if (before == State::kUp) return;
+  LogLine(sink_, LogTopic::kServer, absl::StrCat(ToAbsl(node), " grants locks again"));
 }
 
 void LogObserver::OnNodeDown(std::string_view node, std::string_view why) {
   const State before = Record(node, State::kDown);
   if (before == State::kDown || before == State::kRefused) return;
-  sink_(absl::StrCat(ToAbsl(node), " cannot be used: ", ToAbsl(why)));
+  LogLine(sink_, LogTopic::kServer, absl::StrCat(ToAbsl(node), " cannot be used: ", ToAbsl(why)));
 }
 
 void LogObserver::OnNodeQuarantined(std::string_view node, std::string_view why,
                                     std::chrono::milliseconds /*votes_in*/) {
   Record(node, State::kQuarantined);
-  sink_(absl::StrCat(ToAbsl(node), ": ", ToAbsl(why)));
+  LogLine(sink_, LogTopic::kServer, absl::StrCat(ToAbsl(node), ": ", ToAbsl(why)));
 }
 
 void LogObserver::OnNodeRefused(std::string_view node, std::string_view why) {
   const State before = Record(node, State::kRefused);
   if (before == State::kRefused) return;
-  sink_(absl::StrCat(ToAbsl(node), " cannot be used: ", ToAbsl(why)));
+  LogLine(sink_, LogTopic::kServer, absl::StrCat(ToAbsl(node), " cannot be used: ", ToAbsl(why)));
 }
 
 void LogObserver::OnNodeWarning(std::string_view node, std::string_view what) {
-  sink_(absl::StrCat(ToAbsl(node), ": ", ToAbsl(what)));
+  LogLine(sink_, LogTopic::kOther, absl::StrCat(ToAbsl(node), ": ", ToAbsl(what)));
 }
 
 void LogObserver::OnQueueUnavailable(std::string_view node, std::string_view why) {
-  sink_(core::QueueUnavailableText(node, why));
+  LogLine(sink_, LogTopic::kServer, core::QueueUnavailableText(node, why));
 }
 
 LogObserver::State LogObserver::Record(std::string_view node, State state) {

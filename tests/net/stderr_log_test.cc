@@ -52,11 +52,31 @@ TEST_F(StderrLogTest, WritesLinesInOrder) {
 }
 
 TEST_F(StderrLogTest, DropsAndCountsLinesWhileThePipeIsFull) {
-  constexpr int kLines = 10'000;
-  for (int i = 0; i < kLines; ++i) net::LogToStderr(std::string(100, 'x'));
+  constexpr int kLines = 30'000;
+  for (int i = 0; i < kLines; ++i) net::LogToStderr(std::string(100, 'x'), net::LogTopic::kEvent);
   ASSERT_TRUE(ReadsUntil("were dropped\n"));
   const auto written = std::ranges::count(text_, '\n') - 1;
   EXPECT_THAT(text_, HasSubstr("so " + std::to_string(kLines - written) + " of the lines"));
+}
+
+TEST_F(StderrLogTest, AFloodIsCountedAndHidesNoLoss) {
+  for (int i = 0; i < 1'000; ++i) net::LogToStderr("flood", net::LogTopic::kFailedRelease);
+  net::LogToStderr("lost", net::LogTopic::kLoss);
+  ASSERT_TRUE(ReadsUntil("900 of the lines of this log about failed releases were dropped\n"));
+  EXPECT_EQ(std::ranges::count(text_, '\n'), 102);
+  EXPECT_THAT(text_, HasSubstr("holdfast: flood\nholdfast: lost\n"));
+}
+
+TEST_F(StderrLogTest, KeepsLinesWhileANonBlockingPipeIsFull) {
+  ASSERT_EQ(fcntl(STDERR_FILENO, F_SETFL, O_NONBLOCK), 0);
+  const std::string filler(4096, 'x');
+  while (write(STDERR_FILENO, filler.data(), filler.size()) > 0) {
+  }
+  net::LogToStderr("taken");
+  EXPECT_LT(TimeOf([] { net::FlushStderrLog(kPatience); }), kPatience / 2);
+  EXPECT_EQ(net::TakeStderrLog(), "holdfast: taken\n");
+  net::LogToStderr("written");
+  EXPECT_TRUE(ReadsUntil("xholdfast: written\n"));
 }
 
 TEST_F(StderrLogTest, AClosedPipeRaisesNoSignal) {

@@ -119,6 +119,7 @@ def test_metrics():
     with example("metrics.py").locks as locks:
         locks.lock("metrics:1", wait=PATIENCE).acquire().release()
         assert b'hold_seconds_count{client="billing",lock_label="metrics"} 1' in generate_latest()
+        assert b'lock_event_seconds_count{event="released"} 1' in generate_latest()
     after_close = generate_latest()
     assert b"python_info" in after_close and b"holdfast" not in after_close
 

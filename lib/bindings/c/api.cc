@@ -1,6 +1,5 @@
 // The exported functions: they convert arguments and errors, and let no exception pass.
 #include <algorithm>
-#include <cstdio>
 #include <cstring>
 #include <memory>
 #include <new>
@@ -10,13 +9,16 @@
 #include <vector>
 
 #include "base/status.h"
+#include "base/text.h"
 #include "bindings/c/errors.h"
 #include "bindings/c/native_client.h"
 #include "bindings/c/queue.h"
 #include "config/packages.h"
 #include "holdfast/c.h"
+#include "holdfast/errors.h"
 #include "holdfast/version.h"
 #include "net/authorities.h"
+#include "net/stderr_log.h"
 
 // NOLINTBEGIN(readability-identifier-naming)
 struct holdfast_client {
@@ -144,7 +146,27 @@ absl::Status StartExtend(NativeClient& client, holdfast_lock lock, int64_t ttl_m
   return client.Extend(lock, ttl, std::move(receiver));
 }
 
-// Waits for the result of the only call in `queue`, and prints the notices that come with it.
+// If stderr has room, the line precedes what the program prints after the call.
+void LogNotice(const absl::Status& notice) {
+  constexpr std::chrono::seconds kPatience{1};
+  const net::LogTopic topic = IsLost(notice) ? net::LogTopic::kLoss : net::LogTopic::kOther;
+  if (net::LogToStderr(core::ToStd(notice.message()), topic)) net::FlushStderrLog(kPatience);
+}
+
+net::LogTopic ToLogTopic(holdfast_log_topic topic) {
+  switch (topic) {
+    case HOLDFAST_LOG_FAILED_RELEASE:
+      return net::LogTopic::kFailedRelease;
+    case HOLDFAST_LOG_LOSS_AT_RELEASE:
+      return net::LogTopic::kLossAtRelease;
+    case HOLDFAST_LOG_LOSS:
+      return net::LogTopic::kLoss;
+    default:
+      return net::LogTopic::kOther;
+  }
+}
+
+// Waits for the result of the only call in `queue`, and logs the notices that come with it.
 absl::Status AwaitResult(const NativeClient& client, DrivingQueue& queue,
                          const net::ScopedSignalMask& blocked) {
   std::optional<absl::Status> result;
@@ -153,9 +175,7 @@ absl::Status AwaitResult(const NativeClient& client, DrivingQueue& queue,
     if (event.type == HOLDFAST_EVENT_DONE) {
       result = event.status;
     } else if (event.type == HOLDFAST_EVENT_NOTICE) {
-      const std::string line(event.status.message());
-      const net::ScopedSignalMask unblocked(blocked.before());  // A full pipe blocks the write.
-      std::fprintf(stderr, "holdfast: %s\n", line.c_str());
+      LogNotice(event.status);
     } else if (event.type == HOLDFAST_EVENT_NONE) {
       if (result) return *result;
       queue.AwaitEvent(Queue::Clock::now() + Queue::kLongestWait, blocked);
@@ -236,6 +256,12 @@ holdfast_error* holdfast_trust(const char* pem) {
 }
 
 void holdfast_use_camel_case() { c::style_of_messages = holdfast::SettingStyle::kCamelCase; }
+
+void holdfast_log(holdfast_log_topic topic, const char* line) try {
+  if (line != nullptr) holdfast::net::LogToStderr(line, c::ToLogTopic(topic));
+} catch (const std::exception&) {
+  return;  // Without memory, the line is dropped.
+}
 
 void holdfast_close(holdfast_client* client) {
   c::CallClientQuietly(client, [](c::NativeClient& native) {

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/assert.h"
 #include "base/remedies.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "bindings/c/errors.h"
@@ -146,7 +147,10 @@ void LockTable::ReportLosses(std::string_view name, std::string_view why) {
     if (IsValid(*entry.lock)) continue;
     const std::string_view cause =
         entry.is_forgotten ? "it was garbage-collected without having been released" : why;
-    NoticeQueueOf(entry)->PushNotice(absl::StrCat("lost the lock ", LossOf(name, cause).message()));
+    const absl::Status loss = LossOf(name, cause);
+    const std::string line = absl::StrCat("lost the lock ", loss.message());
+    NoticeQueueOf(entry)->Push(
+        {.type = HOLDFAST_EVENT_NOTICE, .status = core::Reworded(loss, loss.code(), line)});
     MarkLost(number, entry,
              core::Explanation{std::string(cause), {core::kCheckWorkAfterLoss}}.line());
   }
@@ -261,7 +265,7 @@ void LockTable::AddEndNotice(std::string_view name, std::string line) {
   if (std::ranges::any_of(ended_by_close_, deliver)) return;
   if (is_closed_) {
     // The lock is that of an abandoned call. Its program is probably exiting, and reads no queue.
-    net::LogToStderr(line);
+    net::LogToStderr(line, net::LogTopic::kFailedRelease);
     return;
   }
   if (client_queue_ != nullptr && client_queue_->PushNotice(line)) return;

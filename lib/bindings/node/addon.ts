@@ -1,4 +1,4 @@
-// Loads the addon, which connects to real servers. A program that uses only the fake never does.
+// Loads the addon, which connects to real servers. Fake servers work without it.
 import { existsSync, readFileSync } from 'node:fs';
 import { getCACertificates } from 'node:tls';
 import { OtherError } from './errors';
@@ -33,6 +33,7 @@ interface OpenRequest extends ConfigSource, Subscription {
 interface Addon {
   open(request: OpenRequest): NativeClient | Failure;
   joinMetrics(texts: string[]): string | Failure;
+  log: (topic: number, line: string) => void;
 }
 
 const FAKE_ADVICE =

@@ -6,6 +6,7 @@ import { CancelledError } from './errors';
 import { ForgottenLocks } from './forgotten';
 import { checkOptions, checkText } from './input';
 import { Listener } from './listener';
+import { LogTopic, logToStderr } from './log';
 import {
   type Connect,
   type Failure,
@@ -54,10 +55,6 @@ interface PendingCall {
   onResult: OnResult | undefined;
 }
 
-function logToStderr(message: string): void {
-  console.warn('holdfast: %s', message);
-}
-
 /** Returns a thrown value as text, even if it refuses to be converted. */
 export function describe(thrown: unknown): string {
   try {
@@ -83,6 +80,8 @@ export class Channel implements NativeEvents {
   readonly #forgottenLocks = new ForgottenLocks(({ tag, lockId }) => {
     if (this.#holders.get(tag)) this.#native?.abandon(lockId);
   });
+  /** They wait for their loss, so that a logger that blocks runs only after the signal's abort. */
+  readonly #lossNotices: string[] = [];
   readonly #options: ClientOptions;
   readonly #listener: Listener | undefined;
 
@@ -118,10 +117,12 @@ export class Channel implements NativeEvents {
     if (this.#state !== 'open') throw new CancelledError(CLIENT_CLOSED);
   }
 
-  /** Calls the logger in a microtask, so that one that throws disturbs no call. */
-  log(message: string): void {
+  /** Calls the program's logger in a microtask, so that one that throws disturbs no call. */
+  log(message: string, topic = LogTopic.Other): void {
+    const { log } = this.#options;
+    if (!log) return logToStderr(topic, message);
     // Fake timers may replace queueMicrotask, but not promises.
-    void Promise.resolve(message).then(this.#options.log ?? logToStderr);
+    void Promise.resolve(message).then(log);
   }
 
   /** Keeps Node alive until each `ref` has had its `unref`. */
@@ -289,7 +290,14 @@ export class Channel implements NativeEvents {
   }
 
   onLost(tag: Tag, failure: Failure): void {
+    for (const notice of this.#lossNotices.splice(0)) {
+      NO_CONTEXT.runInAsyncScope(() => this.log(notice, LogTopic.Loss));
+    }
     this.#holders.get(tag)?.onLost(failure);
+  }
+
+  onLossNotice(message: string): void {
+    this.#lossNotices.push(message);
   }
 
   onNotice(message: string): void {

@@ -6,6 +6,7 @@ import type { Context } from './context';
 import { CancelledError, LostError, UndecidedError } from './errors';
 import type { Grant } from './grant';
 import { checkTtl } from './input';
+import { LogTopic } from './log';
 import { type Failure, type LockId, type Tag, orThrow, toError } from './native';
 
 /** The outcome of a job that has succeeded. */
@@ -34,6 +35,8 @@ function tooLateError(channel: Channel, names: readonly string[]): Error {
 export class LockState implements Holder {
   readonly names: readonly string[];
   readonly slot: number;
+  /** The program's Lock, if a scope will end it. It then never counts as forgotten. */
+  lockOfScope?: object;
 
   /** This reference also keeps the garbage collector from closing the client. */
   readonly #client: object;
@@ -282,7 +285,8 @@ export class LockState implements Holder {
   }
 
   #logFailedRelease(error: unknown): void {
-    this.#channel.log(`the release of ${JSON.stringify(this.names)} failed: ${error}`);
+    const topic = error instanceof LostError ? LogTopic.LossAtRelease : LogTopic.FailedRelease;
+    this.#channel.log(`the release of ${JSON.stringify(this.names)} failed: ${error}`, topic);
   }
 
   /** Returns what a job's history shows for a run that has thrown: usually the error's class. */

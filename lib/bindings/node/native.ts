@@ -93,6 +93,8 @@ export interface NativeEvents {
   /** The confirmed lock whose acquire had this tag is lost, or is about to expire. */
   onLost(tag: Tag, failure: Failure): void;
   onNotice(message: string): void;
+  /** The line for the log about a loss, whose `onLost` comes next. */
+  onLossNotice(message: string): void;
   onPasswordRequest(tag: Tag, server: string): void;
   onLockEvent(type: LockEvent['type'], name: string, duration: number): void;
 }

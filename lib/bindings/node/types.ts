@@ -20,7 +20,7 @@ export interface LockEvent {
 }
 
 export interface ClientOptions {
-  /** Receives notices, such as why a call waits. By default they go to stderr. */
+  /** Receives notices, such as why a call waits, and must not block. The default is stderr. */
   log?: ((message: string) => void) | undefined;
   /**
    * Returns the password of host:port. If it throws or takes over 30 s, the client keeps the

@@ -7,7 +7,6 @@
 #include <chrono>
 #include <cmath>
 #include <cstddef>
-#include <cstdio>
 #include <filesystem>
 #include <memory>
 #include <optional>
@@ -189,7 +188,11 @@ bool ReportResult(const BenchCommand& command, PageFile& page,
   if (!before.empty()) {
     const Comparison comparison = CompareRuns(before, result);
     for (const std::string& warning : comparison.warnings) PrintStderr("warning: " + warning);
-    std::fputs(comparison.table.c_str(), json ? stderr : stdout);
+    if (json) {
+      PrintStderrVerbatim(comparison.table);
+    } else if (!PrintVerbatim(comparison.table)) {
+      return false;
+    }
   }
   if (!written.ok()) ReportError(written, false);
   return written.ok();

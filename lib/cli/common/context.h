@@ -26,6 +26,7 @@
 #include "holdfast/observer.h"
 #include "holdfast/options.h"
 #include "lock/core/failure.h"
+#include "net/stderr_log.h"
 
 namespace holdfast::cli {
 
@@ -135,11 +136,13 @@ class Events final : public Observer {
  private:
   void PrintWarning(std::string_view subject, std::string_view what) const {
     if (!warns_ && !prints_all_) return;
-    PrintStderr("warning: " + std::string(subject) + ": " + Printable(std::string(what)));
+    PrintStderr("warning: " + std::string(subject) + ": " + Printable(std::string(what)),
+                net::LogTopic::kOther);
   }
   void PrintEvent(std::string_view subject, const std::string& what) const {
     if (prints_all_) {
-      PrintStderr(absl::StrCat(Printable(std::string(subject)), ": ", Printable(what)));
+      PrintStderr(absl::StrCat(Printable(std::string(subject)), ": ", Printable(what)),
+                  net::LogTopic::kEvent);
     }
   }
   void RecordStanding(std::string_view node, Standing standing) {

@@ -3,7 +3,6 @@
 #define HOLDFAST_CLI_COMMON_PROCESS_H_
 
 #include <fcntl.h>
-#include <poll.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/types.h>
@@ -14,7 +13,6 @@
 #include <cstdlib>
 #include <initializer_list>
 #include <string>
-#include <string_view>
 #include <system_error>
 #include <vector>
 
@@ -54,18 +52,6 @@ inline std::vector<char*> PointersTo(std::vector<std::string>& strings) {
   for (std::string& string : strings) pointers.push_back(string.data());
   pointers.push_back(nullptr);
   return pointers;
-}
-
-// Waits for a slow reader, even if `fd` is non-blocking. Returns false after an error.
-inline bool WriteAll(int fd, std::string_view text) {
-  while (!text.empty()) {
-    const ssize_t size = write(fd, text.data(), text.size());
-    if (size < 0 && errno != EINTR && errno != EAGAIN) return false;
-    pollfd room{fd, POLLOUT, 0};
-    if (size < 0) poll(&room, 1, -1);
-    if (size > 0) text.remove_prefix(static_cast<std::size_t>(size));
-  }
-  return true;
 }
 
 // Sets the soft limit on open files, at most to the hard limit. Returns the previous value.

@@ -1,13 +1,15 @@
 #include "cli/common/report.h"
 
 #include <locale.h>
+#include <signal.h>
+#include <unistd.h>
 #include <wchar.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <cstddef>
 #include <cstdio>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -27,9 +29,10 @@
 #include "cli/common/lock_text.h"
 #include "cli/common/process.h"
 #include "cli/common/secrets.h"
-#include "holdfast/detail/checked_mutex.h"
 #include "holdfast/errors.h"
 #include "lock/core/failure.h"
+#include "net/output.h"
+#include "net/stderr_log.h"
 #include "nlohmann/json.hpp"
 
 namespace holdfast::cli {
@@ -37,15 +40,22 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-struct StderrSink {
-  detail::CheckedMutex mutex;
-  std::function<void(const std::string&)> write ABSL_GUARDED_BY(mutex);
-};
+// How long the program waits for its lines while stderr has room. Only a hung disk needs that long.
+constexpr std::chrono::seconds kStderrPatience{5};
+// A reader that is only busy makes room within this time.
+constexpr std::chrono::milliseconds kFullStderrPatience{20};
 
-// Credentials providers print from their own threads, also after main().
-StderrSink& TheStderrSink() {
-  static auto* const sink = new StderrSink;
-  return *sink;
+// The child has no other files, so that the readers of those see their end. It exits when it has
+// written `text`, or when the reader of stderr is gone.
+bool WriteStderrInChild(const std::string& text) {
+  const pid_t child = fork();
+  if (child != 0) return child > 0;
+  for (const int each : {SIGHUP, SIGINT, SIGTERM}) signal(each, SIG_DFL);
+  sigset_t none;
+  sigemptyset(&none);
+  pthread_sigmask(SIG_SETMASK, &none, nullptr);
+  if (KeepOnly({STDERR_FILENO})) net::WriteAll(kFirstKept, text);
+  _exit(0);
 }
 
 std::string KindName(const absl::Status& status, int exit_code) {
@@ -162,14 +172,20 @@ std::string Printable(const std::string& text) {
   return core::Visible(HideSecrets(text, Secrecy::kMessage));
 }
 
-void PrintStderr(const std::string& text) {
-  const std::string safe = VisibleLines(HideSecrets(text, Secrecy::kMessage));
-  StderrSink& sink = TheStderrSink();
-  if (const detail::MutexLock lock(sink.mutex); sink.write) {
-    for (const absl::string_view line : absl::StrSplit(safe, '\n')) sink.write(std::string(line));
-    return;
-  }
-  std::fputs(absl::StrCat("holdfast: ", safe, "\n").c_str(), stderr);
+void PrintStderr(const std::string& text, net::LogTopic topic) {
+  net::LogToStderr(VisibleLines(HideSecrets(text, Secrecy::kMessage)), topic);
+}
+
+void PrintStderrVerbatim(std::string text) {
+  if (!text.empty()) net::WriteToStderr(std::move(text), net::LogTopic::kMessage);
+}
+
+void FinishStderr() {
+  net::FlushStderrLog(kStderrPatience, kFullStderrPatience);
+  const std::string rest = net::TakeStderrLog();
+  if (rest.empty()) return;
+  // The children of a container's process 1 end with it.
+  if (getpid() == 1 || !WriteStderrInChild(rest)) net::WriteAll(STDERR_FILENO, rest);
 }
 
 std::string RemedyLines(const core::Remedies& remedies) {
@@ -187,12 +203,8 @@ std::string WithRemedyLines(const std::string& line, const core::Remedies& remed
   return Printable(core::WithoutRemedies(line, in_line)) + RemedyLines(in_line);
 }
 
-void RedirectStderr(std::function<void(const std::string&)> sink) {
-  const detail::MutexLock lock(TheStderrSink().mutex);
-  TheStderrSink().write = std::move(sink);
-}
-
 bool PrintVerbatim(const std::string& text) {
+  net::FlushStderrLog(kStderrPatience);  // Both streams may go to the same place.
   if (std::fputs(text.c_str(), stdout) >= 0 && std::fflush(stdout) == 0) return true;
   PrintStderr(absl::StrCat("cannot write to stdout: ", ErrnoText(errno)));
   return false;
@@ -340,7 +352,7 @@ int ReportError(const absl::Status& status, int exit_code, bool json) {
   for (const std::string& remedy : remedies) {
     absl::StrAppend(&details, "    ", Printable(HideSecrets(remedy, secrecy)), ".\n");
   }
-  std::fputs(details.c_str(), stderr);
+  PrintStderrVerbatim(std::move(details));
   return exit_code;
 }
 

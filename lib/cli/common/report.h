@@ -3,7 +3,6 @@
 #define HOLDFAST_CLI_COMMON_REPORT_H_
 
 #include <cstddef>
-#include <functional>
 #include <map>
 #include <span>
 #include <string>
@@ -14,6 +13,7 @@
 #include "base/remedies.h"
 #include "holdfast/errors.h"
 #include "holdfast/nodes.h"
+#include "net/stderr_log.h"
 #include "nlohmann/json.hpp"
 
 namespace holdfast::cli {
@@ -28,11 +28,15 @@ inline constexpr std::size_t kMostListedNames = 16;
 // yet.
 std::string NamesText(std::span<const std::string> names);
 
-// Prints "holdfast: text" on stderr, each line as Printable() returns it.
-void PrintStderr(const std::string& text);
+// Prints "holdfast: text" on stderr, each line as Printable() returns it. Like all output on
+// stderr, it goes through the queue of net/stderr_log.h, so a full pipe or a stopped terminal
+// delays nothing.
+void PrintStderr(const std::string& text, net::LogTopic topic = net::LogTopic::kMessage);
+void PrintStderrVerbatim(std::string text);
 
-// Makes PrintStderr() pass each line to `sink` instead, or no longer if that is null.
-void RedirectStderr(std::function<void(const std::string&)> sink);
+// Must be called before the process ends, executes another program or gives up its stderr. If
+// stderr is full, a child process stays behind to write the last lines.
+void FinishStderr();
 
 // Returns an indented line for each remedy. Each begins with a line end, and none ends with one.
 std::string RemedyLines(const core::Remedies& remedies);

@@ -1,44 +1,25 @@
 #include "cli/jobs/job_log.h"
 
-#include <unistd.h>
-
+#include <chrono>
+#include <string_view>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
-#include "cli/common/process.h"
+#include "base/text.h"
 #include "cli/common/report.h"
 #include "cli/common/secrets.h"
+#include "net/stderr_log.h"
 
 namespace holdfast::cli {
 namespace {
 
-constexpr std::size_t kMostQueuedLines = 20'000;
-
-}  // namespace
-
-std::string InUtc(JobRecord::Time time) {
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%E*SZ", absl::FromChrono(time), absl::UTCTimeZone());
-}
-
-JobLog::JobLog(bool json) : json_(json), writer_([this] { Drain(); }) {
-  RedirectStderr([this](const std::string& text) { Write("notice", "", text); });
-}
-
-JobLog::~JobLog() {
-  RedirectStderr(nullptr);
-  {
-    const detail::MutexLock lock(mutex_);
-    closed_ = true;
-  }
-  changed_.NotifyAll();
-  writer_.join();
-}
-
-std::string JobLog::Line(const char* event, const std::string& job, const std::string& text,
-                         const Fields& fields) const {
-  if (!json_) {
+std::string JobLogLine(bool json, const char* event, const std::string& job,
+                       const std::string& text, const JobLog::Fields& fields) {
+  using Fields = JobLog::Fields;
+  if (!json) {
     return absl::StrCat("holdfast: ", Printable(job.empty() ? text : job + ": " + text), "\n");
   }
   Fields line = {
@@ -50,16 +31,35 @@ std::string JobLog::Line(const char* event, const std::string& job, const std::s
   return JsonLine(std::move(line));
 }
 
+template <bool kIsJson>
+std::string AsJobLogNotices(std::string_view text) {
+  std::string notices;
+  for (const absl::string_view line : absl::StrSplit(core::ToAbsl(text), '\n')) {
+    notices += JobLogLine(kIsJson, "notice", "", std::string(line), JobLog::Fields::object());
+  }
+  return notices;
+}
+
+}  // namespace
+
+std::string InUtc(JobRecord::Time time) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%E*SZ", absl::FromChrono(time), absl::UTCTimeZone());
+}
+
+JobLog::JobLog(bool json) : json_(json) {
+  net::SetStderrLogFormat(json ? AsJobLogNotices<true> : AsJobLogNotices<false>);
+}
+
+// If each run left its last lines to a child process, those would pile up while stderr is full.
+JobLog::~JobLog() {
+  constexpr std::chrono::years kNoLimit{100};
+  net::FlushStderrLog(kNoLimit, kNoLimit);
+  net::SetStderrLogFormat(nullptr);
+}
+
 void JobLog::Write(const char* event, const std::string& job, const std::string& text,
                    const Fields& fields) {
-  std::string line = Line(event, job, text, fields);
-  const detail::MutexLock lock(mutex_);
-  if (lines_.size() < kMostQueuedLines) {
-    lines_.push_back(std::move(line));
-  } else {
-    ++dropped_;
-  }
-  changed_.NotifyAll();
+  net::WriteToStderr(JobLogLine(json_, event, job, text, fields), net::LogTopic::kEvent);
 }
 
 void JobLog::WriteOfRun(const char* event, const std::string& job, JobRecord::Time planned,
@@ -67,32 +67,6 @@ void JobLog::WriteOfRun(const char* event, const std::string& job, JobRecord::Ti
   Fields all = {{"planned", InUtc(planned)}};
   all.update(fields);
   Write(event, job, absl::StrCat("the run of ", InUtc(planned), " ", text), all);
-}
-
-void JobLog::Flush(std::chrono::milliseconds limit) {
-  const auto deadline = std::chrono::steady_clock::now() + limit;
-  const detail::MutexLock lock(mutex_);
-  while (!lines_.empty() && changed_.WaitUntil(mutex_, deadline)) {
-  }
-}
-
-void JobLog::Drain() {
-  detail::MutexLock lock(mutex_);
-  for (;;) {
-    while (!closed_ && lines_.empty()) changed_.Wait(mutex_);
-    if (lines_.empty()) return;
-    const std::string line = std::move(lines_.front());
-    lock.unlock();
-    WriteAll(STDERR_FILENO, line);
-    lock.lock();
-    lines_.pop_front();
-    if (lines_.empty() && dropped_ > 0) {
-      const std::string text = absl::StrCat("dropped ", std::exchange(dropped_, 0),
-                                            " lines of this log, because stderr was not read");
-      lines_.push_back(Line("notice", "", text, Fields::object()));
-    }
-    changed_.NotifyAll();
-  }
 }
 
 }  // namespace holdfast::cli

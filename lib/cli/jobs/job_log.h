@@ -2,14 +2,9 @@
 #ifndef HOLDFAST_CLI_JOBS_JOB_LOG_H_
 #define HOLDFAST_CLI_JOBS_JOB_LOG_H_
 
-#include <chrono>
-#include <cstddef>
-#include <deque>
 #include <string>
-#include <thread>
 
 #include "holdfast/admin.h"
-#include "holdfast/detail/checked_mutex.h"
 #include "nlohmann/json.hpp"
 
 namespace holdfast::cli {
@@ -17,9 +12,8 @@ namespace holdfast::cli {
 // Returns "2027-03-28T02:30:00Z", with the fraction of the second if there is one.
 std::string InUtc(JobRecord::Time time);
 
-// A thread writes each line with one call, so that a slow reader delays neither jobs nor the
-// extension of locks. While the log exists, PrintStderr() writes to it. The destructor waits for
-// the reader.
+// The lines go through the queue of net/stderr_log.h. While the log exists, PrintStderr() has its
+// format. The destructor waits for the reader.
 class JobLog {
  public:
   using Fields = nlohmann::ordered_json;
@@ -36,21 +30,8 @@ class JobLog {
   void WriteOfRun(const char* event, const std::string& job, JobRecord::Time planned,
                   const std::string& text, const Fields& fields = Fields::object());
 
-  // Waits until the lines so far are written, but no longer than `limit`.
-  void Flush(std::chrono::milliseconds limit);
-
  private:
-  std::string Line(const char* event, const std::string& job, const std::string& text,
-                   const Fields& fields) const;
-  void Drain();
-
   const bool json_;
-  detail::CheckedMutex mutex_;
-  detail::Condition changed_;
-  std::deque<std::string> lines_ ABSL_GUARDED_BY(mutex_);
-  std::size_t dropped_ ABSL_GUARDED_BY(mutex_) = 0;
-  bool closed_ ABSL_GUARDED_BY(mutex_) = false;
-  std::thread writer_;
 };
 
 }  // namespace holdfast::cli

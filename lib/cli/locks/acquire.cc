@@ -32,6 +32,7 @@
 #include "holdfast/lock.h"
 #include "holdfast/options.h"
 #include "lock/core/limits.h"
+#include "net/output.h"
 #include "nlohmann/json.hpp"
 
 namespace holdfast::cli {
@@ -102,7 +103,7 @@ bool PrintLock(const Lock& lock, const AcquireCommand& command, WallTime granted
   const auto valid = std::chrono::floor<std::chrono::milliseconds>(lock.valid_for());
   WallTime kept_until = granted_at + command.acquire.keep_for;
   if (command.keep == 0) {
-    // AwaitLastRelease() may have extended the lock beyond its kept time.
+    // AwaitHandOver() may have extended the lock beyond its kept time.
     kept_until = std::max(kept_until, std::chrono::system_clock::now() + valid);
   }
   if (command.common.json) {
@@ -126,10 +127,11 @@ bool PrintLock(const Lock& lock, const AcquireCommand& command, WallTime granted
   return true;
 }
 
-// After an unanswered request, closing waits for a last release (rule 4). That would use up the ttl
-// between the token's output and the program's exit. So the program waits first, and extends the
-// lock meanwhile.
-void AwaitLastRelease(CommandContext& context, std::chrono::milliseconds ttl, Obtained& obtained) {
+// Two waits would use up the ttl before the caller can begin its work: that for a full stdout, and,
+// if the program `exits_next`, that for a last release after an unanswered request (rule 4). So the
+// program waits before it prints the token, and extends the lock meanwhile.
+void AwaitHandOver(CommandContext& context, std::chrono::milliseconds ttl, bool exits_next,
+                   Obtained& obtained) {
   constexpr std::chrono::milliseconds kLongestPause{100};
   asio::steady_timer timer(context.io());
   const auto silent_until = std::chrono::steady_clock::now() + kSilentWait;
@@ -139,8 +141,10 @@ void AwaitLastRelease(CommandContext& context, std::chrono::milliseconds ttl, Ob
     obtained.signal = signal;
     context.SkipLastRelease();
   });
-  while (obtained.lock.ok() && obtained.signal == 0 && context.AwaitsLastRelease()) {
-    if (std::chrono::steady_clock::now() >= silent_until) {
+  while (obtained.lock.ok() && obtained.signal == 0) {
+    const bool awaits_release = exits_next && context.AwaitsLastRelease();
+    if (!awaits_release && net::HasRoom(STDOUT_FILENO)) break;
+    if (awaits_release && std::chrono::steady_clock::now() >= silent_until) {
       context.events().OnLongWaitForLastRelease();
     }
     timer.expires_after(std::min(ttl / 4, kLongestPause));
@@ -233,9 +237,10 @@ ExitStatus AcquireHere(AcquireCommand& command, BackgroundHolder* holder) {
       AcquireInteractive(context, command.names, command.acquire,
                          command.wait.is_silent() ? Verbosity::kNothing : Verbosity::kAll);
   const WallTime granted_at = std::chrono::system_clock::now();
-  if (holder == nullptr && obtained.lock.ok()) {
-    obtained.lock->NotRun();  // A failure from here on must release even a kept lock.
-    AwaitLastRelease(context, command.acquire.ttl, obtained);
+  if (obtained.lock.ok()) {
+    // A failure from here on must release even a kept lock.
+    if (holder == nullptr) obtained.lock->NotRun();
+    AwaitHandOver(context, command.acquire.ttl, /*exits_next=*/holder == nullptr, obtained);
   }
   if (!obtained.lock.ok()) {
     const int code = ReportNotObtained(obtained, command.names, command.wait, command.common.json);

@@ -14,6 +14,7 @@
 
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <cstddef>
 #include <filesystem>
 #include <stop_token>
@@ -26,9 +27,12 @@
 #include "base/text.h"
 #include "cli/common/process.h"
 #include "cli/common/report.h"
+#include "net/stderr_log.h"
 
 namespace holdfast::cli {
 namespace {
+
+constexpr std::chrono::milliseconds kReportPatience{100};
 
 // A holder hears by this socket that its lock will be released. Everybody can see the name, so it
 // has only half of the token. The message has all of it.
@@ -176,6 +180,7 @@ void BackgroundHolder::OnGranted(std::string_view token) {
 }
 
 void BackgroundHolder::LeaveParent() {
+  FinishStderr();
   // Neither the terminal nor a service manager's signal to all processes may end the holder.
   for (int number = 1; number < NSIG; ++number) signal(number, SIG_IGN);
   setsid();
@@ -231,6 +236,8 @@ void BackgroundHolder::Report(const std::string& message) const {
   const net::UniqueFd& target = current && !is_log ? current : log_;
   if (target) dup2(target.get(), STDERR_FILENO);
   PrintStderr(message);
+  // If stderr has room, the message precedes the end of the script, which may end its container.
+  net::FlushStderrLog(kReportPatience);
 }
 
 void DismissBackgroundHolder(std::string_view token) {

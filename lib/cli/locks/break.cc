@@ -42,12 +42,14 @@ std::string StateText(const LockVerdict& lock) {
 
 bool Confirm(const LockVerdict& lock) {
   if (lock.holders > 1) {
-    std::cerr << "    Those that still run lose the lock, too. Remove all " << lock.holders
-              << " holders? [y/N] ";
+    PrintStderrVerbatim(absl::StrCat("    Those that still run lose the lock, too. Remove all ",
+                                     lock.holders, " holders? [y/N] "));
   } else if (lock.worker) {
-    std::cerr << "    If that worker still runs, two may work at once. Remove the lock? [y/N] ";
+    PrintStderrVerbatim(
+        "    If that worker still runs, two may work at once. Remove the lock? [y/N] ");
   } else {
-    std::cerr << "    If its holder still runs, two may work at once. Remove the lock? [y/N] ";
+    PrintStderrVerbatim(
+        "    If its holder still runs, two may work at once. Remove the lock? [y/N] ");
   }
   std::string answer;
   std::getline(std::cin, answer);
@@ -116,7 +118,7 @@ CommandResult Break(const BreakCommand& command) {
     return Report(command, lock, false, "free, there is nothing to remove", kExitOk);
   }
   PrintStderr(absl::StrCat(Printable(command.name), ": ", StateText(lock)));
-  std::cerr << HoldersTable(lock, "    ");
+  PrintStderrVerbatim(HoldersTable(lock, "    "));
   if (const std::string note = UnknownWorkerNote(lock); !note.empty()) PrintStderr(note);
   if (!command.yes && !Confirm(lock)) {
     return Report(command, lock, false, "nothing was removed", kExitNotObtained);

@@ -1,7 +1,6 @@
 // `holdfast nodes`: private servers on this machine, to try things out.
 #include <algorithm>
 #include <cstddef>
-#include <cstdio>
 #include <memory>
 #include <string>
 #include <vector>
@@ -90,7 +89,7 @@ bool PrintUp(const LocalNodes& nodes, bool already, const std::vector<ServerStat
                       {"HOLDFAST_NODES", urls}});
   }
   PrintStderr(UpText(nodes, already, states));
-  std::fputs(ServersAsText(nodes.servers(), states).c_str(), stderr);
+  PrintStderrVerbatim(ServersAsText(nodes.servers(), states));
   return Print(absl::StrCat("export HOLDFAST_NODES=", urls, "\n"));
 }
 

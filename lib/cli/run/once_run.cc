@@ -126,7 +126,7 @@ RunResult OnceRun::RunTries(HeldRun& hold, const ChildPlan& plan) {
 
 // The line about the start precedes the output of the command, unless the exec is likely to fail.
 RunResult OnceRun::Try(HeldRun& hold, const ChildPlan& plan) {
-  if (!order_.failed_before) LogStart();
+  if (!order_.failed_before) log_.WriteStart(tries_ + 1);
   try_began_ = net::Now();
   if (tries_ == 0) {
     began_ = try_began_;
@@ -134,7 +134,7 @@ RunResult OnceRun::Try(HeldRun& hold, const ChildPlan& plan) {
         std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
   }
   const auto on_started = [this] {
-    if (order_.failed_before) LogStart();
+    if (order_.failed_before) log_.WriteStart(tries_ + 1);
     ++tries_;
     if (tries_ == 1) requester_->ReportRun(started_);
   };
@@ -147,10 +147,6 @@ RunResult OnceRun::Try(HeldRun& hold, const ChildPlan& plan) {
     started_.run.output = result.outcome == kOutcomeOk ? "" : relay_->TakeTail();
   }
   return result;
-}
-
-void OnceRun::LogStart() {
-  log_.WriteStart(tries_ + 1, options_.ttl / 20);  // The lock is not extended meanwhile.
 }
 
 // Returns whether the command is to be tried again.

@@ -34,7 +34,6 @@ class OnceRun {
   ExitStatus RunHolding(HeldRun& hold, ChildPlan plan);
   RunResult RunTries(HeldRun& hold, const ChildPlan& plan);
   RunResult Try(HeldRun& hold, const ChildPlan& plan);
-  void LogStart();
   bool AwaitRetry(const HeldRun& hold, RunResult& result);
   void Record();
   void Sync(const std::optional<JobRecord::Run>& ended);

@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/common/process.h"
 #include "cli/run/watchdog.h"
+#include "net/output.h"
 
 namespace holdfast::cli {
 namespace {
@@ -84,7 +85,7 @@ class StreamCopier {
   }
 
   void Send(std::string_view text) {
-    if (!WriteAll(to_, text)) has_failed_ = true;
+    if (!net::WriteAll(to_, text)) has_failed_ = true;
   }
 
   void Write(bool unfinished_too) {

@@ -195,6 +195,7 @@ absl::Status JoinScheduledRun(RunCommand& run) {
         "the job's signalCommandOnly");
   }
   unsetenv(kRunVariable);  // A further call by the command is a repeat, as under cron.
+  FinishStderr();
   execvp(run.command.front().c_str(), PointersTo(run.command).data());
   return CannotExecute(run.command.front(), errno);
 }

@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -41,6 +42,8 @@
 #include "holdfast/options.h"
 #include "jobs/core/job_nodes.h"
 #include "lock/core/limits.h"
+#include "net/output.h"
+#include "net/system.h"
 
 namespace holdfast::cli {
 namespace {
@@ -203,8 +206,29 @@ absl::Status OpenAndCheck(CommandContext& context, RunCommand& run, bool is_firs
   return status;
 }
 
+// Prints the errors of runs in their order. JSON goes to stdout, which the command may have filled.
+// Threads then wait for the reader, so that the client can close, or lead again.
+class RunErrors {
+ public:
+  void Report(const RunResult& result, bool json) {
+    const auto report = [result, json] {
+      ReportError(result.status, result.ending.exit_code, json);
+    };
+    const bool can_print_now = !json || (!printer_.joinable() && net::HasRoom(STDOUT_FILENO));
+    if (can_print_now) return report();
+    const net::ScopedSignalMask blocked(net::BackgroundSignalMask());
+    printer_ = std::jthread([earlier = std::move(printer_), report]() mutable {
+      if (earlier.joinable()) earlier.join();
+      report();
+    });
+  }
+
+ private:
+  std::jthread printer_;
+};
+
 // Acquires the lock, runs the command and releases the lock. Prints all errors.
-RunResult HoldOnce(CommandContext& context, const RunCommand& run) {
+RunResult HoldOnce(CommandContext& context, const RunCommand& run, RunErrors& errors) {
   const Verbosity verbosity = run.wait.is_silent() ? Verbosity::kNothing : Verbosity::kAll;
   Obtained obtained = AcquireForRun(context, run, OptionsFor(run), verbosity);
   if (!obtained.lock.ok()) {
@@ -222,7 +246,7 @@ RunResult HoldOnce(CommandContext& context, const RunCommand& run) {
   } else {
     hold.Release(result);
   }
-  if (!result.status.ok()) ReportError(result.status, result.ending.exit_code, run.common.json);
+  if (!result.status.ok()) errors.Report(result, run.common.json);
   return result;
 }
 
@@ -250,6 +274,7 @@ ExitStatus RunUnderLock(RunCommand& run, const std::string& name) {
     TakeOrder(run);
     log.emplace(run.order->json);
   }
+  RunErrors errors;  // It waits for the reader only after the context has closed the client.
   CommandContext context;
   if (run.wait.verbose) context.events().PrintAll();
   const Orphans orphans(context.io());
@@ -262,7 +287,7 @@ ExitStatus RunUnderLock(RunCommand& run, const std::string& name) {
   for (bool is_first_start = true;; is_first_start = false) {
     const absl::Status opened = OpenAndCheck(context, run, is_first_start);
     if (!opened.ok()) return ReportError(opened, run.common.json);
-    const RunResult result = HoldOnce(context, run);
+    const RunResult result = HoldOnce(context, run, errors);
     if (!run.is_leader || !result.lost || result.is_final) return result.ending;
   }
 }

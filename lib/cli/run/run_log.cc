@@ -26,7 +26,7 @@ void RunLog::WriteFailedStart(const std::string& reason) {
   WriteOfRun("start_failed", "cannot start on this host: " + reason);
 }
 
-void RunLog::WriteStart(int try_number, std::chrono::milliseconds patience) {
+void RunLog::WriteStart(int try_number) {
   if (log_ == nullptr) return;
   const JobOrder& order = *run_.order;
   std::string text = order.late ? "started late" : "started";
@@ -44,7 +44,6 @@ void RunLog::WriteStart(int try_number, std::chrono::milliseconds patience) {
               {"late", order.late},
               {"fence", started_.run.fence},
               {"command", command}});
-  log_->Flush(patience);
 }
 
 void RunLog::WriteRetry(int try_number, const RunResult& result, std::chrono::milliseconds took) {

@@ -23,8 +23,7 @@ class RunLog {
       : log_(log), run_(run), started_(started) {}
 
   void WriteFailedStart(const std::string& reason);
-  // Waits for the reader of the log, but no longer than `patience`.
-  void WriteStart(int try_number, std::chrono::milliseconds patience);
+  void WriteStart(int try_number);
   // The try has failed, and another one follows.
   void WriteRetry(int try_number, const RunResult& result, std::chrono::milliseconds took);
   void WriteNoRetry(const std::string& reason);

@@ -29,6 +29,7 @@
 #include "cli/run/watchdog.h"
 #include "holdfast/lock.h"
 #include "net/clock.h"
+#include "net/stderr_log.h"
 
 namespace holdfast::cli {
 namespace {
@@ -70,6 +71,8 @@ RunResult Supervisor::Run(const ChildPlan& plan, const RunLimits& limits) {
 
 absl::Status Supervisor::Start(const ChildPlan& plan, const RunLimits& limits) {
   if (!HasProc()) PrintStderr("warning: mount /proc, or a lost lock stops only the process group");
+  // Our lines precede the output of the command. The lock is not extended meanwhile.
+  net::FlushStderrLog(policy_.ttl / 20);
   ASSIGN_OR_RETURN(auto child, Child::Prepare(plan));
   RecordValidity();
   deadlines_ = LeaseDeadlines();

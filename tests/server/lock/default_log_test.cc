@@ -1,4 +1,5 @@
 // What a client without an observer writes to stderr.
+#include "holdfast/log_observer.h"
 #include "net/stderr_log.h"
 #include "server/suite.h"
 
@@ -61,6 +62,18 @@ TEST_F(DefaultLogTest, ALossThatOnlyUnlockFindsIsLogged) {
     });
     EXPECT_THAT(log, HasSubstr("account: lost"));
   }
+}
+
+TEST_F(DefaultLogTest, AFailedMassReleaseIsCountedAndHidesNoLoss) {
+  const std::string log = LogOf([](const BlockingClient& /*client*/) {
+    LogObserver observer;
+    const absl::Status failure = absl::UnavailableError("no reply");
+    for (int i = 0; i < 1'000; ++i) observer.OnReleased({.name = "order"}, failure);
+    observer.OnLost({.name = "ledger"}, "it has expired");
+  });
+  EXPECT_LT(std::ranges::count(log, '\n'), 110);
+  EXPECT_THAT(log, HasSubstr("ledger: the lock was lost"));
+  EXPECT_THAT(log, HasSubstr("about failed releases were dropped"));
 }
 
 TEST_F(DefaultLogTest, ASchedulerWithAWrongPasswordSaysSo) {

@@ -25,10 +25,12 @@ static void DeliverResult(napi_env env, Handlers handlers, napi_value method,
   CallHandler(env, handlers, method, 2, arguments);
 }
 
-// Calls onNotice(message).
+// Calls onNotice(message) or onLossNotice(message).
 static void DeliverNotice(napi_env env, Handlers handlers, const holdfast_event* event) {
   napi_value message = MakeText(env, holdfast_error_message(event->error));
-  CallHandler(env, handlers, GetField(env, handlers.object, "onNotice"), 1, &message);
+  const bool is_loss = holdfast_error_code(event->error) == HOLDFAST_LOST;
+  napi_value method = GetField(env, handlers.object, is_loss ? "onLossNotice" : "onNotice");
+  CallHandler(env, handlers, method, 1, &message);
 }
 
 // Calls onPasswordRequest(tag, server).

@@ -238,9 +238,20 @@ static napi_value JoinMetrics(napi_env env, napi_callback_info call) {
   return TakeTextOrFailure(env, joined, error);
 }
 
+// log(topic, line) queues a line for stderr.
+static napi_value Log(napi_env env, napi_callback_info call) {
+  napi_value arguments[2];
+  ReadArguments(env, call, 2, arguments);
+  char* line = ReadText(env, arguments[1], nullptr);
+  holdfast_log((holdfast_log_topic)ReadInteger(env, arguments[0]), line);
+  free(line);
+  return nullptr;
+}
+
 NAPI_MODULE_INIT() {
   holdfast_use_camel_case();
   AddMethod(env, exports, "open", Open, nullptr);
   AddMethod(env, exports, "joinMetrics", JoinMetrics, nullptr);
+  AddMethod(env, exports, "log", Log, nullptr);
   return exports;
 }

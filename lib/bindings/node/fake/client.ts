@@ -177,7 +177,7 @@ export class FakeClient implements NativeClient {
     return {
       onAnswer: (failure) => this.#queueResult(tag, failure),
       onLost: (failure) => {
-        this.#queueEvent(() => this.#events.onNotice(failure.message));
+        this.#queueEvent(() => this.#events.onLossNotice(failure.message));
         this.#queueEvent(() => this.#events.onLost(tag, failure));
       },
       onLockEvent: (...event) => this.#queueEvent(() => this.#events.onLockEvent(...event)),

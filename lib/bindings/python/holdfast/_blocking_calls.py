@@ -5,9 +5,9 @@ from ctypes import c_void_p
 
 from ._errors import Error
 from ._finalizers import free_queue_when_dropped
+from ._log import warn
 from ._native import EVENT_DONE, EVENT_NOTICE, Event, blocking_library, check, library, take_error
 from ._session import tags
-from ._threads import warn
 
 _MOST_IDLE_CALLS = 64
 # Python runs signal handlers only between calls into C, and a signal that another thread receives

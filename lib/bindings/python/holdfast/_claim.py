@@ -15,10 +15,10 @@ from ._callers import Caller, current_caller
 from ._errors import CancelledError, Error, LostError, UndecidedError
 from ._finalizers import when_dropped
 from ._interrupts import watch_statement
+from ._log import Topic, warn, warn_soon
 from ._native import Options
 from ._notification import Notification
 from ._session import AsyncCall, Call, RelayedCall, Session
-from ._threads import log, warn
 
 CLIENT_CLOSED = "the client was closed"
 
@@ -250,7 +250,7 @@ class Claim:
         must_be_raised = isinstance(error, LostError) or self.options.detaches_on_failure
         if must_be_raised and exception is None:
             raise error
-        log.warning("releasing the lock %s: %s", list(self.names), error)
+        warn(f"releasing the lock {list(self.names)}: {error}", Topic.of_release(error))
 
     def _can_release_in_background(self) -> bool:
         """A block waits after all if it must report a loss, or if the session is about to end."""
@@ -371,8 +371,8 @@ def _end_background_release(tag: int) -> None:
     if release is None:
         return
     claim, call = release
-    if call.done.error:
-        warn(f"releasing the lock {list(claim.names)}: {call.done.error}")
+    if error := call.done.error:
+        warn_soon(f"releasing the lock {list(claim.names)}: {error}", Topic.of_release(error))
 
 
 async def _do_nothing() -> None:

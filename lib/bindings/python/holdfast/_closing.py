@@ -15,9 +15,10 @@ from functools import partial
 from . import _greenlets
 from ._blocks import Block, surrounding_blocks
 from ._claim import Claim, active_claims
+from ._log import await_log_for_close, warn
 from ._notification import Notification
 from ._session import RelayedCall, Session
-from ._threads import hidden_threads_must_end, others_need_this_thread, start_hidden_thread, warn
+from ._threads import hidden_threads_must_end, others_need_this_thread, start_hidden_thread
 
 _POLL_SECONDS = 0.005
 _SECONDS_BEFORE_WARNING = 2
@@ -78,6 +79,7 @@ def _close(session: Session, own_blocks: set[Block], patience: float, timeout: f
     for release in releases:  # The caller expects these locks to be free.
         if not release.done.wait(min(patience, _PATIENCE_FOR_RELEASES_SECONDS)):
             break
+    await_log_for_close()
 
 
 def _patience() -> float:

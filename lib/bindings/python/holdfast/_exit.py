@@ -9,6 +9,7 @@ until the process is gone. So the order is:
 4. The locks are released, except those of daemon threads, which are left to expire. A lock with
    `keep_for` stays until its kept time, and one with `detach_on_failure` is detached.
 
+If a log handler hangs, steps 2 and 4 come first, because step 1 would never end.
 The end of a subinterpreter takes the same steps, and ends the package's threads before step 3.
 """
 from __future__ import annotations
@@ -24,6 +25,7 @@ from functools import partial
 from ._claim import Claim, active_claims, background_releases
 from ._finalizers import await_dropped_clients
 from ._interpreter import is_subinterpreter
+from ._log import finish_log
 from ._native_session import NativeSession, all_sessions
 from ._threads import end_hidden_threads
 
@@ -47,6 +49,8 @@ def register() -> None:
 def _on_exit(after_all_handlers: _CallsWhenFreed) -> None:
     # If Python code has run the handlers, as multiprocessing does, os._exit may follow.
     interpreter_ends = sys._getframe().f_back is None
+    if not finish_log():
+        _end_locks(interpreter_ends=False)  # The exit handler of `logging` is about to hang too.
     after_all_handlers.append(partial(_end_locks, interpreter_ends))
 
 
@@ -74,6 +78,7 @@ def _end_locks(interpreter_ends: bool) -> None:
         # Python clears `sys` last. Otherwise `releases` is freed at the end of this function.
         vars(sys)["_holdfast_releases"] = releases
     _tell_holders(ending, daemons)
+    finish_log()
     if interpreter_ends and is_subinterpreter():
         end_hidden_threads()
 

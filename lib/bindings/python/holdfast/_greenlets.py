@@ -15,7 +15,9 @@ from importlib import import_module
 from types import BuiltinFunctionType, ModuleType
 from typing import Any, Protocol
 
-_POLLIN = 1  # eventlet removes this constant from `select`.
+# eventlet removes these constants from `select`.
+_POLLIN = 1
+_POLLOUT = 4
 _FIRST_POLL_SECONDS = 0.0002
 _LONGEST_POLL_SECONDS = 0.01
 
@@ -101,6 +103,16 @@ def wait_until_readable(descriptor: int, seconds: float) -> None:
         else:
             trampoline = import_module("eventlet.hubs").trampoline
             trampoline(descriptor, read=True, timeout=seconds, timeout_exc=socket.timeout)
+
+
+def is_full(stream: Any) -> bool:
+    """Whether a write would wait for the stream's reader. This never switches greenlets."""
+    try:
+        poll = _unpatched(select, "poll")()
+        poll.register(stream.fileno(), _POLLOUT)
+        return not poll.poll(0)
+    except Exception:  # It is no open file, or this system has no poll(2).
+        return False
 
 
 class Gate(Protocol):

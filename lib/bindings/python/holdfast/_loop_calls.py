@@ -10,9 +10,9 @@ from ctypes import c_void_p
 
 from ._errors import Error, OtherError
 from ._finalizers import free_queue_when_dropped
+from ._log import warn
 from ._native import EVENT_DONE, EVENT_NONE, EVENT_NOTICE, Event, check, library, read_error
 from ._session import tags
-from ._threads import warn
 
 
 class LoopCall:

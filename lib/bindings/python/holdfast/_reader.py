@@ -14,6 +14,7 @@ from functools import partial
 
 from . import _greenlets
 from ._errors import Error
+from ._log import Topic, await_log, warn_soon
 from ._native import (
     EVENT_DONE,
     EVENT_LOST,
@@ -27,7 +28,7 @@ from ._native import (
 )
 from ._passwords import Passwords
 from ._session import Listener, LockEvent, LossHandler, RelayedCall, tell_listener
-from ._threads import hidden_threads_must_end, start_hidden_thread, warn
+from ._threads import hidden_threads_must_end, start_hidden_thread
 
 _TAG_OF_CLOSE = 0
 # A wait does not end when the program closes the queue's descriptor.
@@ -73,6 +74,7 @@ class Reader:
         self.deliver_events()  # Warnings about the configuration come before the call's own.
         start_hidden_thread(partial(_read, weakref.ref(self), self._queue, identity))
         self._thread_is_greenlet = _greenlets.are_threads_replaced()
+        await_log()
 
     def new_call(self) -> RelayedCall:
         """Returns a call that this reader finishes when its result arrives."""
@@ -130,7 +132,7 @@ class Reader:
         elif kind == EVENT_LOST and error:
             self._on_loss(tag, error)
         elif kind == EVENT_NOTICE:
-            warn(str(error))
+            warn_soon(str(error), Topic.of_notice(error))
         elif kind in LISTENER_EVENTS and self._listener:
             # These events have the lock's names as their message, and microseconds as their tag.
             event = LockEvent(LISTENER_EVENTS[kind], name=str(error), duration=tag / 1e6)

@@ -10,9 +10,10 @@ from ctypes import c_uint64, c_void_p
 from typing import NamedTuple, Protocol
 
 from ._errors import Error
+from ._log import await_log, warn, warn_soon
 from ._native import Options
 from ._notification import Notification
-from ._threads import log, running_user_code, warn
+from ._threads import running_user_code
 
 _MOST_REMEMBERED_WARNINGS = 1000
 RETRY_SECONDS = 0.05  #: The pause before a call that `Session.should_retry` asks for.
@@ -37,7 +38,7 @@ def tell_listener(listener: Listener, event: LockEvent) -> None:
         with running_user_code():
             listener(event)
     except (Exception, SystemExit) as failure:
-        warn(f"the listener failed: {failure!r}")
+        warn_soon(f"the listener failed: {failure!r}")
 
 
 class Call(Protocol):
@@ -75,6 +76,7 @@ class RelayedCall:
 
     def wait(self) -> Error | None:
         self.done.wait(poll=self._poll)
+        await_log()  # Another thread has queued the notices about this call.
         return self.done.error
 
     async def wait_async(self) -> Error | None:
@@ -106,7 +108,7 @@ class Session(ABC):
         if len(self._warnings) >= _MOST_REMEMBERED_WARNINGS:
             self._warnings.clear()
         self._warnings.add(message)
-        log.warning("%s", message)
+        warn(message)
 
     def blocking_call(self) -> BlockingCall:
         """Returns a call that the current thread must wait for."""

@@ -9,18 +9,15 @@ from __future__ import annotations
 
 import _thread
 import gc
-import logging
 import os
 import sys
 import threading
 import weakref
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 
 from . import _greenlets
 from ._interpreter import allows_daemon_threads
-
-log = logging.getLogger("holdfast")
 
 _FORK_PATIENCE_SECONDS = 10
 _POLL_SECONDS = 0.005
@@ -38,6 +35,12 @@ class _Lifetime:
 
 _lifetimes: set[weakref.ref[_Lifetime]] = set()
 _must_end = False
+
+
+def real_monotonic() -> float:
+    """freezegun replaces time.monotonic in all modules but a few, such as `threading`."""
+    monotonic: Callable[[], float] = vars(threading)["_time"]
+    return monotonic()
 
 
 def _this_thread() -> tuple[int, int]:
@@ -116,13 +119,6 @@ def program_has_other_threads() -> bool:
     return bool(listed - {threading.current_thread()})
 
 
-def warn(message: str) -> None:
-    """Logs a warning on any thread. A broken log handler must not end that thread."""
-    if log.isEnabledFor(logging.WARNING):
-        with suppress(Exception), running_user_code():
-            log.warning("%s", message)
-
-
 @contextmanager
 def running_user_code() -> Iterator[None]:
     """Surrounds each call of the user's code that may happen on a hidden thread."""
@@ -175,6 +171,8 @@ def _before_fork() -> None:
         if not _has_other_thread(_in_user_code):
             return
         _greenlets.sleep(_POLL_SECONDS)
+    if _greenlets.is_full(sys.stderr):
+        return  # Until the fork, a listener would keep its thread from reporting losses.
     # The log cannot take this message, because a log handler may be what hangs.
     print(
         f"holdfast: a fork has waited {_FORK_PATIENCE_SECONDS} s for a password function, listener "

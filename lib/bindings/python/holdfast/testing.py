@@ -5,6 +5,7 @@ from ._client import Client
 from ._fake.session import FakeSession
 from ._fake.store import FakeStore
 from ._fake.terms import Settings
+from ._log import await_log
 from ._session import Listener, Session
 
 
@@ -43,6 +44,7 @@ class FakeServers:
         """Takes the lock from all its holders."""
         with self._store.mutex:
             self._store.take_from_all(name)
+        await_log()
 
     def set_available(self, available: bool) -> None:
         """While the servers are unavailable, calls wait or fail with NoQuorumError."""

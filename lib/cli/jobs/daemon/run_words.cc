@@ -12,6 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/common/process.h"
+#include "cli/common/report.h"
 #include "net/system.h"
 
 namespace holdfast::cli {
@@ -86,6 +87,7 @@ absl::Status ExecJobNow(const Job& job, JobRecord::Time now, const CommonOptions
                         std::optional<JobRecord::Time> repeat_of) {
   std::vector<std::string> words = WordsFor(job, now, {}, job.options.overlap);
   std::vector<std::string> environment = EnvironmentFor(job, {.repeat_of = repeat_of}, common);
+  FinishStderr();
   execve(kThisProgram, PointersTo(words).data(), PointersTo(environment).data());
   return SystemError(HasProc() ? "cannot start the job" : "jobs run needs /proc to be mounted");
 }

@@ -19,6 +19,7 @@
 #include "base/text.h"
 #include "cli/common/process.h"
 #include "config/tree.h"
+#include "net/output.h"
 #include "net/system.h"
 
 namespace holdfast::cli {
@@ -191,7 +192,7 @@ absl::Status ReplaceCrontab(const std::string& path, const std::string& text,
   std::string copy = target.parent_path() / ".holdfast-XXXXXX";  // cron ignores hidden files.
   const net::UniqueFd file(mkstemp(copy.data()));
   if (!file) return failure("create a copy in its directory");
-  WriteAll(file.get(), text);
+  net::WriteAll(file.get(), text);
   absl::Status status;
   if (lseek(file.get(), 0, SEEK_CUR) != std::ssize(text) || fsync(file.get()) != 0) {
     status = failure("write its copy");

@@ -7,14 +7,12 @@ import threading
 from collections.abc import Callable
 
 from .._notification import Notification
-from .._threads import hidden_threads_must_end, start_hidden_thread
+from .._threads import hidden_threads_must_end, real_monotonic, start_hidden_thread
 
 _LONGEST_SLEEP_MS = 1000  # The thread ends this soon after the last lock.
 
 
 def real_now_ms() -> float:
-    """freezegun replaces time.monotonic in all modules but a few, such as `threading`."""
-    real_monotonic: Callable[[], float] = vars(threading)["_time"]
     return real_monotonic() * 1000
 
 

@@ -8,8 +8,8 @@ from typing import TypeVar
 
 from .._claim import report_loss
 from .._errors import Error
+from .._log import Topic, warn_soon
 from .._session import Call, Listener, LockEvent, tell_listener
-from .._threads import warn
 from .._tokens import SLOT_SEPARATOR
 from .clock import real_now_ms
 from .terms import Terms
@@ -83,7 +83,7 @@ class Entry:
             tell_listener(self._listener, event)
 
     def announce_forgotten(self, limit_ms: float) -> None:
-        warn(
+        warn_soon(
             f'the lock "{self.name}" was garbage-collected without having been released, so it '
             f"ends {_duration_text(limit_ms)} after it was acquired; keep a reference to it until "
             "you release it"
@@ -92,7 +92,7 @@ class Entry:
     def announce_loss(self, error: Error) -> None:
         if self.is_detached:
             return
-        warn(f"lost the lock {error}")
+        warn_soon(f"lost the lock {error}", Topic.LOSS)
         self.announce("lost")
         report_loss(self.call.tag, error)
 

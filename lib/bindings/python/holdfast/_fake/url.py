@@ -9,8 +9,8 @@ from contextlib import suppress
 from typing import Any
 
 from .._errors import InvalidArgumentError
+from .._log import log, warn
 from .._session import Listener
-from .._threads import log, warn
 from .config import (
     check_other_format,
     check_own_format,

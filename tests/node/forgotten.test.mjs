@@ -108,6 +108,48 @@ for (const [kind, servers] of Object.entries({ fake: FAKE, real: config })) {
     assert.deepEqual(notices, []);
   });
 
+  test(`${kind}: a lock of await using lasts while its function waits forever`, async () => {
+    const notices = await resultOf(async ({ open, collectAll, wait, say }) => {
+      const locks = open();
+      async function holdForever(acquire, begun) {
+        await using lock = await acquire();
+        begun(lock.held);
+        await new Promise(() => {});
+      }
+      const token = (await locks.acquire('scope attached', { wait })).detach();
+      for (const acquire of [
+        () => locks.acquire('scope', { wait }),
+        () => locks.tryAcquire('scope shared', { wait, shared: true }),
+        () => locks.attach('scope attached', token),
+      ]) {
+        await new Promise((begun) => void holdForever(acquire, begun));
+      }
+      new AsyncDisposableStack().use(await locks.acquire('stack', { wait }));
+      require('util').inspect(await locks.acquire('only printed', { wait }));
+      say(await collectAll(locks));
+    }, servers);
+    assert.deepEqual(notices, ['only printed: 1 h']);
+  });
+
+  test(`${kind}: a lock of await using is freed after its release or loss`, async () => {
+    const freed = await resultOf(async ({ open, collectUntil, wait, say }) => {
+      const locks = open();
+      const freed = [];
+      const registry = new FinalizationRegistry((name) => freed.push(name));
+      async function hold(name, options, work) {
+        await using lock = await locks.acquire(name, { wait, ...options });
+        registry.register(lock, name);
+        await work();
+      }
+      await hold('ended', {}, () => {});
+      void hold('expired', { ttl: 1000, autoExtend: false }, () => new Promise(() => {}));
+      await collectUntil(() => freed.length === 2);
+      say(freed.sort());
+      registry.unregister(locks); // Both must live until here.
+    }, servers);
+    assert.deepEqual(freed, ['ended', 'expired']);
+  });
+
   test(`${kind}: the loss of a forgotten lock reaches its signal's listeners`, async () => {
     const result = await resultOf(
       async ({ open, collectAll, collectUntil, wait, say }) => {
@@ -144,4 +186,18 @@ test('fake: only a forgotten lock ends an hour after its grant', async () => {
     say({ early, late, referenced: referenced.held });
   }, FAKE);
   assert.deepEqual(held, { early: true, late: false, referenced: true });
+});
+
+test('a spy can replace the method that await using calls', async () => {
+  const calls = await resultOf(async ({ open, say }) => {
+    let calls = 0;
+    {
+      const lock = await open().acquire('spied');
+      lock[Symbol.asyncDispose] = async () => void ++calls;
+      await using spied = lock;
+      spied.check();
+    }
+    say(calls);
+  }, FAKE);
+  assert.equal(calls, 1);
 });

@@ -118,8 +118,9 @@ export class ClientImpl {
 
   /**
    * Locks all names together, until you release the lock. If it is garbage-collected before that,
-   * and has no `maxHold`, it ends an hour after it was acquired. Keeping only its `signal` does not
-   * prevent that. In a generator, which its consumer may abandon, set a short `maxHold`.
+   * and has no `maxHold`, it ends an hour after it was acquired. `await using` prevents that, but
+   * keeping only its `signal` does not. In a generator, which its consumer may abandon, set a short
+   * `maxHold`.
    */
   async acquire(names: Names, ...args: Settings): Promise<Lock> {
     const request = toRequest(names, toLockOptions(args), LOCK_OPTIONS);

@@ -8,6 +8,10 @@ import type { LockState } from './lock-state';
 /** A lock that was acquired. A plain object can have this type. */
 export type Lock = Pick<LockImpl, keyof LockImpl>;
 
+function finish(this: LockImpl): Promise<void> {
+  return this.state.finish();
+}
+
 export class LockImpl {
   readonly names: readonly string[];
   /** The fencing token. With several names, it is that of the first name in byte order. */
@@ -88,8 +92,16 @@ export class LockImpl {
    * detaches one with `detachOnFailure`. Only a loss is an error; other failures go to the log.
    * If the scope throws too, you get a SuppressedError: `error` is the loss, `suppressed` is yours.
    */
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.#state.finish();
+  get [Symbol.asyncDispose](): () => Promise<void> {
+    // `await using` reads this at its declaration. V8 collects a function that awaits a promise
+    // that never settles, while the timers that it has started work on under the lock.
+    if (#state in this) this.#state.lockOfScope = this;
+    return finish;
+  }
+
+  /** Without a setter, CommonJS would silently ignore an assignment, such as that of a spy. */
+  set [Symbol.asyncDispose](value: () => Promise<void>) {
+    Object.defineProperty(this, Symbol.asyncDispose, { value, writable: true, configurable: true });
   }
 
   /** Stops extending the lock without releasing it, and returns the release token for `attach`. */

@@ -2,9 +2,9 @@
 set -euo pipefail
 usage='Usage: tests/released/examples.sh COMMIT BUILD
 
-Runs the C, C++, Node and Python examples of the last release with the libraries and packages of BUILD, after the steps
-of the upgrade page. COMMIT is the hash of that release. BUILD is a directory such as build/release, after
-scripts/build. Exits with 77 if the host does not permit namespaces.'
+Runs the C, C++, Node and Python examples of the last release with the libraries and packages of BUILD. COMMIT is the
+hash of that release. BUILD is a directory such as build/release, after scripts/build. Exits with 77 if the host does
+not permit namespaces.'
 # shellcheck source=unpack.sh
 source "$(dirname "$0")/unpack.sh"
 
@@ -22,12 +22,6 @@ done
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
-
-# The release has the new headers too, so its own programs still build after this edit.
-apply_upgrade_steps() {
-  sed -i -e 's,<holdfast/blocking.h>,<holdfast/sync/client.h>,' -e 's,<holdfast/config.h>,<holdfast/sync/config.h>,' \
-    "$old/docs/examples/cpp/coroutine_service.cc" "$old/tests/docs/reader.h"
-}
 
 # `cmake --install` and the manual's test write into a build folder, so they get a stand-in for BUILD. It has the
 # modules of Node in the versions for which the examples were written.
@@ -69,7 +63,6 @@ run_cpp() {
   timeout --foreground 600 "$released/examples_test" --gtest_brief=1 --gtest_filter=-CppExample.FirstLockSaysWhyItWaits
 }
 
-apply_upgrade_steps
 make_stand_in
 run_cpp
 "$old/tests/node/run" build docs

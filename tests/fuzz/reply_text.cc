@@ -51,7 +51,7 @@ bool TakeElement(std::string_view& text, Reply& reply, std::size_t parent, int d
   for (; !text.empty(); text.remove_prefix(1)) {
     const char c = text.front();
     if (c == ']' && depth > 0) return false;
-    if (c == '[' && depth <= core::ReplyLimits::kDepth) {
+    if (c == '[' && depth < core::ReplyLimits::kDepth) {
       TakeArray(text, reply, parent, depth);
       return true;
     }

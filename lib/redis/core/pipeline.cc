@@ -11,10 +11,11 @@ void Pipeline::Command(Tag tag, std::span<const std::string_view> words, TimePoi
   tags_.push_back(tag);
 }
 
-void Pipeline::Append(std::string_view bytes, std::size_t commands, Tag tag, TimePoint deadline) {
+void Pipeline::Append(std::string_view bytes, std::size_t commands, Tag tag, TimePoint deadline,
+                      std::size_t parts) {
   outgoing_.append(bytes);
-  for (std::size_t i = 0; i < commands; ++i) {
-    replies_.push_back({deadline});
+  for (std::size_t i = 1; i <= commands; ++i) {
+    replies_.push_back({.deadline = deadline, .parts = i == commands ? parts : 1});
     tags_.push_back(tag);
   }
 }
@@ -47,7 +48,7 @@ bool Pipeline::Receive(std::string_view bytes, Receiver& receiver) {
   bytes_since_reply_ += bytes.size();
   RecordMessageSize(bytes_since_reply_);
   while (true) {
-    const ReplyReader::Result result = reader_.Next();
+    const ReplyReader::Result result = reader_.Next(replies_.empty() ? 1 : replies_.front().parts);
     if (result == ReplyReader::Result::kError) return false;
     if (result == ReplyReader::Result::kNeedMore) return true;
     bytes_since_reply_ = 0;

@@ -56,8 +56,10 @@ class Pipeline {
   // Calls a script for one tag or several. For several, the reply has an answer for each tag, in
   // their order.
   void Call(std::span<const Tag> tags, const ScriptCall& call, TimePoint deadline);
-  // Appends `bytes`, which contain `commands` commands. `tag` gets a reply for each of them.
-  void Append(std::string_view bytes, std::size_t commands, Tag tag, TimePoint deadline);
+  // Appends `bytes`, which contain `commands` commands. `tag` gets a reply for each of them. The
+  // limits apply to each of the `parts` of the last reply.
+  void Append(std::string_view bytes, std::size_t commands, Tag tag, TimePoint deadline,
+              std::size_t parts = 1);
 
   std::size_t unwritten() const { return outgoing_.size(); }  // In bytes.
 
@@ -97,6 +99,7 @@ class Pipeline {
   struct AwaitedReply {
     TimePoint deadline;
     std::size_t answers = 1;  // The number of tags that it answers.
+    std::size_t parts = 1;    // For ReplyLimits::For().
   };
 
   static constexpr std::size_t kLargeMessageBytes = std::size_t{256} * 1024;

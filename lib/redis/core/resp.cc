@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "redis/core/reply.h"
@@ -34,7 +35,7 @@ class Parser {
 
   const char* Whole() {
     // How many elements are to come: first of all the reply, then in each array within another.
-    std::array<std::size_t, ReplyLimits::kDepth + 1> left = {1};
+    std::array<std::size_t, kUsualDepth + 1> left = {1};
     int depth = 0;
     const char* at = begin_;
     while (left[depth] > 0) {
@@ -50,6 +51,7 @@ class Parser {
 
  private:
   static constexpr std::ptrdiff_t kShortest = 4;  // ":1\r\n"
+  static constexpr int kUsualDepth = 7;
 
   // `inside`: how many elements of it follow.
   const char* Element(const char* at, int depth, std::size_t& inside) {
@@ -117,7 +119,7 @@ class Parser {
   }
 
   bool TakeArray(std::size_t size, int depth) {
-    if (size > elements_left_ || depth == ReplyLimits::kDepth) return false;
+    if (size > elements_left_ || depth == kUsualDepth) return false;
     elements_left_ -= size;
     reply_.AddArrayOf(size);
     return true;
@@ -158,7 +160,7 @@ std::string FirstLine(std::string_view bytes) {
   return text;
 }
 
-// Of the reader's innermost unfinished element; the stack has another form since hiredis 1.0.
+// Of the reader's unfinished element; the stack has another form since hiredis 1.0.
 template <class Reader>
 int TypeUnderWay(const Reader& reader) {
   if (reader.ridx < 0) return 0;
@@ -223,21 +225,19 @@ void AppendArguments(std::string& out, std::span<const std::string_view> argumen
 }
 
 // Turns hiredis' callbacks into elements of a Reply. A callback must not throw and answers null to
-// end the parse, for which hiredis says "Out of memory": `problem` has the real reason. Objects are
-// indices into the reply, one up, because null means failure.
+// end the parse, for which hiredis says "Out of memory": `problem` has the real reason.
+//
+// hiredis 0.14 cannot nest arrays as deeply as Redis does. So it reads one element at a time, and
+// takes the header of an array for an integer, while this class tracks the open arrays.
 struct ReplyReader::Builder {
-  explicit Builder(const ReplyLimits& reply_limits) : limits(reply_limits) {}
+  struct OpenArray {
+    std::size_t index = 0;  // In `reply`.
+    std::size_t missing = 0;
+  };
 
   static Builder& Of(const redisReadTask* task) { return *static_cast<Builder*>(task->privdata); }
-  static void* Object(std::size_t index) {
-    return reinterpret_cast<void*>(index + 1);  // NOLINT(performance-no-int-to-ptr)
-  }
-  static std::size_t Parent(const redisReadTask* task) {
-    if (task->parent == nullptr) return Reply::kNone;
-    return reinterpret_cast<std::size_t>(task->parent->obj) - 1;
-  }
 
-  // Since version 1.0, hiredis also reads RESP3, and arrays of any depth.
+  // Since version 1.0, hiredis also reads RESP3.
   static bool IsResp2(const redisReadTask* task) {
     return task->type <= REDIS_REPLY_ERROR && task->type != REDIS_REPLY_NIL;
   }
@@ -246,9 +246,6 @@ struct ReplyReader::Builder {
     const char type = kTypeBytes[std::min<std::size_t>(task->type, kTypeBytes.size() - 1)];
     Of(task).problem = std::string("a reply of the type \"") + type + "\", which is not RESP2";
     return nullptr;
-  }
-  static int Depth(const redisReadTask* task) {
-    return task->parent == nullptr ? 0 : 1 + Depth(task->parent);
   }
 
   static void* Text(const redisReadTask* task, char* bytes, std::size_t size) {
@@ -263,42 +260,68 @@ struct ReplyReader::Builder {
     ReplyType type = ReplyType::kString;
     if (task->type == REDIS_REPLY_ERROR) type = ReplyType::kError;
     if (task->type == REDIS_REPLY_STATUS) type = ReplyType::kStatus;
-    return Object(self.reply.AddText(Parent(task), type, {bytes, size}));
-  }
-
-#if defined(HIREDIS_MAJOR) && HIREDIS_MAJOR >= 1
-  using ElementCount = std::size_t;
-#else
-  using ElementCount = int;
-#endif
-  static void* Array(const redisReadTask* task, ElementCount count) {
-    Builder& self = Of(task);
-    if (!IsResp2(task)) return Refuse(task);
-    if (Depth(task) > ReplyLimits::kDepth) {
-      self.problem = "arrays nested more than " + std::to_string(ReplyLimits::kDepth) + " deep";
-      return nullptr;
-    }
-    // Arrays within arrays announce more together than each of them.
-    self.announced += static_cast<std::size_t>(count);
-    if (self.announced > self.limits.elements) {
-      self.problem = "an array of " + std::to_string(count) + " elements, where at most " +
-                     std::to_string(self.limits.elements) + " are allowed";
-      return nullptr;
-    }
-    return Object(self.reply.AddArray(Parent(task)));
+    self.reply.AddText(self.TakePlace(), type, {bytes, size});
+    return &self;
   }
 
   static void* Integer(const redisReadTask* task, long long value) {
-    return Object(Of(task).reply.AddInteger(Parent(task), value));
+    Builder& self = Of(task);
+    if (self.reads_array_header) return self.Array(value);
+    self.reply.AddInteger(self.TakePlace(), value);
+    return &self;
   }
 
   static void* Nil(const redisReadTask* task) {
-    return IsResp2(task) ? Object(Of(task).reply.AddNil(Parent(task))) : Refuse(task);
+    return IsResp2(task) ? Of(task).AddNil() : Refuse(task);
   }
 
-  void Start() {
-    reply.Clear();
-    announced = 0;
+  void* AddNil() {
+    reply.AddNil(TakePlace());
+    return this;
+  }
+
+  void* Array(long long count) {
+    if (count == -1) return AddNil();
+    if (count < 0) {
+      problem = "the length of an array is out of range";
+      return nullptr;
+    }
+    if (open.size() == ReplyLimits::kDepth) {
+      problem = "arrays nested more than " + std::to_string(ReplyLimits::kDepth) + " deep";
+      return nullptr;
+    }
+    // Arrays within arrays announce more together than each of them.
+    announced += static_cast<std::size_t>(count);
+    if (announced > limits.elements) {
+      problem = "an array of " + std::to_string(count) + " elements, where at most " +
+                std::to_string(limits.elements) + " are allowed";
+      return nullptr;
+    }
+    open.push_back({reply.AddArray(TakePlace()), static_cast<std::size_t>(count)});
+    return this;
+  }
+
+  // Counts a new element, and returns its parent.
+  std::size_t TakePlace() {
+    if (open.empty()) return Reply::kNone;
+    --open.back().missing;
+    return open.back().index;
+  }
+
+  // `type` is the first byte of the next element, which hiredis has not read yet.
+  void StartElement(char& type) {
+    if (open.empty()) {
+      reply.Clear();
+      announced = 0;
+    }
+    reads_array_header = type == '*';
+    if (reads_array_header) type = ':';
+  }
+
+  // Returns whether the element has completed the reply.
+  bool EndElement() {
+    while (!open.empty() && open.back().missing == 0) open.pop_back();
+    return open.empty();
   }
 
   std::size_t bytes_left() const { return limits.bytes - reply.text_bytes(); }
@@ -308,8 +331,10 @@ struct ReplyReader::Builder {
     return nullptr;
   }
 
-  ReplyLimits limits;
+  ReplyLimits limits;  // For the present reply.
   Reply reply;
+  std::vector<OpenArray> open;  // From the outermost to the innermost.
+  bool reads_array_header = false;
   std::size_t announced = 0;  // Elements of the reply's arrays so far.
   std::string problem;
   // Whether a long line has not ended yet. hiredis would search all of it again after each read.
@@ -323,7 +348,7 @@ void ReplyReader::StartAfresh() {
   static constinit redisReplyObjectFunctions functions = [] {
     redisReplyObjectFunctions f = {};
     f.createString = &Builder::Text;
-    f.createArray = &Builder::Array;
+    f.createArray = [](const redisReadTask* task, auto) { return Builder::Refuse(task); };
     f.createInteger = &Builder::Integer;
     f.createNil = &Builder::Nil;
 #if defined(HIREDIS_MAJOR) && HIREDIS_MAJOR >= 1
@@ -335,7 +360,7 @@ void ReplyReader::StartAfresh() {
     f.freeObject = [](void*) {};
     return f;
   }();
-  builder_ = std::make_unique<Builder>(limits_);
+  builder_ = std::make_unique<Builder>();
   if (reader_ != nullptr) redisReaderFree(reader_);
   reader_ = redisReaderCreateWithFunctions(&functions);
   if (reader_ == nullptr) {
@@ -349,13 +374,11 @@ ReplyReader::~ReplyReader() {
   if (reader_ != nullptr) redisReaderFree(reader_);
 }
 
-void ReplyReader::set_limits(ReplyLimits limits) {
-  limits_ = limits;
-  builder_->limits = limits;
-}
+// Whether hiredis has the beginning of an element.
+bool ReplyReader::HasElement() const { return reader_->ridx != -1 || reader_->pos < reader_->len; }
 
-// Whether hiredis has the beginning of a reply.
-bool ReplyReader::IsPartial() const { return reader_->ridx != -1 || reader_->pos < reader_->len; }
+// Whether a reply has begun that hiredis must finish.
+bool ReplyReader::IsPartial() const { return HasElement() || !builder_->open.empty(); }
 
 bool ReplyReader::FreeBuffers() {
   if (!error_.empty() || !fed_.empty() || IsPartial()) return false;
@@ -375,11 +398,12 @@ void ReplyReader::Feed(std::string_view bytes) {
   }
 }
 
-ReplyReader::Result ReplyReader::Next() {
+ReplyReader::Result ReplyReader::Next(std::size_t parts) {
   if (!error_.empty()) return Result::kError;
-  if (fed_.empty()) return NextByParts();
+  builder_->limits = limits_.For(parts);
+  if (fed_.empty()) return NextByElements();
   const std::string_view left = std::string_view(fed_).substr(read_);
-  const std::size_t taken = ReadWholeReply(left, limits_, builder_->reply);
+  const std::size_t taken = ReadWholeReply(left, builder_->limits, builder_->reply);
   const bool whole = taken > 0;
   if (!whole && redisReaderFeed(reader_, left.data(), left.size()) != REDIS_OK) {
     return Fail("out of memory");
@@ -389,22 +413,27 @@ ReplyReader::Result ReplyReader::Next() {
     fed_.clear();
     read_ = 0;
   }
-  return whole ? Result::kReply : NextByParts();
+  return whole ? Result::kReply : NextByElements();
 }
 
-ReplyReader::Result ReplyReader::NextByParts() {
-  // Without this check, hiredis would begin a reply of which it has no byte, and seem partial.
-  if (!IsPartial()) return Result::kNeedMore;
-  // hiredis keeps the tasks of an unfinished reply; only a finished one is followed by a new one.
-  if (reader_->ridx == -1) builder_->Start();
-  void* reply = nullptr;
-  if (!builder_->awaits_line_end && redisReaderGetReply(reader_, &reply) != REDIS_OK) {
-    return Fail(Explain());
+ReplyReader::Result ReplyReader::NextByElements() {
+  while (HasElement()) {
+    if (reader_->ridx == -1) builder_->StartElement(reader_->buf[reader_->pos]);
+    void* element = nullptr;
+    if (!builder_->awaits_line_end && redisReaderGetReply(reader_, &element) != REDIS_OK) {
+      return Fail(Explain());
+    }
+    if (element == nullptr) return AwaitRestOfElement();
+    if (builder_->EndElement()) return Result::kReply;
   }
-  if (reply != nullptr) return Result::kReply;
-  // The remaining bytes are the start of one reply. This check stops a line that never ends.
+  return Result::kNeedMore;
+}
+
+ReplyReader::Result ReplyReader::AwaitRestOfElement() {
+  // The remaining bytes are the start of one element. This check stops a line that never ends.
   const std::size_t left = reader_->len - reader_->pos;
-  if (left > limits_.bytes + kFrameBytes || AnnouncedBytes(*reader_) > builder_->bytes_left()) {
+  if (left > builder_->limits.bytes + kFrameBytes ||
+      AnnouncedBytes(*reader_) > builder_->bytes_left()) {
     builder_->TooLong();
     return Fail(Explain());
   }

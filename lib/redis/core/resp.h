@@ -81,9 +81,17 @@ class WrittenArguments {
 
 // Limits on the memory that a reply may take. The reader checks the limits before it allocates.
 struct ReplyLimits {
-  std::size_t bytes = 64 * 1024;    // Of the texts in one reply.
-  std::size_t elements = 1024;      // Of one reply, in all its arrays.
-  static constexpr int kDepth = 7;  // Arrays within arrays; the limit of hiredis 0.14.
+  // The most arrays within each other. The reply to COMMAND DOCS has about a dozen.
+  static constexpr int kDepth = 64;
+
+  // The limits for an array of `parts` replies, each of which has these limits.
+  constexpr ReplyLimits For(std::size_t parts) const {
+    if (parts == 1) return *this;
+    return {.bytes = parts * bytes, .elements = parts * (elements + 1)};
+  }
+
+  std::size_t bytes = 64 * 1024;  // Of the texts in one reply.
+  std::size_t elements = 1024;    // Of one reply, in all its arrays.
 };
 
 // For the replies to Holdfast's own commands. The largest are CLUSTER SLOTS with a range for each
@@ -104,13 +112,14 @@ class ReplyReader {
   ReplyReader& operator=(const ReplyReader&) = delete;
 
   // Sets the limits for later replies.
-  void set_limits(ReplyLimits limits);
+  void set_limits(ReplyLimits limits) { limits_ = limits; }
 
   // Adds what was received. May be followed by any number of calls to Next().
   void Feed(std::string_view bytes);
 
-  // Reads the next reply; it stays valid until the next call of Next().
-  Result Next();
+  // Reads the next reply; it stays valid until the next call of Next(). `parts` is for
+  // ReplyLimits::For().
+  Result Next(std::size_t parts = 1);
 
   const Reply& reply() const;
 
@@ -126,8 +135,10 @@ class ReplyReader {
  private:
   struct Builder;
   void StartAfresh();
+  bool HasElement() const;
   bool IsPartial() const;
-  Result NextByParts();
+  Result NextByElements();
+  Result AwaitRestOfElement();
   Result Fail(std::string error);
   std::string Explain() const;
 

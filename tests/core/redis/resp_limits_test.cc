@@ -81,9 +81,20 @@ TEST(ReplyLimitsTest, ArraysOfArraysCannotMultiplyTheLimit) {
 }
 
 TEST(ReplyLimitsTest, DepthIsBounded) {
-  EXPECT_THAT(ReadPieces({Repeat("*1\r\n", ReplyLimits::kDepth + 1) + ":1\r\n"}),
-              ElementsAre("[[[[[[[[:1]]]]]]]]"));
-  EXPECT_THAT(ReadPieces({Repeat("*1\r\n", ReplyLimits::kDepth + 2)}), BrokenBecause("nested"));
+  EXPECT_THAT(ReadPieces({Repeat("*1\r\n", ReplyLimits::kDepth + 1)}), BrokenBecause("nested"));
+}
+
+TEST(ReplyLimitsTest, DeepReplyIsReadHoweverItArrives) {
+  for (int depth = 1; depth <= ReplyLimits::kDepth; ++depth) {
+    const std::string bytes =
+        Repeat("*2\r\n", depth) + ":1\r\n" + Repeat("$1\r\n*\r\n", depth) + "+next\r\n";
+    const std::string shown = Repeat("[", depth) + ":1" + Repeat(" '*']", depth);
+    const std::string_view view = bytes;
+    for (std::size_t cut = 0; cut < bytes.size(); cut += 1 + depth / 4) {
+      ASSERT_THAT(ReadPieces({view.substr(0, cut), view.substr(cut)}), ElementsAre(shown, "+next"))
+          << "depth " << depth << ", cut at " << cut;
+    }
+  }
 }
 
 TEST(ReplyErrorTest, NumbersOutOfRangeAreErrors) {

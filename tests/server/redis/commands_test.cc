@@ -10,6 +10,14 @@ class RedisCommandsTest : public ::testing::Test {
   const BlockingRedis redis_ = NewRedis(server_.url());
 };
 
+TEST_F(RedisCommandsTest, DeepestRepliesOfRedisAreRead) {
+  const auto replies =
+      redis_.Pipeline(Batch().Add({"COMMAND", "DOCS"}).Add({"COMMAND"}).Add({"INCR", "n"}));
+  ASSERT_THAT(replies, Each(IsOk()));
+  EXPECT_TRUE(replies[0]->Find("xadd").has_value());
+  EXPECT_EQ(replies[2]->integer(), 1);
+}
+
 TEST_F(RedisCommandsTest, RepliesOfAllTypes) {
   EXPECT_TRUE(redis_.Execute({"SET", "a", "1"})->is_ok());
   EXPECT_EQ(redis_.Execute({"INCR", "a"})->integer(), 2);

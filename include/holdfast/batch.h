@@ -12,7 +12,8 @@
 namespace holdfast {
 
 // A list of commands for `Redis::Pipeline` or `Redis::Transaction`. The commands are executed in
-// the order in which they were added. An empty batch is allowed, and gives an empty list of
+// the order in which they were added. On a cluster, that holds for the commands of each slot (see
+// `Redis`). An empty batch is allowed, and gives an empty list of
 // replies.
 //
 //   redis.Transaction(Batch().Add({"DECR", "stock"}).Add({"RPUSH", "orders", order}), …)

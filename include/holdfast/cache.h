@@ -58,7 +58,8 @@ using CacheCall = absl::AnyInvocable<void(Completion<Result>)>;
 //
 // Sizes: a value may have at most `RedisOptions::max_reply_bytes` bytes after encoding, because a
 //   larger one could not be read back. Set, SetMany and SetFields fail with kInvalidArgument if a
-//   value is too large, and then store none of their values.
+//   value is too large, and then store none of their values. The values that GetMany or GetAll
+//   returns may be larger together.
 // Order: the writes that one thread starts for a key take effect in that order, even if the thread
 //   does not wait for their results. Clear is the exception.
 // Time: each operation ends within the Redis client's `command_timeout`, unless its comment says
@@ -104,12 +105,8 @@ class Cache {
   // another Redis type, gives nullopt. The values are read atomically (MGET), although on a cluster
   // that holds only for the keys of each slot.
   // Signature: void(absl::StatusOr<std::vector<std::optional<std::string>>>).
-  // Limits: if there are more than 5,000 keys, or if the reply would exceed
-  //   `RedisOptions::max_reply_bytes` or `max_reply_elements`, the values are read in several
-  //   parts. That is not atomic, and may take several command timeouts.
-  // Permissions: a script measures the reply, so the ACL should allow +eval (with
-  //   `RedisOptions::read_from_replicas`, +eval_ro). Without scripts, values that together exceed
-  //   `max_reply_bytes` cause a protocol error.
+  // Limits: more than 100,000 keys, or more than `RedisOptions::max_reply_elements`, are read in
+  //   several parts, which is not atomic.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<std::optional<std::string>>>))
                 CompletionToken>
   auto GetMany(const Keys& keys, CompletionToken&& completion_token) const {
@@ -324,10 +321,6 @@ class Cache {
   // Returns all fields of the hash `key` with their values, or an empty map if there is no such
   // key.
   // Signature: void(absl::StatusOr<std::map<std::string, std::string>>).
-  // Limits: if the reply would exceed `RedisOptions::max_reply_bytes` or `max_reply_elements`, the
-  //   call lists the fields (HKEYS), and reads them one by one. That is not atomic, and may take
-  //   several command timeouts. If even that list is too large, it fails with kResourceExhausted.
-  // Permissions: as for GetMany.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::map<std::string, std::string>>))
                 CompletionToken>
   auto GetAll(std::string_view key, CompletionToken&& completion_token) const {

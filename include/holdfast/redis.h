@@ -10,6 +10,7 @@
 #ifndef HOLDFAST_REDIS_H_
 #define HOLDFAST_REDIS_H_
 
+#include <cstddef>
 #include <memory>
 #include <optional>
 #include <string>
@@ -48,13 +49,23 @@ class Watch;
 //   before the executor gets to send them, are sent in order and in a single write. If a connection
 //   breaks, the commands that were already sent fail at once. Nobody knows whether the server
 //   executed them, so MayHaveBeenExecuted(status) is true. Unsent commands wait for the next
-//   connection, each until its time limit. The client never sends a command twice by itself.
+//   connection, each until its time limit. The client never repeats a write that may have been
+//   executed.
 //
 // Clusters: a command goes to the server that has its keys, and follows redirections. If the keys
 //   of MGET, MSET, DEL, EXISTS, UNLINK or TOUCH are in several slots, the command is split, and is
 //   then not atomic. Other commands with keys in several slots fail with kInvalidArgument
-//   (CROSSSLOT). A command without a key goes to any master. To send it to every server, use
-//   Nodes().
+//   (CROSSSLOT). A command without a key goes to any master. If there are several, SCAN, KEYS,
+//   RANDOMKEY, DBSIZE, FLUSHDB, FLUSHALL, WAIT and WAITAOF fail with kInvalidArgument, because one
+//   master would give a partial result. Send them through the clients that Nodes() returns.
+//
+// Order on a cluster: commands whose keys are in one slot take effect in the order in which you
+//   start them, also while that slot moves to another server. To that end, the client may send
+//   writes to different keys of a slot between MULTI and EXEC, but each still gets its own result.
+//   If a server refuses a command and executes a later write to the slot all the same, the command
+//   fails with kAborted, and WasNotSent(status) is true. That is rare: it can happen when a server
+//   recovers, and at the start of a reshard if the cluster has only one master, the ACL forbids
+//   MULTI, or a command blocks or is newer than Redis 7.0.
 //
 // Errors: if the server replies with an error, the call fails, and GetRedisError(status) returns
 //   the server's error (holdfast/redis_errors.h lists the status codes). A call fails with
@@ -115,9 +126,12 @@ class Redis {
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Watch>)) CompletionToken>
   auto WatchKeys(Arguments keys, CompletionToken&& completion_token) const;
 
-  // Runs a Lua script, and returns its reply. The client sends the script's SHA-1 digest, and sends
-  // its text only if the server does not know the script.
+  // Runs a Lua script, and returns its reply. The client sends the script's text until a connection
+  // has run it once, and then only its SHA-1 digest. If the server has lost the script since, as
+  // after SCRIPT FLUSH, the client sends the text again.
   // Signature: void(absl::StatusOr<Reply>).
+  // Errors: kAborted if the server has lost the script, and you have meanwhile started a command
+  //   with one of the same keys. The script has not run then, because it would have run too late.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Reply>)) CompletionToken>
   auto Run(const Script& script, const Arguments& keys, const Arguments& arguments,
            CompletionToken&& completion_token) const;
@@ -174,10 +188,11 @@ class Redis {
       : handle_(std::move(handle)), node_(std::move(node)) {}
 
   // Calls `done` in a handler of its own on the client's strand, so that an exception there harms
-  // nothing else.
-  void StartExecute(Command command, detail::Completion<absl::StatusOr<Reply>> done) const;
-  void StartPipeline(Batch batch,
-                     detail::Completion<std::vector<absl::StatusOr<Reply>>> done) const;
+  // nothing else. `parts` multiplies the limits of each reply.
+  void StartExecute(Command command, detail::Completion<absl::StatusOr<Reply>> done,
+                    std::size_t parts = 1) const;
+  void StartPipeline(Batch batch, detail::Completion<std::vector<absl::StatusOr<Reply>>> done,
+                     std::size_t parts = 1) const;
   void StartTransaction(Batch batch,
                         detail::Completion<absl::StatusOr<std::vector<Reply>>> done) const;
   void StartWatch(Arguments keys, detail::Completion<absl::StatusOr<Watch>> done) const;
@@ -189,7 +204,8 @@ class Redis {
   void StartQuit(detail::Completion<absl::Status> done) const;
 
   std::shared_ptr<detail::RedisHandle> handle_;
-  std::string node_;  // The node that gets all commands; empty: the owner of the keys.
+  std::string node_;             // The node that gets all commands; empty: the owner of the keys.
+  bool is_independent_ = false;  // Later commands may overtake those of this copy.
 };
 
 // One server as `Redis::Nodes` lists it, with a client for that server.

@@ -151,7 +151,8 @@ struct RedisOptions {
   int max_redirections = 16;
 
   // Whether to spread read-only commands on a cluster over the master and the replicas of the key's
-  // slot, in rotation. Replicas may return older data. If this is false, only masters get commands.
+  // slot, in rotation. Replicas may return older data, and these reads keep no order with other
+  // commands. If this is false, only masters get commands.
   bool read_from_replicas = false;
 
   // The certificates and other settings for TLS connections. Setting them does not turn TLS on. For
@@ -205,12 +206,13 @@ struct RedisOptions {
   std::chrono::milliseconds offline_timeout{0};
 
   // The most bytes that all strings of one reply may have together, from 1 KiB to 512 MiB. A larger
-  // reply is a protocol error, which closes the connection and fails all commands on it.
+  // reply is a protocol error, which closes the connection and fails all commands on it. For a
+  // cache, this is the limit for each value.
   std::size_t max_reply_bytes = std::size_t{64} << 20;
 
   // The most elements that all arrays of one reply may have together, from 1 to 16,777,216. A
   // larger reply is a protocol error, which closes the connection and fails all commands on it. So
-  // is a reply with more than eight levels of nested arrays, which is a fixed limit.
+  // is a reply with more than 64 levels of nested arrays, which is a fixed limit.
   std::size_t max_reply_elements = std::size_t{1} << 20;
 
   // A callback that is notified when a connection opens, becomes ready, fails or ends. It runs on

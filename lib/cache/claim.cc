@@ -96,7 +96,7 @@ const Script& TakeFreeClaimScript() {
 
 Claim::Claim(Redis redis, asio::any_io_executor strand, std::string key, const Lookup& found,
              std::chrono::milliseconds ttl)
-    : redis_(std::move(redis)),
+    : redis_(RedisHandle::Independent(std::move(redis))),
       strand_(std::move(strand)),
       key_(std::move(key)),
       replaced_sha1_(found.needs_replacement() ? DigestOf(found.stored()) : ""),

@@ -54,6 +54,7 @@ class Claim : public std::enable_shared_from_this<Claim> {
   void StoreWithoutScript(Command set, Done done) const;
   bool AllowStore(std::span<const absl::StatusOr<Reply>> replies) const;
 
+  // Independent, because the scripts have several keys, and wait while these are on two servers.
   const Redis redis_;
   const asio::any_io_executor strand_;
   const std::string key_;

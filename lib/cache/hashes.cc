@@ -2,8 +2,6 @@
 #include <utility>
 
 #include "base/status.h"
-#include "base/text.h"
-#include "cache/bounded_reads.h"
 #include "cache/claim.h"
 #include "cache/expiry.h"
 #include "cache/state.h"
@@ -12,12 +10,13 @@
 namespace holdfast {
 namespace {
 
-using detail::CachePointer;
 using detail::CacheState;
 using detail::CacheWrite;
 using Value = std::optional<std::string>;
 using Fields = std::map<std::string, std::string>;
-using FieldsDone = detail::Completion<absl::StatusOr<Fields>>;
+
+// The size of a hash is not known before it is read, so its reply gets ample room.
+constexpr std::size_t kMostFields = std::size_t{1} << 20;
 
 // Sets fields and the expiry. After a MULTI, the expiry would also be set for a key that is not a
 // hash. Lua's stack has room for only some thousand arguments, so the script takes 1000 at a time.
@@ -48,51 +47,6 @@ absl::StatusOr<Fields> DecodeFields(const CacheState& cache, std::string_view ke
     fields.emplace(field, std::move(*value).value_or(""));
   }
   return fields;
-}
-
-// `replies` are those to an HGET for each of the `names`.
-absl::StatusOr<Fields> DecodeEachField(const CacheState& cache, std::string_view key,
-                                       const std::vector<std::string>& names,
-                                       const std::vector<absl::StatusOr<Reply>>& replies) {
-  Fields fields;
-  for (std::size_t i = 0; i < names.size(); ++i) {
-    RETURN_IF_ERROR(replies[i].status());
-    ASSIGN_OR_RETURN(auto value, cache.Decode(FieldOf(key, names[i]), *replies[i]));
-    if (value) fields.emplace(names[i], *std::move(value));  // It may have been removed since.
-  }
-  return fields;
-}
-
-void ReadFieldByField(const CachePointer& cache, const std::string& key, FieldsDone done) {
-  auto on_names = [cache, key, done = std::move(done)](detail::BoundedReplies replies) mutable {
-    if (!replies.ok()) return done(replies.status());
-    const detail::BoundedReply& listed = replies->front();
-    if (!listed.fits()) {
-      return done(
-          detail::TooLargeToRead(*cache, "the list of the fields of " + core::Printable(key)));
-    }
-    const auto names = listed.reply.As<std::vector<std::string>>();
-    if (!names.ok()) return done(names.status());
-    Batch batch;
-    for (const std::string& name : *names) batch.Add({"HGET", cache->KeyOf(key), name});
-    auto decode = [cache, key, names = *names](const std::vector<absl::StatusOr<Reply>>& values) {
-      return DecodeEachField(*cache, key, names, values);
-    };
-    detail::AskEach<absl::StatusOr<Fields>>(cache, std::move(batch),
-                                            std::move(decode))(std::move(done));
-  };
-  detail::ReadBounded(cache, Batch().Add({"HKEYS", cache->KeyOf(key)}), std::move(on_names));
-}
-
-void ReadHash(const CachePointer& cache, const std::string& key, FieldsDone done) {
-  auto on_hash = [cache, key, done = std::move(done)](detail::BoundedReplies replies) mutable {
-    if (!replies.ok()) return done(replies.status());
-    const detail::BoundedReply& hash = replies->front();
-    if (hash.fits()) return done(DecodeFields(*cache, key, hash.reply));
-    if (!hash.oversized_element) return ReadFieldByField(cache, key, std::move(done));
-    done(detail::TooLargeToRead(*cache, "a field of " + core::Printable(key)));
-  };
-  detail::ReadBounded(cache, Batch().Add({"HGETALL", cache->KeyOf(key)}), std::move(on_hash));
 }
 
 }  // namespace
@@ -132,9 +86,14 @@ Cache::Call<Value> Cache::MakeGetField(std::string_view key, std::string_view fi
 }
 
 Cache::Call<Fields> Cache::MakeGetAll(std::string_view key) const {
-  return [cache = state_, key = std::string(key)](FieldsDone done) {
-    ReadHash(cache, key, std::move(done));
+  using Result = absl::StatusOr<Fields>;
+  auto decode = [cache = state_, key = std::string(key)](
+                    const std::vector<absl::StatusOr<Reply>>& replies) -> Result {
+    RETURN_IF_ERROR(replies.front().status());
+    return DecodeFields(*cache, key, *replies.front());
   };
+  return detail::AskEach<Result>(state_, Batch().Add({"HGETALL", state_->KeyOf(key)}),
+                                 std::move(decode), kMostFields);
 }
 
 Cache::Call<std::int64_t> Cache::MakeRemoveFields(std::string_view key, const Keys& fields) const {

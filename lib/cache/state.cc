@@ -10,7 +10,6 @@
 #include "holdfast/detail/thrown.h"
 #include "lock/client_state.h"
 #include "redis/core/errors.h"
-#include "redis/state.h"
 
 namespace holdfast::detail {
 namespace {

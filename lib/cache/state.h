@@ -2,7 +2,7 @@
 #ifndef HOLDFAST_CACHE_STATE_H_
 #define HOLDFAST_CACHE_STATE_H_
 
-#include <atomic>
+#include <cstddef>
 #include <functional>
 #include <map>
 #include <memory>
@@ -26,6 +26,7 @@
 #include "holdfast/redis.h"
 #include "holdfast/reply.h"
 #include "net/clock.h"
+#include "redis/state.h"
 
 namespace holdfast::detail {
 
@@ -66,12 +67,6 @@ class Flights {
   std::map<std::string, std::weak_ptr<Flight>> flights_ ABSL_GUARDED_BY(mutex_);
 };
 
-// What the server's errors have shown about the script that measures a reply (bounded_reads.h).
-struct ScriptSupport {
-  std::atomic<bool> is_refused = false;
-  std::atomic<bool> needs_one_slot = false;  // A service that shards keys behind one address.
-};
-
 // Shared by all copies of a cache.
 struct CacheState {
   const Redis redis;
@@ -82,7 +77,6 @@ struct CacheState {
       options.compute_when_unavailable ? std::make_shared<Flights>() : nullptr;
   const std::shared_ptr<ErrorListeners> error_listeners = std::make_shared<ErrorListeners>();
   const std::shared_ptr<Turns> turns = std::make_shared<Turns>();
-  const std::shared_ptr<ScriptSupport> scripts = std::make_shared<ScriptSupport>();
 
   const RedisOptions& redis_options() const;
 
@@ -137,16 +131,17 @@ CacheCall<absl::StatusOr<T>> AskFor(CachePointer cache, Command command) {
                                 [](const Reply& reply) { return reply.As<T>(); });
 }
 
-// Sends several commands, and completes with what `read` makes of all replies.
+// Sends several commands, and completes with what `read` makes of all replies. Each reply has room
+// for so many `values` of the largest size that the cache stores.
 template <class Result, class Read>
-CacheCall<Result> AskEach(CachePointer cache, Batch batch, Read read) {
-  return [cache = std::move(cache), batch = std::move(batch),
+CacheCall<Result> AskEach(CachePointer cache, Batch batch, Read read, std::size_t values = 1) {
+  return [cache = std::move(cache), batch = std::move(batch), values,
           read = std::move(read)](Completion<Result> done) mutable {
-    cache->redis.Pipeline(std::move(batch),
-                          [read = std::move(read), done = std::move(done)](
-                              std::vector<absl::StatusOr<Reply>> replies) mutable {
-                            done(read(std::move(replies)));
-                          });
+    RedisHandle::ReadValues(cache->redis, std::move(batch), values,
+                            [read = std::move(read), done = std::move(done)](
+                                std::vector<absl::StatusOr<Reply>> replies) mutable {
+                              done(read(std::move(replies)));
+                            });
   };
 }
 

@@ -1,4 +1,5 @@
-// The members of Cache that read a value, and that store and count values.
+// The members of Cache that read, store and count values.
+#include <algorithm>
 #include <cstddef>
 #include <utility>
 
@@ -17,6 +18,29 @@ using detail::CacheExpiry;
 using detail::CacheState;
 using detail::CacheWrite;
 using Value = std::optional<std::string>;
+using Values = std::vector<Value>;
+
+// The server does nothing else during an MGET, and before Redis 7 it limits the arguments.
+constexpr std::size_t kMostKeysOfRead = 100'000;
+
+// `replies` are those to an MGET for each part of `keys`.
+absl::StatusOr<Values> DecodeAll(const CacheState& cache, const std::vector<std::string>& keys,
+                                 const std::vector<absl::StatusOr<Reply>>& replies) {
+  std::size_t count = 0;
+  for (const absl::StatusOr<Reply>& reply : replies) {
+    RETURN_IF_ERROR(reply.status());
+    count += reply->size();
+  }
+  if (count != keys.size()) return absl::InternalError("MGET: not as many values as keys");
+  Values values;
+  for (const absl::StatusOr<Reply>& reply : replies) {
+    for (const Reply& stored : *reply) {
+      ASSIGN_OR_RETURN(auto value, cache.Decode(keys[values.size()], stored));
+      values.push_back(std::move(value));
+    }
+  }
+  return values;
+}
 
 absl::StatusOr<Command> SetCommand(const CacheState& cache, std::string_view key,
                                    std::string_view value, const CacheExpiry& expiry,
@@ -56,6 +80,22 @@ Cache::Call<Value> Cache::MakeGet(std::string_view key) const {
       [cache = state_, key = std::string(key)](const Reply& reply) {
         return cache->Decode(key, reply);
       });
+}
+
+Cache::Call<Values> Cache::MakeGetMany(const Keys& keys) const {
+  if (keys.list().empty()) return detail::Answered<absl::StatusOr<Values>>(Values());
+  const std::size_t most_keys =
+      std::min({keys.list().size(), kMostKeysOfRead, state_->redis_options().max_reply_elements});
+  std::vector<Command> reads;
+  for (const std::string& key : keys.list()) {
+    if (reads.empty() || reads.back().size() > most_keys) reads.emplace_back("MGET");
+    reads.back().Add(state_->KeyOf(key));
+  }
+  auto decode = [cache = state_, keys](const std::vector<absl::StatusOr<Reply>>& replies) {
+    return DecodeAll(*cache, keys.list(), replies);
+  };
+  return detail::AskEach<absl::StatusOr<Values>>(state_, std::move(reads), std::move(decode),
+                                                 most_keys);
 }
 
 Cache::Call<bool> Cache::MakeSet(std::string_view key, std::string_view value,

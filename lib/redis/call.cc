@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/status.h"
-#include "base/text.h"
 #include "redis/core/cluster/command_table.h"
 #include "redis/core/errors.h"
 
@@ -33,15 +32,6 @@ bool ExecutedWithoutMulti(const wire::Replies& replies) {
 absl::Status CheckCommand(const RedisState& state, const Command& command) {
   const absl::Status status = state.CheckProcess();
   return status.ok() ? CheckWords(command) : status;
-}
-
-RepliesDone OneReply(std::string_view name, Completion<absl::StatusOr<Reply>> done) {
-  return [name = std::string(name),
-          done = std::move(done)](absl::StatusOr<wire::Replies> replies) mutable {
-    const absl::Status status = replies.ok() ? replies->front().status() : replies.status();
-    if (!status.ok()) return done(WithContext(core::Printable(name), status));
-    done(std::move(replies->front()));
-  };
 }
 
 absl::StatusOr<wire::Request> MakeTransaction(const RedisState& state, Batch batch) {

@@ -3,15 +3,12 @@
 #define HOLDFAST_REDIS_CALL_H_
 
 #include <optional>
-#include <string_view>
 #include <vector>
 
-#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "holdfast/batch.h"
 #include "holdfast/command.h"
-#include "holdfast/detail/initiate.h"
 #include "holdfast/reply.h"
 #include "redis/state.h"
 #include "redis/wire/router.h"
@@ -20,11 +17,6 @@ namespace holdfast::detail {
 
 // OK if the command may be sent on the client's shared connection.
 absl::Status CheckCommand(const RedisState& state, const Command& command);
-
-using RepliesDone = absl::AnyInvocable<void(absl::StatusOr<wire::Replies>)>;
-
-// Passes the only reply to `done`. An error reply becomes a status that names the command.
-RepliesDone OneReply(std::string_view name, Completion<absl::StatusOr<Reply>> done);
 
 // The batch's commands between MULTI and EXEC.
 absl::StatusOr<wire::Request> MakeTransaction(const RedisState& state, Batch batch);

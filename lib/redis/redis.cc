@@ -22,16 +22,6 @@ struct PipelineReplies {
   detail::Completion<std::vector<absl::StatusOr<Reply>>> done;
 };
 
-wire::Request MakeRequest(Command command, const std::string& node, core::TimePoint deadline,
-                          detail::Completion<absl::StatusOr<Reply>> done) {
-  wire::Request request;
-  request.deadline = deadline;
-  request.node = node;
-  request.waiter.one = std::move(done);
-  request.commands.push_back(std::move(command));
-  return request;
-}
-
 }  // namespace
 
 absl::StatusOr<Redis> Redis::Create(asio::any_io_executor executor, RedisOptions options) {
@@ -44,18 +34,23 @@ absl::StatusOr<Redis> Redis::Create(asio::any_io_executor executor, RedisOptions
 
 asio::any_io_executor Redis::get_executor() const { return handle_->state().executor(); }
 
-void Redis::StartExecute(Command command, detail::Completion<absl::StatusOr<Reply>> done) const {
+void Redis::StartExecute(Command command, detail::Completion<absl::StatusOr<Reply>> done,
+                         std::size_t parts) const {
   RedisState& state = handle_->state();
   absl::Status status = detail::CheckCommand(state, command);
   if (!status.ok()) {
     return asio::post(state.strand(), [done = std::move(done),
                                        status = std::move(status)]() mutable { done(status); });
   }
-  state.Execute(MakeRequest(std::move(command), node_, state.Deadline(), std::move(done)));
+  wire::Request request = {.deadline = state.Deadline(), .node = node_, .parts_of_reply = parts};
+  request.is_independent = is_independent_;
+  request.waiter.one = std::move(done);
+  request.commands.push_back(std::move(command));
+  state.Execute(std::move(request));
 }
 
-void Redis::StartPipeline(Batch batch,
-                          detail::Completion<std::vector<absl::StatusOr<Reply>>> done) const {
+void Redis::StartPipeline(Batch batch, detail::Completion<std::vector<absl::StatusOr<Reply>>> done,
+                          std::size_t parts) const {
   const auto collected = std::make_shared<PipelineReplies>();
   collected->missing = batch.size();
   collected->replies.resize(batch.size(), absl::UnknownError("no reply yet"));
@@ -63,14 +58,15 @@ void Redis::StartPipeline(Batch batch,
   if (batch.empty()) return collected->done({});
   std::vector<Command> commands = std::move(batch).commands();
   // All commands are added in one turn of the strand, so that they are sent in one write.
-  handle_->state().Run([redis = *this, collected,
+  handle_->state().Run([redis = Redis(handle_, node_), collected, parts,
                         commands = std::move(commands)](wire::Router&) mutable {
     std::size_t i = 0;
     for (Command& command : commands) {
-      redis.StartExecute(std::move(command), [collected, at = i++](absl::StatusOr<Reply> reply) {
+      auto collect = [collected, at = i++](absl::StatusOr<Reply> reply) {
         collected->replies[at] = std::move(reply);
         if (--collected->missing == 0) collected->done(std::move(collected->replies));
-      });
+      };
+      redis.StartExecute(std::move(command), std::move(collect), parts);
     }
   });
 }
@@ -81,33 +77,18 @@ void Redis::StartTransaction(Batch batch,
   auto request = detail::MakeTransaction(state, std::move(batch));
   if (!request.ok()) return done(request.status());
   request->node = node_;
-  request->waiter.done = [done = std::move(done)](absl::StatusOr<wire::Replies> replies) mutable {
+  request->is_independent = is_independent_;
+  request->waiter.done = [expects_cluster = state.session_options().expects_cluster,
+                          done = std::move(done)](absl::StatusOr<wire::Replies> replies) mutable {
     if (!replies.ok()) return done(replies.status());
     auto executed = detail::ReadTransaction(*replies);
+    if (!executed.ok() && !expects_cluster)
+      return done(detail::WithClusterAdvice(executed.status()));
     if (!executed.ok()) return done(executed.status());
     if (*executed) return done(**std::move(executed));
     done(absl::InternalError("EXEC: the server says that a key was changed, but none was watched"));
   };
   state.Execute(*std::move(request));
-}
-
-void Redis::StartRun(const Script& script, const Arguments& keys, const Arguments& arguments,
-                     detail::Completion<absl::StatusOr<Reply>> done) const {
-  Command by_sha = {"EVALSHA", script.sha1(), keys.size()};
-  by_sha.AddAll(keys.words()).AddAll(arguments.words());
-  const core::TimePoint deadline = handle_->state().Deadline();  // For both commands together.
-  StartExecute(by_sha, [redis = *this, deadline, script, keys, arguments,
-                        done = std::move(done)](absl::StatusOr<Reply> reply) mutable {
-    const auto error = GetRedisError(reply.status());
-    // These are the words of the server: a script may also end with an error of the code NOSCRIPT.
-    const bool unknown =
-        error && error->code == "NOSCRIPT" && error->message.starts_with("No matching script");
-    if (!unknown) return done(std::move(reply));
-    Command with_text = {"EVAL", script.text(), keys.size()};
-    with_text.AddAll(keys.words()).AddAll(arguments.words());
-    redis.handle_->state().Execute(
-        MakeRequest(std::move(with_text), redis.node_, deadline, std::move(done)));
-  });
 }
 
 void Redis::StartNodes(detail::Completion<absl::StatusOr<std::vector<RedisNode>>> done) const {

@@ -34,6 +34,7 @@ wire::SessionOptions MakeSessionOptions(const RedisOptions& options) {
   session.ping_interval = options.ping_interval;
   session.connect_event_at_start = options.connect_event_at_start;
   session.follows_master = options.cluster.empty();
+  session.expects_cluster = !options.cluster.empty();
   return session;
 }
 

@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -16,6 +17,7 @@
 #include "holdfast/redis_options.h"
 #include "net/async.h"
 #include "net/clock.h"
+#include "redis/script_keys.h"
 #include "redis/wire/router.h"
 #include "redis/wire/sentinel_locator.h"
 #include "redis/wire/session.h"
@@ -41,8 +43,8 @@ class RedisState final : public std::enable_shared_from_this<RedisState> {
              wire::SessionOptions session, std::optional<wire::SentinelSetup> sentinel,
              std::shared_ptr<ClusterHints> hints);
 
-  // Connects, unless that was done before. This function and all that follow may be called from any
-  // thread.
+  // Connects, unless that was done before. Unless they say otherwise, this function and all that
+  // follow may be called from any thread.
   void EnsureStarted();
 
   // Runs `call(router)` on the strand.
@@ -55,7 +57,8 @@ class RedisState final : public std::enable_shared_from_this<RedisState> {
   }
 
   void Execute(wire::Request request) {
-    Run([request = std::move(request)](wire::Router& router) mutable {
+    Run([this, request = std::move(request)](wire::Router& router) mutable {
+      script_keys_.OnRequest(request);
       router.Execute(std::move(request));
     });
   }
@@ -78,6 +81,11 @@ class RedisState final : public std::enable_shared_from_this<RedisState> {
   const std::shared_ptr<wire::Subscriber>& subscriber() const { return subscriber_; }
   const wire::SessionOptions& session_options() const { return session_; }
 
+  // These must be called on the strand.
+  ScriptKeys& script_keys() { return script_keys_; }
+  bool lacks_eval() const { return lacks_eval_; }  // The permission for that command.
+  void set_lacks_eval() { lacks_eval_ = true; }
+
  private:
   std::shared_ptr<wire::Router> MakeRouter(std::optional<wire::SentinelSetup> sentinel,
                                            std::shared_ptr<ClusterHints> hints) const;
@@ -91,6 +99,8 @@ class RedisState final : public std::enable_shared_from_this<RedisState> {
   std::atomic<bool> begun_ = false;  // The router was started.
   const std::shared_ptr<wire::Router> router_;
   const std::shared_ptr<wire::Subscriber> subscriber_;
+  ScriptKeys script_keys_;
+  bool lacks_eval_ = false;
 };
 
 // Shared by all copies of a Redis, Watch and Subscription. The destructor closes the connections.
@@ -103,6 +113,21 @@ class RedisHandle {
 
   RedisState& state() const { return *state_; }
   static const RedisState& StateOf(const Redis& client) { return client.handle_->state(); }
+
+  // Returns a copy of the client for a caller who starts nothing that depends on a command before
+  // it has the result. A command that has to be repeated then holds up no others. Pipelines still
+  // keep their order.
+  static Redis Independent(Redis client) {
+    client.is_independent_ = true;
+    return client;
+  }
+
+  // As Redis::Pipeline(), for replies with up to `values` values, each of which may reach the
+  // limits of a whole reply.
+  static void ReadValues(const Redis& client, Batch reads, std::size_t values,
+                         Completion<std::vector<absl::StatusOr<Reply>>> done) {
+    client.StartPipeline(std::move(reads), std::move(done), values);
+  }
 
   // The lock client whose redis() returns this client, if any. Set it before other threads know
   // this object.

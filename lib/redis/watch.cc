@@ -5,8 +5,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
 #include "holdfast/redis.h"
 #include "redis/call.h"
+#include "redis/cluster/command.h"
 #include "redis/core/errors.h"
 #include "redis/state.h"
 #include "redis/wire/router.h"
@@ -19,8 +21,10 @@ namespace detail {
 // watched keys then, and would execute a transaction unguarded.
 class WatchHandle final {
  public:
-  WatchHandle(std::shared_ptr<RedisHandle> client, Endpoint endpoint)
-      : client_(std::move(client)), session_(MakeSession(std::move(endpoint))) {}
+  WatchHandle(std::shared_ptr<RedisHandle> client, Endpoint endpoint, bool stands_for_cluster)
+      : client_(std::move(client)),
+        session_(MakeSession(std::move(endpoint))),
+        stands_for_cluster_(stands_for_cluster) {}
   // In a forked child the connection belongs to the parent, so the session is leaked.
   ~WatchHandle() {
     if (!state().CheckProcess().ok()) {
@@ -34,6 +38,10 @@ class WatchHandle final {
 
   void Start() {
     state().Run([session = session_](wire::Router&) { session->Start(); });
+  }
+
+  absl::Status CheckReach(const wire::Request& request) const {
+    return stands_for_cluster_ ? cluster::CheckForSeveralMasters(request) : absl::OkStatus();
   }
 
   void Send(wire::Request request) {
@@ -59,6 +67,8 @@ class WatchHandle final {
 
   const std::shared_ptr<RedisHandle> client_;
   const std::shared_ptr<wire::Session> session_;
+  // The server is one of several masters, and the user has not chosen it.
+  const bool stands_for_cluster_;
 };
 
 namespace {
@@ -73,9 +83,10 @@ absl::Status FirstError(const wire::Replies& replies) {
 // Connects to the server of the keys, and sends WATCH.
 class Watching final : public std::enable_shared_from_this<Watching> {
  public:
-  Watching(std::shared_ptr<RedisHandle> client, Arguments keys,
+  Watching(std::shared_ptr<RedisHandle> client, bool is_node_client, Arguments keys,
            Completion<absl::StatusOr<Watch>> done)
       : client_(std::move(client)),
+        is_node_client_(is_node_client),
         keys_(std::move(keys)),
         deadline_(client_->state().Deadline()),
         done_(std::move(done)) {}
@@ -86,11 +97,11 @@ class Watching final : public std::enable_shared_from_this<Watching> {
     Command exists("EXISTS");
     exists.AddAll(keys_.words());
     wire::Request request = MakeRequest(std::move(exists));
-    request.waiter.done =
-        OneReply("WATCH", [self = shared_from_this()](absl::StatusOr<Reply> reply) {
-          if (!reply.ok()) return self->done_(reply.status());
-          self->Locate();
-        });
+    request.is_independent = true;
+    request.waiter.one = [self = shared_from_this()](const absl::StatusOr<Reply>& reply) {
+      if (!reply.ok()) return self->done_(WithContext("WATCH", reply.status()));
+      self->Locate();
+    };
     client_->state().Execute(std::move(request));
   }
 
@@ -119,7 +130,9 @@ class Watching final : public std::enable_shared_from_this<Watching> {
     if (!client_->state().is_open()) {
       return done_(NotSent(absl::StatusCode::kCancelled, "WATCH: the client was disconnected"));
     }
-    auto handle = std::make_shared<WatchHandle>(client_, std::move(endpoint));
+    const bool stands_for_cluster =
+        !is_node_client_ && client_->state().router().has_several_masters();
+    auto handle = std::make_shared<WatchHandle>(client_, std::move(endpoint), stands_for_cluster);
     handle->Start();
     // Tries MULTI first: if the user has no right to it, the server would execute the commands of a
     // transaction one by one, unguarded.
@@ -136,6 +149,7 @@ class Watching final : public std::enable_shared_from_this<Watching> {
   }
 
   const std::shared_ptr<RedisHandle> client_;
+  const bool is_node_client_;
   const Arguments keys_;
   const core::TimePoint deadline_;
   Completion<absl::StatusOr<Watch>> done_;
@@ -148,25 +162,32 @@ void Redis::StartWatch(Arguments keys, detail::Completion<absl::StatusOr<Watch>>
   const absl::Status status = handle_->state().CheckProcess();
   if (!status.ok()) return done(status);
   if (keys.empty()) return done(absl::InvalidArgumentError("WATCH: no keys"));
-  std::make_shared<detail::Watching>(handle_, std::move(keys), std::move(done))->Start();
+  std::make_shared<detail::Watching>(handle_, !node_.empty(), std::move(keys), std::move(done))
+      ->Start();
 }
 
 asio::any_io_executor Watch::get_executor() const { return handle_->state().executor(); }
 
 void Watch::StartExecute(Command command, detail::Completion<absl::StatusOr<Reply>> done) const {
-  const absl::Status status = detail::CheckCommand(handle_->state(), command);
-  if (!status.ok()) return done(status);
-  wire::Request request;
-  request.deadline = handle_->state().Deadline();
-  request.waiter.done = detail::OneReply(command.word(0), std::move(done));
+  wire::Request request = {.deadline = handle_->state().Deadline()};
   request.commands.push_back(std::move(command));
+  absl::Status status = detail::CheckCommand(handle_->state(), request.commands.front());
+  status.Update(handle_->CheckReach(request));
+  if (!status.ok()) return done(status);
+  request.waiter.done = [name = core::Printable(request.commands.front().word(0)),
+                         done = std::move(done)](absl::StatusOr<wire::Replies> replies) mutable {
+    const absl::Status error = replies.ok() ? replies->front().status() : replies.status();
+    if (!error.ok()) return done(detail::WithContext(name, error));
+    done(std::move(replies->front()));
+  };
   handle_->Send(std::move(request));
 }
 
 void Watch::StartTransaction(
     Batch batch, detail::Completion<absl::StatusOr<std::optional<std::vector<Reply>>>> done) const {
   auto request = detail::MakeTransaction(handle_->state(), std::move(batch));
-  if (!request.ok()) return done(request.status());
+  const absl::Status status = request.ok() ? handle_->CheckReach(*request) : request.status();
+  if (!status.ok()) return done(status);
   request->waiter.done = [done = std::move(done)](absl::StatusOr<wire::Replies> replies) mutable {
     if (!replies.ok()) return done(replies.status());
     done(detail::ReadTransaction(*replies));

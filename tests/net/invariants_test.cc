@@ -98,9 +98,9 @@ TEST_F(InvariantsTest, ASessionHasAReconnectStrategy) {
 TEST_F(InvariantsTest, AUnitHasOneCallback) {
   if (!core::kAssertions) return;
   const auto session = NewSession(NeverReconnect());
-  EXPECT_THROW(session->Send({}), BrokenInvariant);
+  EXPECT_THROW(session->Send({.commands = 1}), BrokenInvariant);
 
-  wire::CommandBatch both;
+  wire::CommandBatch both = {.commands = 1};
   both.waiter.done = [](const absl::StatusOr<wire::Replies>&) {};
   both.waiter.one = [](const absl::StatusOr<Reply>&) {};
   EXPECT_THROW(session->Send(std::move(both)), BrokenInvariant);

@@ -90,7 +90,6 @@ TEST(RedisModelTest, ListsAHashAsRedisDoes) {
   for (const Texts& change : changes) {
     twins.Command(change);
     twins.Command({"HGETALL", "k"});
-    twins.Command({"HKEYS", "k"});
   }
   twins.Compare();
 }

@@ -30,6 +30,12 @@ bool Contains(const std::string& text, const std::string& part) {
   return text.find(part) != std::string::npos;
 }
 
+std::string EpochOf(RedisServer& server) {
+  const std::string info = server.Command({"CLUSTER", "INFO"});
+  const std::size_t start = std::min(info.find("cluster_current_epoch:"), info.size());
+  return info.substr(start, info.find('\n', start) - start);
+}
+
 // CRC-16/XMODEM, bit by bit.
 unsigned Crc16(std::string_view bytes) {
   unsigned crc = 0;
@@ -344,6 +350,8 @@ void RedisCluster::MigrateSlot(int slot, int from, int to) {
 
 // The order matters: `from` must not redirect clients to a node that does not expect them.
 void RedisCluster::BeginMigration(int slot, int from, int to) {
+  // Otherwise `to` may take the slot with a lower epoch, and the two then point at each other.
+  Await("know the same epoch", [&] { return EpochOf((*this)[from]) == EpochOf((*this)[to]); });
   Must(to, {"CLUSTER", "SETSLOT", std::to_string(slot), "IMPORTING", id(from)});
   Must(from, {"CLUSTER", "SETSLOT", std::to_string(slot), "MIGRATING", id(to)});
 }

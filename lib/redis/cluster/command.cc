@@ -3,10 +3,14 @@
 #include <algorithm>
 #include <asio/post.hpp>
 #include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
+#include "absl/hash/hash.h"
 #include "base/status.h"
 #include "base/text.h"
+#include "redis/core/cluster/command_table.h"
 #include "redis/core/errors.h"
 #include "redis/core/redirect.h"
 
@@ -45,7 +49,45 @@ const Reply* FindRedirect(const wire::Replies& replies) {
   return nullptr;
 }
 
+absl::Status CrossSlot(std::string_view command, std::uint16_t slot, std::uint16_t other) {
+  return core::InvalidArgument(
+      "CROSSSLOT the keys of the transaction are not all in one slot: those of " +
+      core::Printable(command) + " are in slot " + std::to_string(slot) +
+      ", those before it in slot " + std::to_string(other));
+}
+
 }  // namespace
+
+absl::StatusOr<ClusterTarget> TargetOf(const wire::Request& request, bool read_from_replicas) {
+  ClusterTarget target;
+  target.node = request.node;
+  if (!target.node.empty()) return target;
+  std::size_t keys = 0;
+  for (const Command& command : request.commands) {
+    const std::vector<std::string_view> words = command.words();
+    ASSIGN_OR_RETURN(const auto slot, core::SlotOfCommand(words));
+    if (!core::IsReadOnly(words)) target.is_read_only = false;
+    if (!core::FitsIntoTransaction(words)) target.is_joinable = false;
+    if (!slot) continue;
+    if (target.slot && *target.slot != *slot) return CrossSlot(words[0], *slot, *target.slot);
+    target.slot = slot;
+    for (const std::string_view key : core::KeysOf(words)) {
+      target.keys = absl::HashOf(target.keys, key);
+      ++keys;
+    }
+  }
+  target.has_one_key = keys == 1;
+  target.or_replica = read_from_replicas && target.slot && target.is_read_only;
+  return target;
+}
+
+absl::Status CheckForSeveralMasters(const wire::Request& request) {
+  for (const Command& command : request.commands) {
+    const std::string refusal = core::RefusedOnSeveralMasters(command.word(0));
+    if (!refusal.empty()) return absl::InvalidArgumentError(refusal);
+  }
+  return absl::OkStatus();
+}
 
 ClusterCommand::ClusterCommand(std::shared_ptr<ClusterState> cluster, wire::Request request,
                                ClusterTarget target)
@@ -58,11 +100,8 @@ void ClusterCommand::Start() {
   cluster_->CommandBegins();
   if (cluster_->map->known()) return Begin();
   const absl::Status problem = cluster_->map->problem();
-  if (!cluster_->options.offline_queue) {
-    return FinishLater(detail::NotSent(problem.code(), Cause(problem)));
-  }
-  const absl::Status crowd = Crowd();
-  if (!crowd.ok()) return FinishLater(NotExecuted(crowd));
+  if (!cluster_->options.offline_queue) return Drop(problem);
+  if (const absl::Status crowd = Crowd(); !crowd.ok()) return Drop(crowd);
   AwaitRefresh({}, [this](const absl::Status& result) {
     if (!result.ok()) return Finish(NotExecuted(result));
     Begin();
@@ -70,12 +109,38 @@ void ClusterCommand::Start() {
 }
 
 void ClusterCommand::Begin() {
-  if (target_.node.empty()) return SendToOwner();
+  if (!target_.node.empty()) return SendToNode();
+  const bool has_keyless_command = !target_.slot || request_.commands.size() > 1;
+  if (has_keyless_command && cluster_->map->topology().has_several_masters()) {
+    if (absl::Status refusal = CheckForSeveralMasters(request_); !refusal.ok()) {
+      cluster_->map->RefreshBehind();  // No error shows that the cluster has shrunk to one master.
+      return FinishLater(std::move(refusal));
+    }
+  }
+  Enqueue();
+}
+
+void ClusterCommand::SendToNode() {
   for (const core::TopologyNode& node : cluster_->map->topology().nodes()) {
     if (node.address.name() == target_.node) return SendTo(node.address, false);
   }
-  FinishLater(detail::NotSent(absl::StatusCode::kNotFound,
-                              core::Printable(target_.node) + " is no node of the cluster"));
+  Drop(absl::NotFoundError(core::Printable(target_.node) + " is no node of the cluster"));
+}
+
+void ClusterCommand::Enqueue() {
+  // Replicas lag behind their master, so their reads have no order to keep.
+  if (!target_.slot || target_.or_replica) return SendToOwner();
+  if (request_.is_independent && !cluster_->queues.contains(*target_.slot)) return SendToOwner();
+  std::shared_ptr<SlotQueue>& queue = cluster_->queues[*target_.slot];
+  if (!queue) queue = std::make_shared<SlotQueue>(*cluster_, *target_.slot);
+  const absl::Status crowd = queue->is_stalled() ? Crowd() : absl::OkStatus();
+  if (!crowd.ok()) return Drop(crowd);
+  queue->Add(shared_from_this());
+}
+
+void ClusterCommand::Enter(std::shared_ptr<SlotQueue> queue, SlotQueue::Place place) {
+  queue_ = std::move(queue);
+  place_ = place;
 }
 
 void ClusterCommand::SendToOwner() {
@@ -86,42 +151,52 @@ void ClusterCommand::SendToOwner() {
   const std::string why = target_.slot ? "slot " + std::to_string(*target_.slot) + " has no owner"
                                        : "the cluster has no master";
   asio::post(cluster_->executor, [self = shared_from_this(), why] {
-    self->OnFailure(detail::NotSent(absl::StatusCode::kUnavailable, why));
+    self->OnAttempt(detail::NotSent(absl::StatusCode::kUnavailable, why));
   });
 }
 
 void ClusterCommand::SendTo(const NodeAddress& address, bool asking) {
   address_ = address;
-  asking_ = asking;
-  wire::CommandBatch unit;
-  if (asking) Command("ASKING").AppendTo(unit.bytes);
-  for (const Command& command : request_.commands) command.AppendTo(unit.bytes);
-  unit.commands = request_.commands.size() + (asking ? 1 : 0);
-  unit.deadline = request_.deadline;
-  unit.waiter.done = [self = shared_from_this()](absl::StatusOr<wire::Replies> replies) {
-    self->OnReplies(std::move(replies));
+  is_sent_ = true;
+  wire::CommandBatch unit = {.deadline = request_.deadline};
+  if (asking) unit.Add("ASKING");
+  wire::AddRequest(request_, request_.script ? cluster_->nodes->SessionOf(address) : nullptr, unit);
+  unit.waiter.done = [self = shared_from_this(), asking](Outcome outcome) {
+    if (asking && outcome.ok()) outcome->erase(outcome->begin());
+    self->OnAttempt(std::move(outcome));
   };
   cluster_->nodes->Send(address, std::move(unit));
 }
 
-void ClusterCommand::OnReplies(absl::StatusOr<wire::Replies> replies) {
-  if (!replies.ok()) return OnFailure(replies.status());
-  if (asking_) replies->erase(replies->begin());
-  OnAnswer(*std::move(replies));
+void ClusterCommand::OnAttempt(Outcome outcome) {
+  is_sent_ = false;
+  if (queue_) return queue_->OnAttempt(place_, std::move(outcome));
+  if (RefusalIn(outcome).empty()) return Finish(std::move(outcome));
+  Retry(std::move(outcome));
 }
 
-void ClusterCommand::OnAnswer(wire::Replies replies) {
-  const Reply* redirect = target_.node.empty() ? FindRedirect(replies) : nullptr;
-  if (redirect == nullptr) return Finish(std::move(replies));
-  if (!IsScript()) return OnRedirect(*redirect);
-  // A script that has ended with an error of its own was executed.
-  const std::string_view error = redirect->text();
-  const bool is_own_error = core::ReadScriptRedirect(error).kind == core::Redirect::Kind::kNone;
-  if (is_own_error) return Finish(std::move(replies));
-  if (core::ClusterRoute::NeedsConfirmation(error, address_, cluster_->map->topology())) {
-    return ConfirmRedirect(std::move(replies));
+std::string ClusterCommand::RefusalIn(const Outcome& outcome) const {
+  if (!outcome.ok()) {
+    // A command that may have been executed is never sent again.
+    const absl::Status& status = outcome.status();
+    return WasNotSent(status) && MayGoElsewhere(status) ? Cause(status) : "";
   }
-  OnRedirect(*redirect);
+  const Reply* redirect = target_.node.empty() ? FindRedirect(*outcome) : nullptr;
+  if (redirect == nullptr) return "";
+  // A script that has ended with an error of its own was executed.
+  const bool is_own_error =
+      IsScript() && core::ReadScriptRedirect(redirect->text()).kind == core::Redirect::Kind::kNone;
+  return is_own_error ? "" : core::Printable(redirect->text());
+}
+
+void ClusterCommand::Retry(Outcome refusal) {
+  if (!refusal.ok()) return OnNotWritten(refusal.status());
+  const Reply& redirect = *FindRedirect(*refusal);
+  if (IsScript() &&
+      core::ClusterRoute::NeedsConfirmation(redirect.text(), address_, cluster_->map->topology())) {
+    return ConfirmRedirect(*std::move(refusal));
+  }
+  OnRedirect(redirect);
 }
 
 // Asks the same node for the script's first key. Unless the node redirects that command too, the
@@ -131,7 +206,7 @@ void ClusterCommand::ConfirmRedirect(wire::Replies of_script) {
   const Command& script = request_.commands.front();
   if (!target_.slot || script.size() <= kFirstKey) return Finish(std::move(of_script));
   wire::CommandBatch unit = {.deadline = request_.deadline};
-  Command("EXISTS", script.word(kFirstKey)).AppendTo(unit.bytes);
+  unit.Add({"EXISTS", script.word(kFirstKey)});
   unit.waiter.done = [self = shared_from_this(), of_script = std::move(of_script)](
                          const absl::StatusOr<wire::Replies>& replies) mutable {
     const bool is_confirmed = replies.ok() && IsRedirect(replies->front());
@@ -157,9 +232,7 @@ bool ClusterCommand::IsScript() const {
   return name.starts_with("EVAL") || name.starts_with("FCALL");
 }
 
-void ClusterCommand::OnFailure(const absl::Status& status) {
-  // A command that may have been executed is never sent again.
-  if (!WasNotSent(status) || !MayGoElsewhere(status)) return Finish(status);
+void ClusterCommand::OnNotWritten(const absl::Status& status) {
   if (replica_) {
     target_.or_replica = false;
     return SendToOwner();
@@ -176,7 +249,8 @@ bool ClusterCommand::MayGoElsewhere(const absl::Status& status) const {
 
 // An error if too many commands are waiting already.
 absl::Status ClusterCommand::Crowd() const {
-  const std::size_t waiting = cluster_->waiting.size();
+  // A command that has its turn must not fail for those behind it.
+  const std::size_t waiting = cluster_->waiting.size() + (queue_ ? 0 : cluster_->queued);
   if (waiting < cluster_->options.max_queued) return absl::OkStatus();
   return absl::ResourceExhaustedError(std::to_string(waiting) + " commands are waiting already");
 }
@@ -245,12 +319,14 @@ void ClusterCommand::GiveUp(const absl::Status& why) {
   Finish(NotExecuted(why));
 }
 
-// The error for a command that was not executed, even if it was sent and redirected. Sending it
-// again is safe.
 absl::Status ClusterCommand::NotExecuted(const absl::Status& why) const {
-  const absl::Status not_sent = detail::NotSent(why.code(), Cause(why));
-  if (address_.port == 0) return not_sent;
-  return core::Reworded(not_sent, why.code(), Cause(why) + "; the command was not executed");
+  if (address_.port == 0) return detail::NotSent(why.code(), Cause(why));
+  return detail::NotExecuted(why.code(), Cause(why));
+}
+
+void ClusterCommand::Drop(const absl::Status& why) {
+  FinishLater(NotExecuted(why));
+  LeaveQueue();
 }
 
 void ClusterCommand::FinishLater(absl::Status status) {
@@ -258,9 +334,15 @@ void ClusterCommand::FinishLater(absl::Status status) {
              [self = shared_from_this(), status = std::move(status)] { self->Finish(status); });
 }
 
-void ClusterCommand::Finish(absl::StatusOr<wire::Replies> result) {
+void ClusterCommand::Finish(Outcome result) {
+  const auto self = shared_from_this();  // The queue may be the last owner.
   std::exchange(request_.waiter.done, nullptr)(std::move(result));
+  LeaveQueue();
   cluster_->CommandEnds();
+}
+
+void ClusterCommand::LeaveQueue() {
+  if (const auto queue = std::exchange(queue_, nullptr)) queue->OnEnd(place_);
 }
 
 }  // namespace holdfast::cluster

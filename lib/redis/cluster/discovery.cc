@@ -111,7 +111,7 @@ void ClusterDiscovery::Connect(std::size_t index) {
 
 wire::CommandBatch ClusterDiscovery::Question(std::size_t index) {
   wire::CommandBatch unit;
-  Command("CLUSTER", "SLOTS").AppendTo(unit.bytes);
+  unit.Add({"CLUSTER", "SLOTS"});
   // The timeouts of the connection end first, with a better message.
   unit.deadline = net::Now() + 2 * (session_.link.connect_timeout + session_.link.command_timeout);
   unit.waiter.done = [self = shared_from_this(),

@@ -102,9 +102,14 @@ void ClusterNodes::NoteOutages() {
   all_away_from_ = all;
 }
 
-bool ClusterNodes::IsReady(const core::NodeAddress& node) const {
+const wire::Session* ClusterNodes::SessionOf(const core::NodeAddress& node) const {
   const auto found = sessions_.find(node.name());
-  return found != sessions_.end() && found->second->is_ready();
+  return found == sessions_.end() ? nullptr : found->second.get();
+}
+
+bool ClusterNodes::IsReady(const core::NodeAddress& node) const {
+  const wire::Session* session = SessionOf(node);
+  return session != nullptr && session->is_ready();
 }
 
 void ClusterNodes::Leave(SessionPtr session) {

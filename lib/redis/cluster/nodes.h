@@ -34,6 +34,9 @@ class ClusterNodes final : public std::enable_shared_from_this<ClusterNodes> {
 
   void Send(const core::NodeAddress& node, wire::CommandBatch unit);
 
+  // Null if nothing has been sent to the node yet.
+  const wire::Session* SessionOf(const core::NodeAddress& node) const;
+
   // Closes the connection to a node that violated the protocol. The session then connects again.
   void Break(const core::NodeAddress& node, const std::string& why);
 

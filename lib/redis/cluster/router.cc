@@ -34,30 +34,29 @@ class SplitExecution final : public std::enable_shared_from_this<SplitExecution>
     const std::vector<std::string_view> words = request_.commands.front().words();
     auto split = core::Split(words);
     if (!split) return false;
-    const bool or_replica = cluster_->options.read_from_replicas && core::IsReadOnly(words);
     split_ = *std::move(split);
     replies_.resize(split_.parts.size());
     missing_ = split_.parts.size();
-    for (std::size_t i = 0; i < split_.parts.size(); ++i) StartPart(i, or_replica);
+    for (std::size_t i = 0; i < split_.parts.size(); ++i) StartPart(i);
     return true;
   }
 
   wire::Request TakeBack() { return std::move(request_); }
 
  private:
-  void StartPart(std::size_t index, bool or_replica) {
+  void StartPart(std::size_t index) {
     const core::SplitCommand::Part& part = split_.parts[index];
     wire::Request request;
     request.commands.emplace_back(std::span<const std::string_view>(part.words));
     request.deadline = request_.deadline;
+    request.is_independent = request_.is_independent;
+    request.parts_of_reply = request_.parts_of_reply;
     auto at = std::make_shared<const ClusterCommand*>(nullptr);
     request.waiter.done = [self = shared_from_this(), index,
                            at](absl::StatusOr<wire::Replies> replies) {
       self->OnPart(index, **at, std::move(replies));
     };
-    ClusterTarget target;
-    target.slot = part.slot;
-    target.or_replica = or_replica;
+    const ClusterTarget target = *TargetOf(request, cluster_->options.read_from_replicas);
     auto command = std::make_shared<ClusterCommand>(cluster_, std::move(request), target);
     *at = command.get();
     command->Start();
@@ -141,13 +140,6 @@ TopologyReader::Options ReaderOptions(const wire::SessionOptions& session,
           .on_read = [nodes](const core::Topology& topology) { nodes->Follow(topology); }};
 }
 
-absl::Status CrossSlot(std::string_view command, std::uint16_t slot, std::uint16_t other) {
-  return core::InvalidArgument(
-      "CROSSSLOT the keys of the transaction are not all in one slot: those of " +
-      core::Printable(command) + " are in slot " + std::to_string(slot) +
-      ", those before it in slot " + std::to_string(other));
-}
-
 }  // namespace
 
 ClusterRouter::ClusterRouter(const asio::any_io_executor& executor, wire::SessionOptions session,
@@ -206,29 +198,13 @@ void ClusterRouter::Execute(wire::Request request) {
 
 // Does not change the request if it fails.
 absl::Status ClusterRouter::Dispatch(wire::Request& request) {
-  auto target = TargetOf(request);
+  auto target = TargetOf(request, cluster_->options.read_from_replicas);
   if (!target.ok() && request.commands.size() == 1) {
     if (ExecuteSplit(cluster_, request)) return absl::OkStatus();
   }
   if (!target.ok()) return target.status();
   std::make_shared<ClusterCommand>(cluster_, std::move(request), *std::move(target))->Start();
   return absl::OkStatus();
-}
-
-absl::StatusOr<ClusterTarget> ClusterRouter::TargetOf(const wire::Request& request) const {
-  ClusterTarget target;
-  target.node = request.node;
-  if (!target.node.empty()) return target;
-  for (const Command& command : request.commands) {
-    const std::vector<std::string_view> words = command.words();
-    ASSIGN_OR_RETURN(const auto slot, core::SlotOfCommand(words));
-    if (!slot) continue;
-    if (target.slot && *target.slot != *slot) return CrossSlot(words[0], *slot, *target.slot);
-    target.slot = slot;
-    target.or_replica = cluster_->options.read_from_replicas && request.commands.size() == 1 &&
-                        core::IsReadOnly(words);
-  }
-  return target;
 }
 
 void ClusterRouter::LocateKeys(const std::vector<std::string>& keys, core::TimePoint deadline,
@@ -327,6 +303,8 @@ void ClusterRouter::Disconnect() { End(absl::CancelledError("the client was disc
 void ClusterRouter::End(const absl::Status& why) {
   if (!open_.exchange(false)) return;
   end_ = why;
+  const auto queues = cluster_->queues;
+  for (const auto& [slot, queue] : queues) queue->Cancel(why);
   const auto waiting = cluster_->waiting;
   // NOLINTNEXTLINE(bugprone-nondeterministic-pointer-iteration-order): all fail alike.
   for (const auto& [key, command] : waiting) command->Cancel(why);

@@ -37,6 +37,9 @@ class ClusterRouter final : public wire::Router,
   void Nodes(core::TimePoint deadline, Listed done) override;
   void Quit(absl::AnyInvocable<void()> done) override;
   void Disconnect() override;
+  bool has_several_masters() const override {
+    return cluster_->map->topology().has_several_masters();
+  }
   bool is_open() const override { return open_.load(std::memory_order_relaxed); }
   bool is_connected() const override { return is_ready(); }
   bool is_ready() const override;
@@ -47,7 +50,6 @@ class ClusterRouter final : public wire::Router,
   using Then = absl::AnyInvocable<void(const absl::Status&)>;
 
   absl::Status Dispatch(wire::Request& request);
-  absl::StatusOr<ClusterTarget> TargetOf(const wire::Request& request) const;
   absl::StatusOr<Endpoint> OwnerOf(const std::vector<std::string>& keys) const;
   std::vector<wire::RoutedNode> ListNodes() const;
   void WhenKnown(core::TimePoint deadline, Then then);

@@ -95,6 +95,13 @@ std::optional<core::NodeAddress> ClusterState::AnyMaster() {
   return *choice[turn++ % choice.size()];
 }
 
+const core::NodeAddress* ClusterState::OwnerOf(std::uint16_t slot) const {
+  const core::Topology& topology = map->topology();
+  const int owner = topology.OwnerOf(slot);
+  if (owner == core::Topology::kNobody) return nullptr;
+  return &topology.nodes()[static_cast<std::size_t>(owner)].address;
+}
+
 std::optional<core::NodeAddress> ClusterState::NodeFor(std::uint16_t slot, bool or_replica) {
   const core::Topology& topology = map->topology();
   const int owner = topology.OwnerOf(slot);

@@ -74,9 +74,10 @@ class ClusterMap final : public std::enable_shared_from_this<ClusterMap> {
 };
 
 class ClusterCommand;
+class SlotQueue;
 
 // Lives on one strand, `executor`.
-struct ClusterState {
+struct ClusterState : std::enable_shared_from_this<ClusterState> {
   asio::any_io_executor executor;
   RedisOptions options;
   std::shared_ptr<ClusterEndpoints> endpoints;
@@ -90,6 +91,11 @@ struct ClusterState {
   std::function<void()> on_no_more = {};  // Called when no command is under way any more.
   std::size_t turn = 0;
 
+  std::unordered_map<std::uint16_t, std::shared_ptr<SlotQueue>> queues = {};  // By slot.
+  std::size_t queued = 0;  // Commands that wait for their turn in these queues.
+  bool allows_transactions = true;
+  core::TimePoint resharding_until = core::kLongAgo;
+
   void CommandBegins() { ++under_way; }
   void CommandEnds() {
     if (--under_way == 0 && on_no_more) on_no_more();
@@ -97,6 +103,9 @@ struct ClusterState {
 
   // Chooses the masters in turn, connected ones first.
   std::optional<core::NodeAddress> AnyMaster();
+
+  // Null if the slot has no owner. Valid until the topology changes.
+  const core::NodeAddress* OwnerOf(std::uint16_t slot) const;
 
   // The owner of the slot. With `or_replica`: the owner and its replicas in turn.
   std::optional<core::NodeAddress> NodeFor(std::uint16_t slot, bool or_replica);

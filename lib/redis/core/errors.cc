@@ -6,8 +6,10 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
+#include "base/remedies.h"
 #include "base/status.h"
 #include "base/text.h"
+#include "redis/core/redirect.h"
 
 namespace holdfast::core {
 namespace {
@@ -126,9 +128,10 @@ namespace {
 // The payload is the text of the server's error, cleaned.
 constexpr char kErrorUrl[] = "holdfast/redis_error";
 
-// The payload is one of the two remarks below, with which the message ends.
+// The payload is one of the remarks below, with which the message ends.
 constexpr char kDeliveryUrl[] = "holdfast/redis_delivery";
 constexpr char kNotSent[] = "; the command was not sent";
+constexpr char kNotExecuted[] = "; the command was not executed";
 constexpr char kMayBeExecuted[] = "; the command may have been executed";
 
 // The payload is a NodeCause, in decimal.
@@ -235,7 +238,9 @@ std::optional<RedisError> GetRedisError(const absl::Status& status) {
 
 bool MayHaveBeenExecuted(const absl::Status& status) { return HasDelivery(status, kMayBeExecuted); }
 
-bool WasNotSent(const absl::Status& status) { return HasDelivery(status, kNotSent); }
+bool WasNotSent(const absl::Status& status) {
+  return HasDelivery(status, kNotSent) || HasDelivery(status, kNotExecuted);
+}
 
 bool IsUnreachable(const absl::Status& status) {
   if (!MayHaveBeenExecuted(status) && !WasNotSent(status)) return false;
@@ -256,12 +261,24 @@ absl::Status ErrorReplyStatus(std::string_view error_reply) {
   return status;
 }
 
+absl::Status WithClusterAdvice(const absl::Status& error) {
+  const std::string reply(error.GetPayload(kErrorUrl).value_or(absl::Cord()));
+  const core::Redirect::Kind kind = core::ReadRedirect(reply).kind;
+  if (kind != core::Redirect::Kind::kMoved && kind != core::Redirect::Kind::kAsk) return error;
+  return core::WithRemedies(error, {"The server is part of a Redis Cluster, so put its URL into "
+                                    "the option `cluster` instead"});
+}
+
 absl::Status NotSent(absl::StatusCode code, const std::string& why) {
   return WithDelivery(code, why, kNotSent);
 }
 
 absl::Status NotSent(const absl::Status& why) {
   return WithCause(NotSent(why.code(), std::string(why.message())), CauseOf(why));
+}
+
+absl::Status NotExecuted(absl::StatusCode code, const std::string& why) {
+  return WithDelivery(code, why, kNotExecuted);
 }
 
 absl::Status MayBeExecuted(absl::StatusCode code, const std::string& why) {

@@ -70,15 +70,22 @@ std::string ErrorCodeOf(const absl::Status& status);
 // bytes, and without quoted arguments, since an unknown command may have been AUTH with a password.
 absl::Status ErrorReplyStatus(std::string_view error_reply);
 
+// For a client of a single server: if the error shows that the server is part of a cluster, adds
+// what to do about that.
+absl::Status WithClusterAdvice(const absl::Status& error);
+
 // The command was certainly not sent. The message is `why`, followed by a remark that says so.
 absl::Status NotSent(absl::StatusCode code, const std::string& why);
 absl::Status NotSent(const absl::Status& why);
+
+// The command was sent, but certainly not executed. WasNotSent() is true for this error too.
+absl::Status NotExecuted(absl::StatusCode code, const std::string& why);
 
 // The command was sent, at least in part, and no reply came. The message is `why`, followed by a
 // remark that says so.
 absl::Status MayBeExecuted(absl::StatusCode code, const std::string& why);
 
-// Undoes NotSent() or MayBeExecuted().
+// Undoes NotSent(), NotExecuted() or MayBeExecuted().
 absl::Status WithoutDelivery(const absl::Status& status);
 
 // Attaches the cause of a connection's failure, for CauseOf().

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
+
 namespace holdfast::core {
 
 void Reply::Clear() {
@@ -100,6 +102,13 @@ Reply ReplyAccess::Copy(core::ReplyView view) {
     std::copy(text.begin(), text.end(), reply.small_.begin());
   }
   return reply;
+}
+
+Reply ReplyAccess::Slice(Reply array, std::size_t first, std::size_t count) {
+  core::Assert(array.is_array() && first + count <= array.size(), "the array has these elements");
+  array.node_.elements += first;
+  array.node_.size = count;
+  return array;
 }
 
 }  // namespace holdfast::detail

@@ -161,6 +161,9 @@ struct ReplyAccess {
   // one.
   static Reply Copy(core::ReplyView view);
 
+  // An array of `count` elements of `array`, from the index `first` on. It shares their memory.
+  static Reply Slice(Reply array, std::size_t first, std::size_t count);
+
  private:
   class Tree;
 };

@@ -33,6 +33,7 @@ struct SessionOptions {
   // Connects again when the server has become a replica, because its name may lead to the new
   // master by then. Of the addresses of a host name, prefers one that is not a replica.
   bool follows_master = false;
+  bool expects_cluster = false;
 };
 
 // Locates the server, connects and logs in. After a failure, the reconnect strategy decides whether

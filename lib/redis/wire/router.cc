@@ -1,16 +1,34 @@
 #include "redis/wire/router.h"
 
 #include <asio/post.hpp>
+#include <span>
+#include <string_view>
 #include <utility>
 
 #include "net/clock.h"
 
 namespace holdfast::wire {
 
-CommandBatch MakeUnit(Request request) {
+Command WithText(const Command& by_digest, const Script& script) {
+  std::vector<std::string_view> words = by_digest.words();
+  words[0] = "EVAL";
+  words[1] = script.text();
+  return Command(std::span<const std::string_view>(words));
+}
+
+void AddRequest(const Request& request, const Session* session, CommandBatch& unit) {
+  unit.parts_of_last_reply = request.parts_of_reply;
+  if (request.script) {
+    unit.scripts.push_back(request.script->sha1());
+    const bool has_script = session != nullptr && session->HasScript(request.script->sha1());
+    if (!has_script) return unit.Add(WithText(request.commands.front(), *request.script));
+  }
+  for (const Command& command : request.commands) unit.Add(command);
+}
+
+CommandBatch MakeUnit(Request request, const Session* session) {
   CommandBatch unit;
-  for (const Command& command : request.commands) command.AppendTo(unit.bytes);
-  unit.commands = request.commands.size();
+  AddRequest(request, session, unit);
   unit.deadline = request.deadline;
   unit.waiter = std::move(request.waiter);
   return unit;
@@ -23,7 +41,9 @@ SingleRouter::SingleRouter(const asio::any_io_executor& executor, const SessionO
   session_ = std::make_shared<Session>(executor, options, locator_, std::move(sink));
 }
 
-void SingleRouter::Execute(Request request) { session_->Send(MakeUnit(std::move(request))); }
+void SingleRouter::Execute(Request request) {
+  session_->Send(MakeUnit(std::move(request), session_.get()));
+}
 
 void SingleRouter::LocateKeys(const std::vector<std::string>&, core::TimePoint deadline,
                               Located done) {

@@ -15,6 +15,7 @@
 #include "base/time.h"
 #include "holdfast/command.h"
 #include "holdfast/endpoint.h"
+#include "holdfast/script.h"
 #include "redis/core/locator.h"
 #include "redis/wire/session.h"
 
@@ -27,6 +28,11 @@ struct Request {
   core::TimePoint deadline = {};
   std::string node = {};  // The target, as RoutedNode::address(); empty: the owner of the keys.
   ReplyCallback waiter = {};
+  bool is_independent =
+      false;  // It keeps its place behind earlier requests, but later ones may overtake it.
+  std::size_t parts_of_reply = 1;  // For ReplyLimits::For().
+  // For an EVALSHA that becomes an EVAL if the connection has not run this script yet.
+  std::shared_ptr<const Script> script = {};
 };
 
 struct RoutedNode {
@@ -62,6 +68,8 @@ class Router : public core::Locator {
   // calls `done`.
   virtual void Quit(absl::AnyInvocable<void()> done) = 0;
   virtual void Disconnect() = 0;
+
+  virtual bool has_several_masters() const { return false; }
 
   // These may be called from any thread.
   virtual bool is_open() const = 0;
@@ -99,8 +107,13 @@ class SingleRouter final : public Router {
   std::vector<absl::AnyInvocable<void()>> on_end_;
 };
 
-// Makes a unit of the request's commands.
-CommandBatch MakeUnit(Request request);
+// These add the request's commands to a unit, or make a unit of it. `session` is the one that will
+// send the unit, or null if that is unknown.
+void AddRequest(const Request& request, const Session* session, CommandBatch& unit);
+CommandBatch MakeUnit(Request request, const Session* session = nullptr);
+
+// Turns an EVALSHA of `script` into an EVAL.
+Command WithText(const Command& by_digest, const Script& script);
 
 }  // namespace holdfast::wire
 

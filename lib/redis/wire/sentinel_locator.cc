@@ -12,7 +12,6 @@
 #include "base/text.h"
 #include "net/async.h"
 #include "redis/core/errors.h"
-#include "redis/core/resp.h"
 #include "redis/wire/session.h"
 
 namespace holdfast::wire {
@@ -24,16 +23,12 @@ constexpr core::milliseconds kLongestSentinelPause{1'000};
 constexpr std::size_t kMaxSentinelRequests = 10'000;
 
 CommandBatch AskForGroup(std::string_view name, bool counts, core::TimePoint deadline) {
-  constexpr std::string_view kSubcommands[] = {"GET-MASTER-ADDR-BY-NAME", "MASTER", "REPLICAS"};
-  CommandBatch unit = {.commands = counts ? std::size(kSubcommands) : 1, .deadline = deadline};
-  for (std::size_t i = 0; i < unit.commands; ++i) {
-    const std::string_view words[] = {"SENTINEL", kSubcommands[i], name};
-    core::AppendCommand(unit.bytes, words);
-  }
+  CommandBatch unit = {.deadline = deadline};
+  unit.Add({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", name});
   if (counts) {
-    const std::string_view words[] = {"SENTINEL", "MYID"};
-    core::AppendCommand(unit.bytes, words);
-    ++unit.commands;
+    unit.Add({"SENTINEL", "MASTER", name});
+    unit.Add({"SENTINEL", "REPLICAS", name});
+    unit.Add({"SENTINEL", "MYID"});
   }
   return unit;
 }

@@ -1,5 +1,6 @@
 #include "redis/wire/session.h"
 
+#include <algorithm>
 #include <asio/post.hpp>
 #include <utility>
 
@@ -9,7 +10,6 @@
 #include "base/text.h"
 #include "redis/core/errors.h"
 #include "redis/core/reply.h"
-#include "redis/core/resp.h"
 
 namespace holdfast::wire {
 namespace {
@@ -27,6 +27,9 @@ constexpr core::milliseconds kReconnectTime{250};
 
 // After such a pause, one more system call does not matter.
 constexpr core::milliseconds kIdleTime{10};
+
+// A program may make up new scripts forever.
+constexpr std::size_t kMostScripts = 1'000;
 
 // Turns the only reply into the result for the user: an error reply becomes a status.
 absl::StatusOr<Reply> OnlyReplyOf(absl::StatusOr<Replies> replies) {
@@ -105,6 +108,7 @@ void Session::SetReady() {
   away_from_ = core::kNever;
   changing_server_ = false;
   retries_ = 0;
+  scripts_.clear();
   last_reply_ = net::Now();
   Notify(Kind::kReady);
   SchedulePing();
@@ -153,8 +157,9 @@ void Session::BeforeWrite() {
   const TimePoint due = now + options_.link.command_timeout;
   while (!queue_.empty() && pipeline.unwritten() < kWriteBytes) {
     CommandBatch& unit = queue_.front();
-    pipeline.Append(unit.bytes, unit.commands, 0, due);
-    sent_.push_back({unit.commands, unit.deadline, std::move(unit.waiter), {}});
+    pipeline.Append(unit.bytes, unit.commands, 0, due, unit.parts_of_last_reply);
+    sent_.push_back(
+        {unit.commands, unit.deadline, std::move(unit.waiter), std::move(unit.scripts), {}});
     queue_.pop_front();
   }
 }
@@ -169,12 +174,26 @@ void Session::OnReply(core::Tag, core::ReplyView reply) {
   sent.replies.push_back(detail::ReplyAccess::Copy(reply));
   if (options_.ping_interval.count() > 0) last_reply_ = net::Now();
   if (sent.replies.size() < sent.commands) return;
+  if (!sent.scripts.empty()) NoteScripts(std::move(sent.scripts), sent.replies.back());
   ReplyCallback waiter = std::move(sent.waiter);
   Replies replies = std::move(sent.replies);
   sent_.pop_front();
   if (waiter) Answer(std::move(waiter), std::move(replies));
   EndIfDrained();
   LeaveIfDrained();
+}
+
+// Any error may mean that the server lacks a script. In a transaction, it is within the reply.
+void Session::NoteScripts(std::vector<std::string> scripts, const Reply& last_reply) {
+  const bool has_error = last_reply.is_error() || std::ranges::any_of(last_reply, &Reply::is_error);
+  if (scripts_.size() >= kMostScripts) scripts_.clear();
+  for (std::string& sha1 : scripts) {
+    if (has_error) {
+      scripts_.erase(sha1);
+    } else {
+      scripts_.insert(std::move(sha1));
+    }
+  }
 }
 
 // Prepares to leave the server for the new master, unless the reconnect strategy would give up: a
@@ -206,7 +225,9 @@ void Session::Answer(ReplyCallback waiter, absl::StatusOr<Replies> replies) {
   if (waiter.done) return waiter.done(std::move(replies));
   core::Assert(waiter.one != nullptr, "a unit is answered once");
   if (answered_.empty()) ScheduleDelivery();
-  answered_.push_back({std::move(waiter.one), OnlyReplyOf(std::move(replies))});
+  absl::StatusOr<Reply> reply = OnlyReplyOf(std::move(replies));
+  if (!reply.ok() && !options_.expects_cluster) reply = detail::WithClusterAdvice(reply.status());
+  answered_.push_back({std::move(waiter.one), std::move(reply)});
 }
 
 void Session::ScheduleDelivery() {
@@ -337,8 +358,7 @@ void Session::OnPingTime() {
   if (sent_.empty() && now >= last_reply_ + options_.ping_interval) {
     last_reply_ = now;
     CommandBatch ping;
-    const std::string_view words[] = {"PING"};
-    core::AppendCommand(ping.bytes, words);
+    ping.Add("PING");
     ping.deadline = now + options_.link.command_timeout;
     ping.waiter.done = [](const absl::StatusOr<Replies>&) {};  // The link watches for the reply.
     Send(std::move(ping));

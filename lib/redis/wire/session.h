@@ -13,12 +13,14 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/container/flat_hash_set.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/ring.h"
 #include "base/time.h"
+#include "holdfast/command.h"
 #include "holdfast/redis_options.h"
 #include "holdfast/reply.h"
 #include "redis/core/errors.h"
@@ -47,10 +49,17 @@ ReplyCallback ForReplies(const asio::any_io_executor& strand, ReplyCallback wait
 
 // A *unit*: commands that are sent together, without other commands in between.
 struct CommandBatch {
+  void Add(const Command& command) {
+    command.AppendTo(bytes);
+    ++commands;
+  }
+
   std::string bytes = {};
-  std::size_t commands = 1;
+  std::size_t commands = 0;
   core::TimePoint deadline = {};
   ReplyCallback waiter = {};
+  std::size_t parts_of_last_reply = 1;    // For ReplyLimits::For().
+  std::vector<std::string> scripts = {};  // The digests of those that it runs, for HasScript().
 };
 
 // Is notified of connection events, on the strand. It may read the state of the session, but must
@@ -72,6 +81,9 @@ class Session final : public ReconnectLoop {
   void Start() { Connect(); }
 
   void Send(CommandBatch unit);
+
+  // Whether the present connection has run the script with this digest.
+  bool HasScript(const std::string& sha1) const { return is_ready() && scripts_.contains(sha1); }
 
   // Takes no further units, and ends once the last unit was answered, failed, or ran out of time.
   void Quit();
@@ -96,6 +108,7 @@ class Session final : public ReconnectLoop {
   absl::Status Refusal() const;
   absl::Status NotSentInTime() const;
   absl::Status NoAnswerInTime() const;
+  void NoteScripts(std::vector<std::string> scripts, const Reply& last_reply);
   void LeaveIfReplica(std::string_view error);
   void LeaveIfDrained();
   void End(absl::Status status);
@@ -127,6 +140,7 @@ class Session final : public ReconnectLoop {
     std::size_t commands = 1;
     core::TimePoint deadline;
     ReplyCallback waiter;  // Empty once it was called.
+    std::vector<std::string> scripts;
     Replies replies;
   };
   struct Answered {
@@ -146,6 +160,7 @@ class Session final : public ReconnectLoop {
   std::deque<CommandBatch> queue_;  // Not yet passed to the link.
   std::deque<SentUnit> sent_;       // Passed to the present link, and not fully answered.
   core::Ring<Answered> answered_;   // DeliverAnswers() is scheduled while there are any.
+  absl::flat_hash_set<std::string> scripts_;  // See HasScript().
   core::TimePoint last_reply_;
   core::TimePoint last_write_;
   net::StrandAlarm ping_timer_;

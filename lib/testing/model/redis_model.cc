@@ -113,7 +113,6 @@ const RedisModel::Command* RedisModel::FindCommand(std::string_view name) {
                                           {"INCRBY", 3, &RedisModel::IncrBy},
                                           {"PERSIST", 2, &RedisModel::Persist},
                                           {"PEXPIREAT", -3, &RedisModel::PExpire},
-                                          {"HKEYS", 2, &RedisModel::HKeys},
                                           {"SCAN", -2, &RedisModel::Scan}};
   const auto* found = std::find_if(std::begin(kCommands), std::end(kCommands),
                                    [name](const Command& command) { return command.name == name; });
@@ -456,14 +455,6 @@ void RedisModel::HGetAll(const Call& call) {
     call.reply.AddText(array, ReplyType::kString, name);
     call.reply.AddText(array, ReplyType::kString, value);
   }
-}
-
-void RedisModel::HKeys(const Call& call) {
-  Hash* hash = nullptr;
-  if (!FindHash(call, hash)) return;
-  const std::size_t array = call.reply.AddArray(Reply::kNone);
-  if (hash == nullptr) return;
-  for (const auto& [name, value] : *hash) call.reply.AddText(array, ReplyType::kString, name);
 }
 
 void AppendReply(std::string& out, ReplyView reply) {

@@ -125,7 +125,6 @@ class RedisModel {
   void HDel(const Call& call);
   void HGet(const Call& call);
   void HGetAll(const Call& call);
-  void HKeys(const Call& call);
   void HMGet(const Call& call);
   void HSet(const Call& call);
   void MGet(const Call& call);

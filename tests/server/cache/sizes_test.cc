@@ -1,4 +1,4 @@
-// The cache stores and requests nothing that exceeds the limits of a reply.
+// The cache stores and requests nothing that it cannot read back.
 #include "server/cache/harness.h"
 #include "server/redis/cluster/client.h"
 
@@ -19,8 +19,9 @@ RedisOptions Limited(RedisOptions options) {
   return options;
 }
 
-auto IsRefused(const std::string& key, absl::StatusCode code = absl::StatusCode::kInvalidArgument) {
-  return StatusIs(code, AllOf(HasSubstr(key), HasSubstr("max_reply_bytes")));
+auto IsRefused(const std::string& key) {
+  return StatusIs(absl::StatusCode::kInvalidArgument,
+                  AllOf(HasSubstr(key), HasSubstr("max_reply_bytes")));
 }
 
 // Stores `count` values of different sizes up to `largest`, and reads them with one call.
@@ -119,10 +120,10 @@ TEST_F(CacheSizesTest, AWaiterDoesNotGetAValueFromBeforeItsWrite) {
   EXPECT_THAT(waiter.get(), Yields("own"));
 }
 
-TEST_F(CacheSizesTest, GetManyIsSplitForEachLimit) {
+TEST_F(CacheSizesTest, GetManyReadsMoreThanEachLimitAllows) {
   ExpectManyAreRead(limited_, "elements", 10 * kMostElements + 1, 8);
   ExpectManyAreRead(limited_, "bytes", 100, kMostBytes);
-  ExpectManyAreRead(cache_, "arguments", 20'000, 8);
+  ExpectManyAreRead(cache_, "arguments", 100'001, 8);
 }
 
 TEST_F(CacheSizesTest, GetManyThatFitsIsOneCommand) {
@@ -131,7 +132,7 @@ TEST_F(CacheSizesTest, GetManyThatFitsIsOneCommand) {
   EXPECT_EQ(server_.CallsOf("mget") - before, 1);
 }
 
-TEST_F(CacheSizesTest, GetManyIsSplitOnACluster) {
+TEST_F(CacheSizesTest, GetManyDoesSoOnACluster) {
   RedisCluster cluster(3, 0);
   for (const bool read_from_replicas : {false, true}) {
     RedisOptions options = Limited(ClusterOptions(cluster.urls()));
@@ -142,40 +143,13 @@ TEST_F(CacheSizesTest, GetManyIsSplitOnACluster) {
   }
 }
 
-TEST_F(CacheSizesTest, GetManyIsSplitOnAShardedService) {
-  const ShardingProxy service(server_.port());
-  const BlockingRedis redis = NewRedis(Limited({.url = service.url()}));
-  ExpectManyAreRead(Must(BlockingCache::Create(redis, {.prefix = "p:"})), "k", 50, kMostBytes);
-}
-
 TEST_F(CacheSizesTest, GetAllReadsAHashThatIsTooLargeForOneReply) {
   for (const std::size_t size : {std::size_t{1}, kMostBytes}) {
     Fields fields;
-    for (std::size_t i = 0; i < kMostElements; ++i) fields[std::to_string(i)].assign(size, 'x');
+    for (std::size_t i = 0; i < 3 * kMostElements; ++i) fields[std::to_string(i)].assign(size, 'x');
     ASSERT_THAT(limited_.SetFields("hash", fields), IsOk());
     EXPECT_THAT(limited_.GetAll("hash"), Yields(fields));
   }
-}
-
-TEST_F(CacheSizesTest, AReadThatCannotBeSplitFailsAlone) {
-  constexpr absl::StatusCode kExhausted = absl::StatusCode::kResourceExhausted;
-  Must(cache_.Set("big", too_large_));
-  EXPECT_THAT(limited_.GetMany({"a", "big", "c"}), IsRefused("big", kExhausted));
-  Must(cache_.SetFields("deep", {{"f", too_large_}}));
-  EXPECT_THAT(limited_.GetAll("deep"), IsRefused("deep", kExhausted));
-  for (std::size_t i = 0; i <= kMostElements; ++i) {
-    Must(limited_.SetFields("wide", {{std::to_string(i), "1"}}));
-  }
-  EXPECT_THAT(limited_.GetAll("wide"), IsRefused("wide", kExhausted));
-  EXPECT_THAT(limited_.Ping(), IsOk());
-}
-
-TEST_F(CacheSizesTest, AUserWithoutScriptsStillReadsMany) {
-  Command({"ACL", "SETUSER", "app", "on", ">pw", "~*", "+@all", "-@scripting"});
-  ExpectManyAreRead(NewLimitedCache({.prefix = "p:"}, "app:pw@"), "k", 3 * kMostElements, 8);
-  Must(cache_.SetFields("hash", {{"f", "1"}}));
-  EXPECT_THAT(NewLimitedCache({.prefix = "p:"}, "app:pw@").GetAll("hash"),
-              Yields(Fields{{"f", "1"}}));
 }
 
 TEST_F(CacheSizesTest, ScanAndClearAskForPagesThatFit) {

@@ -84,7 +84,7 @@ constexpr Group kCommandGroups[] = {
      "failover flushall flushdb function hello info lastsave latency module monitor multi "
      "pfselftest ping psubscribe psync publish pubsub punsubscribe quit readonly readwrite "
      "replconf replicaof reset role save script select shutdown slaveof slowlog subscribe swapdb "
-     "sync time unsubscribe unwatch wait "},
+     "sync time unsubscribe unwatch wait waitaof "},
 };
 
 consteval std::size_t CountNames() {
@@ -303,6 +303,15 @@ bool Matches(const Refusal& refusal, std::span<const std::string_view> words) {
   return refusal.subcommand.empty() || (words.size() > 1 && IsWord(words[1], refusal.subcommand));
 }
 
+// Within a transaction, these return at once instead of waiting.
+constexpr std::string_view kBlocking[] = {"blmove",     "blmpop",  "blpop",    "brpop",
+                                          "brpoplpush", "bzmpop",  "bzpopmax", "bzpopmin",
+                                          "wait",       "waitaof", "xread",    "xreadgroup"};
+
+// These are about all keys, or about all earlier writes of the client.
+constexpr std::string_view kForAllMasters[] = {"dbsize",    "flushall", "flushdb", "keys",
+                                               "randomkey", "scan",     "wait",    "waitaof"};
+
 }  // namespace
 
 const CommandRow* FindCommand(std::span<const std::string_view> words) {
@@ -329,6 +338,11 @@ bool IsReadOnly(std::span<const std::string_view> words) {
   return row != nullptr && row->read_only;
 }
 
+bool FitsIntoTransaction(std::span<const std::string_view> words) {
+  const CommandRow* row = FindCommand(words);
+  return row != nullptr && !std::ranges::contains(kBlocking, row->name);
+}
+
 absl::StatusOr<std::optional<std::uint16_t>> SlotOfCommand(
     std::span<const std::string_view> words) {
   const CommandKeys keys = KeysOf(words);
@@ -349,6 +363,14 @@ std::string RefusedOnSharedConnection(std::span<const std::string_view> words) {
   if (!refusal->subcommand.empty()) name.append(" ").append(refusal->subcommand);
   return absl::AsciiStrToUpper(name) +
          " cannot be sent on a shared connection: " + std::string(refusal->reason);
+}
+
+std::string RefusedOnSeveralMasters(std::string_view name) {
+  const auto is_name = [name](std::string_view other) { return IsWord(name, other); };
+  if (std::ranges::none_of(kForAllMasters, is_name)) return "";
+  return absl::AsciiStrToUpper(ToAbsl(name)) +
+         " would reach only one of the cluster's masters: call Nodes(), and send it through the "
+         "client of each master";
 }
 
 }  // namespace holdfast::core

@@ -56,6 +56,10 @@ CommandKeys KeysOf(std::span<const std::string_view> words);
 // Whether replicas execute the command. False for an unknown command.
 bool IsReadOnly(std::span<const std::string_view> words);
 
+// Whether the command does the same within a transaction as outside. False for a command that may
+// block, and for an unknown one.
+bool FitsIntoTransaction(std::span<const std::string_view> words);
+
 // The slot of all the command's keys; nullopt without a key. If the keys are in different slots:
 // kInvalidArgument, with a message that begins with CROSSSLOT and names two of the keys.
 absl::StatusOr<std::optional<std::uint16_t>> SlotOfCommand(std::span<const std::string_view> words);
@@ -64,6 +68,10 @@ absl::StatusOr<std::optional<std::uint16_t>> SlotOfCommand(std::span<const std::
 // sent. Such commands would change the connection, or the way in which replies are read, for all
 // users of the connection.
 std::string RefusedOnSharedConnection(std::span<const std::string_view> words);
+
+// Why the command may not be sent to just any master of a cluster that has several, and the
+// alternative; empty if it may be sent. The reply of one master would pass for that of all.
+std::string RefusedOnSeveralMasters(std::string_view name);
 
 }  // namespace holdfast::core
 

@@ -208,6 +208,8 @@ bool Topology::Assign(SlotRange range, int owner) {
   const auto end = owners_.begin() + range.last + 1;
   if (std::any_of(first, end, [](std::int16_t taken) { return taken != kNobody; })) return false;
   std::fill(first, end, static_cast<std::int16_t>(owner));
+  if (last_assigned_ != kNobody && last_assigned_ != owner) has_several_masters_ = true;
+  last_assigned_ = owner;
   return true;
 }
 

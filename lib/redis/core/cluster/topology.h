@@ -50,6 +50,9 @@ class Topology {
   // The index of the master that owns the slot, or kNobody.
   int OwnerOf(std::uint16_t slot) const;
 
+  // Move() does not change this, because a promoted replica only takes the place of its master.
+  bool has_several_masters() const { return has_several_masters_; }
+
   std::vector<int> ReplicasOf(int master) const;
 
   // The slots of a master; for kNobody the slots without an owner.
@@ -77,6 +80,8 @@ class Topology {
   std::vector<TopologyNode> nodes_;
   std::unordered_map<std::string, int> index_of_;  // By NodeAddress::name().
   std::vector<std::int16_t> owners_;               // Of each slot.
+  int last_assigned_ = kNobody;
+  bool has_several_masters_ = false;
 };
 
 // Reads the reply of the node `asked` to CLUSTER SLOTS, in the forms of Redis 3 to 7. The ports fit

@@ -70,7 +70,8 @@ class LocatorTest : public ::testing::Test, public core::NodeConnection::Listene
 
   // Sends PING on the session. The result goes to `pinged_`.
   void Ping() {
-    wire::CommandBatch unit = {.bytes = "*1\r\n$4\r\nPING\r\n", .deadline = net::Now() + kPatience};
+    wire::CommandBatch unit = {.deadline = net::Now() + kPatience};
+    unit.Add("PING");
     unit.waiter.done = [this](absl::StatusOr<wire::Replies> replies) {
       pinged_ = replies.status();
     };

@@ -25,6 +25,14 @@ inline std::vector<BlockingRedisNode> NodesOf(const BlockingRedis& redis) {
   return *std::move(nodes);
 }
 
+// How often the node has answered with this error code.
+inline int ErrorsOf(RedisServer& node, const std::string& code) {
+  const std::string info = node.Command({"INFO", "errorstats"});
+  const std::string start = "errorstat_" + code + ":count=";
+  const std::size_t at = info.find(start);
+  return at == std::string::npos ? 0 : std::stoi(info.substr(at + start.size()));
+}
+
 // The reply as text, or "-" followed by the error.
 inline std::string TextOf(const absl::StatusOr<Reply>& reply) {
   if (!reply.ok()) return "-" + std::string(reply.status().message());

@@ -158,10 +158,63 @@ TEST_F(ClusterCommandsTest, TheClientOfANodeFollowsNoRedirection) {
   const int other = (cluster_.MasterOf("a") + 1) % 3;
   for (const BlockingRedisNode& node : NodesOf(redis_)) {
     if (node.address != cluster_[other].address()) continue;
-    EXPECT_THAT(TextOf(node.client.Execute({"GET", "a"})), HasSubstr("MOVED"));
+    EXPECT_THAT(TextOf(node.client.Execute({"GET", "a"})),
+                AllOf(HasSubstr("MOVED"), Not(HasSubstr("option"))));
     const auto refused = node.client.Transaction(Batch().Add({"SET", "a", "1"}));
     EXPECT_THAT(refused, StatusIs(absl::StatusCode::kAborted, HasSubstr("MOVED")));
   }
+}
+
+const Command kForAllMasters[] = {{"SCAN", 0}, {"keys", "*"},         {"RANDOMKEY"}, {"DBSIZE"},
+                                  {"FLUSHDB"}, {"FlushAll", "ASYNC"}, {"WAIT", 0, 0}};
+
+TEST_F(ClusterCommandsTest, OneMasterDoesNotAnswerForAll) {
+  const auto refused = StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("Nodes()"));
+  ASSERT_EQ(Do({"MSET", "a", 1, "b", 1, "c", 1}), "OK");
+  const auto watch = redis_.WatchKeys({"a"});
+  ASSERT_THAT(watch, IsOk());
+  for (const Command& command : kForAllMasters) {
+    const auto batch = Batch().Add({"DEL", "a"}).Add(command);
+    EXPECT_THAT(redis_.Execute(command), refused);
+    EXPECT_THAT(NewRedis(cluster_).Pipeline(Batch().Add(command)), ElementsAre(refused));
+    EXPECT_THAT(redis_.Transaction(batch), refused);
+    EXPECT_THAT(watch->Execute(command), refused);
+    EXPECT_THAT(watch->Transaction(batch), refused);
+  }
+  EXPECT_EQ(Do({"EXISTS", "a", "b", "c"}), "3");
+}
+
+TEST_F(ClusterCommandsTest, TheClientOfANodeAnswersForThatNode) {
+  ASSERT_EQ(Do({"MSET", "a", 1, "b", 1, "c", 1}), "OK");
+  for (const BlockingRedisNode& node : NodesOf(redis_)) {
+    for (const Command& command : kForAllMasters) EXPECT_THAT(node.client.Execute(command), IsOk());
+  }
+  EXPECT_EQ(Do({"EXISTS", "a", "b", "c"}), "0");
+}
+
+TEST_F(ClusterCommandsTest, AClientForOneServerLearnsThatItIsACluster) {
+  const int other = (cluster_.MasterOf("a") + 1) % 3;
+  const BlockingRedis plain = NewRedis(cluster_[other].url());
+  const auto advises =
+      HasSubstr("part of a Redis Cluster, so put its URL into the option `cluster`");
+  const absl::Status moved = plain.Execute({"GET", "a"}).status();
+  EXPECT_THAT(moved, StatusIs(absl::StatusCode::kFailedPrecondition, advises));
+  EXPECT_EQ(GetRedisError(moved)->message, "15495 " + cluster_[cluster_.MasterOf("a")].address());
+  EXPECT_THAT(plain.Transaction(Batch().Add({"GET", "a"})).status().ToString(), advises);
+  EXPECT_THAT(plain.Run(Script("return 1"), {"a"}, {}).status().ToString(), advises);
+  EXPECT_THAT(plain.WatchKeys({"a"}).status().ToString(), advises);
+}
+
+TEST(ClusterOfOneTest, ItsMasterAnswersForAllAlsoAfterAFailover) {
+  RedisCluster cluster(1, 1);
+  const BlockingRedis redis = NewRedis(cluster);
+  ASSERT_EQ(TextOf(redis.Execute({"SET", "a", 1})), "OK");
+  cluster.AwaitListed(1);
+  ASSERT_TRUE(Eventually([&] { return NodesOf(redis).size() == 2; }));
+  cluster.Failover(1);
+  ASSERT_EQ(TextOf(redis.Execute({"SET", "b", 1})), "OK");
+  EXPECT_EQ(TextOf(redis.Execute({"DBSIZE"})), "2");
+  EXPECT_THAT(redis.Execute({"SCAN", 0}), IsOk());
 }
 
 TEST(ClusterOfOneTest, AClusterOfOneNodeServes) {

@@ -4,14 +4,6 @@
 namespace holdfast::testing::redirect_test {
 namespace {
 
-// How often the node answered MOVED.
-int MovedBy(RedisServer& node) {
-  const std::string info = node.Command({"INFO", "errorstats"});
-  const std::string start = "errorstat_MOVED:count=";
-  const std::size_t at = info.find(start);
-  return at == std::string::npos ? 0 : std::stoi(info.substr(at + start.size()));
-}
-
 TEST(ClusterRedirectTest, AFailoverByHandIsFollowed) {
   RedisCluster cluster(3, 1);
   const BlockingRedis redis = NewRedis(cluster);
@@ -72,10 +64,10 @@ TEST_F(SlotTest, AMovedSlotIsFollowedAndRemembered) {
   SetKeys();
   cluster_.MigrateSlot(kSlot, 0, 1);
   EXPECT_EQ(Do({"INCR", Key("one")}), "2");
-  const int moved = MovedBy(cluster_[0]);
+  const int moved = ErrorsOf(cluster_[0], "MOVED");
   EXPECT_EQ(moved, 1);
   for (int i = 0; i < 10; ++i) EXPECT_EQ(Do({"INCR", Key("one")}), std::to_string(3 + i));
-  EXPECT_EQ(MovedBy(cluster_[0]), moved);
+  EXPECT_EQ(ErrorsOf(cluster_[0], "MOVED"), moved);
 }
 
 TEST_F(SlotTest, HalfWayEachKeyIsFoundWhereItIs) {
@@ -86,7 +78,7 @@ TEST_F(SlotTest, HalfWayEachKeyIsFoundWhereItIs) {
   cluster_.MoveKeys(kSlot, 0, 1);
   EXPECT_EQ(Do({"INCR", Key("one")}), "2");
   EXPECT_EQ(Do({"MGET", Key("two"), Key("new"), "elsewhere"}), "");
-  EXPECT_EQ(MovedBy(cluster_[0]), 0) << "ASK says nothing about later commands";
+  EXPECT_EQ(ErrorsOf(cluster_[0], "MOVED"), 0) << "ASK says nothing about later commands";
   EXPECT_EQ(Do({"SET", Key("newer"), "4"}), "OK");
   cluster_.EndMigration(kSlot, 0, 1);
   for (const auto& [name, value] : std::vector<std::pair<std::string, std::string>>{

@@ -57,7 +57,8 @@ class Watch;
 //   then not atomic. Other commands with keys in several slots fail with kInvalidArgument
 //   (CROSSSLOT). A command without a key goes to any master. If there are several, SCAN, KEYS,
 //   RANDOMKEY, DBSIZE, FLUSHDB, FLUSHALL, WAIT and WAITAOF fail with kInvalidArgument, because one
-//   master would give a partial result. Send them through the clients that Nodes() returns.
+//   master would give a partial result. Send them through the clients that Nodes() returns, after
+//   you have the results of the commands that they should see.
 //
 // Order on a cluster: commands whose keys are in one slot take effect in the order in which you
 //   start them, also while that slot moves to another server. To that end, the client may send
@@ -65,7 +66,9 @@ class Watch;
 //   If a server refuses a command and executes a later write to the slot all the same, the command
 //   fails with kAborted, and WasNotSent(status) is true. That is rare: it can happen when a server
 //   recovers, and at the start of a reshard if the cluster has only one master, the ACL forbids
-//   MULTI, or a command blocks or is newer than Redis 7.0.
+//   MULTI, or a command blocks or is newer than Redis 7.0. While a slot is moving, writes to its
+//   different keys take up to three round trips each, so a pipeline with thousands of them can time
+//   out.
 //
 // Errors: if the server replies with an error, the call fails, and GetRedisError(status) returns
 //   the server's error (holdfast/redis_errors.h lists the status codes). A call fails with
@@ -130,8 +133,9 @@ class Redis {
   // has run it once, and then only its SHA-1 digest. If the server has lost the script since, as
   // after SCRIPT FLUSH, the client sends the text again.
   // Signature: void(absl::StatusOr<Reply>).
-  // Errors: kAborted if the server has lost the script, and you have meanwhile started a command
-  //   with one of the same keys. The script has not run then, because it would have run too late.
+  // Errors: kAborted if the server has lost the script, or on the first calls of a user who may not
+  // use EVAL, and you have meanwhile started a command with one of the same keys (on a cluster,
+  // slots). The script has not run then, because it would have run too late.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Reply>)) CompletionToken>
   auto Run(const Script& script, const Arguments& keys, const Arguments& arguments,
            CompletionToken&& completion_token) const;
@@ -204,8 +208,7 @@ class Redis {
   void StartQuit(detail::Completion<absl::Status> done) const;
 
   std::shared_ptr<detail::RedisHandle> handle_;
-  std::string node_;             // The node that gets all commands; empty: the owner of the keys.
-  bool is_independent_ = false;  // Later commands may overtake those of this copy.
+  std::string node_;  // The node that gets all commands; empty: the owner of the keys.
 };
 
 // One server as `Redis::Nodes` lists it, with a client for that server.

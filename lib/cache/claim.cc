@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "holdfast/script.h"
+#include "net/call_scope.h"
 #include "net/clock.h"
 #include "net/fork.h"
 #include "net/sha1.h"
@@ -96,7 +97,7 @@ const Script& TakeFreeClaimScript() {
 
 Claim::Claim(Redis redis, asio::any_io_executor strand, std::string key, const Lookup& found,
              std::chrono::milliseconds ttl)
-    : redis_(RedisHandle::Independent(std::move(redis))),
+    : redis_(std::move(redis)),
       strand_(std::move(strand)),
       key_(std::move(key)),
       replaced_sha1_(found.needs_replacement() ? DigestOf(found.stored()) : ""),
@@ -107,6 +108,7 @@ Claim::Claim(Redis redis, asio::any_io_executor strand, std::string key, const L
 }
 
 void Claim::Take(Done done) {
+  const net::CallScope scope;
   Batch batch;
   for (const std::string& claim : claims_) batch.Add({"SET", claim, token_, "PX", ttl_.count()});
   redis_.Pipeline(std::move(batch), [weak = weak_from_this(), done = std::move(done)](
@@ -125,6 +127,7 @@ void Claim::Take(Done done) {
 }
 
 void Claim::TakeIfFree(Done done) {
+  const net::CallScope scope;
   redis_.Run(TakeFreeClaimScript(), Arguments().AddAll(claims_), Arguments(token_, ttl_.count()),
              [weak = weak_from_this(), done = std::move(done)](const absl::StatusOr<Reply>& reply) {
                const auto self = weak.lock();
@@ -143,6 +146,7 @@ void Claim::Renew() const {
 
 void Claim::Store(std::string_view value, CacheExpiry expiry, Done done) {
   if (unconfirmed_) return Drop(std::move(done));
+  const net::CallScope scope;
   // With EVALSHA, a server that does not know the script would need the value a second time.
   Command eval("EVAL", EndClaimScript().text(), 1 + claims_.size(), key_);
   eval.AddAll(claims_).Add(token_, replaced_sha1_);
@@ -184,6 +188,7 @@ bool Claim::AllowStore(std::span<const absl::StatusOr<Reply>> replies) const {
 }
 
 void Claim::Drop(Done done) {
+  const net::CallScope scope;
   redis_.Run(EndClaimScript(), Arguments(key_).AddAll(claims_), token_,
              [weak = weak_from_this(), done = std::move(done)](const absl::StatusOr<Reply>& reply) {
                const auto self = weak.lock();

@@ -27,6 +27,9 @@ namespace holdfast::detail {
 
 // The claims of one computation. Functions call `done` on any thread of the Redis client. To
 // give up a call, destroy the claim on its strand: no further step follows then.
+//
+// Each step has its own net::CallScope. While a slot is migrating, its scripts may wait for a long
+// time, and must not hold up other calls.
 class Claim : public std::enable_shared_from_this<Claim> {
  public:
   using Done = std::function<void()>;
@@ -54,7 +57,6 @@ class Claim : public std::enable_shared_from_this<Claim> {
   void StoreWithoutScript(Command set, Done done) const;
   bool AllowStore(std::span<const absl::StatusOr<Reply>> replies) const;
 
-  // Independent, because the scripts have several keys, and wait while these are on two servers.
   const Redis redis_;
   const asio::any_io_executor strand_;
   const std::string key_;

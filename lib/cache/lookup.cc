@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cache/outage.h"
+#include "net/call_scope.h"
 
 namespace holdfast::detail {
 namespace {
@@ -79,6 +80,7 @@ void LookUp(const CachePointer& cache, const std::string& key, std::chrono::mill
   if (SkipsServer(*cache)) {
     return asio::post(strand, [done] { done({.kind = Lookup::Kind::kAway}); });
   }
+  const net::CallScope scope;  // No later command depends on a lookup.
   const std::string full_key = cache->KeyOf(key);
   if (stale_for.count() == 0) {
     return cache->redis.Execute({"GET", full_key},

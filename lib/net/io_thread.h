@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "net/call_scope.h"
 #include "net/callback_calls.h"
 #include "net/io_loop.h"
 
@@ -69,6 +70,7 @@ class IoThread : public std::enable_shared_from_this<IoThread> {
     if (absl::Status status = CheckCaller(); !status.ok()) return Failed<Result>(status);
     Waiting<Result> waiting;
     auto run = [this, &waiting, &start] {
+      const net::CallScope scope;
       start([this, &waiting](Result result) {
         waiting.result.emplace(std::move(result));
         loop_->Answer(waiting.call);

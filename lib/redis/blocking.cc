@@ -2,11 +2,8 @@
 #include "holdfast/redis.h"
 #include "holdfast/sync/redis.h"
 #include "net/io_thread.h"
-#include "redis/state.h"
 
 namespace holdfast {
-
-using detail::RedisHandle;
 
 BlockingWatch::BlockingWatch(std::shared_ptr<detail::IoThread> thread, Watch&& watch)
     : thread_(std::move(thread)), watch_(std::make_unique<Watch>(std::move(watch))) {}
@@ -41,9 +38,8 @@ absl::StatusOr<BlockingRedis> BlockingRedis::Create(RedisOptions options) {
 }
 
 absl::StatusOr<Reply> BlockingRedis::Execute(Command command) const {
-  return thread_->Await<absl::StatusOr<Reply>>([&](auto handler) {
-    RedisHandle::Independent(*redis_).Execute(std::move(command), std::move(handler));
-  });
+  return thread_->Await<absl::StatusOr<Reply>>(
+      [&](auto handler) { redis_->Execute(std::move(command), std::move(handler)); });
 }
 
 std::vector<absl::StatusOr<Reply>> BlockingRedis::Pipeline(Batch batch) const {
@@ -55,9 +51,8 @@ std::vector<absl::StatusOr<Reply>> BlockingRedis::Pipeline(Batch batch) const {
 }
 
 absl::StatusOr<std::vector<Reply>> BlockingRedis::Transaction(Batch batch) const {
-  return thread_->Await<absl::StatusOr<std::vector<Reply>>>([&](auto handler) {
-    RedisHandle::Independent(*redis_).Transaction(std::move(batch), std::move(handler));
-  });
+  return thread_->Await<absl::StatusOr<std::vector<Reply>>>(
+      [&](auto handler) { redis_->Transaction(std::move(batch), std::move(handler)); });
 }
 
 absl::StatusOr<BlockingWatch> BlockingRedis::WatchKeys(Arguments keys) const {
@@ -69,9 +64,8 @@ absl::StatusOr<BlockingWatch> BlockingRedis::WatchKeys(Arguments keys) const {
 
 absl::StatusOr<Reply> BlockingRedis::Run(const Script& script, const Arguments& keys,
                                          const Arguments& arguments) const {
-  return thread_->Await<absl::StatusOr<Reply>>([&](auto handler) {
-    RedisHandle::Independent(*redis_).Run(script, keys, arguments, std::move(handler));
-  });
+  return thread_->Await<absl::StatusOr<Reply>>(
+      [&](auto handler) { redis_->Run(script, keys, arguments, std::move(handler)); });
 }
 
 absl::StatusOr<BlockingSubscription> BlockingRedis::Subscribe(Channels channels,

@@ -4,6 +4,7 @@
 #include <cstddef>
 
 #include "base/status.h"
+#include "net/call_scope.h"
 #include "redis/call.h"
 #include "redis/core/cluster/command_table.h"
 #include "redis/core/errors.h"
@@ -43,7 +44,6 @@ void Redis::StartExecute(Command command, detail::Completion<absl::StatusOr<Repl
                                        status = std::move(status)]() mutable { done(status); });
   }
   wire::Request request = {.deadline = state.Deadline(), .node = node_, .parts_of_reply = parts};
-  request.is_independent = is_independent_;
   request.waiter.one = std::move(done);
   request.commands.push_back(std::move(command));
   state.Execute(std::move(request));
@@ -58,8 +58,9 @@ void Redis::StartPipeline(Batch batch, detail::Completion<std::vector<absl::Stat
   if (batch.empty()) return collected->done({});
   std::vector<Command> commands = std::move(batch).commands();
   // All commands are added in one turn of the strand, so that they are sent in one write.
-  handle_->state().Run([redis = Redis(handle_, node_), collected, parts,
+  handle_->state().Run([redis = *this, collected, parts, call = net::CallScope::current(),
                         commands = std::move(commands)](wire::Router&) mutable {
+    const net::CallScope scope(call);
     std::size_t i = 0;
     for (Command& command : commands) {
       auto collect = [collected, at = i++](absl::StatusOr<Reply> reply) {
@@ -77,7 +78,6 @@ void Redis::StartTransaction(Batch batch,
   auto request = detail::MakeTransaction(state, std::move(batch));
   if (!request.ok()) return done(request.status());
   request->node = node_;
-  request->is_independent = is_independent_;
   request->waiter.done = [expects_cluster = state.session_options().expects_cluster,
                           done = std::move(done)](absl::StatusOr<wire::Replies> replies) mutable {
     if (!replies.ok()) return done(replies.status());

@@ -99,7 +99,7 @@ class RedisState final : public std::enable_shared_from_this<RedisState> {
   std::atomic<bool> begun_ = false;  // The router was started.
   const std::shared_ptr<wire::Router> router_;
   const std::shared_ptr<wire::Subscriber> subscriber_;
-  ScriptKeys script_keys_;
+  ScriptKeys script_keys_{/*counts_slots=*/!options_.cluster.empty()};
   bool lacks_eval_ = false;
 };
 
@@ -113,14 +113,6 @@ class RedisHandle {
 
   RedisState& state() const { return *state_; }
   static const RedisState& StateOf(const Redis& client) { return client.handle_->state(); }
-
-  // Returns a copy of the client for a caller who starts nothing that depends on a command before
-  // it has the result. A command that has to be repeated then holds up no others. Pipelines still
-  // keep their order.
-  static Redis Independent(Redis client) {
-    client.is_independent_ = true;
-    return client;
-  }
 
   // As Redis::Pipeline(), for replies with up to `values` values, each of which may reach the
   // limits of a whole reply.

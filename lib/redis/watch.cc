@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "holdfast/redis.h"
+#include "net/call_scope.h"
 #include "redis/call.h"
 #include "redis/cluster/command.h"
 #include "redis/core/errors.h"
@@ -94,10 +95,10 @@ class Watching final : public std::enable_shared_from_this<Watching> {
   // First sends a harmless command with the same keys: a cluster redirects it to the right server,
   // so that the topology is up to date when the server is looked up.
   void Start() {
+    const net::CallScope scope;  // No later command depends on this one.
     Command exists("EXISTS");
     exists.AddAll(keys_.words());
     wire::Request request = MakeRequest(std::move(exists));
-    request.is_independent = true;
     request.waiter.one = [self = shared_from_this()](const absl::StatusOr<Reply>& reply) {
       if (!reply.ok()) return self->done_(WithContext("WATCH", reply.status()));
       self->Locate();

@@ -17,6 +17,7 @@
 namespace holdfast::cluster {
 namespace {
 
+using core::IsRedirect;
 using core::NodeAddress;
 using Step = core::RouteAction::Step;
 
@@ -26,10 +27,6 @@ std::string Cause(const absl::Status& status) {
 }
 
 bool IsError(const Reply& reply) { return reply.is_error(); }
-
-bool IsRedirect(const Reply& reply) {
-  return reply.is_error() && core::ReadRedirect(reply.text()).kind != core::Redirect::Kind::kNone;
-}
 
 // The error by which a node redirected the commands, or refused them for now. In both cases it
 // executed none of them. Null: the replies are the result.
@@ -130,9 +127,7 @@ void ClusterCommand::SendToNode() {
 void ClusterCommand::Enqueue() {
   // Replicas lag behind their master, so their reads have no order to keep.
   if (!target_.slot || target_.or_replica) return SendToOwner();
-  if (request_.is_independent && !cluster_->queues.contains(*target_.slot)) return SendToOwner();
-  std::shared_ptr<SlotQueue>& queue = cluster_->queues[*target_.slot];
-  if (!queue) queue = std::make_shared<SlotQueue>(*cluster_, *target_.slot);
+  const std::shared_ptr<SlotQueue> queue = cluster_->QueueFor({*target_.slot, request_.call});
   const absl::Status crowd = queue->is_stalled() ? Crowd() : absl::OkStatus();
   if (!crowd.ok()) return Drop(crowd);
   queue->Add(shared_from_this());
@@ -227,9 +222,7 @@ void ClusterCommand::OnRedirect(const Reply& redirect) {
 }
 
 bool ClusterCommand::IsScript() const {
-  if (request_.commands.size() != 1) return false;
-  const std::string name = request_.commands.front().name();
-  return name.starts_with("EVAL") || name.starts_with("FCALL");
+  return request_.commands.size() == 1 && core::IsScript(request_.commands.front().word(0));
 }
 
 void ClusterCommand::OnNotWritten(const absl::Status& status) {

@@ -66,7 +66,6 @@ class ClusterCommand final : public std::enable_shared_from_this<ClusterCommand>
   bool is_sent() const { return is_sent_; }  // And waits for the node's reply.
 
   void Enter(std::shared_ptr<SlotQueue> queue, SlotQueue::Place place);
-  void LeaveQueue();
   void SendToOwner();
 
   // Returns why the request was not executed, if it may be sent again. Otherwise returns "", and
@@ -104,6 +103,7 @@ class ClusterCommand final : public std::enable_shared_from_this<ClusterCommand>
   void StartWait(core::TimePoint until, std::function<void()> on_timeout);
   bool EndWait(std::uint64_t wait_id);
   void FinishLater(absl::Status status);
+  void LeaveQueue();
 
   const std::shared_ptr<ClusterState> cluster_;
   wire::Request request_;

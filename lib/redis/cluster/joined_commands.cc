@@ -4,9 +4,11 @@
 #include <span>
 #include <utility>
 
+#include "redis/core/cluster/command_table.h"
 #include "redis/core/errors.h"
 #include "redis/core/redirect.h"
 #include "redis/core/reply.h"
+#include "redis/core/slots.h"
 
 namespace holdfast::cluster {
 namespace {
@@ -14,6 +16,12 @@ namespace {
 constexpr std::size_t kMultiAndExec = 2;
 
 bool IsTransaction(const wire::Request& request) { return request.commands.size() > 1; }
+
+// Returns a name that is not in use. It has the slot of `key`, and its prefix, which an ACL allows.
+std::string UnusedKeyBeside(const std::string& key) {
+  const std::string name = key + ":holdfast-probe";
+  return core::SlotOf(name) == core::SlotOf(key) ? name : name + "{" + key + "}";
+}
 
 }  // namespace
 
@@ -24,6 +32,11 @@ JoinedCommands::JoinedCommands(const wire::Session* session)
 
 void JoinedCommands::Add(const wire::Request& request) {
   unit_.deadline = std::min(unit_.deadline, request.deadline);
+  for (const Command& command : request.commands) {
+    if (parts_ == 0 || !script_key_.empty() || !core::IsScript(command.word(0))) continue;
+    const core::CommandKeys keys = core::KeysOf(command.words());
+    if (!keys.empty()) script_key_ = keys.front();
+  }
   parts_ += request.parts_of_reply;
   if (!IsTransaction(request)) return wire::AddRequest(request, session_, unit_);
   const std::span commands(request.commands);
@@ -33,6 +46,12 @@ void JoinedCommands::Add(const wire::Request& request) {
 }
 
 wire::CommandBatch JoinedCommands::Unit() && {
+  // On a migrating node, a script fails halfway if an earlier command has deleted one of its keys.
+  // A missing key makes such a node refuse the whole transaction.
+  if (!script_key_.empty()) {
+    unit_.Add({"EXISTS", UnusedKeyBeside(script_key_)});
+    ++parts_;
+  }
   unit_.Add("EXEC");
   unit_.parts_of_last_reply = parts_;
   return std::move(unit_);
@@ -48,19 +67,18 @@ bool JoinedReplies::is_forbidden() const {
 }
 
 bool JoinedReplies::has_rejected_command() const {
-  const auto is_redirect = [](const Reply& reply) {
-    return core::ReadRedirect(reply.text()).kind != core::Redirect::Kind::kNone;
-  };
-  return was_aborted() && std::ranges::none_of(replies_, is_redirect);
+  return was_aborted() && std::ranges::none_of(replies_, core::IsRedirect);
 }
 
-wire::Replies JoinedReplies::Next(const wire::Request& request) {
+std::optional<wire::Replies> JoinedReplies::Next(const wire::Request& request) {
   const std::size_t first = taken_;
   const std::size_t count = IsTransaction(request) ? request.commands.size() - kMultiAndExec : 1;
   taken_ += count;
   const std::span queued = std::span(replies_).subspan(1 + first, count);
   const Reply& exec = replies_.back();
-  if (!IsTransaction(request)) return {was_executed() ? exec[first] : queued.front()};
+  // The error of EXEC may be about the keys of another request.
+  if (was_aborted() && std::ranges::none_of(queued, core::IsRedirect)) return std::nullopt;
+  if (!IsTransaction(request)) return wire::Replies{was_executed() ? exec[first] : queued.front()};
   wire::Replies replies = {replies_.front()};
   replies.insert(replies.end(), queued.begin(), queued.end());
   replies.push_back(was_executed() ? detail::ReplyAccess::Slice(exec, first, count) : exec);

@@ -3,6 +3,8 @@
 #define HOLDFAST_REDIS_CLUSTER_JOINED_COMMANDS_H_
 
 #include <cstddef>
+#include <optional>
+#include <string>
 
 #include "redis/wire/router.h"
 #include "redis/wire/session.h"
@@ -23,7 +25,8 @@ class JoinedCommands {
  private:
   const wire::Session* const session_;
   wire::CommandBatch unit_;
-  std::size_t parts_ = 0;  // Of the reply to EXEC.
+  std::string script_key_;  // A key of a script that follows another request.
+  std::size_t parts_ = 0;   // Of the reply to EXEC.
 };
 
 class JoinedReplies {
@@ -34,19 +37,21 @@ class JoinedReplies {
   // If this is true, nothing else may be called.
   bool is_malformed() const;
 
-  // If neither is true, the node has refused MULTI, and answered the commands one by one.
   bool was_executed() const { return !replies_.back().is_error(); }
-  bool was_aborted() const { return !replies_.front().is_error() && !was_executed(); }
 
   // Whether the node will never allow transactions to this client.
   bool is_forbidden() const;
   // Whether the transaction was aborted for a reason that has nothing to do with the cluster.
   bool has_rejected_command() const;
 
-  // Returns the replies to each request, in the order in which they were added.
-  wire::Replies Next(const wire::Request& request);
+  // Returns the replies to each request, in the order in which they were added. Returns nullopt if
+  // the transaction was aborted, and the node has not redirected that request itself.
+  std::optional<wire::Replies> Next(const wire::Request& request);
 
  private:
+  // Without MULTI, the node has answered the commands one by one.
+  bool was_aborted() const { return !replies_.front().is_error() && !was_executed(); }
+
   const wire::Replies& replies_;
   std::size_t taken_ = 0;  // Commands between MULTI and EXEC.
 };

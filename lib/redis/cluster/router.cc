@@ -49,7 +49,7 @@ class SplitExecution final : public std::enable_shared_from_this<SplitExecution>
     wire::Request request;
     request.commands.emplace_back(std::span<const std::string_view>(part.words));
     request.deadline = request_.deadline;
-    request.is_independent = request_.is_independent;
+    request.call = request_.call;
     request.parts_of_reply = request_.parts_of_reply;
     auto at = std::make_shared<const ClusterCommand*>(nullptr);
     request.waiter.done = [self = shared_from_this(), index,
@@ -304,7 +304,7 @@ void ClusterRouter::End(const absl::Status& why) {
   if (!open_.exchange(false)) return;
   end_ = why;
   const auto queues = cluster_->queues;
-  for (const auto& [slot, queue] : queues) queue->Cancel(why);
+  for (const auto& [id, queue] : queues) queue->Cancel(why);
   const auto waiting = cluster_->waiting;
   // NOLINTNEXTLINE(bugprone-nondeterministic-pointer-iteration-order): all fail alike.
   for (const auto& [key, command] : waiting) command->Cancel(why);

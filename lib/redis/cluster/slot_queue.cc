@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <asio/post.hpp>
 #include <iterator>
+#include <optional>
 #include <ranges>
 #include <utility>
 
@@ -80,7 +81,7 @@ void SlotQueue::Update() {
   SendWaiting();
   is_updating_ = false;
   core::Assert(!sent_.empty() || waiting_.empty(), "a command waits only behind another");
-  if (sent_.empty()) cluster_.queues.erase(slot_);
+  if (sent_.empty()) cluster_.queues.erase(id_);
 }
 
 void SlotQueue::SendWaiting() {
@@ -88,7 +89,7 @@ void SlotQueue::SendWaiting() {
     ClusterCommand& next = *waiting_.front().command;
     if (net::Now() >= next.request().deadline) {
       next.Drop(absl::UnavailableError(
-          absl::StrCat("its time ran out behind earlier commands for slot ", slot_,
+          absl::StrCat("its time ran out behind earlier commands for slot ", slot(),
                        last_refusal_.empty() ? "" : ": ", last_refusal_)));
     } else if (!sent_.empty()) {
       if (!MayFollow(next)) return;
@@ -110,7 +111,7 @@ bool SlotQueue::CanJoin() const {
 bool SlotQueue::MayFollow(const ClusterCommand& next) const {
   if (wave_.is_closed || sent_.size() >= window_) return false;
   // Only one connection keeps an order.
-  const core::NodeAddress* owner = cluster_.OwnerOf(slot_);
+  const core::NodeAddress* owner = cluster_.OwnerOf(slot());
   if (owner == nullptr || *owner != sent_.back().command->address()) return false;
   const ClusterTarget& target = next.target();
   if (target.is_read_only) return true;
@@ -121,7 +122,7 @@ bool SlotQueue::MayFollow(const ClusterCommand& next) const {
 
 // Returns how many waiting commands to join, or 0 if they can follow each other as they are.
 std::size_t SlotQueue::CountToJoin() const {
-  if (waiting_.size() < 2 || !CanJoin() || cluster_.OwnerOf(slot_) == nullptr) return 0;
+  if (waiting_.size() < 2 || !CanJoin() || cluster_.OwnerOf(slot()) == nullptr) return 0;
   std::size_t count = 0;
   std::size_t bytes = 0;
   bool has_other_keys = false;
@@ -151,7 +152,7 @@ ClusterCommand& SlotQueue::TakeNext() {
 }
 
 void SlotQueue::SendJoined(std::size_t count) {
-  const core::NodeAddress owner = *cluster_.OwnerOf(slot_);
+  const core::NodeAddress owner = *cluster_.OwnerOf(slot());
   JoinedCommands joined(cluster_.nodes->SessionOf(owner));
   for (std::size_t i = 0; i < count; ++i) {
     ClusterCommand& command = TakeNext();
@@ -182,10 +183,15 @@ void SlotQueue::OnJoined(const Outcome& outcome) {
   if (joined.is_forbidden()) cluster_.allows_transactions = false;
   if (joined.has_rejected_command()) is_joining_in_vain_ = true;
   for (Entry& entry : sent_) {
-    Record(entry, joined.Next(entry.command->request()));
+    std::optional<wire::Replies> replies = joined.Next(entry.command->request());
+    if (!replies) {
+      --under_way_;
+      entry.stage = Stage::kAborted;
+      continue;
+    }
+    Record(entry, *std::move(replies));
     // A script's own error may look like a refusal.
     if (joined.was_executed()) entry.stage = Stage::kAnswered;
-    if (joined.was_aborted() && entry.stage == Stage::kAnswered) entry.stage = Stage::kAborted;
   }
   Update();
 }
@@ -211,13 +217,6 @@ void SlotQueue::DeliverResults() {
       first.command->Finish(std::move(first.outcome));
       continue;
     }
-    if (first.stage == Stage::kRefused && first.command->request().is_independent) {
-      const std::shared_ptr<ClusterCommand> command = first.command;
-      Outcome refusal = std::move(first.outcome);
-      command->LeaveQueue();
-      command->Retry(std::move(refusal));
-      continue;
-    }
     // What becomes of a refused command depends on the outcomes of all later ones.
     if (under_way_ > 0) return;
     FailOvertaken();
@@ -228,10 +227,9 @@ void SlotQueue::DeliverResults() {
 void SlotQueue::FailOvertaken() {
   bool has_later_write = false;
   for (Entry& entry : sent_ | std::views::reverse) {
-    const bool is_overtaken = has_later_write && !entry.command->request().is_independent;
-    if (entry.stage == Stage::kRefused && is_overtaken) {
+    if (entry.stage == Stage::kRefused && has_later_write) {
       entry.outcome = entry.command->NotExecuted(absl::AbortedError(absl::StrCat(
-          "a later write to slot ", slot_, " has overtaken the command, which was refused: ",
+          "a later write to slot ", slot(), " has overtaken the command, which was refused: ",
           entry.command->RefusalIn(entry.outcome))));
       entry.stage = Stage::kAnswered;
     }
@@ -246,7 +244,8 @@ void SlotQueue::FailOvertaken() {
 // key that were sent to the same node by ASK go there together, because that node refuses none.
 void SlotQueue::SendAgain() {
   const Entry& first = sent_.front();
-  const std::string refusal = first.command->RefusalIn(first.outcome);
+  const std::string refusal =
+      first.stage == Stage::kRefused ? first.command->RefusalIn(first.outcome) : "";
   const bool is_ask = core::ReadRedirect(refusal).kind == core::Redirect::Kind::kAsk;
   std::size_t repeated = 0;
   auto next = sent_.begin();

@@ -26,12 +26,11 @@ namespace holdfast::cluster {
 // 4. After a refusal, nothing is sent until the refused command has its result.
 // 5. A refused command fails if a later write has been executed in spite of these rules.
 //
-// An independent request (wire::Request) leaves the queue when it is refused, so rules 4 and 5 do
-// not apply to it.
-//
 // Where commands cannot be joined, rule 3 would cost a round trip for each, so it applies only
 // while the cluster is known to be resharding. Rule 5 covers the first refusal of a reshard there,
 // and a node that starts to serve between two commands.
+//
+// The asynchronous commands of a slot share a queue. So do those of each net::CallScope.
 //
 // Lives on the cluster's strand, and only while it has commands.
 class SlotQueue final : public std::enable_shared_from_this<SlotQueue> {
@@ -42,7 +41,7 @@ class SlotQueue final : public std::enable_shared_from_this<SlotQueue> {
   using Place = std::list<Entry>::iterator;
   using Outcome = absl::StatusOr<wire::Replies>;
 
-  SlotQueue(ClusterState& cluster, std::uint16_t slot) : cluster_(cluster), slot_(slot) {}
+  SlotQueue(ClusterState& cluster, QueueId id) : cluster_(cluster), id_(id) {}
 
   // Sends the command when its turn has come. The command must then report each attempt, and its
   // end.
@@ -79,6 +78,8 @@ class SlotQueue final : public std::enable_shared_from_this<SlotQueue> {
     bool is_joinable = true;
   };
 
+  std::uint16_t slot() const { return id_.first; }
+
   void Update();
 
   void SendWaiting();
@@ -95,7 +96,7 @@ class SlotQueue final : public std::enable_shared_from_this<SlotQueue> {
   void SendAgain();
 
   ClusterState& cluster_;
-  const std::uint16_t slot_;
+  const QueueId id_;
   std::list<Entry> sent_;      // The first commands, in every stage but kWaiting.
   std::list<Entry> waiting_;   // The others.
   std::size_t under_way_ = 0;  // Entries in that stage.

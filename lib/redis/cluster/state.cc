@@ -6,6 +6,7 @@
 
 #include "base/backoff.h"
 #include "base/status.h"
+#include "redis/cluster/slot_queue.h"
 #include "redis/core/cluster/topology.h"
 
 namespace holdfast::cluster {
@@ -93,6 +94,14 @@ std::optional<core::NodeAddress> ClusterState::AnyMaster() {
   const auto& choice = ready.empty() ? masters : ready;
   if (choice.empty()) return std::nullopt;
   return *choice[turn++ % choice.size()];
+}
+
+// A call has its own queue, unless it has to wait behind asynchronous commands.
+std::shared_ptr<SlotQueue> ClusterState::QueueFor(QueueId id) {
+  for (const QueueId& candidate : {id, QueueId(id.first, net::CallScope::kNone)}) {
+    if (const auto found = queues.find(candidate); found != queues.end()) return found->second;
+  }
+  return queues[id] = std::make_shared<SlotQueue>(*this, id);
 }
 
 const core::NodeAddress* ClusterState::OwnerOf(std::uint16_t slot) const {

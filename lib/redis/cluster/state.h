@@ -11,12 +11,15 @@
 #include <memory>
 #include <optional>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "base/time.h"
 #include "holdfast/redis_options.h"
+#include "net/call_scope.h"
 #include "redis/cluster/endpoints.h"
 #include "redis/cluster/nodes.h"
 #include "redis/cluster/topology_reader.h"
@@ -76,6 +79,8 @@ class ClusterMap final : public std::enable_shared_from_this<ClusterMap> {
 class ClusterCommand;
 class SlotQueue;
 
+using QueueId = std::pair<std::uint16_t, net::CallScope::Id>;  // A slot, and a call.
+
 // Lives on one strand, `executor`.
 struct ClusterState : std::enable_shared_from_this<ClusterState> {
   asio::any_io_executor executor;
@@ -91,7 +96,7 @@ struct ClusterState : std::enable_shared_from_this<ClusterState> {
   std::function<void()> on_no_more = {};  // Called when no command is under way any more.
   std::size_t turn = 0;
 
-  std::unordered_map<std::uint16_t, std::shared_ptr<SlotQueue>> queues = {};  // By slot.
+  absl::flat_hash_map<QueueId, std::shared_ptr<SlotQueue>> queues = {};
   std::size_t queued = 0;  // Commands that wait for their turn in these queues.
   bool allows_transactions = true;
   core::TimePoint resharding_until = core::kLongAgo;
@@ -103,6 +108,9 @@ struct ClusterState : std::enable_shared_from_this<ClusterState> {
 
   // Chooses the masters in turn, connected ones first.
   std::optional<core::NodeAddress> AnyMaster();
+
+  // Returns the queue in which a command of this slot and call belongs, which may be a new one.
+  std::shared_ptr<SlotQueue> QueueFor(QueueId id);
 
   // Null if the slot has no owner. Valid until the topology changes.
   const core::NodeAddress* OwnerOf(std::uint16_t slot) const;

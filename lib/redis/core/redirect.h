@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "holdfast/reply.h"
+
 namespace holdfast::core {
 
 struct Redirect {
@@ -34,6 +36,11 @@ Redirect ReadRedirect(std::string_view error_reply);
 // The same for a script, which may end with an error of its own, in any words, after it has changed
 // data. Only the exact words of the server count as a redirection.
 Redirect ReadScriptRedirect(std::string_view error_reply);
+
+// Whether the reply is an error that ReadRedirect() knows.
+inline bool IsRedirect(const holdfast::Reply& reply) {
+  return reply.is_error() && ReadRedirect(reply.text()).kind != Redirect::Kind::kNone;
+}
 
 }  // namespace holdfast::core
 

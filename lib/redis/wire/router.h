@@ -16,6 +16,7 @@
 #include "holdfast/command.h"
 #include "holdfast/endpoint.h"
 #include "holdfast/script.h"
+#include "net/call_scope.h"
 #include "redis/core/locator.h"
 #include "redis/wire/session.h"
 
@@ -28,8 +29,7 @@ struct Request {
   core::TimePoint deadline = {};
   std::string node = {};  // The target, as RoutedNode::address(); empty: the owner of the keys.
   ReplyCallback waiter = {};
-  bool is_independent =
-      false;  // It keeps its place behind earlier requests, but later ones may overtake it.
+  net::CallScope::Id call = net::CallScope::current();
   std::size_t parts_of_reply = 1;  // For ReplyLimits::For().
   // For an EVALSHA that becomes an EVAL if the connection has not run this script yet.
   std::shared_ptr<const Script> script = {};

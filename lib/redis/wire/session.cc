@@ -28,8 +28,8 @@ constexpr core::milliseconds kReconnectTime{250};
 // After such a pause, one more system call does not matter.
 constexpr core::milliseconds kIdleTime{10};
 
-// A program may make up new scripts forever.
-constexpr std::size_t kMostScripts = 1'000;
+// A program may make up new scripts forever, and newer servers keep only 500 of them.
+constexpr std::size_t kMostScripts = 250;
 
 // Turns the only reply into the result for the user: an error reply becomes a status.
 absl::StatusOr<Reply> OnlyReplyOf(absl::StatusOr<Replies> replies) {

@@ -52,6 +52,14 @@ TEST_F(ScriptOrderTest, AUserWithoutEvalRunsALoadedScript) {
   EXPECT_EQ(server_.Command({"GET", "a"}), "ssc");
 }
 
+TEST(ServerWithoutEvalTest, RunsALoadedScript) {
+  RedisServer server({.more = {"--rename-command", "EVAL", "hidden"}});
+  const Script script("return 1");
+  server.Command({"SCRIPT", "LOAD", script.text()});
+  const BlockingRedis redis = NewRedis(server.url());
+  EXPECT_THAT(redis.async().Run(script, {}, {}, asio::use_future).get(), IsOk());
+}
+
 TEST_F(ScriptOrderTest, BlockingCallersOfOneKeyOutlastEveryFlush) {
   const BlockingRedis redis = NewRedis(server_.url());
   std::atomic<int> running = 4;

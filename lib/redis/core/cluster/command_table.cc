@@ -338,6 +338,11 @@ bool IsReadOnly(std::span<const std::string_view> words) {
   return row != nullptr && row->read_only;
 }
 
+bool IsScript(std::string_view name) {
+  return absl::StartsWithIgnoreCase(ToAbsl(name), "eval") ||
+         absl::StartsWithIgnoreCase(ToAbsl(name), "fcall");
+}
+
 bool FitsIntoTransaction(std::span<const std::string_view> words) {
   const CommandRow* row = FindCommand(words);
   return row != nullptr && !std::ranges::contains(kBlocking, row->name);

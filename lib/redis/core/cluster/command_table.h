@@ -56,6 +56,9 @@ CommandKeys KeysOf(std::span<const std::string_view> words);
 // Whether replicas execute the command. False for an unknown command.
 bool IsReadOnly(std::span<const std::string_view> words);
 
+// Whether the command with this name runs a script or a function.
+bool IsScript(std::string_view name);
+
 // Whether the command does the same within a transaction as outside. False for a command that may
 // block, and for an unknown one.
 bool FitsIntoTransaction(std::span<const std::string_view> words);

@@ -1,5 +1,7 @@
 // The commands of one slot keep their order, whatever redirects or delays some of them.
 #include "holdfast/cache.h"
+#include "net/parsed_reply.h"
+#include "redis/cluster/joined_commands.h"
 #include "server/redis/cluster/client.h"
 
 namespace holdfast::testing::order_test {
@@ -107,6 +109,21 @@ TEST_F(SlotOrderTest, ABlockedCallerHoldsUpNoOtherThread) {
   EXPECT_THAT(Start(Batch().Add({"APPEND", "{u}left", "!"})).get(), ElementsAre("4"));
   MoveRest();
   EXPECT_EQ(removed.get(), "2");
+}
+
+TEST_F(SlotOrderTest, ABlockedCallerOfTheCacheHoldsUpNoOtherThread) {
+  const auto cache = BlockingCache::Create(redis_, {.prefix = "{u}"}).value();
+  MoveHalf();
+  auto read = std::async(std::launch::async, [&] { return cache.GetMany({"left", "missing"}); });
+  auto set =
+      std::async(std::launch::async, [&] { return cache.SetMany({{"a", "1"}, {"b", "1"}}); });
+  ASSERT_TRUE(AwaitError("TRYAGAIN"));
+  ASSERT_TRUE(Eventually([this] { return ErrorsOf(target(), "TRYAGAIN") > 0; }));
+  EXPECT_THAT(cache.Set("moved", "new"), IsOk());
+  EXPECT_EQ(cache.Get("moved").value(), "new");
+  MoveRest();
+  EXPECT_THAT(read.get(), IsOk());
+  EXPECT_THAT(set.get(), IsOk());
 }
 
 TEST_F(SlotOrderTest, ABlockingCallFollowsAnAsynchronousOne) {
@@ -253,6 +270,45 @@ TEST_F(JoinedCommandsTest, AScriptsOwnErrorIsNoRedirection) {
                           1, "{u}runs", "CLUSTERDOWN The cluster is down"};
   auto replies = Start(Batch().Add({"SET", "{u}a", 1}).Add(script).Add({"GET", "{u}runs"}));
   EXPECT_THAT(replies.get(), ElementsAre("OK", StartsWith("-CLUSTERDOWN"), "1"));
+}
+
+TEST_F(JoinedCommandsTest, AScriptFindsADeletedKeyWhereItBelongsNow) {
+  const auto batch = Batch()
+                         .Add({"DEL", "{u}moved"})
+                         .Add({"SET", "{u}left", "new"})
+                         .Add({"EVAL", "return redis.call('SET', KEYS[1], 'new')", 1, "{u}moved"});
+  EXPECT_THAT(Start(batch).get(), ElementsAre("1", "OK", "OK"));
+  EXPECT_EQ(source().CallsOf("exec"), 1);
+  cluster_.BeginMigration(slot_, from_, 1 - from_);
+  EXPECT_THAT(Start(batch).get(), ElementsAre("1", "OK", "OK"));
+  EXPECT_EQ(Do({"GET", "{u}moved"}), "new");
+}
+
+// Before Redis 7, EXEC answers ASK if any key of the transaction has moved.
+TEST(JoinedRepliesTest, TheRedirectionOfExecBelongsToNoRequest) {
+  const wire::Request transaction = {.commands = {"MULTI", {"INCR", "a"}, "EXEC"}};
+  const wire::Request command = {.commands = {{"INCR", "b"}}};
+  const wire::Replies replies = {Parsed("+OK\n"), Parsed("+QUEUED\n"), Parsed("+QUEUED\n"),
+                                 Parsed("-ASK 1 other:1\n")};
+  cluster::JoinedReplies joined(replies);
+  EXPECT_FALSE(joined.Next(transaction).has_value());
+  EXPECT_FALSE(joined.Next(command).has_value());
+}
+
+TEST_F(JoinedCommandsTest, ALostScriptDoesNotRunAfterALaterWriteToItsSlot) {
+  DrivenRedis redis(ClusterOptions(cluster_.urls()));
+  const Script script("return redis.call('INCR', KEYS[1])");
+  const auto run_before_flag = [&] {
+    std::optional<absl::Status> status;
+    redis->Run(script, {"{u}data"}, {}, [&](const auto& reply) { status = reply.status(); });
+    EXPECT_THAT(redis.Execute({"SET", "{u}flag", 1}), IsOk());
+    EXPECT_TRUE(redis.RunUntil([&] { return status.has_value(); }));
+    return *status;
+  };
+  EXPECT_THAT(run_before_flag(), IsOk());
+  source().Command({"SCRIPT", "FLUSH"});
+  EXPECT_THAT(run_before_flag(), StatusIs(absl::StatusCode::kAborted));
+  EXPECT_THAT(run_before_flag(), IsOk());
 }
 
 TEST_F(JoinedCommandsTest, ABlockingCommandStillBlocks) {

@@ -177,7 +177,11 @@ void UseForeignGroup(ForeignGroup from, const ConfigValue& map, ConfigReader& re
   if (redis.server.name() != Endpoint().name()) {
     reader.Notice(map, "an address has no effect beside Sentinels, which name the master");
   }
-  if (from.sentinels.server.tls || core::HasCertificates(from.sentinels.tls)) {
+  // Certificates for plain Sentinels are refused later, unless other servers replace those.
+  const bool keeps_certificates =
+      core::UsesTls(from.group.sentinels) || !reader.overrides().replaces_servers;
+  if (from.sentinels.server.tls ||
+      (keeps_certificates && core::HasCertificates(from.sentinels.tls))) {
     from.group.sentinel_tls = from.sentinels.tls;
   }
   UseForDataServers(std::exchange(redis.server, {}), from.group);

@@ -80,8 +80,8 @@ absl::Status CheckGuessedDatabase(const ClientOptions& locks) {
 
 // Returns a variable that asks for TLS, such as HOLDFAST_TLS_CA_FILE, or "".
 std::string VariableThatAsksForTls() {
-  constexpr std::string_view kWordsForTrue[] = {"true", "t", "yes",     "y",
-                                                "on",   "1", "enabled", "required"};
+  constexpr std::string_view kWordsForTrue[] = {"true", "t",      "yes",     "y",       "on",
+                                                "1",    "enable", "enabled", "require", "required"};
   std::string value = absl::AsciiStrToLower(GetVariable("HOLDFAST_TLS"));
   absl::StripAsciiWhitespace(&value);
   if (std::ranges::contains(kWordsForTrue, value)) return "HOLDFAST_TLS";

@@ -17,8 +17,7 @@ namespace holdfast::config {
 // Adds the notices for the settings of a client. Variables for credentials and certificates get
 // none, because the failed connection says where those belong.
 // Errors: kInvalidArgument for the key prefix and the database, and for a variable that asks for
-// TLS
-//   if no server uses it.
+//   TLS if no server uses it.
 absl::Status CheckGuessedVariables(const ClientOptions& locks, Consumer consumer,
                                    std::vector<std::string>& notices);
 

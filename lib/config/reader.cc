@@ -125,10 +125,18 @@ std::string NearestKey(const std::string& unknown, const Table& table) {
 // Whether `entry` turns TLS on or has a certificate, at any depth.
 bool AsksForTls(const ConfigValue& entry) {
   const bool is_set = entry.kind > ConfigValue::kText || !entry.text.empty();
-  if (entry.key == "tls") return is_set && FlagOf(entry) != false;
+  if (entry.key == "tls" || entry.key == "ssl") return is_set && FlagOf(entry) != false;
   constexpr std::string_view kCertificateKeys[] = {"ca", "caFile", "cert", "certFile"};
   if (std::ranges::contains(kCertificateKeys, entry.key)) return is_set;
   return std::ranges::any_of(entry.children, AsksForTls);
+}
+
+// `socket` is read later, so it would turn TLS off again.
+void CheckSocketKeepsTls(const ConfigValue& map, ConfigReader& reader) {
+  if (!map.Has("tls") || !map.Has("socket") || reader.overrides().replaces_servers) return;
+  const ConfigValue* const inner = map.Find("socket")->Find("tls");
+  if (inner == nullptr || FlagOf(*inner) != false || !AsksForTls(*map.Find("tls"))) return;
+  reader.Report(*inner, "is false in `socket`, but turned on beside it: remove one of the two");
 }
 
 }  // namespace
@@ -213,6 +221,7 @@ void ConfigReader::Read(const ConfigValue* map, const std::string& what, const T
                         const core::Remedies& remedies) {
   if (map == nullptr) return;
   if (map->kind != ConfigValue::kMap) return Report(*map, "must be a map of keys and values");
+  CheckSocketKeepsTls(*map, *this);
   for (const Row& row : table) {
     const ConfigValue* const value = map->Find(row.key);
     if (value == nullptr) continue;

@@ -186,13 +186,29 @@ absl::StatusOr<FileConfig> ReadNamedFile(const Sources& sources, Consumer consum
   return LoadConfigFile(path, *format, overrides);
 }
 
-// Returns the URLs in all flags and variables, even in those that others override.
-std::vector<std::string> AllUrlsIn(const Sources& sources) {
-  std::vector<std::string> urls = sources.All(setting::kCache.variable);
+// Returns the URLs in the flags, and in the variables that `consumer` would use without flags.
+std::vector<std::string> UrlsWithEffect(const FileConfig& file, const Sources& sources,
+                                        Consumer consumer) {
+  std::vector<std::string> urls;
+  const auto add = [&](const char* source) { urls.append_range(SplitUrls(sources.Text(source))); };
   for (const SettingNames& names :
        {setting::kNodes, setting::kCluster, setting::kSentinel, setting::kSentinelMaster}) {
-    urls.append_range(SplitUrls(sources.Text(names.flag)));
-    urls.append_range(SplitUrls(sources.Text(names.variable)));
+    add(names.flag);
+  }
+  add(setting::kNodes.variable);
+  const bool has_cache = consumer == Consumer::kLibrary;
+  if (has_cache) urls.append_range(sources.All(setting::kCache.variable));
+  // Beside nodes, a variable's cluster or group gets only the data.
+  const bool has_nodes = sources.Has(setting::kNodes.variable) ||
+                         (!file.config.locks.nodes.empty() && !file.has_default_server);
+  const bool is_used = !has_nodes || (has_cache && !sources.Has(setting::kCache.variable));
+  if (is_used) {
+    add(setting::kCluster.variable);
+    add(setting::kSentinel.variable);
+  }
+  if (sources.Has(setting::kSentinel.flag) ||
+      (is_used && sources.Has(setting::kSentinel.variable))) {
+    add(setting::kSentinelMaster.variable);
   }
   std::erase_if(urls, [](const std::string& url) { return !url.contains("://"); });
   return urls;
@@ -280,10 +296,12 @@ absl::StatusOr<MergedConfig> MergeSources(const Sources& sources, Consumer consu
   }
   if (sources.NameServers()) ApplyServers(sources, std::move(named), merged);
   if (consumer != Consumer::kProgram) status = ApplyCache(sources, config.locks);
+  // A variable's cache, which no package uses, must not justify the certificates of an overlay.
+  if (consumer == Consumer::kPackages) config.locks.cache = file.config.locks.cache;
   status.Update(ApplyPassword(sources, config.locks));
   status.Update(ApplySettings(sources, config.locks));
   status.Update(CheckMerged(sources, config.locks));
-  status.Update(CheckFileGetsTls(file, sources));
+  status.Update(CheckFileGetsTls(file, sources, consumer));
   if (!status.ok()) return status;
   DropInheritedCertificates(config.locks);
   // A package's overlay may still add zones.
@@ -293,8 +311,8 @@ absl::StatusOr<MergedConfig> MergeSources(const Sources& sources, Consumer consu
   return merged;
 }
 
-absl::Status CheckFileGetsTls(const FileConfig& file, const Sources& sources) {
-  const std::vector<std::string> urls = AllUrlsIn(sources);
+absl::Status CheckFileGetsTls(const FileConfig& file, const Sources& sources, Consumer consumer) {
+  const std::vector<std::string> urls = UrlsWithEffect(file, sources, consumer);
   if (core::UsesTls(urls) || sources.has_private_servers) return absl::OkStatus();
   const std::string path = sources.Text(setting::kConfig);
   const ClientOptions& of_file = file.config.locks;

@@ -57,8 +57,8 @@ absl::StatusOr<MergedConfig> MergeSources(const Sources& sources,
                                           Consumer consumer = Consumer::kLibrary);
 
 // Errors: kInvalidArgument if `file` asks for TLS, but neither its own servers use it, nor any that
-//   `sources` name. Part of MergeSources.
-absl::Status CheckFileGetsTls(const FileConfig& file, const Sources& sources);
+//   `sources` name for `consumer`. Part of MergeSources.
+absl::Status CheckFileGetsTls(const FileConfig& file, const Sources& sources, Consumer consumer);
 
 // Returns default options with the servers that `sources` name, whatever their file says.
 absl::StatusOr<ClientOptions> ServersNamedBy(const Sources& sources);

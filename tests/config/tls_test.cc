@@ -70,10 +70,13 @@ TEST(TlsInFilesTest, AKeyWithoutEffectMustNotBeTheOnlyRequest) {
               IsRefusedAsPlain("f:1: 'ca'"));
   EXPECT_THAT(ParseConfig("{connector: redis, host: a, options: {tls: {}}}", "f"),
               IsRefusedAsPlain("'options'"));
+  EXPECT_THAT(ParseConfig("{connector: redis, host: a, options: {ssl: true}}", "f"),
+              IsRefusedAsPlain("'options'"));
   EXPECT_THAT(ParseConfig("{connector: redis, host: a, sentinelTLS: {ca: x}}", "f"),
               IsRefusedAsPlain("'sentinelTLS'"));
   for (const char* const text : {"{rootNodes: [{socket: {host: a, tls: true, ca: x}}]}",
                                  "{connector: redis, url: rediss://a, options: {tls: {}}}",
+                                 "{connector: redis, host: a, options: {ssl: false}}",
                                  "{connector: redis, host: a, options: {tls: false, ca: null}}"}) {
     EXPECT_THAT(MustParse(text).notices, ElementsAre(HasSubstr("no effect"))) << text;
   }
@@ -96,6 +99,14 @@ TEST(TlsInFilesTest, TheSentinelsOfNodeRedisGetTheirOwnSettings) {
   EXPECT_EQ(by_url.locks.sentinel_groups.at(0).sentinel_tls.value_or(TlsOptions()).ca, "CA");
   const Config by_key = MustParse(text("redis://a", "tls: true"));
   EXPECT_THAT(by_key.locks.sentinel_groups.at(0).sentinels, ElementsAre("rediss://a:26379"));
+}
+
+TEST(TlsInFilesTest, ASocketMustNotTurnTlsOffAgain) {
+  for (const char* const text : {"{url: redis://a, tls: true, socket: {tls: false}}",
+                                 "nodes: [{host: a, tls: true, socket: {tls: false}}]"}) {
+    EXPECT_THAT(ErrorOf(text), HasSubstr("tls: is false in `socket`")) << text;
+  }
+  EXPECT_THAT(ParseConfig("{url: redis://a, tls: false, socket: {tls: false}}", "f"), IsOk());
 }
 
 TEST(TlsInFilesTest, AUnixSocketHasNoTls) {
@@ -156,6 +167,8 @@ TEST_F(TlsInSourcesTest, PlainServersThatReplaceOthersOnlyInheritTheCertificates
       {"{nodes: [rediss://a], tls: {ca: CA}}", {{"--nodes", "redis://b"}}},
       {"{cluster: [rediss://a], tls: {ca: CA}}", {{"HOLDFAST_CLUSTER", "redis://b"}}},
       {"{nodes: [redis://a], cache: {host: c, tls: {ca: CA}}}", {{"HOLDFAST_CACHE", "redis://b"}}},
+      {"{name: m, sentinelRootNodes: [redis://a], sentinelClientOptions: {socket: {ca: CA}}}",
+       {{"--nodes", "redis://b"}}},
       {"{url: rediss://a, socket: {ca: CA}}", {{"HOLDFAST_NODES", "redis://b"}}},
       {"tls: {ca: CA}", {{"HOLDFAST_NODES", "rediss://a"}, {"--nodes", "redis://b"}}}};
   for (const auto& [text, given] : cases) {
@@ -170,7 +183,7 @@ TEST_F(TlsInSourcesTest, ServersWithTlsThatReplacePlainOnesGetTheCertificates) {
   EXPECT_EQ(testing::DataOf(Merge(text, {{"HOLDFAST_CACHE", "rediss://c"}}).value()).tls.ca, "CA");
 }
 
-TEST_F(TlsInSourcesTest, TheProgramAcceptsCertificatesForACacheOrBesideItsPrivateServers) {
+TEST_F(TlsInSourcesTest, TheProgramAcceptsCertificatesBesideItsPrivateServers) {
   config::Sources sources = {
       {{"--config", dir_.Write("f.yaml", "tls: {ca: CA}")}, {"--nodes", "redis://a"}}};
   const auto merge = [&sources] {
@@ -180,9 +193,28 @@ TEST_F(TlsInSourcesTest, TheProgramAcceptsCertificatesForACacheOrBesideItsPrivat
   EXPECT_THAT(merge(), IsRefusedAsPlain("f.yaml: "));
   sources.has_private_servers = true;
   EXPECT_THAT(merge(), IsOk());
-  sources.has_private_servers = false;
-  sources.Set("HOLDFAST_CACHE", {"rediss://b"});
-  EXPECT_THAT(merge(), IsOk());
+}
+
+TEST_F(TlsInSourcesTest, AVariableWithoutEffectDoesNotJustifyCertificates) {
+  const std::string path = dir_.Write("f.yaml", "{nodes: [redis://a], tls: {ca: CA}}");
+  for (const char* const name : {"HOLDFAST_CACHE", "HOLDFAST_CLUSTER", "HOLDFAST_SENTINEL"}) {
+    SCOPED_TRACE(name);
+    const config::Sources sources = {
+        {{"--config", path}, {name, "rediss://b"}, {"HOLDFAST_SENTINEL_MASTER", "rediss://m"}}};
+    EXPECT_THAT(config::MergeSources(sources), IsOk());
+    for (const auto consumer : {config::Consumer::kProgram, config::Consumer::kPackages}) {
+      EXPECT_THAT(config::MergeSources(sources, consumer).status(), IsRefusedAsPlain("f.yaml: "));
+    }
+    const Variables variables = {
+        {"HOLDFAST_NODES", "redis://a"}, {name, "rediss://b"}, {"HOLDFAST_SENTINEL_MASTER", "m"}};
+    EXPECT_THAT(Open("tls: {ca: CA}", variables), IsRefusedAsPlain("configuration: "));
+  }
+}
+
+TEST_F(TlsInSourcesTest, AVariableThatAsksForTlsMayBeMeantForTheCacheBesideIt) {
+  const Variables variables = {
+      {"HOLDFAST_TLS", "true"}, {"HOLDFAST_NODES", "redis://a"}, {"HOLDFAST_CACHE", "rediss://b"}};
+  EXPECT_THAT(Open(nullptr, variables), IsOk());
 }
 
 TEST_F(TlsInSourcesTest, APackagesCertificatesAreMeantForTheServersOfTheVariables) {
@@ -196,12 +228,13 @@ TEST_F(TlsInSourcesTest, APackagesCertificatesAreMeantForTheServersOfTheVariable
 
 TEST_F(TlsInSourcesTest, AVariableThatAsksForTlsNeedsAServerWithTls) {
   const std::pair<const char*, const char*> requests[] = {
-      {"HOLDFAST_TLS", "true"},   {"HOLDFAST_TLS", " True\n"},
-      {"HOLDFAST_TLS", "1"},      {"HOLDFAST_TLS", "YES"},
-      {"HOLDFAST_TLS", "on"},     {"HOLDFAST_TLS_CA_FILE", "x"},
-      {"HOLDFAST_TLS_CA", "x"},   {"HOLDFAST_TLS_CERT_FILE", "x"},
-      {"HOLDFAST_TLS_CERT", "x"}, {"HOLDFAST_TLS_KEY_FILE", "x"},
-      {"HOLDFAST_TLS_KEY", "x"},  {"HOLDFAST_TLS_SERVER_NAME", "x"}};
+      {"HOLDFAST_TLS", "true"},    {"HOLDFAST_TLS", " True\n"},
+      {"HOLDFAST_TLS", "require"}, {"HOLDFAST_TLS", "enable"},
+      {"HOLDFAST_TLS", "1"},       {"HOLDFAST_TLS", "YES"},
+      {"HOLDFAST_TLS", "on"},      {"HOLDFAST_TLS_CA_FILE", "x"},
+      {"HOLDFAST_TLS_CA", "x"},    {"HOLDFAST_TLS_CERT_FILE", "x"},
+      {"HOLDFAST_TLS_CERT", "x"},  {"HOLDFAST_TLS_KEY_FILE", "x"},
+      {"HOLDFAST_TLS_KEY", "x"},   {"HOLDFAST_TLS_SERVER_NAME", "x"}};
   for (const auto& [name, value] : requests) {
     SCOPED_TRACE(absl::StrCat(name, "=", value));
     EXPECT_THAT(InEachWay("redis://a", name, value),

@@ -344,7 +344,7 @@ absl::Status CheckConfigFile(const CommonOptions& options) {
     overrides.max_ttl = config::Overrides::All().max_ttl;
     ASSIGN_OR_RETURN(const config::FileConfig file,
                      config::LoadConfigFile(path, format, overrides));
-    RETURN_IF_ERROR(config::CheckFileGetsTls(file, sources));
+    RETURN_IF_ERROR(config::CheckFileGetsTls(file, sources, config::Consumer::kProgram));
   }
   const auto merged = config::MergeSources(sources, config::Consumer::kProgram);
   if (!merged.ok()) return absl::OkStatus();

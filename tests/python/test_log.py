@@ -59,6 +59,37 @@ def test_the_lines_follow_when_stderr_has_room_again(spawn):
     spawn(FULL_STDERR + code).finish()
 
 
+def test_a_full_stream_keeps_no_line_from_other_handlers(spawn, tmp_path):
+    paths = [tmp_path / "before", tmp_path / "after"]
+    code = f"""
+        import logging
+        before, after = map(logging.FileHandler, {list(map(str, paths))})
+        logging.basicConfig(handlers=[before, logging.StreamHandler(), after])
+        for suffix in ":1", ":2":
+            locks.lock(name + suffix, ttl=1, auto_extend=False, wait=60).acquire().wait_lost()
+    """
+    spawn(FULL_STDERR + code).finish()
+    for path in paths:
+        assert path.read_text().count("lost the lock") == 2
+
+
+def test_a_record_has_the_time_of_its_event(spawn):
+    spawn(
+        """
+        import logging, queue, threading
+        from holdfast.testing import FakeServers
+        records, may_go_on = queue.Queue(), threading.Event()
+        handler = logging.Handler()
+        handler.emit = lambda record: (may_go_on.wait(), records.put(record))
+        logging.getLogger().addHandler(handler)
+        FakeServers().client(listener=lambda _: 1 / 0).lock("a").acquire().release()
+        before_the_handler = time.time()
+        may_go_on.set()
+        assert max(records.get().created, records.get().created) <= before_the_handler
+    """
+    ).finish()
+
+
 def test_a_flood_is_counted_and_hides_no_loss(spawn):
     child = spawn(
         """

@@ -14,9 +14,10 @@ import logging
 import math
 import os
 import sys
+import time
 from collections import Counter, deque
-from collections.abc import Iterator
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
 
 from . import _greenlets
 from ._errors import Error, LostError
@@ -66,13 +67,43 @@ def _handlers() -> Iterator[logging.Handler | None]:
         logger = logger.parent if logger.propagate else None
 
 
-def _is_output_full() -> bool:
-    """Whether a handler would wait while it holds its mutex, and block all greenlets."""
-    return any(
-        _greenlets.is_full(getattr(handler, "stream", None))
-        for handler in _handlers()
-        if handler and handler.level <= logging.WARNING
-    )
+def _is_full(handler: logging.Handler) -> bool:
+    """Whether the handler would wait while it holds its mutex, and block all greenlets."""
+    return _greenlets.is_full(getattr(handler, "stream", None))
+
+
+def _log_warning(message: str, created: float) -> None:
+    if not log.isEnabledFor(logging.WARNING):
+        return
+    record = log.makeRecord(log.name, logging.WARNING, __file__, 0, "%s", (message,), None, "warn")
+    record.relativeCreated -= (record.created - created) * 1000
+    record.created, record.msecs = created, created % 1 * 1000 // 1
+    log.handle(record)
+
+
+class _Backlog(logging.Filter):
+    """Keeps the records for a handler whose stream is full, so that the other handlers go on."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.records: deque[tuple[logging.LogRecord, contextvars.Context]]
+        self.records = deque(maxlen=_MOST_WAITING_LINES)
+        self._writer = 0
+
+    def filter(self, record: logging.LogRecord) -> bool:
+        if record.name != log.name or _thread.get_ident() != self._writer:
+            return True
+        self.records.append((record, contextvars.copy_context()))
+        return False
+
+    @contextmanager
+    def in_place_of(self, handler: logging.Handler) -> Iterator[None]:
+        self._writer = _thread.get_ident()
+        handler.filters = [self, *handler.filters]  # Other threads may be reading the old list.
+        try:
+            yield
+        finally:
+            handler.filters = [each for each in handler.filters if each is not self]
 
 
 def _is_within(seconds: float, since: float) -> bool:
@@ -85,7 +116,8 @@ class _Queue:
 
     def __init__(self) -> None:
         #: A line stays here until it is logged. Filters may read its caller's context variables.
-        self._lines: deque[tuple[str, Topic, contextvars.Context]] = deque()
+        self._lines: deque[tuple[str, float, Topic, contextvars.Context]] = deque()
+        self._backlogs: dict[logging.Handler, _Backlog] = {}
         self._period_began_at = -math.inf
         self._admitted: Counter[Topic] = Counter()  # In this period.
         self._waiting: Counter[Topic] = Counter()
@@ -119,18 +151,23 @@ class _Queue:
     def await_handlers(self, patience: float) -> None:
         """A handler that hangs uses up the patience only once, and a full stream not at all."""
         start = self._progress_at
-        while self._lines and _is_within(patience, since=start) and not _is_output_full():
+        while self._can_write() and _is_within(patience, since=start):
             _greenlets.sleep(_CALLER_POLL_SECONDS)
+
+    def _can_write(self) -> bool:
+        return bool(self._lines) or not all(map(_is_full, self._backlogs.copy()))
+
+    def _has_work(self) -> bool:
+        return bool(self._lines or self._dropped or self._backlogs)
 
     def _append(self, message: str, topic: Topic) -> None:
         if not self._lines:
             self._progress_at = real_monotonic()
         self._waiting[topic] += 1
-        self._lines.append((message, topic, contextvars.copy_context()))
+        self._lines.append((message, time.time(), topic, contextvars.copy_context()))
 
     def _start_writer(self) -> None:
-        has_work = bool(self._lines or self._dropped)
-        if not has_work or not self._has_writer.acquire(False):
+        if not self._has_work() or not self._has_writer.acquire(False):
             return
         has_thread = False
         try:
@@ -144,7 +181,7 @@ class _Queue:
     def _run_writer(self) -> None:
         try:
             self._write_while_room()
-            while (self._lines or self._dropped) and not hidden_threads_must_end():
+            while self._has_work() and not hidden_threads_must_end():
                 _greenlets.sleep(_WRITER_POLL_SECONDS)
                 is_early = _is_within(_SUMMARY_DELAY_SECONDS, since=self._first_dropped_at)
                 if not self._lines and not is_early:
@@ -155,18 +192,42 @@ class _Queue:
         self._start_writer()  # A line may have come since the last look.
 
     def _write_while_room(self) -> None:
-        while self._lines and not _is_output_full():
-            message, topic, context = self._lines[0]
-            self.is_in_handler = True
-            try:
-                # A broken handler must not end this thread.
-                with suppress(Exception, SystemExit), running_user_code():
-                    context.run(log.warning, "%s", message)
-            finally:
-                self.is_in_handler = False
-                self._waiting[topic] -= 1
-                self._progress_at = real_monotonic()
-                self._lines.popleft()
+        while self._can_write():
+            for handler, backlog in self._backlogs.copy().items():
+                while backlog.records and not _is_full(handler):
+                    record, context = backlog.records.popleft()
+                    self._call_handlers(context, handler.handle, record)
+                if not backlog.records:
+                    del self._backlogs[handler]
+            if self._lines:
+                self._write_first_line()
+
+    def _write_first_line(self) -> None:
+        message, created, topic, context = self._lines[0]
+        try:
+            with ExitStack() as diversions:
+                for handler in _handlers():
+                    if not handler or handler.level > logging.WARNING:
+                        continue
+                    if _is_full(handler) or handler in self._backlogs:
+                        backlog = self._backlogs.setdefault(handler, _Backlog())
+                        diversions.enter_context(backlog.in_place_of(handler))
+                self._call_handlers(context, _log_warning, message, created)
+        finally:
+            self._waiting[topic] -= 1
+            self._lines.popleft()
+
+    def _call_handlers(
+        self, context: contextvars.Context, function: Callable[..., object], *arguments: object
+    ) -> None:
+        self.is_in_handler = True
+        try:
+            # A broken handler must not end this thread.
+            with suppress(Exception, SystemExit), running_user_code():
+                context.run(function, *arguments)
+        finally:
+            self.is_in_handler = False
+            self._progress_at = real_monotonic()
 
 
 # By process ID, because uWSGI forks without running hooks. A child leaves the parent's lines alone.

@@ -77,6 +77,17 @@ TEST_F(FullOutputTest, RunReleasesItsLockAndExitsAndItsLinesFollowInOrder) {
   EXPECT_THAT(output_, ContainsRegex("a: got it.*a: released"));
 }
 
+TEST_F(FullOutputTest, TheProcessWithTheLastLinesHasItsOwnNameAndLeavesTheDirectory) {
+  const auto script = StartScript(R"sh(cd "${1%/*}"; "$0" run --verbose a -- true 2>"$1"
+      while sleep 0.1; do
+        for name in $(grep -lx holdfast-log /proc/[0-9]*/comm); do
+          process=${name%/comm}
+          [ "$process/fd/3" -ef "$1" ] && echo "in $(readlink "$process/cwd")." && exit
+        done
+      done)sh");
+  EXPECT_TRUE(script->WaitForOutput("in /."));
+}
+
 TEST_F(FullOutputTest, RunReportsALoss) {
   const auto run = StartScript(R"(exec "$0" run --ttl 4s a -- sh -c 'echo up; sleep 300' 2>"$1")");
   ASSERT_TRUE(run->WaitForOutput("up"));

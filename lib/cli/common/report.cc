@@ -2,6 +2,7 @@
 
 #include <locale.h>
 #include <signal.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 #include <wchar.h>
 
@@ -12,6 +13,7 @@
 #include <cstdio>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -44,13 +46,18 @@ using Json = nlohmann::ordered_json;
 constexpr std::chrono::seconds kStderrPatience{5};
 // A reader that is only busy makes room within this time.
 constexpr std::chrono::milliseconds kFullStderrPatience{20};
+// Without a limit, the children would pile up behind a reader that never reads again.
+constexpr std::chrono::seconds kLogChildLifetime = std::chrono::minutes(10);
 
 // The child has no other files, so that the readers of those see their end. It exits when it has
-// written `text`, or when the reader of stderr is gone.
+// written `text`, when the reader of stderr is gone, or after kLogChildLifetime.
 bool WriteStderrInChild(const std::string& text) {
   const pid_t child = fork();
   if (child != 0) return child > 0;
-  for (const int each : {SIGHUP, SIGINT, SIGTERM}) signal(each, SIG_DFL);
+  prctl(PR_SET_NAME, "holdfast-log");
+  std::ignore = chdir("/");  // The working directory could not be unmounted.
+  for (const int each : {SIGHUP, SIGINT, SIGTERM, SIGALRM}) signal(each, SIG_DFL);
+  alarm(static_cast<unsigned>(kLogChildLifetime.count()));
   sigset_t none;
   sigemptyset(&none);
   pthread_sigmask(SIG_SETMASK, &none, nullptr);

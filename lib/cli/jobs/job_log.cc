@@ -50,7 +50,7 @@ JobLog::JobLog(bool json) : json_(json) {
   net::SetStderrLogFormat(json ? AsJobLogNotices<true> : AsJobLogNotices<false>);
 }
 
-// If each run left its last lines to a child process, those would pile up while stderr is full.
+// Waits for the reader, because the child of FinishStderr() would drop the events after a while.
 JobLog::~JobLog() {
   constexpr std::chrono::years kNoLimit{100};
   net::FlushStderrLog(kNoLimit, kNoLimit);

@@ -93,7 +93,7 @@ INSTANTIATE_TEST_SUITE_P(
                       BadReply{"EndlessLine",
                                "+" + std::string(core::kOwnReplyLimits.bytes + 1'000, 'x'),
                                "more than [0-9]+ bytes"},
-                      BadReply{"DeepNesting", Repeated("*1\r\n", 20), "protocol error"},
+                      BadReply{"DeepNesting", Repeated("*1\r\n", 100), "protocol error"},
                       BadReply{"UnknownType", "*1\r\n?what\r\n", "protocol error"},
                       BadReply{"NegativeLength", "$-2\r\n", "protocol error"},
                       BadReply{"LengthOverflow", "$99999999999999999999\r\n", "protocol error"},

@@ -129,8 +129,9 @@ std::size_t SlotQueue::CountToJoin() const {
   bool needs_joining = false;
   for (const Entry& entry : waiting_ | std::views::take(std::min(window_, kMostJoinedCommands))) {
     const ClusterTarget& target = entry.command->target();
-    for (const Command& command : entry.command->request().commands)
+    for (const Command& command : entry.command->request().commands) {
       bytes += command.encoded_size();
+    }
     if (!target.is_joinable || bytes > kMostJoinedBytes) break;
     ++count;
     if (target.keys != wave_.keys) has_other_keys = true;

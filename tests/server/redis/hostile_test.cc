@@ -80,7 +80,7 @@ INSTANTIATE_TEST_SUITE_P(
                              "more than 67108864 bytes"},
                       Attack{"HugeBulkInside", "*2\r\n$1\r\nx\r\n$536870912\r\n",
                              "more than 67108864 bytes"},
-                      Attack{"DeepNesting", Repeat("*1\r\n", 9) + ":1\r\n", "nest"},
+                      Attack{"DeepNesting", Repeat("*1\r\n", 65) + ":1\r\n", "nest"},
                       Attack{"UnknownType", "%1\r\n", "protocol error"},
                       Attack{"ZeroBytes", "\0\0\0\0"s, "protocol error"},
                       Attack{"NegativeBulk", "$-5\r\n", "out of range"},

@@ -96,8 +96,9 @@ class IgnoredVariables {
     if (variable == setting::kCache.variable) return false;  // It has a notice of its own.
     if (variable == setting::kAcknowledgedWarnings.variable) return false;  // It applies.
     if (variable == setting::kMinTtl.variable) return false;                // It applies.
-    if (variable == setting::kSkipVerification.variable && !core::LocksUseTls(config_.locks))
+    if (variable == setting::kSkipVerification.variable && !core::LocksUseTls(config_.locks)) {
       return false;
+    }
     if (setting.parser == nullptr) return ServersWouldMatter();
     return WouldChange(setting, text, config_.locks);
   }

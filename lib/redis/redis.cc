@@ -82,8 +82,9 @@ void Redis::StartTransaction(Batch batch,
                           done = std::move(done)](absl::StatusOr<wire::Replies> replies) mutable {
     if (!replies.ok()) return done(replies.status());
     auto executed = detail::ReadTransaction(*replies);
-    if (!executed.ok() && !expects_cluster)
+    if (!executed.ok() && !expects_cluster) {
       return done(detail::WithClusterAdvice(executed.status()));
+    }
     if (!executed.ok()) return done(executed.status());
     if (*executed) return done(**std::move(executed));
     done(absl::InternalError("EXEC: the server says that a key was changed, but none was watched"));

@@ -189,8 +189,9 @@ TEST_F(SlotOrderTest, ACommandFailsInTimeBehindOneThatWaits) {
   ASSERT_TRUE(Eventually([&] { return redis.Execute({"GET", "{u}left"}).ok(); }));
   MoveHalf();
   Batch batch;
-  for (int i = 0; i < 1'000; ++i)
+  for (int i = 0; i < 1'000; ++i) {
     batch.Add({"DEL", "{u}moved", "{u}left", "{u}" + std::to_string(i)});
+  }
   for (const auto& reply : redis.Pipeline(std::move(batch))) {
     ASSERT_THAT(reply, Not(IsOk()));
     ASSERT_TRUE(IsUnreachable(reply.status())) << reply.status();

@@ -46,8 +46,8 @@ release_tag() { echo "v$(holdfast_version)"; }
 # Prints the option with which clang uses the standard library of g++, wherever that is installed.
 clang_library_option() { echo "--gcc-install-dir=$(dirname "$(g++ -print-libgcc-file-name)")"; }
 
-# user_options COMPILER: what a test needs to compile a user's program without warnings. Abseil 20220623 has a #warning.
-user_options() { if [[ $1 == *clang* ]]; then echo "-Wno-cpp $(clang_library_option)"; else echo -Wno-cpp; fi; }
+# user_options COMPILER: what a test needs to compile a user's program.
+user_options() { [[ $1 != *clang* ]] || clang_library_option; }
 
 with_clang() { echo "-DCMAKE_CXX_COMPILER=clang++ -DCMAKE_CXX_FLAGS=$(clang_library_option)"; }
 

@@ -25,12 +25,10 @@
 #include <utility>
 #include <vector>
 
-#include "absl/functional/any_invocable.h"
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "asio/any_io_executor.hpp"
 #include "holdfast/cache_options.h"
 #include "holdfast/client.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/initiate.h"
 #include "holdfast/redis.h"
 

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "absl/status/statusor.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/standard.h"
 
 namespace holdfast {

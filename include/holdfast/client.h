@@ -22,9 +22,9 @@
 #include <utility>
 #include <vector>
 
-#include "absl/status/statusor.h"
 #include "asio/any_io_executor.hpp"
 #include "holdfast/admin.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/admin_calls.h"
 #include "holdfast/detail/initiate.h"
 #include "holdfast/errors.h"

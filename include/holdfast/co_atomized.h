@@ -11,8 +11,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/held_call.h"
 #include "holdfast/errors.h"
 #include "holdfast/held.h"

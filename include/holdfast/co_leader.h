@@ -14,8 +14,8 @@
 #include <string>
 #include <utility>
 
-#include "absl/status/status.h"
 #include "holdfast/client.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/co_call.h"
 #include "holdfast/stats.h"
 #include "holdfast/sync/leader.h"

@@ -17,8 +17,8 @@
 #include <utility>
 #include <vector>
 
-#include "absl/status/status.h"
 #include "holdfast/client.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/co_call.h"
 #include "holdfast/sync/scheduler.h"
 

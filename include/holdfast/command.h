@@ -60,7 +60,7 @@ class CommandWord {
 //
 //   client.Execute({"SET", key, value, "PX", 1500})
 //   client.Execute(Command("MGET").AddAll(keys))
-//   client.Execute(Command(words))                    // a std::vector<std::string>
+//   client.Execute(words)                             // a std::vector<std::string>
 //
 // Numbers become decimal text, and a floating-point number becomes the shortest text with the same
 // value. Text in a char array ends at the first zero byte. A Command copies its words.
@@ -79,11 +79,11 @@ class Command {
   // Makes a command from a list of strings, which are its name followed by its arguments.
   explicit Command(std::span<const std::string_view> words) { AddWords(words); }
 
-  // Makes a command from a vector of strings, which are its name followed by its arguments. The
-  // constructor is a template only to keep the compiler from converting braces, as in
-  // `Command({"GET", key})`, to a vector.
+  // Makes a command from a vector of strings, which are its name followed by its arguments, such as
+  // the result of FencedSetCommand. The constructor is a template only to keep the compiler from
+  // converting braces, as in `Command({"GET", key})`, to a vector.
   template <std::same_as<std::vector<std::string>> Words>
-  explicit Command(const Words& words) {
+  Command(const Words& words) {  // NOLINT(google-explicit-constructor)
     AddWords(words);
   }
 

@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 
-#include "absl/status/statusor.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/endpoint.h"
 
 namespace holdfast {

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/status/statusor.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/standard.h"
 
 namespace holdfast {

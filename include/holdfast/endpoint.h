@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "absl/status/statusor.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/standard.h"
 
 namespace holdfast {

@@ -29,8 +29,9 @@
 // RunOnce and the other calls that wrap a function, these errors always mean that your function has
 // not run.
 //
-// Do not parse messages: they are for people, and may change. Log `status.message()` rather than
-// the whole status, because printing a status with `<<` also prints its raw payload.
+// Do not parse messages: they are for people, and may change. std::format and std::print
+// accept `status.message()`, and also the whole status, which they begin with its code. With `<<`,
+// log only the message, because a whole status would also print its raw payload.
 #ifndef HOLDFAST_ERRORS_H_
 #define HOLDFAST_ERRORS_H_
 
@@ -41,7 +42,7 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/status/status.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/standard.h"
 
 namespace holdfast {

@@ -8,8 +8,8 @@
 #include <stop_token>
 #include <utility>
 
-#include "absl/status/status.h"
 #include "asio/any_io_executor.hpp"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/initiate.h"
 #include "holdfast/options.h"
 #include "holdfast/sync/init.h"

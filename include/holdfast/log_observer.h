@@ -15,7 +15,7 @@
 #include <string>
 #include <string_view>
 
-#include "absl/status/status.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/checked_mutex.h"
 #include "holdfast/detail/standard.h"
 #include "holdfast/observer.h"

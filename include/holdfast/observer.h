@@ -18,7 +18,7 @@
 #include <memory>
 #include <string_view>
 
-#include "absl/status/status.h"
+#include "holdfast/detail/abseil.h"
 
 namespace holdfast {
 

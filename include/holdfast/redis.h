@@ -17,11 +17,10 @@
 #include <utility>
 #include <vector>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "asio/any_io_executor.hpp"
 #include "holdfast/batch.h"
 #include "holdfast/command.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/initiate.h"
 #include "holdfast/redis_errors.h"
 #include "holdfast/redis_options.h"

@@ -33,7 +33,7 @@
 #include <optional>
 #include <string>
 
-#include "absl/status/status.h"
+#include "holdfast/detail/abseil.h"
 
 namespace holdfast {
 

@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "absl/status/status.h"
 #include "holdfast/credentials.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/endpoint.h"
 #include "holdfast/sentinel.h"
 #include "holdfast/tls.h"

@@ -12,8 +12,7 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/standard.h"
 
 namespace holdfast {
@@ -135,11 +134,13 @@ class Reply {
   //   double                         a string (including "inf" and "nan"), or an integer
   //   bool                           the integers 1 and 0, the status OK, and nil as false
   //   std::optional<T>               what T accepts, and nil as nullopt
-  //   std::vector<T>                 an array
+  //   std::vector<T>, a set          an array
   //   std::pair, std::tuple          an array of the same size
-  //   std::map, std::unordered_map,  an array of alternating keys and values, or of arrays of two;
-  //   std::vector<std::pair<K, V>>   in a map, the last value of a repeated key counts
+  //   a map,                         an array of alternating keys and values, or of arrays of two;
+  //   std::vector<std::pair<K, V>>   in a map with unique keys, the last value of a key counts
   //   Reply                          any reply, even an error
+  //
+  // Sets and maps may be ordered, unordered or flat, and may allow equal keys.
   //
   // Errors:
   //   - If the reply or one of its elements is an error reply, the result is that reply's status().
@@ -151,7 +152,7 @@ class Reply {
   }
 
   // Formats the reply for logs, much as redis-cli prints it. Unprintable bytes appear as \xNN, and
-  // long output is cut at about 4 KiB.
+  // long output is cut at about 4 KiB. std::format and std::print give the same text.
   std::string ToString() const;
 
  private:
@@ -235,6 +236,19 @@ inline Reply::Iterator Reply::begin() const { return {this, 0}; }
 inline Reply::Iterator Reply::end() const { return {this, size()}; }
 
 }  // namespace holdfast
+
+#if defined(__cpp_lib_format)
+/// @cond
+// A partial specialization, so that a program's own full one takes precedence.
+template <std::same_as<holdfast::Reply> Reply>
+struct std::formatter<Reply, char> : std::formatter<std::string_view, char> {
+  template <class Context>
+  auto format(const Reply& reply, Context& context) const {
+    return std::formatter<std::string_view, char>::format(reply.ToString(), context);
+  }
+};
+/// @endcond
+#endif
 
 #include "holdfast/detail/reply_convert.h"  // IWYU pragma: export
 

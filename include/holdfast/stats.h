@@ -18,7 +18,7 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/status/statusor.h"
+#include "holdfast/detail/abseil.h"
 
 namespace holdfast {
 

@@ -37,7 +37,7 @@
 #include <utility>
 #include <vector>
 
-#include "absl/status/status.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/standard.h"
 
 namespace holdfast {

@@ -14,8 +14,7 @@
 #include <string>
 #include <string_view>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/names.h"
 #include "holdfast/options.h"
 #include "holdfast/sync/client.h"

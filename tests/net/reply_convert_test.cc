@@ -1,5 +1,9 @@
 // Converting replies to C++ values, and the errors when conversion fails.
+#include <flat_map>
+#include <flat_set>
+#include <set>
 #include <unordered_map>
+#include <unordered_set>
 
 #include "holdfast/redis_errors.h"
 #include "net/parsed_reply.h"
@@ -129,6 +133,8 @@ TEST(ReplyConvertTest, KeysAndValuesByTurns) {
   ExpectIs<std::map<std::string, int>>(bytes, {{"a", 1}, {"b", 2}});
   ExpectIs<std::map<std::string, int, std::greater<>>>(bytes, {{"a", 1}, {"b", 2}});
   ExpectIs<std::unordered_map<std::string, int>>(bytes, {{"a", 1}, {"b", 2}});
+  ExpectIs<std::flat_map<std::string, int>>(bytes, {{"a", 1}, {"b", 2}});
+  ExpectIs<std::multimap<std::string, int>>("*4\n+a\n:1\n+a\n:2\n", {{"a", 1}, {"a", 2}});
   ExpectIs<std::map<std::string, int>>("*0\n", {});
   ExpectIs<std::map<std::string, int>>("*4\n+a\n:1\n+a\n:2\n", {{"a", 2}});
   ExpectMismatch<std::map<std::string, int>>(
@@ -178,6 +184,15 @@ TEST(ReplyConvertTest, MessagesArePrintableAndShort) {
   const auto value = Parsed(Bulk("\x1b" + std::string(100'000, 'x'))).As<int>();
   EXPECT_THAT(value, StatusIs(StatusCode::kInvalidArgument, HasSubstr("\\x1bxxx")));
   EXPECT_LT(value.status().message().size(), 200U);
+}
+
+TEST(ReplyConvertTest, ArraysBecomeSets) {
+  constexpr char kBytes[] = "*3\n:2\n:1\n:2\n";
+  ExpectIs<std::set<int>>(kBytes, {1, 2});
+  ExpectIs<std::unordered_set<int>>(kBytes, {1, 2});
+  ExpectIs<std::flat_set<int>>(kBytes, {1, 2});
+  ExpectIs<std::multiset<int>>(kBytes, {1, 2, 2});
+  ExpectMismatch<std::set<int>>(":1\n", "expected an array, got the integer 1");
 }
 
 }  // namespace

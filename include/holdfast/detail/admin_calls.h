@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/status/statusor.h"
 #include "holdfast/admin.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/completion.h"
 #include "holdfast/nodes.h"
 #include "holdfast/options.h"

@@ -5,8 +5,8 @@
 #include <exception>
 #include <functional>
 
-#include "absl/status/status.h"
 #include "asio/any_io_executor.hpp"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/completion.h"
 
 namespace holdfast::detail {

@@ -25,7 +25,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "absl/status/status.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/checked_mutex.h"
 #include "holdfast/sync/client.h"
 

@@ -13,9 +13,8 @@
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/co_spawn.hpp>
 
-#include "absl/functional/any_invocable.h"
-#include "absl/status/statusor.h"
 #include "holdfast/cache_options.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/boost_call.h"
 #include "holdfast/detail/coroutine_check.h"
 #include "holdfast/detail/thrown.h"

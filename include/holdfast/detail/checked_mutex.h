@@ -8,7 +8,7 @@
 #include <condition_variable>
 #include <mutex>
 
-#include "absl/base/thread_annotations.h"
+#include "holdfast/detail/abseil.h"
 
 namespace holdfast::detail {
 

@@ -7,11 +7,11 @@
 #include <type_traits>
 #include <utility>
 
-#include "absl/status/status.h"
 #include "asio/awaitable.hpp"
 #include "asio/bind_cancellation_slot.hpp"
 #include "asio/co_spawn.hpp"
 #include "asio/use_awaitable.hpp"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/async_call.h"
 #include "holdfast/detail/stoppable.h"
 

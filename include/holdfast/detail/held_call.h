@@ -8,9 +8,9 @@
 #include <type_traits>
 #include <utility>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/coroutine_check.h"
+#include "holdfast/detail/result.h"
 #include "holdfast/detail/ttl.h"
 #include "holdfast/held.h"
 #include "holdfast/names.h"
@@ -18,27 +18,6 @@
 #include "holdfast/sync/client.h"
 
 namespace holdfast::detail {
-
-// The type R, extended by the errors of the lock.
-template <class R>
-struct WithErrors {
-  using type = absl::StatusOr<R>;
-};
-template <>
-struct WithErrors<void> {
-  using type = absl::Status;
-};
-template <>
-struct WithErrors<absl::Status> {
-  using type = absl::Status;
-};
-template <class R>
-struct WithErrors<absl::StatusOr<R>> {
-  using type = absl::StatusOr<R>;
-};
-
-template <class R>
-using ResultOf = typename WithErrors<std::remove_cvref_t<R>>::type;
 
 template <class Function, class... Args>
 decltype(auto) CallHeld(const Function& function, const Held& held, Args&&... args) {
@@ -84,12 +63,6 @@ template <class Result>
 Result UnlessLost(absl::Status lost, Result result) {
   if (result.ok() && !lost.ok()) return lost;
   return detail::AsResultOfFunction(std::move(result));
-}
-
-inline const absl::Status& StatusOf(const absl::Status& result) { return result; }
-template <class R>
-const absl::Status& StatusOf(const absl::StatusOr<R>& result) {
-  return result.status();
 }
 
 // Returns what `holdfast jobs` shows of a run with this result.

@@ -5,6 +5,7 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <limits>
 #include <map>
 #include <optional>
@@ -15,8 +16,7 @@
 #include <utility>
 #include <vector>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/reply.h"
 
 namespace holdfast::detail {
@@ -178,24 +178,44 @@ struct ReplyConverter<std::vector<std::pair<K, V>>> {
   }
 };
 
-template <class Map>
-struct ReplyMapConverter {
+// These describe the containers, so that this file need not include each of them.
+template <class T>
+concept ReplyMap = requires {
+  typename T::key_type;
+  typename T::mapped_type;
+};
+template <class T>
+concept ReplyMapWithUniqueKeys = requires(T& map, const typename T::key_type& key) { map.at(key); };
+template <class T>
+concept ReplySet = requires { typename T::key_type; } && !ReplyMap<T>;
+
+template <ReplySet Set>
+struct ReplyConverter<Set> {
+  static absl::StatusOr<Set> Convert(const Reply& reply) {
+    auto elements = reply.As<std::vector<typename Set::key_type>>();
+    if (!elements.ok()) return elements.status();
+    return Set(std::make_move_iterator(elements->begin()),
+               std::make_move_iterator(elements->end()));
+  }
+};
+
+template <ReplyMap Map>
+struct ReplyConverter<Map> {
   static absl::StatusOr<Map> Convert(const Reply& reply) {
     using Pairs = std::vector<std::pair<typename Map::key_type, typename Map::mapped_type>>;
     absl::StatusOr<Pairs> pairs = reply.As<Pairs>();
     if (!pairs.ok()) return pairs.status();
     Map map;
-    for (auto& [key, value] : *pairs) map.insert_or_assign(std::move(key), std::move(value));
+    for (auto& [key, value] : *pairs) {
+      if constexpr (ReplyMapWithUniqueKeys<Map>) {
+        map.insert_or_assign(std::move(key), std::move(value));
+      } else {
+        map.emplace(std::move(key), std::move(value));
+      }
+    }
     return map;
   }
 };
-
-template <class K, class V, class... Rest>
-struct ReplyConverter<std::map<K, V, Rest...>> : ReplyMapConverter<std::map<K, V, Rest...>> {};
-
-template <class K, class V, class... Rest>
-struct ReplyConverter<std::unordered_map<K, V, Rest...>>
-    : ReplyMapConverter<std::unordered_map<K, V, Rest...>> {};
 
 }  // namespace holdfast::detail
 

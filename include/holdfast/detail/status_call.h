@@ -6,7 +6,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "absl/status/status.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/coroutine_check.h"
 
 namespace holdfast::detail {

@@ -6,8 +6,8 @@
 #include <stop_token>
 #include <utility>
 
-#include "absl/status/status.h"
 #include "asio/cancellation_signal.hpp"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/initiate.h"
 
 namespace holdfast::detail {

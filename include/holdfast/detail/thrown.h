@@ -4,7 +4,7 @@
 
 #include <exception>
 
-#include "absl/status/status.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/standard.h"
 
 namespace holdfast::detail {

@@ -24,7 +24,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "absl/status/statusor.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/held_call.h"
 #include "holdfast/held.h"
 #include "holdfast/names.h"

@@ -31,9 +31,8 @@ With an older Boost, call BlockingClient::StartAcquire, and post its result to y
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "holdfast/co_atomized.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/boost_call.h"
 #include "holdfast/detail/boost_compute.h"
 #include "holdfast/held.h"

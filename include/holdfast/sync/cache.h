@@ -31,10 +31,8 @@
 #include <utility>
 #include <vector>
 
-#include "absl/functional/any_invocable.h"
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "holdfast/cache_options.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/sync/client.h"
 #include "holdfast/sync/redis.h"
 

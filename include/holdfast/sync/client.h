@@ -19,10 +19,8 @@
 #include <utility>
 #include <vector>
 
-#include "absl/functional/any_invocable.h"
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "holdfast/admin.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/admin_calls.h"
 #include "holdfast/detail/asio_check.h"
 #include "holdfast/errors.h"

@@ -14,7 +14,7 @@
 #include <stop_token>
 #include <vector>
 
-#include "absl/status/status.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/asio_check.h"
 #include "holdfast/errors.h"
 #include "holdfast/options.h"

@@ -18,7 +18,7 @@
 #include <string>
 #include <utility>
 
-#include "absl/status/status.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/status_call.h"
 #include "holdfast/options.h"
 #include "holdfast/stats.h"

@@ -16,7 +16,7 @@
 #include <string>
 #include <type_traits>
 
-#include "absl/status/status.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/checked_mutex.h"
 #include "holdfast/names.h"
 #include "holdfast/options.h"

@@ -14,10 +14,9 @@
 #include <utility>
 #include <vector>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "holdfast/batch.h"
 #include "holdfast/command.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/asio_check.h"
 #include "holdfast/redis_errors.h"
 #include "holdfast/redis_options.h"

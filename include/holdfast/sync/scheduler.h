@@ -25,9 +25,9 @@
 #include <utility>
 #include <vector>
 
-#include "absl/status/status.h"
 #include "holdfast/admin.h"
 #include "holdfast/cron.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/status_call.h"
 #include "holdfast/held.h"
 #include "holdfast/options.h"

@@ -15,8 +15,7 @@
 #include <stop_token>
 #include <string>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/checked_mutex.h"
 #include "holdfast/options.h"
 #include "holdfast/sync/client.h"

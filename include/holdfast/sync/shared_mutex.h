@@ -14,7 +14,7 @@
 #include <stop_token>
 #include <thread>
 
-#include "absl/status/status.h"
+#include "holdfast/detail/abseil.h"
 #include "holdfast/detail/checked_mutex.h"
 #include "holdfast/names.h"
 #include "holdfast/sync/client.h"

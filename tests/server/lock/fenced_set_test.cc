@@ -34,6 +34,15 @@ class FencedSetTest : public ::testing::Test {
   RedisServer server_;
 };
 
+TEST_F(FencedSetTest, IsACommandOfTheRedisClient) {
+  const auto redis = BlockingRedis::Create(WithPatience(RedisOptions{.url = server_.url()}));
+  ASSERT_THAT(redis, IsOk());
+  EXPECT_THAT(redis->Execute(FencedSetCommand({.key = "k", .value = "new", .fence = 2})), IsOk());
+  const Batch late = Batch().Add(FencedSetCommand({.key = "k", .value = "old", .fence = 1}));
+  EXPECT_THAT(redis->Transaction(late), IsOk());
+  EXPECT_EQ(Get("k"), "new");
+}
+
 TEST_F(FencedSetTest, ANewHolderWritesAndAnOldOneDoesNot) {
   EXPECT_EQ(Set("first", 5), Written(5));
   EXPECT_EQ(Set("second", 7), Written(7));

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "holdfast/detail/format.h"
 #include "holdfast/detail/standard.h"
 
 namespace holdfast {

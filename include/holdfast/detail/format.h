@@ -22,6 +22,8 @@ std::true_type IsOfHoldfast(Type);
 
 namespace detail {
 
+void IsOfHoldfast() = delete;  // Hides the function above from ordinary lookup.
+
 template <class Type>
 concept PublicEnum = std::is_enum_v<Type> && requires(Type value) { IsOfHoldfast(value); };
 

@@ -34,9 +34,10 @@ namespace holdfast {
 class CoLeader {
  public:
   // Creates a candidate for the election `name`. The candidate does nothing until you call Run.
-  // `function` is the coroutine that runs while this host leads. It takes a `const Term&` or no
-  // arguments, and returns asio::awaitable<void> or asio::awaitable<absl::Status>. The CoLeader
-  // stores the function, so the captures of a lambda stay valid while it runs.
+  // `function` is the coroutine that runs while this host leads. It takes a `const Term&`, a
+  // std::stop_token or no arguments, and returns an asio::awaitable of any result that
+  // `Leader::Run` accepts. The CoLeader stores the function, so the captures of a lambda stay valid
+  // while it runs.
   // Cancellation: when the leadership is about to end (Term::stop() fires), the coroutine is
   //   cancelled. The operation that it awaits is aborted, and a later co_await throws. If the
   //   coroutine does not catch that exception, it is treated as having returned OK. To await
@@ -56,8 +57,9 @@ class CoLeader {
   CoLeader& operator=(const CoLeader&) = delete;
 
   // Waits until this host leads, and runs the function that you passed to the constructor. If
-  // leadership is lost, Run waits to lead again, and runs the function again. When the function
-  // ends for another reason, Run completes, and another host may lead at once.
+  // leadership is lost, Run waits to lead again, and runs the function again. An error that the
+  // function has returned in that case goes to the client's log. When the function ends for another
+  // reason, Run completes, and another host may lead at once.
   // Signature: void(absl::Status), with the result of the function.
   // Errors: Run fails if the leader's lock cannot be acquired for a reason that waiting cannot fix,
   //   such as kPermissionDenied, and in the other cases of `Leader::Run`. The error is kUnknown
@@ -96,7 +98,7 @@ class CoLeader {
   struct Parts {
     Client client;
     std::shared_ptr<detail::Candidate> candidate;
-    std::shared_ptr<const detail::AsyncCall<Term>> function;
+    std::shared_ptr<detail::AsyncCall<Term>> function;
     std::stop_source destroyed;
   };
 

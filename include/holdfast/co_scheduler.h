@@ -54,9 +54,9 @@ class CoScheduler {
   CoScheduler& operator=(const CoScheduler&) = delete;
 
   // Adds a job that runs the coroutine `function` at the given times, as `Scheduler::Add` does.
-  // `function` takes a `const JobRun&` or no arguments, and returns asio::awaitable<void> or
-  // asio::awaitable<absl::Status>. The scheduler stores the function, so the captures of a lambda
-  // stay valid while it runs.
+  // `function` takes a `const JobRun&`, a std::stop_token or no arguments, and returns an
+  // asio::awaitable of any result that `Scheduler::Add` accepts. The scheduler stores the function,
+  // so the captures of a lambda stay valid while it runs.
   // Cancellation: when the job should end (JobRun::stop() fires), the coroutine is cancelled. The
   //   operation that it awaits is aborted, and a later co_await throws. Whether the coroutine lets
   //   that exception escape or returns success, the run is reported as kLost if its lock was lost,

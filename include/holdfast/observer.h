@@ -135,8 +135,8 @@ class Observer {
   // acknowledged (`ClientOptions::acknowledged_warnings`). `why` says which.
   virtual void OnNodeRefused(std::string_view /*node*/, std::string_view /*why*/) {}
 
-  // Called with a warning about a server that still grants locks, or with an error that a cache
-  // hides from its caller (`node` is then "cache"). `what` is a message for people, for example:
+  // Called with a warning about a server that still grants locks, or with an error that no caller
+  // receives (`node` is then "cache", "scheduler" or "leader"). `what` is for people, for example:
   //   - The server has a setting that can lose locks, such as an eviction policy.
   //   - In a cluster, two of the hash slots that store each lock are on the same master.
   //   - Other clients use a different key prefix, and so do not see this client's locks.

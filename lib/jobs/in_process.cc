@@ -20,6 +20,7 @@
 #include "holdfast/errors.h"
 #include "holdfast/sync/run_once.h"
 #include "jobs/core/job_host.h"
+#include "jobs/core/job_time.h"
 #include "jobs/scheduler_io.h"
 #include "lock/client_state.h"
 #include "lock/core/failure.h"
@@ -61,6 +62,7 @@ class InProcessRun : public std::enable_shared_from_this<InProcessRun> {
   void CallFunction();
   void CallOnWorker();
   void OnReturned(const CallEnd& end);
+  void LogFailure();
   void Retry();
   void EndRun();
   void OnReleased(const absl::Status& released);
@@ -202,6 +204,7 @@ void InProcessRun::OnReturned(const CallEnd& end) {
   // A function that was cancelled has no error of its own. The reason for the cancellation counts.
   event_.status = WasInterrupted(end, stop) ? absl::OkStatus() : StatusOfCall(end, "the job");
   end_ = {.result = OutcomeOf(event_.status), .was_told_to_stop = stop.stop_requested()};
+  if (!event_.status.ok()) LogFailure();
   if (event_.status.ok() || started_run_.run.retries == entry_->options.retries) {
     EndRun();
     return;
@@ -209,6 +212,23 @@ void InProcessRun::OnReturned(const CallEnd& end) {
   net::AwaitStop(
       strand(), {context_.stop, stop}, [self = shared_from_this()] { self->Retry(); },
       entry_->options.retry_delay);
+}
+
+// The job's history has only the code of an error, because its message may contain secrets.
+void InProcessRun::LogFailure() {
+  std::string text = absl::StrCat("the run of ", core::JobTimeText(attempt_.planned), " failed");
+  if (entry_->options.retries > 0) {
+    absl::StrAppend(&text, " in attempt ", run_->attempt(), " of ", entry_->options.retries + 1);
+  }
+  absl::StrAppend(&text, ": ", ErrorForLog(event_.status));
+  if (context_.setup.jobs->options().on_notice) {
+    asio::post(strand(), [jobs = context_.setup.jobs, job = attempt_.job, text = std::move(text)] {
+      jobs->options().on_notice(job, text);
+    });
+  } else {
+    AdminCalls::StateOf(context_.setup.client)
+        .Warn(kSchedulerLogSource, absl::StrCat(core::Printable(attempt_.job), ": ", text));
+  }
 }
 
 void InProcessRun::Retry() {
@@ -241,6 +261,7 @@ void InProcessRun::OnReleased(const absl::Status& released) {
   } else if (end_.was_told_to_stop) {
     event_.kind = JobEvent::Kind::kFailed;
     event_.status = absl::CancelledError("the job was told to stop, because its scheduler stops");
+    LogFailure();
   }
   asio::post(worker_.strand, [self = shared_from_this()] {
     self->context_.setup.jobs->Report(self->entry_.get(), self->event_);

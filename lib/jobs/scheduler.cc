@@ -109,7 +109,7 @@ absl::Status Scheduler::AddJob(const std::string& job, CronTimes times,
                                detail::StatusCall<JobRun> call, const JobOptions& options) {
   RETURN_IF_ERROR(state_->CheckClientIsOpen());
   auto blocking = [call = std::move(call)](const asio::any_io_executor&, const JobRun& run,
-                                           detail::Completion<detail::CallEnd> done) {
+                                           detail::Completion<detail::CallEnd> done) mutable {
     done(detail::CallCatching(call, run));
   };
   return state_->jobs().Add(job, std::move(times), std::move(blocking), options);

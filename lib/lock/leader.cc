@@ -10,10 +10,13 @@
 #include <optional>
 #include <stop_token>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
 #include "base/status.h"
+#include "base/text.h"
 #include "holdfast/co_leader.h"
 #include "holdfast/detail/checked_mutex.h"
 #include "holdfast/detail/held_call.h"
@@ -109,11 +112,26 @@ class Candidate {
 namespace holdfast {
 namespace {
 
+void LogLeaderError(const Client& client, const detail::Candidate& candidate,
+                    std::string_view event, const absl::Status& error) {
+  detail::AdminCalls::StateOf(client).Warn(
+      detail::kLeaderLogSource,
+      absl::StrCat(core::Printable(candidate.name()), ": ", core::ToAbsl(event), ": ",
+                   detail::ErrorForLog(error)));
+}
+
+// Logs the result of a term that has lost its lock, which no caller receives. A function that was
+// merely cancelled adds nothing to the log's line about the loss.
+void LogErrorOfLostTerm(const Client& client, const detail::Candidate& candidate,
+                        const absl::Status& result) {
+  if (result.ok() || absl::IsCancelled(result)) return;
+  LogLeaderError(client, candidate, "the function failed in a term that has lost its lock", result);
+}
+
 // Acquires the lock and runs `function`, again after each loss of the lock. Returns when a stop is
 // requested, the lock cannot be acquired, or `function` returns while the lock is still valid.
 absl::Status CampaignUntilStopped(const BlockingClient& client, detail::Candidate& candidate,
-                                  const detail::StatusCall<Term>& function,
-                                  const std::stop_token& stop) {
+                                  detail::StatusCall<Term>& function, const std::stop_token& stop) {
   while (!stop.stop_requested()) {
     absl::StatusOr<BlockingLock> lock =
         client.Acquire(candidate.name(), candidate.acquire_options(), stop);
@@ -125,8 +143,25 @@ absl::Status CampaignUntilStopped(const BlockingClient& client, detail::Candidat
     leader_term.reset();
     lock->Release().IgnoreError();
     if (!should_campaign_again || stop.stop_requested()) return result;
+    LogErrorOfLostTerm(detail::AdminCalls::Async(client), candidate, result);
   }
   return absl::OkStatus();
+}
+
+// As CampaignUntilStopped(), but logs the error that ends the election. Otherwise it would remain
+// unknown until somebody calls Stop(), or forever if only the destructor does.
+absl::Status CampaignInBackground(const BlockingClient& client, detail::Candidate& candidate,
+                                  detail::StatusCall<Term>& function, const std::stop_token& stop) {
+  const auto campaign = [&](const std::stop_token& token) {
+    return CampaignUntilStopped(client, candidate, function, token);
+  };
+  absl::Status result = detail::StatusOfCall(detail::CallCatching(campaign, stop), "the function");
+  const bool has_obeyed_stop = stop.stop_requested() && absl::IsCancelled(result);
+  if (!result.ok() && !has_obeyed_stop) {
+    LogLeaderError(detail::AdminCalls::Async(client), candidate, "this host has left the election",
+                   result);
+  }
+  return result;
 }
 
 }  // namespace
@@ -138,8 +173,7 @@ Leader::Leader(BlockingClient client, std::string name, LeaderOptions options)
 
 Leader::~Leader() { Stop().IgnoreError(); }
 
-absl::Status Leader::RunElection(const detail::StatusCall<Term>& function,
-                                 const std::stop_token& stop) {
+absl::Status Leader::RunElection(detail::StatusCall<Term> function, const std::stop_token& stop) {
   const auto ticket = candidate_->BeginRun();
   if (!ticket.ok()) return ticket.status();
   return CampaignUntilStopped(client_, *candidate_, function, stop);
@@ -151,16 +185,16 @@ absl::Status Leader::StandInBackground(detail::StatusCall<Term> function) {
   if (!ticket.ok()) return ticket.status();
   // The background thread blocks signals. The user's function runs with the caller's signal mask.
   auto with_callers_mask = [function = std::move(function),
-                            mask = net::CurrentSignalMask()](const Term& term) {
+                            mask = net::CurrentSignalMask()](const Term& term) mutable {
     const net::ScopedSignalMask scoped_mask(mask);
     return function(term);
   };
-  return background_->Start(
-      "holdfast-leader",
-      [this, ticket = *std::move(ticket),
-       call = detail::StatusCall<Term>(std::move(with_callers_mask))](const std::stop_token& stop) {
-        return CampaignUntilStopped(client_, *candidate_, call, stop);
-      });
+  return background_->Start("holdfast-leader",
+                            [this, ticket = *std::move(ticket),
+                             call = detail::StatusCall<Term>(std::move(with_callers_mask))](
+                                const std::stop_token& stop) mutable {
+                              return CampaignInBackground(client_, *candidate_, call, stop);
+                            });
 }
 
 absl::Status Leader::Stop() { return background_->Stop(); }
@@ -231,6 +265,7 @@ class CoLeader::ElectionLoop : public std::enable_shared_from_this<ElectionLoop>
   void OnReleased(const absl::Status&) {
     lock_.reset();
     if (should_campaign_again_ && !stop_.requested()) {
+      LogErrorOfLostTerm(parts_.client, *parts_.candidate, result_);
       RunElection();
     } else {
       End(result_);
@@ -258,7 +293,7 @@ CoLeader::Parts CoLeader::MakeParts(Client client, std::string name,
                                     detail::AsyncCall<Term> function,
                                     const LeaderOptions& options) {
   return {std::move(client), std::make_shared<detail::Candidate>(std::move(name), options),
-          std::make_shared<const detail::AsyncCall<Term>>(std::move(function)), std::stop_source()};
+          std::make_shared<detail::AsyncCall<Term>>(std::move(function)), std::stop_source()};
 }
 
 CoLeader::~CoLeader() { parts_.destroyed.request_stop(); }

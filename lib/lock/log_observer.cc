@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "holdfast/errors.h"
 #include "lock/core/failure.h"
+#include "net/background.h"
 #include "net/stderr_log.h"
 
 namespace holdfast {
@@ -94,7 +95,9 @@ void LogObserver::OnNodeRefused(std::string_view node, std::string_view why) {
 }
 
 void LogObserver::OnNodeWarning(std::string_view node, std::string_view what) {
-  LogLine(sink_, LogTopic::kOther, absl::StrCat(ToAbsl(node), ": ", ToAbsl(what)));
+  // Many jobs can fail at the same moment, and the log may be the only record of their errors.
+  const LogTopic topic = node == detail::kSchedulerLogSource ? LogTopic::kEvent : LogTopic::kOther;
+  LogLine(sink_, topic, absl::StrCat(ToAbsl(node), ": ", ToAbsl(what)));
 }
 
 void LogObserver::OnQueueUnavailable(std::string_view node, std::string_view why) {

@@ -3,11 +3,13 @@
 #include <asio/error.hpp>
 #include <asio/multiple_exceptions.hpp>
 #include <asio/system_error.hpp>
+#include <cstddef>
 #include <string>
 #include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/text.h"
 #include "net/clock.h"
 #include "net/system.h"
 
@@ -16,17 +18,35 @@ namespace {
 
 thread_local const Background* adopted_by = nullptr;
 
+// Returns "" if the exception has no text.
+std::string TextOfException(const std::exception_ptr& thrown) {
+  try {
+    std::rethrow_exception(thrown);
+  } catch (const asio::multiple_exceptions& errors) {  // From `||` and `&&`.
+    return TextOfException(errors.first_exception());
+  } catch (const std::exception& error) {
+    return error.what();
+  } catch (const std::string& text) {
+    return text;
+  } catch (const char* text) {
+    return text != nullptr ? text : "";
+  } catch (...) {
+    return "";
+  }
+}
+
 }  // namespace
 
 absl::Status StatusOfCall(const CallEnd& end, const char* who) {
   if (end.error == nullptr) return end.status;
-  try {
-    std::rethrow_exception(end.error);
-  } catch (const std::exception& error) {
-    return absl::UnknownError(absl::StrCat(who, " threw an exception: ", error.what()));
-  } catch (...) {
-    return absl::UnknownError(absl::StrCat(who, " threw an exception"));
-  }
+  const std::string text = TextOfException(end.error);
+  return absl::UnknownError(
+      absl::StrCat(who, " threw an exception", text.empty() ? "" : ": ", text));
+}
+
+std::string ErrorForLog(const absl::Status& error) {
+  constexpr std::size_t kLongestError = 2'000;
+  return core::Printable(error.ToString(absl::StatusToStringMode::kWithNoExtraData), kLongestError);
 }
 
 bool WasInterrupted(const CallEnd& end, const std::stop_token& stop) {

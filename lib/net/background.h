@@ -6,6 +6,7 @@
 #include <exception>
 #include <memory>
 #include <stop_token>
+#include <string>
 #include <thread>
 
 #include "absl/functional/any_invocable.h"
@@ -31,6 +32,13 @@ absl::Status StatusOfCall(const CallEnd& end, const char* who);
 
 // Returns whether a coroutine has ended by the cancellation that `stop` has caused.
 bool WasInterrupted(const CallEnd& end, const std::stop_token& stop);
+
+// Returns the code and the message of a function's error, as one line of limited length.
+std::string ErrorForLog(const absl::Status& error);
+
+// The `node` with which Observer::OnNodeWarning() receives the errors of jobs and of leaders.
+inline constexpr char kSchedulerLogSource[] = "scheduler";
+inline constexpr char kLeaderLogSource[] = "leader";
 
 // Admits one run at a time. Any thread may call the members.
 class SoleRun {

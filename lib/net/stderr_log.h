@@ -17,9 +17,9 @@ enum class LogTopic {
   kFailedRelease,
   kLossAtRelease,  // A loss that only a release has discovered.
   kLoss,
-  // These are the `holdfast` command's own output, which is left out only if stderr is not read.
-  kMessage,
-  kEvent,  // Of --verbose, and of a scheduler.
+  // These are left out only if stderr is not read.
+  kMessage,  // The `holdfast` command's own output.
+  kEvent,    // Of --verbose, and of a scheduler.
 };
 
 // Queues "holdfast: <line>". Returns false if the line is left out.

@@ -3,12 +3,15 @@
 // each line that ends with "fails: TEXT" must cause one error with that text.
 #include <holdfast/co_atomize.h>
 #include <holdfast/co_schedule.h>
+#include <holdfast/co_scheduler.h>
 #include <holdfast/sync.h>
 
 #include <functional>
 #include <future>
 #include <memory>
 #include <optional>
+#include <system_error>
+#include <variant>
 #include <vector>
 
 // The result of a coroutine of another library.
@@ -118,5 +121,24 @@ void PassFutures(const holdfast::BlockingClient& client, const holdfast::Client&
   RunOnce(client, "a", {}, UploadShared).IgnoreError();     // fails: call its get()
   holdfast::Leader(client, "a").Run(Upload).IgnoreError();  // fails: call its get()
   const auto run = CoRunOnce(async, "a", {}, CoUpload);     // fails: await it inside
+}
+
+bool TryBackup();
+std::error_code RemoveFiles();
+std::optional<absl::Status> MaybeFail();
+asio::awaitable<std::variant<absl::Status, std::monostate>> WorkOrTimeOut();
+asio::awaitable<void> CoCount(int);
+
+void PassJobs(holdfast::Scheduler& scheduler, holdfast::CoScheduler& co_scheduler,
+              const holdfast::CronTimes& times) {
+  scheduler.Add("a", times, UploadAll).IgnoreError();         // fails: call its get()
+  co_scheduler.Add("a", times, CoUpload).IgnoreError();       // fails: await it inside
+  scheduler.Add("a", times, TryBackup).IgnoreError();         // fails: false may mean
+  scheduler.Add("a", times, RemoveFiles).IgnoreError();       // fails: would count as a success
+  scheduler.Add("a", times, MaybeFail).IgnoreError();         // fails: would count as a success
+  co_scheduler.Add("a", times, WorkOrTimeOut).IgnoreError();  // fails: would count as a success
+  scheduler.Add("a", times, kPlain).IgnoreError();            // fails: must take no arguments
+  co_scheduler.Add("a", times, CoCount).IgnoreError();        // fails: must take no arguments
+  co_scheduler.Add("a", times, kJob).IgnoreError();           // fails: use holdfast::Scheduler
 }
 #endif

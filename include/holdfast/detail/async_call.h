@@ -3,7 +3,6 @@
 #define HOLDFAST_DETAIL_ASYNC_CALL_H_
 
 #include <exception>
-#include <functional>
 
 #include "asio/any_io_executor.hpp"
 #include "holdfast/detail/abseil.h"
@@ -19,8 +18,8 @@ struct CallEnd {
 
 // Is called on `strand`, and calls `done` there. The function and `argument` live until then.
 template <class Argument>
-using AsyncCall = std::function<void(const asio::any_io_executor& strand, const Argument& argument,
-                                     Completion<CallEnd> done)>;
+using AsyncCall = absl::AnyInvocable<void(const asio::any_io_executor& strand,
+                                          const Argument& argument, Completion<CallEnd> done)>;
 
 }  // namespace holdfast::detail
 

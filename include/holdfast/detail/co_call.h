@@ -4,6 +4,7 @@
 
 #include <exception>
 #include <memory>
+#include <stop_token>
 #include <type_traits>
 #include <utility>
 
@@ -13,18 +14,15 @@
 #include "asio/use_awaitable.hpp"
 #include "holdfast/detail/abseil.h"
 #include "holdfast/detail/async_call.h"
+#include "holdfast/detail/status_call.h"
 #include "holdfast/detail/stoppable.h"
 
 namespace holdfast::detail {
 
-template <class Function, class Argument>
-auto CallWithOrWithout(Function& function, const Argument& argument) {
-  if constexpr (std::is_invocable_v<Function&, const Argument&>) {
-    return function(argument);
-  } else {
-    return function();
-  }
-}
+template <class Type>
+inline constexpr bool kIsPlainAwaitable = false;
+template <class Value>
+inline constexpr bool kIsPlainAwaitable<asio::awaitable<Value>> = true;
 
 // gcc warns that the frame of this coroutine refers to the user's lambda, which has no linkage.
 #pragma GCC diagnostic push
@@ -34,17 +32,25 @@ auto CallWithOrWithout(Function& function, const Argument& argument) {
 
 template <class Function, class Argument>
 asio::awaitable<absl::Status> AwaitStatus(Function& function, const Argument& argument) {
-  auto running = CallWithOrWithout(function, argument);
-  if constexpr (std::is_same_v<decltype(running), asio::awaitable<void>>) {
-    co_await std::move(running);
-    co_return absl::OkStatus();
-  } else {
+  using Returned = std::remove_cvref_t<ReturnedBy<Function, Argument>>;
+  static_assert(kIsPlainAwaitable<Returned>,
+                "the function must return an asio::awaitable. For a function that is no coroutine, "
+                "use holdfast::Scheduler or holdfast::Leader");
+  if constexpr (kIsPlainAwaitable<Returned>) {
+    using Value = typename Returned::value_type;
     static_assert(
-        std::is_same_v<decltype(running), asio::awaitable<absl::Status>>,
-        "the function must return asio::awaitable<void> or asio::awaitable<absl::Status>");
-    absl::Status result = co_await std::move(running);
-    co_return result;
+        std::is_convertible_v<Value, absl::Status> || !(HasCoroutine<Value> || HasFuture<Value>),
+        "the lock would be released before the returned work has ended: await it inside "
+        "the function");
+    std::stop_token stop = argument.stop();
+    Returned running = detail::CallWithWhatItTakes(function, argument, std::move(stop));
+    if constexpr (std::is_void_v<Value>) {
+      co_await std::move(running);
+    } else {
+      co_return detail::StatusOfReturned(co_await std::move(running));
+    }
   }
+  co_return absl::OkStatus();
 }
 
 #pragma GCC diagnostic pop
@@ -52,18 +58,22 @@ asio::awaitable<absl::Status> AwaitStatus(Function& function, const Argument& ar
 // The coroutine is cancelled when the stop() of its argument fires.
 template <class Argument, class Function>
 AsyncCall<Argument> ToAsyncCall(Function function) {
-  return
-      [function = std::move(function)](const asio::any_io_executor& strand,
-                                       const Argument& argument, Completion<CallEnd> done) mutable {
-        auto signal = std::make_unique<StopSignal>(strand, argument.stop());
-        const asio::cancellation_slot slot = signal->slot();
-        auto on_end = [signal = std::move(signal), done = std::move(done)](
-                          std::exception_ptr error, absl::Status status) mutable {
-          done({std::move(status), std::move(error)});
-        };
-        asio::co_spawn(strand, detail::AwaitStatus(function, argument),
-                       asio::bind_cancellation_slot(slot, std::move(on_end)));
+  if constexpr (detail::CheckParameters<Function, Argument>()) {
+    return [function = std::move(function)](const asio::any_io_executor& strand,
+                                            const Argument& argument,
+                                            Completion<CallEnd> done) mutable {
+      auto signal = std::make_unique<StopSignal>(strand, argument.stop());
+      const asio::cancellation_slot slot = signal->slot();
+      auto on_end = [signal = std::move(signal), done = std::move(done)](
+                        std::exception_ptr error, absl::Status status) mutable {
+        done({std::move(status), std::move(error)});
       };
+      asio::co_spawn(strand, detail::AwaitStatus(function, argument),
+                     asio::bind_cancellation_slot(slot, std::move(on_end)));
+    };
+  } else {
+    return nullptr;
+  }
 }
 
 }  // namespace holdfast::detail

@@ -83,10 +83,13 @@ class Leader {
   // A Leader cannot be assigned to.
   Leader& operator=(const Leader&) = delete;
 
-  // Waits until this host leads, and calls `function` with a `const Term&` or without arguments.
-  // If leadership is lost, Run waits to lead again, and calls the function again. When the function
-  // returns for another reason, Run returns, and another host may lead at once.
-  // Result: the result of the function, which returns void or absl::Status.
+  // Waits until this host leads, and calls `function` with a `const Term&`, with the
+  // std::stop_token of Term::stop(), or without arguments. The function may be move-only.
+  // If leadership is lost, Run waits to lead again, and calls the function again. An error that the
+  // function has returned in that case goes to the client's log. When the function returns for
+  // another reason, Run returns, and another host may lead at once.
+  // Result: the function's error, or OK. The function may return the same types as a job of
+  //   `Scheduler::Add`, such as void, absl::Status or a std::expected.
   // Errors: Run fails if the leader's lock cannot be acquired for a reason that waiting cannot fix,
   //   such as kPermissionDenied (see `Client::Acquire`). It fails with kFailedPrecondition if this
   //   Leader is already running.
@@ -100,6 +103,7 @@ class Leader {
 
   // Takes part in the election on a background thread, and returns at once. That thread calls
   // Run(function), so `function` runs whenever this host leads. Call Stop() to leave the election.
+  // If an error or an exception ends the election, the client logs it, and Stop() returns it.
   // Errors: kFailedPrecondition if this Leader is running, if Stop() was not called since the
   //   last Start(), or if the client was created before a fork. kResourceExhausted if no thread is
   //   available.
@@ -135,7 +139,7 @@ class Leader {
   LeaderStats GetStats() const;
 
  private:
-  absl::Status RunElection(const detail::StatusCall<Term>& function, const std::stop_token& stop);
+  absl::Status RunElection(detail::StatusCall<Term> function, const std::stop_token& stop);
   absl::Status StandInBackground(detail::StatusCall<Term> function);
 
   const BlockingClient client_;

@@ -160,9 +160,10 @@ struct SchedulerOptions {
   // empty if the message concerns all jobs. The callback runs on the thread of `Scheduler::Run`, so
   // it should return quickly, and it must not throw.
   //
-  // The messages report that a run has to wait, that a schedule was stored in Redis, that a job is
-  // blocked, or that this host does not run a job because another host has stored a different
-  // schedule for it.
+  // The messages report that a run or one of its attempts has failed, that a run has to wait, that
+  // a schedule was stored in Redis, that a job is blocked, or that this host does not run a job
+  // because another host has stored a different schedule for it. Without this callback, the
+  // failures go to the client's log (`ClientOptions::observer`), which by default is stderr.
   std::function<void(std::string_view job, std::string_view text)> on_notice = {};
   // How many jobs may run at the same time on this host, or 0 for no limit. At the limit, a run
   // that becomes due waits until another run has ended, and another host may take it in the
@@ -232,9 +233,16 @@ class Scheduler {
   Scheduler& operator=(const Scheduler&) = delete;
 
   // Adds a job that calls `function` at the given times. You may add jobs while the scheduler is
-  // running. `function` takes a `const JobRun&` or no arguments, and returns void or absl::Status.
-  // An exception counts as a failure of the job. Two runs of the job never overlap, unless a lock
-  // was lost or JobOptions::overlap allows it.
+  // running. `function` takes a `const JobRun&`, the std::stop_token of JobRun::stop(), or no
+  // arguments. It may be move-only, and all runs call the same object. Two runs of the job never
+  // overlap, unless a lock was lost or JobOptions::overlap allows it.
+  //
+  // A run fails if the function throws, or returns an error in an absl::Status, an absl::StatusOr
+  // or a std::expected. An exception, or an error of another type than absl::Status, gets the code
+  // kUnknown. The job's history in Redis has only the code, and the message is logged (see
+  // `SchedulerOptions::on_notice`). Any other result is a success, and its value is dropped, even
+  // if it is an exit code. A result that could hide a failure, such as a bool or a std::error_code,
+  // does not compile.
   // Errors: kInvalidArgument if the name is invalid or taken, if an option is out of bounds (for
   //   example, a `ttl` above `ClientOptions::max_ttl`), or if the client is `read_only`. kCancelled
   //   if the client is closed, and kFailedPrecondition if it was created before a fork.

@@ -30,6 +30,7 @@
 #include "holdfast/client.h"
 #include "holdfast/detail/abseil.h"
 #include "holdfast/detail/initiate.h"
+#include "holdfast/detail/returned.h"
 #include "holdfast/redis.h"
 
 namespace holdfast {
@@ -201,8 +202,9 @@ class Cache {
 
   // The callback through which your Compute function hands its value or error to GetOrCompute. Call
   // it once, on any thread. If you destroy the callback without calling it, the computation fails
-  // with kCancelled.
-  using Done = absl::AnyInvocable<void(absl::StatusOr<std::string>)>;
+  // with kCancelled. It takes a string, an absl::Status with an error, an absl::StatusOr or a
+  // std::expected<std::string, absl::Status>.
+  using Done = absl::AnyInvocable<void(detail::Returned<std::string>)>;
 
   // Your function that starts to compute a value for GetOrCompute, and later passes the result to
   // its Done argument. It is called on the cache's executor, and must not block. If it throws, the

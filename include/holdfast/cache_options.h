@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "holdfast/detail/abseil.h"
+#include "holdfast/detail/returned.h"
 #include "holdfast/detail/standard.h"
 
 namespace holdfast {
@@ -46,8 +47,9 @@ struct CacheCodec {
   // Returns the bytes to store in Redis for `value`.
   std::function<std::string(std::string_view value)> encode = {};
 
-  // Returns the value for the bytes that were read from Redis, or an error if they are invalid.
-  std::function<absl::StatusOr<std::string>(std::string_view stored)> decode = {};
+  // Returns the value for the bytes that were read from Redis, or an error if they are invalid. The
+  // result may be an absl::StatusOr<std::string> or a std::expected<std::string, absl::Status>.
+  std::function<detail::Returned<std::string>(std::string_view stored)> decode = {};
 };
 
 // The settings of a cache. `Cache::Create` fails with kInvalidArgument if one is out of range.

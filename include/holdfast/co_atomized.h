@@ -95,7 +95,7 @@ typename Asio::template Awaitable<ResultOf<R>> RunHeld(std::shared_ptr<const Sta
       result.emplace(absl::OkStatus());
     } else {
       R returned = co_await std::move(running);
-      result.emplace(std::move(returned));
+      result.emplace(detail::ToResult(std::move(returned)));
     }
   } catch (...) {
     error = std::current_exception();
@@ -141,6 +141,8 @@ class BasicCoAtomized {
   // To pass a reference, use std::ref.
   // Result: an absl::Status or absl::StatusOr with the function's result, or with an error if the
   //   lock could not be acquired or was lost. The errors are the same as for `Atomized`.
+  // Limits: locks are not recursive. If the function awaits a call that locks the same name, that
+  //   call waits until its `wait` is over, because it may as well belong to another coroutine.
   // Cancellation: the effect of cancelling the awaiting coroutine depends on how far the call has
   //   got:
   //   - If the call is still waiting for the lock, it ends with kCancelled, and leaves no lock
@@ -162,18 +164,28 @@ class BasicCoAtomized {
 
 namespace detail {
 
-template <class Result, class AnyClient, class Channel, class Limits, class Function>
-Result MakeCoAtomized(AnyClient client, Channel channel, const Limits& limits, Function function) {
+template <class AnyClient, class Channel, class Limits, class Function>
+BasicCoAtomized<Function, Channel, AnyClient> MakeCoAtomized(AnyClient client, Channel channel,
+                                                             const Limits& limits,
+                                                             Function function) {
   return {std::move(client), std::move(channel), ToAcquire(limits), std::move(function),
           limits.release_in_background};
 }
 
+// Owns the function of CoRunOnce, because its coroutine refers to its captures.
+template <class Function>
+struct OwnedJob {
+  decltype(auto) operator()(const Held& held) const { return detail::CallOnce(function, held); }
+
+  mutable Function function;
+};
+
 template <class AnyClient, class Function>
 auto RunJobHeld(const AnyClient& client, Names job, const AcquireOptions& options,
                 Function function) {
-  using State = Decoration<AnyClient, FixedChannel, Function>;
-  return detail::RunHeld<State>(
-      std::make_shared<const State>(State{client, options, {std::move(job)}, std::move(function)}));
+  using State = Decoration<AnyClient, FixedChannel, OwnedJob<Function>>;
+  return detail::RunHeld<State>(std::make_shared<const State>(
+      State{client, options, {std::move(job)}, {std::move(function)}}));
 }
 
 }  // namespace detail

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "holdfast/detail/abseil.h"
+#include "holdfast/detail/returned.h"
 #include "holdfast/endpoint.h"
 
 namespace holdfast {
@@ -31,7 +32,8 @@ struct Credentials {
 // tokens that expire. The client uses one result for all its connections to a server, a cluster or
 // a Sentinel group. The argument `server` says which of these the credentials are for. For a
 // cluster, it is the first of the cluster's URLs. For a Sentinel group, its `host` is the group's
-// name and its `port` is 0.
+// name and its `port` is 0. The function returns Credentials, an absl::StatusOr<Credentials> or a
+// std::expected<Credentials, absl::Status>.
 //
 // The client calls the provider:
 //   - for the first connection;
@@ -50,7 +52,7 @@ struct Credentials {
 //   call, and a new connection waits at most 100 ms before it tries the last good result. Calls for
 //   different servers may overlap, and a call may outlast the client. So the function must be
 //   thread-safe, and own what it uses. A call that hangs for a minute is abandoned.
-using CredentialsProvider = std::function<absl::StatusOr<Credentials>(const Endpoint& server)>;
+using CredentialsProvider = std::function<detail::Returned<Credentials>(const Endpoint& server)>;
 
 // Returns a CredentialsProvider that reads the password from a file, such as a Kubernetes secret.
 // It reads the file again at each call, so the client picks up a rotated password. A line end after

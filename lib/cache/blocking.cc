@@ -1,3 +1,5 @@
+#include <algorithm>
+#include <array>
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/cancellation_signal.hpp>
 #include <asio/post.hpp>
@@ -7,6 +9,7 @@
 
 #include "base/status.h"
 #include "holdfast/cache.h"
+#include "holdfast/detail/thread_hold.h"
 #include "holdfast/detail/thrown.h"
 #include "holdfast/sync/cache.h"
 #include "net/callback_calls.h"
@@ -57,8 +60,11 @@ ComputeResult ToResult(ComputeEvent event) {
   return std::get<absl::Status>(event);
 }
 
-ComputeResult Computed(BlockingCache::Compute& compute, std::exception_ptr& thrown) {
+// Runs `compute`, during which this thread counts as the holder of `key` for `client`.
+ComputeResult Computed(BlockingCache::Compute& compute, const void* client,
+                       std::span<const std::string> key, std::exception_ptr& thrown) {
   try {
+    const detail::ThreadHold hold(client, key);
     return compute();
   } catch (...) {
     thrown = std::current_exception();
@@ -159,6 +165,10 @@ absl::StatusOr<bool> BlockingCache::Persist(std::string_view key) const {
 ComputeResult BlockingCache::GetOrCompute(std::string_view key, ComputeOptions options,
                                           Compute compute, std::stop_token cancel) const {
   const absl::Status lock_access = CheckLockAccess(locks_thread_);
+  const void* const lock_client = (locks_thread_ ? locks_thread_ : thread_)->loop().get();
+  const std::array full_key = {prefix() + std::string(key)};
+  const bool is_nested = detail::ThreadHold::Exists(lock_client, full_key);
+  if (is_nested) options.wait = std::min(options.wait, std::chrono::milliseconds(0));
   const auto caller = std::make_shared<WaitingCaller>();
   const auto signal = std::make_shared<asio::cancellation_signal>();
   auto emit = [thread = thread_, signal] {
@@ -178,9 +188,13 @@ ComputeResult BlockingCache::GetOrCompute(std::string_view key, ComputeOptions o
     on_cancel.emplace(cancel, emit);
   });
   auto* done = std::get_if<Cache::Done>(&event);
-  if (done == nullptr) return ToResult(std::move(event));
+  if (done == nullptr) {
+    ComputeResult result = ToResult(std::move(event));
+    if (is_nested && !result.ok()) return detail::BlameOwnHold(full_key, result.status());
+    return result;
+  }
   std::exception_ptr thrown;
-  ComputeResult value = Computed(compute, thrown);
+  ComputeResult value = Computed(compute, lock_client, full_key, thrown);
   // The loop may learn of the stop request only after this result, and would then share the error.
   const absl::Status own_error = cancel.stop_requested() ? value.status() : absl::OkStatus();
   if (!own_error.ok()) value = absl::CancelledError("the computation was cancelled");

@@ -6,6 +6,7 @@
 #include "holdfast/sync/mutex.h"
 
 #include <algorithm>
+#include <new>
 #include <optional>
 #include <utility>
 
@@ -27,8 +28,13 @@ bool IsWorthRetrying(const absl::Status& status) {
   return IsHeldByOther(status) || IsUndecided(status);
 }
 
-absl::Status SharedMutexMisuseError(const Names& names, const char* how) {
+absl::Status MutexMisuseError(const Names& names, const char* how) {
   return absl::FailedPreconditionError(core::Printable(core::Joined(names.list())) + ": " + how);
+}
+
+absl::Status AlreadyLockedError(const Names& names) {
+  return MutexMisuseError(
+      names, "this thread holds it already, and might wait for itself: unlock it first");
 }
 
 }  // namespace
@@ -86,9 +92,19 @@ Mutex::Mutex(BlockingClient client, Names names, MutexOptions options)
     : client_(std::move(client)), names_(std::move(names)), options_(options) {}
 
 void Mutex::lock() {
-  absl::Status status = LockWithin(kWaitForever);
+  absl::Status status = CheckNotHeld();
+  if (status.ok()) status = LockWithin(kWaitForever);
   while (IsWorthRetrying(status)) status = LockWithin(kWaitForever);
   if (!status.ok()) throw LockError(std::move(status));
+}
+
+absl::Status Mutex::CheckNotHeld() {
+  const detail::MutexLock guard(guard_);
+  // Even if its lock was lost, this object stays locked until unlock().
+  const bool has_locked_this = hold_ && hold_->is_of_this_thread();
+  if (!has_locked_this && !detail::ThreadHold::Exists(client_, names_)) return absl::OkStatus();
+  status_ = AlreadyLockedError(names_);
+  return status_;
 }
 
 bool Mutex::try_lock() { return TryLock(milliseconds(0)); }
@@ -135,17 +151,24 @@ nanoseconds Mutex::Moment() const {
 }
 
 absl::Status Mutex::Acquire(milliseconds wait) {
-  ASSIGN_OR_RETURN(
-      BlockingLock lock,
-      client_.Acquire(names_, {.ttl = options_.ttl, .wait = wait, .max_hold = options_.max_hold}));
+  const AcquireOptions options = {.ttl = options_.ttl, .wait = wait, .max_hold = options_.max_hold};
+  ASSIGN_OR_RETURN(BlockingLock lock, client_.Acquire(names_, options));
   const detail::MutexLock guard(guard_);
   lock_.emplace(std::move(lock));
+  try {
+    hold_.emplace(client_, *lock_, options);
+  } catch (const std::bad_alloc&) {
+    // Moved out, so that its destructor runs after `guard_` is free.
+    lock = *std::exchange(lock_, std::nullopt);
+    throw;
+  }
   return absl::OkStatus();
 }
 
 void Mutex::unlock() noexcept {
   detail::MutexLock guard(guard_);
   if (!lock_) return;
+  hold_.reset();
   std::optional<BlockingLock> lock = std::move(lock_);
   lock_.reset();
   guard.unlock();
@@ -225,7 +248,7 @@ void SharedMutex::unlock_shared() noexcept {
   const auto reader = readers_.extract(std::this_thread::get_id());
   guard.unlock();
   if (!reader) {
-    Note(SharedMutexMisuseError(writer_.names_, "only a reading thread can call unlock_shared"))
+    Note(MutexMisuseError(writer_.names_, "only a reading thread can call unlock_shared"))
         .IgnoreError();
     return;
   }
@@ -235,12 +258,13 @@ void SharedMutex::unlock_shared() noexcept {
 
 void SharedMutex::unlock_and_lock_shared() {
   if (writing_ != std::this_thread::get_id()) {
-    Note(SharedMutexMisuseError(writer_.names_, "only the writing thread can become a reader"))
+    Note(MutexMisuseError(writer_.names_, "only the writing thread can become a reader"))
         .IgnoreError();
     return;
   }
   writing_ = std::thread::id();
   detail::MutexLock guard(writer_.guard_);
+  writer_.hold_.reset();
   std::optional<BlockingLock> lock = std::exchange(writer_.lock_, std::nullopt);
   guard.unlock();
   if (!lock) return;
@@ -275,8 +299,7 @@ const BlockingLock* SharedMutex::Reader() const {
 
 absl::Status SharedMutex::CheckNotHeld() {
   if (Reader() == nullptr && writing_ != std::this_thread::get_id()) return absl::OkStatus();
-  return Note(SharedMutexMisuseError(
-      writer_.names_, "this thread holds it already, and might wait for itself: unlock it first"));
+  return Note(AlreadyLockedError(writer_.names_));
 }
 
 void SharedMutex::AddReader(BlockingLock lock) {

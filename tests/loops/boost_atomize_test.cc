@@ -13,7 +13,7 @@ std::string SameName(const std::string& name) { return name; }
 io::awaitable<void> DoNothing() { co_return; }
 
 TEST_F(BoostAtomizeTest, ResultsAreThoseOfAtomize) {
-  const auto of_void = CoAtomize(Locks(), {.channel = "a"}, DoNothing);
+  const auto of_void = CoAtomize(Locks(), "a", DoNothing);
   EXPECT_THAT(Run(of_void()), IsOk());
 
   const auto of_value = CoAtomize(
@@ -32,7 +32,7 @@ TEST_F(BoostAtomizeTest, ResultsAreThoseOfAtomize) {
   EXPECT_THAT(Run(of_error()), StatusIs(absl::StatusCode::kNotFound));
 
   const BlockingLock held = Hold("busy");
-  const auto refused = CoAtomize(Locks(), {.channel = "busy", .wait = 0ms}, DoNothing);
+  const auto refused = CoAtomize(Locks(), "busy", {.wait = 0ms}, DoNothing);
   EXPECT_THAT(Run(refused()), FailsAs(IsHeldByOther));
 }
 

@@ -1,4 +1,6 @@
 // BoostCache: the forms of a computation, executors, cancellation and lifetimes.
+#include <expected>
+
 #include "loops/boost_fixture.h"
 
 namespace holdfast::testing::boost_test {
@@ -49,6 +51,15 @@ TEST_F(BoostCacheTest, AFunctionWithACallbackRunsOnTheExecutorOfTheHandler) {
   Pages().GetOrCompute("a", {}, std::move(compute), io::bind_executor(strand, keep));
   RunLoop();
   EXPECT_EQ(result.value(), "page");
+}
+
+TEST_F(BoostCacheTest, ACoroutineMayReturnAnExpected) {
+  using Page = std::expected<std::string, absl::Status>;
+  const auto fail = []() -> io::awaitable<Page> {
+    co_return std::unexpected(absl::NotFoundError("mine"));
+  };
+  EXPECT_THAT(Get(fail), StatusIs(absl::StatusCode::kNotFound, "mine"));
+  EXPECT_EQ(Get([]() -> io::awaitable<Page> { co_return "page"; }).value(), "page");
 }
 
 TEST_F(BoostCacheTest, AnExceptionIsAnErrorAndReleasesTheLock) {

@@ -1,4 +1,6 @@
 // CoRunOnce for Boost.Asio.
+#include <expected>
+
 #include "loops/boost_fixture.h"
 
 namespace holdfast::testing::boost_test {
@@ -22,6 +24,18 @@ TEST_F(BoostRunOnceTest, RunsOnceUnderTheLockAndRecordsTheOutcome) {
   EXPECT_THAT(Run(CoRunOnce(Locks(), "report", now_, report)), FailsAs(IsAlreadyRun));
   EXPECT_THAT(RunOnce(other_, "report", now_, [] {}), FailsAs(IsAlreadyRun));
   EXPECT_EQ(other_.InspectJob("report").value().job.runs.at(0).outcome, "ok");
+}
+
+TEST_F(BoostRunOnceTest, AMutableFunctionFailsWithAnExpected) {
+  using Result = std::expected<int, absl::Status>;
+  auto report = [text = std::make_unique<std::string>()]() mutable -> io::awaitable<Result> {
+    co_await Pause(1ms);
+    text = std::make_unique<std::string>("mine");
+    co_return std::unexpected(absl::NotFoundError(*text));
+  };
+  EXPECT_THAT(Run(CoRunOnce(Locks(), "report", now_, std::move(report))),
+              StatusIs(absl::StatusCode::kNotFound, "mine"));
+  EXPECT_EQ(other_.InspectJob("report").value().job.runs.at(0).outcome, "NOT_FOUND");
 }
 
 TEST_F(BoostRunOnceTest, TheErrorOfAnInnerLockIsNotItsOwn) {

@@ -48,8 +48,10 @@ using holdfast::RunOnce;
 
 void OmitTheCall(const holdfast::BlockingClient& client, const holdfast::Client& async) {
   Atomize(client, {}, kPlain);            // warns: call the result
+  Atomize(client, "a", kPlain);           // warns: call the result
   Atomize(client, kChannel, {}, kPlain);  // warns: call the result
   CoAtomize(async, {}, Ship);             // warns: await the result
+  CoAtomize(async, "a", Ship);            // warns: await the result
   CoAtomize(async, kChannel, {}, Ship);   // warns: await the result
   CoRunOnce(async, "a", {}, Report);      // warns: nodiscard
   const auto blocking = Atomize(client, {}, kPlain);
@@ -61,6 +63,10 @@ void OmitTheCall(const holdfast::BlockingClient& client, const holdfast::Client&
 asio::awaitable<void> MakeNoMistake(const holdfast::BlockingClient& client,
                                     const holdfast::Client& async) {
   Atomize(client, {}, kJob)().IgnoreError();
+  Atomize(client, {"a"}, kJob)().IgnoreError();
+  Atomize(client, {"a", "b"}, kJob)().IgnoreError();
+  Atomize(client, {{"a", "b"}}, kJob)().IgnoreError();
+  Atomize(client, holdfast::Config().atomize, kJob)().IgnoreError();
   Atomize(client, kChannel, {}, kPlain).CancelledBy({})(42).IgnoreError();
   Atomize(client, {}, [](auto order) { return order; })(42).IgnoreError();
   Atomize(client, {}, &Shop::Count)(Shop()).IgnoreError();
@@ -108,6 +114,10 @@ void PassCoroutines(const holdfast::BlockingClient& client) {
   Atomize(client, {}, checked)().IgnoreError();              // fails: CoAtomize.*CoRunOnce
   RunOnce(client, "a", {}, Report).IgnoreError();            // fails: CoAtomize.*CoRunOnce
   RunOnce(client, "a", {}, OtherTask, {}).IgnoreError();     // fails: CoAtomize.*CoRunOnce
+}
+
+void PassAJobWithAParameter(const holdfast::BlockingClient& client) {
+  RunOnce(client, "a", {}, kPlain).IgnoreError();  // fails: must take no arguments
 }
 
 std::future<int> Upload();

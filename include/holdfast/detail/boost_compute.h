@@ -17,6 +17,7 @@
 #include "holdfast/detail/abseil.h"
 #include "holdfast/detail/boost_call.h"
 #include "holdfast/detail/coroutine_check.h"
+#include "holdfast/detail/returned.h"
 #include "holdfast/detail/thrown.h"
 #include "holdfast/sync/cache.h"
 
@@ -53,7 +54,8 @@ concept CoroutineCompute =
 // The frame owns `compute`, whose captures its coroutine refers to.
 template <class Compute>
 io::awaitable<Computed> AwaitCompute(Compute compute) {
-  co_return co_await compute();
+  Returned<std::string> value = co_await compute();
+  co_return Computed(std::move(value));
 }
 
 template <CoroutineCompute Compute>

@@ -11,6 +11,7 @@
 #include "holdfast/detail/abseil.h"
 #include "holdfast/detail/coroutine_check.h"
 #include "holdfast/detail/result.h"
+#include "holdfast/detail/thread_hold.h"
 #include "holdfast/detail/ttl.h"
 #include "holdfast/held.h"
 #include "holdfast/names.h"
@@ -45,7 +46,22 @@ Result CallForResult(const Function& function, const Held& held, Args&&... args)
     CallHeld(function, held, std::forward<Args>(args)...);
     return absl::OkStatus();
   } else {
-    return CallHeld(function, held, std::forward<Args>(args)...);
+    return detail::ToResult(CallHeld(function, held, std::forward<Args>(args)...));
+  }
+}
+
+template <class Function>
+concept JobFunction = std::is_invocable_v<Function, const Held&> || std::is_invocable_v<Function>;
+
+// Calls the function of RunOnce. There is only one call, so it may change or consume the function.
+template <class Function>
+decltype(auto) CallOnce(Function& function, const Held& held) {
+  using Called = std::conditional_t<JobFunction<Function&>, Function&, Function&&>;
+  static_assert(JobFunction<Called>, "the function must take no arguments, or a `const Held&`");
+  if constexpr (std::is_invocable_v<Called, const Held&>) {
+    return std::invoke(static_cast<Called>(function), held);
+  } else if constexpr (std::is_invocable_v<Called>) {
+    return std::invoke(static_cast<Called>(function));
   }
 }
 
@@ -61,7 +77,7 @@ absl::StatusOr<R> AsResultOfFunction(absl::StatusOr<R> result) {
 // The loss of the lock replaces a success, but never the function's own error.
 template <class Result>
 Result UnlessLost(absl::Status lost, Result result) {
-  if (result.ok() && !lost.ok()) return lost;
+  if (!lost.ok() && detail::FailureOf(result).ok()) return lost;
   return detail::AsResultOfFunction(std::move(result));
 }
 
@@ -69,7 +85,7 @@ Result UnlessLost(absl::Status lost, Result result) {
 std::string OutcomeOf(const absl::Status& result);
 template <class R>
 std::string OutcomeOf(const absl::StatusOr<R>& result) {
-  return OutcomeOf(result.status());
+  return OutcomeOf(detail::FailureOf(result));
 }
 
 // Returns an error if `release`, the result of a release, says that the lock was lost. The error
@@ -89,6 +105,16 @@ struct FixedChannel {
   Names names;
 };
 
+// Returns the function that gives the names for each call.
+template <class Channel>
+auto ToChannel(Channel channel) {
+  if constexpr (std::is_convertible_v<Channel, Names>) {
+    return FixedChannel{std::move(channel)};
+  } else {
+    return channel;
+  }
+}
+
 template <class AnyClient, class Channel, class Function>
 struct Decoration {
   AnyClient client;
@@ -100,6 +126,7 @@ struct Decoration {
 
 template <class Result, class State, class... Args>
 Result CallAndFinish(const State& state, BlockingLock& lock, Args&&... args) {
+  const ThreadHold hold(state.client, lock, state.options);
   const Held held(lock);
   Result result = detail::CallForResult<Result>(state.function, held, std::forward<Args>(args)...);
   if (state.options.firing) lock.SetOutcome(detail::OutcomeOf(result));
@@ -122,7 +149,7 @@ HeldResult<Function, Args...> CallUnderLock(
                 "needs no lock, return the future inside a struct");
   using Result = HeldResult<Function, Args...>;
   const Names names(state.channel(std::as_const(args)...));
-  absl::StatusOr<BlockingLock> lock = state.client.Acquire(names, state.options, cancel);
+  absl::StatusOr<BlockingLock> lock = AcquireForThread(state.client, names, state.options, cancel);
   if (!lock.ok()) return lock.status();
 #if defined(__cpp_exceptions)
   try {

@@ -46,6 +46,10 @@ template <class T>
 struct WithErrors<std::expected<T, absl::Status>> {
   using type = std::conditional_t<std::is_void_v<T>, absl::Status, absl::StatusOr<T>>;
 };
+
+// A lambda that always fails, and declares no return type, returns a std::unexpected.
+template <class E>
+struct WithErrors<std::unexpected<E>> : WithErrors<std::expected<void, E>> {};
 #endif
 
 template <class R>
@@ -75,6 +79,13 @@ ResultOf<R> ToResult(R&& returned) {
     return std::forward<R>(returned);
   }
 }
+
+#if defined(__cpp_lib_expected)
+template <class E>
+ResultOf<std::unexpected<E>> ToResult(std::unexpected<E> returned) {
+  return detail::ToResult(std::expected<void, E>(std::move(returned)));
+}
+#endif
 
 inline const absl::Status& StatusOf(const absl::Status& result) { return result; }
 template <class R>

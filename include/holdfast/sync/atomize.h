@@ -1,11 +1,11 @@
 // Wraps a function so that each of its calls runs under a lock.
 //
-//   auto place = holdfast::Atomize(client, {.channel = "orders", .wait = 5s},
+//   auto place = holdfast::Atomize(client, "orders", {.wait = 5s},
 //                                  [&](const holdfast::Held& held, int order) { …; return id; });
 //   absl::StatusOr<int> placed = place(42);
 //
-// `channel` is the lock's name. If the name depends on the arguments, pass a function that returns
-// it:
+// "orders" is the lock's name, and the limits after it are optional. If the name depends on the
+// arguments, pass a function that returns it:
 //
 //   auto ship = holdfast::Atomize(
 //       client, [](int order) { return "order:" + std::to_string(order); }, {.ttl = 10s},
@@ -33,8 +33,7 @@
 
 namespace holdfast {
 
-// The lock options for Atomize and CoAtomize, if the lock's name is computed from the arguments of
-// each call. For a fixed name, use AtomizeOptions.
+// The lock options for Atomize and CoAtomize, which follow the lock's name.
 //
 // The members mean the same as in AcquireOptions, but `ttl` and `wait` are 5 s by default. The lock
 // is extended automatically while the function runs, up to `max_hold`.
@@ -84,12 +83,8 @@ struct AtomizeLimits {
 };
 static_assert(std::is_trivially_destructible_v<AtomizeLimits>);
 
-// The lock options for Atomize and CoAtomize, if every call locks the same name. That name is
-// `channel`. The other members are the same as in AtomizeLimits.
-// Limits: locks are not recursive. If the function makes a nested call that locks the same name,
-//   the nested call waits until `wait` is over, and then fails with an error for which
-//   IsHeldByOther() is true. The exceptions are read locks and semaphores, which can have several
-//   holders.
+// The lock's name and options for Atomize and CoAtomize, in one struct. The name is `channel`. The
+// other members are the same as in AtomizeLimits.
 struct AtomizeOptions {
   // The name of the lock. With several names, as in `.channel = {"stock", "orders"}`, a call locks
   // all of them or none. If you do not set this option, the name is "default", so all functions
@@ -139,8 +134,8 @@ struct AtomizeOptions {
   std::chrono::milliseconds keep_for{0};
 
   // Copies all members except `channel` into an AtomizeLimits. This lets you pass an
-  // AtomizeOptions, such as `Config::atomize`, to an Atomize or CoAtomize that computes the lock's
-  // name for each call. `channel` is then ignored.
+  // AtomizeOptions, such as `Config::atomize`, to an Atomize or CoAtomize that gets the lock's name
+  // as a separate argument. `channel` is then ignored.
   operator AtomizeLimits() const {  // NOLINT(google-explicit-constructor)
     return {.ttl = ttl,
             .wait = wait,
@@ -172,7 +167,10 @@ class Atomized {
   // have an extra first parameter of type `const Held&`. Holdfast fills it in, so that the function
   // can get the fencing token and check whether the lock is still held.
   // Result: what your function returns. An absl::Status or absl::StatusOr is returned as it is,
-  //   void becomes absl::Status, and any other type R becomes absl::StatusOr<R>.
+  //   void becomes absl::Status, and any other type R becomes absl::StatusOr<R>. A
+  //   std::expected<T, absl::Status> counts as an absl::StatusOr<T>, or as an absl::Status if T is
+  //   void. With another error type E, the result is an absl::StatusOr<std::expected<T, E>>, whose
+  //   std::expected has your function's error, even if the lock was lost.
   // Errors:
   //   - If the lock cannot be acquired, your function is not called, and you get the error of
   //     `Client::Acquire`. For example, IsHeldByOther(status) is true if the lock stayed busy.
@@ -182,6 +180,9 @@ class Atomized {
   //     lock, you get kUnknown instead, and GetInnerLockError returns the original.
   //   - If your function succeeds, but the lock was lost while it ran, you get an error for which
   //     IsLost(status) is true. Another holder may have worked at the same time.
+  // Limits: locks are not recursive. A call for an exclusive lock does not wait if its thread holds
+  //   one of the names exclusively through the same client, with Atomize, RunOnce or a mutex. It
+  //   fails with an error for which IsHeldByOther(status) is true.
   // Time: the call waits for the lock for up to the option `wait`, or makes one attempt if that is
   //   0. After your function has returned, the release takes up to
   //   `ClientOptions::command_timeout`.
@@ -213,38 +214,48 @@ namespace detail {
 template <class Channel, class Limits, class Function>
 Atomized<Function, Channel> MakeAtomized(BlockingClient client, Channel channel,
                                          const Limits& limits, Function function) {
-  static_assert(!std::is_convertible_v<Channel, Names>,
-                "a fixed name is an option: Atomize(client, {.channel = …}, function)");
   return Atomized<Function, Channel>(std::move(client), std::move(channel), ToAcquire(limits),
                                      std::move(function), limits.release_in_background);
 }
 
 }  // namespace detail
 
-// Wraps `function` so that each call acquires the lock named `options.channel`, runs `function`,
-// and releases the lock. A call of the wrapper returns an absl::Status or absl::StatusOr with the
-// function's result, or with an error if the lock could not be acquired or was lost (see
-// `Atomized`). Invalid options are reported by each call of the wrapper, and not by Atomize.
+// Wraps `function` so that each call runs under a lock. `channel` is one of these:
+//   - The lock's name, as any kind of string, or several names, such as {"orders", "stock"}.
+//   - A function that gets the arguments of each call as const, and returns the lock's name as a
+//     string, or several names as a vector of strings. It must be callable as const.
+//
+// A call of the wrapper returns an absl::Status or absl::StatusOr with the function's result, or
+// with an error if the lock could not be acquired or was lost (see `Atomized`). Invalid names and
+// limits are reported by each call of the wrapper, and not by Atomize.
+template <class Channel = Names, class Function>
+[[nodiscard("call the result to run the function")]] auto Atomize(BlockingClient client,
+                                                                  Channel channel,
+                                                                  AtomizeLimits limits,
+                                                                  Function function) {
+  return detail::MakeAtomized(std::move(client), detail::ToChannel(std::move(channel)), limits,
+                              std::move(function));
+}
+
+// Wraps `function` with the default limits. `channel` is the lock's name, several names, or a
+// function that returns them.
+template <class Channel = Names, class Function>
+  requires(!std::is_convertible_v<Channel, AtomizeOptions>)
+[[nodiscard("call the result to run the function")]] auto Atomize(BlockingClient client,
+                                                                  Channel channel,
+                                                                  Function function) {
+  return holdfast::Atomize(std::move(client), std::move(channel), AtomizeLimits(),
+                           std::move(function));
+}
+
+// Wraps `function` so that each call runs under the lock named `options.channel`. This form takes
+// the name and the limits together, as `Config::atomize` has them.
 template <class Function>
 [[nodiscard("call the result to run the function")]] auto Atomize(BlockingClient client,
                                                                   AtomizeOptions options,
                                                                   Function function) {
   return detail::MakeAtomized(std::move(client), detail::FixedChannel{std::move(options.channel)},
                               options, std::move(function));
-}
-
-// Wraps `function` so that each call runs under a lock whose name depends on the call's arguments.
-// `channel` is a function that gets these arguments as const, and returns the lock's name as a
-// string, or several names as a vector of strings. `channel` must be callable as const.
-//
-// A call of the wrapper returns an absl::Status or absl::StatusOr with the function's result, or
-// with an error if the lock could not be acquired or was lost (see `Atomized`).
-template <class Channel, class Function>
-[[nodiscard("call the result to run the function")]] auto Atomize(BlockingClient client,
-                                                                  Channel channel,
-                                                                  AtomizeLimits limits,
-                                                                  Function function) {
-  return detail::MakeAtomized(std::move(client), std::move(channel), limits, std::move(function));
 }
 
 }  // namespace holdfast

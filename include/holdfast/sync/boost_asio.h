@@ -2,7 +2,7 @@
 // This header needs Boost 1.77 or later. The library itself does not depend on Boost.
 //
 //   holdfast::BoostClient locks(io.get_executor(), client);
-//   auto ship = holdfast::CoAtomize(locks, lock_name, {.wait = 30s}, ShipOrder);
+//   auto ship = holdfast::CoAtomize(locks, "orders", {.wait = 30s}, ShipOrder);
 //   absl::Status shipped = co_await ship(42);
 #ifndef HOLDFAST_SYNC_BOOST_ASIO_H_
 #define HOLDFAST_SYNC_BOOST_ASIO_H_
@@ -22,6 +22,7 @@ With an older Boost, call BlockingClient::StartAcquire, and post its result to y
 #include <stop_token>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -208,8 +209,8 @@ class BoostCache {
   // the asynchronous form of `BlockingCache::GetOrCompute`.
   //
   // `compute` runs on the handler's executor, and has one of two forms:
-  //   - It takes no arguments, and returns a boost::asio::awaitable of a std::string or an
-  //     absl::StatusOr<std::string>.
+  //   - It takes no arguments, and returns a boost::asio::awaitable of a std::string, an
+  //     absl::StatusOr<std::string> or a std::expected<std::string, absl::Status>.
   //   - It takes a `BlockingCache::Done`, returns nothing, and later passes its result to that
   //     callback, on any thread.
   //
@@ -276,36 +277,42 @@ struct Awaiting<BoostClient> {
 
 }  // namespace detail
 
-// Wraps the coroutine `function` so that each call acquires the lock named `options.channel`,
-// awaits `function`, and releases the lock. `function` must return a boost::asio::awaitable.
+// Wraps the coroutine `function` so that each call runs under a lock. `channel` is one of these:
+//   - The lock's name, as any kind of string, or several names, such as {"orders", "stock"}.
+//   - An ordinary function, not a coroutine, that gets the arguments of each call and returns the
+//     lock's name.
 //
-// Awaiting a call of the wrapper yields an absl::Status or absl::StatusOr with the function's
-// result, or with an error if the lock could not be acquired or was lost. If you cancel a call that
-// is waiting for the lock, it ends with kCancelled (see `BasicCoAtomized`).
-template <class Function>
-[[nodiscard("call and await the result to run the function")]] auto CoAtomize(
-    BoostClient client, AtomizeOptions options, Function function) {
-  using Result = BasicCoAtomized<Function, detail::FixedChannel, BoostClient>;
-  return detail::MakeCoAtomized<Result>(std::move(client),
-                                        detail::FixedChannel{std::move(options.channel)}, options,
-                                        std::move(function));
-}
-
-// Wraps the Boost.Asio coroutine `function` so that each call runs under a lock whose name depends
-// on the call's arguments. `channel` is an ordinary function, not a coroutine, that gets these
-// arguments and returns the lock's name.
-//
-// Awaiting a call of the wrapper yields an absl::Status or absl::StatusOr with the function's
-// result, or with an error if the lock could not be acquired or was lost. If you cancel a call that
-// is waiting for the lock, it ends with kCancelled (see `BasicCoAtomized`).
-template <class Channel, class Function>
+// `function` must return a boost::asio::awaitable. Awaiting a call of the wrapper yields an
+// absl::Status or absl::StatusOr with the function's result, or with an error if the lock could not
+// be acquired or was lost. If you cancel a call that is waiting for the lock, it ends with
+// kCancelled (see `BasicCoAtomized`).
+template <class Channel = Names, class Function>
 [[nodiscard("call and await the result to run the function")]] auto CoAtomize(BoostClient client,
                                                                               Channel channel,
                                                                               AtomizeLimits limits,
                                                                               Function function) {
-  using Result = BasicCoAtomized<Function, Channel, BoostClient>;
-  return detail::MakeCoAtomized<Result>(std::move(client), std::move(channel), limits,
-                                        std::move(function));
+  return detail::MakeCoAtomized(std::move(client), detail::ToChannel(std::move(channel)), limits,
+                                std::move(function));
+}
+
+// Wraps the coroutine `function` with the default limits. `channel` is the lock's name, several
+// names, or a function that returns them.
+template <class Channel = Names, class Function>
+  requires(!std::is_convertible_v<Channel, AtomizeOptions>)
+[[nodiscard("call and await the result to run the function")]] auto CoAtomize(BoostClient client,
+                                                                              Channel channel,
+                                                                              Function function) {
+  return holdfast::CoAtomize(std::move(client), std::move(channel), AtomizeLimits(),
+                             std::move(function));
+}
+
+// Wraps the coroutine `function` so that each call runs under the lock named `options.channel`.
+// This form takes the name and the limits together, as `Config::atomize` has them.
+template <class Function>
+[[nodiscard("call and await the result to run the function")]] auto CoAtomize(
+    BoostClient client, AtomizeOptions options, Function function) {
+  return detail::MakeCoAtomized(std::move(client), detail::FixedChannel{std::move(options.channel)},
+                                options, std::move(function));
 }
 
 // Runs a job on only one of the hosts that call CoRunOnce with the same `job` name and the same

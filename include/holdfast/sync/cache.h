@@ -33,6 +33,7 @@
 
 #include "holdfast/cache_options.h"
 #include "holdfast/detail/abseil.h"
+#include "holdfast/detail/returned.h"
 #include "holdfast/sync/client.h"
 #include "holdfast/sync/redis.h"
 
@@ -145,9 +146,11 @@ class BlockingCache {
   // Removes the expiry of a key. Returns whether the key existed and had an expiry.
   absl::StatusOr<bool> Persist(std::string_view key) const;
 
-  // The function with which GetOrCompute computes a value. It returns a std::string or an
-  // absl::StatusOr<std::string>, and may use the cache.
-  using Compute = absl::AnyInvocable<absl::StatusOr<std::string>()>;
+  // The function with which GetOrCompute computes a value. It returns a std::string, an
+  // absl::StatusOr<std::string> or a std::expected<std::string, absl::Status>. It may use the
+  // cache, but a GetOrCompute of its own key does not wait: it returns the stale value, or fails
+  // with an error for which IsHeldByOther is true.
+  using Compute = absl::AnyInvocable<detail::Returned<std::string>()>;
 
   // Returns the cached value of `key`. If the value is missing or stale (older than `options.ttl`),
   // calls `compute` on this thread, and stores the result. A lock lets only one caller on any host
@@ -165,8 +168,9 @@ class BlockingCache {
 
   // The callback through which a StartCompute function passes on its value or error. Call it once,
   // on any thread. If you destroy the callback without calling it, the computation fails with
-  // kCancelled. You may still call or destroy it after the cache is gone.
-  using Done = absl::AnyInvocable<void(absl::StatusOr<std::string>)>;
+  // kCancelled. You may still call or destroy it after the cache is gone. It takes anything that a
+  // Compute function may return.
+  using Done = absl::AnyInvocable<void(detail::Returned<std::string>)>;
 
   // A function that starts to compute a value for StartGetOrCompute, and later passes the result to
   // its Done argument. It must not block, because it runs on the client's thread, so pass the work

@@ -18,6 +18,7 @@
 
 #include "holdfast/detail/abseil.h"
 #include "holdfast/detail/checked_mutex.h"
+#include "holdfast/detail/thread_hold.h"
 #include "holdfast/names.h"
 #include "holdfast/options.h"
 #include "holdfast/sync/client.h"
@@ -87,7 +88,9 @@ static_assert(std::is_trivially_destructible_v<MutexOptions>);
 // Order: different Mutex objects wait for the lock in a queue in Redis, in order of arrival
 //   (`AcquireOptions::fair`). Threads that share one Mutex object get the lock in no particular
 //   order.
-// Limits: a Mutex is not recursive. If its holder calls lock() again, that call never returns.
+// Limits: a Mutex is not recursive. If its holder calls lock() again, that call throws LockError.
+//   If a thread leaves the unlock to another thread, and then asks for the lock again, it needs a
+//   BlockingLock instead.
 // Exceptions: only LockError from lock(), and std::bad_alloc.
 class Mutex {
  public:
@@ -112,6 +115,8 @@ class Mutex {
   //   - kPermissionDenied: Redis refuses the credentials or a command.
   //   - kInvalidArgument: a name or an option is invalid.
   //   - kCancelled: the client was closed.
+  //   - kFailedPrecondition: this thread has locked this Mutex already. Or it holds one of the
+  //     names through the same client, with another mutex or in a call of Atomize or RunOnce.
   //   - kFailedPrecondition: lock() was called in a callback of the client, or after fork(2).
   //   - kFailedPrecondition, and IsMisconfigured(status) is true: the client's settings do not fit
   //     the servers.
@@ -166,6 +171,7 @@ class Mutex {
  private:
   friend class SharedMutex;
 
+  absl::Status CheckNotHeld();
   bool TryLock(std::chrono::milliseconds wait);
   absl::Status LockWithin(std::chrono::milliseconds wait);
   absl::Status Queue(std::unique_lock<detail::LocalMutex>& turn, std::chrono::nanoseconds wait);
@@ -178,6 +184,7 @@ class Mutex {
   detail::LocalMutex local_;
   mutable detail::CheckedMutex guard_;  // Not held during calls of the client.
   std::optional<BlockingLock> lock_ ABSL_GUARDED_BY(guard_);
+  std::optional<detail::ThreadHold> hold_ ABSL_GUARDED_BY(guard_);  // Refers to `lock_`.
   absl::Status status_ ABSL_GUARDED_BY(guard_);
   std::chrono::nanoseconds release_took_ ABSL_GUARDED_BY(guard_) = std::chrono::milliseconds(1);
 };

@@ -32,7 +32,11 @@ struct RunOnceOptions {
   // The scheduled time of the run, which identifies the run on all hosts. If each host starts the
   // job by its own timer, pass the local start time instead, and set `apart`. The time may be at
   // most 31 days in the past and 1 s in the future (see also `Firing::instant`).
-  Firing::Time instant{};
+  //
+  // It can be any time of the system clock. But `system_clock::now()` differs on each host, so each
+  // would run the job. Without `apart`, a time that is not a whole millisecond is therefore refused
+  // with kInvalidArgument.
+  Firing::Instant instant{};
   // Calls whose values of `instant` differ by less than this count as the same run, so only one of
   // them runs the job. Set it if each host starts the job by its own timer, to a little more than
   // the largest difference between the hosts' start times. All hosts must use the same value, which
@@ -99,8 +103,9 @@ inline AcquireOptions ToAcquire(const RunOnceOptions& options) {
 // Runs a job on only one of the hosts that call RunOnce with the same `job` name and the same
 // scheduled time (`options.instant`). That host calls `function` under the lock named `job`, and
 // the other hosts get an error. `function` takes no arguments, or a `const Held&` through which it
-// can check the lock.
-// Result: what the function returns, as an absl::Status or absl::StatusOr.
+// can check the lock. It can be any callable, also one that is mutable or move-only.
+// Result: what the function returns, as an absl::Status or absl::StatusOr (see `Atomized`). An
+//   error in a std::expected of any type counts as a failure in the job's history.
 // Errors: the function's own error, or an error of the lock as for `Atomized`. In particular:
 //   - IsAlreadyRun(status) is true if another client has started the job for this scheduled time or
 //     a later time, or if the job is paused. GetFailure(status) names that client, and its
@@ -120,10 +125,16 @@ inline AcquireOptions ToAcquire(const RunOnceOptions& options) {
 //   function is not interrupted.
 template <class Function>
 auto RunOnce(const BlockingClient& client, std::string_view job, RunOnceOptions options,
-             Function function, std::stop_token cancel = {}) {
+             Function&& function, std::stop_token cancel = {}) {
   detail::AdminCalls::SyncJob(client, job);
-  const detail::Decoration<BlockingClient, detail::FixedChannel, Function> run = {
-      client, detail::ToAcquire(options), {Names(job)}, std::move(function)};
+  // A function that cannot be called in place, such as a const mutable lambda, is copied or moved.
+  std::conditional_t<detail::JobFunction<Function&>, Function&&, std::decay_t<Function>> callable =
+      std::forward<Function>(function);
+  const auto call = [&callable](const Held& held) -> decltype(auto) {
+    return detail::CallOnce(callable, held);
+  };
+  const detail::Decoration<BlockingClient, detail::FixedChannel, decltype(call)> run = {
+      client, detail::ToAcquire(options), {Names(job)}, call};
   auto result = detail::CallUnderLock(run, cancel);
   if (result.ok()) return result;
   return decltype(result)(detail::AdminCalls::RecordIfRefused(

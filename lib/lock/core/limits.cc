@@ -35,6 +35,13 @@ absl::Status CheckScheduledRun(const Firing& firing) {
   if (firing.instant.time_since_epoch().count() <= 0) {
     return InvalidArgument("the instant of the job is missing, or before 1970");
   }
+  if (firing.instant.was_rounded() && firing.apart == milliseconds(0)) {
+    return InvalidArgument(
+        "`instant` is not a whole millisecond; a time that is read from the clock differs on each "
+        "host, so each would run the job",
+        {"Pass the run's scheduled time, such as std::chrono::floor<std::chrono::hours>(now)",
+         "If each host has its own timer, set `apart` to how much their start times may differ"});
+  }
   if (firing.catch_up_to && *firing.catch_up_to < firing.instant) {
     return InvalidArgument("catch_up_to is earlier than the instant of the job");
   }

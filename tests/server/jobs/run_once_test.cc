@@ -1,4 +1,7 @@
 // Functions that one of several machines runs.
+#include <format>
+#include <functional>
+
 #include "holdfast/co_schedule.h"
 #include "server/suite.h"
 
@@ -24,6 +27,40 @@ TEST_F(RunOnceTest, ReturnsWhatTheFunctionReturnsOrWhoHasRunIt) {
   ASSERT_TRUE(IsAlreadyRun(again)) << again;
   EXPECT_EQ(GetFailure(again)->holder, "alice");
   EXPECT_THAT(RunOnce(other_, "job", {.instant = now_ + 1ms}, [] {}), IsOk());
+}
+
+TEST_F(RunOnceTest, TakesAnyCallable) {
+  std::move_only_function<int()> next = [count = std::make_unique<int>()] { return ++*count; };
+  EXPECT_EQ(RunOnce(client_, "a", {.instant = now_}, next).value(), 1);
+  EXPECT_EQ(RunOnce(client_, "b", {.instant = now_}, std::move(next)).value(), 2);
+  std::move_only_function<bool(const Held&) &&> once = [](const Held&) { return true; };
+  EXPECT_TRUE(RunOnce(client_, "c", {.instant = now_}, std::move(once)).value());
+  const auto copied = [count = 0]() mutable { return ++count; };
+  EXPECT_EQ(RunOnce(client_, "d", {.instant = now_}, copied).value(), 1);
+}
+
+TEST_F(RunOnceTest, ATimeFromTheClockNeedsApart) {
+  const auto precise = now_ + std::chrono::nanoseconds(1);
+  const auto is_refused = StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("`apart`"));
+  EXPECT_THAT(RunOnce(client_, "job", {.instant = precise}, [] { FAIL(); }), is_refused);
+  EXPECT_THAT(client_.Acquire("job", {.firing = Firing{.instant = precise}}), is_refused);
+  EXPECT_THAT(RunOnce(client_, "job", {.instant = precise, .apart = 1s}, [] {}), IsOk());
+  const std::chrono::system_clock::time_point whole = now_;
+  EXPECT_THAT(RunOnce(other_, "job", {.instant = whole}, [] { FAIL(); }), FailsAs(IsAlreadyRun));
+}
+
+TEST(RunOnceOptionsTest, TheInstantIsUsedLikeATime) {
+  RunOnceOptions options = {.instant = Instant::max()};
+  EXPECT_EQ(options.instant, Instant::max());
+  options.instant = std::chrono::zoned_time(Instant(1s));
+  options.instant += 1s;
+  const Instant read = options.instant;
+  EXPECT_EQ(read.time_since_epoch(), 2s);
+  EXPECT_EQ(std::format("{:%T}", options.instant), "00:00:02.000");
+  options.instant = std::chrono::sys_time<std::chrono::duration<double>>(2.5s);
+  EXPECT_EQ(options.instant - read, 500ms);
+  options.instant = {};
+  EXPECT_EQ(options.instant, Instant());
 }
 
 // The job is the first client after the restart, and the quarantine outlasts its default wait.

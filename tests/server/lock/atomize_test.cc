@@ -1,4 +1,5 @@
 // Functions that run under a lock.
+#include "absl/strings/str_join.h"
 #include "server/suite.h"
 
 namespace holdfast::testing::atomize_test {
@@ -105,6 +106,29 @@ TEST_F(AtomizeTest, AComputedNameReplacesOnlyTheChannelOfASection) {
   const AtomizeLimits others = AtomizeOptions{.shared = true, .keep_for = 1h};
   EXPECT_TRUE(others.shared);
   EXPECT_EQ(others.keep_for, 1h);
+}
+
+TEST_F(AtomizeTest, TheNameCanBeAnArgumentWithOrWithoutLimits) {
+  const auto names = [](const Held& held, int) { return absl::StrJoin(held.names(), ","); };
+  const auto expect_locks = [&](const auto& channel, const std::string& expected) {
+    EXPECT_EQ(Atomize(client_, channel, names)(7).value(), expected);
+    EXPECT_EQ(Atomize(client_, channel, {.wait = 1s}, names)(7).value(), expected);
+  };
+  expect_locks("a", "a");
+  expect_locks(std::string("a"), "a");
+  expect_locks(Names("a", "b"), "a,b");
+  expect_locks(std::vector<std::string>{"a", "b"}, "a,b");
+  expect_locks(ChannelOf, "order:7");
+  EXPECT_EQ(Atomize(client_, {"a", "b"}, names)(7).value(), "a,b");
+  EXPECT_EQ(Atomize(client_, {"a", "b"}, {.wait = 1s}, names)(7).value(), "a,b");
+  EXPECT_EQ(Atomize(client_, {"a"}, names)(7).value(), "a");
+  EXPECT_THAT(Atomize(client_, "a", {.ttl = 1ms}, names)(7),
+              StatusIs(absl::StatusCode::kInvalidArgument));
+
+  std::string changing = "a";
+  const auto call = Atomize(client_, std::string_view(changing), names);
+  changing = "b";
+  EXPECT_EQ(call(7).value(), "a");
 }
 
 TEST_F(AtomizeTest, FencesRise) {

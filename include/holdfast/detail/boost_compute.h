@@ -51,12 +51,20 @@ template <class Compute>
 concept CoroutineCompute =
     std::is_invocable_v<Compute&> && CoroutineResult<std::invoke_result_t<Compute&>>;
 
+// gcc warns that the frame of this coroutine refers to the user's lambda, which has no linkage.
+#pragma GCC diagnostic push
+#ifndef __clang__
+#pragma GCC diagnostic ignored "-Wsubobject-linkage"
+#endif
+
 // The frame owns `compute`, whose captures its coroutine refers to.
 template <class Compute>
 io::awaitable<Computed> AwaitCompute(Compute compute) {
   Returned<std::string> value = co_await compute();
   co_return Computed(std::move(value));
 }
+
+#pragma GCC diagnostic pop
 
 template <CoroutineCompute Compute>
 void RunCompute(const io::any_io_executor& executor, Compute compute, BlockingCache::Done done) {
